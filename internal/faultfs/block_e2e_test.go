@@ -23,7 +23,7 @@ import (
 
 var fileSystems = []string{"ext4", "xfs"}
 
-// create makes a file on a volume; the test closes it.
+// create creates a file or fails the test. The caller closes it.
 func create(t testing.TB, path string, flags int) *os.File {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|flags, 0o644)
@@ -33,7 +33,7 @@ func create(t testing.TB, path string, flags int) *os.File {
 	return f
 }
 
-// appendSync appends to a file and makes it durable.
+// appendSync appends zeros to f and fsyncs it.
 func appendSync(f *os.File, bytes int) error {
 	if _, err := f.Write(make([]byte, bytes)); err != nil {
 		return err
@@ -41,8 +41,8 @@ func appendSync(f *os.File, bytes int) error {
 	return f.Sync()
 }
 
-// aligned returns memory that direct I/O accepts: whole pages.
-func aligned(t testing.TB, bytes int) []byte {
+// alignedBuffer returns a page-aligned buffer for O_DIRECT.
+func alignedBuffer(t testing.TB, bytes int) []byte {
 	t.Helper()
 	b, err := unix.Mmap(-1, 0, bytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
@@ -56,6 +56,7 @@ func aligned(t testing.TB, bytes int) []byte {
 	return b
 }
 
+// counts returns the I/O counters of v or fails the test.
 func counts(t *testing.T, v interface {
 	Counts() (faultfs.Counts, error)
 }) faultfs.Counts {
@@ -67,12 +68,12 @@ func counts(t *testing.T, v interface {
 	return c
 }
 
-// Each kind of request reaches the fault injector, whose arithmetic TestInject covers.
+// Each type of request reaches the injector. TestInject covers the delay values.
 func TestBlockDelays(t *testing.T) {
 	b := volumetest.Block(t, faultfs.BlockConfig{})
 	f := create(t, filepath.Join(b.Path(), "direct"), unix.O_DIRECT)
 	defer f.Close()
-	buffer := aligned(t, 64<<10)
+	buffer := alignedBuffer(t, 64<<10)
 	for _, tc := range []struct {
 		fault string
 		do    func() error
@@ -86,15 +87,15 @@ func TestBlockDelays(t *testing.T) {
 		}
 		began := time.Now()
 		if err := tc.do(); err != nil || time.Since(began) < 100*time.Millisecond {
-			t.Errorf("%s: took %v, error %v", tc.fault, time.Since(began), err)
+			t.Errorf("%s: took %v, error %v; want at least 100ms, nil", tc.fault, time.Since(began), err)
 		}
 	}
 	if c := counts(t, b); c.Flushes == 0 || c.Writes == 0 {
-		t.Errorf("counted %+v", c)
+		t.Errorf("Counts() = %+v, want writes and flushes", c)
 	}
 }
 
-func TestSetFaultsFreesWhatHangs(t *testing.T) {
+func TestSetFaultsReleasesBlockedIO(t *testing.T) {
 	b := volumetest.Block(t, faultfs.BlockConfig{})
 	f := create(t, filepath.Join(b.Path(), "log"), 0)
 	defer f.Close()
@@ -110,7 +111,7 @@ func TestSetFaultsFreesWhatHangs(t *testing.T) {
 		}
 		done <- err
 	}()
-	eventually(t, func() error { return inFlight(b.Device()) })
+	eventually(t, func() error { return checkInFlight(b.Device()) })
 	freed.Store(true)
 	if err := b.SetFaults(); err != nil {
 		t.Fatal(err)
@@ -120,13 +121,13 @@ func TestSetFaultsFreesWhatHangs(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(faultfs.HangLimit / 2):
-		t.Errorf("the write still hung; it ended with %v", <-done)
+	case <-time.After(faultfs.HangTimeout / 2):
+		t.Errorf("write still blocked after SetFaults; it returned %v", <-done)
 	}
 }
 
-// inFlight says that no request waits for the device.
-func inFlight(device string) error {
+// checkInFlight returns an error unless the device has a request in flight.
+func checkInFlight(device string) error {
 	var reads, writes int
 	data, err := os.ReadFile(filepath.Join("/sys/block", device, "inflight"))
 	if err != nil {
@@ -136,7 +137,7 @@ func inFlight(device string) error {
 		return err
 	}
 	if reads+writes == 0 {
-		return errors.New("nothing waits for the device")
+		return errors.New("no request in flight")
 	}
 	return nil
 }
@@ -157,7 +158,7 @@ func TestBlockErrors(t *testing.T) {
 				t.Errorf("fsync returned %v, want EIO", err)
 			}
 			if c := counts(t, b); c.Errors == 0 {
-				t.Errorf("no error counted: %+v", c)
+				t.Errorf("Counts() = %+v, want errors", c)
 			}
 		})
 	}
@@ -168,19 +169,19 @@ func TestLoopDeviceUsesDirectIO(t *testing.T) {
 	b := volumetest.Block(t, faultfs.BlockConfig{})
 	dio, err := os.ReadFile(filepath.Join("/sys/block", b.Device(), "loop/dio"))
 	if err != nil || string(dio) != "1\n" {
-		t.Errorf("direct I/O of %s: %q, %v", b.Device(), dio, err)
+		t.Errorf("loop/dio of %s = %q, %v; want 1", b.Device(), dio, err)
 	}
 }
 
 func TestPowerCut(t *testing.T) {
 	for _, tc := range []struct {
-		fs     string
-		faults []string
-		kept   bool
+		fs       string
+		faults   []string
+		survived bool
 	}{
 		{"ext4", nil, true},
 		{"xfs", nil, true},
-		{"ext4", []string{"lie"}, false},
+		{"ext4", []string{"drop-flushes"}, false},
 	} {
 		t.Run(fmt.Sprint(tc.fs, tc.faults), func(t *testing.T) {
 			b := volumetest.Block(t, faultfs.BlockConfig{FS: tc.fs, Faults: volumetest.Faults(t, tc.faults...)})
@@ -201,23 +202,23 @@ func TestPowerCut(t *testing.T) {
 				t.Fatal(err)
 			}
 			info, err := os.Stat(path)
-			kept := err == nil && info.Size() == records*bytes
-			if kept != tc.kept {
-				t.Errorf("kept: %v (%v), want %v", kept, err, tc.kept)
+			survived := err == nil && info.Size() == records*bytes
+			if survived != tc.survived {
+				t.Errorf("synced data survived = %v (%v), want %v", survived, err, tc.survived)
 			}
 			if info, err := os.Stat(unsynced); err == nil && info.Size() > 0 {
-				t.Error("what was never synced is there: the power was not cut")
+				t.Error("unsynced data survived the power loss")
 			}
 			after := create(t, filepath.Join(b.Path(), "after"), 0)
 			defer after.Close()
 			if err := appendSync(after, bytes); err != nil {
-				t.Errorf("the volume does not work after the power cut: %v", err)
+				t.Errorf("write after the power loss: %v", err)
 			}
 		})
 	}
 }
 
-// What was durable before one power cut outlives the next one too.
+// Data that survives one power loss also survives the next.
 func TestPowerCutTwice(t *testing.T) {
 	b := volumetest.Block(t, faultfs.BlockConfig{})
 	for i := range 2 {
@@ -227,7 +228,7 @@ func TestPowerCutTwice(t *testing.T) {
 		}
 	}
 	if got, err := filepath.Glob(filepath.Join(b.Path(), "log*")); len(got) != 2 {
-		t.Errorf("left are %v, %v", got, err)
+		t.Errorf("files after two power losses = %v, %v; want 2", got, err)
 	}
 }
 
@@ -239,7 +240,7 @@ func TestStopAndContinue(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := b.Counts(); err == nil {
-		t.Error("a stopped volume counts")
+		t.Error("Counts() succeeded on a stopped volume")
 	}
 	var continued atomic.Bool
 	done := make(chan error)
@@ -250,7 +251,7 @@ func TestStopAndContinue(t *testing.T) {
 		}
 		done <- err
 	}()
-	eventually(t, func() error { return inFlight(b.Device()) })
+	eventually(t, func() error { return checkInFlight(b.Device()) })
 	continued.Store(true)
 	if err := b.Continue(); err != nil {
 		t.Fatal(err)
@@ -259,11 +260,11 @@ func TestStopAndContinue(t *testing.T) {
 		t.Error(err)
 	}
 	if err := b.Continue(); err != nil {
-		t.Errorf("continue a second time: %v", err)
+		t.Errorf("second Continue() = %v", err)
 	}
 }
 
-func TestNewBlockRefuses(t *testing.T) {
+func TestNewBlockErrors(t *testing.T) {
 	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	mounted := volumetest.Block(t, faultfs.BlockConfig{})
 	for _, tc := range []struct {
@@ -277,28 +278,28 @@ func TestNewBlockRefuses(t *testing.T) {
 		{"bad mount option", faultfs.BlockConfig{Size: 64 << 20, MountOptions: []string{"nonsense=1"}}},
 		{"bad mkfs option", faultfs.BlockConfig{Size: 64 << 20, MkfsOptions: []string{"--nonsense"}}},
 		{"too small for its file system", faultfs.BlockConfig{Size: 1 << 20, FS: "xfs"}},
-		{"fault of a file volume", faultfs.BlockConfig{Size: 64 << 20, Faults: volumetest.Faults(t, "readonly")}},
+		{"file volume fault", faultfs.BlockConfig{Size: 64 << 20, Faults: volumetest.Faults(t, "readonly")}},
 		{"empty fault", faultfs.BlockConfig{Size: 64 << 20, Faults: make([]faultfs.Fault, 1)}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b, err := faultfs.NewBlock(t.Context(), tc.config)
 			if err == nil {
-				t.Fatal("accepted", b.Close())
+				t.Fatal("NewBlock succeeded, want error; Close:", b.Close())
 			}
 		})
 	}
-	t.Run("cancelled", func(t *testing.T) {
+	t.Run("canceled", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if b, err := faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: 64 << 20}); err == nil {
-			t.Fatal("accepted", b.Close())
+			t.Fatal("NewBlock succeeded, want error; Close:", b.Close())
 		}
 	})
 }
 
-// TestDiskIsForRoot: the file below a mounted volume is not for other users. Who could write to
-// it would put files of root into the file system.
-func TestDiskIsForRoot(t *testing.T) {
+// Only root may access the backing file. A user with write access could plant root-owned files in
+// the file system.
+func TestBackingFileIsRootOnly(t *testing.T) {
 	v := volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20})
 	disk, err := os.ReadFile(filepath.Join("/sys/block", v.Device(), "loop/backing_file"))
 	if err != nil {
@@ -309,14 +310,14 @@ func TestDiskIsForRoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close()
-	open := func(user uint32) error { // through the open directory, as those above are for root, too
+	open := func(user uint32) error { // by descriptor, because the parent directories are root-only too
 		cmd := exec.Command("dd", "if=/dev/null", "of=/proc/self/fd/3/"+filepath.Base(strings.TrimSpace(string(disk))), "conv=notrunc,nocreat")
 		cmd.ExtraFiles = []*os.File{dir}
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}
 		return cmd.Run()
 	}
 	if err := open(0); err != nil {
-		t.Fatalf("root cannot open it either: %v", err)
+		t.Fatalf("open as root: %v", err)
 	}
 	if open(65534) == nil {
 		t.Error("another user can write to the disk")

@@ -14,29 +14,27 @@ import (
 // diskFile is the name of the only file of a block volume's FUSE file system.
 const diskFile = "disk"
 
-// maxRequest is the size of the largest FUSE request in bytes, the kernel's
-// own limit.
+// maxRequest is the kernel's limit on the size of a FUSE request, in bytes.
 const maxRequest = 1 << 20
 
-// diskRoot is the directory that holds the disk.
+// diskRoot is the root of a block volume's FUSE file system. It contains only diskFile.
 type diskRoot struct {
 	fs.Inode
 	node *diskNode
 }
 
-// OnAdd puts the disk into the directory.
+// OnAdd creates diskFile.
 func (r *diskRoot) OnAdd(ctx context.Context) {
 	attr := fs.StableAttr{Mode: syscall.S_IFREG}
 	r.AddChild(diskFile, r.NewPersistentInode(ctx, r.node, attr), false)
 }
 
-// diskNode is a disk as a file. It serves a loop device, whose requests lie
-// inside of the disk.
+// diskNode exposes a disk as the FUSE file that backs the loop device.
 type diskNode struct {
 	fs.Inode
-	gate *gate
-	disk *disk
-	size int64
+	interceptor *interceptor
+	disk        *disk
+	size        int64
 }
 
 var (
@@ -48,57 +46,56 @@ var (
 	_ fs.NodeAllocater = (*diskNode)(nil)
 )
 
-// Getattr tells the size of the disk.
+// Getattr reports the size of the disk.
 func (n *diskNode) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	out.Mode, out.Size, out.Nlink = syscall.S_IFREG|0o600, uint64(n.size), 1
 	return 0
 }
 
-// Open keeps the page cache out: the loop device has one above, and a second
-// one would hide reads and reorder writes.
+// Open bypasses the page cache. The file system on the loop device has its own, and a second one
+// would hide reads and reorder writes.
 func (n *diskNode) Open(context.Context, uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	return nil, fuse.FOPEN_DIRECT_IO | fuse.FOPEN_PARALLEL_DIRECT_WRITES, 0
 }
 
-// Read answers a read of the device. Its context, as everywhere here, is not
-// looked at: Go's own signals interrupt FUSE requests.
+// Read serves a device read. Like all handlers here it ignores its context, which the Go runtime's
+// signals would cancel by interrupting the FUSE request.
 func (n *diskNode) Read(_ context.Context, _ fs.FileHandle, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	length := max(0, min(int64(len(dest)), n.size-off))
-	if err := n.gate.pass(operation{op: opRead, bytes: length, at: off}); err != nil {
+	if err := n.interceptor.intercept(operation{op: opRead, bytes: length, at: off}); err != nil {
 		return nil, errnoOf(err)
 	}
 	n.disk.readAt(dest[:length], off)
 	return fuse.ReadResultData(dest[:length]), 0
 }
 
-// Write answers a write of the device.
+// Write serves a device write.
 func (n *diskNode) Write(_ context.Context, _ fs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
 	if off+int64(len(data)) > n.size {
 		return 0, syscall.ENOSPC
 	}
-	if err := n.gate.pass(operation{op: opWrite, bytes: int64(len(data)), at: off}); err != nil {
+	if err := n.interceptor.intercept(operation{op: opWrite, bytes: int64(len(data)), at: off}); err != nil {
 		return 0, errnoOf(err)
 	}
 	n.disk.writeAt(data, off)
 	return uint32(len(data)), 0
 }
 
-// Fsync answers a flush of the device.
+// Fsync serves a device cache flush.
 func (n *diskNode) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
-	err := n.gate.pass(operation{op: opFlush})
+	err := n.interceptor.intercept(operation{op: opFlush})
 	if err == nil {
 		n.disk.commit()
 	}
 	return errnoOf(err)
 }
 
-// Allocate is refused, so that the kernel writes zeros itself and does not
-// discard.
+// Allocate is not supported, so that the kernel writes zeros instead of discarding.
 func (n *diskNode) Allocate(context.Context, fs.FileHandle, uint64, uint64, uint32) syscall.Errno {
 	return syscall.EOPNOTSUPP
 }
 
-// errnoOf turns what gate.pass returned into an answer.
+// errnoOf converts the result of interceptor.intercept to a FUSE status.
 func errnoOf(err error) syscall.Errno {
 	var errno syscall.Errno
 	switch {
@@ -110,17 +107,18 @@ func errnoOf(err error) syscall.Errno {
 	return syscall.EIO
 }
 
-func serveDisk(m *mountCall, g *gate, d *disk) (*fuse.Server, error) {
-	forever := time.Hour // nothing changes but contents
+// serveDisk mounts and serves the FUSE file system of a block volume.
+func serveDisk(m *mountRequest, g *interceptor, d *disk) (*fuse.Server, error) {
+	forever := time.Hour // the attributes never change
 	opts := m.options()
-	opts.AllowOther = false // who can write to the disk can make files of root on it
+	opts.AllowOther = false // write access to the disk would let a user create root-owned files
 	opts.AttrTimeout, opts.EntryTimeout = &forever, &forever
 	opts.ExtraCapabilities = fuse.CAP_ASYNC_DIO
-	return mountFUSE(&diskRoot{node: &diskNode{gate: g, disk: d, size: m.Size}}, opts)
+	return mountFUSE(&diskRoot{node: &diskNode{interceptor: g, disk: d, size: m.Size}}, opts)
 }
 
-// options are what both kinds of volume have in common.
-func (m *mountCall) options() *fs.Options {
+// options returns the FUSE mount options that block and file volumes share.
+func (m *mountRequest) options() *fs.Options {
 	return &fs.Options{MountOptions: fuse.MountOptions{
 		DirectMountStrict: true, // as root, without fusermount
 		FsName:            m.Source,
@@ -129,17 +127,18 @@ func (m *mountCall) options() *fs.Options {
 		MaxWrite:          maxRequest,
 		MaxBackground:     128, // the queue depth of a loop device
 		DisableXAttrs:     true,
-		// A file handed through to the kernel would go round the faults.
+		// Passthrough would bypass the faults.
 		DisabledCapabilities: fuse.CAP_PASSTHROUGH,
 	}}
 }
 
-// mountFUSE mounts a file system on the directory that the program has opened, and serves it.
-// fs.Mount would look for it there, where it is not: what is open lies below it.
+// mountFUSE mounts root on the directory inherited as mountPointFD and serves it in the background.
+// fs.Mount cannot be used: it accesses the new mount through the descriptor's path, which still
+// refers to the directory underneath.
 func mountFUSE(root fs.InodeEmbedder, opts *fs.Options) (*fuse.Server, error) {
-	on := os.NewFile(placeFD, "mount point")
-	defer on.Close()
-	served, err := fuse.NewServer(fs.NewNodeFS(root, opts), through(on), &opts.MountOptions)
+	target := os.NewFile(mountPointFD, "mount point")
+	defer target.Close()
+	served, err := fuse.NewServer(fs.NewNodeFS(root, opts), procPath(target), &opts.MountOptions)
 	if err != nil {
 		return nil, err
 	}

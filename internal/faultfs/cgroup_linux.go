@@ -12,24 +12,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Throttle is what a cgroup lets its processes do on one device; 0 is no
-// limit.
+// Throttle is a cgroup's I/O limit on one device. Zero means unlimited.
 type Throttle struct {
 	ReadIOPS, WriteIOPS           int64
 	ReadBytesPerS, WriteBytesPerS int64
 }
 
-// Cgroup holds processes back, as a container runtime does: on one block device, or
-// on the CPUs.
+// Cgroup limits the block I/O or CPU time of its processes, as a container runtime does.
 type Cgroup struct {
-	dir       string
-	keeper    *supervisorClient
-	closeOnce sync.Once
-	closeErr  error
+	dir        string
+	supervisor *supervisorClient
+	closeOnce  sync.Once
+	closeErr   error
 }
 
-// cgroupRoot finds where this machine limits block I/O: a hierarchy of
-// version 1 (blkio), or version 2 (io).
+// cgroupRoot returns the hierarchy that has the block I/O controller: blkio in cgroup v1, io in v2.
 func cgroupRoot() (dir string, v2 bool, err error) {
 	const v1, root, hybrid = "/sys/fs/cgroup/blkio", "/sys/fs/cgroup", "/sys/fs/cgroup/unified"
 	if _, err := os.Stat(filepath.Join(v1, "blkio.throttle.write_iops_device")); err == nil {
@@ -44,9 +41,9 @@ func cgroupRoot() (dir string, v2 bool, err error) {
 	return "", false, errors.New("no cgroup controller for block I/O (blkio or io) is mounted")
 }
 
-var errNeedsRoot = errors.New("making a cgroup needs root")
+var errNeedsRoot = errors.New("creating a cgroup requires root")
 
-// CanThrottle says why a cgroup cannot throttle here; nil when it can.
+// CanThrottle returns an error if NewCgroup is not supported here.
 func CanThrottle() error {
 	if os.Geteuid() != 0 {
 		return errNeedsRoot
@@ -55,9 +52,8 @@ func CanThrottle() error {
 	return err
 }
 
-// NewCgroup makes a cgroup that is throttled on a device, such as loop3. In
-// version 1 only a process's own requests are throttled: its reads, its direct
-// writes and its fsync, and not what the kernel writes back for it.
+// NewCgroup creates a cgroup that throttles I/O to a device, such as loop3. Cgroup v1 throttles
+// reads, direct writes and fsync, but not background writeback.
 func NewCgroup(device string, t Throttle) (*Cgroup, error) {
 	if err := CanThrottle(); err != nil {
 		return nil, err
@@ -79,11 +75,10 @@ func NewCgroup(device string, t Throttle) (*Cgroup, error) {
 	})
 }
 
-// quotaPeriod is how often a quota of CPUs begins anew, in microseconds: what
-// container runtimes set.
+// quotaPeriod is the period of a CPU quota in microseconds, as container runtimes set it.
 const quotaPeriod = 100_000
 
-// NewCPUQuota makes a cgroup whose processes get so many CPUs together.
+// NewCPUQuota creates a cgroup with a quota of the given number of CPUs.
 func NewCPUQuota(processors float64) (*Cgroup, error) {
 	if os.Geteuid() != 0 {
 		return nil, errNeedsRoot
@@ -104,13 +99,14 @@ func NewCPUQuota(processors float64) (*Cgroup, error) {
 	})
 }
 
-// newCgroup makes a cgroup that goes with this program, and limits it.
+// newCgroup creates a cgroup under root and calls limit to configure it. A supervisor removes it if
+// this process dies.
 func newCgroup(root string, limit func(*Cgroup) error) (*Cgroup, error) {
-	keeper, err := startSupervisor()
+	supervisor, err := startSupervisor()
 	if err != nil {
 		return nil, err
 	}
-	c := &Cgroup{keeper: keeper}
+	c := &Cgroup{supervisor: supervisor}
 	if err := c.setUp(root, limit); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
@@ -120,15 +116,16 @@ func newCgroup(root string, limit func(*Cgroup) error) (*Cgroup, error) {
 func (c *Cgroup) setUp(root string, limit func(*Cgroup) error) error {
 	dir, err := os.MkdirTemp(root, CgroupPrefix())
 	if err != nil {
-		return fmt.Errorf("make cgroup: %w", err)
+		return fmt.Errorf("create cgroup: %w", err)
 	}
 	c.dir = dir
-	if err := c.keeper.tell(func(p *plan) { p.Cgroups = []string{dir} }); err != nil {
+	if err := c.supervisor.update(func(p *teardownPlan) { p.Cgroups = []string{dir} }); err != nil {
 		return errors.Join(err, os.Remove(dir))
 	}
 	return limit(c)
 }
 
+// limitV1 applies t in cgroup v1 to the device with the given major:minor number.
 func (c *Cgroup) limitV1(number string, t Throttle) error {
 	for name, limit := range map[string]int64{
 		"read_iops_device":  t.ReadIOPS,
@@ -146,6 +143,7 @@ func (c *Cgroup) limitV1(number string, t Throttle) error {
 	return nil
 }
 
+// limitV2 applies t in cgroup v2 to the device with the given major:minor number.
 func (c *Cgroup) limitV2(root, number string, t Throttle) error {
 	if err := writeControl(root, "cgroup.subtree_control", "+io"); err != nil {
 		return err
@@ -164,6 +162,7 @@ func (c *Cgroup) limitV2(root, number string, t Throttle) error {
 	return writeControl(c.dir, "io.max", line)
 }
 
+// writeControl writes text to a control file of the cgroup in dir.
 func writeControl(dir, name, text string) error {
 	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0); err != nil {
 		return fmt.Errorf("cgroup: %w", err)
@@ -171,8 +170,7 @@ func writeControl(dir, name, text string) error {
 	return nil
 }
 
-// Dir returns the cgroup's directory. A process joins by writing its number
-// into the file cgroup.procs in it, and its children are born in it.
+// Dir returns the cgroup's directory. A process joins by writing its PID to cgroup.procs there.
 func (c *Cgroup) Dir() string { return c.dir }
 
 // Add moves a process with all its threads into the cgroup.
@@ -180,18 +178,17 @@ func (c *Cgroup) Add(pid int) error {
 	return writeControl(c.dir, "cgroup.procs", strconv.Itoa(pid))
 }
 
-// Close moves the processes out and removes the cgroup. Calling it again
-// returns the same.
+// Close moves the processes out and removes the cgroup. It is idempotent.
 func (c *Cgroup) Close() error {
-	c.closeOnce.Do(func() { c.closeErr = c.keeper.close() })
+	c.closeOnce.Do(func() { c.closeErr = c.supervisor.close() })
 	return c.closeErr
 }
 
-// removeCgroup removes a cgroup; its processes go to the parent. The kernel
-// counts one that has ended for a moment longer.
+// removeCgroup moves a cgroup's processes to its parent and removes it. It retries on EBUSY,
+// because an exited process remains a member briefly.
 func removeCgroup(dir string) error {
 	var err error
-	waitFor(busyLimit, func() bool {
+	waitFor(busyTimeout, func() bool {
 		procs, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs"))
 		for pid := range strings.FieldsSeq(string(procs)) {
 			_ = writeControl(filepath.Dir(dir), "cgroup.procs", pid)

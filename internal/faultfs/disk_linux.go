@@ -11,50 +11,50 @@ import (
 
 const blockSize = 4 << 10 // the unit of durability
 
-// disk is a disk in memory. Its methods may run concurrently.
+// disk is an in-memory block device with a volatile write cache. It is safe for concurrent use.
 type disk struct {
 	mu      sync.RWMutex
-	blocks  []byte  // what a reader sees
+	blocks  []byte  // current contents
 	isDirty []bool  // by block: written since the last commit
-	dirty   []int64 // these blocks
-	before  []byte  // what they held at the last commit, in the same order: a power cut brings it back
+	dirty   []int64 // indexes of the dirty blocks
+	before  []byte  // their contents at the last commit, in the same order
 }
 
-// newDisk makes a disk of a whole number of blocks. It is there until the process ends. It takes
-// its memory as it is written to, or all at once: on a virtual machine the host may have to find
-// it first, and a write then waits for 5 to 20 ms.
-func newDisk(size int64, atOnce bool) (*disk, error) {
+// newDisk creates a disk of size bytes, a multiple of blockSize. Its memory is never freed. It is
+// allocated on first write, which can take 5 to 20 ms on a virtual machine, unless preallocate is
+// set.
+func newDisk(size int64, preallocate bool) (*disk, error) {
 	d := &disk{isDirty: make([]bool, size/blockSize)}
 	for _, part := range []*[]byte{&d.blocks, &d.before} {
 		memory, err := unix.Mmap(-1, 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 		if err != nil {
-			return nil, fmt.Errorf("memory for a disk of %d bytes: %w", size, err)
+			return nil, fmt.Errorf("map %d bytes of memory for the disk: %w", size, err)
 		}
-		// With small pages the first write to each block takes several times as long as the next.
-		_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // an older kernel has only small ones
+		// Without huge pages, the first write to each block is several times slower than later ones.
+		_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // best effort
 		*part = memory
 	}
-	if atOnce {
-		if err := unix.Madvise(d.blocks, unix.MADV_POPULATE_WRITE); err != nil && !errors.Is(err, unix.EINVAL) { // unknown before Linux 5.14
-			return nil, fmt.Errorf("take %d bytes of memory for a disk: %w", size, err)
+	if preallocate {
+		if err := unix.Madvise(d.blocks, unix.MADV_POPULATE_WRITE); err != nil && !errors.Is(err, unix.EINVAL) { // unsupported before Linux 5.14
+			return nil, fmt.Errorf("preallocate %d bytes of memory for the disk: %w", size, err)
 		}
 	}
 	return d, nil
 }
 
-// readAt fills p with what lies at off.
+// readAt reads len(p) bytes at offset off.
 func (d *disk) readAt(p []byte, off int64) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	copy(p, d.blocks[off:])
 }
 
-// writeAt puts p at off. It is not durable before the next commit.
+// writeAt writes p at offset off. It is not durable until the next commit.
 func (d *disk) writeAt(p []byte, off int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if bytes.Equal(p, d.blocks[off:off+int64(len(p))]) {
-		return // a file system that is made anew writes many zeros, which need no memory
+		return // avoids allocating memory for the zeros that mkfs writes
 	}
 	for b := off / blockSize; b*blockSize < off+int64(len(p)); b++ {
 		if !d.isDirty[b] {
@@ -65,24 +65,25 @@ func (d *disk) writeAt(p []byte, off int64) {
 	copy(d.blocks[off:], p)
 }
 
-// commit makes durable all that was written.
+// commit makes all writes durable.
 func (d *disk) commit() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.settle()
+	d.clearDirty()
 }
 
-// cut forgets all that is not durable.
-func (d *disk) cut() {
+// rollback discards the writes since the last commit, as a power loss does.
+func (d *disk) rollback() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i, b := range d.dirty {
 		copy(d.blocks[b*blockSize:], d.before[i*blockSize:(i+1)*blockSize])
 	}
-	d.settle()
+	d.clearDirty()
 }
 
-func (d *disk) settle() {
+// clearDirty marks all blocks clean. The caller holds mu.
+func (d *disk) clearDirty() {
 	for _, b := range d.dirty {
 		d.isDirty[b] = false
 	}

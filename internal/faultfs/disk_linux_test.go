@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A disk must agree with two plain arrays, whatever is done to it.
-func TestDiskAgreesWithArrays(t *testing.T) {
+// Random writes, commits and rollbacks must match a model of two byte slices.
+func TestDiskMatchesModel(t *testing.T) {
 	const length = 80 * blockSize
 	rng := rand.New(rand.NewPCG(1, 2))
 	live, durable := make([]byte, length), make([]byte, length)
@@ -17,18 +17,18 @@ func TestDiskAgreesWithArrays(t *testing.T) {
 	}
 	got := make([]byte, length)
 	for step := range 800 {
-		switch what := rng.IntN(20); {
-		case what == 0:
-			d.cut()
+		switch action := rng.IntN(20); {
+		case action == 0:
+			d.rollback()
 			copy(live, durable)
-		case what < 4:
+		case action < 4:
 			d.commit()
 			copy(durable, live)
 		default:
 			// Loop devices write whole sectors.
 			off := rng.Int64N(length/512) * 512
 			p := make([]byte, min(length-off, 512*(1+rng.Int64N(200))))
-			if what < 18 { // else zeros
+			if action < 18 { // else zeros
 				for i := range p {
 					p[i] = byte(rng.Uint32())
 				}
@@ -37,7 +37,7 @@ func TestDiskAgreesWithArrays(t *testing.T) {
 			copy(live[off:], p)
 		}
 		if d.readAt(got, 0); !bytes.Equal(got, live) {
-			t.Fatalf("step %d: the disk holds something else", step)
+			t.Fatalf("step %d: disk contents differ from the model", step)
 		}
 	}
 }

@@ -13,22 +13,20 @@ import (
 	"storebench/results/measure"
 )
 
-// Fault is one way in which a volume misbehaves. Several faults on a volume
-// act one after the other, in their order: their delays add up, and the first
-// error counts. The zero Fault does nothing and is refused by the volumes;
-// [ParseFaults] makes them.
+// Fault is one way in which a volume misbehaves, created by [ParseFaults]. The faults of a volume
+// apply in order: their delays add up, and the first error wins. Volumes reject the zero Fault.
 type Fault struct{ spec spec }
 
-// spec is the meaning of a Fault: immutable, and printed as it is parsed.
+// spec is the immutable, parsed form of a Fault. Its String can be parsed again.
 type spec interface {
 	fmt.Stringer
-	// arm starts the fault; what it returns holds the state.
+	// arm starts the fault and returns an injector that holds its state.
 	arm(*rand.Rand) injector
-	// suits says on which kinds of volume the fault has a meaning.
-	suits(kind) bool
+	// appliesTo reports whether a kind of volume supports the fault.
+	appliesTo(kind) bool
 }
 
-// kind is a kind of volume.
+// kind distinguishes block volumes from file volumes.
 type kind string
 
 const (
@@ -36,20 +34,20 @@ const (
 	fileKind  kind = "file"
 )
 
-// op is an operation that a server is asked for.
+// op is a type of I/O operation that faults can target.
 type op string
 
 const (
 	opRead     op = "read"
 	opWrite    op = "write"
-	opFlush    op = "flush" // of a block device; in a fault on a file volume both of the next two
+	opFlush    op = "flush" // device cache flush; on a file volume, fsync and fsyncdir
 	opFsync    op = "fsync"
 	opFsyncDir op = "fsyncdir"
 	opOpen     op = "open"
 	opCreate   op = "create"
 	opRename   op = "rename"
 	opUnlink   op = "unlink"
-	opChange   op = "change" // any other change; no fault names it
+	opChange   op = "change" // any other modification; not part of the fault syntax
 )
 
 var (
@@ -57,20 +55,20 @@ var (
 	fileOps  = []op{opRead, opWrite, opFlush, opFsync, opFsyncDir, opOpen, opCreate, opRename, opUnlink}
 )
 
-// covers tells whether a fault on o strikes the operation got.
-func (o op) covers(got op) bool {
+// matches reports whether a fault on o affects the operation got.
+func (o op) matches(got op) bool {
 	return o == got || o == opFlush && (got == opFsync || got == opFsyncDir)
 }
 
-func (o op) suits(k kind) bool {
+func (o op) appliesTo(k kind) bool {
 	if k == blockKind {
 		return slices.Contains(blockOps, o)
 	}
 	return slices.Contains(fileOps, o)
 }
 
-// errnos are the errors that a fault may name. A block device's file system
-// sees most of them as EIO.
+// errnos are the errors that a fault can inject. On a block volume, the file system sees most of
+// them as EIO.
 var errnos = map[string]syscall.Errno{
 	"EIO":       syscall.EIO,
 	"ENOSPC":    syscall.ENOSPC,
@@ -80,7 +78,7 @@ var errnos = map[string]syscall.Errno{
 	"ETIMEDOUT": syscall.ETIMEDOUT,
 }
 
-// String returns the text that ParseFaults makes the same fault of.
+// String returns the fault in the syntax of ParseFaults.
 func (f Fault) String() string {
 	if f.spec == nil {
 		return ""
@@ -88,54 +86,52 @@ func (f Fault) String() string {
 	return f.spec.String()
 }
 
-// BlockForms returns an example of every form of fault that a block volume can
-// have, with what it does.
+// BlockForms returns an example and a description of each fault that block volumes support.
 func BlockForms() []string {
 	return []string{
-		"flush 20ms: each flush takes 20 ms longer (also read, write)",
-		"flush lognormal 20ms 0.5: the same, drawn from a lognormal distribution with this median and sigma",
-		"flush burn 20ms: each flush costs the volume's server 20 ms of CPU time (also read, write)",
-		"stall 5s every 8s: healthy for 3 s, then nothing is answered for 5 s, and again",
-		"spell 400ms every 2s then flush 5ms: healthy for 1.6 s, then this fault for 400 ms, and again",
-		"iops 100 [after 3000]: reads and writes in a second, with a burst credit that refills at this rate",
-		"bandwidth 20MB/s [after 100MB]: bytes in a second, with a burst credit that refills at this rate",
-		"iops 100 on write per 256KiB after 3000 from 0: writes alone (or reads); a larger one counts as several of 256 KiB; the credit begins empty. Each part can be left out, and bandwidth takes all but per",
-		"credit 50000 then iops 100: so many reads and writes (or bytes, such as 2GB) without a fault, then this one for good",
-		"first read 100ms: the first read of each 512 KiB takes 100 ms longer, as on a volume made from a snapshot",
-		"error EIO on flush [5|5+]: each flush fails, or the fifth alone, or all from the fifth on (also read, write)",
-		"hang after 10s [for 30s]: nothing is answered any more; it ends by itself, after 60 s when not told",
-		"lie: a flush of the disk is acknowledged and nothing is made durable",
+		"flush 20ms: add 20 ms to each device cache flush (also read, write)",
+		"flush lognormal 20ms 0.5: add a lognormal delay with this median and sigma",
+		"flush cpu 20ms: spend 20 ms of CPU time on each flush (also read, write)",
+		"stall 5s every 8s: stall all I/O for the last 5 s of every 8 s",
+		"during 400ms every 2s then flush 5ms: apply a fault for the last 400 ms of every 2 s",
+		"iops 100 [after 3000]: limit IOPS, after a burst credit that refills at this rate",
+		"bandwidth 20MB/s [after 100MB]: limit throughput, with a burst credit as for iops",
+		"iops 100 on write per 256KiB after 3000 from 0: limit only writes (or reads), count large\n      requests in units of 256 KiB, and start with a credit of 0. Each clause is optional;\n      bandwidth accepts all except per",
+		"credit 50000 then iops 100: apply a fault permanently after 50000 I/Os (or bytes, such as 2GB)",
+		"first read 100ms: delay the first read of each 512 KiB, as after a snapshot restore",
+		"error EIO on flush [5|5+]: fail every flush, the 5th, or the 5th and later (also read, write)",
+		"hang after 10s [for 30s]: block all I/O, by default for 60 s",
+		"drop-flushes: acknowledge cache flushes without making data durable",
 	}
 }
 
-// Forms returns those and the forms that only a file volume can have.
+// Forms returns BlockForms plus the faults that only file volumes support.
 func Forms() []string {
 	return append(BlockForms(),
-		"fsync 20ms: each fsync takes 20 ms longer (also fsyncdir, open, create, rename, unlink; file volume)",
-		"full after 10MB: writes beyond that fail with ENOSPC (file volume)",
-		"readonly [after 10s]: every change fails with EROFS (file volume)",
-		"fsyncdir nothing: fsync of a directory is acknowledged and not done (file volume)",
+		"fsync 20ms: add 20 ms to each fsync (also fsyncdir, open, create, rename, unlink; file volume)",
+		"full after 10MB: fail further writes with ENOSPC (file volume)",
+		"readonly [after 10s]: fail all modifications with EROFS (file volume)",
+		"fsyncdir nothing: make directory fsync a no-op (file volume)",
 	)
 }
 
-// ParseFaults reads text forms of faults, those that [Forms] shows. Its error tells of every bad one,
-// and names the known forms.
+// ParseFaults parses faults in the syntax that [Forms] describes. The error lists every invalid
+// fault and the valid forms.
 func ParseFaults(texts ...string) ([]Fault, error) {
 	faults, err := parseAll(texts)
 	return faults, withForms(err, Forms())
 }
 
-// ParseBlockFaults is ParseFaults for a block volume: one that only a file
-// volume can have is bad, and the forms that it names are [BlockForms].
+// ParseBlockFaults is like ParseFaults but accepts only [BlockForms].
 func ParseBlockFaults(list ...string) ([]Fault, error) {
 	faults, err := parseAll(list)
 	if err == nil {
-		_, err = texts(faults, blockKind)
+		_, err = encodeFaults(faults, blockKind)
 	}
 	return faults, withForms(err, BlockForms())
 }
 
-// parseAll returns a fault for each text, the zero one for a bad one.
+// parseAll returns one Fault per text, the zero value for an invalid one.
 func parseAll(texts []string) ([]Fault, error) {
 	var errs []error
 	faults := make([]Fault, 0, len(texts))
@@ -149,61 +145,64 @@ func parseAll(texts []string) ([]Fault, error) {
 	return faults, errors.Join(errs...)
 }
 
+// parse parses the text of one fault.
 func parse(text string) (spec, error) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
-		return nil, errors.New("it is empty")
+		return nil, errors.New("empty fault")
 	}
 	read, ok := parsers[words[0]]
 	if !ok {
-		return nil, errors.New("unknown kind of fault")
+		return nil, errors.New("unknown fault type")
 	}
 	return read(words)
 }
 
+// withForms appends the syntax help to err, unless it is nil.
 func withForms(err error, forms []string) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w; known forms:\n  %s", err, strings.Join(forms, "\n  "))
+	return fmt.Errorf("%w; valid forms:\n  %s", err, strings.Join(forms, "\n  "))
 }
 
-// parsers are found by the first word of a fault's text.
+// parsers maps the first word of a fault to the parser of all its words.
 var parsers map[string]func([]string) (spec, error)
 
-func init() { // one of them parses another fault
+func init() { // avoids an initialization cycle: some parsers call parse
 	parsers = map[string]func([]string) (spec, error){
-		"read":      parseDelay,
-		"write":     parseDelay,
-		"flush":     parseDelay,
-		"fsync":     parseDelay,
-		"fsyncdir":  parseFsyncDir,
-		"open":      parseDelay,
-		"create":    parseDelay,
-		"rename":    parseDelay,
-		"unlink":    parseDelay,
-		"stall":     parseStall,
-		"spell":     parseSpell,
-		"first":     parseFirstRead,
-		"iops":      parseQuota,
-		"bandwidth": parseQuota,
-		"credit":    parseCredit,
-		"error":     parseError,
-		"hang":      parseHang,
-		"lie":       parseLie,
-		"full":      parseFull,
-		"readonly":  parseReadOnly,
+		"read":         parseDelay,
+		"write":        parseDelay,
+		"flush":        parseDelay,
+		"fsync":        parseDelay,
+		"fsyncdir":     parseFsyncDir,
+		"open":         parseDelay,
+		"create":       parseDelay,
+		"rename":       parseDelay,
+		"unlink":       parseDelay,
+		"stall":        parseStall,
+		"during":       parseDuring,
+		"first":        parseFirstRead,
+		"iops":         parseRateLimit,
+		"bandwidth":    parseRateLimit,
+		"credit":       parseCredit,
+		"error":        parseError,
+		"hang":         parseHang,
+		"drop-flushes": parseDropFlushes,
+		"full":         parseFull,
+		"readonly":     parseReadOnly,
 	}
 }
 
+// parseDelay parses "OP 20ms", "OP cpu 20ms" and "OP lognormal 20ms 0.5".
 func parseDelay(w []string) (spec, error) {
 	switch {
 	case len(w) == 2:
 		d, err := parseDuration(w[1], 0)
 		return delay{on: op(w[0]), by: d}, err
-	case len(w) == 3 && w[1] == "burn":
+	case len(w) == 3 && w[1] == "cpu":
 		d, err := parseDuration(w[2], 0)
-		return toil{on: op(w[0]), by: d}, err
+		return cpuCost{on: op(w[0]), by: d}, err
 	case len(w) == 4 && w[1] == "lognormal":
 		median, err := parseDuration(w[2], 0)
 		if err != nil {
@@ -215,9 +214,10 @@ func parseDelay(w []string) (spec, error) {
 		}
 		return delay{on: op(w[0]), by: median, sigma: sigma}, nil
 	}
-	return nil, errWords
+	return nil, errSyntax
 }
 
+// parseFsyncDir parses "fsyncdir nothing" or a delay of directory fsyncs.
 func parseFsyncDir(w []string) (spec, error) {
 	if len(w) == 2 && w[1] == "nothing" {
 		return skip{on: opFsyncDir}, nil
@@ -225,49 +225,53 @@ func parseFsyncDir(w []string) (spec, error) {
 	return parseDelay(w)
 }
 
+// parseStall parses "stall 5s every 8s".
 func parseStall(w []string) (spec, error) {
-	length, period, err := parseLast(w)
+	length, period, err := parsePeriod(w)
 	return stall{length: length, period: period}, err
 }
 
-func parseSpell(w []string) (spec, error) {
+// parseDuring parses "during 400ms every 2s then FAULT".
+func parseDuring(w []string) (spec, error) {
 	if len(w) < 6 || w[4] != "then" {
-		return nil, errWords
+		return nil, errSyntax
 	}
-	length, period, err := parseLast(w[:4])
+	length, period, err := parsePeriod(w[:4])
 	if err != nil {
 		return nil, err
 	}
 	then, err := parse(strings.Join(w[5:], " "))
-	return spell{length: length, period: period, then: then}, err
+	return periodic{length: length, period: period, then: then}, err
 }
 
-// parseLast reads "KIND 5s every 8s": the last part of each period.
-func parseLast(w []string) (length, period time.Duration, err error) {
+// parsePeriod parses "KEYWORD 5s every 8s".
+func parsePeriod(w []string) (length, period time.Duration, err error) {
 	if len(w) != 4 || w[2] != "every" {
-		return 0, 0, errWords
+		return 0, 0, errSyntax
 	}
 	length, err = parseDuration(w[1], time.Microsecond)
 	if err == nil {
 		period, err = parseDuration(w[3], time.Microsecond)
 	}
 	if err == nil && length >= period {
-		err = fmt.Errorf("a %s of %v does not fit into %v", w[0], length, period)
+		err = fmt.Errorf("duration %v must be shorter than the period %v", length, period)
 	}
 	return length, period, err
 }
 
+// parseFirstRead parses "first read 100ms".
 func parseFirstRead(w []string) (spec, error) {
 	if len(w) != 3 || w[1] != "read" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	by, err := parseDuration(w[2], 0)
 	return firstRead{by: by}, err
 }
 
+// parseCredit parses "credit AMOUNT then FAULT", where AMOUNT is a number of operations or a size.
 func parseCredit(w []string) (spec, error) {
 	if len(w) < 4 || w[2] != "then" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	then, err := parse(strings.Join(w[3:], " "))
 	if err != nil {
@@ -280,15 +284,16 @@ func parseCredit(w []string) (spec, error) {
 	return credit{bytes: true, amount: int64(bytes), then: then}, err
 }
 
+// parseError parses "error ERRNO on OP [N|N+]".
 func parseError(w []string) (spec, error) {
 	if (len(w) != 4 && len(w) != 5) || w[2] != "on" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	if _, ok := errnos[w[1]]; !ok {
 		return nil, fmt.Errorf("error %q: want EIO, ENOSPC, EROFS, EDQUOT, ESTALE or ETIMEDOUT", w[1])
 	}
 	f := failure{name: w[1], on: op(w[3]), from: 1, onwards: true}
-	if !f.on.suits(blockKind) && !f.on.suits(fileKind) {
+	if !f.on.appliesTo(blockKind) && !f.on.appliesTo(fileKind) {
 		return nil, fmt.Errorf("operation %q: want one of %v", w[3], fileOps)
 	}
 	if len(w) == 4 {
@@ -300,64 +305,67 @@ func parseError(w []string) (spec, error) {
 	return f, err
 }
 
+// parseHang parses "hang after 10s [for 30s]".
 func parseHang(w []string) (spec, error) {
 	if (len(w) != 3 && len(w) != 5) || w[1] != "after" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	after, err := parseDuration(w[2], 0)
 	if err != nil || len(w) == 3 {
-		return hang{after: after, length: HangLimit}, err
+		return hang{after: after, length: HangTimeout}, err
 	}
 	if w[3] != "for" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	length, err := parseDuration(w[4], time.Microsecond)
 	return hang{after: after, length: length}, err
 }
 
-func parseLie(w []string) (spec, error) {
+func parseDropFlushes(w []string) (spec, error) {
 	if len(w) != 1 {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	return skip{on: opFlush}, nil
 }
 
+// parseFull parses "full after 10MB".
 func parseFull(w []string) (spec, error) {
 	if len(w) != 3 || w[1] != "after" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	s, err := parseSize(w[2])
 	return full{after: s}, err
 }
 
+// parseReadOnly parses "readonly [after 10s]".
 func parseReadOnly(w []string) (spec, error) {
 	if len(w) == 1 {
 		return readOnly{}, nil
 	}
 	if len(w) != 3 || w[1] != "after" {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	after, err := parseDuration(w[2], 0)
 	return readOnly{after: after}, err
 }
 
-// texts returns the faults' text forms, after a look whether a volume of kind
-// k can have them.
-func texts(faults []Fault, k kind) ([]string, error) {
+// encodeFaults returns the text of each fault, or an error if a volume of kind k does not support
+// one.
+func encodeFaults(faults []Fault, k kind) ([]string, error) {
 	out := make([]string, 0, len(faults))
 	for _, f := range faults {
 		if f.spec == nil {
-			return nil, errors.New("empty fault: make faults with ParseFaults")
+			return nil, errors.New("zero Fault: use ParseFaults")
 		}
-		if !f.spec.suits(k) {
-			return nil, fmt.Errorf("fault %q has no meaning on a %s volume", f, k)
+		if !f.spec.appliesTo(k) {
+			return nil, fmt.Errorf("fault %q is not supported on a %s volume", f, k)
 		}
 		out = append(out, f.String())
 	}
 	return out, nil
 }
 
-// parseSize reads a size above 0. It takes a unit: a plain number counts operations.
+// parseSize parses a positive size. The unit is required, because a plain number means operations.
 func parseSize(text string) (size measure.Size, err error) {
 	if err = size.UnmarshalText([]byte(text)); err == nil && (size == 0 || !strings.ContainsAny(text, "bB")) {
 		err = fmt.Errorf("size %q: want a number above 0 with a unit, such as 100MB or 64KiB", text)
@@ -365,25 +373,25 @@ func parseSize(text string) (size measure.Size, err error) {
 	return size, err
 }
 
-// parseDuration reads a duration of at least least and at most MaxDelay.
-func parseDuration(text string, least time.Duration) (time.Duration, error) {
+// parseDuration parses a duration from minimum to MaxDelay.
+func parseDuration(text string, minimum time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil {
 		return 0, fmt.Errorf("duration %q: want a number with a unit, such as 20ms or 5s", text)
 	}
-	if d < least || d > MaxDelay {
-		return 0, fmt.Errorf("duration %q: want %v to %v", text, least, MaxDelay)
+	if d < minimum || d > MaxDelay {
+		return 0, fmt.Errorf("duration %q: want %v to %v", text, minimum, MaxDelay)
 	}
 	return d, nil
 }
 
-// parseCount reads a whole number from 1 to most.
-func parseCount(text string, most int64) (int64, error) {
+// parseCount parses an integer from 1 to maximum.
+func parseCount(text string, maximum int64) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 1 || n > most {
-		return 0, fmt.Errorf("number %q: want a whole number from 1 to %d", text, most)
+	if err != nil || n < 1 || n > maximum {
+		return 0, fmt.Errorf("number %q: want an integer from 1 to %d", text, maximum)
 	}
 	return n, nil
 }
 
-var errWords = errors.New("words missing or left over")
+var errSyntax = errors.New("invalid syntax")

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestParseFaultPrintsBack(t *testing.T) {
+func TestParseFaultRoundTrip(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
 		{"flush 20ms", "flush 20ms"},
 		{"  flush   0.02s ", "flush 20ms"},
@@ -18,9 +18,9 @@ func TestParseFaultPrintsBack(t *testing.T) {
 		{"write 5ms", "write 5ms"},
 		{"fsync 0s", "fsync 0s"},
 		{"flush lognormal 20ms 0.5", "flush lognormal 20ms 0.5"},
-		{"flush burn 0.02s", "flush burn 20ms"},
+		{"flush cpu 0.02s", "flush cpu 20ms"},
 		{"stall 5s every 8s", "stall 5s every 8s"},
-		{"spell 0.4s every 2s then flush 5ms", "spell 400ms every 2s then flush 5ms"},
+		{"during 0.4s every 2s then flush 5ms", "during 400ms every 2s then flush 5ms"},
 		{"first read 0.1s", "first read 100ms"},
 		{"iops 100", "iops 100"},
 		{"iops 100 after 3000", "iops 100 after 3000"},
@@ -42,7 +42,7 @@ func TestParseFaultPrintsBack(t *testing.T) {
 		{"hang after 10s", "hang after 10s"},
 		{"hang after 10s for 30s", "hang after 10s for 30s"},
 		{"hang after 10s for 60s", "hang after 10s"},
-		{"lie", "lie"},
+		{"drop-flushes", "drop-flushes"},
 		{"full after 10MB", "full after 10MB"},
 		{"readonly", "readonly"},
 		{"readonly after 0s", "readonly"},
@@ -56,38 +56,38 @@ func TestParseFaultPrintsBack(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := f.String(); got != tc.want {
-				t.Errorf("prints %q, want %q", got, tc.want)
+				t.Errorf("String() = %q, want %q", got, tc.want)
 			}
 		})
 	}
 }
 
-func TestParseFaultRefuses(t *testing.T) {
+func TestParseFaultErrors(t *testing.T) {
 	for _, text := range []string{
-		"", "flsuh 20ms", "flush", "flush 20", "flush -1ms", "flush 11m", "flush 20ms 30ms", "flush burn",
+		"", "flsuh 20ms", "flush", "flush 20", "flush -1ms", "flush 11m", "flush 20ms 30ms", "flush cpu",
 		"flush lognormal 20ms", "flush lognormal 20ms NaN", "flush lognormal 20ms -1",
-		"spell 1s every 5s", "spell 1s every 5s then nothing", "spell 8s every 5s then lie", "first 5ms", "first write 5ms",
+		"during 1s every 5s", "during 1s every 5s then nothing", "during 8s every 5s then drop-flushes", "first 5ms", "first write 5ms",
 		"stall 8s every 5s", "stall 5s each 8s", "iops 0", "iops many", "bandwidth 20MB",
 		"bandwidth 1.5B/s", "bandwidth 20/s", "bandwidth 20MB/s before 1MB", "bandwidth 99999999999TiB/s",
 		"iops", "bandwidth", "iops 100 per", "iops 100 per 4", "iops 100 on flush", "iops 100 after 5 on write", "iops 100 from 5",
 		"iops 100 after 5 from 6", "iops 100 after 5 from", "bandwidth 1MB/s per 4KiB", "bandwidth 1MB/s after 5MB from 6MB", "iops 100/s",
 		"credit 100", "credit 0 then iops 5", "credit 5 then", "credit 5 then nothing", "credit 5 after iops 5",
 		"error EWHAT on flush", "error EIO on change", "error EIO on flush 0", "hang", "hang after 1s until 2s",
-		"hang after 1s for 1h", "lie twice", "full", "readonly later", "fsyncdir something",
+		"hang after 1s for 1h", "drop-flushes twice", "full", "readonly later", "fsyncdir something",
 	} {
 		t.Run(text, func(t *testing.T) {
 			f, err := parseFault(text)
 			if err == nil {
-				t.Fatalf("accepted as %q", f)
+				t.Fatalf("parsed as %q, want error", f)
 			}
 			if !strings.Contains(err.Error(), "stall 5s every 8s") {
-				t.Errorf("error does not name the known forms: %v", err)
+				t.Errorf("error does not list the valid forms: %v", err)
 			}
 		})
 	}
 }
 
-// The examples that a person is shown must be faults themselves.
+// The examples in the help text must parse.
 func TestFormsParse(t *testing.T) {
 	for i, form := range Forms() {
 		example, _, _ := strings.Cut(form, ":")
@@ -99,7 +99,7 @@ func TestFormsParse(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", example, err)
 		}
-		if _, err := texts([]Fault{f}, blockKind); (err == nil) != (i < len(BlockForms())) {
+		if _, err := encodeFaults([]Fault{f}, blockKind); (err == nil) != (i < len(BlockForms())) {
 			t.Errorf("%s on a block volume: %v", example, err)
 		}
 		long := strings.NewReplacer("[", "", "|5+]", "", "]", "").Replace(example)
@@ -109,7 +109,7 @@ func TestFormsParse(t *testing.T) {
 	}
 }
 
-func TestFaultSuitsVolume(t *testing.T) {
+func TestFaultAppliesToVolumeKind(t *testing.T) {
 	for _, tc := range []struct {
 		text        string
 		block, file bool
@@ -118,9 +118,9 @@ func TestFaultSuitsVolume(t *testing.T) {
 		{"fsync 1ms", false, true},
 		{"stall 1s every 2s", true, true},
 		{"error EIO on rename", false, true},
-		{"lie", true, false},
+		{"drop-flushes", true, false},
 		{"first read 5ms", true, false},
-		{"spell 1s every 2s then fsync 1ms", false, true},
+		{"during 1s every 2s then fsync 1ms", false, true},
 		{"fsyncdir nothing", false, true},
 		{"readonly", false, true},
 		{"full after 1MB", false, true},
@@ -129,30 +129,30 @@ func TestFaultSuitsVolume(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, onBlock := texts([]Fault{f}, blockKind)
-		_, onFile := texts([]Fault{f}, fileKind)
+		_, onBlock := encodeFaults([]Fault{f}, blockKind)
+		_, onFile := encodeFaults([]Fault{f}, fileKind)
 		if (onBlock == nil) != tc.block || (onFile == nil) != tc.file {
 			t.Errorf("%s: block: %v, file: %v", tc.text, onBlock, onFile)
 		}
 	}
-	if _, err := texts([]Fault{{}}, blockKind); err == nil {
+	if _, err := encodeFaults([]Fault{{}}, blockKind); err == nil {
 		t.Error("the zero fault was accepted")
 	}
 }
 
-// A mistake is answered with what a block volume can have, once, and nothing else.
-func TestParseBlockFaultsRefuses(t *testing.T) {
+// The error lists the block volume forms once, and no file volume forms.
+func TestParseBlockFaultsErrors(t *testing.T) {
 	for _, list := range [][]string{{"flush 20ms", "readonly"}, {"flsuh 20ms", "stall 5s"}, {"error EIO on fsync"}, {""}} {
 		_, err := ParseBlockFaults(list...)
 		if err == nil {
-			t.Fatalf("%q is accepted", list)
+			t.Fatalf("ParseBlockFaults(%q) succeeded, want error", list)
 		}
 		if text := err.Error(); strings.Count(text, "stall 5s every 8s") != 1 || strings.Contains(text, "file volume") {
-			t.Errorf("%q: %v", list, err)
+			t.Errorf("ParseBlockFaults(%q) = %v, want the block forms once", list, err)
 		}
 	}
-	if faults, err := ParseBlockFaults("flush 20ms", "lie"); err != nil || len(faults) != 2 {
-		t.Errorf("%v, %v", faults, err)
+	if faults, err := ParseBlockFaults("flush 20ms", "drop-flushes"); err != nil || len(faults) != 2 {
+		t.Errorf("ParseBlockFaults() = %v, %v; want 2 faults", faults, err)
 	}
 }
 
@@ -169,15 +169,15 @@ func TestInject(t *testing.T) {
 		faults []string
 		steps  []step
 	}{
-		{"delay strikes its operation", []string{"flush 20ms"}, []step{
+		{"delay applies only to its operation", []string{"flush 20ms"}, []step{
 			{opFlush, 0, 0, effect{delay: 20 * ms}},
 			{opWrite, 9, 0, effect{}},
 			{opFsync, 0, 0, effect{delay: 20 * ms}},
 			{opFsyncDir, 0, 0, effect{delay: 20 * ms}},
 		}},
-		{"CPU time adds up", []string{"flush burn 20ms", "fsync burn 5ms"}, []step{
+		{"CPU time adds up", []string{"flush cpu 20ms", "fsync cpu 5ms"}, []step{
 			{opWrite, 9, 0, effect{}},
-			{opFsync, 0, 0, effect{burn: 25 * ms}},
+			{opFsync, 0, 0, effect{cpu: 25 * ms}},
 		}},
 		{"stall ends with its period", []string{"stall 5s every 8s"}, []step{
 			{opRead, 1, 2999 * ms, effect{}},
@@ -186,7 +186,7 @@ func TestInject(t *testing.T) {
 			{opFlush, 0, 8 * time.Second, effect{}},
 			{opFlush, 0, 15 * time.Second, effect{delay: time.Second}},
 		}},
-		{"a spell ends with its period", []string{"spell 400ms every 2s then flush 5ms"}, []step{
+		{"periodic fault ends with its period", []string{"during 400ms every 2s then flush 5ms"}, []step{
 			{opFlush, 0, 1599 * ms, effect{}},
 			{opFlush, 0, 1600 * ms, effect{delay: 5 * ms}},
 			{opFlush, 0, 2000 * ms, effect{}},
@@ -204,12 +204,12 @@ func TestInject(t *testing.T) {
 			{opRead, 1 << 20, 0, effect{delay: 60 * ms}},
 			{opRead, 384 << 10, 0, effect{delay: 75 * ms}},
 		}},
-		{"reads and writes have limits of their own", []string{"iops 100 on write", "bandwidth 1MB/s on read"}, []step{
+		{"separate read and write limits", []string{"iops 100 on write", "bandwidth 1MB/s on read"}, []step{
 			{opWrite, 1e6, 0, effect{delay: 10 * ms}},
 			{opRead, 1e6, 0, effect{delay: time.Second}},
 			{opWrite, 1e6, 0, effect{delay: 20 * ms}},
 		}},
-		{"a burst credit that begins part-empty", []string{"iops 100 after 300 from 1"}, []step{
+		{"partial initial burst credit", []string{"iops 100 after 300 from 1"}, []step{
 			{opWrite, 1, 0, effect{}},
 			{opWrite, 1, 0, effect{delay: 10 * ms}},
 			{opWrite, 1, time.Second, effect{}},
@@ -220,25 +220,25 @@ func TestInject(t *testing.T) {
 			{opWrite, 1e6, 3 * time.Second, effect{}},
 			{opWrite, 2e6, 3 * time.Second, effect{delay: time.Second}},
 		}},
-		{"a credit that nothing refills", []string{"credit 2 then iops 100"}, []step{
+		{"credit does not refill", []string{"credit 2 then iops 100"}, []step{
 			{opWrite, 1, 0, effect{}},
 			{opFlush, 0, 0, effect{}},
 			{opRead, 1, 0, effect{}},
 			{opWrite, 1, time.Second, effect{delay: 10 * ms}},
 			{opWrite, 1, time.Second, effect{delay: 20 * ms}},
 		}},
-		{"a credit of bytes", []string{"credit 2kB then write 20ms"}, []step{
+		{"credit in bytes", []string{"credit 2kB then write 20ms"}, []step{
 			{opWrite, 1999, 0, effect{}},
 			{opWrite, 1999, 0, effect{}},
 			{opWrite, 1, time.Minute, effect{delay: 20 * ms}},
 		}},
-		{"one error", []string{"error EIO on flush 2"}, []step{
+		{"single error", []string{"error EIO on flush 2"}, []step{
 			{opFlush, 0, 0, effect{}},
 			{opWrite, 1, 0, effect{}},
 			{opFlush, 0, 0, effect{errno: syscall.EIO}},
 			{opFlush, 0, 0, effect{}},
 		}},
-		{"errors from one on", []string{"error ENOSPC on write 2+"}, []step{
+		{"persistent errors", []string{"error ENOSPC on write 2+"}, []step{
 			{opWrite, 1, 0, effect{}},
 			{opWrite, 1, 0, effect{errno: syscall.ENOSPC}},
 			{opWrite, 1, 0, effect{errno: syscall.ENOSPC}},
@@ -249,11 +249,11 @@ func TestInject(t *testing.T) {
 			{opWrite, 1, 39 * time.Second, effect{delay: time.Second}},
 			{opWrite, 1, 40 * time.Second, effect{}},
 		}},
-		{"hang ends untold", []string{"hang after 0s"}, []step{
-			{opWrite, 1, 0, effect{delay: HangLimit}},
-			{opWrite, 1, HangLimit, effect{}},
+		{"hang ends by default", []string{"hang after 0s"}, []step{
+			{opWrite, 1, 0, effect{delay: HangTimeout}},
+			{opWrite, 1, HangTimeout, effect{}},
 		}},
-		{"faults act one after the other", []string{"flush 20ms", "lie", "stall 50ms every 100ms"}, []step{
+		{"faults apply in order", []string{"flush 20ms", "drop-flushes", "stall 50ms every 100ms"}, []step{
 			{opFlush, 0, 0, effect{delay: 20 * ms, skip: true}},
 			{opFlush, 0, 40 * ms, effect{delay: 60 * ms, skip: true}},
 		}},
@@ -263,13 +263,13 @@ func TestInject(t *testing.T) {
 			{opWrite, 1, 0, effect{errno: syscall.ENOSPC}},
 			{opRead, 99, 0, effect{}},
 		}},
-		{"readonly refuses changes", []string{"readonly after 1s"}, []step{
+		{"readonly rejects modifications", []string{"readonly after 1s"}, []step{
 			{opWrite, 9, 0, effect{}},
 			{opWrite, 9, time.Second, effect{errno: syscall.EROFS}},
 			{opRename, 0, time.Second, effect{errno: syscall.EROFS}},
 			{opFsync, 0, time.Second, effect{}},
 		}},
-		{"directory fsync does nothing", []string{"fsyncdir nothing"}, []step{
+		{"no-op directory fsync", []string{"fsyncdir nothing"}, []step{
 			{opFsyncDir, 0, 0, effect{skip: true}},
 			{opFsync, 0, 0, effect{}},
 		}},
@@ -290,7 +290,7 @@ func TestInject(t *testing.T) {
 	}
 }
 
-// TestFirstRead: what was read or written before is there.
+// Only blocks that were never read or written are delayed.
 func TestFirstRead(t *testing.T) {
 	const slow = 100 * time.Millisecond
 	c := armAll([]Fault{{spec: firstRead{by: slow}}}, 1)
@@ -299,16 +299,16 @@ func TestFirstRead(t *testing.T) {
 		at    int64
 		delay time.Duration
 	}{
-		{opRead, 0, slow}, {opRead, 4096, 0}, {opRead, loaded - 4096, slow}, {opRead, loaded, 0},
-		{opWrite, 4 * loaded, 0}, {opRead, 4 * loaded, 0}, {opRead, 9 * loaded, slow}, {opFlush, 0, 0},
+		{opRead, 0, slow}, {opRead, 4096, 0}, {opRead, snapshotBlockSize - 4096, slow}, {opRead, snapshotBlockSize, 0},
+		{opWrite, 4 * snapshotBlockSize, 0}, {opRead, 4 * snapshotBlockSize, 0}, {opRead, 9 * snapshotBlockSize, slow}, {opFlush, 0, 0},
 	} {
 		if got := c.inject(operation{op: s.op, bytes: 8192, at: s.at}, 0).delay; got != s.delay {
-			t.Errorf("step %d: %s at %d is delayed by %v, want %v", i, s.op, s.at, got, s.delay)
+			t.Errorf("step %d: delay of %s at %d = %v, want %v", i, s.op, s.at, got, s.delay)
 		}
 	}
 }
 
-func TestLognormalHasItsMedianAndSeed(t *testing.T) {
+func TestLognormalMedianAndSeed(t *testing.T) {
 	faults, err := ParseFaults("flush lognormal 20ms 0.5")
 	if err != nil {
 		t.Fatal(err)
@@ -330,10 +330,10 @@ func TestLognormalHasItsMedianAndSeed(t *testing.T) {
 		t.Errorf("%d of 10,001 delays below the median", below)
 	}
 	if diff := cmp.Diff(draw(7), draw(7)); diff != "" {
-		t.Error("equal seeds give other delays")
+		t.Error("the same seed produced different delays")
 	}
 	if cmp.Equal(draw(7), draw(8)) {
-		t.Error("other seeds give equal delays")
+		t.Error("different seeds produced the same delays")
 	}
 }
 
@@ -342,11 +342,11 @@ func parseFault(text string) (Fault, error) {
 	return faults[0], err
 }
 
-func TestSizePrintsBack(t *testing.T) {
+func TestSizeRoundTrip(t *testing.T) {
 	for _, text := range []string{"1B", "1500B", "64KiB", "20MB", "1GiB", "3TiB"} {
 		s, err := parseSize(text)
 		if err != nil || s.String() != text {
-			t.Errorf("%s: %v, %v", text, s, err)
+			t.Errorf("parseSize(%q) = %v, %v", text, s, err)
 		}
 	}
 }
@@ -367,10 +367,10 @@ func FuzzParseFault(f *testing.F) {
 		}
 		again, err := parseFault(first.String())
 		if err != nil {
-			t.Fatalf("%q prints %q, which is refused: %v", text, first, err)
+			t.Fatalf("%q formats as %q, which does not parse: %v", text, first, err)
 		}
 		if first != again {
-			t.Fatalf("%q prints %q, which is another fault: %q", text, first, again)
+			t.Fatalf("%q formats as %q, which parses as %q", text, first, again)
 		}
 		c := armAll([]Fault{first}, 1)
 		for _, o := range fileOps {

@@ -4,7 +4,7 @@ package faultfs
 
 import "context"
 
-// ServeIfChild does nothing: no process is ever started here.
+// ServeIfChild does nothing on this platform.
 func ServeIfChild() {}
 
 // CanBlock returns ErrUnsupported.
@@ -13,13 +13,13 @@ func CanBlock(string) error { return ErrUnsupported }
 // CanFile returns ErrUnsupported.
 func CanFile() error { return ErrUnsupported }
 
-// TakeDownKilled does nothing: there are no volumes here.
+// TakeDownKilled does nothing on this platform.
 func TakeDownKilled() ([]string, error) { return nil, nil }
 
-// volume has the methods of block and file volumes; none exists here.
+// volume stubs the methods that Block and File share.
 type volume struct{}
 
-// Path returns nothing.
+// Path returns "".
 func (volume) Path() string { return "" }
 
 // SetFaults returns ErrUnsupported.
@@ -31,28 +31,28 @@ func (volume) Counts() (Counts, error) { return Counts{}, ErrUnsupported }
 // Close does nothing.
 func (volume) Close() error { return nil }
 
-// Block is a block volume; none can be made here.
+// Block is a block volume. It requires Linux.
 type Block struct{ volume }
 
 // NewBlock returns ErrUnsupported.
 func NewBlock(context.Context, BlockConfig) (*Block, error) { return nil, ErrUnsupported }
 
-// Device returns nothing.
+// Device returns "".
 func (*Block) Device() string { return "" }
 
 // PowerCut returns ErrUnsupported.
 func (*Block) PowerCut(context.Context) error { return ErrUnsupported }
 
-// File is a file volume; none can be made here.
+// File is a file volume. It requires Linux.
 type File struct{ volume }
 
 // NewFile returns ErrUnsupported.
 func NewFile(context.Context, FileConfig) (*File, error) { return nil, ErrUnsupported }
 
-// Plain is a volume without faults; none can be made here.
+// Plain is a volume without faults. It requires Linux.
 type Plain struct{}
 
-// Path returns nothing.
+// Path returns "".
 func (*Plain) Path() string { return "" }
 
 // Close does nothing.

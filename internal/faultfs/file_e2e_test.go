@@ -16,7 +16,7 @@ import (
 	"storebench/internal/testutil/volumetest"
 )
 
-// fileCalls are system calls on a file volume, each with its own files.
+// fileCalls returns a function for each system call that a file volume can inject faults into.
 func fileCalls(t *testing.T, dir string) map[string]func() error {
 	t.Helper()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -50,7 +50,7 @@ func fileCalls(t *testing.T, dir string) map[string]func() error {
 	}
 }
 
-// callOrder is an order in which each call finds what it needs.
+// callOrder runs fileCalls so that each finds the files it needs.
 var callOrder = []string{"write", "read", "fsync", "fsyncdir", "open", "create", "rename", "unlink"}
 
 func TestFileDelaysByCall(t *testing.T) {
@@ -68,7 +68,7 @@ func TestFileDelaysByCall(t *testing.T) {
 				}
 				took := time.Since(began)
 				if name == slow && took < 100*time.Millisecond {
-					t.Errorf("%s took %v", name, took)
+					t.Errorf("%s took %v, want at least 100ms", name, took)
 				}
 			}
 		})
@@ -88,7 +88,7 @@ func TestFileErrorsByCall(t *testing.T) {
 				if want := name == bad; errors.Is(err, syscall.EIO) != want {
 					t.Errorf("%s returned %v", name, err)
 				}
-				if name == bad { // the fault strikes once; then it works
+				if name == bad { // the fault fires only once
 					err = calls[name]()
 				}
 				if err != nil {
@@ -131,7 +131,7 @@ func TestFileReadOnly(t *testing.T) {
 		"truncate": func() error { return os.Truncate(path, 9) },
 	} {
 		if err := do(); !errors.Is(err, syscall.EROFS) {
-			t.Errorf("%s returned %v", name, err)
+			t.Errorf("%s = %v, want EROFS", name, err)
 		}
 	}
 	if _, err := os.ReadFile(path); err != nil {
@@ -154,7 +154,7 @@ func TestFileSyncedWritesCountOnce(t *testing.T) {
 					}
 				}
 				if c := counts(t, v).Sub(before); c.Writes != 10 || c.Flushes != 10 {
-					t.Errorf("counted %+v", c)
+					t.Errorf("Counts() = %+v, want 10 writes and 10 flushes", c)
 				}
 			})
 		}
@@ -171,15 +171,15 @@ func TestFileDirectoryFsync(t *testing.T) {
 	if err := d.Sync(); err != nil {
 		t.Error(err)
 	}
-	if c := counts(t, v); c.DirFlushes != 1 || c.Flushes != 0 {
-		t.Errorf("counted %+v", c)
+	if c := counts(t, v); c.DirSyncs != 1 || c.Flushes != 0 {
+		t.Errorf("Counts() = %+v, want 1 directory sync and no flushes", c)
 	}
 	if _, err := d.ReadDir(-1); err != nil {
 		t.Errorf("read the directory: %v", err)
 	}
 }
 
-// The files really lie in the backing directory.
+// Files are stored in the backing directory.
 func TestFileBacking(t *testing.T) {
 	backing := t.TempDir()
 	v := volumetest.File(t, faultfs.FileConfig{Backing: backing})
@@ -191,27 +191,27 @@ func TestFileBacking(t *testing.T) {
 	}
 	got, err := os.ReadFile(filepath.Join(backing, "a", "b", "f"))
 	if err != nil || string(got) != "hello" {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("backing file = %q, %v; want hello", got, err)
 	}
-	// A tree below must have the faults too.
+	// Faults also apply in subdirectories.
 	if err := v.SetFaults(volumetest.Faults(t, "error EIO on unlink")...); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(filepath.Join(v.Path(), "a", "b", "f")); !errors.Is(err, syscall.EIO) {
-		t.Errorf("unlink below returned %v", err)
+		t.Errorf("unlink in a subdirectory = %v, want EIO", err)
 	}
 }
 
-func TestNewFileRefuses(t *testing.T) {
+func TestNewFileErrors(t *testing.T) {
 	volumetest.Require(t, "fuse", faultfs.CanFile())
 	dir := t.TempDir()
 	for name, config := range map[string]faultfs.FileConfig{
-		"no backing":              {Backing: filepath.Join(dir, "missing")},
-		"fault of a block volume": {Backing: dir, Faults: volumetest.Faults(t, "lie")},
-		"no mount point":          {Backing: dir, Dir: filepath.Join(dir, "missing")},
+		"no backing":         {Backing: filepath.Join(dir, "missing")},
+		"block volume fault": {Backing: dir, Faults: volumetest.Faults(t, "drop-flushes")},
+		"no mount point":     {Backing: dir, Dir: filepath.Join(dir, "missing")},
 	} {
 		if v, err := faultfs.NewFile(t.Context(), config); err == nil {
-			t.Errorf("%s: accepted, %v", name, v.Close())
+			t.Errorf("%s: NewFile succeeded, want error; Close: %v", name, v.Close())
 		}
 	}
 }

@@ -8,17 +8,16 @@ import (
 	"path/filepath"
 )
 
-// File is a mounted file volume. Its methods may run concurrently.
+// File is a mounted file volume. It is safe for concurrent use.
 type File struct{ volume }
 
-// NewFile mounts the backing directory with faults. Without an error the
-// caller must Close it; should the program die first, the volume is taken
-// down all the same.
+// NewFile mounts a FUSE loopback of config.Backing. The caller must Close it. If the process dies
+// first, the supervisor tears the volume down.
 func NewFile(ctx context.Context, config FileConfig) (*File, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
-	if _, err := texts(config.Faults, fileKind); err != nil {
+	if _, err := encodeFaults(config.Faults, fileKind); err != nil {
 		return nil, err
 	}
 	backing, err := filepath.Abs(config.Backing)
@@ -39,8 +38,8 @@ func NewFile(ctx context.Context, config FileConfig) (*File, error) {
 }
 
 func (f *File) setUp(config FileConfig, backing string) error {
-	m := mountCall{Kind: fileKind, Backing: backing, Uncached: config.Uncached}
-	if err := f.mountFUSE(f.on, m); err != nil {
+	m := mountRequest{Kind: fileKind, Backing: backing, Uncached: config.Uncached}
+	if err := f.mountFUSE(f.target, m); err != nil {
 		return err
 	}
 	return f.SetFaults(config.Faults...)

@@ -11,36 +11,35 @@ import (
 	"storebench/results/measure"
 )
 
-// operation is what a fault looks at.
+// operation describes an I/O request to an injector.
 type operation struct {
 	op    op
 	bytes int64
-	at    int64 // where on the disk; 0 on a file volume
+	at    int64 // disk offset; 0 on a file volume
 }
 
 // effect is what a fault does to one operation.
 type effect struct {
 	delay time.Duration
-	burn  time.Duration // of CPU time, which the server uses
-	errno syscall.Errno // answered when the delay is over
-	skip  bool          // acknowledged, not done
+	cpu   time.Duration // CPU time that the server spends
+	errno syscall.Errno // returned after the delay
+	skip  bool          // acknowledge without performing the operation
 }
 
-// injector is a fault at work. It decides and does not wait, so that it can be
-// tested without a clock; the caller holds a lock over it.
+// injector is an active fault. It computes effects but never sleeps, so it can be tested without a
+// clock. Callers must serialize calls.
 type injector interface {
-	// inject decides on one operation that begins at now, counted from when
-	// the fault was armed.
+	// inject returns the effect on an operation that starts at now, the time since the fault was
+	// armed.
 	inject(o operation, now time.Duration) effect
 }
 
-// injectorFunc is an injector without a state, or with it in a closure.
+// injectorFunc adapts a function to the injector interface.
 type injectorFunc func(operation, time.Duration) effect
 
 func (f injectorFunc) inject(o operation, now time.Duration) effect { return f(o, now) }
 
-// chain asks injectors one after the other, each at the time when the one
-// before lets the operation go.
+// chain applies injectors in order. Each sees the operation after the delays of the previous ones.
 type chain []injector
 
 func (c chain) inject(o operation, now time.Duration) effect {
@@ -48,16 +47,17 @@ func (c chain) inject(o operation, now time.Duration) effect {
 	for _, i := range c {
 		e := i.inject(o, now+sum.delay)
 		sum.delay += e.delay
-		sum.burn += e.burn
+		sum.cpu += e.cpu
 		sum.skip = sum.skip || e.skip
 		if sum.errno == 0 {
 			sum.errno = e.errno
 		}
 	}
-	sum.delay, sum.burn = min(sum.delay, MaxDelay), min(sum.burn, MaxDelay)
+	sum.delay, sum.cpu = min(sum.delay, MaxDelay), min(sum.cpu, MaxDelay)
 	return sum
 }
 
+// armAll starts the faults, each with its own random source derived from seed.
 func armAll(faults []Fault, seed uint64) chain {
 	c := make(chain, 0, len(faults))
 	for n, f := range faults {
@@ -66,15 +66,15 @@ func armAll(faults []Fault, seed uint64) chain {
 	return c
 }
 
-// delay makes an operation take longer, by a fixed time or, with a sigma, by a
-// lognormal one of which by is the median.
+// delay is a fault that adds latency to one type of operation: by, or if sigma is set, a lognormal
+// value with median by.
 type delay struct {
 	on    op
 	by    time.Duration
 	sigma float64
 }
 
-func (d delay) suits(k kind) bool { return d.on.suits(k) }
+func (d delay) appliesTo(k kind) bool { return d.on.appliesTo(k) }
 
 func (d delay) String() string {
 	if d.sigma == 0 {
@@ -86,7 +86,7 @@ func (d delay) String() string {
 func (d delay) arm(rng *rand.Rand) injector {
 	return injectorFunc(func(o operation, _ time.Duration) effect {
 		switch {
-		case !d.on.covers(o.op):
+		case !d.on.matches(o.op):
 			return effect{}
 		case d.sigma == 0:
 			return effect{delay: d.by}
@@ -96,30 +96,31 @@ func (d delay) arm(rng *rand.Rand) injector {
 	})
 }
 
-// toil makes an operation cost the server CPU time, as one that encrypts or compresses takes.
-type toil struct {
+// cpuCost is a fault that spends CPU time on each operation, as an encrypting or compressing volume
+// does.
+type cpuCost struct {
 	on op
 	by time.Duration
 }
 
-func (t toil) suits(k kind) bool { return t.on.suits(k) }
+func (t cpuCost) appliesTo(k kind) bool { return t.on.appliesTo(k) }
 
-func (t toil) String() string { return fmt.Sprintf("%s burn %v", t.on, t.by) }
+func (t cpuCost) String() string { return fmt.Sprintf("%s cpu %v", t.on, t.by) }
 
-func (t toil) arm(*rand.Rand) injector {
+func (t cpuCost) arm(*rand.Rand) injector {
 	return injectorFunc(func(o operation, _ time.Duration) effect {
-		if !t.on.covers(o.op) {
+		if !t.on.matches(o.op) {
 			return effect{}
 		}
-		return effect{burn: t.by}
+		return effect{cpu: t.by}
 	})
 }
 
-// stall holds every operation back for the last part of each period. A period
-// begins healthy so that a volume can be set up before the first stall.
+// stall is a fault that blocks all I/O for the last part of each period. Periods start healthy so
+// that a volume can be set up before the first stall.
 type stall struct{ length, period time.Duration }
 
-func (stall) suits(kind) bool { return true }
+func (stall) appliesTo(kind) bool { return true }
 
 func (s stall) String() string { return fmt.Sprintf("stall %v every %v", s.length, s.period) }
 
@@ -133,20 +134,20 @@ func (s stall) arm(*rand.Rand) injector {
 	})
 }
 
-// spell is a fault that is there in the last part of each period only. Its own time does not
-// count from the spell's beginning.
-type spell struct {
+// periodic applies another fault during the last part of each period. That fault's clock does not
+// restart with each period.
+type periodic struct {
 	length, period time.Duration
 	then           spec
 }
 
-func (s spell) suits(k kind) bool { return s.then.suits(k) }
+func (s periodic) appliesTo(k kind) bool { return s.then.appliesTo(k) }
 
-func (s spell) String() string {
-	return fmt.Sprintf("spell %v every %v then %v", s.length, s.period, s.then)
+func (s periodic) String() string {
+	return fmt.Sprintf("during %v every %v then %v", s.length, s.period, s.then)
 }
 
-func (s spell) arm(rng *rand.Rand) injector {
+func (s periodic) arm(rng *rand.Rand) injector {
 	then := s.then.arm(rng)
 	return injectorFunc(func(o operation, now time.Duration) effect {
 		if now%s.period < s.period-s.length {
@@ -156,43 +157,43 @@ func (s spell) arm(rng *rand.Rand) injector {
 	})
 }
 
-// firstRead makes the first read of each piece of the disk take longer, as on a cloud volume that
-// loads what was in its snapshot only when somebody asks for it.
+// firstRead is a fault that delays the first read of each block, as on a cloud volume that loads
+// its snapshot lazily.
 type firstRead struct{ by time.Duration }
 
-// loaded is how much such a volume loads at a time: 512 KiB of a snapshot of EBS.
-const loaded = 512 << 10
+// snapshotBlockSize is the unit in which firstRead loads data: the block size of an EBS snapshot.
+const snapshotBlockSize = 512 << 10
 
-func (firstRead) suits(k kind) bool { return k == blockKind }
+func (firstRead) appliesTo(k kind) bool { return k == blockKind }
 
 func (f firstRead) String() string { return fmt.Sprintf("first read %v", f.by) }
 
 func (f firstRead) arm(*rand.Rand) injector {
-	there := map[int64]bool{}
+	fetched := map[int64]bool{}
 	return injectorFunc(func(o operation, _ time.Duration) (e effect) {
 		if o.op != opRead && o.op != opWrite {
 			return e
 		}
-		for piece := o.at / loaded; piece*loaded < o.at+o.bytes; piece++ {
-			if o.op == opRead && !there[piece] {
+		for block := o.at / snapshotBlockSize; block*snapshotBlockSize < o.at+o.bytes; block++ {
+			if o.op == opRead && !fetched[block] {
 				e.delay = f.by
 			}
-			there[piece] = true
+			fetched[block] = true
 		}
 		return e
 	})
 }
 
-// credit is a fault that begins once so many reads and writes, or bytes of them, were
-// let through, and stays: the fast part of a flash drive that is full, or a burst credit
-// that nothing refills. Another fault's time counts from when it begins.
+// credit applies another fault permanently after an amount of operations or bytes, like an SSD
+// whose write cache has filled or a burst credit that does not refill. That fault's clock starts
+// when the credit runs out.
 type credit struct {
 	bytes  bool
 	amount int64
 	then   spec
 }
 
-func (c credit) suits(k kind) bool { return c.then.suits(k) }
+func (c credit) appliesTo(k kind) bool { return c.then.appliesTo(k) }
 
 func (c credit) String() string {
 	amount := strconv.FormatInt(c.amount, 10)
@@ -203,7 +204,7 @@ func (c credit) String() string {
 }
 
 func (c credit) arm(rng *rand.Rand) injector {
-	then, left, begun := c.then.arm(rng), c.amount, time.Duration(-1)
+	then, left, start := c.then.arm(rng), c.amount, time.Duration(-1)
 	return injectorFunc(func(o operation, now time.Duration) effect {
 		if left > 0 {
 			switch {
@@ -215,14 +216,15 @@ func (c credit) arm(rng *rand.Rand) injector {
 			}
 			return effect{}
 		}
-		if begun < 0 {
-			begun = now
+		if start < 0 {
+			start = now
 		}
-		return then.inject(o, now-begun)
+		return then.inject(o, now-start)
 	})
 }
 
-// failure answers with an error: to the from-th operation, or from there on.
+// failure is a fault that fails operation number from, and if onwards is set all later ones, with
+// the errno of the given name.
 type failure struct {
 	name    string
 	on      op
@@ -230,7 +232,7 @@ type failure struct {
 	onwards bool
 }
 
-func (f failure) suits(k kind) bool { return f.on.suits(k) }
+func (f failure) appliesTo(k kind) bool { return f.on.appliesTo(k) }
 
 func (f failure) String() string {
 	text := fmt.Sprintf("error %s on %s", f.name, f.on)
@@ -246,7 +248,7 @@ func (f failure) String() string {
 func (f failure) arm(*rand.Rand) injector {
 	errno, seen := errnos[f.name], int64(0)
 	return injectorFunc(func(o operation, _ time.Duration) effect {
-		if !f.on.covers(o.op) {
+		if !f.on.matches(o.op) {
 			return effect{}
 		}
 		seen++
@@ -257,13 +259,13 @@ func (f failure) arm(*rand.Rand) injector {
 	})
 }
 
-// hang holds every operation that begins in one span of time until its end.
+// hang is a fault that blocks all I/O once, for the given length of time.
 type hang struct{ after, length time.Duration }
 
-func (hang) suits(kind) bool { return true }
+func (hang) appliesTo(kind) bool { return true }
 
 func (h hang) String() string {
-	if h.length == HangLimit {
+	if h.length == HangTimeout {
 		return fmt.Sprintf("hang after %v", h.after)
 	}
 	return fmt.Sprintf("hang after %v for %v", h.after, h.length)
@@ -278,15 +280,14 @@ func (h hang) arm(*rand.Rand) injector {
 	})
 }
 
-// skip acknowledges an operation that was not done: a flush (a lying cache) or
-// the fsync of a directory.
+// skip is a fault that acknowledges a cache flush or a directory fsync without performing it.
 type skip struct{ on op }
 
-func (s skip) suits(k kind) bool { return (s.on == opFlush) == (k == blockKind) }
+func (s skip) appliesTo(k kind) bool { return (s.on == opFlush) == (k == blockKind) }
 
 func (s skip) String() string {
 	if s.on == opFlush {
-		return "lie"
+		return "drop-flushes"
 	}
 	return string(s.on) + " nothing"
 }
@@ -295,11 +296,11 @@ func (s skip) arm(*rand.Rand) injector {
 	return injectorFunc(func(o operation, _ time.Duration) effect { return effect{skip: o.op == s.on} })
 }
 
-// full refuses writes once so many bytes were written. Deleting files does not
-// make room again.
+// full is a fault that fails writes with ENOSPC after a number of bytes. Deleting files frees no
+// space.
 type full struct{ after measure.Size }
 
-func (full) suits(k kind) bool { return k == fileKind }
+func (full) appliesTo(k kind) bool { return k == fileKind }
 
 func (f full) String() string { return fmt.Sprintf("full after %v", f.after) }
 
@@ -318,11 +319,11 @@ func (f full) arm(*rand.Rand) injector {
 	})
 }
 
-// readOnly refuses every change, as a file system does that has found an
-// error and no longer trusts itself.
+// readOnly is a fault that fails all modifications with EROFS, like a file system that was
+// remounted read-only after an error.
 type readOnly struct{ after time.Duration }
 
-func (readOnly) suits(k kind) bool { return k == fileKind }
+func (readOnly) appliesTo(k kind) bool { return k == fileKind }
 
 func (r readOnly) String() string {
 	if r.after == 0 {

@@ -10,72 +10,73 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// gate is what every operation of a server passes: it applies the faults,
-// counts, and lets all that waits go when the faults change.
-type gate struct {
-	mu        sync.Mutex
-	injectors chain
-	armed     time.Time
-	released  chan struct{} // closed when the waits of the faults so far are void
-	paused    bool          // faults are off and keep their state
-	dead      bool          // the power is cut: everything fails
-	counts    Counts
+// interceptor applies the current faults to every operation of a FUSE server, and counts the
+// operations.
+type interceptor struct {
+	mu         sync.Mutex
+	injectors  chain
+	armed      time.Time
+	released   chan struct{} // closed to wake delayed operations
+	paused     bool          // faults are disabled but keep their state
+	poweredOff bool          // every operation fails
+	counts     Counts
 }
 
-func newGate() *gate {
-	return &gate{released: make(chan struct{}), armed: time.Now(), paused: true}
+func newInterceptor() *interceptor {
+	return &interceptor{released: make(chan struct{}), armed: time.Now(), paused: true}
 }
 
-// set replaces the faults; what waits for the old ones goes on at once.
-func (g *gate) set(faults []Fault, seed uint64) {
+// set replaces the faults and wakes the operations that the old ones delayed.
+func (g *interceptor) set(faults []Fault, seed uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.injectors, g.armed = armAll(faults, seed), time.Now()
 	g.release()
 }
 
-// pause turns the faults off or on again, with the state they had.
-func (g *gate) pause(on bool) {
+// pause disables or re-enables the faults without resetting their state.
+func (g *interceptor) pause(on bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.paused = on
 	g.release()
 }
 
-// die makes every operation fail, also those that wait, until it is called
-// with false.
-func (g *gate) die(dead bool) {
+// setPowerOff sets whether all operations, including delayed ones, fail with EIO.
+func (g *interceptor) setPowerOff(poweredOff bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.dead = dead
+	g.poweredOff = poweredOff
 	g.release()
 }
 
-func (g *gate) release() {
+// release wakes all delayed operations. The caller holds mu.
+func (g *interceptor) release() {
 	close(g.released)
 	g.released = make(chan struct{})
 }
 
-func (g *gate) counted() Counts {
+// snapshot returns a copy of the counters.
+func (g *interceptor) snapshot() Counts {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.counts
 }
 
-// errSkip says that an operation is to be acknowledged and not done.
-var errSkip = errors.New("acknowledge and do nothing")
+// errSkip means that an operation must be acknowledged without being performed.
+var errSkip = errors.New("operation skipped")
 
-// pass waits as long as the faults say and returns nil when the operation is
-// to be done, errSkip, or the errno to answer.
-func (g *gate) pass(o operation) error {
+// intercept delays an operation as the faults require. It returns nil if the caller should perform
+// it, errSkip, or the injected errno.
+func (g *interceptor) intercept(o operation) error {
 	began := time.Now()
 	e, released := g.decide(o, began)
 	wait(began.Add(e.delay), released)
-	burn(e.burn, released)
+	spin(e.cpu, released)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
-	case g.dead:
+	case g.poweredOff:
 		g.counts.Errors++
 		return syscall.EIO
 	case e.errno != 0:
@@ -89,10 +90,11 @@ func (g *gate) pass(o operation) error {
 	return nil
 }
 
-func (g *gate) decide(o operation, at time.Time) (effect, <-chan struct{}) {
+// decide returns the effect of the faults on o, and a channel whose closing cancels the delay.
+func (g *interceptor) decide(o operation, at time.Time) (effect, <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.paused || g.dead {
+	if g.paused || g.poweredOff {
 		return effect{}, g.released
 	}
 	return g.injectors.inject(o, at.Sub(g.armed)), g.released
@@ -109,18 +111,18 @@ func (c *Counts) add(o operation) {
 	case opFlush, opFsync:
 		c.Flushes++
 	case opFsyncDir:
-		c.DirFlushes++
+		c.DirSyncs++
 	}
 }
 
-// coarse is the part of a wait that is left to the kernel's precise sleep: a
-// Go timer may be a millisecond late.
-const coarse = 3 * time.Millisecond
+// preciseSleep is the final part of a wait, which uses clock_nanosleep because a Go timer can fire
+// a millisecond late.
+const preciseSleep = 3 * time.Millisecond
 
 // wait returns at the given time, or soon after released is closed.
 func wait(until time.Time, released <-chan struct{}) {
-	if d := time.Until(until); d > coarse {
-		timer := time.NewTimer(d - coarse)
+	if d := time.Until(until); d > preciseSleep {
+		timer := time.NewTimer(d - preciseSleep)
 		defer timer.Stop()
 		select {
 		case <-timer.C:
@@ -131,8 +133,8 @@ func wait(until time.Time, released <-chan struct{}) {
 	sleepUntil(until)
 }
 
-// burn uses so much CPU time, or ends soon after released is closed.
-func burn(d time.Duration, released <-chan struct{}) {
+// spin consumes d of CPU time, or returns early when released is closed.
+func spin(d time.Duration, released <-chan struct{}) {
 	if d <= 0 {
 		return
 	}
@@ -147,15 +149,15 @@ func burn(d time.Duration, released <-chan struct{}) {
 	}
 }
 
-// threadTime is the CPU time of this thread.
+// threadTime returns the CPU time used by the calling thread.
 func threadTime() time.Duration {
 	var used unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &used) // every kernel has this clock
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &used) // always supported
 	return time.Duration(used.Nano())
 }
 
-// sleepUntil sleeps in the kernel. Its end is absolute, so that a signal (Go
-// preempts by signals) only makes it start again.
+// sleepUntil sleeps with clock_nanosleep. The deadline is absolute, so that the call can be
+// restarted after Go's preemption signals.
 func sleepUntil(until time.Time) {
 	d := time.Until(until)
 	if d <= 0 {

@@ -13,12 +13,12 @@ import (
 
 const loopControl = "/dev/loop-control"
 
-// attachTries bounds how often another program may snatch a free loop device
-// away between asking for its number and taking it.
+// attachTries limits the retries when another process claims a free loop device before we configure
+// it.
 const attachTries = 100
 
-// attach puts a free loop device over the file. The device goes by itself when
-// it is closed and nothing is mounted from it; the caller closes it.
+// attach attaches a free loop device to the backing file. The caller must close the device, which
+// detaches automatically once it is closed and unmounted.
 func attach(ctx context.Context, backing *os.File) (*os.File, error) {
 	control, err := os.OpenFile(loopControl, os.O_RDWR, 0)
 	if err != nil {
@@ -34,9 +34,11 @@ func attach(ctx context.Context, backing *os.File) (*os.File, error) {
 			return device, err
 		}
 	}
-	return nil, errors.New("no free loop device: others take each before we can")
+	return nil, errors.New("no free loop device: other processes keep claiming them")
 }
 
+// attachFree makes one attempt at attach. It returns EBUSY if another process claimed the device
+// first.
 func attachFree(control, backing *os.File) (*os.File, error) {
 	n, err := unix.IoctlRetInt(int(control.Fd()), unix.LOOP_CTL_GET_FREE)
 	if err != nil {
@@ -57,18 +59,18 @@ func attachFree(control, backing *os.File) (*os.File, error) {
 	return device, nil
 }
 
-// liesOver says whether the loop device lies over the disk, whatever the directories above that
-// are called by now.
-func liesOver(loop, disk string) bool {
+// isBackedBy reports whether the loop device's backing file is disk, a relative path, so that
+// renaming its ancestors has no effect.
+func isBackedBy(loop, disk string) bool {
 	name, err := os.ReadFile(filepath.Join("/sys/block", loop, "loop/backing_file"))
 	return err == nil && strings.Contains(string(name), "/"+disk)
 }
 
-// waitDetached waits until the loop device no longer lies over the disk. btrfs lets go of its device some
-// time after the unmount, on a busy machine after seconds.
+// waitDetached waits until the loop device is detached from disk. btrfs releases its device
+// asynchronously, on a busy machine seconds after the unmount.
 func waitDetached(loop, disk string) error {
-	if waitFor(unmountLimit, func() bool { return !liesOver(loop, disk) }) {
+	if waitFor(unmountTimeout, func() bool { return !isBackedBy(loop, disk) }) {
 		return nil
 	}
-	return fmt.Errorf("%w: close what is open on the volume, which still uses %s", unix.EBUSY, loop)
+	return fmt.Errorf("%w: %s is still in use: close all files on the volume", unix.EBUSY, loop)
 }

@@ -13,22 +13,21 @@ import (
 	"storebench/internal/testutil/volumetest"
 )
 
-// victimEnv makes the test binary a program that makes a volume and waits to
-// be killed.
-const victimEnv = "SLOWVOLUME_TEST_VICTIM"
+// victimEnv makes the test binary create a volume and wait to be killed.
+const victimEnv = "FAULTFS_TEST_VICTIM"
 
 func TestMain(m *testing.M) {
 	faultfs.ServeIfChild()
 	if what := os.Getenv(victimEnv); what != "" {
-		fmt.Println(beVictim(what))
+		fmt.Println(runVictim(what))
 		select {} // until killed
 	}
 	os.Exit(volumetest.Run(m.Run))
 }
 
-// eventually asks again until there is no error. It waits for processes that
-// are nobody's children any more, which nothing can wait for otherwise.
-func eventually(t *testing.T, ask func() error) {
+// eventually polls check until it returns nil, and fails the test after a minute. Orphaned
+// processes cannot be waited for in any other way.
+func eventually(t *testing.T, check func() error) {
 	t.Helper()
 	const limit = time.Minute
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -36,7 +35,7 @@ func eventually(t *testing.T, ask func() error) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		err := ask()
+		err := check()
 		if err == nil {
 			return
 		}

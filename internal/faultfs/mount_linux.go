@@ -12,20 +12,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// place is a directory to mount on. It is held open: others may be able to change its path, and
-// nothing is mounted on what they put there.
-type place struct {
+// mountPoint is a directory to mount on. It is held open so that another user cannot redirect the
+// mount by replacing its path.
+type mountPoint struct {
 	dir  *os.File
-	path string // when it was opened
+	path string // at the time it was opened
 }
 
-// openPlace opens an existing directory, on which nothing is mounted.
-func openPlace(path string) (*place, error) {
-	return hold(os.OpenFile(path, unix.O_PATH|unix.O_DIRECTORY, 0))
+// openMountPoint opens an existing directory on which nothing is mounted.
+func openMountPoint(path string) (*mountPoint, error) {
+	return newMountPoint(os.OpenFile(path, unix.O_PATH|unix.O_DIRECTORY, 0))
 }
 
-// newPlace makes a temporary directory whose name nobody can guess.
-func newPlace(prefix string) (*place, error) {
+// tempMountPoint creates and opens a temporary directory with an unguessable name.
+func tempMountPoint(prefix string) (*mountPoint, error) {
 	temp, err := os.OpenRoot(os.TempDir())
 	if err != nil {
 		return nil, err
@@ -35,21 +35,23 @@ func newPlace(prefix string) (*place, error) {
 	if err := temp.Mkdir(name, 0o700); err != nil {
 		return nil, err
 	}
-	return hold(temp.OpenFile(name, unix.O_PATH|unix.O_DIRECTORY, 0))
+	return newMountPoint(temp.OpenFile(name, unix.O_PATH|unix.O_DIRECTORY, 0))
 }
 
-func hold(dir *os.File, err error) (*place, error) {
+// newMountPoint wraps the result of opening a directory. It fails if something is already mounted
+// there.
+func newMountPoint(dir *os.File, err error) (*mountPoint, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mount point: %w", err)
 	}
-	p := &place{dir: dir}
-	p.path, err = os.Readlink(through(dir))
-	var is unix.Statx_t
-	if err == nil { // of the mount alone: its file system may hang
-		err = unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, 0, &is)
+	p := &mountPoint{dir: dir}
+	p.path, err = os.Readlink(procPath(dir))
+	var stat unix.Statx_t
+	if err == nil { // request no attributes: the file system may be hung
+		err = unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, 0, &stat)
 	}
-	if err == nil && is.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 {
-		err = fmt.Errorf("mount point %s has something mounted already", p.path)
+	if err == nil && stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 {
+		err = fmt.Errorf("%s is already a mount point", p.path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, dir.Close())
@@ -57,42 +59,43 @@ func hold(dir *os.File, err error) (*place, error) {
 	return p, nil
 }
 
-// mount mounts a file system there.
-func (p *place) mount(source, fs, options string) error {
-	if err := unix.Mount(source, through(p.dir), fs, 0, options); err != nil {
+// mount mounts a file system of type fs on the directory.
+func (p *mountPoint) mount(source, fs, options string) error {
+	if err := unix.Mount(source, procPath(p.dir), fs, 0, options); err != nil {
 		return fmt.Errorf("mount %s with options %q on %s: %w", fs, options, p.path, err)
 	}
 	return nil
 }
 
-// through is a path to an open file that leads there whatever its own path has become.
-func through(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }
+// procPath returns the /proc path of an open file, which stays valid if the file is renamed.
+func procPath(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }
 
-// mountsOf returns what root has mounted from a source, the last one first. A mount is known by
-// its source, as others may change its path.
+// mountsOf returns root's mounts of source, newest first. Mounts are identified by source because
+// other users may be able to change their paths.
 func mountsOf(source string) ([]*mountinfo.Info, error) {
 	mounts, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) {
-		return m.Source != source || !byRoot(m), false
+		return m.Source != source || !mountedByRoot(m), false
 	})
 	slices.Reverse(mounts)
 	return mounts, err
 }
 
-// byRoot is false for a FUSE file system of another user, who may name any source.
-func byRoot(m *mountinfo.Info) bool {
+// mountedByRoot reports whether m is not another user's FUSE mount, whose source can be forged.
+func mountedByRoot(m *mountinfo.Info) bool {
 	return !strings.HasPrefix(m.FSType, "fuse") || slices.Contains(strings.Split(m.VFSOptions, ","), "user_id=0")
 }
 
-// openRoot opens the top directory of a mount, as a place alone.
+// openRoot opens the root directory of a mount with O_PATH, and verifies that it belongs to that
+// mount.
 func openRoot(m *mountinfo.Info) (*os.File, error) {
 	root, err := os.OpenFile(m.Mountpoint, unix.O_PATH|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return nil, err
 	}
-	// Asked of the kernel: a file system that has given up answers nothing any more.
+	// Use fdinfo, because stat fails on a file system that has shut down.
 	info, err := os.ReadFile(fmt.Sprintf("/proc/self/fdinfo/%d", root.Fd()))
 	if err == nil && !strings.Contains(string(info), fmt.Sprintf("mnt_id:\t%d\n", m.ID)) {
-		err = fmt.Errorf("%s is no longer where %s is mounted, or something else is mounted over it", m.Mountpoint, m.Source)
+		err = fmt.Errorf("%s is no longer the mount point of %s, or is hidden by another mount", m.Mountpoint, m.Source)
 	}
 	if err != nil {
 		return nil, errors.Join(err, root.Close())
@@ -100,15 +103,16 @@ func openRoot(m *mountinfo.Info) (*os.File, error) {
 	return root, nil
 }
 
-// unused returns EBUSY while somebody uses what is mounted from a source. Who was killed has a moment
-// to be gone.
-func unused(source string) error {
+// checkNotBusy returns EBUSY if a mount of source is in use. It retries briefly so that killed
+// processes can exit.
+func checkNotBusy(source string) error {
 	var err error
-	waitFor(busyLimit, func() bool {
+	waitFor(busyTimeout, func() bool {
 		var mounts []*mountinfo.Info
 		mounts, err = mountsOf(source)
 		for _, m := range mounts {
-			// The first call with this flag only asks. It goes by the path, since an open file would be a use.
+			// The first MNT_EXPIRE only marks an idle mount. It needs the path, since an open descriptor
+			// would make the mount busy.
 			if used := unix.Unmount(m.Mountpoint, unix.MNT_EXPIRE|unix.UMOUNT_NOFOLLOW); !errors.Is(used, unix.EAGAIN) {
 				err = errors.Join(err, used)
 			}
@@ -118,10 +122,10 @@ func unused(source string) error {
 	return err
 }
 
-// detach unmounts what is mounted from a source. Who still uses it keeps it, out of sight.
+// detach lazily unmounts all mounts of source (MNT_DETACH).
 func detach(source string) error {
 	var err error
-	waitFor(busyLimit, func() bool { // again when a path was changed meanwhile
+	waitFor(busyTimeout, func() bool { // retry if a path changed concurrently
 		var mounts []*mountinfo.Info
 		mounts, err = mountsOf(source)
 		for _, m := range mounts {
@@ -132,10 +136,12 @@ func detach(source string) error {
 	return err
 }
 
+// detachOne lazily unmounts m through a descriptor, so that a changed path cannot redirect the
+// unmount.
 func detachOne(m *mountinfo.Info) error {
 	root, err := openRoot(m)
 	if err != nil {
 		return err
 	}
-	return errors.Join(unix.Unmount(through(root), unix.MNT_DETACH), root.Close())
+	return errors.Join(unix.Unmount(procPath(root), unix.MNT_DETACH), root.Close())
 }

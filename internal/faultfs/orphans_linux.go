@@ -12,85 +12,84 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fsPrefix and the number of its keeper's process are the name of a FUSE file system.
+// fsPrefix, followed by the supervisor's PID, is the mount source of a volume.
 const fsPrefix = "faultfs-"
 
-// diskPrefix and the same number begin the names of the temporary directories that the disks of
-// block volumes are mounted on.
+// diskPrefix, followed by the supervisor's PID, starts the name of the temporary directory on which
+// a block volume's FUSE file system is mounted.
 const diskPrefix = "faultfs-disk-"
 
-// TakeDownKilled takes down the volumes whose program, keeper and server were killed at the same
-// time, as when a container is ended, and returns where they were mounted. Their data went with
-// the server's memory.
-func TakeDownKilled() (were []string, err error) {
+// TakeDownKilled tears down volumes whose parent, supervisor and server were all killed, as when a
+// container is stopped. It returns their mount points.
+func TakeDownKilled() (removed []string, err error) {
 	if os.Geteuid() != 0 {
-		return nil, nil // only root makes volumes
+		return nil, nil // only root can create volumes
 	}
 	mounts, err := mountinfo.GetMounts(nil)
 	if err != nil {
-		return nil, fmt.Errorf("look for volumes of killed programs: %w", err)
+		return nil, fmt.Errorf("find orphaned volumes: %w", err)
 	}
 	for _, m := range mounts {
-		if !abandoned(m) {
+		if !isOrphaned(m) {
 			continue
 		}
-		p, where := planOf(m)
-		were = append(were, where)
+		p, path := recoverPlan(m)
+		removed = append(removed, path)
 		err = errors.Join(err, p.teardown())
 	}
-	removeUnused()
-	return were, err
+	removeOrphanedDirs()
+	return removed, err
 }
 
-// abandoned says whether a mount is that of a volume that nobody serves and nobody takes down.
-func abandoned(m *mountinfo.Info) bool {
+// isOrphaned reports whether m is a volume whose server and supervisor have both exited.
+func isOrphaned(m *mountinfo.Info) bool {
 	number, ours := strings.CutPrefix(m.Source, fsPrefix)
-	keeper, err := strconv.Atoi(number)
-	if !ours || err != nil || m.FSType != "fuse.faultfs" || !byRoot(m) || runsAs(keeper, keeperName) {
+	pid, err := strconv.Atoi(number)
+	if !ours || err != nil || m.FSType != "fuse.faultfs" || !mountedByRoot(m) || hasProcessName(pid, supervisorName) {
 		return false
 	}
 	return errors.Is(unix.Statfs(m.Mountpoint, &unix.Statfs_t{}), unix.ENOTCONN)
 }
 
-// planOf finds out what stands on the FUSE file system of a volume, and where that is mounted, or
-// its disk when it was killed before it was.
-func planOf(m *mountinfo.Info) (p plan, where string) {
-	p, where = plan{Source: m.Source, Minor: m.Minor}, m.Mountpoint
-	below := filepath.Base(where)
+// recoverPlan reconstructs the teardown plan of a volume from its FUSE mount. It also returns the
+// volume's mount point, or that of m if no file system was mounted yet.
+func recoverPlan(m *mountinfo.Info) (p teardownPlan, path string) {
+	p, path = teardownPlan{Source: m.Source, Minor: m.Minor}, m.Mountpoint
+	below := filepath.Base(path)
 	if !strings.HasPrefix(below, diskPrefix) {
-		return p, where
+		return p, path
 	}
-	p.Remove, p.Disk = []string{where}, filepath.Join(below, diskFile)
-	loops, _ := filepath.Glob("/sys/block/loop*") // the pattern is a good one
+	p.Remove, p.Disk = []string{path}, filepath.Join(below, diskFile)
+	loops, _ := filepath.Glob("/sys/block/loop*") // the pattern is valid
 	for _, loop := range loops {
-		if !liesOver(filepath.Base(loop), p.Disk) {
+		if !isBackedBy(filepath.Base(loop), p.Disk) {
 			continue
 		}
 		p.Loop = filepath.Base(loop)
 		if above, err := mountsOf("/dev/" + p.Loop); err == nil && len(above) > 0 {
-			where = above[0].Mountpoint
+			path = above[0].Mountpoint
 		}
 	}
-	return p, where
+	return p, path
 }
 
-// removeUnused removes the directories of disks whose keepers were killed before they were mounted.
-func removeUnused() {
-	dirs, _ := filepath.Glob(filepath.Join(os.TempDir(), diskPrefix+"*")) // the pattern is a good one
+// removeOrphanedDirs removes the disk directories of supervisors that were killed before mounting.
+func removeOrphanedDirs() {
+	dirs, _ := filepath.Glob(filepath.Join(os.TempDir(), diskPrefix+"*")) // the pattern is valid
 	for _, dir := range dirs {
-		var keeper int
-		if _, err := fmt.Sscanf(filepath.Base(dir), diskPrefix+"%d-", &keeper); err == nil && !runsAs(keeper, keeperName) {
-			_ = unix.Rmdir(dir) // one that is used stays
+		var pid int
+		if _, err := fmt.Sscanf(filepath.Base(dir), diskPrefix+"%d-", &pid); err == nil && !hasProcessName(pid, supervisorName) {
+			_ = unix.Rmdir(dir) // fails if it is in use
 		}
 	}
 }
 
-// takeDown does the work of a killed keeper for the volume whose FUSE file system has that source.
-func takeDown(source string) error {
+// teardownSource tears down the volume mounted from source, in place of a killed supervisor.
+func teardownSource(source string) error {
 	mounts, err := mountsOf(source)
 	if err != nil || len(mounts) == 0 {
 		return err
 	}
-	p, _ := planOf(mounts[0])
+	p, _ := recoverPlan(mounts[0])
 	return p.teardown()
 }

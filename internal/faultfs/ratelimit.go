@@ -11,20 +11,19 @@ import (
 	"storebench/results/measure"
 )
 
-// quota lets so many reads and writes, or bytes of them, through in a second.
-// Credit is what may be used beforehand; it refills at the same rate, as that
-// of cloud volumes does (EBS gp2). Flushes are free, as they are there.
-type quota struct {
-	bytes         bool
-	rate          int64
-	on            op           // read or write alone; "" for both
-	per           measure.Size // a larger request counts as several of this size, by its bytes; 0: each counts as one
-	credit, spent int64
+// rateLimit is a token bucket that limits IOPS or throughput. The burst credit refills at the same
+// rate, as on EBS gp2. Flushes are not counted.
+type rateLimit struct {
+	bytes         bool         // the unit is bytes, not operations
+	rate          int64        // per second
+	on            op           // opRead, opWrite, or "" for both
+	per           measure.Size // larger requests count as multiples of this size; 0 counts each once
+	credit, spent int64        // bucket size, and the part of it that is initially empty
 }
 
-func (quota) suits(kind) bool { return true }
+func (rateLimit) appliesTo(kind) bool { return true }
 
-func (q quota) String() string {
+func (q rateLimit) String() string {
 	text, amount := fmt.Sprintf("iops %d", q.rate), func(n int64) string { return strconv.FormatInt(n, 10) }
 	if q.bytes {
 		text, amount = fmt.Sprintf("bandwidth %v/s", measure.Size(q.rate)), func(n int64) string { return measure.Size(n).String() }
@@ -47,8 +46,8 @@ func (q quota) String() string {
 	return text + " from " + amount(q.credit-q.spent)
 }
 
-// cost is what an operation takes of the quota.
-func (q quota) cost(o operation) float64 {
+// cost returns the number of tokens that o consumes.
+func (q rateLimit) cost(o operation) float64 {
 	switch {
 	case o.op != opRead && o.op != opWrite, q.on != "" && q.on != o.op:
 		return 0
@@ -60,16 +59,16 @@ func (q quota) cost(o operation) float64 {
 	return 1
 }
 
-func (q quota) arm(*rand.Rand) injector {
-	rate, most := float64(q.rate), float64(q.credit)
-	level, last := most-float64(q.spent), time.Duration(0)
+func (q rateLimit) arm(*rand.Rand) injector {
+	rate, maximum := float64(q.rate), float64(q.credit)
+	level, last := maximum-float64(q.spent), time.Duration(0)
 	return injectorFunc(func(o operation, now time.Duration) effect {
 		cost := q.cost(o)
 		if cost == 0 {
 			return effect{}
 		}
-		if now > last { // a fault before this one may let operations go out of order
-			level, last = min(most, level+rate*(now-last).Seconds()), now
+		if now > last { // an earlier fault may reorder operations
+			level, last = min(maximum, level+rate*(now-last).Seconds()), now
 		}
 		level -= cost
 		if level >= 0 {
@@ -80,12 +79,12 @@ func (q quota) arm(*rand.Rand) injector {
 	})
 }
 
-// parseQuota reads "iops 3000 on write per 256KiB after 9000 from 0" and the same of a bandwidth,
-// which has no size of an operation. Only the rate has to be there.
-func parseQuota(w []string) (spec, error) {
-	q := quota{bytes: w[0] == "bandwidth"}
+// parseRateLimit parses "iops 3000 on write per 256KiB after 9000 from 0", or the same for
+// bandwidth without "per". Only the rate is required.
+func parseRateLimit(w []string) (spec, error) {
+	q := rateLimit{bytes: w[0] == "bandwidth"}
 	if len(w) == 1 {
-		return nil, errWords
+		return nil, errSyntax
 	}
 	rate, rest := w[1], w[2:]
 	option := func(word string) (value string) {
@@ -97,10 +96,10 @@ func parseQuota(w []string) (spec, error) {
 	if perSecond, ok := strings.CutSuffix(rate, "/s"); ok && q.bytes {
 		rate = perSecond
 	} else if q.bytes {
-		return nil, fmt.Errorf("rate %q: want a size in a second, such as 20MB/s", rate)
+		return nil, fmt.Errorf("rate %q: want a size per second, such as 20MB/s", rate)
 	}
 	var err error
-	if q.rate, err = q.amount(rate, 1e9); err != nil {
+	if q.rate, err = q.parseAmount(rate, 1e9); err != nil {
 		return nil, err
 	}
 	if on := option("on"); on != "" {
@@ -114,36 +113,36 @@ func parseQuota(w []string) (spec, error) {
 		}
 	}
 	if after := option("after"); after != "" && err == nil {
-		if q.credit, err = q.amount(after, 1e15); err == nil {
-			err = q.begin(option("from"))
+		if q.credit, err = q.parseAmount(after, 1e15); err == nil {
+			err = q.parseBalance(option("from"))
 		}
 	}
 	if err == nil && len(rest) > 0 {
-		err = errWords
+		err = errSyntax
 	}
 	return q, err
 }
 
-// amount reads a number of operations, at most so many, or of bytes.
-func (q quota) amount(text string, most int64) (int64, error) {
+// parseAmount parses a size for a bandwidth limit, or else a number of operations up to maximum.
+func (q rateLimit) parseAmount(text string, maximum int64) (int64, error) {
 	if q.bytes {
 		bytes, err := parseSize(text)
 		return int64(bytes), err
 	}
-	return parseCount(text, most)
+	return parseCount(text, maximum)
 }
 
-// begin reads with how much credit a volume begins: all of it unless told.
-func (q *quota) begin(from string) error {
+// parseBalance sets the initial credit from the "from" clause. The default is a full bucket.
+func (q *rateLimit) parseBalance(from string) error {
 	if from == "" {
 		return nil
 	}
 	level, err := int64(0), error(nil)
 	if from != "0" {
-		level, err = q.amount(from, q.credit)
+		level, err = q.parseAmount(from, q.credit)
 	}
 	if err == nil && level > q.credit {
-		err = fmt.Errorf("it begins with %s, more than its whole credit", from)
+		err = fmt.Errorf("initial balance %s exceeds the burst credit", from)
 	}
 	q.spent = q.credit - level
 	return err

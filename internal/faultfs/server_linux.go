@@ -13,40 +13,37 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// roleEnv tells a program that it was started as a part of this package.
+// roleEnv is the environment variable that makes the binary run as a helper process.
 const roleEnv = "STOREBENCH_FAULTFS"
 
 const (
-	roleServer = "server"
-	roleKeeper = "keeper"
+	roleServer     = "server"
+	roleSupervisor = "supervisor"
 )
 
-// What a server inherits.
+// File descriptors that the server inherits.
 const (
-	controlFD = 3 // its socket to the program
-	placeFD   = 4 // the directory to mount on
+	controlFD    = 3 // socket to the parent
+	mountPointFD = 4 // the directory to mount on
 )
 
-// ServeIfChild must be the first call of main or TestMain in a program that
-// makes volumes. It returns at once in the program itself. In a process that
-// this package started it does that process's work and ends it with os.Exit: the
-// program or the tests that follow in its caller must not run there.
+// ServeIfChild must be the first call in main or TestMain of a program that creates volumes. In a
+// helper process it runs the server or supervisor and exits. Otherwise it returns immediately.
 func ServeIfChild() {
 	role := os.Getenv(roleEnv)
 	if role == "" {
 		return
 	}
-	// The volume must outlive a Ctrl-C of the program, and a reader of stderr
-	// that went away must not end a file system.
+	// The volume must survive a Ctrl-C of the parent and a closed stderr.
 	signal.Ignore(unix.SIGINT, unix.SIGHUP, unix.SIGPIPE, unix.SIGTERM)
 	var err error
 	switch role {
 	case roleServer:
 		err = serveControl(os.NewFile(controlFD, "control"))
-	case roleKeeper:
-		err = keep(os.Stdin, os.Stdout)
+	case roleSupervisor:
+		err = supervise(os.Stdin, os.Stdout)
 	default:
-		err = fmt.Errorf("%s=%q is not a role of this program", roleEnv, role)
+		err = fmt.Errorf("%s=%q: unknown role", roleEnv, role)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -55,80 +52,81 @@ func ServeIfChild() {
 	os.Exit(0) //nolint:forbidigo // As above.
 }
 
-// call is a request of the program to the server.
-type call struct {
-	Name  string     `json:"name"`
-	Mount *mountCall `json:"mount,omitempty"`
+// request is a control message from the parent to the server.
+type request struct {
+	Name  string        `json:"name"`
+	Mount *mountRequest `json:"mount,omitempty"`
 
 	Faults []string `json:"faults,omitempty"`
 	Seed   uint64   `json:"seed,omitempty"`
 }
 
-// The names of the calls.
+// Values of request.Name.
 const (
-	callHello   = "hello"   // answer, to show that ServeIfChild was called
-	callMount   = "mount"   // mount the FUSE file system, faults paused
-	callFaults  = "faults"  // replace the faults and begin them
-	callCounts  = "counts"  // what was counted
-	callCommit  = "commit"  // make durable all that was written
-	callCut     = "cut"     // power off: everything fails
-	callRestore = "restore" // power on: only what was durable is there, faults paused
-	callResume  = "resume"  // go on with the faults
+	callHello    = "hello"     // handshake: confirms that ServeIfChild was called
+	callMount    = "mount"     // mount the FUSE file system, faults paused
+	callFaults   = "faults"    // replace and start the faults
+	callCounts   = "counts"    // return the counters
+	callCommit   = "commit"    // make all writes durable
+	callPowerOff = "power-off" // power off: all I/O fails
+	callPowerOn  = "power-on"  // power on: discard unflushed writes, faults paused
+	callResume   = "resume"    // resume the faults
 )
 
-type mountCall struct {
-	Kind     kind   `json:"kind"`
-	Source   string `json:"source"` // what to mount it from: plan.Source
-	Size     int64  `json:"size,omitempty"`
-	AtOnce   bool   `json:"at_once,omitempty"` // takes the memory of all of it
-	Backing  string `json:"backing,omitempty"`
-	Uncached bool   `json:"uncached,omitempty"`
+// mountRequest describes the FUSE file system that the server should mount.
+type mountRequest struct {
+	Kind        kind   `json:"kind"`
+	Source      string `json:"source"` // teardownPlan.Source
+	Size        int64  `json:"size,omitempty"`
+	Preallocate bool   `json:"preallocate,omitempty"`
+	Backing     string `json:"backing,omitempty"`
+	Uncached    bool   `json:"uncached,omitempty"`
 }
 
-// answer is the server's reply to one call.
-type answer struct {
+// response is the server's reply to a request.
+type response struct {
 	Error  string  `json:"error,omitempty"`
 	Counts *Counts `json:"counts,omitempty"`
 }
 
-// server is the process that serves a volume.
+// server is the state of the process that serves a volume's FUSE file system.
 type server struct {
-	gate    *gate
-	disk    *disk
-	mounted *fuse.Server
-	source  string // what that is mounted from
+	interceptor *interceptor
+	disk        *disk
+	mounted     *fuse.Server
+	source      string // of the mount
 }
 
-// serveControl answers calls until the program hangs up, and then serves the
-// file system until it is unmounted.
+// serveControl handles requests until the parent disconnects, then serves the file system until it
+// is unmounted.
 func serveControl(f *os.File) error {
 	conn, err := net.FileConn(f)
 	if err != nil {
-		return fmt.Errorf("server without a control socket: %w", err)
+		return fmt.Errorf("open control socket: %w", err)
 	}
 	_ = f.Close() // conn has its own descriptor
-	s := &server{gate: newGate()}
+	s := &server{interceptor: newInterceptor()}
 	in, out := json.NewDecoder(conn), json.NewEncoder(conn)
 	for {
-		var c call
+		var c request
 		if err := in.Decode(&c); err != nil {
-			break // the program closed the volume, or died
+			break // the parent closed the volume or died
 		}
-		if err := out.Encode(s.answer(c)); err != nil {
+		if err := out.Encode(s.handle(c)); err != nil {
 			break
 		}
 	}
 	return s.finish()
 }
 
-// keeperLimit is how long the server waits for the keeper before it takes the volume down itself.
-// Should both do it, nothing is lost.
-const keeperLimit = 5 * time.Second
+// supervisorTimeout is how long the server waits for the supervisor before it tears the volume down
+// itself. It is harmless if both do.
+const supervisorTimeout = 5 * time.Second
 
-// finish lets everything through at full speed, so that the keeper can unmount
-// what lies above, and waits until our own file system is unmounted too.
+// finish clears the faults so that the supervisor can unmount the volume, and waits until the FUSE
+// file system is unmounted.
 func (s *server) finish() error {
-	s.gate.set(nil, 0)
+	s.interceptor.set(nil, 0)
 	if s.mounted == nil {
 		return nil
 	}
@@ -137,20 +135,21 @@ func (s *server) finish() error {
 	select {
 	case <-done:
 		return nil
-	case <-time.After(keeperLimit):
-		return takeDown(s.source) // the keeper was killed, too
+	case <-time.After(supervisorTimeout):
+		return teardownSource(s.source) // the supervisor was killed too
 	}
 }
 
-func (s *server) answer(c call) answer {
-	var a answer
-	if err := s.do(c, &a); err != nil {
+func (s *server) handle(c request) response {
+	var a response
+	if err := s.dispatch(c, &a); err != nil {
 		a.Error = err.Error()
 	}
 	return a
 }
 
-func (s *server) do(c call, a *answer) error {
+// dispatch executes a request and stores any result in a.
+func (s *server) dispatch(c request, a *response) error {
 	switch c.Name {
 	case callHello:
 	case callMount:
@@ -160,39 +159,39 @@ func (s *server) do(c call, a *answer) error {
 		if err != nil {
 			return err
 		}
-		s.gate.set(faults, c.Seed)
-		s.gate.pause(false)
+		s.interceptor.set(faults, c.Seed)
+		s.interceptor.pause(false)
 	case callCounts:
-		counts := s.gate.counted()
+		counts := s.interceptor.snapshot()
 		a.Counts = &counts
 	case callCommit:
 		s.disk.commit()
-	case callCut:
-		s.gate.die(true)
-	case callRestore:
-		s.disk.cut()
-		s.gate.pause(true)
-		s.gate.die(false)
+	case callPowerOff:
+		s.interceptor.setPowerOff(true)
+	case callPowerOn:
+		s.disk.rollback()
+		s.interceptor.pause(true)
+		s.interceptor.setPowerOff(false)
 	case callResume:
-		s.gate.pause(false)
+		s.interceptor.pause(false)
 	default:
-		return fmt.Errorf("unknown call %q", c.Name)
+		return fmt.Errorf("unknown request %q", c.Name)
 	}
 	return nil
 }
 
-func (s *server) mount(m *mountCall) (err error) {
+func (s *server) mount(m *mountRequest) (err error) {
 	switch {
 	case m == nil || s.mounted != nil:
-		return errors.New("mount called twice, or with nothing to mount")
+		return errors.New("duplicate or empty mount request")
 	case m.Kind == blockKind:
-		if s.disk, err = newDisk(m.Size, m.AtOnce); err == nil {
-			s.mounted, err = serveDisk(m, s.gate, s.disk)
+		if s.disk, err = newDisk(m.Size, m.Preallocate); err == nil {
+			s.mounted, err = serveDisk(m, s.interceptor, s.disk)
 		}
 	case m.Kind == fileKind:
-		s.mounted, err = serveFiles(m, s.gate)
+		s.mounted, err = serveFiles(m, s.interceptor)
 	default:
-		err = fmt.Errorf("unknown kind of volume %q", m.Kind)
+		err = fmt.Errorf("unknown volume kind %q", m.Kind)
 	}
 	if err != nil {
 		return fmt.Errorf("mount FUSE: %w", err)

@@ -13,106 +13,110 @@ import (
 	"syscall"
 )
 
-// supervisorClient is the program's side of a keeper: it tells what is to be taken down.
+// supervisorClient is the parent's connection to a supervisor process. It keeps the supervisor's
+// teardown plan current.
 type supervisorClient struct {
-	plan plan
+	plan teardownPlan
 	cmd  *exec.Cmd
 	in   io.WriteCloser
 	out  *bufio.Reader
 }
 
+// startSupervisor starts a supervisor process and waits for its handshake.
 func startSupervisor() (*supervisorClient, error) {
-	cmd, err := self(roleKeeper, keeperName)
+	cmd, err := helperCommand(roleSupervisor, supervisorName)
 	if err != nil {
 		return nil, err
 	}
 	in, err := cmd.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("pipe to the keeper: %w", err)
+		return nil, fmt.Errorf("pipe to the supervisor: %w", err)
 	}
 	out, err := cmd.StdoutPipe()
 	if err != nil {
-		return nil, fmt.Errorf("pipe from the keeper: %w", err)
+		return nil, fmt.Errorf("pipe from the supervisor: %w", err)
 	}
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start keeper: %w", err)
+		return nil, fmt.Errorf("start supervisor: %w", err)
 	}
 	k := &supervisorClient{cmd: cmd, in: in, out: bufio.NewReader(out)}
-	err = within(callLimit, func() error { return k.hello() })
+	err = withTimeout(callTimeout, func() error { return k.handshake() })
 	if err != nil {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
-		return nil, fmt.Errorf("keeper does not answer, main or TestMain must call faultfs.ServeIfChild first: %w", err)
+		return nil, fmt.Errorf("no handshake from the supervisor (main or TestMain must call faultfs.ServeIfChild first): %w", err)
 	}
 	return k, nil
 }
 
-// keepPlace starts a keeper and opens the mount point of its volume, a new one when dir is empty.
-func keepPlace(dir string) (k *supervisorClient, on *place, err error) {
+// superviseMountPoint starts a supervisor and opens the mount point dir, or a temporary one if dir
+// is empty.
+func superviseMountPoint(dir string) (k *supervisorClient, target *mountPoint, err error) {
 	if k, err = startSupervisor(); err != nil {
 		return nil, nil, err
 	}
 	if dir != "" {
-		on, err = openPlace(dir)
-	} else if on, err = newPlace(fsPrefix); err == nil {
-		err = k.remove(on)
+		target, err = openMountPoint(dir)
+	} else if target, err = tempMountPoint(fsPrefix); err == nil {
+		err = k.removeOnExit(target)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, k.close())
 	}
-	return k, on, nil
+	return k, target, nil
 }
 
-// remove has the directory removed at the end.
-func (k *supervisorClient) remove(made *place) error {
-	return k.tell(func(p *plan) { p.Remove = append(p.Remove, made.path) })
+// removeOnExit adds a temporary mount point to the teardown plan.
+func (k *supervisorClient) removeOnExit(dir *mountPoint) error {
+	return k.update(func(p *teardownPlan) { p.Remove = append(p.Remove, dir.path) })
 }
 
-func (k *supervisorClient) hello() error {
+// handshake reads the supervisor's greeting and sends it the first plan.
+func (k *supervisorClient) handshake() error {
 	line, err := k.out.ReadString('\n')
 	if err == nil && strings.TrimSpace(line) != callHello {
-		err = fmt.Errorf("it says %q", line)
+		err = fmt.Errorf("unexpected output %q", line)
 	}
 	if err != nil {
 		return err
 	}
-	return k.tell(func(p *plan) { p.Source = fsPrefix + strconv.Itoa(k.cmd.Process.Pid) })
+	return k.update(func(p *teardownPlan) { p.Source = fsPrefix + strconv.Itoa(k.cmd.Process.Pid) })
 }
 
-// tell hands the keeper what is to be taken down from now on.
-func (k *supervisorClient) tell(change func(*plan)) error {
+// update applies change to the teardown plan and sends it to the supervisor.
+func (k *supervisorClient) update(change func(*teardownPlan)) error {
 	change(&k.plan)
 	if err := json.NewEncoder(k.in).Encode(k.plan); err != nil {
-		return fmt.Errorf("tell the keeper: %w", err)
+		return fmt.Errorf("send teardown plan to the supervisor: %w", err)
 	}
 	return nil
 }
 
-// close has everything taken down and waits for it. Without a keeper, which
-// somebody must have killed, it does the keeper's work.
+// close makes the supervisor tear the volume down and waits for it. If the supervisor was killed,
+// close executes the plan itself.
 func (k *supervisorClient) close() error {
-	_ = k.in.Close() // the keeper begins
-	err := within(teardownLimit, func() error {
-		said, err := io.ReadAll(k.out)
+	_ = k.in.Close() // EOF starts the teardown
+	err := withTimeout(teardownTimeout, func() error {
+		output, err := io.ReadAll(k.out)
 		switch waited := k.cmd.Wait(); {
 		case waited == nil:
 			return err
-		case len(said) > 0:
-			return errors.New(strings.TrimSpace(string(said)))
+		case len(output) > 0:
+			return errors.New(strings.TrimSpace(string(output)))
 		}
 		return k.plan.teardown()
 	})
 	if err != nil {
-		return fmt.Errorf("take the volume down: %w", err)
+		return fmt.Errorf("tear down volume: %w", err)
 	}
 	return nil
 }
 
-// self makes a command that runs this program in a role of this package. It
-// gets a session of its own, so that a Ctrl-C does not reach it.
-func self(role, name string) (*exec.Cmd, error) {
+// helperCommand returns a command that re-executes this binary in the given role, with name as
+// argv[0]. It runs in its own session so that Ctrl-C does not reach it.
+func helperCommand(role, name string) (*exec.Cmd, error) {
 	if os.Getenv(roleEnv) != "" {
-		return nil, errors.New("volume made inside of its own helper process: main or TestMain must call faultfs.ServeIfChild first")
+		return nil, errors.New("cannot create a volume in a helper process: main or TestMain must call faultfs.ServeIfChild first")
 	}
 	cmd := exec.Command("/proc/self/exe")
 	cmd.Args = []string{name}

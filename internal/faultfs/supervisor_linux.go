@@ -15,35 +15,35 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// teardownLimit is how long taking a volume down may last, everything stuck.
-const teardownLimit = 90 * time.Second
+// teardownTimeout bounds a whole teardown, even if every step times out.
+const teardownTimeout = 90 * time.Second
 
 const (
-	unmountLimit = 10 * time.Second // for one unmount that does not return
-	busyLimit    = 3 * time.Second  // for somebody who still uses the volume
-	pollInterval = 5 * time.Millisecond
+	unmountTimeout = 10 * time.Second // for one unmount
+	busyTimeout    = 3 * time.Second  // for a busy mount, cgroup or server to be released
+	pollInterval   = 5 * time.Millisecond
 )
 
-// plan is all that has to be taken down of a volume. The program sends it to
-// the keeper anew before each step that makes something.
-type plan struct {
-	Server  int      `json:"server,omitempty"`  // process id of the FUSE server
-	Stopped bool     `json:"stopped,omitempty"` // it was sent a SIGSTOP
+// teardownPlan lists the resources of a volume that must be released. The parent sends the
+// supervisor a new one whenever it changes.
+type teardownPlan struct {
+	Server  int      `json:"server,omitempty"`  // PID of the FUSE server
+	Stopped bool     `json:"stopped,omitempty"` // the server was sent SIGSTOP
 	Loop    string   `json:"loop,omitempty"`    // the device of the volume, such as loop3
-	Disk    string   `json:"disk,omitempty"`    // the file below that device, with the directory it lies in
-	Source  string   `json:"source,omitempty"`  // what the server's file system, or a plain volume, is mounted from
-	Minor   int      `json:"minor,omitempty"`   // its device number, the name of the FUSE connection
+	Disk    string   `json:"disk,omitempty"`    // the loop device's backing file and its directory
+	Source  string   `json:"source,omitempty"`  // mount source of the FUSE file system or plain volume
+	Minor   int      `json:"minor,omitempty"`   // its minor device number, which names the FUSE connection
 	Cgroups []string `json:"cgroups,omitempty"`
 	Remove  []string `json:"remove,omitempty"` // empty directories, in this order
 }
 
-// keep holds the newest plan until the program hangs up, carries it out, and
-// says on out what went wrong.
-func keep(in io.Reader, out io.Writer) error {
+// supervise is the main function of the supervisor. It reads teardown plans from in, executes the
+// last one at EOF, and writes any error to out.
+func supervise(in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprintln(out, callHello); err != nil {
 		return err
 	}
-	k := &supervisor{plans: make(chan plan)}
+	k := &supervisor{plans: make(chan teardownPlan)}
 	go k.read(in)
 	if err := k.watch().teardown(); err != nil {
 		fmt.Fprintln(out, strings.ReplaceAll(err.Error(), "\n", "; "))
@@ -52,12 +52,14 @@ func keep(in io.Reader, out io.Writer) error {
 	return nil
 }
 
-type supervisor struct{ plans chan plan }
+// supervisor is the state of the process that tears a volume down when its parent exits.
+type supervisor struct{ plans chan teardownPlan }
 
+// read decodes plans from in and closes k.plans at EOF.
 func (k *supervisor) read(in io.Reader) {
 	defer close(k.plans)
 	for plans := json.NewDecoder(in); ; {
-		var p plan
+		var p teardownPlan
 		if plans.Decode(&p) != nil {
 			return
 		}
@@ -65,11 +67,11 @@ func (k *supervisor) read(in io.Reader) {
 	}
 }
 
-// watch returns the last plan. Meanwhile it wakes a server that was stopped
-// for too long.
-func (k *supervisor) watch() plan {
-	var last plan
-	alarm := time.NewTimer(HangLimit)
+// watch returns the last plan once the parent disconnects. Until then it resumes a server that has
+// been stopped for HangTimeout.
+func (k *supervisor) watch() teardownPlan {
+	var last teardownPlan
+	alarm := time.NewTimer(HangTimeout)
 	defer alarm.Stop()
 	for {
 		select {
@@ -78,7 +80,7 @@ func (k *supervisor) watch() plan {
 				return last
 			}
 			if p.Stopped && !last.Stopped {
-				alarm.Reset(HangLimit)
+				alarm.Reset(HangTimeout)
 			}
 			last = p
 		case <-alarm.C:
@@ -89,14 +91,14 @@ func (k *supervisor) watch() plan {
 	}
 }
 
-// teardown takes everything of the plan down, from the top to the bottom. It
-// goes on after an error. What is not there any more is no error.
-func (p plan) teardown() error {
+// teardown releases everything in the plan, from the top of the stack down. It continues after
+// errors and ignores resources that are already gone.
+func (p teardownPlan) teardown() error {
 	_ = p.signal(unix.SIGCONT)
 	var errs []error
-	if p.Loop != "" && liesOver(p.Loop, p.Disk) { // else it is somebody else's by now
+	if p.Loop != "" && isBackedBy(p.Loop, p.Disk) { // otherwise the device was reused
 		errs = append(errs, p.unmount("/dev/"+p.Loop))
-		// Who still uses the volume gets errors from now on, and the last of them ends it.
+		// If the volume is still in use, fail its I/O. The device detaches when its last user exits.
 		if err := waitDetached(p.Loop, p.Disk); err != nil {
 			errs = append(errs, err, p.abort())
 		}
@@ -105,7 +107,7 @@ func (p plan) teardown() error {
 		errs = append(errs, p.unmount(p.Source))
 	}
 	if p.Server != 0 {
-		errs = append(errs, p.endServer())
+		errs = append(errs, p.awaitServerExit())
 	}
 	for _, dir := range p.Cgroups {
 		errs = append(errs, removeCgroup(dir))
@@ -118,40 +120,38 @@ func (p plan) teardown() error {
 	return errors.Join(errs...)
 }
 
-// unmount unmounts what is mounted from source. A call that does not come back is waiting for the
-// FUSE server, and the connection to that is aborted.
-func (p plan) unmount(source string) error {
-	err := within(unmountLimit, func() error { return detach(source) })
+// unmount unmounts source. If that fails or times out, it aborts the FUSE connection.
+func (p teardownPlan) unmount(source string) error {
+	err := withTimeout(unmountTimeout, func() error { return detach(source) })
 	if err != nil {
 		return errors.Join(fmt.Errorf("unmount %s: %w", source, err), p.abort())
 	}
 	return nil
 }
 
-var errLate = errors.New("no end within its time")
+var errTimeout = errors.New("timed out")
 
-// within runs f and leaves it behind when it takes longer than d: a thread in
-// a call on a hung volume cannot be ended.
-func within(d time.Duration, f func() error) error {
+// withTimeout runs f and abandons it after d, because a thread that is blocked on a hung volume
+// cannot be interrupted.
+func withTimeout(d time.Duration, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
 	select {
 	case err := <-done:
 		return err
 	case <-time.After(d):
-		return fmt.Errorf("%w (%v)", errLate, d)
+		return fmt.Errorf("%w after %v", errTimeout, d)
 	}
 }
 
-// abort ends the connection between the kernel and the FUSE server: every
-// request on it fails from now on.
-func (p plan) abort() error {
+// abort aborts the FUSE connection, which fails all pending and future requests.
+func (p teardownPlan) abort() error {
 	if p.Minor == 0 {
 		return nil
 	}
-	const usual = "/sys/fs/fuse/connections"
+	const connections = "/sys/fs/fuse/connections"
 	name := filepath.Join(strconv.Itoa(p.Minor), "abort")
-	if err := os.WriteFile(filepath.Join(usual, name), []byte("1"), 0); err == nil {
+	if err := os.WriteFile(filepath.Join(connections, name), []byte("1"), 0); err == nil {
 		return nil
 	}
 	fusectl, err := openFusectl()
@@ -159,14 +159,14 @@ func (p plan) abort() error {
 		return fmt.Errorf("mount fusectl: %w", err)
 	}
 	defer fusectl.Close()
-	err = os.WriteFile(filepath.Join(through(fusectl), name), []byte("1"), 0)
+	err = os.WriteFile(filepath.Join(procPath(fusectl), name), []byte("1"), 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // the connection has ended
 	}
 	return err
 }
 
-// openFusectl opens the file system of FUSE connections without mounting it anywhere.
+// openFusectl opens a detached mount of fusectl, the file system that controls FUSE connections.
 func openFusectl() (*os.File, error) {
 	fs, err := unix.Fsopen("fusectl", unix.FSOPEN_CLOEXEC)
 	if err != nil {
@@ -183,47 +183,44 @@ func openFusectl() (*os.File, error) {
 	return os.NewFile(uintptr(root), "fusectl"), nil
 }
 
-// endServer waits until the server has ended, as it does when its file system
-// is unmounted, and kills it when it does not.
-func (p plan) endServer() error {
-	if waitFor(busyLimit, p.serverGone) {
+// awaitServerExit waits for the server to exit after the unmount, and kills it on timeout.
+func (p teardownPlan) awaitServerExit() error {
+	if waitFor(busyTimeout, p.serverExited) {
 		return nil
 	}
 	_ = p.signal(unix.SIGKILL)
-	if waitFor(busyLimit, p.serverGone) {
-		return errors.New("the volume was still in use (close the files on it and leave the directory); its server was killed")
+	if waitFor(busyTimeout, p.serverExited) {
+		return errors.New("killed the FUSE server because the volume was still in use: close its files and leave its directory")
 	}
-	return fmt.Errorf("FUSE server, process %d, does not end", p.Server)
+	return fmt.Errorf("FUSE server (pid %d) did not exit", p.Server)
 }
 
-// serverGone looks for a process that is no longer there, or only waits for
-// its parent to take note: such a one has no command line.
-func (p plan) serverGone() bool { return !runsAs(p.Server, serverName) }
+// serverExited reports whether the server is gone or a zombie, which has no command line.
+func (p teardownPlan) serverExited() bool { return !hasProcessName(p.Server, serverName) }
 
-// signal sends to the server, as long as that process is the one that we
-// started: its number may be somebody else's after its end.
-func (p plan) signal(s syscall.Signal) error {
-	if p.Server == 0 || p.serverGone() {
+// signal sends s to the server unless it has exited, since its PID may have been reused.
+func (p teardownPlan) signal(s syscall.Signal) error {
+	if p.Server == 0 || p.serverExited() {
 		return nil
 	}
 	return unix.Kill(p.Server, s)
 }
 
-// The names of our processes in the list of all.
+// The argv[0] of the helper processes.
 const (
-	serverName = "faultfs-server"
-	keeperName = "faultfs-keeper"
+	serverName     = "faultfs-server"
+	supervisorName = "faultfs-supervisor"
 )
 
-func runsAs(pid int, name string) bool {
+// hasProcessName reports whether process pid exists and has name as its argv[0].
+func hasProcessName(pid int, name string) bool {
 	cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return err == nil && strings.HasPrefix(string(cmdline), name+"\x00")
 }
 
-// waitFor polls until ok or until the time is over, and returns the last
-// answer.
-func waitFor(limit time.Duration, ok func() bool) bool {
-	for end := time.Now().Add(limit); !ok(); sleepUntil(time.Now().Add(pollInterval)) {
+// waitFor polls ok until it returns true or the timeout expires, and returns its last result.
+func waitFor(timeout time.Duration, ok func() bool) bool {
+	for end := time.Now().Add(timeout); !ok(); sleepUntil(time.Now().Add(pollInterval)) {
 		if time.Now().After(end) {
 			return ok()
 		}

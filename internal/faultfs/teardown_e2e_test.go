@@ -20,11 +20,12 @@ import (
 	"storebench/internal/testutil/volumetest"
 )
 
-// gone looks for what is left of a block volume that was made in dir.
-func gone(dir string, server int) error {
+// checkTornDown returns an error if a mount or loop device remains under dir, or the server with
+// the given PID still runs.
+func checkTornDown(dir string, server int) error {
 	err := volumetest.Leftovers(dir)
 	if cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", server)); strings.Contains(string(cmdline), "faultfs") {
-		err = errors.Join(err, fmt.Errorf("server %d runs", server))
+		err = errors.Join(err, fmt.Errorf("server %d is still running", server))
 	}
 	return err
 }
@@ -68,21 +69,20 @@ func TestCloseLeavesNothing(t *testing.T) {
 			if err := b.Close(); err != nil {
 				t.Errorf("close again: %v", err)
 			}
-			if err := gone(os.Getenv("TMPDIR"), b.ServerPID()); err != nil {
+			if err := checkTornDown(os.Getenv("TMPDIR"), b.ServerPID()); err != nil {
 				t.Error(err)
 			}
-			if err := empty(os.Getenv("TMPDIR")); err != nil {
+			if err := checkEmpty(os.Getenv("TMPDIR")); err != nil {
 				t.Error(err)
 			}
 			if err := b.SetFaults(); err == nil {
-				t.Error("a closed volume takes faults")
+				t.Error("SetFaults succeeded on a closed volume")
 			}
 		})
 	}
 }
 
-// writeInBackground writes, syncs and closes the file, while the volume goes
-// down.
+// writeInBackground writes, syncs and closes f concurrently with the teardown.
 func writeInBackground(t *testing.T, f *os.File) {
 	t.Helper()
 	began, done := make(chan struct{}), make(chan struct{})
@@ -96,8 +96,7 @@ func writeInBackground(t *testing.T, f *os.File) {
 	t.Cleanup(func() { <-done })
 }
 
-// killServer kills a server. What is done on its volume fails then, and does
-// not hang.
+// killServer kills the volume's server and checks that I/O then fails instead of hanging.
 func killServer(t *testing.T, b *faultfs.Block) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(b.Path(), "log"), os.O_WRONLY, 0)
@@ -109,13 +108,12 @@ func killServer(t *testing.T, b *faultfs.Block) {
 		t.Fatal(err)
 	}
 	if err := appendSync(f, 4096); err == nil {
-		t.Error("fsync without a server succeeds")
+		t.Error("fsync succeeded without a server")
 	}
 }
 
-// An application that does not let go makes Close say so, and the volume goes
-// when the application does.
-func TestCloseOfUsedVolume(t *testing.T) {
+// Close returns an error if a file is still open, and the teardown completes once it is closed.
+func TestCloseBusyVolume(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	b, err := faultfs.NewBlock(t.Context(), faultfs.BlockConfig{Size: 64 << 20})
@@ -124,12 +122,12 @@ func TestCloseOfUsedVolume(t *testing.T) {
 	}
 	f := create(t, filepath.Join(b.Path(), "open"), 0)
 	if err := b.Close(); err == nil {
-		t.Error("close of a used volume says nothing")
+		t.Error("Close() of a busy volume = nil, want error")
 	}
 	f.Close()
 	backing := filepath.Join("/sys/block", b.Device(), "loop/backing_file")
 	eventually(t, func() error {
-		err := gone(os.Getenv("TMPDIR"), b.ServerPID())
+		err := checkTornDown(os.Getenv("TMPDIR"), b.ServerPID())
 		if of, _ := os.ReadFile(backing); strings.TrimSpace(string(of)) == "/disk" { // its FUSE mount is detached
 			err = errors.Join(err, fmt.Errorf("%s is in use", b.Device()))
 		}
@@ -137,9 +135,9 @@ func TestCloseOfUsedVolume(t *testing.T) {
 	})
 }
 
-// beVictim makes a volume in a program that will be killed. The first line
-// that it prints is the server's process id.
-func beVictim(what string) string {
+// runVictim creates a volume in the process that the test will kill, and stops its server if what
+// is "stopped". It returns the server's PID or an error message.
+func runVictim(what string) string {
 	fail := func(err error) string { return "error: " + err.Error() }
 	faults, err := faultfs.ParseFaults("flush 1ms")
 	if err != nil {
@@ -157,7 +155,7 @@ func beVictim(what string) string {
 	return strconv.Itoa(b.ServerPID())
 }
 
-// startVictim starts a program that makes a volume in dir.
+// startVictim starts a process that creates a volume in dir.
 func startVictim(t *testing.T, what, dir string, env ...string) (*exec.Cmd, *bufio.Reader) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "/proc/self/exe")
@@ -181,7 +179,7 @@ func kill(t *testing.T, cmd *exec.Cmd) {
 	_ = cmd.Wait() // it was killed
 }
 
-// A program that is killed cannot clean up, and leaves nothing all the same.
+// The supervisor cleans up after a killed process.
 func TestKilledProgramLeavesNothing(t *testing.T) {
 	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	for _, what := range []string{"running", "stopped"} {
@@ -191,20 +189,20 @@ func TestKilledProgramLeavesNothing(t *testing.T) {
 			line, _ := out.ReadString('\n')
 			server, err := strconv.Atoi(strings.TrimSpace(line))
 			if err != nil {
-				t.Fatalf("victim says %q", line)
+				t.Fatalf("victim printed %q, want a PID", line)
 			}
-			if gone(dir, server) == nil {
-				t.Error("the victim has made no volume")
+			if checkTornDown(dir, server) == nil {
+				t.Error("the victim created no volume")
 			}
 			kill(t, cmd)
-			eventually(t, func() error { return gone(dir, server) })
-			eventually(t, func() error { return empty(dir) })
+			eventually(t, func() error { return checkTornDown(dir, server) })
+			eventually(t, func() error { return checkEmpty(dir) })
 		})
 	}
 }
 
-// slowMkfs is a mkfs that takes its time. It has the device open meanwhile, which else would go
-// with the program that made it.
+// slowMkfs is a slow mkfs. It holds the device open, which would otherwise detach when the victim
+// dies.
 const slowMkfs = `#!/bin/sh
 for device; do :; done
 exec 3<"$device"
@@ -213,7 +211,7 @@ sleep 1
 exec "$REAL_MKFS" "$@"
 `
 
-// mkfs may outlive the program that started it, and use what the keeper is already taking down.
+// mkfs may outlive its parent and use the device during the teardown.
 func TestKilledWhileMkfsRuns(t *testing.T) {
 	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	mkfs, err := exec.LookPath("mkfs.ext4")
@@ -228,11 +226,12 @@ func TestKilledWhileMkfsRuns(t *testing.T) {
 	cmd, _ := startVictim(t, "running", dir, "REAL_MKFS="+mkfs, "PATH="+bin+":"+os.Getenv("PATH"))
 	eventually(t, func() error { _, err := os.Stat(slow + ".began"); return err })
 	kill(t, cmd)
-	eventually(t, func() error { return gone(dir, 0) })
-	eventually(t, func() error { return empty(dir) })
+	eventually(t, func() error { return checkTornDown(dir, 0) })
+	eventually(t, func() error { return checkEmpty(dir) })
 }
 
-func empty(dir string) error {
+// checkEmpty returns an error unless dir is empty.
+func checkEmpty(dir string) error {
 	left, err := os.ReadDir(dir)
 	if err == nil && len(left) > 0 {
 		err = fmt.Errorf("left in the temporary directory: %v", left)
@@ -277,13 +276,13 @@ func TestPlainVolumes(t *testing.T) {
 				t.Error(err)
 			}
 			if _, err := os.Stat(p.Path()); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("the directory is left: %v", err)
+				t.Errorf("mount point was not removed: %v", err)
 			}
 		})
 	}
 }
 
-// A throttled process waits.
+// A cgroup I/O limit slows down the processes in it.
 func TestCgroupThrottles(t *testing.T) {
 	volumetest.Require(t, "cgroup", faultfs.CanThrottle())
 	b := volumetest.Block(t, faultfs.BlockConfig{})
@@ -300,9 +299,9 @@ func TestCgroupThrottles(t *testing.T) {
 		}
 		return time.Since(began)
 	}
-	// 40 writes at 50 a second, less what the kernel lets through at once.
+	// 40 writes at 50 IOPS, minus the kernel's initial burst.
 	if took := run(c.Dir()); took < 500*time.Millisecond {
-		t.Errorf("the throttled writes took %v", took)
+		t.Errorf("throttled writes took %v, want at least 500ms", took)
 	}
 	sleeper := exec.CommandContext(t.Context(), "sleep", "60")
 	if err := sleeper.Start(); err != nil {
@@ -316,11 +315,11 @@ func TestCgroupThrottles(t *testing.T) {
 		t.Errorf("close with a process inside: %v", err)
 	}
 	if _, err := os.Stat(c.Dir()); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("cgroup is left: %v", err)
+		t.Errorf("cgroup was not removed: %v", err)
 	}
 }
 
-// TestCPUQuota: a program in the cgroup gets no more of the CPUs than it may.
+// A process in the cgroup cannot exceed the CPU quota.
 func TestCPUQuota(t *testing.T) {
 	const quota = 0.1
 	c, err := faultfs.NewCPUQuota(quota)
@@ -331,21 +330,21 @@ func TestCPUQuota(t *testing.T) {
 	began := time.Now()
 	_ = cmd.Run() // timeout ends it
 	took, used := time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
-	// Without a quota it would be all of a CPU; a busy machine may give it less than that.
+	// Without the quota it would use a whole CPU, or less on a busy machine.
 	if used == 0 || used.Seconds() > 2*quota*took.Seconds() {
-		t.Errorf("%v of a CPU in %v, with a quota of %v", used, took, quota)
+		t.Errorf("used %v of CPU time in %v with a quota of %v", used, took, quota)
 	}
 	if err := c.Close(); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(c.Dir()); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("cgroup is left: %v", err)
+		t.Errorf("cgroup was not removed: %v", err)
 	}
 }
 
-// TestKeeperKilled: the keeper is killed with the program, and then the server as well, as at the
-// end of a container. The server takes the volume down, or whoever looks for it next.
-func TestKeeperKilled(t *testing.T) {
+// If the supervisor is killed along with its parent, the server tears the volume down. If the
+// server is killed too, as when a container stops, TakeDownKilled does.
+func TestSupervisorKilled(t *testing.T) {
 	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	for _, all := range []bool{false, true} {
 		t.Run(fmt.Sprintf("server too: %v", all), func(t *testing.T) {
@@ -354,13 +353,13 @@ func TestKeeperKilled(t *testing.T) {
 			line, _ := out.ReadString('\n')
 			server, err := strconv.Atoi(strings.TrimSpace(line))
 			if err != nil {
-				t.Fatalf("victim says %q", line)
+				t.Fatalf("victim printed %q, want a PID", line)
 			}
-			victims := []int{keeperOf(t, dir), cmd.Process.Pid}
+			victims := []int{supervisorPID(t, dir), cmd.Process.Pid}
 			if all {
 				victims = append(victims, server)
 			}
-			for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} { // so that none sees the end of another
+			for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} { // stop all first, so that none reacts to another's exit
 				for _, pid := range victims {
 					if err := syscall.Kill(pid, signal); err != nil {
 						t.Fatal(err)
@@ -375,32 +374,32 @@ func TestKeeperKilled(t *testing.T) {
 				}
 				t.Setenv("TMPDIR", dir)
 				eventually(t, func() error { // their files may still be open
-					were, err := faultfs.TakeDownKilled()
-					if err == nil && (len(were) != 1 || !strings.HasPrefix(were[0], dir)) {
-						err = fmt.Errorf("taken down: %v", were)
+					removed, err := faultfs.TakeDownKilled()
+					if err == nil && (len(removed) != 1 || !strings.HasPrefix(removed[0], dir)) {
+						err = fmt.Errorf("removed %v, want one volume", removed)
 					}
 					return err
 				})
 				if _, err := os.Stat(unused); !errors.Is(err, os.ErrNotExist) {
-					t.Errorf("a directory that was never used is left: %v", err)
+					t.Errorf("unused disk directory was not removed: %v", err)
 				}
 			}
-			eventually(t, func() error { return gone(dir, server) })
+			eventually(t, func() error { return checkTornDown(dir, server) })
 		})
 	}
 }
 
-// keeperOf finds the process that keeps the volume in dir.
-func keeperOf(t *testing.T, dir string) int {
+// supervisorPID returns the PID of the supervisor of the volume in dir.
+func supervisorPID(t *testing.T, dir string) int {
 	t.Helper()
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(mounts)) {
-		var keeper int
-		if _, err := fmt.Sscanf(line, "faultfs-%d ", &keeper); err == nil && strings.Contains(line, " "+dir+"/") {
-			return keeper
+		var pid int
+		if _, err := fmt.Sscanf(line, "faultfs-%d ", &pid); err == nil && strings.Contains(line, " "+dir+"/") {
+			return pid
 		}
 	}
 	t.Fatalf("no volume in %s", dir)

@@ -17,65 +17,65 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// callLimit bounds every call to the server. None of them waits for a fault, but a busy machine may
-// take long to find the memory of a whole disk.
-const callLimit = time.Minute
+// callTimeout bounds each request to the server. Faults do not delay requests, but preallocating a
+// disk can be slow on a busy machine.
+const callTimeout = time.Minute
 
-// volume is what block and file volumes have in common. Its methods may run
-// concurrently.
+// volume implements the methods that Block and File share. It is safe for concurrent use.
 type volume struct {
-	kind kind
-	on   *place // the mount point
-	seed uint64
+	kind   kind
+	target *mountPoint
+	seed   uint64
 
-	mu     sync.Mutex
-	keeper *supervisorClient
-	cmd    *exec.Cmd
-	stderr *tail
-	conn   net.Conn
-	in     *json.Decoder
-	out    *json.Encoder
+	mu         sync.Mutex
+	supervisor *supervisorClient
+	cmd        *exec.Cmd
+	stderr     *tailBuffer
+	conn       net.Conn
+	in         *json.Decoder
+	out        *json.Encoder
 
 	closeOnce sync.Once
 	closeErr  error
 	closed    bool
 }
 
-// start starts the keeper and opens the mount point. On an error nothing is left.
+// start starts the supervisor and opens the mount point. It cleans up on error.
 func (v *volume) start(dir string) (err error) {
-	if err := v.kind.possible(); err != nil {
+	if err := v.kind.checkPrerequisites(); err != nil {
 		return err
 	}
-	v.keeper, v.on, err = keepPlace(dir)
+	v.supervisor, v.target, err = superviseMountPoint(dir)
 	return err
 }
 
-// startServer starts the server, which is to mount its file system on that directory.
-func (v *volume) startServer(on *place) error {
+// startServer starts the FUSE server process and passes it the directory to mount on.
+func (v *volume) startServer(target *mountPoint) error {
 	ours, theirs, err := socketPair()
 	if err != nil {
 		return err
 	}
 	defer theirs.Close()
 	v.conn, v.in, v.out = ours, json.NewDecoder(ours), json.NewEncoder(ours)
-	cmd, err := self(roleServer, serverName)
+	cmd, err := helperCommand(roleServer, serverName)
 	if err != nil {
 		return err
 	}
-	v.stderr = &tail{}
-	cmd.ExtraFiles, cmd.Stderr = []*os.File{theirs, on.dir}, v.stderr
+	v.stderr = &tailBuffer{}
+	cmd.ExtraFiles, cmd.Stderr = []*os.File{theirs, target.dir}, v.stderr
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start FUSE server: %w", err)
 	}
 	v.cmd = cmd
-	if err := v.keeper.tell(func(p *plan) { p.Server = cmd.Process.Pid }); err != nil {
+	if err := v.supervisor.update(func(p *teardownPlan) { p.Server = cmd.Process.Pid }); err != nil {
 		return err
 	}
-	_, err = v.call(call{Name: callHello})
+	_, err = v.call(request{Name: callHello})
 	return err
 }
 
+// socketPair returns the parent's and the child's end of a control socket.
 func socketPair() (net.Conn, *os.File, error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -91,33 +91,33 @@ func socketPair() (net.Conn, *os.File, error) {
 	return conn, theirs, nil
 }
 
-// mountFUSE starts the server and has it mount its file system.
-func (v *volume) mountFUSE(on *place, m mountCall) error {
-	if err := v.startServer(on); err != nil {
+// mountFUSE starts the server and makes it mount its file system on target.
+func (v *volume) mountFUSE(target *mountPoint, m mountRequest) error {
+	if err := v.startServer(target); err != nil {
 		return err
 	}
-	m.Source = v.keeper.plan.Source
-	if _, err := v.call(call{Name: callMount, Mount: &m}); err != nil {
+	m.Source = v.supervisor.plan.Source
+	if _, err := v.call(request{Name: callMount, Mount: &m}); err != nil {
 		return err
 	}
 	found, err := mountsOf(m.Source)
 	if err != nil || len(found) == 0 {
-		return errors.Join(fmt.Errorf("FUSE is not mounted at %s", on.path), err)
+		return errors.Join(fmt.Errorf("FUSE is not mounted at %s", target.path), err)
 	}
-	return v.keeper.tell(func(p *plan) { p.Minor = found[0].Minor })
+	return v.supervisor.update(func(p *teardownPlan) { p.Minor = found[0].Minor })
 }
 
-// call asks the server and waits for its answer. The caller holds mu, or is
-// the only one that knows the volume.
-func (v *volume) call(c call) (answer, error) {
-	var a answer
+// call sends a request to the server and waits for the response. The caller holds mu or has
+// exclusive access to v.
+func (v *volume) call(c request) (response, error) {
+	var a response
 	switch {
 	case v.closed:
-		return a, fmt.Errorf("%s: volume %s is closed", c.Name, v.on.path)
-	case v.keeper.plan.Stopped:
-		return a, fmt.Errorf("%s: volume %s is stopped, call Continue first", c.Name, v.on.path)
+		return a, fmt.Errorf("%s: volume %s is closed", c.Name, v.target.path)
+	case v.supervisor.plan.Stopped:
+		return a, fmt.Errorf("%s: volume %s is stopped, call Continue first", c.Name, v.target.path)
 	}
-	err := v.conn.SetDeadline(time.Now().Add(callLimit))
+	err := v.conn.SetDeadline(time.Now().Add(callTimeout))
 	if err == nil {
 		err = v.out.Encode(c)
 	}
@@ -125,7 +125,7 @@ func (v *volume) call(c call) (answer, error) {
 		err = v.in.Decode(&a)
 	}
 	if err != nil {
-		return a, fmt.Errorf("%s: FUSE server of %s does not answer: %w%s", c.Name, v.on.path, err, v.stderr.quote())
+		return a, fmt.Errorf("%s: no response from the FUSE server of %s: %w%s", c.Name, v.target.path, err, v.stderr.errorSuffix())
 	}
 	if a.Error != "" {
 		return a, fmt.Errorf("%s: %s", c.Name, a.Error)
@@ -133,82 +133,81 @@ func (v *volume) call(c call) (answer, error) {
 	return a, nil
 }
 
-// Path returns where the volume was mounted.
-func (v *volume) Path() string { return v.on.path }
+// Path returns the mount point.
+func (v *volume) Path() string { return v.target.path }
 
-// ServerPID returns the process that serves the volume.
+// ServerPID returns the PID of the volume's FUSE server.
 func (v *volume) ServerPID() int { return v.cmd.Process.Pid }
 
-// SetFaults replaces the faults, whose times and counts begin now. Operations
-// that wait for an old fault go on at once.
+// SetFaults replaces the faults and restarts their clocks and counters. Operations that the old
+// faults delayed resume immediately.
 func (v *volume) SetFaults(faults ...Fault) error {
-	list, err := texts(faults, v.kind)
+	list, err := encodeFaults(faults, v.kind)
 	if err != nil {
 		return err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	_, err = v.call(call{Name: callFaults, Faults: list, Seed: v.seed})
+	_, err = v.call(request{Name: callFaults, Faults: list, Seed: v.seed})
 	return err
 }
 
-// Counts returns what the server has answered since the volume was made.
+// Counts returns the I/O counters since the volume was created.
 func (v *volume) Counts() (Counts, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	a, err := v.call(call{Name: callCounts})
+	a, err := v.call(request{Name: callCounts})
 	if err != nil {
 		return Counts{}, err
 	}
 	if a.Counts == nil {
-		return Counts{}, errors.New("counts: the answer holds none")
+		return Counts{}, errors.New("counts: empty response")
 	}
 	return *a.Counts, nil
 }
 
-// Stop stops the server: the volume hangs, and whoever uses it hangs with it,
-// not to be killed. It goes on with Continue or Close, when the program ends,
-// and at the latest after HangLimit.
+// Stop suspends the server with SIGSTOP, so that I/O to the volume hangs uninterruptibly. The
+// server resumes on Continue, on Close, when this process exits, or after HangTimeout.
 func (v *volume) Stop() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.closed {
-		return fmt.Errorf("stop: volume %s is closed", v.on.path)
+		return fmt.Errorf("stop: volume %s is closed", v.target.path)
 	}
-	if err := v.keeper.tell(func(p *plan) { p.Stopped = true }); err != nil {
+	if err := v.supervisor.update(func(p *teardownPlan) { p.Stopped = true }); err != nil {
 		return err
 	}
-	if err := v.keeper.plan.signal(unix.SIGSTOP); err != nil {
+	if err := v.supervisor.plan.signal(unix.SIGSTOP); err != nil {
 		return fmt.Errorf("stop FUSE server: %w", err)
 	}
 	pid := v.cmd.Process.Pid
-	if !waitFor(callLimit, func() bool { return stopped(pid) }) {
-		return fmt.Errorf("FUSE server, process %d, does not stop", pid)
+	if !waitFor(callTimeout, func() bool { return isStopped(pid) }) {
+		return fmt.Errorf("FUSE server (pid %d) did not stop", pid)
 	}
 	return nil
 }
 
-// Continue lets a stopped server go on. On one that runs it does nothing.
+// Continue resumes a stopped server. It does nothing if the server is running.
 func (v *volume) Continue() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.goOn()
+	return v.resume()
 }
 
-func (v *volume) goOn() error {
-	if v.closed || !v.keeper.plan.Stopped {
+// resume implements Continue. The caller holds mu.
+func (v *volume) resume() error {
+	if v.closed || !v.supervisor.plan.Stopped {
 		return nil
 	}
-	if err := v.keeper.plan.signal(unix.SIGCONT); err != nil {
+	if err := v.supervisor.plan.signal(unix.SIGCONT); err != nil {
 		return fmt.Errorf("continue FUSE server: %w", err)
 	}
-	return v.keeper.tell(func(p *plan) { p.Stopped = false })
+	return v.supervisor.update(func(p *teardownPlan) { p.Stopped = false })
 }
 
-// Close takes the volume down: faults off, unmount, loop device, FUSE, server.
-// It does so also when the volume hangs or its server is dead, and then in
-// less than two minutes. An error tells what was still in use. Calling it
-// again returns the same.
+// Close clears the faults, unmounts the volume, detaches the loop device and stops the server. It
+// returns within two minutes even if the volume is hung or the server is dead. The error reports
+// what was still in use. Close is idempotent.
 func (v *volume) Close() error {
 	v.closeOnce.Do(func() { v.closeErr = v.close() })
 	return v.closeErr
@@ -217,11 +216,11 @@ func (v *volume) Close() error {
 func (v *volume) close() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	_ = v.goOn() // the keeper does it too
+	_ = v.resume() // the supervisor also does this
 	v.closed = true
-	_ = v.on.dir.Close()
+	_ = v.target.dir.Close()
 	if v.conn != nil {
-		_ = v.conn.Close() // the server turns its faults off
+		_ = v.conn.Close() // makes the server clear its faults
 	}
 	reaped := make(chan struct{})
 	if v.cmd != nil {
@@ -229,24 +228,24 @@ func (v *volume) close() error {
 	} else {
 		close(reaped)
 	}
-	err := v.keeper.close()
+	err := v.supervisor.close()
 	select {
 	case <-reaped:
-	case <-time.After(busyLimit): // a process that cannot be killed: the keeper said so
+	case <-time.After(busyTimeout): // unkillable; the supervisor has reported it
 	}
 	return err
 }
 
-// tail keeps the end of what a server writes to its stderr.
-type tail struct {
+// tailBuffer keeps the last tailBytes of a server's stderr.
+type tailBuffer struct {
 	mu  sync.Mutex
 	end []byte
 }
 
 const tailBytes = 4 << 10
 
-// Write adds p.
-func (t *tail) Write(p []byte) (int, error) {
+// Write implements io.Writer.
+func (t *tailBuffer) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.end = append(t.end, p...)
@@ -256,19 +255,20 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (t *tail) quote() string {
+// errorSuffix formats the output for appending to an error message, or returns "" if there is none.
+func (t *tailBuffer) errorSuffix() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.end) == 0 {
 		return ""
 	}
-	return "; it wrote: " + strings.TrimSpace(string(t.end))
+	return "; stderr: " + strings.TrimSpace(string(t.end))
 }
 
-// possible says why volumes of this kind cannot be made here.
-func (k kind) possible() error {
+// checkPrerequisites returns an error if volumes of this kind cannot be created here.
+func (k kind) checkPrerequisites() error {
 	if os.Geteuid() != 0 {
-		return errors.New("mounting a volume needs root")
+		return errors.New("mounting a volume requires root")
 	}
 	devices := []string{"/dev/fuse"}
 	if k == blockKind {
@@ -277,17 +277,17 @@ func (k kind) possible() error {
 	for _, path := range devices {
 		f, err := os.OpenFile(path, os.O_RDWR, 0)
 		if err != nil {
-			return fmt.Errorf("device that a %s volume needs: %w", k, err)
+			return fmt.Errorf("open device for a %s volume: %w", k, err)
 		}
 		_ = f.Close()
 	}
 	return nil
 }
 
-// CanBlock says why block volumes with a file system (BlockConfig.FS) cannot be made here;
-// nil when they can.
+// CanBlock returns an error if block volumes with file system fs (see BlockConfig.FS) cannot be
+// created here.
 func CanBlock(fs string) error {
-	if err := blockKind.possible(); err != nil {
+	if err := blockKind.checkPrerequisites(); err != nil {
 		return err
 	}
 	if _, err := exec.LookPath("mkfs." + cmp.Or(fs, defaultFS)); err != nil {
@@ -296,11 +296,11 @@ func CanBlock(fs string) error {
 	return nil
 }
 
-// CanFile says why file volumes cannot be made here; nil when they can.
-func CanFile() error { return fileKind.possible() }
+// CanFile returns an error if file volumes cannot be created here.
+func CanFile() error { return fileKind.checkPrerequisites() }
 
-// stopped says whether a signal has stopped a process.
-func stopped(pid int) bool {
+// isStopped reports whether a process is stopped by a signal.
+func isStopped(pid int) bool {
 	p, err := procfs.NewProc(pid)
 	if err != nil {
 		return false

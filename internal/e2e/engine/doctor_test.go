@@ -140,7 +140,7 @@ func TestVolumeServers(t *testing.T) {
 	if processes, threads := volume.Daemons(facts); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
 		t.Errorf("processes %v and threads %v, want one process and the threads of %s", processes, threads, facts.Device.Name)
 	}
-	run := runCheck(t, fuse(t, "fsync burn 100ms").Path(), "--profile", profile(t, "probe: fsync, duration: 1s"))
+	run := runCheck(t, fuse(t, "fsync cpu 100ms").Path(), "--profile", profile(t, "probe: fsync, duration: 1s"))
 	run.requireCompleted()
 	result := run.result()
 	for _, m := range result.Measurements() {
