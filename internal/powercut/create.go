@@ -9,10 +9,10 @@ import (
 	"strconv"
 )
 
-// retainedFiles is the number of files that the kind create keeps; it removes older ones.
+// retainedFiles is the number of files that the "create" operation keeps; it removes older ones.
 const retainedFiles = 1024
 
-// fileSize is the size in bytes of the files that are written in one piece.
+// fileSize is the size in bytes of a created file, a state file and a control file.
 const fileSize = 4 << 10
 
 // creator creates a file per operation, as nats-server does for a new message block.
@@ -21,11 +21,13 @@ type creator struct {
 	tag tag
 }
 
+// openCreate returns the writer of the "create" operation.
 func openCreate(dir string, t tag) (writer, error) {
 	d, err := openDirectory(dir)
 	return creator{d, t}, err
 }
 
+// fileName returns the name of the file that operation n creates.
 func fileName(n uint64) string { return strconv.FormatUint(n, 10) }
 
 func (w creator) write(n uint64) error {
@@ -42,12 +44,14 @@ func (w creator) write(n uint64) error {
 
 func (w creator) Close() error { return w.dir.Close() }
 
+// createReader verifies the files that a creator wrote.
 type createReader struct {
 	dir  string
 	tag  tag
 	last uint64
 }
 
+// readCreate returns the reader of the "create" operation.
 func readCreate(dir string, t tag) (reader, error) {
 	r := &createReader{dir: dir, tag: t}
 	entries, err := os.ReadDir(dir)
@@ -69,7 +73,7 @@ func (r *createReader) check(n uint64) opState {
 	if got, ok := r.tag.parse(data); err == nil && ok && got == n && len(data) == fileSize {
 		return opIntact
 	}
-	return opDamaged
+	return opCorrupt
 }
 
 func (r *createReader) Close() error { return nil }

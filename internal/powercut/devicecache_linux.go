@@ -14,6 +14,8 @@ type deviceControl struct {
 	data []byte // page-aligned for O_DIRECT
 }
 
+// openDeviceCache returns the writer of the device cache control, or errors.ErrUnsupported if the
+// file system has no O_DIRECT.
 func openDeviceCache(dir string, t tag) (writer, error) {
 	f, err := createControl(dir, t, os.O_WRONLY|unix.O_DIRECT)
 	if errors.Is(err, unix.EINVAL) {

@@ -25,30 +25,30 @@ type Line struct {
 	// only written. Unchanged kinds are omitted.
 	Durable map[string]uint64 `json:"durable,omitempty"`
 	Written map[string]uint64 `json:"written,omitempty"`
-	// End is the reason if the test ended before the power cut.
-	End string `json:"end,omitempty"`
+	// End is why the test ended, if it did so before the power loss.
+	End string `json:"end_reason,omitempty"`
 }
 
 // Begin describes a test at its start.
 type Begin struct {
 	Version string             `json:"version"` // of storebench
 	Started time.Time          `json:"started"`
-	Boot    string             `json:"boot,omitempty"` // boot ID; empty if the system has none
+	BootID  string             `json:"boot_id,omitempty"` // empty if the system has none
 	Volume  volume.Fingerprint `json:"volume"`
 	// Dir is the directory that the user named, and Inode its inode number.
 	Dir   string `json:"dir"`
 	Inode uint64 `json:"inode"`
-	// Changed is the modification time of Dir after the scratch directory was created in it.
-	Changed time.Time `json:"changed"`
+	// ModTime is the modification time of Dir after the scratch directory was created in it.
+	ModTime time.Time `json:"mtime"`
 	// Unsearched lists the paths on the volume that could not be searched for JetStream data.
-	Unsearched []string `json:"unseen,omitempty"`
+	Unsearched []string `json:"unsearched,omitempty"`
 }
 
 // Encode returns the line with its checksum and a newline.
 func (l Line) Encode() ([]byte, error) {
 	text, err := json.Marshal(l)
 	if err != nil {
-		return nil, fmt.Errorf("encode a line of the log: %w", err)
+		return nil, fmt.Errorf("encode log line: %w", err)
 	}
 	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(text), text), nil
 }
@@ -70,21 +70,21 @@ const maxLine = 64 << 10
 // Log holds the records of one or more consecutive tests, as saved on another machine.
 type Log struct {
 	Tests []*Test `json:"tests"`
-	// Broken counts the lines that are truncated, corrupt or from another program.
-	Broken int `json:"broken,omitempty"`
+	// InvalidLines counts the lines that are truncated, corrupt or from another program.
+	InvalidLines int `json:"invalid_lines,omitempty"`
 }
 
-// Test is the log of one test, which ends with a power cut.
+// Test is the log of one test, which ends with a power loss.
 type Test struct {
 	ID      string             `json:"id"`
 	Begin   *Begin             `json:"begin,omitempty"` // nil if the first line is missing
 	Durable map[string]History `json:"durable"`         // by kind
 	Written map[string]History `json:"written"`
 	Last    float64            `json:"last"` // time of the last line, in seconds
-	End     string             `json:"end,omitempty"`
+	End     string             `json:"end_reason,omitempty"`
 }
 
-// Read adds the lines from r. It returns only errors of r; invalid lines are counted in Broken.
+// Read adds the lines from r. It returns only errors of r; invalid lines are counted in InvalidLines.
 func (l *Log) Read(r io.Reader) error {
 	in := bufio.NewReaderSize(r, maxLine)
 	for {
@@ -92,7 +92,7 @@ func (l *Log) Read(r io.Reader) error {
 		if line, ok := parseLine(text); ok {
 			l.test(line.Test).add(line)
 		} else if len(bytes.TrimSpace(text)) > 0 {
-			l.Broken++
+			l.InvalidLines++
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -103,6 +103,7 @@ func (l *Log) Read(r io.Reader) error {
 	}
 }
 
+// test returns the test with the given ID, adding it if it is new.
 func (l *Log) test(id string) *Test {
 	for _, t := range l.Tests {
 		if t.ID == id {
@@ -114,6 +115,7 @@ func (l *Log) test(id string) *Test {
 	return t
 }
 
+// add merges a line into the test.
 func (t *Test) add(l Line) {
 	if l.Begin != nil {
 		t.Begin = l.Begin
@@ -146,6 +148,7 @@ const (
 	minHistory        = 6000
 )
 
+// add records that operation n was reported at the given time, unless a later one is already known.
 func (h History) add(at float64, n uint64) History {
 	last := len(h) - 1
 	switch {

@@ -32,10 +32,10 @@ func readLog(t testing.TB, text []byte) Log {
 
 // twoTests is a log of two tests.
 var twoTests = []Line{
-	{Test: "a", Begin: &Begin{Version: "1", Boot: "b1"}},
+	{Test: "a", Begin: &Begin{Version: "1", BootID: "b1"}},
 	{Test: "a", At: 0.5, Durable: map[string]uint64{"append": 3, "rename": 1}},
 	{Test: "a", At: 0.6, Durable: map[string]uint64{"append": 12345}, Written: map[string]uint64{"stream-default": 7}},
-	{Test: "b", Begin: &Begin{Version: "1", Boot: "b2"}},
+	{Test: "b", Begin: &Begin{Version: "1", BootID: "b2"}},
 	{Test: "b", At: 1.5, Durable: map[string]uint64{"append": 2}},
 	{Test: "b", At: 2, End: "Ctrl-C"},
 }
@@ -44,11 +44,11 @@ func TestLog(t *testing.T) {
 	text := encodeLines(t, twoTests...)
 	all := strings.SplitAfter(string(text), "\n")
 	want := readLog(t, text)
-	if len(want.Tests) != 2 || want.Broken != 0 {
-		t.Fatalf("read %+v", want)
+	if len(want.Tests) != 2 || want.InvalidLines != 0 {
+		t.Fatalf("Read() = %+v, want 2 tests and no invalid lines", want)
 	}
 	a, b := want.Tests[0], want.Tests[1]
-	if diff := cmp.Diff(History{{0.5, 3}, {0.6, 12345}}, a.Durable["append"]); diff != "" || a.Begin.Boot != "b1" || a.Last != 0.6 {
+	if diff := cmp.Diff(History{{0.5, 3}, {0.6, 12345}}, a.Durable["append"]); diff != "" || a.Begin.BootID != "b1" || a.Last != 0.6 {
 		t.Errorf("first test %+v (-want +got):\n%s", a, diff)
 	}
 	if b.End != "Ctrl-C" || b.Durable["append"].newest().N != 2 {
@@ -56,17 +56,17 @@ func TestLog(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name, text string
-		broken     int
+		invalid    int
 	}{
-		{"of a terminal", strings.ReplaceAll(string(text), "\n", "\r\n"), 0},
-		{"twice the same", string(text) + string(text), 0},
-		{"with a greeting", "Welcome to other!\n\n" + string(text), 1},
-		{"with a long line", strings.Repeat("x", 3*maxLine) + "\n" + string(text), 3},
+		{"CRLF line endings", strings.ReplaceAll(string(text), "\n", "\r\n"), 0},
+		{"duplicate lines", string(text) + string(text), 0},
+		{"login banner", "Welcome to other!\n\n" + string(text), 1},
+		{"overlong line", strings.Repeat("x", 3*maxLine) + "\n" + string(text), 3},
 		{"out of order", all[0] + all[2] + all[1] + strings.Join(all[3:], ""), 0},
 	} {
 		got := readLog(t, []byte(tt.text))
-		if got.Broken != tt.broken {
-			t.Errorf("%s: %d broken lines, want %d", tt.name, got.Broken, tt.broken)
+		if got.InvalidLines != tt.invalid {
+			t.Errorf("%s: %d invalid lines, want %d", tt.name, got.InvalidLines, tt.invalid)
 		}
 		for i, test := range want.Tests {
 			if diff := cmp.Diff(test.Durable["append"].newest(), got.Tests[i].Durable["append"].newest()); diff != "" {
@@ -91,7 +91,7 @@ func FuzzLogTruncated(f *testing.F) {
 			for _, test := range whole.Tests {
 				for kind, h := range got.Durable {
 					if got.ID == test.ID && h.newest().N > test.Durable[kind].newest().N {
-						t.Errorf("%s: %d %ss are acknowledged, and only %d were", got.ID, h.newest().N, kind, test.Durable[kind].newest().N)
+						t.Errorf("%s: %d %s operations acknowledged, want at most %d", got.ID, h.newest().N, kind, test.Durable[kind].newest().N)
 					}
 				}
 			}
@@ -105,7 +105,7 @@ func FuzzLog(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, test := range readLog(t, text).Tests {
 			if test.ID == "" {
-				t.Error("a test without a name")
+				t.Error("test has an empty ID")
 			}
 		}
 	})
@@ -120,11 +120,11 @@ func TestHistory(t *testing.T) {
 		h = h.add(float64(n+2), n) // an older one
 	}
 	if len(h) > 2*minHistory {
-		t.Errorf("%d are kept", len(h))
+		t.Errorf("len(h) = %d, want at most %d", len(h), 2*minHistory)
 	}
 	for n, want := range map[uint64]float64{all + 1: all, all: all, all - minHistory + 1: all - minHistory + 1, 1: h[0].At} {
 		if got := h.timeOf(n); got != want {
-			t.Errorf("operation %d was told at %v, want %v", n, got, want)
+			t.Errorf("timeOf(%d) = %v, want %v", n, got, want)
 		}
 	}
 }
@@ -138,6 +138,6 @@ func TestHistoryResolution(t *testing.T) {
 		t.Errorf("%d entries, the newest is %v", len(h), h.newest())
 	}
 	if got := h.timeOf(500); got < 0.5 || got > 0.5+2*historyResolution {
-		t.Errorf("operation 500 was told at %v", got)
+		t.Errorf("timeOf(500) = %v, want about 0.5", got)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 )
 
-// controlFile holds a number that is written but never synced, so a power cut reverts it.
+// controlFile holds a number that is written but never synced, so a power loss reverts it.
 const controlFile = "control"
 
 // pageControl writes to the page cache, which the kernel writes back after about 30 s or at shutdown.
@@ -14,6 +14,7 @@ type pageControl struct {
 	tag  tag
 }
 
+// openPageCache returns the writer of the page cache control.
 func openPageCache(dir string, t tag) (writer, error) {
 	f, err := createControl(dir, t, os.O_WRONLY)
 	return pageControl{f, t}, err
@@ -36,6 +37,7 @@ func (w pageControl) write(n uint64) error {
 
 func (w pageControl) Close() error { return w.file.Close() }
 
+// readControl returns the reader of either control.
 func readControl(dir string, t tag) (reader, error) {
 	return readState(filepath.Join(dir, controlFile), t.parse)
 }

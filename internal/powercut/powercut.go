@@ -1,14 +1,14 @@
-// Package powercut tests whether a volume keeps acknowledged writes across a power cut.
+// Package powercut tests whether a volume keeps acknowledged writes across a power loss.
 //
 // Write performs durable operations of several kinds and reports each after it is acknowledged.
-// Another machine saves these reports as the log (see Line). After the cut, Verify checks that
+// Another machine saves these reports as the log (see Line). After a reboot, Verify checks that
 // everything in the log is on the volume. The volume may hold more, because the end of the log was
 // in flight.
 //
 // Each kind has a writer and a reader. Two kinds are controls that are never synced. If their last
 // writes survive, the power was not cut and nothing was tested.
 //
-// A single cut proves little, so Result combines all cuts of a log.
+// A single test proves little, so Result combines all tests of a log.
 package powercut
 
 import (
@@ -50,13 +50,13 @@ type reader interface {
 	Close() error
 }
 
-// opState is the state of an operation after a power cut.
+// opState is the state of an operation after a power loss.
 type opState int
 
 const (
 	opIntact opState = iota
 	opMissing
-	opDamaged
+	opCorrupt
 )
 
 // The names of the control kinds.
@@ -68,11 +68,11 @@ const (
 var kinds = []kind{
 	{"append", "append, fdatasync", appendRecords - 1, openAppend, readAppend},
 	{"overwrite", "overwrite, fdatasync", overwriteRecords - 1, openOverwrite, readOverwrite},
-	{"create", "new file, fsync of file and directory", retainedFiles - 1, openCreate, readCreate},
-	{"rename", "rename over a state file, fsync of the directory", cumulative, openRename, readRename},
+	{"create", "create, fsync of file and directory", retainedFiles - 1, openCreate, readCreate},
+	{"rename", "rename, directory fsync", cumulative, openRename, readRename},
 	{"term-vote", "nats-server: term and vote", cumulative, openTermVote, readTermVote},
-	streamConfig{syncAlways: true}.kind("stream-always", "nats-server: message, sync_interval always"),
-	streamConfig{syncAlways: true, cipher: natsfs.CipherChaCha}.kind("stream-always-encrypted", "nats-server: encrypted message, sync_interval always"),
+	streamConfig{syncAlways: true}.kind("stream-always", "nats-server: message, sync_interval=always"),
+	streamConfig{syncAlways: true, cipher: natsfs.CipherChaCha}.kind("stream-always-encrypted", "nats-server: encrypted message, sync_interval=always"),
 	streamConfig{}.kind("stream-default", "nats-server: message, up to the last sync"),
 	streamConfig{cipher: natsfs.CipherChaCha}.kind("stream-default-encrypted", "nats-server: encrypted message, up to the last sync"),
 	{pageCache, "control: write without fsync", cumulative, openPageCache, readControl},
@@ -89,12 +89,13 @@ func (k kind) isControl() bool { return k.name == pageCache || k.name == deviceC
 // DefaultSyncInterval is nats-server's default sync_interval.
 const DefaultSyncInterval = 2 * time.Minute
 
-// MaxBytes is the space that a test needs, including its verification.
+// MaxBytes is the free space that a test needs, including its verification.
 const MaxBytes = 192 << 20
 
 // tag marks the data of a test, so that data of another test is not mistaken for it.
 type tag uint64
 
+// newTag derives the tag from a test's ID.
 func newTag(test string) tag {
 	sum := sha256.Sum256([]byte(test))
 	return tag(binary.LittleEndian.Uint64(sum[:]))

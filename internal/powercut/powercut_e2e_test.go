@@ -43,8 +43,8 @@ func TestMain(m *testing.M) {
 // disk is a block device whose power can be cut.
 type disk struct {
 	block *faultfs.Block
-	// over holds the faults of a FUSE layer on top, if any.
-	over []faultfs.Fault
+	// fileFaults are the faults of a FUSE layer on top, if any.
+	fileFaults []faultfs.Fault
 }
 
 // cut runs a writer for the given time, kills it, appends its output to log and cuts the power. It
@@ -52,8 +52,8 @@ type disk struct {
 func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 	t.Helper()
 	dir, unmount := d.block.Path(), func() {}
-	if d.over != nil {
-		file, err := faultfs.NewFile(t.Context(), faultfs.FileConfig{Backing: dir, Faults: d.over})
+	if d.fileFaults != nil {
+		file, err := faultfs.NewFile(t.Context(), faultfs.FileConfig{Backing: dir, Faults: d.fileFaults})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,6 +84,7 @@ func (d disk) cut(t *testing.T, log *bytes.Buffer, after time.Duration) error {
 	return d.block.PowerCut(t.Context())
 }
 
+// writerOutput collects a writer's log and signals its first line.
 type writerOutput struct {
 	text  bytes.Buffer
 	began chan struct{} // closed at the first line
@@ -96,6 +97,7 @@ func (l *writerOutput) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
+// verify verifies the disk against log, or fails the test.
 func (d disk) verify(t *testing.T, log []byte) *Result {
 	t.Helper()
 	r, err := Verify(t.Context(), d.block.Path(), readLog(t, log))
@@ -105,46 +107,46 @@ func (d disk) verify(t *testing.T, log []byte) *Result {
 	return r
 }
 
-// diskKind is a set of faults and the status that they must produce.
-type diskKind struct {
-	name      string
-	all, over string // faults
-	want      Status
+// diskCase is a set of faults and the status that they must produce.
+type diskCase struct {
+	name                    string
+	blockFaults, fileFaults string
+	want                    Status
 }
 
-var disks = []diskKind{
-	{"honest", "", "", Kept},
-	{"drops every flush", "lie", "", Lost},
-	{"drops the sync of directories", "", "fsyncdir nothing", Lost},
+var disks = []diskCase{
+	{"healthy", "", "", Intact},
+	{"drops flushes", "drop-flushes", "", Lost},
+	{"no-op directory fsync", "", "fsyncdir nothing", Lost},
 }
 
-// maxCuts is the maximum number of power cuts per disk.
+// maxCuts is the maximum number of power losses per disk.
 const maxCuts = 10
 
-// cutTally is the result of the power cuts of one disk.
+// cutTally summarizes the power losses of one disk.
 type cutTally struct {
-	Cuts       int
-	Lost       bool   // an acknowledged write was lost
-	MountError string // the file system could not be mounted after a cut
-	Untested   int    // cuts that Verify did not recognize as one
+	Cuts         int
+	Lost         bool   // an acknowledged write was lost
+	MountError   string // the file system could not be mounted after a power loss
+	Inconclusive int    // power losses that Verify did not recognize
 }
 
 // cutUntilLoss cuts the power of a new disk until an acknowledged write is lost, at most the given number of times.
-func (kind diskKind) cutUntilLoss(t *testing.T, limit int) cutTally {
+func (kind diskCase) cutUntilLoss(t *testing.T, limit int) cutTally {
 	var tally cutTally
-	d := disk{block: volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: parseFaults(t, kind.all)}), over: parseFaults(t, kind.over)}
+	d := disk{block: volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: parseFaults(t, kind.blockFaults)}), fileFaults: parseFaults(t, kind.fileFaults)}
 	var log bytes.Buffer
 	for tally.Cuts < limit && !tally.Lost {
 		tally.Cuts++
 		if err := d.cut(t, &log, time.Second+rand.N(2*time.Second)); errors.Is(err, unix.EBUSY) {
-			t.Fatalf("its power could not be cut, which says nothing of the disk: %v", err)
+			t.Fatalf("volume is busy, cannot simulate a power loss: %v", err)
 		} else if err != nil {
 			tally.Lost, tally.MountError = true, err.Error()
 			return tally
 		}
 		r := d.verify(t, log.Bytes())
-		tally.Lost = len(r.Of(Lost)) > 0
-		tally.Untested = len(r.Of(Untested))
+		tally.Lost = len(r.WithStatus(Lost)) > 0
+		tally.Inconclusive = len(r.WithStatus(Inconclusive))
 	}
 	return tally
 }
@@ -156,17 +158,17 @@ func parseFaults(t *testing.T, text string) []faultfs.Fault {
 	return volumetest.Faults(t, text)
 }
 
-// An honest disk keeps everything across a power cut, and a disk that drops flushes is caught.
+// A healthy disk loses nothing in a power loss, and a disk that drops flushes is detected.
 func TestPowerCut(t *testing.T) {
 	for _, kind := range disks {
 		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
 			limit := maxCuts
-			if kind.want == Kept {
+			if kind.want == Intact {
 				limit = 1
 			}
-			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == Lost) || tally.Untested > 0 {
-				t.Errorf("%+v", tally)
+			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == Lost) || tally.Inconclusive > 0 {
+				t.Errorf("got %+v, want %s", tally, kind.want)
 			}
 		})
 	}

@@ -21,7 +21,7 @@ func preflight(ctx context.Context, dir string) (unsearched []string, err error)
 		return nil, err
 	}
 	if v, err := volume.Inspect(dir); err == nil && v.InMemory() {
-		return nil, fmt.Errorf("%w: %s is in memory, which no power cut leaves: name a directory on a disk", volume.ErrUnusable, dir)
+		return nil, fmt.Errorf("%w: %s is in memory and cannot survive a power loss: use a directory on a disk", volume.ErrUnusable, dir)
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
@@ -31,16 +31,16 @@ func preflight(ctx context.Context, dir string) (unsearched []string, err error)
 	}
 	if len(guard.Stores) > 0 {
 		s := guard.Stores[0]
-		return nil, fmt.Errorf("JetStream data lies on this volume (%s: %s), and a power cut can damage it: use a volume without streams", s.Path, s.Reason)
+		return nil, fmt.Errorf("this volume holds JetStream data (%s: %s), which a power loss can corrupt: use a volume without streams", s.Path, s.Reason)
 	}
 	free, err := volume.FreeSpace(dir)
 	if err == nil && free.Bytes < MaxBytes {
-		err = fmt.Errorf("the test takes up to %d MiB, and %s has %d MiB: free some space, or use another volume", MaxBytes>>20, dir, free.Bytes>>20)
+		err = fmt.Errorf("the test needs %d MiB, but %s has %d MiB free: free up space, or use another volume", MaxBytes>>20, dir, free.Bytes>>20)
 	}
 	return guard.Skipped, err
 }
 
-// newBegin describes a test whose scratch directory is durable.
+// newBegin returns the log header of a test. The scratch directory must already be durable.
 func newBegin(t Task, scratch *volume.Scratch) (*Begin, error) {
 	dir := filepath.Dir(scratch.Path)
 	info, err := os.Stat(dir)
@@ -56,7 +56,7 @@ func newBegin(t Task, scratch *volume.Scratch) (*Begin, error) {
 		err = nil
 	}
 	return &Begin{
-		Version: t.Version, Started: scratch.Marker.Started, Boot: scratch.Marker.BootID, Volume: fingerprint,
-		Dir: dir, Inode: id.File, Changed: info.ModTime().UTC(),
+		Version: t.Version, Started: scratch.Marker.Started, BootID: scratch.Marker.BootID, Volume: fingerprint,
+		Dir: dir, Inode: id.File, ModTime: info.ModTime().UTC(),
 	}, err
 }

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// stateFile is what each rename replaces.
+// stateFile is the file that each "rename" operation replaces.
 const stateFile = "state"
 
 // renamer replaces a state file atomically, as nats-server does. The data is synced first, so only the
@@ -17,6 +17,7 @@ type renamer struct {
 	tag tag
 }
 
+// openRename returns the writer of the "rename" operation.
 func openRename(dir string, t tag) (writer, error) {
 	d, err := openDirectory(dir)
 	return renamer{d, t}, err
@@ -34,6 +35,7 @@ func (w renamer) write(n uint64) error {
 
 func (w renamer) Close() error { return w.dir.Close() }
 
+// readRename returns the reader of the "rename" operation.
 func readRename(dir string, t tag) (reader, error) {
 	return readState(filepath.Join(dir, stateFile), t.parse)
 }
@@ -44,7 +46,8 @@ type stateReader struct {
 	intact bool
 }
 
-// readState reads such a file. parse returns the operation that wrote it and whether it is intact.
+// readState returns a stateReader for path. parse returns the operation that wrote the data and
+// whether it is intact.
 func readState(path string, parse func([]byte) (uint64, bool)) (reader, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,7 +65,7 @@ func (s stateReader) newest() uint64 { return s.n }
 func (s stateReader) check(n uint64) opState {
 	switch {
 	case !s.intact:
-		return opDamaged
+		return opCorrupt
 	case s.n < n:
 		return opMissing
 	}

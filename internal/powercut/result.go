@@ -18,36 +18,36 @@ import (
 // formatVersion is the version of the result's JSON format.
 const formatVersion = 1
 
-// Result is the verification of all power cuts in a log.
+// Result is the outcome of verifying all tests in a log.
 type Result struct {
-	Format   int                `json:"powercut"`
-	Verified time.Time          `json:"verified"`
-	Volume   volume.Fingerprint `json:"volume"`
-	Cuts     []Cut              `json:"cuts"`
-	Broken   int                `json:"broken_lines,omitempty"` // of the log
+	Format       int                `json:"powercut"`
+	Verified     time.Time          `json:"verified"`
+	Volume       volume.Fingerprint `json:"volume"`
+	Tests        []TestResult       `json:"tests"`
+	InvalidLines int                `json:"invalid_lines,omitempty"` // of the log
 }
 
-// Cut is the verification of one power cut.
-type Cut struct {
+// TestResult is the outcome of verifying one test after its power loss.
+type TestResult struct {
 	Test    string    `json:"test"`
 	Started time.Time `json:"started,omitzero"`
-	Seconds float64   `json:"seconds"` // from the start of the test to its last line in the log
-	End     string    `json:"end,omitempty"`
+	Seconds float64   `json:"duration_seconds"` // from the start of the test to its last line in the log
+	End     string    `json:"end_reason,omitempty"`
 	Status  Status    `json:"status"`
-	Why     string    `json:"why,omitempty"`
-	Kinds   []Outcome `json:"kinds,omitempty"`
-	// Cache is "lost" or "kept" for the device's cache, or empty if a later flush makes that unknown.
+	Reason  string    `json:"reason,omitempty"`
+	Kinds   []Outcome `json:"operations,omitempty"`
+	// Cache is "lost" or "retained" for the device's cache, or empty if a later flush makes that unknown.
 	Cache string `json:"device_cache,omitempty"`
 }
 
-// Status is the outcome of a cut.
+// Status is the outcome of one power loss test.
 type Status string
 
-// The statuses.
+// The values of Status.
 const (
-	Lost     Status = "lost"     // acknowledged data was lost
-	Kept     Status = "kept"     // all acknowledged data survived
-	Untested Status = "untested" // the cut proves nothing
+	Lost         Status = "lost"         // acknowledged data was lost
+	Intact       Status = "intact"       // all acknowledged data survived
+	Inconclusive Status = "inconclusive" // the test proves nothing
 )
 
 // Outcome counts the lost operations of one kind, among those that were not yet overwritten.
@@ -57,8 +57,8 @@ type Outcome struct {
 	Acknowledged uint64 `json:"acknowledged"`
 	Checked      uint64 `json:"checked"`
 	Missing      uint64 `json:"missing"`
-	Disordered   uint64 `json:"out_of_order"` // missing, though later ones are there
-	Damaged      uint64 `json:"damaged"`      // torn, or unreadable
+	OutOfOrder   uint64 `json:"out_of_order"` // missing, though later ones are there
+	Corrupt      uint64 `json:"corrupt"`      // torn, or unreadable
 	// First and Last are when the first and last lost operations were acknowledged, in seconds before the
 	// end of the log.
 	First    float64   `json:"first_lost_seconds,omitempty"`
@@ -67,8 +67,8 @@ type Outcome struct {
 	Error    string    `json:"error,omitempty"` // why nothing could be read
 }
 
-// Lost returns the number of acknowledged operations that are missing or damaged.
-func (o Outcome) Lost() uint64 { return o.Missing + o.Disordered + o.Damaged }
+// Lost returns the number of acknowledged operations that are missing or corrupt.
+func (o Outcome) Lost() uint64 { return o.Missing + o.OutOfOrder + o.Corrupt }
 
 // Unsynced counts the operations that were written after the last sync.
 type Unsynced struct {
@@ -78,9 +78,9 @@ type Unsynced struct {
 	Seconds float64 `json:"lost_seconds"`
 }
 
-// Of returns the cuts with status s.
-func (r *Result) Of(s Status) []Cut {
-	return slices.DeleteFunc(slices.Clone(r.Cuts), func(c Cut) bool { return c.Status != s })
+// WithStatus returns the tests with status s.
+func (r *Result) WithStatus(s Status) []TestResult {
+	return slices.DeleteFunc(slices.Clone(r.Tests), func(c TestResult) bool { return c.Status != s })
 }
 
 // ReadResult reads a result from a JSON file.
@@ -93,55 +93,56 @@ func ReadResult(name string) (*Result, error) {
 	var r Result
 	err = json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r)
 	if err != nil || r.Format != formatVersion {
-		return nil, errors.Join(fmt.Errorf("%s is no result of storebench powercut verify -o json", name), err)
+		return nil, errors.Join(fmt.Errorf("%s is not a result of storebench powercut verify -o json", name), err)
 	}
 	return &r, nil
 }
 
-// maxResultBytes is enough for thousands of cuts.
+// maxResultBytes limits the size of a result file. It is enough for thousands of tests.
 const maxResultBytes = 64 << 20
 
-// Durability summarizes the cuts for the volume here. It returns an error if they were made on another
-// volume or tested nothing. If the volume cannot be identified, only a loss counts.
-func (r *Result) Durability(here volume.Fingerprint) (system.Durability, error) {
-	lost, kept := r.Of(Lost), r.Of(Kept)
-	same, known := r.Volume.Same(here)
+// Durability summarizes the tests for the volume with the given fingerprint. It returns an error if
+// they ran on another volume or were all inconclusive. If the volume cannot be identified, only a
+// loss counts.
+func (r *Result) Durability(fingerprint volume.Fingerprint) (system.Durability, error) {
+	lost, passed := r.WithStatus(Lost), r.WithStatus(Intact)
+	same, known := r.Volume.Same(fingerprint)
 	switch {
 	case !known && len(lost) == 0:
-		return system.Durability{}, errors.New("whether they were on this volume cannot be told: its file system shows no UUID")
+		return system.Durability{}, errors.New("cannot confirm that the tests ran on this volume: its file system reports no UUID")
 	case known && !same:
-		return system.Durability{}, errors.New("they were on another file system or disk")
-	case len(lost)+len(kept) == 0:
-		return system.Durability{}, errors.New("none of them tested anything")
+		return system.Durability{}, errors.New("the tests ran on another file system or disk")
+	case len(lost)+len(passed) == 0:
+		return system.Durability{}, errors.New("all tests were inconclusive")
 	}
-	p := system.Durability{State: system.DurabilityTested, Reason: measure.Plural(len(kept), "power cut") + " lost nothing"}
-	tested := append(lost, kept...)
+	p := system.Durability{State: system.DurabilityTested, Reason: measure.Plural(len(passed), "power loss test") + " passed"}
+	tested := append(lost, passed...)
 	if len(lost) > 0 {
-		p = system.Durability{State: system.NotDurable, Reason: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power cut"))}
+		p = system.Durability{State: system.NotDurable, Reason: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power loss test"))}
 	}
-	last := slices.MaxFunc(tested, func(a, b Cut) int { return a.Started.Compare(b.Started) })
+	last := slices.MaxFunc(tested, func(a, b TestResult) int { return a.Started.Compare(b.Started) })
 	if !last.Started.IsZero() {
 		p.Reason += ", last on " + last.Started.Format(time.DateOnly)
 	}
-	cacheKept := 0 // such as after a reset
-	for _, c := range kept {
-		if c.Cache == string(controlKept) {
-			cacheKept++
+	cacheRetained := 0 // such as after a reset
+	for _, c := range passed {
+		if c.Cache == string(controlRetained) {
+			cacheRetained++
 		}
 	}
-	if cacheKept > 0 && len(lost) == 0 {
-		p.Reason += fmt.Sprintf("; %d did not test the device's cache", cacheKept)
+	if cacheRetained > 0 && len(lost) == 0 {
+		p.Reason += fmt.Sprintf("; %d did not test the device cache", cacheRetained)
 	}
 	return p, nil
 }
 
-// confidence is the level of MaxLossProbability and CutsToDetect.
+// confidence is the level of MaxLossProbability and TestsToDetect.
 const confidence = 0.95
 
-// MaxLossProbability returns the upper confidence bound of the probability that a cut loses data, after
-// kept cuts without loss.
-func MaxLossProbability(kept int) float64 { return 1 - math.Pow(1-confidence, 1/float64(kept)) }
+// MaxLossProbability returns the 95% upper confidence bound on the probability that a power loss
+// loses data, given the number of passed tests and no failures.
+func MaxLossProbability(passed int) float64 { return 1 - math.Pow(1-confidence, 1/float64(passed)) }
 
-// CutsToDetect returns the number of cuts needed to detect a volume that loses data with probability p
-// per cut.
-func CutsToDetect(p float64) int { return int(math.Ceil(math.Log(1-confidence) / math.Log(1-p))) }
+// TestsToDetect returns the number of tests needed to detect, with 95% confidence, a volume that
+// loses data with probability p per power loss.
+func TestsToDetect(p float64) int { return int(math.Ceil(math.Log(1-confidence) / math.Log(1-p))) }

@@ -12,35 +12,35 @@ import (
 	"storebench/results/system"
 )
 
-// TestPersistence checks that a result applies only to the volume that it was made on.
-func TestPersistence(t *testing.T) {
+// TestDurability checks that a result applies only to the volume that was tested.
+func TestDurability(t *testing.T) {
 	on := volume.Fingerprint{UUID: "one", Serials: []string{"disk"}}
-	cut := func(s Status, day int) Cut {
-		return Cut{Status: s, Started: time.Date(2026, 12, day, 10, 0, 0, 0, time.UTC)}
+	cut := func(s Status, day int) TestResult {
+		return TestResult{Status: s, Started: time.Date(2026, 12, day, 10, 0, 0, 0, time.UTC)}
 	}
 	for _, tt := range []struct {
-		name  string
-		here  volume.Fingerprint
-		cuts  []Cut
-		state system.DurabilityState
-		says  string
+		name        string
+		fingerprint volume.Fingerprint
+		cuts        []TestResult
+		state       system.DurabilityState
+		reason      string
 	}{
-		{"kept", on, []Cut{cut(Kept, 3), cut(Kept, 22), cut(Untested, 23)}, system.DurabilityTested, "2 power cuts lost nothing, last on 2026-12-22"},
-		{"one", on, []Cut{cut(Kept, 3)}, system.DurabilityTested, "1 power cut lost nothing, last on 2026-12-03"},
-		{"a reset", on, []Cut{cut(Kept, 3), {Status: Kept, Cache: "kept"}}, system.DurabilityTested, "last on 2026-12-03; 1 did not test the device's cache"},
-		{"no date", on, []Cut{{Status: Kept}}, system.DurabilityTested, "1 power cut lost nothing"},
-		{"lost", on, []Cut{cut(Kept, 22), cut(Lost, 3)}, system.NotDurable, "1 of 2 power cuts lost acknowledged data, last on 2026-12-22"},
-		{"untested", on, []Cut{cut(Untested, 3)}, "", "none of them tested anything"},
-		{"another file system", volume.Fingerprint{UUID: "two"}, []Cut{cut(Lost, 3)}, "", "on another file system or disk"},
-		{"another disk", volume.Fingerprint{UUID: "one", Serials: []string{"copy"}}, []Cut{cut(Kept, 3)}, "", "on another file system or disk"},
-		{"no UUID", volume.Fingerprint{}, []Cut{cut(Kept, 3)}, "", "its file system shows no UUID"},
+		{"passed", on, []TestResult{cut(Intact, 3), cut(Intact, 22), cut(Inconclusive, 23)}, system.DurabilityTested, "2 power loss tests passed, last on 2026-12-22"},
+		{"single test", on, []TestResult{cut(Intact, 3)}, system.DurabilityTested, "1 power loss test passed, last on 2026-12-03"},
+		{"reset", on, []TestResult{cut(Intact, 3), {Status: Intact, Cache: "retained"}}, system.DurabilityTested, "last on 2026-12-03; 1 did not test the device cache"},
+		{"no date", on, []TestResult{{Status: Intact}}, system.DurabilityTested, "1 power loss test passed"},
+		{"lost", on, []TestResult{cut(Intact, 22), cut(Lost, 3)}, system.NotDurable, "1 of 2 power loss tests lost acknowledged data, last on 2026-12-22"},
+		{"inconclusive", on, []TestResult{cut(Inconclusive, 3)}, "", "all tests were inconclusive"},
+		{"another file system", volume.Fingerprint{UUID: "two"}, []TestResult{cut(Lost, 3)}, "", "on another file system or disk"},
+		{"another disk", volume.Fingerprint{UUID: "one", Serials: []string{"copy"}}, []TestResult{cut(Intact, 3)}, "", "on another file system or disk"},
+		{"no UUID", volume.Fingerprint{}, []TestResult{cut(Intact, 3)}, "", "its file system reports no UUID"},
 	} {
-		got, err := (&Result{Volume: on, Cuts: tt.cuts}).Durability(tt.here)
+		got, err := (&Result{Volume: on, Tests: tt.cuts}).Durability(tt.fingerprint)
 		if err != nil {
 			got.Reason = err.Error()
 		}
-		if got.State != tt.state || !strings.HasSuffix(got.Reason, tt.says) {
-			t.Errorf("%s: %+v, want %s: %s", tt.name, got, tt.state, tt.says)
+		if got.State != tt.state || !strings.HasSuffix(got.Reason, tt.reason) {
+			t.Errorf("%s: Durability() = %+v, want %s: %s", tt.name, got, tt.state, tt.reason)
 		}
 	}
 }
@@ -53,16 +53,16 @@ func TestReadResult(t *testing.T) {
 		}
 		return path
 	}
-	text, err := json.Marshal(Result{Format: formatVersion, Cuts: []Cut{{Status: Kept}}})
+	text, err := json.Marshal(Result{Format: formatVersion, Tests: []TestResult{{Status: Intact}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := ReadResult(write(string(text))); err != nil || len(r.Cuts) != 1 {
-		t.Errorf("%+v, %v", r, err)
+	if r, err := ReadResult(write(string(text))); err != nil || len(r.Tests) != 1 {
+		t.Errorf("ReadResult() = %+v, %v; want 1 test", r, err)
 	}
 	for _, other := range []string{"", "{}", `{"powercut":2}`, `{"schema":2,"tool":{"name":"storebench"}}`, "eb400587 {}", string(text[:20])} {
-		if _, err := ReadResult(write(other)); err == nil || !strings.Contains(err.Error(), "no result of storebench powercut verify") {
-			t.Errorf("%q: %v", other, err)
+		if _, err := ReadResult(write(other)); err == nil || !strings.Contains(err.Error(), "not a result of storebench powercut verify") {
+			t.Errorf("ReadResult(%q) = %v, want a format error", other, err)
 		}
 	}
 }

@@ -10,13 +10,16 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// The number of records per file for the kinds append and overwrite.
+// The number of records per file for the "append" and "overwrite" operations.
 const (
 	appendRecords    = 8192
 	overwriteRecords = 1024
 )
 
-func appendRing(t tag) ring    { return ring{t, 1 << 10, appendRecords, []string{"0.log", "1.log"}} }
+// appendRing returns the file layout of the "append" operation.
+func appendRing(t tag) ring { return ring{t, 1 << 10, appendRecords, []string{"0.log", "1.log"}} }
+
+// overwriteRing returns the file layout of the "overwrite" operation.
 func overwriteRing(t tag) ring { return ring{t, 4 << 10, overwriteRecords, []string{"blocks"}} }
 
 // ring is a circular sequence of fixed-size records across one or more files.
@@ -33,6 +36,7 @@ func (r ring) locate(n uint64) (file int, offset int64) {
 	return int(slot / r.recordsPerFile), int64(slot%r.recordsPerFile) * r.recordSize
 }
 
+// ringFiles is a ring with its files open.
 type ringFiles struct {
 	ring
 	files []*os.File
@@ -83,6 +87,7 @@ func (w ringWriter) write(n uint64) error {
 	return volume.SyncData(f)
 }
 
+// ringReader verifies the records that a ringWriter wrote.
 type ringReader struct {
 	ringFiles
 	last uint64
@@ -104,6 +109,7 @@ func (r ring) openFiles(dir string, flag int) (ringFiles, error) {
 	return opened, nil
 }
 
+// openReader opens the ring in dir and scans it for the newest intact record.
 func (r ring) openReader(dir string) (reader, error) {
 	files, err := r.openFiles(dir, os.O_RDONLY)
 	if err != nil {
@@ -142,5 +148,5 @@ func (r *ringReader) check(n uint64) opState {
 	case ok, err == nil && bytes.Count(buffer, []byte{0}) == len(buffer):
 		return opMissing
 	}
-	return opDamaged
+	return opCorrupt
 }

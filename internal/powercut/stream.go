@@ -20,8 +20,9 @@ const (
 	copyDir = "copy"
 )
 
-// errNoCopy is an error of the verification, not evidence of data loss.
-var errNoCopy = errors.New("there is no room for a copy of a stream, which verifying needs: mount the volume writable, and free some space")
+// errNoCopy means that a stream could not be copied for verification. It is not evidence of data
+// loss.
+var errNoCopy = errors.New("cannot copy a stream for verification: mount the volume read-write, and free up space")
 
 // streamConfig holds the server settings of a stream kind.
 type streamConfig struct {
@@ -29,10 +30,12 @@ type streamConfig struct {
 	cipher     natsfs.Cipher
 }
 
+// kind returns the kind of operation that stores messages with these settings.
 func (s streamConfig) kind(name, title string) kind {
 	return kind{name, title, retainedMessages, s.open, s.read}
 }
 
+// storeConfig returns the file store's configuration, with an encryption key derived from t.
 func (s streamConfig) storeConfig(t tag) natsfs.StoreConfig {
 	return natsfs.StoreConfig{
 		Name: "POWERCUT", Subjects: []string{"powercut"}, MaxBytes: streamMaxBytes, SyncAlways: s.syncAlways,
@@ -40,6 +43,7 @@ func (s streamConfig) storeConfig(t tag) natsfs.StoreConfig {
 	}
 }
 
+// publisher stores one message per operation in a nats-server file store.
 type publisher struct {
 	store *natsfs.Store
 	tag   tag
@@ -48,6 +52,7 @@ type publisher struct {
 // lazyPublisher is a publisher with the default sync_interval.
 type lazyPublisher struct{ publisher }
 
+// open creates the stream in dir and returns its writer.
 func (s streamConfig) open(dir string, t tag) (writer, error) {
 	store, err := natsfs.OpenStore(dir, s.storeConfig(t))
 	if err != nil {
@@ -72,13 +77,14 @@ func (w lazyPublisher) sync() error { return w.store.SyncBlocks() }
 func (w publisher) Close() error { return w.store.Close() }
 
 // streamReader reads a copy of the stream. Recovery may modify a store, and the original must stay as
-// the power cut left it.
+// the power loss left it.
 type streamReader struct {
 	store *natsfs.Store
 	copy  string
 	tag   tag
 }
 
+// read copies the stream in dir, recovers the copy and returns its reader.
 func (s streamConfig) read(dir string, t tag) (reader, error) {
 	copied := filepath.Join(dir, "..", copyDir)
 	if err := os.RemoveAll(copied); err != nil {
@@ -114,7 +120,7 @@ func (r streamReader) check(n uint64) opState {
 	if got, ok := r.tag.parse(data); err == nil && ok && got == n && len(data) == messageSize {
 		return opIntact
 	}
-	return opDamaged
+	return opCorrupt
 }
 
 func (r streamReader) Close() error {

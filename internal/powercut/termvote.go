@@ -6,7 +6,7 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// candidate receives every vote.
+// candidate is the Raft node ID for which every vote is cast.
 const candidate = "storebnA"
 
 // voter writes the term and vote of a Raft group. A server that loses its vote may vote twice in a
@@ -16,6 +16,7 @@ type voter struct {
 	semaphore *natsfs.Semaphore
 }
 
+// openTermVote returns the writer of the "term-vote" operation.
 func openTermVote(dir string, _ tag) (writer, error) {
 	semaphore, err := natsfs.NewSemaphore(natsfs.DefaultConcurrentIO)
 	return voter{dir, semaphore}, err
@@ -27,6 +28,7 @@ func (w voter) write(n uint64) error {
 
 func (w voter) Close() error { return nil }
 
+// readTermVote returns the reader of the "term-vote" operation.
 func readTermVote(dir string, _ tag) (reader, error) {
 	return readState(filepath.Join(dir, natsfs.TermVoteFile), func(data []byte) (uint64, bool) {
 		term, vote, ok := natsfs.ParseTermVote(data)

@@ -25,58 +25,58 @@ func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := verifier{dir: dir, inode: id.File, changed: info.ModTime(), boot: volume.BootID(), now: time.Now()}
+	v := verifier{dir: dir, inode: id.File, modTime: info.ModTime(), boot: volume.BootID(), now: time.Now()}
 	v.volume, err = volume.FingerprintOf(dir)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return nil, err
 	}
-	r := &Result{Format: formatVersion, Verified: v.now.UTC(), Volume: v.volume, Broken: log.Broken}
+	r := &Result{Format: formatVersion, Verified: v.now.UTC(), Volume: v.volume, InvalidLines: log.InvalidLines}
 	for _, t := range log.Tests {
 		cut, err := v.verify(ctx, t)
 		if err != nil {
 			return nil, err
 		}
-		r.Cuts = append(r.Cuts, cut)
+		r.Tests = append(r.Tests, cut)
 	}
 	return r, nil
 }
 
-// verifier describes the directory and machine after the power cut.
+// verifier holds the state of the directory and machine after the power loss.
 type verifier struct {
 	dir     string
 	inode   uint64
-	changed time.Time // modification time of dir
+	modTime time.Time // modification time of dir
 	boot    string
 	now     time.Time
 	volume  volume.Fingerprint
 }
 
-// verify checks one test. Data loss is reported in the Cut; an error means that it could not be
-// checked.
-func (v verifier) verify(ctx context.Context, t *Test) (Cut, error) {
-	c := Cut{Test: t.ID, Seconds: t.Last, End: t.End}
+// verify checks one test. Data loss is reported in the result; an error means that the test could
+// not be checked.
+func (v verifier) verify(ctx context.Context, t *Test) (TestResult, error) {
+	c := TestResult{Test: t.ID, Seconds: t.Last, End: t.End}
 	if t.Begin != nil {
 		c.Started = t.Begin.Started
 		if same, known := t.Begin.Volume.Same(v.volume); known && !same {
-			return c.untested("%s is on another volume than the test was (%v, and now %v): it was made anew, or another one is mounted there. If the old one cannot be mounted any more, it has lost what it acknowledged",
+			return c.inconclusive("%s is not on the tested volume (was %v, now %v): it was reformatted, or another volume is mounted there. If the tested volume no longer mounts, it has lost acknowledged data",
 				v.dir, t.Begin.Volume, v.volume), nil
 		}
 	}
 	if len(t.Durable) == 0 {
-		return c.untested("the log has no acknowledged operation of it"), nil
+		return c.inconclusive("the log has no acknowledged operations for this test"), nil
 	}
 	scratch, err := volume.Reopen(filepath.Join(v.dir, volume.ScratchName(t.ID)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return v.missingScratch(c, t), nil
 	case errors.Is(err, volume.ErrLocked):
-		return c.untested("its writer is still running: cut the power first"), nil
+		return c.inconclusive("the writer is still running: cut the power first"), nil
 	case errors.Is(err, volume.ErrUnmarked):
-		return c.lost("the marker of its directory was synced before all else, and is gone"), nil
+		return c.lost("the test directory's marker file is missing, although it was synced first"), nil
 	case errors.Is(err, volume.ErrNotScratch), isLocalError(err):
 		return c, err
 	case err != nil:
-		return c.lost("its directory cannot be opened: %v", err), nil
+		return c.lost("cannot open the test directory: %v", err), nil
 	}
 	defer scratch.Release()
 	seen := evidence{sameBoot: v.boot != "" && v.boot == scratch.Marker.BootID}
@@ -92,23 +92,23 @@ func (v verifier) verify(ctx context.Context, t *Test) (Cut, error) {
 }
 
 // missingScratch classifies a test whose scratch directory does not exist.
-func (v verifier) missingScratch(c Cut, t *Test) Cut {
+func (v verifier) missingScratch(c TestResult, t *Test) TestResult {
 	switch {
 	case t.Begin == nil:
-		return c.untested("its directory is not in %s, and the beginning of the log is missing: name the directory that the test was made in", v.dir)
+		return c.inconclusive("the test directory is not in %s, and the start of the log is missing: specify the directory that was tested", v.dir)
 	case v.inode != t.Begin.Inode:
-		return c.untested("it was made in %s, and not in %s: name that directory", t.Begin.Dir, v.dir)
-	case v.changed.After(t.Begin.Changed):
-		return c.untested("its directory is not in %s, which was changed since (%s): somebody removed it, or the volume lost it; make the test again, and verify before anything else is started",
-			v.dir, v.changed.UTC().Format(time.DateTime))
-	case v.now.Before(t.Begin.Changed):
-		return c.untested("its directory is not in %s, and the clock says that the test is still to come: set the clock, and make the test again", v.dir)
+		return c.inconclusive("the test ran in %s, not in %s: specify that directory", t.Begin.Dir, v.dir)
+	case v.modTime.After(t.Begin.ModTime):
+		return c.inconclusive("the test directory is not in %s, which was modified after the test began (%s), so it may have been deleted: repeat the test, and verify before starting anything else",
+			v.dir, v.modTime.UTC().Format(time.DateTime))
+	case v.now.Before(t.Begin.ModTime):
+		return c.inconclusive("the test directory is not in %s, and the system clock is earlier than the test: set the clock, and repeat the test", v.dir)
 	}
-	return c.lost("its directory is gone, which was synced before all else; nobody has changed %s since", v.dir)
+	return c.lost("the test directory is missing, although it was synced first and %s has not been modified since", v.dir)
 }
 
 // verify adds the outcome of the kind to c, or for a control to seen.
-func (k kind) verify(dir string, t *Test, c *Cut, seen *evidence) error {
+func (k kind) verify(dir string, t *Test, c *TestResult, seen *evidence) error {
 	durable, written := t.Durable[k.name], t.Written[k.name]
 	if len(durable) == 0 && len(written) == 0 {
 		return nil
@@ -155,11 +155,11 @@ func (o *Outcome) checkDurable(r reader, from uint64, durable History, end float
 		switch r.check(n) {
 		case opIntact:
 			continue
-		case opDamaged:
-			o.Damaged++
+		case opCorrupt:
+			o.Corrupt++
 		case opMissing:
 			if n < r.newest() {
-				o.Disordered++
+				o.OutOfOrder++
 			} else {
 				o.Missing++
 			}
@@ -201,7 +201,7 @@ func (r unreadable) check(uint64) opState {
 	if r.missing {
 		return opMissing
 	}
-	return opDamaged
+	return opCorrupt
 }
 
 func (unreadable) Close() error { return nil }
@@ -217,15 +217,16 @@ type evidence struct {
 type controlState string
 
 const (
-	controlUnknown controlState = ""
-	controlLost    controlState = "lost"
-	controlKept    controlState = "kept"
+	controlUnknown  controlState = ""
+	controlLost     controlState = "lost"
+	controlRetained controlState = "retained"
 )
 
-func (e *evidence) addControl(name string, kept bool, t *Test) {
+// addControl records whether the last write of the named control survived.
+func (e *evidence) addControl(name string, retained bool, t *Test) {
 	state := controlLost
-	if kept {
-		state = controlKept
+	if retained {
+		state = controlRetained
 	}
 	if name == pageCache {
 		e.page = state
@@ -241,8 +242,8 @@ func (e *evidence) addControl(name string, kept bool, t *Test) {
 	e.device = state
 }
 
-// evaluate sets the status of the cut.
-func (c Cut) evaluate(seen evidence, t *Test) Cut {
+// evaluate sets the status from the lost operations and the evidence of a power loss.
+func (c TestResult) evaluate(seen evidence, t *Test) TestResult {
 	c.Cache = string(seen.device)
 	var lost, checked uint64
 	for _, o := range c.Kinds {
@@ -254,26 +255,28 @@ func (c Cut) evaluate(seen evidence, t *Test) Cut {
 	case lost > 0 && (cut || !seen.sameBoot):
 		return c.lost("")
 	case lost > 0:
-		return c.untested("files of the test are gone or changed, and yet the power was not cut: what had never been synced is there, and the machine has not restarted. Somebody else changed them")
+		return c.inconclusive("test files were modified or deleted by another process: the power was not cut, since unsynced data survived and the machine has not restarted")
 	case !cut && seen.sameBoot:
-		return c.untested("the machine has not restarted since, and what had never been synced is there: the power was not cut")
+		return c.inconclusive("the power was not cut: the machine has not restarted, and unsynced data survived")
 	case !cut && t.End != "":
-		return c.untested("the writer had ended before the power did (%s), and the kernel has written out the rest since", t.End)
+		return c.inconclusive("the writer exited before the power loss (%s), and the kernel wrote back its data", t.End)
 	case !cut:
-		return c.untested("what had never been synced is there: the machine was shut down and its power not cut, or the log ends half a minute or more before the cut")
+		return c.inconclusive("unsynced data survived: the machine was shut down cleanly, or the log ends 30 s or more before the power loss")
 	case checked == 0:
-		return c.untested("the log ends so long before the cut that nothing of it can be found again")
+		return c.inconclusive("the log ends so long before the power loss that all logged operations were overwritten")
 	}
-	c.Status = Kept
+	c.Status = Intact
 	return c
 }
 
-func (c Cut) untested(format string, args ...any) Cut {
-	c.Status, c.Why = Untested, fmt.Sprintf(format, args...)
+// inconclusive returns c with the status Inconclusive and a formatted reason.
+func (c TestResult) inconclusive(format string, args ...any) TestResult {
+	c.Status, c.Reason = Inconclusive, fmt.Sprintf(format, args...)
 	return c
 }
 
-func (c Cut) lost(format string, args ...any) Cut {
-	c.Status, c.Why = Lost, fmt.Sprintf(format, args...)
+// lost returns c with the status Lost and a formatted reason.
+func (c TestResult) lost(format string, args ...any) TestResult {
+	c.Status, c.Reason = Lost, fmt.Sprintf(format, args...)
 	return c
 }

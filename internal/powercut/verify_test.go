@@ -26,7 +26,7 @@ func newVerifyFixture(t *testing.T) (verifier, *Test) {
 	}
 	fingerprint := volume.Fingerprint{UUID: "one", Serials: []string{"disk"}}
 	test := &Test{
-		ID: id, Begin: &Begin{Boot: "before", Volume: fingerprint, Dir: "/data", Changed: info.ModTime()}, Last: 9,
+		ID: id, Begin: &Begin{BootID: "before", Volume: fingerprint, Dir: "/data", ModTime: info.ModTime()}, Last: 9,
 		Durable: map[string]History{}, Written: map[string]History{},
 	}
 	for _, k := range kinds {
@@ -51,12 +51,12 @@ func newVerifyFixture(t *testing.T) (verifier, *Test) {
 	if err := scratch.Release(); err != nil {
 		t.Fatal(err)
 	}
-	return verifier{dir: dir, changed: info.ModTime(), boot: "after", now: time.Now(), volume: fingerprint}, test
+	return verifier{dir: dir, modTime: info.ModTime(), boot: "after", now: time.Now(), volume: fingerprint}, test
 }
 
 // TestVerify checks the status of each scenario. Interference by others must not count as data loss.
 func TestVerify(t *testing.T) {
-	scratch := func(g verifier, test *Test) string { return filepath.Join(g.dir, volume.ScratchName(test.ID)) }
+	scratch := func(v verifier, test *Test) string { return filepath.Join(v.dir, volume.ScratchName(test.ID)) }
 	remove := func(t *testing.T, path string) {
 		if err := os.RemoveAll(path); err != nil {
 			t.Fatal(err)
@@ -65,60 +65,60 @@ func TestVerify(t *testing.T) {
 	notCut := func(test *Test) { test.Written[pageCache] = History{{8, 10}} }
 	for _, tt := range []struct {
 		name   string
-		change func(t *testing.T, g *verifier, test *Test)
+		change func(t *testing.T, v *verifier, test *Test)
 		want   Status
-		why    string
+		reason string
 	}{
-		{"the power was cut", func(*testing.T, *verifier, *Test) {}, Kept, ""},
-		{"something is gone", func(_ *testing.T, _ *verifier, test *Test) { test.Durable["append"] = History{{5, 11}} }, Lost, ""},
-		{"all files of a kind are gone", func(t *testing.T, g *verifier, test *Test) { remove(t, filepath.Join(scratch(*g, test), "append")) }, Lost, ""},
-		{"the marker is gone", func(t *testing.T, g *verifier, test *Test) {
-			remove(t, filepath.Join(scratch(*g, test), volume.MarkerName))
+		{"power loss", func(*testing.T, *verifier, *Test) {}, Intact, ""},
+		{"operation missing", func(_ *testing.T, _ *verifier, test *Test) { test.Durable["append"] = History{{5, 11}} }, Lost, ""},
+		{"all files of a kind missing", func(t *testing.T, v *verifier, test *Test) { remove(t, filepath.Join(scratch(*v, test), "append")) }, Lost, ""},
+		{"marker missing", func(t *testing.T, v *verifier, test *Test) {
+			remove(t, filepath.Join(scratch(*v, test), volume.MarkerName))
 		}, Lost, "marker"},
-		{"all is gone", func(t *testing.T, g *verifier, test *Test) { remove(t, scratch(*g, test)) }, Lost, "its directory is gone"},
-		{"somebody removed it", func(t *testing.T, g *verifier, test *Test) {
-			remove(t, scratch(*g, test))
-			g.changed = g.changed.Add(time.Minute)
-		}, Untested, "somebody removed it"},
-		{"somebody removed it, and the clock went back", func(t *testing.T, g *verifier, test *Test) {
-			remove(t, scratch(*g, test))
-			g.changed, g.now = time.Unix(1e6, 0), time.Unix(1e6, 1)
-		}, Untested, "set the clock"},
-		{"another directory", func(t *testing.T, g *verifier, _ *Test) { g.dir, g.inode = t.TempDir(), 1 }, Untested, "made in /data, and not in"},
-		{"another directory, half a log", func(t *testing.T, g *verifier, test *Test) { g.dir, test.Begin = t.TempDir(), nil }, Untested, "name the directory"},
-		{"half a log", func(_ *testing.T, _ *verifier, test *Test) { test.Begin = nil }, Kept, ""},
-		{"made anew", func(_ *testing.T, g *verifier, _ *Test) { g.volume.UUID = "two" }, Untested, "another volume"},
-		{"copied to another disk", func(_ *testing.T, g *verifier, _ *Test) { g.volume.Serials = []string{"other"} }, Untested, "another volume"},
-		{"nothing arrived", func(_ *testing.T, _ *verifier, test *Test) { test.Durable = nil }, Untested, "no acknowledged operation"},
-		{"no restart", func(_ *testing.T, g *verifier, test *Test) { g.boot = volume.BootID(); notCut(test) }, Untested, "not restarted"},
-		{"no restart, and files were removed", func(t *testing.T, g *verifier, test *Test) {
-			g.boot = volume.BootID()
+		{"test directory missing", func(t *testing.T, v *verifier, test *Test) { remove(t, scratch(*v, test)) }, Lost, "the test directory is missing"},
+		{"test directory deleted", func(t *testing.T, v *verifier, test *Test) {
+			remove(t, scratch(*v, test))
+			v.modTime = v.modTime.Add(time.Minute)
+		}, Inconclusive, "may have been deleted"},
+		{"test directory deleted and clock set back", func(t *testing.T, v *verifier, test *Test) {
+			remove(t, scratch(*v, test))
+			v.modTime, v.now = time.Unix(1e6, 0), time.Unix(1e6, 1)
+		}, Inconclusive, "set the clock"},
+		{"wrong directory", func(t *testing.T, v *verifier, _ *Test) { v.dir, v.inode = t.TempDir(), 1 }, Inconclusive, "ran in /data, not in"},
+		{"wrong directory and no log header", func(t *testing.T, v *verifier, test *Test) { v.dir, test.Begin = t.TempDir(), nil }, Inconclusive, "specify the directory"},
+		{"no log header", func(_ *testing.T, _ *verifier, test *Test) { test.Begin = nil }, Intact, ""},
+		{"reformatted", func(_ *testing.T, v *verifier, _ *Test) { v.volume.UUID = "two" }, Inconclusive, "not on the tested volume"},
+		{"copied to another disk", func(_ *testing.T, v *verifier, _ *Test) { v.volume.Serials = []string{"other"} }, Inconclusive, "not on the tested volume"},
+		{"empty log", func(_ *testing.T, _ *verifier, test *Test) { test.Durable = nil }, Inconclusive, "no acknowledged operation"},
+		{"no restart", func(_ *testing.T, v *verifier, test *Test) { v.boot = volume.BootID(); notCut(test) }, Inconclusive, "not restarted"},
+		{"no restart, and files were removed", func(t *testing.T, v *verifier, test *Test) {
+			v.boot = volume.BootID()
 			notCut(test)
-			remove(t, filepath.Join(scratch(*g, test), "append"))
-		}, Untested, "Somebody else changed them"},
-		{"the volume alone lost its power", func(_ *testing.T, g *verifier, _ *Test) { g.boot = volume.BootID() }, Kept, ""},
-		{"shut down", func(_ *testing.T, _ *verifier, test *Test) { notCut(test) }, Untested, "shut down"},
-		{"the writer had ended", func(_ *testing.T, _ *verifier, test *Test) { notCut(test); test.End = "Ctrl-C" }, Untested, "ended before the power did (Ctrl-C)"},
-		{"the clock went back", func(_ *testing.T, g *verifier, _ *Test) { g.now = time.Unix(1e6, 0) }, Kept, ""},
+			remove(t, filepath.Join(scratch(*v, test), "append"))
+		}, Inconclusive, "by another process"},
+		{"only the volume lost power", func(_ *testing.T, v *verifier, _ *Test) { v.boot = volume.BootID() }, Intact, ""},
+		{"shut down", func(_ *testing.T, _ *verifier, test *Test) { notCut(test) }, Inconclusive, "shut down"},
+		{"writer exited early", func(_ *testing.T, _ *verifier, test *Test) { notCut(test); test.End = "Ctrl-C" }, Inconclusive, "exited before the power loss (Ctrl-C)"},
+		{"clock set back", func(_ *testing.T, v *verifier, _ *Test) { v.now = time.Unix(1e6, 0) }, Intact, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			g, test := newVerifyFixture(t)
-			tt.change(t, &g, test)
-			c, err := g.verify(t.Context(), test)
-			if err != nil || c.Status != tt.want || !strings.Contains(c.Why, tt.why) || tt.why == "" && c.Why != "" {
-				t.Errorf("%s: %q, %v; want %s with %q", c.Status, c.Why, err, tt.want, tt.why)
+			v, test := newVerifyFixture(t)
+			tt.change(t, &v, test)
+			c, err := v.verify(t.Context(), test)
+			if err != nil || c.Status != tt.want || !strings.Contains(c.Reason, tt.reason) || tt.reason == "" && c.Reason != "" {
+				t.Errorf("verify() = %s, %q, %v; want %s with %q", c.Status, c.Reason, err, tt.want, tt.reason)
 			}
 		})
 	}
 	t.Run("still writing", func(t *testing.T) {
-		g, test := newVerifyFixture(t)
-		held, err := volume.Join(t.Context(), volume.DirRef{Path: scratch(g, test)})
+		v, test := newVerifyFixture(t)
+		held, err := volume.Join(t.Context(), volume.DirRef{Path: scratch(v, test)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := g.verify(t.Context(), test)
-		if err = errors.Join(err, held.Release()); err != nil || c.Status != Untested || !strings.Contains(c.Why, "still running") {
-			t.Errorf("%s: %q, %v", c.Status, c.Why, err)
+		c, err := v.verify(t.Context(), test)
+		if err = errors.Join(err, held.Release()); err != nil || c.Status != Inconclusive || !strings.Contains(c.Reason, "still running") {
+			t.Errorf("verify() = %s, %q, %v; want inconclusive, still running", c.Status, c.Reason, err)
 		}
 	})
 }
@@ -127,14 +127,14 @@ func TestVerify(t *testing.T) {
 func TestDeviceCache(t *testing.T) {
 	test := &Test{Written: map[string]History{deviceCache: {{5, 1}}}, Durable: map[string]History{"append": {{4, 7}}, "rename": {{5, 9}}}}
 	for _, tt := range []struct {
-		last float64
-		kept bool
-		want controlState
-	}{{5, true, controlKept}, {5, false, controlLost}, {5.1, true, controlUnknown}, {5.1, false, controlUnknown}} {
+		last     float64
+		retained bool
+		want     controlState
+	}{{5, true, controlRetained}, {5, false, controlLost}, {5.1, true, controlUnknown}, {5.1, false, controlUnknown}} {
 		test.Durable["rename"] = History{{tt.last, 9}}
 		var seen evidence
-		if seen.addControl(deviceCache, tt.kept, test); seen.device != tt.want {
-			t.Errorf("%+v: %q", tt, seen.device)
+		if seen.addControl(deviceCache, tt.retained, test); seen.device != tt.want {
+			t.Errorf("%+v: device cache state = %q", tt, seen.device)
 		}
 	}
 }
@@ -142,14 +142,14 @@ func TestDeviceCache(t *testing.T) {
 func TestConfidence(t *testing.T) {
 	// 1 - 0.05^(1/10)
 	if got := MaxLossProbability(10); got < 0.258 || got > 0.259 {
-		t.Errorf("10 cuts: %v", got)
+		t.Errorf("MaxLossProbability(10) = %v, want 0.259", got)
 	}
 	for share, want := range map[float64]int{0.01: 299, 0.5: 5} {
-		if got := CutsToDetect(share); got != want {
-			t.Errorf("%v: %d cuts, want %d", share, got, want)
+		if got := TestsToDetect(share); got != want {
+			t.Errorf("TestsToDetect(%v) = %d, want %d", share, got, want)
 		}
 	}
-	if got := MaxLossProbability(CutsToDetect(0.01)); got > 0.01 {
-		t.Errorf("after as many cuts as find 1 in 100, it says %v", got)
+	if got := MaxLossProbability(TestsToDetect(0.01)); got > 0.01 {
+		t.Errorf("MaxLossProbability(TestsToDetect(0.01)) = %v, want at most 0.01", got)
 	}
 }

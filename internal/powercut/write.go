@@ -16,10 +16,11 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// A test alternates between two phases. In the busy phase all kinds write concurrently; a cut there
-// detects caches that ignore flushes. In the quiet phase one kind performs a single operation and
-// nothing is flushed afterwards. Only a cut there detects what a later flush would hide: an ignored FUA
-// write, or a directory that was not synced. The quiet phase is therefore longer.
+// A test alternates between two phases. In the busy phase all kinds write concurrently; a power
+// loss there detects caches that ignore flushes. In the quiet phase one kind performs a single
+// operation and nothing is flushed afterwards. Only a power loss there detects what a later flush
+// would hide: an ignored FUA write, or a directory that was not synced. The quiet phase is
+// therefore longer.
 const (
 	minBusy, maxBusy   = 300 * time.Millisecond, 600 * time.Millisecond
 	minQuiet, maxQuiet = 700 * time.Millisecond, 1300 * time.Millisecond
@@ -131,6 +132,7 @@ func (w *session) close() {
 	}
 }
 
+// run alternates between the busy and quiet phases until ctx ends or a write fails.
 func (w *session) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return w.report(ctx) })
@@ -228,6 +230,7 @@ func (w *session) step(worker *kindWorker) error {
 	return nil
 }
 
+// record queues operation n of a kind for the next line of the log.
 func (w *session) record(kind string, n uint64, durable bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -68,7 +68,7 @@ func TestPowercut(t *testing.T) {
 	}
 	cut()
 	cut()
-	expect(0, "KEPT      2 power cuts lost nothing", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
+	expect(0, "PASS      no acknowledged data was lost in 2 power loss tests", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
 	readOnly := func(flags uintptr) {
 		t.Helper()
 		if err := unix.Mount("", dir, "", unix.MS_REMOUNT|flags, ""); err != nil {
@@ -79,18 +79,18 @@ func TestPowercut(t *testing.T) {
 	expect(1, "", "powercut", "verify", dir, log)
 	readOnly(0)
 	checks := []string{"check", dir, "--profile", shortProfile, "--powercut", result, "--verbose", "--fail-on", "never"}
-	expect(0, "tested: 2 power cuts lost nothing, last on ", checks...)
+	expect(0, "tested: 2 power loss tests passed, last on ", checks...)
 	expect(0, "do not count here", append([]string{"check", clitest.NewVolume(t)}, checks[2:]...)...)
 
-	if err := disk.SetFaults(volumetest.Faults(t, "lie")...); err != nil {
+	if err := disk.SetFaults(volumetest.Faults(t, "drop-flushes")...); err != nil {
 		t.Fatal(err)
 	}
 	cut()
 	if err := disk.SetFaults(); err != nil {
 		t.Fatal(err)
 	}
-	expect(3, "LOST      this volume lost acknowledged data in 1 of 3 power cuts", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
-	expect(3, "1 of 3 power cuts lost acknowledged data", checks[:len(checks)-2]...)
+	expect(3, "FAIL      acknowledged data was lost in 1 of 3 power loss tests", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
+	expect(3, "1 of 3 power loss tests lost acknowledged data", checks[:len(checks)-2]...)
 
 	kept, err := filepath.Glob(filepath.Join(dir, "storebench-*"))
 	if err != nil || len(kept) != 2 {

@@ -30,7 +30,7 @@ func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (Outcome,
 		histories = test.Written
 	}
 	histories[k.name] = History{{1, 1}, {8, acknowledged}}
-	var c Cut
+	var c TestResult
 	var seen evidence
 	if err := k.verify(dir, test, &c, &seen); err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestKinds(t *testing.T) {
 			}
 			w, err := k.open(dir, newTag("test"))
 			if errors.Is(err, errors.ErrUnsupported) {
-				t.Skip("not on this file system")
+				t.Skip("not supported on this file system")
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -71,8 +71,8 @@ func TestKinds(t *testing.T) {
 			if k.isControl() {
 				_, now := verifyKind(t, k, dir, all)
 				_, then := verifyKind(t, k, before, all)
-				if now.page+now.device != controlKept || then.page+then.device != controlLost {
-					t.Errorf("now %+v, then %+v", now, then)
+				if now.page+now.device != controlRetained || then.page+then.device != controlLost {
+					t.Errorf("control state: current files %+v, snapshot %+v; want retained, lost", now, then)
 				}
 				if err := w.Close(); err != nil {
 					t.Error(err)
@@ -83,10 +83,10 @@ func TestKinds(t *testing.T) {
 				name, dir string
 				missing   uint64
 			}{
-				{"all is there", dir, 0},
-				{"the last ones are gone", before, all - kept},
-				{"all is gone", empty, all},
-				{"the directory is gone", filepath.Join(parent, "none"), all},
+				{"intact", dir, 0},
+				{"last operations missing", before, all - kept},
+				{"all operations missing", empty, all},
+				{"directory missing", filepath.Join(parent, "none"), all},
 			} {
 				got, _ := verifyKind(t, k, tt.dir, all)
 				want := Outcome{Kind: k.name, Title: k.title, Acknowledged: all, Checked: all, Missing: tt.missing, Error: got.Error}
@@ -105,7 +105,7 @@ func TestKinds(t *testing.T) {
 			}
 			corrupt(t, before, uint64(kept))
 			if got, _ := verifyKind(t, k, before, kept); got.Lost() == 0 { // nats-server truncates a corrupt stream
-				t.Errorf("data were changed, and it says %+v", got)
+				t.Errorf("outcome after corruption = %+v, want a loss", got)
 			}
 		})
 	}
@@ -157,13 +157,13 @@ func TestUnsynced(t *testing.T) {
 		ID: "test", Last: 10, Durable: map[string]History{"stream-default": {{2, 40}}},
 		Written: map[string]History{"stream-default": {{1, 40}, {3, 60}, {9, 90}}},
 	}
-	var c Cut
+	var c TestResult
 	if err := kinds[i].verify(dir, test, &c, &evidence{}); err != nil {
 		t.Fatal(err)
 	}
 	want := &Unsynced{Written: 50, Lost: 40, Seconds: 7}
 	if diff := cmp.Diff(want, c.Kinds[0].Unsynced); diff != "" || c.Kinds[0].Lost() != 0 {
-		t.Errorf("found %+v (-want +got):\n%s", c.Kinds[0], diff)
+		t.Errorf("outcome = %+v (-want +got):\n%s", c.Kinds[0], diff)
 	}
 	if err := w.Close(); err != nil {
 		t.Error(err)
@@ -194,13 +194,13 @@ func TestRing(t *testing.T) {
 				t.Fatal(err)
 			}
 			if r.newest() != n-1 {
-				t.Errorf("after operation %d the newest is %d", n-1, r.newest())
+				t.Errorf("after operation %d: newest() = %d", n-1, r.newest())
 			}
 			var o Outcome
 			o.Acknowledged = arrived
 			o.checkDurable(r, k.oldestRetained(r, History{{1, arrived}}, nil), nil, 0)
 			if o.Lost() > 0 {
-				t.Errorf("after operation %d, of which the log has %d: %+v", n-1, arrived, o)
+				t.Errorf("after operation %d with %d logged: outcome = %+v, want no loss", n-1, arrived, o)
 			}
 			if err := r.Close(); err != nil {
 				t.Error(err)
