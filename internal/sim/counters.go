@@ -10,8 +10,8 @@ import (
 // In seconds: the width of a measure.CPUWaitSlice, and the jitter monitor's sleep.
 const sliceWidth, monitorInterval = 0.1, 0.005
 
-// Context returns the system statistics for an interval, given the disk's work before it. began is
-// the wall-clock time of second 0.
+// Context returns the simulated CPU, pressure and device statistics from second from to second to.
+// before is the disk's work at from, and began the wall-clock time of second 0.
 func (d *Disk) Context(began time.Time, from, to float64, before Work) measure.Context {
 	var c measure.Context
 	m, took, n := d.Machine, to-from, 0.0
@@ -19,12 +19,12 @@ func (d *Disk) Context(began time.Time, from, to float64, before Work) measure.C
 	for t := from; t < to; t += monitorInterval {
 		burners, stolen, throttled := m.contention(t)
 		others, steal, quota, n = others+min(1, burners), steal+stolen, quota+throttled, n+1
-		waiting += 1 - math.Exp(-1.2*burners) // 0.7 with one burner a CPU, as in the recorded runs
+		waiting += 1 - math.Exp(-1.2*burners) // 0.7 with one burner per CPU, as in the recorded runs
 	}
 	others, steal, quota = others/n, steal/n, quota/n
 	const own = 0.05 // a round's share of the CPUs in most recorded runs
 	c.CPU = &measure.CPU{Busy: min(1, own+others+steal), Steal: steal, Own: own, Throttled: quota}
-	if m.Hidden {
+	if m.HiddenSteal {
 		c.CPU.Steal, c.CPU.Busy = 0, min(1, own+others)
 	}
 	work := d.Total.since(before)
@@ -41,6 +41,7 @@ func (d *Disk) Context(began time.Time, from, to float64, before Work) measure.C
 	return c
 }
 
+// since returns the difference between w and an earlier snapshot.
 func (w Work) since(before Work) Work {
 	return Work{w.Seconds - before.Seconds, w.Commits - before.Commits, w.Writes - before.Writes, w.Bytes - before.Bytes, w.Reads - before.Reads}
 }
@@ -72,7 +73,7 @@ func (d *Disk) cpuWait(began time.Time, from, to float64) *measure.CPUWait {
 	slices := make([]measure.CPUWaitSlice, int(last-first)+1)
 	for i := range slices {
 		_, steal, quota := m.contention((first + float64(i) + 0.5) * sliceWidth)
-		if m.Hidden {
+		if m.HiddenSteal {
 			steal = 0
 		}
 		slices[i] = measure.CPUWaitSlice{Index: i, Steal: steal * sliceWidth, Throttled: quota * sliceWidth}

@@ -6,7 +6,8 @@ import (
 )
 
 // Disk is a volume with a single queue on a machine. Requests must be made in time order. Its
-// methods take a start time and return the completion time.
+// methods take a start time and return the completion time, both in seconds since the start of the
+// run.
 type Disk struct {
 	Volume  *Volume
 	Machine *Machine // nil for an idle one
@@ -20,8 +21,8 @@ type Disk struct {
 
 	Total    Work
 	requests []request // by completion time
-	// Waited is the run-queue delay of the last commit's thread after the commit.
-	Waited float64
+	// LastRunDelay is the run-queue delay of the last commit's thread after the commit.
+	LastRunDelay float64
 	// runDelay is a lower bound on the run-queue delay in each time slice.
 	runDelay []float64
 }
@@ -89,7 +90,7 @@ func (d *Disk) Submit(t float64) float64 { return d.ready(t, 0) }
 func (d *Disk) Commit(t float64) float64 {
 	committed := d.ready(d.commit(t, commitWrites), 1)
 	end := d.ready(committed, 2)
-	d.Waited = end - committed
+	d.LastRunDelay = end - committed
 	return end
 }
 
@@ -111,7 +112,7 @@ func (d *Disk) Write(t, bytes float64) float64 {
 	d.cachedAt = max(t, d.cachedAt)
 	wait, requests, began := max(0, d.cached-v.Cache)/v.Bandwidth, math.Ceil(bytes/maxRequestBytes), t
 	for i := 1.0; i <= requests; i++ {
-		ended := t + v.stalled(t, wait*i/requests)
+		ended := t + v.withStalls(t, wait*i/requests)
 		d.addRequest(began, ended)
 		began = ended
 	}
@@ -126,8 +127,11 @@ func (d *Disk) Sync(t, dirty float64) (locked, end float64) {
 	return locked, d.commitChain(d.Write(locked, dirty), syncLocked)
 }
 
-// State returns when a state file written during a sync is complete.
-func (d *Disk) State(t, dirty float64) float64 { return d.commitChain(d.Write(t, dirty), stateCommits) }
+// WriteState returns when a stream's state file is written, if it starts at t during a sync of
+// dirty bytes.
+func (d *Disk) WriteState(t, dirty float64) float64 {
+	return d.commitChain(d.Write(t, dirty), stateCommits)
+}
 
 // SmallWrites returns when n writes of one block are complete, such as those of state files. They
 // need no commit, and are subject to the IOPS limit.
@@ -137,7 +141,7 @@ func (d *Disk) SmallWrites(t, n float64) float64 {
 	if d.Volume.IOPS > 0 {
 		took = max(took, n/d.Volume.IOPS)
 	}
-	d.stateDone = begins + d.Volume.stalled(begins, took)
+	d.stateDone = begins + d.Volume.withStalls(begins, took)
 	d.addRequest(t, d.stateDone)
 	d.Total.Seconds, d.Total.Writes = d.Total.Seconds+d.stateDone-begins, d.Total.Writes+n
 	return d.ready(d.stateDone, 2)
@@ -151,7 +155,7 @@ const stateBytes = 4096
 
 // Read returns when an uncached read completes.
 func (d *Disk) Read(t, bytes float64) float64 {
-	took := d.Volume.stalled(t, d.Volume.Read+bytes/d.Volume.Bandwidth)
+	took := d.Volume.withStalls(t, d.Volume.Read+bytes/d.Volume.Bandwidth)
 	d.Total.Seconds, d.Total.Reads = d.Total.Seconds+took, d.Total.Reads+1
 	d.addRequest(t, t+took)
 	return d.ready(t+took, 0)
@@ -165,16 +169,16 @@ func (d *Disk) Restart(t float64) float64 {
 	return t
 }
 
-// Storm returns when Raft groups that start an election at t have stored their terms and votes.
-func (d *Disk) Storm(t, groups float64) float64 {
+// ElectionStorm returns when Raft groups that start an election at t have stored their terms and votes.
+func (d *Disk) ElectionStorm(t, groups float64) float64 {
 	end := d.Machine.compute(t, groups*groupSeconds)
 	if d.Volume.IOPS > 0 {
-		end = max(end, t+d.Volume.stalled(t, groups*groupWrites/d.Volume.IOPS))
+		end = max(end, t+d.Volume.withStalls(t, groups*groupWrites/d.Volume.IOPS))
 	}
 	d.Total.Writes += groups * groupWrites
 	if d.Machine != nil { // its writes complete continuously
 		const interval = 0.01
-		for offset, at := 0.0, t; at < end; at = t + d.Volume.stalled(t, offset) {
+		for offset, at := 0.0, t; at < end; at = t + d.Volume.withStalls(t, offset) {
 			d.addRequest(at, at)
 			offset += interval
 		}

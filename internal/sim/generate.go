@@ -13,8 +13,10 @@ func Draw(seed uint64, duration float64) (*Volume, *Machine) {
 	return v, g.machine(v)
 }
 
+// generator draws the parameters of random volumes and machines.
 type generator struct{ *rand.Rand }
 
+// withProbability returns true with probability p.
 func (g generator) withProbability(p float64) bool { return g.Float64() < p }
 
 func (g generator) uniform(low, high float64) float64 { return low + g.Float64()*(high-low) }
@@ -27,12 +29,13 @@ func (g generator) logUniform(low, high float64) float64 {
 // periods draws a period between minEvery and maxEvery seconds, and a duty cycle between low and
 // high.
 func (g generator) periods(minEvery, maxEvery, low, high float64) Periods {
-	s := Periods{Every: g.logUniform(minEvery, maxEvery), Scattered: g.withProbability(0.5), Seed: g.Uint64()}
+	s := Periods{Every: g.logUniform(minEvery, maxEvery), Jittered: g.withProbability(0.5), Seed: g.Uint64()}
 	s.Duration = s.Every * g.logUniform(low, high)
 	s.First = -g.uniform(0, s.Every)
 	return s
 }
 
+// volume draws a volume and its faults for a run of about duration seconds.
 func (g generator) volume(duration float64) *Volume {
 	v := &Volume{
 		Seed: g.Uint64(), Commit: g.latencyModel(), SlowFactor: 1, Bandwidth: g.logUniform(1e8, 2e9), Read: g.logUniform(1e-4, 5e-3), AboveDevice: g.withProbability(0.2),
@@ -70,9 +73,10 @@ func (g generator) volume(duration float64) *Volume {
 	return v
 }
 
-// maxStall is the longest operation that a round still waits for, in seconds.
+// maxStall caps a drawn stall, in seconds, so that a round does not time out.
 const maxStall = 5
 
+// latencyModel draws the distribution of commit latency.
 func (g generator) latencyModel() LatencyModel {
 	l := LatencyModel{Kind: modelKinds[g.IntN(len(modelKinds))], Median: g.logUniform(2e-4, 6e-3)}
 	if g.withProbability(0.1) {
@@ -100,7 +104,7 @@ func (g generator) machine(v *Volume) *Machine {
 		m.Burners = g.logUniform(0.5, 8)
 	case x < 0.9:
 		m.Steal, m.StealBurst = g.uniform(0.05, 0.8), g.logUniform(2e-3, 5e-2)
-		m.Hidden = m.Exposed.JitterMonitor && g.withProbability(0.3) // otherwise it would be undetectable
+		m.HiddenSteal = m.Exposed.JitterMonitor && g.withProbability(0.3) // otherwise it would be undetectable
 	default:
 		m.Quota = g.uniform(0.1, 0.8)
 	}

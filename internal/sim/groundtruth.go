@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Truth is the behavior of one kind of operation on an idle machine over the whole duration of a
-// run, whether or not the run sampled it.
+// Truth is the ground truth of one kind of operation: its latency or rate on an idle machine over
+// the whole duration of a run, whether or not the run sampled it.
 type Truth struct {
 	// Latencies is sorted. Its operations are due at evenly spaced times, so a volume that is slow
 	// for a tenth of the time has a tenth of them slow, without coordinated omission.
@@ -21,13 +21,14 @@ type Truth struct {
 // run sees the violation only by chance.
 const minViolation, minInfrequentViolation = 0.001, 0.05
 
-// Margins are the factors by which a truth can be away from a threshold, largest first.
+// Margins are the factors, largest first, by which the ground truth must differ from a threshold
+// for the expected verdict to count as clear.
 var Margins = []float64{2, 1.2}
 
-// Within reports whether at most share of the operations take longer than threshold seconds. margin
+// MeetsLatency reports whether at most share of the operations take longer than threshold seconds. margin
 // is the largest of Margins by which threshold and share can move without changing the answer, or
 // 1.
-func (t Truth) Within(threshold, share float64) (met bool, margin float64) {
+func (t Truth) MeetsLatency(threshold, share float64) (met bool, margin float64) {
 	for _, factor := range Margins {
 		violation := max(share*factor, minViolation)
 		if t.Infrequent {
@@ -43,8 +44,8 @@ func (t Truth) Within(threshold, share float64) (met bool, margin float64) {
 	return t.fractionAbove(threshold) <= share, 1
 }
 
-// Over reports whether the rate exceeds threshold, with a margin as for Within.
-func (t Truth) Over(threshold float64) (met bool, margin float64) {
+// MeetsRate reports whether the rate exceeds threshold, with a margin as for MeetsLatency.
+func (t Truth) MeetsRate(threshold float64) (met bool, margin float64) {
 	for _, factor := range Margins {
 		if t.Rate >= threshold*factor || t.Rate < threshold/factor {
 			return t.Rate > threshold, factor
@@ -71,9 +72,9 @@ func (v *Volume) Isolated(duration, interval float64, op func(d *Disk, t float64
 	return truth
 }
 
-// Follower returns the fsync latency of the faster of two followers at t. Each has the same volume,
-// shifted in time.
-func (v *Volume) Follower(t, duration float64) float64 {
+// FollowerFsync returns the fsync latency of the faster of two Raft followers at t, in a run of
+// duration seconds. Each has the same volume, shifted in time.
+func (v *Volume) FollowerFsync(t, duration float64) float64 {
 	took := math.Inf(1)
 	for _, ahead := range []float64{0.31, 0.73} { // of the run; any two that are far apart
 		at := math.Mod(t+ahead*duration, duration)
@@ -83,10 +84,10 @@ func (v *Volume) Follower(t, duration float64) float64 {
 	return took
 }
 
-// Stores returns the truth of messages that each wait for an fsync, at rate msg/s spread over
-// streams that each sync sequentially. If shared is set, one fsync covers all messages due when it
-// starts, and they also wait for a follower.
-func (v *Volume) Stores(duration, rate float64, streams int, shared bool) Truth {
+// SyncedStores returns the ground truth of messages that each wait for an fsync, at rate msg/s
+// spread over streams that each sync sequentially. If shared is set (group commit), one fsync
+// covers all messages due when it starts, and they also wait for a follower.
+func (v *Volume) SyncedStores(duration, rate float64, streams int, shared bool) Truth {
 	var truth Truth
 	d, free, n := Disk{Volume: v}, make([]float64, streams), make([]float64, streams)
 	each := rate / float64(streams)
@@ -103,7 +104,7 @@ func (v *Volume) Stores(duration, rate float64, streams int, shared bool) Truth 
 		free[at] = d.Commit(next)
 		done, last := free[at], n[at]
 		if shared {
-			done, last = done+v.Follower(next, duration), max(last, math.Floor(next*each))
+			done, last = done+v.FollowerFsync(next, duration), max(last, math.Floor(next*each))
 		}
 		for ; n[at] <= last; n[at]++ {
 			truth.Latencies = append(truth.Latencies, done-n[at]/each)

@@ -16,8 +16,8 @@ type Machine struct {
 	Burners float64
 	// Steal is the share of time that the hypervisor takes, in bursts of StealBurst seconds.
 	Steal, StealBurst float64
-	// Hidden reports that the guest kernel does not account for steal time.
-	Hidden bool
+	// HiddenSteal reports that the guest kernel does not account for steal time.
+	HiddenSteal bool
 	// Quota is the share of each 100 ms for which the run's cgroup is throttled.
 	Quota   float64
 	Exposed Exposed
@@ -69,14 +69,14 @@ func (m *Machine) delayed(t float64, purpose uint64) float64 {
 		}
 	}
 	if m.Steal > 0 {
-		for n := math.Floor(t / m.StealBurst); chance(m.Seed, purposeCPU, n) < m.Steal; n++ {
+		for n := math.Floor(t / m.StealBurst); hashUniform(m.Seed, purposeCPU, n) < m.Steal; n++ {
 			t = (n + 1) * m.StealBurst
 		}
 	}
-	if u := chance(m.Seed, purposeCPU+1+purpose, t); m.Burners > 0 && u < 1-math.Pow(1-waitProbability, m.Burners) {
-		wait := timeSlice * m.Burners * 2 * chance(m.Seed, purposeCPU+5, t)
+	if u := hashUniform(m.Seed, purposeCPU+1+purpose, t); m.Burners > 0 && u < 1-math.Pow(1-waitProbability, m.Burners) {
+		wait := timeSlice * m.Burners * 2 * hashUniform(m.Seed, purposeCPU+5, t)
 		if u < longWaitProbability*m.Burners {
-			wait *= 100 * chance(m.Seed, purposeCPU+6, t)
+			wait *= 100 * hashUniform(m.Seed, purposeCPU+6, t)
 		}
 		t += min(wait, maxDelay)
 	}
@@ -102,10 +102,10 @@ func (m *Machine) String() string {
 			parts = append(parts, fmt.Sprintf(format, args...))
 		}
 	}
-	add(m.Burners > 0, "%.2g burners a CPU", m.Burners)
-	add(m.Steal > 0, "%.0f %% stolen, %s at a time", 100*m.Steal, formatSeconds(m.StealBurst))
-	add(m.Steal > 0 && m.Hidden, "not counted")
-	add(m.Quota > 0, "a quota holds back %.0f %%", 100*m.Quota)
+	add(m.Burners > 0, "%.2g burners per CPU", m.Burners)
+	add(m.Steal > 0, "%.0f%% steal in bursts of %s", 100*m.Steal, formatSeconds(m.StealBurst))
+	add(m.Steal > 0 && m.HiddenSteal, "hidden from the guest")
+	add(m.Quota > 0, "%.0f%% throttled", 100*m.Quota)
 	add(len(parts) == 0, "idle")
 	add(m.Busy.Every > 0, "for %v", m.Busy)
 	return strings.Join(parts, ", ") + "; " + m.Exposed.String()
@@ -115,14 +115,15 @@ func (s Exposed) String() string {
 	if missing := s.missing(); len(missing) > 0 {
 		return "without " + strings.Join(missing, ", ")
 	}
-	return "shows all"
+	return "all statistics available"
 }
 
+// missing returns the names of the statistics that are not available.
 func (s Exposed) missing() (parts []string) {
 	for _, part := range []struct {
 		exposed bool
 		name    string
-	}{{s.Pressure, "PSI"}, {s.JitterMonitor, "sentinel"}, {s.Device, "device"}} {
+	}{{s.Pressure, "PSI"}, {s.JitterMonitor, "jitter monitor"}, {s.Device, "device"}} {
 		if !part.exposed {
 			parts = append(parts, part.name)
 		}

@@ -30,7 +30,8 @@ func (d *Disk) inFlight(t float64) bool {
 	return slices.ContainsFunc(d.requests[d.completedBy(t):], func(r request) bool { return r.begin < t })
 }
 
-// Completed simulates measure.Completions at t.
+// Completed returns the number of device requests completed at t, and whether more are in flight.
+// It simulates measure.Completions.
 func (d *Disk) Completed(t float64) (requests uint64, more bool) {
 	if !d.Machine.Exposed.Device {
 		return 0, false
@@ -39,7 +40,7 @@ func (d *Disk) Completed(t float64) (requests uint64, more bool) {
 	return uint64(before + d.completedBy(t)), !d.Volume.AboveDevice && d.inFlight(t)
 }
 
-// requestLatency simulates measure.CPUWaitSlice.Request for the slice that starts at t.
+// requestLatency simulates measure.CPUWaitSlice.DeviceLatency for the slice that starts at t.
 func (d *Disk) requestLatency(t float64) float64 {
 	if !d.Machine.Exposed.Device || d.Volume.AboveDevice {
 		return 0

@@ -28,13 +28,14 @@ var modelKinds = []string{"lognormal", "bimodal", "pareto"}
 // draw violates a max threshold.
 const maxRandomLatency = 0.5
 
+// draw returns the latency in seconds of a commit that starts at t.
 func (l LatencyModel) draw(seed uint64, t float64) float64 {
-	factor, u := 1.0, chance(seed, purposeLatency, t)
+	factor, u := 1.0, hashUniform(seed, purposeLatency, t)
 	switch l.Kind {
 	case "lognormal": // Box and Muller, 1958
-		factor = math.Exp(l.Spread * math.Sqrt(-2*math.Log(1-u)) * math.Cos(2*math.Pi*chance(seed, purposeLatency+1, t)))
+		factor = math.Exp(l.Spread * math.Sqrt(-2*math.Log(1-u)) * math.Cos(2*math.Pi*hashUniform(seed, purposeLatency+1, t)))
 	case "bimodal":
-		factor = 0.9 + 0.2*chance(seed, purposeLatency+1, t)
+		factor = 0.9 + 0.2*hashUniform(seed, purposeLatency+1, t)
 		if u < l.Spread {
 			factor *= l.SlowFactor
 		}
@@ -60,7 +61,7 @@ type Volume struct {
 	FirstTouchFactor float64 // latency factor until then
 
 	IOPS      float64 // 0 for no limit
-	Bandwidth float64 // sustained bytes per second
+	Bandwidth float64 // sustained bytes/s
 	Cache     float64 // bytes absorbed before the bandwidth applies
 	Read      float64 // latency of an uncached read
 	// AboveDevice reports that the delays arise above the device, and so are not in its statistics.
@@ -73,7 +74,7 @@ func (v *Volume) commit(t, writes float64) float64 {
 	if v.Slow.contains(t) {
 		took += v.SlowExtra
 	}
-	took = v.Slow.stretched(t, took, v.SlowFactor)
+	took = v.Slow.withSlowdown(t, took, v.SlowFactor)
 	if v.CreditEnds > 0 && t >= v.CreditEnds {
 		took *= v.CreditFactor
 	}
@@ -83,17 +84,17 @@ func (v *Volume) commit(t, writes float64) float64 {
 	if v.IOPS > 0 {
 		took = max(took, writes/v.IOPS)
 	}
-	return v.stalled(t, took)
+	return v.withStalls(t, took)
 }
 
-// stalled returns the duration of work that starts at t and takes took seconds without stalls.
-func (v *Volume) stalled(t, took float64) float64 {
-	return v.Stalls.stretched(t, took, math.Inf(1))
+// withStalls returns the duration of work that starts at t and takes took seconds without stalls.
+func (v *Volume) withStalls(t, took float64) float64 {
+	return v.Stalls.withSlowdown(t, took, math.Inf(1))
 }
 
-// stretched returns the duration of work that starts at t, takes took seconds outside the periods,
+// withSlowdown returns the duration of work that starts at t, takes took seconds outside the periods,
 // and is slower by factor within them.
-func (s Periods) stretched(t, took, factor float64) float64 {
+func (s Periods) withSlowdown(t, took, factor float64) float64 {
 	now := t
 	for {
 		begin, end := s.Next(now)
@@ -110,8 +111,9 @@ func (s Periods) stretched(t, took, factor float64) float64 {
 	}
 }
 
-// Settled returns the volume after the first-touch penalty, which is what thresholds are about.
-func (v Volume) Settled() *Volume {
+// WarmedUp returns a copy of the volume without the first-touch penalty. Thresholds apply to that
+// state.
+func (v Volume) WarmedUp() *Volume {
 	v.FirstTouchEnds = 0
 	return &v
 }
@@ -125,24 +127,24 @@ func (v *Volume) String() string {
 		}
 	}
 	add(true, "commits %s, median %s, spread %.2g", v.Commit.Kind, formatSeconds(v.Commit.Median), v.Commit.Spread)
-	add(v.Commit.Kind == "bimodal", "slow ones %.0f times", v.Commit.SlowFactor)
+	add(v.Commit.Kind == "slow commits %.0fx", "slow ones %.0f times", v.Commit.SlowFactor)
 	add(v.SlowExtra > 0, "%s longer for %v", formatSeconds(v.SlowExtra), v.Slow)
-	add(v.SlowFactor > 1, "%.1f times slower for %v", v.SlowFactor, v.Slow)
+	add(v.SlowFactor > 1, "%.1fx slower for %v", v.SlowFactor, v.Slow)
 	add(v.Stalls.Every > 0, "stalls of %v", v.Stalls)
-	add(v.CreditEnds > 0, "%.1f times slower from %s on", v.CreditFactor, formatSeconds(v.CreditEnds))
-	add(v.FirstTouchEnds > 0, "%.1f times slower until %s, by first touch", v.FirstTouchFactor, formatSeconds(v.FirstTouchEnds))
+	add(v.CreditEnds > 0, "%.1fx slower after %s", v.CreditFactor, formatSeconds(v.CreditEnds))
+	add(v.FirstTouchEnds > 0, "%.1fx slower until %s (first touch)", v.FirstTouchFactor, formatSeconds(v.FirstTouchEnds))
 	add(v.IOPS > 0, "%.0f IOPS", v.IOPS)
 	add(true, "%.0f MB/s", v.Bandwidth/1e6)
 	add(v.Cache > 0, "after %.0f MB", v.Cache/1e6)
 	add(true, "reads %s", formatSeconds(v.Read))
-	add(v.AboveDevice, "held up above the device")
+	add(v.AboveDevice, "delayed above the device")
 	return strings.Join(parts, ", ")
 }
 
 func (s Periods) String() string {
 	where := ""
-	if s.Scattered {
-		where = ", scattered"
+	if s.Jittered {
+		where = ", jittered"
 	}
 	return fmt.Sprintf("%s every %s from %s%s", formatSeconds(s.Duration), formatSeconds(s.Every), formatSeconds(s.First), where)
 }

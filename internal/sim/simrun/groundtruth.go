@@ -36,20 +36,20 @@ var truths = map[string]func(v *sim.Volume, s *step, duration float64) sim.Truth
 	"fsync.throughput": func(v *sim.Volume, _ *step, duration float64) sim.Truth {
 		bare := *v
 		bare.Cache = 0
-		return sim.Truth{Rate: bare.ClosedLoop(duration, 1, sequential).Rate * syncEvery}
+		return sim.Truth{Rate: bare.ClosedLoop(duration, 1, writeAndSync).Rate * syncEvery}
 	},
 	"block-write.store": func(v *sim.Volume, s *step, duration float64) sim.Truth {
 		streams, always, shared := int(s.param("streams")), s.Parameters["sync"] == "always", s.Parameters["fsyncs"] == "shared"
 		switch {
 		case s.Parameters["mode"] == "closed" && shared:
-			truth := v.ClosedLoop(duration, streams, func(d *sim.Disk, t float64) float64 { return d.Commit(t) + v.Follower(t, duration) })
+			truth := v.ClosedLoop(duration, streams, func(d *sim.Disk, t float64) float64 { return d.Commit(t) + v.FollowerFsync(t, duration) })
 			return sim.Truth{Rate: truth.Rate * s.param("concurrency") / float64(streams)}
 		case s.Parameters["mode"] == "closed" && always:
 			return v.ClosedLoop(duration, streams, (*sim.Disk).Commit)
 		case s.Parameters["mode"] == "closed":
 			return sim.Truth{Rate: float64(streams) / closedLoopStore}
 		case always:
-			return v.Stores(duration, s.param("rate"), streams, shared)
+			return v.SyncedStores(duration, s.param("rate"), streams, shared)
 		}
 		return sim.Truth{Latencies: []float64{openLoopStore}}
 	},
@@ -60,29 +60,30 @@ var truths = map[string]func(v *sim.Volume, s *step, duration float64) sim.Truth
 	"block-sync.store_outside_sync": func(*sim.Volume, *step, float64) sim.Truth {
 		return sim.Truth{Latencies: []float64{openLoopStore}}
 	},
-	"block-sync.stall": infrequent(func(d *sim.Disk, s *step, t float64) float64 {
+	"block-sync.stall": infrequentTruth(func(d *sim.Disk, s *step, t float64) float64 {
 		longest, next := 0.0, t
 		for range int(s.param("streams")) {
-			locked, end := d.Sync(next, s.dirty())
+			locked, end := d.Sync(next, s.dirtyBytes())
 			longest, next = max(longest, end-locked), end
 		}
 		return t + longest
 	}),
-	"full-state.during": infrequent(func(d *sim.Disk, s *step, t float64) float64 { return d.State(t, s.param("dirty")) }),
+	"full-state.during": infrequentTruth(func(d *sim.Disk, s *step, t float64) float64 { return d.WriteState(t, s.param("dirty")) }),
 	"full-state.alone": func(v *sim.Volume, _ *step, duration float64) sim.Truth {
-		return v.Isolated(duration, coarseInterval, stateAlone)
+		return v.Isolated(duration, coarseInterval, writeStateAlone)
 	},
 	"last-checksum.cold": func(v *sim.Volume, s *step, duration float64) sim.Truth {
 		return v.Isolated(duration, coarseInterval, func(d *sim.Disk, t float64) float64 { return d.Read(t, s.param("block-size")) })
 	},
-	"recovery.restart": infrequent(func(d *sim.Disk, _ *step, t float64) float64 { return d.Restart(t) }),
-	"term-vote.election": infrequent(func(d *sim.Disk, s *step, t float64) float64 {
-		return d.Storm(t, s.param("groups"))
+	"recovery.restart": infrequentTruth(func(d *sim.Disk, _ *step, t float64) float64 { return d.Restart(t) }),
+	"term-vote.election": infrequentTruth(func(d *sim.Disk, s *step, t float64) float64 {
+		return d.ElectionStorm(t, s.param("groups"))
 	}),
 }
 
-// infrequent is the truth of an operation that a run performs only a few times.
-func infrequent(op func(d *sim.Disk, s *step, t float64) float64) func(*sim.Volume, *step, float64) sim.Truth {
+// infrequentTruth returns an entry of truths for an operation that a run performs only a few times.
+// op returns its completion time.
+func infrequentTruth(op func(d *sim.Disk, s *step, t float64) float64) func(*sim.Volume, *step, float64) sim.Truth {
 	return func(v *sim.Volume, s *step, duration float64) sim.Truth {
 		truth := v.Isolated(duration, coarseInterval, func(d *sim.Disk, t float64) float64 { return op(d, s, t) })
 		truth.Infrequent = true
@@ -111,17 +112,17 @@ func thresholdTruths(v *sim.Volume, run *results.Run) (all []thresholdTruth) {
 			metric := threshold.Probe + "." + threshold.Metric
 			truth, ok := known[s.Title()+metric]
 			if !ok {
-				truth = truths[metric](v.Settled(), s, duration)
+				truth = truths[metric](v.WarmedUp(), s, duration)
 				known[s.Title()+metric] = truth
 			}
 			th := thresholdTruth{threshold: threshold, step: s.Title()}
 			switch threshold.Stat.Name {
 			case profiles.StatQuantile:
-				th.met, th.margin = truth.Within(threshold.Bound, 1-threshold.Stat.Quantile)
+				th.met, th.margin = truth.MeetsLatency(threshold.Bound, 1-threshold.Stat.Quantile)
 			case profiles.StatMax:
-				th.met, th.margin = truth.Within(threshold.Bound, 0)
+				th.met, th.margin = truth.MeetsLatency(threshold.Bound, 0)
 			default:
-				th.met, th.margin = truth.Over(threshold.Bound)
+				th.met, th.margin = truth.MeetsRate(threshold.Bound)
 			}
 			all = append(all, th)
 		}

@@ -145,11 +145,12 @@ func (x *simulation) startCanary(canary *probes.Canary, report func(measure.Roun
 	}, report)
 }
 
-// latencies and value build a metric with one round.
+// latencies returns a measurement with one round that holds d.
 func latencies(metric string, d *measure.Distribution) measure.Measurement {
 	return measure.Measurement{Metric: metric, Unit: measure.Seconds, Rounds: []measure.Round{{Distribution: d}}}
 }
 
+// value returns a measurement with one round that holds the single value x.
 func value(metric string, unit measure.Unit, x float64) measure.Measurement {
 	return measure.Measurement{Metric: metric, Unit: unit, Rounds: []measure.Round{{Value: &x}}}
 }
@@ -201,7 +202,7 @@ func (x *simulation) commitTimed() (waited time.Duration) {
 	late, stolen := ready-now, false
 	x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 {
 		end := d.Commit(x.now())
-		late, stolen = late+d.Waited, d.Machine != nil && d.Machine.Steal > 0
+		late, stolen = late+d.LastRunDelay, d.Machine != nil && d.Machine.Steal > 0
 		return end
 	}))
 	if stolen {
@@ -222,13 +223,14 @@ func (s *step) param(parameter string) float64 {
 	return float64(size)
 }
 
-// canaryAlone leaves the volume to the round's canary.
+// canaryAlone simulates a round in which only the canary writes.
 func (x *simulation) canaryAlone(s *step) round {
 	began := x.now()
 	time.Sleep(s.Duration)
 	return round{start: began, elapsed: x.now() - began}
 }
 
+// fsync simulates a round of the fsync probe.
 func (x *simulation) fsync(s *step) round {
 	began, writers, canary := x.now(), int(s.param("concurrency")), x.canary
 	if s.Parameters["pattern"] == "append" {
@@ -238,7 +240,7 @@ func (x *simulation) fsync(s *step) round {
 	// As the probe does, it counts bytes from the last fsync in the first half of the round.
 	from, written := began, 0.0
 	out := x.runLoad(s, writers, nil, func(int) {
-		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return sequential(d, x.now()) }))
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return writeAndSync(d, x.now()) }))
 		canary.NoteProgress()
 		if written += syncEvery; x.now() <= began+(s.Warmup+s.Duration/2).Seconds() {
 			from, written = x.now(), 0
@@ -250,11 +252,12 @@ func (x *simulation) fsync(s *step) round {
 // syncEvery is the number of bytes written sequentially between two fsyncs.
 const syncEvery = 4 << 20
 
-// sequential returns when a write of syncEvery bytes and its fsync end.
-func sequential(d *sim.Disk, t float64) float64 {
+// writeAndSync returns when a write of syncEvery bytes and its fsync end.
+func writeAndSync(d *sim.Disk, t float64) float64 {
 	return d.Commit(d.Submit(d.Write(t, syncEvery)))
 }
 
+// dirSync simulates a round of the dir-sync probe.
 func (x *simulation) dirSync(s *step) round {
 	began := x.now()
 	out := x.runLoad(s, 1, nil, func(int) { x.commit() })
@@ -265,6 +268,7 @@ func (x *simulation) dirSync(s *step) round {
 // because no threshold depends on it and each operation costs CPU time.
 const openLoopStore, closedLoopStore = 20e-6, 0.5e-3
 
+// blockWrite simulates a round of the block-write probe.
 func (x *simulation) blockWrite(s *step) round {
 	began, streams := x.now(), int(s.param("streams"))
 	var pacer load.Pacer = load.Closed{}
@@ -302,13 +306,14 @@ func (x *simulation) blockWrite(s *step) round {
 	return x.toRound(s, began, out, latencies("store", out.Response))
 }
 
-// dirty returns the bytes of one stream that a periodic sync has to write.
-func (s *step) dirty() float64 {
+// dirtyBytes returns the bytes of one stream that a periodic sync has to write.
+func (s *step) dirtyBytes() float64 {
 	const seconds = 30
 	return seconds * s.param("rate") / s.param("streams") * s.param("message-size")
 }
 
-// blockSync syncs two streams while messages arrive that wait for nothing else.
+// blockSync simulates a round of the block-sync probe: two periodic syncs, and the stall of the
+// messages that arrive during them.
 func (x *simulation) blockSync(s *step) round {
 	began, interval, stalls := x.now(), s.param("streams")/s.param("rate"), measure.NewRecorder(1, s.Duration)
 	x.sleepUntil(began + s.Warmup.Seconds())
@@ -316,7 +321,7 @@ func (x *simulation) blockSync(s *step) round {
 	for i := range syncs {
 		x.sleepUntil(max(x.now(), began+s.Warmup.Seconds()+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
 		var locked float64
-		end := withDisk(x, func(d *sim.Disk) (end float64) { locked, end = d.Sync(x.now(), s.dirty()); return end })
+		end := withDisk(x, func(d *sim.Disk) (end float64) { locked, end = d.Sync(x.now(), s.dirtyBytes()); return end })
 		x.sleepUntil(end)
 		stall := max(0, end-locked-interval/2) // of the first message that arrives while the lock is held
 		stalls.Shard(0).Record(time.Duration((locked-began)*1e9), time.Duration(stall*1e9))
@@ -331,7 +336,8 @@ func (x *simulation) blockSync(s *step) round {
 	}}
 }
 
-// lastChecksum reads one block after the other with a cold page cache.
+// lastChecksum simulates a round of the last-checksum probe: sequential block reads with a cold
+// page cache.
 func (x *simulation) lastChecksum(s *step) round {
 	began := x.now()
 	out := x.runLoad(s, 1, nil, func(int) {
@@ -340,15 +346,16 @@ func (x *simulation) lastChecksum(s *step) round {
 	return x.toRound(s, began, out, latencies("cold", out.Response))
 }
 
-// stateAlone is when a state file is written with no other load. Like a consumer's state, it
-// takes one write and no commit.
-func stateAlone(d *sim.Disk, t float64) float64 { return d.SmallWrites(t, 1) + closedLoopStore }
+// writeStateAlone returns when a state file write that starts at t completes with no other load.
+// Like a consumer's state, it takes one write and no commit.
+func writeStateAlone(d *sim.Disk, t float64) float64 { return d.SmallWrites(t, 1) + closedLoopStore }
 
+// fullState simulates a round of the full-state probe.
 func (x *simulation) fullState(s *step) round {
 	if s.Parameters["mode"] == "alone" {
 		began := x.now()
 		out := x.runLoad(s, 1, nil, func(int) {
-			x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return stateAlone(d, x.now()) }))
+			x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return writeStateAlone(d, x.now()) }))
 		})
 		return x.toRound(s, began, out, latencies("alone", out.Response))
 	}
@@ -357,14 +364,15 @@ func (x *simulation) fullState(s *step) round {
 	for i := range syncs {
 		x.sleepUntil(max(x.now(), began+s.Duration.Seconds()*float64(2*i+1)/(2*syncs)))
 		from := x.now()
-		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.State(from, s.param("dirty")) }))
+		x.sleepUntil(withDisk(x, func(d *sim.Disk) float64 { return d.WriteState(from, s.param("dirty")) }))
 		calls.Shard(0).Record(time.Duration((x.now()-began)*1e9), time.Duration((x.now()-from)*1e9))
 	}
 	x.sleepUntil(max(x.now(), began+s.Duration.Seconds()))
 	return round{start: began, elapsed: x.now() - began, metrics: []measure.Measurement{latencies("during", calls.Distribution())}}
 }
 
-// writeIOPS counts small writes. To save CPU time, one operation stands for a batch of them.
+// writeIOPS simulates a round of the write-iops probe. To save CPU time, one operation stands for a
+// batch of writes.
 func (x *simulation) writeIOPS(s *step) round {
 	began, batch, canary := x.now(), s.param("queue-depth"), x.canary
 	out := x.runLoad(s, 1, nil, func(int) {
@@ -374,6 +382,7 @@ func (x *simulation) writeIOPS(s *step) round {
 	return x.toRound(s, began, out, value("iops", measure.PerSecond, batch*float64(out.Done)/out.Elapsed.Seconds()))
 }
 
+// recovery simulates a round of the recovery probe.
 func (x *simulation) recovery(s *step) round {
 	began, restarts := x.now(), measure.NewRecorder(1, s.Duration)
 	timeout, r := s.probe.(*probes.Recovery).Timeout.Seconds(), round{start: began}
@@ -395,6 +404,7 @@ func (x *simulation) recovery(s *step) round {
 	return r
 }
 
+// termVote simulates a round of the term-vote probe.
 func (x *simulation) termVote(s *step) round {
 	began := x.now()
 	if s.Parameters["mode"] == "write" {
@@ -403,7 +413,7 @@ func (x *simulation) termVote(s *step) round {
 	}
 	groups := s.param("groups")
 	timeout := s.probe.(*probes.TermVote).Timeout.Seconds()
-	took := withDisk(x, func(d *sim.Disk) float64 { return d.Storm(began, groups) }) - began
+	took := withDisk(x, func(d *sim.Disk) float64 { return d.ElectionStorm(began, groups) }) - began
 	x.sleepUntil(began + min(took, timeout))
 	r := round{start: began, elapsed: x.now() - began, aborted: took > timeout}
 	elections, elected := measure.NewRecorder(1, s.Duration), 0.0

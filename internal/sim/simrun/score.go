@@ -17,7 +17,7 @@ type Outcome string
 // The outcomes. A false pass is any verdict but fail or inconclusive on a volume that should fail.
 const (
 	Correct       Outcome = "correct"
-	Undecided     Outcome = "undecided"
+	Inconclusive  Outcome = "inconclusive"
 	FalsePass     Outcome = "false-pass"
 	FalseFail     Outcome = "false-fail"
 	FalseWarning  Outcome = "false-warning"
@@ -25,10 +25,10 @@ const (
 )
 
 // Outcomes lists all outcomes.
-var Outcomes = []Outcome{Correct, Undecided, FalsePass, FalseFail, FalseWarning, MissedWarning}
+var Outcomes = []Outcome{Correct, Inconclusive, FalsePass, FalseFail, FalseWarning, MissedWarning}
 
 // Wrong reports whether the verdict contradicts the truth.
-func (o Outcome) Wrong() bool { return o != Correct && o != Undecided }
+func (o Outcome) Wrong() bool { return o != Correct && o != Inconclusive }
 
 // Score is the verdict of a run next to the ground truth of its volume.
 type Score struct {
@@ -77,27 +77,28 @@ func trueStatus(all []thresholdTruth) (status results.Status, margin float64) {
 	return results.Pass, margin
 }
 
-// classify classifies a verdict. It ignores warnings that belong to no threshold, such as a change point.
+// classify compares a verdict with the true status. It ignores warnings that belong to no
+// threshold, such as a change point.
 func classify(v results.Verdict, truth results.Status) Outcome {
-	got, openWarning := results.Pass, false
+	got, inconclusiveWarning := results.Pass, false
 	for _, f := range v.Findings {
 		switch {
 		case f.Contended: // it does not affect the verdict
 		case f.Status != results.Warn || f.Threshold != nil && !f.Undecided:
 			got = max(got, f.Status)
 		case f.Threshold != nil:
-			openWarning = true
+			inconclusiveWarning = true
 		}
 	}
 	switch {
 	case got == results.Inconclusive:
-		return Undecided
+		return Inconclusive
 	case got != truth && got == results.Fail:
 		return FalseFail
 	case got != truth && truth == results.Fail:
 		return FalsePass
-	case got == results.Pass && openWarning:
-		return Undecided
+	case got == results.Pass && inconclusiveWarning:
+		return Inconclusive
 	case got == truth:
 		return Correct
 	case truth == results.Warn:

@@ -51,7 +51,8 @@ func Draw(profile string, seed uint64) Scenario {
 	return Scenario{Profile: profile, Seed: seed, Volume: v, Machine: m}
 }
 
-// request returns what the flags of check would ask for, without the steps that have no model.
+// request returns the engine request for the scenario's profile, without the steps that have no
+// model.
 func (s Scenario) request() (engine.Request, error) {
 	req := engine.Request{Options: engine.Options{CPUs: 2}, FailFast: true, Seed: s.Seed}
 	name := s.Profile

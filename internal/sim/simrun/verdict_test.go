@@ -55,10 +55,10 @@ func secondRound(run *results.Run, step results.Step) float64 {
 	return rounds[min(1, len(rounds)-1)].Start.Sub(run.Started).Seconds()
 }
 
-// leftOpen reports whether a verdict is undecided, or a pass that names the warning which CPU
-// contention left undecided.
-func leftOpen(s Score) bool {
-	return s.Outcome == Undecided ||
+// isInconclusive reports whether a verdict is inconclusive, or a pass with a warning that CPU
+// contention made inconclusive.
+func isInconclusive(s Score) bool {
+	return s.Outcome == Inconclusive ||
 		s.Outcome == MissedWarning && slices.ContainsFunc(s.Verdict.Findings, func(f results.Finding) bool { return f.Contended })
 }
 
@@ -73,9 +73,9 @@ func TestKnownFaults(t *testing.T) {
 		name, profile string
 		fault         func(V, M)
 		truth         results.Status
-		undecided     bool // is accepted besides the truth
+		inconclusive  bool // is accepted in addition to the truth
 	}{
-		{"3000 IOPS and 125 MB per second", "raft", func(v V, _ M) { v.Commit.Median, v.IOPS, v.Bandwidth = 2e-3, 3000, 125e6 }, results.Pass, false},
+		{"3000 IOPS and 125 MB/s", "raft", func(v V, _ M) { v.Commit.Median, v.IOPS, v.Bandwidth = 2e-3, 3000, 125e6 }, results.Pass, false},
 		{"slow periods that coincide with CPU contention", SyncAlways, func(v V, m M) {
 			v.Slow, v.SlowExtra = every(2, 0.4), 0.012
 			m.Busy, m.Burners = v.Slow, 8
@@ -88,7 +88,7 @@ func TestKnownFaults(t *testing.T) {
 		// here). Above that, the verdict depends on whether a stall happens to hit an fsync round.
 		{"3s stalls under CPU contention", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 0.5 }, results.Fail, false},
 		{"3s stalls under CPU starvation", "raft", func(v V, m M) { v.Stalls, m.Burners = every(40, 3), 1 }, results.Fail, true},
-		{"5 MB per second behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail, false},
+		{"5 MB/s behind a 100 MB cache", "raft", func(v V, _ M) { v.Bandwidth, v.Cache = 5e6, 100e6 }, results.Fail, false},
 		{"20ms slower for a fifth of the time", "raft", func(v V, _ M) { v.Slow, v.SlowExtra = every(5, 1), 0.02 }, results.Warn, true},
 		{"first-touch penalty", "quick", func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, true},
 		{"first-touch penalty with sync always", SyncAlways, func(v V, _ M) { v.FirstTouchEnds, v.FirstTouchFactor = 3, 40 }, results.Pass, false},
@@ -111,9 +111,9 @@ func TestKnownFaults(t *testing.T) {
 				}
 				score := s.Score(s.Run(t))
 				if score.Truth != test.truth || score.Margin == 1 {
-					t.Fatalf("the truth is %v by a factor of %v, want a clear %v", score.Truth, score.Margin, test.truth)
+					t.Fatalf("truth = %v with margin %v, want a clear %v", score.Truth, score.Margin, test.truth)
 				}
-				if score.Outcome != Correct && !(leftOpen(score) && test.undecided) {
+				if score.Outcome != Correct && !(isInconclusive(score) && test.inconclusive) {
 					t.Errorf("onset at %vs: %s\n%s", onset, score.Outcome, score.Explain())
 				}
 			}
@@ -173,8 +173,8 @@ func TestCanaryIsExtended(t *testing.T) {
 	}
 }
 
-// A step with an undecided threshold gets the time of the decided steps' later rounds.
-func TestUndecidedStepIsExtended(t *testing.T) {
+// A step with an inconclusive threshold gets the time of the other steps' later rounds.
+func TestInconclusiveStepIsExtended(t *testing.T) {
 	threshold, err := profiles.ParseThreshold("fsync.fdatasync{step=fsync} p99.99 < 1s") // needs 36,888 samples
 	if err != nil {
 		t.Fatal(err)
@@ -185,8 +185,8 @@ func TestUndecidedStepIsExtended(t *testing.T) {
 		req.Only, req.Skip, req.Budget = []string{"fsync", "dir-sync"}, []string{"fsync-*"}, 16*time.Second
 	}
 	run := s.Run(t)
-	if decided, undecided := run.Step("dir-sync").RoundsMeasured(), run.Step("fsync").RoundsMeasured(); decided != 3 || undecided <= 5 || len(run.Incidents) > 0 {
-		t.Errorf("%d rounds of dir-sync and %d of fsync, incidents %v; want 3, more than 5, none", decided, undecided, run.Incidents)
+	if decided, inconclusive := run.Step("dir-sync").RoundsMeasured(), run.Step("fsync").RoundsMeasured(); decided != 3 || inconclusive <= 5 || len(run.Incidents) > 0 {
+		t.Errorf("%d rounds of dir-sync and %d of fsync, incidents %v; want 3, more than 5, none", decided, inconclusive, run.Incidents)
 	}
 }
 
@@ -247,9 +247,9 @@ func TestDrawnVolumes(t *testing.T) {
 	} {
 		for _, seed := range seeds {
 			s := Draw("quick", seed)
-			// Timers that expire together fire in random order, which under CPU contention can leave a verdict open.
+			// Timers that expire together fire in random order, which under CPU contention can make a verdict inconclusive.
 			score, contended := s.Score(s.Run(t)), s.Machine.Burners > 0 || s.Machine.Steal > 0
-			if score.Truth != want || score.Outcome != Correct && !(contended && leftOpen(score)) {
+			if score.Truth != want || score.Outcome != Correct && !(contended && isInconclusive(score)) {
 				t.Errorf("seed %d is %s, want a correct %v\n%s", seed, score.Outcome, want, score.Explain())
 			}
 		}
