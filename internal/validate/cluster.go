@@ -27,9 +27,10 @@ import (
 	"storebench/results/measure"
 )
 
-// cell is a volume and a workload whose message rate is open.
-type cell struct {
-	bound      results.Resource // what the faults make scarce
+// clusterCase is a faulty volume and a workload without a message rate. The rates to test are
+// derived from a check of the volume.
+type clusterCase struct {
+	bottleneck results.Resource // the resource that the faults limit
 	faults     []string
 	workload   workload
 	syncAlways bool
@@ -37,9 +38,9 @@ type cell struct {
 	nominal float64
 }
 
-// drawCells returns cells that are bound by IOPS, throughput and fsync in turn. The volumes are
-// slow and the workloads light, so that two CPUs suffice.
-func drawCells(seed uint64, n int) (cells []cell) {
+// drawClusterCases returns n random cases that are limited by IOPS, throughput and fsync in turn.
+// The volumes are slow and the workloads light, so that two CPUs suffice.
+func drawClusterCases(seed uint64, n int) (cells []clusterCase) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(low, high int) int { return low + random.IntN(high-low+1) }
 	for i := range n {
@@ -48,21 +49,21 @@ func drawCells(seed uint64, n int) (cells []cell) {
 		case 0: // enough consumers for their state writes to follow the rate
 			iops := 10 * between(10, 20)
 			w.consumers = iops * between(35, 50) / 100
-			cells = append(cells, cell{results.WriteIOPS, []string{fmt.Sprintf("iops %d", iops)}, w, false, float64(iops)})
+			cells = append(cells, clusterCase{results.WriteIOPS, []string{fmt.Sprintf("iops %d", iops)}, w, false, float64(iops)})
 		case 1:
 			megabytes := between(4, 10)
 			w.consumers, w.size = w.streams, 4<<10<<between(0, 2)
-			cells = append(cells, cell{results.Throughput, []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, w, false, 1e6 * float64(megabytes)})
+			cells = append(cells, clusterCase{results.Throughput, []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, w, false, 1e6 * float64(megabytes)})
 		default: // few publishers, since group commit lets many exceed the CPUs
 			micros := 500 * between(3, 6)
 			w.consumers, w.publishers = w.streams, w.streams*between(1, 2)
-			cells = append(cells, cell{results.SyncedMessages, []string{fmt.Sprintf("flush %dus", micros)}, w, true, float64(w.publishers) * 1e5 / float64(micros)})
+			cells = append(cells, clusterCase{results.SyncedMessages, []string{fmt.Sprintf("flush %dus", micros)}, w, true, float64(w.publishers) * 1e5 / float64(micros)})
 		}
 	}
 	return cells
 }
 
-func (c cell) String() string {
+func (c clusterCase) String() string {
 	w := c.workload
 	text := fmt.Sprintf("%s; %d streams, %d consumers, %v", strings.Join(c.faults, ", "), w.streams, w.consumers, measure.Size(w.size))
 	if c.syncAlways {
@@ -71,7 +72,8 @@ func (c cell) String() string {
 	return text
 }
 
-// The loads of a cell: a fraction of the rate at which check warns, and a multiple of that at which it fails.
+// The two loads of a case: a fraction of the rate at which check warns, and a multiple of the rate
+// at which it fails.
 const lowLoad, highLoad = 0.7, 1.5
 
 // A cluster sustains a workload if no publish fails, no stream changes its leader, and it
@@ -84,70 +86,71 @@ const (
 	maxConsumerRecovery = 25 * time.Second
 )
 
-func newCluster(r *runner) *cobra.Command {
+func newClusterCmd(r *runner) *cobra.Command {
 	var duration time.Duration
 	var seed uint64
 	var count int
-	cmd := r.command("cluster", "Compare the headroom of check with three real servers on such volumes (root; 5 min per case)",
+	cmd := r.command("cluster", "Compare the headroom from check with a real 3-node cluster (root; 5 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			cells := drawCells(seed, count)
+			cells := drawClusterCases(seed, count)
 			for i, c := range cells {
-				cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "sustains the low load, not the high one", func(ctx context.Context, t trial) (answer, error) {
+				cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "sustains the low load, not the high one", func(ctx context.Context, t trial) (observation, error) {
 					return c.run(ctx, r, t, duration)
 				}})
 			}
-			return append(cases, testCase{"control: no faults", "sustains both", func(ctx context.Context, t trial) (answer, error) {
+			return append(cases, testCase{"control: no faults", "sustains both", func(ctx context.Context, t trial) (observation, error) {
 				return runControl(ctx, r, t, duration)
 			}}), nil
 		})
 	cmd.Flags().DurationVar(&duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
-	cmd.Flags().Uint64Var(&seed, "seed", 1, "draw the cells with seed `N`; the model was calibrated with seed 0")
-	cmd.Flags().IntVar(&count, "cells", 12, "draw `N` cells")
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`; the model was calibrated with seed 0")
+	cmd.Flags().IntVar(&count, "cells", 12, "generate `N` cases")
 	return cmd
 }
 
 // run checks a volume at about the low load, and then runs a cluster at each load.
-func (c cell) run(ctx context.Context, r *runner, t trial, duration time.Duration) (answer, error) {
+func (c clusterCase) run(ctx context.Context, r *runner, t trial, duration time.Duration) (observation, error) {
 	w := c.workload
 	args := []string{"--streams", strconv.Itoa(w.streams), "--consumers", strconv.Itoa(w.consumers), "--size", strconv.Itoa(w.size), "--fail-fast=false"}
 	model := profiles.Workload{MessageSize: measure.Size(w.size), Streams: w.streams, Consumers: w.consumers}
 	if c.syncAlways {
 		args, model.Sync = append(args, "--sync", "always", "--publishers", strconv.Itoa(w.publishers)), "always"
 	}
-	nominalLine := map[results.Resource]float64{results.WriteIOPS: 1, results.Throughput: 3.5, results.SyncedMessages: 2}[c.bound]
-	nominal, _ := capacity.MaxRate(model, []results.Headroom{{Resource: c.bound, Measured: c.nominal}}, func(results.Headroom) float64 { return nominalLine })
+	nominalLine := map[results.Resource]float64{results.WriteIOPS: 1, results.Throughput: 3.5, results.SyncedMessages: 2}[c.bottleneck]
+	nominal, _ := capacity.MaxRate(model, []results.Headroom{{Resource: c.bottleneck, Measured: c.nominal}}, func(results.Headroom) float64 { return nominalLine })
 	run, err := r.check(ctx, t, faulty(c.faults...), append(args, "--rate", fmt.Sprintf("%.0f", max(1, lowLoad*nominal)))...)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	v := evaluate.Run(run)
 	if v.Headroom == nil {
-		return answer{}, fmt.Errorf("check measured no headroom: %s", describe(v.Status, v.Findings))
+		return observation{}, fmt.Errorf("check measured no headroom: %s", describeVerdict(v.Status, v.Findings))
 	}
 	warnRate, _ := capacity.MaxRate(run.Profile.Workload, v.Resources, func(h results.Headroom) float64 { return h.WarnBelow })
 	failRate, bottleneck := capacity.MaxRate(run.Profile.Workload, v.Resources, func(h results.Headroom) float64 { return h.FailBelow })
 	low, high := clusterSpec{workload: w, syncAlways: c.syncAlways}, clusterSpec{workload: w, syncAlways: c.syncAlways}
 	low.workload.rate, high.workload.rate = max(1, int(lowLoad*warnRate)), int(highLoad*failRate)
 	seen, err := r.observeClusters(ctx, t, c.faults, duration, low, high)
-	return answer{
-		observed: fmt.Sprintf("check at %v msg/s: %s, bound by %s. At %d msg/s: %s. At %d msg/s: %s.", run.Profile.Workload.Rate,
-			describe(v.Status, v.Findings), bottleneck, low.workload.rate, seen[0], high.workload.rate, seen[1]),
+	return observation{
+		observed: fmt.Sprintf("check at %v msg/s: %s, limited by %s. At %d msg/s: %s. At %d msg/s: %s.", run.Profile.Workload.Rate,
+			describeVerdict(v.Status, v.Findings), bottleneck, low.workload.rate, seen[0], high.workload.rate, seen[1]),
 		correct: seen[0].sustains() && !seen[1].sustains(),
 	}, err
 }
 
-// runControl shows whether the machine has the CPU for loads above those of any cell.
-func runControl(ctx context.Context, r *runner, t trial, duration time.Duration) (answer, error) {
+// runControl runs clusters without faults, to confirm that the machine has the CPU for loads above
+// those of any case.
+func runControl(ctx context.Context, r *runner, t trial, duration time.Duration) (observation, error) {
 	seen, err := r.observeClusters(ctx, t, nil, duration,
 		clusterSpec{workload: workload{streams: 4, consumers: 100, rate: 300, size: 2 << 10}},
 		clusterSpec{workload: workload{streams: 4, consumers: 4, rate: 400, size: 4 << 10}})
-	return answer{fmt.Sprintf("100 consumers, 300 msg/s: %s. 400 msg/s of 4 KiB: %s.", seen[0], seen[1]), seen[0].sustains() && seen[1].sustains()}, err
+	return observation{fmt.Sprintf("100 consumers, 300 msg/s: %s. 400 msg/s of 4 KiB: %s.", seen[0], seen[1]), seen[0].sustains() && seen[1].sustains()}, err
 }
 
 // observeClusters runs the clusters, each on its own volumes. They run concurrently, except with
 // sync always: constant fsyncs on the simulated volumes of one cluster take most of a CPU.
-func (r *runner) observeClusters(ctx context.Context, t trial, faults []string, duration time.Duration, specs ...clusterSpec) ([]behavior, error) {
-	seen := make([]behavior, len(specs))
+func (r *runner) observeClusters(ctx context.Context, t trial, faults []string, duration time.Duration, specs ...clusterSpec) ([]clusterResult, error) {
+	seen := make([]clusterResult, len(specs))
 	if _, err := r.natsServerPath(ctx); err != nil {
 		return seen, err
 	}
@@ -167,21 +170,22 @@ func (r *runner) observeClusters(ctx context.Context, t trial, faults []string, 
 	return seen, group.Wait()
 }
 
-// behavior is what a cluster did under load.
-type behavior struct {
-	loadStats     // before the kill, which follows the first failed publish at once
+// clusterResult is how a cluster behaved under load and after a server was killed.
+type clusterResult struct {
+	loadStats     // until the kill, which immediately follows the first failed publish
 	leaderChanged bool
 	// The recovery times are 0 if it had not recovered within maxConsumerRecovery.
 	streamRecovery, consumerRecovery time.Duration
 }
 
-func (b behavior) sustains() bool {
+// sustains reports whether the cluster met all thresholds for the workload.
+func (b clusterResult) sustains() bool {
 	return b.acked > 0 && b.failed == 0 && b.maxLatency < maxAckLatency && !b.leaderChanged &&
 		float64(b.delivered) >= minDelivered*float64(b.acked) &&
 		b.streamRecovery > 0 && b.streamRecovery <= maxStreamRecovery && b.consumerRecovery > 0
 }
 
-func (b behavior) String() string {
+func (b clusterResult) String() string {
 	text := "does not sustain"
 	if b.sustains() {
 		text = "sustains"
@@ -201,7 +205,7 @@ func (b behavior) String() string {
 }
 
 // observeCluster loads a cluster whose volumes have the given faults, and then kills a server.
-func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, faults []string, duration time.Duration) (b behavior, err error) {
+func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, faults []string, duration time.Duration) (b clusterResult, err error) {
 	c, err := r.startCluster(ctx, t, spec)
 	if err != nil {
 		return b, err
@@ -283,7 +287,7 @@ func (c *cluster) streamLeaders(ctx context.Context, timeout time.Duration) ([]i
 	}
 	leaders := make([]int, c.workload.streams)
 	for s := range leaders {
-		err := untilAccepted(ctx, func(ctx context.Context) error {
+		err := retry(ctx, func(ctx context.Context) error {
 			name, err := c.StreamLeader(ctx, js.Conn(), c.workload.stream(s))
 			leaders[s] = slices.IndexFunc(c.Nodes(), func(n *natscluster.Node) bool { return n.Name == name })
 			if err == nil && leaders[s] < 0 {

@@ -22,7 +22,7 @@ import (
 	"storebench/internal/faultfs"
 )
 
-// The causes that doctor has to tell apart.
+// The causes that doctor must distinguish.
 const (
 	noCause      = "healthy"
 	slowCause    = string(diagnosis.Slow)
@@ -83,6 +83,7 @@ var doctorCases = []doctorCase{
 	{"partition", proxied, partition([2]int{0, 1}, [2]int{0, 2}), 40 * time.Second, networkCause, nil},
 }
 
+// volumeFault injects faults into the volumes of the given servers.
 func volumeFault(servers []int, faults ...string) fault {
 	return func(_ context.Context, c *cluster) error { return c.setFaults(servers, faults...) }
 }
@@ -101,7 +102,7 @@ func ioLimit(iops int64) fault {
 		if err != nil {
 			return err
 		}
-		return c.confine(server0, group)
+		return c.addToCgroup(server0, group)
 	}
 }
 
@@ -112,10 +113,11 @@ func cpuLimit(cpus float64) fault {
 		if err != nil {
 			return err
 		}
-		return c.confine(allServers, group)
+		return c.addToCgroup(allServers, group)
 	}
 }
 
+// partition blocks the routes between the given pairs of servers.
 func partition(pairs ...[2]int) fault {
 	return func(_ context.Context, c *cluster) error {
 		c.proxy.partition(pairs...)
@@ -123,12 +125,12 @@ func partition(pairs ...[2]int) fault {
 	}
 }
 
-func newDoctor(r *runner) *cobra.Command {
+func newDoctorCmd(r *runner) *cobra.Command {
 	var recordDir string
 	cmd := r.command("doctor", "Run doctor on real clusters with storage, CPU and network faults (root; 1 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
 			for _, c := range doctorCases {
-				cases = append(cases, testCase{c.name, c.cause + onServers(c.servers), func(ctx context.Context, t trial) (answer, error) {
+				cases = append(cases, testCase{c.name, c.cause + onServers(c.servers), func(ctx context.Context, t trial) (observation, error) {
 					return c.run(ctx, r, t, recordDir)
 				}})
 			}
@@ -138,6 +140,7 @@ func newDoctor(r *runner) *cobra.Command {
 	return cmd
 }
 
+// onServers formats server indexes as " on nats-0, nats-1", or "" if there are none.
 func onServers(servers []int) string {
 	var names []string
 	for _, i := range servers {
@@ -149,29 +152,31 @@ func onServers(servers []int) string {
 // healthyTime is how long the load runs before a fault, and in a recording after it.
 const healthyTime = 10 * time.Second
 
-func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir string) (_ answer, err error) {
+// run injects the fault into a loaded cluster and compares doctor's diagnosis with the expected
+// cause.
+func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir string) (_ observation, err error) {
 	storebench, err := r.storebenchPath(ctx)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	c, err := r.startCluster(ctx, t, d.cluster)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	defer closeInto(&err, c)
 	l, err := c.startLoad(ctx, allServers)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	defer closeInto(&err, l)
 	if err := errors.Join(sleep(ctx, healthyTime), d.inject(ctx, c), sleep(ctx, d.wait)); err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	bundle := filepath.Join(t.dir, "bundle.tar.zst")
 	if recordDir != "" {
 		bundle = filepath.Join(recordDir, t.name+".tar.zst")
 		if err := os.MkdirAll(recordDir, 0o755); err != nil {
-			return answer{}, err
+			return observation{}, err
 		}
 	}
 	report, servers, err := c.diagnose(ctx, storebench, bundle)
@@ -180,12 +185,12 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 		err = errors.Join(c.heal(), sleep(ctx, healthyTime), c.saveLogs(t, filepath.Join(recordDir, t.name)))
 	}
 	cause := cmp.Or(string(report.Kind), string(report.Cause))
-	// The test cluster's stores are temporary, which doctor rightly warns of.
+	// The test cluster's stores are temporary, so that warning is expected.
 	if (cause == "" || report.Kind == diagnosis.NotPersistent) && report.Severity <= diagnosis.Warning {
 		cause = noCause
 	}
 	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, cause, onServers(servers))
-	return answer{text, cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))}, err
+	return observation{text, cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))}, err
 }
 
 // diagnose runs doctor on the monitoring ports and logs, and returns its report and the servers that it names.

@@ -36,7 +36,7 @@ var fioCases = []fioCase{
 	}},
 }
 
-func newFio(r *runner) *cobra.Command {
+func newFioCmd(r *runner) *cobra.Command {
 	var dir string
 	var turns int
 	cmd := r.command("fio", "Compare fsync latency with fio (needs fio and strace; 1 min per case)",
@@ -46,34 +46,34 @@ func newFio(r *runner) *cobra.Command {
 					c.dir = dir
 				}
 				expected := fmt.Sprintf("p50 within %.0f%%, p99 within %.0f%%", 100*c.p50, 100*c.p99)
-				cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (answer, error) {
+				cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (observation, error) {
 					return c.run(ctx, r, t, turns)
 				}})
 			}
 			return cases, nil
 		})
 	cmd.Flags().StringVar(&dir, "dir", "/var/tmp", "`DIR` on the plain disk")
-	cmd.Flags().IntVar(&turns, "turns", 10, "`N` turns of each program per run")
+	cmd.Flags().IntVar(&turns, "turns", 10, "run each program `N` times per case, alternating")
 	return cmd
 }
 
 // run alternates between the two programs in turns of equal length, so that both see the
 // disk in the same state, and compares the percentiles of all turns together.
-func (c fioCase) run(ctx context.Context, r *runner, t trial, turns int) (answer, error) {
+func (c fioCase) run(ctx context.Context, r *runner, t trial, turns int) (observation, error) {
 	own, fio := &measure.Distribution{}, fioHistogram{}
 	for range turns {
 		length, err := c.storebenchTurn(ctx, r, t, own)
 		if err != nil {
-			return answer{}, err
+			return observation{}, err
 		}
 		if err := c.fioTurn(ctx, length, fio); err != nil {
-			return answer{}, err
+			return observation{}, err
 		}
 	}
 	if own.Count() == 0 || fio.count() == 0 {
-		return answer{}, fmt.Errorf("storebench has %d samples and fio %d", own.Count(), fio.count())
+		return observation{}, fmt.Errorf("storebench has %d samples and fio %d", own.Count(), fio.count())
 	}
-	a := answer{observed: fmt.Sprintf("storebench / fio: %d / %d samples", own.Count(), fio.count()), correct: true}
+	a := observation{observed: fmt.Sprintf("storebench / fio: %d / %d samples", own.Count(), fio.count()), correct: true}
 	for _, p := range []struct{ quantile, tolerance float64 }{{0.5, c.p50}, {0.99, c.p99}} {
 		got, want := own.Quantile(p.quantile), fio.quantile(p.quantile)
 		difference := got/want - 1

@@ -19,7 +19,7 @@ import (
 // fuzzTarget is a Fuzz function in the package directory dir, relative to root.
 type fuzzTarget struct{ root, dir, name string }
 
-func newFuzz(r *runner) *cobra.Command {
+func newFuzzCmd(r *runner) *cobra.Command {
 	var duration time.Duration
 	cmd := r.command("fuzz", "Run every fuzz target of the module", func(ctx context.Context) (cases []testCase, _ error) {
 		root, err := moduleRoot(ctx)
@@ -28,7 +28,7 @@ func newFuzz(r *runner) *cobra.Command {
 		}
 		targets, err := findFuzzTargets(root)
 		for _, f := range targets {
-			cases = append(cases, testCase{f.dir + " " + f.name, "no failing input", func(ctx context.Context, t trial) (answer, error) {
+			cases = append(cases, testCase{f.dir + " " + f.name, "no failing input", func(ctx context.Context, t trial) (observation, error) {
 				return f.run(ctx, r, t, duration)
 			}})
 		}
@@ -59,28 +59,28 @@ func findFuzzTargets(root string) (targets []fuzzTarget, _ error) {
 var fuzzExecs = regexp.MustCompile(`execs: (\d+)`)
 
 // run fuzzes the target. Go saves a failing input in the package's testdata/fuzz.
-func (f fuzzTarget) run(ctx context.Context, r *runner, t trial, duration time.Duration) (answer, error) {
+func (f fuzzTarget) run(ctx context.Context, r *runner, t trial, duration time.Duration) (observation, error) {
 	// Instrument only this module: go test -fuzz would recompile nats-server and the
 	// standard library, which takes minutes.
 	binary := filepath.Join(r.work, strings.ReplaceAll(f.dir, "/", "_")+".test")
 	build := command(ctx, "go", "test", "-c", "-gcflags", buildInfo().Main.Path+"/...=-d=libfuzzer", "-o", binary)
 	build.Dir = filepath.Join(f.root, f.dir)
 	if _, err := output(build); err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	fuzz := command(ctx, binary, "-test.run", "^$", "-test.fuzz", "^"+f.name+"$", "-test.fuzztime", duration.String(),
 		"-test.fuzzminimizetime", "10x", "-test.fuzzcachedir", t.dir)
 	fuzz.Dir = build.Dir
 	log, err := fuzz.CombinedOutput()
 	if err != nil && !onlyFuzzTimeExpired(log) {
-		return answer{}, fmt.Errorf("fuzzing failed: %w\n%s", err, log)
+		return observation{}, fmt.Errorf("fuzzing failed: %w\n%s", err, log)
 	}
 	progress := fuzzExecs.FindAllSubmatch(log, -1)
 	if len(progress) == 0 {
-		return answer{}, fmt.Errorf("no input was generated\n%s", log)
+		return observation{}, fmt.Errorf("no input was generated\n%s", log)
 	}
 	execs := string(progress[len(progress)-1][1])
-	return answer{fmt.Sprintf("%s inputs in %v", execs, duration), execs != "0"}, nil
+	return observation{fmt.Sprintf("%s inputs in %v", execs, duration), execs != "0"}, nil
 }
 
 var fuzzDeadline = regexp.MustCompile(`(?m)^--- FAIL: Fuzz.*\n    context deadline exceeded\nFAIL$`)

@@ -22,7 +22,7 @@ import (
 	"storebench/results/evaluate"
 )
 
-func newImage(r *runner) *cobra.Command {
+func newImageCmd(r *runner) *cobra.Command {
 	return r.command("image", "Build deploy/Containerfile and run the pod of k8s manifests in it (root; needs buildah)",
 		func(context.Context) ([]testCase, error) {
 			return []testCase{{
@@ -31,45 +31,47 @@ func newImage(r *runner) *cobra.Command {
 		})
 }
 
+// exitCodes maps each verdict to the exit code of storebench check.
 var exitCodes = map[results.Status]int{results.Pass: 0, results.Warn: 0, results.Fail: 3, results.Incomplete: 4, results.Inconclusive: 4}
 
-func (r *runner) runImage(ctx context.Context, t trial) (_ answer, err error) {
+// runImage builds the image, runs the pod of "k8s manifests" in it and checks the outcome.
+func (r *runner) runImage(ctx context.Context, t trial) (_ observation, err error) {
 	storebench, err := r.storebenchPath(ctx)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	manifest, err := output(command(ctx, storebench, "k8s", "manifests", "--storage-class", "gp3", "--image", "storebench",
 		"--profile", "quick", "--", "--duration", "10s"))
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	var job batch.Job
 	if err := yaml.UnmarshalStrict(manifest, &job); err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	pod := job.Spec.Template.Spec
 	img, err := buildImage(ctx, t.dir, storebench)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	v, err := volumeSpec{}.mount(ctx)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	defer closeInto(&err, v)
 	p, err := img.runPod(ctx, pod, t.dir, v.dir)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	found, err := results.FromLog("the pod's log", bytes.NewReader(p.stdout))
 	if err != nil || len(found) != 1 || found[0].Err != nil {
-		return answer{}, fmt.Errorf("no result in the pod's log: %v, %v\n%s%s", found, err, p.stdout, p.stderr)
+		return observation{}, fmt.Errorf("no result in the pod's log: %v, %v\n%s%s", found, err, p.stdout, p.stderr)
 	}
 	status := evaluate.Run(found[0].Run).Status
 	verdict := strings.ToUpper(status.String())
 	leftovers, err := filepath.Glob(filepath.Join(v.dir, "storebench-*"))
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 
 	var problems []string
@@ -85,9 +87,9 @@ func (r *runner) runImage(ctx context.Context, t trial) (_ answer, err error) {
 	expect(!bytes.Contains(slices.Concat(p.stdout, p.stderr), []byte("permission denied")), "permission denied in the log")
 	expect(len(leftovers) == 0, "left on the volume: %q", leftovers)
 	if len(problems) > 0 {
-		return answer{observed: strings.Join(problems, "; ")}, nil
+		return observation{observed: strings.Join(problems, "; ")}, nil
 	}
-	return answer{fmt.Sprintf("ran as %s: %s, exit code %d", podUser(pod), verdict, p.exitCode), true}, nil
+	return observation{fmt.Sprintf("ran as %s: %s, exit code %d", podUser(pod), verdict, p.exitCode), true}, nil
 }
 
 // image is a container image, unpacked.
@@ -158,6 +160,7 @@ type podResult struct {
 	stdout, stderr, message []byte
 }
 
+// podUser returns the pod's user and group as "uid:gid".
 func podUser(pod core.PodSpec) string {
 	return fmt.Sprintf("%d:%d", *pod.SecurityContext.RunAsUser, *pod.SecurityContext.RunAsGroup)
 }

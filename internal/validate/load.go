@@ -27,13 +27,14 @@ type workload struct {
 	consumers  int // of all streams together; at least one per stream
 	rate       int // msg/s of all streams together
 	churners   int // clients that keep creating and deleting a consumer
-	size       int // of a message; 0 is 1 KiB
+	size       int // bytes per message; 0 is 1 KiB
 	publishers int // messages in flight; 0 is unlimited
 	maxBytes   int64
 }
 
 const ackTimeout = 5 * time.Second
 
+// stream returns the name of the stream of consumer i.
 func (w workload) stream(i int) string { return fmt.Sprintf("ORDERS-%d", i%w.streams) }
 
 // subject returns the subject of consumer i, which belongs to stream(i).
@@ -62,14 +63,14 @@ func (c *cluster) createStreams(ctx context.Context) error {
 	group.SetLimit(8)
 	for s := range w.streams {
 		group.Go(func() error {
-			err := untilAccepted(ctx, func(ctx context.Context) error {
+			err := retry(ctx, func(ctx context.Context) error {
 				_, err := js.CreateStream(ctx, jetstream.StreamConfig{
 					Name: w.stream(s), Subjects: []string{w.stream(s) + ".*"}, Replicas: natscluster.Size, MaxBytes: w.maxBytes,
 				})
 				return err
 			})
 			for i := s; err == nil && i < w.consumers; i += w.streams {
-				err = untilAccepted(ctx, func(ctx context.Context) error {
+				err = retry(ctx, func(ctx context.Context) error {
 					_, err := js.CreateConsumer(ctx, w.stream(s), jetstream.ConsumerConfig{Durable: consumerName(i), FilterSubject: w.subject(i)})
 					return err
 				})
@@ -80,9 +81,9 @@ func (c *cluster) createStreams(ctx context.Context) error {
 	return group.Wait()
 }
 
-// untilAccepted repeats a request until it succeeds or ctx ends. A new cluster rejects
-// requests until its servers know of each other and of new streams.
-func untilAccepted(ctx context.Context, request func(context.Context) error) error {
+// retry repeats a request until it succeeds or ctx ends. A new cluster rejects requests until its
+// servers have discovered each other and new streams.
+func retry(ctx context.Context, request func(context.Context) error) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 10*time.Second)
 		err := request(attempt)
@@ -105,7 +106,7 @@ type load struct {
 	lastAcked, lastDelivered []time.Time
 }
 
-// loadStats counts from the start of a load.
+// loadStats counts the messages since the start of a load.
 type loadStats struct {
 	acked, failed, delivered int
 	maxLatency               time.Duration // of a publish ack, from when the message was due
@@ -181,7 +182,7 @@ func (l *load) publish(ctx context.Context, clients []jetstream.JetStream, w wor
 // the cluster has a fault, and show as missing deliveries.
 func (l *load) consume(ctx context.Context, js jetstream.JetStream, w workload, i int) {
 	var consumer jetstream.Consumer
-	err := untilAccepted(ctx, func(ctx context.Context) (err error) {
+	err := retry(ctx, func(ctx context.Context) (err error) {
 		consumer, err = js.Consumer(ctx, w.stream(i), consumerName(i))
 		return err
 	})
@@ -219,6 +220,7 @@ func churn(ctx context.Context, js jetstream.JetStream, stream string, id int) {
 	}
 }
 
+// snapshot returns a copy of the statistics.
 func (l *load) snapshot() loadStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()

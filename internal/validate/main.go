@@ -2,10 +2,10 @@
 
 // Command validate runs the experiments that are too slow for the tests or need a quiet
 // machine: accuracy against fio, simulated volumes, real storage stacks and real clusters,
-// power cuts in QEMU, fuzzing and the container image.
+// power loss in QEMU, fuzzing and the container image.
 //
-// An experiment is a table of cases whose expected answers are written before it runs.
-// The command prints a Markdown table, and exits 1 if an answer is wrong or missing. Run
+// An experiment is a table of cases whose expected results are written before it runs.
+// The command prints a Markdown table, and exits 1 if a result is wrong or missing. Run
 // it inside the module, which it builds storebench from.
 package main
 
@@ -30,7 +30,7 @@ func main() {
 	serveIfGuest()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := newRoot().ExecuteContext(ctx)
+	err := newRootCmd().ExecuteContext(ctx)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "validate:", err)
@@ -38,10 +38,10 @@ func main() {
 	}
 }
 
-func newRoot() *cobra.Command {
+func newRootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:               "validate",
-		Short:             "Compare storebench with answers that are known in advance",
+		Short:             "Run experiments that compare storebench with known results",
 		SilenceUsage:      true,
 		SilenceErrors:     true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
@@ -50,12 +50,12 @@ func newRoot() *cobra.Command {
 	flags := root.PersistentFlags()
 	flags.IntVar(&r.runs, "runs", 1, "run each case `N` times")
 	flags.StringVar(&r.pattern, "case", "", "run only the cases whose name matches `REGEXP`")
-	flags.BoolVar(&r.list, "list", false, "print the cases and their expected answers, and run nothing")
+	flags.BoolVar(&r.list, "list", false, "print the cases and their expected results, and run nothing")
 	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
 	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
 
-	root.AddCommand(newFio(r), newVerdicts(r), newStacks(r), newVirtual(r), newCluster(r), newDoctor(r), newPowercut(r), newFuzz(r), newImage(r))
-	root.AddCommand(newVirtualWorker(), &cobra.Command{
+	root.AddCommand(newFioCmd(r), newVerdictsCmd(r), newStacksCmd(r), newVirtualCmd(r), newClusterCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r), newImageCmd(r))
+	root.AddCommand(newVirtualWorkerCmd(), &cobra.Command{
 		Use:    natscluster.Command,
 		Hidden: true,
 		RunE: func(*cobra.Command, []string) error {

@@ -30,11 +30,11 @@ type powercutCase struct {
 }
 
 var powercutCases = []powercutCase{
-	{name: "write-through cache", cache: "writethrough", want: powercut.Kept},
+	{name: "write-through cache", cache: "writethrough", want: powercut.Intact},
 	{name: "QEMU ignores flushes", cache: "unsafe", want: powercut.Lost},
 }
 
-func newPowercut(r *runner) *cobra.Command {
+func newPowercutCmd(r *runner) *cobra.Command {
 	var kernel string
 	cmd := r.command("powercut", "Cut the power of a virtual machine (root; needs qemu-system-x86_64; 1 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
@@ -42,7 +42,7 @@ func newPowercut(r *runner) *cobra.Command {
 				return nil, errors.New("--kernel is required, such as the vmlinuz of Debian's linux-image-cloud-amd64")
 			}
 			for _, c := range powercutCases {
-				cases = append(cases, testCase{c.name, string(c.want), func(ctx context.Context, t trial) (answer, error) {
+				cases = append(cases, testCase{c.name, string(c.want), func(ctx context.Context, t trial) (observation, error) {
 					return c.run(ctx, r, t, kernel)
 				}})
 			}
@@ -52,49 +52,51 @@ func newPowercut(r *runner) *cobra.Command {
 	return cmd
 }
 
-func (c powercutCase) run(ctx context.Context, r *runner, t trial, kernel string) (_ answer, err error) {
+// run kills the virtual machine while it writes, drops the host volume's unflushed data, and
+// verifies.
+func (c powercutCase) run(ctx context.Context, r *runner, t trial, kernel string) (_ observation, err error) {
 	// The guest has no dynamic linker, so it gets a static build of this program.
 	guest, err := r.binary(ctx, "", buildInfo().Path, "guest")
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	host, err := faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: volumeSize})
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	defer closeInto(&err, host)
 	vm := machine{kernel: kernel, init: guest, dir: t.dir, disk: filepath.Join(host.Path(), "disk"), cache: c.cache}
 	// Sync the new image, so that only the guest's writes are at risk.
 	if _, err := output(command(ctx, "sh", "-c", `truncate -s 512M "$0" && mkfs.ext4 -q -F "$0" && sync -f "$0"`, vm.disk)); err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	log, err := vm.write(ctx)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	if err := host.PowerCut(ctx); err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	cut, err := vm.verify(ctx, log)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	var checked, lost uint64
 	for _, kind := range cut.Kinds {
 		checked, lost = checked+kind.Checked, lost+kind.Lost()
 	}
-	observed := fmt.Sprintf("%s: %d of %d checked operations lost. %s", cut.Status, lost, checked, cut.Why)
-	return answer{strings.TrimSuffix(observed, ". "), cut.Status == c.want}, nil
+	observed := fmt.Sprintf("%s: %d of %d checked operations lost. %s", cut.Status, lost, checked, cut.Reason)
+	return observation{strings.TrimSuffix(observed, ". "), cut.Status == c.want}, nil
 }
 
-// machine is a virtual machine whose only program is init.
+// machine is a QEMU virtual machine whose only program is init.
 type machine struct {
 	kernel, init, disk string // files
 	dir                string // for the initramfs
 	cache              string
 }
 
-// bootTimeout ends a machine that hangs.
+// bootTimeout bounds one boot of the virtual machine, in case it hangs.
 const bootTimeout = 5 * time.Minute
 
 // boot runs the guest in the given mode, with log as the file guestLog. It kills the
@@ -151,16 +153,16 @@ func (m machine) write(ctx context.Context) ([]byte, error) {
 }
 
 // verify boots the machine again and returns what it finds of the operations in log.
-func (m machine) verify(ctx context.Context, log []byte) (powercut.Cut, error) {
+func (m machine) verify(ctx context.Context, log []byte) (powercut.TestResult, error) {
 	var result powercut.Result
 	_, err := m.boot(ctx, "verify", log, func(line []byte) bool {
 		start := bytes.Index(line, []byte(`{"powercut":`))
-		return start >= 0 && json.Unmarshal(line[start:], &result) == nil && len(result.Cuts) > 0
+		return start >= 0 && json.Unmarshal(line[start:], &result) == nil && len(result.Tests) > 0
 	})
 	if err != nil {
-		return powercut.Cut{}, err
+		return powercut.TestResult{}, err
 	}
-	return result.Cuts[0], nil
+	return result.Tests[0], nil
 }
 
 // initramfs returns a cpio archive in the kernel's "newc" format.
@@ -198,6 +200,8 @@ func serveIfGuest() {
 	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF) // if it fails, the host's timeout ends the machine
 }
 
+// runGuest mounts the guest's file systems and runs powercut.Write or powercut.Verify, as mode
+// selects.
 func runGuest(ctx context.Context, mode string) error {
 	for _, m := range []struct{ source, dir, fs string }{
 		{"proc", "/proc", "proc"}, {"sysfs", "/sys", "sysfs"}, {"devtmpfs", "/dev", "devtmpfs"}, {"tmpfs", "/tmp", "tmpfs"},

@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// routeProxy forwards the routes between servers. A partition holds their data back
-// without closing the connections, as a network that drops packets does.
+// routeProxy forwards the routes between servers. A partition blocks their data without closing the
+// connections, like a network that drops packets.
 type routeProxy struct {
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc

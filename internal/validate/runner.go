@@ -20,12 +20,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// testCase is a row of an experiment.
+// testCase is one case of an experiment, and one row of its table.
 type testCase struct {
 	name     string
 	expected string
-	// run performs one run of the case. An error means that there is no answer.
-	run func(ctx context.Context, t trial) (answer, error)
+	// run performs one run of the case. An error means that there is no observation.
+	run func(ctx context.Context, t trial) (observation, error)
 }
 
 // trial identifies one run of a case.
@@ -34,8 +34,8 @@ type trial struct {
 	dir  string // an empty directory that is removed afterwards
 }
 
-// answer is what a run observed, and whether that was expected.
-type answer struct {
+// observation is what a run observed, and whether that was expected.
+type observation struct {
 	observed string
 	correct  bool
 }
@@ -113,18 +113,20 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 	}
 	fmt.Fprintf(out, "\n%d of %d runs as expected, %s.\n", correct, total, time.Now().UTC().Format(time.DateOnly))
 	if correct < total {
-		return fmt.Errorf("%d of %d answers are wrong or missing", total-correct, total)
+		return fmt.Errorf("%d of %d runs were wrong or failed", total-correct, total)
 	}
 	return nil
 }
 
+// nonSlug matches the characters that are replaced in file names.
 var nonSlug = regexp.MustCompile(`[^a-z0-9]+`)
 
-func (r *runner) runOnce(ctx context.Context, c testCase, n int) (answer, error) {
+// runOnce performs run n of a case in a temporary directory.
+func (r *runner) runOnce(ctx context.Context, c testCase, n int) (observation, error) {
 	name := nonSlug.ReplaceAllString(strings.ToLower(fmt.Sprint(c.name, " ", n)), "-")
 	t := trial{name: name, dir: filepath.Join(r.work, name)}
 	if err := os.Mkdir(t.dir, 0o755); err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	a, err := c.run(ctx, t)
 	return a, errors.Join(err, os.RemoveAll(t.dir))

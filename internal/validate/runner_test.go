@@ -10,14 +10,14 @@ import (
 	"testing"
 )
 
-func TestRunnerFailsUnlessEveryAnswerIsCorrect(t *testing.T) {
-	fixed := func(name string, a answer, err error) testCase {
-		return testCase{name, "PASS", func(context.Context, trial) (answer, error) { return a, err }}
+func TestRunnerFailsUnlessEveryRunIsCorrect(t *testing.T) {
+	fixed := func(name string, a observation, err error) testCase {
+		return testCase{name, "PASS", func(context.Context, trial) (observation, error) { return a, err }}
 	}
 	cases := []testCase{
-		fixed("right", answer{"PASS", true}, nil),
-		fixed("wrong", answer{"FAIL", false}, nil),
-		fixed("broken", answer{"PASS", true}, errors.New("unmount failed\ndetails")),
+		fixed("right", observation{"PASS", true}, nil),
+		fixed("wrong", observation{"FAIL", false}, nil),
+		fixed("broken", observation{"PASS", true}, errors.New("unmount failed\ndetails")),
 	}
 	for _, tt := range []struct {
 		pattern string

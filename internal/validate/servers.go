@@ -64,6 +64,8 @@ sed "s|store_dir: \".\"|store_dir: \"$store\"|" "$2" > "$config"
 exec %q -c "$config"
 `
 
+// start mounts the volumes, starts the servers and creates the streams. Close cleans up after an
+// error.
 func (c *cluster) start(ctx context.Context, dir, natsServer string, spec clusterSpec) (err error) {
 	opts := natscluster.Options{
 		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, SyncAlways: spec.syncAlways, Environment: []string{"TZ=UTC"},
@@ -111,6 +113,7 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 // serverName is a server's name in tables and recordings.
 func serverName(i int) string { return fmt.Sprintf("nats-%d", i) }
 
+// store returns the store directory of server i.
 func (c *cluster) store(i int) string { return filepath.Join(c.volumes[i].Path(), serverName(i)) }
 
 // setFaults replaces the faults of the given servers' volumes.
@@ -127,8 +130,8 @@ func (c *cluster) setFaults(servers []int, texts ...string) error {
 	return err
 }
 
-// confine moves servers into a cgroup until heal.
-func (c *cluster) confine(servers []int, group *faultfs.Cgroup) (err error) {
+// addToCgroup moves servers into a cgroup until heal.
+func (c *cluster) addToCgroup(servers []int, group *faultfs.Cgroup) (err error) {
 	c.cgroups = append(c.cgroups, group)
 	for _, i := range servers {
 		err = errors.Join(err, group.Add(c.Node(i).PID()))

@@ -26,12 +26,12 @@ type stacksExperiment struct {
 	unranked map[string]string // result files by stack name
 }
 
-func newStacks(r *runner) *cobra.Command {
+func newStacksCmd(r *runner) *cobra.Command {
 	e := &stacksExperiment{runner: r, unranked: map[string]string{}}
 	cmd := r.command("stacks", "Run check as a pod would on real storage software (root; up to 1 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
 			for _, s := range stacktest.All {
-				cases = append(cases, testCase{s.Name, s.Expected(), func(ctx context.Context, t trial) (answer, error) {
+				cases = append(cases, testCase{s.Name, s.Expected(), func(ctx context.Context, t trial) (observation, error) {
 					return e.check(ctx, t, s)
 				}})
 			}
@@ -41,15 +41,16 @@ func newStacks(r *runner) *cobra.Command {
 	return cmd
 }
 
-func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack) (answer, error) {
+// check runs storebench check on a stack, saves the result and verifies it.
+func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack) (observation, error) {
 	storebench, err := e.storebenchPath(ctx)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	// The workload is light, so that speed alone would qualify most stacks.
 	result, err := s.Check(ctx, storebench, t.dir, "--profile", "quick", "--rate", "200", "--consumers", "4", "--label", "class="+s.Name)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	file := filepath.Join(cmp.Or(e.saveDir, e.work), t.name)
 	err = errors.Join(
@@ -58,26 +59,26 @@ func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack
 		os.WriteFile(file+".mountinfo", fmt.Appendf(nil, "# %s %s\n%s", s.Name, s.Durability, result.Mountinfo), 0o644),
 	)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	e.unranked[s.Name] = file + ".json"
 	observed := fmt.Sprintf("%s (version %s)", result, result.Version)
 	if err := s.Verify(result); err != nil {
-		return answer{observed: fmt.Sprintf("%s; %v", observed, err)}, nil
+		return observation{observed: fmt.Sprintf("%s; %v", observed, err)}, nil
 	}
-	return answer{observed, true}, nil
+	return observation{observed, true}, nil
 }
 
 // rank compares the results since the previous ranking.
-func (e *stacksExperiment) rank(ctx context.Context, _ trial) (answer, error) {
+func (e *stacksExperiment) rank(ctx context.Context, _ trial) (observation, error) {
 	defer clear(e.unranked)
 	control := stacktest.All[0].Name
 	if e.unranked[control] == "" || len(e.unranked) < 2 {
-		return answer{}, fmt.Errorf("not run: needs the results of %s and another stack", control)
+		return observation{}, fmt.Errorf("not run: needs the results of %s and another stack", control)
 	}
 	storebench, err := e.storebenchPath(ctx)
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	// The control is given last, so that a tie does not put it first.
 	last := e.unranked[control]
@@ -86,11 +87,11 @@ func (e *stacksExperiment) rank(ctx context.Context, _ trial) (answer, error) {
 	out, runErr := output(command(ctx, append([]string{storebench, "compare", "--by", "class", "-o", "json"}, files...)...))
 	var ranking struct{ Candidates []struct{ Name string } }
 	if err := json.Unmarshal(out, &ranking); err != nil {
-		return answer{}, errors.Join(runErr, err)
+		return observation{}, errors.Join(runErr, err)
 	}
 	var names []string
 	for _, c := range ranking.Candidates {
 		names = append(names, c.Name)
 	}
-	return answer{strings.Join(names, ", "), len(names) == len(files) && names[0] == control}, nil
+	return observation{strings.Join(names, ", "), len(names) == len(files) && names[0] == control}, nil
 }

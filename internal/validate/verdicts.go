@@ -21,7 +21,7 @@ import (
 	"storebench/results/evaluate"
 )
 
-// verdictCase is a volume with a known fault, and the right verdict for it.
+// verdictCase is a volume with a known fault, and the expected verdict for it.
 type verdictCase struct {
 	name   string
 	volume volumeSpec
@@ -31,14 +31,15 @@ type verdictCase struct {
 	cause  cause.Name       // if set, that threshold must have this cause
 }
 
+// The sets of verdicts that a case can accept.
 var (
-	pass      = []results.Status{results.Pass}
-	warn      = []results.Status{results.Warn}
-	fail      = []results.Status{results.Fail}
-	qualifies = []results.Status{results.Pass, results.Warn}
-	warnsFail = []results.Status{results.Warn, results.Fail}
-	neverPass = []results.Status{results.Warn, results.Inconclusive, results.Fail}
-	neverFail = []results.Status{results.Pass, results.Warn, results.Inconclusive}
+	pass       = []results.Status{results.Pass}
+	warn       = []results.Status{results.Warn}
+	fail       = []results.Status{results.Fail}
+	qualifies  = []results.Status{results.Pass, results.Warn}
+	warnOrFail = []results.Status{results.Warn, results.Fail}
+	neverPass  = []results.Status{results.Warn, results.Inconclusive, results.Fail}
+	neverFail  = []results.Status{results.Pass, results.Warn, results.Inconclusive}
 )
 
 // The Raft steps are skipped: the cluster experiment covers them.
@@ -69,7 +70,7 @@ var verdictCases = []verdictCase{
 	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, manyGroups...),
 		want: fail, metric: "election", cause: cause.Semaphore},
-	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("spell 2s every 10s then flush 20ms"), args: standard, want: warnsFail},
+	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard, want: warnOrFail},
 
 	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},
 	{name: "stall of 2.5 s every 20 s, quick", volume: volumeSpec{faults: []string{"stall 2500ms every 20s"}, delay: 14 * time.Second},
@@ -89,7 +90,7 @@ var verdictCases = []verdictCase{
 	{name: "cgroup limit of 1 MiB/s", volume: volumeSpec{throttle: faultfs.Throttle{WriteBytesPerS: 1 << 20}},
 		args: standard, want: fail, metric: "write_throughput", cause: cause.Throttle},
 
-	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: warnsFail},
+	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: warnOrFail},
 	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: fail, metric: "restart", cause: cause.Device},
 	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
 
@@ -100,9 +101,9 @@ var verdictCases = []verdictCase{
 	{name: "tmpfs", volume: volumeSpec{fs: tmpFS}, args: quick, want: fail},
 	{name: "volatile overlay", volume: volumeSpec{fs: volatileOverlayFS}, args: quick, want: fail},
 	{name: "ext4 with barrier=0", volume: volumeSpec{mountOptions: []string{"barrier=0"}}, args: quick, want: fail},
-	{name: "no-op directory fsync", volume: volumeSpec{fs: fuseFS, faults: []string{"fsync 10ms", "fsyncdir nothing"}}, args: standard, want: warnsFail},
-	// Only a power cut reveals a cache that ignores flushes.
-	{name: "cache ignores flushes", volume: faulty("lie"), args: standard, want: pass},
+	{name: "no-op directory fsync", volume: volumeSpec{fs: fuseFS, faults: []string{"fsync 10ms", "fsyncdir nothing"}}, args: standard, want: warnOrFail},
+	// Only a power loss reveals a cache that ignores flushes.
+	{name: "cache ignores flushes", volume: faulty("drop-flushes"), args: standard, want: pass},
 
 	// CPU contention must neither fail a healthy volume nor hide a slow one.
 	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: neverFail},
@@ -115,12 +116,12 @@ var verdictCases = []verdictCase{
 		args: standard, want: fail},
 }
 
-func newVerdicts(r *runner) *cobra.Command {
+func newVerdictsCmd(r *runner) *cobra.Command {
 	var saveDir string
 	cmd := r.command("verdicts", "Run check on simulated volumes with known faults (root; 1 to 2 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
 			for _, c := range verdictCases {
-				cases = append(cases, testCase{c.name, c.expected(), func(ctx context.Context, t trial) (answer, error) {
+				cases = append(cases, testCase{c.name, c.expected(), func(ctx context.Context, t trial) (observation, error) {
 					return c.run(ctx, r, t, saveDir)
 				}})
 			}
@@ -130,6 +131,7 @@ func newVerdicts(r *runner) *cobra.Command {
 	return cmd
 }
 
+// expected describes the accepted verdicts for the table.
 func (c verdictCase) expected() string {
 	var names []string
 	for _, status := range c.want {
@@ -142,7 +144,8 @@ func (c verdictCase) expected() string {
 	return text
 }
 
-func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string) (answer, error) {
+// run checks the case's volume and compares the verdict and its cause with the expected ones.
+func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
 	args := c.args
 	if c.metric != "" { // the first threshold to fail may be another one
 		args = append([]string{"--fail-fast=false"}, args...)
@@ -152,14 +155,14 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 		err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
 	}
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	verdict := evaluate.Run(run)
 	status := verdict.Measured() // skipped steps would make a pass INCOMPLETE
 	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f results.Finding) bool {
 		return f.Metric == c.metric && f.Status == status && !f.Undecided && f.Cause != nil && f.Cause.Name == c.cause
 	})
-	return answer{describe(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
+	return observation{describeVerdict(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
 }
 
 // check runs storebench check on a new volume.

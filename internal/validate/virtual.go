@@ -18,8 +18,8 @@ import (
 	"storebench/results/measure"
 )
 
-// virtualCase has the error rates of a profile, as docs/accuracy.md reports them. They are
-// shares of the volumes that are at least a factor of 1.2 from another true verdict.
+// virtualCase holds the expected error rates of a profile, as fractions of the volumes that are at
+// least a factor of 1.2 from another true verdict.
 type virtualCase struct {
 	profile            string
 	falsePasses, wrong float64
@@ -39,14 +39,14 @@ func (s *seedRange) addFlags(cmd *cobra.Command) {
 	cmd.Flags().Uint64Var(&s.count, "seeds", 1000, "check `N` volumes per profile")
 }
 
-func newVirtual(r *runner) *cobra.Command {
+func newVirtualCmd(r *runner) *cobra.Command {
 	var seeds seedRange
 	var verbose bool
 	cmd := r.command("virtual", "Run check on random volumes in virtual time (2 to 7 min per 1,000 seeds)",
 		func(context.Context) (cases []testCase, _ error) {
 			for _, c := range virtualCases {
 				expected := fmt.Sprintf("not significantly over %.2f%% false passes and %.1f%% wrong", 100*c.falsePasses, 100*c.wrong)
-				cases = append(cases, testCase{c.profile, expected, func(ctx context.Context, _ trial) (answer, error) {
+				cases = append(cases, testCase{c.profile, expected, func(ctx context.Context, _ trial) (observation, error) {
 					return c.run(ctx, seeds, verbose)
 				}})
 			}
@@ -57,10 +57,11 @@ func newVirtual(r *runner) *cobra.Command {
 	return cmd
 }
 
-func (c virtualCase) run(ctx context.Context, seeds seedRange, verbose bool) (answer, error) {
+// run scores the seeds in a worker process and compares the error rates with the expected ones.
+func (c virtualCase) run(ctx context.Context, seeds seedRange, verbose bool) (observation, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	worker := command(ctx, self, virtualWorker, c.profile,
 		"--from", strconv.FormatUint(seeds.first, 10), "--seeds", strconv.FormatUint(seeds.count, 10))
@@ -69,7 +70,7 @@ func (c virtualCase) run(ctx context.Context, seeds seedRange, verbose bool) (an
 		_, _ = os.Stderr.Write(out)
 	}
 	if err != nil {
-		return answer{}, err
+		return observation{}, err
 	}
 	var total, wrong float64
 	counts := map[simrun.Outcome]float64{}
@@ -88,14 +89,14 @@ func (c virtualCase) run(ctx context.Context, seeds seedRange, verbose bool) (an
 		}
 	}
 	if total == 0 {
-		return answer{}, fmt.Errorf("none of %d volumes has a clear verdict", seeds.count)
+		return observation{}, fmt.Errorf("none of %d volumes has a clear verdict", seeds.count)
 	}
 	var parts []string
 	for _, outcome := range simrun.Outcomes {
 		parts = append(parts, fmt.Sprintf("%.0f %s", counts[outcome], outcome))
 	}
 	within := func(n, rate float64) bool { return measure.BinomialInterval(n, total, measure.Final).Low <= rate }
-	return answer{
+	return observation{
 		observed: fmt.Sprintf("%.0f clear volumes: %s", total, strings.Join(parts, ", ")),
 		correct:  within(counts[simrun.FalsePass], c.falsePasses) && within(wrong, c.wrong),
 	}, nil
@@ -106,10 +107,10 @@ const (
 	seedFormat    = "seed %d truth %s margin %g verdict %s outcome %s"
 )
 
-// newVirtualWorker returns the hidden command that prints a line per seed. It is a separate
+// newVirtualWorkerCmd returns the hidden command that prints a line per seed. It is a separate
 // process because virtual time needs a *testing.T, which a program gets only from
 // testing.Main, and that never returns.
-func newVirtualWorker() *cobra.Command {
+func newVirtualWorkerCmd() *cobra.Command {
 	var seeds seedRange
 	cmd := &cobra.Command{
 		Use:    virtualWorker + " PROFILE",

@@ -12,6 +12,7 @@ import (
 	"storebench/internal/faultfs"
 )
 
+// volumeSize is the default size of a simulated volume in bytes.
 const volumeSize = 2 << 30
 
 // Kinds of volume that are not a file system on a simulated disk.
@@ -58,10 +59,10 @@ func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
 	if err != nil {
 		return err
 	}
-	block := faultfs.BlockConfig{Size: volumeSize, AtOnce: true, MountOptions: s.mountOptions}
+	block := faultfs.BlockConfig{Size: volumeSize, Preallocate: true, MountOptions: s.mountOptions}
 	switch s.fs {
 	case fuseFS, tmpFS, volatileOverlayFS:
-		block.AtOnce = false
+		block.Preallocate = false
 	default:
 		block.FS, block.Faults = s.fs, faults
 	}
@@ -97,6 +98,7 @@ func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
 	return sleep(ctx, s.delay)
 }
 
+// mountPoint is a mounted faultfs volume of any kind.
 type mountPoint interface {
 	io.Closer
 	Path() string

@@ -20,7 +20,7 @@ import (
 	"storebench/results"
 )
 
-// timeout ends a stack that hangs.
+// timeout bounds a check, in case the stack hangs.
 const timeout = 5 * time.Minute
 
 // Both scripts run in process 1 of new mount, network and PID namespaces, so every mount and
@@ -127,6 +127,8 @@ func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string
 	return r, err
 }
 
+// checkPrerequisites returns an error unless the stack's programs are installed and the process is
+// root.
 func (s Stack) checkPrerequisites() error {
 	var missing []string
 	for _, p := range append([]program{{"ip", "iproute2"}, {"unshare", "util-linux"}}, s.needs...) {

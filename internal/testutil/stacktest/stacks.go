@@ -37,10 +37,12 @@ var (
 	weed       = program{"weed", "seaweedfs (conda-forge)"}
 )
 
+// formatExt4 is a shell script that creates an ext4 image in store/image.
 const formatExt4 = `
 	truncate -s 4G store/image
 	mkfs.ext4 -q -E root_owner=$uid:$uid,lazy_itable_init=0 store/image`
 
+// startSeaweedFS is a shell script that starts a SeaweedFS server with a filer and an S3 bucket.
 const startSeaweedFS = `
 	echo '{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": "test"}], "actions": ["Admin"]}]}' >s3.json
 	weed server -ip=127.0.0.1 -dir=store -filer -s3 -s3.config=s3.json -volume.max=100 -master.volumeSizeLimitMB=1024 &

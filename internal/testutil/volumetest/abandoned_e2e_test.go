@@ -32,7 +32,7 @@ func TestRemoveAbandoned(t *testing.T) {
 		t.Fatal(err)
 	}
 	if Leftovers(dir) == nil {
-		t.Fatal("the mount of a living run is gone")
+		t.Fatal("the mount of a live run was removed")
 	}
 	if err := unix.Close(lock); err != nil { // as at the end of its process
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func TestRemoveAbandoned(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(dir); !os.IsNotExist(err) {
-		t.Errorf("the directory of a killed run is left: %v", err)
+		t.Errorf("the directory of a killed run was not removed: %v", err)
 	}
 	if err := Leftovers(dir); err != nil {
 		t.Error(err)

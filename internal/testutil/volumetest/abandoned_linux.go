@@ -27,7 +27,7 @@ func removeAbandoned() error {
 	for _, dir := range dirs {
 		fd, err := lockDir(dir)
 		if err != nil {
-			continue // in use, somebody else's, or gone
+			continue // in use, owned by another user, or gone
 		}
 		errs = append(errs, clearDir(dir))
 		errs = append(errs, unix.Close(fd))
@@ -35,6 +35,7 @@ func removeAbandoned() error {
 	return errors.Join(errs...)
 }
 
+// lockDir opens dir and locks it with flock. It fails if the lock is held.
 func lockDir(dir string) (fd int, err error) {
 	fd, err = unix.Open(dir, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -61,7 +62,7 @@ func clearDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	for _, m := range slices.Backward(mounts) { // the last one mounted first
+	for _, m := range slices.Backward(mounts) { // newest first
 		if err := unix.Unmount(m.Mountpoint, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW); err != nil {
 			return fmt.Errorf("unmount %s, left by tests that were killed: %w", m.Mountpoint, err)
 		}

@@ -99,6 +99,6 @@ func leftoverChildren() error {
 		if err := errors.Join(errs...); err == nil || wait == 30 {
 			return err
 		}
-		<-time.After(100 * time.Millisecond) // one that was killed may not be waited for yet
+		<-time.After(100 * time.Millisecond) // a killed child may not have been reaped yet
 	}
 }

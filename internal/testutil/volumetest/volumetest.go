@@ -17,7 +17,7 @@ func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
 	}
 	b, err := faultfs.NewBlock(t.Context(), config)
 	if err != nil {
-		t.Fatalf("make block volume: %v", err)
+		t.Fatalf("create block volume: %v", err)
 	}
 	t.Cleanup(func() { closeVolume(t, b) })
 	return b
@@ -32,7 +32,7 @@ func File(t testing.TB, config faultfs.FileConfig) *faultfs.File {
 	}
 	f, err := faultfs.NewFile(t.Context(), config)
 	if err != nil {
-		t.Fatalf("make file volume: %v", err)
+		t.Fatalf("create file volume: %v", err)
 	}
 	t.Cleanup(func() { closeVolume(t, f) })
 	return f
@@ -48,7 +48,7 @@ func Faults(t testing.TB, texts ...string) []faultfs.Fault {
 	return faults
 }
 
-// Require fails the test if err reports that the prerequisite what is missing.
+// Require fails the test if err is not nil. what names the prerequisite that was checked.
 func Require(t testing.TB, what string, err error) {
 	t.Helper()
 	if err != nil {

@@ -37,8 +37,8 @@ func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ..
 	return results.Read(path, file)
 }
 
-// describe returns a verdict with the thresholds that led to it, such as "FAIL: fsync.p50 (device)".
-func describe(status results.Status, findings []results.Finding) string {
+// describeVerdict returns a verdict with the thresholds that led to it, such as "FAIL: fsync.p50 (device)".
+func describeVerdict(status results.Status, findings []results.Finding) string {
 	var reasons []string
 	for _, f := range findings {
 		if f.Status != status || status == results.Pass {
