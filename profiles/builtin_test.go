@@ -11,15 +11,15 @@ import (
 
 func embeddedProfiles(t *testing.T) []*Profile {
 	t.Helper()
-	all, err := embedded()
+	all, err := loadEmbedded()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return all
 }
 
-// resolved loads a built-in profile for a run with the given settings.
-func resolved(t *testing.T, name, sync string, failOnWarn bool) *Profile {
+// loadResolved loads a built-in profile for a run with the given settings.
+func loadResolved(t *testing.T, name, sync string, failOnWarn bool) *Profile {
 	t.Helper()
 	p, err := Load(name)
 	if name == planName {
@@ -45,9 +45,9 @@ func TestEveryProfileMeasuresFourOperations(t *testing.T) {
 	}
 	for _, name := range Names() {
 		for _, sync := range []string{"default", "always"} {
-			p := resolved(t, name, sync, false)
+			p := loadResolved(t, name, sync, false)
 			for _, m := range metrics[:len(parameters)] {
-				i := slices.IndexFunc(p.Steps, m.of.MayMatch)
+				i := slices.IndexFunc(p.Steps, m.selector.MayMatch)
 				if i < 0 || p.Steps[i].Informative {
 					t.Errorf("%s with sync %s does not measure %s", name, sync, m.ID)
 					continue
@@ -58,7 +58,7 @@ func TestEveryProfileMeasuresFourOperations(t *testing.T) {
 						t.Errorf("%s, step %s: %s is %q, want %q", name, step.Name, parameter, got, want)
 					}
 				}
-				if !slices.ContainsFunc(p.Thresholds, func(l Threshold) bool { return l.Metric == m.of.Metric && l.MayMatch(step) }) {
+				if !slices.ContainsFunc(p.Thresholds, func(th Threshold) bool { return th.Metric == m.selector.Metric && th.MayMatch(step) }) {
 					t.Errorf("%s with sync %s has no threshold on %s", name, sync, m.ID)
 				}
 			}
@@ -102,31 +102,31 @@ func TestSettingsKeepThresholds(t *testing.T) {
 			[]string{fsyncP99, syncStall, writeIOPS}},
 	} {
 		for _, name := range tc.profiles {
-			p := resolved(t, name, tc.sync, tc.failOnWarn)
+			p := loadResolved(t, name, tc.sync, tc.failOnWarn)
 			for level, texts := range map[Level][]string{LevelFail: slices.Concat(common, tc.fail), LevelWarn: tc.warn} {
 				for _, text := range texts {
-					if !slices.ContainsFunc(p.Thresholds, func(l Threshold) bool { return l.Level == level && l.String() == text }) {
+					if !slices.ContainsFunc(p.Thresholds, func(th Threshold) bool { return th.Level == level && th.String() == text }) {
 						t.Errorf("%s, profile %s: no threshold %q at level %s", tc.name, name, text, level)
 					}
 				}
 			}
 		}
 	}
-	if !slices.ContainsFunc(resolved(t, "full", "default", true).Steps, func(s Step) bool { return s.Set["role"] == "candidate" && !s.Informative }) {
+	if !slices.ContainsFunc(loadResolved(t, "full", "default", true).Steps, func(s Step) bool { return s.Set["role"] == "candidate" && !s.Informative }) {
 		t.Error("full has no election storm of candidates")
 	}
 }
 
-// TestBuiltinThresholdTexts checks the first sentence of each Why, which reports print as the impact.
+// Reports print the first sentence of each rationale as the impact, so it must be short.
 func TestBuiltinThresholdTexts(t *testing.T) {
 	firstSentence := regexp.MustCompile(`^[A-Z].*?\.( |$)`)
 	for _, p := range embeddedProfiles(t) {
-		for _, l := range p.Thresholds {
-			if impact := firstSentence.FindString(l.Why); impact == "" || len(impact) > 130 {
-				t.Errorf("%s: %s: the first sentence must have 1 to 130 characters: %q", p.Name, l, impact)
+		for _, th := range p.Thresholds {
+			if impact := firstSentence.FindString(th.Why); impact == "" || len(impact) > 130 {
+				t.Errorf("%s: %s: the first sentence must have 1 to 130 characters: %q", p.Name, th, impact)
 			}
-			if l.Title != "" {
-				t.Errorf("%s: %s has a title; built-in limits take it from Metrics", p.Name, l)
+			if th.Title != "" {
+				t.Errorf("%s: %s has a title; built-in thresholds take it from Metrics", p.Name, th)
 			}
 		}
 	}
@@ -152,34 +152,34 @@ thresholds:
 		sync                   string
 		failOnWarn             bool
 		thresholds             []string
-		round, planned, budget time.Duration
+		round, expected, limit time.Duration
 	}{
 		{"default", false, []string{"warn fsync p99 < 10ms", "warn fsync max < 2s"}, time.Second, 10 * time.Second, 20 * time.Second},
 		{"always", true, []string{"fail fsync p99 < 10ms", "warn fsync max < 1s"}, 3 * time.Second, 14 * time.Second, 28 * time.Second},
 	} {
-		written := parsed(t, text)
+		written := mustParseProfile(t, text)
 		p := *written
 		p.Workload.Sync = tc.sync
 		p.Resolve(tc.failOnWarn)
 		p.Resolve(!tc.failOnWarn) // has no effect
 		var thresholds []string
-		for _, l := range p.Thresholds {
-			thresholds = append(thresholds, string(l.Level)+" "+l.String())
+		for _, th := range p.Thresholds {
+			thresholds = append(thresholds, string(th.Level)+" "+th.String())
 		}
 		if !slices.Equal(thresholds, tc.thresholds) {
-			t.Errorf("sync %s: limits %q, want %q", tc.sync, thresholds, tc.thresholds)
+			t.Errorf("sync %s: thresholds = %q, want %q", tc.sync, thresholds, tc.thresholds)
 		}
-		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.planned) || p.MaxDuration != Duration(tc.budget) {
-			t.Errorf("sync %s: steps %v, planned %s, budget %s", tc.sync, p.Steps, p.Planned, p.MaxDuration)
+		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.expected) || p.MaxDuration != Duration(tc.limit) {
+			t.Errorf("sync %s: steps %v, expected duration %s, max duration %s", tc.sync, p.Steps, p.Planned, p.MaxDuration)
 		}
-		if diff := cmp.Diff(parsed(t, text), written); diff != "" {
+		if diff := cmp.Diff(mustParseProfile(t, text), written); diff != "" {
 			t.Errorf("Resolve modified the original of a copy:\n%s", diff)
 		}
 	}
 }
 
-// embedded returns the built-in profiles and that of ForPlan.
-func embedded() ([]*Profile, error) {
+// loadEmbedded returns the built-in profiles and that of ForPlan.
+func loadEmbedded() ([]*Profile, error) {
 	var all []*Profile
 	for _, name := range Names() {
 		p, err := Load(name)

@@ -46,7 +46,7 @@ func (c Condition) overlaps(other Condition) bool {
 func (p *Profile) Resolve(failOnWarn bool) {
 	before := p.MeasuringTime()
 	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(p.Workload, failOnWarn) })
-	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(l Threshold) bool { return !l.When.holds(p.Workload, failOnWarn) })
+	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return !t.When.holds(p.Workload, failOnWarn) })
 	for i := range p.Steps {
 		p.Steps[i].When = ""
 	}

@@ -26,7 +26,7 @@ type profileFile struct {
 	Extends     string          `yaml:"extends"`
 	Remove      removals        `yaml:"remove"`
 	Workload    Workload        `yaml:"workload"`
-	Budget      Duration        `yaml:"max-duration"`
+	MaxDuration Duration        `yaml:"max-duration"`
 	Planned     Duration        `yaml:"expected-duration"`
 	Soak        bool            `yaml:"soak"`
 	Rounds      int             `yaml:"rounds"`
@@ -39,7 +39,7 @@ type profileFile struct {
 func (f *profileFile) profile() (*Profile, []*FieldError) {
 	p := &Profile{
 		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Workload: f.Workload,
-		MaxDuration: f.Budget, Planned: f.Planned, Soak: f.Soak, Rounds: f.Rounds,
+		MaxDuration: f.MaxDuration, Planned: f.Planned, Soak: f.Soak, Rounds: f.Rounds,
 	}
 	for _, s := range f.Steps {
 		if len(s.Set) == 0 {
@@ -50,19 +50,19 @@ func (f *profileFile) profile() (*Profile, []*FieldError) {
 	var v validator
 	for i, text := range f.Thresholds {
 		at := fmt.Sprintf("thresholds[%d]", i)
-		l, err := ParseThreshold(text.Threshold)
-		l.Level, l.When, l.Title, l.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
-		v.require(l.Why != "", at+".rationale", "is missing; say what breaks and where the number comes from")
+		t, err := ParseThreshold(text.Threshold)
+		t.Level, t.When, t.Title, t.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
+		v.require(t.Why != "", at+".rationale", "is missing; describe what breaks and the source of the value")
 		v.require(text.Threshold != "", at+".threshold", "is missing; %s", thresholdExample)
 		v.require(text.Threshold == "" || err == nil, at+".threshold", "%v", err)
-		p.Thresholds = append(p.Thresholds, l)
+		p.Thresholds = append(p.Thresholds, t)
 	}
 	for i, text := range f.KeyMetrics {
 		at := fmt.Sprintf("key-metrics[%d]", i)
 		text.Title = strings.TrimSpace(text.Title)
 		var keyMetric KeyMetric
 		err := keyMetric.read(text)
-		v.require(text.Title != "", at+".title", "is missing; say what a reader sees")
+		v.require(text.Title != "", at+".title", "is missing; set the label to show in reports")
 		v.require(err == nil, at+".metric", "%v", err)
 		p.KeyMetrics = append(p.KeyMetrics, keyMetric)
 	}
@@ -94,7 +94,7 @@ func decode(file string, data []byte) (*profileFile, *yaml.Node, error) {
 	}
 	var second yaml.Node
 	if err := decoder.Decode(&second); err == nil {
-		return nil, nil, &fileError{file, second.Line, errors.New("a second YAML document begins; keep one profile per file")}
+		return nil, nil, &fileError{file, second.Line, errors.New("multiple YAML documents; use one profile per file")}
 	} else if !errors.Is(err, io.EOF) {
 		return nil, nil, yamlError(file, err)
 	}
@@ -125,7 +125,7 @@ func checkIntegers(file string, root *yaml.Node) error {
 			n := child(section, key)
 			var x float64
 			if n != nil && field.Type.Kind() == reflect.Int && n.Decode(&x) == nil && x != math.Trunc(x) {
-				errs = append(errs, &fileError{file, n.Line, errors.New("expected a whole number")})
+				errs = append(errs, &fileError{file, n.Line, errors.New("expected an integer")})
 			}
 		}
 	}
@@ -214,7 +214,7 @@ func yamlError(file string, err error) error {
 	}
 	typeErr, ok := errors.AsType[*yaml.TypeError](err)
 	if !ok {
-		return at(strings.TrimPrefix(err.Error(), "yaml: "), func(s string) string { return "not YAML: " + quoted.ReplaceAllString(s, "…") })
+		return at(strings.TrimPrefix(err.Error(), "yaml: "), func(s string) string { return "invalid YAML: " + quoted.ReplaceAllString(s, "…") })
 	}
 	var errs []error
 	for _, message := range typeErr.Errors {
@@ -223,16 +223,17 @@ func yamlError(file string, err error) error {
 	return errors.Join(errs...)
 }
 
+// rewordTypeError rewrites a YAML decoding error without Go type names or text from the file.
 func rewordTypeError(message string) string {
 	if m := unknownField.FindStringSubmatch(message); m != nil {
 		keys := keysOf(m[2])
 		if near := Nearest(m[1], keys); near != "" {
 			return fmt.Sprintf("unknown key %q (did you mean %q?)", m[1], near)
 		}
-		return "unknown key (known are " + strings.Join(keys, ", ") + ")"
+		return "unknown key (expected one of " + strings.Join(keys, ", ") + ")"
 	}
 	if m := duplicateKey.FindStringSubmatch(message); m != nil {
-		return "a key appears twice, first on line " + m[1] + "; keep one"
+		return "duplicate key, first defined on line " + m[1]
 	}
 	if m := wrongType.FindStringSubmatch(message); m != nil {
 		return "expected " + describeType(m[1])
@@ -244,13 +245,13 @@ func rewordTypeError(message string) string {
 func describeType(name string) string {
 	switch keys := keysOf(name); {
 	case len(keys) > 0:
-		return "keys such as " + keys[0]
+		return "a mapping with keys such as " + keys[0]
 	case strings.HasPrefix(name, "[]"):
-		return "a list: items that begin with a dash"
+		return "a list"
 	case strings.HasPrefix(name, "map["):
 		return "parameters, such as concurrency: 4"
 	case name == "int":
-		return "a whole number"
+		return "an integer"
 	case name == "float64":
 		return "a number"
 	case name == "bool":

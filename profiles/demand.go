@@ -7,7 +7,7 @@ import (
 )
 
 // Demand is what a workload requires of the volume of one server, on ext4. Rates are per second
-// and sizes in bytes. docs/accuracy.md compares the resulting headroom with real clusters.
+// and sizes in bytes.
 type Demand struct {
 	WriteIOPS float64 `json:"write_iops"`
 	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The ranges come from the device counters of real servers; see docs/accuracy.md.
+// The ranges come from the device counters of real servers.
 func TestDemand(t *testing.T) {
 	base := builtinProfile(t, Default).Workload
 	with := func(change func(*Workload)) Demand {
@@ -40,7 +40,7 @@ func TestDemand(t *testing.T) {
 	}
 }
 
-// A plan finds the sustainable rate by bisection, which needs this.
+// Demand must be monotonic, because plan finds the sustainable rate by bisection.
 func TestDemandGrowsWithRate(t *testing.T) {
 	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Kind: KindKV}} {
 		w.MessageSize, w.Streams, w.Consumers = 1024, 500, 900
@@ -48,7 +48,7 @@ func TestDemandGrowsWithRate(t *testing.T) {
 		for w.Rate = 0.01; w.Rate < 1e7; w.Rate *= 1.5 {
 			d := w.Demand()
 			if d.WriteIOPS <= before.WriteIOPS || d.Throughput <= before.Throughput {
-				t.Fatalf("%+v: %+v after %+v", w, d, before)
+				t.Fatalf("%+v: Demand() = %+v, want more than %+v", w, d, before)
 			}
 			before = d
 		}
@@ -82,6 +82,6 @@ func TestRelativeBounds(t *testing.T) {
 		}
 	}
 	if latency, _ := ParseThreshold("fsync p99 < 2x"); latency.CheckUnit("seconds") == nil {
-		t.Error("a latency has no demand, but a relative bound was accepted")
+		t.Error("CheckUnit accepted a multiple of the demand for a latency")
 	}
 }

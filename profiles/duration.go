@@ -31,11 +31,11 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil
 func (d *Duration) UnmarshalText(text []byte) error {
 	s := strings.TrimSpace(string(text))
 	if _, err := strconv.ParseFloat(s, 64); err == nil && strings.ContainsAny(s, "0123456789") {
-		return fmt.Errorf("duration %q has no unit; write %q if seconds are meant", s, s+"s")
+		return fmt.Errorf("duration %q has no unit; use %q for seconds", s, s+"s")
 	}
 	v, err := time.ParseDuration(s)
 	if err != nil {
-		return fmt.Errorf("duration %q cannot be read; write a number with a unit, such as 1.5s, 300ms or 2m", s)
+		return fmt.Errorf("invalid duration %q; use a number with a unit, such as 1.5s, 300ms or 2m", s)
 	}
 	*d = Duration(v)
 	return nil

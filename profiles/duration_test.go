@@ -40,7 +40,7 @@ func TestDurationText(t *testing.T) {
 
 func TestDurationErrors(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
-		{"plain number", "55", `write "55s" if seconds are meant`},
+		{"plain number", "55", `use "55s" for seconds`},
 		{"plain fraction", "1.5", `has no unit`},
 		{"zero", "0", `has no unit`},
 		{"word", "soon", "such as 1.5s"},
@@ -52,10 +52,10 @@ func TestDurationErrors(t *testing.T) {
 			d := profiles.Duration(time.Hour)
 			err := d.UnmarshalText([]byte(tc.text))
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("error is %v, want one with %q", err, tc.want)
+				t.Errorf("error = %v, want it to contain %q", err, tc.want)
 			}
 			if d != profiles.Duration(time.Hour) {
-				t.Errorf("a refused text changed the duration to %s", d)
+				t.Errorf("invalid text changed the duration to %s", d)
 			}
 		})
 	}
@@ -87,6 +87,6 @@ func TestDurationEncoding(t *testing.T) {
 		})
 	}
 	if err := json.Unmarshal([]byte(`{"d":55}`), &doc{}); err == nil {
-		t.Error("a JSON number was taken for a duration")
+		t.Error("a JSON number was accepted as a duration")
 	}
 }

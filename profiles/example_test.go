@@ -18,7 +18,7 @@ func ExampleParseThreshold() {
 	// block-write.store{mode=open} p99 < 10ms <nil>
 	// block-write store p99 < 0.01 seconds
 	// true
-	// unknown comparison "=" (known are <, <=, > and >=)
+	// unknown operator "=" (expected <, <=, > or >=)
 	//   block-write p99 = 10ms
 	//                   ^
 }

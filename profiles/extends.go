@@ -10,7 +10,7 @@ import (
 )
 
 // A profile that extends another is merged into it as a YAML tree, where a key that is absent
-// differs from one that is zero. docs/limits.md describes the rules for users.
+// differs from one that is zero.
 
 // removals are patterns for the inherited entries that a profile drops.
 type removals struct {
@@ -34,7 +34,7 @@ func resolve(s Source, read func(name string) (Source, error), chain []string) (
 	}
 	switch {
 	case f.Extends == "" && child(root, "remove") != nil:
-		return fail("remove", "needs extends: nothing is inherited")
+		return fail("remove", "requires extends")
 	case f.Extends == "":
 		return f, root, nil
 	}
@@ -153,6 +153,7 @@ func removeEntries(list *yaml.Node, pattern string) bool {
 	return len(list.Content) < before
 }
 
+// deleteKey removes a key and its value from a YAML mapping, if present.
 func deleteKey(mapping *yaml.Node, key string) {
 	for i := 0; i < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {

@@ -22,7 +22,7 @@ thresholds:
   - {threshold: fsync p99 < 1s, level: fail, rationale: broken}
 `
 
-// extend resolves a profile that extends parentProfile and has the given further keys.
+// extend resolves a profile that extends parentProfile and has the given additional keys.
 func extend(t *testing.T, keys string) *Profile {
 	t.Helper()
 	read := func(string) (Source, error) { return Source{"parent.yaml", []byte(parentProfile)}, nil }
@@ -85,12 +85,12 @@ func TestExtendsErrors(t *testing.T) {
 	for keys, want := range map[string]string{
 		"extends: quik":                                           `m.yaml:2: extends: "quik" is not a built-in profile (did you mean quick?`,
 		"extends: ./other.yaml":                                   `m.yaml:2: extends: "./other.yaml" is not a built-in profile`,
-		"remove: {steps: [fsync]}":                                "m.yaml:2: remove: needs extends",
+		"remove: {steps: [fsync]}":                                "m.yaml:2: remove: requires extends",
 		"extends: quick\nremove: {step: [fsync]}":                 `m.yaml:3: unknown key "step" (did you mean "steps"?)`,
 		"extends: quick\nremove: {steps: [fsnyc]}":                `m.yaml:3: remove.steps[0]: "fsnyc" matches none of the steps of quick`,
 		"extends: quick\nremove: {steps: [canary]}":               `no step runs the probe "canary"`,
-		"extends: quick\nsteps:\n  - {name: fsync, duration: 0s}": "m.yaml:4: steps[1].duration: must be over 0",
-		"extends: quick\nsteps: [{name: canary}, {name: canary}]": `"canary" is the name of steps[0] already`,
+		"extends: quick\nsteps:\n  - {name: fsync, duration: 0s}": "m.yaml:4: steps[1].duration: must be positive",
+		"extends: quick\nsteps: [{name: canary}, {name: canary}]": `"canary" is already the name of steps[0]`,
 	} {
 		if _, err := Parse("m.yaml", []byte("name: mine\n"+keys)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", keys, err, want)

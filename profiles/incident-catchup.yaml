@@ -75,7 +75,7 @@ thresholds:
     level: fail
     rationale: >-
       The stream has no spare replica during a long catch-up, so a second failure loses
-      quorum. 2 minutes is the probe's timeout (timeout); a stream of this size should
+      quorum. 2 minutes is the probe's timeout; a stream of this size should
       need far less.
   - threshold: block-write.store{mode=open} max < 2s # inherited; sets the order
     level: fail

@@ -50,49 +50,52 @@ type keyMetricText struct {
 	Required string `yaml:"required,omitempty" json:"required,omitempty"`
 }
 
-func (f KeyMetric) text() keyMetricText {
-	return keyMetricText{f.Selector.selection(), f.Title, f.Required}
+// text returns the serialized form of m.
+func (m KeyMetric) text() keyMetricText {
+	return keyMetricText{m.Selector.selection(), m.Title, m.Required}
 }
 
-func (f *KeyMetric) read(v keyMetricText) error {
+// read sets m from its serialized form.
+func (m *KeyMetric) read(v keyMetricText) error {
 	parsed, err := ParseKeyMetric(v.Selector)
 	if err != nil {
 		return err
 	}
 	parsed.Title, parsed.Required = v.Title, v.Required
-	*f = parsed
+	*m = parsed
 	return nil
 }
 
 // MarshalYAML implements yaml.Marshaler.
-func (f KeyMetric) MarshalYAML() (any, error) { return f.text(), nil }
+func (m KeyMetric) MarshalYAML() (any, error) { return m.text(), nil }
 
 // MarshalJSON implements json.Marshaler.
-func (f KeyMetric) MarshalJSON() ([]byte, error) { return json.Marshal(f.text()) }
+func (m KeyMetric) MarshalJSON() ([]byte, error) { return json.Marshal(m.text()) }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (f *KeyMetric) UnmarshalJSON(data []byte) error {
+func (m *KeyMetric) UnmarshalJSON(data []byte) error {
 	var v keyMetricText
 	if err := json.Unmarshal(data, &v); err != nil {
-		return fmt.Errorf("figure: %w", err)
+		return fmt.Errorf("key metric: %w", err)
 	}
 	if v == (keyMetricText{}) {
 		return nil
 	}
-	if err := f.read(v); err != nil {
-		return fmt.Errorf("figure: %w", err)
+	if err := m.read(v); err != nil {
+		return fmt.Errorf("key metric: %w", err)
 	}
 	return nil
 }
 
+// keyMetrics checks the title and workload key of each key metric, and that it matches a step.
 func (v *validator) keyMetrics(p *Profile) {
-	for i, f := range p.KeyMetrics {
+	for i, m := range p.KeyMetrics {
 		at := fmt.Sprintf("key-metrics[%d]", i)
-		_, known := p.Workload.Value(f.Required)
-		v.require(f.Required == "" || known, at+".required", "must be messages-per-second, streams, consumers or raft-groups, not %q", f.Required)
-		v.title(at+".title", f.Title)
-		if f.Selector.Probe != "" {
-			reason := f.Selector.checkMatchesStep(p.Steps)
+		_, known := p.Workload.Value(m.Required)
+		v.require(m.Required == "" || known, at+".required", "must be messages-per-second, streams, consumers or raft-groups, not %q", m.Required)
+		v.title(at+".title", m.Title)
+		if m.Selector.Probe != "" {
+			reason := m.Selector.checkMatchesStep(p.Steps)
 			v.require(reason == "", at+".metric", "%s", reason)
 		}
 	}

@@ -12,8 +12,8 @@ func TestParseKeyMetric(t *testing.T) {
 	for text, want := range map[string]string{
 		"fsync.fdatasync{step=fsync}   p99": "fsync.fdatasync{step=fsync} p99",
 		"block-write rate":                  "block-write rate",
-		"fsync p99 < 10ms":                  "text after the statistic",
-		"fsync":                             "the statistic is missing",
+		"fsync p99 < 10ms":                  "unexpected text after the statistic",
+		"fsync":                             "missing statistic",
 	} {
 		f, err := ParseKeyMetric(text)
 		got := f.Selector.Text
@@ -21,7 +21,7 @@ func TestParseKeyMetric(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.HasPrefix(got, want) {
-			t.Errorf("%q: %q, want %q", text, got, want)
+			t.Errorf("ParseKeyMetric(%q) = %q, want %q", text, got, want)
 		}
 	}
 }
@@ -40,8 +40,8 @@ func TestKeyMetricJSON(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", data, diff)
 		}
 	}
-	if err := new(KeyMetric).UnmarshalJSON([]byte(`{"figure":"fsync p99 < 1s","title":"x"}`)); err == nil {
-		t.Error("a bound was taken")
+	if err := new(KeyMetric).UnmarshalJSON([]byte(`{"metric":"fsync p99 < 1s","title":"x"}`)); err == nil {
+		t.Error("a key metric with a comparison was accepted")
 	}
 }
 
@@ -55,10 +55,10 @@ steps: [{name: a, probe: fsync, duration: 1s}]
 `
 	for body, want := range map[string]string{
 		"key-metrics: [{metric: fsync p99}]":                                                                  "p.yaml:6: key-metrics[0].title: is missing",
-		"key-metrics: [{metric: fsync, title: x}]":                                                            "p.yaml:6: key-metrics[0].metric: the statistic is missing",
+		"key-metrics: [{metric: fsync, title: x}]":                                                            "p.yaml:6: key-metrics[0].metric: missing statistic",
 		"key-metrics: [{metric: fsync p99, title: x, required: groups}]":                                      "must be messages-per-second, streams, consumers or raft-groups",
 		"key-metrics: [{metric: dir-sync p99, title: x}]":                                                     `no step runs the probe "dir-sync"`,
-		"thresholds: [{threshold: fsync p99 < 1s, title: \"a {B\", level: fail, rationale: y}]":               "thresholds[0].title: has braces without",
+		"thresholds: [{threshold: fsync p99 < 1s, title: \"a {B\", level: fail, rationale: y}]":               "thresholds[0].title: braces must enclose",
 		"key-metrics: [{metric: fsync p99, title: \"of {size}\"}]":                                            "",
 		"thresholds: [{threshold: fsync p99 < 1s, title: \"{groups} groups\", level: fail, rationale: some}]": "",
 	} {
@@ -67,17 +67,17 @@ steps: [{name: a, probe: fsync, duration: 1s}]
 		case want == "" && err != nil:
 			t.Errorf("%s: %v", body, err)
 		case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
-			t.Errorf("%s: %v, want %q in it", body, err, want)
+			t.Errorf("%s: error = %v, want it to contain %q", body, err, want)
 		}
 	}
 }
 
-// Every built-in threshold has a title.
+// Every built-in profile has key metrics.
 func TestBuiltinKeyMetrics(t *testing.T) {
 	for _, name := range Names() {
 		p := builtinProfile(t, name)
 		if len(p.KeyMetrics) == 0 {
-			t.Errorf("%s has no figures", name)
+			t.Errorf("%s has no key metrics", name)
 		}
 	}
 }
@@ -91,9 +91,9 @@ func builtinProfile(t *testing.T, name string) *Profile {
 	return p
 }
 
-func TestFill(t *testing.T) {
+func TestExpandTitle(t *testing.T) {
 	value := func(name string) (string, bool) { return "2,000", name == "groups" }
 	if got, want := ExpandTitle("{groups} groups of {what}", value), "2,000 groups of {what}"; got != want {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("ExpandTitle() = %q, want %q", got, want)
 	}
 }

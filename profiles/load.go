@@ -23,7 +23,7 @@ var builtin embed.FS
 
 const extension = ".yaml"
 
-// maxFileSize is in bytes. The built-in profiles have about 10 KiB.
+// maxFileSize is the largest profile that is read, in bytes. The built-in profiles have about 10 KiB.
 const maxFileSize = 1 << 20
 
 // Names returns the names of the built-in profiles, sorted.
@@ -50,6 +50,7 @@ func ForPlan() (*Profile, error) {
 	return source.Parse()
 }
 
+// readEmbedded returns the text of the named YAML file in this directory.
 func readEmbedded(name string) (Source, error) {
 	data, err := builtin.ReadFile(name + extension)
 	if err != nil {
@@ -76,8 +77,8 @@ func Read(nameOrPath string) (Source, error) {
 	}
 	if name, version, _ := strings.Cut(nameOrPath, "/"); slices.Contains(Names(), name) && versionNumber.MatchString(version) {
 		source, err := Read(name)
-		if p, parsed := source.Parse(); err == nil && parsed == nil && p.versioned() != nameOrPath {
-			return source, fmt.Errorf("profile %s: this storebench has %s; another release has that version", nameOrPath, p.versioned())
+		if p, parseErr := source.Parse(); err == nil && parseErr == nil && p.versioned() != nameOrPath {
+			return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s", nameOrPath, p.versioned())
 		}
 		return source, err
 	}
@@ -123,13 +124,15 @@ func (p *Profile) YAML() ([]byte, error) {
 
 var versionNumber = regexp.MustCompile(`^[1-9][0-9]*$`)
 
+// unknownProfile returns an error that wraps fs.ErrNotExist and lists the built-in profiles.
 func unknownProfile(name string) error {
 	return fmt.Errorf("profile %q is neither built in nor a file (%s): %w",
 		name, profileHint(name), fs.ErrNotExist)
 }
 
+// profileHint lists the built-in profiles, and suggests the one nearest to name.
 func profileHint(name string) string {
-	all := "built in are " + strings.Join(Names(), ", ")
+	all := "built-in profiles: " + strings.Join(Names(), ", ")
 	if near := Nearest(name, Names()); near != "" {
 		return "did you mean " + near + "? " + all
 	}
@@ -145,10 +148,10 @@ func readFile(path string) (data []byte, err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
 	info, err := f.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("look at profile: %w", err)
+		return nil, fmt.Errorf("stat profile: %w", err)
 	}
 	if info.IsDir() {
-		return nil, fmt.Errorf("profile %s is a directory; name a file in it", path)
+		return nil, fmt.Errorf("profile %s is a directory; specify a file", path)
 	}
 	data, err = io.ReadAll(io.LimitReader(f, maxFileSize+1))
 	if err != nil {
@@ -161,8 +164,8 @@ func readFile(path string) (data []byte, err error) {
 }
 
 // Parse decodes a profile, merges it into the one it extends, and validates it. It checks the YAML,
-// then the values as Validate does, then that the steps fit into the budget. It returns all errors
-// of the first stage that fails, each with its file and line.
+// then the values as Validate does, then that the steps fit into the expected duration. It returns
+// all errors of the first stage that fails, each with its file and line.
 func Parse(file string, data []byte) (*Profile, error) {
 	f, root, err := resolve(Source{file, data}, readEmbedded, nil)
 	if err != nil {
@@ -173,7 +176,7 @@ func Parse(file string, data []byte) (*Profile, error) {
 		fieldErrors = p.fieldErrors()
 	}
 	if len(fieldErrors) == 0 {
-		fieldErrors = p.checkBudget()
+		fieldErrors = p.checkDuration()
 	}
 	if len(fieldErrors) > 0 {
 		return nil, locate(file, root, fieldErrors)
@@ -182,8 +185,8 @@ func Parse(file string, data []byte) (*Profile, error) {
 	return p, nil
 }
 
-// checkBudget returns an error if the steps take longer than the planned time.
-func (p *Profile) checkBudget() []*FieldError {
+// checkDuration returns an error if the steps take longer than PlannedTime.
+func (p *Profile) checkDuration() []*FieldError {
 	need, field := p.MeasuringTime(), "max-duration"
 	if p.Planned > 0 {
 		field = "expected-duration"
@@ -192,5 +195,5 @@ func (p *Profile) checkBudget() []*FieldError {
 		return nil
 	}
 	return []*FieldError{{Field: field, Reason: fmt.Sprintf(
-		"is %s, but the steps measure for %s in all; raise it, shorten steps or take fewer rounds", Duration(p.PlannedTime()), Duration(need))}}
+		"is %s, but the steps take %s; increase it, or use shorter steps or fewer rounds", Duration(p.PlannedTime()), Duration(need))}}
 }

@@ -31,16 +31,16 @@ func TestBuiltinProfiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			if p.Name != name || p.Description == "" || len(p.Thresholds) == 0 {
-				t.Errorf("name %q, description %q, %d limits", p.Name, p.Description, len(p.Thresholds))
+				t.Errorf("name %q, description %q, %d thresholds", p.Name, p.Description, len(p.Thresholds))
 			}
-			// What is left pays for starting workers and for one extension, which a steady
-			// profile does not have.
-			most := time.Duration(p.MaxDuration) * 3 / 4
+			// The remaining time is for starting workers and for extra rounds, which a soak
+			// profile does not run.
+			limit := time.Duration(p.MaxDuration) * 3 / 4
 			if p.Soak {
-				most = time.Duration(p.MaxDuration) * 19 / 20
+				limit = time.Duration(p.MaxDuration) * 19 / 20
 			}
-			if got := p.MeasuringTime(); got > most {
-				t.Errorf("steps measure for %v of %s; at most %v leave room", got, p.MaxDuration, most)
+			if got := p.MeasuringTime(); got > limit {
+				t.Errorf("MeasuringTime() = %v of %s, want at most %v", got, p.MaxDuration, limit)
 			}
 			if err := p.Validate(); err != nil {
 				t.Error(err)
@@ -61,7 +61,7 @@ rounds: 2
 steps:
   - {name: one, probe: fsync, set: {size: "1KiB,2300B", concurrency: 4, checked: true}, duration: 1s, warmup: 10ms, rounds: 3, informative: true}
 thresholds:
-  - {threshold: 'fsync{size=1*} p99 < 10ms', level: warn, rationale: "it: hurts # much"}
+  - {threshold: 'fsync{size=1*} p99 < 10ms', level: warn, rationale: "needs: quotes # in YAML"}
 `
 	tests := map[string]*profiles.Profile{"every field": parse(t, full)}
 	for _, name := range profiles.Names() {
@@ -128,39 +128,39 @@ func TestLoadErrors(t *testing.T) {
 		return path
 	}
 	for _, tc := range []struct{ name, path, want string }{
-		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built in are full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
-		{"unknown name", "gold", `(built in are full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
-		{"the profile of plan", "plan", `profile "plan" is neither built in nor a file`},
+		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built-in profiles: full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
+		{"unknown name", "gold", `(built-in profiles: full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
+		{"plan profile", "plan", `profile "plan" is neither built in nor a file`},
 		{"no name", "", `profile "" is neither built in nor a file`},
 		{"no such file", filepath.Join(dir, "none.yaml"), "neither built in nor a file"},
-		{"directory", dir, "is a directory; name a file in it"},
+		{"directory", dir, "is a directory; specify a file"},
 		{"empty", file("empty.yaml", ""), "empty.yaml: the profile is empty"},
 		{"only a comment", file("comment.yaml", "# later\n"), "comment.yaml: the profile is empty"},
-		{"only a mark", file("mark.yaml", "---\n"), "mark.yaml: the profile is empty"},
-		{"binary", file("binary.yaml", "\x7fELF\x02\x01\x01\x00"), "binary.yaml: not YAML: control characters"},
+		{"only a document marker", file("mark.yaml", "---\n"), "mark.yaml: the profile is empty"},
+		{"binary", file("binary.yaml", "\x7fELF\x02\x01\x01\x00"), "binary.yaml: invalid YAML: control characters"},
 		{"not YAML", file("bad.yaml", "name: x\nsteps: [a\nrounds: 1\n"), "bad.yaml:"},
-		{"text", file("text.yaml", "hello\n"), "text.yaml:1: expected keys such as description"},
-		{"list", file("list.yaml", "- name: x\n"), "list.yaml:1: expected keys"},
-		{"a secret after a star", file("star.yaml", "password: *s3cr3t\n"), "star.yaml: not YAML: unknown anchor … referenced"},
-		{"another's keys", file("env.yaml", "s3cr3t: 1\n"), "env.yaml:1: unknown key (known are description,"},
-		{"another's keys twice", file("twice.yaml", "s3cr3t: 1\ns3cr3t: 1\n"), "twice.yaml:2: a key appears twice, first on line 1"},
-		{"a secret as a value", file("value.yaml", "rounds: s3cr3t\n"), "value.yaml:1: expected a whole number"},
-		{"a secret with a tag", file("tag.yaml", "rounds: !!int s3cr3t\n"), "tag.yaml: not YAML"},
-		{"two documents", file("two.yaml", validProfile+"---\nname: y\n"), "a second YAML document begins"},
+		{"text", file("text.yaml", "hello\n"), "text.yaml:1: expected a mapping with keys such as description"},
+		{"list", file("list.yaml", "- name: x\n"), "list.yaml:1: expected a mapping with keys"},
+		{"secret as an alias", file("star.yaml", "password: *s3cr3t\n"), "star.yaml: invalid YAML: unknown anchor … referenced"},
+		{"secret as a key", file("env.yaml", "s3cr3t: 1\n"), "env.yaml:1: unknown key (expected one of description,"},
+		{"secret as a duplicate key", file("twice.yaml", "s3cr3t: 1\ns3cr3t: 1\n"), "twice.yaml:2: duplicate key, first defined on line 1"},
+		{"secret as a value", file("value.yaml", "rounds: s3cr3t\n"), "value.yaml:1: expected an integer"},
+		{"secret with a tag", file("tag.yaml", "rounds: !!int s3cr3t\n"), "tag.yaml: invalid YAML"},
+		{"two documents", file("two.yaml", validProfile+"---\nname: y\n"), "multiple YAML documents"},
 		{"huge", file("huge.yaml", strings.Repeat("#", 2<<20)), "is it the right file?"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			_, err := profiles.Load(tc.path)
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("error is %v, want one with %q", err, tc.want)
+				t.Errorf("error = %v, want it to contain %q", err, tc.want)
 			}
 			if strings.Contains(fmt.Sprint(err), "s3cr3t") {
-				t.Errorf("the error quotes a file that is no profile: %v", err)
+				t.Errorf("the error quotes a file that is not a profile: %v", err)
 			}
 		})
 	}
 	if _, err := profiles.Load("gold"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("an unknown name gives %v, want fs.ErrNotExist", err)
+		t.Errorf("Load(gold) = %v, want fs.ErrNotExist", err)
 	}
 }
 
@@ -196,67 +196,67 @@ thresholds:
 func TestParseErrors(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
 		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
-		{"unknown key far from all", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (known are description, expected-duration, extends, key-metrics, max-duration, name, remove, rounds, soak, steps, thresholds, version, workload)`},
+		{"unknown key without a suggestion", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (expected one of description, expected-duration, extends, key-metrics, max-duration, name, remove, rounds, soak, steps, thresholds, version, workload)`},
 		{"unknown key of the workload", "streams: 1", "stream: 1", `m.yaml:6: unknown key "stream" (did you mean "streams"?)`},
-		{"unknown key of a limit", "rationale: it breaks", "rationale: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
-		{"key twice", "rounds: 2", "rounds: 2\nmax-duration: 11s", `m.yaml:15: a key appears twice, first on line 13; keep one`},
-		{"parameter twice", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: a key appears twice`},
+		{"unknown key of a threshold", "rationale: it breaks", "rationale: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
+		{"duplicate key", "rounds: 2", "rounds: 2\nmax-duration: 11s", `m.yaml:15: duplicate key, first defined on line 13`},
+		{"duplicate parameter", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: duplicate key`},
 		{"key that is a list", "rounds: 2", "rounds: 2\n[a]: 1", `m.yaml:15: expected a single value`},
-		{"word for a number", "rounds: 2", "rounds: many", `m.yaml:14: expected a whole number`},
-		{"fraction of a round", "rounds: 2", "rounds: 2.5", `m.yaml:14: expected a whole number`},
-		{"fraction of a stream", "streams: 1", "streams: 1.5", `m.yaml:6: expected a whole number`},
-		{"fraction in a step", "    duration: 1s", "    duration: 1s\n    rounds: 1.5", `m.yaml:20: expected a whole number`},
-		{"number too large", "rounds: 2", "rounds: 99999999999999999999", `m.yaml:14: expected a whole number`},
-		{"nothing for text", "name: mine", "name:", `m.yaml:1: name: must be lower-case words`},
-		{"list for text", "name: mine", "name: [a]", `m.yaml:1: expected a single value`},
-		{"duration without a unit", "max-duration: 10s", "max-duration: 10", `m.yaml:13: duration "10" has no unit; write "10s" if seconds are meant`},
+		{"word for a number", "rounds: 2", "rounds: many", `m.yaml:14: expected an integer`},
+		{"fractional rounds", "rounds: 2", "rounds: 2.5", `m.yaml:14: expected an integer`},
+		{"fractional streams", "streams: 1", "streams: 1.5", `m.yaml:6: expected an integer`},
+		{"fraction in a step", "    duration: 1s", "    duration: 1s\n    rounds: 1.5", `m.yaml:20: expected an integer`},
+		{"number too large", "rounds: 2", "rounds: 99999999999999999999", `m.yaml:14: expected an integer`},
+		{"null for a string", "name: mine", "name:", `m.yaml:1: name: must be lower-case words`},
+		{"list for a string", "name: mine", "name: [a]", `m.yaml:1: expected a single value`},
+		{"duration without a unit", "max-duration: 10s", "max-duration: 10", `m.yaml:13: duration "10" has no unit; use "10s" for seconds`},
 		{"negative size", "message-size: 1KiB", "message-size: -1KiB", `m.yaml:5: size "-1KiB": is negative`},
-		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected keys such as cipher`},
-		{"steps are no list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
+		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected a mapping with keys such as cipher`},
+		{"steps is not a list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
 		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: expected a single value`},
-		{"word for a truth value", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},
-		{"limit with a typo", "block-write p99 < 10ms", "block-write p99 < 10mz", "m.yaml:24: thresholds[0].threshold: unknown unit \"mz\" (did you mean ms?)\n  block-write p99 < 10mz\n                      ^"},
-		{"limit without a why", "    rationale: it breaks\n", "", `m.yaml:24: thresholds[0].rationale: is missing; say what breaks`},
-		{"limit without a text", "threshold: block-write p99 < 10ms\n    level", "level", `m.yaml:24: thresholds[0].threshold: is missing; write a limit such as`},
+		{"invalid boolean", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},
+		{"threshold with a typo", "block-write p99 < 10ms", "block-write p99 < 10mz", "m.yaml:24: thresholds[0].threshold: unknown unit \"mz\" (did you mean ms?)\n  block-write p99 < 10mz\n                      ^"},
+		{"threshold without a rationale", "    rationale: it breaks\n", "", `m.yaml:24: thresholds[0].rationale: is missing; describe what breaks`},
+		{"threshold without a text", "threshold: block-write p99 < 10ms\n    level", "level", `m.yaml:24: thresholds[0].threshold: is missing; expected a threshold such as`},
 
 		{"name with a space", "name: mine", "name: my own", `m.yaml:1: name: must be lower-case words with dashes, such as block-write, not "my own"`},
 		{"no name", "name: mine\n", "", `m.yaml:1: name: must be lower-case words`},
-		{"no budget", "max-duration: 10s\n", "", `m.yaml:1: max-duration: must be over 0, such as 55s`},
-		{"budget too small", "max-duration: 10s", "max-duration: 2s", `m.yaml:13: max-duration: is 2s, but the steps measure for 3s in all`},
+		{"no max-duration", "max-duration: 10s\n", "", `m.yaml:1: max-duration: must be positive, such as 55s`},
+		{"max-duration too short", "max-duration: 10s", "max-duration: 2s", `m.yaml:13: max-duration: is 2s, but the steps take 3s`},
 		{"no rounds", "rounds: 2", "rounds: 0", `m.yaml:14: rounds: must be 1 or more`},
-		{"no rate", "messages-per-second: 100", "messages-per-second: 0", `m.yaml:4: workload.messages-per-second: must be over 0`},
-		{"rate that is no number", "messages-per-second: 100", "messages-per-second: .nan", `m.yaml:4: workload.messages-per-second: must be over 0`},
-		{"endless rate", "messages-per-second: 100", "messages-per-second: .inf", `m.yaml:4: workload.messages-per-second: must be over 0`},
-		{"no message", "message-size: 1KiB", "message-size: 0", `m.yaml:5: workload.message-size: must be over 0 and at most 64MiB`},
-		{"message too large", "message-size: 1KiB", "message-size: 1GiB", `m.yaml:5: workload.message-size: must be over 0 and at most 64MiB`},
+		{"no rate", "messages-per-second: 100", "messages-per-second: 0", `m.yaml:4: workload.messages-per-second: must be positive`},
+		{"NaN rate", "messages-per-second: 100", "messages-per-second: .nan", `m.yaml:4: workload.messages-per-second: must be positive`},
+		{"infinite rate", "messages-per-second: 100", "messages-per-second: .inf", `m.yaml:4: workload.messages-per-second: must be positive`},
+		{"zero message size", "message-size: 1KiB", "message-size: 0", `m.yaml:5: workload.message-size: must be positive and at most 64MiB`},
+		{"message too large", "message-size: 1KiB", "message-size: 1GiB", `m.yaml:5: workload.message-size: must be positive and at most 64MiB`},
 		{"no streams", "streams: 1", "streams: 0", `m.yaml:6: workload.streams: must be 1 or more`},
 		{"negative consumers", "consumers: 0", "consumers: -1", `m.yaml:7: workload.consumers: must be 0 or more`},
-		{"negative groups", "raft-groups: 10", "raft-groups: -1", `m.yaml:8: workload.raft-groups: must be 1 or more, or left out`},
+		{"negative groups", "raft-groups: 10", "raft-groups: -1", `m.yaml:8: workload.raft-groups: must be 1 or more, or omitted`},
 		{"unknown sync mode", "sync: default", "sync: allways", `m.yaml:9: workload.sync: must be default or always, not "allways" (did you mean always?)`},
 		{"unknown cipher", "cipher: none", "cipher: rot13", `m.yaml:10: workload.cipher: must be none or chacha or aes, not "rot13"`},
 		{"unknown compression", "compression: none", "compression: zstd", `m.yaml:11: workload.compression: must be none or s2, not "zstd"`},
-		{"three slots", "io-semaphore: 0", "io-semaphore: 3", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
-		{"too many slots", "io-semaphore: 0", "io-semaphore: 9000", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192`},
-		{"slots of a step", "{mode: open}", `{io-semaphore: "16,3"}`, `m.yaml:18: steps[0].set.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
-		{"no concurrency", "{mode: open}", "{concurrency: 0}", `m.yaml:18: steps[0].set.concurrency: must be a whole number of 1 or more, not "0"`},
-		{"no size", "{mode: open}", "{size: 0B}", `m.yaml:18: steps[0].set.size: must be over 0`},
+		{"semaphore too small", "io-semaphore: 0", "io-semaphore: 3", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
+		{"semaphore too large", "io-semaphore: 0", "io-semaphore: 9000", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192`},
+		{"semaphore of a step", "{mode: open}", `{io-semaphore: "16,3"}`, `m.yaml:18: steps[0].set.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
+		{"no concurrency", "{mode: open}", "{concurrency: 0}", `m.yaml:18: steps[0].set.concurrency: must be a positive integer, not "0"`},
+		{"no size", "{mode: open}", "{size: 0B}", `m.yaml:18: steps[0].set.size: must be positive`},
 		{"empty value", "{mode: open}", `{mode: "open,,closed"}`, `m.yaml:18: steps[0].set.mode: has an empty value`},
-		{"value twice", "{mode: open}", `{mode: "open, open"}`, `m.yaml:18: steps[0].set.mode: has a value twice`},
-		{"too many variants", "{mode: open}", `{a: "1,2,3,4,5,6,7,8,9", b: "1,2,3,4,5,6,7,8,9"}`, `m.yaml:18: steps[0].set: makes 81 variants of the step; at most 64 are taken`},
+		{"duplicate value", "{mode: open}", `{mode: "open, open"}`, `m.yaml:18: steps[0].set.mode: has a duplicate value`},
+		{"too many variants", "{mode: open}", `{a: "1,2,3,4,5,6,7,8,9", b: "1,2,3,4,5,6,7,8,9"}`, `m.yaml:18: steps[0].set: expands to 81 variants; the maximum is 64`},
 		{"parameter with an underscore", "{mode: open}", `{message_size: 1KiB}`, `m.yaml:18: steps[0].set.message_size: must be lower-case words with dashes`},
-		{"step name twice", "name: storm", "name: write", `m.yaml:20: steps[1].name: "write" is the name of steps[0] already`},
-		{"step name twice under overlapping conditions", "name: storm", "name: write\n    when: sync=always", `m.yaml:20: steps[1].name: "write" is the name of steps[0] already`},
+		{"duplicate step name", "name: storm", "name: write", `m.yaml:20: steps[1].name: "write" is already the name of steps[0]`},
+		{"duplicate step name under overlapping conditions", "name: storm", "name: write\n    when: sync=always", `m.yaml:20: steps[1].name: "write" is already the name of steps[0]`},
 		{"unknown condition of a step", "name: storm", "name: storm\n    when: sync=never", `m.yaml:21: steps[1].when: must be sync=default or sync=always or fail-on=fail or fail-on=warn`},
-		{"unknown condition of a limit", "level: fail", "when: always\n    level: fail", `m.yaml:25: thresholds[0].when: must be sync=default or`},
-		{"no duration", "    duration: 1s", "    duration: 0s", `m.yaml:19: steps[0].duration: must be over 0, such as 1.5s`},
+		{"unknown condition of a threshold", "level: fail", "when: always\n    level: fail", `m.yaml:25: thresholds[0].when: must be sync=default or`},
+		{"no duration", "    duration: 1s", "    duration: 0s", `m.yaml:19: steps[0].duration: must be positive, such as 1.5s`},
 		{"negative warmup", "    duration: 1s", "    duration: 1s\n    warmup: -1s", `m.yaml:20: steps[0].warmup: must be 0 or more`},
 		{"negative rounds", "    duration: 1s", "    duration: 1s\n    rounds: -1", `m.yaml:20: steps[0].rounds: must be 0 (the profile's) or more`},
 		{"unknown level", "level: fail", "level: error", `m.yaml:25: thresholds[0].level: must be fail or warn, not "error"`},
 		{"no level", "    level: fail\n", "", `m.yaml:24: thresholds[0].level: must be fail or warn, not ""`},
-		{"limit about no probe", "threshold: block-write p99", "threshold: block-wrte p99", `m.yaml:24: thresholds[0].threshold: no step runs the probe "block-wrte" (did you mean block-write?)`},
-		{"limit about no step", "threshold: block-write p99", "threshold: block-write{step=wrote} p99", `m.yaml:24: thresholds[0].threshold: "block-write{step=wrote} p99 < 10ms" is about none of the steps write`},
-		{"limit about no value", "threshold: block-write p99", "threshold: block-write{mode=closed} p99", `m.yaml:24: thresholds[0].threshold: "block-write{mode=closed} p99 < 10ms" is about none of the steps write`},
-		{"limit twice", "    rationale: it breaks\n", "    rationale: it breaks\n  - {threshold: block-write p99<10ms, level: warn, rationale: again}\n", `m.yaml:27: thresholds[1].threshold: "block-write p99 < 10ms" is thresholds[0] already`},
+		{"threshold matches no probe", "threshold: block-write p99", "threshold: block-wrte p99", `m.yaml:24: thresholds[0].threshold: no step runs the probe "block-wrte" (did you mean block-write?)`},
+		{"threshold matches no step", "threshold: block-write p99", "threshold: block-write{step=wrote} p99", `m.yaml:24: thresholds[0].threshold: "block-write{step=wrote} p99 < 10ms" matches none of the steps write`},
+		{"threshold matches no label value", "threshold: block-write p99", "threshold: block-write{mode=closed} p99", `m.yaml:24: thresholds[0].threshold: "block-write{mode=closed} p99 < 10ms" matches none of the steps write`},
+		{"duplicate threshold", "    rationale: it breaks\n", "    rationale: it breaks\n  - {threshold: block-write p99<10ms, level: warn, rationale: again}\n", `m.yaml:27: thresholds[1].threshold: "block-write p99 < 10ms" duplicates thresholds[0]`},
 		{"no steps", validProfile[strings.Index(validProfile, "steps:"):], "", `m.yaml:1: steps: must have at least one step`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -265,7 +265,7 @@ func TestParseErrors(t *testing.T) {
 			}
 			_, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, tc.old, tc.new, 1)))
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("error is\n%v\nwant one with\n%s", err, tc.want)
+				t.Errorf("error =\n%v\nwant it to contain\n%s", err, tc.want)
 			}
 		})
 	}
@@ -274,7 +274,7 @@ func TestParseErrors(t *testing.T) {
 func TestParseJoinsErrors(t *testing.T) {
 	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "level: fail", "levle: fail").Replace(validProfile)
 	_, err := profiles.Parse("m.yaml", []byte(data))
-	want := `m.yaml:14: expected a whole number
+	want := `m.yaml:14: expected an integer
 m.yaml:19: unknown key "dureation" (did you mean "duration"?)
 m.yaml:25: unknown key "levle" (did you mean "level"?)`
 	if err == nil || err.Error() != want {
@@ -286,12 +286,12 @@ func TestValidateNamesFields(t *testing.T) {
 	p := parse(t, validProfile)
 	p.Workload.Semaphore, p.Steps[1].Duration = 9000, 0
 	err := p.Validate()
-	var fault *profiles.FieldError
-	if !errors.As(err, &fault) || fault.Field != "workload.io-semaphore" {
-		t.Errorf("first fault is %v", fault)
+	var fieldErr *profiles.FieldError
+	if !errors.As(err, &fieldErr) || fieldErr.Field != "workload.io-semaphore" {
+		t.Errorf("first FieldError = %v, want workload.io-semaphore", fieldErr)
 	}
-	if err == nil || !strings.Contains(err.Error(), "steps[1].duration: must be over 0") {
-		t.Errorf("error is %v", err)
+	if err == nil || !strings.Contains(err.Error(), "steps[1].duration: must be positive") {
+		t.Errorf("Validate() = %v, want an error for steps[1].duration", err)
 	}
 }
 
@@ -304,8 +304,8 @@ func TestStepVariants(t *testing.T) {
 	}{
 		{"no parameters", nil, []set{{}}},
 		{"one value each", set{"mode": "open", "rate": "5"}, []set{{"mode": "open", "rate": "5"}}},
-		{"two of one", set{"mode": "open", "slots": "6, 16"}, []set{{"mode": "open", "slots": "6"}, {"mode": "open", "slots": "16"}}},
-		{"two of two", set{"a": "1,2", "b": "3,4"}, []set{{"a": "1", "b": "3"}, {"a": "1", "b": "4"}, {"a": "2", "b": "3"}, {"a": "2", "b": "4"}}},
+		{"one list", set{"mode": "open", "io-semaphore": "6, 16"}, []set{{"mode": "open", "io-semaphore": "6"}, {"mode": "open", "io-semaphore": "16"}}},
+		{"two lists", set{"a": "1,2", "b": "3,4"}, []set{{"a": "1", "b": "3"}, {"a": "1", "b": "4"}, {"a": "2", "b": "3"}, {"a": "2", "b": "4"}}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if diff := cmp.Diff(tc.want, profiles.Step{Set: tc.set}.Variants()); diff != "" {
@@ -317,11 +317,11 @@ func TestStepVariants(t *testing.T) {
 
 func TestMeasuringTime(t *testing.T) {
 	p := parse(t, validProfile)
-	p.Steps[0].Set["slots"] = "4,6,16"
+	p.Steps[0].Set["io-semaphore"] = "4,6,16"
 	p.Steps[0].Warmup = profiles.Duration(100 * time.Millisecond)
 	p.Steps[1].Rounds = 4
 	if got, want := p.MeasuringTime(), 3*2*1100*time.Millisecond+4*500*time.Millisecond; got != want {
-		t.Errorf("measures for %v, want %v", got, want)
+		t.Errorf("MeasuringTime() = %v, want %v", got, want)
 	}
 }
 
@@ -341,7 +341,7 @@ func FuzzParse(f *testing.F) {
 		}
 		back, err := profiles.Parse("back.yaml", out)
 		if err != nil {
-			t.Fatalf("%s\nis refused: %v", out, err)
+			t.Fatalf("%s\ndoes not parse: %v", out, err)
 		}
 		if diff := cmp.Diff(p, back); diff != "" {
 			t.Fatal(diff)
@@ -349,7 +349,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestRaftGroups: the number follows from the workload, unless the profile gives one.
+// The number of Raft groups is derived from the workload unless the profile sets it.
 func TestRaftGroups(t *testing.T) {
 	for text, want := range map[string]int{
 		"streams: 4\n  consumers: 43":                      48,
@@ -361,7 +361,7 @@ func TestRaftGroups(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := p.Workload.RaftGroups(); got != want {
-			t.Errorf("%q makes %d Raft groups, want %d", text, got, want)
+			t.Errorf("%q: RaftGroups() = %d, want %d", text, got, want)
 		}
 	}
 }

@@ -12,9 +12,9 @@ import (
 // Metric is a measurement with a stable name. Reports, the JSON summary and
 // --threshold refer to measurements by these names.
 type Metric struct {
-	ID    string    // snake_case, such as block_write
-	Title string    // row label in a report; {name} expands to that parameter of the step
-	of    Threshold // the probe, probe metric and labels that it selects
+	ID       string    // snake_case, such as block_write
+	Title    string    // row label in a report; {name} expands to that parameter of the step
+	selector Threshold // the probe, probe metric and labels that it selects
 }
 
 // IDs of the metrics in a report's latency table. The first four are the filestore
@@ -89,7 +89,7 @@ var metrics = []Metric{
 // which TestMetrics reports.
 func metric(id, title, selection string) Metric {
 	f, _ := ParseKeyMetric(selection + " max")
-	return Metric{ID: id, Title: title, of: f.Selector}
+	return Metric{ID: id, Title: title, selector: f.Selector}
 }
 
 // Metrics returns the named metrics in report order.
@@ -99,12 +99,12 @@ func Metrics() []Metric { return slices.Clone(metrics) }
 // in Metrics is named after its probe and probe metric, as in dir_sync_fsync.
 func MetricOf(s Subject) Metric {
 	for _, m := range metrics {
-		if m.of.Matches(s) {
+		if m.selector.Matches(s) {
 			return m
 		}
 	}
 	name := s.Probe + " " + s.Metric
-	return Metric{ID: strings.NewReplacer("-", "_", " ", "_").Replace(name), Title: name, of: Threshold{Probe: s.Probe, Metric: s.Metric}}
+	return Metric{ID: strings.NewReplacer("-", "_", " ", "_").Replace(name), Title: name, selector: Threshold{Probe: s.Probe, Metric: s.Metric}}
 }
 
 // ThresholdID returns the stable ID of a threshold on a statistic of m: fsync.p99, or
@@ -128,62 +128,62 @@ type Override struct {
 	Threshold Threshold
 }
 
-// shortThreshold matches ID[.STAT] OP BOUND.
+// shortThreshold matches ID[.STAT] OP VALUE.
 var shortThreshold = regexp.MustCompile(`^\s*(\w+)(?:\.([\w.]+))?\s*([` + opCharacters + `].*)?$`)
 
-// ParseOverride parses a threshold at level fail: ID.STAT<BOUND as in fsync.p99<10ms,
-// ID>BOUND for a single value, or the long form of ParseThreshold. Its error is one line.
+// ParseOverride parses a threshold at level fail: ID.STAT<VALUE as in fsync.p99<10ms,
+// ID>VALUE for a single value, or the long form of ParseThreshold. Its error is one line.
 func ParseOverride(text string) (Override, error) {
-	var t Override
+	var o Override
 	if m := shortThreshold.FindStringSubmatch(text); m != nil {
 		id, stat := m[1], m[2]
 		single := slices.Contains(singleValues, id)
 		switch named := slices.ContainsFunc(metrics, func(m Metric) bool { return m.ID == id }); {
 		case single && stat != "" && stat != StatValue:
-			return t, fmt.Errorf("%s is a single value; remove .%s", id, stat)
+			return o, fmt.Errorf("%s is a single value; remove .%s", id, stat)
 		case named && !single && (stat == "" || stat == StatValue):
-			return t, fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", id)
+			return o, fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", id)
 		case stat == "":
 			stat = StatValue
 		case strings.HasPrefix(stat, "p999") && !strings.Contains(stat, "."):
 			stat = "p99." + stat[len("p99"):]
 		}
-		t.Metric, text = id, "probe "+stat+" "+m[3] // Apply selects the measurements
+		o.Metric, text = id, "probe "+stat+" "+m[3] // Apply selects the measurements
 	}
 	var err error
-	t.Threshold, err = ParseThreshold(text)
+	o.Threshold, err = ParseThreshold(text)
 	if parseErr, ok := errors.AsType[*ThresholdError](err); ok {
-		if parseErr.Hint == thresholdExample || strings.Contains(parseErr.Reason, "name of a") {
-			parseErr.Hint = "expected METRIC.STAT<BOUND, such as fsync.p99<10ms"
+		if parseErr.Hint == thresholdExample || strings.Contains(parseErr.Reason, " name") {
+			parseErr.Hint = "expected METRIC.STAT<VALUE, such as fsync.p99<10ms"
 		}
-		return t, fmt.Errorf("%s; %s", parseErr.Reason, parseErr.Hint)
+		return o, fmt.Errorf("%s; %s", parseErr.Reason, parseErr.Hint)
 	}
-	return t, err
+	return o, err
 }
 
-// Apply returns thresholds with t in place of those on the same statistic of the same measurements,
+// Apply returns thresholds with o in place of those on the same statistic of the same measurements,
 // at any level. steps are the steps that the thresholds evaluate, with all their parameters. It is an
-// error if none of them measures t.
-func (t Override) Apply(thresholds []Threshold, steps []Step) ([]Threshold, error) {
-	if t.Metric == "" {
-		if !slices.ContainsFunc(steps, t.Threshold.MayMatch) {
+// error if none of them measures o.
+func (o Override) Apply(thresholds []Threshold, steps []Step) ([]Threshold, error) {
+	if o.Metric == "" {
+		if !slices.ContainsFunc(steps, o.Threshold.MayMatch) {
 			return nil, fmt.Errorf("no step measures it; expected one of %s", strings.Join(measuredIDs(steps), ", "))
 		}
-		return replaceThresholds(thresholds, []Threshold{t.Threshold}, func(old Threshold) ([]Threshold, bool) { return nil, maps.Equal(old.Labels, t.Threshold.Labels) }), nil
+		return replaceThresholds(thresholds, []Threshold{o.Threshold}, func(old Threshold) ([]Threshold, bool) { return nil, maps.Equal(old.Labels, o.Threshold.Labels) }), nil
 	}
-	metric, own := findMetric(t.Metric, steps)
+	metric, own := findMetric(o.Metric, steps)
 	if len(own) == 0 {
 		ids := measuredIDs(steps)
-		if near := Nearest(t.Metric, ids); near != "" {
-			return nil, fmt.Errorf("%s is not measured (did you mean %s?); expected one of %s", t.Metric, near, strings.Join(ids, ", "))
+		if near := Nearest(o.Metric, ids); near != "" {
+			return nil, fmt.Errorf("%s is not measured (did you mean %s?); expected one of %s", o.Metric, near, strings.Join(ids, ", "))
 		}
-		return nil, fmt.Errorf("%s is not measured; expected one of %s", t.Metric, strings.Join(ids, ", "))
+		return nil, fmt.Errorf("%s is not measured; expected one of %s", o.Metric, strings.Join(ids, ", "))
 	}
 	others := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
-		return slices.ContainsFunc(own, func(o Step) bool { return o.Name == s.Name })
+		return slices.ContainsFunc(own, func(other Step) bool { return other.Name == s.Name })
 	})
-	threshold := t.Threshold
-	threshold.Probe, threshold.Metric, threshold.Labels = metric.of.Probe, metric.of.Metric, maps.Clone(metric.of.Labels)
+	threshold := o.Threshold
+	threshold.Probe, threshold.Metric, threshold.Labels = metric.selector.Probe, metric.selector.Metric, maps.Clone(metric.selector.Labels)
 	threshold.Text = threshold.String()
 	added := []Threshold{threshold}
 	if slices.ContainsFunc(others, threshold.MayMatch) { // an earlier metric claims some of the selection
@@ -200,7 +200,7 @@ func findMetric(id string, steps []Step) (found Metric, measuring []Step) {
 	for _, s := range steps {
 		name, _ := strings.CutPrefix(id, strings.ReplaceAll(s.Probe, "-", "_")+"_")
 		if i := slices.IndexFunc(metrics, func(m Metric) bool { return m.ID == id }); i >= 0 {
-			name = metrics[i].of.Metric
+			name = metrics[i].selector.Metric
 		}
 		if m := MetricOf(Subject{Step: s.Name, Probe: s.Probe, Metric: name, Labels: s.Set}); m.ID == id {
 			found, measuring = m, append(measuring, s)
@@ -220,16 +220,16 @@ func measuredIDs(steps []Step) []string {
 	return ids
 }
 
-// perStep returns a copy of l for each of the steps that it matches, restricted to that step.
-func (l Threshold) perStep(steps []Step) []Threshold {
+// perStep returns a copy of t for each of the steps that it matches, restricted to that step.
+func (t Threshold) perStep(steps []Step) []Threshold {
 	var all []Threshold
 	for _, s := range steps {
-		if !l.MayMatch(s) || slices.ContainsFunc(all, func(have Threshold) bool { return have.Labels[stepLabel] == s.Name }) {
+		if !t.MayMatch(s) || slices.ContainsFunc(all, func(have Threshold) bool { return have.Labels[stepLabel] == s.Name }) {
 			continue
 		}
-		one := l
+		one := t
 		one.Labels = map[string]string{}
-		maps.Copy(one.Labels, l.Labels)
+		maps.Copy(one.Labels, t.Labels)
 		one.Labels[stepLabel] = s.Name
 		one.Text = one.String()
 		all = append(all, one)
@@ -249,9 +249,9 @@ func replaceThresholds(thresholds, added []Threshold, overlap func(old Threshold
 			all = append(all, old)
 			continue
 		}
-		for _, l := range added {
-			l.Title, l.Why = old.Title, old.Why
-			all = append(all, l)
+		for _, t := range added {
+			t.Title, t.Why = old.Title, old.Why
+			all = append(all, t)
 		}
 		all, added = append(all, rest...), nil
 	}

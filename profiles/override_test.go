@@ -23,12 +23,12 @@ func applyThreshold(t *testing.T, text string, have []string) ([]string, error) 
 	t.Helper()
 	var thresholds []profiles.Threshold
 	for _, text := range have {
-		l, err := profiles.ParseThreshold(text)
+		th, err := profiles.ParseThreshold(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		l.Level = profiles.LevelWarn
-		thresholds = append(thresholds, l)
+		th.Level = profiles.LevelWarn
+		thresholds = append(thresholds, th)
 	}
 	threshold, err := profiles.ParseOverride(text)
 	if err != nil {
@@ -36,13 +36,13 @@ func applyThreshold(t *testing.T, text string, have []string) ([]string, error) 
 	}
 	thresholds, err = threshold.Apply(thresholds, thresholdSteps)
 	var all []string
-	for _, l := range thresholds {
-		all = append(all, string(l.Level)+" "+l.Text)
+	for _, th := range thresholds {
+		all = append(all, string(th.Level)+" "+th.Text)
 	}
 	return all, err
 }
 
-func TestThresholdApply(t *testing.T) {
+func TestOverrideApply(t *testing.T) {
 	for _, test := range []struct {
 		text       string
 		have, want []string
@@ -70,13 +70,13 @@ func TestThresholdApply(t *testing.T) {
 	}
 }
 
-func TestThresholdErrors(t *testing.T) {
+func TestOverrideErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                           "expected METRIC.STAT<BOUND",
+		"":                           "expected METRIC.STAT<VALUE",
 		"fsync<10ms":                 "fsync needs a statistic",
-		"fsync.p99":                  "the comparison is missing",
-		"fsync.p99<":                 "the bound is missing",
-		"fsync.p99=10ms":             "unknown comparison",
+		"fsync.p99":                  "missing operator",
+		"fsync.p99<":                 "missing value",
+		"fsync.p99=10ms":             "unknown operator",
 		"fsync.avg<10ms":             "did you mean mean?",
 		"fsinc.p99<10ms":             "did you mean fsync?",
 		"write_throughput.p99>1MB/s": "is a single value",

@@ -41,7 +41,7 @@ steps:
     probe: fsync
     set: {size: 1MiB, pattern: sequential}
     duration: 500ms
-  # Small writes past the page cache, until the volume is saturated.
+  # Small direct writes that saturate the volume.
   - name: write-iops
     probe: write-iops
     duration: 500ms
@@ -50,7 +50,7 @@ steps:
   - name: block-write
     probe: block-write
     set: {mode: open}
-    duration: 750ms # without a warm-up, which at a low rate would take all messages
+    duration: 750ms # no warm-up, which would use up all messages at a low rate
   # lastChecksum of an encrypted block, which reads and decrypts the whole block.
   - name: last-checksum
     probe: last-checksum

@@ -17,7 +17,7 @@ workload:
   io-semaphore: 0 # nats-server's current default, 4096
 expected-duration: 65s
 max-duration: 2m
-rounds: 5 # the fewest that a comparison of two runs can test
+rounds: 5 # the minimum for a significance test between two runs
 steps:
   # Small durable writes alongside all other steps, to detect stalls between measurements.
   - name: canary
@@ -29,7 +29,7 @@ steps:
     set: {size: 2300B, concurrency: 1, pattern: append}
     duration: 1.2s
     warmup: 100ms
-  # Small writes past the page cache, until the volume is saturated.
+  # Small direct writes that saturate the volume.
   - name: write-iops
     probe: write-iops
     duration: 700ms
@@ -288,7 +288,7 @@ thresholds:
       With sync_interval: always, a message is committed after an fsync on the leader and
       then on a follower. The threshold is twice etcd's for an fsync of its Raft log (10
       ms at p99).
-  # A healthy volume meets these.
+  # A healthy volume passes these.
   - threshold: raft-propose.ack{mode=open} p99 < 10ms
     level: warn
     rationale: >-
@@ -312,7 +312,7 @@ thresholds:
     level: warn
     rationale: >-
       Slow restarts extend the time in which streams have no spare replica. The threshold
-      is half the 10 s that fails. It corresponds to several hundred reads of 10 ms each,
+      is half of the 10 s for a failure. It corresponds to several hundred reads of 10 ms each,
       as on a hard disk. On such a disk, the Raft groups of a real server recovered in 11
       to 12 s when this step took 9.5 s.
   - threshold: fsync.fdatasync{step=fsync} p99 < 10ms
@@ -370,7 +370,7 @@ thresholds:
     rationale: >-
       After a crash, streams have no spare replica for minutes. A server whose state file
       is outdated reads every block before it is ready. The threshold is a third of the
-      15 minutes that fail.
+      15 minutes for a failure.
   - threshold: block-write{step=block-write-alone} rate > 1x
     when: sync=always
     level: warn

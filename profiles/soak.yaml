@@ -9,7 +9,7 @@ description: >-
 extends: quick
 expected-duration: null
 max-duration: 1h
-soak: true # one round of the steps per minute until the budget ends
+soak: true # one round of the steps per minute until max-duration
 rounds: 60
 remove:
   steps:

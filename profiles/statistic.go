@@ -69,12 +69,13 @@ func parseStat(text string) (s Stat, reason, hint string) {
 	// Shifting the text and not the number keeps p99.9 the nearest to 0.999.
 	q, err := strconv.ParseFloat(percent+"e-2", 64)
 	if err != nil || q <= 0 || q >= 1 {
-		return Stat{}, fmt.Sprintf("quantile %q is not inside 0 to 100", text),
-			"use min or max for the ends, or a quantile such as p99.9"
+		return Stat{}, fmt.Sprintf("percentile %q must be above 0 and below 100", text),
+			"use min, max or a percentile such as p99.9"
 	}
 	return Stat{Name: StatQuantile, Quantile: q}, "", ""
 }
 
+// statHint suggests what to write instead of an unknown statistic.
 func statHint(text string) string {
 	if meant, ok := statSynonyms[strings.ToLower(text)]; ok {
 		return "did you mean " + meant + "?"
@@ -82,7 +83,7 @@ func statHint(text string) string {
 	if near := Nearest(text, statWords); near != "" {
 		return "did you mean " + near + "?"
 	}
-	return "known are " + strings.Join(namedStats, ", ") + " and quantiles such as p50 or p99.9"
+	return "expected " + strings.Join(namedStats, ", ") + " or a percentile such as p99.9"
 }
 
 // isDecimal reports whether text is digits with an optional fraction.

@@ -60,5 +60,5 @@ func didYouMean(word string, known []string) string {
 	if near := Nearest(word, known); near != "" {
 		return "did you mean " + near + "?"
 	}
-	return "known are " + strings.Join(known, ", ")
+	return "expected one of " + strings.Join(known, ", ")
 }

@@ -16,40 +16,41 @@ import (
 // stepLabel is the label that matches a step's name.
 const stepLabel = "step"
 
-// String returns the canonical text, which ParseThreshold accepts. It omits Level, Why and Title.
-func (l Threshold) String() string {
-	return fmt.Sprintf("%s %s %s", l.selection(), l.Op, formatBound(l.Bound, l.Unit))
+// String returns the canonical text, which ParseThreshold accepts. It omits the level,
+// rationale and title.
+func (t Threshold) String() string {
+	return fmt.Sprintf("%s %s %s", t.selection(), t.Op, formatBound(t.Bound, t.Unit))
 }
 
 // selection returns the text before the operator.
-func (l Threshold) selection() string {
+func (t Threshold) selection() string {
 	var b strings.Builder
-	b.WriteString(l.Probe)
-	if l.Metric != "" {
-		b.WriteString("." + l.Metric)
+	b.WriteString(t.Probe)
+	if t.Metric != "" {
+		b.WriteString("." + t.Metric)
 	}
-	if len(l.Labels) > 0 {
-		pairs := make([]string, 0, len(l.Labels))
-		for _, name := range slices.Sorted(maps.Keys(l.Labels)) {
-			pairs = append(pairs, name+"="+l.Labels[name])
+	if len(t.Labels) > 0 {
+		pairs := make([]string, 0, len(t.Labels))
+		for _, name := range slices.Sorted(maps.Keys(t.Labels)) {
+			pairs = append(pairs, name+"="+t.Labels[name])
 		}
 		b.WriteString("{" + strings.Join(pairs, ",") + "}")
 	}
-	fmt.Fprintf(&b, " %s", l.Stat)
+	fmt.Fprintf(&b, " %s", t.Stat)
 	return b.String()
 }
 
 // Passes reports whether x, in base units, satisfies the threshold.
-func (l Threshold) Passes(x float64) bool {
-	switch l.Op {
+func (t Threshold) Passes(x float64) bool {
+	switch t.Op {
 	case Less:
-		return x < l.Bound
+		return x < t.Bound
 	case LessEqual:
-		return x <= l.Bound
+		return x <= t.Bound
 	case Greater:
-		return x > l.Bound
+		return x > t.Bound
 	}
-	return x >= l.Bound
+	return x >= t.Bound
 }
 
 // Subject identifies a measurement that thresholds can apply to.
@@ -58,13 +59,13 @@ type Subject struct {
 	Labels              map[string]string
 }
 
-// Matches reports whether the probe, the metric and all labels of l match s. Label values are
+// Matches reports whether the probe, the metric and all labels of t match s. Label values are
 // path.Match patterns, and the label "step" matches the step's name.
-func (l Threshold) Matches(s Subject) bool {
-	if s.Probe != l.Probe || s.Metric != l.Metric {
+func (t Threshold) Matches(s Subject) bool {
+	if s.Probe != t.Probe || s.Metric != t.Metric {
 		return false
 	}
-	for name, pattern := range l.Labels {
+	for name, pattern := range t.Labels {
 		value, ok := s.Labels[name]
 		if name == stepLabel {
 			value, ok = s.Step, true
@@ -78,11 +79,11 @@ func (l Threshold) Matches(s Subject) bool {
 
 // MayMatch reports whether a variant of s could produce a matching measurement. It ignores labels
 // that s does not set, since the probe may add them.
-func (l Threshold) MayMatch(s Step) bool {
-	if s.Probe != l.Probe {
+func (t Threshold) MayMatch(s Step) bool {
+	if s.Probe != t.Probe {
 		return false
 	}
-	for name, pattern := range l.Labels {
+	for name, pattern := range t.Labels {
 		text, fixed := s.Set[name]
 		if name == stepLabel {
 			text, fixed = s.Name, true
@@ -105,14 +106,15 @@ func matchValue(pattern, value string) bool {
 
 // CheckUnit returns an error if the bound is not comparable with a metric in the given unit.
 // A bound without a unit is a count, a ratio or a rate.
-func (l Threshold) CheckUnit(metric measure.Unit) error {
-	want := l.Stat.Unit(metric)
-	if _, _, modeled := (Workload{}).demandOf(l); l.Unit == want || l.Unit == demandUnit && modeled || l.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
+func (t Threshold) CheckUnit(metric measure.Unit) error {
+	want := t.Stat.Unit(metric)
+	if _, _, modeled := (Workload{}).demandOf(t); t.Unit == want || t.Unit == demandUnit && modeled || t.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
 		return nil
 	}
-	return fmt.Errorf("expected a bound with a unit, such as %s", unitExample(want))
+	return fmt.Errorf("expected a value with a unit, such as %s", unitExample(want))
 }
 
+// unitExample returns a sample value in unit u, for error messages.
 func unitExample(u measure.Unit) string {
 	switch u {
 	case measure.Seconds:
@@ -130,7 +132,7 @@ func unitExample(u measure.Unit) string {
 
 // UnmarshalJSON rejects a threshold whose text and fields differ, so that a result file cannot
 // show one threshold and apply another.
-func (l *Threshold) UnmarshalJSON(data []byte) error {
+func (t *Threshold) UnmarshalJSON(data []byte) error {
 	if bytes.Equal(data, []byte("null")) {
 		return nil
 	}
@@ -140,7 +142,7 @@ func (l *Threshold) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("threshold: %w", err)
 	}
 	if reflect.ValueOf(v).IsZero() {
-		*l = Threshold{}
+		*t = Threshold{}
 		return nil
 	}
 	parsed, err := ParseThreshold(v.Text)
@@ -153,9 +155,9 @@ func (l *Threshold) UnmarshalJSON(data []byte) error {
 		v.Labels = nil
 	}
 	if !reflect.DeepEqual(Threshold(v), parsed) {
-		return fmt.Errorf("limit %q: its parts say something else than its text; the document was changed", v.Text)
+		return fmt.Errorf("threshold %q: fields do not match the text; the result file was modified", v.Text)
 	}
-	*l = parsed
+	*t = parsed
 	return nil
 }
 
@@ -169,6 +171,6 @@ type thresholdYAML struct {
 }
 
 // MarshalYAML implements yaml.Marshaler.
-func (l Threshold) MarshalYAML() (any, error) {
-	return thresholdYAML{Threshold: l.String(), When: l.When, Title: l.Title, Level: l.Level, Why: l.Why}, nil
+func (t Threshold) MarshalYAML() (any, error) {
+	return thresholdYAML{Threshold: t.String(), When: t.When, Title: t.Title, Level: t.Level, Why: t.Why}, nil
 }

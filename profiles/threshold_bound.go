@@ -74,18 +74,19 @@ func parseBound(number, unit string) (float64, measure.Unit, *boundError) {
 func scaledBound(number string, unit measure.Unit, exponent int, times float64) (float64, measure.Unit, *boundError) {
 	v, err := strconv.ParseFloat(number+"e"+strconv.Itoa(exponent), 64)
 	if v *= times; err != nil || v > maxBound {
-		return 0, "", &boundError{"the bound is too large", "write a smaller number"}
+		return 0, "", &boundError{"value is too large", "use a smaller number"}
 	}
 	return v, unit, nil
 }
 
+// bytesBound parses a size such as 64MiB into bytes, and returns it with the given unit.
 func bytesBound(text string, unit measure.Unit) (float64, measure.Unit, *boundError) {
 	var s measure.Size
 	if err := s.UnmarshalText([]byte(text)); err != nil {
-		return 0, "", &boundError{err.Error(), "write a size such as 64MiB"}
+		return 0, "", &boundError{err.Error(), "expected a size such as 64MiB"}
 	}
 	if s > maxExactBytes {
-		return 0, "", &boundError{"the bound is too large", "write at most 8192TiB"}
+		return 0, "", &boundError{"value is too large", "the maximum is 8192TiB"}
 	}
 	return float64(s), unit, nil
 }
@@ -94,9 +95,10 @@ func isSizeUnit(name string) bool {
 	return slices.ContainsFunc(sizeUnits, func(unit string) bool { return strings.EqualFold(name, unit) })
 }
 
+// unitHint suggests what to write instead of an unknown unit.
 func unitHint(unit string) string {
 	if _, per, ok := strings.Cut(unit, "/"); ok && per != "s" {
-		return "rates are per second: write /s, as in 1000/s or 50MB/s"
+		return "rates are per second, as in 1000/s or 50MB/s"
 	}
 	// Any two single letters are one edit apart.
 	if len(unit) > 1 {
@@ -104,7 +106,7 @@ func unitHint(unit string) string {
 			return "did you mean " + near + "?"
 		}
 	}
-	return "known are ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) and none"
+	return "expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) or no unit"
 }
 
 // formatBound is the exact inverse of parseBound.

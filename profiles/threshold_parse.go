@@ -36,7 +36,7 @@ func (e *ThresholdError) Error() string {
 }
 
 // thresholdExample is the hint when there is no more specific one.
-const thresholdExample = "write a limit such as block-write.store{mode=open} p99 < 10ms"
+const thresholdExample = "expected a threshold such as block-write.store{mode=open} p99 < 10ms"
 
 // ParseThreshold parses:
 //
@@ -65,9 +65,10 @@ type thresholdParser struct {
 	threshold Threshold
 }
 
+// parse calls parts in order and returns the first error.
 func (p *thresholdParser) parse(parts ...func() *ThresholdError) *ThresholdError {
 	if at := invalidUTF8(p.text); at >= 0 {
-		return p.errorAt(at, "not text in UTF-8", thresholdExample)
+		return p.errorAt(at, "invalid UTF-8", thresholdExample)
 	}
 	for _, part := range parts {
 		if err := part(); err != nil {
@@ -87,32 +88,35 @@ func invalidUTF8(text string) int {
 	return -1
 }
 
+// errorAt returns a syntax error at the given byte offset.
 func (p *thresholdParser) errorAt(at int, reason, hint string) *ThresholdError {
 	return &ThresholdError{Text: p.text, Offset: at, Reason: reason, Hint: hint}
 }
 
+// probe parses the probe name.
 func (p *thresholdParser) probe() *ThresholdError {
 	p.skipSpace()
 	if p.threshold.Probe = p.name("-"); p.threshold.Probe == "" {
-		return p.errorAt(p.pos, "the name of a probe is missing", thresholdExample)
+		return p.errorAt(p.pos, "missing probe name", thresholdExample)
 	}
 	if !p.endsName(".{") {
-		return p.errorAt(p.pos, fmt.Sprintf("%q in the name of a probe", p.peek()),
-			"names of probes are lower case with dashes, such as block-write")
+		return p.errorAt(p.pos, fmt.Sprintf("%q in probe name", p.peek()),
+			"probe names are lower case with dashes, such as block-write")
 	}
 	return nil
 }
 
+// metric parses the optional dot and metric name.
 func (p *thresholdParser) metric() *ThresholdError {
 	if !p.accept('.') {
 		return nil
 	}
 	if p.threshold.Metric = p.name("_"); p.threshold.Metric == "" {
-		return p.errorAt(p.pos, "the name of a metric is missing after the dot", "leave the dot out for the probe's first metric")
+		return p.errorAt(p.pos, "missing metric name after the dot", "omit the dot for the probe's first metric")
 	}
 	if !p.endsName("{") {
-		return p.errorAt(p.pos, fmt.Sprintf("%q in the name of a metric", p.peek()),
-			"names of metrics are lower case with underscores, such as store_outside_sync")
+		return p.errorAt(p.pos, fmt.Sprintf("%q in metric name", p.peek()),
+			"metric names are lower case with underscores, such as store_outside_sync")
 	}
 	return nil
 }
@@ -123,6 +127,7 @@ func (p *thresholdParser) endsName(follow string) bool {
 	return r == utf8.RuneError || isSpace(r) || strings.ContainsRune(follow, r)
 }
 
+// labels parses the optional list of labels in braces.
 func (p *thresholdParser) labels() *ThresholdError {
 	p.skipSpace()
 	if !p.accept('{') {
@@ -137,20 +142,21 @@ func (p *thresholdParser) labels() *ThresholdError {
 			return nil
 		}
 		if !p.accept(',') {
-			return p.errorAt(p.pos, "the labels do not end", "close them with }")
+			return p.errorAt(p.pos, "unterminated labels", "close them with }")
 		}
 	}
 }
 
+// label parses one name=value pair.
 func (p *thresholdParser) label() *ThresholdError {
 	p.skipSpace()
 	at := p.pos
 	name := p.name("-_")
 	if name == "" {
-		return p.errorAt(at, "the name of a label is missing", "write labels as {mode=open,step=block-write}")
+		return p.errorAt(at, "missing label name", "write labels as {mode=open,step=block-write}")
 	}
 	if _, twice := p.threshold.Labels[name]; twice {
-		return p.errorAt(at, fmt.Sprintf("label %q appears twice", name), "keep one")
+		return p.errorAt(at, fmt.Sprintf("duplicate label %q", name), "keep one")
 	}
 	p.skipSpace()
 	if !p.accept('=') {
@@ -169,11 +175,11 @@ func (p *thresholdParser) labelValue(name string) *ThresholdError {
 	case value == "":
 		return p.errorAt(at, fmt.Sprintf("label %q has no value", name), "write "+name+"=value, or "+name+"=* for any")
 	case strings.ContainsAny(value, `"'`):
-		return p.errorAt(at, "quotes around a value", "write the value without them")
+		return p.errorAt(at, "quoted label value", "remove the quotes")
 	case strings.ContainsFunc(value, unicode.IsControl):
-		return p.errorAt(at, "a control character in a value", "write the value on one line")
+		return p.errorAt(at, "control character in label value", "write the value on one line")
 	case badPattern != nil:
-		return p.errorAt(at, "the pattern does not end", "close the [ or write \\[")
+		return p.errorAt(at, "unterminated pattern", "close the [ or write \\[")
 	}
 	p.threshold.Labels[name] = value
 	return nil
@@ -188,12 +194,13 @@ var opSynonyms = map[string]Op{
 	"<<": Less, ">>": Greater,
 }
 
+// stat parses the statistic, such as max or p99.
 func (p *thresholdParser) stat() *ThresholdError {
 	p.skipSpace()
 	at := p.pos
 	text := p.readUntil(opCharacters + " \t\r\n")
 	if text == "" {
-		return p.errorAt(at, "the statistic is missing", "write min, mean, max, rate, value or a quantile such as p99")
+		return p.errorAt(at, "missing statistic", "expected min, mean, max, rate, value or a percentile such as p99")
 	}
 	s, reason, hint := parseStat(text)
 	if reason != "" {
@@ -203,6 +210,7 @@ func (p *thresholdParser) stat() *ThresholdError {
 	return nil
 }
 
+// op parses the comparison operator.
 func (p *thresholdParser) op() *ThresholdError {
 	p.skipSpace()
 	at := p.pos
@@ -214,13 +222,13 @@ func (p *thresholdParser) op() *ThresholdError {
 		p.threshold.Op = op
 		return p.checkDirection(at)
 	case "":
-		return p.errorAt(at, "the comparison is missing", "write <, <=, > or >=")
+		return p.errorAt(at, "missing operator", "expected <, <=, > or >=")
 	default:
-		hint := "known are <, <=, > and >="
+		hint := "expected <, <=, > or >="
 		if suggestion, ok := opSynonyms[string(op)]; ok {
 			hint = "did you mean " + string(suggestion) + "?"
 		}
-		return p.errorAt(at, fmt.Sprintf("unknown comparison %q", string(op)), hint)
+		return p.errorAt(at, fmt.Sprintf("unknown operator %q", string(op)), hint)
 	}
 }
 
@@ -229,9 +237,9 @@ func (p *thresholdParser) checkDirection(at int) *ThresholdError {
 	switch upward := p.threshold.Op.HigherIsBetter(); {
 	case p.threshold.Stat.Name == StatValue:
 	case p.threshold.Stat.Name == StatRate && !upward:
-		return p.errorAt(at, "a low rate is no good sign", "write > for the operations a second that are needed")
+		return p.errorAt(at, "a rate threshold must be a minimum", "use > or >=")
 	case p.threshold.Stat.Name != StatRate && upward:
-		return p.errorAt(at, "a long time is no good sign", "write < for the longest time that is allowed")
+		return p.errorAt(at, "a latency threshold must be a maximum", "use < or <=")
 	}
 	return nil
 }
@@ -240,11 +248,12 @@ func (p *thresholdParser) checkDirection(at int) *ThresholdError {
 func (p *thresholdParser) end() *ThresholdError {
 	p.skipSpace()
 	if p.pos < len(p.text) {
-		return p.errorAt(p.pos, "text after the statistic", "a figure has no bound; write one such as fsync.fdatasync p99")
+		return p.errorAt(p.pos, "unexpected text after the statistic", "expected a key metric such as fsync.fdatasync p99")
 	}
 	return nil
 }
 
+// bound parses the number and unit that end the threshold.
 func (p *thresholdParser) bound() *ThresholdError {
 	p.skipSpace()
 	at := p.pos
@@ -257,7 +266,7 @@ func (p *thresholdParser) bound() *ThresholdError {
 	unit := p.readUntil(" \t\r\n")
 	p.skipSpace()
 	if p.pos < len(p.text) {
-		return p.errorAt(p.pos, "text after the bound", "write one limit at a time")
+		return p.errorAt(p.pos, "unexpected text after the value", "use one threshold per entry")
 	}
 	value, base, invalid := parseBound(number, unit)
 	if invalid != nil {
@@ -267,7 +276,7 @@ func (p *thresholdParser) bound() *ThresholdError {
 		return p.errorAt(at, invalid.reason, invalid.hint)
 	}
 	if p.threshold.Stat.Name == StatRate && unit != "" && base != measure.PerSecond && base != demandUnit {
-		return p.errorAt(unitAt, "a rate counts operations", "write operations per second, such as 1000/s")
+		return p.errorAt(unitAt, "invalid unit for a rate", "expected operations per second, such as 1000/s")
 	}
 	p.threshold.Bound, p.threshold.Unit = value, base
 	return nil
@@ -284,16 +293,16 @@ func (p *thresholdParser) number() (string, *ThresholdError) {
 		return number, nil
 	}
 	rest := strings.ToLower(p.text[at:])
-	const hint = "write a number with its unit, such as 10ms, 64MiB, 1000/s or 1%"
+	const hint = "expected a number with a unit, such as 10ms, 64MiB, 1000/s or 1%"
 	switch {
 	case rest == "":
-		return "", p.errorAt(at, "the bound is missing", hint)
+		return "", p.errorAt(at, "missing value", hint)
 	case rest[0] == '-':
-		return "", p.errorAt(at, "the bound is negative", "write 0 or more")
+		return "", p.errorAt(at, "negative value", "must be 0 or more")
 	case strings.HasPrefix(rest, "nan"), strings.HasPrefix(strings.TrimPrefix(rest, "+"), "inf"):
-		return "", p.errorAt(at, "the bound is not a finite number", hint)
+		return "", p.errorAt(at, "value is not finite", hint)
 	default:
-		return "", p.errorAt(at, "the bound does not begin with a number", hint)
+		return "", p.errorAt(at, "invalid number", hint)
 	}
 }
 
@@ -343,6 +352,7 @@ func (p *thresholdParser) peek() rune {
 	return r
 }
 
+// next advances past one character.
 func (p *thresholdParser) next() {
 	_, size := utf8.DecodeRuneInString(p.text[p.pos:])
 	p.pos += size

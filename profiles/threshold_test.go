@@ -18,9 +18,9 @@ func quantile(q float64) profiles.Stat {
 }
 
 // thresholdOf adds the fields that ParseThreshold always sets.
-func thresholdOf(l profiles.Threshold, text string) profiles.Threshold {
-	l.Level, l.Text = profiles.LevelFail, text
-	return l
+func thresholdOf(th profiles.Threshold, text string) profiles.Threshold {
+	th.Level, th.Text = profiles.LevelFail, text
+	return th
 }
 
 func TestParseThreshold(t *testing.T) {
@@ -62,8 +62,8 @@ func TestParseThreshold(t *testing.T) {
 			threshold{Probe: "a", Stat: quantile(.999), Op: "<", Bound: 1, Unit: measure.Seconds}},
 		{"small quantile", "a p0.5 < 1s", "",
 			threshold{Probe: "a", Stat: quantile(.005), Op: "<", Bound: 1, Unit: measure.Seconds}},
-		{"wildcard", "term-vote.election{slots=40*,step=election-?torm} max < 4s", "",
-			threshold{Probe: "term-vote", Metric: "election", Labels: labels{"slots": "40*", "step": "election-?torm"}, Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 4, Unit: measure.Seconds}},
+		{"wildcard", "term-vote.election{io-semaphore=40*,step=election-?torm} max < 4s", "",
+			threshold{Probe: "term-vote", Metric: "election", Labels: labels{"io-semaphore": "40*", "step": "election-?torm"}, Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 4, Unit: measure.Seconds}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			canonical := tc.canonical
@@ -91,20 +91,20 @@ func TestParseThresholdErrors(t *testing.T) {
 unknown statistic "pp99" (did you mean p99?)
   block-write pp99 < 10ms
               ^`},
-		{"other word for a statistic", "block-write avg < 10ms", `
+		{"synonym of a statistic", "block-write avg < 10ms", `
 unknown statistic "avg" (did you mean mean?)
   block-write avg < 10ms
               ^`},
 		{"quantile 100", "block-write p100 < 10ms", `
-quantile "p100" is not inside 0 to 100 (use min or max for the ends, or a quantile such as p99.9)
+percentile "p100" must be above 0 and below 100 (use min, max or a percentile such as p99.9)
   block-write p100 < 10ms
               ^`},
 		{"quantile 0", "block-write p0 < 10ms", `
-quantile "p0" is not inside 0 to 100 (use min or max for the ends, or a quantile such as p99.9)
+percentile "p0" must be above 0 and below 100 (use min, max or a percentile such as p99.9)
   block-write p0 < 10ms
               ^`},
 		{"quantile that rounds to 100", "a p99.99999999999999999999 < 1s", `
-quantile "p99.99999999999999999999" is not inside 0 to 100 (use min or max for the ends, or a quantile such as p99.9)
+percentile "p99.99999999999999999999" must be above 0 and below 100 (use min, max or a percentile such as p99.9)
   a p99.99999999999999999999 < 1s
     ^`},
 		{"caret counts characters", "a{k=äöü} p99 < 10mz", `
@@ -116,99 +116,99 @@ unknown unit "MS" (did you mean ms?)
   a p99 < 10MS
             ^`},
 		{"unit of one letter", "a value > 64M", `
-unknown unit "M" (known are ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) and none)
+unknown unit "M" (expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) or no unit)
   a value > 64M
               ^`},
 		{"rate per minute", "a rate > 5/min", `
-unknown unit "/min" (rates are per second: write /s, as in 1000/s or 50MB/s)
+unknown unit "/min" (rates are per second, as in 1000/s or 50MB/s)
   a rate > 5/min
             ^`},
 		{"rate in seconds", "a rate > 5ms", `
-a rate counts operations (write operations per second, such as 1000/s)
+invalid unit for a rate (expected operations per second, such as 1000/s)
   a rate > 5ms
             ^`},
-		{"slow is good", "a p99 > 10ms", `
-a long time is no good sign (write < for the longest time that is allowed)
+		{"minimum latency", "a p99 > 10ms", `
+a latency threshold must be a maximum (use < or <=)
   a p99 > 10ms
         ^`},
-		{"few is good", "a rate < 500/s", `
-a low rate is no good sign (write > for the operations a second that are needed)
+		{"maximum rate", "a rate < 500/s", `
+a rate threshold must be a minimum (use > or >=)
   a rate < 500/s
          ^`},
-		{"turned comparison", "a p99 =< 10ms", `
-unknown comparison "=<" (did you mean <=?)
+		{"reversed operator", "a p99 =< 10ms", `
+unknown operator "=<" (did you mean <=?)
   a p99 =< 10ms
         ^`},
 		{"equality", "a p99 == 10ms", `
-unknown comparison "==" (known are <, <=, > and >=)
+unknown operator "==" (expected <, <=, > or >=)
   a p99 == 10ms
         ^`},
-		{"comparison in one character", "a p99 ≤ 10ms", `
-unknown comparison "≤" (did you mean <=?)
+		{"Unicode operator", "a p99 ≤ 10ms", `
+unknown operator "≤" (did you mean <=?)
   a p99 ≤ 10ms
         ^`},
-		{"no comparison", "a p99 10ms", `
-the comparison is missing (write <, <=, > or >=)
+		{"no operator", "a p99 10ms", `
+missing operator (expected <, <=, > or >=)
   a p99 10ms
         ^`},
 		{"no bound", "a p99 <", `
-the bound is missing (write a number with its unit, such as 10ms, 64MiB, 1000/s or 1%)
+missing value (expected a number with a unit, such as 10ms, 64MiB, 1000/s or 1%)
   a p99 <
          ^`},
 		{"negative bound", "a p99 < -10ms", `
-the bound is negative (write 0 or more)
+negative value (must be 0 or more)
   a p99 < -10ms
           ^`},
 		{"not a number", "a p99 < NaN", `
-the bound is not a finite number (write a number with its unit, such as 10ms, 64MiB, 1000/s or 1%)
+value is not finite (expected a number with a unit, such as 10ms, 64MiB, 1000/s or 1%)
   a p99 < NaN
           ^`},
 		{"infinite", "a p99 < +Inf", `
-the bound is not a finite number (write a number with its unit, such as 10ms, 64MiB, 1000/s or 1%)
+value is not finite (expected a number with a unit, such as 10ms, 64MiB, 1000/s or 1%)
   a p99 < +Inf
           ^`},
 		{"two dots", "a p99 < 1.2.3s", `
-the bound does not begin with a number (write a number with its unit, such as 10ms, 64MiB, 1000/s or 1%)
+invalid number (expected a number with a unit, such as 10ms, 64MiB, 1000/s or 1%)
   a p99 < 1.2.3s
           ^`},
 		{"too large", "a p99 < " + strings.Repeat("9", 30) + "s", `
-the bound is too large (write a smaller number)
+value is too large (use a smaller number)
   a p99 < 999999999999999999999999999999s
           ^`},
 		{"size too large", "a value < 9000TiB", `
-the bound is too large (write at most 8192TiB)
+value is too large (the maximum is 8192TiB)
   a value < 9000TiB
             ^`},
-		{"two limits", "a p99 < 10ms, b p99 < 1s", `
-text after the bound (write one limit at a time)
+		{"two thresholds", "a p99 < 10ms, b p99 < 1s", `
+unexpected text after the value (use one threshold per entry)
   a p99 < 10ms, b p99 < 1s
                 ^`},
 		{"empty", "", `
-the name of a probe is missing (write a limit such as block-write.store{mode=open} p99 < 10ms)
+missing probe name (expected a threshold such as block-write.store{mode=open} p99 < 10ms)
   
   ^`},
 		{"upper case", "Block p99 < 1s", `
-the name of a probe is missing (write a limit such as block-write.store{mode=open} p99 < 10ms)
+missing probe name (expected a threshold such as block-write.store{mode=open} p99 < 10ms)
   Block p99 < 1s
   ^`},
 		{"underscore in a probe", "block_write p99 < 1s", `
-'_' in the name of a probe (names of probes are lower case with dashes, such as block-write)
+'_' in probe name (probe names are lower case with dashes, such as block-write)
   block_write p99 < 1s
        ^`},
 		{"dash in a metric", "block-sync.store-between p99 < 1s", `
-'-' in the name of a metric (names of metrics are lower case with underscores, such as store_outside_sync)
+'-' in metric name (metric names are lower case with underscores, such as store_outside_sync)
   block-sync.store-between p99 < 1s
                   ^`},
 		{"no metric", "block-sync. p99 < 1s", `
-the name of a metric is missing after the dot (leave the dot out for the probe's first metric)
+missing metric name after the dot (omit the dot for the probe's first metric)
   block-sync. p99 < 1s
              ^`},
 		{"only a probe", "block-sync", `
-the statistic is missing (write min, mean, max, rate, value or a quantile such as p99)
+missing statistic (expected min, mean, max, rate, value or a percentile such as p99)
   block-sync
             ^`},
 		{"quoted value", `a{mode="open"} p99 < 1s`, `
-quotes around a value (write the value without them)
+quoted label value (remove the quotes)
   a{mode="open"} p99 < 1s
          ^`},
 		{"label without a value", "a{mode=} p99 < 1s", `
@@ -220,35 +220,35 @@ label "mode" needs = and a value (write mode=value)
   a{mode} p99 < 1s
         ^`},
 		{"no labels", "a{} p99 < 1s", `
-the name of a label is missing (write labels as {mode=open,step=block-write})
+missing label name (write labels as {mode=open,step=block-write})
   a{} p99 < 1s
     ^`},
-		{"label twice", "a{b=1, b=2} p99 < 1s", `
-label "b" appears twice (keep one)
+		{"duplicate label", "a{b=1, b=2} p99 < 1s", `
+duplicate label "b" (keep one)
   a{b=1, b=2} p99 < 1s
          ^`},
-		{"labels without an end", "a{b=1 p99 < 1s", `
-the labels do not end (close them with })
+		{"unterminated labels", "a{b=1 p99 < 1s", `
+unterminated labels (close them with })
   a{b=1 p99 < 1s
                 ^`},
-		{"pattern without an end", "a{b=[1} p99 < 1s", `
-the pattern does not end (close the [ or write \[)
+		{"unterminated pattern", "a{b=[1} p99 < 1s", `
+unterminated pattern (close the [ or write \[)
   a{b=[1} p99 < 1s
       ^`},
 		{"line break", "a\np99 < 1w", `
-unknown unit "w" (known are ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) and none)
+unknown unit "w" (expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) or no unit)
   a p99 < 1w
            ^`},
 		{"not UTF-8", "a p\xff99 < 1s", `
-not text in UTF-8 (write a limit such as block-write.store{mode=open} p99 < 10ms)
+invalid UTF-8 (expected a threshold such as block-write.store{mode=open} p99 < 10ms)
   a p�99 < 1s
      ^`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got, err := profiles.ParseThreshold(tc.text)
-			var fault *profiles.ThresholdError
-			if !errors.As(err, &fault) {
-				t.Fatalf("%q gives %v, %v; want a *LimitError", tc.text, got, err)
+			var parseErr *profiles.ThresholdError
+			if !errors.As(err, &parseErr) {
+				t.Fatalf("ParseThreshold(%q) = %v, %v, want a *ThresholdError", tc.text, got, err)
 			}
 			if diff := cmp.Diff(tc.want, "\n"+err.Error()); diff != "" {
 				t.Error(diff)
@@ -270,10 +270,10 @@ func TestStatText(t *testing.T) {
 		})
 	}
 	for _, text := range []string{"p", "p-1", "p101", "p1e1", "p.5", "p5.", "P99", "quantile", " max"} {
-		t.Run("refuses "+text, func(t *testing.T) {
+		t.Run("rejects "+text, func(t *testing.T) {
 			var s profiles.Stat
 			if err := s.UnmarshalText([]byte(text)); err == nil {
-				t.Errorf("%q was taken for %v", text, s)
+				t.Errorf("%q parsed as %v, want an error", text, s)
 			}
 		})
 	}
@@ -281,29 +281,29 @@ func TestStatText(t *testing.T) {
 
 func mustParse(t *testing.T, text string) profiles.Threshold {
 	t.Helper()
-	l, err := profiles.ParseThreshold(text)
+	th, err := profiles.ParseThreshold(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return th
 }
 
 func TestThresholdMatches(t *testing.T) {
 	m := profiles.Subject{Step: "election-storm", Probe: "term-vote", Metric: "election",
-		Labels: map[string]string{"slots": "4096", "role": "voter"}}
+		Labels: map[string]string{"io-semaphore": "4096", "role": "voter"}}
 	for _, tc := range []struct {
 		name, threshold string
 		want            bool
 	}{
 		{"metric named", "term-vote.election max < 4s", true},
-		{"metric left out", "term-vote max < 4s", false},
+		{"metric omitted", "term-vote max < 4s", false},
 		{"other metric", "term-vote.write max < 4s", false},
 		{"other probe", "block-sync.storm max < 4s", false},
-		{"label", "term-vote.election{slots=4096} max < 4s", true},
-		{"other value", "term-vote.election{slots=6} max < 4s", false},
-		{"one of two labels", "term-vote.election{slots=4096,role=candidate} max < 4s", false},
-		{"label that it has not", "term-vote.election{cipher=*} max < 4s", false},
-		{"wildcard", "term-vote.election{slots=4*} max < 4s", true},
+		{"label", "term-vote.election{io-semaphore=4096} max < 4s", true},
+		{"other value", "term-vote.election{io-semaphore=6} max < 4s", false},
+		{"one of two labels", "term-vote.election{io-semaphore=4096,role=candidate} max < 4s", false},
+		{"absent label", "term-vote.election{cipher=*} max < 4s", false},
+		{"wildcard", "term-vote.election{io-semaphore=4*} max < 4s", true},
 		{"class", "term-vote.election{role=[uv]oter} max < 4s", true},
 		{"step", "term-vote.election{step=election-storm} max < 4s", true},
 		{"wildcard of a step", "term-vote.election{step=election-*} max < 4s", true},
@@ -311,7 +311,7 @@ func TestThresholdMatches(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if got := mustParse(t, tc.threshold).Matches(m); got != tc.want {
-				t.Errorf("%s matches: %v, want %v", tc.threshold, got, tc.want)
+				t.Errorf("%s: Matches() = %v, want %v", tc.threshold, got, tc.want)
 			}
 		})
 	}
@@ -338,7 +338,7 @@ func TestThresholdCheckUnit(t *testing.T) {
 		t.Run(tc.threshold+" of "+string(tc.metric), func(t *testing.T) {
 			err := mustParse(t, tc.threshold).CheckUnit(tc.metric)
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
-				t.Errorf("error is %v, want %q", err, tc.want)
+				t.Errorf("error = %v, want %q", err, tc.want)
 			}
 		})
 	}
@@ -346,15 +346,15 @@ func TestThresholdCheckUnit(t *testing.T) {
 
 func TestThresholdEncoding(t *testing.T) {
 	in := mustParse(t, "block-write.store{mode=open,step=b*} p99.9 <= 12.5ms")
-	in.Level, in.Why = profiles.LevelWarn, "because: it breaks\nand hurts"
+	in.Level, in.Why = profiles.LevelWarn, "because: it breaks\nand stalls"
 	for _, tc := range []struct {
 		name      string
 		marshal   func(any) ([]byte, error)
 		unmarshal func([]byte, any) error
 		want      string
 	}{
-		{"json", json.Marshal, json.Unmarshal, `{"level":"warn","rationale":"because: it breaks\nand hurts","probe":"block-write","metric":"store","labels":{"mode":"open","step":"b*"},"stat":"p99.9","op":"\u003c=","value":0.0125,"unit":"seconds","text":"block-write.store{mode=open,step=b*} p99.9 \u003c= 12.5ms"}`},
-		{"yaml", yaml.Marshal, nil, "threshold: block-write.store{mode=open,step=b*} p99.9 <= 12.5ms\nlevel: warn\nrationale: |-\n    because: it breaks\n    and hurts\n"},
+		{"json", json.Marshal, json.Unmarshal, `{"level":"warn","rationale":"because: it breaks\nand stalls","probe":"block-write","metric":"store","labels":{"mode":"open","step":"b*"},"stat":"p99.9","op":"\u003c=","value":0.0125,"unit":"seconds","text":"block-write.store{mode=open,step=b*} p99.9 \u003c= 12.5ms"}`},
+		{"yaml", yaml.Marshal, nil, "threshold: block-write.store{mode=open,step=b*} p99.9 <= 12.5ms\nlevel: warn\nrationale: |-\n    because: it breaks\n    and stalls\n"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			data, err := tc.marshal(in)
@@ -380,18 +380,18 @@ func TestThresholdEncoding(t *testing.T) {
 
 func TestThresholdUnmarshalJSON(t *testing.T) {
 	for _, tc := range []struct{ name, data, want string }{
-		{"zero limit", `{"level":"","rationale":"","probe":"","stat":"","op":"","value":0,"text":""}`, ""},
+		{"zero threshold", `{"level":"","rationale":"","probe":"","stat":"","op":"","value":0,"text":""}`, ""},
 		{"null", `null`, ""},
-		{"bound was changed", `{"probe":"a","stat":"p99","op":"<","value":9,"unit":"seconds","text":"a p99 < 1s"}`, "the document was changed"},
-		{"text is missing", `{"probe":"a","stat":"p99","op":"<","value":9}`, "name of a probe is missing"},
+		{"bound was changed", `{"probe":"a","stat":"p99","op":"<","value":9,"unit":"seconds","text":"a p99 < 1s"}`, "the result file was modified"},
+		{"text is missing", `{"probe":"a","stat":"p99","op":"<","value":9}`, "missing probe name"},
 		{"unknown statistic", `{"probe":"a","stat":"p9x","text":"a p99 < 1s"}`, "unknown statistic"},
 		{"not an object", `[]`, "threshold:"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			var l profiles.Threshold
-			err := json.Unmarshal([]byte(tc.data), &l)
+			var th profiles.Threshold
+			err := json.Unmarshal([]byte(tc.data), &th)
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
-				t.Errorf("error is %v, want %q", err, tc.want)
+				t.Errorf("error = %v, want %q", err, tc.want)
 			}
 		})
 	}
@@ -405,19 +405,19 @@ func FuzzParseThreshold(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		l, err := profiles.ParseThreshold(text)
+		th, err := profiles.ParseThreshold(text)
 		if err != nil {
-			var fault *profiles.ThresholdError
-			if !errors.As(err, &fault) || fault.Offset < 0 || fault.Offset > len(text) || fault.Error() == "" {
-				t.Fatalf("%q gives the error %#v", text, err)
+			var parseErr *profiles.ThresholdError
+			if !errors.As(err, &parseErr) || parseErr.Offset < 0 || parseErr.Offset > len(text) || parseErr.Error() == "" {
+				t.Fatalf("ParseThreshold(%q): malformed error %#v", text, err)
 			}
 			return
 		}
-		again, err := profiles.ParseThreshold(l.String())
+		again, err := profiles.ParseThreshold(th.String())
 		if err != nil {
-			t.Fatalf("%q prints as %q, which is refused: %v", text, l, err)
+			t.Fatalf("%q prints as %q, which does not parse: %v", text, th, err)
 		}
-		if diff := cmp.Diff(l, again); diff != "" {
+		if diff := cmp.Diff(th, again); diff != "" {
 			t.Fatalf("%q does not read back: %s", text, diff)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 )
 
+// placeholder matches a parameter name in braces, such as {groups}.
 var placeholder = regexp.MustCompile(`\{([a-z][a-z0-9-]*)\}`)
 
 // ExpandTitle expands the parameter names in a title: "{groups} Raft groups" becomes "2,000 Raft groups".
@@ -29,5 +30,5 @@ func Placeholders(title string) (names []string) {
 // title rejects braces that are not placeholders.
 func (v *validator) title(field, title string) {
 	rest := placeholder.ReplaceAllString(title, "")
-	v.require(!strings.ContainsAny(rest, "{}"), field, "has braces without a parameter's name between them: write {groups}, say")
+	v.require(!strings.ContainsAny(rest, "{}"), field, "braces must enclose a parameter name, such as {groups}")
 }

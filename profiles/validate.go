@@ -34,11 +34,11 @@ const (
 	MaxMessageSize measure.Size = 64 << 20
 )
 
-// maxVariants is per step.
+// maxVariants is the most parameter combinations that one step may expand to.
 const maxVariants = 64
 
 // Validate returns a joined *FieldError for each invalid value, and for each threshold that
-// matches no step. It checks neither the probes' own parameters and metrics nor the budget.
+// matches no step. It checks neither the probes' own parameters and metrics nor the total duration.
 func (p *Profile) Validate() error {
 	var errs []error
 	for _, f := range p.fieldErrors() {
@@ -55,8 +55,8 @@ func (p *Profile) MeasuringTime() time.Duration {
 		if !s.When.holds(Workload{}, false) {
 			continue
 		}
-		turns := float64(s.RoundsOf(p)) * float64(s.variantCount())
-		total += turns * (float64(s.Duration) + float64(s.Warmup))
+		rounds := float64(s.RoundsOf(p)) * float64(s.variantCount())
+		total += rounds * (float64(s.Duration) + float64(s.Warmup))
 	}
 	if total >= math.MaxInt64 {
 		return math.MaxInt64
@@ -69,7 +69,7 @@ func (p *Profile) PlannedTime() time.Duration {
 	return time.Duration(cmp.Or(p.Planned, p.MaxDuration))
 }
 
-// validator collects errors.
+// validator collects the invalid fields of a profile.
 type validator struct{ found []*FieldError }
 
 // require records an error unless ok is set, and returns ok.
@@ -80,12 +80,13 @@ func (v *validator) require(ok bool, field, format string, args ...any) bool {
 	return ok
 }
 
+// fieldErrors returns every invalid field of p.
 func (p *Profile) fieldErrors() []*FieldError {
 	var v validator
 	v.name("name", p.Name)
-	v.require(p.Version >= 0, "version", "must be 1 or more, or left out")
-	v.require(p.MaxDuration > 0, "max-duration", "must be over 0, such as 55s")
-	v.require(p.Planned >= 0 && p.Planned <= p.MaxDuration, "expected-duration", "must be at most the budget, %s", p.MaxDuration)
+	v.require(p.Version >= 0, "version", "must be 1 or more, or omitted")
+	v.require(p.MaxDuration > 0, "max-duration", "must be positive, such as 55s")
+	v.require(p.Planned >= 0 && p.Planned <= p.MaxDuration, "expected-duration", "must not exceed max-duration (%s)", p.MaxDuration)
 	v.require(p.Rounds >= 1, "rounds", "must be 1 or more")
 	v.workload(p.Workload)
 	v.require(len(p.Steps) > 0, "steps", "must have at least one step")
@@ -97,23 +98,25 @@ func (p *Profile) fieldErrors() []*FieldError {
 
 var kebab = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
+// name records an error unless name is kebab-case, and reports whether it is.
 func (v *validator) name(field, name string) bool {
 	return v.require(kebab.MatchString(name), field, "must be lower-case words with dashes, such as block-write, not %q", name)
 }
 
+// workload records an error for each invalid field of w.
 func (v *validator) workload(w Workload) {
 	const at = "workload."
-	v.require(w.Rate > 0 && !math.IsInf(w.Rate, 0), at+"messages-per-second", "must be over 0")
+	v.require(w.Rate > 0 && !math.IsInf(w.Rate, 0), at+"messages-per-second", "must be positive")
 	v.require(w.MessageSize > 0 && w.MessageSize <= MaxMessageSize, at+"message-size",
-		"must be over 0 and at most %s, the most that nats-server takes by default", MaxMessageSize)
+		"must be positive and at most %s, the largest that nats-server accepts by default", MaxMessageSize)
 	v.require(w.Streams >= 1, at+"streams", "must be 1 or more")
 	v.require(w.Consumers >= 0, at+"consumers", "must be 0 or more")
 	v.require(w.Replicas >= 0 && w.Replicas <= maxReplicas, at+"replicas", "must be 1 to %d", maxReplicas)
-	v.require(w.Groups >= 0, at+"raft-groups", "must be 1 or more, or left out: then there is one for each stream and consumer, and the meta group")
+	v.require(w.Groups >= 0, at+"raft-groups", "must be 1 or more, or omitted for one per stream and consumer plus the meta group")
 	v.require(w.Publishers >= 0, at+"publishers", "must be 0 or more")
 	v.require(w.Fanout >= 0 && !math.IsInf(w.Fanout, 0), at+"fanout", "must be 0 or more")
 	v.require(w.Keys >= 0, at+"keys", "must be 0 or more")
-	v.require(w.SyncInterval >= 0, at+"sync-interval", "must be over 0, such as 2m")
+	v.require(w.SyncInterval >= 0, at+"sync-interval", "must be positive, such as 2m")
 	v.value(at+"kind", "kind", cmp.Or(w.Kind, KindStream))
 	v.require(w.Stored >= 0, at+"stored", "must be 0 or more")
 	v.value(at+"sync", "sync", w.Sync)
@@ -129,15 +132,15 @@ var parameterChecks = map[string]func(string) string{
 	"sync":         oneOf("default", "always"),
 	"cipher":       oneOf("none", "chacha", "aes"),
 	"compression":  oneOf("none", "s2"),
-	"io-semaphore": semaphoreSize,
-	"concurrency":  atLeastOne,
-	"streams":      atLeastOne,
-	"groups":       atLeastOne,
-	"size":         positiveSize,
-	"message-size": positiveSize,
+	"io-semaphore": checkSemaphore,
+	"concurrency":  checkPositiveInt,
+	"streams":      checkPositiveInt,
+	"groups":       checkPositiveInt,
+	"size":         checkPositiveSize,
+	"message-size": checkPositiveSize,
 }
 
-// value applies parameterChecks.
+// value records an error if value fails the parameter's entry in parameterChecks.
 func (v *validator) value(field, parameter, value string) {
 	if check, known := parameterChecks[parameter]; known {
 		reason := check(value)
@@ -145,6 +148,7 @@ func (v *validator) value(field, parameter, value string) {
 	}
 }
 
+// oneOf returns a check for parameterChecks that accepts only the known values.
 func oneOf(known ...string) func(string) string {
 	return func(value string) string {
 		if slices.Contains(known, value) {
@@ -161,7 +165,8 @@ func oneOf(known ...string) func(string) string {
 // serverVersion matches a nats-server version, which stands for its default semaphore size.
 var serverVersion = regexp.MustCompile(`^v?2\.[0-9]+(\.[0-9]+)?$`)
 
-func semaphoreSize(value string) string {
+// checkSemaphore returns why value is not a valid io-semaphore, or "".
+func checkSemaphore(value string) string {
 	n, err := strconv.Atoi(value)
 	if err == nil && (n == 0 || n >= minSemaphore && n <= maxSemaphore) || serverVersion.MatchString(value) {
 		return ""
@@ -169,40 +174,44 @@ func semaphoreSize(value string) string {
 	return fmt.Sprintf("must be 0 (the server's default), %d to %d, or a server's version such as 2.12.12, not %q", minSemaphore, maxSemaphore, value)
 }
 
-func atLeastOne(value string) string {
+// checkPositiveInt returns why value is not an integer of at least 1, or "".
+func checkPositiveInt(value string) string {
 	if n, err := strconv.Atoi(value); err == nil && n >= 1 {
 		return ""
 	}
-	return fmt.Sprintf("must be a whole number of 1 or more, not %q", value)
+	return fmt.Sprintf("must be a positive integer, not %q", value)
 }
 
-func positiveSize(value string) string {
+// checkPositiveSize returns why value is not a size above 0, or "".
+func checkPositiveSize(value string) string {
 	var s measure.Size
 	if err := s.UnmarshalText([]byte(value)); err != nil {
 		return err.Error()
 	}
 	if s == 0 {
-		return "must be over 0"
+		return "must be positive"
 	}
 	return ""
 }
 
+// steps records an error for each invalid field or duplicate name in steps.
 func (v *validator) steps(steps []Step) {
 	for i, s := range steps {
 		at := fmt.Sprintf("steps[%d]", i)
 		if v.name(at+".name", s.Name) {
 			earlier := slices.IndexFunc(steps[:i], func(o Step) bool { return o.Name == s.Name && o.When.overlaps(s.When) })
-			v.require(earlier < 0, at+".name", "%q is the name of steps[%d] already", s.Name, earlier)
+			v.require(earlier < 0, at+".name", "%q is already the name of steps[%d]", s.Name, earlier)
 		}
 		v.condition(at+".when", s.When)
 		v.name(at+".probe", s.Probe)
-		v.require(s.Duration > 0 || s.Background, at+".duration", "must be over 0, such as 1.5s")
+		v.require(s.Duration > 0 || s.Background, at+".duration", "must be positive, such as 1.5s")
 		v.require(s.Warmup >= 0, at+".warmup", "must be 0 or more")
 		v.require(s.Rounds >= 0, at+".rounds", "must be 0 (the profile's) or more")
 		v.parameters(at+".set", s)
 	}
 }
 
+// parameters checks the names and values in s.Set. at is the path of that field.
 func (v *validator) parameters(at string, s Step) {
 	for _, name := range slices.Sorted(maps.Keys(s.Set)) {
 		field := at + "." + name
@@ -212,17 +221,18 @@ func (v *validator) parameters(at string, s Step) {
 		variants := splitValues(s.Set[name])
 		distinct := map[string]bool{}
 		for _, value := range variants {
-			if v.require(value != "", field, "has an empty value; write one or more, such as 1,4") {
+			if v.require(value != "", field, "has an empty value; use a value or a list, such as 1,4") {
 				v.value(field, name, value)
 			}
 			distinct[value] = true
 		}
-		v.require(len(distinct) == len(variants), field, "has a value twice: %s", s.Set[name])
+		v.require(len(distinct) == len(variants), field, "has a duplicate value: %s", s.Set[name])
 	}
 	n := s.variantCount()
-	v.require(n <= maxVariants, at, "makes %d variants of the step; at most %d are taken", n, maxVariants)
+	v.require(n <= maxVariants, at, "expands to %d variants; the maximum is %d", n, maxVariants)
 }
 
+// splitValues splits a comma-separated parameter value and trims spaces.
 func splitValues(text string) []string {
 	values := strings.Split(text, ",")
 	for i := range values {
@@ -260,42 +270,43 @@ func (s Step) Variants() []map[string]string {
 	return variants
 }
 
+// thresholds records an error for each threshold that is invalid, duplicated or matches no step.
 func (v *validator) thresholds(p *Profile) {
 	texts := make([]string, len(p.Thresholds))
-	for i, l := range p.Thresholds {
+	for i, t := range p.Thresholds {
 		at := fmt.Sprintf("thresholds[%d]", i)
-		v.require(l.Level == LevelFail || l.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(l.Level))
-		v.title(at+".title", l.Title)
-		v.condition(at+".when", l.When)
-		if !v.require(l.Probe != "", at+".threshold", "is missing; "+thresholdExample) {
+		v.require(t.Level == LevelFail || t.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(t.Level))
+		v.title(at+".title", t.Title)
+		v.condition(at+".when", t.When)
+		if !v.require(t.Probe != "", at+".threshold", "is missing; "+thresholdExample) {
 			continue
 		}
-		texts[i] = l.String()
+		texts[i] = t.String()
 		for earlier, o := range p.Thresholds[:i] {
-			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(l.When), at+".threshold", "%q is thresholds[%d] already", texts[i], earlier) {
+			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(t.When), at+".threshold", "%q duplicates thresholds[%d]", texts[i], earlier) {
 				break
 			}
 		}
-		reason := l.checkMatchesStep(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(l.When) }))
+		reason := t.checkMatchesStep(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(t.When) }))
 		v.require(reason == "", at+".threshold", "%s", reason)
 	}
 }
 
-// checkMatchesStep returns why l matches none of the steps, or "".
-func (l Threshold) checkMatchesStep(steps []Step) string {
+// checkMatchesStep returns why t matches none of the steps, or "".
+func (t Threshold) checkMatchesStep(steps []Step) string {
 	var probes, names []string
 	for _, s := range steps {
 		probes = append(probes, s.Probe)
-		if s.Probe != l.Probe {
+		if s.Probe != t.Probe {
 			continue
 		}
 		names = append(names, s.Name)
-		if l.MayMatch(s) {
+		if t.MayMatch(s) {
 			return ""
 		}
 	}
 	if len(names) == 0 {
-		return fmt.Sprintf("no step runs the probe %q (%s)", l.Probe, didYouMean(l.Probe, probes))
+		return fmt.Sprintf("no step runs the probe %q (%s)", t.Probe, didYouMean(t.Probe, probes))
 	}
-	return fmt.Sprintf("%q is about none of the steps %s: its labels are not theirs", l.String(), strings.Join(names, ", "))
+	return fmt.Sprintf("%q matches none of the steps %s; check its labels", t.String(), strings.Join(names, ", "))
 }

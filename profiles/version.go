@@ -29,6 +29,7 @@ func (p Profile) ID() string {
 	return id
 }
 
+// versioned returns name/version, or only the name if the profile is unversioned.
 func (p Profile) versioned() string {
 	if p.Version == 0 {
 		return p.Name
@@ -43,8 +44,8 @@ func (p Profile) contentHash() string {
 	for _, s := range p.Steps {
 		parts = append(parts, canonical(s))
 	}
-	for _, l := range p.Thresholds {
-		parts = append(parts, string(l.Level)+" "+l.String()+string(l.When))
+	for _, t := range p.Thresholds {
+		parts = append(parts, string(t.Level)+" "+t.String()+string(t.When))
 	}
 	slices.Sort(parts)
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))
@@ -63,7 +64,7 @@ func canonical(value any) string {
 // identify sets Hash, and Changed if the content differs from the published version.
 func (p *Profile) identify() {
 	p.Hash = p.contentHash()
-	if known, is := published[p.versioned()]; is {
+	if known, ok := published[p.versioned()]; ok {
 		p.Changed = known != p.Hash
 	}
 }

@@ -11,13 +11,13 @@ import (
 func TestPublishedVersions(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
 		name := p.Name
-		switch known, is := published[p.versioned()]; {
+		switch known, ok := published[p.versioned()]; {
 		case p.Version == 0:
-			t.Errorf("profiles/%s.yaml: it has no version", name)
-		case !is:
+			t.Errorf("profiles/%s.yaml has no version", name)
+		case !ok:
 			t.Errorf("profiles/%s.yaml: version %d is not published: add %q: %q to published in profiles/version.go", name, p.Version, p.versioned(), p.Hash)
 		case known != p.Hash:
-			t.Errorf("profiles/%s.yaml no longer asks what %s required: set its version to %d, and add \"%s/%[3]d\": %[5]q to published in profiles/version.go. (Only of a version that no release had may the hash be changed.)",
+			t.Errorf("profiles/%s.yaml differs from the published %s: set its version to %d, and add \"%s/%[3]d\": %[5]q to published in profiles/version.go. Change a hash only if its version was never released.",
 				name, p.versioned(), p.Version+1, name, p.Hash)
 		}
 	}
@@ -26,13 +26,13 @@ func TestPublishedVersions(t *testing.T) {
 // Load accepts the ID that a report prints.
 func TestLoadVersion(t *testing.T) {
 	if p, err := Load("raft/1"); err != nil || p.ID() != "raft/1" {
-		t.Errorf("%v, %v", p, err)
+		t.Errorf("Load(raft/1) = %v, %v, want ID raft/1", p, err)
 	}
-	if _, err := Load("raft/999"); err == nil || !strings.Contains(err.Error(), "this storebench has raft/1") {
-		t.Errorf("another version: %v", err)
+	if _, err := Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/1") {
+		t.Errorf("Load(raft/999) = %v, want an error that names raft/1", err)
 	}
 	if _, err := Load("raft/mine.yaml"); err == nil || !strings.Contains(err.Error(), "neither built in nor a file") {
-		t.Errorf("a file: %v", err)
+		t.Errorf("Load(raft/mine.yaml) = %v, want a not-found error", err)
 	}
 }
 
@@ -41,7 +41,7 @@ func TestHash(t *testing.T) {
 	const written = `
 name: mine
 version: 3
-description: As it was.
+description: Original.
 workload: {messages-per-second: 10, message-size: 1KiB, streams: 1, consumers: 0, sync: default, cipher: none, compression: none, io-semaphore: 0}
 max-duration: 1m
 rounds: 2
@@ -49,26 +49,26 @@ steps:
   - {name: one, probe: fsync, set: {size: 1KiB, concurrency: 4}, duration: 1s}
   - {name: two, probe: block-write, duration: 1s}
 thresholds:
-  - {threshold: fsync p99 < 10ms, level: fail, title: A flush, rationale: it hurts}
-  - {threshold: block-write p99 < 10ms, level: warn, rationale: it hurts}
+  - {threshold: fsync p99 < 10ms, level: fail, title: An fsync, rationale: too slow}
+  - {threshold: block-write p99 < 10ms, level: warn, rationale: too slow}
 `
-	before := parsed(t, written)
+	before := mustParseProfile(t, written)
 	for _, tc := range []struct {
 		name, old, new string
 		same           bool
 	}{
 		{"a comment", "max-duration: 1m", "max-duration: 1m # enough", true},
-		{"the description", "As it was.", "Otherwise.", true},
+		{"the description", "Original.", "Changed.", true},
 		{"the name and the version", "name: mine\nversion: 3", "name: other", true},
-		{"a title", "title: A flush", "title: A write", true},
-		{"a reason", "rationale: it hurts", "rationale: it stops", true},
+		{"a title", "title: An fsync", "title: A write", true},
+		{"a rationale", "rationale: too slow", "rationale: it stalls", true},
 		{"the order of keys", "size: 1KiB, concurrency: 4", "concurrency: 4, size: 1KiB", true},
-		{"the form of a limit", "fsync p99 < 10ms", "fsync   p99 < 0.01s", true},
+		{"threshold formatting", "fsync p99 < 10ms", "fsync   p99 < 0.01s", true},
 		{"the workload", "streams: 1", "streams: 2", false},
 		{"a parameter", "concurrency: 4", "concurrency: 5", false},
 		{"the rounds", "rounds: 2", "rounds: 3", false},
 		{"a step's duration", "concurrency: 4}, duration: 1s", "concurrency: 4}, duration: 2s", false},
-		{"a bound", "fsync p99 < 10ms", "fsync p99 < 11ms", false},
+		{"a threshold value", "fsync p99 < 10ms", "fsync p99 < 11ms", false},
 		{"a condition", "level: warn", "level: warn, when: sync=always", false},
 		{"a level", "level: warn", "level: fail", false},
 	} {
@@ -77,14 +77,14 @@ thresholds:
 			if after == written {
 				t.Fatalf("%q is not in the profile", tc.old)
 			}
-			if got := parsed(t, after).Hash == before.Hash; got != tc.same {
-				t.Errorf("the same hash: %v, want %v", got, tc.same)
+			if got := mustParseProfile(t, after).Hash == before.Hash; got != tc.same {
+				t.Errorf("hash unchanged = %v, want %v", got, tc.same)
 			}
 		})
 	}
 }
 
-func parsed(t *testing.T, text string) *Profile {
+func mustParseProfile(t *testing.T, text string) *Profile {
 	t.Helper()
 	p, err := Parse("test.yaml", []byte(text))
 	if err != nil {
@@ -100,11 +100,11 @@ func TestCopiedProfile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct{ old, new, want string }{
-		"as it was":             {"", "", "raft/1"},
-		"only described anew":   {"description: >-", "description: >-\n  Ours.", "raft/1"},
-		"with another workload": {"streams: 4", "streams: 5", "raft/1 with changes"},
-		"with a name":           {"name: raft\nversion: 1", "name: ours", "ours"},
-		"with a version":        {"name: raft", "name: ours", "ours/1"},
+		"unchanged":             {"", "", "raft/1"},
+		"new description":       {"description: >-", "description: >-\n  Ours.", "raft/1"},
+		"new workload":          {"streams: 4", "streams: 5", "raft/1 with changes"},
+		"new name, unversioned": {"name: raft\nversion: 1", "name: ours", "ours"},
+		"new name, versioned":   {"name: raft", "name: ours", "ours/1"},
 	} {
 		path := filepath.Join(t.TempDir(), "mine.yaml")
 		if err := os.WriteFile(path, []byte(strings.Replace(string(text), tc.old, tc.new, 1)), 0o600); err != nil {
@@ -115,7 +115,7 @@ func TestCopiedProfile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := p.ID(); got != tc.want {
-			t.Errorf("%s: %s, want %s", name, got, tc.want)
+			t.Errorf("%s: ID() = %s, want %s", name, got, tc.want)
 		}
 	}
 }

@@ -120,7 +120,7 @@ func TestReadRejects(t *testing.T) {
 		{"a newer schema of another shape", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "its schema is 9 (written by storebench 3.0)"},
 		{"an older schema of another shape", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "its schema is 1 (written by storebench 0.1.0-dev), this program reads 2: run the check again, or use storebench 0.1.0-dev for it"},
 		{"a field of another type", change(`"steps": [`, `"steps": 7, "other": [`), "steps, byte"},
-		{"a modified threshold", change(`"value": 0.01`, `"value": 10`), "its parts say something else than its text"},
+		{"a modified threshold", change(`"value": 0.01`, `"value": 10`), "fields do not match the text"},
 		{"a distribution that was changed", change(`"count": 1000`, `"count": 1001`), "read distribution"},
 	}
 	for _, tt := range tests {
