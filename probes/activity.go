@@ -21,6 +21,7 @@ type activity struct {
 	responseTime bool
 }
 
+// latencies returns the response times or the service times of o, as a.responseTime selects.
 func (a activity) latencies(o load.Outcome) *measure.Distribution {
 	if a.responseTime || o.Service == nil {
 		return o.Response

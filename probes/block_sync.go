@@ -20,11 +20,11 @@ import (
 // BlockSync measures how nats-server's periodic sync stalls writers. It dirties blocks and syncs
 // them while messages keep arriving.
 type BlockSync struct {
-	Rate     float64       `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams while the sync runs"`
-	DirtyFor time.Duration `param:"dirty-for" min:"0s" max:"5m" help:"how much is unsynced when the syncs begin: the messages of this time, at most 256 MiB each (the kernel itself writes what is older than 30 s; with sync always nothing is unsynced)"`
-	Syncs    int           `param:"syncs" min:"1" max:"64" help:"streams that are synced in a round, one after the other"`
-	Replicas int           `param:"replicas" min:"1" max:"5" help:"of each stream; with more than one its messages are in a Raft log, too"`
-	Fsyncs   string        `param:"fsyncs" choices:"own,shared" help:"with sync always: own: each message is flushed, so that a sync finds nothing to do; shared: only Raft logs are, as in replicated streams from nats-server 2.15 on, and a sync finds the streams' blocks unsynced"`
+	Rate     float64       `param:"rate" min:"0.1" max:"10000000" help:"total msg/s during the syncs"`
+	DirtyFor time.Duration `param:"dirty-for" min:"0s" max:"5m" help:"unsynced data at the start, as a time at the message rate; at most 256 MiB per stream (the kernel writes back data older than 30 s)"`
+	Syncs    int           `param:"syncs" min:"1" max:"64" help:"streams synced per round, one at a time"`
+	Replicas int           `param:"replicas" min:"1" max:"5" help:"replicas per stream; above 1, messages are also written to a Raft log"`
+	Fsyncs   string        `param:"fsyncs" choices:"own,shared" help:"with sync=always, own: one fsync per message, so no block is dirty; shared: only the Raft log is fsynced, as in replicated streams since nats-server 2.15"`
 	streamParams
 	extraDirty measure.Size // dirty bytes per stream in addition to DirtyFor; set by FullState
 }
@@ -46,13 +46,13 @@ func (p *BlockSync) Info() Info {
 	return Info{
 		Name:    "block-sync",
 		Topic:   "syncs and state files",
-		Summary: "run the periodic sync while messages are stored",
-		Why:     "Every 2 minutes nats-server syncs the blocks that were written to, and holds their locks meanwhile. The next message waits, and with it the stream, its Raft group and the connection that it came from.",
+		Summary: "write stalls during the periodic sync (syncBlocks)",
+		Why:     "Every 2 minutes nats-server fsyncs its dirty blocks while holding their locks. The next message waits, which blocks the stream, its Raft group and the publisher's connection.",
 		Metrics: []Metric{
-			{Name: "stall", Unit: measure.Seconds, Help: "the longest time to store a message during a sync; one value for each sync"},
-			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream", Kind: measure.Marker},
-			{Name: "store_outside_sync", Unit: measure.Seconds, Help: "storing a message while no sync runs, from when it was due"},
-			{Name: "store_during", Unit: measure.Seconds, Help: "storing a message during a sync, from when it was due"},
+			{Name: "stall", Unit: measure.Seconds, Help: "max StoreMsg latency during a sync, one sample per sync"},
+			{Name: "sync", Unit: measure.Seconds, Help: "duration of one stream's sync", Kind: measure.Marker},
+			{Name: "store_outside_sync", Unit: measure.Seconds, Help: "StoreMsg latency between syncs, from the scheduled start"},
+			{Name: "store_during", Unit: measure.Seconds, Help: "StoreMsg latency during a sync, from the scheduled start"},
 		},
 		Footprint:   p.footprint(),
 		Memory:      p.keysMemory(),
@@ -64,6 +64,7 @@ func (p *BlockSync) Info() Info {
 	}
 }
 
+// rateLimitParams returns the parameters that disable the prefill, for Info.RateLimitParams.
 func (p *BlockSync) rateLimitParams() map[string]string {
 	if p.retained() > 0 {
 		return nil // dropping the retained messages would change the workload
@@ -91,6 +92,7 @@ func (p *BlockSync) dirtyBytes() measure.Size {
 	return p.extraDirty + p.dirtyForBytes()
 }
 
+// syncsEachMessage reports whether StoreMsg fsyncs the block, so that none is ever dirty.
 func (p *BlockSync) syncsEachMessage() bool { return p.Sync == "always" && p.Fsyncs != "shared" }
 
 // dirtyForBytes returns the bytes that one stream receives during DirtyFor.
@@ -98,6 +100,7 @@ func (p *BlockSync) dirtyForBytes() measure.Size {
 	return measure.Size(min(maxDirtyBytes, p.Rate/float64(p.Streams)*p.DirtyFor.Seconds()*float64(p.MessageSize)))
 }
 
+// footprint returns the space for the streams and their dirty Raft logs.
 func (p *BlockSync) footprint() Footprint {
 	q := *p
 	q.adjust()
@@ -132,9 +135,9 @@ type stoppablePacer struct {
 }
 
 // Due implements load.Pacer.
-func (u stoppablePacer) Due(n int64) (time.Duration, bool) {
-	at, ok := u.Open.Due(n)
-	return at, ok && int64(at) <= u.end.Load()
+func (p stoppablePacer) Due(n int64) (time.Duration, bool) {
+	at, ok := p.Open.Due(n)
+	return at, ok && int64(at) <= p.end.Load()
 }
 
 // Run implements Probe.
@@ -188,6 +191,7 @@ func fillLog(path string, message []byte, bytes int64) error {
 	return errors.Join(err, w.Flush(), f.Close())
 }
 
+// newRound prepares a round on s, with one syncWindow per stream.
 func (p *BlockSync) newRound(s *streams, env *Env) *syncRound {
 	r := &syncRound{probe: p, streams: s, clock: load.NewClock(), windows: make([]*syncWindow, p.Streams)}
 	r.end.Store(math.MaxInt64)
@@ -230,6 +234,7 @@ type syncRound struct {
 	err   error
 }
 
+// run stores messages in all streams while it syncs them one at a time.
 func (r *syncRound) run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	sampler, start := env.StartSampler(), time.Now()
 	origin := r.clock.Now() + env.Warmup
@@ -309,19 +314,20 @@ func (r *syncRound) startDuringSync(stream int) (finish func()) {
 	}
 }
 
-// measurements must be called after the writers have stopped. A sync may still be running.
+// measurements returns the sync, stall and store latencies. The writers must have stopped, but a
+// sync may still be running.
 func (r *syncRound) measurements(start time.Time, origin time.Duration, stats measure.Context, outcomes []load.Outcome) []measure.Measurement {
 	elapsed := r.clock.Now() - origin
 	stall, syncs := measure.NewRecorder(1, elapsed), measure.NewRecorder(1, elapsed)
 	during, outside := &measure.Distribution{}, &measure.Distribution{}
 	var hung []measure.Stall // writers that were still blocked by a sync at the timeout
-	for i, t := range r.windows {
-		overlapping := t.during.Distribution()
+	for i, w := range r.windows {
+		overlapping := w.during.Distribution()
 		_ = during.Merge(overlapping) // a round's counts cannot overflow
-		_ = outside.Merge(t.outside.Distribution())
+		_ = outside.Merge(w.outside.Distribution())
 		o := outcomes[i]
 		lostTo := outside
-		if t.begin.Load() > 0 {
+		if w.begin.Load() > 0 {
 			lostTo = during
 			maxLatency := 0.0 // the sync ended before the next message was due
 			if overlapping.Count() > 0 {
@@ -330,8 +336,8 @@ func (r *syncRound) measurements(start time.Time, origin time.Duration, stats me
 			switch {
 			case o.Unfinished > 0:
 				hung = append(hung, lastStall(o))
-			case t.end.Load() > 0 || maxLatency >= measure.StallSeconds:
-				at := time.Duration(t.begin.Load()) - origin
+			case w.end.Load() > 0 || maxLatency >= measure.StallSeconds:
+				at := time.Duration(w.begin.Load()) - origin
 				stall.Shard(0).Record(at, time.Duration(maxLatency*float64(time.Second)))
 			default: // the sync was aborted, possibly before its stall: record nothing
 			}
@@ -370,8 +376,8 @@ func lastStall(o load.Outcome) (last measure.Stall) {
 // last one started.
 func (r *syncRound) censorRunningSync(syncTimes *measure.Distribution, origin, elapsed time.Duration, done int64) {
 	started, last := int64(0), int64(0)
-	for _, t := range r.windows {
-		if begin := t.begin.Load(); begin > 0 {
+	for _, w := range r.windows {
+		if begin := w.begin.Load(); begin > 0 {
 			started, last = started+1, max(last, begin)
 		}
 	}

@@ -11,13 +11,13 @@ import (
 
 // BlockWrite measures StoreMsg on real streams.
 type BlockWrite struct {
-	Mode  string  `param:"mode" choices:"open,closed" help:"open: at a fixed rate; closed: as fast as possible"`
-	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams, in open loop"`
-	Burst float64 `param:"burst" min:"1" max:"1000" help:"how many times as many messages come in the first second of every ten, in open loop; 1: no bursts"`
+	Mode  string  `param:"mode" choices:"open,closed" help:"open: fixed rate; closed: as fast as possible"`
+	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"total msg/s (open loop)"`
+	Burst float64 `param:"burst" min:"1" max:"1000" help:"rate multiplier for the first second of every ten (open loop); 1: no bursts"`
 	// The engine derives Fsyncs from the workload.
-	Fsyncs   string `param:"fsyncs" choices:"own,shared" help:"with sync always: own: each message waits for a flush of its own, as in a stream with one replica, and in any before nats-server 2.15; shared: messages that come at once share one in the Raft log, and wait for a follower"`
-	Replicas int    `param:"replicas" min:"1" max:"5" help:"of each stream; with more than one its messages are in a Raft log, too"`
-	Logs     string `param:"logs" choices:"synced,all" help:"which Raft logs are written: flushed: those that messages wait for; all: in the default sync mode too, where they only take their share of the volume, and messages wait in turn also with one replica"`
+	Fsyncs   string `param:"fsyncs" choices:"own,shared" help:"with sync=always, own: one fsync per message, as in R1 streams and before nats-server 2.15; shared: concurrent messages share an fsync of the Raft log and wait for a follower"`
+	Replicas int    `param:"replicas" min:"1" max:"5" help:"replicas per stream; above 1, messages are also written to a Raft log"`
+	Logs     string `param:"logs" choices:"synced,all" help:"Raft logs to write, synced: only those that are fsynced; all: also with sync=default, where R1 messages are then stored in arrival order"`
 	streamParams
 }
 
@@ -28,17 +28,17 @@ var _ = register(func() Probe {
 // Info implements Probe.
 func (p *BlockWrite) Info() Info {
 	metrics := []Metric{
-		{Name: "store", Unit: measure.Seconds, Help: "storing a message, from when it was due (closed loop: from its begin), including the wait for earlier ones"},
-		{Name: "store_service", Unit: measure.Seconds, Help: "storing a message, from its begin (open loop)"},
-		{Name: "store_sched_delay", Unit: measure.Seconds, Help: "how late this machine woke an idle writer; not caused by the volume, and no part of other metrics (open loop)", Kind: measure.Harness},
-		{Name: "entries", Unit: measure.PerSecond, Kind: measure.Unshared, Help: "append entries that the Raft logs flushed a second: as many messages are left when none shares a flush (closed loop, shared flushes)", Absent: !p.countsEntries()},
-		{Name: "remove", Unit: measure.Seconds, Help: "removing a message of a work queue, from when its acknowledgement was due (open loop)"},
+		{Name: "store", Unit: measure.Seconds, Help: "StoreMsg latency including queueing, from the scheduled start (closed loop: from the call)"},
+		{Name: "store_service", Unit: measure.Seconds, Help: "StoreMsg service time, without queueing (open loop)"},
+		{Name: "store_sched_delay", Unit: measure.Seconds, Help: "scheduling delay of the load generator, excluded from other metrics (open loop)", Kind: measure.Harness},
+		{Name: "entries", Unit: measure.PerSecond, Kind: measure.Unshared, Help: "Raft log appends per second, which is the message rate without batching (closed loop, fsyncs=shared)", Absent: !p.countsEntries()},
+		{Name: "remove", Unit: measure.Seconds, Help: "RemoveMsg latency in a work queue, from the scheduled ack (open loop)"},
 	}
 	return Info{
 		Name:        "block-write",
-		Topic:       "storing messages",
-		Summary:     "store messages in file-based streams, at a rate or as fast as possible",
-		Why:         "StoreMsg runs under the locks of the stream and its store: while one write waits, everything on that stream waits, and in a replicated stream the leader's proposals queue up behind it.",
+		Topic:       "message writes",
+		Summary:     "block write latency and message rate (StoreMsg)",
+		Why:         "StoreMsg holds the locks of the stream and its store, so one slow write blocks the whole stream. In a replicated stream, the leader's proposals queue behind it.",
 		Metrics:     metrics,
 		Footprint:   p.footprint(),
 		Memory:      p.keysMemory(),
@@ -64,9 +64,10 @@ func (p *BlockWrite) writesRaftLog() bool {
 	return p.Fsyncs == "shared" || p.Logs == "all" && p.Replicas > 1 && p.Sync != "always"
 }
 
+// countsEntries reports whether a round measures the entries metric.
 func (p *BlockWrite) countsEntries() bool { return p.Mode == "closed" && p.Fsyncs == "shared" }
 
-// footprint assumes that a Raft log is as large as its stream.
+// footprint returns the space for the streams and for Raft logs of the same size.
 func (p *BlockWrite) footprint() Footprint {
 	n := p.streamsFootprint()
 	if p.writesRaftLog() {

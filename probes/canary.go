@@ -17,8 +17,8 @@ import (
 // Canary makes one small durable write at a time. Run alongside another probe, it detects stalls
 // that the probe does not measure: during setup, cleanup and idle periods.
 type Canary struct {
-	Size     measure.Size  `param:"size" min:"1" max:"1048576" help:"bytes of a write"`
-	Interval time.Duration `param:"interval" min:"1ms" max:"10s" help:"from the beginning of a write to the next; after each it rests at least four times as long as the quickest of the last two seconds took"`
+	Size     measure.Size  `param:"size" min:"1" max:"1048576" help:"size of each write"`
+	Interval time.Duration `param:"interval" min:"1ms" max:"10s" help:"time between the starts of two writes; on a slow volume, the pause is four times the recent minimum latency"`
 }
 
 // CanaryBytes is the size of a canary write, the same as in the fsync probe.
@@ -53,10 +53,10 @@ func (p *Canary) Info() Info {
 	return Info{
 		Name:    "canary",
 		Topic:   "device",
-		Summary: "make one small durable write after the other, also while other probes prepare and clean up",
-		Why:     "A volume that stands still for seconds now and then stops the streams and loses the leaders on it, however fast it is in between. A stall between two measurements is seen by nothing else.",
+		Summary: "I/O stalls, detected by small durable writes in the background",
+		Why:     "A volume that stalls for seconds blocks its streams and loses their leaders, however fast it is otherwise. No other probe detects a stall between measurements.",
 		Metrics: []Metric{
-			{Name: "write", Unit: measure.Seconds, Kind: measure.Canary, Help: "a durable write, without the time in which the device completed what others asked for; a long one counts for as many as would have fitted into its time"},
+			{Name: "write", Unit: measure.Seconds, Kind: measure.Canary, Help: "durable write latency, excluding time in which the device completed other requests; samples are weighted by duration"},
 		},
 		Footprint: Footprint{Bytes: int64(p.Size) + 4096, Files: 1},
 	}
@@ -83,7 +83,7 @@ func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
 type CanaryTarget struct {
 	Write     func() (cpuWait time.Duration, err error) // makes a small durable write; cpuWait is run-queue time
 	Completed func() (requests uint64, more bool)       // see measure.Completions
-	Sample    func() (stop func() measure.Context)
+	Sample    func() (stop func() measure.Context)      // samples system statistics until stop is called
 }
 
 // CanaryHandle controls a running canary.
@@ -108,7 +108,7 @@ type CanaryHandle struct {
 }
 
 // Watch starts writing to file, on a volume backed by devices, until Stop is called or a write
-// fails. It reports each round as soon as it ends, so a sick volume shows before the step finishes.
+// fails. It reports each round as soon as it ends, so a stall is visible before the step finishes.
 func (p *Canary) Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle {
 	return p.WatchVolume(newCanaryTarget(devices, func() error {
 		_, _, err := WriteDurably(file, int64(p.Size))
@@ -131,6 +131,7 @@ func (p *Canary) TimeSetup(prepare func() error, devices []string, report func(m
 	return err
 }
 
+// newCanaryTarget returns a target that calls write and reads the counters of the first device.
 func newCanaryTarget(devices []string, write func() error) CanaryTarget {
 	completed := func() (uint64, bool) { return 0, false }
 	if len(devices) > 0 {
@@ -140,9 +141,9 @@ func newCanaryTarget(devices []string, write func() error) CanaryTarget {
 		Write: func() (time.Duration, error) {
 			runtime.LockOSThread() // CPU wait is read per thread
 			defer runtime.UnlockOSThread()
-			prevMin := measure.ThreadCPUWait()
+			before := measure.ThreadCPUWait()
 			err := write()
-			return measure.ThreadCPUWait() - prevMin, err
+			return measure.ThreadCPUWait() - before, err
 		},
 		Completed: completed,
 		Sample:    func() func() measure.Context { return measure.StartContext(devices).Stop },
@@ -190,6 +191,7 @@ func (h *CanaryHandle) NoteProgress() {
 	}
 }
 
+// run is the canary's goroutine. It runs rounds until Stop is called or a write fails.
 func (h *CanaryHandle) run() {
 	defer close(h.done)
 	h.lastProgress = h.sample()
@@ -207,6 +209,7 @@ type deviceSample struct {
 	inFlight         bool
 }
 
+// sample reads the device's counters and stores the reading in h.latest.
 func (h *CanaryHandle) sample() deviceSample {
 	s := deviceSample{at: time.Now(), stepOps: h.stepOps.Load()}
 	s.stalledSince = s.at

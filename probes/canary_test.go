@@ -62,7 +62,7 @@ func TestCanaryWeighsByTime(t *testing.T) {
 		{"15 ms for a fifth of the time", slowPeriods(15 * time.Millisecond), .2, .21},
 		{"60 ms for a fifth of the time", slowPeriods(60 * time.Millisecond), .2, .25},
 		{"always 30 ms", func(time.Duration) time.Duration { return 30 * time.Millisecond }, 1, .21},
-		{"30 ms once a credit is spent", func(at time.Duration) time.Duration { return min(at/time.Second*29+1, 30) * time.Millisecond }, .85, .3},
+		{"30 ms after burst credits run out", func(at time.Duration) time.Duration { return min(at/time.Second*29+1, 30) * time.Millisecond }, .85, .3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			v := &fakeVolume{latency: tt.latency}
@@ -74,7 +74,7 @@ func TestCanaryWeighsByTime(t *testing.T) {
 			d := measure.MergedRounds(v.rounds)
 			slow, busy := float64(d.CountAbove(.01))/float64(d.Count()), float64(v.busy.Load())/float64(duration)
 			if math.Abs(slow-tt.slow) > .02 || busy > tt.busy {
-				t.Errorf("%s: %.2f of %d writes are slow, and took %.2f of the time; want %v and at most %v", tt.name, slow, d.Count(), busy, tt.slow, tt.busy)
+				t.Errorf("%s: slow fraction = %.2f of %d writes, duty cycle = %.2f; want %v and at most %v", tt.name, slow, d.Count(), busy, tt.slow, tt.busy)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestCanaryDutyCycleDuringStep(t *testing.T) {
 		busy := float64(v.busy.Load()) / float64(duration)
 		resume()
 		if err := h.Stop(false); err != nil || busy < .1 || busy > .21 {
-			t.Errorf("it took %.2f of the time, want 0.1 to 0.21; error %v", busy, err)
+			t.Errorf("duty cycle = %.2f, want 0.1 to 0.21; Stop() = %v", busy, err)
 		}
 	})
 }
@@ -116,7 +116,7 @@ func TestCanaryWritesWhenStepStalls(t *testing.T) {
 			t.Fatal(err)
 		}
 		if longest := measure.MergedRounds(v.rounds).Max(); longest < 2.25 || longest > 2.5 {
-			t.Errorf("the longest write took %v s, want all of the stall but its first 0.2 s", longest)
+			t.Errorf("max latency = %v s, want the 2.5 s stall less its first 0.2 s", longest)
 		}
 	})
 }
@@ -124,7 +124,7 @@ func TestCanaryWritesWhenStepStalls(t *testing.T) {
 // A final write that queues behind an aborted step has an unknown latency and must not count as
 // fast. If the device is visibly stalled, the stall is recorded.
 func TestCanaryAfterAbortedStep(t *testing.T) {
-	for name, rounds := range map[string]bool{"the device is not seen": false, "it stands still": true} {
+	for name, hasStats := range map[string]bool{"no device statistics": false, "stalled device": true} {
 		synctest.Test(t, func(t *testing.T) {
 			start, requests := time.Now(), atomic.Uint64{}
 			stuck := func() bool { return time.Since(start) > 500*time.Millisecond }
@@ -140,7 +140,7 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 					return 0, nil
 				},
 				Completed: func() (uint64, bool) {
-					if !rounds {
+					if !hasStats {
 						return 0, false
 					}
 					return 1000 + requests.Load(), stuck()
@@ -152,7 +152,7 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 				t.Fatal(err)
 			}
 			d := measure.MergedRounds(all)
-			if d.Count() < 10 || d.Min() < .002 || rounds != (d.Max() >= 3) {
+			if d.Count() < 10 || d.Min() < .002 || hasStats != (d.Max() >= 3) {
 				t.Errorf("%s: %d writes from %v to %v s", name, d.Count(), d.Min(), d.Max())
 			}
 			time.Sleep(2 * time.Minute) // let the last write return

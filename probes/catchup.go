@@ -16,39 +16,40 @@ import (
 // Catchup lets the server on the volume fall behind and rejoin its group. It measures the time to
 // catch up and the memory that each server needs.
 type Catchup struct {
-	Cause          string        `param:"cause" choices:"lag,wipe,wal" help:"how the server falls behind: lag: it misses half of the stream; wipe: it comes back with an empty store; wal: it misses only what the Raft log still holds"`
-	StreamSize     measure.Size  `param:"stream-size" min:"1048576" help:"what the stream holds when the server comes back"`
-	Scale          string        `param:"scale" choices:"exact,fit" help:"exact: a stream that the machine has no room for is refused; fit: it is made smaller, and the report says so"`
-	Consumers      int           `param:"consumers" min:"0" max:"10000" help:"consumers that read the stream from its start, as fast as they can"`
-	Delivery       string        `param:"delivery" choices:"pull,push" help:"pull: clients ask for messages; push: the server sends them, with flow control"`
-	PullBatch      int           `param:"pull-batch" min:"1" max:"10000" help:"messages that a pull consumer is asked for at once"`
-	AckPolicy      string        `param:"ack-policy" choices:"explicit,all,none" help:"explicit: each message is acknowledged; all: every 100th, and those before it with it; none: no message"`
-	Rate           float64       `param:"rate" min:"0.1" max:"1000000" help:"messages a second that are published all the time"`
-	MessageSize    measure.Size  `param:"message-size" min:"1" max:"8388608" help:"payload of a message"`
-	GoMemLimit     sizeOrOff     `param:"go-memory-limit" min:"16777216" help:"GOMEMLIMIT of the servers: off, or a size"`
-	GOGC           int           `param:"gogc" min:"1" max:"10000" help:"GOGC of the servers: by how many per cent the heap may grow between two garbage collections"`
-	MaxOutstanding measure.Size  `param:"max-outstanding-catchup" min:"65536" help:"max_outstanding_catchup of the servers: what may be on its way to the server that catches up"`
+	Cause          string        `param:"cause" choices:"lag,wipe,wal" help:"why the server is behind, lag: it missed half of the stream; wipe: its store is empty; wal: it missed only entries still in the Raft log"`
+	StreamSize     measure.Size  `param:"stream-size" min:"1048576" help:"stream size when the server rejoins"`
+	Scale          string        `param:"scale" choices:"exact,fit" help:"if the stream does not fit, exact: refuse to run; fit: shrink it and note that in the report"`
+	Consumers      int           `param:"consumers" min:"0" max:"10000" help:"consumers that read the stream from the start at full speed"`
+	Delivery       string        `param:"delivery" choices:"pull,push" help:"consumer type, pull: clients fetch batches; push: the server sends with flow control"`
+	PullBatch      int           `param:"pull-batch" min:"1" max:"10000" help:"messages per pull request"`
+	AckPolicy      string        `param:"ack-policy" choices:"explicit,all,none" help:"explicit: ack every message; all: ack every 100th; none: no acks"`
+	Rate           float64       `param:"rate" min:"0.1" max:"1000000" help:"msg/s published throughout"`
+	MessageSize    measure.Size  `param:"message-size" min:"1" max:"8388608" help:"message payload size"`
+	GoMemLimit     sizeOrOff     `param:"go-memory-limit" min:"16777216" help:"GOMEMLIMIT of the servers, a size or off"`
+	GOGC           int           `param:"gogc" min:"1" max:"10000" help:"GOGC of the servers, in percent"`
+	MaxOutstanding measure.Size  `param:"max-outstanding-catchup" min:"65536" help:"max_outstanding_catchup of the servers (catch-up bytes in flight)"`
 	Cipher         string        `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest"`
 	Compression    string        `param:"compression" choices:"none,s2" help:"compression of full blocks"`
-	Semaphore      int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the servers"`
-	Bandwidth      sizeOrOff     `param:"route-bandwidth" min:"65536" help:"bytes a second that pass between the server that catches up and the others, each way: off, or a size"`
-	Delay          time.Duration `param:"route-delay" max:"1s" help:"how long what these servers send each other is on its way; a ping takes twice that"`
-	Timeout        time.Duration `param:"timeout" min:"1s" max:"1h" help:"how long the catch-up may take until it is given up"`
-	SettleTime     time.Duration `param:"settle-time" max:"1h" help:"how long to wait after the catch-up, without load, to see what memory the servers keep"`
-	FormTimeout    time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"how long the cluster may take to form"`
+	Semaphore      int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
+	Bandwidth      sizeOrOff     `param:"route-bandwidth" min:"65536" help:"bytes/s in each direction on the routes of the rejoining server, a size or off"`
+	Delay          time.Duration `param:"route-delay" max:"1s" help:"one-way delay on the routes of the rejoining server"`
+	Timeout        time.Duration `param:"timeout" min:"1s" max:"1h" help:"catch-up timeout"`
+	SettleTime     time.Duration `param:"settle-time" max:"1h" help:"idle time after the catch-up, before retained memory is measured"`
+	StartupTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
 }
 
 var _ = register(func() Probe {
 	d := defaultRaft()
 	return &Catchup{
 		Cause: "lag", StreamSize: 256 << 20, Scale: "exact", Consumers: 41, Delivery: "pull", PullBatch: 100, AckPolicy: "explicit", Rate: d.Rate, MessageSize: d.MessageSize, GOGC: 100, MaxOutstanding: 64 << 20,
-		Cipher: d.Cipher, Compression: d.Compression, Semaphore: d.Semaphore, Timeout: 2 * time.Minute, FormTimeout: d.FormTimeout,
+		Cipher: d.Cipher, Compression: d.Compression, Semaphore: d.Semaphore, Timeout: 2 * time.Minute, StartupTimeout: d.StartupTimeout,
 	}
 })
 
 // sizeOrOff is a size whose zero value is written as "off".
 type sizeOrOff measure.Size
 
+// off is the text form of a zero sizeOrOff.
 const off = "off"
 
 // MarshalText implements encoding.TextMarshaler.
@@ -66,7 +67,7 @@ func (s *sizeOrOff) UnmarshalText(text []byte) error {
 		return nil
 	}
 	if err := (*measure.Size)(s).UnmarshalText(text); err != nil {
-		return fmt.Errorf("neither off nor a size: %w", err)
+		return fmt.Errorf("expected a size or off: %w", err)
 	}
 	return nil
 }
@@ -75,50 +76,52 @@ func (s *sizeOrOff) UnmarshalText(text []byte) error {
 // 40 MB/s.
 const minFillRate = 5 << 20
 
+// fillTimeout returns the time allowed to publish StreamSize bytes.
 func (p *Catchup) fillTimeout() time.Duration {
 	return requestTimeout + time.Duration(p.StreamSize/minFillRate)*time.Second
 }
 
-// groupParams describes one stream that another server leads, large enough never to discard a
+// clusterParams describes one stream that another server leads, large enough never to discard a
 // message.
-func (p *Catchup) groupParams() raftParams {
-	g := defaultRaft()
-	g.Place, g.Rate, g.FormTimeout = "follower", p.Rate, p.FormTimeout
-	g.MessageSize, g.Streams, g.Cipher, g.Compression, g.Semaphore = p.MessageSize, 1, p.Cipher, p.Compression, p.Semaphore
-	g.Concurrency = maxInFlight
-	g.MaxBytes = p.StreamSize + p.StreamSize/8 + measure.Size(min(p.Rate*float64(p.recordSize())*(p.Timeout+requestTimeout).Seconds(), 1<<40))
-	return g
+func (p *Catchup) clusterParams() raftParams {
+	params := defaultRaft()
+	params.Placement, params.Rate, params.StartupTimeout = "follower", p.Rate, p.StartupTimeout
+	params.MessageSize, params.Streams, params.Cipher, params.Compression, params.Semaphore = p.MessageSize, 1, p.Cipher, p.Compression, p.Semaphore
+	params.Concurrency = maxInFlight
+	params.MaxBytes = p.StreamSize + p.StreamSize/8 + measure.Size(min(p.Rate*float64(p.recordSize())*(p.Timeout+requestTimeout).Seconds(), 1<<40))
+	return params
 }
 
+// recordSize returns the bytes that one message takes in a block.
 func (p *Catchup) recordSize() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
 
 // Info implements Probe.
 func (p *Catchup) Info() Info {
-	return p.groupParams().info(Info{
+	return p.clusterParams().info(Info{
 		Name:    "catchup",
 		Topic:   "catch-up",
-		Summary: "how long a server that fell behind takes to be current again, and what memory that costs each server of the group",
-		Why:     "A server that was away, or comes back on a new volume, reads what it missed from the others while they go on to serve. In one outage that took 77 GB of memory for a stream of 9 GB and 41 consumers. A server that is killed for its memory begins anew, and so does the catch-up.",
+		Summary: "time and memory for a lagging server to catch up",
+		Why:     "A server that was down, or that has a new volume, copies the missed messages from its peers while they serve clients. In one outage, a 9 GB stream with 41 consumers took 77 GB of memory. If a server is OOM-killed, the catch-up starts over.",
 		Metrics: []Metric{
-			{Name: "current", Unit: measure.Seconds, Help: "from the start of the server that fell behind until it holds all that the leader does", TimeoutParam: "timeout"},
-			{Name: "peak", Unit: measure.Bytes, Kind: measure.Memory, Help: "largest resident memory during the catch-up, of each server: behind (it catches up), leader, follower"},
-			{Name: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Parent: "peak", Help: "what that memory was for, by a heap profile taken near the peak"},
-			{Name: "settled", Unit: measure.Bytes, Kind: measure.Memory, Help: "resident memory of each server after the time that settle says, without load since the catch-up"},
-			{Name: "released", Unit: measure.Bytes, Kind: measure.Memory, Help: "the same some seconds after each server was made to collect its garbage"},
-			{Name: "speed", Unit: measure.BytesPerSecond, Help: "what the server had missed, by the time that it took"},
-			{Name: "missed", Unit: measure.Bytes, Help: "what the server had missed when it came back"},
-			{Name: "route_pending", Unit: measure.Bytes, Help: "most that waited on the leader to be sent to the server that catches up (/routez)"},
-			{Name: "leader_read", Unit: measure.Bytes, Help: "what the leader read from its files during the catch-up, for it and for consumers, page cache included"},
-			{Name: "leader_read_device", Unit: measure.Bytes, Help: "what of that came from a device; none where the leader stores in memory"},
-			{Name: "read_amplification", Unit: measure.Count, Help: "leader_read for each byte that the server which caught up has got"},
-			{Name: "missing", Unit: measure.Count, Kind: measure.Integrity, Help: "acknowledged messages that a server does not hold after the catch-up, of the server that lacks the most"},
-			{Name: "ack", Unit: measure.Seconds, Help: "a publish during the catch-up from when it was due until it is acknowledged"},
+			{Name: "current", Unit: measure.Seconds, Help: "time from the restart of the lagging server until it is current", TimeoutParam: "timeout"},
+			{Name: "peak", Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory during the catch-up, per server (behind, leader, follower)"},
+			{Name: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Parent: "peak", Help: "breakdown of peak, from a heap profile taken near it"},
+			{Name: "settled", Unit: measure.Bytes, Kind: measure.Memory, Help: "resident memory per server after settle-time without load"},
+			{Name: "released", Unit: measure.Bytes, Kind: measure.Memory, Help: "resident memory per server a few seconds after a forced garbage collection"},
+			{Name: "speed", Unit: measure.BytesPerSecond, Help: "catch-up throughput"},
+			{Name: "missed", Unit: measure.Bytes, Help: "bytes that the server was behind when it rejoined"},
+			{Name: "route_pending", Unit: measure.Bytes, Help: "max bytes queued on the leader's route to the lagging server (/routez)"},
+			{Name: "leader_read", Unit: measure.Bytes, Help: "bytes that the leader read during the catch-up, including consumer reads and page cache hits"},
+			{Name: "leader_read_device", Unit: measure.Bytes, Help: "the part of leader_read that came from a device; 0 if the leader stores in memory"},
+			{Name: "read_amplification", Unit: measure.Count, Help: "leader_read per byte that the lagging server received"},
+			{Name: "missing", Unit: measure.Count, Kind: measure.Integrity, Help: "acknowledged messages missing after the catch-up, on the worst server"},
+			{Name: "ack", Unit: measure.Seconds, Help: "publish ack latency during the catch-up, from the scheduled start"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
-			{Name: "ack_before", Unit: measure.Seconds, Help: "the same before the catch-up, with two servers"},
-			{Name: "consumed", Unit: measure.PerSecond, Help: "messages that all consumers got during the catch-up"},
-			{Name: "consumed_before", Unit: measure.PerSecond, Help: "the same before it"},
-			{Name: "catchups", Unit: measure.Count, Help: "how often the others gave the server what it missed: 0 where it came with the Raft log alone; more than 1 where it fell behind again meanwhile"},
-			{Name: "errors", Unit: measure.Count, Kind: measure.Event, Help: "lines of the servers' logs that say that the catch-up stalled, was aborted or failed"},
+			{Name: "ack_before", Unit: measure.Seconds, Help: "publish ack latency before the catch-up, with two servers"},
+			{Name: "consumed", Unit: measure.PerSecond, Help: "total delivery rate during the catch-up"},
+			{Name: "consumed_before", Unit: measure.PerSecond, Help: "total delivery rate before the catch-up"},
+			{Name: "catchups", Unit: measure.Count, Help: "catch-ups that the peers served; 0 if the Raft log was enough, above 1 if the server fell behind again"},
+			{Name: "errors", Unit: measure.Count, Kind: measure.Event, Help: "server log lines about a stalled, aborted or failed catch-up"},
 		},
 		Overhead: 2*p.fillTimeout() + p.Timeout + p.SettleTime + consumeTimeout(p.Consumers) + 2*requestTimeout,
 	})
@@ -139,10 +142,10 @@ func (p *Catchup) Run(ctx context.Context, env *Env) (measured []measure.Measure
 			o.Route = link.Route
 		}
 	}
-	return p.groupParams().withRaft(ctx, env, witness, configure, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
+	return p.clusterParams().withRaft(ctx, env, witness, configure, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		c := &catchupRound{Catchup: p, raftGroup: g, link: link, monitor: startMemoryMonitor(ctx, g.cluster, env.FreeMemory, cancel)}
+		c := &catchupRound{Catchup: p, raftCluster: rc, link: link, monitor: startMemoryMonitor(ctx, rc.cluster, env.FreeMemory, cancel)}
 		err := c.run(ctx)
 		c.monitor.stop()
 		return p.sortByMetric(append(c.results, c.monitor.measurements(c.start, c.elapsed, c.stats)...)), err
@@ -159,6 +162,7 @@ func (p *Catchup) sortByMetric(measured []measure.Measurement) []measure.Measure
 	return measured
 }
 
+// configure sets the servers' GC and catch-up options, and enables heap profiling.
 func (p *Catchup) configure(o *natscluster.Options) {
 	limit := off
 	if p.GoMemLimit > 0 {
@@ -177,7 +181,7 @@ const (
 	fitMinStreamSize = 16 << 20
 )
 
-// fit shrinks the stream until the round is within limits.
+// fit shrinks the stream until the round is within limits, and returns a note if it did.
 func (p *Catchup) fit(limits Limits) string {
 	if p.Scale != "fit" {
 		return ""
@@ -189,7 +193,7 @@ func (p *Catchup) fit(limits Limits) string {
 	if p.StreamSize == requested {
 		return ""
 	}
-	return fmt.Sprintf("the stream has %s, not the %s that were asked for, by what this machine's memory, the volume and the budget allow; a larger one takes longer and more memory (storebench bench --predict extrapolates both, scale=exact takes it as it was asked)",
+	return fmt.Sprintf("stream reduced to %s from %s to fit memory, free space and the time limit; a larger one needs more time and memory (extrapolate with storebench bench --predict, or set scale=exact)",
 		p.StreamSize.Human(), requested.Human())
 }
 
@@ -198,6 +202,7 @@ func (p *Catchup) ServerMemory() int64 {
 	return natscluster.Size * (int64(p.StreamSize) + fitServerMemory)
 }
 
+// fits reports whether the estimated space, memory and time of a round are within limits.
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
 	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + p.ServerMemory()

@@ -11,9 +11,9 @@ import (
 
 // measurements returns each server's peak memory during the catch-up, with its time series and
 // breakdown. It returns nil if the catch-up never started.
-func (w *memoryMonitor) measurements(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
+func (mon *memoryMonitor) measurements(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	var all []measure.Measurement
-	for i, s := range w.servers {
+	for i, s := range mon.servers {
 		window := slices.DeleteFunc(slices.Clone(s.samples), func(sample memorySample) bool {
 			return sample.at.Before(start) || sample.at.After(start.Add(elapsed+monitorInterval))
 		})
@@ -28,7 +28,7 @@ func (w *memoryMonitor) measurements(start time.Time, elapsed time.Duration, sta
 		peak := peakOf("peak", memorySample.resident)
 		peak.Labels = map[string]string{"server": serverNames[i]}
 		if len(s.profiles) == 0 {
-			peak.Warnings = append(peak.Warnings, fmt.Sprintf("what this memory is for is not known: the server gave no heap profile (%v)", s.profileErr))
+			peak.Warnings = append(peak.Warnings, fmt.Sprintf("no memory breakdown: the server returned no heap profile (%v)", s.profileErr))
 		}
 		all = append(append(all, peak), s.peakParts(i, peak.Rounds[0])...)
 		if i == witness {
@@ -40,14 +40,15 @@ func (w *memoryMonitor) measurements(start time.Time, elapsed time.Duration, sta
 
 func (sample memorySample) resident() int64 { return sample.memory.Resident }
 
-func maxOf(samples []memorySample, value func(memorySample) int64) (peakOf int64) {
+// maxOf returns the largest value of any sample.
+func maxOf(samples []memorySample, value func(memorySample) int64) (peak int64) {
 	for _, sample := range samples {
-		peakOf = max(peakOf, value(sample))
+		peak = max(peak, value(sample))
 	}
-	return peakOf
+	return peak
 }
 
-// maxSeriesLen keeps the result file small.
+// maxSeriesLen is the most points in a time series, which keeps the result file small.
 const maxSeriesLen = 60
 
 // downsample reduces samples to equal intervals, keeping the maximum of each. An empty interval
@@ -139,17 +140,17 @@ type memoryPart struct {
 }
 
 // gcAdvice applies to memory that a heap profile does not attribute.
-const gcAdvice = "GOMEMLIMIT under the limit of the pod, or a smaller GOGC"
+const gcAdvice = "set GOMEMLIMIT below the pod's memory limit, or lower GOGC"
 
 // nonHeapParts describes resident memory outside the heap profile, keyed by the names that
 // heap.Profile.Resident uses.
 var nonHeapParts = map[string]memoryPart{
-	"since":     {name: "uncollected", description: "In the heap since the last garbage collection, garbage included", advice: gcAdvice},
-	"fragments": {name: "fragments", description: "Gaps between the objects of the heap"},
-	"freed":     {name: "freed", description: "Freed, and not yet given back to the system", advice: gcAdvice},
-	"stacks":    {name: "stacks", description: "Stacks of goroutines"},
-	"runtime":   {name: "runtime", description: "The garbage collector's and the allocator's own"},
-	"rest":      {name: "changed", description: "What changed between two looks, and is known to neither"},
+	"since":     {name: "uncollected", description: "Allocated since the last GC, including garbage", advice: gcAdvice},
+	"fragments": {name: "fragments", description: "Heap fragmentation"},
+	"freed":     {name: "freed", description: "Freed, but not yet returned to the OS", advice: gcAdvice},
+	"stacks":    {name: "stacks", description: "Goroutine stacks"},
+	"runtime":   {name: "runtime", description: "GC and allocator metadata"},
+	"rest":      {name: "changed", description: "Unattributed change between samples"},
 	"outside":   {name: "outside", description: "Not in the heap profile", advice: gcAdvice},
 }
 
@@ -160,14 +161,14 @@ func (s heapSample) parts(resident int64) []memoryPart {
 		all = append(all, memoryPart{f.Name, f.Title, f.Advice, f.Bytes})
 	}
 	if s.profile.Rest > 0 {
-		all = append(all, memoryPart{"unknown", "In the heap profile, and known to no rule", "", s.profile.Rest})
+		all = append(all, memoryPart{"unknown", "Unclassified heap allocations", "", s.profile.Rest})
 	}
 	for _, p := range s.profile.Resident(resident, s.stats)[1:] { // the first entry is the profile itself
 		part := nonHeapParts[p.Name]
 		part.bytes = p.Bytes
 		if p.Name == "rest" {
 			part.bytes -= s.memory.Files
-			all = append(all, memoryPart{"program", "The program itself: its code and constants", "", s.memory.Files})
+			all = append(all, memoryPart{"program", "Binary code and constants", "", s.memory.Files})
 		}
 		all = append(all, part)
 	}

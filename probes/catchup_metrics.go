@@ -15,9 +15,9 @@ func (c *catchupRound) recordResult(missed, received uint64, done bool) {
 	current := singleOpMetric("current", c.start, c.elapsed, c.stats, done)
 	speed := float64(received) / c.elapsed.Seconds()
 	if !done {
-		text := fmt.Sprintf("%s of %s had come when the catch-up ended", measure.Size(received).Human(), measure.Size(missed).Human())
+		text := fmt.Sprintf("received %s of %s before the catch-up was stopped", measure.Size(received).Human(), measure.Size(missed).Human())
 		if left := float64(missed - min(missed, received)); speed > 0 && left > 0 {
-			text += fmt.Sprintf("; at that speed the rest takes %v", time.Duration(left/speed*float64(time.Second)).Round(time.Second))
+			text += fmt.Sprintf("; the rest would take %v at that rate", time.Duration(left/speed*float64(time.Second)).Round(time.Second))
 		}
 		current.Warnings = append(current.Warnings, text)
 	}
@@ -81,7 +81,7 @@ func (c *catchupRound) measureSettled(ctx context.Context) error {
 	for range 2 { // a sync.Pool is emptied by the second GC
 		for _, n := range c.cluster.Nodes() {
 			if err := n.CollectGarbage(ctx); err != nil {
-				return fmt.Errorf("have a server collect its garbage: %w", err)
+				return fmt.Errorf("force garbage collection: %w", err)
 			}
 		}
 	}
@@ -92,6 +92,7 @@ func (c *catchupRound) measureSettled(ctx context.Context) error {
 	return nil
 }
 
+// recordMemory records the current resident memory of each server under metric.
 func (c *catchupRound) recordMemory(metric string) {
 	for i, n := range c.cluster.Nodes() {
 		if bytes := n.Memory().Resident; bytes > 0 {

@@ -38,12 +38,14 @@ type memoryMonitor struct {
 	servers             [natscluster.Size]memoryHistory // owned by the goroutine until done is closed
 }
 
+// memoryHistory is the memory samples and heap profiles of one server.
 type memoryHistory struct {
 	samples    []memorySample
 	profiles   []heapSample
 	profileErr error // why the last failed profile failed
 }
 
+// memorySample is one reading of a server's memory.
 type memorySample struct {
 	at      time.Time
 	memory  natscluster.Memory
@@ -62,21 +64,21 @@ type heapSample struct {
 // profiling are off until their flags are set.
 func startMemoryMonitor(ctx context.Context, cluster *natscluster.Cluster, free func() int64, stop context.CancelCauseFunc) *memoryMonitor {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
+	mon := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
 	if free != nil {
-		w.minFree = max(minFreeBytes, int64(minFreeFraction*float64(free())))
+		mon.minFree = max(minFreeBytes, int64(minFreeFraction*float64(free())))
 	}
 	go func() {
-		defer close(w.done)
+		defer close(mon.done)
 		tick := time.NewTicker(monitorInterval)
 		defer tick.Stop()
 		for ctx.Err() == nil {
-			if err := w.checkFreeMemory(); err != nil {
+			if err := mon.checkFreeMemory(); err != nil {
 				stop(err)
 				return
 			}
-			if w.sampling.Load() {
-				w.sample(ctx)
+			if mon.sampling.Load() {
+				mon.sample(ctx)
 			}
 			select {
 			case <-ctx.Done():
@@ -84,38 +86,39 @@ func startMemoryMonitor(ctx context.Context, cluster *natscluster.Cluster, free 
 			}
 		}
 	}()
-	return w
+	return mon
 }
 
-func (w *memoryMonitor) checkFreeMemory() error {
-	if w.free == nil {
+// checkFreeMemory returns an error if the machine's free memory is below minFree.
+func (mon *memoryMonitor) checkFreeMemory() error {
+	if mon.free == nil {
 		return nil
 	}
-	free := w.free()
-	if free == 0 || free >= w.minFree { // 0 means unknown
+	free := mon.free()
+	if free == 0 || free >= mon.minFree { // 0 means unknown
 		return nil
 	}
 	all := int64(0)
-	for _, n := range w.cluster.Nodes() {
+	for _, n := range mon.cluster.Nodes() {
 		all += n.Memory().Resident
 	}
-	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers have %s; ask for a smaller stream-size or fewer consumers",
+	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers use %s; reduce stream-size or consumers",
 		measure.Size(free).Human(), measure.Size(all).Human())
 }
 
-func (w *memoryMonitor) stop() { w.cancel(); <-w.done }
+func (mon *memoryMonitor) stop() { mon.cancel(); <-mon.done }
 
 // sample records the memory of each server, and profiles those whose memory has changed.
-func (w *memoryMonitor) sample(ctx context.Context) {
+func (mon *memoryMonitor) sample(ctx context.Context) {
 	var all sync.WaitGroup
-	for i, n := range w.cluster.Nodes() {
+	for i, n := range mon.cluster.Nodes() {
 		all.Go(func() {
-			s, now := &w.servers[i], memorySample{at: time.Now(), memory: n.Memory()}
+			s, now := &mon.servers[i], memorySample{at: time.Now(), memory: n.Memory()}
 			if i == witness {
-				now.pending = w.routePending(ctx)
+				now.pending = mon.routePending(ctx)
 			}
 			s.samples = append(s.samples, now)
-			if w.profiling.Load() && s.needsProfile(now.memory.Resident) {
+			if mon.profiling.Load() && s.needsProfile(now.memory.Resident) {
 				s.takeProfile(ctx, n, now)
 			}
 		})
@@ -125,22 +128,24 @@ func (w *memoryMonitor) sample(ctx context.Context) {
 
 // routePending returns the bytes that the leader has queued for the server that catches up, or 0 if
 // it does not answer in time.
-func (w *memoryMonitor) routePending(ctx context.Context) int64 {
+func (mon *memoryMonitor) routePending(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*monitorInterval)
 	defer cancel()
-	bytes, _ := w.cluster.Node(witness).Pending(ctx, w.cluster.Node(target))
+	bytes, _ := mon.cluster.Node(witness).Pending(ctx, mon.cluster.Node(target))
 	return bytes
 }
 
-func (s *memoryHistory) needsProfile(now int64) bool {
+// needsProfile reports whether the resident bytes have changed enough since the last heap profile.
+func (s *memoryHistory) needsProfile(resident int64) bool {
 	last := int64(0)
 	if len(s.profiles) > 0 {
 		last = s.profiles[len(s.profiles)-1].memory.Resident
 	}
-	lo, hi := min(last, now), max(last, now)
-	return now > 0 && hi >= lo+profileStep && float64(hi) >= profileRatio*float64(lo)
+	lo, hi := min(last, resident), max(last, resident)
+	return resident > 0 && hi >= lo+profileStep && float64(hi) >= profileRatio*float64(lo)
 }
 
+// takeProfile appends a heap profile of n to s.profiles, or sets s.profileErr.
 func (s *memoryHistory) takeProfile(ctx context.Context, n *natscluster.Node, now memorySample) {
 	data, err := n.HeapProfile(ctx, false)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 // catchupRound is a running round of Catchup.
 type catchupRound struct {
 	*Catchup
-	*raftGroup
+	*raftCluster
 	link      *natscluster.Link // nil if the routes are not throttled
 	monitor   *memoryMonitor
 	lastAcked atomic.Uint64 // highest acknowledged stream sequence
@@ -76,7 +76,7 @@ func (c *catchupRound) run(ctx context.Context) error {
 
 // fill publishes the given number of bytes as fast as possible.
 func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.fillTimeout(), fmt.Errorf("the stream was not filled within %v: ask for a smaller stream-size", c.fillTimeout()))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.fillTimeout(), fmt.Errorf("timed out after %v; reduce stream-size", c.fillTimeout()))
 	defer cancel()
 	const maxPending = 4096
 	js, err := jetstream.New(c.nc, jetstream.WithPublishAsyncMaxPending(maxPending))
@@ -123,6 +123,7 @@ func (c *catchupRound) awaitAcks(ctx context.Context, acks <-chan jetstream.PubA
 	return err
 }
 
+// recordAck raises lastAcked to sequence. It is safe for concurrent use.
 func (c *catchupRound) recordAck(sequence uint64) {
 	for {
 		last := c.lastAcked.Load()
@@ -149,7 +150,7 @@ func (c *catchupRound) killTarget(ctx context.Context) (kept uint64, err error) 
 		return state.Bytes, nil
 	}
 	if err := c.cluster.Node(target).Wipe(); err != nil {
-		return 0, fmt.Errorf("empty the store of the server that comes back: %w", err)
+		return 0, fmt.Errorf("wipe the store of the lagging server: %w", err)
 	}
 	return 0, nil
 }
@@ -188,6 +189,7 @@ func (c *catchupRound) measureBefore(ctx context.Context, clients *consumerClien
 	return nil
 }
 
+// loadConfig returns the open-loop publish load.
 func (c *catchupRound) loadConfig(warmup, duration time.Duration) load.Config {
 	return load.Config{Workers: c.params.Concurrency, Pacer: c.openLoop(), Warmup: warmup, Duration: duration, Grace: grace, Clock: load.NewTimerClock()}
 }
@@ -202,7 +204,7 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 		Sequence uint64 `json:"seq"`
 	}
 	if err := json.Unmarshal(reply, &ack); err != nil {
-		return fmt.Errorf("read the acknowledgement of a publish: %w", err)
+		return fmt.Errorf("parse publish ack: %w", err)
 	}
 	c.recordAck(ack.Sequence)
 	return nil
@@ -254,7 +256,7 @@ func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClie
 	return err
 }
 
-var errCatchupTimeout = errors.New("the catch-up was given up")
+var errCatchupTimeout = errors.New("catch-up timed out")
 
 // pollInterval is the time between requests for a server's stream state.
 const pollInterval = 50 * time.Millisecond

@@ -15,7 +15,7 @@ func TestCatchupStopsWhenMemoryIsLow(t *testing.T) {
 	e.FreeMemory = func() int64 { return 100 << 20 }
 	_, err := p.Run(t.Context(), e)
 	if err == nil || !strings.Contains(err.Error(), "before the machine ran out of memory: 100 MiB is left") {
-		t.Errorf("%v, want that memory ran out", err)
+		t.Errorf("Run() = %v, want a low-memory error", err)
 	}
 }
 
@@ -28,13 +28,13 @@ func TestCatchupFits(t *testing.T) {
 		change func(*probes.Limits)
 		want   string
 	}{
-		"ample limits":   {"fit", func(*probes.Limits) {}, "1GiB"},
-		"memory unknown": {"fit", func(r *probes.Limits) { r.Memory = 0 }, "1GiB"},
-		"a small volume": {"fit", func(r *probes.Limits) { r.Volume = 1 << 30 }, "smaller"},
-		"little memory":  {"fit", func(r *probes.Limits) { r.Memory = 4 << 30 }, "smaller"},
-		"little time":    {"fit", func(r *probes.Limits) { r.Time = time.Minute }, "smaller"},
-		"exact":          {"exact", func(r *probes.Limits) { r.Volume = 1 << 30 }, "1GiB"},
-		"no space":       {"fit", func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
+		"ample limits":     {"fit", func(*probes.Limits) {}, "1GiB"},
+		"memory unknown":   {"fit", func(r *probes.Limits) { r.Memory = 0 }, "1GiB"},
+		"small volume":     {"fit", func(r *probes.Limits) { r.Volume = 1 << 30 }, "smaller"},
+		"low memory":       {"fit", func(r *probes.Limits) { r.Memory = 4 << 30 }, "smaller"},
+		"short time limit": {"fit", func(r *probes.Limits) { r.Time = time.Minute }, "smaller"},
+		"exact":            {"exact", func(r *probes.Limits) { r.Volume = 1 << 30 }, "1GiB"},
+		"no space":         {"fit", func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
 	}
 	for name, test := range tests {
 		p, limits := newProbe(t, "catchup"), ample
@@ -45,7 +45,7 @@ func TestCatchupFits(t *testing.T) {
 		got, _ := probes.Value(p, "stream-size")
 		smaller := got != "1GiB"
 		if smaller != (note != "") || test.want != got && !(test.want == "smaller" && smaller && got != "16MiB") {
-			t.Errorf("%s: the stream has %s, want %s; note %q", name, got, test.want, note)
+			t.Errorf("%s: stream-size = %s, want %s; note %q", name, got, test.want, note)
 		}
 	}
 }

@@ -55,6 +55,7 @@ func newProbe(t *testing.T, name string) probes.Probe {
 	return p
 }
 
+// set sets a parameter of p, which must succeed.
 func set(t *testing.T, p probes.Probe, name, value string) {
 	t.Helper()
 	if err := probes.Set(p, name, value); err != nil {
@@ -84,12 +85,12 @@ func variants(t *testing.T, name string) map[string]probes.Probe {
 	all := map[string]probes.Probe{"defaults": tiny()}
 	if p, ok := tiny().(*probes.BlockWrite); ok { // the entries metric needs three parameters
 		p.Mode, p.Sync, p.Fsyncs = "closed", "always", "shared"
-		all["shared without pause"] = p
+		all["closed loop with shared fsyncs"] = p
 	}
 	for _, parameter := range probes.Parameters(all["defaults"]) {
 		choices := parameter.Choices
-		if kind, ok := variantValues[parameter.Name]; ok {
-			choices = []string{kind}
+		if value, ok := variantValues[parameter.Name]; ok {
+			choices = []string{value}
 		}
 		for _, choice := range choices {
 			if choice != parameter.Value {
@@ -111,7 +112,7 @@ func TestInfo(t *testing.T) {
 	forEachProbe(t, func(t *testing.T, name string) {
 		info := newProbe(t, name).Info()
 		if info.Name != name || !kebab.MatchString(name) {
-			t.Errorf("name %q, registered as %q: want kebab-case and the same", info.Name, name)
+			t.Errorf("Name = %q, want the registered name %q in kebab-case", info.Name, name)
 		}
 		if info.Topic == "" {
 			t.Error("no topic")
@@ -128,16 +129,16 @@ func TestInfo(t *testing.T) {
 		seen := map[string]bool{}
 		for _, m := range info.Metrics {
 			if !snake.MatchString(m.Name) || seen[m.Name] {
-				t.Errorf("metric %q: want snake_case, once", m.Name)
+				t.Errorf("metric %q: want a unique snake_case name", m.Name)
 			}
 			if m.Help == "" || !slices.Contains(units, m.Unit) {
 				t.Errorf("metric %s: help %q, unit %q", m.Name, m.Help, m.Unit)
 			}
 			if text, ok := probes.Value(newProbe(t, name), m.TimeoutParam); m.TimeoutParam != "" && (!ok || !isDuration(text)) {
-				t.Errorf("metric %s has the timeout parameter %q, which is not a duration of the probe", m.Name, m.TimeoutParam)
+				t.Errorf("metric %s: TimeoutParam %q is not a duration parameter", m.Name, m.TimeoutParam)
 			}
-			if late := strings.HasSuffix(m.Name, "_sched_delay"); late != (m.Kind == measure.Harness) {
-				t.Errorf("metric %s has the kind %q", m.Name, m.Kind)
+			if isDelay := strings.HasSuffix(m.Name, "_sched_delay"); isDelay != (m.Kind == measure.Harness) {
+				t.Errorf("metric %s: unexpected kind %q", m.Name, m.Kind)
 			}
 			if m.Kind != measure.Latency && !slices.Contains(schemaKinds(t), m.Kind) {
 				t.Errorf("metric %s: docs/run.schema.json lacks the kind %q", m.Name, m.Kind)
@@ -178,7 +179,7 @@ func TestFootprint(t *testing.T) {
 			}
 			peers := p.Info().Raft && variant != "placement=all"
 			if fp := info.PeerFootprint; (fp.Bytes > 0) != peers || (fp.Files > 0) != peers {
-				t.Errorf("%s: peer footprint %+v, want one: %v", variant, fp, peers)
+				t.Errorf("%s: peer footprint %+v, want non-zero: %v", variant, fp, peers)
 			}
 		}
 	})
@@ -190,7 +191,7 @@ func TestParameters(t *testing.T) {
 		seen := map[string]bool{}
 		for _, parameter := range probes.Parameters(p) {
 			if !kebab.MatchString(parameter.Name) || seen[parameter.Name] {
-				t.Errorf("parameter %q: want kebab-case, once", parameter.Name)
+				t.Errorf("parameter %q: want a unique kebab-case name", parameter.Name)
 			}
 			seen[parameter.Name] = true
 			if parameter.Help == "" {
@@ -199,12 +200,12 @@ func TestParameters(t *testing.T) {
 			for _, value := range append([]string{parameter.Value}, parameter.Choices...) {
 				set(t, p, parameter.Name, value)
 				if got, ok := probes.Value(p, parameter.Name); !ok || got != value {
-					t.Errorf("%s set to %q reads %q (%v)", parameter.Name, value, got, ok)
+					t.Errorf("%s: set to %q, Value() = %q, %v", parameter.Name, value, got, ok)
 				}
 			}
 		}
 		if len(seen) == 0 {
-			t.Error("it has no parameters")
+			t.Error("no parameters")
 		}
 	})
 }
@@ -224,11 +225,11 @@ func TestInvalidParameters(t *testing.T) {
 				}
 				for _, choice := range parameter.Choices {
 					if !strings.Contains(err.Error(), choice) {
-						t.Errorf("%s=%q: the error does not offer %s: %v", parameter.Name, value, choice, err)
+						t.Errorf("%s=%q: the error does not list %s: %v", parameter.Name, value, choice, err)
 					}
 				}
 				if got, _ := probes.Value(p, parameter.Name); got != parameter.Value {
-					t.Errorf("%s=%q was refused and left %q, it was %q", parameter.Name, value, got, parameter.Value)
+					t.Errorf("%s=%q was rejected, but the value is %q, want %q", parameter.Name, value, got, parameter.Value)
 				}
 			}
 		}
@@ -246,7 +247,7 @@ func TestParameterRanges(t *testing.T) {
 		p := newProbe(t, tt.probe)
 		set(t, p, tt.parameter, tt.min)
 		set(t, p, tt.parameter, tt.max)
-		for value, want := range map[string]string{tt.below: "out of range: at least", tt.above: "out of range: at most"} {
+		for value, want := range map[string]string{tt.below: "out of range: must be at least", tt.above: "out of range: must be at most"} {
 			if err := probes.Set(p, tt.parameter, value); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s=%s: got %v, want %q", tt.parameter, value, err, want)
 			}
@@ -271,13 +272,13 @@ func TestCanonical(t *testing.T) {
 	p := newProbe(t, "fsync")
 	before, _ := probes.Value(p, "size")
 	if got, err := probes.Canonical(p, "size", "8192B"); got != "8KiB" || err != nil {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("Canonical(8192B) = %q, %v, want 8KiB", got, err)
 	}
-	if _, err := probes.Canonical(p, "size", "much"); err == nil {
+	if _, err := probes.Canonical(p, "size", "invalid"); err == nil {
 		t.Error("an invalid size was accepted")
 	}
 	if after, _ := probes.Value(p, "size"); after != before {
-		t.Errorf("size was %s and is %s", before, after)
+		t.Errorf("Canonical changed size from %s to %s", before, after)
 	}
 }
 
@@ -358,7 +359,7 @@ func TestAdjust(t *testing.T) {
 		}
 		probes.Adjust(p)
 		if got, _ := probes.Value(p, tt.parameter); got != tt.want {
-			t.Errorf("%s with %v: %s reads %s, want %s", tt.probe, tt.set, tt.parameter, got, tt.want)
+			t.Errorf("%s with %v: %s = %s, want %s", tt.probe, tt.set, tt.parameter, got, tt.want)
 		}
 	}
 }
@@ -373,7 +374,7 @@ func TestErrorWrapsErrno(t *testing.T) {
 		p := newProbe(t, name)
 		_, err := p.Run(t.Context(), newEnv(t, p, dir, time.Second))
 		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrAborted) {
-			t.Errorf("%s in a file: %v; want ENOTDIR", name, err)
+			t.Errorf("%s with a file as Dir: Run() = %v, want ENOTDIR", name, err)
 		}
 	}
 }
@@ -394,7 +395,7 @@ func TestRun(t *testing.T) {
 			}
 		})
 		for variant, p := range variants(t, name) {
-			if !worthRunning(p.Info(), variant) {
+			if !shouldRun(p.Info(), variant) {
 				continue
 			}
 			t.Run(variant, func(t *testing.T) {
@@ -407,9 +408,9 @@ func TestRun(t *testing.T) {
 	})
 }
 
-// worthRunning reports whether TestRun runs a variant. A Raft group takes seconds to form, and
+// shouldRun reports whether TestRun runs a variant. A Raft group takes seconds to form, and
 // ciphers and compression are handled by code that all probes share.
-func worthRunning(info probes.Info, variant string) bool {
+func shouldRun(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
 		return variant == "defaults" || info.Name == "raft-propose" && slices.Contains([]string{"mode=closed", "placement=follower", "replicas=1"}, variant)
@@ -421,7 +422,8 @@ func worthRunning(info probes.Info, variant string) bool {
 	return true
 }
 
-// timingDependent are the metrics that a short round reports only if the server gets to that operation in time.
+// timingDependent are the metrics that a short round reports only if the operation happens in
+// time.
 var timingDependent = map[string][]string{"raft-stall": {
 	"full_state", "stream_snapshot", "meta_snapshot", "raftz", "pause_sync", "pause_full_state", "pause_stream_snapshot", "pause_meta_snapshot",
 }}
@@ -451,7 +453,7 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 		checkMeasurement(t, info, m)
 	}
 	if len(measured) == 0 {
-		t.Error("it measured nothing")
+		t.Error("no measurements")
 	}
 	return slices.Collect(maps.Keys(seen))
 }
@@ -463,6 +465,7 @@ func checkFootprint(t *testing.T, where string, used, declared probes.Footprint)
 	}
 }
 
+// checkMeasurement checks that m is well-formed and matches its declaration in info.
 func checkMeasurement(t *testing.T, info probes.Info, m measure.Measurement) {
 	t.Helper()
 	at := slices.IndexFunc(info.Metrics, func(d probes.Metric) bool { return d.Name == m.Metric })
@@ -471,7 +474,7 @@ func checkMeasurement(t *testing.T, info probes.Info, m measure.Measurement) {
 		t.Errorf("%s is not declared", m.Metric)
 		return
 	case m.Unit != info.Metrics[at].Unit:
-		t.Errorf("%s is in %s, declared in %s", m.Metric, m.Unit, info.Metrics[at].Unit)
+		t.Errorf("%s: unit = %s, want %s", m.Metric, m.Unit, info.Metrics[at].Unit)
 	case len(m.Rounds) != 1:
 		t.Errorf("%s has %d rounds, want 1", m.Metric, len(m.Rounds))
 		return
@@ -518,7 +521,7 @@ func TestCancel(t *testing.T) {
 				requireCanceled(t, done)
 			})
 		}
-		t.Run("before the start", func(t *testing.T) {
+		t.Run("canceled before start", func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
 			p := variants(t, name)["defaults"]
@@ -527,6 +530,7 @@ func TestCancel(t *testing.T) {
 	})
 }
 
+// runAsync runs a round in the background and delivers its error.
 func runAsync(ctx context.Context, p probes.Probe, e *probes.Env) <-chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -536,38 +540,39 @@ func runAsync(ctx context.Context, p probes.Probe, e *probes.Env) <-chan error {
 	return done
 }
 
+// requireCanceled fails unless done delivers an error before the timeout.
 func requireCanceled(t *testing.T, done <-chan error) {
 	t.Helper()
 	select {
 	case err := <-done:
 		if err == nil {
-			t.Error("a round whose context ended returned no error")
+			t.Error("Run() = nil after cancellation, want an error")
 		}
 	case <-time.After(timeout):
-		t.Fatalf("still running %v after its context ended", timeout)
+		t.Fatalf("still running %v after cancellation", timeout)
 	}
 }
 
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	tick, late := time.NewTicker(10*time.Millisecond), time.NewTimer(timeout)
+	tick, deadline := time.NewTicker(10*time.Millisecond), time.NewTimer(timeout)
 	defer tick.Stop()
-	defer late.Stop()
+	defer deadline.Stop()
 	for !condition() {
 		select {
 		case <-tick.C:
-		case <-late.C:
-			t.Fatalf("no %s after %v", what, timeout)
+		case <-deadline.C:
+			t.Fatalf("waiting for %s: timed out after %v", what, timeout)
 		}
 	}
 }
 
 // hasData reports whether a file under dir is non-empty, which shows that the round has started. A
 // cluster writes files before it forms, so only roundFiles count for one.
-func hasData(dir string, group bool) bool {
+func hasData(dir string, cluster bool) bool {
 	found := false
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || group && !roundFiles.MatchString(filepath.ToSlash(path)) {
+		if err != nil || !entry.Type().IsRegular() || cluster && !roundFiles.MatchString(filepath.ToSlash(path)) {
 			return nil
 		}
 		if info, err := entry.Info(); err == nil && info.Size() > 0 {
@@ -608,13 +613,14 @@ func procFDPath(t *testing.T, dir string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { parent.Close() })
-	through := filepath.Join(fmt.Sprintf("/proc/self/fd/%d", parent.Fd()), filepath.Base(dir))
-	if _, err := os.Stat(through); err != nil {
+	viaFD := filepath.Join(fmt.Sprintf("/proc/self/fd/%d", parent.Fd()), filepath.Base(dir))
+	if _, err := os.Stat(viaFD); err != nil {
 		return dir
 	}
-	return through
+	return viaFD
 }
 
+// memoryDir returns /dev/shm, or "" if it does not exist.
 func memoryDir() string {
 	if info, err := os.Stat("/dev/shm"); err == nil && info.IsDir() {
 		return "/dev/shm"
@@ -623,9 +629,9 @@ func memoryDir() string {
 }
 
 // tempDir is like t.TempDir, but its cleanup tolerates the last writes of an aborted round.
-func tempDir(t *testing.T, in string) string {
+func tempDir(t *testing.T, parent string) string {
 	t.Helper()
-	dir, err := os.MkdirTemp(in, "storebench-probe-")
+	dir, err := os.MkdirTemp(parent, "storebench-probe-")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -664,8 +670,8 @@ func trackUsage(t *testing.T, dir string) func() probes.Footprint {
 	return func() probes.Footprint { stop(); return <-found }
 }
 
-// block is the allocation unit of a file system.
-const block = 4096
+// fsBlockSize is the allocation unit of a file system.
+const fsBlockSize = 4096
 
 // diskUsage returns the space used under dir, in whole blocks.
 func diskUsage(dir string) probes.Footprint {
@@ -675,7 +681,7 @@ func diskUsage(dir string) probes.Footprint {
 			return nil
 		}
 		if info, err := entry.Info(); err == nil {
-			n.Bytes += (info.Size() + block - 1) / block * block
+			n.Bytes += (info.Size() + fsBlockSize - 1) / fsBlockSize * fsBlockSize
 			n.Files++
 		}
 		return nil
@@ -700,7 +706,7 @@ func TestFullStateSize(t *testing.T) {
 				return *m.Rounds[0].Value
 			}
 		}
-		t.Fatal("the size of the state was not measured")
+		t.Fatal("state_size was not measured")
 		return 0
 	}
 	// The round's own messages must not fill another block.
@@ -709,14 +715,14 @@ func TestFullStateSize(t *testing.T) {
 	}
 	minimal := size(shape("1", "0", "0"))
 	if minimal < 50 || minimal > 80 {
-		t.Errorf("one block, no subject: %v bytes", minimal)
+		t.Errorf("one block, no subject: %v bytes, want 50 to 80", minimal)
 	}
 	if one := size(shape("1", "1", "0")); one <= minimal || one > 100 {
-		t.Errorf("one block, one subject: %v bytes, without it %v", one, minimal)
+		t.Errorf("one block, one subject: %v bytes, want over %v and at most 100", one, minimal)
 	}
 	for what, s := range map[string]map[string]string{"blocks": shape("20", "0", "0"), "subjects": shape("1", "20", "0"), "deletes": shape("1", "0", "20")} {
 		if got := size(s); got < minimal+20 {
-			t.Errorf("20 %s: %v bytes, without them %v", what, got, minimal)
+			t.Errorf("20 %s: %v bytes, want at least 20 more than %v", what, got, minimal)
 		}
 	}
 }

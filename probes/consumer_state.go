@@ -15,8 +15,8 @@ import (
 
 // ConsumerState measures consumer state writes while messages are stored.
 type ConsumerState struct {
-	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
-	Parts string  `param:"parts" choices:"both,together" help:"both: states and messages each alone for half of a round, then together; together: only that"`
+	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"total msg/s"`
+	Parts string  `param:"parts" choices:"both,together" help:"both: state writes and messages separately for half of the round, then together; together: only together"`
 	consumerParams
 	streamParams
 }
@@ -34,9 +34,9 @@ const minStateRate = 10
 
 // consumerParams are the parameters of probes that write consumer state.
 type consumerParams struct {
-	Consumers int     `param:"consumers" min:"0" max:"1000000" help:"consumers in all, spread over the streams"`
-	Updates   float64 `param:"updates-per-second" min:"0.01" max:"10" help:"of one consumer's state; nats-server writes at most 10"`
-	Pending   int     `param:"pending" min:"0" max:"5000000" help:"messages of a consumer that were delivered and not acknowledged; each is in its state, with about 10 bytes"`
+	Consumers int     `param:"consumers" min:"0" max:"1000000" help:"total consumers, spread over the streams"`
+	Updates   float64 `param:"updates-per-second" min:"0.01" max:"10" help:"state writes per second per consumer; nats-server makes at most 10"`
+	Pending   int     `param:"pending" min:"0" max:"5000000" help:"unacknowledged messages per consumer, about 10 bytes of state each"`
 }
 
 // defaultConsumers matches the node in the outage that the profiles are based on, with each
@@ -64,14 +64,14 @@ func (p *ConsumerState) Info() Info {
 	return Info{
 		Name:    "consumer-state",
 		Topic:   "consumers",
-		Summary: "write the states of consumers while messages are stored",
-		Why:     "Each busy consumer writes its state up to ten times a second: a temporary file and a rename, with sync_interval always durably and with a directory fsync. With many consumers, or many messages that wait for their acknowledgement, these writes take disk time and I/O slots from the streams.",
+		Summary: "consumer state writes and their effect on block writes (writeState)",
+		Why:     "An active consumer writes its state up to 10 times per second, to a temporary file that it renames. With sync_interval: always, it also fsyncs the file and its directory. These writes compete with the streams for the disk and the I/O semaphore.",
 		Metrics: []Metric{
-			{Name: "write", Unit: measure.Seconds, Kind: measure.Service, Help: "one write of a consumer's state, with messages being stored"},
-			{Name: "write_alone", Unit: measure.Seconds, Help: "the same without messages", Absent: togetherOnly},
-			{Name: "store", Unit: measure.Seconds, Help: "storing a message, from when it was due, while consumers write"},
-			{Name: "store_alone", Unit: measure.Seconds, Help: "the same without consumers", Absent: togetherOnly},
-			{Name: "written", Unit: measure.BytesPerSecond, Help: "what all consumers write, with messages being stored"},
+			{Name: "write", Unit: measure.Seconds, Kind: measure.Service, Help: "consumer state write latency while messages are stored"},
+			{Name: "write_alone", Unit: measure.Seconds, Help: "consumer state write latency with no other load", Absent: togetherOnly},
+			{Name: "store", Unit: measure.Seconds, Help: "StoreMsg latency during state writes, from the scheduled start"},
+			{Name: "store_alone", Unit: measure.Seconds, Help: "StoreMsg latency with no other load", Absent: togetherOnly},
+			{Name: "written", Unit: measure.BytesPerSecond, Help: "total state write throughput while messages are stored"},
 		},
 		Footprint:     n,
 		InvalidReason: p.invalidReason(),
@@ -89,6 +89,7 @@ func (p *ConsumerState) Info() Info {
 // file.
 func (p consumerParams) consumerFiles() int64 { return 8 * int64(p.Consumers) }
 
+// consumerBytes returns an upper bound on the disk space of all consumers.
 func (p consumerParams) consumerBytes() int64 {
 	const perPending = 3 * 10 // three varints
 	return int64(p.Consumers) * (8*4096 + 2*perPending*int64(p.Pending))

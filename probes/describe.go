@@ -12,30 +12,30 @@ import (
 var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"groups", "1 Raft group", "%s Raft groups", ""},
 	{"role", "", "each a %s", ""},
-	{"rate", "1 message/s", "%s messages/s", ""},
-	{"burst", "", "%s times as many for one second in ten", "1"},
-	{"size", "", "writes of %s", ""},
-	{"message-size", "", "messages of %s", ""},
+	{"rate", "1 msg/s", "%s msg/s", ""},
+	{"burst", "", "%s× bursts for 1 s every 10 s", "1"},
+	{"size", "", "%s writes", ""},
+	{"message-size", "", "%s messages", ""},
 	{"streams", "1 stream", "%s streams", ""},
 	{"replicas", "1 replica", "%s replicas", "3"},
-	{"fsyncs", "", "%s flushes", "own"},
+	{"fsyncs", "", "%s fsyncs", "own"},
 	{"work-queue", "work queues of 1 message", "work queues of %s messages", "0"},
 	{"keys", "KV buckets of 1 key", "KV buckets of %s keys", "0"},
-	{"history", "", "%s values of each", "1"},
-	{"ttl", "", "a TTL of %s", "0s"},
-	{"purge-every", "all of them purges", "a purge every %s messages", "0"},
+	{"history", "", "history %s", "1"},
+	{"ttl", "", "TTL %s", "0s"},
+	{"purge-every", "a purge after every message", "a purge every %s messages", "0"},
 	{"blocks", "1 block each", "%s blocks each", ""},
-	{"block-size", "", "blocks of %s", ""},
+	{"block-size", "", "%s blocks", ""},
 	{"subjects", "1 subject each", "%s subjects each", ""},
 	{"deletes", "1 interior delete each", "%s interior deletes each", "0"},
 	{"stored", "", "%s each", ""},
-	{"stream-size", "", "a stream of %s", ""},
+	{"stream-size", "", "%s stream", ""},
 	{"consumers", "1 consumer", "%s consumers", "0"},
 	{"pending", "1 message pending each", "%s messages pending each", "100"},
 	{"delivery", "", "%s consumers", "pull"},
-	{"pull-batch", "", "%s messages a pull", "100"},
-	{"ack-policy", "", "acknowledgements %s", "explicit"},
-	{"updates-per-second", "1 state/s each", "%s states/s each", ""},
+	{"pull-batch", "", "pull batch %s", "100"},
+	{"ack-policy", "", "ack policy %s", "explicit"},
+	{"updates-per-second", "1 state write/s each", "%s state writes/s each", ""},
 	{"state", "", "state %s", ""},
 	{"cache", "", "page cache %s", ""},
 	{"concurrency", "1 writer", "%s writers", ""},
@@ -44,9 +44,9 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"sync", "", "sync %s", "default"},
 	{"cipher", "", "cipher %s", "none"},
 	{"compression", "", "compression %s", "none"},
-	{"io-semaphore", "", "%s I/O slots", "4096"},
-	{"route-bandwidth", "", "routes of %s a second", off},
-	{"route-delay", "", "routes with a delay of %s", "0s"},
+	{"io-semaphore", "", "I/O semaphore %s", "4096"},
+	{"route-bandwidth", "", "route bandwidth %s/s", off},
+	{"route-delay", "", "route delay %s", "0s"},
 }
 
 // DescribeLoad returns a description of the load that p generates with its current parameters.
@@ -85,6 +85,7 @@ func LoopOf(p Probe) measure.Loop {
 	return closed
 }
 
+// describeParams joins the loadPhrases of the given parameters, as in "1,000 msg/s, 4 streams".
 func describeParams(parameters map[string]string) string {
 	var words []string
 	for _, phrase := range loadPhrases {
@@ -98,7 +99,7 @@ func describeParams(parameters map[string]string) string {
 		case (phrase.parameter == "rate" || phrase.parameter == "concurrency") && mode == "alone": // no writers
 		case phrase.parameter == "block-size" && parameters["scope"] == "server": // the server chooses it
 		case phrase.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // readers, not writers
-			words = append(words, measure.FormatParameter(value)+" at once")
+			words = append(words, "concurrency "+measure.FormatParameter(value))
 		case value == "1" && phrase.singular != "":
 			words = append(words, phrase.singular)
 		default:

@@ -12,23 +12,23 @@ func TestDescribeParams(t *testing.T) {
 		parameters map[string]string
 		want       string
 	}{
-		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "io-semaphore": "4096", "storm-timeout": "4s"}, "2,000 Raft groups, each a voter, 4,096 I/O slots"},
+		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "io-semaphore": "4096", "storm-timeout": "4s"}, "2,000 Raft groups, each a voter, I/O semaphore 4,096"},
 		{"write", map[string]string{"mode": "write", "groups": "2000", "role": "voter", "io-semaphore": "4096"}, ""},
-		{"open loop", map[string]string{"mode": "open", "rate": "1000", "message-size": "1KiB", "streams": "1", "concurrency": "4", "sync": "default", "cipher": "none"}, "1,000 messages/s, messages of 1 KiB, 1 stream, 4 writers"},
+		{"open loop", map[string]string{"mode": "open", "rate": "1000", "message-size": "1KiB", "streams": "1", "concurrency": "4", "sync": "default", "cipher": "none"}, "1,000 msg/s, 1 KiB messages, 1 stream, 4 writers"},
 		{"closed loop", map[string]string{"mode": "closed", "rate": "1000", "sync": "always", "cipher": "aes"}, "as fast as possible, sync always, cipher aes"},
-		{"disk", map[string]string{"size": "2300B", "concurrency": "1"}, "writes of 2,300 B, 1 writer"},
-		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "io-semaphore": "16"}, "blocks of 2 MiB, 64 at once, 16 I/O slots"},
-		{"alone", map[string]string{"mode": "alone", "rate": "1000", "streams": "4", "blocks": "1", "concurrency": "4", "message-size": "1KiB"}, "messages of 1 KiB, 4 streams, 1 block each"},
-		{"a server's blocks", map[string]string{"scope": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
-		{"stores have no consumers", map[string]string{"scope": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, blocks of 4 MiB"},
-		{"a bucket", map[string]string{"keys": "20000", "history": "8", "ttl": "1h0m0s", "purge-every": "100", "work-queue": "0"}, "KV buckets of 20,000 keys, 8 values of each, a TTL of 1h0m0s, a purge every 100 messages"},
-		{"bursts", map[string]string{"mode": "open", "rate": "1000", "burst": "10", "keys": "0", "history": "1"}, "1,000 messages/s, 10 times as many for one second in ten"},
-		{"a value that is no number", map[string]string{"size": "large", "rate": "0.5"}, "0.5 messages/s, writes of large"},
+		{"disk", map[string]string{"size": "2300B", "concurrency": "1"}, "2,300 B writes, 1 writer"},
+		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "io-semaphore": "16"}, "2 MiB blocks, concurrency 64, I/O semaphore 16"},
+		{"alone", map[string]string{"mode": "alone", "rate": "1000", "streams": "4", "blocks": "1", "concurrency": "4", "message-size": "1KiB"}, "1 KiB messages, 4 streams, 1 block each"},
+		{"server chooses the block size", map[string]string{"scope": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
+		{"stores have no consumers", map[string]string{"scope": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, 4 MiB blocks"},
+		{"KV bucket", map[string]string{"keys": "20000", "history": "8", "ttl": "1h0m0s", "purge-every": "100", "work-queue": "0"}, "KV buckets of 20,000 keys, history 8, TTL 1h0m0s, a purge every 100 messages"},
+		{"bursts", map[string]string{"mode": "open", "rate": "1000", "burst": "10", "keys": "0", "history": "1"}, "1,000 msg/s, 10× bursts for 1 s every 10 s"},
+		{"non-numeric value", map[string]string{"size": "large", "rate": "0.5"}, "0.5 msg/s, large writes"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := describeParams(tt.parameters); got != tt.want {
-				t.Errorf("%q, want %q", got, tt.want)
+				t.Errorf("describeParams() = %q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -53,7 +53,7 @@ func TestLoopOf(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := LoopOf(p); got != tt.want {
-			t.Errorf("%s %v: %q, want %q", tt.probe, tt.set, got, tt.want)
+			t.Errorf("LoopOf(%s %v) = %q, want %q", tt.probe, tt.set, got, tt.want)
 		}
 	}
 }

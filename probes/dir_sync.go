@@ -17,7 +17,7 @@ import (
 // of how nats-server writes a vote, a snapshot or a key (writeAtomically in filestore.go). Compared
 // with Fsync, it shows whether the volume makes names as durable as contents.
 type DirSync struct {
-	Concurrency int `param:"concurrency" min:"1" max:"1024" help:"writers, each with a directory of its own"`
+	Concurrency int `param:"concurrency" min:"1" max:"1024" help:"concurrent writers, one directory each"`
 }
 
 var _ = register(func() Probe { return &DirSync{Concurrency: 1} })
@@ -27,9 +27,9 @@ func (p *DirSync) Info() Info {
 	info := Info{
 		Name:      "dir-sync",
 		Topic:     "device",
-		Summary:   "rename a file and sync its directory, without any NATS code",
-		Why:       "A term, a vote and a snapshot become durable by a rename; on a volume whose directory sync does nothing, a power cut brings the old ones back, and a server votes twice in a term.",
-		Metrics:   []Metric{{Name: "rename", Unit: measure.Seconds, Help: "the rename and the fsync of the directory together"}},
+		Summary:   "rename and directory fsync latency, without NATS code",
+		Why:       "Raft terms, votes and snapshots are made durable by a rename and a directory fsync. If that fsync is a no-op, a power loss restores the old files and a server can vote twice in one term.",
+		Metrics:   []Metric{{Name: "rename", Unit: measure.Seconds, Help: "latency of a rename plus the directory fsync"}},
 		Footprint: Footprint{Bytes: 2 * 4096 * int64(p.Concurrency), Files: 2 * int64(p.Concurrency)},
 		Overhead:  grace,
 
@@ -77,11 +77,12 @@ func (p *DirSync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, e
 	}
 	renames := latencyMetric("rename", start.Add(env.Warmup), out.Elapsed, stats, out.Response)
 	if !syncsDirs {
-		renames.Warnings = []string{"the rename alone: this operating system cannot sync a directory"}
+		renames.Warnings = []string{"only the rename was measured: this operating system cannot fsync a directory"}
 	}
 	return []measure.Measurement{renames}, joinErrors(runErr, outErr, err)
 }
 
+// newRenamer creates the directory at path and its file.
 func newRenamer(path string) (*renamer, error) {
 	if err := os.Mkdir(path, 0o700); err != nil {
 		return nil, err
@@ -95,6 +96,7 @@ func newRenamer(path string) (*renamer, error) {
 	return r, err
 }
 
+// rename gives the file its other name and fsyncs the directory.
 func (r *renamer) rename() error {
 	if err := os.Rename(r.from, r.to); err != nil {
 		return err

@@ -16,15 +16,15 @@ import (
 //
 //	var _ = register(func() Probe { return &Rewrite{Concurrency: 1} })
 type Rewrite struct {
-	Concurrency int `param:"concurrency" min:"1" max:"64" help:"writers, each with a file of its own"`
+	Concurrency int `param:"concurrency" min:"1" max:"64" help:"concurrent writers, one file each"`
 }
 
 // Info implements Probe.
 func (p *Rewrite) Info() Info {
 	return Info{
-		Name: "rewrite", Topic: "device", Summary: "rewrite small files",
+		Name: "rewrite", Topic: "device", Summary: "rewrite latency of small files",
 		Why:       "nats-server rewrites a stream's metadata file when its configuration changes.",
-		Metrics:   []Metric{{Name: "write", Unit: measure.Seconds, Help: "opening, writing and closing a file"}},
+		Metrics:   []Metric{{Name: "write", Unit: measure.Seconds, Help: "time to open, write and close a file"}},
 		Footprint: Footprint{Bytes: 4096 * int64(p.Concurrency), Files: int64(p.Concurrency)},
 		Overhead:  grace,
 	}

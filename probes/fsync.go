@@ -18,12 +18,12 @@ import (
 // 2,300-byte writes and fdatasync (Olivi and Spreitzer, "Using fio to tell whether your storage is
 // fast enough for etcd").
 type Fsync struct {
-	Size        measure.Size `param:"size" min:"1" max:"1073741824" help:"bytes of one write"`
-	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"writers, each with a file of its own"`
-	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: a sync after each write; sequential: large writes, a sync every 4 MiB"`
-	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"over all writers, in open loop; 0: as fast as possible"`
-	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"size of a writer's file; then it begins again"`
-	Wrap        string       `param:"wrap" choices:"truncate,overwrite" help:"what happens to a file at max-bytes"`
+	Size        measure.Size `param:"size" min:"1" max:"1073741824" help:"size of each write"`
+	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"concurrent writers, one file each"`
+	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: fdatasync after each write; sequential: fdatasync every 4 MiB"`
+	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"total write rate (open loop); 0: as fast as possible"`
+	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"file size at which a writer wraps around"`
+	Wrap        string       `param:"wrap" choices:"truncate,overwrite" help:"at max-bytes, truncate: empty the file; overwrite: reuse its blocks"`
 }
 
 var _ = register(func() Probe {
@@ -45,12 +45,12 @@ func (p *Fsync) Info() Info {
 	info := Info{
 		Name:    "fsync",
 		Topic:   "device",
-		Summary: "append to plain files and sync them, without any NATS code: nothing durable can be faster",
-		Why:     "Every durable step of Raft ends in a sync: no term or vote, no snapshot, and with sync_interval always no message can be faster than this.",
+		Summary: "fsync latency and write throughput of plain files, without NATS code",
+		Why:     "Every durable Raft write ends in an fsync. Its latency is a lower bound for terms, votes and snapshots, and for messages with sync_interval: always.",
 		Metrics: []Metric{
-			{Name: "fdatasync", Unit: measure.Seconds, Help: "the sync alone (fdatasync; fsync where there is none)"},
-			{Name: "append", Unit: measure.Seconds, Help: "write and sync together"},
-			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "bytes written and synced a second, in the second half of a round: a cache may take the first (pattern sequential)", Absent: p.Pattern != "sequential"},
+			{Name: "fdatasync", Unit: measure.Seconds, Help: "fdatasync latency (fsync on systems without it)"},
+			{Name: "append", Unit: measure.Seconds, Help: "latency of a write plus its fdatasync"},
+			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "synced write throughput in the second half of the round, since a cache may absorb the first (pattern=sequential)", Absent: p.Pattern != "sequential"},
 		},
 		Footprint:   Footprint{Bytes: int64(p.Concurrency) * (int64(p.MaxBytes) + int64(p.Size)), Files: int64(p.Concurrency)},
 		Overhead:    grace,
@@ -143,8 +143,8 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err
 	return p.measurements(start, out, stats, syncs.Distribution(), writers), joinErrors(runErr, outErr, err)
 }
 
-// measurements counts failed and unfinished operations against the sync too, because it is unknown
-// whether the write or the sync was slow.
+// measurements returns the metrics of a round. Failed and unfinished operations count against the
+// sync too, because it is unknown whether the write or the sync was slow.
 func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Context, syncs *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
 	syncs.AddLost(out.Response)
 	if out.Unfinished > 0 {
@@ -161,6 +161,7 @@ func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Co
 	return append(all, valueMetric("throughput", measure.BytesPerSecond, start, out.Elapsed, stats, rate))
 }
 
+// pacer returns an open loop at Rate, or a closed loop if Rate is 0.
 func (p *Fsync) pacer() load.Pacer {
 	if p.Rate > 0 {
 		return load.Open{Rate: p.Rate}
@@ -168,8 +169,8 @@ func (p *Fsync) pacer() load.Pacer {
 	return load.Closed{}
 }
 
-// write performs one operation. By default it truncates the file at MaxBytes, so
-// that every write is an append.
+// write writes data and syncs it as the pattern requires. By default it truncates the file at
+// MaxBytes, so that every write is an append.
 func (p *Fsync) write(w *fsyncWriter, data []byte) error {
 	if w.offset+int64(len(data)) > int64(p.MaxBytes) && w.offset > 0 {
 		if p.Wrap != wrapOverwrite {

@@ -16,23 +16,23 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 		latencies []time.Duration // of each write and sync
 		want      float64         // bytes/s
 	}{
-		"even":              {[]time.Duration{200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond}, 5 * size},
-		"full by the end":   {[]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond}, size / .8},
-		"full all the time": {[]time.Duration{2 * time.Second}, size / 2},
+		"constant rate":     {[]time.Duration{200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond}, 5 * size},
+		"cache fills":       {[]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond}, size / .8},
+		"cache always full": {[]time.Duration{2 * time.Second}, size / 2},
 	} {
 		w, end := fsyncWriter{shard: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
-		for _, latencies := range tt.latencies {
-			end += latencies
-			w.syncLatency = latencies
+		for _, latency := range tt.latencies {
+			end += latency
+			w.syncLatency = latency
 			w.observe(end, size, 500*time.Millisecond)
 		}
 		if got := w.sustainedRate(end); got < .99*tt.want || got > 1.01*tt.want {
-			t.Errorf("%s: %.0f bytes a second, want %.0f", name, got, tt.want)
+			t.Errorf("%s: sustainedRate() = %.0f bytes/s, want %.0f", name, got, tt.want)
 		}
 	}
 }
 
-// Otherwise the canary's writes would disturb the measured fsyncs.
+// Each write holds off the canary, whose own writes would disturb the measured fsyncs.
 func TestFsyncNotifiesCanary(t *testing.T) {
 	canary := &CanaryHandle{writing: make(chan struct{}, 1)}
 	p := &Fsync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
@@ -41,14 +41,14 @@ func TestFsyncNotifiesCanary(t *testing.T) {
 		t.Fatal(err)
 	}
 	if writes, notified := measure.MergedRounds(measured[0].Rounds).Count(), int64(canary.stepOps.Load()); notified < writes {
-		t.Errorf("%d answers for %d writes", notified, writes)
+		t.Errorf("NoteProgress was called %d times, want at least %d", notified, writes)
 	}
 }
 
 func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
 	p := &Fsync{Size: 1 << 20, Concurrency: 1, Pattern: "sequential", MaxBytes: 32 << 20}
 	if change := Fit(p, Limits{}); change != "" {
-		t.Errorf("on an ordinary volume: %s", change)
+		t.Errorf("Fit() on a thick volume = %q, want no change", change)
 	}
 	if change := Fit(p, Limits{Thin: true}); change == "" {
 		t.Fatal("the probe did not adapt to a thin volume")

@@ -17,14 +17,14 @@ import (
 // FullState writes the streams' index.db files, as nats-server does every 2 to 2.5 minutes. It runs
 // either alone or while the periodic sync and writers hold the locks that it needs.
 type FullState struct {
-	Mode      string       `param:"mode" choices:"sync,alone" help:"sync: during a periodic sync, with writers; alone: with nothing else"`
-	Blocks    int          `param:"blocks" min:"1" max:"100000" help:"blocks of a stream at least; each has some dozen bytes in the state"`
-	BlockSize measure.Size `param:"block-size" min:"4096" max:"8388608" help:"size of a block; a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB, for its Raft logs 4 MB"`
-	Subjects  int          `param:"subjects" min:"0" max:"1000000" help:"subjects of a stream, each of which is in the state; 0: none, as in a Raft log"`
-	Deletes   int          `param:"deletes" min:"0" max:"10000000" help:"messages that were deleted out of the middle of a stream, and are in the state (over 1000000: mode alone)"`
-	Rate      float64      `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams (mode sync)"`
-	Dirty     measure.Size `param:"dirty" min:"0" max:"1073741824" help:"bytes of each stream that are dirty when its sync begins (mode sync); none with sync always"`
-	Syncs     int          `param:"syncs" min:"1" max:"64" help:"streams that are synced in a round, one after the other (mode sync)"`
+	Mode      string       `param:"mode" choices:"sync,alone" help:"sync: during a periodic sync, with writers; alone: with no other load"`
+	Blocks    int          `param:"blocks" min:"1" max:"100000" help:"minimum blocks per stream, a few dozen bytes of state each"`
+	BlockSize measure.Size `param:"block-size" min:"4096" max:"8388608" help:"block size; nats-server uses 8 or 4 MB, 4 MB for Raft logs, and 2 MB for encrypted streams without limits"`
+	Subjects  int          `param:"subjects" min:"0" max:"1000000" help:"subjects per stream; 0: none, as in a Raft log"`
+	Deletes   int          `param:"deletes" min:"0" max:"10000000" help:"interior deletes per stream; over 1000000 requires mode=alone"`
+	Rate      float64      `param:"rate" min:"0.1" max:"10000000" help:"total msg/s (mode=sync)"`
+	Dirty     measure.Size `param:"dirty" min:"0" max:"1073741824" help:"dirty bytes per stream when its sync starts (mode=sync); 0 with sync=always"`
+	Syncs     int          `param:"syncs" min:"1" max:"64" help:"streams synced per round, one at a time (mode=sync)"`
 	streamParams
 }
 
@@ -40,16 +40,16 @@ func (p *FullState) Info() Info {
 	return Info{
 		Name:    "full-state",
 		Topic:   "syncs and state files",
-		Summary: "write the streams' state files, alone or during a periodic sync",
-		Why:     "nats-server writes the state of each stream every 2 to 2.5 minutes and after every compaction, under the locks of the store and its blocks. A call that meets a sync waits with them for the disk, and whoever writes to that stream waits for the call: in an outage 73 bytes took 66 s.",
+		Summary: "stream state file writes, alone or during a periodic sync (WriteFullState)",
+		Why:     "nats-server writes each stream's state every 2 to 2.5 minutes and after each compaction, holding the store and block locks. During a sync the call waits for the disk, and the stream's writers wait for the call. In one outage, 73 bytes took 66 s.",
 		Metrics: []Metric{
-			{Name: "during", Unit: measure.Seconds, Help: "the longest call during a sync, with writers; one value for each sync"},
-			{Name: "call", Unit: measure.Seconds, Help: "every call during a sync"},
-			{Name: "lock_wait", Unit: measure.Seconds, Help: "how long a reader that arrived with the longest call waited for the store's lock; one value for each sync"},
-			{Name: "sync", Unit: measure.Seconds, Help: "a whole sync of one stream during these calls", Kind: measure.Marker},
-			{Name: "alone", Unit: measure.Seconds, Help: "a call with nothing else going on (mode alone)"},
-			{Name: "semaphore_wait", Unit: measure.Seconds, Help: "what a call waited for I/O slots on average, by the server's own counter (mode alone)"},
-			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file of a stream"},
+			{Name: "during", Unit: measure.Seconds, Help: "max WriteFullState latency during a sync, one sample per sync"},
+			{Name: "call", Unit: measure.Seconds, Help: "latency of every WriteFullState call during a sync"},
+			{Name: "lock_wait", Unit: measure.Seconds, Help: "store lock wait of a reader that arrived with the slowest call, one sample per sync"},
+			{Name: "sync", Unit: measure.Seconds, Help: "duration of one stream's sync during these calls", Kind: measure.Marker},
+			{Name: "alone", Unit: measure.Seconds, Help: "WriteFullState latency with no other load (mode=alone)"},
+			{Name: "semaphore_wait", Unit: measure.Seconds, Help: "mean I/O semaphore wait per call, from the server's counter (mode=alone)"},
+			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file (index.db)"},
 		},
 		InvalidReason: p.invalidReason(),
 		Footprint:     p.footprint(),
@@ -60,19 +60,20 @@ func (p *FullState) Info() Info {
 	}
 }
 
-// smallStateEntries subjects and deletes take at most a few MiB of state.
+// smallStateEntries is the number of subjects and deletes up to which a state has at most a few MiB.
 const smallStateEntries = 100_000
 
 // maxOnlineDeletes is the most interior deletes with which a running nats-server writes a state
 // file (highCardinalityThreshold in filestore.go). Larger states are written only at shutdown.
 const maxOnlineDeletes = 1_000_000
 
+// invalidReason returns why no round can run with these parameters, or "".
 func (p *FullState) invalidReason() string {
 	if p.Keys > 0 {
-		return "its streams are no KV buckets: for the state of one set subjects and deletes"
+		return "keys is not supported; set subjects and deletes to model the state of a KV bucket"
 	}
 	if p.Mode == "sync" && p.Deletes > maxOnlineDeletes {
-		return fmt.Sprintf("with over %d interior deletes nats-server writes a stream's state only when it stops, so no call meets a sync: set mode=alone", maxOnlineDeletes)
+		return fmt.Sprintf("with over %d interior deletes, nats-server writes a stream's state only at shutdown, never during a sync; set mode=alone", maxOnlineDeletes)
 	}
 	return ""
 }
@@ -103,7 +104,7 @@ func (p *FullState) prefillBytes() int64 {
 	return max(blocks, int64(p.minMessages())*record) + int64(p.Deletes)*recordOverhead + int64(p.Dirty) + p.retainedBytes()
 }
 
-// footprint allows for many small blocks, each with a key file.
+// footprint returns the space for the streams, allowing for many small blocks with a key file each.
 func (p *FullState) footprint() Footprint {
 	q := *p
 	q.adjust()
@@ -258,75 +259,77 @@ type stateWriter struct {
 }
 
 // writeDuringSync writes the state repeatedly until done is closed.
-func (m *stateWriter) writeDuringSync(stream int, done <-chan struct{}) {
-	m.locked(func() { m.syncsStarted++ })
+func (w *stateWriter) writeDuringSync(stream int, done <-chan struct{}) {
+	w.locked(func() { w.syncsStarted++ })
 	var worst stateCall
 	for {
-		m.locked(func() { m.inFlight[stream] = m.clock.Now() })
-		c, err := m.writeState(m.streams.stores[stream])
+		w.locked(func() { w.inFlight[stream] = w.clock.Now() })
+		c, err := w.writeState(w.streams.stores[stream])
 		if c.latency >= worst.latency {
 			worst = c
 		}
-		m.locked(func() {
-			m.calls, m.err = append(m.calls, c), errors.Join(m.err, err)
-			delete(m.inFlight, stream)
+		w.locked(func() {
+			w.calls, w.err = append(w.calls, c), errors.Join(w.err, err)
+			delete(w.inFlight, stream)
 		})
 		select {
 		case <-time.After(statePause):
 		case <-done:
-			m.locked(func() { m.worst = append(m.worst, worst) })
+			w.locked(func() { w.worst = append(w.worst, worst) })
 			return
 		}
 	}
 }
 
-func (m *stateWriter) locked(fn func()) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// locked calls fn with mu held.
+func (w *stateWriter) locked(fn func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	fn()
 }
 
 // writeState writes the state once. A concurrent reader times the wait for the store's lock, which
 // the call takes first. That excludes block locks, encoding, the file write and the final store
 // lock.
-func (m *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
+func (w *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
 	locked := make(chan time.Duration, 1)
-	begin := m.clock.Now()
+	begin := w.clock.Now()
 	go func() {
 		store.AwaitReaders()
-		locked <- m.clock.Now() - begin
+		locked <- w.clock.Now() - begin
 	}()
 	err := store.WriteFullState()
-	end := m.clock.Now()
-	return stateCall{end: end - m.origin, latency: end - begin, lockWait: min(<-locked, end-begin)}, err
+	end := w.clock.Now()
+	return stateCall{end: end - w.origin, latency: end - begin, lockWait: min(<-locked, end-begin)}, err
 }
 
-func (m *stateWriter) firstError() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.err
+func (w *stateWriter) firstError() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.err
 }
 
-// measurements takes its start, duration and context from r. A call may still be running.
-func (m *stateWriter) measurements(r measure.Round) []measure.Measurement {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// measurements returns the call latencies and lock waits, with the start, duration and context of
+// r. A call may still be running.
+func (w *stateWriter) measurements(r measure.Round) []measure.Measurement {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	elapsed := time.Duration(r.Elapsed * float64(time.Second))
 	during, call, lock := measure.NewRecorder(1, elapsed), measure.NewRecorder(1, elapsed), measure.NewRecorder(1, elapsed)
-	for _, c := range m.calls {
+	for _, c := range w.calls {
 		call.Shard(0).Record(c.end, c.latency)
 	}
-	for _, c := range m.worst {
+	for _, c := range w.worst {
 		during.Shard(0).Record(c.end, c.latency)
 		lock.Shard(0).Record(c.end, c.lockWait)
 	}
 	perSync, all := during.Distribution(), call.Distribution()
-	now := m.clock.Now()
-	for _, start := range m.inFlight {
-		perSync.Censor((now - m.origin).Seconds(), (now - start).Seconds(), 1)
-		all.Censor((now - m.origin).Seconds(), (now - start).Seconds(), 1)
+	now := w.clock.Now()
+	for _, start := range w.inFlight {
+		perSync.Censor((now - w.origin).Seconds(), (now - start).Seconds(), 1)
+		all.Censor((now - w.origin).Seconds(), (now - start).Seconds(), 1)
 	}
-	perSync.Unfinished = m.syncsStarted - int64(len(m.worst)) // includes syncs that were aborted between two calls
+	perSync.Unfinished = w.syncsStarted - int64(len(w.worst)) // includes syncs that were aborted between two calls
 	all.Unfinished = perSync.Unfinished
 	return []measure.Measurement{
 		latencyMetric("during", r.Start, elapsed, r.Context, perSync), latencyMetric("call", r.Start, elapsed, r.Context, all),
@@ -360,12 +363,12 @@ func (p *FullState) runAlone(ctx context.Context, env *Env, s *streams) ([]measu
 	d := calls.Distribution()
 	d.AddLost(out.Response)
 	measured := []measure.Measurement{latencyMetric("alone", start, out.Elapsed, stats, d)}
-	done := outcomeError(out)
-	if n := d.Count(); n > 0 && !errors.Is(done, ErrAborted) {
+	outErr := outcomeError(out)
+	if n := d.Count(); n > 0 && !errors.Is(outErr, ErrAborted) {
 		measured = append(measured, valueMetric("semaphore_wait", measure.Seconds, start, out.Elapsed, stats, stats.Semaphore.Seconds/float64(n)),
 			stateSize(s, measured[0].Rounds[0]))
 	}
-	return measured, joinErrors(runErr, done)
+	return measured, joinErrors(runErr, outErr)
 }
 
 // stateSize returns the size of the largest state file, with the start, duration and context of r.

@@ -179,6 +179,7 @@ func (m *GroupCommitModel) medianLatency() time.Duration {
 // maxEntryBytes is the largest append to a Raft log (maxBatchBytes in raft.go).
 const maxEntryBytes = 256 << 10
 
+// raftLog is a real store that holds a stream's Raft log, with the model that batches appends to it.
 type raftLog struct {
 	*GroupCommitModel
 	store *natsfs.Store

@@ -35,20 +35,20 @@ func TestGroupCommit(t *testing.T) {
 			// 30 ms on the leader and 9.5 ms on a follower, whose response is read after the next
 			// fsync.
 			if latency := publish(0); latency != 70*time.Millisecond {
-				t.Errorf("the first took %v", latency)
+				t.Errorf("first publish took %v, want 70ms", latency)
 			}
 		})
 		time.Sleep(time.Millisecond)
 		for i := range 5 {
 			all.Go(func() {
 				if latency := publish(1 + i); latency != (29+40)*time.Millisecond+19*time.Millisecond/2 {
-					t.Errorf("one of five took %v", latency)
+					t.Errorf("batched publish took %v, want 78.5ms", latency)
 				}
 			})
 		}
 		all.Wait()
 		if len(entries) != 4 || entries[3] != 5 {
-			t.Errorf("flushes had %v messages", entries)
+			t.Errorf("batch sizes = %v, want 4 batches, the last of 5", entries)
 		}
 	})
 }
@@ -83,7 +83,7 @@ func TestGroupCommitClosedLoop(t *testing.T) {
 		})
 		p50, p99 := closedLoopLatency(model)
 		if p50 < 280*time.Millisecond || p50 > 330*time.Millisecond || p99 < 380*time.Millisecond || p99 > 620*time.Millisecond {
-			t.Errorf("p50 %v, p99 %v with flushes of 100 ms", p50, p99)
+			t.Errorf("p50 %v, p99 %v with 100 ms fsyncs; want 280 to 330 ms and 380 to 620 ms", p50, p99)
 		}
 	})
 }
@@ -100,7 +100,7 @@ func TestR1Batches(t *testing.T) {
 			all.Go(func() {
 				_ = model.Publish(i)
 				if latency := time.Since(start); latency != (9+30)*time.Millisecond {
-					t.Errorf("one of three took %v", latency)
+					t.Errorf("batched publish took %v, want 39ms", latency)
 				}
 			})
 		}
@@ -116,7 +116,7 @@ func TestGroupCommitError(t *testing.T) {
 		for i := range 3 {
 			all.Go(func() {
 				if err := model.Publish(i); !errors.Is(err, broken) {
-					t.Errorf("%v", err)
+					t.Errorf("Publish() = %v, want %v", err, broken)
 				}
 			})
 		}
@@ -130,7 +130,7 @@ func TestR1TailLatency(t *testing.T) {
 		const each, mean = 10 * time.Millisecond, 160 * time.Millisecond
 		_, p99 := closedLoopLatency(newR1Model(16, rand.New(rand.NewPCG(1, 2)), func(messages int) error { time.Sleep(time.Duration(messages) * each); return nil }))
 		if p99 < mean*13/10 || p99 > 2*mean {
-			t.Errorf("p99 is %v, the mean %v", p99, mean)
+			t.Errorf("p99 = %v, want 1.3 to 2 times the mean of %v", p99, mean)
 		}
 	})
 }

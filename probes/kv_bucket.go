@@ -17,6 +17,7 @@ type bucket struct {
 	puts       atomic.Uint64
 }
 
+// newBucket returns the KV load generator of one stream.
 func (p retentionParams) newBucket(stream int, random *rand.Rand) *bucket {
 	return &bucket{prefix: streamSubject(stream) + ".", keys: p.Keys, purgeEvery: uint64(p.PurgeEvery), seed: random.Uint64()}
 }
@@ -34,6 +35,7 @@ func (b *bucket) put(store *natsfs.Store, value []byte) error {
 	return store.PurgeSubject(b.subject(key), 1)
 }
 
+// set stores a value under the key with the given index.
 func (b *bucket) set(store *natsfs.Store, key int, value []byte) error {
 	_, err := store.StoreMsg(b.subject(key), nil, value)
 	return err

@@ -24,10 +24,10 @@ func TestBucketHistory(t *testing.T) {
 	}
 	state := s.stores[0].State()
 	if state.Msgs != 60 || state.LastSeq != puts+60 {
-		t.Errorf("the bucket has %d values, the last is %d; want 60 and %d", state.Msgs, state.LastSeq, puts+60)
+		t.Errorf("Msgs, LastSeq = %d, %d, want 60, %d", state.Msgs, state.LastSeq, puts+60)
 	}
 	if state.LastSeq-state.FirstSeq+1 == state.Msgs {
-		t.Error("the bucket has no hole: its values went in order")
+		t.Error("no interior deletes: values were removed in order")
 	}
 }
 
@@ -40,7 +40,7 @@ func TestBucketPurge(t *testing.T) {
 		}
 	}
 	if got := s.stores[0].State().Msgs; got != 20 {
-		t.Errorf("the bucket has %d values, want one of each key", got)
+		t.Errorf("Msgs = %d, want one per key", got)
 	}
 }
 

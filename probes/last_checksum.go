@@ -15,10 +15,10 @@ import (
 // LastChecksum reads the last checksum of many blocks concurrently, with a cold and a warm page
 // cache.
 type LastChecksum struct {
-	BlockSize   measure.Size `param:"block-size" min:"65536" max:"8388608" help:"size of a block; a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB, for its Raft logs 4 MB"`
-	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"stores that are read at once, each with one full block"`
-	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest: an encrypted block is read whole for its 8 bytes of checksum"`
-	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
+	BlockSize   measure.Size `param:"block-size" min:"65536" max:"8388608" help:"block size; nats-server uses 8 or 4 MB, 4 MB for Raft logs, and 2 MB for encrypted streams without limits"`
+	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"stores read concurrently, one full block each"`
+	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest, which makes the call read the whole block"`
+	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
 }
 
 var _ = register(func() Probe {
@@ -31,13 +31,13 @@ func (p *LastChecksum) Info() Info {
 	return Info{
 		Name:    "last-checksum",
 		Topic:   "restart",
-		Summary: "read the last checksum of many blocks at the same time, with the page cache empty and full",
-		Why:     "When a server comes back, each stream and Raft log reads the checksum of its last message. To get these 8 bytes of an encrypted block, nats-server reads and decrypts all of it, and holds an I/O slot meanwhile; with thousands of groups and few slots the reads queue up.",
+		Summary: "concurrent block checksum reads with a cold and a warm page cache (lastChecksum)",
+		Why:     "At startup, each stream and Raft log reads the checksum of its last message. For those 8 bytes, nats-server reads and decrypts a whole encrypted block while holding the I/O semaphore. With thousands of groups and a small semaphore, the reads queue up.",
 		Metrics: []Metric{
-			{Name: "disk", Unit: measure.Seconds, Help: "what the disk adds to a read: its time with the page cache empty, less the time of the same read right after it, which has the same decryption"},
-			{Name: "cold", Unit: measure.Seconds, Help: "a read with the page cache empty, from the begin of all reads"},
-			{Name: "warm", Unit: measure.Seconds, Help: "the same read again, from the page cache"},
-			{Name: "drain", Unit: measure.Seconds, Help: "how long all reads with the page cache empty take together, on average"},
+			{Name: "disk", Unit: measure.Seconds, Help: "disk time of a read: cold minus warm latency"},
+			{Name: "cold", Unit: measure.Seconds, Help: "lastChecksum latency with a cold page cache, from the start of all reads"},
+			{Name: "warm", Unit: measure.Seconds, Help: "lastChecksum latency with a warm page cache"},
+			{Name: "drain", Unit: measure.Seconds, Help: "mean time until all cold reads finish"},
 		},
 		Footprint: Footprint{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
 		Overhead:  2*grace + closeTimeout + prefillTime(stored),
@@ -54,19 +54,19 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 		return nil, err
 	}
 	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
-	w := &checksumReader{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SemaphoreStats, cold: recorder(), warm: recorder(), disk: recorder()}
+	r := &checksumReader{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SemaphoreStats, cold: recorder(), warm: recorder(), disk: recorder()}
 	end := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(end) {
-		err = w.readColdAndWarm(ctx, false)
+		err = r.readColdAndWarm(ctx, false)
 	}
 	sampler := env.StartSampler()
-	w.start = time.Now()
-	for err == nil && (w.pairs == 0 || time.Since(w.start) < env.Duration) {
-		err = w.readColdAndWarm(ctx, true)
+	r.start = time.Now()
+	for err == nil && (r.pairs == 0 || time.Since(r.start) < env.Duration) {
+		err = r.readColdAndWarm(ctx, true)
 	}
 	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(w.waits)
-	return s.attachWarnings(w.measurements(stats)), joinErrors(err, s.close(ctx))
+	stats.Semaphore = toSemaphoreWaits(r.waits)
+	return s.attachWarnings(r.measurements(stats)), joinErrors(err, s.close(ctx))
 }
 
 // open creates stores of one full block each and reopens them, because the checksum may be read
@@ -74,7 +74,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, MaxConcurrentIO: p.Semaphore})
 	if err != nil {
-		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
+		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %r", err))
 	}
 	s := &streams{server: server, dir: env.Dir, startupWarnings: len(server.Warnings())}
 	if err := p.createStores(ctx, env, s); err != nil {
@@ -83,6 +83,7 @@ func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 	return s, nil
 }
 
+// createStores fills Concurrency stores, reopens them into s.stores, and syncs the file system.
 func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
 	const messageSize = 32 << 10
 	message, key := newPayload(env.Rand, messageSize), natsfs.NewKey()
@@ -94,14 +95,14 @@ func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) e
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
 		if err := fillStore(ctx, s.server, dir, cfg, int64(p.BlockSize), message); err != nil {
-			return fmt.Errorf("make store %d: %w", i, err)
+			return fmt.Errorf("create store %d: %r", i, err)
 		}
 	}
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
 		store, err := s.server.OpenStore(dir, cfg)
 		if err != nil {
-			return fmt.Errorf("open store %d again: %w", i, err)
+			return fmt.Errorf("reopen store %d: %r", i, err)
 		}
 		s.stores = append(s.stores, store)
 	}
@@ -125,46 +126,47 @@ type checksumReader struct {
 	cold, warm, disk *measure.Recorder
 }
 
-// readColdAndWarm drops the page cache and reads all checksums twice.
-func (w *checksumReader) readColdAndWarm(ctx context.Context, measured bool) error {
+// readColdAndWarm drops the page cache and reads all checksums twice. measured is false during
+// the warm-up.
+func (r *checksumReader) readColdAndWarm(ctx context.Context, measured bool) error {
 	runtime.GC() // each read leaves a whole block as garbage
-	cache, err := evictDir(w.dir)
+	cache, err := evictDir(r.dir)
 	if err != nil {
 		return err
 	}
-	before := w.counters()
-	cold, err := w.readAll(ctx)
+	before := r.counters()
+	cold, err := r.readAll(ctx)
 	if measured {
-		waits := w.counters().Sub(before)
-		waits.Waits, waits.Wait, waits.MaxWait = waits.Waits+w.waits.Waits, waits.Wait+w.waits.Wait, max(waits.MaxWait, w.waits.MaxWait)
-		w.waits = waits
+		waits := r.counters().Sub(before)
+		waits.Waits, waits.Wait, waits.MaxWait = waits.Waits+r.waits.Waits, waits.Wait+r.waits.Wait, max(waits.MaxWait, r.waits.MaxWait)
+		r.waits = waits
 	}
 	if err != nil {
 		return err
 	}
-	warm, err := w.readAll(ctx)
+	warm, err := r.readAll(ctx)
 	if err != nil || !measured {
 		return err
 	}
-	w.pairs, w.cache = w.pairs+1, addCache(w.cache, cache)
-	at, drain := time.Since(w.start), time.Duration(0)
+	r.pairs, r.cache = r.pairs+1, addCache(r.cache, cache)
+	at, drain := time.Since(r.start), time.Duration(0)
 	for i := range cold {
 		drain = max(drain, cold[i])
-		w.cold.Shard(0).Record(at, cold[i])
-		w.warm.Shard(0).Record(at, warm[i])
-		w.disk.Shard(0).Record(at, max(0, cold[i]-warm[i]))
+		r.cold.Shard(0).Record(at, cold[i])
+		r.warm.Shard(0).Record(at, warm[i])
+		r.disk.Shard(0).Record(at, max(0, cold[i]-warm[i]))
 	}
-	w.totalDrain += drain
+	r.totalDrain += drain
 	return nil
 }
 
 // readAll starts all reads at once and returns their latencies from that moment. It returns
 // ErrAborted after the grace period.
-func (w *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
-	latencies := make([]atomic.Int64, len(w.stores))
-	begin, failed, done := make(chan struct{}), make(chan error, len(w.stores)), make(chan struct{}, len(w.stores))
+func (r *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
+	latencies := make([]atomic.Int64, len(r.stores))
+	begin, failed, done := make(chan struct{}), make(chan error, len(r.stores)), make(chan struct{}, len(r.stores))
 	var start time.Time
-	for i, store := range w.stores {
+	for i, store := range r.stores {
 		go func() {
 			<-begin
 			if _, err := store.LastChecksum(); err != nil {
@@ -178,13 +180,13 @@ func (w *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 	close(begin)
 	timeout := time.NewTimer(grace)
 	defer timeout.Stop()
-	for ended := range w.stores {
+	for ended := range r.stores {
 		select {
 		case <-done:
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-timeout.C:
-			w.unfinished, w.abortedAfter = int64(len(w.stores)-ended), time.Since(start)
+			r.unfinished, r.abortedAfter = int64(len(r.stores)-ended), time.Since(start)
 			return nil, ErrAborted
 		}
 	}
@@ -200,24 +202,24 @@ func (w *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 	}
 }
 
-// measurements omits drain if no pair of reads completed.
-func (w *checksumReader) measurements(stats measure.Context) []measure.Measurement {
-	elapsed := time.Since(w.start)
+// measurements returns the read latencies, and drain if a pair of reads completed.
+func (r *checksumReader) measurements(stats measure.Context) []measure.Measurement {
+	elapsed := time.Since(r.start)
 	warmStats := stats
 	warmStats.Semaphore = nil
-	stats.Cache = w.cache
+	stats.Cache = r.cache
 	var measured []measure.Measurement
 	for _, m := range []struct {
 		metric   string
 		recorder *measure.Recorder
 		context  measure.Context
-	}{{"disk", w.disk, stats}, {"cold", w.cold, stats}, {"warm", w.warm, warmStats}} {
+	}{{"disk", r.disk, stats}, {"cold", r.cold, stats}, {"warm", r.warm, warmStats}} {
 		d := m.recorder.Distribution()
-		d.Censor(elapsed.Seconds(), w.abortedAfter.Seconds(), w.unfinished)
-		measured = append(measured, latencyMetric(m.metric, w.start, elapsed, m.context, d))
+		d.Censor(elapsed.Seconds(), r.abortedAfter.Seconds(), r.unfinished)
+		measured = append(measured, latencyMetric(m.metric, r.start, elapsed, m.context, d))
 	}
-	if w.pairs > 0 {
-		measured = append(measured, valueMetric("drain", measure.Seconds, w.start, elapsed, stats, (w.totalDrain/time.Duration(w.pairs)).Seconds()))
+	if r.pairs > 0 {
+		measured = append(measured, valueMetric("drain", measure.Seconds, r.start, elapsed, stats, (r.totalDrain/time.Duration(r.pairs)).Seconds()))
 	}
 	return measured
 }

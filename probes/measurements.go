@@ -28,11 +28,11 @@ func mergeOutcomes(outcomes []load.Outcome) (load.Outcome, error) {
 		if all.FirstError == nil {
 			all.FirstError = o.FirstError
 		}
-		for all, one := range map[*measure.Distribution]*measure.Distribution{all.Response: o.Response, all.Service: o.Service, all.SchedDelay: o.SchedDelay} {
+		for sum, one := range map[*measure.Distribution]*measure.Distribution{all.Response: o.Response, all.Service: o.Service, all.SchedDelay: o.SchedDelay} {
 			if one == nil {
 				continue // closed loop
 			}
-			if err := all.Merge(one); err != nil {
+			if err := sum.Merge(one); err != nil {
 				return load.Outcome{}, err
 			}
 		}
@@ -44,7 +44,7 @@ func mergeOutcomes(outcomes []load.Outcome) (load.Outcome, error) {
 func outcomeError(o load.Outcome) error {
 	switch {
 	case o.FirstError != nil:
-		return fmt.Errorf("%d operations failed, the first with: %w", max(1, o.Failed), o.FirstError)
+		return fmt.Errorf("%d operations failed; first error: %w", max(1, o.Failed), o.FirstError)
 	case o.Unfinished > 0:
 		return ErrAborted
 	}
@@ -92,7 +92,7 @@ func withVolumeError(ctx context.Context, dir string, err error) error {
 		return err
 	}
 	if volumeErr := writeAndSync(filepath.Join(dir, "cause")); volumeErr != nil {
-		return fmt.Errorf("%w; a plain file there fails as well: %w", err, volumeErr)
+		return fmt.Errorf("%w; a test write also failed: %w", err, volumeErr)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func TestDeclaredMemory(t *testing.T) {
 	}
 	for what, p := range map[string][2]Probe{
 		"pending messages": {states(0), states(100_000)},
-		"keys of a bucket": {keys(0), keys(25_000)},
+		"KV keys":          {keys(0), keys(25_000)},
 	} {
 		base, peak := peakHeap(t, p[0]), peakHeap(t, p[1])
 		if used, declared := peak-base, p[1].Info().Memory; used > declared || used < declared/10 {
@@ -41,7 +41,7 @@ func TestConsumerStateSize(t *testing.T) {
 	writes, written := measured[0].Rounds[0], measured[len(measured)-1].Rounds[0]
 	each := *written.Value * writes.Elapsed / float64(writes.Distribution.Count()) / 10_000
 	if each < 4 || each > 20 {
-		t.Errorf("a write has %v bytes for each pending message", each)
+		t.Errorf("state size = %v bytes per pending message, want 4 to 20", each)
 	}
 }
 
@@ -70,6 +70,7 @@ func peakHeap(t *testing.T, p Probe) int64 {
 	return <-result
 }
 
+// runBriefly runs a 300 ms round, which must succeed.
 func runBriefly(t *testing.T, p Probe) []measure.Measurement {
 	t.Helper()
 	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 300 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))})

@@ -19,7 +19,7 @@ import (
 
 // MetaSnapshot measures snapshots of the meta group, led by the server on the volume.
 type MetaSnapshot struct {
-	Consumers int `param:"consumers" min:"0" max:"2000" help:"durable consumers in all, spread over the streams"`
+	Consumers int `param:"consumers" min:"0" max:"2000" help:"total durable consumers, spread over the streams"`
 	raftParams
 }
 
@@ -31,16 +31,16 @@ func (p *MetaSnapshot) Info() Info {
 	return p.info(Info{
 		Name:    "meta-snapshot",
 		Topic:   "Raft group",
-		Summary: "snapshots of the meta group of a real cluster, led by the server on this volume",
-		Why:     "Every minute the leader of the meta group writes the assignments of all streams and consumers as a snapshot. While that lasts no stream or consumer is made, moved or deleted, and from 2 s on nats-server warns. Making it is CPU and locks, writing it is the disk.",
+		Summary: "meta group snapshot latency in a 3-node cluster",
+		Why:     "Every minute, the meta leader writes a snapshot of all stream and consumer assignments. Meanwhile none can be created, moved or deleted, and at 2 s nats-server logs a warning.",
 		Metrics: []Metric{
-			{Name: "total", Unit: measure.Seconds, Help: "one snapshot, with messages being published; one that fails counts as unfinished"},
-			{Name: "generate", Unit: measure.Seconds, Help: "of that, to make it: CPU and locks"},
-			{Name: "install", Unit: measure.Seconds, Help: "of that, to write it: the disk"},
-			{Name: "total_alone", Unit: measure.Seconds, Help: "one snapshot, with nothing else going on"},
-			{Name: "generate_alone", Unit: measure.Seconds, Help: "of that, to make it"},
-			{Name: "install_alone", Unit: measure.Seconds, Help: "of that, to write it"},
-			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged, while snapshots are taken"},
+			{Name: "total", Unit: measure.Seconds, Help: "snapshot latency under publish load; a failed snapshot counts as unfinished"},
+			{Name: "generate", Unit: measure.Seconds, Help: "time to generate the snapshot (CPU and locks)"},
+			{Name: "install", Unit: measure.Seconds, Help: "time to write the snapshot (disk)"},
+			{Name: "total_alone", Unit: measure.Seconds, Help: "snapshot latency with no other load"},
+			{Name: "generate_alone", Unit: measure.Seconds, Help: "time to generate the snapshot with no other load"},
+			{Name: "install_alone", Unit: measure.Seconds, Help: "time to write the snapshot with no other load"},
+			{Name: "ack", Unit: measure.Seconds, Help: "publish ack latency during snapshots, from the scheduled start"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
 		},
 		Footprint:           Footprint{Bytes: 2 * consumers.consumerBytes(), Files: 24 * int64(p.Consumers)},
@@ -51,8 +51,8 @@ func (p *MetaSnapshot) Info() Info {
 }
 
 func (p *MetaSnapshot) invalidReason() string {
-	if p.Place == "follower" {
-		return "snapshots are only measured on the leader of the meta group: it needs place leader or all"
+	if p.Placement == "follower" {
+		return "snapshots are measured only on the meta leader; set placement to leader or all"
 	}
 	return ""
 }
@@ -62,31 +62,32 @@ func (p *MetaSnapshot) Run(ctx context.Context, env *Env) ([]measure.Measurement
 	if reason := p.invalidReason(); reason != "" {
 		return nil, errors.New(reason)
 	}
-	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		setup, begin := env.StartSampler(g.pids()...), time.Now()
-		if err := g.createConsumers(ctx, p.Consumers, p.createTimeout()); err != nil {
-			return g.setupFailed(ctx, begin, setup, err)
+	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+		setup, begin := env.StartSampler(rc.pids()...), time.Now()
+		if err := rc.createConsumers(ctx, p.Consumers, p.createTimeout()); err != nil {
+			return rc.setupFailed(ctx, begin, setup, err)
 		}
-		alone, err := g.measureSnapshots(ctx, "_alone", env.Duration/2)
+		alone, err := rc.measureSnapshots(ctx, "_alone", env.Duration/2)
 		if err != nil {
 			return alone, err
 		}
 		var group errgroup.Group
 		var out load.Outcome
-		sampler, start := env.StartSampler(g.pids()...), time.Now()
+		sampler, start := env.StartSampler(rc.pids()...), time.Now()
 		group.Go(func() (err error) {
-			out, err = g.runLoad(ctx, g.openLoop(), 0, env.Duration/2, nil)
+			out, err = rc.runLoad(ctx, rc.openLoop(), 0, env.Duration/2, nil)
 			return err
 		})
-		loaded, err := g.measureSnapshots(ctx, "", env.Duration/2)
+		loaded, err := rc.measureSnapshots(ctx, "", env.Duration/2)
 		err = errors.Join(err, group.Wait())
 		if out.Response != nil {
-			loaded = append(loaded, g.publishMetrics(ctx, "ack", start, sampler.Stop(), out)...)
+			loaded = append(loaded, rc.publishMetrics(ctx, "ack", start, sampler.Stop(), out)...)
 		}
 		return append(loaded, alone...), err
 	})
 }
 
+// metaConcurrentCreates is the number of consumers that createConsumers creates at a time.
 const metaConcurrentCreates = 16
 
 // createTimeout returns the time allowed to create the consumers. One takes under 10 ms on healthy
@@ -96,7 +97,7 @@ func (p *MetaSnapshot) createTimeout() time.Duration {
 }
 
 // createConsumers creates n durable consumers, spread over the streams.
-func (g *raftGroup) createConsumers(ctx context.Context, n int, timeout time.Duration) error {
+func (rc *raftCluster) createConsumers(ctx context.Context, n int, timeout time.Duration) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	group, timeoutCtx := errgroup.WithContext(timeoutCtx)
@@ -105,7 +106,7 @@ func (g *raftGroup) createConsumers(ctx context.Context, n int, timeout time.Dur
 		group.Go(func() error {
 			name := consumerName(i)
 			err := retryUntilLeader(timeoutCtx, func() error {
-				_, err := g.js.CreateConsumer(timeoutCtx, g.names[i%len(g.names)], jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
+				_, err := rc.js.CreateConsumer(timeoutCtx, rc.names[i%len(rc.names)], jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
 				return err
 			})
 			if err != nil {
@@ -118,15 +119,15 @@ func (g *raftGroup) createConsumers(ctx context.Context, n int, timeout time.Dur
 		return err
 	}
 	var err error
-	g.initialTerms, err = g.terms(ctx) // include the new groups
+	rc.initialTerms, err = rc.terms(ctx) // include the new groups
 	return err
 }
 
 // setupFailed reports a setup that found no meta leader as an unfinished snapshot, and any other
 // failure as an error.
-func (g *raftGroup) setupFailed(ctx context.Context, begin time.Time, sampler *measure.ContextSampler, err error) ([]measure.Measurement, error) {
+func (rc *raftCluster) setupFailed(ctx context.Context, begin time.Time, sampler *measure.ContextSampler, err error) ([]measure.Measurement, error) {
 	if ctx.Err() != nil || !isNoLeader(err) {
-		return nil, withVolumeError(ctx, g.env.Dir, err)
+		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
 	m := singleOpMetric("total", begin, time.Since(begin), sampler.Stop(), false)
 	m.Warnings = append(m.Warnings, err.Error())
@@ -145,10 +146,10 @@ func isNoLeader(err error) bool {
 // measureSnapshots takes snapshots back to back for duration. If the meta group stops accepting
 // updates, or the server on the volume loses its leadership, it records an unfinished snapshot and
 // stops.
-func (g *raftGroup) measureSnapshots(ctx context.Context, suffix string, duration time.Duration) ([]measure.Measurement, error) {
-	s := &snapshotter{group: g, whole: measure.NewRecorder(1, duration), generate: measure.NewRecorder(1, duration), install: measure.NewRecorder(1, duration)}
-	s.updater = streamUpdater{js: g.js, config: g.streamConfig(0)}
-	sampler, start := g.env.StartSampler(g.pids()...), time.Now()
+func (rc *raftCluster) measureSnapshots(ctx context.Context, suffix string, duration time.Duration) ([]measure.Measurement, error) {
+	s := &snapshotter{group: rc, total: measure.NewRecorder(1, duration), generate: measure.NewRecorder(1, duration), install: measure.NewRecorder(1, duration)}
+	s.updater = streamUpdater{js: rc.js, config: rc.streamConfig(0)}
+	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	var lost, err error
 	var began time.Time
 	for err == nil && lost == nil && time.Since(start) < duration && ctx.Err() == nil {
@@ -156,14 +157,14 @@ func (g *raftGroup) measureSnapshots(ctx context.Context, suffix string, duratio
 		lost, err = s.take(ctx, start)
 	}
 	elapsed, stats := time.Since(start), sampler.Stop()
-	whole := latencyMetric("total"+suffix, start, elapsed, stats, s.whole.Distribution())
+	total := latencyMetric("total"+suffix, start, elapsed, stats, s.total.Distribution())
 	if lost != nil {
-		d := whole.Rounds[0].Distribution
+		d := total.Rounds[0].Distribution
 		d.Censor(elapsed.Seconds(), time.Since(began).Seconds(), 1)
-		whole.Warnings = append(whole.Warnings, lost.Error())
+		total.Warnings = append(total.Warnings, lost.Error())
 	}
 	return []measure.Measurement{
-		whole,
+		total,
 		latencyMetric("generate"+suffix, start, elapsed, stats, s.generate.Distribution()),
 		latencyMetric("install"+suffix, start, elapsed, stats, s.install.Distribution()),
 	}, cmp.Or(context.Cause(ctx), err)
@@ -171,9 +172,9 @@ func (g *raftGroup) measureSnapshots(ctx context.Context, suffix string, duratio
 
 // snapshotter takes snapshots of the meta group and records their latencies.
 type snapshotter struct {
-	group                    *raftGroup
+	group                    *raftCluster
 	updater                  streamUpdater
-	whole, generate, install *measure.Recorder
+	total, generate, install *measure.Recorder
 }
 
 // take updates a stream and takes a snapshot. lost is set if that failed for lack of a leader.
@@ -188,7 +189,7 @@ func (s *snapshotter) take(ctx context.Context, start time.Time) (lost, err erro
 	if err := s.group.cluster.Node(target).Do(ctx, natsfs.NodeCommand{Op: natsfs.CommandMetaSnapshot}, &reply); err != nil {
 		return nil, err
 	}
-	switch apiErr := fmt.Errorf("take a snapshot of the meta group: %s", reply.Error); {
+	switch apiErr := fmt.Errorf("snapshot the meta group: %s", reply.Error); {
 	case reply.NotLeader:
 		return apiErr, nil
 	case reply.Error != "":
@@ -197,7 +198,7 @@ func (s *snapshotter) take(ctx context.Context, start time.Time) (lost, err erro
 		return nil, nil
 	}
 	end := time.Since(start)
-	for r, seconds := range map[*measure.Recorder]float64{s.whole: reply.Generate + reply.Install, s.generate: reply.Generate, s.install: reply.Install} {
+	for r, seconds := range map[*measure.Recorder]float64{s.total: reply.Generate + reply.Install, s.generate: reply.Generate, s.install: reply.Install} {
 		r.Shard(0).Record(end, time.Duration(seconds*float64(time.Second)))
 	}
 	return nil, nil

@@ -12,8 +12,8 @@ import (
 // Mixed runs all jobs of a node concurrently: stores, periodic syncs, state files, consumer state
 // writes, and the recovery of a store.
 type Mixed struct {
-	Rate   float64      `param:"rate" min:"0.1" max:"10000000" help:"messages a second over all streams"`
-	Stored measure.Size `param:"stored" min:"4096" max:"1073741824" help:"bytes of the store that is read"`
+	Rate   float64      `param:"rate" min:"0.1" max:"10000000" help:"total msg/s"`
+	Stored measure.Size `param:"stored" min:"4096" max:"1073741824" help:"size of the store that is recovered in the background"`
 	consumerParams
 	streamParams
 }
@@ -42,22 +42,22 @@ func (p *Mixed) Info() Info {
 		metric, help string
 		kind         measure.Kind
 	}{
-		{"store", "a message from when it was due until it is stored", measure.Latency},
-		{"sync", "a periodic sync of one stream", measure.Marker},
-		{"state", "a WriteFullState of one stream", measure.Latency},
-		{"consumer", "a write of a consumer's state", measure.Latency},
-		{"recovery", "opening and closing a store that is not in the page cache", measure.Latency},
+		{"store", "StoreMsg latency from the scheduled start", measure.Latency},
+		{"sync", "duration of one stream's sync", measure.Marker},
+		{"state", "WriteFullState latency", measure.Latency},
+		{"consumer", "consumer state write latency", measure.Latency},
+		{"recovery", "time to open and close a store with a cold page cache", measure.Latency},
 	}
 	var metrics, alone []Metric
 	for _, part := range parts {
-		metrics = append(metrics, Metric{Name: part.metric, Unit: measure.Seconds, Help: part.help + ", all at once", Kind: part.kind})
-		alone = append(alone, Metric{Name: part.metric + "_alone", Unit: measure.Seconds, Help: part.help + ", with nothing else going on"})
+		metrics = append(metrics, Metric{Name: part.metric, Unit: measure.Seconds, Help: part.help + ", under mixed load", Kind: part.kind})
+		alone = append(alone, Metric{Name: part.metric + "_alone", Unit: measure.Seconds, Help: part.help + ", with no other load"})
 	}
 	return Info{
 		Name:          "mixed",
-		Topic:         "everything at once",
-		Summary:       "run everything that a live node does at the same time, and each part alone",
-		Why:           "A node never does only one thing. Each part may be fast by itself and slow together with the others: they share the disk, nats-server's I/O slots and the locks of the stores. This step is the closest to a live node.",
+		Topic:         "mixed load",
+		Summary:       "block writes, syncs, state writes and recovery, together and separately",
+		Why:           "A server's I/O shares the disk, the I/O semaphore and the store locks, so operations that are fast alone can be slow together. This probe is the closest to a live server.",
 		Metrics:       append(metrics, alone...),
 		Footprint:     n,
 		InvalidReason: p.invalidReason(),
@@ -80,6 +80,7 @@ func (p *Mixed) Run(ctx context.Context, env *Env) ([]measure.Measurement, error
 	return s.attachWarnings(measured), joinErrors(err, s.close(ctx))
 }
 
+// activities returns the five jobs of a round, in the order of Info.Metrics.
 func (p *Mixed) activities(ctx context.Context, env *Env, s *streams) ([]activity, error) {
 	consumers, err := p.consumerActivity("consumer", s)
 	if err != nil {
@@ -105,7 +106,7 @@ func (p *Mixed) recoveryActivity(ctx context.Context, env *Env, s *streams) (act
 		Name: "BACKGROUND", Subjects: []string{"background"}, Cipher: natsfs.Cipher(p.Cipher), Compression: natsfs.Compression(p.Compression), Key: natsfs.NewKey(),
 	}
 	if err := fillStore(ctx, s.server, dir, cfg, int64(p.Stored), s.payload); err != nil {
-		return activity{}, fmt.Errorf("make the store that is read in the background: %w", err)
+		return activity{}, fmt.Errorf("create the store to recover: %w", err)
 	}
 	if err := Syncfs(dir); err != nil {
 		return activity{}, err

@@ -15,14 +15,13 @@ import (
 const (
 	// harnessOps messages fill two 8 MB blocks, so that every sample includes block rollovers.
 	harnessOps = 16_000
-	// minPairs applies regardless of -benchtime.
+	// minPairs is the fewest pairs of samples, regardless of -benchtime.
 	minPairs = 201
 )
 
 // BenchmarkHarnessCost measures the overhead of the load generator per operation. It stores 1 KiB
 // messages on tmpfs, alternating between a bare loop and load.Run so that both see the same machine
 // load. It reports both medians and the median difference, which should be at most 100 ns.
-// docs/accuracy.md has the breakdown.
 func BenchmarkHarnessCost(b *testing.B) {
 	s := harnessStream(b)
 	if _, err := timeBare(s); err != nil { // warm up the blocks and pools

@@ -34,14 +34,15 @@ func evictDir(dir string) (*measure.Cache, error) {
 		return err
 	})
 	if errors.Is(err, volume.ErrNotSupported) {
-		cache.Unknown, err = "this system cannot be asked to empty it", nil
+		cache.Unknown, err = "eviction is not supported on this system", nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("empty the page cache: %w", err)
+		return nil, fmt.Errorf("drop the page cache: %w", err)
 	}
 	return cache, nil
 }
 
+// evictFile evicts one file from the page cache and returns what remains cached.
 func evictFile(path string) (*measure.Cache, error) {
 	cache := &measure.Cache{}
 	f, err := os.Open(path)
@@ -62,7 +63,7 @@ func evictFile(path string) (*measure.Cache, error) {
 	return cache, err
 }
 
-// addCache returns the sum of two results. sum may be nil.
+// addCache returns the sum of two eviction results. sum may be nil.
 func addCache(sum, add *measure.Cache) *measure.Cache {
 	if sum == nil {
 		return add

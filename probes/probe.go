@@ -58,7 +58,7 @@ type Info struct {
 	Overhead time.Duration
 	// NeedsCanary makes the canary write during the round if there are no device statistics. A
 	// probe sets it if its own thresholds may miss a stall, it has too little I/O in flight to
-	// delay the canary for long, and it calls CanaryHandle.Answered for any fsync that a threshold
+	// delay the canary for long, and it calls CanaryHandle.NoteProgress for any fsync that a threshold
 	// applies to.
 	NeedsCanary bool
 	// SmallSyncs is set if each fsync covers at most 5 MB, or 0.2 s at 25 MB/s. A device that
@@ -72,7 +72,7 @@ type Info struct {
 
 // ErrAborted is returned with the measurements of a round that ended with writes in flight. The
 // worker must exit without removing its directory.
-var ErrAborted = errors.New("cut with writes in flight")
+var ErrAborted = errors.New("aborted with writes in flight")
 
 // Metric declares one thing that a probe measures.
 type Metric struct {
@@ -153,7 +153,7 @@ type Limits struct {
 	Volume          int64         // bytes on the volume
 	Memory          int64         // bytes of available memory; 0 if unknown
 	ServersInMemory int           // number of servers that store in memory
-	Time            time.Duration // time budget
+	Time            time.Duration // time limit
 	Thin            bool          // the volume is on a thin pool, so blocks should be reused
 }
 

@@ -20,22 +20,22 @@ import (
 
 // raftParams are the parameters of probes that run a real cluster of three servers.
 type raftParams struct {
-	Place       string        `param:"placement" choices:"leader,follower,all" help:"the server on the volume leads the streams, or follows; all: all three servers are on it"`
-	Rate        float64       `param:"rate" min:"0.1" max:"1000000" help:"messages a second over all streams"`
-	FormTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"how long the cluster may take to form"`
+	Placement      string        `param:"placement" choices:"leader,follower,all" help:"leader: the server on the volume leads the streams; follower: it follows; all: all three servers store on the volume"`
+	Rate           float64       `param:"rate" min:"0.1" max:"1000000" help:"total msg/s"`
+	StartupTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
 	writerParams
 	r1 bool // the streams have one replica, on the leader
 }
 
 func defaultRaft() raftParams {
-	p := raftParams{Place: "leader", Rate: 1000, FormTimeout: defaultFormTimeout, writerParams: defaultWriters()}
+	p := raftParams{Placement: "leader", Rate: 1000, StartupTimeout: defaultStartupTimeout, writerParams: defaultWriters()}
 	p.Concurrency, p.MaxBytes = 64, 8<<20
 	return p
 }
 
-// defaultFormTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
+// defaultStartupTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
 // nats-server's raft.go). On healthy disks, a cluster forms in 0.1 to 8 s.
-const defaultFormTimeout = 20 * time.Second
+const defaultStartupTimeout = 20 * time.Second
 
 // Server indexes. target stores on the volume, and witness is the server that clients connect to.
 const target, witness = 0, 1
@@ -44,8 +44,8 @@ const target, witness = 0, 1
 // leader.
 const requestTimeout = 15 * time.Second
 
-// serverFootprint allows for each stream, its Raft log up to compaction (8 MB), and an open block
-// in both.
+// serverFootprint returns the space of one server: each stream, its Raft log up to compaction
+// (8 MB), and an open block in both.
 func (p raftParams) serverFootprint() Footprint {
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + 16<<20
 	return Footprint{Bytes: int64(p.Streams)*perStream + 8<<20, Files: int64(p.Streams)*96 + 256}
@@ -57,16 +57,16 @@ func (p raftParams) info(i Info) Info {
 	one := p.serverFootprint()
 	one.Bytes, one.Files = one.Bytes+i.Footprint.Bytes, one.Files+i.Footprint.Files
 	i.Raft, i.Footprint, i.PeerFootprint = true, one, one
-	if p.Place == "all" {
+	if p.Placement == "all" {
 		i.Footprint, i.PeerFootprint = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
 	}
-	i.Overhead += p.FormTimeout + 3*requestTimeout + grace + closeTimeout
+	i.Overhead += p.StartupTimeout + 3*requestTimeout + grace + closeTimeout
 	i.Metrics = append(i.Metrics,
-		Metric{Name: "cluster_formed", Unit: measure.Seconds, Help: "from the start of the three servers until one leads the meta group and all are current"},
-		Metric{Name: LeadersMoved, Unit: measure.Seconds, Help: "how long it takes until the server on the volume leads all streams and the meta group, from when the other leaders are asked to hand over (place follower, and raft-election: until another server does); unfinished, too, when the streams are not made in time"},
-		Metric{Name: "leaders_lost", Unit: measure.Count, Help: "elections of streams and of the meta group that nobody asked for; on nats-server before 2.10.18 only those that another server won", Kind: measure.Event},
-		Metric{Name: "memory", Unit: measure.Bytes, Kind: measure.Memory, Help: "largest resident memory of the server on the volume"},
-		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "the largest resident memories of the three servers together"},
+		Metric{Name: "cluster_formed", Unit: measure.Seconds, Help: "cluster startup time, until there is a meta leader and all servers are current"},
+		Metric{Name: LeadersMoved, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower and in raft-election); also unfinished if stream creation times out"},
+		Metric{Name: "leaders_lost", Unit: measure.Count, Help: "unprovoked stream and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
+		Metric{Name: "memory", Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
+		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "sum of the peak resident memory of the three servers"},
 	)
 	return i
 }
@@ -74,8 +74,8 @@ func (p raftParams) info(i Info) Info {
 // LeadersMoved is the metric for the time to move the leaders into place.
 const LeadersMoved = "leaders_moved"
 
-// raftGroup is a running cluster with its streams.
-type raftGroup struct {
+// raftCluster is a running cluster with its streams.
+type raftCluster struct {
 	params       raftParams
 	leader       int // the server that leads all streams and the meta group
 	env          *Env
@@ -97,9 +97,9 @@ type term struct {
 	number uint64
 }
 
-// leader returns the server that should lead, according to Place.
+// leader returns the server that should lead, according to Placement.
 func (p raftParams) leader() int {
-	if p.Place == "follower" {
+	if p.Placement == "follower" {
 		return witness
 	}
 	return target
@@ -108,32 +108,33 @@ func (p raftParams) leader() int {
 // withRaft forms a cluster, creates its streams, moves their leaders to one server, and calls fn.
 // It adds the metrics that all cluster probes share. If the volume keeps the cluster from forming
 // in time, that is a measurement, not an error.
-func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn func(context.Context, *raftGroup) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
 	start := time.Now() // precedes the first log line
-	g, err := p.start(ctx, env, configure)
+	rc, err := p.start(ctx, env, configure)
 	if err != nil {
 		return nil, err
 	}
-	g.leader = leader
-	interference := g.cluster.WatchInterference()
-	sampler := env.StartSampler(g.pids()...)
-	measured, err := g.awaitFormation(ctx, start, sampler)
+	rc.leader = leader
+	interference := rc.cluster.WatchInterference()
+	sampler := env.StartSampler(rc.pids()...)
+	measured, err := rc.awaitFormation(ctx, start, sampler)
 	if err == nil && measured[0].Rounds[0].Distribution.Unfinished == 0 {
 		var found []measure.Measurement
-		found, err = g.run(ctx, fn)
+		found, err = rc.run(ctx, fn)
 		measured = append(found, measured...)
 	}
-	measured = append(measured, g.memoryMetrics(start)...)
+	measured = append(measured, rc.memoryMetrics(start)...)
 	if cause := interference(); cause != nil { // its delays would be blamed on the volume
 		measured, err = nil, cause
 	}
-	closed := g.close(ctx) // completes the logs
-	g.attachLog(measured)
-	return measured, joinErrors(err, g.loggedWriteError(), closed)
+	closed := rc.close(ctx) // completes the logs
+	rc.attachLog(measured)
+	return measured, joinErrors(err, rc.loggedWriteError(), closed)
 }
 
-func (p raftParams) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftGroup, error) {
-	g := &raftGroup{params: p, env: env, payload: newPayload(env.Rand, int(p.MessageSize)), inFlight: make([]atomic.Int64, p.Streams)}
+// start launches the three servers without waiting for them to form a cluster. configure may be nil.
+func (p raftParams) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
+	rc := &raftCluster{params: p, env: env, payload: newPayload(env.Rand, int(p.MessageSize)), inFlight: make([]atomic.Int64, p.Streams)}
 	opts := natscluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
 		MaxConcurrentIO: p.semaphoreFor(env.Raft.Version), SyncAlways: p.Sync == "always",
@@ -148,12 +149,12 @@ func (p raftParams) start(ctx context.Context, env *Env, configure func(*natsclu
 	if opts.Stores, err = p.makeStoreDirs(env); err != nil {
 		return nil, err
 	}
-	g.opts = opts
-	g.cluster, err = natscluster.Start(ctx, opts)
+	rc.opts = opts
+	rc.cluster, err = natscluster.Start(ctx, opts)
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	return g, nil
+	return rc, nil
 }
 
 // semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
@@ -164,19 +165,19 @@ func (p raftParams) semaphoreFor(version string) int {
 	return p.Semaphore
 }
 
-// makeStoreDirs creates each server's directory: the first on the volume, the others on further
+// makeStoreDirs creates each server's directory: the first on the volume, the others on additional
 // targets or in memory.
 func (p raftParams) makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
 	for i := range dirs {
 		base := env.Dir
 		switch {
-		case i == target || p.Place == "all":
+		case i == target || p.Placement == "all":
 		case i <= len(env.Raft.Targets):
 			base = env.Raft.Targets[i-1]
 		case env.Raft.Memory != "":
 			base = env.Raft.Memory
 		default:
-			return dirs, errors.New("a Raft group needs a directory in memory, or further targets, for its other servers")
+			return dirs, errors.New("the other servers of the cluster need a tmpfs directory or additional targets")
 		}
 		dirs[i] = filepath.Join(base, fmt.Sprintf("server-%d", i))
 		err = errors.Join(err, os.Mkdir(dirs[i], 0o700))
@@ -189,6 +190,7 @@ func singleOpMetric(metric string, start time.Time, elapsed time.Duration, stats
 	return latencyMetric(metric, start, elapsed, stats, singleOp(elapsed, done))
 }
 
+// singleOp returns a distribution of one latency, censored unless done.
 func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
 	r := measure.NewRecorder(1, elapsed+time.Second)
 	if done {
@@ -203,43 +205,45 @@ func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
 
 // run sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
 // unexpectedly, the measurements of fn say nothing about the volume and are discarded.
-func (g *raftGroup) run(ctx context.Context, fn func(context.Context, *raftGroup) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
-	moved, err := g.setupStreams(ctx)
-	if died := g.checkAlive(ctx); died != nil {
+func (rc *raftCluster) run(ctx context.Context, fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+	moved, err := rc.setupStreams(ctx)
+	if died := rc.checkAlive(ctx); died != nil {
 		return nil, errors.Join(err, died)
 	}
 	if err != nil {
-		return nil, withVolumeError(ctx, g.env.Dir, err)
+		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
 	if moved.Rounds[0].Distribution.Unfinished > 0 {
 		return []measure.Measurement{moved}, nil
 	}
-	measured, err := fn(ctx, g)
-	if died := g.checkAlive(ctx); died != nil {
+	measured, err := fn(ctx, rc)
+	if died := rc.checkAlive(ctx); died != nil {
 		return []measure.Measurement{moved}, errors.Join(err, died)
 	}
 	return append(measured, moved), err
 }
 
 // checkAlive returns an error if a server has exited unexpectedly.
-func (g *raftGroup) checkAlive(ctx context.Context) error {
-	for _, n := range g.cluster.Nodes() {
+func (rc *raftCluster) checkAlive(ctx context.Context) error {
+	for _, n := range rc.cluster.Nodes() {
 		if err := n.Err(); err != nil {
-			return g.explainExit(ctx, err)
+			return rc.explainExit(ctx, err)
 		}
 	}
 	return nil
 }
 
-func (g *raftGroup) pids() (all []int) {
-	for _, n := range g.cluster.Nodes() {
+// pids returns the process IDs of the servers, by server index.
+func (rc *raftCluster) pids() (all []int) {
+	for _, n := range rc.cluster.Nodes() {
 		all = append(all, n.PID())
 	}
 	return all
 }
 
-func (g *raftGroup) memoryMetrics(start time.Time) []measure.Measurement {
-	peaks, elapsed := g.peakMemory(), time.Since(start)
+// memoryMetrics returns the peak memory of the server on the volume and of all three together.
+func (rc *raftCluster) memoryMetrics(start time.Time) []measure.Measurement {
+	peaks, elapsed := rc.peakMemory(), time.Since(start)
 	peak := func(metric string, bytes int64) measure.Measurement {
 		return valueMetric(metric, measure.Bytes, start, elapsed, measure.Context{}, float64(bytes))
 	}
@@ -247,27 +251,28 @@ func (g *raftGroup) memoryMetrics(start time.Time) []measure.Measurement {
 }
 
 // peakMemory returns the peak resident memory of each server, including killed processes.
-func (g *raftGroup) peakMemory() (all [natscluster.Size]int64) {
-	for i, n := range g.cluster.Nodes() {
-		all[i] = max(g.savedPeaks[i], n.PeakMemory())
+func (rc *raftCluster) peakMemory() (all [natscluster.Size]int64) {
+	for i, n := range rc.cluster.Nodes() {
+		all[i] = max(rc.savedPeaks[i], n.PeakMemory())
 	}
 	return all
 }
 
 // close kills the servers. It returns ErrAborted if one on a volume does not exit, since it has
 // writes in flight. A server in memory that does not exit only lacks CPU.
-func (g *raftGroup) close(ctx context.Context) error {
-	if g.nc != nil {
-		g.nc.Close()
+func (rc *raftCluster) close(ctx context.Context) error {
+	if rc.nc != nil {
+		rc.nc.Close()
 	}
-	err := closeCluster(ctx, g.cluster)
+	err := closeCluster(ctx, rc.cluster)
 	var left *natscluster.StillRunningError
-	if errors.As(err, &left) && slices.ContainsFunc(left.Nodes, g.onVolume) {
+	if errors.As(err, &left) && slices.ContainsFunc(left.Nodes, rc.onVolume) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	return err
 }
 
+// closeCluster closes c within closeTimeout, even if ctx is canceled.
 func closeCluster(ctx context.Context, c *natscluster.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()

@@ -49,42 +49,42 @@ func consumeTimeout(n int) time.Duration {
 }
 
 // consume creates consumers, spread over the streams, and starts reading from them.
-func (g *raftGroup) consume(ctx context.Context, cfg consumerConfig) (*consumerClients, error) {
+func (rc *raftCluster) consume(ctx context.Context, cfg consumerConfig) (*consumerClients, error) {
 	readCtx, cancel := context.WithCancel(ctx)
-	r := &consumerClients{policy: cfg.ackPolicy, cancel: cancel}
+	c := &consumerClients{policy: cfg.ackPolicy, cancel: cancel}
 	for i := range min(cfg.count, maxConnections) {
-		nc, err := g.cluster.Connect(cfg.servers[i%len(cfg.servers)], false)
+		nc, err := rc.cluster.Connect(cfg.servers[i%len(cfg.servers)], false)
 		if err != nil {
-			r.stop()
+			c.stop()
 			return nil, err
 		}
-		r.connections = append(r.connections, nc)
+		c.connections = append(c.connections, nc)
 	}
 	timeout := consumeTimeout(cfg.count)
-	ctx, done := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%d consumers were not made within %v: ask for fewer", cfg.count, timeout))
+	ctx, done := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("creating %d consumers timed out after %v; reduce consumers", cfg.count, timeout))
 	defer done()
 	loops := make([]func(context.Context), cfg.count)
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentCreates)
 	for i := range loops {
 		group.Go(func() (err error) {
-			loops[i], err = r.createConsumer(ctx, cfg, g.names[i%len(g.names)], i)
+			loops[i], err = c.createConsumer(ctx, cfg, rc.names[i%len(rc.names)], i)
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
-		r.stop()
+		c.stop()
 		return nil, fmt.Errorf("create a consumer: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	for _, loop := range loops {
-		r.wg.Go(func() { loop(readCtx) })
+		c.wg.Go(func() { loop(readCtx) })
 	}
-	return r, nil
+	return c, nil
 }
 
 // createConsumer creates consumer i and returns its read loop.
-func (r *consumerClients) createConsumer(ctx context.Context, cfg consumerConfig, stream string, i int) (loop func(context.Context), err error) {
-	js, err := jetstream.New(r.connections[i%len(r.connections)], jetstream.WithDefaultTimeout(requestTimeout))
+func (c *consumerClients) createConsumer(ctx context.Context, cfg consumerConfig, stream string, i int) (loop func(context.Context), err error) {
+	js, err := jetstream.New(c.connections[i%len(c.connections)], jetstream.WithDefaultTimeout(requestTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -95,11 +95,11 @@ func (r *consumerClients) createConsumer(ctx context.Context, cfg consumerConfig
 	err = retryUntilLeader(ctx, func() error {
 		if cfg.push {
 			consumer, err := js.CreateOrUpdatePushConsumer(ctx, stream, config)
-			loop = func(ctx context.Context) { r.push(ctx, consumer) }
+			loop = func(ctx context.Context) { c.push(ctx, consumer) }
 			return err
 		}
 		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
-		loop = func(ctx context.Context) { r.pull(ctx, consumer, cfg.pullBatch) }
+		loop = func(ctx context.Context) { c.pull(ctx, consumer, cfg.pullBatch) }
 		return err
 	})
 	return loop, err
@@ -107,7 +107,7 @@ func (r *consumerClients) createConsumer(ctx context.Context, cfg consumerConfig
 
 // pull fetches batches until ctx is done. While the consumer has no leader it receives nothing,
 // which lowers the measured rate.
-func (r *consumerClients) pull(ctx context.Context, consumer jetstream.Consumer, batch int) {
+func (c *consumerClients) pull(ctx context.Context, consumer jetstream.Consumer, batch int) {
 	for received := 0; ctx.Err() == nil; {
 		messages, err := consumer.Fetch(batch, jetstream.FetchMaxWait(time.Second))
 		if err != nil {
@@ -116,17 +116,17 @@ func (r *consumerClients) pull(ctx context.Context, consumer jetstream.Consumer,
 		}
 		for m := range messages.Messages() {
 			received++
-			r.ack(m, received)
+			c.ack(m, received)
 		}
 	}
 }
 
 // push receives messages until ctx is done.
-func (r *consumerClients) push(ctx context.Context, consumer jetstream.PushConsumer) {
+func (c *consumerClients) push(ctx context.Context, consumer jetstream.PushConsumer) {
 	received := 0
 	subscription, err := consumer.Consume(func(m jetstream.Msg) {
 		received++
-		r.ack(m, received)
+		c.ack(m, received)
 	})
 	if err != nil { // the connection is closed
 		return
@@ -137,18 +137,18 @@ func (r *consumerClients) push(ctx context.Context, consumer jetstream.PushConsu
 
 // ack counts a consumer's message, numbered from 1, and acknowledges it as the policy requires. A
 // failed acknowledgement only causes a redelivery.
-func (r *consumerClients) ack(m jetstream.Msg, number int) {
-	if r.policy == jetstream.AckExplicitPolicy || r.policy == jetstream.AckAllPolicy && number%ackEvery == 0 {
+func (c *consumerClients) ack(m jetstream.Msg, number int) {
+	if c.policy == jetstream.AckExplicitPolicy || c.policy == jetstream.AckAllPolicy && number%ackEvery == 0 {
 		_ = m.Ack()
 	}
-	r.messages.Add(1)
+	c.messages.Add(1)
 }
 
 // stop closes the clients and waits for them. It is idempotent.
-func (r *consumerClients) stop() {
-	r.cancel()
-	for _, nc := range r.connections {
+func (c *consumerClients) stop() {
+	c.cancel()
+	for _, nc := range c.connections {
 		nc.Close()
 	}
-	r.wg.Wait()
+	c.wg.Wait()
 }

@@ -33,30 +33,30 @@ func (p *RaftElection) Info() Info {
 	return p.info(Info{
 		Name:    "raft-election",
 		Topic:   "elections",
-		Summary: "how long the streams of a real group are without a leader when it steps down and when it is killed, while messages are published",
-		Why:     "A group without a leader takes no message. When the leader is killed the others notice after 4 to 9 s, and then each vote is a durable write: with one server gone the vote of the one on this volume is needed for every election.",
+		Summary: "failover time after a leader steps down or is killed, in a 3-node cluster",
+		Why:     "A stream without a leader rejects publishes. Followers detect a dead leader after 4 to 9 s, and each vote is a durable write. With one server down, every election needs the vote of the server on this volume.",
 		Metrics: []Metric{
-			{Name: SteppedDown, Unit: measure.Seconds, Help: "for each stream: from the request that its leader hands over to the server on this volume until the stream acknowledges a publish"},
-			{Name: "killed", Unit: measure.Seconds, Help: "from the death of the server that led all streams until every stream acknowledges a publish again, including the 4 to 9 s until the death is noticed"},
-			{Name: "rejoined", Unit: measure.Seconds, Help: "from the restart of that server until it is current again"},
+			{Name: SteppedDown, Unit: measure.Seconds, Help: "per stream, time from a leader transfer request until the server on the volume acknowledges a publish"},
+			{Name: "killed", Unit: measure.Seconds, Help: "time from killing the leader until every stream acknowledges a publish, including 4 to 9 s of failure detection"},
+			{Name: "rejoined", Unit: measure.Seconds, Help: "time from the restart of the killed server until it is current"},
 		},
-		Overhead: 2*electionTimeout + p.FormTimeout + requestTimeout,
+		Overhead: 2*electionTimeout + p.StartupTimeout + requestTimeout,
 	})
 }
 
-// Run implements Probe. Regardless of Place, another server leads first, so that killing it makes
+// Run implements Probe. Regardless of Placement, another server leads first, so that killing it makes
 // the server on the volume vote. Messages are published throughout, and the elections start after
 // the warm-up and duration.
 func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	return p.withRaft(ctx, env, witness, nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		if err := g.connectToSurvivor(); err != nil {
+	return p.withRaft(ctx, env, witness, nil, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+		if err := rc.connectToSurvivor(); err != nil {
 			return nil, err
 		}
-		e := &electionRound{g: g, sampler: env.StartSampler(g.pids()...), start: time.Now()}
+		e := &electionRound{rc: rc, sampler: env.StartSampler(rc.pids()...), start: time.Now()}
 		loadCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var publishers errgroup.Group
-		publishers.Go(func() error { return g.publishUntil(loadCtx, env.Warmup+env.Duration+p.Info().Overhead) })
+		publishers.Go(func() error { return rc.publishUntil(loadCtx, env.Warmup+env.Duration+p.Info().Overhead) })
 		err := e.run(ctx, env.Warmup+env.Duration)
 		stop()
 		err = errors.Join(err, publishers.Wait())
@@ -69,21 +69,21 @@ func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement
 }
 
 // connectToSurvivor moves the client off the server that will be killed.
-func (g *raftGroup) connectToSurvivor() error {
-	nc, err := g.cluster.Connect(survivor, false)
+func (rc *raftCluster) connectToSurvivor() error {
+	nc, err := rc.cluster.Connect(survivor, false)
 	if err != nil {
 		return err
 	}
-	g.nc.Close()
-	g.nc = nc
+	rc.nc.Close()
+	rc.nc = nc
 	return nil
 }
 
 // publishUntil publishes until ctx is done or limit has passed. It ignores publish errors, which
 // are expected while there is no leader.
-func (g *raftGroup) publishUntil(ctx context.Context, limit time.Duration) error {
-	_, err := load.Run(ctx, load.Config{Workers: g.params.Concurrency, Pacer: g.openLoop(), Duration: limit, Clock: load.NewTimerClock()}, func(_ int, n int64) error {
-		_, _ = g.publish(n)
+func (rc *raftCluster) publishUntil(ctx context.Context, limit time.Duration) error {
+	_, err := load.Run(ctx, load.Config{Workers: rc.params.Concurrency, Pacer: rc.openLoop(), Duration: limit, Clock: load.NewTimerClock()}, func(_ int, n int64) error {
+		_, _ = rc.publish(n)
 		return nil
 	})
 	if ctx.Err() != nil {
@@ -94,7 +94,7 @@ func (g *raftGroup) publishUntil(ctx context.Context, limit time.Duration) error
 
 // electionRound is a running round of RaftElection.
 type electionRound struct {
-	g       *raftGroup
+	rc      *raftCluster
 	start   time.Time
 	sampler *measure.ContextSampler
 	results []measure.Measurement
@@ -105,7 +105,7 @@ func (e *electionRound) run(ctx context.Context, delay time.Duration) error {
 	if err := sleep(ctx, delay); err != nil {
 		return err
 	}
-	e.results = append(e.results, e.g.leaderLosses(ctx, e.start, time.Since(e.start), measure.Context{})...)
+	e.results = append(e.results, e.rc.leaderLosses(ctx, e.start, time.Since(e.start), measure.Context{})...)
 	if err := e.killAndRestart(ctx); err != nil {
 		return err
 	}
@@ -119,23 +119,23 @@ func (e *electionRound) record(metric string, elapsed time.Duration, done bool) 
 
 // killAndRestart kills the witness, which leads all streams, and restarts it.
 func (e *electionRound) killAndRestart(ctx context.Context) error {
-	g := e.g
-	g.savedPeaks = g.peakMemory()
-	e.sampler.RemoveProcess(g.pids()[witness])
+	rc := e.rc
+	rc.savedPeaks = rc.peakMemory()
+	e.sampler.RemoveProcess(rc.pids()[witness])
 	begin := time.Now()
-	if err := g.cluster.Node(witness).Kill(ctx); err != nil {
+	if err := rc.cluster.Node(witness).Kill(ctx); err != nil {
 		return err
 	}
-	err := g.eachStream(func(i int) error { return g.publishUntilAcked(ctx, i) })
+	err := rc.eachStream(func(i int) error { return rc.publishUntilAcked(ctx, i) })
 	e.record("killed", time.Since(begin), err == nil)
-	if err := g.cluster.Node(witness).Restart(); err != nil {
+	if err := rc.cluster.Node(witness).Restart(); err != nil {
 		return err
 	}
-	e.sampler.AddProcess(g.pids()[witness])
+	e.sampler.AddProcess(rc.pids()[witness])
 	begin = time.Now()
-	timeoutCtx, cancel := context.WithTimeout(ctx, g.params.FormTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, rc.params.StartupTimeout)
 	defer cancel()
-	_, err = g.cluster.WaitFormed(timeoutCtx)
+	_, err = rc.cluster.WaitFormed(timeoutCtx)
 	if err != nil && ctx.Err() == nil && !errors.Is(timeoutCtx.Err(), context.DeadlineExceeded) {
 		return err
 	}
@@ -146,19 +146,19 @@ func (e *electionRound) killAndRestart(ctx context.Context) error {
 // stepDown times the transfer of every stream to the server on the volume. It first moves them
 // away, since the last election may have left some there.
 func (e *electionRound) stepDown(ctx context.Context) error {
-	g := e.g
+	rc := e.rc
 	err := withRequestTimeout(ctx, func(ctx context.Context) error {
-		return g.eachStream(func(i int) error {
-			_, err := g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], survivor)
+		return rc.eachStream(func(i int) error {
+			_, err := rc.cluster.SetStreamLeader(ctx, rc.nc, rc.names[i], survivor)
 			return err
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("move the leaders away from the volume before they step down for it: %w", err)
+		return fmt.Errorf("move leaders off the volume before the step-down test: %w", err)
 	}
-	each := make([]*measure.Distribution, len(g.names))
-	_ = g.eachStream(func(i int) error {
-		elapsed, err := g.transferLeader(ctx, i)
+	each := make([]*measure.Distribution, len(rc.names))
+	_ = rc.eachStream(func(i int) error {
+		elapsed, err := rc.transferLeader(ctx, i)
 		each[i] = singleOp(elapsed, err == nil)
 		return nil
 	})
@@ -174,28 +174,28 @@ func (e *electionRound) stepDown(ctx context.Context) error {
 }
 
 // transferLeader moves stream i to the server on the volume and waits until it accepts a publish.
-func (g *raftGroup) transferLeader(ctx context.Context, i int) (elapsed time.Duration, err error) {
+func (rc *raftCluster) transferLeader(ctx context.Context, i int) (elapsed time.Duration, err error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	begin := time.Now()
-	if _, err = g.cluster.SetStreamLeader(timeoutCtx, g.nc, g.names[i], target); err == nil {
-		err = g.publishUntilAcked(timeoutCtx, i)
+	if _, err = rc.cluster.SetStreamLeader(timeoutCtx, rc.nc, rc.names[i], target); err == nil {
+		err = rc.publishUntilAcked(timeoutCtx, i)
 	}
 	return time.Since(begin), err
 }
 
 // publishUntilAcked publishes to stream i every 500 ms until any of the publishes is acknowledged.
-func (g *raftGroup) publishUntilAcked(ctx context.Context, i int) error {
+func (rc *raftCluster) publishUntilAcked(ctx context.Context, i int) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
-	sub, err := g.nc.SubscribeSync(nats.NewInbox())
+	sub, err := rc.nc.SubscribeSync(nats.NewInbox())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = sub.Unsubscribe() }() // the connection is closed after the round
 	for {
 		attemptCtx, cancel := context.WithTimeout(timeoutCtx, 500*time.Millisecond)
-		err := g.nc.PublishRequest(g.subjects[i], sub.Subject, g.payload)
+		err := rc.nc.PublishRequest(rc.subjects[i], sub.Subject, rc.payload)
 		var reply *nats.Msg
 		if err == nil {
 			reply, err = sub.NextMsgWithContext(attemptCtx)

@@ -27,16 +27,16 @@ func (p *RaftLag) Info() Info {
 	return p.info(Info{
 		Name:    "raft-lag",
 		Topic:   "Raft group",
-		Summary: "how far the server on this volume lags behind its Raft groups at a fixed rate",
-		Why:     "Raft entries that a server has not committed or applied yet wait in memory. From 10,000 on nats-server warns, from 100,000 on a leader steps down; a follower that lags takes longer to take over.",
+		Summary: "Raft replica lag at a fixed message rate, in a 3-node cluster",
+		Why:     "Uncommitted and unapplied Raft entries are held in memory. nats-server warns at 10,000 entries, and a leader steps down at 100,000. A lagging follower takes longer to take over.",
 		Metrics: []Metric{
-			{Name: "lag", Unit: measure.Count, Help: "entries that this server has not applied yet, in the group that is furthest behind; while it does not answer, the publishes that wait; p99 over the samples of a round"},
-			{Name: "uncommitted", Unit: measure.Count, Help: "entries in this server's log that no majority has yet; p99 over the samples"},
-			{Name: "unapplied", Unit: measure.Count, Help: "entries that a majority has and this server has not applied; p99 over the samples"},
-			{Name: "wal", Unit: measure.Bytes, Help: "largest Raft log of a group on this server"},
-			{Name: "drain", Unit: measure.Seconds, Help: "from the end of the load until no group is behind; absent when one still was after 10 s"},
-			{Name: "pending_lines", Unit: measure.Count, Help: "how often a server warned of pending append entries"},
-			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged"},
+			{Name: "lag", Unit: measure.Count, Help: "entries that this server is behind in its slowest group (publishes in flight while it does not respond), p99 of the samples"},
+			{Name: "uncommitted", Unit: measure.Count, Help: "entries in this server's log that have no quorum yet, p99 of the samples"},
+			{Name: "unapplied", Unit: measure.Count, Help: "committed entries that this server has not applied, p99 of the samples"},
+			{Name: "wal", Unit: measure.Bytes, Help: "size of the largest Raft log on this server"},
+			{Name: "drain", Unit: measure.Seconds, Help: "time from the end of the load until the lag is zero; absent if over 10 s"},
+			{Name: "pending_lines", Unit: measure.Count, Help: "server warnings about pending append entries"},
+			{Name: "ack", Unit: measure.Seconds, Help: "publish ack latency, from the scheduled start"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
 		},
 		RaftzMetrics: []string{"lag", "uncommitted", "unapplied", "wal", "drain"},
@@ -55,31 +55,31 @@ const (
 
 // Run implements Probe.
 func (p *RaftLag) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		sampler, start := env.StartSampler(g.pids()...), time.Now().Add(env.Warmup)
-		monitor := g.startLagMonitor(ctx, start)
-		out, err := g.runLoad(ctx, g.openLoop(), env.Warmup, env.Duration, nil)
+	return p.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+		sampler, start := env.StartSampler(rc.pids()...), time.Now().Add(env.Warmup)
+		monitor := rc.startLagMonitor(ctx, start)
+		out, err := rc.runLoad(ctx, rc.openLoop(), env.Warmup, env.Duration, nil)
 		monitor.stop()
 		stats := sampler.Stop()
 		if err != nil {
 			return nil, err
 		}
-		measured := g.publishMetrics(ctx, "ack", start, stats, out)
+		measured := rc.publishMetrics(ctx, "ack", start, stats, out)
 		if errors.Is(monitor.err, natscluster.ErrNoRaftz) {
-			measured[0].Warnings = append(measured[0].Warnings, "the lag was not measured: "+monitor.err.Error())
-			return append(measured, g.countPendingWarnings(start, out.Elapsed, stats)), nil
+			measured[0].Warnings = append(measured[0].Warnings, "lag not measured: "+monitor.err.Error())
+			return append(measured, rc.countPendingWarnings(start, out.Elapsed, stats)), nil
 		}
 		if len(monitor.samples)+len(monitor.unanswered) == 0 {
-			return measured, errors.New("look at the lag: no answer in the whole round")
+			return measured, errors.New("sample the Raft lag: no response during the round")
 		}
-		drained, ok := g.awaitDrain(ctx)
+		drained, ok := rc.awaitDrain(ctx)
 		lags := monitor.measurements(start, out, stats)
 		if ok {
 			lags = append(lags, valueMetric("drain", measure.Seconds, start, out.Elapsed, stats, drained.Seconds()))
 		} else {
-			lags[0].Warnings = append(lags[0].Warnings, fmt.Sprintf("something was still behind %v after the load", drainTimeout))
+			lags[0].Warnings = append(lags[0].Warnings, fmt.Sprintf("a Raft group still lagged %v after the load ended", drainTimeout))
 		}
-		return append(append(lags, g.countPendingWarnings(start, out.Elapsed, stats)), measured...), nil
+		return append(append(lags, rc.countPendingWarnings(start, out.Elapsed, stats)), measured...), nil
 	})
 }
 
@@ -99,6 +99,7 @@ type lagMonitor struct {
 	done       chan struct{}
 }
 
+// lagResult is what one call of sampleLag returned.
 type lagResult struct {
 	lagSample
 	err error
@@ -107,11 +108,11 @@ type lagResult struct {
 // startLagMonitor samples the lag at every tick from start on. A request blocks while a group's
 // lock is held. Each tick missed meanwhile counts with the greater of the eventual result and the
 // publishes in flight at that tick.
-func (g *raftGroup) startLagMonitor(ctx context.Context, start time.Time) *lagMonitor {
+func (rc *raftCluster) startLagMonitor(ctx context.Context, start time.Time) *lagMonitor {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &lagMonitor{cancel: cancel, done: make(chan struct{})}
+	mon := &lagMonitor{cancel: cancel, done: make(chan struct{})}
 	go func() {
-		defer close(w.done)
+		defer close(mon.done)
 		if sleep(ctx, time.Until(start)) != nil {
 			return
 		}
@@ -120,16 +121,16 @@ func (g *raftGroup) startLagMonitor(ctx context.Context, start time.Time) *lagMo
 		for ctx.Err() == nil {
 			result, missed := make(chan lagResult, 1), []float64(nil)
 			go func() {
-				s, err := g.sampleLag(ctx)
+				s, err := rc.sampleLag(ctx)
 				result <- lagResult{s, err}
 			}()
 			for answered := false; !answered; {
 				select {
 				case r := <-result:
-					w.add(ctx, r, missed, g.maxStreamInFlight())
+					mon.add(ctx, r, missed, rc.maxStreamInFlight())
 					answered = true
 				case <-tick.C:
-					missed = append(missed, g.maxStreamInFlight())
+					missed = append(missed, rc.maxStreamInFlight())
 				}
 			}
 			select {
@@ -138,35 +139,35 @@ func (g *raftGroup) startLagMonitor(ctx context.Context, start time.Time) *lagMo
 			}
 		}
 	}()
-	return w
+	return mon
 }
 
 // add records a result. missed holds the publishes in flight at each missed tick, and inFlight
 // those at the end.
-func (w *lagMonitor) add(ctx context.Context, r lagResult, missed []float64, inFlight float64) {
+func (mon *lagMonitor) add(ctx context.Context, r lagResult, missed []float64, inFlight float64) {
 	switch {
 	case r.err == nil:
-		w.samples = append(w.samples, r.lagSample)
+		mon.samples = append(mon.samples, r.lagSample)
 		for _, lag := range missed {
 			s := r.lagSample
 			s.lag = max(s.lag, lag)
-			w.samples = append(w.samples, s)
+			mon.samples = append(mon.samples, s)
 		}
 	case ctx.Err() != nil: // the monitor was stopped
-		w.unanswered = append(w.unanswered, missed...)
+		mon.unanswered = append(mon.unanswered, missed...)
 	default:
-		w.err = r.err
-		w.unanswered = append(append(w.unanswered, missed...), inFlight)
+		mon.err = r.err
+		mon.unanswered = append(append(mon.unanswered, missed...), inFlight)
 	}
 }
 
-func (w *lagMonitor) stop() { w.cancel(); <-w.done }
+func (mon *lagMonitor) stop() { mon.cancel(); <-mon.done }
 
 // maxStreamInFlight returns the most unacknowledged publishes of any stream.
-func (g *raftGroup) maxStreamInFlight() float64 {
+func (rc *raftCluster) maxStreamInFlight() float64 {
 	peak := int64(0)
-	for i := range g.inFlight {
-		peak = max(peak, g.inFlight[i].Load())
+	for i := range rc.inFlight {
+		peak = max(peak, rc.inFlight[i].Load())
 	}
 	return float64(peak)
 }
@@ -174,15 +175,15 @@ func (g *raftGroup) maxStreamInFlight() float64 {
 // sampleLag compares the streams' Raft groups on the volume with those on the witness. It reads the
 // witness first, since the target should already have those entries, and again if the target was
 // slow to answer.
-func (g *raftGroup) sampleLag(ctx context.Context) (lagSample, error) {
-	others, err := g.cluster.Node(witness).Raftz(ctx)
+func (rc *raftCluster) sampleLag(ctx context.Context) (lagSample, error) {
+	others, err := rc.cluster.Node(witness).Raftz(ctx)
 	if err != nil {
 		return lagSample{}, err
 	}
 	begin := time.Now()
-	ours, err := g.cluster.Node(target).Raftz(ctx)
+	ours, err := rc.cluster.Node(target).Raftz(ctx)
 	if err == nil && time.Since(begin) > lagInterval {
-		others, err = g.cluster.Node(witness).Raftz(ctx)
+		others, err = rc.cluster.Node(witness).Raftz(ctx)
 	}
 	if err != nil {
 		return lagSample{}, err
@@ -201,18 +202,19 @@ func (g *raftGroup) sampleLag(ctx context.Context) (lagSample, error) {
 // clampedSub returns a-b, or 0 if b is larger. The counters are not read atomically.
 func clampedSub(a, b uint64) float64 { return float64(a - min(a, b)) }
 
-func (w *lagMonitor) measurements(start time.Time, o load.Outcome, stats measure.Context) []measure.Measurement {
-	lags, wal := slices.Clone(w.unanswered), 0.0
+// measurements returns the p99 of each kind of lag, and the size of the largest Raft log.
+func (mon *lagMonitor) measurements(start time.Time, o load.Outcome, stats measure.Context) []measure.Measurement {
+	lags, wal := slices.Clone(mon.unanswered), 0.0
 	var uncommitted, unapplied []float64
-	for _, s := range w.samples {
+	for _, s := range mon.samples {
 		lags, uncommitted, unapplied = append(lags, s.lag), append(uncommitted, s.uncommitted), append(unapplied, s.unapplied)
 		wal = max(wal, s.wal)
 	}
 	all := []measure.Measurement{valueMetric("lag", measure.Count, start, o.Elapsed, stats, p99(lags))}
-	if n := len(w.unanswered); n > 0 {
-		all[0].Warnings = append(all[0].Warnings, fmt.Sprintf("in %d of %d samples a server did not answer, and the publishes that waited stand for its lag", n, len(lags)))
+	if n := len(mon.unanswered); n > 0 {
+		all[0].Warnings = append(all[0].Warnings, fmt.Sprintf("a server did not respond in %d of %d samples, so publishes in flight were used as its lag", n, len(lags)))
 	}
-	if len(w.samples) == 0 {
+	if len(mon.samples) == 0 {
 		return all
 	}
 	return append(all,
@@ -221,17 +223,17 @@ func (w *lagMonitor) measurements(start time.Time, o load.Outcome, stats measure
 		valueMetric("wal", measure.Bytes, start, o.Elapsed, stats, wal))
 }
 
-// p99 uses the nearest rank, which is the maximum for fewer than 100 values.
+// p99 returns the 99th percentile by nearest rank, which is the maximum for fewer than 100 values.
 func p99(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	return sorted[(99*len(sorted)+99)/100-1]
 }
 
 // awaitDrain waits for the lag to reach zero and reports whether it did.
-func (g *raftGroup) awaitDrain(ctx context.Context) (time.Duration, bool) {
+func (rc *raftCluster) awaitDrain(ctx context.Context) (time.Duration, bool) {
 	begin := time.Now()
 	for time.Since(begin) < drainTimeout && ctx.Err() == nil {
-		if s, err := g.sampleLag(ctx); err == nil && s.lag == 0 {
+		if s, err := rc.sampleLag(ctx); err == nil && s.lag == 0 {
 			return time.Since(begin), true
 		}
 		_ = sleep(ctx, lagInterval/5) // the loop checks ctx
@@ -240,9 +242,9 @@ func (g *raftGroup) awaitDrain(ctx context.Context) (time.Duration, bool) {
 }
 
 // countPendingWarnings counts the log lines about pending append entries since start.
-func (g *raftGroup) countPendingWarnings(start time.Time, elapsed time.Duration, stats measure.Context) measure.Measurement {
+func (rc *raftCluster) countPendingWarnings(start time.Time, elapsed time.Duration, stats measure.Context) measure.Measurement {
 	n := 0.0
-	for _, r := range g.volumeLines(start) {
+	for _, r := range rc.volumeLines(start) {
 		if r.Kind == serverlog.AppendsPending {
 			n++
 		}

@@ -11,8 +11,8 @@ import (
 
 // RaftPropose measures publish latency on a real cluster of three servers.
 type RaftPropose struct {
-	Mode     string `param:"mode" choices:"open,closed" help:"open: at a fixed rate; closed: as fast as possible"`
-	Replicas int    `param:"replicas" min:"1" max:"5" help:"of each stream: 1 or, for all others, 3; a stream of one is on this volume, and no other server waits for it"`
+	Mode     string `param:"mode" choices:"open,closed" help:"open: fixed rate; closed: as fast as possible"`
+	Replicas int    `param:"replicas" min:"1" max:"5" help:"replicas per stream; any value above 1 means 3, and an R1 stream is placed on the volume"`
 	raftParams
 }
 
@@ -23,13 +23,13 @@ func (p *RaftPropose) Info() Info {
 	return p.info(Info{
 		Name:        "raft-propose",
 		Topic:       "Raft group",
-		Summary:     "publish to streams of three replicas, with this volume under one server of a real group",
-		Why:         "A publish is acknowledged when a majority of the servers has it in its Raft log. The leader writes it too, and holds the group's lock meanwhile: every publisher feels a slow volume under the leader, and none feels one under a follower as long as the other two servers keep up.",
+		Summary:     "publish ack latency in a 3-node cluster",
+		Why:         "A publish is acknowledged once a majority has it in the Raft log. The leader holds the group's lock while it writes, so a slow volume under the leader delays every publisher. Under a follower it delays none, as long as the other two servers keep up.",
 		NeedsCanary: p.Mode == "open" && p.Sync != "always",
 		Metrics: []Metric{
-			{Name: "ack", Unit: measure.Seconds, Help: "a publish from when it was due (closed loop: begun) until it is acknowledged"},
+			{Name: "ack", Unit: measure.Seconds, Help: "publish ack latency, from the scheduled start (closed loop: from the call)"},
 			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
-			{Name: "written", Unit: measure.BytesPerSecond, Help: "bytes a second that the server on the volume wrote, for Raft logs, streams and their states; unknown on a file system in memory"},
+			{Name: "written", Unit: measure.BytesPerSecond, Help: "write throughput of the server on the volume, for Raft logs, streams and state files; absent on tmpfs"},
 		},
 	})
 }
@@ -47,20 +47,20 @@ func (p *RaftPropose) adjust() {
 func (p *RaftPropose) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	group := p.raftParams
 	group.r1 = p.Replicas == 1
-	return group.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		pacer := g.openLoop()
+	return group.withRaft(ctx, env, p.leader(), nil, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+		pacer := rc.openLoop()
 		if p.Mode == "closed" {
 			pacer = load.Closed{}
 		}
-		sampler, start := env.StartSampler(g.pids()...), time.Now().Add(env.Warmup)
-		before, began := g.cluster.Node(target).WrittenBytes(), time.Now()
-		out, err := g.runLoad(ctx, pacer, env.Warmup, env.Duration, nil)
+		sampler, start := env.StartSampler(rc.pids()...), time.Now().Add(env.Warmup)
+		before, began := rc.cluster.Node(target).WrittenBytes(), time.Now()
+		out, err := rc.runLoad(ctx, pacer, env.Warmup, env.Duration, nil)
 		if out.Response == nil {
 			return nil, err
 		}
 		took, stats := time.Since(began), sampler.Stop()
-		measured := g.publishMetrics(ctx, "ack", start, stats, out)
-		if bytes := g.cluster.Node(target).WrittenBytes() - before; before > 0 && bytes > 0 {
+		measured := rc.publishMetrics(ctx, "ack", start, stats, out)
+		if bytes := rc.cluster.Node(target).WrittenBytes() - before; before > 0 && bytes > 0 {
 			measured = append(measured, valueMetric("written", measure.BytesPerSecond, began, took, stats, float64(bytes)/took.Seconds()))
 		}
 		return measured, err

@@ -15,21 +15,22 @@ import (
 	"storebench/results/measure"
 )
 
-const schedDelayHelp = "how late this machine woke an idle publisher; not caused by the volume, and no part of other metrics (open loop)"
+// schedDelayHelp is the help text of the cluster probes' _sched_delay metrics.
+const schedDelayHelp = "scheduling delay of the load generator, excluded from other metrics (open loop)"
 
 // publish sends message n and returns the acknowledgement, which arrives once a quorum has it.
-func (g *raftGroup) publish(n int64) (response []byte, err error) {
-	stream := n % int64(len(g.subjects))
-	g.inFlight[stream].Add(1)
-	defer g.inFlight[stream].Add(-1)
-	reply, err := g.nc.Request(g.subjects[stream], g.payload, publishTimeout)
+func (rc *raftCluster) publish(n int64) (response []byte, err error) {
+	stream := n % int64(len(rc.subjects))
+	rc.inFlight[stream].Add(1)
+	defer rc.inFlight[stream].Add(-1)
+	reply, err := rc.nc.Request(rc.subjects[stream], rc.payload, publishTimeout)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
-		return nil, errors.New("the publish was refused: no leader")
+		return nil, errors.New("publish rejected: no leader")
 	case err != nil:
 		return nil, fmt.Errorf("publish: %w", err)
 	case !isAck(reply.Data):
-		return nil, errors.New("the publish was refused: " + errorText(reply.Data))
+		return nil, errors.New("publish rejected: " + errorText(reply.Data))
 	}
 	return reply.Data, nil
 }
@@ -44,15 +45,15 @@ const publishTimeout = 5 * time.Second
 func errorText(response []byte) string {
 	_, text, _ := strings.Cut(string(response), `"description":"`)
 	text, _, _ = strings.Cut(text, `"`)
-	return cmp.Or(text, "an error without a description")
+	return cmp.Or(text, "unknown error")
 }
 
 // runLoad publishes for warmup plus duration. Failed publishes are counted in the outcome and are
 // not an error.
-func (g *raftGroup) runLoad(ctx context.Context, pacer load.Pacer, warmup, duration time.Duration, observe func(worker int, from, end time.Duration)) (load.Outcome, error) {
+func (rc *raftCluster) runLoad(ctx context.Context, pacer load.Pacer, warmup, duration time.Duration, observe func(worker int, from, end time.Duration)) (load.Outcome, error) {
 	_, closed := pacer.(load.Closed)
 	return load.Run(ctx, load.Config{
-		Workers: g.params.Concurrency, Pacer: pacer, Warmup: warmup, Duration: duration, Grace: grace, Observe: observe,
+		Workers: rc.params.Concurrency, Pacer: pacer, Warmup: warmup, Duration: duration, Grace: grace, Observe: observe,
 		// The precise clock sleeps in the kernel and holds a P, which the goroutines that read the
 		// acknowledgements need.
 		Clock: load.NewTimerClock(),
@@ -60,29 +61,30 @@ func (g *raftGroup) runLoad(ctx context.Context, pacer load.Pacer, warmup, durat
 		if closed {
 			n = int64(worker) // each publisher uses one stream, as in block-write
 		}
-		_, err := g.publish(n)
+		_, err := rc.publish(n)
 		return err
 	})
 }
 
-func (g *raftGroup) openLoop() load.Pacer { return load.Open{Rate: g.params.Rate} }
+// openLoop returns a pacer at the configured message rate.
+func (rc *raftCluster) openLoop() load.Pacer { return load.Open{Rate: rc.params.Rate} }
 
 // publishMetrics returns the publish latency, the scheduling delay, and the number of unprovoked
 // elections.
-func (g *raftGroup) publishMetrics(ctx context.Context, metric string, start time.Time, stats measure.Context, o load.Outcome) []measure.Measurement {
+func (rc *raftCluster) publishMetrics(ctx context.Context, metric string, start time.Time, stats measure.Context, o load.Outcome) []measure.Measurement {
 	m := latencyMetric(metric, start, o.Elapsed, stats, o.Response)
-	if g.params.Place == "follower" {
-		m.Warnings = append(m.Warnings, "this volume was under a follower, and no publish waits for a follower while the other two servers keep up: this says nothing about the volume under a leader, which this server becomes when another one fails")
+	if rc.params.Placement == "follower" {
+		m.Warnings = append(m.Warnings, "the volume was under a follower, which publishes do not wait for while the other two servers keep up; the result does not apply once this server becomes the leader")
 	}
-	if g.params.Sync == "always" && g.followersInMemory() {
-		m.Warnings = append(m.Warnings, "the other two servers stored in memory: on three volumes like this one a publish waits for a follower's flush as well, about twice as long")
+	if rc.params.Sync == "always" && rc.followersInMemory() {
+		m.Warnings = append(m.Warnings, "the followers stored in memory; with three such volumes, a publish also waits for a follower's fsync and takes about twice as long")
 	}
 	if o.FirstError != nil {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("%d of %d publishes failed, the first with: %v", o.Failed, o.Done+o.Failed, o.FirstError))
+		m.Warnings = append(m.Warnings, fmt.Sprintf("%d of %d publishes failed; first error: %v", o.Failed, o.Done+o.Failed, o.FirstError))
 	}
 	measured := []measure.Measurement{m}
 	if o.SchedDelay != nil {
 		measured = append(measured, latencyMetric(metric+"_sched_delay", start, o.Elapsed, stats, o.SchedDelay))
 	}
-	return append(measured, g.leaderLosses(ctx, start, o.Elapsed, stats)...)
+	return append(measured, rc.leaderLosses(ctx, start, o.Elapsed, stats)...)
 }

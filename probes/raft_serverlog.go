@@ -26,9 +26,9 @@ func (l serverLine) String() string {
 
 // logLines returns the servers' storage-related log lines since a time, sorted by descending level,
 // severity and duration.
-func (g *raftGroup) logLines(since time.Time) []serverLine {
+func (rc *raftCluster) logLines(since time.Time) []serverLine {
 	var all []serverLine
-	for i, n := range g.cluster.Nodes() {
+	for i, n := range rc.cluster.Nodes() {
 		for _, e := range n.Log(since) {
 			all = append(all, serverLine{i, e})
 		}
@@ -40,8 +40,8 @@ func (g *raftGroup) logLines(since time.Time) []serverLine {
 }
 
 // volumeLines is logLines without the servers that store in memory.
-func (g *raftGroup) volumeLines(since time.Time) []serverLine {
-	return slices.DeleteFunc(g.logLines(since), func(l serverLine) bool { return !g.onVolume(l.server) })
+func (rc *raftCluster) volumeLines(since time.Time) []serverLine {
+	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return !rc.onVolume(l.server) })
 }
 
 // logLine converts l for the result file.
@@ -49,6 +49,7 @@ func (l serverLine) logLine() measure.LogLine {
 	return measure.LogLine{Text: l.String(), Kind: string(l.Kind), Seconds: l.Took.Seconds()}
 }
 
+// severity returns 1 for a severe line and 0 otherwise, as a sort key.
 func severity(l serverLine) int {
 	if l.Severe() {
 		return 1
@@ -57,7 +58,7 @@ func severity(l serverLine) int {
 }
 
 // attachLog adds the most severe log lines since its start to each round that has none yet.
-func (g *raftGroup) attachLog(measured []measure.Measurement) {
+func (rc *raftCluster) attachLog(measured []measure.Measurement) {
 	for i := range measured {
 		if measured[i].Kind == measure.Part {
 			continue // its parent metric has them
@@ -67,7 +68,7 @@ func (g *raftGroup) attachLog(measured []measure.Measurement) {
 			if round.Context.Log != nil {
 				continue
 			}
-			for _, l := range g.volumeLines(round.Start) {
+			for _, l := range rc.volumeLines(round.Start) {
 				if len(round.Context.Log) < measure.MaxLogLines {
 					round.Context.Log = append(round.Context.Log, l.logLine())
 				}
@@ -78,10 +79,10 @@ func (g *raftGroup) attachLog(measured []measure.Measurement) {
 
 // loggedWriteError returns an error if a server on a volume logged a failed write. Its Raft groups
 // continue without it, so no metric would show the failure.
-func (g *raftGroup) loggedWriteError() error {
-	for _, l := range g.volumeLines(time.Time{}) {
+func (rc *raftCluster) loggedWriteError() error {
+	for _, l := range rc.volumeLines(time.Time{}) {
 		if errno := writeErrno(l.Event); errno != 0 {
-			return writeError{"a server could not write to the volume under it: " + l.String(), errno}
+			return writeError{"a server failed to write to its volume: " + l.String(), errno}
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ import (
 
 // RaftStall measures how maintenance on the server on the volume stalls publishers.
 type RaftStall struct {
-	SyncInterval time.Duration `param:"sync-period" min:"500ms" max:"10m" help:"sync_interval of the servers; shorter than the usual 2 minutes, so that a round has several syncs"`
+	SyncInterval time.Duration `param:"sync-period" min:"500ms" max:"10m" help:"sync_interval of the servers, shorter than the default 2m so that a round has several syncs"`
 	raftParams
 }
 
@@ -30,21 +30,21 @@ func (p *RaftStall) Info() Info {
 	return p.info(Info{
 		Name:    "raft-stall",
 		Topic:   "Raft group",
-		Summary: "the longest pauses of a real group while the server on this volume syncs, writes states and takes snapshots",
-		Why:     "Every 2 minutes a server syncs its blocks and writes the state of its streams, and it takes snapshots of its Raft groups. While a slow volume holds one of these up, its locks are held: acknowledgements stop, then read loops and internal subscriptions, and at last the leader is lost.",
+		Summary: "publish stalls during syncs, state writes and snapshots, in a 3-node cluster",
+		Why:     "A server syncs its blocks and writes its stream states every 2 minutes, and snapshots its Raft groups. It holds locks during this I/O, so a slow volume stalls acks, then readloops and internal subscriptions, and finally causes a leader election.",
 		Metrics: []Metric{
-			{Name: "pause", Unit: measure.Seconds, Help: "a publish from when it was due until it is acknowledged, whatever the server was doing"},
+			{Name: "pause", Unit: measure.Seconds, Help: "publish ack latency over the whole round, from the scheduled start"},
 			{Name: "pause_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
-			{Name: "pause_sync", Unit: measure.Seconds, Help: "the same while the server only ran its periodic sync"},
-			{Name: "pause_full_state", Unit: measure.Seconds, Help: "the same while the streams' state files were written"},
-			{Name: "pause_stream_snapshot", Unit: measure.Seconds, Help: "the same while snapshots of the streams' Raft groups were taken"},
-			{Name: "pause_meta_snapshot", Unit: measure.Seconds, Help: "the same while a snapshot of the meta group was taken"},
-			{Name: "full_state", Unit: measure.Seconds, Help: "one WriteFullState of a stream"},
-			{Name: "stream_snapshot", Unit: measure.Seconds, Help: "one snapshot of a stream's Raft group"},
-			{Name: "meta_snapshot", Unit: measure.Seconds, Help: "one snapshot of the meta group"},
-			{Name: "readloop", Unit: measure.Seconds, Help: "longest pause of a read loop that a server on the volume logged; the linked-in server logs pauses from 100 ms (0 when there was none), others from 2 s (no value when there was none)"},
-			{Name: "subscription", Unit: measure.Seconds, Help: "longest pause of an internal subscription that it logged, in the same way"},
-			{Name: "raftz", Unit: measure.Seconds, Help: "how long the server on the volume takes to answer /raftz, which needs the locks of its Raft groups; unfinished after 5 s"},
+			{Name: "pause_sync", Unit: measure.Seconds, Help: "publish ack latency with only the periodic sync running"},
+			{Name: "pause_full_state", Unit: measure.Seconds, Help: "publish ack latency during WriteFullState"},
+			{Name: "pause_stream_snapshot", Unit: measure.Seconds, Help: "publish ack latency during stream snapshots"},
+			{Name: "pause_meta_snapshot", Unit: measure.Seconds, Help: "publish ack latency during meta snapshots"},
+			{Name: "full_state", Unit: measure.Seconds, Help: "WriteFullState latency"},
+			{Name: "stream_snapshot", Unit: measure.Seconds, Help: "stream snapshot latency"},
+			{Name: "meta_snapshot", Unit: measure.Seconds, Help: "meta snapshot latency"},
+			{Name: "readloop", Unit: measure.Seconds, Help: "max readloop pause logged by a server on the volume; the embedded server logs from 100 ms (0 if none), an external one from 2 s (absent if none)"},
+			{Name: "subscription", Unit: measure.Seconds, Help: "max internal subscription pause, logged like readloop"},
+			{Name: "raftz", Unit: measure.Seconds, Help: "/raftz response time, which includes Raft lock waits; unfinished after 5 s"},
 		},
 		NeedsCanary:  p.Sync != "always",
 		LogMetrics:   []string{"readloop", "subscription"},
@@ -70,25 +70,26 @@ func (p *RaftStall) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	configure := func(o *natscluster.Options) {
 		o.SyncInterval, o.SlowLogThreshold = p.SyncInterval, embeddedMinLoggedPause
 	}
-	return p.withRaft(ctx, env, p.leader(), configure, func(ctx context.Context, g *raftGroup) ([]measure.Measurement, error) {
-		sampler, start := env.StartSampler(g.pids()...), time.Now().Add(env.Warmup)
-		s := g.startMaintenance(ctx, start, env.Duration)
-		out, err := g.runLoad(ctx, g.openLoop(), env.Warmup, env.Duration, s.observe)
+	return p.withRaft(ctx, env, p.leader(), configure, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+		sampler, start := env.StartSampler(rc.pids()...), time.Now().Add(env.Warmup)
+		s := rc.startMaintenance(ctx, start, env.Duration)
+		out, err := rc.runLoad(ctx, rc.openLoop(), env.Warmup, env.Duration, s.observe)
 		s.stop()
 		stats := sampler.Stop()
 		if err != nil {
 			return nil, err
 		}
-		all := g.publishMetrics(ctx, "pause", start, stats, out)
-		all[0].Warnings = append(all[0].Warnings, g.syncIntervalWarning(p.SyncInterval))
+		all := rc.publishMetrics(ctx, "pause", start, stats, out)
+		all[0].Warnings = append(all[0].Warnings, rc.syncIntervalWarning(p.SyncInterval))
 		all = append(all, s.measurements(start, out.Elapsed, stats)...)
-		return append(all, g.loggedPauses(start, out.Elapsed, stats)...), s.err
+		return append(all, rc.loggedPauses(start, out.Elapsed, stats)...), s.err
 	})
 }
 
 // syncOnly is the metric suffix for publishes that overlap no maintenance command.
 const syncOnly = "sync"
 
+// maintenanceMetrics maps each maintenance command to the metric of its latency.
 var maintenanceMetrics = map[string]string{
 	natsfs.CommandFullState: "full_state", natsfs.CommandStreamSnapshot: "stream_snapshot", natsfs.CommandMetaSnapshot: "meta_snapshot",
 }
@@ -103,7 +104,7 @@ type window struct {
 // maintenanceDriver sends maintenance commands to the server on the volume during a load, and
 // records the times of both commands and publishes.
 type maintenanceDriver struct {
-	group   *raftGroup
+	group   *raftCluster
 	updater *streamUpdater
 	start   time.Time
 	cancel  context.CancelFunc
@@ -116,17 +117,17 @@ type maintenanceDriver struct {
 
 // startMaintenance starts a driver. It sends no commands in the second half of the round, so that
 // slow periods there hit the periodic sync, which would otherwise queue behind a snapshot.
-func (g *raftGroup) startMaintenance(ctx context.Context, start time.Time, duration time.Duration) *maintenanceDriver {
+func (rc *raftCluster) startMaintenance(ctx context.Context, start time.Time, duration time.Duration) *maintenanceDriver {
 	ctx, cancel := context.WithDeadline(ctx, start.Add(duration))
-	s := &maintenanceDriver{group: g, start: start, cancel: cancel, done: make(chan struct{}), acks: make([][]window, g.params.Concurrency)}
+	s := &maintenanceDriver{group: rc, start: start, cancel: cancel, done: make(chan struct{}), acks: make([][]window, rc.params.Concurrency)}
 	// An in-memory R1 stream: updating it writes nothing to the streams under load.
-	s.updater = &streamUpdater{js: g.js, config: jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Subjects: []string{"storebench.small"}, Storage: jetstream.MemoryStorage}}
+	s.updater = &streamUpdater{js: rc.js, config: jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Subjects: []string{"storebench.small"}, Storage: jetstream.MemoryStorage}}
 	go func() {
 		defer close(s.done)
 		var wg sync.WaitGroup
 		wg.Go(func() { s.repeat(ctx, raftzInterval, s.pollRaftz) })
 		wg.Go(func() { s.repeat(ctx, infoInterval, s.pollStreamInfo) })
-		if g.env.Raft.Program == "" {
+		if rc.env.Raft.Program == "" {
 			turn := 0
 			wg.Go(func() {
 				half, cancel := context.WithDeadline(ctx, start.Add(duration/2))
@@ -175,15 +176,15 @@ func (s *maintenanceDriver) pollStreamInfo(context.Context) {
 // runCommands runs the next kind of command, once per stream if it applies to streams. It starts no
 // further command once issueCtx is done.
 func (s *maintenanceDriver) runCommands(ctx, issueCtx context.Context, turn int) {
-	g := s.group
+	rc := s.group
 	var commands []natsfs.NodeCommand
 	switch command := []string{natsfs.CommandFullState, natsfs.CommandStreamSnapshot, natsfs.CommandMetaSnapshot}[turn%3]; {
 	case command != natsfs.CommandMetaSnapshot:
-		for _, name := range g.names {
+		for _, name := range rc.names {
 			commands = append(commands, natsfs.NodeCommand{Op: command, Account: natscluster.Account, Stream: name})
 		}
-	case g.params.Place != "follower": // only the leader takes meta snapshots
-		_ = s.updater.update(ctx) // if this fails, the reply has Nothing set
+	case rc.params.Placement != "follower": // only the leader takes meta snapshots
+		_ = s.updater.update(ctx) // if this fails, the reply has Skipped set
 		commands = append(commands, natsfs.NodeCommand{Op: command})
 	}
 	for _, c := range commands {
@@ -192,7 +193,7 @@ func (s *maintenanceDriver) runCommands(ctx, issueCtx context.Context, turn int)
 		}
 		var reply natsfs.NodeReply
 		begin := time.Since(s.start)
-		err := g.cluster.Node(target).Do(ctx, c, &reply)
+		err := rc.cluster.Node(target).Do(ctx, c, &reply)
 		switch {
 		case ctx.Err() != nil:
 			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Op], begin: begin, end: time.Since(s.start), unfinished: err != nil})
@@ -201,7 +202,7 @@ func (s *maintenanceDriver) runCommands(ctx, issueCtx context.Context, turn int)
 			s.err = err
 			return
 		case errnoIn(reply.Error) != 0: // nats-server does not log this error
-			s.err = writeError{"a server could not write to the volume under it: " + reply.Error, errnoIn(reply.Error)}
+			s.err = writeError{"a server failed to write to its volume: " + reply.Error, errnoIn(reply.Error)}
 			return
 		case reply.Error == "" && !reply.Skipped:
 			s.windows = append(s.windows, window{metric: maintenanceMetrics[c.Op], begin: begin, end: time.Since(s.start)})
@@ -229,6 +230,7 @@ func (s *maintenanceDriver) measurements(start time.Time, elapsed time.Duration,
 	return all
 }
 
+// windowDurations returns the distribution of the windows' lengths, with unfinished ones censored.
 func windowDurations(windows []window, elapsed time.Duration) *measure.Distribution {
 	r := measure.NewRecorder(1, elapsed)
 	for _, w := range windows {
@@ -257,10 +259,10 @@ func (s *maintenanceDriver) overlapping(ack window) string {
 }
 
 // syncIntervalWarning describes how the round differs from production.
-func (g *raftGroup) syncIntervalWarning(interval time.Duration) string {
-	text := "sync_interval is " + interval.String() + " here, 2 minutes in production: there are more pauses, and on a volume that takes few bytes a second they are shorter"
-	if g.env.Raft.Program != "" {
-		text += "; this nats-server cannot be asked for WriteFullState and snapshots, so only its syncs were met"
+func (rc *raftCluster) syncIntervalWarning(interval time.Duration) string {
+	text := "sync_interval is " + interval.String() + " instead of the default 2m: pauses are more frequent than in production, and shorter on a low-throughput volume"
+	if rc.env.Raft.Program != "" {
+		text += "; WriteFullState and snapshots cannot be triggered on an external nats-server, so only syncs were measured"
 	}
 	return text
 }
@@ -268,9 +270,9 @@ func (g *raftGroup) syncIntervalWarning(interval time.Duration) string {
 // loggedPauses returns the longest pauses that servers on volumes logged since start. If an
 // external nats-server logged none, the metric is omitted, since it is only known to be below
 // MinLoggedPause.
-func (g *raftGroup) loggedPauses(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
+func (rc *raftCluster) loggedPauses(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	var readloop, subscription time.Duration
-	for _, l := range g.volumeLines(start) {
+	for _, l := range rc.volumeLines(start) {
 		switch l.Kind {
 		case serverlog.ReadLoopSlow:
 			readloop = max(readloop, l.Took)
@@ -283,7 +285,7 @@ func (g *raftGroup) loggedPauses(start time.Time, elapsed time.Duration, stats m
 		metric  string
 		longest time.Duration
 	}{{"readloop", readloop}, {"subscription", subscription}} {
-		if pause.longest > 0 || g.env.Raft.Program == "" {
+		if pause.longest > 0 || rc.env.Raft.Program == "" {
 			all = append(all, valueMetric(pause.metric, measure.Seconds, start, elapsed, stats, pause.longest.Seconds()))
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"storebench/results/measure"
 )
 
-var errRequestTimeout = fmt.Errorf("not done after %v", requestTimeout)
+var errRequestTimeout = fmt.Errorf("timed out after %v", requestTimeout)
 
 // withRequestTimeout calls fn with a deadline, and wraps errRequestTimeout if it expires.
 func withRequestTimeout(ctx context.Context, fn func(context.Context) error) error {
@@ -31,24 +31,24 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 }
 
 // setupStreams creates the streams, moves the leaders into place, and returns the time of the move.
-func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, error) {
+func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, error) {
 	var err error
-	if g.nc, err = g.cluster.Connect(witness, false); err != nil {
+	if rc.nc, err = rc.cluster.Connect(witness, false); err != nil {
 		return measure.Measurement{}, err
 	}
-	if g.js, err = jetstream.New(g.nc, jetstream.WithDefaultTimeout(requestTimeout)); err != nil {
+	if rc.js, err = jetstream.New(rc.nc, jetstream.WithDefaultTimeout(requestTimeout)); err != nil {
 		return measure.Measurement{}, err
 	}
-	for i := range g.params.Streams {
-		g.names, g.subjects = append(g.names, streamName(i)), append(g.subjects, streamSubject(i))
+	for i := range rc.params.Streams {
+		rc.names, rc.subjects = append(rc.names, streamName(i)), append(rc.subjects, streamSubject(i))
 	}
-	sampler, start := g.env.StartSampler(g.pids()...), time.Now()
-	err = withRequestTimeout(ctx, g.createStreams)
+	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
+	err = withRequestTimeout(ctx, rc.createStreams)
 	took := time.Since(start)
 	if err == nil {
-		sampler, start = g.env.StartSampler(g.pids()...), time.Now()
+		sampler, start = rc.env.StartSampler(rc.pids()...), time.Now()
 		err = withRequestTimeout(ctx, func(ctx context.Context) (err error) {
-			took, err = g.moveLeaders(ctx)
+			took, err = rc.moveLeaders(ctx)
 			return err
 		})
 	}
@@ -58,7 +58,7 @@ func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, erro
 	m := latencyMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), singleOp(took, err == nil))
 	switch {
 	case err == nil:
-		g.initialTerms, err = g.terms(ctx)
+		rc.initialTerms, err = rc.terms(ctx)
 	case errors.Is(err, errRequestTimeout):
 		warning, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
 		m.Warnings, err = append(m.Warnings, warning), nil
@@ -68,13 +68,13 @@ func (g *raftGroup) setupStreams(ctx context.Context) (measure.Measurement, erro
 
 // createStreams creates the streams while the witness leads the meta group, so that a slow volume
 // does not delay it.
-func (g *raftGroup) createStreams(ctx context.Context) error {
-	if _, err := g.cluster.SetMetaLeader(ctx, witness); err != nil {
+func (rc *raftCluster) createStreams(ctx context.Context) error {
+	if _, err := rc.cluster.SetMetaLeader(ctx, witness); err != nil {
 		return err
 	}
-	return g.eachStream(func(i int) error {
+	return rc.eachStream(func(i int) error {
 		err := retryUntilLeader(ctx, func() error {
-			_, err := g.js.CreateOrUpdateStream(ctx, g.streamConfig(i))
+			_, err := rc.js.CreateOrUpdateStream(ctx, rc.streamConfig(i))
 			return err
 		})
 		if err != nil {
@@ -84,27 +84,27 @@ func (g *raftGroup) createStreams(ctx context.Context) error {
 	})
 }
 
-// moveLeaders makes g.leader the leader of all streams and then of the meta group. It returns the
+// moveLeaders makes rc.leader the leader of all streams and then of the meta group. It returns the
 // time of the slowest stream's transfer plus that of the meta group's.
-func (g *raftGroup) moveLeaders(ctx context.Context) (time.Duration, error) {
-	streams := make([]time.Duration, len(g.names))
-	if !g.params.r1 {
-		err := g.eachStream(func(i int) (err error) {
-			streams[i], err = g.cluster.SetStreamLeader(ctx, g.nc, g.names[i], g.leader)
+func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
+	streams := make([]time.Duration, len(rc.names))
+	if !rc.params.r1 {
+		err := rc.eachStream(func(i int) (err error) {
+			streams[i], err = rc.cluster.SetStreamLeader(ctx, rc.nc, rc.names[i], rc.leader)
 			return err
 		})
 		if err != nil {
 			return 0, err
 		}
 	}
-	meta, err := g.cluster.SetMetaLeader(ctx, g.leader)
+	meta, err := rc.cluster.SetMetaLeader(ctx, rc.leader)
 	return slices.Max(streams) + meta, err
 }
 
 // eachStream calls fn for all streams concurrently.
-func (g *raftGroup) eachStream(fn func(i int) error) error {
+func (rc *raftCluster) eachStream(fn func(i int) error) error {
 	var all errgroup.Group
-	for i := range g.names {
+	for i := range rc.names {
 		all.Go(func() error { return fn(i) })
 	}
 	return all.Wait()
@@ -126,30 +126,30 @@ func retryUntilLeader(ctx context.Context, request func() error) error {
 // errCodeNoPeers is JSClusterNoPeersErrF in nats-server's errors.json.
 const errCodeNoPeers jetstream.ErrorCode = 10005
 
-func (g *raftGroup) streamConfig(i int) jetstream.StreamConfig {
+func (rc *raftCluster) streamConfig(i int) jetstream.StreamConfig {
 	config := jetstream.StreamConfig{
-		Name: g.names[i], Subjects: []string{g.subjects[i]}, Replicas: natscluster.Size, Storage: jetstream.FileStorage,
-		MaxBytes: int64(g.params.MaxBytes), Discard: jetstream.DiscardOld,
+		Name: rc.names[i], Subjects: []string{rc.subjects[i]}, Replicas: natscluster.Size, Storage: jetstream.FileStorage,
+		MaxBytes: int64(rc.params.MaxBytes), Discard: jetstream.DiscardOld,
 	}
-	if g.params.r1 {
-		config.Replicas, config.Placement = 1, &jetstream.Placement{Tags: []string{g.cluster.Node(g.leader).Name}}
+	if rc.params.r1 {
+		config.Replicas, config.Placement = 1, &jetstream.Placement{Tags: []string{rc.cluster.Node(rc.leader).Name}}
 	}
-	if g.params.Compression == "s2" {
+	if rc.params.Compression == "s2" {
 		config.Compression = jetstream.S2Compression
 	}
 	return config
 }
 
 // terms returns the term of each Raft group, as seen by the witness.
-func (g *raftGroup) terms(ctx context.Context) (map[string]term, error) {
-	streams, err := g.cluster.Node(witness).Raftz(ctx)
+func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
+	streams, err := rc.cluster.Node(witness).Raftz(ctx)
 	if errors.Is(err, natscluster.ErrNoRaftz) {
-		return g.leaders(ctx)
+		return rc.leaders(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	meta, err := g.cluster.Node(witness).MetaRaftz(ctx)
+	meta, err := rc.cluster.Node(witness).MetaRaftz(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -164,18 +164,18 @@ func (g *raftGroup) terms(ctx context.Context) (map[string]term, error) {
 
 // leaders replaces terms on servers without /raftz. It returns no term numbers, and no leader for a
 // stream that does not answer.
-func (g *raftGroup) leaders(ctx context.Context) (map[string]term, error) {
-	meta, err := g.cluster.Node(witness).MetaLeader(ctx)
+func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
+	meta, err := rc.cluster.Node(witness).MetaLeader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	leaders := make([]string, len(g.names))
-	_ = g.eachStream(func(i int) error {
-		leaders[i], _ = g.cluster.StreamLeader(ctx, g.nc, g.names[i])
+	leaders := make([]string, len(rc.names))
+	_ = rc.eachStream(func(i int) error {
+		leaders[i], _ = rc.cluster.StreamLeader(ctx, rc.nc, rc.names[i])
 		return nil
 	})
 	all := map[string]term{"": {leader: meta}} // no stream has this name
-	for i, name := range g.names {
+	for i, name := range rc.names {
 		all[name] = term{leader: leaders[i]}
 	}
 	return all, context.Cause(ctx)
@@ -183,13 +183,13 @@ func (g *raftGroup) leaders(ctx context.Context) (map[string]term, error) {
 
 // leaderLosses counts the elections since the leaders were moved into place. It returns nil if the
 // servers do not answer.
-func (g *raftGroup) leaderLosses(ctx context.Context, start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
-	now, err := g.terms(ctx)
+func (rc *raftCluster) leaderLosses(ctx context.Context, start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
+	now, err := rc.terms(ctx)
 	if err != nil {
 		return nil
 	}
 	lost := 0.0
-	for name, before := range g.initialTerms {
+	for name, before := range rc.initialTerms {
 		after, ok := now[name]
 		switch {
 		case !ok:
@@ -210,11 +210,11 @@ type streamUpdater struct {
 	count  int
 }
 
-func (c *streamUpdater) update(ctx context.Context) error {
-	c.count++
-	c.config.Description = strconv.Itoa(c.count)
-	if _, err := c.js.CreateOrUpdateStream(ctx, c.config); err != nil {
-		return fmt.Errorf("change a stream, so that the meta group has something to take: %w", err)
+func (u *streamUpdater) update(ctx context.Context) error {
+	u.count++
+	u.config.Description = strconv.Itoa(u.count)
+	if _, err := u.js.CreateOrUpdateStream(ctx, u.config); err != nil {
+		return fmt.Errorf("update a stream before the meta snapshot: %w", err)
 	}
 	return nil
 }

@@ -14,22 +14,22 @@ import (
 func TestLagCountsMissedTicks(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	failed := lagResult{err: errors.New("no answer")}
+	failed := lagResult{err: errors.New("no response")}
 	tests := []struct {
 		name                string
 		ctx                 context.Context
-		look                lagResult
+		result              lagResult
 		missed              []float64
-		waiting             float64
+		inFlight            float64
 		lag                 float64
 		samples, unanswered int
 	}{
-		{"at once", t.Context(), lagResult{lagSample: lagSample{lag: 3}}, nil, 900, 5, 101, 0},
-		{"late, and much in the end", t.Context(), lagResult{lagSample: lagSample{lag: 700}}, []float64{1, 2}, 0, 700, 103, 0},
-		{"late, and much meanwhile", t.Context(), lagResult{lagSample: lagSample{lag: 3}}, []float64{100, 200, 300}, 0, 200, 104, 0},
+		{"immediate response", t.Context(), lagResult{lagSample: lagSample{lag: 3}}, nil, 900, 5, 101, 0},
+		{"slow response with a high lag", t.Context(), lagResult{lagSample: lagSample{lag: 700}}, []float64{1, 2}, 0, 700, 103, 0},
+		{"slow response with many publishes in flight", t.Context(), lagResult{lagSample: lagSample{lag: 3}}, []float64{100, 200, 300}, 0, 200, 104, 0},
 		{"failed", t.Context(), failed, []float64{100}, 200, 100, 100, 2},
 		{"stopped", stopped, failed, []float64{100, 200}, 300, 100, 100, 2},
-		{"stopped at once", stopped, failed, nil, 300, 5, 100, 0},
+		{"stopped without missed ticks", stopped, failed, nil, 300, 5, 100, 0},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -37,22 +37,22 @@ func TestLagCountsMissedTicks(t *testing.T) {
 			for range 100 {
 				w.add(t.Context(), lagResult{lagSample: lagSample{lag: 5}}, nil, 0)
 			}
-			w.add(test.ctx, test.look, test.missed, test.waiting)
+			w.add(test.ctx, test.result, test.missed, test.inFlight)
 			if len(w.samples) != test.samples || len(w.unanswered) != test.unanswered {
-				t.Errorf("%d samples and %d without an answer, want %d and %d", len(w.samples), len(w.unanswered), test.samples, test.unanswered)
+				t.Errorf("%d samples and %d unanswered, want %d and %d", len(w.samples), len(w.unanswered), test.samples, test.unanswered)
 			}
 			m := w.measurements(time.Now(), load.Outcome{}, measure.Context{})[0]
 			if got := *m.Rounds[0].Value; m.Metric != "lag" || got != test.lag {
 				t.Errorf("%s is %v, want a lag of %v", m.Metric, got, test.lag)
 			}
 			if warned := len(m.Warnings) > 0; warned != (test.unanswered > 0) {
-				t.Errorf("warnings %q", m.Warnings)
+				t.Errorf("warnings = %q, want some only if a sample is unanswered", m.Warnings)
 			}
 		})
 	}
 	w := &lagMonitor{unanswered: []float64{900}}
 	if all := w.measurements(time.Now(), load.Outcome{}, measure.Context{}); len(all) != 1 || *all[0].Rounds[0].Value != 900 {
-		t.Errorf("a round without an answer: %+v, want a lag of 900 alone", all)
+		t.Errorf("measurements() without any response = %+v, want only a lag of 900", all)
 	}
 }
 

@@ -16,17 +16,17 @@ import (
 
 // Recovery measures the restart of a server, or of its stores alone, on existing data.
 type Recovery struct {
-	Of        string        `param:"scope" choices:"server,stores" help:"server: a whole nats-server with its streams and consumers; stores: the streams' stores alone, as many at once as a server takes"`
-	State     string        `param:"state" choices:"clean,killed" help:"clean: the server was stopped and wrote its state; killed: the state is older than the blocks, so that all of them are read"`
-	Cache     string        `param:"cache" choices:"cold,warm" help:"the page cache before the start: cold: emptied, as after a restart of the machine; warm: as it is after writing"`
-	Stored    measure.Size  `param:"stored" min:"4096" max:"1099511627776" help:"bytes that each stream holds"`
-	Deletes   int           `param:"deletes" min:"0" max:"10000000" help:"messages that were deleted out of the middle of each stream, which then holds at least as many others"`
-	BlockSize measure.Size  `param:"block-size" min:"4096" max:"8388608" help:"size of a block (of stores); a server takes 8 MB or 4 MB, for an encrypted stream without any limit 2 MB"`
-	Consumers int           `param:"consumers" min:"0" max:"10000" help:"consumers in all, spread over the streams; each has files and a Raft group of its own (of server)"`
-	Timeout   time.Duration `param:"timeout" min:"10ms" max:"10m" help:"when a start is given up"`
-	StoreSize measure.Size  `param:"store-size" min:"0" help:"estimate the restart of a server with so many bytes in its streams; 0: no estimate"`
-	Replicas  int           `param:"replicas" min:"1" max:"5" help:"of each stream and consumer; with one they have no Raft groups"`
-	Streams   int           `param:"streams" min:"1" max:"10000" help:"streams, each with a store of its own"`
+	Scope     string        `param:"scope" choices:"server,stores" help:"server: a whole nats-server with streams and consumers; stores: only the streams' stores, at the server's concurrency"`
+	State     string        `param:"state" choices:"clean,killed" help:"clean: after a clean shutdown; killed: with a stale state file, so every block is read"`
+	Cache     string        `param:"cache" choices:"cold,warm" help:"page cache at the start, cold: dropped, as after a reboot; warm: as left by the writes"`
+	Stored    measure.Size  `param:"stored" min:"4096" max:"1099511627776" help:"bytes per stream"`
+	Deletes   int           `param:"deletes" min:"0" max:"10000000" help:"interior deletes per stream; the stream keeps at least as many messages"`
+	BlockSize measure.Size  `param:"block-size" min:"4096" max:"8388608" help:"block size (scope=stores); nats-server uses 8 or 4 MB, and 2 MB for encrypted streams without limits"`
+	Consumers int           `param:"consumers" min:"0" max:"10000" help:"total consumers, each with its own files and Raft group (scope=server)"`
+	Timeout   time.Duration `param:"timeout" min:"10ms" max:"10m" help:"restart timeout"`
+	StoreSize measure.Size  `param:"store-size" min:"0" help:"total stream bytes to extrapolate the restart time to; 0: no estimate"`
+	Replicas  int           `param:"replicas" min:"1" max:"5" help:"replicas per stream and consumer; 1: no Raft groups"`
+	Streams   int           `param:"streams" min:"1" max:"10000" help:"number of streams"`
 	storeParams
 }
 
@@ -39,7 +39,7 @@ const FullBlock = 3900 << 10
 
 var _ = register(func() Probe {
 	return &Recovery{
-		Of: "server", State: "clean", Cache: "cold", Stored: FullBlock, BlockSize: 4 << 20, Consumers: 43,
+		Scope: "server", State: "clean", Cache: "cold", Stored: FullBlock, BlockSize: 4 << 20, Consumers: 43,
 		Timeout: lostQuorum, Replicas: natscluster.Size, Streams: 4, storeParams: defaultStores(),
 	}
 })
@@ -49,13 +49,13 @@ func (p *Recovery) Info() Info {
 	return Info{
 		Name:    "recovery",
 		Topic:   "restart",
-		Summary: "start a server, or its stores alone, again after a clean stop or a kill",
-		Why:     "A server that comes back reads the state and the last block of each stream, an encrypted block whole; after a kill it reads every block, one after the other. Then it starts its Raft groups, one after the other, each with reads and a durable write. Until that is done the other two must keep the quorum of all its groups, and one more loss stops them.",
+		Summary: "restart time of a server or its stores after a clean shutdown or a kill",
+		Why:     "A restarting server reads the state and last block of each stream, or every block after a kill. It then starts its Raft groups in sequence, each with reads and a durable write. Until it is done, a second server failure loses quorum.",
 		Metrics: []Metric{
-			{Name: "restart", Unit: measure.Seconds, Help: "from the start until all streams are recovered, and the consumers and Raft groups of a server", TimeoutParam: "timeout"},
-			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "bytes that the restart has to read, a second"},
-			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages that the streams do not have after the restart", Kind: measure.Integrity},
-			{Name: "restart_of_store", Unit: measure.Seconds, Help: "estimated restart with store-size bytes in the streams"},
+			{Name: "restart", Unit: measure.Seconds, Help: "time until all streams are recovered, and with scope=server also consumers and Raft groups", TimeoutParam: "timeout"},
+			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "recovery read throughput"},
+			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages missing after the restart", Kind: measure.Integrity},
+			{Name: "restart_of_store", Unit: measure.Seconds, Help: "restart time extrapolated to store-size"},
 		},
 		Footprint: p.footprint(),
 		Overhead:  p.Timeout + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
@@ -67,35 +67,36 @@ func (p *Recovery) Info() Info {
 // adjust grows the streams to hold the deletes, and clears Consumers if there is no server.
 func (p *Recovery) adjust() {
 	p.Stored = max(p.Stored, measure.Size(int64(2*p.Deletes+1)*p.recordSize()))
-	if p.Of == "stores" {
+	if p.Scope == "stores" {
 		p.Consumers = 0
 	}
 }
 
 // groups returns the number of Raft groups: one per replicated stream and consumer of a server.
 func (p *Recovery) groups() int {
-	if p.Of == "stores" || p.Replicas == 1 {
+	if p.Scope == "stores" || p.Replicas == 1 {
 		return 0
 	}
 	return p.Streams + p.Consumers
 }
 
+// recordSize returns the bytes that one message takes in a block.
 func (p *Recovery) recordSize() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
 
-// footprint allows for each stream, a block being compressed (at most 8 MB), and a few small files
-// per block and consumer.
+// footprint returns the space for each stream, a block being compressed (at most 8 MB), and a few
+// small files per block and consumer.
 func (p *Recovery) footprint() Footprint {
-	const smallest, small = 32000, 4096 // nats-server's smallest block; a file system block
+	const minBlock, fsBlock = 32000, 4096 // nats-server's smallest block; a file system block
 	q := *p
 	q.adjust()
 	stored := int64(q.Stored) + int64(q.Deletes)*recordOverhead // each delete writes a record
 	block := int64(p.BlockSize)
-	if p.Of == "server" {
-		block = smallest
+	if p.Scope == "server" {
+		block = minBlock
 	}
 	blocks := stored/block + 4
 	files := int64(p.Streams)*(2*blocks+32) + int64(p.Consumers)*10 + int64(p.groups())*12 + 64
-	return Footprint{Bytes: int64(p.Streams)*(stored+stored/4+min(stored, 8<<20)) + files*small, Files: files}
+	return Footprint{Bytes: int64(p.Streams)*(stored+stored/4+min(stored, 8<<20)) + files*fsBlock, Files: files}
 }
 
 // Run implements Probe. It restarts at least once.
@@ -137,6 +138,7 @@ type restartStats struct {
 	warnings      []string
 }
 
+// measurements returns the restart latencies, and the other metrics if a restart completed.
 func (p *Recovery) measurements(n *recoveryNode, r restartStats) []measure.Measurement {
 	readStats := r.stats // the cache state does not apply to lost_messages
 	readStats.Semaphore, readStats.Cache = &r.semaphore, r.cache

@@ -30,8 +30,9 @@ type recoveryNode struct {
 
 // storesOnly reports whether only the stores are restarted. The server then keeps running to
 // provide the I/O semaphore.
-func (n *recoveryNode) storesOnly() bool { return n.probe.Of == "stores" }
+func (n *recoveryNode) storesOnly() bool { return n.probe.Scope == "stores" }
 
+// dataDir returns the directory that a restart reads.
 func (n *recoveryNode) dataDir() string {
 	if n.storesOnly() {
 		return filepath.Join(n.dir, "stores")
@@ -63,6 +64,7 @@ func (n *recoveryNode) build(ctx context.Context, env *Env) error {
 	return n.countBytesToRead()
 }
 
+// createStreams creates the empty streams and, for a server, its consumers and Raft groups.
 func (n *recoveryNode) createStreams(ctx context.Context) error {
 	p := n.probe
 	if n.storesOnly() {
@@ -201,6 +203,7 @@ func (n *recoveryNode) restart(ctx context.Context, r *restartStats) error {
 	return n.stop(ctx)
 }
 
+// semaphoreWaits returns the server's I/O semaphore counters, which are zero while it is stopped.
 func (n *recoveryNode) semaphoreWaits() natsfs.SemaphoreStats {
 	if n.server == nil {
 		return natsfs.SemaphoreStats{}

@@ -31,7 +31,7 @@ var ErrUnknown = errors.New("unknown")
 func New(name string) (Probe, error) {
 	create, ok := registry[name]
 	if !ok {
-		return nil, fmt.Errorf("%w probe %q (there are: %s)", ErrUnknown, name, strings.Join(Names(), ", "))
+		return nil, fmt.Errorf("%w probe %q (available: %s)", ErrUnknown, name, strings.Join(Names(), ", "))
 	}
 	return create(), nil
 }
@@ -111,12 +111,13 @@ func Adjust(p Probe) {
 	}
 }
 
-// field is an exported field with a param tag.
+// field is one parameter of a probe: an exported struct field with a param tag.
 type field struct {
 	value reflect.Value
 	tag   reflect.StructTag
 }
 
+// findField returns the named parameter of p, or an error that wraps ErrUnknown.
 func findField(p Probe, name string) (field, error) {
 	var known []string
 	for _, f := range fields(p) {
@@ -125,7 +126,7 @@ func findField(p Probe, name string) (field, error) {
 		}
 		known = append(known, f.name())
 	}
-	return field{}, fmt.Errorf("%w parameter %q of probe %s (it has: %s)", ErrUnknown, name, p.Info().Name, strings.Join(known, ", "))
+	return field{}, fmt.Errorf("%w parameter %q of probe %s (available: %s)", ErrUnknown, name, p.Info().Name, strings.Join(known, ", "))
 }
 
 // fields returns the parameters of p in declaration order, including those of embedded structs.
@@ -142,6 +143,7 @@ func fields(p Probe) []field {
 
 func (f field) name() string { return f.tag.Get("param") }
 
+// choices returns the allowed values, or nil if the parameter is not an enumeration.
 func (f field) choices() []string {
 	if c := f.tag.Get("choices"); c != "" {
 		return strings.Split(c, ",")
@@ -149,6 +151,7 @@ func (f field) choices() []string {
 	return nil
 }
 
+// text returns the current value in the form that set accepts.
 func (f field) text() string {
 	if m, ok := f.value.Interface().(encoding.TextMarshaler); ok {
 		if text, err := m.MarshalText(); err == nil {
@@ -158,6 +161,7 @@ func (f field) text() string {
 	return fmt.Sprint(f.value.Interface())
 }
 
+// set parses and stores value, or leaves the field unchanged and returns an error.
 func (f field) set(value string) error {
 	before := reflect.ValueOf(f.value.Interface())
 	if err := f.parse(value); err != nil {
@@ -177,12 +181,12 @@ func (f field) parse(value string) (err error) {
 		return checkRange(f.tag, float64(f.value.Int()), parseFloat, formatFloat)
 	case *time.Duration:
 		if *dst, err = time.ParseDuration(value); err != nil || *dst < 0 {
-			return fmt.Errorf("%q is no duration such as 500ms or 4s", value)
+			return fmt.Errorf("%q is not a duration such as 500ms or 4s", value)
 		}
 		return checkRange(f.tag, *dst, time.ParseDuration, time.Duration.String)
 	case *int:
 		if *dst, err = strconv.Atoi(value); err != nil {
-			return fmt.Errorf("%q is not a whole number", value)
+			return fmt.Errorf("%q is not an integer", value)
 		}
 		return checkRange(f.tag, *dst, strconv.Atoi, strconv.Itoa)
 	case *float64:
@@ -192,12 +196,12 @@ func (f field) parse(value string) (err error) {
 		return checkRange(f.tag, *dst, parseFloat, formatFloat)
 	case *string:
 		if c := f.choices(); c != nil && !slices.Contains(c, value) {
-			return fmt.Errorf("%q is none of: %s", value, strings.Join(c, ", "))
+			return fmt.Errorf("%q is not one of: %s", value, strings.Join(c, ", "))
 		}
 		*dst = value
 		return nil
 	}
-	return fmt.Errorf("a parameter of type %s cannot be set", f.value.Type())
+	return fmt.Errorf("unsupported parameter type %s", f.value.Type())
 }
 
 // checkRange checks x against the field's min and max tags.
@@ -212,7 +216,7 @@ func checkRange[T cmp.Ordered](tag reflect.StructTag, x T, parse func(string) (T
 			return fmt.Errorf("tag %s: %w", key, err)
 		}
 		if key == "min" && x < limit || key == "max" && x > limit {
-			return fmt.Errorf("%s is out of range: at %s %s", format(x), word, text)
+			return fmt.Errorf("%s is out of range: must be at %s %s", format(x), word, text)
 		}
 	}
 	return nil

@@ -8,11 +8,11 @@ import (
 
 // retentionParams turn the streams of an embedded server into work queues or KV buckets.
 type retentionParams struct {
-	WorkQueue  int           `param:"work-queue" min:"0" max:"1000000" help:"messages of a stream that wait for their acknowledgement, which removes them, in any order; 0: a stream with limits, which removes only its oldest messages"`
-	Keys       int           `param:"keys" min:"0" max:"1000000" help:"keys of each KV bucket that the streams are; every message is a value of any of them; 0: no buckets"`
-	History    int           `param:"history" min:"1" max:"64" help:"values that a KV bucket keeps of each key (max_msgs_per_subject)"`
-	TTL        time.Duration `param:"ttl" help:"age at which a KV bucket drops a value, at least 100ms; 0s: never"`
-	PurgeEvery int           `param:"purge-every" min:"0" max:"1000000" help:"one of so many messages of a KV bucket purges its key: all older values go; 0: none does"`
+	WorkQueue  int           `param:"work-queue" min:"0" max:"1000000" help:"unacknowledged messages per work queue, removed in random order; 0: limits retention"`
+	Keys       int           `param:"keys" min:"0" max:"1000000" help:"keys per KV bucket, written in random order; 0: no buckets"`
+	History    int           `param:"history" min:"1" max:"64" help:"values kept per key (max_msgs_per_subject)"`
+	TTL        time.Duration `param:"ttl" help:"TTL of KV values, at least 100ms; 0s: none"`
+	PurgeEvery int           `param:"purge-every" min:"0" max:"1000000" help:"purge a key every this many KV puts; 0: never"`
 }
 
 // adjust resets parameters that do not apply. WorkQueue takes precedence over Keys.
@@ -39,6 +39,7 @@ func (p retentionParams) perSubject() int {
 // retained returns the number of messages that each queue or bucket holds throughout a round.
 func (p streamParams) retained() int { return p.WorkQueue + p.Keys*p.History }
 
+// retainedBytes returns an upper bound on the size of one stream's retained messages.
 func (p streamParams) retainedBytes() int64 {
 	return int64(p.retained()) * (int64(p.MessageSize) + 2*recordOverhead) // a removal also writes a record
 }

@@ -18,10 +18,10 @@ import (
 
 // storeParams are the parameters of all probes that create streams.
 type storeParams struct {
-	MessageSize measure.Size `param:"message-size" min:"1" max:"8388608" help:"payload of a message"`
+	MessageSize measure.Size `param:"message-size" min:"1" max:"8388608" help:"message payload size"`
 	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest"`
 	Compression string       `param:"compression" choices:"none,s2" help:"compression of full blocks"`
-	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
+	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
 }
 
 func defaultStores() storeParams {
@@ -36,10 +36,10 @@ func (p storeParams) serverOptions(dir string) natsfs.Options {
 // cluster.
 type writerParams struct {
 	storeParams
-	Streams     int          `param:"streams" min:"1" max:"64" help:"streams, each with a store of its own"`
-	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"writers in total, spread over the streams; at least one for each stream"`
-	Sync        string       `param:"sync" choices:"default,always" help:"sync_interval: default (2 minutes) or always"`
-	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"size of a stream; older messages are discarded"`
+	Streams     int          `param:"streams" min:"1" max:"64" help:"number of streams"`
+	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"total writers, spread over the streams; at least one per stream"`
+	Sync        string       `param:"sync" choices:"default,always" help:"sync_interval, default: every 2 minutes; always: on every write"`
+	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"max_bytes per stream; older messages are discarded"`
 }
 
 func defaultWriters() writerParams {
@@ -57,8 +57,8 @@ func defaultStreams() streamParams {
 	return streamParams{writerParams: defaultWriters(), retentionParams: retentionParams{History: 1}}
 }
 
-// streamsFootprint allows for each stream's MaxBytes, a quarter more for the block being discarded,
-// and one block being written or compressed.
+// streamsFootprint returns the space for each stream's MaxBytes, a quarter more for the block being
+// discarded, and one block being written or compressed.
 func (p streamParams) streamsFootprint() Footprint {
 	p.adjust()
 	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + p.removedBytes()
@@ -214,6 +214,7 @@ func (s *streams) close(ctx context.Context) error {
 	}
 }
 
+// closeStores closes the stores and Raft logs that the server does not own.
 func (s *streams) closeStores() (err error) {
 	all := s.stores
 	for _, log := range s.logs {
@@ -253,6 +254,7 @@ func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWait
 	return func() *measure.SemaphoreWaits { return toSemaphoreWaits(s.server.SemaphoreStats().Sub(*before.Load())) }
 }
 
+// toSemaphoreWaits converts nats-server's I/O semaphore counters for the result file.
 func toSemaphoreWaits(w natsfs.SemaphoreStats) *measure.SemaphoreWaits {
 	return &measure.SemaphoreWaits{
 		Size: w.Size, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),

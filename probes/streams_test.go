@@ -26,7 +26,7 @@ func TestWritersAreSpread(t *testing.T) {
 	for writers, want := range map[int][4]int{1: {1, 1, 1, 1}, 4: {1, 1, 1, 1}, 7: {2, 2, 2, 1}, 9: {3, 2, 2, 2}} {
 		p := writerParams{Streams: 4, Concurrency: writers}
 		if got := [4]int{p.writers(0), p.writers(1), p.writers(2), p.writers(3)}; got != want {
-			t.Errorf("%d writers: %v, want %v", writers, got, want)
+			t.Errorf("%d writers: per stream = %v, want %v", writers, got, want)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func TestSyncAlwaysHasNoFill(t *testing.T) {
 	}
 	for i, store := range s.stores {
 		if got := store.State().Msgs; got != 1 {
-			t.Errorf("stream %d holds %d messages, want the one that its state is about", i, got)
+			t.Errorf("stream %d has %d messages, want 1", i, got)
 		}
 	}
 }
@@ -72,14 +72,14 @@ func TestStoppablePacer(t *testing.T) {
 	end.Store(math.MaxInt64)
 	u := stoppablePacer{Open: load.Open{Rate: 10}, end: &end}
 	if at, ok := u.Due(100); !ok || at != 10*time.Second {
-		t.Errorf("without an end: %v, %v", at, ok)
+		t.Errorf("Due(100) without an end = %v, %v, want 10s, true", at, ok)
 	}
 	end.Store(int64(2 * time.Second))
 	if _, ok := u.Due(20); !ok {
-		t.Error("a message that was due at the end is dropped")
+		t.Error("Due(20) = false at the end, want true")
 	}
 	if _, ok := u.Due(21); ok {
-		t.Error("a message is due after the end")
+		t.Error("Due(21) = true after the end, want false")
 	}
 }
 
@@ -89,26 +89,26 @@ func TestServerWarnings(t *testing.T) {
 	s := openStreams(t, p)
 	healthy := s.attachWarnings([]measure.Measurement{{Metric: "store"}})
 	if got := healthy[0].Warnings; len(got) != 0 {
-		t.Errorf("a healthy server warns: %q", got)
+		t.Errorf("warnings of a healthy server = %q, want none", got)
 	}
 	breakStore(t, s)
 	broken := s.attachWarnings([]measure.Measurement{{Metric: "store"}, {Metric: "store_service"}})
 	got := broken[0].Warnings
 	if len(got) == 0 || len(got) > maxServerWarnings || len(broken[1].Warnings) != 0 {
-		t.Fatalf("warnings %q, of the second measurement %q", got, broken[1].Warnings)
+		t.Fatalf("warnings = %q and %q, want some on the first measurement only", got, broken[1].Warnings)
 	}
 	for i, line := range got {
 		if !strings.HasPrefix(line, "nats-server: [") || strings.Contains(line, s.dir) {
-			t.Errorf("%q", line)
+			t.Errorf("warning = %q, want the nats-server prefix and no directory", line)
 		}
 		for _, other := range got[:i] {
 			if line == other {
-				t.Errorf("twice: %q", line)
+				t.Errorf("duplicate warning %q", line)
 			}
 		}
 	}
 	if len(s.attachWarnings(nil)) != 0 {
-		t.Error("a round without measurements has one")
+		t.Error("attachWarnings(nil) returned a measurement")
 	}
 }
 
@@ -126,7 +126,7 @@ func breakStore(t *testing.T, s *streams) {
 
 // A failed write or a canceled context ends the search for capacity.
 func TestStormErrors(t *testing.T) {
-	slots, err := natsfs.NewSemaphore(natsfs.DefaultConcurrentIO)
+	sem, err := natsfs.NewSemaphore(natsfs.DefaultConcurrentIO)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,21 +144,21 @@ func TestStormErrors(t *testing.T) {
 		}
 	})
 	votes := (&TermVote{Role: "voter"}).votes()
-	if s := runStorm(t.Context(), slots, dirs, votes, time.Minute); s.err(t.Context()) != nil || s.finished != 3 {
-		t.Errorf("a storm on a sound volume: %+v", s)
+	if s := runStorm(t.Context(), sem, dirs, votes, time.Minute); s.err(t.Context()) != nil || s.finished != 3 {
+		t.Errorf("storm = %+v, want 3 finished groups", s)
 	}
 	dirs[1] = filepath.Join(dirs[1], "gone")
-	if s := runStorm(t.Context(), slots, dirs, votes, time.Minute); !errors.Is(s.err(t.Context()), fs.ErrNotExist) || s.failed != 1 {
-		t.Errorf("a storm with a failed write: %+v", s)
+	if s := runStorm(t.Context(), sem, dirs, votes, time.Minute); !errors.Is(s.err(t.Context()), fs.ErrNotExist) || s.failed != 1 {
+		t.Errorf("storm with a missing directory = %+v, want 1 failed group", s)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if s := runStorm(ctx, slots, dirs[:1], votes, time.Minute); !errors.Is(s.err(ctx), context.Canceled) {
-		t.Errorf("a storm whose context ended: %+v", s)
+	if s := runStorm(ctx, sem, dirs[:1], votes, time.Minute); !errors.Is(s.err(ctx), context.Canceled) {
+		t.Errorf("canceled storm = %+v, want context.Canceled", s)
 	}
 	p := &TermVote{Mode: "capacity", Groups: 1, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: time.Minute}
 	if _, err := p.findCapacity(ctx, &Env{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
-		t.Errorf("capacity whose context ended: %v", err)
+		t.Errorf("findCapacity() = %v, want context.Canceled", err)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestR1SerializesStores(t *testing.T) {
 	var inside, stored atomic.Int64
 	write := s.writer(0, writers, func(int) error {
 		if inside.Add(1) > 1 {
-			t.Error("two messages are stored at once")
+			t.Error("two messages were stored concurrently")
 		}
 		runtime.Gosched()
 		inside.Add(-1)
@@ -206,6 +206,6 @@ func TestR1SerializesStores(t *testing.T) {
 		})
 	}
 	if all.Wait(); stored.Load() != writers*each {
-		t.Errorf("%d of %d messages were stored in turn", stored.Load(), writers*each)
+		t.Errorf("stored %d messages, want %d", stored.Load(), writers*each)
 	}
 }

@@ -18,11 +18,11 @@ import (
 
 // TermVote measures the durable writes of Raft elections.
 type TermVote struct {
-	Mode      string        `param:"mode" choices:"write,storm,capacity" help:"write: one after the other; storm: all groups at once; capacity: storms that double in size until one does not end in time"`
-	Groups    int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm; in capacity, in the first one"`
-	Role      string        `param:"role" choices:"voter,candidate" help:"voter: two writes a group, one after the other, as voters and candidates make them; candidate: one, as a candidate of nats-server 2.12.4 and older that had voted for itself before"`
-	Semaphore int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O slots of the server"`
-	Timeout   time.Duration `param:"storm-timeout" min:"1ms" max:"60s" help:"how long a storm may take; then it is stopped"`
+	Mode      string        `param:"mode" choices:"write,storm,capacity" help:"write: sequential writes; storm: all groups at once; capacity: double the storm until it times out"`
+	Groups    int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm (the first storm with mode=capacity)"`
+	Role      string        `param:"role" choices:"voter,candidate" help:"voter: two writes per group, the term and then the vote; candidate: one write, as up to nats-server 2.12.4 for a candidate that last voted for itself"`
+	Semaphore int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
+	Timeout   time.Duration `param:"storm-timeout" min:"1ms" max:"60s" help:"time after which a storm is stopped"`
 }
 
 // minElectionTimeout is the constant of that name in nats-server's raft.go. A group that has not
@@ -50,13 +50,13 @@ func (p *TermVote) Info() Info {
 	return Info{
 		Name:    "term-vote",
 		Topic:   "elections",
-		Summary: "write Raft terms and votes durably, one by one or for all groups at once",
-		Why:     "A Raft group cannot elect a leader before its term and vote are durable (O_SYNC write, rename, directory fsync, holding an I/O slot throughout). When the storm after a restart takes longer than the election timeout, groups start their elections again and again, and none gets a leader.",
+		Summary: "Raft term and vote writes, sequential or in an election storm (writeTermVote)",
+		Why:     "A Raft group cannot elect a leader until its term and vote are durable: an O_SYNC write, a rename and a directory fsync, all under the I/O semaphore. If the election storm after a restart outlasts the election timeout, groups keep restarting their elections and none gets a leader.",
 		Metrics: []Metric{
-			{Name: "election", Unit: measure.Seconds, Help: "a group from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "storm-timeout"},
-			{Name: "write", Unit: measure.Seconds, Help: "one durable term and vote write (mode write)"},
-			{Name: "drain", Unit: measure.Seconds, Help: "from the start of the storm until the last group is done; absent when it was stopped"},
-			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can store term and vote in time"},
+			{Name: "election", Unit: measure.Seconds, Help: "per group, time from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "storm-timeout"},
+			{Name: "write", Unit: measure.Seconds, Help: "latency of one term and vote write (mode=write)"},
+			{Name: "drain", Unit: measure.Seconds, Help: "time until the last group finishes; absent after a timeout"},
+			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can persist term and vote within storm-timeout"},
 		},
 		// Each group has a directory, a file and a temporary file, of one block each.
 		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
@@ -96,7 +96,7 @@ func (p *TermVote) votes() [][]byte {
 
 // runWrites writes the votes of one group back to back.
 func (p *TermVote) runWrites(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	slots, err := natsfs.NewSemaphore(p.Semaphore)
+	sem, err := natsfs.NewSemaphore(p.Semaphore)
 	if err != nil {
 		return nil, err
 	}
@@ -107,9 +107,9 @@ func (p *TermVote) runWrites(ctx context.Context, env *Env) ([]measure.Measureme
 	votes := p.votes()
 	sampler, start := env.StartSampler(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{Workers: 1, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
-		func(_ int, n int64) error { return slots.WriteTermVote(dirs[0], votes[n%int64(len(votes))]) })
+		func(_ int, n int64) error { return sem.WriteTermVote(dirs[0], votes[n%int64(len(votes))]) })
 	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(slots.Stats())
+	stats.Semaphore = toSemaphoreWaits(sem.Stats())
 	return []measure.Measurement{latencyMetric("write", start.Add(env.Warmup), out.Elapsed, stats, out.Response)}, joinErrors(runErr, outcomeError(out))
 }
 
@@ -124,10 +124,10 @@ func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 		}
 		dirs[i] = filepath.Join(dir, fmt.Sprintf("S-R3F-%05d", i))
 		if err := os.Mkdir(dirs[i], 0o700); err != nil {
-			return nil, fmt.Errorf("make the directory of a group: %w", err)
+			return nil, fmt.Errorf("create Raft group directory: %w", err)
 		}
 		if err := os.WriteFile(filepath.Join(dirs[i], "tav.idx"), earlier, 0o600); err != nil {
-			return nil, fmt.Errorf("make the file of a group: %w", err)
+			return nil, fmt.Errorf("create term and vote file: %w", err)
 		}
 	}
 	return dirs, Syncfs(dir)
@@ -146,7 +146,7 @@ func (p *TermVote) runSingleStorm(ctx context.Context, env *Env) ([]measure.Meas
 	if s.drained() {
 		measured = append(measured, valueMetric("drain", measure.Seconds, s.start, s.elapsed, s.stats, s.elapsed.Seconds()))
 		*elected.Rounds[0].Value *= float64(p.Timeout) / float64(s.elapsed)
-		elected.Warnings = []string{"groups_elected is an estimate, since the storm ended early; check --set term-vote.mode=capacity measures it"}
+		elected.Warnings = []string{"groups_elected is extrapolated from a storm that finished early; measure it with check --set term-vote.mode=capacity"}
 	}
 	measured = append(measured, elected)
 	for i := range measured {
@@ -173,7 +173,7 @@ func (p *TermVote) findCapacity(ctx context.Context, env *Env) ([]measure.Measur
 		m := valueMetric("groups_elected", measure.Count, s.start, s.elapsed, s.stats, float64(s.finished))
 		m.Labels = map[string]string{"io-semaphore": strconv.Itoa(p.Semaphore)}
 		if s.finished == maxGroups {
-			m.Warnings = []string{fmt.Sprintf("groups_elected may be higher: a storm of %d groups, the largest that is tried, ended in time", maxGroups)}
+			m.Warnings = []string{fmt.Sprintf("groups_elected is a lower bound: the largest storm, of %d groups, finished in time", maxGroups)}
 		}
 		return []measure.Measurement{m}, s.err(ctx)
 	}
@@ -181,7 +181,7 @@ func (p *TermVote) findCapacity(ctx context.Context, env *Env) ([]measure.Measur
 
 // measureStorm creates the groups under dir and runs one storm.
 func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, groups int) (stormResult, error) {
-	slots, err := natsfs.NewSemaphore(p.Semaphore)
+	sem, err := natsfs.NewSemaphore(p.Semaphore)
 	if err != nil {
 		return stormResult{}, err
 	}
@@ -190,9 +190,9 @@ func (p *TermVote) measureStorm(ctx context.Context, env *Env, dir string, group
 		return stormResult{}, err
 	}
 	sampler, start := env.StartSampler(), time.Now()
-	s := runStorm(ctx, slots, dirs, p.votes(), p.Timeout)
+	s := runStorm(ctx, sem, dirs, p.votes(), p.Timeout)
 	s.start, s.stats = start, sampler.Stop()
-	s.stats.Semaphore = toSemaphoreWaits(slots.Stats())
+	s.stats.Semaphore = toSemaphoreWaits(sem.Stats())
 	return s, nil
 }
 
@@ -210,13 +210,14 @@ type stormResult struct {
 	progress  float64 // fraction of the writes done, if the storm timed out
 }
 
+// drained reports whether every group has finished or failed.
 func (s stormResult) drained() bool { return s.finished+int(s.failed) == s.groups }
 
 // err returns the error of a round that ends with this storm.
 func (s stormResult) err(ctx context.Context) error {
 	switch {
 	case s.firstErr != nil:
-		return fmt.Errorf("%d of %d groups failed, the first with: %w", s.failed, s.groups, s.firstErr)
+		return fmt.Errorf("%d of %d groups failed; first error: %w", s.failed, s.groups, s.firstErr)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case !s.drained():
@@ -240,7 +241,7 @@ func (s stormResult) distribution() *measure.Distribution {
 
 // runStorm starts one goroutine per group, as nats-server does, and waits until all finish, the
 // timeout expires or ctx is done.
-func runStorm(ctx context.Context, slots *natsfs.Semaphore, dirs []string, votes [][]byte, timeout time.Duration) stormResult {
+func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, votes [][]byte, timeout time.Duration) stormResult {
 	latencies := make([]atomic.Int64, len(dirs))
 	var written, failed atomic.Int64
 	var first atomic.Pointer[error]
@@ -251,7 +252,7 @@ func runStorm(ctx context.Context, slots *natsfs.Semaphore, dirs []string, votes
 		all.Go(func() {
 			<-begin
 			for _, vote := range votes {
-				if err := slots.WriteTermVote(dir, vote); err != nil {
+				if err := sem.WriteTermVote(dir, vote); err != nil {
 					first.CompareAndSwap(nil, &err)
 					failed.Add(1)
 					return

@@ -74,8 +74,8 @@ func (s *streams) runAcks(ctx context.Context, stream int, stored load.Config) (
 type midpointPacer struct{ load.Pacer }
 
 // Due implements load.Pacer.
-func (b midpointPacer) Due(n int64) (time.Duration, bool) {
-	at, ok := b.Pacer.Due(n)
-	next, _ := b.Pacer.Due(n + 1)
+func (p midpointPacer) Due(n int64) (time.Duration, bool) {
+	at, ok := p.Pacer.Due(n)
+	next, _ := p.Pacer.Due(n + 1)
 	return (at + next) / 2, ok
 }

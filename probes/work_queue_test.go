@@ -45,20 +45,20 @@ func TestWorkQueueRemoves(t *testing.T) {
 	}
 	state := s.stores[0].State()
 	if state.Msgs != 50 || state.LastSeq != messages+50 {
-		t.Errorf("the queue has %d messages, the last is %d; want 50 and %d", state.Msgs, state.LastSeq, messages+50)
+		t.Errorf("Msgs, LastSeq = %d, %d, want 50, %d", state.Msgs, state.LastSeq, messages+50)
 	}
 	if state.LastSeq-state.FirstSeq+1 == state.Msgs {
-		t.Error("the queue has no hole: its messages went in order")
+		t.Error("no interior deletes: messages were removed in order")
 	}
 	size := blockBytes(t, s.stores[0].Dir())
 	if written := int64(messages * 64 << 10); size > written/2 {
-		t.Errorf("the blocks take %d bytes of %d that were written", size, written)
+		t.Errorf("blocks take %d bytes, want at most half of the %d written", size, written)
 	}
 	if err := s.stores[0].SyncBlocks(); err != nil {
 		t.Fatal(err)
 	}
 	if after := blockBytes(t, s.stores[0].Dir()); after > size {
-		t.Errorf("a sync made the blocks larger: %d bytes, before it %d", after, size)
+		t.Errorf("blocks take %d bytes after a sync, want at most %d", after, size)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestMidpointPacer(t *testing.T) {
 	b := midpointPacer{load.Open{Rate: 10}}
 	for n, want := range []time.Duration{50 * time.Millisecond, 150 * time.Millisecond} {
 		if at, ok := b.Due(int64(n)); !ok || at != want {
-			t.Errorf("operation %d is due at %v (%v), want %v", n, at, ok, want)
+			t.Errorf("Due(%d) = %v, %v, want %v", n, at, ok, want)
 		}
 	}
 }
@@ -102,6 +102,6 @@ func TestWorkQueueSyncsAlways(t *testing.T) {
 		}
 	}
 	if state := s.stores[0].State(); state.Msgs != 50 || state.LastSeq != 110 {
-		t.Errorf("the queue has %d messages, the last is %d; want 50 and 110", state.Msgs, state.LastSeq)
+		t.Errorf("Msgs, LastSeq = %d, %d, want 50, 110", state.Msgs, state.LastSeq)
 	}
 }

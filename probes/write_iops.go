@@ -25,7 +25,7 @@ var _ = register(func() Probe { return &WriteIOPS{QueueDepth: 32} })
 const (
 	directBlock    = 4096
 	directFileSize = 4 << 20
-	directSlots    = directFileSize / (2 * directBlock)
+	directOffsets  = directFileSize / (2 * directBlock)
 )
 
 // Info implements Probe.
@@ -33,11 +33,11 @@ func (p *WriteIOPS) Info() Info {
 	return Info{
 		Name:    "write-iops",
 		Topic:   "device",
-		Summary: "saturate the volume with 4 KiB writes that bypass the page cache",
+		Summary: "max write IOPS with 4 KiB direct I/O, without NATS code",
 		Why:     "Each active consumer writes its state up to ten times per second. When these writes exceed the volume's IOPS, every fsync queues behind them.",
 		Metrics: []Metric{
-			{Name: "iops", Unit: measure.PerSecond, Help: "completed writes per second"},
-			{Name: "write", Unit: measure.Seconds, Help: "one write, including its time in the queue"},
+			{Name: "iops", Unit: measure.PerSecond, Help: "write IOPS"},
+			{Name: "write", Unit: measure.Seconds, Help: "write latency, including queueing"},
 		},
 		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
 		Overhead:   2*grace + prefillTime(directFileSize),
@@ -74,8 +74,8 @@ func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	out, runErr := load.Run(ctx, load.Config{Workers: p.QueueDepth, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
 		func(worker int, n int64) error {
 			defer env.Canary.NoteProgress()
-			const stride = 37 // coprime with directSlots
-			offset := (int64(worker)*directSlots/int64(p.QueueDepth) + n*stride) % directSlots * 2 * directBlock
+			const stride = 37 // coprime with directOffsets
+			offset := (int64(worker)*directOffsets/int64(p.QueueDepth) + n*stride) % directOffsets * 2 * directBlock
 			if _, err := file.WriteAt(data[offset:offset+directBlock], offset); err != nil || direct {
 				return err
 			}

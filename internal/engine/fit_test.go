@@ -31,7 +31,7 @@ func TestFit(t *testing.T) {
 		if size := step.Parameters["stream-size"]; size == "9GB" || step.Labels["stream-size"] != size {
 			t.Errorf("parameter %s, label %s", size, step.Labels["stream-size"])
 		}
-		if notes := r.Result().Notes; len(notes) != 1 || !strings.Contains(notes[0], "not the 8.4 GiB that were asked for") {
+		if notes := r.Result().Notes; len(notes) != 1 || !strings.Contains(notes[0], "from 8.4 GiB to fit") {
 			t.Errorf("notes %q", notes)
 		}
 	}

@@ -55,11 +55,11 @@ func TestCheckThresholds(t *testing.T) {
 func TestCheckThresholdsErrors(t *testing.T) {
 	tests := []struct{ name, text, wantErr string }{
 		{"a probe's typo", "block-wrte p99 < 10ms", `did you mean "block-write"?`},
-		{"no probe at all", "xyzzy p99 < 10ms", "there are: block-sync"},
+		{"no probe at all", "xyzzy p99 < 10ms", "available: block-sync"},
 		{"a metric's typo", "block-write.stor p99 < 10ms", `did you mean "store"?`},
 		{"another probe's metric", "block-write.drain value < 4s", "it has: store, store_service"},
 		{"a label's typo", "block-write{mod=open} p99 < 10ms", `did you mean "mode"?`},
-		{"a value that there is not", "block-write{mode=ajar} p99 < 10ms", "none of: open, closed"},
+		{"a value that there is not", "block-write{mode=ajar} p99 < 10ms", "not one of: open, closed"},
 		{"a value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
 		{"bytes for a time", "block-write p99 < 10MiB", "with a unit"},
 		{"no unit for a time", "block-write p99 < 10", "with a unit"},

@@ -61,7 +61,7 @@ func TestRoles(t *testing.T) {
 	}
 	acks(t, doc, "raft-propose placement=leader")
 	acks(t, doc, "raft-propose placement=follower")
-	requireContains(t, o.Stdout, "this says nothing about the volume under a leader")
+	requireContains(t, o.Stdout, "the result does not apply once this server becomes the leader")
 }
 
 // An installed nats-server cannot run the meta-snapshot step, so the run cannot pass.

@@ -139,6 +139,7 @@ func hasMessages(dir string) (found bool) {
 	return found
 }
 
+// await polls condition until it holds, and fails the test after the timeout.
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(10 * time.Millisecond) {
@@ -148,10 +149,11 @@ func await(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-func has(measured []measure.Measurement, name string) bool {
+func hasMetric(measured []measure.Measurement, name string) bool {
 	return slices.ContainsFunc(measured, func(m measure.Measurement) bool { return m.Metric == name })
 }
 
+// metric returns the round of the named metric, which must have been measured.
 func metric(t *testing.T, measured []measure.Measurement, name string) measure.Round {
 	t.Helper()
 	for _, m := range measured {

@@ -21,11 +21,12 @@ import (
 	"storebench/results/measure"
 )
 
+// slowLine is nats-server's warning about a readloop pause of 2.5 s.
 const slowLine = "[1] 2025/01/01 00:00:00.000000 [WRN] 127.0.0.1:1 - rid:1 - Readloop processing time: 2.5s"
 
-// sabotage makes env run an external nats-server. Servers whose store directory matches the
+// injectFault makes env run an external nats-server. Servers whose store directory matches the
 // grep pattern first log slowLine and run the shell command, in which $run is the real server.
-func sabotage(t *testing.T, env *probes.Env, pattern, command string) {
+func injectFault(t *testing.T, env *probes.Env, pattern, command string) {
 	t.Helper()
 	env.Raft.Program, env.Raft.Version = filepath.Join(t.TempDir(), "script"), "2.15.2"
 	text := fmt.Sprintf("#!/bin/sh\nrun=%q\nif pwd -P | grep -q '%s'; then echo '%s' >&2; %s; fi\nexec $run \"$@\"\n", natstest.Program(t), pattern, slowLine, command)
@@ -36,7 +37,7 @@ func sabotage(t *testing.T, env *probes.Env, pattern, command string) {
 	}
 }
 
-// repeatLine is a command for sabotage that logs line for as long as the server runs.
+// repeatLine is a command for injectFault that logs line for as long as the server runs.
 func repeatLine(line string) string {
 	return fmt.Sprintf(`(while kill -0 $$ 2>/dev/null; do echo %q >&2; sleep 0.2; done) & exec $run "$@"`, line)
 }
@@ -45,7 +46,7 @@ func repeatLine(line string) string {
 func TestServerOnVolumeNeverStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
-	sabotage(t, env, "/server-0", "exec sleep 1000")
+	injectFault(t, env, "/server-0", "exec sleep 1000")
 	r := metric(t, run(t, newProbe(t, "raft-propose", "startup-timeout=15s"), env), "cluster_formed")
 	if d := r.Distribution; d.Unfinished != 1 || d.Count() != 0 {
 		t.Errorf("got %+v, want one unfinished operation", d)
@@ -59,10 +60,10 @@ func TestServerOnVolumeNeverStarts(t *testing.T) {
 func TestNoServerStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
-	sabotage(t, env, ".", "exec sleep 1000")
+	injectFault(t, env, ".", "exec sleep 1000")
 	_, err := newProbe(t, "raft-propose", "startup-timeout=2s").Run(t.Context(), env)
 	if _, ok := errors.AsType[*natscluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
-		t.Errorf("got %v, want a FormError with the server's log", err)
+		t.Errorf("got %v, want a FormationError with the server's log", err)
 	}
 }
 
@@ -72,12 +73,12 @@ func TestServerCrashes(t *testing.T) {
 	for pattern, wantVolume := range map[string]bool{"/server-0": true, "/server-1": false, ".": false} {
 		t.Run(pattern, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
-			sabotage(t, env, pattern, "exit 2")
+			injectFault(t, env, pattern, "exit 2")
 			measured, err := newProbe(t, "raft-propose").Run(t.Context(), env)
 			if _, ok := errors.AsType[*natscluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
 				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
 			}
-			if has(measured, "ack") {
+			if hasMetric(measured, "ack") {
 				t.Errorf("measured %v with a dead server", measured)
 			}
 		})
@@ -100,7 +101,7 @@ func TestServerSignaled(t *testing.T) {
 				t.Fatal(err)
 			}
 			measured, err := wait()
-			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) || has(measured, "ack") {
+			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) || hasMetric(measured, "ack") {
 				t.Errorf("%d measurements and error %v, want no latencies and %q", len(measured), err, want)
 			}
 		})
@@ -137,7 +138,7 @@ func TestLoggedPause(t *testing.T) {
 	for server, want := range map[string]bool{"/server-0": true, "/server-1": false} {
 		t.Run(server, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), 2*time.Second)
-			sabotage(t, env, server, repeatLine(slowLine))
+			injectFault(t, env, server, repeatLine(slowLine))
 			log := metric(t, run(t, newProbe(t, "raft-stall", "rate=100"), env), "pause").Context.Log
 			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Seconds == 2.5 }); got != want {
 				t.Errorf("log %+v, want the pause: %v", log, want)
@@ -150,7 +151,7 @@ func TestLoggedPause(t *testing.T) {
 func TestServerResourceLimit(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), 500*time.Millisecond)
-	sabotage(t, env, "/server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
+	injectFault(t, env, "/server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
 	if _, err := newProbe(t, "raft-propose").Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
 		t.Errorf("got %v, want EFBIG", err)
 	}
@@ -174,10 +175,10 @@ func TestCatchup(t *testing.T) {
 			}
 			current := metric(t, measured, "current").Distribution
 			if missing := *metric(t, measured, "missing").Value; current.Count() != 1 || missing != 0 {
-				t.Errorf("the server lacks %v messages; current: %+v", missing, current)
+				t.Errorf("missing = %v, current = %+v; want 0 and one finished catch-up", missing, current)
 			}
 			if cause == "wipe" && current.Max() < 0.9 { // the first burst is not limited
-				t.Errorf("8 MiB took %v s over a route of 8 MiB/s", current.Max())
+				t.Errorf("8 MiB took %v s at 8 MiB/s, want at least 0.9 s", current.Max())
 			}
 			checkParts(t, measured)
 		})
@@ -187,31 +188,31 @@ func TestCatchup(t *testing.T) {
 // checkParts checks that the parts of each server's peak memory add up.
 func checkParts(t *testing.T, measured []measure.Measurement) {
 	t.Helper()
-	whole, parts := map[string]float64{}, map[string]float64{}
+	peaks, parts := map[string]float64{}, map[string]float64{}
 	for _, m := range measured {
 		switch m.Metric {
 		case "peak":
-			whole[m.Labels["server"]] = *m.Rounds[0].Value
+			peaks[m.Labels["server"]] = *m.Rounds[0].Value
 		case "peak_part":
 			parts[m.Labels["server"]] += *m.Rounds[0].Value
 		}
 	}
-	if len(whole) != 3 {
-		t.Errorf("peaks of %v, want those of three servers", whole)
+	if len(peaks) != 3 {
+		t.Errorf("peaks = %v, want three servers", peaks)
 	}
-	for server, bytes := range whole {
+	for server, bytes := range peaks {
 		if math.Abs(parts[server]-bytes) > 1 {
-			t.Errorf("%s: the parts are %.0f bytes together, the peak %.0f", server, parts[server], bytes)
+			t.Errorf("%s: parts sum to %.0f bytes, want the peak of %.0f", server, parts[server], bytes)
 		}
 	}
 }
 
-// The linked-in server is asked for state writes and snapshots while messages are published.
+// The probe triggers state writes and snapshots on the embedded server while it publishes.
 func TestRaftStallMaintenance(t *testing.T) {
 	t.Parallel()
 	measured := run(t, newProbe(t, "raft-stall", "rate=50"), newEnv(t, t.TempDir(), 12*time.Second))
 	for _, name := range []string{"full_state", "stream_snapshot", "meta_snapshot", "raftz"} {
-		if !has(measured, name) {
+		if !hasMetric(measured, name) {
 			t.Errorf("%s was not measured", name)
 		}
 	}

@@ -43,7 +43,7 @@ func TestHungVolume(t *testing.T) {
 			case r.Value != nil && *r.Value < 100:
 				t.Errorf("%s is %v, want at least 100", test.metric, *r.Value)
 			case r.Value == nil && r.Distribution.Lost() == 0:
-				t.Errorf("%d operations finished and none is lost", r.Distribution.Count())
+				t.Errorf("%d operations finished and none was lost, want some lost", r.Distribution.Count())
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func TestSlowVotes(t *testing.T) {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
 	warnings := strings.Join(measured[0].Warnings, "; ")
-	if !strings.Contains(warnings, "no election can end in time") && !strings.Contains(warnings, "blocked in the kernel") {
+	if !strings.Contains(warnings, "every election times out") && !strings.Contains(warnings, "blocked in the kernel") {
 		t.Errorf("the warnings do not name the cause: %q", warnings)
 	}
 }
@@ -100,8 +100,8 @@ func TestRecoveryAfterKill(t *testing.T) {
 		if lost := *metric(t, measured, "lost_messages").Value; lost != 0 {
 			t.Errorf("%v: %v messages were lost", variant, lost)
 		}
-		if took, whole := restart.Distribution.Mean(), *metric(t, measured, "restart_of_store").Value; whole <= took {
-			t.Errorf("%v: a restart of 6 MB takes %.3f s and one of 1 GB %.3f s", variant, took, whole)
+		if took, estimate := restart.Distribution.Mean(), *metric(t, measured, "restart_of_store").Value; estimate <= took {
+			t.Errorf("%v: restart of 6 MB took %.3f s, estimate for 1 GB is %.3f s; want a larger estimate", variant, took, estimate)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func requireColdCache(t *testing.T, r measure.Round) {
 	}
 }
 
-// Every write passes the page cache and reaches the device on its own.
+// Every write bypasses the page cache and reaches the device unmerged.
 func TestWriteIOPSReachesDevice(t *testing.T) {
 	volume := newVolume(t)
 	env := newEnv(t, volume.Path(), time.Second)
@@ -153,6 +153,6 @@ func TestCanaryRecordsStall(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !stalled.Load() {
-		t.Error("no write took 0.5 s")
+		t.Error("no stall of 0.5 s or more was recorded")
 	}
 }
