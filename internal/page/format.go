@@ -27,7 +27,7 @@ func Clock(at time.Time) string {
 	return at.Format("15:04:05")
 }
 
-// Duration formats d with three significant digits, and from two minutes on like kubectl: 2m12s, 26h,
+// Duration formats d with three significant digits, or like kubectl from two minutes up: 2m12s, 26h,
 // 9d.
 func Duration(d time.Duration) string {
 	if d < 2*time.Minute {
@@ -39,7 +39,7 @@ func Duration(d time.Duration) string {
 // Seconds is Duration for a number of seconds.
 func Seconds(s float64) string { return Duration(time.Duration(s * float64(time.Second))) }
 
-// Size formats a number of bytes.
+// Size formats n bytes with a binary unit, such as "86.6 MiB".
 func Size(n int64) string { return measure.Size(n).Human() }
 
 // If is fmt.Sprintf if condition is true, and returns "" otherwise.

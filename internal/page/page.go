@@ -26,7 +26,7 @@ type Page struct {
 	Script  html.Figure // draws the figures of the parts
 }
 
-// WithoutDetails returns the page without its folded parts.
+// WithoutDetails returns the page without the parts that are collapsed by default.
 func (p Page) WithoutDetails() Page {
 	p.Parts = slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Folded })
 	return p
@@ -52,7 +52,7 @@ func (l *Lines) Add(name string, values ...string) {
 	}
 }
 
-// Part is a titled section: a finding, lines, a table or a strip. An empty part is omitted.
+// Part is a titled section of a page: a finding, lines, a table or a strip. An empty part is omitted.
 type Part struct {
 	Status string // set for a finding
 	Title  string
@@ -93,7 +93,7 @@ type Strip struct {
 	Rows  []StripRow    `json:"rows"`
 }
 
-// StripRow has one count per step.
+// StripRow is the event count of one kind for each time step of a Strip.
 type StripRow struct {
 	Kind   string  `json:"kind"`
 	Counts []int64 `json:"counts"`
@@ -134,7 +134,7 @@ func Write(w io.Writer, format string, d Document) error {
 		_, err := io.WriteString(w, "\n")
 		return err
 	}
-	return fmt.Errorf("format %s is not supported here", format)
+	return fmt.Errorf("format %s is not supported by this command", format)
 }
 
 // JSON encodes v like encoding/json but streams the output, which can be hundreds of megabytes for a

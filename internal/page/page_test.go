@@ -11,16 +11,16 @@ var sample = Page{
 	Command: "doctor", Status: "fail",
 	Lines: Lines{
 		{"FAILING", "the storage under nats-0 is too slow"},
-		{"now", "1. look at the disk: `iostat -x 5 --with --so --many --flags --that --it --fits --on --no --line --at --all`"},
+		{"fix", "1. inspect the disk: `iostat -x 5 --with --so --many --flags --that --it --fits --on --no --line --at --all`"},
 		{"", "2. wait"},
 	},
 	Parts: []Part{
-		{Status: "fail", Title: "device (fail)", Text: "its device was busy", Lines: Lines{{"for", "nats-0: 99 % busy"}}},
-		{Title: "Left out", Columns: []string{"a", "b"}},
-		{Title: "Names that are long", Lines: Lines{{"restart after a clean stop", strings.Repeat("word ", 20)}}},
+		{Status: "fail", Title: "device (fail)", Text: "the device was saturated", Lines: Lines{{"evidence", "nats-0: 99% utilization"}}},
+		{Title: "Empty table", Columns: []string{"a", "b"}},
+		{Title: "Long names", Lines: Lines{{"restart after a clean stop", strings.Repeat("word ", 20)}}},
 		{
-			Title: "Servers", Columns: []string{"server", "#up", "#memory in use", "#messages that wait", "#groups that catch up", "what it says"}, Rest: "… and 1 more row",
-			Rows: [][]string{{"nats-0", "9 s", "86.6 MiB", "1,200", "3", "one answer that is long enough to be folded within its column"}},
+			Title: "Servers", Columns: []string{"server", "#up", "#memory in use", "#unapplied messages", "#catching-up replicas", "response"}, Rest: "… and 1 more row",
+			Rows: [][]string{{"nats-0", "9 s", "86.6 MiB", "1,200", "3", "a response that is long enough to be wrapped inside its column"}},
 		},
 		{Title: "Over time", Strip: Strip{Start: time.Date(2026, 12, 1, 6, 30, 0, 0, time.UTC), Step: time.Minute, Rows: []StripRow{{"no-quorum", []int64{1, 0, 8}}}}},
 	},
@@ -35,31 +35,31 @@ func render(t *testing.T, format string, p Page) string {
 	return out.String()
 }
 
-type document struct{ Is Page }
+type document struct{ Content Page }
 
-func (d document) Page() Page { return d.Is }
+func (d document) Page() Page { return d.Content }
 
 func TestText(t *testing.T) {
 	const want = `FAILING   the storage under nats-0 is too slow
-now       1. look at the disk:
+fix       1. inspect the disk:
           ` + "`iostat -x 5 --with --so --many --flags --that --it --fits --on --no --line --at --all`" + `
           2. wait
 
-device (fail): its device was busy
-  for       nats-0: 99 % busy
+device (fail): the device was saturated
+  evidence  nats-0: 99% utilization
 
-Names that are long
+Long names
   restart after a clean stop: word word word word word word word word word word
       word word word word word word word word word word
 
 Servers
-server   up  memory in use  messages that wait  groups that catch up
+server   up  memory in use  unapplied messages  catching-up replicas
 ────────────────────────────────────────────────────────────────────
 nats-0  9 s       86.6 MiB               1,200                     3
 
-server  what it says
-─────────────────────────────────────────────────────────────────────
-nats-0  one answer that is long enough to be folded within its column
+server  response
+──────────────────────────────────────────────────────────────────────
+nats-0  a response that is long enough to be wrapped inside its column
 … and 1 more row
 
 Over time
@@ -72,7 +72,7 @@ Over time
 
 // TestWidth checks that lines follow the terminal width and that commands are never wrapped.
 func TestWidth(t *testing.T) {
-	for columns, lines := range map[string]int{"60": 26, "80": 24, "120": 20, "200": 18} {
+	for columns, lines := range map[string]int{"60": 27, "80": 24, "120": 20, "200": 18} {
 		t.Setenv("COLUMNS", columns)
 		text := render(t, "text", sample)
 		if n := strings.Count(text, "\n"); n != lines || !strings.Contains(text, "`"+strings.Split(sample.Lines[1].Value, "`")[1]+"`") {
@@ -83,9 +83,9 @@ func TestWidth(t *testing.T) {
 
 // TestColor checks that color changes neither text nor alignment.
 func TestColor(t *testing.T) {
-	p := Page{Status: "fail", Lines: Lines{{"FAIL", "it is slow"}}, Parts: []Part{
+	p := Page{Status: "fail", Lines: Lines{{"FAIL", "high latency"}}, Parts: []Part{
 		{Status: "warn", Title: "WARN device", Text: "busy"},
-		{Title: "Limits", Columns: []string{"what", "status", "#headroom"}, RowStatus: []string{"fail", "pass"}, Rows: [][]string{{"storm", "fail", ""}, {"flush", "pass", "2.00×"}}},
+		{Title: "Thresholds", Columns: []string{"metric", "status", "#headroom"}, RowStatus: []string{"fail", "pass"}, Rows: [][]string{{"storm", "fail", ""}, {"fsync", "pass", "2.00×"}}},
 	}}
 	render := func(color bool) string {
 		out := printer{tableWidth: defaultWidth, textWidth: defaultWidth, color: color}
@@ -98,18 +98,18 @@ func TestColor(t *testing.T) {
 	}
 	for _, want := range []string{colorize("fail", "FAIL") + " ", colorize("warn", "WARN") + " device", colorize("fail", "fail"), colorize("pass", "pass") + " "} {
 		if !strings.Contains(colored, want) {
-			t.Errorf("%q is not in %q", want, colored)
+			t.Errorf("output %q does not contain %q", colored, want)
 		}
 	}
 }
 
 func TestMarkdown(t *testing.T) {
 	for _, want := range []string{
-		"## FAILING: the storage", "\n- **now** 1. look at the disk: `iostat -x 5 ", "\n- 2. wait\n", "\n### device (fail)\n\nits device was busy\n\n- **for** nats-0",
+		"## FAILING: the storage", "\n- **fix** 1. inspect the disk: `iostat -x 5 ", "\n- 2. wait\n", "\n### device (fail)\n\nthe device was saturated\n\n- **evidence** nats-0",
 		"\n\n| server | up |", "\n| --- | --: |", "\n\n… and 1 more row\n", "```text\n  no-quorum  │▁ █│\n```",
 	} {
 		if got := render(t, "markdown", sample); !strings.Contains(got, want) {
-			t.Errorf("%q is not in\n%s", want, got)
+			t.Errorf("output does not contain %q:\n%s", want, got)
 		}
 	}
 }
@@ -117,47 +117,47 @@ func TestMarkdown(t *testing.T) {
 func TestHTML(t *testing.T) {
 	got := render(t, "html", sample)
 	for _, want := range []string{
-		"<title>storebench doctor: FAILING</title>", "<h1>FAILING</h1>", "<code>iostat -x 5 ", `<section class="finding fail">`, "<dt>for</dt>", `<th scope="row">nats-0</th>`, "<title>8 lines from 06:32:00</title>",
+		"<title>storebench doctor: FAILING</title>", "<h1>FAILING</h1>", "<code>iostat -x 5 ", `<section class="finding fail">`, "<dt>evidence</dt>", `<th scope="row">nats-0</th>`, "<title>8 lines from 06:32:00</title>",
 	} {
 		if !strings.Contains(got, want) {
-			t.Errorf("%q is not in\n%s", want, got)
+			t.Errorf("output does not contain %q:\n%s", want, got)
 		}
 	}
-	if strings.Contains(got, "Left out") {
-		t.Error("a part without content is shown")
+	if strings.Contains(got, "Empty table") {
+		t.Error("output contains an empty part")
 	}
 }
 
 // TestEscaping checks that untrusted text in any field cannot inject escape sequences, markup or
 // mentions.
 func TestEscaping(t *testing.T) {
-	const evil = "\x1b[31mred\x07\u202e<b>@octocat|`<i>@octocat\x1b`"
+	const untrusted = "\x1b[31mred\x07\u202e<b>@octocat|`<i>@octocat\x1b`"
 	for _, format := range []string{"text", "markdown", "html", "json"} {
-		got := render(t, format, Page{Lines: Lines{{evil, evil}, {evil, evil}}, Parts: []Part{
-			{Title: evil, Text: evil, Lines: Lines{{evil, evil}}, Columns: []string{evil, evil}, Rows: [][]string{{evil, evil}}, Rest: evil, Strip: Strip{Rows: []StripRow{{evil, []int64{1}}}}},
+		got := render(t, format, Page{Lines: Lines{{untrusted, untrusted}, {untrusted, untrusted}}, Parts: []Part{
+			{Title: untrusted, Text: untrusted, Lines: Lines{{untrusted, untrusted}}, Columns: []string{untrusted, untrusted}, Rows: [][]string{{untrusted, untrusted}}, Rest: untrusted, Strip: Strip{Rows: []StripRow{{untrusted, []int64{1}}}}},
 		}})
 		if format == "markdown" { // code spans need no escaping
 			got = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`").ReplaceAllString(got, "")
 		}
 		if !strings.Contains(got, "red") || strings.ContainsAny(got, "\x1b\x07") || format != "json" && strings.Contains(got, "\u202e") ||
 			format == "markdown" && (strings.Contains(got, "<b>") || strings.Contains(got, "@octocat")) || format == "html" && (strings.Contains(got, "<b>") || strings.Contains(got, "<i>")) {
-			t.Errorf("%s: %q", format, got)
+			t.Errorf("%s output is not escaped: %q", format, got)
 		}
 	}
 	if err := Write(&strings.Builder{}, "junit", document{sample}); err == nil {
-		t.Error("junit is accepted")
+		t.Error("Write(junit) succeeded, want an error")
 	}
 }
 
-// TestTableStaysWhole checks that text is wrapped more narrowly before a table is split.
-func TestTableStaysWhole(t *testing.T) {
+// TestKeepTogether checks that text is wrapped more narrowly before a table is split.
+func TestKeepTogether(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
-	p := Page{Lines: Lines{{"COMPARED", "1 figure"}}, Parts: []Part{{KeepTogether: true, Columns: []string{"figure", "#change", "#base", "#new", "because"}, Rows: [][]string{
-		{"fsync-sequential fdatasync p50", "-83 %", "482 MiB/s", "82.5 MiB/s", "short of CPU (29 %, 28 %)"},
-		{"drain", "+1 %", "2 s", "2 s", "too few rounds (4, 3)"},
+	p := Page{Lines: Lines{{"COMPARED", "1 metric"}}, Parts: []Part{{KeepTogether: true, Columns: []string{"metric", "#change", "#base", "#new", "reason"}, Rows: [][]string{
+		{"fsync-sequential fdatasync p50", "-83%", "482 MiB/s", "82.5 MiB/s", "CPU contention (29%, 28%)"},
+		{"drain", "+1%", "2 s", "2 s", "too few rounds (4, 3)"},
 	}}}}
 	var out strings.Builder
-	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^fsync-sequential .* short of CPU \(29 %, 28 %\)$`).MatchString(out.String()) {
-		t.Errorf("%v\n%s", err, &out)
+	if err := p.Text(&out); err != nil || !regexp.MustCompile(`(?m)^fsync-sequential .* CPU contention \(29%, 28%\)$`).MatchString(out.String()) {
+		t.Errorf("Text() error = %v, want the table in one piece:\n%s", err, &out)
 	}
 }

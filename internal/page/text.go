@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	defaultWidth        = 80  // if the output is not a terminal
-	maxTextWidth        = 120 // longer lines of prose are hard to read
-	columnGap           = 2
-	minColumnWidth      = 24 // of wrapped text in a table
-	minWholeColumnWidth = 20 // the same in a table that has Whole set
+	defaultWidth          = 80  // if the output is not a terminal
+	maxTextWidth          = 120 // longer lines of prose are hard to read
+	columnGap             = 2
+	minColumnWidth        = 24 // of wrapped text in a table
+	minCompactColumnWidth = 20 // the same for a table with KeepTogether set
 )
 
 // outputWidth returns the width for tables and for prose, from $COLUMNS or else the terminal.
@@ -159,20 +159,20 @@ func (p *printer) writeSummary(lines Lines) {
 }
 
 // writeLines aligns the values in a column, or writes "name: value" if a name is too long.
-func (p *printer) writeLines(indent string, writeLines Lines) {
-	if writeLines.IsList() {
-		for _, l := range writeLines {
+func (p *printer) writeLines(indent string, lines Lines) {
+	if lines.IsList() {
+		for _, l := range lines {
 			p.writeWrapped(indent+"- ", len(indent)+2, l.Value)
 		}
 		return
 	}
 	column := shortNameWidth + 1
-	for _, l := range writeLines {
+	for _, l := range lines {
 		if n := displayWidth(l.Name); n > shortNameWidth {
 			column = max(column, n+columnGap)
 		}
 	}
-	for _, l := range writeLines {
+	for _, l := range lines {
 		if m := commandLine.FindStringSubmatch(l.Value); m != nil && column <= maxNameWidth+columnGap {
 			fmt.Fprintln(p, indent+text.AlignLeft.Apply(html.Visible(l.Name), column)+m[1]+html.Visible(m[2]))
 			continue
@@ -197,8 +197,8 @@ func (p *printer) writeTable(part Part) {
 		for r, row := range part.Rows {
 			line := selectCells(row, group)
 			for c, cell := range line {
-				if word, _, _ := strings.Cut(cell.(string), ","); p.color && strings.EqualFold(word, part.Mark(r)) {
-					line[c] = colorize(part.Mark(r), cell.(string))
+				if word, _, _ := strings.Cut(cell.(string), ","); p.color && strings.EqualFold(word, part.StatusOf(r)) {
+					line[c] = colorize(part.StatusOf(r), cell.(string))
 				}
 			}
 			t.AppendRow(line)
@@ -210,14 +210,14 @@ func (p *printer) writeTable(part Part) {
 }
 
 // columnWidths returns the width of each column without wrapping.
-func (p Part) columnWidths() (columnWidths []int) {
+func (p Part) columnWidths() (widths []int) {
 	for c, name := range p.Header() {
-		columnWidths = append(columnWidths, displayWidth(name))
+		widths = append(widths, displayWidth(name))
 		for _, row := range p.Rows {
-			columnWidths[c] = max(columnWidths[c], displayWidth(row[c]))
+			widths[c] = max(widths[c], displayWidth(row[c]))
 		}
 	}
-	return columnWidths
+	return widths
 }
 
 // selectCells returns the escaped cells of the columns in group.
@@ -229,7 +229,7 @@ func selectCells(row []string, group []int) (selected table.Row) {
 }
 
 // columnConfigs aligns the columns in group and narrows the text columns to fit width: from the right,
-// or from the left if Whole is set.
+// or from the left if KeepTogether is set.
 func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
 	widths, excess := p.columnWidths(), -width-columnGap
 	configs := make([]table.ColumnConfig, len(group))
@@ -241,7 +241,7 @@ func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
 	}
 	order, minWidth := slices.Backward(group), minColumnWidth
 	if p.KeepTogether {
-		order, minWidth = slices.All(group), minWholeColumnWidth
+		order, minWidth = slices.All(group), minCompactColumnWidth
 	}
 	for n, c := range order {
 		if shrink := min(excess, widths[c]-minWidth); shrink > 0 && p.IsText(c) {
@@ -253,7 +253,7 @@ func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
 
 // columnGroups splits the columns into groups that fit width. Each group starts with the first column.
 func (p Part) columnGroups(width int) [][]int {
-	if whole := p.groupColumns(minWholeColumnWidth, width); p.KeepTogether && len(whole) == 1 {
+	if whole := p.groupColumns(minCompactColumnWidth, width); p.KeepTogether && len(whole) == 1 {
 		return whole
 	}
 	return p.groupColumns(minColumnWidth, width)
@@ -302,6 +302,7 @@ func (r StripRow) Bar() string {
 	return string(drawn)
 }
 
+// lines renders the strip as text, one labeled sparkline per row.
 func (s Strip) lines() (lines []string) {
 	width := 0
 	for _, r := range s.Rows {

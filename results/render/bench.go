@@ -26,28 +26,28 @@ var operations = map[string]struct{ id, title string }{
 func benchTitle(m results.Matrix) string { return cmp.Or(operations[m.Probe].title, m.Probe) }
 
 // benchPage lays out a benchmark: a table per operation, then the conclusions.
-func benchPage(r Report, d *chartSet) page.Page {
+func benchPage(r Report, figures *chartSet) page.Page {
 	run := r.Run
 	p := page.Page{Command: run.Volume.Path}
-	p.Lines.Add("Benchmark", page.If(d != nil, "Latency distributions of nats-server's storage operations"))
+	p.Lines.Add("Benchmark", page.If(figures != nil, "Latency distributions of nats-server's storage operations"))
 	p.Lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability.State))
 	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Plural(run.Host.CPUs, "CPU"))
 	if len(run.Steps) > 0 {
 		s := run.Steps[0]
 		p.Lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Plural(len(run.Steps), "cell"), measure.Plural(s.Rounds, "round"), s.Duration, run.Ended.Sub(run.Started).Seconds()))
 	}
-	p.Lines.Add("Units", "latency in ms; wait is the I/O semaphore's part of the mean")
+	p.Lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
 	var conclusions []string
 	for _, m := range r.Matrices {
 		part := benchTable(run, m)
-		part.Figure = d.add(benchCharts(m)...)
+		part.Figure = figures.add(benchCharts(m)...)
 		if r.Histogram {
 			part.Code = histograms(run, m)
 		}
 		if r.Detail != Brief {
 			p.Parts = append(p.Parts, part)
 		}
-		conclusions = append(conclusions, benchSentences(m)...)
+		conclusions = append(conclusions, benchConclusions(m)...)
 	}
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, benchCompositionParts(run)...)
@@ -55,7 +55,7 @@ func benchPage(r Report, d *chartSet) page.Page {
 	if r.Detail == Full {
 		p.Parts = append(p.Parts, roundsPart(run))
 	}
-	p.Parts = append(p.Parts, page.Items("Notes", benchNotes(r)...), page.Items("Results", append(conclusions, semaphoreSentences(r.Matrices)...)...))
+	p.Parts = append(p.Parts, page.Items("Notes", benchNotes(r)...), page.Items("Results", append(conclusions, semaphoreConclusions(r.Matrices)...)...))
 	return p
 }
 
@@ -77,15 +77,16 @@ func benchTable(run *results.Run, m results.Matrix) page.Part {
 		for _, axis := range m.Axes {
 			row = append(row, c.At[axis.Parameter])
 		}
-		row = append(append(row, percentileCells(c.Latency)[:4]...), cellThroughput(m, c), optionalMillis(c.Mean), optionalMillis(c.SemaphoreWait))
+		row = append(append(row, percentileCells(c.Latency)[:4]...), cellThroughput(m, c), formatOptionalMillis(c.Mean), formatOptionalMillis(c.SemaphoreWait))
 		p.Rows = append(p.Rows, row[:len(p.Columns)])
 	}
 	return p
 }
 
+// axisName shortens a parameter name for a column header.
 func axisName(parameter string) string { return strings.TrimPrefix(parameter, "io-") }
 
-func optionalMillis(seconds *float64) string {
+func formatOptionalMillis(seconds *float64) string {
 	switch {
 	case seconds == nil:
 		return missing
@@ -95,6 +96,7 @@ func optionalMillis(seconds *float64) string {
 	return formatMillis(*seconds)
 }
 
+// cellThroughput formats a cell's throughput. Operation rates get no unit.
 func cellThroughput(m results.Matrix, c results.Cell) string {
 	switch {
 	case c.Throughput == nil:
@@ -105,8 +107,8 @@ func cellThroughput(m results.Matrix, c results.Cell) string {
 	return measure.Number(*c.Throughput)
 }
 
-// benchHeading names an operation with the parameters that all its cells ran with: the
-// main ones, and those that the user set.
+// benchHeading returns the table title: the operation and the parameters common to all its cells.
+// Minor parameters appear only if the user set them.
 func benchHeading(run *results.Run, m results.Matrix) string {
 	if len(m.Cells) == 0 {
 		return benchTitle(m)
@@ -144,7 +146,8 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 	return benchTitle(m) + page.If(len(settings) > 0, " (%s)", strings.Join(settings, ", "))
 }
 
-// cellName names a cell by its values on those axes that vary, except the given ones.
+// cellName returns a cell's coordinates, such as "concurrency 4, semaphore 16". It omits
+// single-valued axes and those in except.
 func cellName(m results.Matrix, c results.Cell, except ...string) string {
 	var values []string
 	for _, axis := range m.Axes {
@@ -155,12 +158,12 @@ func cellName(m results.Matrix, c results.Cell, except ...string) string {
 	return strings.Join(values, ", ")
 }
 
-func throughputPhrase(m results.Matrix, c results.Cell) string {
+func throughputWithUnit(m results.Matrix, c results.Cell) string {
 	return cellThroughput(m, c) + page.If(m.Unit == measure.PerSecond, " ops/s")
 }
 
-// benchSentences describes where an operation saturates, and its extrapolations.
-func benchSentences(m results.Matrix) (sentences []string) {
+// benchConclusions describes where an operation saturates, and its extrapolations.
+func benchConclusions(m results.Matrix) (sentences []string) {
 	for _, k := range m.Knees {
 		verb, at := "still scales at", k.Cell.At[k.Parameter]
 		switch values := m.Values(k.Parameter); {
@@ -173,7 +176,7 @@ func benchSentences(m results.Matrix) (sentences []string) {
 		case k.Saturated:
 			verb = "saturates near"
 		}
-		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputPhrase(m, k.Cell), page.If(!k.Significant, "rounds disagree"))
+		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputWithUnit(m, k.Cell), page.If(!k.Significant, "not significant"))
 		sentences = append(sentences, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
 	}
 	for _, p := range m.Predictions {
@@ -187,27 +190,27 @@ func benchSentences(m results.Matrix) (sentences []string) {
 	return sentences
 }
 
-// semaphoreSentences describes whether the I/O semaphore mattered. It recommends a size only if a
+// semaphoreConclusions describes whether the I/O semaphore mattered. It recommends a size only if a
 // smaller one limited an operation.
-func semaphoreSentences(matrices []results.Matrix) (sentences []string) {
-	var idle []string
+func semaphoreConclusions(matrices []results.Matrix) (sentences []string) {
+	var neverWaited []string
 	recommended := 0
 	for _, m := range matrices {
 		e := m.Semaphore
 		if e == nil {
 			if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.SemaphoreWait != nil }) {
-				idle = append(idle, benchTitle(m))
+				neverWaited = append(neverWaited, benchTitle(m))
 			}
 			continue
 		}
 		c := e.Queued
 		text := fmt.Sprintf("%s queued behind a semaphore of %s%s: %s ms of its %s ms mean latency", benchTitle(m), c.At[results.SemaphoreAxis],
-			page.If(cellName(m, c, results.SemaphoreAxis) != "", " at %s", cellName(m, c, results.SemaphoreAxis)), optionalMillis(c.SemaphoreWait), optionalMillis(c.Mean))
+			page.If(cellName(m, c, results.SemaphoreAxis) != "", " at %s", cellName(m, c, results.SemaphoreAxis)), formatOptionalMillis(c.SemaphoreWait), formatOptionalMillis(c.Mean))
 		switch {
 		case e.Limited:
 			size, _ := strconv.Atoi(e.Larger.At[results.SemaphoreAxis])
 			recommended = max(recommended, size)
-			text += fmt.Sprintf(". With %d the mean was %s ms (%s, against %s)", size, optionalMillis(e.Larger.Mean), throughputPhrase(m, *e.Larger), cellThroughput(m, c))
+			text += fmt.Sprintf(". With %d the mean was %s ms (%s vs. %s)", size, formatOptionalMillis(e.Larger.Mean), throughputWithUnit(m, *e.Larger), cellThroughput(m, c))
 		case e.Larger != nil:
 			text += fmt.Sprintf(", but %s was not significantly faster", e.Larger.At[results.SemaphoreAxis])
 		default:
@@ -215,7 +218,7 @@ func semaphoreSentences(matrices []results.Matrix) (sentences []string) {
 		}
 		sentences = append(sentences, text+".")
 	}
-	return append(sentences, page.If(len(idle) > 0, "%s never waited for the I/O semaphore.", page.Names(idle)),
+	return append(sentences, page.If(len(neverWaited) > 0, "%s never waited for the I/O semaphore.", page.Names(neverWaited)),
 		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (nats-server 2.12.14, 2.14.4 and later).", recommended))
 }
 
@@ -224,12 +227,12 @@ func benchNotes(r Report) []string {
 	run, notes := r.Run, slices.Clone(r.Run.Notes)
 	add := func(note string) { notes = append(notes, note) }
 	if lost := measure.MeanCPULost(run.Rounds()); lost >= measure.CPUContentionHigh {
-		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated the latencies: repeat on an idle machine.", 100*lost))
+		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated latencies: rerun on an idle host.", 100*lost))
 	}
 	for _, in := range run.Incidents {
 		switch in.Kind {
 		case results.OutOfTime:
-			add("Not all rounds fitted into --duration.")
+			add("Some rounds were skipped to stay within --duration.")
 		case results.Aborted:
 			add(in.Step + ": operations timed out; values marked > are lower bounds")
 		default:
@@ -238,11 +241,11 @@ func benchNotes(r Report) []string {
 	}
 	for _, m := range r.Matrices {
 		for _, c := range m.Cells {
-			add(page.If(c.Latency.Count == 0, "A row of dashes is a cell that was not measured."))
-			add(page.If(c.Latency.Count > 0 && c.Latency.P99 == nil, "p99 needs 100 samples and p99.9 needs 1,000: raise --duration for the missing ones."))
+			add(page.If(c.Latency.Count == 0, "Rows of dashes were not measured."))
+			add(page.If(c.Latency.Count > 0 && c.Latency.P99 == nil, "p99 needs 100 samples and p99.9 needs 1,000: increase --duration to get the missing values."))
 			for _, round := range run.Step(c.Step).RoundsOf(m.Metric) {
 				cache := round.Context.Cache
-				add(page.If(cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100), "The page cache could not be emptied: %s read from memory.", benchTitle(m)))
+				add(page.If(cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100), "The page cache could not be dropped: %s read cached data.", benchTitle(m)))
 			}
 		}
 	}
@@ -270,7 +273,7 @@ func benchCharts(m results.Matrix) (charts []chart) {
 	for _, stat := range []string{"p50", tail} {
 		c := chart{
 			Kind: "load", Unit: measure.Seconds, caption: fmt.Sprintf("%s %s by %s", benchTitle(m), stat, axis.Parameter), xLabel: axis.Parameter,
-			formatX: measure.Number, Data: make([][]*float64, 1), Load: &loadMarks{Unit: measure.Count},
+			formatX: measure.Number, Data: make([][]*float64, 1), Load: &referenceLines{Unit: measure.Count},
 		}
 		for _, value := range axis.Values {
 			x, _ := strconv.ParseFloat(value, 64)
@@ -295,7 +298,7 @@ func benchCharts(m results.Matrix) (charts []chart) {
 }
 
 // histograms draws each cell's latency distribution as one line of bars, on a logarithmic
-// axis that all cells share. A bar's height is its share of the fullest bucket.
+// axis that all cells share. A bar's height is relative to the largest bucket.
 func histograms(run *results.Run, m results.Matrix) string {
 	const width = 60
 	var names []string
@@ -357,8 +360,8 @@ func benchSummary(r Report) any {
 			}
 			metrics[id] = append(metrics[id], cell)
 		}
-		sentences = append(sentences, benchSentences(m)...)
+		sentences = append(sentences, benchConclusions(m)...)
 	}
-	sentences = slices.DeleteFunc(append(sentences, semaphoreSentences(r.Matrices)...), func(s string) bool { return s == "" })
+	sentences = slices.DeleteFunc(append(sentences, semaphoreConclusions(r.Matrices)...), func(s string) bool { return s == "" })
 	return map[string]any{"volume": r.Run.Volume.Path, "metrics": metrics, "results": sentences, "notes": benchNotes(r)}
 }

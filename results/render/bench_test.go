@@ -10,9 +10,9 @@ import (
 // A semaphore size is recommended only where operations queued at a smaller one.
 func TestBenchRecommendation(t *testing.T) {
 	run := matrixRun(t)
-	text := func() string { return strings.Join(semaphoreSentences(NewReport(run).Matrices), " ") }
+	text := func() string { return strings.Join(semaphoreConclusions(NewReport(run).Matrices), " ") }
 	if got := text(); !strings.Contains(got, "max_concurrent_io: 4096") {
-		t.Errorf("with queueing: %s", got)
+		t.Errorf("conclusions with queueing = %q, want max_concurrent_io: 4096", got)
 	}
 	for _, m := range run.Measurements() {
 		for i := range m.Rounds {
@@ -20,7 +20,7 @@ func TestBenchRecommendation(t *testing.T) {
 		}
 	}
 	if got := text(); strings.Contains(got, "max_concurrent_io") || !strings.Contains(got, "never waited") {
-		t.Errorf("without queueing: %s", got)
+		t.Errorf("conclusions without queueing = %q, want no recommendation", got)
 	}
 }
 
@@ -33,7 +33,7 @@ func TestBenchNotesCPUContention(t *testing.T) {
 			}
 		}
 		if notes := strings.Join(benchNotes(NewReport(run)), " "); strings.Contains(notes, "CPU contention 50%") != want {
-			t.Errorf("steal %v: %q", steal, notes)
+			t.Errorf("steal %v: notes = %q, want CPU contention note: %v", steal, notes, want)
 		}
 	}
 }

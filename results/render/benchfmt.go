@@ -86,6 +86,7 @@ func benchfmtEscape(s string) string {
 	}, s)
 }
 
+// iterations returns benchstat's iteration count for a round: its sample count, at least 1.
 func iterations(r measure.Round) int {
 	if r.Distribution == nil {
 		return 1

@@ -15,14 +15,14 @@ import (
 
 // chart is the input of charts.js. Data has a column of x values and one per series; nil is a gap.
 type chart struct {
-	Kind   string       `json:"kind"` // percentile, time, stack or load
-	Unit   measure.Unit `json:"unit"`
-	Series []string     `json:"series"`
-	Data   [][]*float64 `json:"data"`
-	Stalls [][2]float64 `json:"stalls,omitempty"` // start and end
-	Syncs  []float64    `json:"syncs,omitempty"`
-	Rounds [][2]float64 `json:"rounds,omitempty"` // the x of each round, and its start in seconds of the run
-	Load   *loadMarks   `json:"load,omitempty"`
+	Kind   string          `json:"kind"` // percentile, time, stack or load
+	Unit   measure.Unit    `json:"unit"`
+	Series []string        `json:"series"`
+	Data   [][]*float64    `json:"data"`
+	Stalls [][2]float64    `json:"stalls,omitempty"` // start and end x of each stall
+	Syncs  []float64       `json:"syncs,omitempty"`  // x of each dashed vertical line
+	Rounds [][2]float64    `json:"rounds,omitempty"` // the x of each round, and its start in seconds since the run began
+	Load   *referenceLines `json:"load,omitempty"`
 
 	caption string
 	marks   []legendMark
@@ -81,7 +81,7 @@ const pointsPerDecade = 12
 func percentileChart(lines []latencySeries) chart {
 	c := chart{
 		Kind: "percentile", Unit: measure.Seconds, caption: "Latency by percentile", xLabel: "percentile",
-		formatX: func(x float64) string { return fmt.Sprintf("%.6g %%", 100*(1-1/x)) }, Data: make([][]*float64, len(lines)+1),
+		formatX: func(x float64) string { return fmt.Sprintf("%.6g%%", 100*(1-1/x)) }, Data: make([][]*float64, len(lines)+1),
 	}
 	for _, l := range lines {
 		c.Series = append(c.Series, l.label)
@@ -96,7 +96,7 @@ func percentileChart(lines []latencySeries) chart {
 }
 
 // percentilePoints returns the x values of a percentile chart: evenly spaced on the logarithmic axis,
-// plus the sample count of each line, where its maximum lies.
+// plus the sample count of each line, which is the x of its maximum.
 func percentilePoints(lines []latencySeries) []float64 {
 	var xs []float64
 	maxTotal := 1.0
@@ -148,7 +148,7 @@ func roundForJSON(x float64) *float64 {
 func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) chart {
 	axis := newTimeAxis(run, lines)
 	c := chart{
-		Kind: "time", Unit: measure.Seconds, caption: "Max latency over time", xLabel: "seconds of the run",
+		Kind: "time", Unit: measure.Seconds, caption: "Max latency over time", xLabel: "elapsed time",
 		formatX: func(x float64) string { return formatSeconds(axis.runTime(x)) }, Data: make([][]*float64, len(lines)+1),
 	}
 	rows := map[float64][]*float64{}
@@ -185,7 +185,7 @@ func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) c
 		c.Rounds = append(c.Rounds, [2]float64{r.x, r.start})
 	}
 	if c.Stalls = mergeIntervals(c.Stalls); len(c.Stalls) > 0 {
-		c.marks = append(c.marks, legendMark{"stall", "stall of 0.5 s or more"})
+		c.marks = append(c.marks, legendMark{"stall", "I/O stall (≥ 0.5 s)"})
 	}
 	for _, r := range syncs {
 		if r.Distribution != nil {
@@ -200,7 +200,7 @@ func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) c
 	return c
 }
 
-// roundPosition is the start of a round in seconds of the run, and its position on the time axis.
+// roundPosition is the start of a round in seconds since the run began, and its position on the time axis.
 type roundPosition struct{ start, x float64 }
 
 // timeAxis places rounds side by side, in chronological order.
@@ -223,7 +223,7 @@ func newTimeAxis(run *results.Run, lines []latencySeries) timeAxis {
 	return axis
 }
 
-// position converts seconds of the run, within a round, to an x value.
+// position converts a time within a round, in seconds since the run began, to an x value.
 func (axis timeAxis) position(seconds float64) float64 {
 	for _, r := range slices.Backward(axis) {
 		if roundToTenth(seconds) >= r.start {
@@ -261,12 +261,13 @@ func mergeIntervals(spans [][2]float64) [][2]float64 {
 	return merged
 }
 
-// sinceStart returns the start of a round in seconds of the run.
+// sinceStart returns the start of a round in seconds since the run began.
 func sinceStart(run *results.Run, r measure.Round) float64 {
 	return r.Start.Sub(run.Started).Seconds()
 }
 
-// roundToTenth aligns the metrics of a round, whose clocks start slightly apart, in one row.
+// roundToTenth rounds to 0.1 s, so that the metrics of a round, whose clocks start slightly apart,
+// share a row.
 func roundToTenth(s float64) float64 { return math.Round(s*10) / 10 }
 
 // Charts and their tables are downsampled to these sizes.
@@ -302,7 +303,7 @@ func isGap(columns [][]*float64, row int) bool {
 	return !slices.ContainsFunc(columns[1:], func(column []*float64) bool { return column[row] != nil })
 }
 
-// table returns the data of the chart as a table, for readers without JavaScript or sight of it.
+// table returns the data of the chart as a table, for screen readers and browsers without JavaScript.
 func (c chart) table() html.Table {
 	t := html.Table{Caption: c.caption, Header: append([]string{c.xLabel}, c.Series...)}
 	data := downsample(c.Data, maxChartRows)
@@ -319,6 +320,7 @@ func (c chart) table() html.Table {
 	return t
 }
 
+// maxOptional returns the largest non-nil value, or nil.
 func maxOptional(values []*float64) *float64 {
 	var largest *float64
 	for _, x := range values {
@@ -329,9 +331,9 @@ func maxOptional(values []*float64) *float64 {
 	return largest
 }
 
-// loadMarks holds the reference lines of a latency-by-load chart. Zero omits a line.
-type loadMarks struct {
-	Unit        measure.Unit `json:"unit"` // of the load
+// referenceLines holds the reference lines of a latency-by-load chart. Zero omits a line.
+type referenceLines struct {
+	Unit        measure.Unit `json:"unit"` // of the x axis
 	Sustained   float64      `json:"sustained,omitempty"`
 	Recommended float64      `json:"recommended,omitempty"`
 }

@@ -120,7 +120,7 @@ func candidateTable(c Comparison) page.Part {
 		if candidate.Headroom != nil {
 			bar = candidate.Headroom.Ratio
 		}
-		p.Rows = append(p.Rows, []string{candidate.Name, durability, verdict, headroomText(candidate)})
+		p.Rows = append(p.Rows, []string{candidate.Name, durability, verdict, formatHeadroom(candidate)})
 		p.RowStatus, p.Headroom = append(p.RowStatus, status), append(p.Headroom, bar)
 	}
 	var titles []string
@@ -139,15 +139,15 @@ func candidateTable(c Comparison) page.Part {
 	return p
 }
 
-// headroomText formats a candidate's headroom.
-func headroomText(c *compare.Candidate) string {
+func formatHeadroom(c *compare.Candidate) string {
 	if c.Headroom == nil {
 		return missing
 	}
-	return factorText(c.Headroom.Ratio)
+	return formatFactor(c.Headroom.Ratio)
 }
 
-func factorText(x float64) string {
+// formatFactor formats a multiple with about three significant digits, such as "1.14×".
+func formatFactor(x float64) string {
 	switch {
 	case x < .01:
 		return "<0.01×"
@@ -170,7 +170,7 @@ func candidateProblem(c *compare.Candidate) string {
 	case f != nil && f.AboutDurability():
 		reasons = append(reasons, f.Reasons[0])
 	case f != nil:
-		reasons = append(reasons, describeFinding(*f)+page.If(f.Threshold != nil && statusWord(*f) == "inconclusive", " is inconclusive"))
+		reasons = append(reasons, describeFinding(*f)+page.If(f.Threshold != nil && outcomeLabel(*f) == "inconclusive", " is inconclusive"))
 		if f.Cause != nil {
 			reasons = append(reasons, "cause: "+strings.TrimPrefix(describeCause(*f, 0), "cause "))
 		}
@@ -179,7 +179,7 @@ func candidateProblem(c *compare.Candidate) string {
 	}
 	for _, run := range c.Runs {
 		if run.Verdict != nil && *run.Verdict == results.Fail && !c.Fails() {
-			reasons = append(reasons, cmp.Or(run.File, run.ID)+" fails on its own")
+			reasons = append(reasons, cmp.Or(run.File, run.ID)+" fails when evaluated alone")
 		}
 	}
 	if c.Reason != "" {
@@ -188,7 +188,7 @@ func candidateProblem(c *compare.Candidate) string {
 	return strings.Join(reasons, "; ")
 }
 
-// mainChanges returns the first changes that are significant or may be regressions.
+// mainChanges returns a table of up to maxChangeRows significant changes and possible regressions.
 func mainChanges(c Comparison) page.Part {
 	changes := c.ChangesWhere(func(x compare.Change) bool {
 		return x.PossibleRegression || x.Outcome != compare.Unchanged && x.Outcome != compare.Inconclusive
@@ -198,6 +198,7 @@ func mainChanges(c Comparison) page.Part {
 	return p
 }
 
+// changeTable returns a row per change, with the medians before and after.
 func changeTable(c Comparison, title string, changes []compare.Change) page.Part {
 	p := page.Part{Title: title + " (median of rounds)", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "outcome"}, KeepTogether: true}
 	if c.Interference != nil {
@@ -213,7 +214,7 @@ func changeTable(c Comparison, title string, changes []compare.Change) page.Part
 		case x.Outcome == compare.Unchanged:
 			outcome = "not significant"
 		}
-		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), ratioText(x.Ratio), outcome})
+		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), formatRatio(x.Ratio), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
 	return p
@@ -224,13 +225,13 @@ func changeName(c Comparison, x compare.Change) string {
 	return page.If(c.Interference != nil || len(c.Candidates) > 2, "%s: ", x.Candidate) + x.Name
 }
 
-// ratioText formats a ratio as a percentage, or as a factor if it is large.
-func ratioText(ratio *float64) string {
+// formatRatio formats a ratio as a percentage, or as a factor if it is large.
+func formatRatio(ratio *float64) string {
 	switch {
 	case ratio == nil:
 		return missing
 	case *ratio >= 2:
-		return factorText(*ratio)
+		return formatFactor(*ratio)
 	}
 	return fmt.Sprintf("%+.0f%%", 100*(*ratio-1))
 }
@@ -249,7 +250,7 @@ func runTable(c Comparison) page.Part {
 	return p
 }
 
-// conclusion states the result of a comparison in one sentence, after that of an interference test.
+// conclusion summarizes a comparison in one sentence, preceded by the interference result, if any.
 func conclusion(c Comparison) string {
 	switch {
 	case c.Reference != "":
@@ -260,6 +261,7 @@ func conclusion(c Comparison) string {
 	return rankingConclusion(c) + "."
 }
 
+// rankingConclusion reports which candidates sustain the workload and which ranks first.
 func rankingConclusion(c Comparison) string {
 	best, qualified := c.Candidates[0], 0
 	var tied []string
@@ -273,7 +275,7 @@ func rankingConclusion(c Comparison) string {
 	}
 	details := page.If(best.Problem != nil, ", with warnings") + page.If(best.Durability.State.Risk() > 0, ", but its durability is %s", best.Durability.State.Label())
 	if best.Headroom != nil {
-		details += fmt.Sprintf(" (%s headroom on %s)", headroomText(best), resourceNames[best.Headroom.Resource])
+		details += fmt.Sprintf(" (%s headroom on %s)", formatHeadroom(best), resourceNames[best.Headroom.Resource])
 	}
 	switch {
 	case !slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return !c.Fails() }):
@@ -294,9 +296,10 @@ func rankingConclusion(c Comparison) string {
 	return fmt.Sprintf("%d of %d candidates sustain the workload, and %s ranks first%s", qualified, len(c.Candidates), best.Name, details)
 }
 
+// changeConclusion summarizes the changes and regressions relative to the reference candidate.
 func changeConclusion(c Comparison) string {
 	first := c.Changes[0]
-	largest := fmt.Sprintf("the largest is %s at %s", changeName(c, first), ratioText(first.Ratio))
+	largest := fmt.Sprintf("the largest is %s at %s", changeName(c, first), formatRatio(first.Ratio))
 	if c.Threshold == nil {
 		count := map[compare.Outcome]int{}
 		for _, x := range c.Changes {

@@ -13,20 +13,21 @@ import (
 	"storebench/results/compare"
 )
 
-// scaledRun returns a healthy run with five rounds of fsyncs that take some times as long.
-func scaledRun(t *testing.T, times int) *results.Run {
+// scaledRun returns a healthy run with five rounds of fsyncs whose latency is multiplied by factor.
+func scaledRun(t *testing.T, factor int) *results.Run {
 	run := passRun(t)
 	run.Steps, run.Profile.Thresholds, run.Profile.KeyMetrics = run.Steps[:1], run.Profile.Thresholds[1:], nil
 	m := run.Steps[0].Measurements[0]
 	m.Rounds = nil
 	for i := range 5 {
-		took := time.Duration(times*(400+10*i)) * time.Microsecond
-		m.Rounds = append(m.Rounds, round(i, took, 2*took, 1000))
+		latency := time.Duration(factor*(400+10*i)) * time.Microsecond
+		m.Rounds = append(m.Rounds, round(i, latency, 2*latency, 1000))
 	}
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements[:0], m)
 	return run
 }
 
+// group returns a comparison candidate and gives its runs unique IDs.
 func group(name string, runs ...*results.Run) compare.Group {
 	g := compare.Group{Name: name}
 	for i, run := range runs {
@@ -45,7 +46,7 @@ func newComparison(t *testing.T, o compare.Options, groups ...compare.Group) Com
 	return Comparison{Comparison: c}
 }
 
-var gate = compare.Options{Reference: "base", Threshold: new(.2)}
+var regressionGate = compare.Options{Reference: "base", Threshold: new(.2)}
 
 func TestComparisonGolden(t *testing.T) {
 	ranking := newComparison(t, compare.Options{},
@@ -55,7 +56,7 @@ func TestComparisonGolden(t *testing.T) {
 
 	slower := scaledRun(t, 3)
 	slower.Volume.FileSystem = "xfs"
-	regression := newComparison(t, gate, group("base", scaledRun(t, 1)), group("new", slower))
+	regression := newComparison(t, regressionGate, group("base", scaledRun(t, 1)), group("new", slower))
 
 	a, b := group("a", scaledRun(t, 1)), group("b", scaledRun(t, 1))
 	b.Runs[0].Run.Ended, b.Runs[0].Started = started.Add(2*time.Hour), started.Add(time.Hour)
@@ -84,7 +85,7 @@ func TestComparisonGolden(t *testing.T) {
 				}
 			case "json":
 				if _, err := results.Read(file, &out); !errors.Is(err, results.ErrDocument) {
-					t.Errorf("%s is accepted as a run: %v", file, err)
+					t.Errorf("%s was read as a result file: error = %v, want ErrDocument", file, err)
 				}
 			case "text":
 				checkWidth(t, got)
@@ -95,7 +96,7 @@ func TestComparisonGolden(t *testing.T) {
 
 func TestConclusion(t *testing.T) {
 	base, none := group("base", scaledRun(t, 2)), compare.Group{Name: "none"}
-	changed := func(times int) compare.Group { return group("new", scaledRun(t, times)) }
+	changed := func(factor int) compare.Group { return group("new", scaledRun(t, factor)) }
 	other := passRun(t)
 	other.Profile.Workload.Rate++
 	measured := passRun(t)
@@ -107,9 +108,9 @@ func TestConclusion(t *testing.T) {
 		"No candidate is known to sustain":                   newComparison(t, compare.Options{}, none),
 		"No recommendation":                                  newComparison(t, compare.Options{}, base, group("a", other)),
 		"4 metrics: 0 worse, 3 better":                       newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
-		"regression of more than 20% from base in 4 metrics": newComparison(t, gate, base, changed(2)),
-		"3 possible regressions":                             newComparison(t, gate, base, changed(3)),
-		"lacks measurements":                                 newComparison(t, gate, base, changed(2), none),
+		"regression of more than 20% from base in 4 metrics": newComparison(t, regressionGate, base, changed(2)),
+		"3 possible regressions":                             newComparison(t, regressionGate, base, changed(3)),
+		"lacks measurements":                                 newComparison(t, regressionGate, base, changed(2), none),
 	} {
 		if got := conclusion(c); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -117,15 +118,15 @@ func TestConclusion(t *testing.T) {
 	}
 }
 
-// A failed run must not disappear in the rounds of the candidate's other runs.
-func TestFailedRunIsNamed(t *testing.T) {
+// A failed run must be reported even if the candidate's merged runs pass.
+func TestCandidateProblemNamesFailedRun(t *testing.T) {
 	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
 	for _, s := range g.Runs {
 		s.Run.Profile.Thresholds[0] = newThreshold(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
 	}
 	c := newComparison(t, compare.Options{}, g)
-	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails on its own") {
-		t.Errorf("verdict %s, problem %q", c.Candidates[0].Verdict, got)
+	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails when evaluated alone") {
+		t.Errorf("verdict = %s, problem = %q; want no failure, and a problem that names a-1", c.Candidates[0].Verdict, got)
 	}
 }
 

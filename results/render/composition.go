@@ -12,7 +12,7 @@ import (
 	"storebench/results/measure"
 )
 
-// minComponentShare is the share that a component needs in some measurement to get its own row.
+// minComponentShare is the fraction of the total below which a component is merged into "other".
 const minComponentShare = 0.02
 
 // composition breaks a metric, such as a server's memory, down into its components.
@@ -22,6 +22,7 @@ type composition struct {
 	columns []compositionColumn // one per measurement of the metric
 }
 
+// compositionColumn is one measurement of a composition, formatted for its table.
 type compositionColumn struct {
 	name, total, sparkline string
 	components             []results.Part // largest first
@@ -46,6 +47,7 @@ func compositions(step results.Step) (all []composition) {
 	return all
 }
 
+// compositionRow is one component across all measurements of a composition.
 type compositionRow struct {
 	name, description string
 	values            []float64 // one per column
@@ -64,7 +66,7 @@ func (c composition) rows() []compositionRow {
 		for _, p := range column.components {
 			list, name, description := &rows, p.Name, p.Description
 			if !large[name] {
-				list, name, description = &small, "smaller ones", fmt.Sprintf("Each under %.0f %%", 100*minComponentShare)
+				list, name, description = &small, "other", fmt.Sprintf("Each under %.0f%%", 100*minComponentShare)
 			}
 			row := slices.IndexFunc(*list, func(r compositionRow) bool { return r.name == name })
 			if row < 0 {
@@ -87,8 +89,9 @@ func compositionParts(run *results.Run) (parts []page.Part) {
 	return parts
 }
 
+// part renders the composition as a table with a total row.
 func (c composition) part(title string) page.Part {
-	p, totals := page.Part{Title: title + ": what " + c.metric + " is for", Columns: []string{"part"}}, []string{"all"}
+	p, totals := page.Part{Title: title + ": " + c.metric + " breakdown", Columns: []string{"component"}}, []string{"total"}
 	for _, column := range c.columns {
 		p.Columns, totals = append(p.Columns, "#"+column.name), append(totals, column.total)
 		p.Lines.Add("over time", page.If(column.sparkline != "", "%s: %s", column.name, column.sparkline))
@@ -100,7 +103,7 @@ func (c composition) part(title string) page.Part {
 		}
 		p.Rows = append(p.Rows, append(cells, row.description))
 	}
-	p.Columns, p.Rows = append(p.Columns, "what"), append(p.Rows, append(totals, ""))
+	p.Columns, p.Rows = append(p.Columns, "description"), append(p.Rows, append(totals, ""))
 	return p
 }
 
@@ -113,13 +116,13 @@ func benchCompositionParts(run *results.Run) (parts []page.Part) {
 			for _, column := range c.columns {
 				cell := column.total
 				if p := column.components; len(p) > 0 {
-					cell += fmt.Sprintf(", %s %.0f %%", p[0].Name, 100*p[0].Share)
+					cell += fmt.Sprintf(", %s %.0f%%", p[0].Name, 100*p[0].Share)
 				}
 				header, row = append(header, column.name), append(row, cell)
 			}
 			if parts == nil || c.metric != metric {
 				metric = c.metric
-				parts = append(parts, page.Part{Title: metric + ", and the largest part", Columns: header})
+				parts = append(parts, page.Part{Title: metric + " and its largest component", Columns: header})
 			}
 			last := &parts[len(parts)-1]
 			last.Rows = append(last.Rows, row)
@@ -154,7 +157,7 @@ func sparkline(m measure.Measurement) string {
 		level := int(slices.Max(values) / peak * float64(len(levels)))
 		line = append(line, levels[min(max(level, 0), len(levels)-1)])
 	}
-	return string(line) + " in " + formatValue(round.Series.Interval*float64(len(series)), measure.Seconds)
+	return string(line) + " over " + formatValue(round.Series.Interval*float64(len(series)), measure.Seconds)
 }
 
 // peakRound returns the round with the largest value among those with a time series, or nil.
@@ -183,8 +186,8 @@ func stackCharts(step results.Step) (charts []chart) {
 func stackChart(m measure.Measurement, round *measure.Round, components []results.Part) chart {
 	const maxComponents = 5 // the palette has one more color, for the remainder
 	c := chart{
-		Kind: "stack", Unit: m.Unit, caption: capitalize(m.Metric) + page.If(len(m.Labels) > 0, " (%s)", labelValues(m.Labels)) + " over time, by what it is for",
-		xLabel: "seconds since the beginning", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []legendMark{{"sync", "begin and end"}},
+		Kind: "stack", Unit: m.Unit, caption: capitalize(m.Metric) + page.If(len(m.Labels) > 0, " (%s)", labelValues(m.Labels)) + " over time, by component",
+		xLabel: "elapsed time", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []legendMark{{"sync", "start and end of the round"}},
 	}
 	var series [][]float64
 	for _, p := range components {
@@ -194,7 +197,7 @@ func stackChart(m measure.Measurement, round *measure.Round, components []result
 			}
 		}
 	}
-	c.Series, c.Data = append(c.Series, "all others"), make([][]*float64, len(series)+2)
+	c.Series, c.Data = append(c.Series, "other"), make([][]*float64, len(series)+2)
 	add := func(column int, x float64) { c.Data[column] = append(c.Data[column], roundForJSON(x)) }
 	for i, remainder := range round.Series.Values {
 		add(0, float64(i)*round.Series.Interval-round.Series.Before)

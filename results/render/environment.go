@@ -34,7 +34,7 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 	}
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
 		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
-	lines.Add("canary", page.If(run.CanarySeconds() != 0, "%.1f s between the steps, one small durable write at a time", run.CanarySeconds()))
+	lines.Add("canary", page.If(run.CanarySeconds() != 0, "%.1f s of small synchronous writes between steps", run.CanarySeconds()))
 	lines.Add("start", describeStart(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
@@ -46,9 +46,9 @@ func describeStart(run *results.Run) string {
 	case run.StartAt.IsZero():
 		return ""
 	case run.Started.Before(run.StartAt):
-		return "the run ended before the moment asked for, " + run.StartAt.Format(time.RFC3339)
+		return "the run ended before its scheduled start, " + run.StartAt.Format(time.RFC3339)
 	}
-	return fmt.Sprintf("%s, %v after the moment asked for", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
+	return fmt.Sprintf("%s, %v after the scheduled start", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
 }
 
 // describeRaft returns the server version of the test cluster, its running time and where its peers
@@ -56,16 +56,16 @@ func describeStart(run *results.Run) string {
 func describeRaft(r *results.Raft) string {
 	text := "nats-server " + r.Server + " (--nats-server)"
 	if r.Linked {
-		text = "nats-server " + r.Server + " (linked in)"
+		text = "nats-server " + r.Server + " (embedded)"
 	}
-	text += page.If(r.Seconds > 0, ", %.1f s in all rounds", r.Seconds)
+	text += page.If(r.Seconds > 0, ", %.1f s in total", r.Seconds)
 	switch {
 	case r.Peers == nil:
 		return text + page.If(len(r.Targets) == 0, "; all servers are on the volume")
 	case r.Peers.InMemory():
 		return text + "; other servers in memory: " + r.Peers.Path
 	}
-	return text + "; other servers on a disk: " + r.Peers.Path
+	return text + "; other servers on disk: " + r.Peers.Path
 }
 
 // describeVolume returns the file system, device and free space.
@@ -82,6 +82,7 @@ func describeDurability(d system.Durability) string {
 	return d.State.Label() + page.If(d.Reason != "", ": %s", d.Reason) + page.If(d.Source != "", " (source: %s)", d.Source)
 }
 
+// describeWriteback lists the nonzero vm.* writeback sysctls.
 func describeWriteback(settings map[string]int64) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -113,7 +114,7 @@ func headerLines(r Report) page.Lines {
 	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume, r.Verdict.Durability.State)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
 }
 
-// volumeLine returns the path, file system, device and free space and durability, in at most two lines.
+// volumeLine returns the path, file system, device, free space and durability. A long path is truncated.
 func volumeLine(v system.Volume, durability system.DurabilityState) string {
 	const maxPath = 48
 	path := []rune(v.Path)
@@ -132,7 +133,7 @@ func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Devic
 
 func describeWorkload(w profiles.Workload) string {
 	kind := cmp.Or(map[string]string{profiles.KindWorkQueue: "work queue", profiles.KindKV: "KV bucket"}[w.Kind], "stream")
-	return page.List(formatCount(w.Rate)+" msg/s", exactSize(w.MessageSize),
+	return page.List(formatCount(w.Rate)+" msg/s", formatExactSize(w.MessageSize),
 		fmt.Sprintf("%s (R%d)", measure.Plural(w.Streams, kind), cmp.Or(w.Replicas, profiles.DefaultReplicas)),
 		measure.Plural(w.Consumers, "consumer")+page.If(w.Consumers > 0, " (fan-out %g)", w.EffectiveFanout()),
 		page.If(w.Groups != (profiles.Workload{Streams: w.Streams, Consumers: w.Consumers, Replicas: w.Replicas}).RaftGroups(), "%s", measure.Plural(w.Groups, "Raft group")),

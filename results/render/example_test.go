@@ -13,7 +13,7 @@ import (
 //
 //	var _ = register(Format{Name: "line", Render: oneLine})
 func oneLine(w io.Writer, r Report) error {
-	_, err := fmt.Fprintf(w, "%s: %s\n", verdictWord(r.Verdict), verdictSentence(r))
+	_, err := fmt.Fprintf(w, "%s: %s\n", verdictLabel(r.Verdict), describeVerdict(r))
 	return err
 }
 
@@ -25,5 +25,5 @@ func Example() {
 		fmt.Println(err)
 	}
 	// Output:
-	// INCONCLUSIVE: This run cannot tell whether the volume sustains the workload.
+	// INCONCLUSIVE: This run does not show whether the volume sustains the workload.
 }

@@ -13,7 +13,7 @@ import (
 
 func findingTitle(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
 
-// findingLines returns everything that is known about a finding.
+// findingLines returns a finding's threshold, result, cause, impact and fix as labeled lines.
 func findingLines(f results.Finding) (lines page.Lines) {
 	lines.Add("Threshold", page.If(f.Threshold != nil, "%s", f.Name))
 	lines.Add("Step", findingStep(f))
@@ -30,7 +30,7 @@ func findingLines(f results.Finding) (lines page.Lines) {
 
 // findingStep returns the step of a finding with its parameters.
 func findingStep(f results.Finding) string {
-	return strings.TrimSuffix(cmp.Or(f.Step, "the whole run")+": "+f.Load, ": ")
+	return strings.TrimSuffix(cmp.Or(f.Step, "overall")+": "+f.Load, ": ")
 }
 
 // formatObserved formats the value of a finding; a lower bound begins with ">".

@@ -24,17 +24,17 @@ var fixtures = []struct {
 }{
 	{"pass", results.Pass, passRun},
 	{"fail", results.Fail, failRun},
-	{"stalled", results.Fail, stalledRun},
+	{"hung", results.Fail, hungRun},
 	{"warn", results.Warn, warnRun},
 	{"inconclusive", results.Inconclusive, inconclusiveRun},
 	{"partial", results.Incomplete, partialRun},
-	{"servers", results.Pass, clusterRun},
+	{"cluster", results.Pass, clusterRun},
 	{"bench", results.Pass, matrixRun},
-	{"bench-open", results.Inconclusive, interruptedBenchRun},
+	{"bench-interrupted", results.Inconclusive, interruptedBenchRun},
 	{"plan", results.Pass, planRun},
 	{"soak", results.Warn, soakRun},
 	{"empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }},
-	{"odd", results.Inconclusive, oddRun},
+	{"malformed", results.Inconclusive, malformedRun},
 }
 
 // passRun is a run on a fast volume.
@@ -49,7 +49,7 @@ func passRun(t testing.TB) *results.Run {
 			Path: "/data/jetstream", MountPoint: "/data", FileSystem: "ext4", MountOptions: []string{"rw", "relatime"},
 			SizeBytes: 500 << 30, FreeBytes: 480 << 30, AvailableBytes: 460 << 30, BlockSizeBytes: 4096,
 			Device:     system.Device{Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back"},
-			Durability: system.Durability{State: system.DurabilityAssumed, Reason: "nothing known speaks against it"},
+			Durability: system.Durability{State: system.DurabilityAssumed, Reason: "no known risk"},
 		},
 		Profile: profiles.Profile{
 			Name: "small", Version: 3, Hash: "4eff06e4cbdc6224", MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
@@ -60,18 +60,18 @@ func passRun(t testing.TB) *results.Run {
 	}
 	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Load: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
 		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), scalar("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
-	addStep(run, stormStep("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), scalar("drain", measure.Seconds, .41, .38, .402), scalar("groups_elected", measure.Count, 19000, 21000, 20000))
+	addStep(run, electionStormStep("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), scalar("drain", measure.Seconds, .41, .38, .402), scalar("groups_elected", measure.Count, 19000, 21000, 20000))
 	run.Profile.Thresholds = []profiles.Threshold{
-		newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "A group that is not done within 4 s stands for election again."),
-		newThreshold(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A flush that hangs holds all who wait for its lock."),
-		newThreshold(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload's own rate."),
+		newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "An election that takes over 4 s times out and restarts."),
+		newThreshold(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A stalled fsync blocks every writer waiting for the lock."),
+		newThreshold(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload requires this rate."),
 		newThreshold(t, "fsync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
 	}
-	for i, title := range []string{"Election storm of {groups} Raft groups", "Longest flush (fdatasync), {concurrency} at once", "", "Flush (fdatasync), p99"} {
+	for i, title := range []string{"Election storm of {groups} Raft groups", "Max fsync latency, concurrency {concurrency}", "", "fsync p99"} {
 		run.Profile.Thresholds[i].Title = title // the third has no title
 	}
 	run.Profile.KeyMetrics = []profiles.KeyMetric{
-		newKeyMetric(t, "fsync.fdatasync rate", "Flushes a second", ""),
+		newKeyMetric(t, "fsync.fdatasync rate", "fsync/s", ""),
 		newKeyMetric(t, "term-vote.groups_elected value", "Raft groups elected within {storm-timeout}", "raft-groups"),
 	}
 	return run
@@ -92,24 +92,24 @@ func failRun(t testing.TB) *results.Run {
 	aborted.Elapsed = 4
 	aborted.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
 	elections[0].Rounds = []measure.Round{aborted}
-	run.Steps[1] = stormStep("election-storm", "6")
+	run.Steps[1] = electionStormStep("election-storm", "6")
 	run.Steps[1].Rounds, run.Steps[1].Measurements = 1, []measure.Measurement{elections[0], scalar("groups_elected", measure.Count, 700)}
 	return run
 }
 
-// stalledRun is a volume that hangs and does not persist data.
-func stalledRun(t testing.TB) *results.Run {
+// hungRun is a volume that hangs and does not persist data.
+func hungRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Steps[1].Measurements = nil
-	run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the mount option nobarrier turns flushing off"}
+	run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the mount option nobarrier disables cache flushes"}
 	run.Incidents = []results.Incident{{
 		Kind: results.Stalled, Step: "election-storm", Round: 1, At: started.Add(9 * time.Second),
-		Detail: "no answer from process 4711, which is blocked in the kernel and was left behind",
+		Detail: "process 4711 timed out; it is blocked in the kernel and could not be killed",
 	}}
 	return run
 }
 
-// warnRun misses only a threshold at level warn.
+// warnRun exceeds only a warning threshold.
 func warnRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	fsyncs := run.Steps[0].Measurements[0].Rounds
@@ -133,19 +133,19 @@ func inconclusiveRun(t testing.TB) *results.Run {
 		r.Context.CPU = &measure.CPU{Busy: .99, Steal: .4}
 	}
 	for _, step := range []string{"fsync", "election-storm"} {
-		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step, Round: 2, At: started.Add(12 * time.Second), Detail: "1 of 3 rounds fitted into the budget of 15s"})
+		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step, Round: 2, At: started.Add(12 * time.Second), Detail: "1 of 3 rounds completed within the time limit of 15s"})
 	}
-	run.Incidents = append(run.Incidents, results.Incident{Kind: results.Interrupted, Step: "fsync", Round: 2, At: started.Add(12 * time.Second), Detail: "the user ended the run"})
+	run.Incidents = append(run.Incidents, results.Incident{Kind: results.Interrupted, Step: "fsync", Round: 2, At: started.Add(12 * time.Second), Detail: "interrupted by the user"})
 	run.Interrupted = true
 	return run
 }
 
-// soakRun lasts 30 minutes on a volume whose burst credit ends after 20.
+// soakRun lasts 30 minutes on a volume whose burst credits run out after 20.
 func soakRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Ended, run.MaxDuration = started.Add(30*time.Minute), 1800
 	run.Profile.Soak = true
-	run.Profile.KeyMetrics = []profiles.KeyMetric{newKeyMetric(t, "fsync.fdatasync p50", "Flush, p50", ""), newKeyMetric(t, "fsync.fdatasync max", "Flush, longest", "")}
+	run.Profile.KeyMetrics = []profiles.KeyMetric{newKeyMetric(t, "fsync.fdatasync p50", "fsync p50", ""), newKeyMetric(t, "fsync.fdatasync max", "fsync max", "")}
 	run.Profile.Thresholds = run.Profile.Thresholds[1:2]
 	run.Steps, run.Steps[0].Measurements = run.Steps[:1], run.Steps[0].Measurements[:1]
 	rounds := &run.Steps[0].Measurements[0].Rounds
@@ -177,13 +177,13 @@ func clusterRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	second := run.Volume
 	second.Path, second.MountPoint, second.Device = "/data-b/jetstream", "/data-b", system.Device{Name: "sdb", Disk: "sdb", Source: "/dev/sdb"}
-	second.Notes = []string{"the disks below the second volume could not be looked at"}
+	second.Notes = []string{"cannot inspect the backing devices of the second volume"}
 	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Targets: []system.Volume{second}, Peers: &system.Volume{
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
-		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs lives in memory alone"},
+		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs stores data in memory only"},
 	}}
-	older := stormStep("election-storm-older", "8")
-	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16 by its cores"
+	older := electionStormStep("election-storm-older", "8")
+	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16, depending on the CPU count"
 	addStep(run, older, latency("election", 3*time.Second, 6*time.Second, 2000))
 	return run
 }
@@ -195,7 +195,7 @@ func matrixRun(t testing.TB) *results.Run {
 		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "io-semaphore", Values: []string{"4", "16", "64", "4096"}},
 	}, func(at map[string]string) []measure.Round {
 		groups, semaphore := atoi(t, at["groups"]), atoi(t, at["io-semaphore"])
-		took := time.Duration(1+groups/min(groups, semaphore)) * 25 * time.Millisecond
+		elapsed := time.Duration(1+groups/min(groups, semaphore)) * 25 * time.Millisecond
 		if groups == 512 && semaphore == 4 {
 			aborted := round(0, time.Second, 4*time.Second, 300)
 			aborted.Elapsed, aborted.Context.Semaphore = 4, &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
@@ -204,9 +204,9 @@ func matrixRun(t testing.TB) *results.Run {
 		}
 		var rounds []measure.Round
 		for i := range 3 {
-			r := round(i, took/2, took, groups)
-			r.Elapsed = took.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+semaphore%5+i%2)/500)
-			r.Context.Semaphore = &measure.SemaphoreWaits{Size: semaphore, Waits: uint64(max(0, groups-semaphore)), Seconds: float64(max(0, groups-semaphore)) * took.Seconds() / 3}
+			r := round(i, elapsed/2, elapsed, groups)
+			r.Elapsed = elapsed.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+semaphore%5+i%2)/500)
+			r.Context.Semaphore = &measure.SemaphoreWaits{Size: semaphore, Waits: uint64(max(0, groups-semaphore)), Seconds: float64(max(0, groups-semaphore)) * elapsed.Seconds() / 3}
 			rounds = append(rounds, r)
 		}
 		return rounds
@@ -242,8 +242,8 @@ func interruptedBenchRun(t testing.TB) *results.Run {
 	run.Steps[1].Loop = measure.ClosedLoop
 	run.Steps[1].Duration = 50 * time.Millisecond // too short
 	for _, step := range run.Steps[:2] {
-		step.Measurements[0].Warnings = []string{"a warning of every cell"}
-		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step.Title(), Round: 4, At: started.Add(12 * time.Second), Detail: "3 of 5 rounds fitted into the budget of 15s"})
+		step.Measurements[0].Warnings = []string{"a warning in every cell"}
+		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step.Title(), Round: 4, At: started.Add(12 * time.Second), Detail: "3 of 5 rounds completed within the time limit of 15s"})
 	}
 	run.Interrupted = true
 	return run
@@ -282,29 +282,29 @@ func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]strin
 	return run
 }
 
-// oddRun has what an untrusted result file may contain: empty rounds, operations without a latency,
+// malformedRun has what an untrusted result file may contain: empty rounds, operations without a latency,
 // extreme values and control characters.
-func oddRun(t testing.TB) *results.Run {
+func malformedRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	lost := measure.Round{Start: started, Elapsed: 1, Distribution: &measure.Distribution{Failed: 7, Missed: 8}}
 	run.Volume.Path = "/data/\x1b[31mred\nand a second line"
-	run.Volume.Notes = []string{"the devices below the volume could not be looked at"}
+	run.Volume.Notes = []string{"cannot inspect the backing devices"}
 	addStep(run, results.Step{Name: "odd", Variant: "size=8KiB", Probe: "odd", Parameters: map[string]string{"size": "8KiB"}},
 		measure.Measurement{Metric: "lost", Unit: measure.Seconds, Rounds: []measure.Round{lost, {}}},
 		measure.Measurement{Metric: "nothing", Unit: measure.Count, Rounds: nil},
 		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Value: new(3.)}, {Value: new(1200.)}, {Value: new(2.)}}},
 		scalar("huge", measure.Bytes, 1e300, 1e-300, 0))
 	run.Profile.Thresholds = append(run.Profile.Thresholds,
-		newThreshold(t, "odd.lost rate > 1/s", profiles.LevelWarn, "Nothing."),
-		newThreshold(t, "odd.huge value < 1KiB", profiles.LevelWarn, "Nothing."),
-		newThreshold(t, "odd.missing p99.9 < 1s", profiles.LevelFail, "Nothing."))
+		newThreshold(t, "odd.lost rate > 1/s", profiles.LevelWarn, "No impact."),
+		newThreshold(t, "odd.huge value < 1KiB", profiles.LevelWarn, "No impact."),
+		newThreshold(t, "odd.missing p99.9 < 1s", profiles.LevelFail, "No impact."))
 	return run
 }
 
-func stormStep(name, semaphore string) results.Step {
+func electionStormStep(name, semaphore string) results.Step {
 	return results.Step{
 		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": semaphore}, Semaphore: atoi(nil, semaphore),
-		Topic: "elections", Load: "2,000 Raft groups, each a voter, " + measure.FormatParameter(semaphore) + " I/O slots",
+		Topic: "elections", Load: "2,000 Raft groups as voters, I/O semaphore " + measure.FormatParameter(semaphore),
 		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "storm-timeout": "4s", "io-semaphore": semaphore},
 	}
 }
@@ -323,16 +323,16 @@ func latency(metric string, from, to time.Duration, n int) measure.Measurement {
 	return m
 }
 
-// round spreads n operations over a second. Nine in ten take the shorter time, the others up to the
-// longer.
+// round returns round i of a step, which spreads n operations over a second. 90% have the latency from, and the rest up to the
+// latency to.
 func round(i int, from, to time.Duration, n int) measure.Round {
 	recorder := measure.NewRecorder(1, time.Second)
 	for k := range n {
-		took := from
+		elapsed := from
 		if k%10 == i {
-			took += (to - from) * time.Duration(1+4*k/n) / 4
+			elapsed += (to - from) * time.Duration(1+4*k/n) / 4
 		}
-		recorder.Shard(0).Record(time.Duration(k+1)*time.Second/time.Duration(n), took)
+		recorder.Shard(0).Record(time.Duration(k+1)*time.Second/time.Duration(n), elapsed)
 	}
 	return measure.Round{
 		Start: started.Add(time.Duration(i) * 4 * time.Second), Elapsed: 1, Distribution: recorder.Distribution(),

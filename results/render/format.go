@@ -14,7 +14,7 @@ import (
 	"storebench/results/measure"
 )
 
-// missing stands for a value that was not measured or has too few samples.
+// missing is the placeholder for a value that was not measured or has too few samples.
 const missing = "-"
 
 // formatMillis formats a latency given in seconds as milliseconds without a unit: three significant
@@ -72,8 +72,8 @@ func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
 func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
 
-// exactSize formats a size without rounding, such as "1 KiB" or "2300 B".
-func exactSize(size measure.Size) string {
+// formatExactSize formats a size without rounding, such as "1 KiB" or "2300 B".
+func formatExactSize(size measure.Size) string {
 	text := size.String()
 	digits := strings.TrimRight(text, "KMGTiB")
 	return digits + " " + text[len(digits):]

@@ -36,9 +36,9 @@ func TestPrometheusLints(t *testing.T) {
 		}
 		for _, m := range families["storebench_verdict_status"].GetMetric() {
 			labels := m.GetLabel()
-			is := labels[len(labels)-1].GetValue() == fixture.want.String()
-			if (m.GetGauge().GetValue() == 1) != is {
-				t.Errorf("%s: %v", fixture.name, m)
+			current := labels[len(labels)-1].GetValue() == fixture.want.String()
+			if (m.GetGauge().GetValue() == 1) != current {
+				t.Errorf("%s: got %v, want 1 only for status %s", fixture.name, m, fixture.want)
 			}
 		}
 	}
@@ -93,8 +93,8 @@ func TestJUnitCounts(t *testing.T) {
 	}
 }
 
-// TestBenchfmtReadsBack checks that benchstat's reader finds one result per round with data.
-func TestBenchfmtReadsBack(t *testing.T) {
+// TestBenchfmtRoundTrip checks that benchstat's reader finds one result per round with data.
+func TestBenchfmtRoundTrip(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t)
 		got := renderRun(t, "benchfmt", run)
@@ -106,7 +106,7 @@ func TestBenchfmtReadsBack(t *testing.T) {
 			case *benchfmt.Result:
 				read++
 				if !strings.HasPrefix(record.Name.String(), "Storebench/step=") {
-					t.Errorf("%s: a benchmark is named %s", fixture.name, record.Name)
+					t.Errorf("%s: benchmark name %s lacks the prefix Storebench/step=", fixture.name, record.Name)
 				}
 			}
 		}
@@ -144,15 +144,15 @@ func renderToText(t *testing.T, r Report) string {
 	return string(renderReport(t, "text", r))
 }
 
-func TestLogReadsBack(t *testing.T) {
+func TestLogRoundTrip(t *testing.T) {
 	run := passRun(t)
 	got := renderRun(t, "log", run)
 	found, err := results.FromLog("log", bytes.NewReader(got))
 	if err != nil || len(found) != 1 || found[0].Err != nil {
-		t.Fatalf("found %+v, %v", found, err)
+		t.Fatalf("FromLog() = %+v, %v; want one run", found, err)
 	}
 	if diff := cmp.Diff(run, found[0].Run); diff != "" {
-		t.Errorf("the run (-want +got):\n%s", diff)
+		t.Errorf("run mismatch (-want +got):\n%s", diff)
 	}
 }
 

@@ -41,7 +41,7 @@ func writeAnnotations(w io.Writer, annotations []annotation) error {
 // renderGitHub annotates each problem, and the verdict if there is none or the run is incomplete.
 func renderGitHub(w io.Writer, r Report) error {
 	subject := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path)
-	title := "storebench " + verdictWord(r.Verdict)
+	title := "storebench " + verdictLabel(r.Verdict)
 	var annotations []annotation
 	for _, f := range r.Verdict.Problems() {
 		annotations = append(annotations, annotation{annotationLevel(r, f), title, subject + ": " + findingTitle(f) + ": " + findingSummary(f)})
@@ -51,7 +51,7 @@ func renderGitHub(w io.Writer, r Report) error {
 		if r.Verdict.Status != results.Pass {
 			level = ghError
 		}
-		annotations = slices.Insert(annotations, 0, annotation{level, title, subject + ": " + verdictSentence(r)})
+		annotations = slices.Insert(annotations, 0, annotation{level, title, subject + ": " + describeVerdict(r)})
 	}
 	return writeAnnotations(w, annotations)
 }
@@ -74,7 +74,7 @@ func compareGitHub(w io.Writer, c Comparison) error {
 	}
 	for _, x := range c.Changes {
 		if x.Regression {
-			annotations = append(annotations, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit), ratioText(x.Ratio))})
+			annotations = append(annotations, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit), formatRatio(x.Ratio))})
 		}
 	}
 	return writeAnnotations(w, annotations)

@@ -8,7 +8,7 @@ import (
 	"storebench/results/measure"
 )
 
-// resourceNames are the names of the resources in a sentence.
+// resourceNames maps each resource to its display name.
 var resourceNames = map[results.Resource]string{
 	results.WriteIOPS: "write IOPS", results.Throughput: "write throughput", results.SyncedMessages: "fsync rate", results.Space: "space",
 }
@@ -28,8 +28,8 @@ func formatAmount(r results.Resource, x float64) string {
 
 func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }
 
-// headroomSentence returns a text such as "1.2× headroom: needs 430 write IOPS, volume delivers 500".
-func headroomSentence(h *results.Headroom) string {
+// describeHeadroom returns a text such as "1.2× headroom: needs 430 write IOPS, volume delivers 500".
+func describeHeadroom(h *results.Headroom) string {
 	if h == nil {
 		return ""
 	}
@@ -40,13 +40,13 @@ func headroomSentence(h *results.Headroom) string {
 	case results.Space:
 		supply = "has " + formatAmount(h.Resource, h.Measured)
 	}
-	return fmt.Sprintf("%s headroom: needs %s, volume %s", factorText(h.Ratio), formatAmount(h.Resource, h.Required), supply)
+	return fmt.Sprintf("%s headroom: needs %s, volume %s", formatFactor(h.Ratio), formatAmount(h.Resource, h.Required), supply)
 }
 
 // headroomPart compares demand and capacity for each resource.
 func headroomPart(v results.Verdict) page.Part {
 	p := page.Part{Title: "Demand and capacity", Columns: []string{"resource", "#required", "#measured", "#headroom", "#warn below", "#fail below"}, KeepTogether: true}
-	line := func(ratio float64) string { return page.If(ratio > 0, "%g×", ratio) }
+	factor := func(ratio float64) string { return page.If(ratio > 0, "%g×", ratio) }
 	for _, h := range v.Resources {
 		amount := func(x float64) string {
 			if h.Unit == measure.PerSecond {
@@ -54,7 +54,7 @@ func headroomPart(v results.Verdict) page.Part {
 			}
 			return formatAmount(h.Resource, x)
 		}
-		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], amount(h.Required), amount(h.Measured), factorText(h.Ratio), line(h.WarnBelow), line(h.FailBelow)})
+		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], amount(h.Required), amount(h.Measured), formatFactor(h.Ratio), factor(h.WarnBelow), factor(h.FailBelow)})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
 	return p

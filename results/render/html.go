@@ -9,10 +9,10 @@ import (
 var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML})
 
 func renderHTML(w io.Writer, r Report) error {
-	d := &chartSet{}
-	p := reportPage(r.withDetails(), d)
-	if len(d.charts) > 0 {
-		p.Script = html.Figure{Template: "charts.js", Data: d.charts}
+	figures := &chartSet{}
+	p := reportPage(r.withDetails(), figures)
+	if len(figures.charts) > 0 {
+		p.Script = html.Figure{Template: "charts.js", Data: figures.charts}
 	}
 	return p.HTML(w)
 }
@@ -37,14 +37,14 @@ type htmlChart struct {
 
 // add appends charts to the set and returns their figure. A nil set, for a format without charts,
 // ignores them.
-func (d *chartSet) add(charts ...chart) html.Figure {
-	if d == nil || len(charts) == 0 {
+func (s *chartSet) add(charts ...chart) html.Figure {
+	if s == nil || len(charts) == 0 {
 		return html.Figure{}
 	}
 	var figures []htmlChart
 	for _, c := range charts {
-		figures = append(figures, htmlChart{ID: len(d.charts), Caption: c.caption, Legend: c.Series, Areas: c.Kind == "stack", Marks: c.marks, Table: c.table()})
-		d.charts = append(d.charts, c)
+		figures = append(figures, htmlChart{ID: len(s.charts), Caption: c.caption, Legend: c.Series, Areas: c.Kind == "stack", Marks: c.marks, Table: c.table()})
+		s.charts = append(s.charts, c)
 	}
 	return html.Figure{Template: "charts", Data: figures}
 }

@@ -116,7 +116,7 @@ func newJUnitSuite(r Report, name string) junit.Testsuite {
 	suite := junit.Testsuite{Name: sanitize(name), Package: "storebench"}
 	suite.SetTimestamp(r.Run.Started.UTC())
 	for _, p := range [][2]string{
-		{"run", r.Run.ID}, {"verdict", verdictWord(r.Verdict)}, {"profile", r.Run.Profile.ID()}, {"volume", r.Run.Volume.Path},
+		{"run", r.Run.ID}, {"verdict", verdictLabel(r.Verdict)}, {"profile", r.Run.Profile.ID()}, {"volume", r.Run.Volume.Path},
 		{"file-system", r.Run.Volume.FileSystem}, {"nats-server", r.Run.Tool.NATSServer}, {"labels", joinLabels(r.Run.Labels)},
 	} {
 		if p[1] != "" {
@@ -126,6 +126,7 @@ func newJUnitSuite(r Report, name string) junit.Testsuite {
 	return suite
 }
 
+// junitSuite returns the test suite for the findings of one step.
 func junitSuite(r Report, group []results.Finding) junit.Testsuite {
 	suite := newJUnitSuite(r, findingStep(group[len(group)-1]))
 	suite.Time = junitTime(stepSeconds(r.Run.Step(group[0].Step)))
@@ -175,7 +176,7 @@ func junitSkipped(r Report) junit.Testsuite {
 	for _, name := range r.Verdict.Skipped {
 		suite.AddTestcase(junit.Testcase{
 			Name: sanitize(name), Classname: junitClass(r, ""), Time: "0",
-			Skipped: &junit.Result{Message: "its step was skipped"},
+			Skipped: &junit.Result{Message: "step skipped"},
 		})
 	}
 	return suite
@@ -184,10 +185,10 @@ func junitSkipped(r Report) junit.Testsuite {
 // junitRunError returns a suite with one error, for a run that did not pass although no test case
 // failed.
 func junitRunError(r Report) junit.Testsuite {
-	suite := newJUnitSuite(r, "the whole run")
+	suite := newJUnitSuite(r, "overall")
 	suite.AddTestcase(junit.Testcase{
 		Name: "all thresholds were evaluated", Classname: junitClass(r, ""), Time: "0",
-		Error: &junit.Result{Message: verdictSentence(r), Type: r.Verdict.Status.String()},
+		Error: &junit.Result{Message: describeVerdict(r), Type: r.Verdict.Status.String()},
 	})
 	return suite
 }

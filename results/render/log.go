@@ -4,8 +4,8 @@ import "io"
 
 var _ = register(Format{Name: "log", Render: renderLog})
 
-// renderLog writes the text report followed by the encoded result file, which outlives the container in
-// its log.
+// renderLog writes the text report followed by the encoded result file, so that the result can be
+// recovered from a container's log.
 func renderLog(w io.Writer, r Report) error {
 	if err := renderText(w, r); err != nil {
 		return err

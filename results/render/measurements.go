@@ -12,11 +12,11 @@ import (
 )
 
 // measurementsPart returns a row per metric, over all rounds of its step.
-func measurementsPart(run *results.Run, d *chartSet) page.Part {
+func measurementsPart(run *results.Run, figures *chartSet) page.Part {
 	p := page.Part{Title: "All measurements", Folded: true, Columns: []string{"step and metric", "#p50", "#p99", "#p99.9", "#max", "#rate", "#samples"}}
 	var charts []chart
 	for _, step := range run.Measured() {
-		if d != nil {
+		if figures != nil {
 			charts = append(charts, stepCharts(run, step)...)
 		}
 		p.Lines.Add(step.Title(), describeStep(step))
@@ -26,17 +26,17 @@ func measurementsPart(run *results.Run, d *chartSet) page.Part {
 			}
 			p.Rows = append(p.Rows, append([]string{step.Title() + " " + metricName(m)}, metricCells(m)...))
 			if lost := measure.MergedRounds(m.Rounds).DescribeLost(); lost != "" {
-				p.Lines.Add(step.Title(), "in addition, "+lost)
+				p.Lines.Add(step.Title(), "not in the table: "+lost)
 			}
 		}
 	}
-	p.Figure = d.add(charts...)
+	p.Figure = figures.add(charts...)
 	return p
 }
 
 // memoryPart returns the peak memory of each step.
 func memoryPart(run *results.Run) page.Part {
-	p := page.Part{Title: "Peak memory of a worker process", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
+	p := page.Part{Title: "Peak worker memory", Folded: true, Columns: []string{"step", "parameters", "#peak memory"}}
 	for _, s := range run.Steps {
 		if s.PeakMemory > 0 {
 			p.Rows = append(p.Rows, []string{s.Title(), s.Load, formatBytes(s.PeakMemory)})
@@ -49,7 +49,7 @@ func memoryPart(run *results.Run) page.Part {
 func describeStep(s results.Step) string {
 	line := strings.TrimPrefix(s.Load+", ", ", ") + measure.Plural(len(s.Measurements[0].Rounds), "round")
 	if s.Extended {
-		line += " (extended to decide a threshold)"
+		line += " (extended for an inconclusive threshold)"
 	}
 	if s.Informative {
 		line += " (informational)"
@@ -99,9 +99,9 @@ func meanRate(m measure.Measurement) (mean float64) {
 	return mean
 }
 
-// roundsPart returns a row per round and metric, with the load on the machine during it.
+// roundsPart returns a row per round and metric, with the host's load during the round.
 func roundsPart(run *results.Run) page.Part {
-	p := page.Part{Title: "Rounds", Folded: true, Columns: []string{"step and metric", "#at", "#took", "#operations", "#p50", "#p99", "#max", "#CPU lost", "#I/O wait", "#device busy"}}
+	p := page.Part{Title: "Rounds", Folded: true, Columns: []string{"step and metric", "#start", "#duration", "#samples", "#p50", "#p99", "#max", "#CPU contention", "#I/O pressure", "#device util"}}
 	for step, m := range run.Measurements() {
 		if m.Kind == measure.Part {
 			continue
@@ -122,9 +122,10 @@ func roundCells(r measure.Round, unit measure.Unit) []string {
 	return []string{"", page.If(r.Value != nil, "%s", formatOptional(r.Value, unit)), "", ""}
 }
 
+// contextCells returns CPU contention, I/O pressure (PSI) and device utilization as percentages.
 func contextCells(c measure.Context) []string {
 	cells := []string{"", "", ""}
-	percent := func(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
+	percent := func(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
 	if c.CPU != nil {
 		cells[0] = percent(c.CPULost())
 	}

@@ -16,7 +16,7 @@ func runNotes(run *results.Run) (notes []string) {
 		notes = append(notes, "durability "+describeDurability(p))
 	}
 	if run.Volume.ThinPool != nil && run.Volume.ThinPool.FreeBytes != nil { // otherwise the runner has warned
-		notes = append(notes, "thin volume: without the discard option, what this run wrote stays allocated in the pool until fstrim")
+		notes = append(notes, "thin volume: without the discard mount option, blocks written by this run stay allocated in the pool until fstrim")
 	}
 	return append(notes, run.Notes...)
 }
@@ -40,22 +40,23 @@ func notes(r Report) []string {
 			warnings = append(warnings, stepNote{step.Title(), warning})
 		}
 	}
-	notes = slices.Concat(notes, mergeStepNotes(run, warnings), outOfTimeNotes(r))
+	notes = slices.Concat(notes, mergeStepNotes(run, warnings), timeLimitNotes(r))
 	for _, t := range r.Verdict.FirstTouch {
 		notes = append(notes, t.Step+", "+t.Metric+": "+firstTouchNote(t))
 	}
 	if !run.HasPressure() {
-		notes = append(notes, "this system has no pressure figures (PSI), so a busy machine is known only by how busy its CPUs are; on Linux the kernel parameter psi=1 turns them on")
+		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}
 	return unique(notes)
 }
 
 // firstTouchNote explains why the first round of a metric was slower.
 func firstTouchNote(t results.FirstTouch) string {
-	return fmt.Sprintf("the first round was slower: its median is %s, that of the later ones %s (noise explains up to %s). This volume may be slow where a block is written for the first time; --precondition writes all blocks beforehand",
+	return fmt.Sprintf("the first round was slower: median %s vs. %s in later rounds (up to %s is within noise). The volume may have a first-write penalty; use --precondition to write all blocks beforehand",
 		formatValue(t.First, measure.Seconds), formatValue(t.Later, measure.Seconds), formatValue(t.LaterHigh, measure.Seconds))
 }
 
+// stepNote is a note that applies to one step.
 type stepNote struct{ step, text string }
 
 // mergeStepNotes returns a line per distinct text with its steps. Outside a check it only counts them.
@@ -73,8 +74,8 @@ func mergeStepNotes(run *results.Run, notes []stepNote) (lines []string) {
 	return lines
 }
 
-// outOfTimeNotes lists the steps that the time budget cut short, or counts them in a default report.
-func outOfTimeNotes(r Report) []string {
+// timeLimitNotes lists the steps that the time limit cut short, or counts them in a default report.
+func timeLimitNotes(r Report) []string {
 	var notes []stepNote
 	steps := map[string]bool{}
 	for _, in := range r.Run.Incidents {
@@ -84,7 +85,7 @@ func outOfTimeNotes(r Report) []string {
 	}
 	lines := mergeStepNotes(r.Run, notes)
 	if r.Detail != Full && r.Run.Kind() == results.Check && len(lines) > 1 {
-		return []string{fmt.Sprintf("%s had fewer rounds than planned: the budget of %.0f s ended (--verbose lists them)", measure.Plural(len(steps), "step"), r.Run.MaxDuration)}
+		return []string{fmt.Sprintf("%s had fewer rounds than planned: the time limit of %.0f s was reached (see --verbose)", measure.Plural(len(steps), "step"), r.Run.MaxDuration)}
 	}
 	return lines
 }

@@ -13,25 +13,25 @@ import (
 )
 
 // planPage lays out a capacity report. The parts that are not folded print on two pages.
-func planPage(r Report, d *chartSet) page.Page {
+func planPage(r Report, figures *chartSet) page.Page {
 	run, v := r.Run, r.Verdict
 	p := page.Page{Command: run.Volume.Path, Status: v.Status.String()}
-	p.Lines.Add("Capacity report", capacitySentence(r))
+	p.Lines.Add("Capacity report", describeCapacity(r))
 	p.Lines.Add("Date", run.Started.UTC().Format(time.DateOnly))
 	p.Lines = append(p.Lines, headerLines(r)...)
-	p.Lines.Add("Verdict", verdictWord(v)+": "+verdictSentence(r))
+	p.Lines.Add("Verdict", verdictLabel(v)+": "+describeVerdict(r))
 	p.Lines = append(p.Lines, explanation(r)...)
 	if r.Detail == Brief {
 		return p
 	}
-	p.Parts = []page.Part{headroomPart(v), loadPart(r, d), limitsPart(r), volumeTypesPart(capacity.VolumeTypes(run.Profile.Workload.Demand())),
+	p.Parts = []page.Part{headroomPart(v), loadPart(r, figures), capacityLimitsPart(r), volumeTypesPart(capacity.VolumeTypes(run.Profile.Workload.Demand())),
 		{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)}, page.Items("Notes", runNotes(run)...)}
-	p.Parts = append(p.Parts, markFolded(slices.Concat([]page.Part{demandPart(run.Profile.Workload.Demand())}, detailParts(r, d)))...)
+	p.Parts = append(p.Parts, markFolded(slices.Concat([]page.Part{demandPart(run.Profile.Workload.Demand())}, detailParts(r, figures)))...)
 	return p
 }
 
-// disqualifier returns a failure that a lower message rate would not cure, or nil.
-func disqualifier(v results.Verdict) *results.Finding {
+// disqualifyingFailure returns a failure that a lower message rate would not fix, or nil.
+func disqualifyingFailure(v results.Verdict) *results.Finding {
 	overloaded := v.Headroom != nil && v.Headroom.Status == results.Fail
 	for _, f := range v.Problems() {
 		switch {
@@ -43,10 +43,10 @@ func disqualifier(v results.Verdict) *results.Finding {
 	return nil
 }
 
-// capacitySentence states the sustainable load, the operating point and the bottleneck.
-func capacitySentence(r Report) string {
+// describeCapacity states the sustainable load, the operating point and the bottleneck.
+func describeCapacity(r Report) string {
 	v, c := r.Verdict, r.Verdict.Capacity
-	if f := disqualifier(v); f != nil {
+	if f := disqualifyingFailure(v); f != nil {
 		return "No load is recommended for this volume, because it fails a check: " + withPeriod(uncapitalize(describeFinding(*f)))
 	}
 	if c == nil {
@@ -56,18 +56,18 @@ func capacitySentence(r Report) string {
 		return fmt.Sprintf("No load is recommended for this volume, because its durability is %s. It is fast enough for %s msg/s.", v.Durability.State.Label(), formatCount(c.Rate))
 	}
 	consumers := r.Run.Profile.Workload.Consumers
-	return fmt.Sprintf("This volume sustains up to %s msg/s%s, limited by %s; operate it at up to %s msg/s.", formatCount(c.Rate),
+	return fmt.Sprintf("This volume sustains up to %s msg/s%s, limited by %s; plan for at most %s msg/s.", formatCount(c.Rate),
 		page.If(c.Bottleneck == results.WriteIOPS && consumers > 1, " with %s consumers", formatCount(float64(consumers))), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
-		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed, because not every threshold was decided.")
+		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed: some thresholds were inconclusive or skipped.")
 }
 
-// limitsPart lists how far each dimension of the workload can grow while the others stay.
-func limitsPart(r Report) page.Part {
+// capacityLimitsPart lists how far each dimension of the workload can grow with the others held constant.
+func capacityLimitsPart(r Report) page.Part {
 	c, w := r.Verdict.Capacity, r.Run.Profile.Workload
 	if c == nil {
 		return page.Part{}
 	}
-	p := page.Part{Title: "Limits, one at a time", Columns: []string{"dimension", "#workload", "#limit", "set by"}, KeepTogether: true}
+	p := page.Part{Title: "Limits (each with the others held constant)", Columns: []string{"dimension", "#workload", "#limit", "limited by"}, KeepTogether: true}
 	p.Rows = [][]string{
 		{"msg/s", formatCount(w.Rate), formatCount(c.Rate), resourceNames[c.Bottleneck]},
 		{"active consumers", formatCount(float64(w.Consumers)), formatCount(c.Consumers), "write IOPS, at 10 writes/s each"},
@@ -82,18 +82,18 @@ func limitsPart(r Report) page.Part {
 	p.Rows = append(p.Rows, []string{"stored bytes", page.If(w.Stored > 0, "%s", formatBytes(int64(w.Stored))), formatBytes(int64(c.Stored)), storedBy})
 	p.Rest = page.If(c.CrashRecovery > 0, "Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery)) +
 		page.If(c.Catchup > 0, "A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis))) +
-		"Above the msg/s limit, check warns. All values are extrapolated from the measured capacity; CPU, memory and the network may limit a server first."
+		"storebench check warns above the msg/s limit. All values are extrapolated from the measured capacity; CPU, memory and the network may limit a server first."
 	return p
 }
 
-// loadSeries are the latencies of a plan's load step, by metric.
+// loadSeries lists the lines of the latency-by-rate chart: a metric of the load step and its quantile.
 var loadSeries = []struct {
 	metric, title string
 	quantile      float64
 }{{"store", "block write p99", 0.99}, {"write", "consumer state write p99", 0.99}, {"stall", "max stall in a periodic sync", 1}}
 
 // loadPart shows latency against the message rate: as a chart if the format has them, or else as a table.
-func loadPart(r Report, d *chartSet) page.Part {
+func loadPart(r Report, figures *chartSet) page.Part {
 	c := chart{Kind: "load", Unit: measure.Seconds, caption: "Latency by message rate", xLabel: "msg/s", formatX: formatCount, Data: make([][]*float64, 1)}
 	steps := slices.DeleteFunc(r.Run.Measured(), func(s results.Step) bool { return s.Name != results.LoadStep })
 	byRate := results.GroupBy(steps, func(s results.Step) string { return s.Parameters["rate"] })
@@ -120,7 +120,7 @@ func loadPart(r Report, d *chartSet) page.Part {
 		return page.Part{}
 	}
 	p := page.Part{Title: c.caption}
-	if d == nil {
+	if figures == nil {
 		t := c.table()
 		for _, name := range t.Header {
 			p.Columns = append(p.Columns, "#"+name)
@@ -128,8 +128,8 @@ func loadPart(r Report, d *chartSet) page.Part {
 		p.Rows = t.Rows
 		return p
 	}
-	c.Load = &loadMarks{Unit: measure.PerSecond, Sustained: limits.Rate, Recommended: limits.RecommendedRate}
-	c.marks = []legendMark{{"sync", "recommended: " + formatCount(limits.RecommendedRate) + " msg/s"}, {"carried", "sustainable: " + formatCount(limits.Rate) + " msg/s"}}
-	p.Figure = d.add(c)
+	c.Load = &referenceLines{Unit: measure.PerSecond, Sustained: limits.Rate, Recommended: limits.RecommendedRate}
+	c.marks = []legendMark{{"sync", "recommended: " + formatCount(limits.RecommendedRate) + " msg/s"}, {"sustained", "sustainable: " + formatCount(limits.Rate) + " msg/s"}}
+	p.Figure = figures.add(c)
 	return p
 }

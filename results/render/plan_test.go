@@ -19,12 +19,12 @@ func addCapacity(t testing.TB, run *results.Run, iops, throughput float64) {
 		newThreshold(t, "write-iops.iops value > 1x", profiles.LevelWarn, "Publishers wait."),
 		newThreshold(t, "fsync.throughput value > 1x", profiles.LevelFail, "Writeback blocks fsync."))
 	run.Profile.Resolve(false)
-	addStep(run, results.Step{Name: "write-iops", Probe: "write-iops", Parameters: map[string]string{}}, steady("iops", measure.PerSecond, iops))
-	addStep(run, results.Step{Name: "fsync-sequential", Probe: "fsync", Parameters: map[string]string{}}, steady("throughput", measure.BytesPerSecond, throughput))
+	addStep(run, results.Step{Name: "write-iops", Probe: "write-iops", Parameters: map[string]string{}}, stableScalar("iops", measure.PerSecond, iops))
+	addStep(run, results.Step{Name: "fsync-sequential", Probe: "fsync", Parameters: map[string]string{}}, stableScalar("throughput", measure.BytesPerSecond, throughput))
 }
 
-// steady returns three rounds of nearly the same value.
-func steady(metric string, unit measure.Unit, x float64) measure.Measurement {
+// stableScalar returns three rounds of nearly the same value.
+func stableScalar(metric string, unit measure.Unit, x float64) measure.Measurement {
 	m := measure.Measurement{Metric: metric, Unit: unit}
 	for _, noise := range []float64{1, 1.01, 0.99} {
 		m.Rounds = append(m.Rounds, measure.Round{Elapsed: 1, Value: new(noise * x)})
@@ -38,7 +38,7 @@ func planRun(t testing.TB) *results.Run {
 	run.Steps, run.Profile.KeyMetrics, run.Profile.Thresholds, run.Plan = nil, nil, nil, &results.Plan{Reserve: 25 << 30}
 	run.Profile.Workload.Stored, run.Volume.SizeBytes = 61<<30, 500<<30
 	addCapacity(t, run, 500, 125e6)
-	addStep(run, results.Step{Name: "crash-recovery", Probe: "recovery", Parameters: map[string]string{}}, steady("throughput", measure.BytesPerSecond, 100e6))
+	addStep(run, results.Step{Name: "crash-recovery", Probe: "recovery", Parameters: map[string]string{}}, stableScalar("throughput", measure.BytesPerSecond, 100e6))
 	for _, rate := range []int{1000, 4000, 8000} {
 		step := results.Step{Name: results.LoadStep, Probe: "consumer-state", Variant: fmt.Sprint("rate=", rate), Informative: true, Parameters: map[string]string{"rate": fmt.Sprint(rate)}}
 		addStep(run, step, latency("store", time.Millisecond, time.Duration(rate)*2*time.Microsecond, 2000))
@@ -47,26 +47,26 @@ func planRun(t testing.TB) *results.Run {
 }
 
 // A plan recommends no load for a volume that fails at any load.
-func TestPlanOfFailedVolume(t *testing.T) {
+func TestPlanFailedVolume(t *testing.T) {
 	run := planRun(t)
 	run.Volume.Durability.State = system.NotDurable
 	if got := string(renderRun(t, "text", run)); !strings.Contains(got, "No load is recommended") || strings.Contains(got, "sustains up to") {
-		t.Error(got)
+		t.Errorf("wrong recommendation:\n%s", got)
 	}
 }
 
-// A shortage of IOPS does not hide a failure that a lower rate would not cure.
-func TestPlanOfOverloadedVolume(t *testing.T) {
+// A shortage of IOPS does not hide a failure that a lower rate would not fix.
+func TestPlanOverloadedVolume(t *testing.T) {
 	run := planRun(t)
 	run.Profile.Workload.Consumers, run.Profile.Thresholds, run.Steps = 300, nil, nil
 	addCapacity(t, run, 500, 125e6)
 	if got := string(renderRun(t, "text", run)); !strings.Contains(got, "sustains up to") {
-		t.Error(got)
+		t.Errorf("wrong recommendation:\n%s", got)
 	}
-	addStep(run, stormStep("election-storm", "4096"), latency("election", 5*time.Second, 6*time.Second, 2000))
+	addStep(run, electionStormStep("election-storm", "4096"), latency("election", 5*time.Second, 6*time.Second, 2000))
 	run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "Elections time out."))
 	if got := string(renderRun(t, "text", run)); !strings.Contains(got, "No load is recommended") || strings.Contains(got, "max_file_store:") {
-		t.Error(got)
+		t.Errorf("wrong recommendation:\n%s", got)
 	}
 }
 
@@ -74,6 +74,6 @@ func TestCheckShowsHeadroom(t *testing.T) {
 	run := planRun(t)
 	run.Plan = nil
 	if got, want := string(renderRun(t, "text", run)), "1.14× headroom: needs 439 write IOPS, volume delivers 500."; !strings.Contains(got, want) {
-		t.Errorf("%q is not in:\n%s", want, got)
+		t.Errorf("report does not contain %q:\n%s", want, got)
 	}
 }

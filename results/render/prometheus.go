@@ -54,14 +54,14 @@ func (e *exposition) addRun(r Report) {
 	for _, name := range slices.Sorted(maps.Keys(run.Labels)) {
 		info = append(info, "label_"+labelName(name), run.Labels[name])
 	}
-	e.addGauge("storebench_run_info", "What was measured where, always 1. The user's labels begin with label_.", 1, info...)
+	e.addGauge("storebench_run_info", "Metadata of the run, always 1. User labels are prefixed with label_.", 1, info...)
 	if !run.Ended.IsZero() {
-		e.addGauge("storebench_run_end_timestamp_seconds", "When the run ended, in seconds since 1970.", float64(run.Ended.UnixMilli())/1e3)
-		e.addGauge("storebench_run_duration_seconds", "How long the run took.", run.Ended.Sub(run.Started).Seconds())
+		e.addGauge("storebench_run_end_timestamp_seconds", "Unix time at which the run ended.", float64(run.Ended.UnixMilli())/1e3)
+		e.addGauge("storebench_run_duration_seconds", "Duration of the run.", run.Ended.Sub(run.Started).Seconds())
 	}
-	e.addStatus("storebench_verdict", "The verdict on the volume: 1 for the status that it has.", r.Verdict.Status)
+	e.addStatus("storebench_verdict", "Verdict of the run: 1 for the current status, 0 for the others.", r.Verdict.Status)
 	if r.Verdict.Headroom != nil {
-		e.addGauge("storebench_verdict_headroom_ratio", "Measured capacity over the workload's demand, for the scarcest resource.", r.Verdict.Headroom.Ratio, "resource", string(r.Verdict.Headroom.Resource))
+		e.addGauge("storebench_verdict_headroom_ratio", "Measured capacity divided by the workload's demand, for the bottleneck resource.", r.Verdict.Headroom.Ratio, "resource", string(r.Verdict.Headroom.Resource))
 	}
 }
 
@@ -73,17 +73,17 @@ func (e *exposition) addFinding(f results.Finding) {
 		level = string(f.Threshold.Level)
 	}
 	labels = append(labels, "level", level)
-	e.addStatus("storebench_threshold", "How a limit ended: 1 for the status that it has.", f.Status, labels...)
+	e.addStatus("storebench_threshold", "Outcome of a threshold: 1 for the current status, 0 for the others.", f.Status, labels...)
 	if f.Threshold == nil {
 		return
 	}
 	unit := unitSuffix[f.Unit]
-	e.addGauge("storebench_threshold"+unit, "The bound of a limit.", f.Threshold.Bound, labels...)
+	e.addGauge("storebench_threshold"+unit, "Configured value of a threshold.", f.Threshold.Bound, labels...)
 	if f.Observed != nil {
-		e.addGauge("storebench_threshold_observed"+unit, "What was observed for a limit; a lower bound where operations were stopped.", *f.Observed, labels...)
+		e.addGauge("storebench_threshold_observed"+unit, "Value measured for a threshold; a lower bound if operations timed out.", *f.Observed, labels...)
 	}
 	if f.Margin != nil {
-		e.addGauge("storebench_threshold_margin_ratio", "How far a limit is from its bound, as a factor; below 1 it is not met.", *f.Margin, labels...)
+		e.addGauge("storebench_threshold_margin_ratio", "Margin between the measured value and the threshold, as a factor; below 1 is a violation.", *f.Margin, labels...)
 	}
 }
 
@@ -92,22 +92,22 @@ func (e *exposition) addMeasurement(step results.Step, m measure.Measurement) {
 	labels := append([]string{"step", step.Title(), "metric", m.Metric}, measurementLabels(step.LabelsOf(m))...)
 	if len(measure.Distributions(m.Rounds)) == 0 {
 		if values := roundValues(m); len(values) > 0 {
-			e.addGauge("storebench_value"+unitSuffix[m.Unit], "The median over the rounds, of metrics that are not latencies.", measure.Median(values), labels...)
+			e.addGauge("storebench_value"+unitSuffix[m.Unit], "Median across rounds of a metric other than latency.", measure.Median(values), labels...)
 		}
 		return
 	}
 	d := measure.MergedRounds(m.Rounds)
 	if d.Count() > 0 {
-		e.addSummary("storebench_operation_duration_seconds", "Latencies of a metric over all rounds of the run.", d, labels...)
+		e.addSummary("storebench_operation_duration_seconds", "Operation latency across all rounds.", d, labels...)
 	}
 	for _, lost := range []struct {
 		reason string
 		n      int64
 	}{{"failed", d.Failed}, {"missed", d.Missed}, {"unfinished", d.Unfinished}} {
-		e.addGauge("storebench_lost_operations", "Operations without a latency: they failed, could not be sent, or did not finish.",
+		e.addGauge("storebench_lost_operations", "Operations that failed, could not be issued, or did not finish.",
 			float64(lost.n), append(slices.Clone(labels), "reason", lost.reason)...)
 	}
-	e.addGauge("storebench_operations_per_second", "Operations a second, the mean of the rounds.", meanRate(m), labels...)
+	e.addGauge("storebench_operations_per_second", "Mean operation rate across rounds.", meanRate(m), labels...)
 }
 
 // unitSuffix maps a unit to the suffix of a Prometheus metric name.
@@ -115,7 +115,7 @@ var unitSuffix = map[measure.Unit]string{
 	measure.Seconds: "_seconds", measure.Bytes: "_bytes", measure.BytesPerSecond: "_bytes_per_second", measure.PerSecond: "_per_second",
 }
 
-// quantiles are those of every summary; 1 is the maximum.
+// quantiles are exported for every summary; 1 is the maximum.
 var quantiles = []float64{.5, .9, .99, .999, 1}
 
 func (e *exposition) addSummary(name, help string, d *measure.Distribution, labels ...string) {
@@ -153,13 +153,13 @@ func (e *exposition) add(name, help string, kind dto.MetricType, m *dto.Metric, 
 	for i := 0; i+1 < len(all); i += 2 {
 		m.Label = append(m.Label, &dto.LabelPair{Name: new(all[i]), Value: new(sanitize(all[i+1]))})
 	}
-	same := func(have *dto.Metric) bool { return slices.EqualFunc(have.Label, m.Label, samePair) }
+	same := func(have *dto.Metric) bool { return slices.EqualFunc(have.Label, m.Label, equalLabels) }
 	if !slices.ContainsFunc(family.Metric, same) {
 		family.Metric = append(family.Metric, m)
 	}
 }
 
-func samePair(a, b *dto.LabelPair) bool {
+func equalLabels(a, b *dto.LabelPair) bool {
 	return a.GetName() == b.GetName() && a.GetValue() == b.GetValue()
 }
 

@@ -28,10 +28,10 @@ type Report struct {
 // NewReport evaluates run.
 func NewReport(run *results.Run) Report { return Report{Document: evaluate.Document(run)} }
 
-// Detail is how much a text report shows.
+// Detail is the verbosity of a text report.
 type Detail int
 
-// The levels of detail.
+// Verbosity levels.
 const (
 	Normal Detail = iota
 	Brief         // only the verdict
@@ -85,7 +85,7 @@ func ComparisonNames() []string { return formatNames(func(f Format) bool { retur
 func Find(name string) (Format, error) {
 	f, ok := formats[name]
 	if !ok {
-		return Format{}, fmt.Errorf("unknown output format %q (there are: %s)", name, strings.Join(Names(), ", "))
+		return Format{}, fmt.Errorf("unknown output format %q (available: %s)", name, strings.Join(Names(), ", "))
 	}
 	return f, nil
 }

@@ -28,20 +28,20 @@ var extensions = map[string]string{
 // goldenFiles are the outputs that are compared byte for byte: the text of every fixture, and of
 // the other formats only those that differ in structure. TestFormats checks the rest.
 var goldenFiles = []string{
-	"bench.bench", "odd.bench", "pass.bench",
+	"bench.bench", "malformed.bench", "pass.bench",
 	"fail.brief.txt",
-	"bench.full.txt", "fail.full.txt", "plan.full.txt", "servers.full.txt", "soak.full.txt",
-	"regression.github", "fail.github", "odd.github",
+	"bench.full.txt", "fail.full.txt", "plan.full.txt", "cluster.full.txt", "soak.full.txt",
+	"regression.github", "fail.github", "malformed.github",
 	"bench.html", "fail.html", "ranking.html",
-	"odd.json", "regression.json",
+	"malformed.json", "regression.json",
 	"fail.log",
-	"fail.md", "odd.md", "plan.md", "regression.md",
-	"bench.prom", "fail.prom", "odd.prom", "plan.prom",
+	"fail.md", "malformed.md", "plan.md", "regression.md",
+	"bench.prom", "fail.prom", "malformed.prom", "plan.prom",
 	"bench.summary.json", "fail.summary.json", "pass.summary.json", "plan.summary.json",
-	"bench-open.txt", "bench.txt", "empty.txt", "fail.txt",
-	"inconclusive.txt", "odd.txt", "partial.txt", "pass.txt", "plan.txt", "servers.txt", "soak.txt", "stalled.txt",
+	"bench-interrupted.txt", "bench.txt", "empty.txt", "fail.txt",
+	"inconclusive.txt", "malformed.txt", "partial.txt", "pass.txt", "plan.txt", "cluster.txt", "soak.txt", "hung.txt",
 	"baseline.txt", "interference.txt", "ranking.txt", "regression.txt", "warn.txt",
-	"fail.xml", "inconclusive.xml", "odd.xml", "pass.xml",
+	"fail.xml", "inconclusive.xml", "malformed.xml", "pass.xml",
 }
 
 // compareGolden compares got with the named golden file, if goldenFiles lists it.
@@ -58,10 +58,10 @@ func compareGolden(t *testing.T, name string, got []byte) {
 	}
 	want, err := os.ReadFile(golden)
 	if err != nil {
-		t.Fatalf("%v; go test ./results/render -update writes it", err)
+		t.Fatalf("%v; run go test ./results/render -update", err)
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s (-want +got):\n%s\ngo test ./results/render -update accepts the change", golden, diff)
+		t.Errorf("%s (-want +got):\n%s\nrun go test ./results/render -update to accept the change", golden, diff)
 	}
 }
 
@@ -113,17 +113,17 @@ func TestFormats(t *testing.T) {
 			for _, name := range Names() {
 				got := renderReport(t, name, first)
 				if len(got) == 0 || !utf8.Valid(got) || !bytes.HasSuffix(got, []byte("\n")) {
-					t.Errorf("%s: %d bytes that are not text with a final newline", name, len(got))
+					t.Errorf("%s: got %d bytes, want valid UTF-8 that ends with a newline", name, len(got))
 				}
 				text := elideBlobs(got)
 				compareGolden(t, fixture.name+extensions[name], text)
 				for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
 					if at := bytes.Index(text, []byte(bad)); at >= 0 {
-						t.Errorf("%s: %q: …%s…", name, bad, text[max(0, at-40):at+len(bad)])
+						t.Errorf("%s output contains %q: …%s…", name, bad, text[max(0, at-40):at+len(bad)])
 					}
 				}
 				if !bytes.Equal(got, renderReport(t, name, second)) {
-					t.Errorf("%s: the output differs the second time", name)
+					t.Errorf("%s: output is not deterministic", name)
 				}
 			}
 			checkWidth(t, renderToText(t, first))
@@ -144,7 +144,7 @@ func checkWidth(t *testing.T, text string) {
 	t.Helper()
 	for line := range strings.SplitSeq(text, "\n") {
 		if n := utf8.RuneCountInString(line); n > 80 && !strings.HasPrefix(line, "        #") { // a comment for nats.conf
-			t.Errorf("%d columns: %s", n, line)
+			t.Errorf("line has %d columns, want at most 80: %s", n, line)
 		}
 		if strings.TrimRight(line, " \t") != line {
 			t.Errorf("trailing space: %q", line)
@@ -161,17 +161,17 @@ func TestNoMeasurements(t *testing.T) {
 		}
 		for _, name := range []string{"text", "markdown", "html"} {
 			if got := renderRun(t, name, run); len(got) == 0 {
-				t.Errorf("%s of %s is empty", name, fixture.name)
+				t.Errorf("%s output for %s is empty", name, fixture.name)
 			}
 		}
 	}
 }
 
-type brokenWriter struct{}
+type failingWriter struct{}
 
-var errBroken = errors.New("broken pipe")
+var errWrite = errors.New("broken pipe")
 
-func (brokenWriter) Write([]byte) (int, error) { return 0, errBroken }
+func (failingWriter) Write([]byte) (int, error) { return 0, errWrite }
 
 // TestWriteError checks that every format returns its writer's error.
 func TestWriteError(t *testing.T) {
@@ -180,22 +180,22 @@ func TestWriteError(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := format.Render(brokenWriter{}, NewReport(passRun(t))); !errors.Is(err, errBroken) {
-			t.Errorf("%s: %v", name, err)
+		if err := format.Render(failingWriter{}, NewReport(passRun(t))); !errors.Is(err, errWrite) {
+			t.Errorf("%s: error = %v, want %v", name, err, errWrite)
 		}
 	}
 }
 
-// TestFailSentence checks that the volume is not blamed if only server memory fails.
-func TestFailSentence(t *testing.T) {
+// TestDescribeVerdictFail checks that the volume is not blamed if only server memory fails.
+func TestDescribeVerdictFail(t *testing.T) {
 	memory, fsync := results.Finding{Status: results.Fail, OfMemory: true}, results.Finding{Status: results.Fail}
 	for want, findings := range map[string][]results.Finding{
 		"A server uses more memory than the threshold allows.": {memory, {Status: results.Warn}, memory},
 		"This volume cannot sustain the workload.":             {memory, fsync},
 	} {
 		r := Report{Document: results.Document{Run: passRun(t), Verdict: results.Verdict{Status: results.Fail, Findings: findings}}}
-		if got := verdictSentence(r); got != want {
-			t.Errorf("%q, want %q", got, want)
+		if got := describeVerdict(r); got != want {
+			t.Errorf("describeVerdict() = %q, want %q", got, want)
 		}
 	}
 }
@@ -203,6 +203,6 @@ func TestFailSentence(t *testing.T) {
 func TestFindUnknown(t *testing.T) {
 	_, err := Find("pdf")
 	if err == nil || !strings.Contains(err.Error(), `unknown output format "pdf"`) || !strings.Contains(err.Error(), "json, ") {
-		t.Errorf("error %v", err)
+		t.Errorf("Find(pdf) error = %v, want one that lists the formats", err)
 	}
 }

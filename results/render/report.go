@@ -13,32 +13,32 @@ import (
 )
 
 // reportPage lays out a report with the verdict first, for HTML and Markdown, and for the text of
-// a plan. d collects the charts; it is nil for a format that has none.
-func reportPage(r Report, d *chartSet) page.Page {
+// a plan. figures collects the charts; it is nil for a format without charts.
+func reportPage(r Report, figures *chartSet) page.Page {
 	switch r.Run.Kind() {
 	case results.Benchmarking:
-		return benchPage(r, d)
+		return benchPage(r, figures)
 	case results.Planning:
-		return planPage(r, d)
+		return planPage(r, figures)
 	}
 	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
-	p.Lines.Add(verdictWord(r.Verdict), verdictSentence(r)+" "+thresholdCounts(r))
-	p.Lines.Add("Headroom", headroomSentence(r.Verdict.Headroom))
-	p.Lines.Add("Undecided", contendedSentence(r.Verdict))
+	p.Lines.Add(verdictLabel(r.Verdict), describeVerdict(r)+" "+thresholdCounts(r))
+	p.Lines.Add("Headroom", describeHeadroom(r.Verdict.Headroom))
+	p.Lines.Add("Inconclusive", describeContention(r.Verdict))
 	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r))
-	latency, thresholds := latencyPart(r), resultsPart(r)
-	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", d.add(operationCharts(r)...)
+	latency, thresholds := latencyPart(r), otherThresholdsPart(r)
+	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", figures.add(operationCharts(r)...)
 	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r)
 	p.Parts = append([]page.Part{latency, headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
 	if r.Detail != Brief {
-		p.Parts = append(p.Parts, detailParts(r, d)...)
+		p.Parts = append(p.Parts, detailParts(r, figures)...)
 	}
 	return p
 }
 
-// statusSign returns the symbol for a finding's outcome in a table row.
-func statusSign(f results.Finding) string {
-	return map[string]string{"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "?"}[statusWord(f)]
+// statusSymbol returns the symbol for a finding's outcome in a table row.
+func statusSymbol(f results.Finding) string {
+	return map[string]string{"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "?"}[outcomeLabel(f)]
 }
 
 // latencyPart returns the latency table: one row per operation, in milliseconds.
@@ -48,7 +48,7 @@ func latencyPart(r Report) page.Part {
 	for _, op := range r.Operations() {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
-			sign, status = statusSign(*f), f.Status.String()
+			sign, status = statusSymbol(*f), f.Status.String()
 			threshold = fmt.Sprintf("%s %s %s", f.Threshold.Stat, f.Threshold.Op, measure.FormatValue(f.Threshold.Bound, f.Threshold.Unit))
 			if f.Threshold.Unit == measure.Seconds {
 				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Bound*1e3)
@@ -60,7 +60,7 @@ func latencyPart(r Report) page.Part {
 		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + operationTitle(op)}, percentileCells(op.Percentiles), []string{threshold}))
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = strings.TrimSpace(page.If(acks, "Publish ack is without consumers. ") + page.If(excluded, "* Without samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
+	p.Rest = strings.TrimSpace(page.If(acks, "Publish ack excludes consumers. ") + page.If(excluded, "* Excludes samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
 	return p
 }
 
@@ -77,23 +77,23 @@ func operationTitle(op results.Operation) string {
 	return op.Title + " (encrypted)"
 }
 
-// resultsPart returns the thresholds that have no row in the latency table, those that did not
+// otherThresholdsPart returns the thresholds that have no row in the latency table, those that did not
 // pass first. Of several thresholds on one metric it shows the most severe.
-func resultsPart(r Report) page.Part {
+func otherThresholdsPart(r Report) page.Part {
 	shown := map[string]bool{}
 	for _, op := range r.Operations() {
 		shown[op.ID] = true
 	}
 	thresholds := r.Verdict.Thresholds()
 	rank := func(t results.ThresholdResult) int {
-		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, statusWord(t.Finding))
+		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, outcomeLabel(t.Finding))
 	}
 	slices.SortStableFunc(thresholds, func(a, b results.ThresholdResult) int { return rank(a) - rank(b) })
 	p := page.Part{Columns: []string{"RAFT AND THROUGHPUT", "#result", "threshold"}, KeepTogether: true}
 	for _, t := range thresholds {
 		if !shown[t.Metric] {
 			shown[t.Metric] = true
-			p.Rows = append(p.Rows, []string{statusSign(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding) + page.If(t.Excluded, "*")})
+			p.Rows = append(p.Rows, []string{statusSymbol(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding) + page.If(t.Excluded, "*")})
 			p.RowStatus = append(p.RowStatus, t.Status.String())
 		}
 	}
@@ -101,29 +101,29 @@ func resultsPart(r Report) page.Part {
 }
 
 // detailParts returns everything below the summary. The parts that are not folded are specific to the
-// run: a soak test's timeline, what a server's memory was used for, and notes.
-func detailParts(r Report, d *chartSet) (parts []page.Part) {
+// run: a soak test's timeline, a server's memory breakdown, and notes.
+func detailParts(r Report, figures *chartSet) (parts []page.Part) {
 	run := r.Run
 	if timeline := evaluate.NewTimeline(run, maxTableIntervals); timeline != nil {
-		parts = append(parts, timelinePart(r, timeline, d))
+		parts = append(parts, timelinePart(r, timeline, figures))
 	}
 	if run.Kind() == results.Check {
 		parts = append(parts, compositionParts(run)...)
 	}
 	parts = append(parts, page.Items("Notes", notes(r)...))
-	open := parts
+	expanded := parts
 	parts = problemParts(r.Verdict)
 	if run.Kind() != results.Benchmarking {
 		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{keyMetricsPart(r)})
 	}
 	parts = append(parts,
 		page.Items("Other servers and workloads", informativeLines(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
-		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Volume, machine and run", Lines: environmentLines(run)},
-		measurementsPart(run, d), memoryPart(run))
+		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Environment", Lines: environmentLines(run)},
+		measurementsPart(run, figures), memoryPart(run))
 	if r.Detail == Full {
 		parts = append(parts, roundsPart(run))
 	}
-	return append(open, markFolded(parts)...)
+	return append(expanded, markFolded(parts)...)
 }
 
 // markFolded marks parts as details.
@@ -163,7 +163,7 @@ func thresholdParts(v results.Verdict) []page.Part {
 
 // keyMetricsPart returns the profile's additional metrics.
 func keyMetricsPart(r Report) page.Part {
-	p := page.Part{Title: "Further results", Columns: []string{"metric", "#measured", "#required"}}
+	p := page.Part{Title: "Other metrics", Columns: []string{"metric", "#measured", "#required"}}
 	for _, c := range r.Verdict.KeyMetrics {
 		p.Rows = append(p.Rows, []string{c.Title, formatKeyMetric(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
 	}
@@ -184,7 +184,7 @@ func informativeLines(r Report, all bool) (lines []string) {
 			with = fmt.Sprintf("an I/O semaphore of %d (%s)", step.Semaphore, version)
 		}
 		if all || step.Note != "" && f.Status == results.Fail {
-			lines = append(lines, fmt.Sprintf("with %s, %s: %s", with, describeFinding(f), statusWord(f)))
+			lines = append(lines, fmt.Sprintf("with %s, %s: %s", with, describeFinding(f), outcomeLabel(f)))
 		}
 	}
 	return lines

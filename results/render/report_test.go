@@ -36,21 +36,21 @@ func checkSummary(t *testing.T, r Report) {
 	text := renderToText(t, r)
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	if len(lines) > 35 {
-		t.Errorf("%d lines:\n%s", len(lines), text)
+		t.Errorf("summary has %d lines, want at most 35:\n%s", len(lines), text)
 	}
 	checkWidth(t, text)
 	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", ". block write  ", ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
 		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
-			t.Errorf("%d lines begin with %q:\n%s", n, start, text)
+			t.Errorf("%d lines begin with %q, want 1:\n%s", n, start, text)
 		}
 	}
 	last := text[strings.LastIndex(text, "\n\n")+2:]
-	if !strings.HasPrefix(last, verdictWord(r.Verdict)+"  ") {
+	if !strings.HasPrefix(last, verdictLabel(r.Verdict)+"  ") {
 		t.Errorf("the verdict is not last:\n%s", text)
 	}
 	for _, name := range []string{"Cause", "Impact", "Fix"} {
 		if got, want := strings.Contains(last, "\n"+name+" "), r.Verdict.Status != results.Pass; got != want {
-			t.Errorf("has a line %s: %v, want %v\n%s", name, got, want, last)
+			t.Errorf("has %s line = %v, want %v\n%s", name, got, want, last)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func TestSummaryOfRecordedRuns(t *testing.T) {
 			checkSummary(t, r)
 			var summary bytes.Buffer
 			if err := renderSummary(&summary, r); err != nil || summary.Len() >= 20_000 {
-				t.Errorf("the JSON summary has %d bytes, error %v", summary.Len(), err)
+				t.Errorf("renderSummary() wrote %d bytes, error %v; want under 20 kB", summary.Len(), err)
 			}
 
 			run.Volume.Path = strings.Repeat("/long directory name", 20)
@@ -78,7 +78,7 @@ func TestSummaryOfRecordedRuns(t *testing.T) {
 			const terminationMessage = 4096 // bytes that Kubernetes keeps
 			r.Detail = Brief
 			if n := len(renderToText(t, r)); n > terminationMessage {
-				t.Errorf("the brief report has %d bytes", n)
+				t.Errorf("brief report has %d bytes, want at most %d", n, terminationMessage)
 			}
 		})
 	}
@@ -110,7 +110,7 @@ func TestSummaryJSON(t *testing.T) {
 	}
 	fsync := got.Metrics["fsync"]
 	if fsync.Count < 100 || fsync.Count >= 1000 || fsync.P999 != nil || *fsync.P50 <= 0 || *fsync.P50 > *fsync.P99 || *fsync.P99 > *fsync.Max {
-		t.Errorf("fsync metric: %s", data)
+		t.Errorf("fsync percentiles are inconsistent: %s", data)
 	}
 	seen := map[string]bool{}
 	for _, threshold := range got.Thresholds {
@@ -166,7 +166,7 @@ func TestExplanation(t *testing.T) {
 	} {
 		got := explanation(Report{Document: results.Document{Run: &results.Run{}, Verdict: results.Verdict{Findings: tt.findings}}})
 		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[len(got)-1].Value, tt.fix) {
-			t.Errorf("%v, want cause %q and fix %q", got, tt.cause, tt.fix)
+			t.Errorf("explanation() = %v, want cause %q and fix %q", got, tt.cause, tt.fix)
 		}
 	}
 }

@@ -35,6 +35,7 @@ func (r Requirements) Write(w io.Writer, format string) error {
 	return page.Write(w, format, requirementsPage(r))
 }
 
+// requirementsPage adapts Requirements to page.Document.
 type requirementsPage Requirements
 
 // Page implements page.Document.
@@ -51,7 +52,7 @@ func (r requirementsPage) Page() page.Page {
 
 // demandPart lists a workload's demand in the terms of a data sheet.
 func demandPart(d profiles.Demand) page.Part {
-	p := page.Part{Title: "Demand per server (model for ext4)", Columns: []string{"resource", "#required", "for"}, KeepTogether: true}
+	p := page.Part{Title: "Demand per server (model for ext4)", Columns: []string{"resource", "#required", "basis"}, KeepTogether: true}
 	add := func(name string, x float64, unit measure.Unit, reason string) {
 		if x > 0 {
 			p.Rows = append(p.Rows, []string{name, formatValue(x, unit), reason})
@@ -65,33 +66,33 @@ func demandPart(d profiles.Demand) page.Part {
 	add("space", d.Space, measure.Bytes, "JetStream uses 75% of a volume")
 	add("crash recovery reads", d.RecoveryReads, measure.Bytes, "every block")
 	add("read throughput", d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond, "crash recovery within 15 min")
-	p.Rest = page.If(d.Space == 0, "Add --stored for the space and the crash recovery time.")
+	p.Rest = page.If(d.Space == 0, "Use --stored to estimate space and crash recovery time.")
 	return p
 }
 
 // volumeTypesPart lists the cloud volume types that suffice, and names those that do not.
 func volumeTypesPart(types []capacity.VolumeType) page.Part {
-	p := page.Part{Title: "Cloud volume types that suffice", Columns: []string{"volume type", "#from", "#crash recovery"}, KeepTogether: true}
+	p := page.Part{Title: "Suitable cloud volume types", Columns: []string{"volume type", "#min size", "#crash recovery"}, KeepTogether: true}
 	var insufficient []string
-	var recovers bool
+	var hasRecoveryTime bool
 	for _, v := range types {
 		if v.MinSize == 0 {
 			insufficient = append(insufficient, v.Title)
 			continue
 		}
-		recovers = recovers || v.CrashRecovery > 0
+		hasRecoveryTime = hasRecoveryTime || v.CrashRecovery > 0
 		p.Rows = append(p.Rows, []string{v.Title, measure.Comma(v.MinSize>>30) + " GiB", "≥ " + page.Seconds(v.CrashRecovery)})
 	}
-	if !recovers {
+	if !hasRecoveryTime {
 		p.Columns = p.Columns[:2]
 		for i := range p.Rows {
 			p.Rows[i] = p.Rows[i][:2]
 		}
 	}
 	p.Rest = page.If(insufficient != nil, "Insufficient at any size: %s. ", strings.Join(insufficient, "; ")) +
-		"Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits say nothing about fsync latency: run storebench check on the volume."
+		"Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits do not cover fsync latency: run storebench check on the volume."
 	if p.Rows == nil {
-		return page.Items(p.Title, "None, by their published limits.")
+		return page.Items(p.Title, "None, based on published limits.")
 	}
 	return p
 }

@@ -47,19 +47,19 @@ func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
 	data := renderRun(t, "json", passRun(t))
 	for name, change := range map[string][2]string{
-		"another schema":         {`"schema": 2`, `"schema": 1`},
-		"an unknown unit":        {`"unit": "seconds"`, `"unit": "milliseconds"`},
-		"an unknown status":      {`"status": "pass"`, `"status": "good"`},
-		"a number as text":       {`"seed": 42`, `"seed": "42"`},
-		"no start":               {`"started": `, `"begun": `},
-		"an odd distribution":    {`"min_nanoseconds": `, `"min_milliseconds": `},
-		"more than all the time": {`"max_duration_seconds": 15`, `"max_duration_seconds": -15`},
+		"wrong schema version":       {`"schema": 2`, `"schema": 1`},
+		"unknown unit":               {`"unit": "seconds"`, `"unit": "milliseconds"`},
+		"unknown status":             {`"status": "pass"`, `"status": "good"`},
+		"number as string":           {`"seed": 42`, `"seed": "42"`},
+		"missing start time":         {`"started": `, `"begun": `},
+		"unknown distribution field": {`"min_nanoseconds": `, `"min_milliseconds": `},
+		"negative duration":          {`"max_duration_seconds": 15`, `"max_duration_seconds": -15`},
 	} {
 		broken := bytes.Replace(data, []byte(change[0]), []byte(change[1]), 1)
 		if bytes.Equal(broken, data) {
 			t.Errorf("%s: %q is not in the document", name, change[0])
 		} else if schema.Validate(decodeJSON(t, broken)) == nil {
-			t.Errorf("%s is accepted", name)
+			t.Errorf("%s: schema accepted the document", name)
 		}
 	}
 }
@@ -123,12 +123,12 @@ func TestSchemaIsComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	walker := schemaWalker{defs: root.Defs}
-	for name, beside := range map[string]reflect.Type{"verdict": reflect.TypeFor[results.Verdict](), "matrices": reflect.TypeFor[[]results.Matrix]()} {
+	for name, typ := range map[string]reflect.Type{"verdict": reflect.TypeFor[results.Verdict](), "matrices": reflect.TypeFor[[]results.Matrix]()} {
 		if root.Properties[name] == nil {
 			t.Fatalf("the schema has no %s", name)
 		}
-		walker.compare(name, beside, *root.Properties[name])
-		delete(root.Properties, name) // written beside the run, not part of it
+		walker.compare(name, typ, *root.Properties[name])
+		delete(root.Properties, name) // written alongside the run, not part of it
 	}
 	walker.compare("run", reflect.TypeFor[results.Run](), root)
 	for _, difference := range walker.differences {
@@ -148,6 +148,7 @@ type schemaNode struct {
 	Items      *schemaNode            `json:"items"`
 }
 
+// schemaWalker collects the differences between Go types and their JSON Schema.
 type schemaWalker struct {
 	defs        map[string]*schemaNode
 	structs     int
@@ -168,7 +169,7 @@ func (w *schemaWalker) compare(path string, t reflect.Type, n schemaNode) {
 		}
 		n = *w.defs[name]
 	}
-	if own := reflect.PointerTo(t); own.Implements(textMarshaler) || own.Implements(jsonMarshaler) {
+	if ptr := reflect.PointerTo(t); ptr.Implements(textMarshaler) || ptr.Implements(jsonMarshaler) {
 		return
 	}
 	switch t.Kind() {

@@ -29,7 +29,7 @@ type summaryJSON struct {
 	Volume   volumeJSON        `json:"volume"`
 	Workload profiles.Workload `json:"workload"`
 	Server   serverJSON        `json:"server"`
-	// Headroom is that of the scarcest of Resources. Only a plan has Capacity and VolumeTypes.
+	// Headroom is the lowest of Resources. Only a plan has Capacity and VolumeTypes.
 	Headroom    *results.Headroom     `json:"headroom"`
 	Resources   []results.Headroom    `json:"resources"`
 	Demand      profiles.Demand       `json:"demand"`

@@ -24,8 +24,8 @@ const (
 	screenColumns = 80
 )
 
-// minResultRows is how many rows of the second table are shown before notes get space, and
-// maxPassedRows how many it has if all passed.
+// Row limits of the summary's second table: notes may shrink it to minResultRows, and passed
+// thresholds fill it only up to maxPassedRows.
 const minResultRows, maxPassedRows = 4, 7
 
 // renderText writes the summary of a check with the verdict last, next to the prompt. With
@@ -73,11 +73,11 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 		}
 		return lines
 	}
-	word := verdictWord(r.Verdict)
-	verdict := wrap(word+"  ", verdictSentence(r), 2)
+	word := verdictLabel(r.Verdict)
+	verdict := wrap(word+"  ", describeVerdict(r), 2)
 	verdict[0] = strings.Replace(verdict[0], word, paint(r.Verdict.Status.String(), word), 1)
 	indent := strings.Repeat(" ", len(word)+2)
-	verdict = slices.Concat(verdict, wrap(indent, withPeriod(headroomSentence(r.Verdict.Headroom)), 2), wrap(indent, thresholdCounts(r), 2), wrap(indent, contendedSentence(r.Verdict), 2))
+	verdict = slices.Concat(verdict, wrap(indent, withPeriod(describeHeadroom(r.Verdict.Headroom)), 2), wrap(indent, thresholdCounts(r), 2), wrap(indent, describeContention(r.Verdict), 2))
 	for _, line := range explanation(r) {
 		verdict = append(verdict, wrap(fmt.Sprintf("%-8s", line.Name), line.Value, limit(map[string]int{"Cause": 4, "Impact": 2, "Fix": 3}[line.Name]))...)
 	}
@@ -95,9 +95,9 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 		top = append(top, wrap("  ", latency.Rest, 2)...)
 	}
 	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r), 2))
-	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table's head
+	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table header
 
-	table := resultsPart(r)
+	table := otherThresholdsPart(r)
 	if r.Detail == Normal {
 		for _, note := range slices.Concat(runNotes(r.Run), informativeLines(r, false)) {
 			if lines := wrap("Note: ", withPeriod(note), 3); free-len(lines) >= minResultRows {
@@ -128,7 +128,7 @@ func truncateTable(p page.Part, limit int) page.Part {
 	return p
 }
 
-// tableLines aligns a table whose rows begin with a mark. The first column takes the width that
+// tableLines aligns a table whose rows begin with a status symbol. The first column takes the width that
 // the others leave, and the last one is at least as wide as a usual threshold.
 func tableLines(p page.Part, paint func(status, word string) string) (lines []string) {
 	rows := append([][]string{p.Header()}, p.Rows...)
@@ -142,8 +142,8 @@ func tableLines(p page.Part, paint func(status, word string) string) (lines []st
 	}
 	for i, row := range rows {
 		line := text.Pad(text.Snip(html.Visible(row[0]), widths[0], "…"), widths[0], ' ')
-		if sign, _, _ := strings.Cut(line, " "); i > 0 && sign != "" {
-			line = paint(p.Mark(i-1), sign) + line[len(sign):]
+		if symbol, _, _ := strings.Cut(line, " "); i > 0 && symbol != "" {
+			line = paint(p.StatusOf(i-1), symbol) + line[len(symbol):]
 		}
 		for c, cell := range row[1 : len(row)-1] {
 			line += "  " + text.AlignRight.Apply(cell, widths[c+1])
@@ -153,7 +153,7 @@ func tableLines(p page.Part, paint func(status, word string) string) (lines []st
 	return lines
 }
 
-// wrap folds body after prefix with a hanging indent, and cuts it to at most limit lines.
+// wrap word-wraps body after prefix with a hanging indent, and truncates it to at most limit lines.
 func wrap(prefix, body string, limit int) []string {
 	width := screenColumns - len(prefix)
 	var lines []string

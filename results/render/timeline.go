@@ -18,10 +18,10 @@ const (
 func toDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // timelinePart returns a row per interval of a soak test, and one for the whole run.
-func timelinePart(r Report, timeline *evaluate.Timeline, d *chartSet) page.Part {
+func timelinePart(r Report, timeline *evaluate.Timeline, figures *chartSet) page.Part {
 	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(toDuration(seconds)).UTC()) }
-	stalled := func(share float64) string { return page.If(share != 0, "%.2g %%", 100*share) }
-	p, total := page.Part{Title: "Results over time", Columns: []string{"from (UTC)"}}, []string{"all"}
+	stalled := func(share float64) string { return page.If(share != 0, "%.2g%%", 100*share) }
+	p, total := page.Part{Title: "Results over time", Columns: []string{"start (UTC)"}}, []string{"overall"}
 	for _, f := range timeline.Figures {
 		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatKeyMetric(f))
 	}
@@ -39,11 +39,11 @@ func timelinePart(r Report, timeline *evaluate.Timeline, d *chartSet) page.Part 
 	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(total, stalled(timeline.Stalled)))
 	c := timelineChart(r.Run)
 	if r.Verdict.ChangePoint != nil {
-		slower := "slower from " + clock(r.Verdict.ChangePoint.At) + " on"
-		p.Text = capitalize(slower) + "."
-		c.Syncs, c.marks = []float64{r.Verdict.ChangePoint.At}, []legendMark{{"sync", slower}}
+		label := "degraded from " + clock(r.Verdict.ChangePoint.At)
+		p.Text = capitalize(label) + "."
+		c.Syncs, c.marks = []float64{r.Verdict.ChangePoint.At}, []legendMark{{"sync", label}}
 	}
-	p.Figure = d.add(c)
+	p.Figure = figures.add(c)
 	return p
 }
 
@@ -51,7 +51,7 @@ func timelinePart(r Report, timeline *evaluate.Timeline, d *chartSet) page.Part 
 func timelineChart(run *results.Run) chart {
 	timeline := evaluate.NewTimeline(run, maxChartIntervals)
 	c := chart{
-		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", xLabel: "time of the run",
+		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", xLabel: "elapsed time",
 		formatX: func(x float64) string { return toDuration(x).Round(time.Second).String() }, Data: make([][]*float64, 1),
 	}
 	for _, s := range timeline.Intervals {

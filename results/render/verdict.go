@@ -13,18 +13,18 @@ import (
 	"storebench/results/system"
 )
 
-// verdictWord returns the verdict in capitals, such as PASS.
-func verdictWord(v results.Verdict) string { return strings.ToUpper(v.Status.String()) }
+// verdictLabel returns the verdict in capitals, such as PASS.
+func verdictLabel(v results.Verdict) string { return strings.ToUpper(v.Status.String()) }
 
-// verdictSentence states the verdict.
-func verdictSentence(r Report) string {
+// describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
+func describeVerdict(r Report) string {
 	v := r.Verdict
 	switch {
 	case v.Durability.State == system.NotDurable:
-		return "This volume can lose acknowledged writes, whatever its speed."
+		return "This volume can lose acknowledged writes, regardless of its speed."
 	case v.Status == results.Incomplete:
-		return "Nothing failed, but skipped steps leave the volume unqualified."
-	case v.Status == results.Fail && onlyMemory(v):
+		return "Nothing failed, but steps were skipped: the volume is not qualified."
+	case v.Status == results.Fail && onlyMemoryFailed(v):
 		return "A server uses more memory than the threshold allows."
 	case v.SlowerThanBaseline():
 		return "This volume is slower than in the baseline."
@@ -33,7 +33,7 @@ func verdictSentence(r Report) string {
 	case v.Status == results.Inconclusive && v.Durability.State.Risk() > 0:
 		return "This volume may not be safe for JetStream, and is not qualified."
 	case v.Status == results.Inconclusive:
-		return "This run cannot tell whether the volume sustains the workload."
+		return "This run does not show whether the volume sustains the workload."
 	case slices.ContainsFunc(v.Findings, results.Finding.AboutDurability):
 		return "This volume is fast enough, but may not be safe for JetStream."
 	case v.Status == results.Warn:
@@ -42,17 +42,17 @@ func verdictSentence(r Report) string {
 	return "This volume can sustain the workload." + page.If(r.Run.Profile.Name == "quick", " (Screening test only.)")
 }
 
-// contendedSentence names the warning thresholds that only CPU contention left undecided.
-func contendedSentence(v results.Verdict) string {
+// describeContention lists the warning thresholds that are inconclusive only because of CPU contention.
+func describeContention(v results.Verdict) string {
 	var titles []string
 	for _, f := range v.Findings {
 		titles = append(titles, page.If(f.Contended, "%s", f.ID))
 	}
-	return page.If(len(unique(titles)) > 0, "Undecided because of CPU contention: %s.", strings.Join(unique(titles), ", "))
+	return page.If(len(unique(titles)) > 0, "Inconclusive due to CPU contention: %s.", strings.Join(unique(titles), ", "))
 }
 
-// onlyMemory reports whether server memory is all that failed, which is not the volume's fault.
-func onlyMemory(v results.Verdict) bool {
+// onlyMemoryFailed reports whether server memory is all that failed, which is not the volume's fault.
+func onlyMemoryFailed(v results.Verdict) bool {
 	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.OfMemory })
 }
 
@@ -60,20 +60,20 @@ func onlyMemory(v results.Verdict) bool {
 func thresholdCounts(r Report) string {
 	count := map[string]int{"skipped": len(r.Verdict.Skipped)}
 	for _, t := range r.Verdict.Thresholds() {
-		count[statusWord(t.Finding)]++
+		count[outcomeLabel(t.Finding)]++
 	}
-	var words []string
+	var counts []string
 	for _, word := range []string{"failed", "warned", "inconclusive", "passed", "not measured", "skipped"} {
 		if count[word] > 0 {
-			words = append(words, fmt.Sprint(count[word], " ", word))
+			counts = append(counts, fmt.Sprint(count[word], " ", word))
 		}
 	}
-	took := r.Run.Ended.Sub(r.Run.Started).Round(time.Second)
-	return fmt.Sprintf("Thresholds: %s (%v%s).", cmp.Or(strings.Join(words, ", "), "none"), took, page.If(r.Run.Interrupted, ", interrupted"))
+	elapsed := r.Run.Ended.Sub(r.Run.Started).Round(time.Second)
+	return fmt.Sprintf("Thresholds: %s (%v%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed, page.If(r.Run.Interrupted, ", interrupted"))
 }
 
-// statusWord returns the outcome of a finding.
-func statusWord(f results.Finding) string {
+// outcomeLabel returns "passed", "warned", "failed", "inconclusive" or "not measured".
+func outcomeLabel(f results.Finding) string {
 	switch {
 	case f.NoData:
 		return "not measured"
@@ -105,7 +105,7 @@ func explanation(r Report) (lines page.Lines) {
 		if f.Threshold != nil && !f.Warned() && f.Status != results.Fail {
 			impact = "unknown; if the threshold is exceeded: " + uncapitalize(impact)
 		}
-		lines.Add("Cause", withPeriod(causeSentence(f, why)))
+		lines.Add("Cause", withPeriod(joinCause(f, why)))
 		lines.Add("Impact", withPeriod(capitalize(impact)))
 		lines.Add("Fix", withPeriod(capitalize(f.Advice())))
 	case r.Verdict.Status == results.Inconclusive:
@@ -116,9 +116,9 @@ func explanation(r Report) (lines page.Lines) {
 	return lines
 }
 
-// causeSentence joins a finding and its explanation. A durability reason may begin with the name
+// joinCause joins a finding and its explanation. A durability reason may begin with the name
 // of a file system, which must keep its case.
-func causeSentence(f results.Finding, why string) string {
+func joinCause(f results.Finding, why string) string {
 	if f.AboutDurability() {
 		return describeFinding(f) + ": " + why
 	}
@@ -133,7 +133,7 @@ func describeFinding(f results.Finding) string {
 	return fmt.Sprintf("%s: %s (threshold %s)", findingTitle(f), formatObserved(f), formatThreshold(f))
 }
 
-// causeNames has the wording of the causes whose name does not explain itself.
+// causeNames holds display names for the causes whose own name is too terse.
 var causeNames = map[cause.Name]string{
 	cause.Semaphore: "I/O semaphore", cause.Throttle: "I/O throttling", cause.Blocked: "I/O blocked above the device",
 	cause.CPU: "CPU contention", cause.Memory: "memory pressure", cause.Unknown: "cause unknown",
@@ -152,7 +152,7 @@ func describeCause(f results.Finding, limit int) string {
 	return strings.TrimSuffix(name+": "+text, ": ")
 }
 
-// notTested lists in a few words each what the run cannot show.
+// notTested lists the risks that the run did not cover, such as power loss.
 func notTested(r Report) string {
 	run := r.Run
 	var items []string

@@ -3,10 +3,10 @@
   const charts = JSON.parse(document.getElementById("charts").textContent);
   const root = document.documentElement;
   const dashes = [[], [8, 4], [2, 3]];
-  const height = 240, printWidth = 310, printHeight = 190;
+  const screenHeight = 240, printWidth = 310, printHeight = 190;
 
-  // seconds writes a duration as the tables do.
-  const seconds = (s) => {
+  // formatSeconds and formatBytes match the formatting of the tables.
+  const formatSeconds = (s) => {
     if (s === null || s === undefined) return "";
     for (const [unit, size] of [["s", 1], ["ms", 1e-3], ["µs", 1e-6]]) {
       if (s >= size) return +(s / size).toPrecision(3) + " " + unit;
@@ -14,48 +14,47 @@
     return +(s / 1e-9).toPrecision(3) + " ns";
   };
 
-  // bytes writes a size as the tables do.
-  const bytes = (b) => {
+  const formatBytes = (b) => {
     for (const [unit, size] of [["GiB", 2 ** 30], ["MiB", 2 ** 20], ["KiB", 2 ** 10]]) {
       if (b >= size) return +(b / size).toPrecision(3) + " " + unit;
     }
     return +b.toPrecision(3) + " B";
   };
-  const words = { seconds, bytes };
-  const steps = { bytes: Array.from({ length: 60 }, (_, i) => 2 ** i) }; // of an axis; a unit without some has decimal ones
+  const formatters = { seconds: formatSeconds, bytes: formatBytes };
+  const tickIncrements = { bytes: Array.from({ length: 60 }, (_, i) => 2 ** i) }; // by unit; the default is decimal
 
-  // share writes 1/(1-q) as the percentile q.
-  const share = (x) => (x <= 1 ? "0" : +(100 * (1 - 1 / x)).toPrecision(8)) + " %";
+  // formatPercentile formats x = 1/(1-q) as the percentile q.
+  const formatPercentile = (x) => (x <= 1 ? "0" : +(100 * (1 - 1 / x)).toPrecision(8)) + "%";
 
-  const colour = (name) => getComputedStyle(root).getPropertyValue("--" + name).trim();
+  const color = (name) => getComputedStyle(root).getPropertyValue("--" + name).trim();
 
-  const axis = (more) => ({ stroke: colour("quiet"), grid: { stroke: colour("line"), width: 1 }, ticks: { stroke: colour("line") }, font: "12px system-ui, sans-serif", ...more });
+  const axis = (overrides) => ({ stroke: color("muted"), grid: { stroke: color("line"), width: 1 }, ticks: { stroke: color("line") }, font: "12px system-ui, sans-serif", ...overrides });
 
-  // lines are those of an axis by powers of ten that have a word: 1, 2 and 5 of
-  // each power, and of many powers 1 alone.
-  const lines = (u, all) => {
+  // filterLogTicks selects the labeled ticks of a log axis: 1, 2 and 5 in each decade, or
+  // only 1 if the range is wide.
+  const filterLogTicks = (u, all) => {
     const wide = u.scales.y.max / u.scales.y.min > 2e3;
     const mantissa = (s) => s / 10 ** Math.floor(Math.log10(s) + 1e-9);
     return all.map((s) => ((wide ? [1] : [1, 2, 5]).some((n) => Math.abs(mantissa(s) - n) < 1e-6) ? s : null));
   };
 
-  // decades are the powers of ten that an axis shows.
+  // decades returns the powers of ten that span a range.
   const decades = (from, to) => {
     const all = [];
     for (let e = Math.floor(Math.log10(from)); e <= Math.ceil(Math.log10(to)); e++) all.push(10 ** e);
     return all;
   };
 
-  // loads are values of a dimension that an axis by powers names: powers of two of bytes, else 1,
-  // 2 and 5 of each power of ten, and of many each second one.
-  const loads = (unit, from, to) => {
-    const all = (unit === "bytes" ? steps.bytes : decades(from, to).flatMap((ten) => [ten, 2 * ten, 5 * ten])).filter((n) => n >= from && n <= to);
+  // loadTicks returns up to six ticks for a log load axis: powers of two for bytes, and
+  // otherwise 1, 2 and 5 in each decade.
+  const loadTicks = (unit, from, to) => {
+    const all = (unit === "bytes" ? tickIncrements.bytes : decades(from, to).flatMap((ten) => [ten, 2 * ten, 5 * ten])).filter((n) => n >= from && n <= to);
     const every = Math.ceil(all.length / 6);
     return all.filter((n, i) => i % every === 0);
   };
 
-  // spaced drops the x-axis labels that would overlap their left neighbour.
-  const spaced = (pixels) => (u, all) => {
+  // dropOverlapping drops the x-axis labels that would overlap their left neighbor.
+  const dropOverlapping = (pixels) => (u, all) => {
     let last = -pixels;
     return all.map((x) => {
       const at = u.valToPos(x, "x");
@@ -71,15 +70,15 @@
         const last = chart.data[0][chart.data[0].length - 1] || 10;
         return (last > 2e3 ? [1] : [1, 2]).concat(decades(10, last));
       },
-      filter: spaced(56),
-      values: (u, all) => all.map((x) => (x === null ? "" : share(x))),
+      filter: dropOverlapping(56),
+      values: (u, all) => all.map((x) => (x === null ? "" : formatPercentile(x))),
     }),
-    // The axis names the second of the run at which each round began.
+    // Ticks mark the start of each round, in time since the run began.
     time: (chart) => axis({
-      splits: () => chart.rounds.map(([place]) => place),
-      filter: spaced(48),
+      splits: () => chart.rounds.map(([x]) => x),
+      filter: dropOverlapping(48),
       grid: { show: false },
-      ticks: { filter: spaced(48), stroke: colour("line") },
+      ticks: { filter: dropOverlapping(48), stroke: color("line") },
       values: (u, all) => {
         const long = chart.rounds.at(-1)?.[1] >= 600;
         return chart.rounds.map(([, second], i) => (all[i] === null ? "" : long ? Math.round(second / 60) + " min" : Math.round(second) + " s"));
@@ -87,25 +86,25 @@
     }),
     stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
     load: (chart) => axis({
-      splits: (u) => chart.data[0].length <= 6 ? chart.data[0] : loads(chart.load.unit, u.scales.x.min, u.scales.x.max),
+      splits: (u) => chart.data[0].length <= 6 ? chart.data[0] : loadTicks(chart.load.unit, u.scales.x.min, u.scales.x.max),
       filter: (u, all) => all,
-      values: (u, all) => all.map(chart.load.unit === "bytes" ? bytes : (n) => n.toLocaleString("en")),
+      values: (u, all) => all.map(chart.load.unit === "bytes" ? formatBytes : (n) => n.toLocaleString("en")),
     }),
   };
 
-  // marks draws stalls as bands and syncs as lines below the latencies.
-  const marks = (chart) => (u) => {
+  // drawMarks draws stalls as bands, and syncs and load limits as vertical lines.
+  const drawMarks = (chart) => (u) => {
     const { ctx, bbox } = u;
     ctx.save();
     ctx.beginPath();
     ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height);
     ctx.clip();
-    ctx.fillStyle = colour("stall");
+    ctx.fillStyle = color("stall");
     for (const [from, to] of chart.stalls || []) {
       const x = u.valToPos(from, "x", true);
       ctx.fillRect(x, bbox.top, Math.max(2, u.valToPos(to, "x", true) - x), bbox.height);
     }
-    ctx.strokeStyle = colour("sync");
+    ctx.strokeStyle = color("sync");
     ctx.setLineDash([3, 3]);
     for (const at of chart.syncs || []) {
       const x = u.valToPos(at, "x", true);
@@ -117,7 +116,7 @@
     if (chart.load) {
       const { sustained, recommended } = chart.load;
       const line = (name, width, dash, from, to) => {
-        ctx.strokeStyle = colour(name);
+        ctx.strokeStyle = color(name);
         ctx.lineWidth = width;
         ctx.setLineDash(dash);
         ctx.beginPath();
@@ -125,68 +124,68 @@
         ctx.lineTo(...to);
         ctx.stroke();
       };
-      for (const [at, ...look] of [[sustained, "pass", 2, []], [recommended, "sync", 1, [3, 3]]]) {
+      for (const [at, ...style] of [[sustained, "pass", 2, []], [recommended, "sync", 1, [3, 3]]]) {
         const x = u.valToPos(at || 0, "x", true);
-        if (at >= u.scales.x.min && at <= u.scales.x.max) line(...look, [x, bbox.top], [x, bbox.top + bbox.height]);
+        if (at >= u.scales.x.min && at <= u.scales.x.max) line(...style, [x, bbox.top], [x, bbox.top + bbox.height]);
       }
     }
     ctx.restore();
   };
 
-  // stacked puts each column on top of those before it. The highest is drawn first, so that
-  // it does not hide the others.
-  const stacked = ([x, ...columns]) => {
+  // stackColumns returns cumulative sums in reverse order, so that the largest area is drawn
+  // first and does not hide the others.
+  const stackColumns = ([x, ...columns]) => {
     const sums = x.map(() => 0);
     return [x, ...columns.map((column) => column.map((value, i) => (sums[i] += value))).reverse()];
   };
 
-  const stack = (chart, width, tall) => ({
-    width, height: tall, legend: { show: false }, padding: [null, 28, null, null],
+  const areaOptions = (chart, width, height) => ({
+    width, height, legend: { show: false }, padding: [null, 28, null, null],
     cursor: { show: false },
-    scales: { x: { time: false }, y: { range: (u, least, most) => [0, most * 1.05] } },
-    axes: [axes.stack(), axis({ values: (u, all) => all.map((v) => (words[chart.unit] || String)(v)), incrs: steps[chart.unit], size: 72 })],
-    series: [{}].concat(chart.series.map((label, i) => ({ label, fill: colour("s" + (i % 6)), width: 0, points: { show: false } })).reverse()),
-    hooks: { draw: [marks(chart)] },
+    scales: { x: { time: false }, y: { range: (u, min, max) => [0, max * 1.05] } },
+    axes: [axes.stack(), axis({ values: (u, all) => all.map((v) => (formatters[chart.unit] || String)(v)), incrs: tickIncrements[chart.unit], size: 72 })],
+    series: [{}].concat(chart.series.map((label, i) => ({ label, fill: color("s" + (i % 6)), width: 0, points: { show: false } })).reverse()),
+    hooks: { draw: [drawMarks(chart)] },
   });
 
-  const options = (chart, width, tall) => ({
-    width, height: tall, legend: { show: false }, padding: [null, 28, null, null],
+  const lineOptions = (chart, width, height) => ({
+    width, height, legend: { show: false }, padding: [null, 28, null, null],
     cursor: { show: false },
     scales: {
       x: { time: false, distr: chart.kind === "time" ? 1 : 3 },
       y: { distr: 3 },
     },
-    axes: [axes[chart.kind](chart), axis({ filter: lines, values: (u, all) => all.map(seconds), size: 64 })],
+    axes: [axes[chart.kind](chart), axis({ filter: filterLogTicks, values: (u, all) => all.map(formatSeconds), size: 64 })],
     series: [{}].concat(chart.series.map((label, i) => ({
-      label, stroke: colour("s" + (i % 6)), width: 2, dash: dashes[i % 3],
+      label, stroke: color("s" + (i % 6)), width: 2, dash: dashes[i % 3],
       points: { show: chart.kind !== "percentile", size: 4 },
     }))),
-    hooks: { drawAxes: [marks(chart)] },
+    hooks: { drawAxes: [drawMarks(chart)] },
   });
 
-  const drawn = new Map();
-  const draw = (place, width, tall) => {
-    drawn.get(place)?.destroy();
-    if (place.closest("details:not([open])")) { // folded away
-      drawn.delete(place);
+  const plots = new Map();
+  const draw = (element, width, height) => {
+    plots.get(element)?.destroy();
+    if (element.closest("details:not([open])")) { // collapsed
+      plots.delete(element);
       return;
     }
-    const chart = charts[place.dataset.chart];
+    const chart = charts[element.dataset.chart];
     const areas = chart.kind === "stack";
-    drawn.set(place, new uPlot((areas ? stack : options)(chart, width, tall), areas ? stacked(chart.data) : chart.data, place));
+    plots.set(element, new uPlot((areas ? areaOptions : lineOptions)(chart, width, height), areas ? stackColumns(chart.data) : chart.data, element));
   };
-  const drawAll = (width, tall) => {
-    for (const place of document.querySelectorAll("[data-chart]")) draw(place, width || place.clientWidth, tall || height);
+  const drawAll = (width, height) => {
+    for (const element of document.querySelectorAll("[data-chart]")) draw(element, width || element.clientWidth, height || screenHeight);
   };
 
   drawAll();
   addEventListener("toggle", () => {
-    for (const place of document.querySelectorAll("[data-chart]")) if (!drawn.has(place)) draw(place, place.clientWidth, height);
+    for (const element of document.querySelectorAll("[data-chart]")) if (!plots.has(element)) draw(element, element.clientWidth, screenHeight);
   }, true);
-  let last = innerWidth;
+  let lastWidth = innerWidth;
   addEventListener("resize", () => {
-    if (innerWidth === last || root.classList.contains("print")) return;
-    last = innerWidth;
+    if (innerWidth === lastWidth || root.classList.contains("print")) return;
+    lastWidth = innerWidth;
     drawAll();
   });
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => drawAll());

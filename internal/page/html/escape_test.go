@@ -16,10 +16,10 @@ func TestEscape(t *testing.T) {
 		{"ask @octocat <b>|`x`", "ask @octocat <b>|`x`", "ask @\u200boctocat &lt;b&gt;\\|\\`x\\`"},
 	} {
 		if got := html.Visible(tt.text); got != tt.visible {
-			t.Errorf("%q is shown as %q, want %q", tt.text, got, tt.visible)
+			t.Errorf("Visible(%q) = %q, want %q", tt.text, got, tt.visible)
 		}
 		if got := html.Markdown(tt.text); got != tt.markdown {
-			t.Errorf("%q in Markdown is %q, want %q", tt.text, got, tt.markdown)
+			t.Errorf("Markdown(%q) = %q, want %q", tt.text, got, tt.markdown)
 		}
 	}
 }

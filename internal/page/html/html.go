@@ -19,7 +19,7 @@ var templates = parseTemplates()
 
 func parseTemplates() *template.Template {
 	t := template.New("")
-	t.Funcs(template.FuncMap{"code": code, "script": script, "style": style, "library": library, "figure": func(f Figure) (template.HTML, error) {
+	t.Funcs(template.FuncMap{"code": formatCommands, "script": script, "style": style, "uplot": uplotScript, "figure": func(f Figure) (template.HTML, error) {
 		var out bytes.Buffer
 		if f.Template == "" {
 			return "", nil
@@ -30,7 +30,7 @@ func parseTemplates() *template.Template {
 	return template.Must(t.ParseFS(files, "*.tmpl"))
 }
 
-// Figure names a template and holds its data.
+// Figure is an HTML fragment, such as a set of charts: a template name and its data.
 type Figure struct {
 	Template string
 	Data     any
@@ -38,8 +38,8 @@ type Figure struct {
 
 var backquoted = regexp.MustCompile("`([^`]+)`")
 
-// code escapes text and wraps its commands in code elements.
-func code(text string) template.HTML {
+// formatCommands escapes text and wraps its backquoted commands in code elements.
+func formatCommands(text string) template.HTML {
 	return template.HTML(backquoted.ReplaceAllString(template.HTMLEscapeString(text), "<code>$1</code>"))
 }
 
@@ -49,18 +49,20 @@ func Asset(name string) (string, error) {
 	return string(data), err
 }
 
+// script returns an embedded file as trusted JavaScript.
 func script(name string) (template.JS, error) {
 	text, err := Asset(name)
 	return template.JS(text), err
 }
 
+// style returns an embedded file as trusted CSS.
 func style(name string) (template.CSS, error) {
 	text, err := Asset(name)
 	return template.CSS(text), err
 }
 
-// library returns uPlot with its license, which must accompany it.
-func library() (template.JS, error) {
+// uplotScript returns uPlot with its license, which must accompany it.
+func uplotScript() (template.JS, error) {
 	license, err := Asset("uplot/LICENSE")
 	if err != nil {
 		return "", err
@@ -69,7 +71,8 @@ func library() (template.JS, error) {
 	return template.JS("/*\n"+strings.ReplaceAll(license, "*/", "* /")+"*/\n") + code, err
 }
 
-// Table has row headers in its first column. The other columns are right-aligned.
+// Table is the data of the "table" template. Its first column holds row headers.
+// The other columns are right-aligned.
 type Table struct {
 	Caption string
 	Header  []string
@@ -80,7 +83,7 @@ type Table struct {
 func Write(w io.Writer, data any) error {
 	var out bytes.Buffer
 	if err := templates.ExecuteTemplate(&out, "page.html.tmpl", data); err != nil {
-		return fmt.Errorf("write the page: %w", err)
+		return fmt.Errorf("render HTML: %w", err)
 	}
 	_, err := w.Write(bytes.Map(Printable, out.Bytes()))
 	return err

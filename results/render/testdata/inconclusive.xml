@@ -11,20 +11,20 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="The run was interrupted" classname="storebench.small.fsync" time="0.000">
-			<error message="interrupted after 12s: the user ended the run" type="inconclusive"><![CDATA[The run was interrupted
+			<error message="interrupted after 12s: interrupted by the user" type="inconclusive"><![CDATA[The run was interrupted
 Step: fsync
-Reason: interrupted after 12s: the user ended the run
+Reason: interrupted after 12s: interrupted by the user
 Impact: what was measured before is kept
 Fix: run it again and let it finish
 ]]></error>
 		</testcase>
-		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="1.000">
-			<error message="observed 800 µs, threshold max &lt; 2 s" type="inconclusive"><![CDATA[Longest flush (fdatasync), 1 at once
+		<testcase name="Max fsync latency, concurrency 1" classname="storebench.small.fsync" time="1.000">
+			<error message="observed 800 µs, threshold max &lt; 2 s" type="inconclusive"><![CDATA[Max fsync latency, concurrency 1
 Threshold: fsync.fdatasync max < 2s
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 800 µs, measured for 1 s
 Reason: met, but measured in only 1 of 3 rounds; the first round was cold
-Impact: A flush that hangs holds all who wait for its lock.
+Impact: A stalled fsync blocks every writer waiting for the lock.
 Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
@@ -34,12 +34,12 @@ Threshold: fsync.fdatasync rate > 500/s
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 60/s (95% CI ≥ 0/s), measured for 1 s
 Reason: not enough data: the threshold lies within the 95% CI over 1 round; a longer --duration may decide it; the first round was cold
-Impact: The workload's own rate.
+Impact: The workload requires this rate.
 Fix: run it again with a longer --duration on an idle machine
 ]]></error>
 		</testcase>
-		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="1.000">
-			<system-out><![CDATA[WARN Flush (fdatasync), p99
+		<testcase name="fsync p99" classname="storebench.small.fsync" time="1.000">
+			<system-out><![CDATA[WARN fsync p99
 Threshold: fsync.fdatasync p99 < 10ms
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 726 µs (95% CI ≥ 500 µs), measured for 1 s
@@ -49,7 +49,7 @@ Fix: run it again with a longer --duration on an idle machine
 ]]></system-out>
 		</testcase>
 	</testsuite>
-	<testsuite name="election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots" tests="1" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="election-storm: 2,000 Raft groups as voters, I/O semaphore 4,096" tests="1" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -62,11 +62,11 @@ Fix: run it again with a longer --duration on an idle machine
 		<testcase name="Election storm of 2,000 Raft groups" classname="storebench.small.election-storm" time="3.000">
 			<error message="observed 5.00 s, threshold max &lt; 4 s, cause CPU" type="inconclusive"><![CDATA[Election storm of 2,000 Raft groups
 Threshold: term-vote.election max < 4s
-Step: election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots
+Step: election-storm: 2,000 Raft groups as voters, I/O semaphore 4,096
 Result: 5.00 s, measured for 3 s
 Reason: above the threshold in the worst of 3 rounds; stalled 91% of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; this machine was short of CPU, so this run cannot say whether the volume or the CPU is the cause: run it again on an idle machine
 Cause: CPU contention: tasks waited for a CPU 40% of the time; the hypervisor took 40% of the CPU time
-Impact: A group that is not done within 4 s stands for election again.
+Impact: An election that takes over 4 s times out and restarts.
 Fix: run it again on an idle machine, or with a higher CPU limit
 ]]></error>
 		</testcase>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="storebench small" tests="7" errors="1">
-	<testsuite name="election-storm: 2,000 Raft groups, each a voter, 4,096 I/O slots" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="election-storm: 2,000 Raft groups as voters, I/O semaphore 4,096" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -22,9 +22,9 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="Longest flush (fdatasync), 1 at once" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="Max fsync latency, concurrency 1" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="Flush (fdatasync), p99" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync p99" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 	<testsuite name="odd size=8KiB" tests="3" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
@@ -42,7 +42,7 @@ Threshold: odd.lost rate > 1/s
 Step: odd size=8KiB
 Result: 0/s (95% CI ≥ 0/s), measured for 1 s
 Reason: not enough data: the threshold lies within the 95% CI over 1 round; a longer --duration may decide it
-Impact: Nothing.
+Impact: No impact.
 Fix: run it again with a longer --duration on an idle machine
 ]]></system-out>
 		</testcase>
@@ -53,7 +53,7 @@ Step: odd size=8KiB
 Result: 4194304 TiB, measured for 3 s
 Reason: above the threshold in the worst of 3 rounds
 Cause: cause unknown: this system has neither pressure figures (PSI) nor counters of the block device
-Impact: Nothing.
+Impact: No impact.
 Fix: run it again with a longer --duration, and inspect the rounds with --verbose
 ]]></system-out>
 		</testcase>
@@ -62,7 +62,7 @@ Fix: run it again with a longer --duration, and inspect the rounds with --verbos
 Threshold: odd.missing p99.9 < 1s
 Step: odd size=8KiB
 Reason: no data: no round of this step got this far
-Impact: Nothing.
+Impact: No impact.
 Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
