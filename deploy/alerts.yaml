@@ -1,76 +1,75 @@
-# Alerts for Prometheus, in two groups.
+# Prometheus alerting rules for storebench.
 groups:
-  # On the files that storebench check -o prometheus=FILE.prom writes into the directory of
-  # node_exporter's textfile collector, say once a night:
+  # For scheduled checks, such as a nightly one, exported through node_exporter's textfile collector:
   #
   #   storebench check /var/lib/nats --allow-live -o prometheus=/var/lib/node_exporter/storebench.prom
   - name: storebench
     rules:
-      - alert: StorebenchVolumeFails
+      - alert: StorebenchCheckFailed
         expr: storebench_verdict_status{status="fail"} == 1
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} cannot sustain what profile {{ $labels.profile }} asks"
-          description: "Which limits: storebench_threshold_status{status=\"fail\"} == 1. Why, and what to do: storebench report on that machine."
-      - alert: StorebenchLimitFails
+          summary: "{{ $labels.path }} on {{ $labels.instance }} cannot sustain the workload of profile {{ $labels.profile }}"
+          description: "Query storebench_threshold_status{status=\"fail\"} == 1 for the failed thresholds. Run storebench report on the host for the cause and fix."
+      - alert: StorebenchThresholdFailed
         expr: storebench_threshold_status{status="fail"} == 1
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} breaks the limit {{ $labels.threshold }}"
-      - alert: StorebenchLittleHeadroom
+          summary: "{{ $labels.path }} on {{ $labels.instance }} failed the threshold {{ $labels.threshold }}"
+      - alert: StorebenchLowHeadroom
         expr: storebench_threshold_margin_ratio{level="fail"} < 1.5
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} keeps {{ $labels.threshold }} only {{ $value | printf \"%.2f\" }} times over"
-      - alert: StorebenchHeadroomShrinks
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has only {{ $value | printf \"%.2f\" }}x headroom on {{ $labels.threshold }}"
+      - alert: StorebenchHeadroomDecreasing
         expr: storebench_threshold_margin_ratio{level="fail"} < 0.5 * max_over_time(storebench_threshold_margin_ratio{level="fail"}[30d])
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has lost over half of its headroom of {{ $labels.threshold }} within 30 days"
-      - alert: StorebenchInconclusive
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has lost over half of its headroom on {{ $labels.threshold }} in 30 days"
+      - alert: StorebenchCheckInconclusive
         expr: storebench_verdict_status{status="inconclusive"} == 1
         for: 3d
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }}: storebench could not tell for 3 days; the machine may be too busy"
-      - alert: StorebenchOld
+          summary: "{{ $labels.path }} on {{ $labels.instance }}: checks have been inconclusive for 3 days; the host may be too busy"
+      - alert: StorebenchCheckStale
         expr: time() - storebench_run_end_timestamp_seconds > 3 * 86400
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} was not checked for 3 days"
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has not been checked for 3 days"
 
-  # On what storebench monitor serves. Scrape it every 15 s or more often.
-  - name: storebench-watch
+  # For storebench monitor. Use a scrape interval of 15 s or less.
+  - name: storebench-monitor
     rules:
-      - alert: StorebenchVolumeHangs
-        # After 10 s a Raft leader counts its quorum as lost.
+      - alert: StorebenchIOHang
+        # A Raft leader considers its quorum lost after 10 s.
         expr: storebench_canary_age_seconds - storebench_canary_interval_seconds > 10 unless storebench_canary_paused == 1
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has ended no durable write for {{ $value | humanizeDuration }}"
-          description: "JetStream's leaders on this node lose their quorum. Move them away and look at the device: docs/on-call.md. Do not restart several nodes."
-      - alert: StorebenchVolumeErrors
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has not completed a durable write for {{ $value | humanizeDuration }}"
+          description: "Raft leaders on this node will lose quorum. Move them to other nodes, inspect the device and run storebench doctor. Do not restart multiple nodes."
+      - alert: StorebenchIOErrors
         expr: increase(storebench_canary_errors_total{reason!="other"}[5m]) > 0
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} cannot be written to ({{ $labels.reason }})"
-          description: "The log of storebench monitor has the error. The kernel's own (dmesg) says what the device did."
-      - alert: StorebenchVolumeStalls
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has write errors ({{ $labels.reason }})"
+          description: "See the storebench monitor log for the error, and dmesg for device errors."
+      - alert: StorebenchIOStalls
         expr: increase(storebench_canary_stalled_seconds_total[10m]) > 30
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} stood still for {{ $value | humanizeDuration }} of the last 10 minutes"
-      - alert: StorebenchFlushSlow
-        # A Prometheus that takes native histograms may keep no classic ones (_bucket).
+          summary: "{{ $labels.path }} on {{ $labels.instance }} stalled for {{ $value | humanizeDuration }} of the last 10 minutes"
+      - alert: StorebenchHighFsyncLatency
+        # With native histograms enabled, Prometheus may drop the classic _bucket series.
         expr: >-
           (histogram_quantile(0.99, rate(storebench_canary_fsync_seconds_bucket[10m]))
           or histogram_quantile(0.99, rate(storebench_canary_fsync_seconds[10m]))) > 0.01
@@ -78,31 +77,31 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }}: 1 % of all flushes take over {{ $value | humanizeDuration }}; a healthy volume stays under 10 ms"
+          summary: "{{ $labels.path }} on {{ $labels.instance }}: fsync p99 is {{ $value | humanizeDuration }} (threshold 10 ms)"
       - alert: StorebenchVolumeFull
         expr: storebench_canary_paused == 1 or storebench_volume_available_bytes / storebench_volume_size_bytes < 0.05
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} is nearly full; JetStream ends on a server whose volume is"
-      - alert: StorebenchVolumeFillsUp
+          summary: "{{ $labels.path }} on {{ $labels.instance }} is nearly full; nats-server disables JetStream when it runs out of space"
+      - alert: StorebenchVolumeFillingUp
         expr: predict_linear(storebench_volume_available_bytes[6h], 86400) < 0
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} is full within a day if it goes on as in the last 6 hours"
-      - alert: StorebenchFewSlots
-        # From a fifth of a second waited in each second on storebench doctor names the slots too.
+          summary: "{{ $labels.path }} on {{ $labels.instance }} will be full within 24 hours at the rate of the last 6 hours"
+      - alert: StorebenchIOSemaphoreContention
+        # 0.2 s of waiting per second is also the threshold of storebench doctor.
         expr: rate(storebench_io_semaphore_wait_seconds_total[5m]) > 0.2
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The nats-server on {{ $labels.path }} of {{ $labels.instance }} waits for I/O slots: raise max_concurrent_io, or take a faster volume"
-      - alert: StorebenchServerLogsStorage
+          summary: "nats-server using {{ $labels.path }} on {{ $labels.instance }} is waiting for the I/O semaphore: raise max_concurrent_io, or use a faster volume"
+      - alert: StorebenchServerStorageErrors
         expr: increase(storebench_log_lines_total{kind=~"write-error|out-of-resources|data-damaged|restore-failed|state-write-slow|raft-overrun|no-quorum"}[5m]) > 0
         labels:
           severity: warning
         annotations:
-          summary: "The nats-server on {{ $labels.path }} of {{ $labels.instance }} logs {{ $labels.kind }}; run storebench doctor on its log"
+          summary: "nats-server using {{ $labels.path }} on {{ $labels.instance }} logged {{ $labels.kind }}; run storebench doctor on its log"

@@ -27,9 +27,9 @@ type canary struct {
 
 	mu         sync.Mutex
 	lastWrite  time.Time // the end of the last durable write, or the start time
-	wrote      bool
-	full       bool
-	fault      error // cleared by the next successful write
+	wrote      bool      // at least one write has completed
+	full       bool      // paused for lack of free space
+	writeErr   error     // cleared by the next successful write
 	lastLogged string
 }
 
@@ -53,61 +53,61 @@ func newGauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 }
 
-func newCanary(registry prometheus.Registerer, config watch.Canary, m *hostCollector, log *logger) *canary {
+func newCanary(registry prometheus.Registerer, config watch.Canary, host *hostCollector, log *logger) *canary {
 	c := &canary{
-		config: config, host: m, log: log, lastWrite: time.Now(),
-		fsync:        newHistogram("storebench_canary_fsync_seconds", "How long the fsync of a small write took."),
-		write:        newHistogram("storebench_canary_write_seconds", "How long a small durable write took: open, write and fsync."),
-		stalls:       newCounter("storebench_canary_stalls_total", "Durable writes that took half a second or longer.").WithLabelValues(),
-		stallSeconds: newCounter("storebench_canary_stalled_seconds_total", "How long those took in all.").WithLabelValues(),
-		errors:       newCounter("storebench_canary_errors_total", "Turns that failed, by reason. The canary begins anew after each.", "reason"),
-		info:         newGauge("storebench_volume_info", "What the volume is, always 1.", "file_system", "device", "mount_point"),
-		paused:       newGauge("storebench_canary_paused", "1 while nothing is written, as the volume has no more room than the reserve."),
-		free:         newGauge("storebench_volume_available_bytes", "Free space of the volume without root's reserve."),
+		config: config, host: host, log: log, lastWrite: time.Now(),
+		fsync:        newHistogram("storebench_canary_fsync_seconds", "Latency of the canary's fsync."),
+		write:        newHistogram("storebench_canary_write_seconds", "Latency of a canary write, including open and fsync."),
+		stalls:       newCounter("storebench_canary_stalls_total", "Canary writes that took 0.5 s or longer.").WithLabelValues(),
+		stallSeconds: newCounter("storebench_canary_stalled_seconds_total", "Total duration of canary writes that took 0.5 s or longer.").WithLabelValues(),
+		errors:       newCounter("storebench_canary_errors_total", "Canary failures by reason. The canary restarts after each.", "reason"),
+		info:         newGauge("storebench_volume_info", "Metadata of the volume, always 1.", "file_system", "device", "mount_point"),
+		paused:       newGauge("storebench_canary_paused", "1 while the canary is paused because free space is at or below the reserve."),
+		free:         newGauge("storebench_volume_available_bytes", "Free space available to non-root users."),
 		size:         newGauge("storebench_volume_size_bytes", "Size of the volume."),
-		inodes:       newGauge("storebench_volume_available_inodes", "How many more files fit. There is no series where the file system has no fixed number."),
+		inodes:       newGauge("storebench_volume_available_inodes", "Free inodes. Absent if the file system has no inode limit."),
 	}
 	for _, reason := range watch.ErrorLabels {
 		c.errors.WithLabelValues(reason) // start at 0, so that the first event is an increase
 	}
-	interval := newGauge("storebench_canary_interval_seconds", "From one write to the next while the volume answers.")
+	interval := newGauge("storebench_canary_interval_seconds", "Configured interval between canary writes.")
 	interval.WithLabelValues().Set(config.Interval.Seconds())
 	registry.MustRegister(interval, c.fsync, c.write, c.stalls, c.stallSeconds, c.errors, c.info, c.paused, c.free, c.size, c.inodes,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "storebench_canary_age_seconds", Help: "How long ago the last durable write ended. It grows while the volume hangs.",
+			Name: "storebench_canary_age_seconds", Help: "Time since the last canary write completed. Grows during an I/O hang.",
 		}, func() float64 { return c.age().Seconds() }))
 	return c
 }
 
 // observe records the result of one canary interval.
-func (c *canary) observe(b watch.Event) {
+func (c *canary) observe(e watch.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if b.Removed != "" {
-		c.log.printf("%s", b.Removed)
+	if e.Removed != "" {
+		c.log.printf("%s", e.Removed)
 	}
-	if v := b.Volume; v != nil {
+	if v := e.Volume; v != nil {
 		c.info.Reset()
 		c.info.WithLabelValues(v.FileSystem, v.Device.Name, v.MountPoint).Set(1)
 		c.host.setDevice(v.Device.Name)
 	}
-	if b.Err != nil {
-		c.fault = b.Err
-		c.errors.WithLabelValues(watch.ErrorLabel(b.Err)).Inc()
-		c.log.errorOnce(&c.lastLogged, c.config.Dir, b.Err)
+	if e.Err != nil {
+		c.writeErr = e.Err
+		c.errors.WithLabelValues(watch.ErrorLabel(e.Err)).Inc()
+		c.log.errorOnce(&c.lastLogged, c.config.Dir, e.Err)
 	}
-	if b.Free == nil {
+	if e.Free == nil {
 		return
 	}
-	c.free.WithLabelValues().Set(float64(b.Free.Bytes))
-	c.size.WithLabelValues().Set(float64(b.Free.Size))
-	if b.Free.InodesKnown {
-		c.inodes.WithLabelValues().Set(float64(b.Free.Inodes))
+	c.free.WithLabelValues().Set(float64(e.Free.Bytes))
+	c.size.WithLabelValues().Set(float64(e.Free.Size))
+	if e.Free.InodesKnown {
+		c.inodes.WithLabelValues().Set(float64(e.Free.Inodes))
 	}
-	c.full, c.fault = b.Wrote == nil, nil
+	c.full, c.writeErr = e.Wrote == nil, nil
 	c.paused.WithLabelValues().Set(boolToFloat(c.full))
-	if b.Wrote != nil {
-		c.observeWrite(*b.Wrote)
+	if e.Wrote != nil {
+		c.observeWrite(*e.Wrote)
 	}
 }
 
@@ -128,6 +128,7 @@ func boolToFloat(b bool) float64 {
 	return 0
 }
 
+// age returns the time since the last durable write completed.
 func (c *canary) age() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,14 +141,14 @@ func (c *canary) ready() error {
 	defer c.mu.Unlock()
 	since := time.Since(c.lastWrite)
 	switch {
-	case c.fault != nil:
-		return c.fault
+	case c.writeErr != nil:
+		return c.writeErr
 	case c.full:
-		return errors.New("the volume is full up to the reserve, so nothing is written")
+		return errors.New("the volume is full: writes are paused to keep the free space reserve")
 	case since > unreadyTimeout+c.config.Interval:
-		return fmt.Errorf("no durable write ended for %v", since.Round(time.Second))
+		return fmt.Errorf("no durable write completed for %v", since.Round(time.Second))
 	case !c.wrote:
-		return errors.New("no durable write ended yet")
+		return errors.New("no durable write completed yet")
 	}
 	return nil
 }
@@ -166,7 +167,7 @@ func (c *canary) logReadiness(ctx context.Context) error {
 		err := c.ready()
 		switch ready := err == nil; {
 		case ready && !wasReady:
-			c.log.printf("%s: durable writes end again", c.config.Dir)
+			c.log.printf("%s: durable writes have recovered", c.config.Dir)
 			wasReady = true
 		case !ready && wasReady && c.age() > unreadyTimeout:
 			c.log.printf("%s: %v", c.config.Dir, err)

@@ -47,9 +47,9 @@ func Run(ctx context.Context, o Options) error {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	labeled := prometheus.WrapRegistererWith(prometheus.Labels{"path": o.Canary.Dir}, registry)
-	machine := newHostCollector(labeled)
-	canary := newCanary(labeled, o.Canary, machine, log)
-	log.printf("%s: a durable write of %d bytes every %v; metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Interval, listener.Addr())
+	host := newHostCollector(labeled)
+	canary := newCanary(labeled, o.Canary, host, log)
+	log.printf("%s: writing and syncing %d bytes every %v; serving metrics at http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Interval, listener.Addr())
 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return watch.Volume(ctx, o.Canary, canary.observe) })
@@ -61,16 +61,16 @@ func Run(ctx context.Context, o Options) error {
 	if o.Server != nil {
 		g.Go(func() error { return newSemaphoreCollector(labeled, o.Server, log).watch(ctx) })
 	}
-	g.Go(func() error { return serve(ctx, listener, handler(registry, machine, canary)) })
+	g.Go(func() error { return serve(ctx, listener, handler(registry, host, canary)) })
 	return g.Wait()
 }
 
 // handler serves /metrics and /healthz.
-func handler(registry *prometheus.Registry, machine *hostCollector, canary *canary) http.Handler {
+func handler(registry *prometheus.Registry, host *hostCollector, canary *canary) http.Handler {
 	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
-		machine.sample()
+		host.sample()
 		metrics.ServeHTTP(w, r)
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
@@ -81,7 +81,7 @@ func handler(registry *prometheus.Registry, machine *hostCollector, canary *cana
 		fmt.Fprintln(w, "ok")
 	})
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, "storebench monitor: /metrics for Prometheus, /healthz says whether the volume answers")
+		fmt.Fprintln(w, "storebench monitor: /metrics for Prometheus, /healthz for volume health")
 	})
 	return mux
 }
@@ -92,7 +92,7 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve the metrics: %w", err)
+		return fmt.Errorf("serve metrics: %w", err)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ import (
 	"storebench/results/system"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "update the golden files")
 
 // fixture has all collectors, without a volume.
 type fixture struct {
@@ -136,7 +136,7 @@ func compareSeries(t *testing.T, text string) {
 	}
 	want, err := os.ReadFile(path)
 	if err != nil {
-		t.Fatalf("%v; go test -update writes it", err)
+		t.Fatalf("%v; run go test -update", err)
 	}
 	if diff := cmp.Diff(string(want), series.String()); diff != "" {
 		t.Errorf("series (-want +got):\n%s", diff)
@@ -151,10 +151,10 @@ func TestHistogram(t *testing.T) {
 	}
 	h := s.families(t, asProto)["storebench_canary_fsync_seconds"].GetMetric()[0].GetHistogram()
 	if h.GetSampleCount() != 10 || len(h.GetBucket()) != len(buckets) || len(h.GetPositiveSpan()) == 0 {
-		t.Errorf("%d samples, %d classic buckets, native spans %v", h.GetSampleCount(), len(h.GetBucket()), h.GetPositiveSpan())
+		t.Errorf("got %d samples, %d classic buckets, native spans %v; want 10 samples in both kinds of bucket", h.GetSampleCount(), len(h.GetBucket()), h.GetPositiveSpan())
 	}
-	if open := s.scrape(t, "/metrics", string(expfmt.NewFormat(expfmt.TypeOpenMetrics))).Body.String(); !strings.HasSuffix(open, "# EOF\n") {
-		t.Error("it is no OpenMetrics")
+	if body := s.scrape(t, "/metrics", string(expfmt.NewFormat(expfmt.TypeOpenMetrics))).Body.String(); !strings.HasSuffix(body, "# EOF\n") {
+		t.Error("OpenMetrics response does not end with # EOF")
 	}
 }
 
@@ -166,18 +166,18 @@ func TestReadiness(t *testing.T) {
 			t.Helper()
 			response := s.scrape(t, "/healthz", "")
 			if response.Code != code || !strings.Contains(response.Body.String(), text) {
-				t.Errorf("%d %q, want %d %q", response.Code, response.Body, code, text)
+				t.Errorf("GET /healthz = %d %q, want %d %q", response.Code, response.Body, code, text)
 			}
 		}
-		expect(503, "no durable write ended yet")
+		expect(503, "no durable write completed yet")
 		s.canary.observe(healthy)
 		expect(200, "ok")
 		time.Sleep(unreadyTimeout)
 		expect(200, "ok")
 		time.Sleep(2 * time.Second)
-		expect(503, "no durable write ended for 12s")
+		expect(503, "no durable write completed for 12s")
 		if age := s.families(t, asText)["storebench_canary_age_seconds"].GetMetric()[0].GetGauge().GetValue(); age != 12 {
-			t.Errorf("age %v", age)
+			t.Errorf("canary age = %v, want 12", age)
 		}
 		s.canary.observe(full)
 		expect(503, "full")
@@ -185,7 +185,7 @@ func TestReadiness(t *testing.T) {
 		s.canary.observe(watch.Event{Err: errors.New("input/output error")})
 		expect(503, "input/output error")
 		if n := strings.Count(s.logged.String(), "input/output error"); n != 1 {
-			t.Errorf("the fault was told %d times:\n%s", n, s.logged)
+			t.Errorf("error was logged %d times, want 1:\n%s", n, s.logged)
 		}
 		s.canary.observe(healthy)
 		expect(200, "ok")
@@ -196,11 +196,11 @@ func TestReadiness(t *testing.T) {
 func TestMemory(t *testing.T) {
 	s := newFixture()
 	random := rand.New(rand.NewPCG(1, 1))
-	heap := func(beats int) uint64 {
-		for range beats {
-			b, seconds := healthy, random.ExpFloat64()*random.ExpFloat64()/10
-			b.Wrote = &watch.Write{Total: 2 * seconds, Fsync: seconds}
-			s.canary.observe(b)
+	heap := func(writes int) uint64 {
+		for range writes {
+			event, seconds := healthy, random.ExpFloat64()*random.ExpFloat64()/10
+			event.Wrote = &watch.Write{Total: 2 * seconds, Fsync: seconds}
+			s.canary.observe(event)
 			s.events.count(map[string]int64{"other": 1})
 		}
 		for range 20 {
@@ -214,6 +214,6 @@ func TestMemory(t *testing.T) {
 	const day = 24 * 60 * 60
 	before := heap(day)
 	if after := heap(2 * day); after > before+256<<10 {
-		t.Errorf("%d bytes after a day, %d after three", before, after)
+		t.Errorf("heap grew from %d bytes after one day to %d after three", before, after)
 	}
 }

@@ -20,49 +20,49 @@ type hostCollector struct {
 }
 
 func newHostCollector(registry prometheus.Registerer) *hostCollector {
-	m := &hostCollector{
-		busy:      newCounter("storebench_device_busy_seconds_total", "How long the volume's device had a request under way.", "device"),
-		pressure:  newCounter("storebench_pressure_seconds_total", "How long tasks of this machine waited for a resource (PSI): some of them, or all.", "resource", "tasks"),
-		throttled: newCounter("storebench_cpu_throttled_seconds_total", "How long a CPU quota held this container back."),
+	h := &hostCollector{
+		busy:      newCounter("storebench_device_busy_seconds_total", "Time the volume's device had I/O in flight.", "device"),
+		pressure:  newCounter("storebench_pressure_seconds_total", "Time in which some or all tasks on the host were stalled on a resource (PSI).", "resource", "tasks"),
+		throttled: newCounter("storebench_cpu_throttled_seconds_total", "Time this container was throttled by its CPU quota."),
 		sampler:   measure.StartContext(nil),
 	}
-	registry.MustRegister(m.busy, m.pressure, m.throttled)
-	return m
+	registry.MustRegister(h.busy, h.pressure, h.throttled)
+	return h
 }
 
 // setDevice selects the device to sample. An empty name is ignored.
-func (m *hostCollector) setDevice(device string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if device == "" || device == m.device {
+func (h *hostCollector) setDevice(device string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if device == "" || device == h.device {
 		return
 	}
-	m.device, m.sampler = device, measure.StartContext([]string{device})
-	m.busy.Reset()
+	h.device, h.sampler = device, measure.StartContext([]string{device})
+	h.busy.Reset()
 }
 
 // sample adds the activity since the previous call.
-func (m *hostCollector) sample() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.add(m.sampler.Lap())
+func (h *hostCollector) sample() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.add(h.sampler.Lap())
 }
 
-// add converts the shares in activity to seconds. Values that the host lacks get no series.
-func (m *hostCollector) add(activity measure.Context, elapsed time.Duration) {
-	add := func(c *prometheus.CounterVec, share float64, labels ...string) {
-		c.WithLabelValues(labels...).Add(share * elapsed.Seconds())
+// add converts the fractions in activity to seconds and adds them to the counters. Values that the host lacks get no series.
+func (h *hostCollector) add(activity measure.Context, elapsed time.Duration) {
+	add := func(c *prometheus.CounterVec, fraction float64, labels ...string) {
+		c.WithLabelValues(labels...).Add(fraction * elapsed.Seconds())
 	}
 	if activity.Device != nil {
-		add(m.busy, activity.Device.Busy, m.device)
+		add(h.busy, activity.Device.Busy, h.device)
 	}
 	if p := activity.Pressure; p != nil {
-		add(m.pressure, p.CPU, "cpu", "some")
-		add(m.pressure, p.Memory, "memory", "some")
-		add(m.pressure, p.IO, "io", "some")
-		add(m.pressure, p.IOFull, "io", "full")
+		add(h.pressure, p.CPU, "cpu", "some")
+		add(h.pressure, p.Memory, "memory", "some")
+		add(h.pressure, p.IO, "io", "some")
+		add(h.pressure, p.IOFull, "io", "full")
 	}
 	if activity.CPU != nil {
-		add(m.throttled, activity.CPU.Throttled)
+		add(h.throttled, activity.CPU.Throttled)
 	}
 }

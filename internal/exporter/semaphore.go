@@ -30,10 +30,10 @@ type semaphoreCollector struct {
 
 var (
 	waitsDesc = prometheus.NewDesc("storebench_io_semaphore_waits_total",
-		"Operations on files that had to wait for one of nats-server's I/O slots (max_concurrent_io).", nil, nil)
-	waitSecondsDesc = prometheus.NewDesc("storebench_io_semaphore_wait_seconds_total", "How long those waited in all.", nil, nil)
+		"File operations that waited for nats-server's I/O semaphore (max_concurrent_io).", nil, nil)
+	waitSecondsDesc = prometheus.NewDesc("storebench_io_semaphore_wait_seconds_total", "Total time spent waiting for nats-server's I/O semaphore.", nil, nil)
 	monitorAgeDesc  = prometheus.NewDesc("storebench_monitor_age_seconds",
-		"How long ago the nats-server answered at its monitoring port. It grows while the server hangs.", nil, nil)
+		"Time since nats-server last responded on its monitoring port. Grows while the server hangs.", nil, nil)
 )
 
 func newSemaphoreCollector(registry prometheus.Registerer, server *monitor.Server, log *logger) *semaphoreCollector {

@@ -15,12 +15,12 @@ func TestSemaphore(t *testing.T) {
 	varz := `{"server_id": "A", "disk_io_wait_stats": {"waits": 7, "wait_time": 1500000000}}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, varz) }))
 	defer server.Close()
-	at, err := monitor.At(server.URL)
+	endpoint, err := monitor.At(server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := newFixture()
-	s.semaphore.server = at
+	s.semaphore.server = endpoint
 	wait := func() float64 {
 		s.semaphore.poll(t.Context())
 		m := s.families(t, asText)["storebench_io_semaphore_wait_seconds_total"].GetMetric()
@@ -30,15 +30,15 @@ func TestSemaphore(t *testing.T) {
 		return m[0].GetCounter().GetValue()
 	}
 	if got := wait(); got != 1.5 {
-		t.Errorf("waited %v s, want 1.5", got)
+		t.Errorf("wait time = %v s, want 1.5", got)
 	}
 	varz = `{"server_id": "A"}` // an older version
 	if got := wait(); got != -1 {
-		t.Errorf("of an older version: %v s", got)
+		t.Errorf("wait time of an older server = %v s, want no series", got)
 	}
 	server.Close()
 	wait()
-	if said := s.logged.String(); strings.Count(said, "--monitor") != 1 {
-		t.Errorf("a server that is gone is told by: %q", said)
+	if logged := s.logged.String(); strings.Count(logged, "--monitor") != 1 {
+		t.Errorf("log = %q, want one error for the unreachable server", logged)
 	}
 }

@@ -21,32 +21,33 @@ type logCollector struct {
 }
 
 func newLogCollector(registry prometheus.Registerer, file string, log *logger) *logCollector {
-	e := &logCollector{file: file, log: log, last: time.Now()}
-	e.lines = newCounter("storebench_log_lines_total", "Lines of the nats-server log by type of message.", "kind")
+	c := &logCollector{file: file, log: log, last: time.Now()}
+	c.lines = newCounter("storebench_log_lines_total", "Lines of the nats-server log by kind.", "kind")
 	for _, kind := range serverlog.Kinds() {
-		e.lines.WithLabelValues(string(kind)) // start at 0, so that the first event is an increase
+		c.lines.WithLabelValues(string(kind)) // start at 0, so that the first event is an increase
 	}
-	registry.MustRegister(e.lines, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "storebench_log_age_seconds", Help: "How long ago the end of the log was reached. It grows while the log cannot be read.",
+	registry.MustRegister(c.lines, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "storebench_log_age_seconds", Help: "Time since the log was last read to its end. Grows while the log is unreadable.",
 	}, func() float64 {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		return time.Since(e.last).Seconds()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return time.Since(c.last).Seconds()
 	}))
-	return e
+	return c
 }
 
-func (e *logCollector) count(lines map[string]int64) {
+// count adds line counts by kind, and records that the log was read to its end.
+func (c *logCollector) count(lines map[string]int64) {
 	for kind, n := range lines {
-		e.lines.WithLabelValues(kind).Add(float64(n))
+		c.lines.WithLabelValues(kind).Add(float64(n))
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.last, e.lastLogged = time.Now(), ""
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last, c.lastLogged = time.Now(), ""
 }
 
-func (e *logCollector) logError(err error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.log.errorOnce(&e.lastLogged, e.file, err)
+func (c *logCollector) logError(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.log.errorOnce(&c.lastLogged, c.file, err)
 }
