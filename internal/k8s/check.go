@@ -21,7 +21,7 @@ import (
 	"storebench/results/compare"
 )
 
-// Cluster runs jobs. kubectl.Kubectl implements and documents it.
+// Cluster creates, polls and deletes Kubernetes jobs. See kubectl.Kubectl for the methods.
 type Cluster interface {
 	Create(ctx context.Context, job manifest.Job) error
 	Status(ctx context.Context, job manifest.Job) (kubectl.Status, error)
@@ -30,7 +30,7 @@ type Cluster interface {
 	Command(args ...string) string
 }
 
-// Check is one check of storage classes. Set the exported fields, call Run, and then Compare.
+// Check runs storebench check on a set of storage classes. Set the exported fields, call Run, and then Compare.
 type Check struct {
 	Cluster Cluster
 	Jobs    []manifest.Job
@@ -50,12 +50,12 @@ type Check struct {
 	// ErrorText formats an error for a report, without credentials.
 	ErrorText func(error) string
 
-	volumes    []*volume
+	volumes    []*jobState
 	progressMu sync.Mutex
 }
 
-// volume is the state of one job. While the job runs, only its goroutine uses these fields.
-type volume struct {
+// jobState tracks one job and the volume that it checks. While the job runs, only its goroutine uses these fields.
+type jobState struct {
 	job                manifest.Job
 	status             kubectl.Status
 	lastProgress       string
@@ -78,7 +78,7 @@ const (
 // others; Compare reports it.
 func (c *Check) Run(ctx context.Context) {
 	for _, job := range c.Jobs {
-		c.volumes = append(c.volumes, &volume{job: job, runs: map[string]compare.Source{}, failure: interrupted})
+		c.volumes = append(c.volumes, &jobState{job: job, runs: map[string]compare.Source{}, failure: problemInterrupted})
 	}
 	if c.Together {
 		var wg sync.WaitGroup
@@ -91,19 +91,19 @@ func (c *Check) Run(ctx context.Context) {
 	c.runQueue(ctx, slices.Clone(c.volumes), c.Parallel)
 	if c.Parallel > 1 && len(c.volumes) > 1 {
 		// Our own jobs may have used up a quota or a node, so those that lacked capacity run again alone.
-		c.runQueue(ctx, slices.DeleteFunc(slices.Clone(c.volumes), func(v *volume) bool { return !v.failure.Capacity || v.deleteErr != nil }), 1)
+		c.runQueue(ctx, slices.DeleteFunc(slices.Clone(c.volumes), func(v *jobState) bool { return !v.failure.OutOfResources || v.deleteErr != nil }), 1)
 	}
 }
 
-var interrupted = kubectl.Problem{Message: "interrupted"}
+var problemInterrupted = kubectl.Problem{Message: "interrupted"}
 
 // runQueue runs at most limit jobs at a time, in order. Jobs that name the same node never overlap,
 // because they would share its CPUs and its storage bandwidth.
-func (c *Check) runQueue(ctx context.Context, queue []*volume, limit int) {
-	done := make(chan *volume)
+func (c *Check) runQueue(ctx context.Context, queue []*jobState, limit int) {
+	done := make(chan *jobState)
 	busyNodes := map[string]bool{}
 	for active := 0; ; {
-		next := slices.IndexFunc(queue, func(v *volume) bool { return !busyNodes[v.job.Node] })
+		next := slices.IndexFunc(queue, func(v *jobState) bool { return !busyNodes[v.job.Node] })
 		switch {
 		case next >= 0 && active < limit && ctx.Err() == nil:
 			v := queue[next]
@@ -125,7 +125,7 @@ func (c *Check) runQueue(ctx context.Context, queue []*volume, limit int) {
 
 // HasResults reports whether any volume has a run.
 func (c *Check) HasResults() bool {
-	return slices.ContainsFunc(c.volumes, func(v *volume) bool { return len(v.runs) > 0 })
+	return slices.ContainsFunc(c.volumes, func(v *jobState) bool { return len(v.runs) > 0 })
 }
 
 // CleanupErr returns an error if Run may have left jobs in the cluster.
@@ -138,14 +138,14 @@ func (c *Check) CleanupErr() (err error) {
 
 // runJob creates a job, waits for its result and deletes it. It also deletes after a failed
 // create, which may have reached the API server.
-func (c *Check) runJob(ctx context.Context, v *volume) {
+func (c *Check) runJob(ctx context.Context, v *jobState) {
 	if err := c.Cluster.Create(ctx, v.job); err != nil {
-		v.failure = kubectl.Problem{Message: "the job was not created: " + c.ErrorText(err), Capacity: strings.Contains(err.Error(), "exceeded quota")}
+		v.failure = kubectl.Problem{Message: "cannot create the job: " + c.ErrorText(err), OutOfResources: strings.Contains(err.Error(), "exceeded quota")}
 	} else {
 		v.failure = c.await(ctx, v)
 	}
 	if ctx.Err() != nil && v.failure.Message != "" {
-		v.failure = interrupted
+		v.failure = problemInterrupted
 	}
 	c.progress(v, cmp.Or(page.If(v.failure.Message != "", "no result: %s", v.failure.Message), "done"))
 
@@ -160,7 +160,7 @@ func (c *Check) runJob(ctx context.Context, v *volume) {
 
 // await polls a job until it has ended or timed out, and fetches its runs. It returns why a run is
 // missing, or the zero Problem.
-func (c *Check) await(ctx context.Context, v *volume) kubectl.Problem {
+func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
 	created, lastResponse := time.Now(), time.Now()
 	deadline := time.Duration(*v.job.Object.Spec.ActiveDeadlineSeconds) * time.Second
 	for fetches := 0; ; {
@@ -170,14 +170,14 @@ func (c *Check) await(ctx context.Context, v *volume) kubectl.Problem {
 		}
 		switch s := v.status; {
 		case err != nil && time.Since(lastResponse) > apiTimeout:
-			return kubectl.Problem{Message: "the cluster stopped responding: " + c.ErrorText(err)}
+			return kubectl.Problem{Message: "the cluster stopped fakeKubectl: " + c.ErrorText(err)}
 		case err != nil:
 		case s.State == kubectl.Ended:
 			fetches++
 			if problem, retry := c.fetchRuns(ctx, v); !retry || fetches == maxFetches {
 				return problem
 			}
-		case s.State == kubectl.Pending && s.Problem.Final:
+		case s.State == kubectl.Pending && s.Problem.Permanent:
 			return s.Problem
 		case s.State == kubectl.Pending && time.Since(created) > c.StartTimeout:
 			s.Problem.Message = fmt.Sprintf("the pod did not start within %v", c.StartTimeout) + page.If(s.Problem.Message != "", ": %s", s.Problem.Message)
@@ -189,15 +189,15 @@ func (c *Check) await(ctx context.Context, v *volume) kubectl.Problem {
 		default:
 			c.progress(v, "running on "+s.Node)
 		}
-		if kubectl.Pause(ctx) != nil {
-			return interrupted
+		if kubectl.WaitPollInterval(ctx) != nil {
+			return problemInterrupted
 		}
 	}
 }
 
 // poll updates v.status. It keeps the last known node and persistent volume, because a pod
 // disappears before its job.
-func (c *Check) poll(ctx context.Context, v *volume) error {
+func (c *Check) poll(ctx context.Context, v *jobState) error {
 	s, err := c.Cluster.Status(ctx, v.job)
 	if err == nil {
 		s.Node, s.Volume = cmp.Or(s.Node, v.status.Node), cmp.Or(s.Volume, v.status.Volume)
@@ -206,7 +206,8 @@ func (c *Check) poll(ctx context.Context, v *volume) error {
 	return err
 }
 
-func (c *Check) progress(v *volume, state string) {
+// progress reports the state of a job if it has changed.
+func (c *Check) progress(v *jobState, state string) {
 	if state == v.lastProgress {
 		return
 	}
@@ -218,7 +219,7 @@ func (c *Check) progress(v *volume, state string) {
 
 // fetchRuns extracts and saves the runs in the logs of a finished pod. retry is set if a log could
 // not be read.
-func (c *Check) fetchRuns(ctx context.Context, v *volume) (problem kubectl.Problem, retry bool) {
+func (c *Check) fetchRuns(ctx context.Context, v *jobState) (problem kubectl.Problem, retry bool) {
 	if v.status.Pod == "" {
 		return cmp.Or(v.status.Problem, kubectl.Problem{Message: "the pod was deleted"}), false
 	}
@@ -281,7 +282,7 @@ func (c *Check) explainMissingRun(s kubectl.Status, err error) kubectl.Problem {
 	case strings.Contains(message, "permission denied"):
 		return kubectl.Problem{Message: message, Fix: "this class may ignore fsGroup: set spec.securityContext.runAsUser to the volume's owner with --overrides"}
 	case s.ExitCode == exitUsage:
-		return kubectl.Problem{Message: message, Fix: "if the image has another version of storebench, use " + c.Tool.Version}
+		return kubectl.Problem{Message: message, Fix: "if the image has a different version of storebench, use " + c.Tool.Version}
 	}
 	return kubectl.Problem{Message: message}
 }

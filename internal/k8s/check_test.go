@@ -63,7 +63,7 @@ func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Sta
 	case job.Class == "pending":
 		s.Problem.Message = "untolerated taint"
 	case j.overQuota:
-		s.Problem = kubectl.Problem{Message: "exceeded quota", Final: true, Capacity: true}
+		s.Problem = kubectl.Problem{Message: "exceeded quota", Permanent: true, OutOfResources: true}
 	case job.Class == "hangs", time.Since(j.created) < runTime:
 		s.State = kubectl.Running
 	default:
@@ -77,7 +77,7 @@ func (c *fakeCluster) Log(_ context.Context, pod, container string) ([]byte, err
 	switch {
 	case strings.HasSuffix(pod, "slow"):
 		threshold = "disk.write p50 < 1us"
-	case strings.HasSuffix(pod, "silent"), strings.HasSuffix(pod, "half") && container == manifest.TogetherContainer:
+	case strings.HasSuffix(pod, "nolog"), strings.HasSuffix(pod, "half") && container == manifest.TogetherContainer:
 		return nil, nil
 	}
 	run := runtest.New(c.t, runtest.Repeat(5, runtest.Latencies(runtest.Ops(1000, time.Millisecond))), threshold)
@@ -107,11 +107,11 @@ func TestCheck(t *testing.T) {
 		{name: "all pass", classes: "a b", parallel: 1, status: results.Pass, maxJobs: 1, note: "the image has storebench test"},
 		{name: "retained volume", classes: "retained", parallel: 1, status: results.Pass, maxJobs: 1, note: "patch pv pv-retained"},
 		{name: "one fails", classes: "a slow", parallel: 1, status: results.Fail, maxJobs: 1},
-		{name: "failure outranks a missing result", classes: "silent slow", parallel: 1, status: results.Fail, maxJobs: 1, reasons: map[string]string{"silent": "no run"}},
+		{name: "failure outranks a missing result", classes: "nolog slow", parallel: 1, status: results.Fail, maxJobs: 1, reasons: map[string]string{"nolog": "no run"}},
 		{name: "missing results", classes: "denied pending hangs unreachable a", parallel: 2, status: results.Inconclusive, maxJobs: 2, reasons: map[string]string{
 			"denied": "admission webhook", "pending": "did not start within 1m0s: untolerated taint", "hangs": "did not finish", "unreachable": "connection refused",
 		}},
-		{name: "bounded", classes: "a b", nodes: "x y z", parallel: 2, status: results.Pass, maxJobs: 2},
+		{name: "parallelism limit", classes: "a b", nodes: "x y z", parallel: 2, status: results.Pass, maxJobs: 2},
 		{name: "one job per node", classes: "a b c", nodes: "x y", parallel: 6, status: results.Pass, maxJobs: 2},
 		{name: "quota for one job", classes: "quota1 quota2", parallel: 2, status: results.Pass, maxJobs: 2},
 		{name: "interrupted", classes: "a b c", parallel: 1, interruptAfter: runTime * 3 / 2, status: results.Inconclusive, maxJobs: 1, reasons: map[string]string{"b": "interrupted", "c": "interrupted"}},

@@ -38,7 +38,7 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 			if source.File != "" {
 				files = append(files, source.File)
 			}
-			if image := source.Run.Tool.Version; withoutBuild(image) != withoutBuild(c.Tool.Version) {
+			if image := source.Run.Tool.Version; trimBuildMetadata(image) != trimBuildMetadata(c.Tool.Version) {
 				warnings = append(warnings, "the image has storebench "+image+", but the runs were evaluated by "+c.Tool.Version)
 			}
 		}
@@ -66,8 +66,8 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 	return comparison, nil
 }
 
-// withoutBuild returns a version without its build metadata.
-func withoutBuild(version string) string {
+// trimBuildMetadata returns a version without its build metadata.
+func trimBuildMetadata(version string) string {
 	version, _, _ = strings.Cut(version, "+")
 	return version
 }

@@ -12,22 +12,22 @@ import (
 )
 
 // The space that a new file system does not offer to an unprivileged user, at the defaults of
-// mkfs.ext4 and mkfs.xfs: a share for reserved blocks (5%) and inode tables, and a journal.
+// mkfs.ext4 and mkfs.xfs: a fraction for reserved blocks (5%) and inode tables, and a journal.
 const (
-	overheadShare = 0.08
-	journalBytes  = 64 << 20
-	bytesPerInode = 16 << 10 // ext4
+	overheadFraction = 0.08
+	journalBytes     = 64 << 20
+	bytesPerInode    = 16 << 10 // ext4
 )
 
 // CheckFit returns an error if req is invalid, or if it does not fit the claim or the memory limit
-// of job. The error has the sizes that are needed.
+// of job. The error states the required sizes.
 func CheckFit(job manifest.Job, req engine.Request) error {
 	needs, err := engine.Minimum(req)
 	if err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}
-	// As in the runner, the reserve is a size or else a share of the volume.
-	usable := 1 - overheadShare
+	// As in the runner, the reserve is a size or else a fraction of the volume.
+	usable := 1 - overheadFraction
 	if req.Reserve.Bytes == 0 {
 		usable -= req.Reserve.Fraction
 	}
@@ -37,7 +37,7 @@ func CheckFit(job manifest.Job, req engine.Request) error {
 	scratch := max(float64(needs.Volume.Bytes+req.Reserve.Bytes+journalBytes), float64(needs.Volume.Files)*bytesPerInode) / usable
 	stored := req.Profile.Workload.Demand().Space
 	if stored > 0 {
-		stored = (stored + journalBytes) / (1 - overheadShare)
+		stored = (stored + journalBytes) / (1 - overheadFraction)
 	}
 
 	var errs []error
@@ -46,10 +46,10 @@ func CheckFit(job manifest.Job, req engine.Request) error {
 		if stored > scratch {
 			purpose = "a store of " + req.Profile.Workload.Stored.Human() + " (--stored)"
 		}
-		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s", quantity(job.ClaimBytes), purpose, quantity(claim)))
+		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s", formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))
 	}
 	if memory := roundUp(float64(needs.Memory)); job.MemoryBytes > 0 && job.MemoryBytes < memory {
-		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: set resources.limits.memory to at least %s with --overrides", quantity(job.MemoryBytes), quantity(memory)))
+		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: set resources.limits.memory to at least %s with --overrides", formatQuantity(job.MemoryBytes), formatQuantity(memory)))
 	}
 	return errors.Join(errs...)
 }
@@ -63,8 +63,8 @@ func roundUp(bytes float64) int64 {
 	return int64(min(math.Ceil(bytes/unit)*unit, 1<<62))
 }
 
-// quantity formats bytes as Kubernetes does, with the shorter of a binary and a decimal suffix.
-func quantity(bytes int64) string {
+// formatQuantity formats bytes as Kubernetes does, with the shorter of a binary and a decimal suffix.
+func formatQuantity(bytes int64) string {
 	binary, decimal := resource.NewQuantity(bytes, resource.BinarySI).String(), resource.NewQuantity(bytes, resource.DecimalSI).String()
 	if len(decimal) < len(binary) {
 		return decimal

@@ -25,7 +25,7 @@ type Status struct {
 // State is the phase of a job.
 type State int
 
-// The states.
+// Job states.
 const (
 	Pending State = iota
 	Running
@@ -35,6 +35,7 @@ const (
 // objectList holds jobs, pods and claims. Fields that a kind lacks are empty.
 type objectList struct{ Items []object }
 
+// object holds the fields of a Job, Pod or PersistentVolumeClaim that this package reads.
 type object struct {
 	Kind     string
 	Metadata Metadata
@@ -61,6 +62,7 @@ type containerStatus struct {
 	}
 }
 
+// condition returns the status condition with the given type and status.
 func (o *object) condition(kind, status string) (c condition, found bool) {
 	i := slices.IndexFunc(o.Status.Conditions, func(c condition) bool { return c.Type == kind && c.Status == status })
 	if i < 0 {
@@ -82,6 +84,7 @@ func selector(job manifest.Job) string {
 	return manifest.RunLabel + "=" + job.Object.Labels[manifest.RunLabel] + "," + manifest.InstanceLabel + "=" + job.Object.Name
 }
 
+// objects fetches a job, its pod and its claim.
 func (k Kubectl) objects(ctx context.Context, job manifest.Job) (list objectList, err error) {
 	err = k.get(ctx, &list, "jobs,pods,persistentvolumeclaims", "-l", selector(job))
 	return list, err
@@ -227,7 +230,7 @@ func (k Kubectl) deleteAndWait(ctx context.Context, job manifest.Job) error {
 				return err
 			}
 		}
-		if err := Pause(ctx); err != nil {
+		if err := WaitPollInterval(ctx); err != nil {
 			return fmt.Errorf("not deleted after %v", deleteTimeout)
 		}
 	}
@@ -242,8 +245,8 @@ func (k Kubectl) deleteOnce(ctx context.Context, job manifest.Job) (bool, error)
 	return err == nil && len(list.Items) == 0, err
 }
 
-// Pause waits for the polling interval. It returns the error of ctx if that ends first.
-func Pause(ctx context.Context) error {
+// WaitPollInterval sleeps for one polling interval. It returns ctx.Err() if ctx is done first.
+func WaitPollInterval(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

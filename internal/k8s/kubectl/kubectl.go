@@ -126,7 +126,7 @@ func errorMessage(stderr string) string {
 	return strings.Join(lines, "; ")
 }
 
-// get reads objects into list.
+// get runs kubectl get and decodes its JSON output into list.
 func (k Kubectl) get(ctx context.Context, list any, args ...string) error {
 	data, err := k.run(ctx, nil, append([]string{"get", "-o", "json"}, args...)...)
 	if err != nil {

@@ -14,9 +14,9 @@ import (
 	"storebench/internal/k8s/manifest"
 )
 
-// responding returns a client that answers each command with the value whose key it contains, and
+// fakeKubectl returns a client that answers each command with the value whose key it contains, and
 // denies all others.
-func responding(responses map[string]string) Kubectl {
+func fakeKubectl(responses map[string]string) Kubectl {
 	return Kubectl{fake: func(_ []byte, args []string) ([]byte, error) {
 		for key, response := range responses {
 			if strings.Contains(strings.Join(args, " "), key) {
@@ -56,9 +56,9 @@ func TestStatus(t *testing.T) {
 		want    Status
 	}{
 		{"deleted", nil, Status{State: Ended, Problem: Problem{Message: "the job was deleted"}}},
-		{"no pod", []string{job}, Status{Problem: Problem{Message: "Of: the job"}}},
-		{"unbound claim", []string{job, pod(`"phase": "Pending"`), unbound}, Status{Pod: "p", Node: "n", Problem: Problem{Message: "Of: the claim"}}},
-		{"only a sidecar runs", []string{job, container("Pending", `"waiting": {}`), bound}, Status{Pod: "p", Node: "n", Volume: "pv-1", Problem: Problem{Message: "Of: the pod"}}},
+		{"no pod", []string{job}, Status{Problem: Problem{Message: "Latest: the job"}}},
+		{"unbound claim", []string{job, pod(`"phase": "Pending"`), unbound}, Status{Pod: "p", Node: "n", Problem: Problem{Message: "Latest: the claim"}}},
+		{"only a sidecar runs", []string{job, container("Pending", `"waiting": {}`), bound}, Status{Pod: "p", Node: "n", Volume: "pv-1", Problem: Problem{Message: "Latest: the pod"}}},
 		{"running", []string{job, container("Running", `"running": {}`), bound}, Status{State: Running, Pod: "p", Node: "n", Volume: "pv-1"}},
 		{"a sidecar outlives the check", []string{job, container("Running", `"terminated": {"exitCode": 3, "message": "FAIL\n"}`)},
 			Status{State: Ended, Pod: "p", Node: "n", Message: "FAIL", ExitCode: 3}},
@@ -75,9 +75,9 @@ func TestStatus(t *testing.T) {
 			for _, uid := range []string{"job", "pod", "claim"} {
 				responses["involvedObject.uid="+uid] = list(
 					`{"reason": "Old", "lastTimestamp": "2026-01-01T00:00:00Z"}`,
-					`{"reason": "Of", "message": "the `+uid+`", "eventTime": "2026-01-01T00:00:01Z"}`)
+					`{"reason": "Latest", "message": "the `+uid+`", "eventTime": "2026-01-01T00:00:01Z"}`)
 			}
-			got, err := responding(responses).Status(t.Context(), testJob(t))
+			got, err := fakeKubectl(responses).Status(t.Context(), testJob(t))
 			if diff := cmp.Diff(test.want, got); err != nil || diff != "" {
 				t.Errorf("error %v, status (-want +got):\n%s", err, diff)
 			}
@@ -88,9 +88,9 @@ func TestStatus(t *testing.T) {
 func TestDiagnose(t *testing.T) {
 	const unbound = "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims. preemption: 0/1 nodes are available."
 	tests := []struct {
-		messages        []string
-		fix             string
-		final, capacity bool
+		messages                  []string
+		fix                       string
+		permanent, outOfResources bool
 	}{
 		{[]string{"0/1 nodes are available: 1 node(s) had untolerated taint(s). no new claims to deallocate, preemption: none"}, "tolerations", false, false},
 		{[]string{"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 Insufficient cpu."}, "resources.limits", false, true},
@@ -106,8 +106,8 @@ func TestDiagnose(t *testing.T) {
 	}
 	for _, test := range tests {
 		got := diagnose(test.messages)
-		if !strings.Contains(got.Fix, test.fix) || got.Final != test.final || got.Capacity != test.capacity {
-			t.Errorf("diagnose(%q) = %+v", test.messages, got)
+		if !strings.Contains(got.Fix, test.fix) || got.Permanent != test.permanent || got.OutOfResources != test.outOfResources {
+			t.Errorf("diagnose(%q) = %+v, want Fix with %q, Permanent %v, OutOfResources %v", test.messages, got, test.fix, test.permanent, test.outOfResources)
 		}
 		if last := test.messages[len(test.messages)-1]; got.Message == "" || !strings.Contains(last, got.Message) || boilerplate.MatchString(got.Message) {
 			t.Errorf("message %q, want the essential part of %q", got.Message, last)
@@ -129,7 +129,7 @@ func TestAssignedIDs(t *testing.T) {
 		{"namespace of the context", "", map[string]string{"serviceaccount default": `{"metadata": {"namespace": "b"}}`, "namespace b": annotated(uids)}, 1000680000, 1000680000},
 	}
 	for _, test := range tests {
-		if user, group := responding(test.responses).AssignedIDs(t.Context(), test.namespace); user != test.user || group != test.group {
+		if user, group := fakeKubectl(test.responses).AssignedIDs(t.Context(), test.namespace); user != test.user || group != test.group {
 			t.Errorf("%s: IDs %d and %d, want %d and %d", test.name, user, group, test.user, test.group)
 		}
 	}
@@ -165,7 +165,7 @@ func TestDelete(t *testing.T) {
 				}}
 				err := k.Delete(t.Context(), testJob(t))
 				if strings.Contains(fmt.Sprint(err), k.DeleteCommand("abc")) != test.wantErr || !test.wantErr && (err != nil || test.claims > 0) {
-					t.Errorf("error %v with %d polls left", err, test.claims)
+					t.Errorf("Delete() = %v with %d polls left, want error: %v", err, test.claims, test.wantErr)
 				}
 			})
 		})

@@ -37,7 +37,7 @@ type Options struct {
 	User, Group int64
 	Run         string        // the run ID for labels and names; optional
 	TTL         time.Duration // ttlSecondsAfterFinished
-	Deadline    time.Duration // activeDeadlineSeconds, not counting the turns
+	Deadline    time.Duration // activeDeadlineSeconds, excluding the interference schedule
 	// Start, if set, schedules an interference test. From Start, each volume is checked alone for
 	// one Turn. Then all are checked at once.
 	Start time.Time
@@ -108,7 +108,7 @@ func Jobs(o Options) ([]Job, error) {
 			return nil, err
 		}
 		if other, duplicate := titles[j.Object.Name]; duplicate {
-			return nil, fmt.Errorf("the jobs for %q and %q have the same name: give each class, node and zone once", other, j.Title())
+			return nil, fmt.Errorf("the jobs for %q and %q have the same name: list each class, node and zone only once", other, j.Title())
 		}
 		titles[j.Object.Name] = j.Title()
 		if !o.Start.IsZero() {
@@ -157,7 +157,7 @@ func (o Options) build(j *Job) error {
 	if o.Run != "" {
 		labels[RunLabel] = o.Run
 	}
-	pod.Labels, claim.Labels = merged(pod.Labels, labels), merged(claim.Labels, labels)
+	pod.Labels, claim.Labels = mergeMaps(pod.Labels, labels), mergeMaps(claim.Labels, labels)
 	claim.Spec.StorageClassName = new(j.Class)
 	switch {
 	case claim.Spec.VolumeName != "", claim.Annotations[core.BetaStorageClassAnnotation] != "":
@@ -171,10 +171,10 @@ func (o Options) build(j *Job) error {
 	// Unlike nodeName, a selector involves the scheduler, which WaitForFirstConsumer classes need.
 	switch {
 	case j.Node != "":
-		pod.Spec.NodeSelector = merged(pod.Spec.NodeSelector, map[string]string{core.LabelHostname: j.Node})
+		pod.Spec.NodeSelector = mergeMaps(pod.Spec.NodeSelector, map[string]string{core.LabelHostname: j.Node})
 		args = append(args, "--label", "node="+j.Node)
 	case j.Zone != "":
-		pod.Spec.NodeSelector = merged(pod.Spec.NodeSelector, map[string]string{core.LabelTopologyZone: j.Zone})
+		pod.Spec.NodeSelector = mergeMaps(pod.Spec.NodeSelector, map[string]string{core.LabelTopologyZone: j.Zone})
 		args = append(args, "--label", "zone="+j.Zone)
 	}
 	container.Args = append(args, o.Args...)
@@ -197,12 +197,13 @@ func (o Options) build(j *Job) error {
 	return nil
 }
 
+// isOnlyEphemeral reports whether v is an ephemeral claim and has no other volume source.
 func isOnlyEphemeral(v core.VolumeSource) bool {
 	return v.Ephemeral != nil && v.Ephemeral.VolumeClaimTemplate != nil && v == core.VolumeSource{Ephemeral: v.Ephemeral}
 }
 
-// merged returns the entries of a and b. Those of b take precedence.
-func merged(a, b map[string]string) map[string]string {
+// mergeMaps returns the entries of a and b. Those of b take precedence.
+func mergeMaps(a, b map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, a)
 	maps.Copy(all, b)
@@ -254,6 +255,7 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 	}}
 }
 
+// unprivileged returns a security context with no capabilities and a read-only root file system.
 func unprivileged() *core.SecurityContext {
 	return &core.SecurityContext{
 		AllowPrivilegeEscalation: new(false),

@@ -21,7 +21,7 @@ func optionsWith(change func(*Options)) Options {
 	return o
 }
 
-func overriding(text string) Options {
+func optionsWithOverrides(text string) Options {
 	return optionsWith(func(o *Options) { o.Overrides = []byte(text) })
 }
 
@@ -34,8 +34,8 @@ func mustJobs(t *testing.T, o Options) []Job {
 	return jobs
 }
 
-// everyOverride also tries to change the labels, the node and the class, which must have no effect.
-const everyOverride = `
+// allOverrides also tries to change the labels, the node and the class, which must have no effect.
+const allOverrides = `
 apiVersion: v1
 kind: Pod
 metadata:
@@ -60,7 +60,7 @@ func TestGolden(t *testing.T) {
 	for name, o := range map[string]Options{
 		"default": optionsWith(func(*Options) {}),
 		"overrides": optionsWith(func(o *Options) {
-			o.Nodes, o.Namespace, o.Run, o.Overrides = []string{"worker-1"}, "checks", "5f1c20ab", []byte(everyOverride)
+			o.Nodes, o.Namespace, o.Run, o.Overrides = []string{"worker-1"}, "checks", "5f1c20ab", []byte(allOverrides)
 			o.Args = []string{"--threshold", `block-write{mode=open} p99 < 5ms`}
 		}),
 	} {
@@ -82,7 +82,7 @@ func compareGolden(t *testing.T, name string, got []byte) {
 	}
 	want, err := os.ReadFile(path)
 	if err != nil {
-		t.Fatalf("%v; go test -update writes it", err)
+		t.Fatalf("%v; run go test -update", err)
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", path, diff)
@@ -105,7 +105,7 @@ func TestLocations(t *testing.T) {
 func TestAssignedIDs(t *testing.T) {
 	s := mustJobs(t, optionsWith(func(o *Options) { o.User, o.Group = 1000680000, 5000 }))[0].Object.Spec.Template.Spec.SecurityContext
 	if *s.RunAsUser != 1000680000 || *s.FSGroup != 5000 {
-		t.Errorf("user %d, fsGroup %d", *s.RunAsUser, *s.FSGroup)
+		t.Errorf("runAsUser = %d, fsGroup = %d; want 1000680000, 5000", *s.RunAsUser, *s.FSGroup)
 	}
 }
 
@@ -115,13 +115,13 @@ func TestResources(t *testing.T) {
 		claim, memory int64
 	}{
 		{`{}`, 20 << 30, 4 << 30},
-		{everyOverride, 20 << 30, 1 << 30},
+		{allOverrides, 20 << 30, 1 << 30},
 		{`{"spec": {"containers": [{"name": "proxy", "image": "proxy"}, {"name": "storebench", "resources": null}]}}`, 20 << 30, 0},
 		{`spec: {resources: {limits: {memory: 1G}}, containers: [{name: storebench, resources: null}]}`, 20 << 30, 1e9},
 		{`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 1Gi}}}}}}]}`, 1 << 30, 4 << 30},
 	}
 	for _, test := range tests {
-		if j := mustJobs(t, overriding(test.overrides))[0]; j.ClaimBytes != test.claim || j.MemoryBytes != test.memory {
+		if j := mustJobs(t, optionsWithOverrides(test.overrides))[0]; j.ClaimBytes != test.claim || j.MemoryBytes != test.memory {
 			t.Errorf("%s: claim %d, memory %d; want %d, %d", test.overrides, j.ClaimBytes, j.MemoryBytes, test.claim, test.memory)
 		}
 	}
@@ -131,7 +131,7 @@ func TestResources(t *testing.T) {
 func TestInterference(t *testing.T) {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	jobs := mustJobs(t, optionsWith(func(o *Options) {
-		o.Classes, o.Start, o.Turn, o.Overrides = []string{"a", "b", "c"}, start, time.Minute, []byte(everyOverride)
+		o.Classes, o.Start, o.Turn, o.Overrides = []string{"a", "b", "c"}, start, time.Minute, []byte(allOverrides)
 	}))
 	for i, j := range jobs {
 		alone, together := j.Object.Spec.Template.Spec.InitContainers[0], j.Object.Spec.Template.Spec.Containers[0]
@@ -168,22 +168,22 @@ func TestInvalid(t *testing.T) {
 		{optionsWith(func(o *Options) { o.Start = time.Now() }), "at least two"},
 		{optionsWith(func(o *Options) { o.Args = []string{"--label=a=nats://me:s3cr3t@nats"} }), "password or token"},
 		{optionsWith(func(o *Options) { o.Deadline = 0 }), "at least 1s"},
-		{overriding(``), "not an object"},
-		{overriding(`{"spec": `), "yaml:"},
-		{overriding(`tolerations: []`), `unknown field "tolerations"`},
-		{overriding(`spec: {toleration: [{operator: Exists}]}`), `unknown field "toleration"`},
-		{overriding(`spec: {tolerations: all}`), "tolerations"},
-		{overriding(`spec: {containers: [{env: [{name: KEY, value: s3cr3t}]}]}`), `lacks the field "name"`},
-		{overriding(`spec: {containers: [{name: nats, resources: {}}]}`), `name it "storebench"`},
-		{overriding(`spec: {containers: null}`), "must not be removed"},
-		{overriding(`spec: {containers: [{name: storebench, args: [version]}]}`), "pass flags after --"},
-		{overriding(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 4Gi"},
-		{overriding(`spec: {containers: [{name: storebench, volumeMounts: [{mountPath: /data, name: tmp}]}]}`), "must remain mounted"},
-		{overriding(`spec: {nodeName: a}`), "use --node"},
-		{overriding(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {volumeName: production}}}}]}`), "must not name a volume"},
-		{overriding(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {metadata: {annotations: {volume.beta.kubernetes.io/storage-class: other}}}}}]}`), "use --storage-class"},
-		{overriding(`spec: {restartPolicy: OnFailure}`), "restartPolicy"},
-		{overriding(`spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: nats-js-0}}]}`), "ephemeral claim"},
+		{optionsWithOverrides(``), "not an object"},
+		{optionsWithOverrides(`{"spec": `), "yaml:"},
+		{optionsWithOverrides(`tolerations: []`), `unknown field "tolerations"`},
+		{optionsWithOverrides(`spec: {toleration: [{operator: Exists}]}`), `unknown field "toleration"`},
+		{optionsWithOverrides(`spec: {tolerations: all}`), "tolerations"},
+		{optionsWithOverrides(`spec: {containers: [{env: [{name: KEY, value: s3cr3t}]}]}`), `lacks the field "name"`},
+		{optionsWithOverrides(`spec: {containers: [{name: nats, resources: {}}]}`), `name it "storebench"`},
+		{optionsWithOverrides(`spec: {containers: null}`), "must not be removed"},
+		{optionsWithOverrides(`spec: {containers: [{name: storebench, args: [version]}]}`), "pass flags after --"},
+		{optionsWithOverrides(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 4Gi"},
+		{optionsWithOverrides(`spec: {containers: [{name: storebench, volumeMounts: [{mountPath: /data, name: tmp}]}]}`), "must remain mounted"},
+		{optionsWithOverrides(`spec: {nodeName: a}`), "use --node"},
+		{optionsWithOverrides(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {volumeName: production}}}}]}`), "must not name a volume"},
+		{optionsWithOverrides(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {metadata: {annotations: {volume.beta.kubernetes.io/storage-class: other}}}}}]}`), "use --storage-class"},
+		{optionsWithOverrides(`spec: {restartPolicy: OnFailure}`), "restartPolicy"},
+		{optionsWithOverrides(`spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: nats-js-0}}]}`), "ephemeral claim"},
 	}
 	for _, test := range tests {
 		if _, err := Jobs(test.options); err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "s3cr3t") {

@@ -12,10 +12,10 @@ import (
 type Problem struct {
 	Message string // the cluster's message
 	Fix     string // empty if unknown
-	// Final is set if waiting longer is unlikely to help.
-	Final bool
-	// Capacity is set if the job may succeed once other jobs have released their resources.
-	Capacity bool
+	// Permanent is set if waiting longer is unlikely to help.
+	Permanent bool
+	// OutOfResources is set if the job may succeed once other jobs have released their resources.
+	OutOfResources bool
 }
 
 // knownProblems lists the common messages in order of priority, because a pod may report several
@@ -24,17 +24,17 @@ var knownProblems = []struct {
 	pattern *regexp.Regexp
 	Problem
 }{
-	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`), Problem{Fix: imageFix, Final: true}},
+	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`), Problem{Fix: imageFix, Permanent: true}},
 	{regexp.MustCompile(`ErrImagePull`), Problem{Fix: imageFix}},
-	{regexp.MustCompile(`exceeded quota: .*storage`), Problem{Fix: "reduce --size, or raise the quota: `kubectl describe quota`", Final: true, Capacity: true}},
-	{regexp.MustCompile(`exceeded quota`), Problem{Fix: "reduce resources.limits with --overrides, or raise the quota: `kubectl describe quota`", Final: true, Capacity: true}},
+	{regexp.MustCompile(`exceeded quota: .*storage`), Problem{Fix: "reduce --size, or raise the quota: `kubectl describe quota`", Permanent: true, OutOfResources: true}},
+	{regexp.MustCompile(`exceeded quota`), Problem{Fix: "reduce resources.limits with --overrides, or raise the quota: `kubectl describe quota`", Permanent: true, OutOfResources: true}},
 	{regexp.MustCompile(`unable to validate against any security context constraint`),
-		Problem{Fix: "set runAsUser and fsGroup in spec.securityContext to null with --overrides, so that OpenShift assigns them", Final: true}},
+		Problem{Fix: "set runAsUser and fsGroup in spec.securityContext to null with --overrides, so that OpenShift assigns them", Permanent: true}},
 	{regexp.MustCompile(`(pods|persistentvolumeclaims) "[^"]*" is (forbidden|invalid)|admission webhook .* denied`),
-		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Final: true}},
+		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Permanent: true}},
 	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`),
-		Problem{Fix: "check --overrides, and that storebench is the entry point of the image", Final: true}},
-	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: "reduce resources.limits with --overrides, or raise --wait", Capacity: true}},
+		Problem{Fix: "check --overrides, and that storebench is the entry point of the image", Permanent: true}},
+	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: "reduce resources.limits with --overrides, or raise --wait", OutOfResources: true}},
 	{regexp.MustCompile(noNodes + `didn't find available persistent volumes to bind`),
 		Problem{Fix: "create a PersistentVolume of this class and size, or use a class with a provisioner"}},
 	{regexp.MustCompile(`(?i)waiting for a volume to be created`), Problem{Fix: "check that the provisioner is running: `kubectl get csidrivers,csinodes`"}},
@@ -67,6 +67,7 @@ func diagnose(messages []string) Problem {
 // boilerplate matches unhelpful suffixes of messages.
 var boilerplate = regexp.MustCompile(` no new claims to deallocate.*| preemption: .*| If volume creation is delayed.*`)
 
+// trimMessage reduces a Kubernetes message to one line without boilerplate.
 func trimMessage(message string) string {
 	return strings.TrimSuffix(boilerplate.ReplaceAllString(strings.Join(strings.Fields(message), " "), ""), ".")
 }
@@ -90,6 +91,7 @@ type event struct {
 	EventTime, LastTimestamp time.Time // one of them is set
 }
 
+// at returns the event's timestamp, from whichever field is set.
 func (e event) at() time.Time {
 	if e.EventTime.After(e.LastTimestamp) {
 		return e.EventTime
