@@ -13,10 +13,10 @@ import (
 	"storebench/results/measure"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/storage.md anew")
+var update = flag.Bool("update", false, "update the table in docs/storage.md")
 
-// TestStorage checks that the table in docs/storage.md matches types.yaml.
-func TestStorage(t *testing.T) {
+// TestDocumentedTypes checks that the table in docs/storage.md matches types.yaml.
+func TestDocumentedTypes(t *testing.T) {
 	const page, begin, end = "../../docs/storage.md", "<!-- volumes: begin -->\n", "<!-- volumes: end -->"
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -33,10 +33,11 @@ func TestStorage(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if shown != want {
-		t.Errorf("%s shows other figures than the table has; go test ./internal/volumetype -update writes them", page)
+		t.Errorf("%s is out of date; run go test ./internal/volumetype -update", page)
 	}
 }
 
+// markdown returns the documentation's table of limits at three sizes.
 func markdown(all []Type) string {
 	sizes := []measure.Size{16 << 30, 128 << 30, 1 << 40}
 	out := "| type |"
@@ -47,7 +48,7 @@ func markdown(all []Type) string {
 	for _, typ := range all {
 		out += fmt.Sprintf("| `%s`: %s |", typ.Name, strings.TrimSpace(typ.Title+". "+typ.Note))
 		for _, size := range sizes {
-			cell := "not sold"
+			cell := "not offered"
 			if l, err := typ.At(int64(size)); err == nil {
 				cell = l.markdown()
 			}
@@ -63,13 +64,13 @@ func markdown(all []Type) string {
 }
 
 func (l Limits) markdown() string {
-	operations := fmt.Sprintf("%.6g IOPS", l.Writes.Sustained)
+	iops := fmt.Sprintf("%.6g IOPS", l.Writes.Sustained)
 	if l.Reads != l.Writes {
-		operations = fmt.Sprintf("%.4g reads, %.4g writes", l.Reads.Sustained, l.Writes.Sustained)
+		iops = fmt.Sprintf("%.4g reads, %.4g writes", l.Reads.Sustained, l.Writes.Sustained)
 	}
-	text := operations + ", " + formatBytes(l.Bytes.Sustained) + "/s"
+	text := iops + ", " + formatBytes(l.Bytes.Sustained) + "/s"
 	if l.Writes.Credit > 0 {
-		text += fmt.Sprintf(" (%.6g IOPS, %s/s for %.0f min)", l.Writes.Burst, formatBytes(cmp.Or(l.Bytes.Burst, l.Bytes.Sustained)), l.Writes.Lasts().Round(time.Minute).Minutes())
+		text += fmt.Sprintf(" (%.6g IOPS, %s/s for %.0f min)", l.Writes.Burst, formatBytes(cmp.Or(l.Bytes.Burst, l.Bytes.Sustained)), l.Writes.BurstDuration().Round(time.Minute).Minutes())
 	}
 	if l.Name != "" {
 		text = l.Name + ": " + text

@@ -23,8 +23,8 @@ type Rate struct {
 	Credit    float64 // operations or bytes in a full bucket
 }
 
-// overOneMinute returns the rate that a full credit sustains for one minute.
-func (r Rate) overOneMinute() float64 {
+// oneMinuteRate returns the rate that a full credit sustains for one minute.
+func (r Rate) oneMinuteRate() float64 {
 	return math.Max(r.Sustained, math.Min(r.Burst, r.Sustained+r.Credit/60))
 }
 
@@ -34,7 +34,7 @@ type Load struct {
 	Bytes         float64 // read and written
 }
 
-// Need is what a workload requires of a volume.
+// Need is the I/O that a workload requires of a volume, sustained and in its busiest minute.
 type Need struct {
 	Sustained   Load
 	WorstMinute Load // may be served from burst credit
@@ -73,8 +73,8 @@ func (l Limits) shortfalls(need Need) []shortfall {
 	sustained, worst := need.Sustained, need.WorstMinute
 	add(shortfall{Limit: mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), Needed: sustained.Reads + sustained.Writes})
 	add(shortfall{Limit: l.Bytes.Sustained, Needed: sustained.Bytes, Bytes: true})
-	add(shortfall{Limit: mixedIOPS(worst, l.Reads.overOneMinute(), l.Writes.overOneMinute()), Needed: worst.Reads + worst.Writes, WorstMinute: true})
-	add(shortfall{Limit: l.Bytes.overOneMinute(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
+	add(shortfall{Limit: mixedIOPS(worst, l.Reads.oneMinuteRate(), l.Writes.oneMinuteRate()), Needed: worst.Reads + worst.Writes, WorstMinute: true})
+	add(shortfall{Limit: l.Bytes.oneMinuteRate(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
 	return short
 }
 

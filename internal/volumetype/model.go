@@ -18,26 +18,26 @@ const (
 
 // ModelNames returns the types that can be simulated.
 func ModelNames() (names []string) {
-	for _, kind := range All() {
-		if kind.NoModel == "" && !kind.Provisioned {
-			names = append(names, kind.Name)
+	for _, typ := range All() {
+		if typ.CannotSimulate == "" && !typ.Provisioned {
+			names = append(names, typ.Name)
 		}
 	}
 	return names
 }
 
 // CheckModel returns an error if a simulated disk cannot imitate the type at these limits.
-func CheckModel(kind Type, l Limits) error {
-	operations := max(l.Reads.Sustained, l.Reads.Burst, l.Writes.Sustained, l.Writes.Burst)
+func CheckModel(typ Type, l Limits) error {
+	iops := max(l.Reads.Sustained, l.Reads.Burst, l.Writes.Sustained, l.Writes.Burst)
 	bytes := max(l.Bytes.Sustained, l.Bytes.Burst)
 	switch {
-	case kind.NoModel != "":
-		return fmt.Errorf("there is no model: %s", kind.NoModel)
-	case kind.Provisioned:
-		return fmt.Errorf(`its limits are those that you buy: give them as faults, such as --fault "iops 6000 after 6000" --fault "bandwidth 250MiB/s after 250MiB"`)
-	case operations > maxModelIOPS || bytes > maxModelThroughput:
-		return fmt.Errorf("it does %.0f operations and %s a second; the simulated disk keeps up with %d and %s",
-			operations, measure.Size(bytes).Human(), maxModelIOPS, measure.Size(maxModelThroughput).Human())
+	case typ.CannotSimulate != "":
+		return fmt.Errorf("this type cannot be simulated: %s", typ.CannotSimulate)
+	case typ.Provisioned:
+		return fmt.Errorf(`its limits are provisioned: specify them as faults, such as --fault "iops 6000 after 6000" --fault "bandwidth 250MiB/s after 250MiB"`)
+	case iops > maxModelIOPS || bytes > maxModelThroughput:
+		return fmt.Errorf("its limits are %.0f IOPS and %s/s; the simulated disk sustains at most %d IOPS and %s/s",
+			iops, measure.Size(bytes).Human(), maxModelIOPS, measure.Size(maxModelThroughput).Human())
 	}
 	return nil
 }
@@ -51,25 +51,25 @@ func Faults(l Limits, balance int) []string {
 	if l.OperationSize > 0 {
 		per = " per " + measure.Size(l.OperationSize).String()
 	}
-	operations := func(on string) func(float64) string {
+	iopsFault := func(on string) func(float64) string {
 		return func(rate float64) string { return "iops " + count(rate) + on + per }
 	}
-	var texts []string
+	var faults []string
 	if l.Reads == l.Writes {
-		texts = rateFaults(l.Writes, balance, operations(""), count)
+		faults = rateFaults(l.Writes, balance, iopsFault(""), count)
 	} else {
-		texts = append(rateFaults(l.Reads, balance, operations(" on read"), count), rateFaults(l.Writes, balance, operations(" on write"), count)...)
+		faults = append(rateFaults(l.Reads, balance, iopsFault(" on read"), count), rateFaults(l.Writes, balance, iopsFault(" on write"), count)...)
 	}
-	return append(texts, rateFaults(l.Bytes, balance, func(rate float64) string { return "bandwidth " + bytes(rate) + "/s" }, bytes)...)
+	return append(faults, rateFaults(l.Bytes, balance, func(rate float64) string { return "bandwidth " + bytes(rate) + "/s" }, bytes)...)
 }
 
 // rateFaults returns a fault for the peak rate and, if r has a burst credit, one for the sustained
 // rate.
 func rateFaults(r Rate, balance int, limit, amount func(float64) string) []string {
 	peak := cmp.Or(r.Burst, r.Sustained)
-	texts := []string{limit(peak) + " after " + amount(peak)}
+	faults := []string{limit(peak) + " after " + amount(peak)}
 	if r.Credit == 0 {
-		return texts
+		return faults
 	}
 	from := ""
 	switch {
@@ -78,5 +78,5 @@ func rateFaults(r Rate, balance int, limit, amount func(float64) string) []strin
 	case balance < 100:
 		from = " from " + amount(r.Credit*float64(balance)/100)
 	}
-	return append(texts, limit(r.Sustained)+" after "+amount(r.Credit)+from)
+	return append(faults, limit(r.Sustained)+" after "+amount(r.Credit)+from)
 }

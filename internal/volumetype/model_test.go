@@ -26,13 +26,13 @@ func TestLimitFaults(t *testing.T) {
 		{"premium-ssd", 128 << 30, 0, "iops 3500 per 256KiB after 3500; iops 500 per 256KiB after 5400000 from 0; " +
 			"bandwidth 170MB/s after 170MB; bandwidth 100MB/s after 126GB from 0"},
 	} {
-		limits := limitsOf(t, tc.name, int64(tc.size))
+		limits := mustLimits(t, tc.name, int64(tc.size))
 		faults, err := faultfs.ParseBlockFaults(Faults(limits, tc.balance)...)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := fmt.Sprint(faults); got != "["+strings.ReplaceAll(tc.want, ";", "")+"]" {
-			t.Errorf("%s of %v, credit at %d %%:\n got %s\nwant %s", tc.name, tc.size, tc.balance, got, tc.want)
+			t.Errorf("%s of %v, credit at %d%%:\n got %s\nwant %s", tc.name, tc.size, tc.balance, got, tc.want)
 		}
 	}
 }
@@ -41,13 +41,13 @@ func TestLimitFaults(t *testing.T) {
 // faults parse.
 func TestModelsParse(t *testing.T) {
 	for _, name := range ModelNames() {
-		kind, err := Find(name)
+		typ, err := Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		some := false
-		for size := int64(kind.From); ; size *= 2 {
-			limits, err := kind.At(size)
+		simulatable := false
+		for size := int64(typ.MinSize); ; size *= 2 {
+			limits, err := typ.At(size)
 			if err != nil {
 				break
 			}
@@ -56,13 +56,13 @@ func TestModelsParse(t *testing.T) {
 					t.Fatalf("%s of %v: %v", name, measure.Size(size), err)
 				}
 			}
-			some = some || CheckModel(kind, limits) == nil
+			simulatable = simulatable || CheckModel(typ, limits) == nil
 		}
-		if !some {
-			t.Errorf("%s has no model in any size", name)
+		if !simulatable {
+			t.Errorf("%s cannot be simulated at any size", name)
 		}
 	}
 	if all := strings.Join(ModelNames(), " "); !strings.Contains(all, "gp2") || strings.Contains(all, "st1") {
-		t.Errorf("models are %s", all)
+		t.Errorf("ModelNames() = %s, want gp2 and not st1", all)
 	}
 }

@@ -12,34 +12,34 @@ import (
 	"storebench/results/measure"
 )
 
-// Tier gives the limits for sizes up to To. It sets either Operations, or Reads and Writes.
+// Tier gives the limits for sizes up to MaxSize. It sets either IOPS, or Reads and Writes.
 type Tier struct {
 	Name       string       `yaml:"name"` // the vendor's tier, such as P10, if any
-	To         measure.Size `yaml:"to"`
-	Operations *Quantity    `yaml:"operations"`
-	Reads      *Quantity    `yaml:"reads"`
-	Writes     *Quantity    `yaml:"writes"`
-	Bytes      Quantity     `yaml:"bytes"`
+	MaxSize    measure.Size `yaml:"max-size"`
+	IOPS       *LimitSpec   `yaml:"iops"`
+	Reads      *LimitSpec   `yaml:"read-iops"`
+	Writes     *LimitSpec   `yaml:"write-iops"`
+	Throughput LimitSpec    `yaml:"throughput"`
 }
 
-// Quantity is a limit in operations or bytes per second. Its burst credit is given as an amount
-// (Credit) or as a duration (Lasts).
-type Quantity struct {
-	Formula `yaml:",inline"`
-	Burst   Formula       `yaml:"burst"`
-	Credit  Formula       `yaml:"credit"`
-	Lasts   time.Duration `yaml:"lasts"`
+// LimitSpec is a limit in IOPS or bytes/s, as written in types.yaml. Its burst credit is given as an amount
+// (Credit) or as a duration (BurstDuration).
+type LimitSpec struct {
+	Formula       `yaml:",inline"`
+	Burst         Formula       `yaml:"burst"`
+	Credit        Formula       `yaml:"credit"`
+	BurstDuration time.Duration `yaml:"burst-duration"`
 }
 
 // Formula is linear in the size and IOPS of a volume, and clamped to Min and Max. A Max of 0 is
 // unlimited.
 type Formula struct {
-	Base         Number `yaml:"base"`
-	PerGiB       Number `yaml:"per-gib"`
-	PerTiB       Number `yaml:"per-tib"`
-	PerOperation Number `yaml:"per-operation"` // per IOPS
-	Min          Number `yaml:"least"`
-	Max          Number `yaml:"most"`
+	Base    Number `yaml:"base"`
+	PerGiB  Number `yaml:"per-gib"`
+	PerTiB  Number `yaml:"per-tib"`
+	PerIOPS Number `yaml:"per-iops"`
+	Min     Number `yaml:"min"`
+	Max     Number `yaml:"max"`
 }
 
 // Number is a plain number, or a number of bytes with a unit.
@@ -65,29 +65,31 @@ func (n *Number) UnmarshalYAML(node *yaml.Node) error {
 }
 
 // limits returns the limits for a size in bytes.
-func (s Tier) limits(size float64) Limits {
-	reads, writes := s.Reads, s.Writes
-	if s.Operations != nil {
-		reads, writes = s.Operations, s.Operations
+func (t Tier) limits(size float64) Limits {
+	reads, writes := t.Reads, t.Writes
+	if t.IOPS != nil {
+		reads, writes = t.IOPS, t.IOPS
 	}
-	l := Limits{Name: s.Name, Reads: reads.rate(size, 0), Writes: writes.rate(size, 0)}
-	l.Bytes = s.Bytes.rate(size, l.Writes.Sustained)
+	l := Limits{Name: t.Name, Reads: reads.rate(size, 0), Writes: writes.rate(size, 0)}
+	l.Bytes = t.Throughput.rate(size, l.Writes.Sustained)
 	return l
 }
 
-func (q Quantity) rate(size, operations float64) Rate {
-	r := Rate{Sustained: q.at(size, operations)}
-	if burst := q.Burst.at(size, operations); burst > r.Sustained {
+// rate returns the token bucket for a volume of size bytes with the given IOPS limit.
+func (l LimitSpec) rate(size, iops float64) Rate {
+	r := Rate{Sustained: l.eval(size, iops)}
+	if burst := l.Burst.eval(size, iops); burst > r.Sustained {
 		r.Burst = burst
-		r.Credit = q.Credit.at(size, operations) + (burst-r.Sustained)*q.Lasts.Seconds()
+		r.Credit = l.Credit.eval(size, iops) + (burst-r.Sustained)*l.BurstDuration.Seconds()
 	}
 	return r
 }
 
-func (s Formula) at(size, operations float64) float64 {
-	sum := float64(s.Base) + float64(s.PerGiB)*size/(1<<30) + float64(s.PerTiB)*size/(1<<40) + float64(s.PerOperation)*operations
-	if s.Max > 0 {
-		sum = math.Min(sum, float64(s.Max))
+// eval returns the formula's value for a volume of size bytes with the given IOPS limit.
+func (f Formula) eval(size, iops float64) float64 {
+	sum := float64(f.Base) + float64(f.PerGiB)*size/(1<<30) + float64(f.PerTiB)*size/(1<<40) + float64(f.PerIOPS)*iops
+	if f.Max > 0 {
+		sum = math.Min(sum, float64(f.Max))
 	}
-	return math.Max(sum, float64(s.Min))
+	return math.Max(sum, float64(f.Min))
 }

@@ -1,217 +1,219 @@
-# What vendors publish of their volumes. One entry is one type as it is sold; where operations and
-# bytes a second are bought apart from the size, "-provisioned" is the most that can be bought.
+# Published performance limits of cloud volume types. Where IOPS and throughput are provisioned
+# independently of size, the "-provisioned" entry has the maximum.
 #
-# steps    the first one whose "to" is at least the volume's size applies
-# base, per-gib, per-tib, per-operation
-#          the limit is their sum, by GiB or TiB of the volume or by its operations a second,
-#          at least "least" and at most "most"
-# burst    the limit while there is credit, a sum of the same kind
-# credit   operations or bytes beyond the limit that a full bucket holds; it refills at the limit
-# lasts    the same as a time: how long a full bucket carries the burst
-# operation
-#          a larger request counts as several of this size
-# dated    the day, month or year of the text; of the look at it where it carries no date
+# io-size         a larger request counts as several I/Os of this size
+# date            publication date of a source, or its retrieval date if it has none
+# tiers           the first tier whose max-size is at least the volume's size applies
+#
+# A limit (iops, read-iops, write-iops, or throughput in bytes/s) has these keys:
+#
+# base, per-gib, per-tib, per-iops
+#                 terms that add up to the sustained limit, from the volume's size and IOPS
+# min, max        clamp the sum
+# burst           the limit while credit remains, with the same keys
+# credit          capacity of the burst bucket in I/Os or bytes; it refills at the sustained limit
+# burst-duration  alternative to credit: how long a full bucket sustains the burst
 
 - name: gp2
   title: AWS EBS gp2
-  from: 1GiB
-  operation: 256KiB
+  min-size: 1GiB
+  io-size: 256KiB
   sources:
-    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/general-purpose.md, dated: "2023"}
-    - {url: https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_CreateVolume.html, dated: 2026-12-23}
-  steps: # a byte costs the credit of its operation, so 5.4 million of 256 KiB are 1,350,000 MiB
-    - to: 170GiB
-      operations: {per-gib: 3, least: 100, burst: {base: 3000}, credit: {base: 5400000}}
-      bytes: {per-operation: 256KiB, most: 128MiB, burst: {base: 128MiB}, credit: {base: 1350000MiB}}
-    - to: 16TiB
-      operations: {per-gib: 3, most: 16000, burst: {base: 3000}, credit: {base: 5400000}}
-      bytes: {per-operation: 256KiB, most: 250MiB, burst: {base: 250MiB}, credit: {base: 1350000MiB}}
+    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/general-purpose.md, date: "2023"}
+    - {url: https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_CreateVolume.html, date: 2026-12-23}
+  tiers: # throughput draws on the I/O credits: 5.4 million I/Os of 256 KiB are 1,350,000 MiB
+    - max-size: 170GiB
+      iops: {per-gib: 3, min: 100, burst: {base: 3000}, credit: {base: 5400000}}
+      throughput: {per-iops: 256KiB, max: 128MiB, burst: {base: 128MiB}, credit: {base: 1350000MiB}}
+    - max-size: 16TiB
+      iops: {per-gib: 3, max: 16000, burst: {base: 3000}, credit: {base: 5400000}}
+      throughput: {per-iops: 256KiB, max: 250MiB, burst: {base: 250MiB}, credit: {base: 1350000MiB}}
 
 - name: gp3
   title: AWS EBS gp3, baseline
-  from: 1GiB
-  operation: 256KiB
+  min-size: 1GiB
+  io-size: 256KiB
   sources: &gp3
-    - {url: https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_CreateVolume.html, dated: 2026-12-23}
-    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/general-purpose.md, dated: "2023"}
-  steps:
-    - {to: 64TiB, operations: {base: 3000}, bytes: {base: 125MiB}}
+    - {url: https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_CreateVolume.html, date: 2026-12-23}
+    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/general-purpose.md, date: "2023"}
+  tiers:
+    - {max-size: 64TiB, iops: {base: 3000}, throughput: {base: 125MiB}}
 
 - name: gp3-provisioned
   title: AWS EBS gp3, provisioned
   provisioned: true
-  from: 1GiB
-  operation: 256KiB
+  min-size: 1GiB
+  io-size: 256KiB
   sources: *gp3
-  steps:
-    - to: 64TiB
-      operations: {per-gib: 500, least: 3000, most: 80000}
-      bytes: {per-operation: 256KiB, most: 2000MiB}
+  tiers:
+    - max-size: 64TiB
+      iops: {per-gib: 500, min: 3000, max: 80000}
+      throughput: {per-iops: 256KiB, max: 2000MiB}
 
 - name: io2
   title: AWS EBS io2 Block Express, provisioned
   provisioned: true
-  from: 4GiB
-  operation: 256KiB
+  min-size: 4GiB
+  io-size: 256KiB
   sources:
-    - {url: https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_CreateVolume.html, dated: 2026-12-23}
-    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/provisioned-iops.md, dated: "2023"}
-  steps:
-    - to: 64TiB
-      operations: {per-gib: 1000, most: 256000}
-      bytes: {per-operation: 0.256MiB, most: 4000MiB}
+    - {url: https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_CreateVolume.html, date: 2026-12-23}
+    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/provisioned-iops.md, date: "2023"}
+  tiers:
+    - max-size: 64TiB
+      iops: {per-gib: 1000, max: 256000}
+      throughput: {per-iops: 0.256MiB, max: 4000MiB}
 
 - name: st1
   title: AWS EBS st1
-  note: A request that is alone counts as 1 MiB, however small; sequential ones are merged.
-  no-model: AWS merges small sequential requests into one of 1 MiB, which the simulated disk does not
-  from: 125GiB
-  operation: 1MiB
+  note: Each non-sequential request counts as 1 MiB, regardless of its size. Sequential requests are merged.
+  cannot-simulate: AWS merges small sequential requests into 1 MiB requests, and the simulated disk does not
+  min-size: 125GiB
+  io-size: 1MiB
   sources: &hdd
-    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/hdd-vols.md, dated: "2023"}
-  steps: # published as bytes; the operations are those of 1 MiB
-    - to: 16TiB
-      operations: {per-tib: 40, most: 500, burst: {per-tib: 250, most: 500}, credit: {per-gib: 1024}}
-      bytes: {per-tib: 40MiB, most: 500MiB, burst: {per-tib: 250MiB, most: 500MiB}, credit: {per-gib: 1GiB}}
+    - {url: https://github.com/awsdocs/amazon-ec2-user-guide/blob/0147f878dcbad26b1151a12701a773743f0cd496/doc_source/hdd-vols.md, date: "2023"}
+  tiers: # published as throughput; IOPS assume 1 MiB requests
+    - max-size: 16TiB
+      iops: {per-tib: 40, max: 500, burst: {per-tib: 250, max: 500}, credit: {per-gib: 1024}}
+      throughput: {per-tib: 40MiB, max: 500MiB, burst: {per-tib: 250MiB, max: 500MiB}, credit: {per-gib: 1GiB}}
 
 - name: sc1
   title: AWS EBS sc1
-  note: A request that is alone counts as 1 MiB, however small; sequential ones are merged.
-  no-model: AWS merges small sequential requests into one of 1 MiB, which the simulated disk does not
-  from: 125GiB
-  operation: 1MiB
+  note: Each non-sequential request counts as 1 MiB, regardless of its size. Sequential requests are merged.
+  cannot-simulate: AWS merges small sequential requests into 1 MiB requests, and the simulated disk does not
+  min-size: 125GiB
+  io-size: 1MiB
   sources: *hdd
-  steps:
-    - to: 16TiB
-      operations: {per-tib: 12, burst: {per-tib: 80, most: 250}, credit: {per-gib: 1024}}
-      bytes: {per-tib: 12MiB, burst: {per-tib: 80MiB, most: 250MiB}, credit: {per-gib: 1GiB}}
+  tiers:
+    - max-size: 16TiB
+      iops: {per-tib: 12, burst: {per-tib: 80, max: 250}, credit: {per-gib: 1024}}
+      throughput: {per-tib: 12MiB, burst: {per-tib: 80MiB, max: 250MiB}, credit: {per-gib: 1GiB}}
 
 - name: pd-standard
   title: Google Cloud pd-standard
-  note: &vm The limits are those of all disks of this type on one VM, and a small VM has lower ones.
-  from: 10GiB
+  note: &vm Limits are shared by all disks of this type on a VM, and are lower on small VMs.
+  min-size: 10GiB
   sources: &pd
-    - {url: https://github.com/GoogleCloudPlatform/gcpdiag/blob/9f84bc0ab7fdc376a57fc8d6082317d064bdf1ec/gcpdiag/runbook/gce/disk_performance_benchmark/limits_per_gb.json, dated: "2024"}
-    - {url: https://github.com/GoogleCloudPlatform/gcpdiag/blob/9f84bc0ab7fdc376a57fc8d6082317d064bdf1ec/gcpdiag/runbook/gce/disk_performance_benchmark/n-family.json, dated: "2024"}
-  steps:
-    - to: 64TiB
-      reads: {per-gib: 0.75, least: 75, most: 7500}
-      writes: {per-gib: 1.5, least: 150, most: 15000}
-      bytes: {per-gib: 0.12MiB, least: 12MiB, most: 400MiB}
+    - {url: https://github.com/GoogleCloudPlatform/gcpdiag/blob/9f84bc0ab7fdc376a57fc8d6082317d064bdf1ec/gcpdiag/runbook/gce/disk_performance_benchmark/limits_per_gb.json, date: "2024"}
+    - {url: https://github.com/GoogleCloudPlatform/gcpdiag/blob/9f84bc0ab7fdc376a57fc8d6082317d064bdf1ec/gcpdiag/runbook/gce/disk_performance_benchmark/n-family.json, date: "2024"}
+  tiers:
+    - max-size: 64TiB
+      read-iops: {per-gib: 0.75, min: 75, max: 7500}
+      write-iops: {per-gib: 1.5, min: 150, max: 15000}
+      throughput: {per-gib: 0.12MiB, min: 12MiB, max: 400MiB}
 
 - name: pd-balanced
   title: Google Cloud pd-balanced
   note: *vm
-  from: 10GiB
+  min-size: 10GiB
   sources: *pd
-  steps:
-    - to: 64TiB
-      operations: {base: 3000, per-gib: 6, most: 80000}
-      bytes: {base: 140MiB, per-gib: 0.28MiB, most: 1200MiB}
+  tiers:
+    - max-size: 64TiB
+      iops: {base: 3000, per-gib: 6, max: 80000}
+      throughput: {base: 140MiB, per-gib: 0.28MiB, max: 1200MiB}
 
 - name: pd-ssd
   title: Google Cloud pd-ssd
   note: *vm
-  from: 10GiB
+  min-size: 10GiB
   sources: *pd
-  steps:
-    - to: 64TiB
-      operations: {base: 6000, per-gib: 30, most: 100000}
-      bytes: {base: 240MiB, per-gib: 0.48MiB, most: 1200MiB}
+  tiers:
+    - max-size: 64TiB
+      iops: {base: 6000, per-gib: 30, max: 100000}
+      throughput: {base: 240MiB, per-gib: 0.48MiB, max: 1200MiB}
 
 - name: standard-hdd
   title: Azure Standard HDD
-  from: 1GiB
+  min-size: 1GiB
   sources: &azure
-    - {url: https://learn.microsoft.com/azure/virtual-machines/disks-types, dated: 2026-09-15}
-  steps:
-    - {name: S4, to: 32GiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S6, to: 64GiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S10, to: 128GiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S15, to: 256GiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S20, to: 512GiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S30, to: 1TiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S40, to: 2TiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S50, to: 4TiB, operations: {base: 500}, bytes: {base: 60MB}}
-    - {name: S60, to: 8TiB, operations: {base: 1300}, bytes: {base: 300MB}}
-    - {name: S70, to: 16TiB, operations: {base: 2000}, bytes: {base: 500MB}}
-    - {name: S80, to: 32767GiB, operations: {base: 2000}, bytes: {base: 500MB}}
+    - {url: https://learn.microsoft.com/azure/virtual-machines/disks-types, date: 2026-09-15}
+  tiers:
+    - {name: S4, max-size: 32GiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S6, max-size: 64GiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S10, max-size: 128GiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S15, max-size: 256GiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S20, max-size: 512GiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S30, max-size: 1TiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S40, max-size: 2TiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S50, max-size: 4TiB, iops: {base: 500}, throughput: {base: 60MB}}
+    - {name: S60, max-size: 8TiB, iops: {base: 1300}, throughput: {base: 300MB}}
+    - {name: S70, max-size: 16TiB, iops: {base: 2000}, throughput: {base: 500MB}}
+    - {name: S80, max-size: 32767GiB, iops: {base: 2000}, throughput: {base: 500MB}}
 
 - name: standard-ssd
   title: Azure Standard SSD
-  from: 1GiB
-  operation: 256KiB
+  min-size: 1GiB
+  io-size: 256KiB
   sources: *azure
-  steps:
-    - {name: E1, to: 4GiB, operations: &e {base: 500, burst: {base: 600}, lasts: 30m}, bytes: &e-bytes {base: 100MB, burst: {base: 150MB}, lasts: 30m}}
-    - {name: E2, to: 8GiB, operations: *e, bytes: *e-bytes}
-    - {name: E3, to: 16GiB, operations: *e, bytes: *e-bytes}
-    - {name: E4, to: 32GiB, operations: *e, bytes: *e-bytes}
-    - {name: E6, to: 64GiB, operations: *e, bytes: *e-bytes}
-    - {name: E10, to: 128GiB, operations: *e, bytes: *e-bytes}
-    - {name: E15, to: 256GiB, operations: *e, bytes: *e-bytes}
-    - {name: E20, to: 512GiB, operations: *e, bytes: *e-bytes}
-    - {name: E30, to: 1TiB, operations: {base: 500, burst: {base: 1000}, lasts: 30m}, bytes: {base: 100MB, burst: {base: 250MB}, lasts: 30m}}
-    - {name: E40, to: 2TiB, operations: {base: 500}, bytes: {base: 100MB}}
-    - {name: E50, to: 4TiB, operations: {base: 500}, bytes: {base: 100MB}}
-    - {name: E60, to: 8TiB, operations: {base: 2000}, bytes: {base: 400MB}}
-    - {name: E70, to: 16TiB, operations: {base: 4000}, bytes: {base: 600MB}}
-    - {name: E80, to: 32767GiB, operations: {base: 6000}, bytes: {base: 750MB}}
+  tiers:
+    - {name: E1, max-size: 4GiB, iops: &e {base: 500, burst: {base: 600}, burst-duration: 30m}, throughput: &e-throughput {base: 100MB, burst: {base: 150MB}, burst-duration: 30m}}
+    - {name: E2, max-size: 8GiB, iops: *e, throughput: *e-throughput}
+    - {name: E3, max-size: 16GiB, iops: *e, throughput: *e-throughput}
+    - {name: E4, max-size: 32GiB, iops: *e, throughput: *e-throughput}
+    - {name: E6, max-size: 64GiB, iops: *e, throughput: *e-throughput}
+    - {name: E10, max-size: 128GiB, iops: *e, throughput: *e-throughput}
+    - {name: E15, max-size: 256GiB, iops: *e, throughput: *e-throughput}
+    - {name: E20, max-size: 512GiB, iops: *e, throughput: *e-throughput}
+    - {name: E30, max-size: 1TiB, iops: {base: 500, burst: {base: 1000}, burst-duration: 30m}, throughput: {base: 100MB, burst: {base: 250MB}, burst-duration: 30m}}
+    - {name: E40, max-size: 2TiB, iops: {base: 500}, throughput: {base: 100MB}}
+    - {name: E50, max-size: 4TiB, iops: {base: 500}, throughput: {base: 100MB}}
+    - {name: E60, max-size: 8TiB, iops: {base: 2000}, throughput: {base: 400MB}}
+    - {name: E70, max-size: 16TiB, iops: {base: 4000}, throughput: {base: 600MB}}
+    - {name: E80, max-size: 32767GiB, iops: {base: 6000}, throughput: {base: 750MB}}
 
 - name: premium-ssd
   title: Azure Premium SSD
-  note: Bursts that are paid on demand, from 1 TiB on, are left out.
-  from: 1GiB
-  operation: 256KiB
+  note: Paid on-demand bursting (1 TiB and larger) is not modeled.
+  min-size: 1GiB
+  io-size: 256KiB
   sources: *azure
-  steps:
-    - {name: P1, to: 4GiB, operations: &p1 {base: 120, burst: {base: 3500}, lasts: 30m}, bytes: &p1-bytes {base: 25MB, burst: {base: 170MB}, lasts: 30m}}
-    - {name: P2, to: 8GiB, operations: *p1, bytes: *p1-bytes}
-    - {name: P3, to: 16GiB, operations: *p1, bytes: *p1-bytes}
-    - {name: P4, to: 32GiB, operations: *p1, bytes: *p1-bytes}
-    - {name: P6, to: 64GiB, operations: {base: 240, burst: {base: 3500}, lasts: 30m}, bytes: {base: 50MB, burst: {base: 170MB}, lasts: 30m}}
-    - {name: P10, to: 128GiB, operations: {base: 500, burst: {base: 3500}, lasts: 30m}, bytes: {base: 100MB, burst: {base: 170MB}, lasts: 30m}}
-    - {name: P15, to: 256GiB, operations: {base: 1100, burst: {base: 3500}, lasts: 30m}, bytes: {base: 125MB, burst: {base: 170MB}, lasts: 30m}}
-    - {name: P20, to: 512GiB, operations: {base: 2300, burst: {base: 3500}, lasts: 30m}, bytes: {base: 150MB, burst: {base: 170MB}, lasts: 30m}}
-    - {name: P30, to: 1TiB, operations: {base: 5000}, bytes: {base: 200MB}}
-    - {name: P40, to: 2TiB, operations: {base: 7500}, bytes: {base: 250MB}}
-    - {name: P50, to: 4TiB, operations: {base: 7500}, bytes: {base: 250MB}}
-    - {name: P60, to: 8TiB, operations: {base: 16000}, bytes: {base: 500MB}}
-    - {name: P70, to: 16TiB, operations: {base: 18000}, bytes: {base: 750MB}}
-    - {name: P80, to: 32767GiB, operations: {base: 20000}, bytes: {base: 900MB}}
+  tiers:
+    - {name: P1, max-size: 4GiB, iops: &p1 {base: 120, burst: {base: 3500}, burst-duration: 30m}, throughput: &p1-throughput {base: 25MB, burst: {base: 170MB}, burst-duration: 30m}}
+    - {name: P2, max-size: 8GiB, iops: *p1, throughput: *p1-throughput}
+    - {name: P3, max-size: 16GiB, iops: *p1, throughput: *p1-throughput}
+    - {name: P4, max-size: 32GiB, iops: *p1, throughput: *p1-throughput}
+    - {name: P6, max-size: 64GiB, iops: {base: 240, burst: {base: 3500}, burst-duration: 30m}, throughput: {base: 50MB, burst: {base: 170MB}, burst-duration: 30m}}
+    - {name: P10, max-size: 128GiB, iops: {base: 500, burst: {base: 3500}, burst-duration: 30m}, throughput: {base: 100MB, burst: {base: 170MB}, burst-duration: 30m}}
+    - {name: P15, max-size: 256GiB, iops: {base: 1100, burst: {base: 3500}, burst-duration: 30m}, throughput: {base: 125MB, burst: {base: 170MB}, burst-duration: 30m}}
+    - {name: P20, max-size: 512GiB, iops: {base: 2300, burst: {base: 3500}, burst-duration: 30m}, throughput: {base: 150MB, burst: {base: 170MB}, burst-duration: 30m}}
+    - {name: P30, max-size: 1TiB, iops: {base: 5000}, throughput: {base: 200MB}}
+    - {name: P40, max-size: 2TiB, iops: {base: 7500}, throughput: {base: 250MB}}
+    - {name: P50, max-size: 4TiB, iops: {base: 7500}, throughput: {base: 250MB}}
+    - {name: P60, max-size: 8TiB, iops: {base: 16000}, throughput: {base: 500MB}}
+    - {name: P70, max-size: 16TiB, iops: {base: 18000}, throughput: {base: 750MB}}
+    - {name: P80, max-size: 32767GiB, iops: {base: 20000}, throughput: {base: 900MB}}
 
 - name: premium-ssd-v2
   title: Azure Premium SSD v2, baseline
-  from: 1GiB
+  min-size: 1GiB
   sources: *azure
-  steps:
-    - {to: 64TiB, operations: {base: 3000}, bytes: {base: 125MB}}
+  tiers:
+    - {max-size: 64TiB, iops: {base: 3000}, throughput: {base: 125MB}}
 
 - name: premium-ssd-v2-provisioned
   title: Azure Premium SSD v2, provisioned
   provisioned: true
-  from: 1GiB
+  min-size: 1GiB
   sources: *azure
-  steps:
-    - to: 64TiB
-      operations: {per-gib: 500, least: 3000, most: 80000}
-      bytes: {per-operation: 0.25MB, most: 2000MB}
+  tiers:
+    - max-size: 64TiB
+      iops: {per-gib: 500, min: 3000, max: 80000}
+      throughput: {per-iops: 0.25MB, max: 2000MB}
 
 - name: ultra-disk
   title: Azure Ultra Disk, provisioned
   provisioned: true
-  from: 4GiB
+  min-size: 4GiB
   sources: *azure
-  steps:
-    - to: 64TiB
-      operations: {per-gib: 1000, most: 400000}
-      bytes: {per-operation: 0.25MB, most: 10000MB}
+  tiers:
+    - max-size: 64TiB
+      iops: {per-gib: 1000, max: 400000}
+      throughput: {per-iops: 0.25MB, max: 10000MB}
 
 - name: digitalocean
   title: DigitalOcean Volumes
-  note: Optimized Droplets get 7,500 operations and 300 MB a second. Bursts of a minute are left out.
-  from: 1GiB
+  note: Optimized Droplets get 7,500 IOPS and 300 MB/s. One-minute bursts are not modeled.
+  min-size: 1GiB
   sources:
-    - {url: https://blog.digitalocean.com/block-storage-volume-performance-burst/, dated: "2018"}
-  steps:
-    - {to: 16TiB, operations: {base: 5000}, bytes: {base: 200MB}}
+    - {url: https://blog.digitalocean.com/block-storage-volume-performance-burst/, date: "2018"}
+  tiers:
+    - {max-size: 16TiB, iops: {base: 5000}, throughput: {base: 200MB}}

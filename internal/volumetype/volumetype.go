@@ -1,8 +1,6 @@
 // Package volumetype holds the published IOPS, throughput and burst credits of cloud volume types, by
 // size. The values and their sources are in types.yaml. It does not model latency, for which vendors
 // publish at most a bound, or per-instance limits.
-//
-// An instance has limits of its own, for all of its volumes together. They are not looked at here.
 package volumetype
 
 import (
@@ -20,31 +18,31 @@ import (
 	"storebench/results/measure"
 )
 
-// Type is a type of volume, such as gp3.
+// Type is a cloud volume type, such as gp3.
 type Type struct {
-	Name        string       `yaml:"name"`
-	Title       string       `yaml:"title"`       // with its vendor
-	Note        string       `yaml:"note"`        // a caveat, if any
-	Provisioned bool         `yaml:"provisioned"` // the limits are the maximum that can be provisioned
-	NoModel     string       `yaml:"no-model"`    // why it cannot be simulated, if so
-	From        measure.Size `yaml:"from"`        // the minimum size
-	Operation   measure.Size `yaml:"operation"`   // as Limits.OperationSize
-	Sources     []Source     `yaml:"sources"`
-	Tiers       []Tier       `yaml:"steps"`
+	Name           string       `yaml:"name"`
+	Title          string       `yaml:"title"`           // with its vendor
+	Note           string       `yaml:"note"`            // a caveat, if any
+	Provisioned    bool         `yaml:"provisioned"`     // the limits are the maximum that can be provisioned
+	CannotSimulate string       `yaml:"cannot-simulate"` // why it cannot be simulated, if so
+	MinSize        measure.Size `yaml:"min-size"`
+	IOSize         measure.Size `yaml:"io-size"` // as Limits.OperationSize
+	Sources        []Source     `yaml:"sources"`
+	Tiers          []Tier       `yaml:"tiers"`
 }
 
 // Source is a vendor's document.
 type Source struct {
 	URL   string `yaml:"url"`
-	Dated string `yaml:"dated"` // year, month or day of publication, or else of retrieval
+	Dated string `yaml:"date"` // year, month or day of publication, or else of retrieval
 }
 
 //go:embed types.yaml
-var data []byte
+var typesYAML []byte
 
-// types ignores the parse error, because the table is embedded and TestTable parses it.
+// types returns the parsed types.yaml. It ignores the parse error, which TestTable checks.
 var types = sync.OnceValue(func() []Type {
-	all, _ := parse(data)
+	all, _ := parse(typesYAML)
 	return all
 })
 
@@ -53,13 +51,13 @@ func parse(data []byte) ([]Type, error) {
 	decoder.KnownFields(true)
 	var all []Type
 	if err := decoder.Decode(&all); err != nil {
-		return nil, fmt.Errorf("read the types of volume: %w", err)
+		return nil, fmt.Errorf("parse volume types: %w", err)
 	}
 	slices.SortFunc(all, func(a, b Type) int { return strings.Compare(a.Name, b.Name) })
 	return all, nil
 }
 
-// All returns every type of volume in the table, sorted by name.
+// All returns every volume type, sorted by name.
 func All() []Type { return slices.Clone(types()) }
 
 func names() []string {
@@ -81,18 +79,18 @@ func Find(name string) (Type, error) {
 	if near := profiles.Nearest(name, names()); near != "" {
 		hint = "did you mean " + near + "? "
 	}
-	return Type{}, fmt.Errorf("type of volume %q is not known; %sknown are %s", name, hint, strings.Join(names(), ", "))
+	return Type{}, fmt.Errorf("unknown volume type %q (%savailable: %s)", name, hint, strings.Join(names(), ", "))
 }
 
 // At returns the limits for a size in bytes, or an error if that size is not offered.
 func (t Type) At(size int64) (Limits, error) {
 	last := t.Tiers[len(t.Tiers)-1]
-	if size < int64(t.From) || size > int64(last.To) {
-		return Limits{}, fmt.Errorf("%s is sold from %v to %v, not with %v", t.Name, t.From, last.To, measure.Size(size))
+	if size < int64(t.MinSize) || size > int64(last.MaxSize) {
+		return Limits{}, fmt.Errorf("%s supports sizes from %v to %v, not %v", t.Name, t.MinSize, last.MaxSize, measure.Size(size))
 	}
-	at := slices.IndexFunc(t.Tiers, func(s Tier) bool { return size <= int64(s.To) })
+	at := slices.IndexFunc(t.Tiers, func(s Tier) bool { return size <= int64(s.MaxSize) })
 	limits := t.Tiers[at].limits(float64(size))
-	limits.OperationSize = int64(t.Operation)
+	limits.OperationSize = int64(t.IOSize)
 	return limits, nil
 }
 
@@ -100,7 +98,7 @@ func (t Type) At(size int64) (Limits, error) {
 // it returns 0 and the reason.
 func (t Type) Smallest(need Need, minBytes int64) (size int64, reason string) {
 	const gib = 1 << 30
-	from, to := max(int64(t.From), minBytes+gib-1)/gib, int64(t.Tiers[len(t.Tiers)-1].To)/gib
+	from, to := max(int64(t.MinSize), minBytes+gib-1)/gib, int64(t.Tiers[len(t.Tiers)-1].MaxSize)/gib
 	shortfallAt := func(n int64) string {
 		limits, err := t.At(n * gib)
 		if err != nil { // the store exceeds the maximum size

@@ -19,35 +19,35 @@ const (
 
 // TestTable checks that every entry of types.yaml is complete.
 func TestTable(t *testing.T) {
-	all, err := parse(data)
+	all, err := parse(typesYAML)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(all) < 10 {
 		t.Fatalf("only %d types", len(all))
 	}
-	dated := regexp.MustCompile(`^20\d\d(-\d\d(-\d\d)?)?$`)
+	datePattern := regexp.MustCompile(`^20\d\d(-\d\d(-\d\d)?)?$`)
 	for i, typ := range all {
 		if i > 0 && all[i-1].Name >= typ.Name {
-			t.Errorf("%s stands twice, or not in order", typ.Name)
+			t.Errorf("%s is duplicated or out of order", typ.Name)
 		}
-		if typ.Title == "" || typ.From <= 0 || len(typ.Tiers) == 0 || len(typ.Sources) == 0 {
-			t.Errorf("%s lacks a title, a smallest size, steps or a source", typ.Name)
+		if typ.Title == "" || typ.MinSize <= 0 || len(typ.Tiers) == 0 || len(typ.Sources) == 0 {
+			t.Errorf("%s lacks a title, min-size, tiers or a source", typ.Name)
 		}
 		for _, s := range typ.Sources {
-			if !strings.HasPrefix(s.URL, "https://") || !dated.MatchString(s.Dated) {
-				t.Errorf("%s: source %q of %q", typ.Name, s.URL, s.Dated)
+			if !strings.HasPrefix(s.URL, "https://") || !datePattern.MatchString(s.Dated) {
+				t.Errorf("%s: invalid source URL %q or date %q", typ.Name, s.URL, s.Dated)
 			}
 		}
-		last := typ.From - 1
+		last := typ.MinSize - 1
 		for _, s := range typ.Tiers {
-			if s.To <= last {
-				t.Errorf("%s: the step to %v comes after that to %v", typ.Name, s.To, last)
+			if s.MaxSize <= last {
+				t.Errorf("%s: tier with max-size %v follows one with %v", typ.Name, s.MaxSize, last)
 			}
-			if (s.Operations == nil) != (s.Reads != nil && s.Writes != nil) {
-				t.Errorf("%s to %v: want operations, or reads and writes", typ.Name, s.To)
+			if (s.IOPS == nil) != (s.Reads != nil && s.Writes != nil) {
+				t.Errorf("%s to %v: want iops, or read-iops and write-iops", typ.Name, s.MaxSize)
 			}
-			last = s.To
+			last = s.MaxSize
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestAt(t *testing.T) {
 	for _, tc := range []struct {
 		name                 string
 		size                 int64
-		step                 string
+		tier                 string
 		reads, writes, bytes float64
 	}{
 		{"gp2", 1 * gib, "", 100, 100, 25 * mib},
@@ -95,17 +95,17 @@ func TestAt(t *testing.T) {
 		{"ultra-disk", 4 * gib, "", 4000, 4000, 1000 * mb},
 		{"digitalocean", 100 * gib, "", 5000, 5000, 200 * mb},
 	} {
-		l := limitsOf(t, tc.name, tc.size)
+		l := mustLimits(t, tc.name, tc.size)
 		for _, value := range []struct {
-			what      string
+			name      string
 			got, want float64
 		}{{"reads", l.Reads.Sustained, tc.reads}, {"writes", l.Writes.Sustained, tc.writes}, {"bytes", l.Bytes.Sustained, tc.bytes}} {
 			if math.Abs(value.got-value.want) > 1e-6*value.want {
-				t.Errorf("%s of %v: %s %g a second, published is %g", tc.name, measure.Size(tc.size), value.what, value.got, value.want)
+				t.Errorf("%s of %v: %s = %g/s, want the published %g", tc.name, measure.Size(tc.size), value.name, value.got, value.want)
 			}
 		}
-		if l.Name != tc.step {
-			t.Errorf("%s of %v is called %q, want %q", tc.name, measure.Size(tc.size), l.Name, tc.step)
+		if l.Name != tc.tier {
+			t.Errorf("%s of %v: tier = %q, want %q", tc.name, measure.Size(tc.size), l.Name, tc.tier)
 		}
 	}
 }
@@ -128,21 +128,21 @@ func TestBurst(t *testing.T) {
 		{"premium-ssd", 1 * tib, 0, 0, 0},
 		{"st1", 1 * tib, 250, 4993 * time.Second, 26214 * time.Second},
 	} {
-		got := limitsOf(t, tc.name, tc.size).Writes
+		got := mustLimits(t, tc.name, tc.size).Writes
 		near := func(a, b time.Duration) bool { return (a - b).Abs() <= time.Second }
-		if got.Burst != tc.burst || !near(got.Lasts(), tc.lasts) || !near(got.Refills(), tc.refills) {
-			t.Errorf("%s of %v: burst %g for %v, full after %v; published are %g, %v, %v",
-				tc.name, measure.Size(tc.size), got.Burst, got.Lasts(), got.Refills(), tc.burst, tc.lasts, tc.refills)
+		if got.Burst != tc.burst || !near(got.BurstDuration(), tc.lasts) || !near(got.RefillDuration(), tc.refills) {
+			t.Errorf("%s of %v: burst %g for %v, full after %v; want the published %g, %v, %v",
+				tc.name, measure.Size(tc.size), got.Burst, got.BurstDuration(), got.RefillDuration(), tc.burst, tc.lasts, tc.refills)
 		}
 	}
 }
 
-// TestLargerIsNoSlower checks that sustained limits never fall with size. Burst limits may: Azure's E30
+// TestLimitsAreMonotonic checks that sustained limits never fall with size. Burst limits may: Azure's E30
 // has one and E40 does not.
-func TestLargerIsNoSlower(t *testing.T) {
+func TestLimitsAreMonotonic(t *testing.T) {
 	for _, typ := range All() {
 		var last Limits
-		for size := int64(typ.From); size <= int64(typ.Tiers[len(typ.Tiers)-1].To); size += max(gib, size/50/gib*gib) {
+		for size := int64(typ.MinSize); size <= int64(typ.Tiers[len(typ.Tiers)-1].MaxSize); size += max(gib, size/50/gib*gib) {
 			l, err := typ.At(size)
 			if err != nil {
 				t.Fatal(err)
@@ -150,7 +150,7 @@ func TestLargerIsNoSlower(t *testing.T) {
 			for _, pair := range [][2]Rate{{last.Reads, l.Reads}, {last.Writes, l.Writes}, {last.Bytes, l.Bytes}} {
 				before, now := pair[0], pair[1]
 				if now.Sustained <= 0 || now.Sustained < before.Sustained {
-					t.Errorf("%s of %v: %+v, and a smaller one %+v", typ.Name, measure.Size(size), now, before)
+					t.Errorf("%s of %v: got %+v, want at least the %+v of a smaller volume", typ.Name, measure.Size(size), now, before)
 				}
 			}
 			last = l
@@ -164,33 +164,33 @@ func TestAtRejects(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if l, err := typ.At(size); err == nil || !strings.Contains(err.Error(), name+" is sold from ") {
-			t.Errorf("%s of %d bytes: %+v, %v", name, size, l, err)
+		if l, err := typ.At(size); err == nil || !strings.Contains(err.Error(), name+" supports sizes from ") {
+			t.Errorf("%s.At(%d) = %+v, %v; want a size error", name, size, l, err)
 		}
 	}
 }
 
 func TestFind(t *testing.T) {
 	if typ, err := Find("GP3"); err != nil || typ.Name != "gp3" {
-		t.Errorf("%v, %v", typ.Name, err)
+		t.Errorf("Find(GP3) = %v, %v; want gp3", typ.Name, err)
 	}
 	for name, want := range map[string]string{
 		"gp4":      "did you mean gp2?",
-		"premum":   "known are digitalocean, gp2, gp3,",
+		"premum":   "available: digitalocean, gp2, gp3,",
 		"pd-sdd":   "did you mean pd-ssd?",
-		"longhorn": "known are digitalocean, gp2, gp3,",
-		"":         "known are digitalocean, gp2, gp3,",
+		"longhorn": "available: digitalocean, gp2, gp3,",
+		"":         "available: digitalocean, gp2, gp3,",
 	} {
 		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", name, err, want)
+			t.Errorf("Find(%q) error = %v, want %q", name, err, want)
 		}
 	}
 }
 
 func TestParseRejects(t *testing.T) {
-	for _, text := range []string{"- {nmae: gp2}", "- {steps: [{bytes: {base: 1Mib/s}}]}", "- {from: many}", ""} {
+	for _, text := range []string{"- {nmae: gp2}", "- {tiers: [{throughput: {base: 1Mib/s}}]}", "- {min-size: many}", ""} {
 		if _, err := parse([]byte(text)); err == nil {
-			t.Errorf("%q is taken", text)
+			t.Errorf("parse(%q) succeeded, want an error", text)
 		}
 	}
 }
