@@ -102,8 +102,8 @@ func TestWorkloadFrom(t *testing.T) {
 		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
 		{"flags override a store", []string{store, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
 		{"a store has the message size", []string{store, "--sync", "default", "--io-semaphore", "64"}, exitPass, []string{"--size 505B" + counts}},
-		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams are stored there: give the workload with --rate"}},
-		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (a monitoring port is written as nats-0:8222, a directory as ./nats-0)"}},
+		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
+		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port, or ./nats-0 for a directory)"}},
 		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
 		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
 		{"a port for clients", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
@@ -131,7 +131,7 @@ func TestWorkloadFrom(t *testing.T) {
 // TestWorkloadFromSilent: a server that gives no answer is named, with what to do.
 func TestWorkloadFromSilent(t *testing.T) {
 	err := workload.Source{Location: "nats-0:8222"}.Explain(fmt.Errorf("ask for jsz: %w", context.DeadlineExceeded))
-	if !strings.Contains(err.Error(), "nats-0:8222 gives no answer in time: name another server") {
+	if !strings.Contains(err.Error(), "nats-0:8222 timed out: try another server") {
 		t.Error(err)
 	}
 }

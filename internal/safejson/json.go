@@ -41,7 +41,7 @@ func Decode(in io.Reader, limit int64, into any) error {
 		return err
 	}
 	if int64(text.Len()) > limit {
-		return fmt.Errorf("it is larger than %d MB", limit>>20)
+		return fmt.Errorf("input is larger than %d MiB", limit>>20)
 	}
 	return Unmarshal(text.Bytes(), into, v1Options)
 }
@@ -58,6 +58,7 @@ type budget struct {
 	exceeded   *BudgetError
 }
 
+// option returns the decoder option that charges each value to b.
 func (b *budget) option() jsonv2.Options {
 	return jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(b.charge))
 }
@@ -110,7 +111,7 @@ func (b *budget) charge(in *jsontext.Decoder, value any) error {
 func (b *budget) add(in *jsontext.Decoder, size int) bool {
 	b.used += int64(size)
 	if b.memory.remaining.Add(-int64(size)) < 0 {
-		b.exceeded = newTooMany(in, b.memory.limit)
+		b.exceeded = newBudgetError(in, b.memory.limit)
 	}
 	return b.exceeded == nil
 }
@@ -123,11 +124,11 @@ type BudgetError struct {
 }
 
 func (e *BudgetError) Error() string {
-	return fmt.Sprintf("there are too many things in it: with %d in %s they need more than %d MB of memory", e.Count, e.Path, e.Limit>>20)
+	return fmt.Sprintf("input needs more than %d MiB of memory: %d elements in %s", e.Limit>>20, e.Count, e.Path)
 }
 
-// newTooMany names the longest array or object that encloses the decoder's position.
-func newTooMany(in *jsontext.Decoder, limit int64) *BudgetError {
+// newBudgetError names the longest array or object that encloses the decoder's position.
+func newBudgetError(in *jsontext.Decoder, limit int64) *BudgetError {
 	e := &BudgetError{Path: "the file", Limit: limit}
 	pointer := strings.Split(string(in.StackPointer()), "/")
 	for depth := 1; depth <= in.StackDepth(); depth++ {

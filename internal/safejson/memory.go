@@ -49,7 +49,7 @@ type tokenLimiter struct {
 
 func (t *tokenLimiter) Read(p []byte) (int, error) {
 	if t.read-t.decoder.InputOffset() > maxToken {
-		return 0, fmt.Errorf("a string or a number in it is longer than %d MB", maxToken>>20)
+		return 0, fmt.Errorf("input has a string or number longer than %d MiB", maxToken>>20)
 	}
 	n, err := t.in.Read(p)
 	t.read += int64(n)

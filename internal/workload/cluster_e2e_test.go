@@ -90,7 +90,7 @@ func TestCluster(t *testing.T) {
 	defer client.Close()
 	streams, missing, err := client.Streams(t.Context(), true)
 	if err != nil || missing != nil {
-		t.Fatalf("%v, %v", missing, err)
+		t.Fatalf("Streams() missing = %v, error = %v", missing, err)
 	}
 	servers := map[string]Server{}
 	for _, s := range accountServers("", "", streams, streams, time.Second) {
@@ -111,17 +111,17 @@ func TestCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(want[i], fromMonitoring(varz, jsz, jsz).counts()); diff != "" {
-			t.Errorf("%s, by its monitoring (-want +got):\n%s", node.Name, diff)
+			t.Errorf("%s, from monitoring (-want +got):\n%s", node.Name, diff)
 		}
 		if diff := cmp.Diff(want[i], servers[node.Name].counts()); diff != "" {
-			t.Errorf("%s, by the account (-want +got):\n%s", node.Name, diff)
+			t.Errorf("%s, from the account API (-want +got):\n%s", node.Name, diff)
 		}
 		store, err := readStore(t.Context(), filepath.Join(dirs[i], "jetstream"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(want[i], store.counts()); diff != "" {
-			t.Errorf("%s, by its store (-want +got):\n%s", node.Name, diff)
+			t.Errorf("%s, from the store (-want +got):\n%s", node.Name, diff)
 		}
 	}
 }

@@ -32,49 +32,50 @@ const (
 type Source struct{ Location, Creds string }
 
 // isDirectory reports whether the location is written like a path.
-func (p Source) isDirectory() bool {
-	host, _, _ := strings.Cut(p.Location, "/")
-	path := filepath.IsAbs(p.Location) || strings.HasPrefix(p.Location, ".") || filepath.Base(p.Location) != p.Location && !strings.Contains(host, ":")
-	return path && filepath.Ext(p.Location) != ".json" // a context file
+func (src Source) isDirectory() bool {
+	host, _, _ := strings.Cut(src.Location, "/")
+	path := filepath.IsAbs(src.Location) || strings.HasPrefix(src.Location, ".") || filepath.Base(src.Location) != src.Location && !strings.Contains(host, ":")
+	return path && filepath.Ext(src.Location) != ".json" // a context file
 }
 
-func (p Source) isMonitor() bool {
-	scheme, _, isURL := strings.Cut(p.Location, "://")
-	return !p.isDirectory() && (isURL && strings.HasPrefix(scheme, "http") || !isURL && strings.Contains(p.Location, ":"))
+// isMonitor reports whether the location is an HTTP URL or a host:port monitoring address.
+func (src Source) isMonitor() bool {
+	scheme, _, isURL := strings.Cut(src.Location, "://")
+	return !src.isDirectory() && (isURL && strings.HasPrefix(scheme, "http") || !isURL && strings.Contains(src.Location, ":"))
 }
 
 // Name returns the source without credentials.
-func (p Source) Name() string {
-	switch server, err := monitor.At(p.Location); {
-	case p.isMonitor() && err == nil:
+func (src Source) Name() string {
+	switch server, err := monitor.At(src.Location); {
+	case src.isMonitor() && err == nil:
 		return server.Name
-	case p.isMonitor(), strings.Contains(p.Location, "://"):
+	case src.isMonitor(), strings.Contains(src.Location, "://"):
 		return "the cluster"
 	}
-	return p.Location
+	return src.Location
 }
 
 // Find discovers the workload, and calls report with progress messages.
-func (p Source) Find(ctx context.Context, report func(string, ...any)) (found Found, err error) {
+func (src Source) Find(ctx context.Context, report func(string, ...any)) (found Found, err error) {
 	switch {
-	case p.isDirectory():
-		found, err = fromStore(ctx, p.Location, report)
-	case p.isMonitor():
+	case src.isDirectory():
+		found, err = fromStore(ctx, src.Location, report)
+	case src.isMonitor():
 		var server *monitor.Server
-		if server, err = monitor.At(p.Location); err != nil {
+		if server, err = monitor.At(src.Location); err != nil {
 			return found, cmderr.AsUsage(err)
 		}
 		found, err = fromServers(ctx, []*monitor.Server{server}, report)
-	case strings.Contains(p.Location, "://"):
-		found, err = fromAccount(ctx, monitor.Login{URL: p.Location, Creds: p.Creds}, report)
+	case strings.Contains(src.Location, "://"):
+		found, err = fromAccount(ctx, monitor.Login{URL: src.Location, Creds: src.Creds}, report)
 	default:
-		found, err = fromAccount(ctx, monitor.Login{Context: p.Location}, report)
+		found, err = fromAccount(ctx, monitor.Login{Context: src.Location}, report)
 		if err != nil && strings.Contains(err.Error(), "unknown context") {
-			err = cmderr.Usagef("the nats CLI has no context %s (a monitoring port is written as %[1]s:8222, a directory as ./%[1]s)", p.Location)
+			err = cmderr.Usagef("the nats CLI has no context %s (use %[1]s:8222 for a monitoring port, or ./%[1]s for a directory)", src.Location)
 		}
 	}
 	if err == nil && len(found.Streams) == 0 {
-		err = errors.New("no streams are stored there: give the workload with --rate, --size and --streams")
+		err = errors.New("no streams found: specify the workload with --rate, --size and --streams")
 	}
 	if err == nil {
 		addLocalSettings(ctx, &found, report)
@@ -84,7 +85,7 @@ func (p Source) Find(ctx context.Context, report func(string, ...any)) (found Fo
 
 // fromServers samples the servers and returns the busiest of those that respond.
 func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(string, ...any)) (found Found, err error) {
-	report("looking at the streams for %v", SampleInterval)
+	report("sampling streams for %v", SampleInterval)
 	servers, errs := make([]Server, len(endpoints)), make([]error, len(endpoints))
 	var wg sync.WaitGroup
 	for i, s := range monitor.Sharing(endpoints) {
@@ -97,12 +98,14 @@ func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(s
 	}
 	for _, err := range errs {
 		if err != nil {
-			found.Notes = append(found.Notes, "not seen: "+err.Error())
+			found.Notes = append(found.Notes, "skipped a server: "+err.Error())
 		}
 	}
 	return found, nil
 }
 
+// fromServer samples one server's jsz twice, SampleInterval apart. It returns the zero Server if
+// there are no streams.
 func fromServer(ctx context.Context, s *monitor.Server) (found Server, err error) {
 	jsz := func() (*monitor.Jsz, error) {
 		ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -156,7 +159,7 @@ func fromAccount(ctx context.Context, login monitor.Login, report func(string, .
 
 // fromStreams samples the streams of the client's account, which do not reveal server settings.
 func fromStreams(ctx context.Context, client *monitor.System, report func(string, ...any)) (found Found, err error) {
-	report("looking at the streams for %v", SampleInterval)
+	report("sampling streams for %v", SampleInterval)
 	streams := func(consumers bool) ([]monitor.AccountStream, []string, error) {
 		ctx, cancel := context.WithTimeout(ctx, listTimeout)
 		defer cancel()
@@ -176,15 +179,16 @@ func fromStreams(ctx context.Context, client *monitor.System, report func(string
 	name, version := client.Connected()
 	found = chooseBusiest(accountServers(name, version, before, after, elapsed), time.Now())
 	if len(unreachable) > 0 {
-		found.Notes = append(found.Notes, "not seen, as they gave no answer: "+strings.Join(unreachable, ", "))
+		found.Notes = append(found.Notes, "skipped, not responding: "+strings.Join(unreachable, ", "))
 	}
-	found.Notes = append(found.Notes, "streams of other accounts are not seen: a context of the system account sees all")
+	found.Notes = append(found.Notes, "only this account's streams are visible: use a system account context to include all accounts")
 	return found, nil
 }
 
 // storeWorkload is the name of the worker handler.
 const storeWorkload = "store-workload"
 
+// fromStore reads the workload from a store directory, in a worker process.
 func fromStore(ctx context.Context, dir string, report func(string, ...any)) (Found, error) {
 	found, err := worker.CallWithProgress[Found](ctx, dir, storeWorkload, dir, 0, report)
 	if found == nil {
@@ -193,7 +197,7 @@ func fromStore(ctx context.Context, dir string, report func(string, ...any)) (Fo
 	return *found, err
 }
 
-// sendStoreWorkload runs in the worker process.
+// sendStoreWorkload is the worker side of fromStore: it reads the store and sends the result.
 func sendStoreWorkload(ctx context.Context, dir string, out *worker.Encoder) error {
 	store, err := storedir.Find(dir)
 	if err != nil {
@@ -236,7 +240,7 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 		default:
 			store, err := fromStore(ctx, p.Reach(dir), report)
 			if err != nil {
-				found.Notes = append(found.Notes, "its store was not read: "+strings.ReplaceAll(cmderr.Message(err), p.Reach(""), ""))
+				found.Notes = append(found.Notes, "cannot read the server's store: "+strings.ReplaceAll(cmderr.Message(err), p.Reach(""), ""))
 			}
 			found.Cipher = store.Cipher
 		}
@@ -245,6 +249,7 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 	}
 }
 
+// hasServerID reports whether s responds with the given server ID.
 func hasServerID(ctx context.Context, s *monitor.Server, id string) bool {
 	ctx, stop := context.WithTimeout(ctx, varzTimeout)
 	defer stop()
@@ -253,9 +258,9 @@ func hasServerID(ctx context.Context, s *monitor.Server, id string) bool {
 }
 
 // Explain adds advice to an error of Find.
-func (p Source) Explain(err error) error {
+func (src Source) Explain(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%s gives no answer in time: name another server, see what is wrong with this one (storebench doctor), or give the workload with --rate, --size and --streams", p.Name())
+		err = fmt.Errorf("%s timed out: try another server, diagnose this one with storebench doctor, or specify the workload with --rate, --size and --streams", src.Name())
 	}
 	return fmt.Errorf("--workload-from: %w", err)
 }

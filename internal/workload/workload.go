@@ -100,6 +100,7 @@ func (s Server) replicas(until time.Time) int {
 	return best
 }
 
+// consumers returns the number of consumers on the server, across all streams.
 func (s Server) consumers() (n int) {
 	for _, stream := range s.Streams {
 		n += stream.Consumers

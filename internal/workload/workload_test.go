@@ -24,31 +24,31 @@ func streams(n, replicas, consumers int, rate float64) (all []Stream) {
 	return all
 }
 
-// TestWants checks the values and ranges of the workload flags.
-func TestWants(t *testing.T) {
+// TestSettings checks the workload flags derived from a server.
+func TestSettings(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		server Server
 		want   string
 	}{
 		{"replicated", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
-		{"one replica, and no cluster", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
-		{"now it is more", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
-		{"the current rate wins over a higher average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
-		{"an idle server has its average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
-		{"most is written to streams with replicas", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,raft-groups=23"},
-		{"most is written to streams without", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,raft-groups=23"},
+		{"standalone server", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
+		{"current rate above the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
+		{"current rate below the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
+		{"idle server uses the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"mostly replicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,raft-groups=23"},
+		{"mostly unreplicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,raft-groups=23"},
 		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,raft-groups=9"},
 		{"many streams", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, "rate=500,size=500B,streams=500,consumers=1000,replicas=3"},
-		{"nothing is published", Server{Streams: []Stream{{Replicas: 1}}}, "streams=1,consumers=0,replicas=1"},
+		{"no messages", Server{Streams: []Stream{{Replicas: 1}}}, "streams=1,consumers=0,replicas=1"},
 	} {
 		found := Found{Server: test.server, At: now}
 		var got []string
-		for _, want := range found.Settings() {
-			got = append(got, want.Name+"="+want.Value)
+		for _, setting := range found.Settings() {
+			got = append(got, setting.Name+"="+setting.Value)
 		}
 		if got := strings.Join(got, ","); got != test.want {
-			t.Errorf("%s:\n%s, want\n%s", test.name, got, test.want)
+			t.Errorf("%s: Settings() = %s, want %s", test.name, got, test.want)
 		}
 	}
 }
@@ -61,18 +61,18 @@ func TestChooseBusiest(t *testing.T) {
 		{Name: "without streams"},
 	}, now)
 	if found.Name != "n1" || found.Candidates != 3 {
-		t.Errorf("%s of %d", found.Name, found.Candidates)
+		t.Errorf("chooseBusiest() = %s of %d candidates, want n1 of 3", found.Name, found.Candidates)
 	}
-	const want = "n1 stores 3 streams (2 with 3 replicas, 1 with 1 replica), 2 consumers, 0 Raft groups, and writes the most of 3 servers"
+	const want = "n1 stores 3 streams (2 with 3 replicas, 1 with 1 replica), 2 consumers, 0 Raft groups (the busiest of 3 servers)"
 	if got := found.Lines()[0]; got != want {
-		t.Errorf("%s, want\n%s", got, want)
+		t.Errorf("Lines()[0] = %q, want %q", got, want)
 	}
-	if nothing := chooseBusiest([]Server{{Name: "empty"}}, now); nothing.Streams != nil {
-		t.Errorf("%+v", nothing)
+	if got := chooseBusiest([]Server{{Name: "empty"}}, now); got.Streams != nil {
+		t.Errorf("chooseBusiest(no streams) = %+v, want the zero value", got)
 	}
 }
 
-func TestRatesNamesTheRateUsed(t *testing.T) {
+func TestDescribeRates(t *testing.T) {
 	busy := streams(4, 3, 10, 250)
 	for want, server := range map[string]Server{
 		"10/s now, 1,000/s on average; using the current rate": {Streams: busy, CurrentRate: new(10.0)},

@@ -38,10 +38,10 @@ type Setting struct{ Name, Value string }
 func (f Found) Settings() (all []Setting) {
 	rate, size := f.load()
 	if rate > 0 {
-		all = append(all, Setting{"rate", strconv.FormatFloat(round3(max(1, rate)), 'f', -1, 64)})
+		all = append(all, Setting{"rate", strconv.FormatFloat(roundSignificant(max(1, rate)), 'f', -1, 64)})
 	}
 	if size > 0 {
-		all = append(all, Setting{"size", measure.Size(round3(max(1, size))).String()})
+		all = append(all, Setting{"size", measure.Size(roundSignificant(max(1, size))).String()})
 	}
 	w := profiles.Workload{Streams: len(f.Streams), Consumers: f.consumers(), Replicas: f.replicas(f.At)}
 	all = append(all, Setting{"streams", strconv.Itoa(w.Streams)}, Setting{"consumers", strconv.Itoa(w.Consumers)}, Setting{"replicas", strconv.Itoa(w.Replicas)})
@@ -68,8 +68,8 @@ func (f Found) load() (rate, size float64) {
 // active reports whether the server was seen to store messages while it was sampled.
 func (f Found) active() bool { return f.CurrentRate != nil && *f.CurrentRate > 0 }
 
-// round3 rounds x to an integer with at most three significant digits.
-func round3(x float64) float64 {
+// roundSignificant rounds x to an integer with at most three significant digits.
+func roundSignificant(x float64) float64 {
 	unit := max(1, math.Pow(10, math.Floor(math.Log10(x))-2))
 	return math.Round(x/unit) * unit
 }
@@ -90,7 +90,7 @@ func (f Found) Compression() string {
 func (f Found) Lines() []string {
 	lines := append([]string{f.describeAssets(), f.describeRates()}, f.Notes...)
 	if f.IOSemaphore == 0 && f.Version != "" {
-		lines = append(lines, "I/O slots: the default of "+f.Version+"; a server does not tell its max_concurrent_io")
+		lines = append(lines, "I/O semaphore: assuming the default of "+f.Version+", because the server does not report max_concurrent_io")
 	}
 	return lines
 }
@@ -99,7 +99,7 @@ func (f Found) Lines() []string {
 func (f Found) describeAssets() string {
 	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.describeStreams(), measure.Plural(f.consumers(), "consumer"), measure.Plural(f.Groups, "Raft group"))
 	if f.Candidates > 1 {
-		text += fmt.Sprintf(", and writes the most of %d servers", f.Candidates)
+		text += fmt.Sprintf(" (the busiest of %d servers)", f.Candidates)
 	}
 	return text
 }
@@ -128,28 +128,28 @@ func (f Found) describeRates() string {
 	mean, _ := f.meanLoad(f.At)
 	switch {
 	case f.active():
-		return fmt.Sprintf("messages: %s now, %s on average; using the current rate", perSecond(*f.CurrentRate), perSecond(mean))
+		return fmt.Sprintf("messages: %s now, %s on average; using the current rate", formatRate(*f.CurrentRate), formatRate(mean))
 	case mean == 0:
 		return "messages: the rate is unknown"
 	case f.CurrentRate != nil:
-		return fmt.Sprintf("messages: none now, %s on average; using the average rate", perSecond(mean))
+		return fmt.Sprintf("messages: none now, %s on average; using the average rate", formatRate(mean))
 	}
-	return fmt.Sprintf("messages: %s on average; using the average rate, because a store directory has no current rate", perSecond(mean))
+	return fmt.Sprintf("messages: %s on average; using the average rate, because a store directory has no current rate", formatRate(mean))
 }
 
-func perSecond(x float64) string {
+func formatRate(x float64) string {
 	if x < 10 {
 		return strconv.FormatFloat(math.Round(x*100)/100, 'f', -1, 64) + "/s"
 	}
-	return measure.Comma(int64(round3(x))) + "/s"
+	return measure.Comma(int64(roundSignificant(x))) + "/s"
 }
 
 // Merge returns the workload that was found, overridden by the user's values. The Raft group
 // count that was found applies only to the streams, consumers and replicas that were found.
 func Merge(found []Setting, overrides map[string]string) map[string]string {
 	merged := map[string]string{}
-	for _, want := range found {
-		merged[want.Name] = want.Value
+	for _, setting := range found {
+		merged[setting.Name] = setting.Value
 	}
 	if overrides["streams"]+overrides["consumers"]+overrides["replicas"] != "" {
 		delete(merged, "raft-groups")
