@@ -49,7 +49,7 @@ func Run(ctx context.Context, o Options) error {
 	labeled := prometheus.WrapRegistererWith(prometheus.Labels{"path": o.Canary.Dir}, registry)
 	host := newHostCollector(labeled)
 	canary := newCanary(labeled, o.Canary, host, log)
-	log.printf("%s: writing and syncing %d bytes every %v; serving metrics at http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Interval, listener.Addr())
+	log.printf("%s: writing and syncing %d bytes every %v; serving metrics on http://%s/metrics", o.Canary.Dir, o.Canary.Size, o.Canary.Interval, listener.Addr())
 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return watch.Volume(ctx, o.Canary, canary.observe) })
