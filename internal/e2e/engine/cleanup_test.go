@@ -95,7 +95,7 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 	clitest.RequireEmpty(t, dir)
 
 	fill(dir)
-	expect(t, runCheck(t, dir, "--profile", short).Outcome, 2, "one more file")
+	expect(t, runCheck(t, dir, "--profile", short).Outcome, 2, "is full; free up space or inodes")
 }
 
 // A run counts the space that another run on the volume has claimed, and stops when someone

@@ -14,7 +14,8 @@ import (
 	"storebench/results/system"
 )
 
-// Counters returns only the pressure, the memory and this process's limits. It does not block.
+// Counters returns only the pressure, the memory and this process's cgroup limits. Unlike Inspect, it
+// never blocks.
 func Counters() Facts { return local.counters() }
 
 func (m machine) counters() Facts {
@@ -23,16 +24,16 @@ func (m machine) counters() Facts {
 	if io := read("io"); io != "" {
 		f.Pressure = &Pressure{CPU: parsePressure(read("cpu")), Memory: parsePressure(read("memory")), IO: parsePressure(io)}
 	} else {
-		f.unread("I/O pressure", "/proc/pressure is not readable", "it requires CONFIG_PSI and the boot parameter psi=1")
+		f.addUnread("I/O pressure", "/proc/pressure is not readable", "it requires CONFIG_PSI and the boot parameter psi=1")
 	}
 	var err error
 	if f.Limits, err = m.limits("self"); err != nil {
-		f.unread("cgroup limits", err.Error(), "")
+		f.addUnread("cgroup limits", err.Error(), "")
 	}
 	return f
 }
 
-// parsePressure parses a PSI file and converts its percentages to shares.
+// parsePressure parses a PSI file and converts its percentages to fractions.
 func parsePressure(text string) (p system.Pressure) {
 	for line := range strings.Lines(text) {
 		var kind string
@@ -47,7 +48,7 @@ func parsePressure(text string) (p system.Pressure) {
 	return p
 }
 
-// memory returns nil if /proc/meminfo is not readable.
+// memory returns the total memory and the dirty page counters, or nil if /proc/meminfo is not readable.
 func (m machine) memory() *Memory {
 	fs, err := procfs.NewFS(m.Proc)
 	if err != nil {
@@ -64,7 +65,7 @@ func (m machine) memory() *Memory {
 	}
 }
 
-// Clock returns the time source of the machine, even in a container.
+// Clock returns the kernel's clock source and its synchronization status (adjtimex).
 func Clock() *system.Clock {
 	c := &system.Clock{Source: linux.ReadString(filepath.Join(local.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
 	var state unix.Timex

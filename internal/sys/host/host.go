@@ -43,19 +43,19 @@ type Facts struct {
 	Messages []Message      `json:"kernel_messages,omitempty"` // oldest first
 	Disks    []Disk         `json:"disks,omitempty"`
 	Servers  []Server       `json:"nats_servers,omitempty"`
-	Unread   []Unread       `json:"unread,omitempty"`
+	Unread   []Unread       `json:"read_failures,omitempty"`
 }
 
-// Processes is the Unread.What of a container that cannot see the host's processes.
-const Processes = "nats-server processes"
+// ItemProcesses is the Unread.What of a container that cannot see the host's processes.
+const ItemProcesses = "nats-server processes"
 
-// Unread describes something that could not be read.
+// Unread describes an item that could not be read, and how to fix that.
 type Unread struct {
-	What       string `json:"what"` // a short noun phrase without an article
-	Why        string `json:"why"`
+	What       string `json:"item"` // a short noun phrase without an article
+	Why        string `json:"reason"`
 	Remedy     string `json:"remedy,omitempty"`
 	PID        int    `json:"pid,omitempty"`        // of the server that it concerns, if any
-	Hangs      bool   `json:"hangs,omitempty"`      // its volume did not respond
+	Hangs      bool   `json:"hung,omitempty"`       // its volume did not respond
 	Incomplete bool   `json:"incomplete,omitempty"` // reading timed out, so a problem may have been missed
 }
 
@@ -96,17 +96,17 @@ type Message struct {
 	Last  time.Time   `json:"last"`
 	Count int         `json:"count"`
 	Text  string      `json:"text"` // of the last line
-	// Earlier is set if the device was attached or mounted later, so the name may have been another's.
-	Earlier bool `json:"earlier,omitempty"`
+	// BeforeMount is set if the device was attached or mounted later, so the name may have referred to another device.
+	BeforeMount bool `json:"before_mount,omitempty"`
 }
 
 // Disk is the SMART health of a disk.
 type Disk struct {
-	Name    string  `json:"name"`
-	Model   string  `json:"model,omitempty"`
-	Healthy *bool   `json:"healthy,omitempty"`      // the self-assessment; nil if there is none
-	Worn    float64 `json:"worn,omitempty"`         // used share of the rated endurance
-	Errors  int64   `json:"media_errors,omitempty"` // includes reallocated and pending sectors
+	Name          string  `json:"name"`
+	Model         string  `json:"model,omitempty"`
+	Healthy       *bool   `json:"healthy,omitempty"`        // the self-assessment; nil if there is none
+	EnduranceUsed float64 `json:"endurance_used,omitempty"` // as a fraction of the rated endurance
+	Errors        int64   `json:"media_errors,omitempty"`   // includes reallocated and pending sectors
 }
 
 // NameSum returns the checksum that stands in for a server_name, which may come from a command line
@@ -151,7 +151,7 @@ type Pod struct {
 
 // Mount is an entry of a process's mount table.
 type Mount struct {
-	Point      string `json:"point"`
+	MountPoint string `json:"mount_point"`
 	FileSystem string `json:"file_system"`
 	Number     string `json:"number"` // major:minor
 }
@@ -159,12 +159,12 @@ type Mount struct {
 // Store is the size of a server's store and the free space of its volume (see system.Free), in bytes.
 type Store struct {
 	Used        int64  `json:"used"`
-	Gone        bool   `json:"gone,omitempty"` // the store is readable and has no files
+	Gone        bool   `json:"empty,omitempty"` // the store is readable and has no files
 	Available   int64  `json:"available"`
 	VolumeSize  int64  `json:"volume_size"`
 	Inodes      int64  `json:"inodes"`
 	InodesKnown bool   `json:"inodes_known"`
 	Pool        string `json:"pool,omitempty"`
-	Promised    int64  `json:"promised"`          // the sum of the streams' max_bytes
+	Promised    int64  `json:"total_max_bytes"`   // the sum of the streams' max_bytes
 	Unbounded   int    `json:"unbounded_streams"` // the number of streams without max_bytes
 }

@@ -25,7 +25,7 @@ func TestManyServers(t *testing.T) {
 	}
 	facts := m.inspect(t.Context(), Options{})
 	if len(facts.Servers) != maxServers || !slices.ContainsFunc(facts.Servers, func(s Server) bool { return s.PID == 9000 }) {
-		t.Errorf("%d servers: %+v", len(facts.Servers), facts.Unread)
+		t.Errorf("got %d servers, want %d including PID 9000; unread: %+v", len(facts.Servers), maxServers, facts.Unread)
 	}
 	if !slices.ContainsFunc(facts.Unread, func(u Unread) bool { return strings.HasPrefix(u.What, "1969 more") }) {
 		t.Errorf("the excess is not reported: %+v", facts.Unread)
@@ -66,7 +66,7 @@ func TestLimitsOfRealCgroup(t *testing.T) {
 	}
 	got, err := local.limits(strconv.Itoa(busy.Process.Pid))
 	if err != nil || got.CPUs != .5 || got.Throttled == 0 || got.ThrottledSeconds == 0 {
-		t.Errorf("%+v, %v; want half a CPU and throttled time", got, err)
+		t.Errorf("limits() = %+v, %v; want half a CPU and throttled time", got, err)
 	}
 	if err := in.Close(); err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ type machine struct {
 	kmsg string
 }
 
+// local is the machine on which this process runs.
 var local = machine{linux.Host, "/dev/kmsg"}
 
 // Inspect returns the facts of this machine. What has not been read when ctx ends is in Unread.
@@ -32,7 +33,7 @@ func (m machine) inspect(ctx context.Context, opts Options) Facts {
 	all := m.counters()
 	for i, f := range mapUntilDone(ctx, sources, func(s source) (f Facts) { s.read(&f); return f }) {
 		if f == nil {
-			all.unread(sources[i].name, fmt.Sprintf("timed out after %v: a process or device hangs", time.Since(all.At).Round(time.Second)), "")
+			all.addUnread(sources[i].name, fmt.Sprintf("timed out after %v: a process or device is hung", time.Since(all.At).Round(time.Second)), "")
 			continue
 		}
 		all.Messages, all.Disks = append(all.Messages, f.Messages...), append(all.Disks, f.Disks...)
@@ -61,6 +62,7 @@ func mapUntilDone[In, Out any](ctx context.Context, inputs []In, f func(In) Out)
 	return outputs
 }
 
-func (f *Facts) unread(what, why, remedy string) {
-	f.Unread = append(f.Unread, Unread{What: what, Why: why, Remedy: remedy})
+// addUnread records that item could not be read.
+func (f *Facts) addUnread(item, reason, remedy string) {
+	f.Unread = append(f.Unread, Unread{What: item, Why: reason, Remedy: remedy})
 }

@@ -58,7 +58,7 @@ func TestContainerRemedies(t *testing.T) {
 	writeFiles(t, m.Proc, "1/comm", "storebench", "2/comm", "nats-server-con")
 	symlink(t, "pid:[4026532201]", m.Proc, "self/ns/pid")
 	unread := m.inspect(t.Context(), Options{}).Unread
-	for what, remedy := range map[string]string{Processes: "shareProcessNamespace", "kernel log": "SYSLOG"} {
+	for what, remedy := range map[string]string{ItemProcesses: "shareProcessNamespace", "kernel log": "SYSLOG"} {
 		if !slices.ContainsFunc(unread, func(u Unread) bool { return u.What == what && strings.Contains(u.Remedy, remedy) }) {
 			t.Errorf("no remedy %q for %s in %+v", remedy, what, unread)
 		}

@@ -18,8 +18,8 @@ const (
 
 var (
 	nvmeController = regexp.MustCompile(`^nvme\d+`)
-	attached       = regexp.MustCompile(`\): mounted filesystem|\): Mounting V\d|: first mount of filesystem|Attached SCSI disk|detected capacity change from 0 to`)
-	number         = regexp.MustCompile(`\d+`)
+	deviceAttached = regexp.MustCompile(`\): mounted filesystem|\): Mounting V\d|: first mount of filesystem|Attached SCSI disk|detected capacity change from 0 to`)
+	digitRun       = regexp.MustCompile(`\d+`)
 	remoteHost     = regexp.MustCompile(`\bserver \S+`)
 )
 
@@ -40,11 +40,12 @@ var messageRules = []struct {
 	{DeviceError, true, regexp.MustCompile(`(?i)(I/O|medium|transport|target|protection|nexus|critical) error|timeout|timed out|timing out|reset|abort|offline|not ready`)},
 }
 
+// readKernelLog stores in f the kernel messages about devices, hung tasks, OOM kills and network timeouts.
 func (m machine) readKernelLog(f *Facts, devices []string) {
 	var uptime unix.Timespec
 	records, err := readRecords(m.kmsg)
 	if err = errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime)); err != nil {
-		f.unread("kernel log", fmt.Sprintf("%s: %v", m.kmsg, err), "run as root, or run dmesg on the node; a container needs the device /dev/kmsg and the capability SYSLOG")
+		f.addUnread("kernel log", fmt.Sprintf("%s: %v", m.kmsg, err), "run as root, or run dmesg on the node; a container needs the device /dev/kmsg and the capability SYSLOG")
 		return
 	}
 	f.Messages = parseKernelLog(records, devices, time.Now().Add(-time.Duration(uptime.Nano())).UTC())
@@ -83,9 +84,9 @@ func parseKernelLog(records, devices []string, boot time.Time) (all []Message) {
 		}
 		text, _, _ = strings.Cut(text, "\n")
 		named := namesDevice(text)
-		if named && attached.MatchString(text) {
+		if named && deviceAttached.MatchString(text) {
 			for i, m := range all {
-				all[i].Earlier = m.Kind == DeviceError || m.Kind == VolumeError || m.Kind == DeviceNotice
+				all[i].BeforeMount = m.Kind == DeviceError || m.Kind == VolumeError || m.Kind == DeviceNotice
 			}
 		}
 		kind := classify(text, priority&7, named)
@@ -94,8 +95,8 @@ func parseKernelLog(records, devices []string, boot time.Time) (all []Message) {
 		}
 		at := boot.Add(time.Duration(micros) * time.Microsecond).Truncate(time.Millisecond)
 		m := Message{Kind: kind, First: at, Last: at, Count: 1, Text: remoteHost.ReplaceAllString(text, "server …")}
-		pattern := number.ReplaceAllString(m.Text, "0")
-		if i := slices.IndexFunc(all, func(g Message) bool { return !g.Earlier && number.ReplaceAllString(g.Text, "0") == pattern }); i >= 0 {
+		pattern := digitRun.ReplaceAllString(m.Text, "0")
+		if i := slices.IndexFunc(all, func(g Message) bool { return !g.BeforeMount && digitRun.ReplaceAllString(g.Text, "0") == pattern }); i >= 0 {
 			m.First, m.Count = all[i].First, all[i].Count+1
 			all = slices.Delete(all, i, i+1)
 		}
@@ -115,7 +116,7 @@ func deviceMatcher(devices []string) func(text string) bool {
 	return func(text string) bool { return names != nil && pattern.MatchString(text) }
 }
 
-// classify returns "" for an irrelevant message.
+// classify returns the kind of a kernel message, or "" if it is irrelevant. level is its syslog level.
 func classify(text string, level int64, namesDevice bool) MessageKind {
 	for _, r := range messageRules {
 		if (namesDevice || !r.needsDevice) && r.pattern.MatchString(text) {

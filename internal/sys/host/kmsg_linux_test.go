@@ -66,10 +66,10 @@ func TestErrorsBeforeMount(t *testing.T) {
 	} {
 		var earlier []bool
 		for _, m := range parseKernelLog(tt.records, []string{"loop0"}, boot) {
-			earlier = append(earlier, m.Earlier)
+			earlier = append(earlier, m.BeforeMount)
 		}
 		if !slices.Equal(earlier, tt.earlier) {
-			t.Errorf("%s: Earlier = %v, want %v", name, earlier, tt.earlier)
+			t.Errorf("%s: BeforeMount = %v, want %v", name, earlier, tt.earlier)
 		}
 	}
 }

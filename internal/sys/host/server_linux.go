@@ -61,28 +61,29 @@ func (p *process) noteUnread(what string, err error, remedy string) {
 	p.unread = append(p.unread, Unread{What: fmt.Sprintf("%s of nats-server %d", what, p.PID), Why: why, Remedy: remedy, PID: p.PID})
 }
 
+// readServers adds the visible nats-server processes to f, up to maxServers.
 func (m machine) readServers(ctx context.Context, f *Facts, readConfig ConfigReader) {
 	found, err := m.candidates()
 	if err != nil {
-		f.unread("list of processes", err.Error(), "")
+		f.addUnread("list of processes", err.Error(), "")
 		return
 	}
 	if excess := len(found) - maxServers; excess > 0 {
 		found = found[:maxServers]
-		f.unread(fmt.Sprintf("%d more processes named nats-server", excess), fmt.Sprintf("the limit is %d", maxServers), "")
+		f.addUnread(fmt.Sprintf("%d more processes named nats-server", excess), fmt.Sprintf("the limit is %d", maxServers), "")
 	}
 	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
 	defer cancel()
 	for i, s := range mapUntilDone(ctx, found, func(p *process) Server { return p.server(readConfig, maxConfigBytes/int64(len(found))) }) {
 		if p := found[i]; s == nil {
 			f.Servers = append(f.Servers, Server{PID: p.PID})
-			f.unread(fmt.Sprintf("nats-server %d", p.PID), fmt.Sprintf("timed out after %v", serverTimeout), "")
+			f.addUnread(fmt.Sprintf("nats-server %d", p.PID), fmt.Sprintf("timed out after %v", serverTimeout), "")
 		} else if s.PID != 0 {
 			f.Servers, f.Unread = append(f.Servers, *s), append(f.Unread, p.unread...)
 		}
 	}
 	if len(f.Servers) == 0 && m.InContainer() {
-		f.unread(Processes, "this container cannot see processes outside it",
+		f.addUnread(ItemProcesses, "this container cannot see processes outside it",
 			"run in the server's container, or set shareProcessNamespace or hostPID in the pod and add the capability SYS_PTRACE")
 	}
 }
@@ -113,7 +114,8 @@ func (m machine) candidates() ([]*process, error) {
 	return found, err
 }
 
-// server returns the zero Server for another program, such as nats-server-config-reloader.
+// server reads the state and settings of the process. It returns the zero Server for another program, such
+// as nats-server-config-reloader.
 func (p *process) server(readConfig ConfigReader, maxBytes int64) Server {
 	build, err := buildinfo.ReadFile(filepath.Join(p.dir, "exe"))
 	if p.suffixed && (err != nil || build.Main.Path != serverModule) {
@@ -146,6 +148,7 @@ func (p *process) server(readConfig ConfigReader, maxBytes int64) Server {
 	return s
 }
 
+// serverVersion returns the nats-server version in a binary's build information, without the "v".
 func serverVersion(build *buildinfo.BuildInfo) (string, error) {
 	for _, module := range append(build.Deps, &build.Main) {
 		if version, _, _ := strings.Cut(module.Version, "+"); module.Path == serverModule && strings.HasPrefix(version, "v") {
@@ -155,7 +158,8 @@ func serverVersion(build *buildinfo.BuildInfo) (string, error) {
 	return "", errors.New("no version in the build information")
 }
 
-// pod returns nil outside Kubernetes. Of the service account, it reads only the namespace.
+// pod returns the Kubernetes pod of the process, or nil. Of the service account, it reads only the
+// namespace.
 func (p *process) pod() *Pod {
 	root, err := os.OpenRoot(filepath.Join(p.dir, "root"))
 	if err != nil {
@@ -184,6 +188,7 @@ func readName(root *os.Root, path string) string {
 	return strings.TrimSpace(string(name))
 }
 
+// runtimeValue matches the valid values of GOMEMLIMIT, GOMAXPROCS and GOGC.
 var runtimeValue = regexp.MustCompile(`^(off|[0-9]{1,20}([KMGT]?i?B)?)$`)
 
 // runtimeSetting returns a variable of the Go runtime, or "" if its value could be a secret.

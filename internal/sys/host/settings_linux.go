@@ -85,11 +85,13 @@ func parseFlags(args []string) (s Settings, configPath string) {
 	return s, configPath
 }
 
-// plainPath excludes queries, so that only monitoring endpoints are requested below it.
+// plainPath matches a safe http_base_path. It excludes queries, so that only monitoring endpoints are
+// requested.
 var plainPath = regexp.MustCompile(`^[\w/.-]{0,100}$`)
 
-// monitorURL returns "" unless the result is a URL on this machine. An untrusted process controls
-// all arguments: an unchecked port such as "1@example.com" would replace the host.
+// monitorURL builds a server's monitoring URL, or returns "" if it would not point to this machine. An
+// untrusted process controls all arguments: an unchecked port such as "1@example.com" would replace the
+// host.
 func monitorURL(address, defaultHost, basePath string) string {
 	scheme := "http"
 	if rest, ok := strings.CutPrefix(address, "https://"); ok {
@@ -156,7 +158,7 @@ func (p *process) mountOf(path string) *Mount {
 	}
 	slices.Reverse(mounts) // a later mount hides an earlier one on the same mount point
 	m := slices.MaxFunc(mounts, func(a, b *mountinfo.Info) int { return len(a.Mountpoint) - len(b.Mountpoint) })
-	return &Mount{Point: m.Mountpoint, FileSystem: m.FSType, Number: fmt.Sprintf("%d:%d", m.Major, m.Minor)}
+	return &Mount{MountPoint: m.Mountpoint, FileSystem: m.FSType, Number: fmt.Sprintf("%d:%d", m.Major, m.Minor)}
 }
 
 // readlink returns the target of a link in /proc/PID, or "/" if it is not readable.

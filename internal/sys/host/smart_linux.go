@@ -28,13 +28,14 @@ func (m machine) readSMART(ctx context.Context, f *Facts, devices []string) {
 			disk, err = parseSMART(name, output)
 		}
 		if err != nil {
-			f.unread("SMART health of "+name, err.Error(), "install smartmontools and run as root; cloud volumes have no SMART data")
+			f.addUnread("SMART health of "+name, err.Error(), "install smartmontools and run as root; cloud volumes have no SMART data")
 			continue
 		}
 		f.Disks = append(f.Disks, disk)
 	}
 }
 
+// parseSMART parses the output of smartctl --json for the named disk.
 func parseSMART(name string, output []byte) (Disk, error) {
 	var s struct {
 		Model     string                 `json:"model_name"`
@@ -64,7 +65,7 @@ func parseSMART(name string, output []byte) (Disk, error) {
 	}
 	disk := Disk{Name: name, Model: cmp.Or(s.Model, s.SCSIModel), Healthy: s.Status.Passed, Errors: s.Defects}
 	if s.NVMe != nil {
-		disk.Worn, disk.Errors = s.NVMe.Used/100, s.NVMe.Errors
+		disk.EnduranceUsed, disk.Errors = s.NVMe.Used/100, s.NVMe.Errors
 	}
 	for _, a := range s.ATA.Table {
 		if a.ID == 5 || a.ID == 197 || a.ID == 198 { // reallocated, pending and uncorrectable sectors

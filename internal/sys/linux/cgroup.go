@@ -26,7 +26,7 @@ type Cgroup struct {
 
 // Cgroups returns the cgroups of a process, given as a PID or "self".
 func (k Kernel) Cgroups(process string) (Cgroups, error) {
-	text, err := os.ReadFile(k.process(process, "cgroup"))
+	text, err := os.ReadFile(k.procPath(process, "cgroup"))
 	if err != nil {
 		return Cgroups{}, err
 	}
@@ -80,16 +80,18 @@ func exists(path string) bool {
 	return err == nil
 }
 
-func (c Cgroup) text(name string) string             { return ReadString(filepath.Join(c.dir, name)) }
-func (c Cgroup) number(name string) int64            { return number(c.text(name)) }
-func (c Cgroup) fields(name string) map[string]int64 { return ReadFields(filepath.Join(c.dir, name)) }
+func (c Cgroup) readString(name string) string { return ReadString(filepath.Join(c.dir, name)) }
+func (c Cgroup) readInt(name string) int64     { return parseInt(c.readString(name)) }
+func (c Cgroup) readFields(name string) map[string]int64 {
+	return ReadFields(filepath.Join(c.dir, name))
+}
 
 // CPUs returns the CPU quota in cores, or 0 if there is none.
 func (c Cgroup) CPUs() float64 {
-	quota, period := c.number("cpu.cfs_quota_us"), c.number("cpu.cfs_period_us")
+	quota, period := c.readInt("cpu.cfs_quota_us"), c.readInt("cpu.cfs_period_us")
 	if c.unified {
-		quotaText, periodText, _ := strings.Cut(c.text("cpu.max"), " ")
-		quota, period = number(quotaText), number(periodText)
+		quotaText, periodText, _ := strings.Cut(c.readString("cpu.max"), " ")
+		quota, period = parseInt(quotaText), parseInt(periodText)
 	}
 	if quota <= 0 || period <= 0 {
 		return 0
@@ -106,7 +108,7 @@ type Throttling struct {
 
 // Throttling reads cpu.stat. ok is false if the file does not exist.
 func (c Cgroup) Throttling() (t Throttling, ok bool) {
-	stat := c.fields("cpu.stat")
+	stat := c.readFields("cpu.stat")
 	return Throttling{
 		Periods: stat["nr_periods"], Throttled: stat["nr_throttled"],
 		Seconds: float64(stat["throttled_usec"])/1e6 + float64(stat["throttled_time"])/1e9, // v2 and v1
@@ -129,16 +131,16 @@ const noLimit = math.MaxInt64 / 2
 
 // Memory returns the cgroup's memory limits and usage.
 func (c Cgroup) Memory() Memory {
-	stat := c.fields("memory.stat")
+	stat := c.readFields("memory.stat")
 	if c.unified {
 		return Memory{
-			Limit: c.number("memory.max"), High: c.number("memory.high"), Used: c.number("memory.current"),
-			InactiveFile: stat["inactive_file"], OOMKills: c.fields("memory.events")["oom_kill"],
+			Limit: c.readInt("memory.max"), High: c.readInt("memory.high"), Used: c.readInt("memory.current"),
+			InactiveFile: stat["inactive_file"], OOMKills: c.readFields("memory.events")["oom_kill"],
 		}
 	}
 	m := Memory{
-		Limit: c.number("memory.limit_in_bytes"), Used: c.number("memory.usage_in_bytes"),
-		InactiveFile: stat["total_inactive_file"], OOMKills: c.fields("memory.oom_control")["oom_kill"],
+		Limit: c.readInt("memory.limit_in_bytes"), Used: c.readInt("memory.usage_in_bytes"),
+		InactiveFile: stat["total_inactive_file"], OOMKills: c.readFields("memory.oom_control")["oom_kill"],
 	}
 	// The lowest limit of any ancestor, including those hidden from a container.
 	if inherited := stat["hierarchical_memory_limit"]; inherited > 0 {
@@ -154,10 +156,10 @@ func (c Cgroup) Memory() Memory {
 // may have several lines.
 func (c Cgroup) IOLimits() (lines []string) {
 	if c.unified {
-		return slices.Collect(strings.Lines(c.text("io.max")))
+		return slices.Collect(strings.Lines(c.readString("io.max")))
 	}
 	for _, limit := range [][2]string{{"read_bps", "rbps"}, {"write_bps", "wbps"}, {"read_iops", "riops"}, {"write_iops", "wiops"}} {
-		for line := range strings.Lines(c.text("blkio.throttle." + limit[0] + "_device")) {
+		for line := range strings.Lines(c.readString("blkio.throttle." + limit[0] + "_device")) {
 			device, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 			lines = append(lines, device+" "+limit[1]+"="+value)
 		}
@@ -168,10 +170,10 @@ func (c Cgroup) IOLimits() (lines []string) {
 // IOWeight returns the proportional I/O weight, or 0 if none is set.
 func (c Cgroup) IOWeight() int64 {
 	if c.unified {
-		return number(strings.TrimPrefix(c.text("io.weight"), "default "))
+		return parseInt(strings.TrimPrefix(c.readString("io.weight"), "default "))
 	}
-	return c.number("blkio.weight")
+	return c.readInt("blkio.weight")
 }
 
 // IOPressure returns the contents of io.pressure, which exists only in v2.
-func (c Cgroup) IOPressure() string { return c.text("io.pressure") }
+func (c Cgroup) IOPressure() string { return c.readString("io.pressure") }

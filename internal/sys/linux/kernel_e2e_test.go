@@ -15,17 +15,17 @@ import (
 // AvailableMemory respects a real cgroup limit. The cgroup is a child of this process's, so it
 // escapes no existing limit.
 func TestRealMemoryLimit(t *testing.T) {
-	if os.Getenv("TELL_MEMORY") != "" {
+	if os.Getenv("STOREBENCH_TEST_PRINT_MEMORY") != "" {
 		fmt.Println(Host.AvailableMemory())
 		os.Exit(0)
 	}
 	groups, err := Host.Cgroups("self")
 	if err != nil || len(groups.Memory) == 0 {
-		t.Fatalf("no cgroup has memory here: %v", err)
+		t.Fatalf("find the memory cgroup: %v", err)
 	}
 	dir := filepath.Join(groups.Memory[0].dir, fmt.Sprintf("storebench-test-%d", os.Getpid()))
 	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatalf("no cgroup can be made: %v", err)
+		t.Fatalf("create cgroup: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := os.Remove(dir); err != nil {
@@ -38,13 +38,13 @@ func TestRealMemoryLimit(t *testing.T) {
 		limitFile = "memory.max"
 	}
 	if err := os.WriteFile(filepath.Join(dir, limitFile), []byte(strconv.Itoa(limitBytes)), 0o600); err != nil {
-		t.Fatalf("no limit can be set: %v", err)
+		t.Fatalf("set memory limit: %v", err)
 	}
 	limited := exec.CommandContext(t.Context(), "sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$1" -test.run '^TestRealMemoryLimit$'`, dir, os.Args[0])
-	limited.Env = append(os.Environ(), "TELL_MEMORY=1")
+	limited.Env = append(os.Environ(), "STOREBENCH_TEST_PRINT_MEMORY=1")
 	out, err := limited.CombinedOutput()
 	got, _ := strconv.Atoi(strings.TrimSpace(string(out)))
 	if err != nil || got < limitBytes/2 || got > limitBytes {
-		t.Errorf("%s, %v; want less than %d", out, err, limitBytes)
+		t.Errorf("AvailableMemory() = %s, %v; want %d to %d", out, err, limitBytes/2, limitBytes)
 	}
 }

@@ -75,27 +75,27 @@ func TestAvailableMemory(t *testing.T) {
 		{"no limits", "v1", nil, 1024 * mib},
 		{"no limits", "v2", nil, 1024 * mib},
 		{"no limits", "hybrid", nil, 1024 * mib},
-		{"own limit; idle files can go", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", own1 + "memory.usage_in_bytes", "402653184", own1 + "memory.stat", "inactive_file 1\ntotal_inactive_file 134217728"}, 256 * mib},
-		{"own limit; idle files can go", "v2", []string{own2 + "memory.max", "536870912", own2 + "memory.current", "402653184", own2 + "memory.stat", "anon 1\ninactive_file 134217728"}, 256 * mib},
+		{"own limit, inactive page cache is reclaimable", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", own1 + "memory.usage_in_bytes", "402653184", own1 + "memory.stat", "inactive_file 1\ntotal_inactive_file 134217728"}, 256 * mib},
+		{"own limit, inactive page cache is reclaimable", "v2", []string{own2 + "memory.max", "536870912", own2 + "memory.current", "402653184", own2 + "memory.stat", "anon 1\ninactive_file 134217728"}, 256 * mib},
 		{"own limit", "hybrid", []string{"sys/fs/cgroup/memory/box/memory.limit_in_bytes", "268435456", "sys/fs/cgroup/memory/box/memory.usage_in_bytes", "0"}, 256 * mib},
-		{"the pod's limit leaves less", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", pod1 + "memory.limit_in_bytes", "536870912", pod1 + "memory.usage_in_bytes", "402653184"}, 128 * mib},
-		{"the pod's limit leaves less", "v2", []string{own2 + "memory.max", "536870912", pod2 + "memory.max", "536870912", pod2 + "memory.current", "402653184"}, 128 * mib},
-		{"a limit above that the container does not see", "v1", []string{own1 + "memory.stat", "hierarchical_memory_limit 134217728", own1 + "memory.usage_in_bytes", "0"}, 128 * mib},
-		{"a path outside of the container", "v1", []string{"proc/self/cgroup", "3:memory:/docker/abc", "sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456", "sys/fs/cgroup/memory/memory.usage_in_bytes", "0"}, 256 * mib},
-		{"a path outside of the container", "v2", []string{"proc/self/cgroup", "0::/../../pod", "sys/fs/cgroup/memory.max", "268435456"}, 256 * mib},
-		{"used up", "v2", []string{own2 + "memory.max", "268435456", own2 + "memory.current", "268435999", own2 + "memory.stat", ""}, 1},
-		{"more than the machine has", "v1", []string{own1 + "memory.limit_in_bytes", huge}, 1024 * mib},
-		{"more than the machine has", "v2", []string{own2 + "memory.max", huge}, 1024 * mib},
+		{"pod limit is tighter", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", pod1 + "memory.limit_in_bytes", "536870912", pod1 + "memory.usage_in_bytes", "402653184"}, 128 * mib},
+		{"pod limit is tighter", "v2", []string{own2 + "memory.max", "536870912", pod2 + "memory.max", "536870912", pod2 + "memory.current", "402653184"}, 128 * mib},
+		{"limit of a hidden ancestor", "v1", []string{own1 + "memory.stat", "hierarchical_memory_limit 134217728", own1 + "memory.usage_in_bytes", "0"}, 128 * mib},
+		{"cgroup path outside the container", "v1", []string{"proc/self/cgroup", "3:memory:/docker/abc", "sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456", "sys/fs/cgroup/memory/memory.usage_in_bytes", "0"}, 256 * mib},
+		{"cgroup path outside the container", "v2", []string{"proc/self/cgroup", "0::/../../pod", "sys/fs/cgroup/memory.max", "268435456"}, 256 * mib},
+		{"limit exceeded", "v2", []string{own2 + "memory.max", "268435456", own2 + "memory.current", "268435999", own2 + "memory.stat", ""}, 1},
+		{"limit above machine memory", "v1", []string{own1 + "memory.limit_in_bytes", huge}, 1024 * mib},
+		{"limit above machine memory", "v2", []string{own2 + "memory.max", huge}, 1024 * mib},
 	}
 	for _, test := range tests {
 		t.Run(test.tree+" "+test.name, func(t *testing.T) {
 			if got := fakeKernel(t, test.tree, test.changes...).AvailableMemory(); got != test.want {
-				t.Errorf("%d MiB, want %d", got/mib, test.want/mib)
+				t.Errorf("AvailableMemory() = %d MiB, want %d", got/mib, test.want/mib)
 			}
 		})
 	}
 	if got := (Kernel{Proc: t.TempDir(), Sys: t.TempDir()}).AvailableMemory(); got != 0 {
-		t.Errorf("%d bytes out of nowhere", got)
+		t.Errorf("AvailableMemory() without /proc = %d, want 0", got)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestCgroups(t *testing.T) {
 			t.Errorf("%s: version %d, %q, want %q", tree, groups.Version, got, want)
 		}
 		if throttling, ok := groups.CPU[0].Throttling(); !ok || throttling != (Throttling{Periods: 9, Throttled: 2, Seconds: 1.5}) {
-			t.Errorf("%s: %+v, %v", tree, throttling, ok)
+			t.Errorf("%s: Throttling() = %+v, %v", tree, throttling, ok)
 		}
 	}
 }
@@ -133,20 +133,20 @@ func TestProcesses(t *testing.T) {
 	var files []OpenFile
 	err = Host.OpenFiles(self, func(f OpenFile) { files = append(files, f) })
 	if want := (OpenFile{strconv.Itoa(int(file.Fd())), file.Name()}); err != nil || !slices.Contains(files, want) {
-		t.Errorf("%v, %v; want %v", files, err, want)
+		t.Errorf("OpenFiles() = %v, %v; want it to include %v", files, err, want)
 	}
 	all, err := Host.Processes()
 	if err != nil || !slices.Contains(all, self) || Host.IsKernelThread(self) {
-		t.Errorf("%v, %v; want this process %d, and no thread of the kernel", all, err, self)
+		t.Errorf("Processes() = %v, %v; want it to include %d, not as a kernel thread", all, err, self)
 	}
 	for _, pid := range all {
 		// Kernel threads have no executable. Only root can check that.
 		_, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 		if os.Geteuid() == 0 && Host.IsKernelThread(pid) && err == nil {
-			t.Errorf("process %d has a program", pid)
+			t.Errorf("IsKernelThread(%d) = true for a process with an executable", pid)
 		}
 	}
 	if !Host.InContainer() && !Host.IsKernelThread(2) {
-		t.Error("kthreadd is a thread of the kernel")
+		t.Error("IsKernelThread(2) = false for kthreadd")
 	}
 }

@@ -63,8 +63,8 @@ func ReadFields(file string) map[string]int64 {
 	return fields
 }
 
-// number parses an integer. It returns 0 for "max" and other non-numbers.
-func number(text string) int64 {
+// parseInt parses an integer. It returns 0 for "max" and other non-numbers.
+func parseInt(text string) int64 {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
 		return 0
@@ -72,6 +72,7 @@ func number(text string) int64 {
 	return n
 }
 
-func (k Kernel) process(process string, names ...string) string {
+// procPath returns a path below /proc/PID. process is a PID or "self".
+func (k Kernel) procPath(process string, names ...string) string {
 	return filepath.Join(append([]string{k.Proc, process}, names...)...)
 }

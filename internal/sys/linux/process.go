@@ -48,7 +48,7 @@ func (k Kernel) IsKernelThread(pid int) bool {
 // so it checks again after freezeRecheckDelay.
 func (k Kernel) Frozen(pid int) bool {
 	blocked := func(wchan string) bool { return ReadString(wchan) == "percpu_rwsem_wait" }
-	threads, _ := filepath.Glob(k.process(strconv.Itoa(pid), "task/*/wchan")) // the pattern is valid
+	threads, _ := filepath.Glob(k.procPath(strconv.Itoa(pid), "task/*/wchan")) // the pattern is valid
 	i := slices.IndexFunc(threads, blocked)
 	if i < 0 {
 		return false
@@ -70,7 +70,7 @@ type OpenFile struct {
 // OpenFiles calls visit for each open file of pid, of which there may be millions. It does not
 // access the files.
 func (k Kernel) OpenFiles(pid int, visit func(OpenFile)) error {
-	dir, err := os.Open(k.process(strconv.Itoa(pid), "fd"))
+	dir, err := os.Open(k.procPath(strconv.Itoa(pid), "fd"))
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (k Kernel) OpenFiles(pid int, visit func(OpenFile)) error {
 	for {
 		numbers, err := dir.Readdirnames(batchSize)
 		for _, number := range numbers {
-			if target, err := os.Readlink(k.process(strconv.Itoa(pid), "fd", number)); err == nil {
+			if target, err := os.Readlink(k.procPath(strconv.Itoa(pid), "fd", number)); err == nil {
 				visit(OpenFile{FD: number, Target: target})
 			}
 		}
@@ -99,6 +99,6 @@ const initialPIDNamespace = "pid:[4026531836]"
 // InContainer reports whether this process is in a nested PID namespace and may not see all
 // processes.
 func (k Kernel) InContainer() bool {
-	name, err := os.Readlink(k.process("self", "ns/pid"))
+	name, err := os.Readlink(k.procPath("self", "ns/pid"))
 	return err != nil || name != initialPIDNamespace
 }

@@ -1,4 +1,4 @@
-// Package reexec helps to start this program again as a child process.
+// Package reexec helps to re-execute the running binary as a child process.
 package reexec
 
 import (
@@ -9,12 +9,12 @@ import (
 // selfExe refers to the running executable on Linux, even if it was renamed or removed.
 const selfExe = "/proc/self/exe"
 
-// Path returns a path to this program. On Linux, it refers to the running version even if an
+// Path returns a path to the running binary. On Linux, it refers to the running version even if an
 // upgrade has replaced the file.
 func Path() (string, error) {
 	path, err := os.Executable()
 	if err != nil {
-		return "", fmt.Errorf("find this program's file: %w (on Linux this needs /proc)", err)
+		return "", fmt.Errorf("locate the executable: %w (on Linux, /proc must be mounted)", err)
 	}
 	self, err := os.Stat(selfExe)
 	if err != nil {

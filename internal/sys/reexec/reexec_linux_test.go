@@ -12,7 +12,7 @@ import (
 )
 
 // roleEnv selects what a copy of the test binary does.
-const roleEnv = "STOREBENCH_TEST_PART"
+const roleEnv = "STOREBENCH_TEST_ROLE"
 
 func TestMain(m *testing.M) {
 	switch os.Getenv(roleEnv) {
@@ -47,7 +47,7 @@ func replaceAndRerun() string {
 }
 
 // Path refers to the running program after its file is replaced.
-func TestPathAfterAnUpgrade(t *testing.T) {
+func TestPathAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	self, err := reexec.Path()
 	if err != nil {
@@ -65,6 +65,6 @@ func TestPathAfterAnUpgrade(t *testing.T) {
 	cmd.Env = []string{roleEnv + "=upgraded"}
 	out, err := cmd.CombinedOutput()
 	if want := "the same program<nil>"; err != nil || strings.TrimSpace(string(out)) != want {
-		t.Errorf("it said %q (%v), want %q", out, err, want)
+		t.Errorf("output = %q, %v; want %q", out, err, want)
 	}
 }

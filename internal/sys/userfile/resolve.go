@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// location is the resolved location of a file, which need not exist.
-type location struct {
+// resolvedPath is the location of a file after all symlinks are resolved. The file need not exist.
+type resolvedPath struct {
 	path     string      // absolute, with symlinks resolved
 	name     string      // relative to the working directory
 	dir      fs.FileInfo // the working directory
@@ -20,10 +20,11 @@ type location struct {
 	secure   bool        // only trusted users can change what path refers to
 }
 
-var errReplaced = errors.New("it was replaced meanwhile")
+// errReplaced means that a file or directory changed between being checked and being opened.
+var errReplaced = errors.New("replaced while in use")
 
 // resolve changes the working directory to the directory of file, creating it if mkdir is true.
-func resolve(file string, mkdir bool) (*location, error) {
+func resolve(file string, mkdir bool) (*resolvedPath, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -35,7 +36,8 @@ func resolve(file string, mkdir bool) (*location, error) {
 	return p, err
 }
 
-func walk(path string, mkdir bool) (*location, error) {
+// walk makes one attempt of resolve on an absolute path.
+func walk(path string, mkdir bool) (*resolvedPath, error) {
 	w := &walker{mkdir: mkdir}
 	if err := w.restart(path); err != nil {
 		return nil, err
@@ -45,7 +47,7 @@ func walk(path string, mkdir bool) (*location, error) {
 			return p, err
 		}
 	}
-	return nil, fmt.Errorf("%s is a directory; name a file", path)
+	return nil, fmt.Errorf("%s is a directory; specify a file", path)
 }
 
 // walker resolves a path one element at a time and checks each symlink before following it.
@@ -83,14 +85,14 @@ func (w *walker) enter(name string, existing fs.FileInfo) (err error) {
 		err = errReplaced
 	}
 	if err != nil {
-		return fmt.Errorf("enter the directory %s: %w", w.path, withoutPath(err))
+		return fmt.Errorf("change to directory %s: %w", w.path, withoutPath(err))
 	}
 	return nil
 }
 
-// step resolves the next element. It returns a location if that was the last one.
-func (w *walker) step() (*location, error) {
-	p := &location{path: filepath.Join(w.path, w.remaining[0]), name: w.remaining[0], dir: w.dir, secure: w.secure}
+// step resolves the next element. It returns a resolvedPath if that was the last one.
+func (w *walker) step() (*resolvedPath, error) {
+	p := &resolvedPath{path: filepath.Join(w.path, w.remaining[0]), name: w.remaining[0], dir: w.dir, secure: w.secure}
 	last := len(w.remaining) == 1
 	var err error
 	if p.existing, err = os.Lstat(p.name); err != nil {
@@ -101,7 +103,7 @@ func (w *walker) step() (*location, error) {
 		case missing && w.mkdir:
 			err = os.Mkdir(p.name, 0o755)
 		case missing:
-			return nil, fmt.Errorf("the directory %s does not exist; make it first", p.path)
+			return nil, fmt.Errorf("directory %s does not exist; create it first", p.path)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", p.path, withoutPath(err))
@@ -114,7 +116,7 @@ func (w *walker) step() (*location, error) {
 	p.secure = w.secure && secure
 	switch link := p.existing.Mode()&fs.ModeSymlink != 0; {
 	case link && !secure:
-		return nil, fmt.Errorf("%s is a link that another user can have put there, so it is not followed; remove it, or name another path", p.path)
+		return nil, fmt.Errorf("not following %s: another user could have created this symlink; remove it, or specify another path", p.path)
 	case link:
 		return w.follow(p)
 	case last:
@@ -125,10 +127,10 @@ func (w *walker) step() (*location, error) {
 }
 
 // follow resolves a symlink. A link in /proc may refer to a pipe, which has no other path.
-func (w *walker) follow(p *location) (*location, error) {
+func (w *walker) follow(p *resolvedPath) (*resolvedPath, error) {
 	target, err := os.Readlink(p.name)
 	if w.links++; err == nil && w.links > maxLinks {
-		err = errors.New("too many links")
+		err = errors.New("too many levels of symbolic links")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.path, withoutPath(err))

@@ -42,14 +42,14 @@ func Check(file string) (path string, regular bool, err error) {
 }
 
 // checkSpecial returns an error if a non-regular file is unsafe to write to.
-func (p *location) checkSpecial() error {
+func (p *resolvedPath) checkSpecial() error {
 	switch mode := p.existing.Mode(); {
 	case mode.IsDir():
-		return fmt.Errorf("%s is a directory; name a file", p.path)
+		return fmt.Errorf("%s is a directory; specify a file", p.path)
 	case mode&fs.ModeDevice != 0 && mode&fs.ModeCharDevice == 0:
-		return fmt.Errorf("%s is a disk, which a report would overwrite; name a file", p.path)
+		return fmt.Errorf("%s is a block device; specify a file", p.path)
 	case !p.secure:
-		return fmt.Errorf("%s is a pipe or a device that others can replace; name one where only you can write", p.path)
+		return fmt.Errorf("%s is a pipe or device that other users can replace; specify one in a directory that only you can write to", p.path)
 	}
 	return nil
 }
@@ -98,6 +98,7 @@ func Save(file string, data []byte, mode fs.FileMode, progress func()) error {
 	return nil
 }
 
+// write replaces the contents of f with data, fsyncs it and closes it.
 func write(f *os.File, data []byte, progress func()) error {
 	err := f.Truncate(0)
 	if err == nil {
@@ -111,10 +112,10 @@ func write(f *os.File, data []byte, progress func()) error {
 }
 
 // open creates a temporary file, or opens the existing file if the directory is not writable.
-func (p *location) open(mode fs.FileMode) (*os.File, error) {
+func (p *resolvedPath) open(mode fs.FileMode) (*os.File, error) {
 	if p.existing != nil {
 		if !p.existing.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s is no file any more; name another one", p.path)
+			return nil, fmt.Errorf("%s is no longer a regular file; specify another file", p.path)
 		}
 		old := p.existing.Mode().Perm()
 		if writableByOthers(p.dir) { // another user may have renamed a world-readable file to this name
@@ -128,14 +129,14 @@ func (p *location) open(mode fs.FileMode) (*os.File, error) {
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%s cannot be written: %w", p.path, withoutPath(err))
+		return nil, fmt.Errorf("cannot write %s: %w", p.path, withoutPath(err))
 	case p.existing == nil || f.Name() == p.name:
 		return f, nil
 	case writableByOthers(p.dir) && !trustedFile(p.existing) && !sameOwner(f, p.existing):
-		err = fmt.Errorf("%s belongs to another user, and others can write to its directory, so it is not overwritten; remove it, or name another file", p.path)
+		err = fmt.Errorf("not overwriting %s: it belongs to another user and is in a shared directory; remove it, or specify another file", p.path)
 		return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
 	case !replaceable(p.dir, p.existing):
-		err = fmt.Errorf("%s belongs to another user, and only he and root can replace it in its directory; name another file", p.path)
+		err = fmt.Errorf("cannot replace %s: it belongs to another user and is in a sticky directory; specify another file", p.path)
 		return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
 	copyOwner(f, p.existing)
@@ -144,7 +145,7 @@ func (p *location) open(mode fs.FileMode) (*os.File, error) {
 }
 
 // openExisting opens the existing file and verifies that it has not been replaced.
-func (p *location) openExisting() (*os.File, error) {
+func (p *resolvedPath) openExisting() (*os.File, error) {
 	if p.existing == nil || writableByOthers(p.dir) && !trustedFile(p.existing) {
 		return nil, fs.ErrPermission
 	}

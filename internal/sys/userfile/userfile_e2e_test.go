@@ -32,8 +32,8 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	report = "what was measured"
-	secret = "what was there"
+	report = "report contents"
+	secret = "original contents"
 	nobody = 65534 // a user who is neither root nor the caller
 )
 
@@ -44,7 +44,7 @@ func save(file string) error {
 		return err
 	}
 	if !regular {
-		return errors.New("no regular file")
+		return errors.New("not a regular file")
 	}
 	return userfile.Save(path, []byte(report), 0o666, func() {})
 }
@@ -86,7 +86,7 @@ func link(t *testing.T, to, name string, owner int) {
 func requireContent(t *testing.T, file, want string) {
 	t.Helper()
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
-		t.Errorf("%s holds %q (%v), want %q", file, got, err, want)
+		t.Errorf("%s contains %q (%v), want %q", file, got, err, want)
 	}
 }
 
@@ -96,18 +96,18 @@ const sticky = os.ModeSticky | 0o777
 // left behind.
 func TestRejectsPlantedFiles(t *testing.T) {
 	for name, plant := range map[string]func(t *testing.T, dir, victim string) (file string){
-		"link in a directory for all": func(t *testing.T, dir, victim string) string {
+		"symlink in a sticky directory": func(t *testing.T, dir, victim string) string {
 			link(t, victim, filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json"), nobody)
 			return dir + "/all/run.json"
 		},
-		"link in a directory whose access list has them": func(t *testing.T, dir, victim string) string {
-			hasACL := mkdir(t, dir+"/listed", 0, 0o755)
-			err := unix.Setxattr(hasACL, "system.posix_acl_access", encodeACL(nobody), 0)
+		"symlink in a directory with an ACL for another user": func(t *testing.T, dir, victim string) string {
+			aclDir := mkdir(t, dir+"/listed", 0, 0o755)
+			err := unix.Setxattr(aclDir, "system.posix_acl_access", encodeACL(nobody), 0)
 			must(t, err)
-			link(t, victim, hasACL+"/run.json", nobody)
-			return hasACL + "/run.json"
+			link(t, victim, aclDir+"/run.json", nobody)
+			return aclDir + "/run.json"
 		},
-		"link in a directory of a group": func(t *testing.T, dir, victim string) string {
+		"symlink in a group-writable directory": func(t *testing.T, dir, victim string) string {
 			const users = 100
 			groupDir := mkdir(t, dir+"/grouped", 0, 0o775)
 			must(t, os.Chown(groupDir, 0, users), os.Chmod(groupDir, 0o775))
@@ -115,20 +115,20 @@ func TestRejectsPlantedFiles(t *testing.T) {
 			link(t, victim, groupDir+"/run.json", nobody)
 			return groupDir + "/run.json"
 		},
-		"link in a directory of theirs": func(t *testing.T, dir, victim string) string {
+		"symlink in another user's directory": func(t *testing.T, dir, victim string) string {
 			link(t, victim, filepath.Join(mkdir(t, dir+"/theirs", nobody, 0o755), "run.json"), nobody)
 			return dir + "/theirs/run.json"
 		},
-		"link of root that its directory's owner renamed": func(t *testing.T, dir, victim string) string {
+		"root's symlink in another user's directory": func(t *testing.T, dir, victim string) string {
 			link(t, victim, filepath.Join(mkdir(t, dir+"/theirs", nobody, 0o755), "run.json"), 0)
 			return dir + "/theirs/run.json"
 		},
-		"second name of a link of root": func(t *testing.T, dir, victim string) string {
+		"hard link to root's symlink": func(t *testing.T, dir, victim string) string {
 			link(t, victim, dir+"/link", 0)
 			must(t, os.Link(dir+"/link", filepath.Join(mkdir(t, dir+"/all", 0, sticky), "run.json")))
 			return dir + "/all/run.json"
 		},
-		"link on the way": func(t *testing.T, dir, _ string) string {
+		"symlink as a parent directory": func(t *testing.T, dir, _ string) string {
 			link(t, dir, filepath.Join(mkdir(t, dir+"/all", 0, sticky), "reports"), nobody)
 			return dir + "/all/reports/victim"
 		},
@@ -148,12 +148,12 @@ func TestRejectsPlantedFiles(t *testing.T) {
 			file := plant(t, dir, victim)
 			before, err := os.ReadDir(filepath.Dir(file))
 			must(t, err)
-			if err := save(file); err == nil || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "name ") {
-				t.Errorf("it does not say what to do: %v", err)
+			if err := save(file); err == nil || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "specify ") {
+				t.Errorf("save() = %v, want an error with the path and advice", err)
 			}
 			requireContent(t, victim, secret)
 			if after, err := os.ReadDir(filepath.Dir(file)); err != nil || len(after) != len(before) {
-				t.Errorf("%s holds %v, %v", filepath.Dir(file), after, err)
+				t.Errorf("%s contains %v (%v), want %v", filepath.Dir(file), after, err, before)
 			}
 		})
 	}
@@ -196,8 +196,8 @@ func TestRejectsUnreplaceableFile(t *testing.T) {
 	must(t, os.WriteFile(all+"/run.json", []byte(secret), 0o644))
 	cmd := exec.Command(program, "save", all+"/run.json")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
-	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "name another file") {
-		t.Errorf("%v: %s", err, out)
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "specify another file") {
+		t.Errorf("save: %v, want an error with advice; output: %s", err, out)
 	}
 	requireContent(t, all+"/run.json", secret)
 	if left, err := os.ReadDir(all); err != nil || len(left) != 1 {
@@ -210,7 +210,7 @@ func TestOwnLinksAreFollowed(t *testing.T) {
 	program := copyProgram(t, dir)
 	for _, user := range []int{0, nobody} {
 		for name, mode := range map[string]os.FileMode{"own": 0o755, "group": 0o775, "all": sticky} {
-			t.Run(fmt.Sprint(name, " of ", user), func(t *testing.T) {
+			t.Run(fmt.Sprint(name, ", UID ", user), func(t *testing.T) {
 				owner := user
 				if mode == sticky {
 					owner = 0
@@ -239,13 +239,13 @@ func TestSudo(t *testing.T) {
 	must(t, os.WriteFile(file, nil, 0o600), os.Chown(file, nobody, nobody))
 	link(t, "run.json", home+"/latest", nobody)
 	if err := save(home + "/latest"); err == nil {
-		t.Error("a link of another user was followed")
+		t.Error("followed another user's symlink")
 	}
 	t.Setenv("SUDO_UID", fmt.Sprint(nobody))
 	must(t, save(home+"/latest"))
 	requireContent(t, file, report)
 	if info, err := os.Stat(file); err != nil || info.Sys().(*syscall.Stat_t).Uid != nobody {
-		t.Errorf("the file is not his any more: %v", err)
+		t.Errorf("the file's owner changed (stat error: %v)", err)
 	}
 }
 
@@ -258,14 +258,14 @@ func TestSymlinkRaces(t *testing.T) {
 	for name, swap := range map[string]struct {
 		before, during func(t *testing.T, dir string)
 	}{
-		"the file before": {before: func(t *testing.T, dir string) { link(t, dir+"/victim", dir+"/theirs/victim", nobody) }},
-		"the file while it is written": {during: func(t *testing.T, dir string) {
+		"file replaced before Save": {before: func(t *testing.T, dir string) { link(t, dir+"/victim", dir+"/theirs/victim", nobody) }},
+		"file replaced during Save": {during: func(t *testing.T, dir string) {
 			if _, err := os.Lstat(dir + "/theirs/victim"); err != nil {
 				link(t, dir+"/victim", dir+"/theirs/victim", nobody)
 			}
 		}},
-		"the directory before": {before: swapDir},
-		"the directory while it is written": {during: func(t *testing.T, dir string) {
+		"directory replaced before Save": {before: swapDir},
+		"directory replaced during Save": {during: func(t *testing.T, dir string) {
 			if _, err := os.Lstat(dir + "/moved"); err != nil {
 				swapDir(t, dir)
 			}
@@ -287,7 +287,7 @@ func TestSymlinkRaces(t *testing.T) {
 				}
 			})
 			if swap.before != nil && err == nil {
-				t.Error("what was put there is not told")
+				t.Error("Save() succeeded, want an error about the symlink")
 			}
 			requireContent(t, dir+"/victim", secret)
 		})
@@ -322,7 +322,7 @@ func TestModeInSharedDirectory(t *testing.T) {
 	must(t, userfile.Save(file, []byte(report), 0o600, func() {}))
 	requireContent(t, file, report)
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
-		t.Errorf("%v, %v", info.Mode(), err)
+		t.Errorf("mode = %v, %v; want 0600", info.Mode(), err)
 	}
 }
 
@@ -334,16 +334,16 @@ func TestRemovesStaleFiles(t *testing.T) {
 		at    time.Time
 		stays bool
 	}{
-		".storebench-4711.tmp":  {0, old, false},
-		".storebench-young.tmp": {0, time.Now(), true},
-		".storebench-other.tmp": {nobody, old, true},
-		"storebench-run.tmp":    {0, old, true},
+		".storebench-4711.tmp":   {0, old, false},
+		".storebench-recent.tmp": {0, time.Now(), true},
+		".storebench-other.tmp":  {nobody, old, true},
+		"storebench-run.tmp":     {0, old, true},
 	} {
 		file := filepath.Join(dir, name)
 		must(t, os.WriteFile(file, nil, 0o600), os.Chown(file, left.owner, -1), os.Chtimes(file, left.at, left.at))
 		must(t, userfile.Save(filepath.Join(dir, "run.json"), []byte(report), 0o666, func() {}))
 		if _, err := os.Lstat(file); (err == nil) != left.stays {
-			t.Errorf("%s: that it stays must be %v", name, left.stays)
+			t.Errorf("%s: exists = %v, want %v", name, err == nil, left.stays)
 		}
 	}
 }

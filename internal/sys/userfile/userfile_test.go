@@ -16,7 +16,7 @@ func TestSave(t *testing.T) {
 	for _, content := range []string{"the first, longer content", "the second"} {
 		path, regular, err := userfile.Check(filepath.Join(dir, "run.json"))
 		if err != nil || !regular {
-			t.Fatalf("Look: regular %v, error %v", regular, err)
+			t.Fatalf("Check() = %v, %v; want a regular file", regular, err)
 		}
 		if err := userfile.Save(path, []byte(content), 0o600, func() {}); err != nil {
 			t.Fatal(err)

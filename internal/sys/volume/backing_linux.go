@@ -29,6 +29,7 @@ type backingDevices struct {
 	thinPool   *system.ThinPoolInfo
 }
 
+// unknownBacking returns the result for storage that could not be identified, with note as the reason.
 func unknownBacking(note string) backingDevices {
 	return backingDevices{durability: system.Durability{State: system.DurabilityUnknown, Reason: note}, notes: []string{note}}
 }
@@ -42,9 +43,9 @@ type backingResolver struct {
 // backing returns the storage beneath m.
 func (r backingResolver) backing(m *mountinfo.Info, depth int) backingDevices {
 	if depth > maxLayers {
-		return unknownBacking("too many layers below the file system to follow")
+		return unknownBacking("the file system has too many underlying layers")
 	}
-	own := classify(m)
+	own := mountDurability(m)
 	if (system.Volume{FileSystem: m.FSType}).InMemory() {
 		return backingDevices{durability: own}
 	}
@@ -57,12 +58,12 @@ func (r backingResolver) backing(m *mountinfo.Info, depth int) backingDevices {
 	} else {
 		b = r.deviceBacking(m, depth)
 	}
-	b.durability = worse(own, b.durability)
+	b.durability = worseDurability(own, b.durability)
 	return b
 }
 
-// classify returns the durability of a mount's type and options.
-func classify(m *mountinfo.Info) system.Durability {
+// mountDurability returns the durability of a mount's type and options.
+func mountDurability(m *mountinfo.Info) system.Durability {
 	return system.ClassifyMount(system.MountType(m.FSType, m.Source), filterOptions(m.Options, m.VFSOptions))
 }
 
@@ -70,11 +71,11 @@ func classify(m *mountinfo.Info) system.Durability {
 func (r backingResolver) overlayBacking(m *mountinfo.Info, depth int) backingDevices {
 	upper := upperDir(m.VFSOptions)
 	if upper == "" {
-		return unknownBacking("the overlay has no upper directory, so nothing can be written to it")
+		return unknownBacking("the overlay has no upper directory, so it is read-only")
 	}
-	lower, err := r.of(upper)
+	lower, err := r.mountOf(upper)
 	if err != nil {
-		return unknownBacking("the upper directory of the overlay cannot be seen from here (a container?), so the device below is unknown")
+		return unknownBacking("the overlay's upper directory is not visible (as in a container), so the underlying device is unknown")
 	}
 	b := r.backing(lower, depth+1)
 	layer := system.Layer{Via: "overlay upper directory", FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}
@@ -128,7 +129,7 @@ func (r backingResolver) diskBacking(device system.Device, depth int) backingDev
 		return b
 	}
 	if device.Name == "" {
-		note := "the device below is not shown in /proc/diskstats or /sys"
+		note := "the underlying device is not listed in /proc/diskstats or /sys"
 		b.durability, b.notes = system.Durability{State: system.DurabilityUnknown, Reason: note}, []string{note}
 		return b
 	}
@@ -149,17 +150,17 @@ func (r backingResolver) addLoopFile(b *backingDevices, depth int) {
 	file := strings.TrimSuffix(string(line), "\n")
 	var lower *mountinfo.Info
 	if err == nil {
-		lower, err = r.of(file)
+		lower, err = r.mountOf(file)
 	}
 	if err != nil {
-		note := fmt.Sprintf("the file behind %s cannot be seen from here", b.device.Disk)
-		b.durability = worse(b.durability, system.Durability{State: system.DurabilityUnknown, Reason: note})
+		note := fmt.Sprintf("the backing file of %s is not visible", b.device.Disk)
+		b.durability = worseDurability(b.durability, system.Durability{State: system.DurabilityUnknown, Reason: note})
 		b.notes = append(b.notes, note)
 		return
 	}
 	b.pools = append(b.pools, loopPool(file))
 	next := r.backing(lower, depth+1)
-	b.addBelow(system.Layer{Via: "loop file of " + b.device.Disk, FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}, next)
+	b.addBelow(system.Layer{Via: "backing file of " + b.device.Disk, FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}, next)
 }
 
 // addSlaves follows a device-mapper or software RAID device to its members.
@@ -174,10 +175,11 @@ func (r backingResolver) addSlaves(b *backingDevices, depth int) {
 			continue
 		}
 		next := r.diskBacking(r.describe(number), depth+1)
-		b.addBelow(system.Layer{Via: "part of " + b.device.Disk}, next)
+		b.addBelow(system.Layer{Via: "member of " + b.device.Disk}, next)
 	}
 }
 
+// addBelow appends an underlying layer and its own backing, next, to b. The worst durability applies.
 func (b *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 	setDevice(&layer, next.device)
 	b.below = append(append(b.below, layer), next.below...)
@@ -188,7 +190,7 @@ func (b *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 	if next.durability.State == system.Unsupported { // JetStream uses the block device, not the file system below it
 		next.durability.State = system.DurabilityUnknown
 	}
-	b.durability = worse(b.durability, next.durability)
+	b.durability = worseDurability(b.durability, next.durability)
 }
 
 // setDevice sets the layer's device unless d is unknown.
@@ -198,8 +200,8 @@ func setDevice(l *system.Layer, d system.Device) {
 	}
 }
 
-// worse returns the more severe of p and q, or p if they are equally severe.
-func worse(p, q system.Durability) system.Durability {
+// worseDurability returns the more severe of p and q, or p if they are equally severe.
+func worseDurability(p, q system.Durability) system.Durability {
 	if q.State.Risk() > p.State.Risk() || p.State == system.DurabilityAssumed && q.State == system.DurabilityUnknown {
 		return q
 	}

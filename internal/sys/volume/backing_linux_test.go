@@ -115,10 +115,10 @@ func TestThinPool(t *testing.T) {
 		available, want    int64
 		note               string
 	}{
-		{"the pool has less", "dm-3", nearlyFull, 1 << 30, 10 << 20, ""},
-		{"the file system has less", "dm-2", nearlyFull, 1 << 20, 1 << 20, ""},
-		{"not told", "dm-2", "", 1 << 30, 1 << 30, "not known"},
-		{"a pool that has failed", "dm-2", "0 409600 thin-pool Fail", 1 << 30, 1 << 30, "not known"},
+		{"pool has less free space", "dm-3", nearlyFull, 1 << 30, 10 << 20, ""},
+		{"file system has less free space", "dm-2", nearlyFull, 1 << 20, 1 << 20, ""},
+		{"no dmsetup output", "dm-2", "", 1 << 30, 1 << 30, "not known"},
+		{"failed pool", "dm-2", "0 409600 thin-pool Fail", 1 << 30, 1 << 30, "not known"},
 		{"no pool", "dm-0", nearlyFull, 1 << 30, 1 << 30, ""},
 	} {
 		fakeDmsetup(t, "[ $4 = vg-pool-tpool ] && echo "+tt.status)
@@ -158,7 +158,7 @@ func TestClassifyRecordedMounts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := classify(mounts[0]); string(got.State) != record[2] {
+		if got := mountDurability(mounts[0]); string(got.State) != record[2] {
 			t.Errorf("%s: got %+v, want %s", record[1], got, record[2])
 		}
 	}
@@ -179,7 +179,7 @@ func TestDmsetupWithoutControlDevice(t *testing.T) {
 	fakeDmsetup(t, "echo run")
 	dmControl = "/nowhere"
 	if status := dmStatus("pool"); status != "" {
-		t.Errorf("without its device: %q", status)
+		t.Errorf("dmStatus() = %q, want none", status)
 	}
 }
 
@@ -190,11 +190,11 @@ func TestDmsetupHangs(t *testing.T) {
 	dmsetupTimeout = 300 * time.Millisecond
 	for range 3 {
 		if status := dmStatus("pool"); status != "" {
-			t.Errorf("it tells %q", status)
+			t.Errorf("dmStatus() = %q, want none", status)
 		}
 	}
 	if runs, _ := os.ReadFile(dir + "/runs"); len(runs) > 1 {
-		t.Errorf("%d were started", len(runs))
+		t.Errorf("started dmsetup %d times, want at most once", len(runs))
 	}
 }
 

@@ -31,12 +31,13 @@ func Clear(ctx context.Context, path string, force ClearOptions) error {
 	}
 	d, err := openDirHandle(path)
 	if err != nil {
-		return fmt.Errorf("clear the scratch directory: %w", err)
+		return fmt.Errorf("remove the scratch directory: %w", err)
 	}
 	err = clearLeftover(ctx, d, force)
 	return errors.Join(err, d.Close())
 }
 
+// clearLeftover implements Clear for an open directory.
 func clearLeftover(ctx context.Context, d *dirHandle, force ClearOptions) error {
 	// Check the marker first, to avoid locking an unrelated directory.
 	if _, err := d.leftoverMarker(); err != nil {
@@ -44,7 +45,7 @@ func clearLeftover(ctx context.Context, d *dirHandle, force ClearOptions) error 
 	}
 	err := waitLock(ctx, d.file, exclusive)
 	if err != nil && !errors.Is(err, errNoLocks) {
-		return fmt.Errorf("clear the scratch directory: %w", err)
+		return fmt.Errorf("remove the scratch directory: %w", err)
 	}
 	if _, err := d.parent.Lstat(d.name); errors.Is(err, fs.ErrNotExist) {
 		return nil // the lock holder removed it
@@ -61,9 +62,9 @@ func clearLeftover(ctx context.Context, d *dirHandle, force ClearOptions) error 
 	case state.Foreign && !force.Foreign:
 		return fmt.Errorf("%s: %w: it belongs to user %d", d.path(), ErrNotScratch, state.Owner)
 	case m.Keep && !force.Kept:
-		return fmt.Errorf("%s is to be kept: storebench clean removes it when it is named", d.path())
+		return fmt.Errorf("%s is marked to be kept; to remove it, pass its path to storebench clean", d.path())
 	case state.Locked || state.Lockless && !state.Dead:
-		return fmt.Errorf("%s (%s): %w: this file system has no reliable locks, so it is unknown whether the run has ended; remove the directory by hand when you know that it has",
+		return fmt.Errorf("%s (%s): %w: this file system has no reliable locks, so the run may still be active; remove the directory manually once it has ended",
 			d.path(), m, ErrLocked)
 	}
 	return d.remove(ctx)
@@ -74,7 +75,7 @@ func clearLeftover(ctx context.Context, d *dirHandle, force ClearOptions) error 
 // shared lock may be lost, but the caller must still call Release.
 func (s *Scratch) Remove(ctx context.Context) error {
 	if s.dir == nil {
-		return fmt.Errorf("remove %s: its lock was given up", s.Path)
+		return fmt.Errorf("remove %s: its lock was already released", s.Path)
 	}
 	err := waitLock(ctx, s.dir.file, exclusive)
 	if err == nil || errors.Is(err, errNoLocks) {
@@ -112,8 +113,9 @@ func retryNotEmpty(remove func() error) error {
 	}
 }
 
+// removeOnce makes one attempt of remove.
 func (d *dirHandle) removeOnce(ctx context.Context) error {
-	if err := (remover{top: d}).empty(ctx, d.root); err != nil {
+	if err := (remover{top: d}).removeContents(ctx, d.root); err != nil {
 		return err
 	}
 	// Keep the marker if a process without a lock has added files.
@@ -122,7 +124,7 @@ func (d *dirHandle) removeOnce(ctx context.Context) error {
 		return err
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return name != MarkerName }) {
-		return fmt.Errorf("%s fills up again while it is cleared; end what writes there and try again: %w", d.path(), syscall.ENOTEMPTY)
+		return fmt.Errorf("new files appeared in %s during removal; stop the process that writes there and retry: %w", d.path(), syscall.ENOTEMPTY)
 	}
 	return d.removeEmpty()
 }
@@ -183,8 +185,8 @@ func listNames(root *os.Root) ([]string, error) {
 // remover empties a directory tree depth first.
 type remover struct{ top *dirHandle }
 
-// empty removes the contents of root, except for the top-level marker.
-func (r remover) empty(ctx context.Context, root *os.Root) error {
+// removeContents removes the contents of root, except for the top-level marker.
+func (r remover) removeContents(ctx context.Context, root *os.Root) error {
 	names, err := listNames(root)
 	if err != nil {
 		return err
@@ -200,9 +202,10 @@ func (r remover) empty(ctx context.Context, root *os.Root) error {
 	return nil
 }
 
+// delete removes the named entry of root, recursively if it is a directory.
 func (r remover) delete(ctx context.Context, root *os.Root, name string) error {
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("stopped while clearing %s: %w", r.top.path(), err)
+		return fmt.Errorf("interrupted while removing %s: %w", r.top.path(), err)
 	}
 	info, err := root.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -237,15 +240,15 @@ func (r remover) descend(ctx context.Context, root *os.Root, name string) error 
 	defer file.Close()
 	same, err := sameMount(r.top.file, file)
 	if err != nil {
-		return fmt.Errorf("look whether %s is a mount point: %w", inner.Name(), err)
+		return fmt.Errorf("check whether %s is a mount point: %w", inner.Name(), err)
 	}
 	if !same {
-		return fmt.Errorf("%w: %s; unmount it and clear again", ErrMountInside, inner.Name())
+		return fmt.Errorf("%w: %s; unmount it and retry", ErrMountInside, inner.Name())
 	}
 	if err := r.sameOwner(file); err != nil {
 		return err
 	}
-	return r.empty(ctx, inner)
+	return r.removeContents(ctx, inner)
 }
 
 // sameOwner rejects a subdirectory of another user. A run never creates one, and otherwise a user
@@ -257,7 +260,7 @@ func (r remover) sameOwner(dir *os.File) error {
 	}
 	id, err := identityOf(dir)
 	if err == nil && id.Owner != top.Owner {
-		err = fmt.Errorf("%s belongs to user %d and not to user %d, as the scratch directory does: look at it, and remove it by hand", filepath.Clean(dir.Name()), id.Owner, top.Owner)
+		err = fmt.Errorf("%s belongs to user %d, but the scratch directory belongs to user %d; inspect it and remove it manually", filepath.Clean(dir.Name()), id.Owner, top.Owner)
 	}
 	return err
 }

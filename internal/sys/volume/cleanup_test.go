@@ -16,9 +16,9 @@ func TestRetryNotEmpty(t *testing.T) {
 		lasts time.Duration
 		want  error
 	}{
-		"a file is closed late": {notEmpty, 300 * time.Millisecond, nil},
-		"somebody fills it":     {notEmpty, time.Minute, syscall.ENOTEMPTY},
-		"another error":         {syscall.EIO, time.Millisecond, syscall.EIO},
+		"file closed late":  {notEmpty, 300 * time.Millisecond, nil},
+		"concurrent writer": {notEmpty, time.Minute, syscall.ENOTEMPTY},
+		"another error":     {syscall.EIO, time.Millisecond, syscall.EIO},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()

@@ -5,4 +5,4 @@ package volume
 import "storebench/results/system"
 
 // Daemons returns nothing, because the information is only available on Linux.
-func Daemons(f system.Volume) (processes []int, threads []string) { return nil, nil }
+func Daemons(v system.Volume) (processes []int, threads []string) { return nil, nil }

@@ -46,6 +46,7 @@ func (k kernel) describe(n deviceNumber) system.Device {
 	return device
 }
 
+// addQueue fills in d from dir, the device's queue directory in sysfs.
 func addQueue(d *system.Device, dir string) {
 	d.Rotational = readFlag(filepath.Join(dir, "rotational"))
 	d.FUA = readFlag(filepath.Join(dir, "fua"))

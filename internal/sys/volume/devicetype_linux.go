@@ -16,7 +16,7 @@ var kindByUUID = map[string]string{"LVM": "LVM volume", "CRYPT": "dm-crypt", "mp
 
 // kindByName maps the prefix of a device name to its kind.
 var kindByName = []struct{ prefix, kind string }{
-	{"loop", "loop device"}, {"zram", "disk in memory"}, {"ram", "disk in memory"}, {"nullb", "disk in memory"},
+	{"loop", "loop device"}, {"zram", "RAM disk"}, {"ram", "RAM disk"}, {"nullb", "RAM disk"},
 	{"rbd", "Ceph RBD"}, {"nbd", "network block device"}, {"drbd", "DRBD"}, {"bcache", "bcache"}, {"zd", "ZFS volume"},
 	{"pmem", "persistent memory"}, {"mmcblk", "SD card or eMMC"}, {"xvd", "Xen disk"}, {"dasd", "DASD"},
 }
@@ -66,8 +66,8 @@ func deviceKind(dir string) string {
 	return ""
 }
 
-// nvmeKind includes the network transport, if any. With multipath, the controllers are
-// subdirectories of the device.
+// nvmeKind returns "NVMe", or "NVMe over tcp" and the like for a network transport. With multipath, the
+// controllers are subdirectories of the device.
 func nvmeKind(dir string) string {
 	files, _ := filepath.Glob(filepath.Join(dir, "device/nvme*/transport"))
 	for _, file := range append(files, filepath.Join(dir, "device/transport")) {

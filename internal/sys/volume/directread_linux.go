@@ -28,7 +28,7 @@ const (
 func DirectRead(v system.Volume) (time.Duration, error) {
 	buffer, err := unix.Mmap(-1, 0, directReadSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
-		return 0, fmt.Errorf("make room for a block: %w", err)
+		return 0, fmt.Errorf("allocate a read buffer: %w", err)
 	}
 	defer func() { _ = unix.Munmap(buffer) }()
 	process, inner := splitProcRoot(v.Path)
@@ -51,7 +51,7 @@ func DirectRead(v system.Volume) (time.Duration, error) {
 		}
 	}
 	if v.Device.Name == "" {
-		return 0, fmt.Errorf("find something to read past the page cache: %w", ErrNotSupported)
+		return 0, fmt.Errorf("find a file for a direct read: %w", ErrNotSupported)
 	}
 	return readBlock(filepath.Join("/dev", v.Device.Name), buffer, func(s unix.Stat_t) bool {
 		return s.Mode&unix.S_IFMT == unix.S_IFBLK && deviceNumber{unix.Major(s.Rdev), unix.Minor(s.Rdev)}.String() == v.Device.Number
@@ -66,6 +66,7 @@ type blockSearch struct {
 	visited int
 }
 
+// search returns the latency of a direct read of the first usable file below dir, or ErrNotSupported.
 func (s *blockSearch) search(dir string) (time.Duration, error) {
 	d, err := os.OpenFile(dir, unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 	if err != nil {
@@ -126,7 +127,7 @@ func readBlock(path string, buffer []byte, usable func(unix.Stat_t) bool) (laten
 	case errors.Is(err, unix.EINVAL), errors.Is(err, unix.EOPNOTSUPP), err == nil && n == 0:
 		return 0, ErrNotSupported
 	case err != nil:
-		return 0, fmt.Errorf("read a block of %s past the page cache: %w", path, err)
+		return 0, fmt.Errorf("direct read of %s: %w", path, err)
 	}
 	return time.Since(start), nil
 }

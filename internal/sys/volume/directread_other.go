@@ -10,6 +10,6 @@ import (
 )
 
 // DirectRead returns ErrNotSupported.
-func DirectRead(f system.Volume) (time.Duration, error) {
-	return 0, fmt.Errorf("read past the page cache: %w", ErrNotSupported)
+func DirectRead(v system.Volume) (time.Duration, error) {
+	return 0, fmt.Errorf("direct read: %w", ErrNotSupported)
 }

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// dirHandle is an open scratch directory, which is never accessed by path again. file carries the
+// dirHandle is an open scratch directory, which is never accessed by path again. file holds the
 // lock, root confines access to the contents, and parent is the containing directory.
 type dirHandle struct {
 	name   string
@@ -36,7 +36,7 @@ func openDirHandle(path string) (*dirHandle, error) {
 func openIn(parent *os.Root, name string) (*dirHandle, error) {
 	path := filepath.Join(parent.Name(), name)
 	if runIDOf(name) == "" {
-		return nil, fmt.Errorf("%s: %w: those are named %s<run>", path, ErrNotScratch, scratchPrefix)
+		return nil, fmt.Errorf("%s: %w: the name must be %s<run ID>", path, ErrNotScratch, scratchPrefix)
 	}
 	if isMountPoint(path) {
 		return nil, fmt.Errorf("%s: %w: it is a mount point", path, ErrNotScratch)
@@ -75,14 +75,14 @@ func (d *dirHandle) open(parent *os.Root, before fs.FileInfo) (err error) {
 	if !os.SameFile(before, after) {
 		return fmt.Errorf("%s: %w", d.path(), ErrReplaced)
 	}
-	same, err := d.sameMountAsAbove()
+	same, err := d.sameMountAsParent()
 	if err == nil && !same {
 		err = fmt.Errorf("%s: %w: it is a mount point", d.path(), ErrNotScratch)
 	}
 	return err
 }
 
-func (d *dirHandle) sameMountAsAbove() (bool, error) {
+func (d *dirHandle) sameMountAsParent() (bool, error) {
 	parent, err := d.parent.Open(".")
 	if err != nil {
 		return false, err
@@ -124,8 +124,8 @@ func (d *dirHandle) marker() (Marker, error) {
 		err = fmt.Errorf("its marker belongs to run %s", m.RunID)
 	case owner != ownerOf(info):
 		err = errors.New("its marker belongs to another user")
-	case info.Mode()&writableByOthers != 0 && !m.WorldWritable:
-		err = errors.New("every user may write to it")
+	case info.Mode()&worldWritable != 0 && !m.WorldWritable:
+		err = errors.New("it is world-writable")
 	default:
 		return m, nil
 	}
@@ -154,9 +154,11 @@ func (d *dirHandle) leftoverMarker() (Marker, error) {
 	return Marker{RunID: runIDOf(d.name), Started: info.ModTime().UTC()}, nil
 }
 
-// writableByOthers excludes the group, because Kubernetes makes volumes group-writable (fsGroup).
-const writableByOthers fs.FileMode = 0o002
+// worldWritable is the write permission bit for others. The group bit is not checked, because Kubernetes
+// makes volumes group-writable (fsGroup).
+const worldWritable fs.FileMode = 0o002
 
+// readMarker parses the marker file in dir and returns the UID of its owner.
 func readMarker(dir *os.Root) (m Marker, owner uint32, err error) {
 	info, err := dir.Lstat(MarkerName)
 	if err != nil {

@@ -34,15 +34,15 @@ func TestSameFingerprint(t *testing.T) {
 		a, b        Fingerprint
 		same, known bool
 	}{
-		{"nothing is seen", Fingerprint{}, Fingerprint{}, false, false},
-		{"no UUID now", disk, Fingerprint{Serials: []string{"a"}}, false, false},
-		{"no serial number now", disk, one, true, true},
-		{"the same", disk, disk, true, true},
+		{"both unknown", Fingerprint{}, Fingerprint{}, false, false},
+		{"UUID missing", disk, Fingerprint{Serials: []string{"a"}}, false, false},
+		{"serial number missing", disk, one, true, true},
+		{"identical", disk, disk, true, true},
 		{"copied to another disk", disk, Fingerprint{UUID: "u", Serials: []string{"b"}}, false, true},
-		{"made anew", one, Fingerprint{UUID: "v"}, false, true},
+		{"reformatted", one, Fingerprint{UUID: "v"}, false, true},
 	} {
 		if same, known := tt.a.Same(tt.b); same != tt.same || known != tt.known {
-			t.Errorf("%s: %v, %v; want %v, %v", tt.name, same, known, tt.same, tt.known)
+			t.Errorf("%s: Same() = %v, %v; want %v, %v", tt.name, same, known, tt.same, tt.known)
 		}
 	}
 }

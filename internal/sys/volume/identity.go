@@ -31,7 +31,7 @@ type DirRef struct {
 }
 
 // ErrReplaced means that a directory was renamed or replaced.
-var ErrReplaced = errors.New("renamed or replaced meanwhile")
+var ErrReplaced = errors.New("renamed or replaced while in use")
 
 // Identify returns the identity of a directory.
 func Identify(dir string) (Identity, error) {

@@ -25,23 +25,23 @@ func TestIdentify(t *testing.T) {
 	}
 	one, other := mustIdentify(t, dir), mustIdentify(t, inside)
 	if one == (Identity{}) {
-		t.Skip("nothing is known on this system")
+		t.Skip("directory identities are not supported on this system")
 	}
 	if !one.Same(mustIdentify(t, dir+"/.")) || one.Same(other) {
-		t.Errorf("%+v and %+v: the directory must be itself alone", one, other)
+		t.Errorf("Same must match only the same directory: %+v, %+v", one, other)
 	}
 	if !one.SameFileSystem(other) {
-		t.Errorf("%+v and %+v are not on one file system", one, other)
+		t.Errorf("SameFileSystem(%+v, %+v) = false, want true", one, other)
 	}
 	if _, err := Identify(filepath.Join(dir, "missing")); err == nil {
-		t.Error("a missing directory has an identity")
+		t.Error("Identify() of a missing directory succeeded")
 	}
 }
 
 func TestUnknownIdentity(t *testing.T) {
 	var unknown Identity
 	if unknown.Same(unknown) || unknown.SameFileSystem(unknown) || unknown.SameFileSystem(Identity{File: 1}) {
-		t.Error("the unknown is the same as something")
+		t.Error("the zero Identity must match nothing")
 	}
 }
 
@@ -52,14 +52,14 @@ func TestInMemory(t *testing.T) {
 		want bool
 	}{
 		{"tmpfs", system.Volume{FileSystem: "tmpfs"}, true},
-		{"a disk", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "sda"}}, false},
-		{"a disk in memory", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "zram0"}}, true},
-		{"a disk with such a name", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "ramjet"}}, false},
-		{"nothing is known", system.Volume{}, false},
+		{"disk", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "sda"}}, false},
+		{"RAM disk", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "zram0"}}, true},
+		{"name that starts with ram", system.Volume{FileSystem: "ext4", Device: system.Device{Disk: "ramjet"}}, false},
+		{"unknown", system.Volume{}, false},
 	}
 	for _, test := range tests {
 		if got := test.info.InMemory(); got != test.want {
-			t.Errorf("%s: in memory %v", test.name, got)
+			t.Errorf("%s: InMemory() = %v, want %v", test.name, got, test.want)
 		}
 	}
 }

@@ -65,16 +65,16 @@ func InspectMountTable(dir string) (system.Volume, error) {
 	}
 	var mount *mountinfo.Info
 	for _, m := range mounts {
-		if below(inner, m.Mountpoint) {
-			mount = longer(mount, m)
+		if isWithin(inner, m.Mountpoint) {
+			mount = deeperMount(mount, m)
 		}
 	}
 	if mount == nil {
 		return system.Volume{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 	}
-	v := system.Volume{Path: path, Durability: system.Durability{State: system.DurabilityUnknown, Reason: "the devices below the file system were not inspected"}}
+	v := system.Volume{Path: path, Durability: system.Durability{State: system.DurabilityUnknown, Reason: "the underlying devices were not inspected"}}
 	setMount(&v, mount)
-	v.Durability = worse(classify(mount), v.Durability)
+	v.Durability = worseDurability(mountDurability(mount), v.Durability)
 	if mount.Major != 0 {
 		v.Device = hostKernel.describe(deviceNumber{uint32(mount.Major), uint32(mount.Minor)})
 		v.Device.Source = localSource(mount)
@@ -82,6 +82,7 @@ func InspectMountTable(dir string) (system.Volume, error) {
 	return v, nil
 }
 
+// setMount copies the mount point, file system type, device number and options of m to v.
 func setMount(v *system.Volume, m *mountinfo.Info) {
 	v.MountPoint = m.Mountpoint
 	v.FileSystem = system.MountType(m.FSType, m.Source)
@@ -94,24 +95,26 @@ func numberOf(m *mountinfo.Info) string {
 	return deviceNumber{uint32(m.Major), uint32(m.Minor)}.String()
 }
 
+// addSpace fills in the size, free space and inode counts of v from statfs.
 func addSpace(v *system.Volume, path string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
-		return fmt.Errorf("ask %s for its free space: %w", path, err)
+		return fmt.Errorf("get free space of %s: %w", path, err)
 	}
 	unit := fragmentSize(&st)
 	v.SizeBytes = saturatingMul(st.Blocks, unit)
 	v.FreeBytes = saturatingMul(st.Bfree, unit)
 	v.AvailableBytes = saturatingMul(st.Bavail, unit)
 	v.BlockSizeBytes = int64(st.Bsize)
-	v.Inodes = inodes(&st)
+	v.Inodes = totalInodes(&st)
 	v.InodesFree = saturatingMul(st.Ffree, 1)
 	v.ReadOnly = st.Flags&unix.ST_RDONLY != 0
 	return nil
 }
 
+// addMount fills in v's mount, underlying devices, durability and pool limits. Failures go to v.Notes.
 func addMount(v *system.Volume, mounts mountTable) {
-	m, err := mounts.of(v.Path)
+	m, err := mounts.mountOf(v.Path)
 	if err != nil {
 		v.Notes = append(v.Notes, err.Error())
 		return

@@ -34,13 +34,13 @@ func TestInspectFreeSpaceAgrees(t *testing.T) {
 		t.Fatal(err)
 	}
 	if free.Bytes <= 0 || free.Bytes > info.SizeBytes || free.InodesKnown != (info.Inodes > 0) {
-		t.Errorf("free %+v, facts %+v", free, info)
+		t.Errorf("FreeSpace() = %+v, inconsistent with Inspect() = %+v", free, info)
 	}
 	if _, err := FreeSpace(filepath.Join(dir, "missing")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("missing: %v", err)
+		t.Errorf("missing directory: got %v, want ErrNotExist", err)
 	}
 	if _, err := Inspect(filepath.Join(dir, "missing")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("missing: %v", err)
+		t.Errorf("missing directory: got %v, want ErrNotExist", err)
 	}
 }
 
@@ -49,15 +49,15 @@ func TestFilterOptions(t *testing.T) {
 		groups []string
 		want   []string
 	}{
-		"kept":          {[]string{"rw,relatime", "rw,data=ordered,discard,commit=30,nobarrier"}, []string{"rw", "relatime", "data=ordered", "discard", "commit=30", "nobarrier"}},
-		"bind, ro":      {[]string{"ro,noatime", "rw"}, []string{"ro", "noatime"}},
-		"cifs":          {[]string{"rw", "rw,vers=3.0,cache=strict,username=bob,password=x,domain=d,uid=0,addr=10.0.0.1"}, []string{"rw", "vers=3.0", "cache=strict"}},
-		"overlay":       {[]string{"rw", "rw,lowerdir=/a:/b,upperdir=/c,workdir=/d,volatile"}, []string{"rw", "volatile"}},
-		"odd values":    {[]string{"data=/etc/passwd,size=a b,cache=" + strings.Repeat("x", 99)}, nil},
-		"no name":       {[]string{"", ",,=,=ordered"}, nil},
-		"case and kin":  {[]string{"RW,rwx,relatimes"}, nil},
-		"valued plain":  {[]string{"rw=bob,ro=secret"}, nil},
-		"plain, valued": {[]string{"data,commit"}, nil},
+		"kept":             {[]string{"rw,relatime", "rw,data=ordered,discard,commit=30,nobarrier"}, []string{"rw", "relatime", "data=ordered", "discard", "commit=30", "nobarrier"}},
+		"bind, ro":         {[]string{"ro,noatime", "rw"}, []string{"ro", "noatime"}},
+		"cifs":             {[]string{"rw", "rw,vers=3.0,cache=strict,username=bob,password=x,domain=d,uid=0,addr=10.0.0.1"}, []string{"rw", "vers=3.0", "cache=strict"}},
+		"overlay":          {[]string{"rw", "rw,lowerdir=/a:/b,upperdir=/c,workdir=/d,volatile"}, []string{"rw", "volatile"}},
+		"unsafe values":    {[]string{"data=/etc/passwd,size=a b,cache=" + strings.Repeat("x", 99)}, nil},
+		"no name":          {[]string{"", ",,=,=ordered"}, nil},
+		"similar names":    {[]string{"RW,rwx,relatimes"}, nil},
+		"unexpected value": {[]string{"rw=bob,ro=secret"}, nil},
+		"missing value":    {[]string{"data,commit"}, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestFilterOptions(t *testing.T) {
 	}
 }
 
-func TestLongestMount(t *testing.T) {
+func TestMountByDevice(t *testing.T) {
 	table, err := mountinfo.GetMountsFromReader(strings.NewReader(strings.Join([]string{
 		`1 0 8:1 / / rw - ext4 /dev/sda1 rw`,
 		`2 1 8:2 / /data rw - xfs /dev/sdb1 rw`,
@@ -84,18 +84,18 @@ func TestLongestMount(t *testing.T) {
 		major, minor uint32
 		want         int // mount id, 0 is none
 	}{
-		"root":                    {"/var", 8, 1, 1},
-		"inner":                   {"/data/x", 8, 2, 2},
-		"bind with a space":       {"/data/a b/c", 8, 2, 3},
-		"name that only begins":   {"/database", 8, 1, 1},
-		"over-mounted":            {"/data", 8, 9, 5},
-		"btrfs subvolume":         {"/pool/sub", 0, 77, 4},
-		"nothing fits the device": {"/data/x", 9, 9, 0},
+		"root":               {"/var", 8, 1, 1},
+		"inner":              {"/data/x", 8, 2, 2},
+		"bind with a space":  {"/data/a b/c", 8, 2, 3},
+		"common name prefix": {"/database", 8, 1, 1},
+		"over-mounted":       {"/data", 8, 9, 5},
+		"btrfs subvolume":    {"/pool/sub", 0, 77, 4},
+		"no matching device": {"/data/x", 9, 9, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := 0
-			if m := mountTable(table).longest(test.path, test.major, test.minor); m != nil {
+			if m := mountTable(table).byDevice(test.path, test.major, test.minor); m != nil {
 				got = m.ID
 			}
 			if got != test.want {
@@ -112,14 +112,14 @@ func TestUpperDir(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got := upperDir("ro,lowerdir=/a:/b"); got != "" {
-		t.Errorf("an overlay without an upper directory has %q", got)
+		t.Errorf("upperDir() of a read-only overlay = %q, want none", got)
 	}
 }
 
 func TestRemoteSourcesAreOmitted(t *testing.T) {
 	for _, source := range []string{"nas.example.com:/export", "//bob:secret@nas/share", "sshfs#bob@host:", "tank/data"} {
 		if got := localSource(&mountinfo.Info{Source: source}); got != "" {
-			t.Errorf("%s shows as %q", source, got)
+			t.Errorf("localSource(%q) = %q, want none", source, got)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func TestRemoteSourcesAreOmitted(t *testing.T) {
 func TestCheckTarget(t *testing.T) {
 	dir := t.TempDir()
 	requireCheckTarget(t, dir, "")
-	requireCheckTarget(t, "", "name one")
+	requireCheckTarget(t, "", "specify one")
 	requireCheckTarget(t, filepath.Join(dir, "no"), "does not exist; create it")
 	requireCheckTarget(t, createFile(t, dir, "file"), "not a directory")
 	requireCheckTarget(t, "/proc", "create")
@@ -142,7 +142,7 @@ func requireCheckTarget(t *testing.T, target, want string) {
 		t.Errorf("%q: error %v, want one with %q", target, err, want)
 	}
 	if after, _ := os.ReadDir(target); target != "/proc" && len(after) != len(before) {
-		t.Errorf("CheckTarget left something: %v", after)
+		t.Errorf("CheckTarget left files behind: %v", after)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestUnknownInodeCount(t *testing.T) {
 		{unix.Statfs_t{Type: unix.FUSE_SUPER_MAGIC, Files: 100, Ffree: 1}, 100},
 		{unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Files: 100}, 100},
 	} {
-		if got := inodes(&tt.st); got != tt.want {
+		if got := totalInodes(&tt.st); got != tt.want {
 			t.Errorf("%+v: %d inodes, want %d", tt.st, got, tt.want)
 		}
 	}
@@ -165,7 +165,7 @@ func TestUnknownInodeCount(t *testing.T) {
 // not procfs.
 func TestProcRootPath(t *testing.T) {
 	path := fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid())
-	for name, describe := range map[string]func(string) (system.Volume, error){"Glance": InspectMountTable, "Inspect": Inspect} {
+	for name, describe := range map[string]func(string) (system.Volume, error){"InspectMountTable": InspectMountTable, "Inspect": Inspect} {
 		if f, err := describe(path); err != nil || f.FileSystem != "sysfs" || f.Path != path {
 			t.Errorf("%s: %s on %q, %v; want sysfs", name, f.Path, f.FileSystem, err)
 		}

@@ -18,9 +18,9 @@ func Inspect(dir string) (system.Volume, error) {
 	}
 	info := system.Volume{
 		Path:       path,
-		Durability: system.Durability{State: system.DurabilityUnknown, Reason: "only looked at on Linux"},
+		Durability: system.Durability{State: system.DurabilityUnknown, Reason: "only checked on Linux"},
 		Notes: []string{fmt.Sprintf(
-			"on %s the device, the mount options and persistence are not looked at; only Linux shows them", runtime.GOOS)},
+			"the device, mount options and durability are not checked on %s, only on Linux", runtime.GOOS)},
 	}
 	if err := addSpace(&info, path); err != nil {
 		return system.Volume{}, err

@@ -42,15 +42,15 @@ func Leftovers(ctx context.Context, dir string) ([]Leftover, error) {
 		return nil, err
 	}
 	defer parent.Close()
-	return parent.scratches(effectiveOwner(parent.dir), "")
+	return parent.listScratchDirs(effectiveOwner(parent.dir), "")
 }
 
-// scratches lists the scratch directories other than except. It reads only names, because getting
+// listScratchDirs lists the scratch directories other than except. It reads only names, because getting
 // an entry's type may block on a hung mount. uid is the result of effectiveOwner.
-func (p *parentDir) scratches(uid uint32, except string) ([]Leftover, error) {
+func (p *parentDir) listScratchDirs(uid uint32, except string) ([]Leftover, error) {
 	names, err := listNames(p.dir)
 	if err != nil {
-		return nil, fmt.Errorf("look for other scratch directories: %w", err)
+		return nil, fmt.Errorf("list scratch directories: %w", err)
 	}
 	slices.Sort(names)
 	var found []Leftover

@@ -17,10 +17,10 @@ func TestActiveRunBlocksAnother(t *testing.T) {
 	first := startChild(t, "create", dir)
 	_, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: "second"})
 	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "run child, process ") {
-		t.Errorf("beside a living run: %v", err)
+		t.Errorf("CreateScratch() during an active run: got %v, want ErrLocked", err)
 	}
 	if err := Clear(canceledContext(), first.path, ClearOptions{}); !errors.Is(err, ErrLocked) || !exists(first.path) {
-		t.Errorf("clear of a living run: %v", err)
+		t.Errorf("Clear() of an active run: got %v, want ErrLocked", err)
 	}
 	first.kill()
 	if found, err := Leftovers(testContext(t), dir); err != nil || len(found) != 1 || found[0].Path != first.path || !found[0].Removable() {
@@ -28,11 +28,11 @@ func TestActiveRunBlocksAnother(t *testing.T) {
 	}
 	createScratch(t, dir, "second")
 	if err := Clear(testContext(t), first.path, ClearOptions{}); err != nil || exists(first.path) {
-		t.Errorf("clear of a dead run: %v", err)
+		t.Errorf("Clear() of a killed run: %v", err)
 	}
 }
 
-func TestWorkerHoldsTheScratchOfADeadRun(t *testing.T) {
+func TestWorkerKeepsLockAfterRunIsKilled(t *testing.T) {
 	dir := t.TempDir()
 	owner := startChild(t, "create", dir)
 	worker := startChild(t, "join", owner.path)
@@ -42,13 +42,13 @@ func TestWorkerHoldsTheScratchOfADeadRun(t *testing.T) {
 		t.Fatalf("leftovers %+v, %v; want one that is locked", found, err)
 	}
 	if err := Clear(canceledContext(), owner.path, ClearOptions{}); !errors.Is(err, ErrLocked) {
-		t.Errorf("clear under a living worker: %v", err)
+		t.Errorf("Clear() with a running worker: got %v, want ErrLocked", err)
 	}
 	cleared := make(chan error, 1)
 	go func() { cleared <- Clear(testContext(t), owner.path, ClearOptions{}) }()
 	worker.kill()
 	if err := <-cleared; err != nil || exists(owner.path) {
-		t.Errorf("clear after the last process: %v", err)
+		t.Errorf("Clear() after the worker exited: %v", err)
 	}
 }
 
@@ -57,12 +57,12 @@ func TestRemovable(t *testing.T) {
 		left Leftover
 		want bool
 	}{
-		"free":            {Leftover{}, true},
-		"locked":          {Leftover{Locked: true}, false},
-		"locked, dead":    {Leftover{Locked: true, Dead: true}, false},
-		"lockless":        {Leftover{Lockless: true}, false},
-		"lockless, dead":  {Leftover{Lockless: true, Dead: true}, true},
-		"of another user": {Leftover{Foreign: true}, false},
+		"free":           {Leftover{}, true},
+		"locked":         {Leftover{Locked: true}, false},
+		"locked, dead":   {Leftover{Locked: true, Dead: true}, false},
+		"lockless":       {Leftover{Lockless: true}, false},
+		"lockless, dead": {Leftover{Lockless: true, Dead: true}, true},
+		"another user":   {Leftover{Foreign: true}, false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -99,9 +99,9 @@ func TestWithoutLocks(t *testing.T) {
 		locked  bool
 		cleared bool
 	}{
-		"its process lives":   {pid: os.Getpid(), locked: true},
-		"its process is dead": {pid: gone.cmd.Process.Pid, cleared: true},
-		"of another machine":  {pid: gone.cmd.Process.Pid, boot: "x"},
+		"process running": {pid: os.Getpid(), locked: true},
+		"process exited":  {pid: gone.cmd.Process.Pid, cleared: true},
+		"another machine": {pid: gone.cmd.Process.Pid, boot: "x"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestWithoutLocks(t *testing.T) {
 			}
 			err = clearLeftover(testContext(t), d, ClearOptions{})
 			if (err == nil) != test.cleared || err != nil && !errors.Is(err, ErrLocked) || exists(s.Path) == test.cleared {
-				t.Errorf("clear: %v, still there: %t", err, exists(s.Path))
+				t.Errorf("clear: %v, exists: %t", err, exists(s.Path))
 			}
 		})
 	}
@@ -164,8 +164,8 @@ func TestMarkerDead(t *testing.T) {
 		change func(*Marker)
 		want   bool
 	}{
-		"gone":              {func(*Marker) {}, true},
-		"alive":             {func(m *Marker) { m.PID = os.Getpid() }, false},
+		"exited":            {func(*Marker) {}, true},
+		"running":           {func(m *Marker) { m.PID = os.Getpid() }, false},
 		"another machine":   {func(m *Marker) { m.BootID = "x" }, false},
 		"another container": {func(m *Marker) { m.PIDNamespace = "pid:[1]" }, false},
 		"unknown machine":   {func(m *Marker) { m.BootID = "" }, false},
@@ -210,14 +210,14 @@ func TestInheritedLock(t *testing.T) {
 		t.Fatalf("release: %v, file %v", err, s.File())
 	}
 	if err := Clear(canceledContext(), s.Path, ClearOptions{}); !errors.Is(err, ErrLocked) || !exists(s.Path) {
-		t.Errorf("clear beside an heir: %v", err)
+		t.Errorf("Clear() while a child holds the lock: got %v, want ErrLocked", err)
 	}
 	_ = stdin.Close()
 	if err := inheritor.Wait(); err != nil {
 		t.Error(err)
 	}
 	if err := Clear(testContext(t), s.Path, ClearOptions{}); err != nil || exists(s.Path) {
-		t.Errorf("clear after it: %v", err)
+		t.Errorf("Clear() after the child exited: %v", err)
 	}
 }
 
@@ -226,14 +226,14 @@ func TestKilledWithoutMarker(t *testing.T) {
 	id := NewRunID("", time.Now())
 	tests := map[string]struct {
 		name  string
-		files []string // empty ones
+		files []string // created empty
 		ours  bool
 	}{
-		"nothing in it":        {scratchPrefix + id, nil, true},
-		"an empty marker":      {scratchPrefix + id, []string{MarkerName}, true},
-		"a file":               {scratchPrefix + id, []string{"data"}, false},
-		"a marker and a file":  {scratchPrefix + id, []string{MarkerName, "data"}, false},
-		"somebody's directory": {scratchPrefix + "results", nil, false},
+		"empty directory":     {scratchPrefix + id, nil, true},
+		"an empty marker":     {scratchPrefix + id, []string{MarkerName}, true},
+		"a file":              {scratchPrefix + id, []string{"data"}, false},
+		"a marker and a file": {scratchPrefix + id, []string{MarkerName, "data"}, false},
+		"user's directory":    {scratchPrefix + "results", nil, false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -252,7 +252,7 @@ func TestKilledWithoutMarker(t *testing.T) {
 				t.Errorf("found %+v, %v; want one that is removable: %t", found, err, test.ours)
 			}
 			if err := Clear(testContext(t), dir, ClearOptions{}); (err == nil) != test.ours || exists(dir) == test.ours {
-				t.Errorf("clear: %v, still there: %t", err, exists(dir))
+				t.Errorf("clear: %v, exists: %t", err, exists(dir))
 			}
 		})
 	}
@@ -265,7 +265,7 @@ func TestStaleWriteTestFiles(t *testing.T) {
 		text  string
 		age   time.Duration
 		stays bool
-	}{"killed": {"", time.Hour, false}, "living": {"", 0, true}, "with-data": {"x", time.Hour, true}}
+	}{"killed": {"", time.Hour, false}, "recent": {"", 0, true}, "with-data": {"x", time.Hour, true}}
 	for name, f := range files {
 		file := filepath.Join(dir, writeTestPrefix+name)
 		if err := errors.Join(os.WriteFile(file, []byte(f.text), 0o600), os.Chtimes(file, time.Time{}, time.Now().Add(-f.age))); err != nil {
@@ -277,7 +277,7 @@ func TestStaleWriteTestFiles(t *testing.T) {
 	}
 	for name, f := range files {
 		if exists(filepath.Join(dir, writeTestPrefix+name)) != f.stays {
-			t.Errorf("%s: still there: %t", name, !f.stays)
+			t.Errorf("%s: exists: %t", name, !f.stays)
 		}
 	}
 }

@@ -31,7 +31,7 @@ var StoreSearchRoot string
 type StoreSearch struct {
 	Stores []LiveStore `json:"stores,omitempty"`
 	// Skipped lists what could not be searched and may hide more stores.
-	Skipped []string `json:"blind,omitempty"`
+	Skipped []string `json:"skipped,omitempty"`
 }
 
 // LiveStore is a JetStream store on the volume. It appears in reports, so it omits account and
@@ -40,7 +40,7 @@ type LiveStore struct {
 	// Path is as seen by process PID, or by this process if PID is 0.
 	Path string `json:"path"`
 	// Reason describes how it was found.
-	Reason string `json:"why"`
+	Reason string `json:"reason"`
 	// PID is a process with open files in the store, or 0 if the directory search found it.
 	PID int `json:"pid,omitempty"`
 }
@@ -56,27 +56,27 @@ func LiveStores(ctx context.Context, dir string) (StoreSearch, error) {
 		return StoreSearch{}, err
 	}
 	begin := time.Now()
-	s := search{ctx: ctx, seen: make(map[string]bool)}
+	s := storeSearcher{ctx: ctx, seen: make(map[string]bool)}
 	if StoreSearchRoot == "" {
-		if err := s.openFiles(path); err != nil {
+		if err := s.searchOpenFiles(path); err != nil {
 			return StoreSearch{}, err
 		}
 	}
-	s.directories(path)
+	s.searchDirectories(path)
 	s.reportUnreadable()
 	err = ctx.Err()
 	if errors.Is(err, context.DeadlineExceeded) {
-		s.addGap("the search for stores ended after %v: processes or directories were left out", time.Since(begin).Round(100*time.Millisecond))
+		s.addSkipped("the search for stores timed out after %v, so some processes or directories were skipped", time.Since(begin).Round(100*time.Millisecond))
 		err = nil
 	}
-	slices.SortStableFunc(s.guard.Stores, func(a, b LiveStore) int { return cmp.Compare(a.Path, b.Path) })
-	return s.guard, err
+	slices.SortStableFunc(s.result.Stores, func(a, b LiveStore) int { return cmp.Compare(a.Path, b.Path) })
+	return s.result, err
 }
 
-// search is the state of one call of LiveStores.
-type search struct {
+// storeSearcher is the state of one call of LiveStores.
+type storeSearcher struct {
 	ctx       context.Context
-	guard     StoreSearch
+	result    StoreSearch
 	seen      map[string]bool // visited directories
 	scope     searchScope
 	truncated bool // maxDirs was reached
@@ -86,14 +86,16 @@ type search struct {
 	firstUnreadable string // the first of them, with the error
 }
 
-func (s *search) addGap(format string, args ...any) {
-	s.guard.Skipped = append(s.guard.Skipped, fmt.Sprintf(format, args...))
+// addSkipped records a part of the search that was not done.
+func (s *storeSearcher) addSkipped(format string, args ...any) {
+	s.result.Skipped = append(s.result.Skipped, fmt.Sprintf(format, args...))
 }
 
-func (s *search) add(store LiveStore) {
+// add records a store, unless it is a duplicate.
+func (s *storeSearcher) add(store LiveStore) {
 	same := func(other LiveStore) bool { return other.Path == store.Path && other.PID == store.PID }
-	if !slices.ContainsFunc(s.guard.Stores, same) {
-		s.guard.Stores = append(s.guard.Stores, store)
+	if !slices.ContainsFunc(s.result.Stores, same) {
+		s.result.Stores = append(s.result.Stores, store)
 	}
 }
 
@@ -105,11 +107,11 @@ type searchScope struct {
 	foreign map[string]bool
 }
 
-// directories searches the resolved path, its parents, and the top of the volume.
-func (s *search) directories(path string) {
+// searchDirectories searches the resolved path, its parents, and the top of the volume.
+func (s *storeSearcher) searchDirectories(path string) {
 	scope, err := searchScopeOf(path)
 	if err != nil {
-		s.addGap("the mount point of %s is unknown: stores elsewhere on the volume were not looked for: %v", path, err)
+		s.addSkipped("the mount point of %s is unknown, so the rest of the volume was not searched for stores: %v", path, err)
 	}
 	scope.mount = cmp.Or(StoreSearchRoot, scope.mount)
 	s.scope = scope
@@ -125,7 +127,7 @@ func (s *search) directories(path string) {
 }
 
 // descend searches dir and its subdirectories on the same file system.
-func (s *search) descend(dir string, depth int) {
+func (s *storeSearcher) descend(dir string, depth int) {
 	s.visit(dir)
 	if depth == maxDepth {
 		return
@@ -139,17 +141,17 @@ func (s *search) descend(dir string, depth int) {
 }
 
 // countDir counts a directory and reports whether the limit is exceeded.
-func (s *search) countDir() bool {
+func (s *storeSearcher) countDir() bool {
 	s.dirs++
 	if s.dirs > maxDirs && !s.truncated {
 		s.truncated = true
-		s.addGap("only the first %d directories were searched for stores", maxDirs)
+		s.addSkipped("only the first %d directories were searched for stores", maxDirs)
 	}
 	return s.truncated
 }
 
 // visit checks whether dir is or contains a store.
-func (s *search) visit(dir string) {
+func (s *storeSearcher) visit(dir string) {
 	if s.seen[dir] {
 		return
 	}
@@ -169,7 +171,7 @@ func (s *search) visit(dir string) {
 }
 
 // hasStream reports whether store contains <account>/streams/<stream>/msgs.
-func (s *search) hasStream(store string) bool {
+func (s *storeSearcher) hasStream(store string) bool {
 	info, err := os.Lstat(store)
 	if errors.Is(err, fs.ErrPermission) {
 		s.recordUnreadable(filepath.Dir(store), err)
@@ -195,7 +197,7 @@ func (s *search) hasStream(store string) bool {
 
 // subdirectories returns the directories on the same file system among the first maxEntries entries
 // of dir.
-func (s *search) subdirectories(dir string) []string {
+func (s *storeSearcher) subdirectories(dir string) []string {
 	f, err := os.Open(dir)
 	if err != nil {
 		s.recordUnreadable(dir, err)
@@ -207,7 +209,7 @@ func (s *search) subdirectories(dir string) []string {
 		s.recordUnreadable(dir, err)
 	}
 	if len(entries) == maxEntries {
-		s.recordUnreadable(dir, fmt.Errorf("only the first %d entries were looked at", maxEntries))
+		s.recordUnreadable(dir, fmt.Errorf("only the first %d entries were read", maxEntries))
 	}
 	var names []string
 	for _, entry := range entries {
@@ -221,7 +223,7 @@ func (s *search) subdirectories(dir string) []string {
 
 // recordUnreadable counts a directory that could not be searched. A system disk has many, so they
 // are reported together.
-func (s *search) recordUnreadable(dir string, err error) {
+func (s *storeSearcher) recordUnreadable(dir string, err error) {
 	if s.unreadable == 0 {
 		if p, ok := errors.AsType[*fs.PathError](err); ok {
 			err = p.Err
@@ -231,9 +233,10 @@ func (s *search) recordUnreadable(dir string, err error) {
 	s.unreadable++
 }
 
-func (s *search) reportUnreadable() {
+// reportUnreadable adds one summary of all unreadable directories to the result.
+func (s *storeSearcher) reportUnreadable() {
 	if s.unreadable > 0 {
-		s.addGap("%d directories could not be searched for stores to their end (the first: %s)", s.unreadable, s.firstUnreadable)
+		s.addSkipped("%d directories could not be fully searched for stores (first: %s)", s.unreadable, s.firstUnreadable)
 	}
 }
 

@@ -22,11 +22,11 @@ import (
 
 func liveStores(t *testing.T, dir string) StoreSearch {
 	t.Helper()
-	guard, err := LiveStores(testContext(t), dir)
+	result, err := LiveStores(testContext(t), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return guard
+	return result
 }
 
 // createStore creates a store directory with one stream in dir.
@@ -75,18 +75,18 @@ func TestLiveStoresIgnores(t *testing.T) {
 			createFile(t, mount, "jetstream", "$G", "notes")
 			createFile(t, mount, "a", "jetstream", "$SYS", "streams", "empty", "file")
 		},
-		"what lies in our scratch": func(t *testing.T, mount string) {
+		"a store in a scratch directory": func(t *testing.T, mount string) {
 			createStore(t, filepath.Join(createScratch(t, mount, "run").Path, "x"))
 			createStore(t, filepath.Join(mount, "storebench-run"))
 		},
-		"a link to a store": func(t *testing.T, mount string) {
+		"a symlink to a store": func(t *testing.T, mount string) {
 			outside := t.TempDir()
 			createStore(t, outside)
 			if err := os.Symlink(filepath.Join(outside, "jetstream"), filepath.Join(mount, "jetstream")); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"a store on a volume mounted there": func(t *testing.T, mount string) {
+		"a store on a nested mount": func(t *testing.T, mount string) {
 			createStore(t, mountTmpfs(t, filepath.Join(mount, "other")))
 			mountTmpfs(t, filepath.Join(mount, "jetstream"))
 			createStore(t, mount)
@@ -109,12 +109,12 @@ func TestLiveStoreOpenFiles(t *testing.T) {
 		file string // below the mount point, deeper than directories are searched
 		want bool
 	}{
-		"message block":  {"a/b/c/d/jetstream/$G/streams/S/msgs/12.blk", true},
-		"term and vote":  {"a/b/c/d/jetstream/$SYS/_js_/S-R3F-x/tav.idx", true},
-		"commit":         {"a/b/c/d/jetstream/$SYS/_js_/_meta_/commit.idx", true},
-		"not JetStream":  {"a/b/c/d/data/12.blk", false},
-		"another file":   {"a/b/c/d/jetstream/$G/streams/S/meta.inf", false},
-		"name with more": {"a/b/c/d/jetstream2/1.blk", false},
+		"message block":         {"a/b/c/d/jetstream/$G/streams/S/msgs/12.blk", true},
+		"term and vote":         {"a/b/c/d/jetstream/$SYS/_js_/S-R3F-x/tav.idx", true},
+		"commit":                {"a/b/c/d/jetstream/$SYS/_js_/_meta_/commit.idx", true},
+		"not JetStream":         {"a/b/c/d/data/12.blk", false},
+		"another file":          {"a/b/c/d/jetstream/$G/streams/S/meta.inf", false},
+		"jetstream as a prefix": {"a/b/c/d/jetstream2/1.blk", false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -147,9 +147,9 @@ func TestLiveStoresIgnoresOpenScratchFile(t *testing.T) {
 
 func TestLiveStoreBounds(t *testing.T) {
 	mount := mountManyEntries(t)
-	guard := liveStores(t, mount)
-	if len(guard.Skipped) == 0 {
-		t.Error("entries were left out and nobody was told")
+	result := liveStores(t, mount)
+	if len(result.Skipped) == 0 {
+		t.Error("Skipped is empty, want the truncated directory")
 	}
 }
 
@@ -223,26 +223,26 @@ func TestLiveStoresDeadline(t *testing.T) {
 	createStore(t, filepath.Join(mount, "elsewhere"))
 	expired, stop := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer stop()
-	guard, err := LiveStores(expired, dir)
+	result, err := LiveStores(expired, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(guard.Stores) != 1 || guard.Stores[0].Path != filepath.Join(mount, "a", "jetstream") {
-		t.Errorf("stores %+v, want the one in the parent", guard.Stores)
+	if len(result.Stores) != 1 || result.Stores[0].Path != filepath.Join(mount, "a", "jetstream") {
+		t.Errorf("stores %+v, want the one in the parent", result.Stores)
 	}
-	isTimeout := func(blind string) bool { return strings.Contains(blind, "the search for stores ended after") }
-	if !slices.ContainsFunc(guard.Skipped, isTimeout) {
-		t.Errorf("nobody was told that the search ended early: %q", guard.Skipped)
+	isTimeout := func(skipped string) bool { return strings.Contains(skipped, "the search for stores timed out after") }
+	if !slices.ContainsFunc(result.Skipped, isTimeout) {
+		t.Errorf("Skipped = %q, want the timeout", result.Skipped)
 	}
-	cancelled, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := LiveStores(cancelled, dir); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v of a search that was cancelled", err)
+	if _, err := LiveStores(canceled, dir); !errors.Is(err, context.Canceled) {
+		t.Errorf("canceled search: got %v, want context.Canceled", err)
 	}
 }
 
 func TestLiveStoresMissing(t *testing.T) {
 	if _, err := LiveStores(testContext(t), filepath.Join(t.TempDir(), "no")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("error %v", err)
+		t.Errorf("got %v, want ErrNotExist", err)
 	}
 }

@@ -17,16 +17,17 @@ import (
 	"storebench/internal/sys/linux"
 )
 
+// searchScopeOf returns the mount point of path and those of the other file systems.
 func searchScopeOf(path string) (searchScope, error) {
 	mounts, err := readMounts(self)
 	if err != nil {
 		return searchScope{}, err
 	}
-	own, err := mounts.of(path)
+	own, err := mounts.mountOf(path)
 	if err != nil {
 		return searchScope{}, err
 	}
-	if !below(path, own.Mountpoint) {
+	if !isWithin(path, own.Mountpoint) {
 		return searchScope{}, fmt.Errorf("%s is not below its mount point %s", path, own.Mountpoint)
 	}
 	scope := searchScope{mount: own.Mountpoint, foreign: make(map[string]bool)}
@@ -37,8 +38,8 @@ func searchScopeOf(path string) (searchScope, error) {
 	return scope, nil
 }
 
-// openFiles finds stores through the open files of processes.
-func (s *search) openFiles(path string) error {
+// searchOpenFiles finds stores through the open files of processes.
+func (s *storeSearcher) searchOpenFiles(path string) error {
 	volume, err := newFileSystem(path)
 	if err != nil {
 		return err
@@ -49,22 +50,23 @@ func (s *search) openFiles(path string) error {
 		}
 	})
 	if err != nil && s.ctx.Err() == nil { // LiveStores reports a timeout
-		s.addGap("open files of processes were not looked at: %v", err)
+		s.addSkipped("the open files of processes were not checked: %v", err)
 	}
 	if hidden > 0 {
-		s.addGap("the open files of %d processes of other users could not be read; run as root to see them", hidden)
+		s.addSkipped("the open files of %d processes of other users could not be read; run as root to see them", hidden)
 	}
-	s.addNamespaceGap()
+	s.noteHiddenProcesses()
 	return nil
 }
 
-func (s *search) addNamespaceGap() {
+// noteHiddenProcesses records whether a container or hidepid hides processes from the search.
+func (s *storeSearcher) noteHiddenProcesses() {
 	if linux.Host.InContainer() {
-		s.addGap("this is a container: processes outside of it cannot be seen, nor the stores that they have open")
+		s.addSkipped("running in a container, so stores opened by processes outside it are not visible")
 		return
 	}
 	if _, err := os.Stat("/proc/1"); err != nil {
-		s.addGap("/proc hides processes of other users (hidepid), and the stores that they have open")
+		s.addSkipped("/proc is mounted with hidepid, so stores opened by other users' processes are not visible")
 	}
 }
 
@@ -135,16 +137,17 @@ func (s *Scratch) OtherRuns(ctx context.Context) ([]Marker, error) {
 	return slices.Collect(maps.Values(runs)), err
 }
 
-// fileSystem is a device number from the mount table, which is the same for all subvolumes of a
-// btrfs.
+// fileSystem identifies a file system by its device number in the mount table, which is the same for all
+// subvolumes of a btrfs.
 type fileSystem string
 
+// newFileSystem returns the identifier of the file system that contains path.
 func newFileSystem(path string) (fileSystem, error) {
 	mounts, err := readMounts(self)
 	if err != nil {
 		return "", err
 	}
-	m, err := mounts.of(path)
+	m, err := mounts.mountOf(path)
 	if err != nil {
 		return "", err
 	}
@@ -190,7 +193,7 @@ func hasOpenFiles(dir string) bool {
 	never := func() error { return nil }
 	self := os.Getpid()
 	_, err := eachOpenFile(never, func(f openFile) {
-		open = open || f.pid != self && below(f.path, dir)
+		open = open || f.pid != self && isWithin(f.path, dir)
 	})
 	return open || err != nil
 }

@@ -13,9 +13,9 @@ func searchScopeOf(string) (searchScope, error) {
 	return searchScope{}, fmt.Errorf("look up mount points on %s: %w", runtime.GOOS, ErrNotSupported)
 }
 
-// openFiles records that open files can only be searched on Linux.
-func (s *search) openFiles(string) error {
-	s.addGap("on %s the open files of processes are not looked at", runtime.GOOS)
+// searchOpenFiles records that open files can only be searched on Linux.
+func (s *storeSearcher) searchOpenFiles(string) error {
+	s.addSkipped("the open files of processes are not checked on %s", runtime.GOOS)
 	return nil
 }
 

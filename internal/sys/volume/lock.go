@@ -11,7 +11,7 @@ import (
 const lockRetryInterval = 20 * time.Millisecond
 
 // errNoLocks means that the file system cannot lock directories.
-var errNoLocks = errors.New("the file system has no locks on directories")
+var errNoLocks = errors.New("the file system does not support directory locks")
 
 // lockMode is shared or exclusive.
 type lockMode bool
@@ -31,7 +31,7 @@ func waitLock(ctx context.Context, f *os.File, mode lockMode) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w (waited until: %w)", err, ctx.Err())
+			return fmt.Errorf("%w (stopped waiting: %w)", err, ctx.Err())
 		case <-time.After(lockRetryInterval):
 		}
 	}

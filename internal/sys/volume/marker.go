@@ -59,7 +59,7 @@ type Marker struct {
 	Keep bool `json:"keep,omitempty"`
 	// WorldWritable is set by CreateScratch if the new directory was world-writable, as on a file system
 	// without permissions.
-	WorldWritable bool `json:"open,omitempty"`
+	WorldWritable bool `json:"world_writable,omitempty"`
 }
 
 // validRunID matches IDs that are safe in file names, and generatedRunID those from NewRunID.
@@ -74,10 +74,10 @@ func NewRunID(kind string, now time.Time) string {
 	return fmt.Sprintf("%s%s-%04x", kind, now.UTC().Format("20060102T150405Z"), rand.N(1<<16))
 }
 
-// complete validates m and fills in the fields that CreateScratch sets.
-func (m Marker) complete() (Marker, error) {
+// withDefaults validates m and fills in the fields that CreateScratch sets.
+func (m Marker) withDefaults() (Marker, error) {
 	if !validRunID.MatchString(m.RunID) {
-		return m, fmt.Errorf("run id %q: want 1 to 64 letters, digits, - or _, the first a letter or digit", m.RunID)
+		return m, fmt.Errorf("invalid run ID %q: want 1 to 64 letters, digits, - or _, starting with a letter or digit", m.RunID)
 	}
 	m.Magic = markerMagic
 	m.BootID = BootID()

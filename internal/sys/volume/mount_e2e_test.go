@@ -54,10 +54,10 @@ func checkLoopDevice(t *testing.T, info system.Volume) {
 		t.Errorf("%s is not in /proc/diskstats (%v)", d.Name, err)
 	}
 	if d.Rotational == nil || d.WriteCache == "" || d.Scheduler == "" || strings.Contains(d.Scheduler, "[") {
-		t.Errorf("queue of the device unknown: %+v", d)
+		t.Errorf("missing queue settings: %+v", d)
 	}
-	if len(info.Below) == 0 || info.Below[0].Via != "loop file of "+d.Name {
-		t.Errorf("below: %+v, want the loop file", info.Below)
+	if len(info.Below) == 0 || info.Below[0].Via != "backing file of "+d.Name {
+		t.Errorf("below: %+v, want the backing file", info.Below)
 	}
 }
 
@@ -73,15 +73,15 @@ func TestSparseLoopFile(t *testing.T) {
 		for i, gauge := range gauges {
 			free, err := gauge()
 			if info := inspect(t, dirs[i]); err != nil || free.Pool != pool || free.Bytes < minBytes || free.Bytes > maxBytes || info.Pool != pool || info.AvailableBytes > maxBytes {
-				t.Errorf("%s, %s: %+v, %v; facts have %d bytes %s", when, info.FileSystem, free, err, info.AvailableBytes, info.FreeSpace().Available())
+				t.Errorf("%s, %s: %+v, %v; Inspect reports %d bytes %s", when, info.FileSystem, free, err, info.AvailableBytes, info.FreeSpace().Available())
 			}
 		}
 	}
-	require("with room for all holes", "", 8<<20, 16<<20)
-	neighbour := filepath.Join(base, "neighbour")
-	command(t, "fallocate", "-l", "57M", neighbour)
-	require("beside a neighbour that has grown", system.LoopPool, 1<<20, 7<<20)
-	command(t, "truncate", "-s", "45M", neighbour)
+	require("enough space to fill all holes", "", 8<<20, 16<<20)
+	neighbor := filepath.Join(base, "neighbor")
+	command(t, "fallocate", "-l", "57M", neighbor)
+	require("another file uses the space", system.LoopPool, 1<<20, 7<<20)
+	command(t, "truncate", "-s", "45M", neighbor)
 	command(t, "fallocate", "-l", "16M", image)
 	require("without holes", "", 8<<20, 16<<20)
 }
@@ -106,7 +106,7 @@ func TestPersistence(t *testing.T) {
 		"loop file on tmpfs": {mount: func(t *testing.T) string {
 			image := ext4Image(t, mountTmpfs(t, t.TempDir()))
 			return mountAt(t, t.TempDir(), "-o", "loop", image)
-		}, volatile: true, how: "loop file of loop"},
+		}, volatile: true, how: "backing file of loop"},
 		"overlay on ext4": {mount: func(t *testing.T) string {
 			return mountOverlay(t, mountExt4(t, "up per,dir", "loop"), "")
 		}},
@@ -131,7 +131,7 @@ func TestPersistence(t *testing.T) {
 	}
 }
 
-func TestOverlayShowsTheDeviceBelow(t *testing.T) {
+func TestOverlayReportsUnderlyingDevice(t *testing.T) {
 	base := mountExt4(t, "v", "loop")
 	under, over := inspect(t, base), inspect(t, mountOverlay(t, base, ""))
 	if over.FileSystem != "overlay" || over.Device.Name == "" || over.Device.Name != under.Device.Name {
@@ -141,7 +141,7 @@ func TestOverlayShowsTheDeviceBelow(t *testing.T) {
 		t.Errorf("below: %+v", over.Below)
 	}
 	if data, _ := json.Marshal(over); strings.Contains(string(data), "lowerdir") {
-		t.Errorf("the facts tell the overlay's directories: %s", data)
+		t.Errorf("the result reveals the overlay's directories: %s", data)
 	}
 }
 
@@ -167,25 +167,25 @@ func TestResolve(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := inspect(t, link+"/..").Path; got != parent {
-		t.Errorf("above a link is %s, want %s", got, parent)
+		t.Errorf("parent of a symlink = %s, want %s", got, parent)
 	}
 
 	t.Chdir(inner)
 	mountTmpfs(t, inner) // this hides the working directory
 	if _, err := Leftovers(t.Context(), "/proc/self/cwd"); !errors.Is(err, ErrUnusable) || !strings.Contains(err.Error(), "in a container") {
-		t.Errorf("a directory without a name: %v", err)
+		t.Errorf("hidden directory: got %v, want ErrUnusable", err)
 	}
 }
 
 func TestCheckTargetOnMounts(t *testing.T) {
-	requireCheckTarget(t, mountExt4(t, "v", "loop,ro"), "read-only mount; mount it writable")
+	requireCheckTarget(t, mountExt4(t, "v", "loop,ro"), "read-only mount; remount it read-write")
 	dir := mountExt4(t, "v", "loop")
 	requireCheckTarget(t, mountAt(t, t.TempDir(), "-o", "bind,ro", dir), "read-only mount")
 	command(t, "chattr", "+i", dir)
 	requireCheckTarget(t, dir, "permissions")
 	full := mountAt(t, t.TempDir(), "-t", "tmpfs", "-o", "nr_inodes=2", "tmpfs")
 	createFile(t, full, "last")
-	requireCheckTarget(t, full, "free space or inodes")
+	requireCheckTarget(t, full, "free up space or inodes")
 }
 
 // A fingerprint is independent of the mount point and differs between file systems.
@@ -240,7 +240,7 @@ func TestPageCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	if cached, total, err := Resident(f); cached != 0 || total != pages || err != nil {
-		t.Errorf("forgotten: %d of %d pages, %v, want none of %d", cached, total, err, pages)
+		t.Errorf("evicted: %d of %d pages, %v, want none of %d", cached, total, err, pages)
 	}
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
 		t.Fatal(err)
@@ -253,7 +253,7 @@ func TestPageCache(t *testing.T) {
 func TestClearRefusesMountInside(t *testing.T) {
 	tests := map[string]func(t *testing.T, at string) string{
 		"another file system": mountTmpfs,
-		"a bind mount of the same": func(t *testing.T, at string) string {
+		"a bind mount of the same file system": func(t *testing.T, at string) string {
 			return mountAt(t, at, "--bind", t.TempDir())
 		},
 	}
@@ -269,7 +269,7 @@ func TestClearRefusesMountInside(t *testing.T) {
 				t.Errorf("clear: %v, want %v", err, ErrMountInside)
 			}
 			if !exists(userFile) || !exists(filepath.Join(s.Path, MarkerName)) {
-				t.Error("what is mounted, or the marker, is gone")
+				t.Error("Clear removed the mounted files or the marker")
 			}
 		})
 	}

@@ -19,7 +19,7 @@ import (
 // mount point.
 type mountTable []*mountinfo.Info
 
-var errNoMount = errors.New("no mount in this process's mount table fits")
+var errNoMount = errors.New("no matching entry in the mount table")
 
 // readMounts concatenates the mount tables of processes, each given as a PID or self.
 func readMounts(processes ...string) (all mountTable, err error) {
@@ -37,7 +37,7 @@ func readMounts(processes ...string) (all mountTable, err error) {
 	return all, nil
 }
 
-// self is this process in /proc.
+// self is the name of this process's directory in /proc.
 const self = "self"
 
 // procRootPath matches a path through another process's root, such as a store in a container.
@@ -52,8 +52,8 @@ func splitProcRoot(path string) (process, inner string) {
 	return self, path
 }
 
-// of returns the mount that contains path, which must be absolute and free of symlinks.
-func (t mountTable) of(path string) (*mountinfo.Info, error) {
+// mountOf returns the mount that contains path, which must be absolute and free of symlinks.
+func (t mountTable) mountOf(path string) (*mountinfo.Info, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
 		return nil, fmt.Errorf("stat %s: %w", path, err)
@@ -62,7 +62,7 @@ func (t mountTable) of(path string) (*mountinfo.Info, error) {
 		return m, nil
 	}
 	_, inner := splitProcRoot(path)
-	if m := t.longest(inner, unix.Major(st.Dev), unix.Minor(st.Dev)); m != nil {
+	if m := t.byDevice(inner, unix.Major(st.Dev), unix.Minor(st.Dev)); m != nil {
 		return m, nil
 	}
 	return nil, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
@@ -94,25 +94,26 @@ func mountID(dirfd int, path string) (id uint64, ok bool) {
 	return st.Mnt_id, err == nil && st.Mask&unix.STATX_MNT_ID != 0
 }
 
-// longest returns the innermost mount that contains path and has the given device number. Failing
+// byDevice returns the innermost mount that contains path and has the given device number. Failing
 // that, it returns the innermost btrfs or overlay mount, which assign their own device numbers.
-func (t mountTable) longest(path string, major, minor uint32) *mountinfo.Info {
+func (t mountTable) byDevice(path string, major, minor uint32) *mountinfo.Info {
 	var exact, other *mountinfo.Info
 	for _, m := range t {
-		if !below(path, m.Mountpoint) {
+		if !isWithin(path, m.Mountpoint) {
 			continue
 		}
 		if uint32(m.Major) == major && uint32(m.Minor) == minor {
-			exact = longer(exact, m)
+			exact = deeperMount(exact, m)
 		}
 		if m.FSType == "btrfs" || m.FSType == "overlay" {
-			other = longer(other, m)
+			other = deeperMount(other, m)
 		}
 	}
 	return cmp.Or(exact, other)
 }
 
-func longer(a, b *mountinfo.Info) *mountinfo.Info {
+// deeperMount returns the mount with the longer mount point, or b on a tie. a may be nil.
+func deeperMount(a, b *mountinfo.Info) *mountinfo.Info {
 	if a != nil && len(a.Mountpoint) > len(b.Mountpoint) {
 		return a
 	}
@@ -172,7 +173,7 @@ func sharedVolume(f *os.File) bool {
 // sameMount reports whether two open directories are on the same mount. From Linux 5.8, it
 // distinguishes bind mounts of the same file system.
 func sameMount(a, b *os.File) (bool, error) {
-	var first, second location
+	var first, second mountIdentity
 	if err := withFD(a, first.read); err != nil {
 		return false, err
 	}
@@ -186,14 +187,15 @@ func sameMount(a, b *os.File) (bool, error) {
 	return first.device == second.device, nil
 }
 
-// location identifies the mount of an open file.
-type location struct {
+// mountIdentity identifies the mount of an open file.
+type mountIdentity struct {
 	device     uint64
 	mount      uint64
 	hasMountID bool
 }
 
-func (p *location) read(fd int) error {
+// read fills in p from a file descriptor.
+func (p *mountIdentity) read(fd int) error {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil {
 		return err

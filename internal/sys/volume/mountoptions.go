@@ -53,6 +53,7 @@ func filterOptions(groups ...string) []string {
 	return kept
 }
 
+// allowedOption reports whether a mount option is safe and relevant to include in a report.
 func allowedOption(option string) bool {
 	if slices.ContainsFunc(system.MountRules(), func(r system.MountRule) bool { return slices.Contains(r.Options, option) }) {
 		return true

@@ -31,12 +31,12 @@ func TestOwnership(t *testing.T) {
 		foreign bool
 		cleared bool // without an explicit request
 	}{
-		"ours":                           {func(string) error { return nil }, true, false, true},
-		"the group may write (fsGroup)":  {func(dir string) error { return os.Chmod(dir, 0o770|os.ModeSetgid) }, true, false, true},
-		"everybody may write":            {func(dir string) error { return os.Chmod(dir, 0o707) }, false, false, false},
-		"another user's":                 {chown(".", MarkerName), true, true, false},
-		"our marker in another's":        {chown("."), false, false, false},
-		"another's marker in our folder": {chown(MarkerName), false, false, false},
+		"own":                           {func(string) error { return nil }, true, false, true},
+		"group-writable (fsGroup)":      {func(dir string) error { return os.Chmod(dir, 0o770|os.ModeSetgid) }, true, false, true},
+		"world-writable":                {func(dir string) error { return os.Chmod(dir, 0o707) }, false, false, false},
+		"another user's":                {chown(".", MarkerName), true, true, false},
+		"own marker, foreign directory": {chown("."), false, false, false},
+		"foreign marker, own directory": {chown(MarkerName), false, false, false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -52,11 +52,11 @@ func TestOwnership(t *testing.T) {
 				t.Errorf("found %+v; want foreign %t, removable %t", found[0], test.foreign, test.cleared)
 			}
 			if err := Clear(testContext(t), dir, ClearOptions{}); (err == nil) != test.cleared || exists(dir) == test.cleared {
-				t.Errorf("clear: %v, still there: %t", err, exists(dir))
+				t.Errorf("clear: %v, exists: %t", err, exists(dir))
 			}
 			if test.foreign {
 				if err := Clear(testContext(t), dir, ClearOptions{Foreign: true}); err != nil || exists(dir) {
-					t.Errorf("clear as asked: %v, still there: %t", err, exists(dir))
+					t.Errorf("Clear() with Foreign: %v, exists: %t", err, exists(dir))
 				}
 			}
 		})
@@ -73,7 +73,7 @@ func TestClearRejectsForeignSubdirectory(t *testing.T) {
 		}
 	}
 	if err := Clear(testContext(t), dir, ClearOptions{Foreign: true}); err == nil || !exists(file) {
-		t.Errorf("clear: %v, the file is still there: %t", err, exists(file))
+		t.Errorf("clear: %v, file exists: %t", err, exists(file))
 	}
 }
 
@@ -101,7 +101,7 @@ func TestOtherUsersCannotBlockRun(t *testing.T) {
 	s := createScratch(t, dir, "run")
 	found, err := Leftovers(testContext(t), dir)
 	if err != nil || len(found) != 2 || !found[0].Foreign && !found[1].Foreign {
-		t.Errorf("found %+v, %v; want the living one of another user, and ours", found, err)
+		t.Errorf("found %+v, %v; want another user's active run and our own", found, err)
 	}
 	if err := s.Remove(testContext(t)); err != nil {
 		t.Error(err)

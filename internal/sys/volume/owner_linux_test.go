@@ -25,20 +25,20 @@ func abandonedScratch(t *testing.T, m Marker) string {
 }
 
 // Anybody can open a leftover with O_PATH, so that must not make its run count as active.
-func TestOthersIgnoresPathHandles(t *testing.T) {
+func TestOtherRunsIgnoresPathHandles(t *testing.T) {
 	left := abandonedScratch(t, Marker{RunID: "dead", Bytes: 1 << 40})
-	place, err := os.OpenFile(left, unix.O_PATH, 0)
+	ref, err := os.OpenFile(left, unix.O_PATH, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer place.Close()
+	defer ref.Close()
 	s, err := CreateScratch(testContext(t), DirRef{Path: t.TempDir()}, Marker{RunID: "run"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Release()
 	if others, err := s.OtherRuns(testContext(t)); err != nil || slices.ContainsFunc(others, func(m Marker) bool { return m.RunID == "dead" }) {
-		t.Errorf("%v, %v", others, err)
+		t.Errorf("OtherRuns() = %v, %v; want no dead run", others, err)
 	}
 }
 
@@ -61,10 +61,10 @@ func TestKeep(t *testing.T) {
 		t.Errorf("found %+v, %v; want one that is not removable", found, err)
 	}
 	if err := Clear(testContext(t), dir, ClearOptions{Foreign: true}); err == nil || !exists(dir) {
-		t.Errorf("clear without its name: %v", err)
+		t.Errorf("Clear() without Kept: got %v, want an error", err)
 	}
 	if err := Clear(testContext(t), dir, ClearOptions{Kept: true}); err != nil || exists(dir) {
-		t.Errorf("clear by its name: %v", err)
+		t.Errorf("Clear() with Kept: %v", err)
 	}
 }
 
@@ -89,22 +89,22 @@ func TestSwappedScratch(t *testing.T) {
 		t.Fatal(err)
 	}
 	swap(t, s.Path, "file", victim)
-	for name, path := range map[string]string{"the working directory": "file", "Reach": s.StablePath("file")} {
+	for name, path := range map[string]string{"the working directory": "file", "StablePath": s.StablePath("file")} {
 		if err := os.WriteFile(path, []byte(name), 0o600); err != nil {
-			t.Errorf("write by %s: %v", name, err)
+			t.Errorf("write through %s: %v", name, err)
 		}
 		if got, err := os.ReadFile(victim); err != nil || string(got) != "planted" {
-			t.Errorf("by %s the victim was overwritten: %q, %v", name, got, err)
+			t.Errorf("writing through %s overwrote the victim: %q, %v", name, got, err)
 		}
 		if got, err := os.ReadFile(filepath.Join(s.Path+"-moved", "file")); err != nil || string(got) != name {
-			t.Errorf("by %s the scratch directory has %q, %v", name, got, err)
+			t.Errorf("after writing through %s, the scratch directory has %q, %v", name, got, err)
 		}
 	}
 	if _, err := Join(testContext(t), s.DirRef); !errors.Is(err, ErrReplaced) {
-		t.Errorf("join of what was put there: %v", err)
+		t.Errorf("Join() of the replacement: got %v, want ErrReplaced", err)
 	}
 	if err := s.Remove(testContext(t)); err != nil || exists(s.Path+"-moved") || !exists(s.Path) {
-		t.Errorf("remove: %v, still there: %t, the other one: %t", err, exists(s.Path+"-moved"), exists(s.Path))
+		t.Errorf("remove: %v, exists: %t, replacement exists: %t", err, exists(s.Path+"-moved"), exists(s.Path))
 	}
 }
 
@@ -114,12 +114,12 @@ func TestReplacedTarget(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	place, elsewhere := DirRef{dir, mustIdentify(t, dir)}, t.TempDir()
+	ref, elsewhere := DirRef{dir, mustIdentify(t, dir)}, t.TempDir()
 	if err := errors.Join(os.Rename(dir, dir+"-moved"), os.Symlink(elsewhere, dir)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := CreateScratch(testContext(t), place, Marker{RunID: "run"}); !errors.Is(err, ErrReplaced) {
-		t.Errorf("create elsewhere: %v", err)
+	if _, err := CreateScratch(testContext(t), ref, Marker{RunID: "run"}); !errors.Is(err, ErrReplaced) {
+		t.Errorf("CreateScratch() in a replaced target: got %v, want ErrReplaced", err)
 	}
 	if left, err := os.ReadDir(elsewhere); err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v, %v", left, err)

@@ -36,17 +36,18 @@ func Resident(f *os.File) (resident, total int64, err error) {
 	return resident, total, nil
 }
 
+// residentWindow is Resident for one byte range of a file.
 func residentWindow(fd int, offset int64, length int) (resident, total int64, err error) {
 	data, err := unix.Mmap(fd, offset, length, unix.PROT_READ, unix.MAP_SHARED)
 	if err != nil {
-		return 0, 0, fmt.Errorf("map: %w", err)
+		return 0, 0, fmt.Errorf("mmap: %w", err)
 	}
 	defer func() { _ = unix.Munmap(data) }()
 	pages := (length + os.Getpagesize() - 1) / os.Getpagesize()
 	// The vector is mapped outside the Go heap, because its address is passed as an integer.
 	vector, err := unix.Mmap(-1, 0, pages, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
-		return 0, 0, fmt.Errorf("map the vector: %w", err)
+		return 0, 0, fmt.Errorf("mmap the mincore vector: %w", err)
 	}
 	defer func() { _ = unix.Munmap(vector) }()
 	if err := mincore(data, vector); err != nil {
@@ -73,7 +74,7 @@ func mincore(data, vector []byte) error {
 func EvictCache(f *os.File) error {
 	err := withFD(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 	if err != nil {
-		return fmt.Errorf("drop %s from the page cache: %w", f.Name(), err)
+		return fmt.Errorf("evict %s from the page cache: %w", f.Name(), err)
 	}
 	return nil
 }

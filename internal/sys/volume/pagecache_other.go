@@ -14,7 +14,7 @@ func Resident(f *os.File) (resident, total int64, err error) {
 
 // EvictCache works on Linux only; the error is ErrNotSupported.
 func EvictCache(f *os.File) error {
-	return fmt.Errorf("drop %s from the page cache: %w", f.Name(), ErrNotSupported)
+	return fmt.Errorf("evict %s from the page cache: %w", f.Name(), ErrNotSupported)
 }
 
 // IsInlined returns false.

@@ -26,16 +26,15 @@ func resolve(dir string) (string, error) {
 	}
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return "", fmt.Errorf("follow %s: %w", dir, err)
+		return "", fmt.Errorf("resolve %s: %w", dir, err)
 	case err != nil || !os.SameFile(original, resolved):
-		return "", fmt.Errorf("%w: %s is in a container, hidden by a mount, or removed: run storebench in the container, or name the volume as this machine has mounted it", ErrUnusable, dir)
+		return "", fmt.Errorf("%w: %s is in a container, hidden by a mount, or removed; run storebench in the container, or specify the volume's mount point on the host", ErrUnusable, dir)
 	}
 	return path, nil
 }
 
-// below reports whether path is dir or lies under it; both are clean and
-// absolute.
-func below(path, dir string) bool {
+// isWithin reports whether path is dir or is inside it. Both must be clean and absolute.
+func isWithin(path, dir string) bool {
 	rest, ok := strings.CutPrefix(path, dir)
 	return ok && (rest == "" || rest[0] == filepath.Separator || dir[len(dir)-1] == filepath.Separator)
 }

@@ -24,7 +24,7 @@ func poolsBelow(dir string) []pool {
 	if err != nil {
 		return nil
 	}
-	m, err := mounts.of(path)
+	m, err := mounts.mountOf(path)
 	if err != nil {
 		return nil
 	}

@@ -21,8 +21,8 @@ func pidNamespace() string {
 	return name
 }
 
-// processExists reports whether pid is in use. A reused PID counts as existing, which is the safe
-// error.
+// processExists reports whether pid is in use. A reused PID counts as existing, which errs on
+// the side of keeping a directory.
 func processExists(pid int) bool {
 	if pid <= 0 {
 		return true

@@ -28,7 +28,7 @@ func OpenRegular(name string) (*os.File, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if slices.Contains(pseudoFileSystems, int64(st.Type)) {
-		return nil, fmt.Errorf("%s: %w: the kernel makes it up", name, ErrNotRegular)
+		return nil, fmt.Errorf("%s: %w: it is on a pseudo file system", name, ErrNotRegular)
 	}
 	return os.Open(fmt.Sprintf("/proc/self/fd/%d", handle.Fd()))
 }

@@ -17,7 +17,7 @@ func TestOpenRegular(t *testing.T) {
 	}
 	for _, name := range []string{pipe, dir, "/dev/null", "/proc/self/status", "/proc/kmsg"} {
 		if f, err := OpenRegular(name); !errors.Is(err, ErrNotRegular) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("OpenRegular(%q): got %v, want ErrNotRegular", name, err)
 			_ = f.Close()
 		}
 	}

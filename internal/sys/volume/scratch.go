@@ -36,8 +36,9 @@ func CreateSharedScratch(ctx context.Context, dir DirRef, m Marker) (*Scratch, e
 	return newScratch(ctx, dir, m, func([]Leftover) error { return nil })
 }
 
+// newScratch creates a scratch directory in dir, and removes it again if check rejects the others there.
 func newScratch(ctx context.Context, dir DirRef, m Marker, check func(others []Leftover) error) (*Scratch, error) {
-	m, err := m.complete()
+	m, err := m.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +53,7 @@ func newScratch(ctx context.Context, dir DirRef, m Marker, check func(others []L
 	}
 	// Check after creating, so that of two runs without the parent's lock, at least one sees the
 	// other.
-	others, err := parent.scratches(s.ID.Owner, s.dir.name)
+	others, err := parent.listScratchDirs(s.ID.Owner, s.dir.name)
 	if err == nil {
 		err = check(others)
 	}
@@ -73,6 +74,7 @@ type parentDir struct {
 // Runs hold it only briefly, and other processes must not be able to block them.
 const parentLockTimeout = 2 * time.Second
 
+// lockParent opens dir and locks it. It proceeds without the lock after parentLockTimeout.
 func lockParent(ctx context.Context, dir DirRef) (*parentDir, error) {
 	path, err := resolve(dir.Path)
 	if err != nil {
@@ -112,7 +114,7 @@ func (p *parentDir) Close() error {
 func rejectActiveRun(others []Leftover) error {
 	for _, other := range others {
 		if other.Locked && !other.Foreign && !other.Marker.Canary {
-			return fmt.Errorf("%s (%s): %w by a process that lives; wait for its end, or measure in another directory",
+			return fmt.Errorf("%s (%s): %w by a running process; wait for it to finish, or use another directory",
 				other.Path, other.Marker, ErrLocked)
 		}
 	}
@@ -128,11 +130,11 @@ func makeScratch(parent *os.Root, m Marker) (*Scratch, error) {
 	}
 	d, err := openIn(parent, name)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("make the scratch directory: %w", err), parent.Remove(name))
+		return nil, errors.Join(fmt.Errorf("open the scratch directory: %w", err), parent.Remove(name))
 	}
 	s, err := d.claim(m)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("make %s a scratch directory: %w", d.path(), err), d.removeEmpty(), d.Close())
+		return nil, errors.Join(fmt.Errorf("initialize the scratch directory %s: %w", d.path(), err), d.removeEmpty(), d.Close())
 	}
 	return s, nil
 }
@@ -148,13 +150,14 @@ func (d *dirHandle) claim(m Marker) (*Scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.WorldWritable = info.Mode()&writableByOthers != 0
+	m.WorldWritable = info.Mode()&worldWritable != 0
 	if err := d.writeMarker(m); err != nil {
 		return nil, err
 	}
 	return d.scratch(m, noLocks)
 }
 
+// scratch wraps the open, locked directory in a Scratch.
 func (d *dirHandle) scratch(m Marker, noLocks bool) (*Scratch, error) {
 	id, err := identityOf(d.file)
 	return &Scratch{DirRef: DirRef{d.path(), id}, Marker: m, Lockless: noLocks || sharedVolume(d.file), dir: d}, err
@@ -163,8 +166,8 @@ func (d *dirHandle) scratch(m Marker, noLocks bool) (*Scratch, error) {
 // Join opens a run's scratch directory from another of its processes, and waits for a shared lock
 // until ctx ends. It returns ErrReplaced if the directory was replaced, and ErrNotScratch if its
 // marker is no longer valid.
-func Join(ctx context.Context, place DirRef) (*Scratch, error) {
-	return openScratch("join", place, func(dir *os.File) error { return waitLock(ctx, dir, shared) })
+func Join(ctx context.Context, ref DirRef) (*Scratch, error) {
+	return openScratch("join", ref, func(dir *os.File) error { return waitLock(ctx, dir, shared) })
 }
 
 // Reopen opens and exclusively locks the scratch directory of a finished run. It returns ErrLocked
@@ -174,20 +177,21 @@ func Reopen(path string) (*Scratch, error) {
 }
 
 // openScratch opens and locks an existing scratch directory. verb starts its error messages.
-func openScratch(verb string, place DirRef, lock func(dir *os.File) error) (*Scratch, error) {
-	d, err := openDirHandle(place.Path)
+func openScratch(verb string, ref DirRef, lock func(dir *os.File) error) (*Scratch, error) {
+	d, err := openDirHandle(ref.Path)
 	if err != nil {
 		return nil, fmt.Errorf("%s the scratch directory: %w", verb, err)
 	}
-	s, err := d.lockAndVerify(place, lock)
+	s, err := d.lockAndVerify(ref, lock)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s the scratch directory: %w", verb, err), d.Close())
 	}
 	return s, nil
 }
 
-func (d *dirHandle) lockAndVerify(place DirRef, lock func(dir *os.File) error) (*Scratch, error) {
-	if err := place.check(d.file); err != nil {
+// lockAndVerify checks that the directory is ref, calls lock on it, and validates its marker.
+func (d *dirHandle) lockAndVerify(ref DirRef, lock func(dir *os.File) error) (*Scratch, error) {
+	if err := ref.check(d.file); err != nil {
 		return nil, err
 	}
 	err := lock(d.file)
@@ -231,7 +235,7 @@ func (s *Scratch) Release() error {
 	return err
 }
 
-// File returns the open directory that carries the lock, or nil after Release. A child that
+// File returns the open directory that holds the lock, or nil after Release. A child that
 // inherits it holds the lock until it exits. The caller must not close it.
 func (s *Scratch) File() *os.File {
 	if s.dir == nil {

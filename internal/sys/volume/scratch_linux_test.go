@@ -56,7 +56,7 @@ func TestCreateScratch(t *testing.T) {
 		t.Errorf("marker (-want +got):\n%s", diff)
 	}
 	if err := s.Remove(testContext(t)); err != nil || exists(s.Path) {
-		t.Errorf("remove: %v, still there: %t", err, exists(s.Path))
+		t.Errorf("remove: %v, exists: %t", err, exists(s.Path))
 	}
 }
 
@@ -64,7 +64,7 @@ func TestCreateScratchRefusesRunID(t *testing.T) {
 	dir := t.TempDir()
 	for _, id := range []string{"", ".", "..", "a/b", "../x", "-x", "a b", strings.Repeat("x", 65)} {
 		if _, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: id}); err == nil {
-			t.Errorf("run id %q was taken", id)
+			t.Errorf("run ID %q was accepted", id)
 		}
 	}
 	if left, _ := os.ReadDir(dir); len(left) != 0 {
@@ -76,10 +76,10 @@ func TestCreateScratchKeepsExistingDirectory(t *testing.T) {
 	dir := t.TempDir()
 	file := createFile(t, dir, "storebench-run", "precious")
 	if _, err := CreateScratch(testContext(t), DirRef{Path: dir}, Marker{RunID: "run"}); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("error %v, want that it exists", err)
+		t.Errorf("got %v, want ErrExist", err)
 	}
 	if !exists(file) {
-		t.Error("somebody's file is gone")
+		t.Error("the user's file was removed")
 	}
 }
 
@@ -120,7 +120,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("marker (-created +joined):\n%s", diff)
 	}
 	if err := s.Remove(canceledContext()); !errors.Is(err, ErrLocked) {
-		t.Errorf("remove beside another process: %v", err)
+		t.Errorf("Remove() while joined: got %v, want ErrLocked", err)
 	}
 	if err := errors.Join(joined.Release(), joined.Release()); err != nil {
 		t.Errorf("release: %v", err)
@@ -129,13 +129,13 @@ func TestJoin(t *testing.T) {
 		t.Errorf("remove: %v", err)
 	}
 	if _, err := Join(testContext(t), s.DirRef); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("join of a cleared directory: %v", err)
+		t.Errorf("Join() of a removed directory: got %v, want ErrNotExist", err)
 	}
 }
 
 func TestForeignDirectoriesAreNeverTouched(t *testing.T) {
 	genuine := func(path string) error {
-		m, err := Marker{RunID: "x"}.complete()
+		m, err := Marker{RunID: "x"}.withDefaults()
 		if err != nil {
 			return err
 		}
@@ -151,22 +151,22 @@ func TestForeignDirectoriesAreNeverTouched(t *testing.T) {
 		}
 	}
 	tests := map[string]func(t *testing.T, dir string) error{
-		"no marker":     func(*testing.T, string) error { return nil },
-		"empty marker":  markerWith(""),
-		"not JSON":      markerWith("storebench"),
-		"another magic": markerWith(`{"magic":"x","run_id":"x"}`),
-		"huge marker":   markerWith(`{"magic":"` + markerMagic + `"` + strings.Repeat(" ", maxMarkerSize) + `}`),
-		"marker a folder": func(_ *testing.T, dir string) error {
+		"no marker":    func(*testing.T, string) error { return nil },
+		"empty marker": markerWith(""),
+		"not JSON":     markerWith("storebench"),
+		"wrong magic":  markerWith(`{"magic":"x","run_id":"x"}`),
+		"huge marker":  markerWith(`{"magic":"` + markerMagic + `"` + strings.Repeat(" ", maxMarkerSize) + `}`),
+		"marker is a directory": func(_ *testing.T, dir string) error {
 			return os.Mkdir(filepath.Join(dir, MarkerName), 0o700)
 		},
-		"marker a pipe": func(_ *testing.T, dir string) error {
+		"marker is a FIFO": func(_ *testing.T, dir string) error {
 			return unix.Mkfifo(filepath.Join(dir, MarkerName), 0o600)
 		},
-		"marker a link": func(t *testing.T, dir string) error {
+		"marker is a symlink": func(t *testing.T, dir string) error {
 			target := filepath.Join(t.TempDir(), "marker")
 			return errors.Join(genuine(target), os.Symlink(target, filepath.Join(dir, MarkerName)))
 		},
-		"marker of another name": func(_ *testing.T, dir string) error {
+		"marker has another name": func(_ *testing.T, dir string) error {
 			return genuine(filepath.Join(dir, "marker.json"))
 		},
 	}
@@ -188,13 +188,13 @@ func TestForeignDirectoriesAreNeverTouched(t *testing.T) {
 				t.Errorf("leftovers %+v, %v", found, err)
 			}
 			if !exists(file) {
-				t.Error("somebody's file is gone")
+				t.Error("the user's file was removed")
 			}
 		})
 	}
 }
 
-func TestLinkInPlaceOfAScratchIsRefused(t *testing.T) {
+func TestSymlinkedScratchIsRejected(t *testing.T) {
 	s := createScratch(t, t.TempDir(), "run")
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
@@ -235,11 +235,11 @@ func TestClearStaysInside(t *testing.T) {
 		t.Errorf("clear: %v", err)
 	}
 	if !exists(userFile) {
-		t.Error("a link was followed out")
+		t.Error("Clear followed a symlink out of the directory")
 	}
 }
 
-func TestClearInterruptedIsFoundAgain(t *testing.T) {
+func TestInterruptedClearCanBeRepeated(t *testing.T) {
 	dir := t.TempDir()
 	s := createScratch(t, dir, "run")
 	createFile(t, s.Path, "a", "b")
@@ -247,7 +247,7 @@ func TestClearInterruptedIsFoundAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := Clear(canceledContext(), s.Path, ClearOptions{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("clear under an ended context: %v", err)
+		t.Errorf("Clear() with a canceled context: got %v, want context.Canceled", err)
 	}
 	found, err := Leftovers(testContext(t), dir)
 	if err != nil || len(found) != 1 || !found[0].Removable() {
@@ -262,11 +262,11 @@ func TestHasOpenFiles(t *testing.T) {
 	dir := t.TempDir()
 	c := startChild(t, "open", filepath.Join(dir, "file"))
 	if !hasOpenFiles(dir) || hasOpenFiles(filepath.Join(dir, "fil")) {
-		t.Error("an open file is below its directory and not below a name that it begins with")
+		t.Error("hasOpenFiles must match the directory, but not a prefix of the file name")
 	}
 	c.kill()
 	if hasOpenFiles(dir) {
-		t.Error("the process is gone")
+		t.Error("hasOpenFiles() = true after the process exited")
 	}
 }
 
@@ -279,7 +279,7 @@ func TestCreateSharedScratch(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.Remove(testContext(t)); err != nil || exists(s.Path) || !exists(active.path) {
-		t.Errorf("remove: %v; there: %t, the living one's: %t", err, exists(s.Path), exists(active.path))
+		t.Errorf("remove: %v; exists: %t, active run's directory exists: %t", err, exists(s.Path), exists(active.path))
 	}
 }
 
@@ -313,7 +313,7 @@ func TestNameAndMarker(t *testing.T) {
 func TestReopen(t *testing.T) {
 	s := createScratch(t, t.TempDir(), "run")
 	if _, err := Reopen(s.Path); !errors.Is(err, ErrLocked) {
-		t.Errorf("while its run lives: %v, want %v", err, ErrLocked)
+		t.Errorf("Reopen() of an active run: %v, want %v", err, ErrLocked)
 	}
 	if err := s.Release(); err != nil {
 		t.Fatal(err)
@@ -326,12 +326,12 @@ func TestReopen(t *testing.T) {
 		t.Errorf("marker (-created +reopened):\n%s", diff)
 	}
 	if err := Clear(canceledContext(), s.Path, ClearOptions{}); !errors.Is(err, ErrLocked) {
-		t.Errorf("clear meanwhile: %v, want %v", err, ErrLocked)
+		t.Errorf("Clear() while reopened: %v, want %v", err, ErrLocked)
 	}
 	if err := errors.Join(reopened.Release(), os.Truncate(filepath.Join(s.Path, MarkerName), 0)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Reopen(s.Path); !errors.Is(err, ErrUnmarked) || !errors.Is(err, ErrNotScratch) {
-		t.Errorf("without its marker: %v, want %v", err, ErrUnmarked)
+		t.Errorf("Reopen() without a marker: %v, want %v", err, ErrUnmarked)
 	}
 }

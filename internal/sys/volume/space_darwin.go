@@ -12,7 +12,7 @@ import (
 func fileSystemSpace(dir string) (system.Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return system.Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)
+		return system.Free{}, fmt.Errorf("get free space of %s: %w", dir, err)
 	}
 	return system.Free{
 		Bytes:       saturatingMul(st.Bavail, uint64(st.Bsize)),
@@ -22,19 +22,19 @@ func fileSystemSpace(dir string) (system.Free, error) {
 	}, nil
 }
 
-func addSpace(f *system.Volume, path string) error {
+func addSpace(v *system.Volume, path string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
-		return fmt.Errorf("ask %s for its free space: %w", path, err)
+		return fmt.Errorf("get free space of %s: %w", path, err)
 	}
-	f.MountPoint = unix.ByteSliceToString(st.Mntonname[:])
-	f.FileSystem = unix.ByteSliceToString(st.Fstypename[:])
-	f.SizeBytes = saturatingMul(st.Blocks, uint64(st.Bsize))
-	f.FreeBytes = saturatingMul(st.Bfree, uint64(st.Bsize))
-	f.AvailableBytes = saturatingMul(st.Bavail, uint64(st.Bsize))
-	f.BlockSizeBytes = int64(st.Bsize)
-	f.Inodes = saturatingMul(st.Files, 1)
-	f.InodesFree = saturatingMul(st.Ffree, 1)
-	f.ReadOnly = st.Flags&unix.MNT_RDONLY != 0
+	v.MountPoint = unix.ByteSliceToString(st.Mntonname[:])
+	v.FileSystem = unix.ByteSliceToString(st.Fstypename[:])
+	v.SizeBytes = saturatingMul(st.Blocks, uint64(st.Bsize))
+	v.FreeBytes = saturatingMul(st.Bfree, uint64(st.Bsize))
+	v.AvailableBytes = saturatingMul(st.Bavail, uint64(st.Bsize))
+	v.BlockSizeBytes = int64(st.Bsize)
+	v.Inodes = saturatingMul(st.Files, 1)
+	v.InodesFree = saturatingMul(st.Ffree, 1)
+	v.ReadOnly = st.Flags&unix.MNT_RDONLY != 0
 	return nil
 }

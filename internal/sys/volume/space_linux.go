@@ -12,19 +12,19 @@ import (
 func fileSystemSpace(dir string) (system.Free, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return system.Free{}, fmt.Errorf("ask %s for its free space: %w", dir, err)
+		return system.Free{}, fmt.Errorf("get free space of %s: %w", dir, err)
 	}
 	return system.Free{
 		Bytes:       saturatingMul(st.Bavail, fragmentSize(&st)),
 		Size:        saturatingMul(st.Blocks, fragmentSize(&st)),
 		Inodes:      saturatingMul(st.Ffree, 1),
-		InodesKnown: inodes(&st) > 0,
+		InodesKnown: totalInodes(&st) > 0,
 	}, nil
 }
 
-// inodes returns the total number of inodes, or 0 if there is no limit. Some FUSE servers always
+// totalInodes returns the total number of inodes, or 0 if there is no limit. Some FUSE servers always
 // report no free inodes; if one really is full, CheckTarget detects that.
-func inodes(st *unix.Statfs_t) int64 {
+func totalInodes(st *unix.Statfs_t) int64 {
 	if st.Ffree == 0 && st.Type == unix.FUSE_SUPER_MAGIC {
 		return 0
 	}

@@ -11,10 +11,10 @@ import (
 
 // fileSystemSpace returns ErrNotSupported.
 func fileSystemSpace(dir string) (system.Free, error) {
-	return system.Free{}, fmt.Errorf("ask %s for its free space on %s: %w", dir, runtime.GOOS, ErrNotSupported)
+	return system.Free{}, fmt.Errorf("get free space of %s on %s: %w", dir, runtime.GOOS, ErrNotSupported)
 }
 
-func addSpace(f *system.Volume, _ string) error {
-	f.Notes = append(f.Notes, "free space is not looked at on "+runtime.GOOS)
+func addSpace(v *system.Volume, _ string) error {
+	v.Notes = append(v.Notes, "free space is not checked on "+runtime.GOOS)
 	return nil
 }

@@ -15,11 +15,11 @@ func fileSystemSpace(dir string) (system.Free, error) {
 	return system.Free{Bytes: saturatingMul(available, 1), Size: saturatingMul(total, 1)}, err
 }
 
-func addSpace(f *system.Volume, path string) error {
+func addSpace(v *system.Volume, path string) error {
 	available, total, free, err := diskSpace(path)
-	f.AvailableBytes = saturatingMul(available, 1)
-	f.SizeBytes = saturatingMul(total, 1)
-	f.FreeBytes = saturatingMul(free, 1)
+	v.AvailableBytes = saturatingMul(available, 1)
+	v.SizeBytes = saturatingMul(total, 1)
+	v.FreeBytes = saturatingMul(free, 1)
 	return err
 }
 
@@ -29,7 +29,7 @@ func diskSpace(dir string) (available, total, free uint64, err error) {
 		err = windows.GetDiskFreeSpaceEx(name, &available, &total, &free)
 	}
 	if err != nil {
-		return 0, 0, 0, fmt.Errorf("ask %s for its free space: %w", dir, err)
+		return 0, 0, 0, fmt.Errorf("get free space of %s: %w", dir, err)
 	}
 	return available, total, free, nil
 }

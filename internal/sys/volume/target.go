@@ -14,16 +14,16 @@ import (
 // full. It creates and removes a test file.
 func CheckTarget(dir string) error {
 	if dir == "" {
-		return fmt.Errorf("%w: no directory named; name one on the volume to measure", ErrUnusable)
+		return fmt.Errorf("%w: no directory given; specify one on the volume to test", ErrUnusable)
 	}
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: %s does not exist; create it, or name a directory on the volume to measure: %w", ErrUnusable, dir, err)
+		return fmt.Errorf("%w: %s does not exist; create it, or specify a directory on the volume to test: %w", ErrUnusable, dir, err)
 	case err != nil:
-		return fmt.Errorf("%w: look at %s: %w", ErrUnusable, dir, err)
+		return fmt.Errorf("%w: access %s: %w", ErrUnusable, dir, err)
 	case !info.IsDir():
-		return fmt.Errorf("%w: %s is not a directory; name a directory on the volume to measure", ErrUnusable, dir)
+		return fmt.Errorf("%w: %s is not a directory; specify a directory on the volume to test", ErrUnusable, dir)
 	}
 	root, err := os.OpenRoot(dir)
 	if err == nil {
@@ -33,6 +33,7 @@ func CheckTarget(dir string) error {
 	return explainCreate(dir, err)
 }
 
+// explainCreate turns an error from creating a file in dir into ErrUnusable with advice.
 func explainCreate(dir string, err error) error {
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err // the message already names dir
@@ -41,11 +42,11 @@ func explainCreate(dir string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%w: %s is on a read-only mount; mount it writable, or name another directory: %w", ErrUnusable, dir, err)
+		return fmt.Errorf("%w: %s is on a read-only mount; remount it read-write, or specify another directory: %w", ErrUnusable, dir, err)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("%w: %s has no room for one more file; free space or inodes, or raise the quota: %w", ErrUnusable, dir, err)
+		return fmt.Errorf("%w: %s is full; free up space or inodes, or raise the quota: %w", ErrUnusable, dir, err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w: no file can be created in %s; run as its owner, or change its permissions: %w", ErrUnusable, dir, err)
+		return fmt.Errorf("%w: cannot create files in %s; run as its owner, or change its permissions: %w", ErrUnusable, dir, err)
 	default:
 		return fmt.Errorf("%w: create a file in %s: %w", ErrUnusable, dir, err)
 	}
@@ -84,6 +85,7 @@ func createNamed(dir *os.Root) (owner uint32, err error) {
 	return owner, errors.Join(err, dir.Remove(name))
 }
 
+// ownerAndClose closes f and returns the UID of its owner.
 func ownerAndClose(f *os.File) (owner uint32, err error) {
 	info, err := f.Stat()
 	if err == nil {

@@ -21,7 +21,7 @@ var (
 	// ErrLocked means that another process holds the lock, or may hold it.
 	ErrLocked = errors.New("locked")
 	// ErrNotScratch means that a directory lacks a scratch directory's name or marker.
-	ErrNotScratch = errors.New("not a scratch directory of storebench")
+	ErrNotScratch = errors.New("not a storebench scratch directory")
 	// ErrUnmarked is the case of ErrNotScratch in which the marker is missing or invalid.
 	ErrUnmarked = fmt.Errorf("%w: it has no marker", ErrNotScratch)
 	// ErrMountInside means that a scratch directory was not removed because it contains a mount.
