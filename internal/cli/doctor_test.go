@@ -112,7 +112,7 @@ func TestDoctorFiles(t *testing.T) {
 		{"a missing file", []string{"missing.log"}, exitUsage, "", "missing.log"},
 		{"an empty argument", []string{""}, exitUsage, "", "empty"},
 
-		{"a peer's disk hung", []string{recordedLogs + "hang-long-again/nats-1.log.gz"}, exitInconclusive, "unknown", "Add the log of nats-0"},
+		{"a peer's disk hung", []string{recordedLogs + "hang-long-2/nats-1.log.gz"}, exitInconclusive, "unknown", "Add the log of nats-0"},
 		{"a bundle", []string{recordedBundles + "slow-one.tar.zst"}, exitFail, "yes/slow", "too slow on nats-0"},
 		{"a bundle and a log", []string{recordedBundles + "full.tar.zst", ready}, exitUsage, "", "cannot be combined"},
 		{"a small heap", []string{recordedHeap}, exitPass, "none", "on receiver-2.15.3."},
@@ -122,7 +122,7 @@ func TestDoctorFiles(t *testing.T) {
 		{"a nats.conf", []string{file("nats.conf", temporary)}, exitPass, "yes/not-persistent", "/tmp/js"},
 		{"a ConfigMap", []string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    "+temporary+"\n")}, exitPass, "yes/not-persistent", ""},
 		{"a list of ConfigMaps", []string{file("cm.yaml", "items:\n- data: {ca.crt: x}\n  kind: ConfigMap\n- data: {nats.conf: 'jetstream: on'}\n")}, exitPass, "yes/not-persistent", ""},
-		{"two configurations in one list", []string{file("cm.yaml", "items:\n- data: {nats.conf: 'port: 1'}\n  kind: ConfigMap\n- data: {nats.conf: 'port: 2'}\n")}, exitUsage, "", "give one"},
+		{"two configurations in one list", []string{file("cm.yaml", "items:\n- data: {nats.conf: 'port: 1'}\n  kind: ConfigMap\n- data: {nats.conf: 'port: 2'}\n")}, exitUsage, "", "specify one"},
 		{"an archive", []string{auditArchive(t)}, exitFail, "likely/damaged", "'A > ORDERS' could not be recovered"},
 
 		{"--creds alone", []string{"--creds", "x"}, exitUsage, "", "--server"},

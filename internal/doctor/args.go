@@ -68,7 +68,7 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 			o.configs = append(o.configs, arg)
 		case storeArg, volumeArg:
 			if o.Store != "" {
-				return cmderr.Usagef("%s and %s: give one store or volume at a time", o.Store, arg)
+				return cmderr.Usagef("%s and %s: specify one store or volume at a time", o.Store, arg)
 			}
 			o.Store, o.volumeOnly = arg, kinds[i] == volumeArg
 		case archiveArg:
@@ -76,7 +76,7 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 				return err
 			}
 		case bundleArg:
-			if len(args) > 1 || o.namesSources() {
+			if len(args) > 1 || o.hasSources() {
 				return cmderr.Usagef("%s is a bundle, which cannot be combined with other sources", arg)
 			}
 			o.bundle = arg
@@ -91,6 +91,7 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 // hostPort matches an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
 var hostPort = regexp.MustCompile(`^([\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}(/\S*)?$`)
 
+// classify determines the type of an argument from its syntax or, in a worker, from the file's contents.
 func classify(ctx context.Context, arg string) (argKind, error) {
 	_, inherited := userfile.Descriptor(arg)
 	switch _, isURL := httpURL(arg); {
@@ -101,7 +102,7 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 	case isURL:
 		return serverArg, nil
 	case strings.HasPrefix(arg, "nats://") || strings.HasPrefix(arg, "tls://"):
-		return "", cmderr.Usagef("a nats:// or tls:// URL is for clients: give the monitoring address, such as nats-0:8222, or log in to the system account with --server URL --creds FILE")
+		return "", cmderr.Usagef("a nats:// or tls:// URL is for clients: specify the monitoring address, such as nats-0:8222, or log in to the system account with --server URL --creds FILE")
 	case inherited || arg == "-":
 		return logArg, nil
 	}
@@ -117,6 +118,7 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 	return kind, err
 }
 
+// httpURL parses arg and reports whether it is an HTTP or HTTPS URL.
 func httpURL(arg string) (*url.URL, bool) {
 	u, err := url.Parse(arg)
 	return u, err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
@@ -125,16 +127,17 @@ func httpURL(arg string) (*url.URL, bool) {
 // configMapKind matches a ConfigMap as kubectl prints it.
 var configMapKind = regexp.MustCompile(`(?m)^\s*"?kind"?:\s*"?ConfigMap\b`)
 
-// classifyFile runs in a worker. Anything that it does not recognize is taken for a log.
+// classifyFile determines the type of a file from its contents, and treats anything unrecognized as a log.
+// It runs in a worker.
 func classifyFile(name string) (argKind, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%s: %w; give a log, a store, a volume, a monitoring address such as nats-0:8222, a heap profile, a nats.conf or a bundle", name, errors.Unwrap(err))
+		return "", fmt.Errorf("%s: %w; specify a log, a store, a volume, a monitoring address such as nats-0:8222, a heap profile, a nats.conf or a bundle", name, errors.Unwrap(err))
 	case info.IsDir():
 		return classifyDir(name)
 	case info.Mode()&os.ModeDevice != 0:
-		return "", fmt.Errorf("%s is a device: give a directory on its file system", name)
+		return "", fmt.Errorf("%s is a device: specify a directory on its file system", name)
 	case !info.Mode().IsRegular():
 		return logArg, nil
 	}
@@ -171,14 +174,15 @@ func classifyFile(name string) (argKind, error) {
 	return logArg, nil
 }
 
-// classifyDir rejects a directory of logs, which would otherwise be CLEAR without any log being read.
+// classifyDir distinguishes a store from a plain volume. It rejects a directory of logs, which would
+// otherwise be CLEAR without any log being read.
 func classifyDir(dir string) (argKind, error) {
 	if _, err := storedir.Find(dir); err == nil {
 		return storeArg, nil
 	}
 	entries, _ := os.ReadDir(dir) // examining the volume reports the error
 	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Type().IsRegular() && strings.Contains(e.Name(), ".log") }) {
-		return "", fmt.Errorf("%s holds logs but no JetStream store: give the files, as in %s", dir, filepath.Join(dir, "*.log*"))
+		return "", fmt.Errorf("%s contains logs but no JetStream store: specify the files, as in %s", dir, filepath.Join(dir, "*.log*"))
 	}
 	return volumeArg, nil
 }

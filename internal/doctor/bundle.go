@@ -56,6 +56,7 @@ func (e *Evidence) WriteBundle(w io.Writer, redact bool) (err error) {
 	return archive.Close()
 }
 
+// byteCounter is an io.Writer that only counts bytes.
 type byteCounter int64
 
 func (c *byteCounter) Write(data []byte) (int, error) {
@@ -71,7 +72,7 @@ func openBundle(ctx context.Context, name string) (*Evidence, error) {
 	defer file.Close()
 	e, err := readBundle(file)
 	if err != nil {
-		return nil, cmderr.Usagef("%s is not a bundle of storebench doctor --out: %w", name, err)
+		return nil, cmderr.Usagef("%s is not a bundle written by storebench doctor --out: %w", name, err)
 	}
 	return e, nil
 }

@@ -55,7 +55,7 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 		return nil, err
 	}
 	stages := []stage{c.readLogs, c.queryServers, c.readStore, c.readConfigs, c.readHeaps}
-	if o.Store != "" || len(c.targets) > 0 || !o.namesSources() {
+	if o.Store != "" || len(c.targets) > 0 || !o.hasSources() {
 		stages = slices.Insert(stages, 0, c.discover(ctx, e))
 	}
 	if err := c.run(ctx, e, stages); err != nil {
@@ -67,12 +67,12 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if !o.namesSources() && len(e.Servers) == 0 && e.Store == nil && e.Logs == nil && len(c.processes) > 0 {
+	if !o.hasSources() && len(e.Servers) == 0 && e.Store == nil && e.Logs == nil && len(c.processes) > 0 {
 		for i := range e.Gaps { // the machine's facts alone do not clear a server
 			e.Gaps[i].Required = true
 		}
 	}
-	c.link(e)
+	c.correlate(e)
 	return e, c.checkNotEmpty(e)
 }
 
@@ -104,8 +104,8 @@ func (c *collector) run(ctx context.Context, e *Evidence, stages []stage) error 
 	return nil
 }
 
-// link completes the evidence with facts that span sources.
-func (c *collector) link(e *Evidence) {
+// correlate fills in the fields of e that depend on several sources, such as the name of the local node.
+func (c *collector) correlate(e *Evidence) {
 	e.Local = diagnosis.Node{Name: "this machine", StoreDir: strings.TrimPrefix(c.storeDir, c.storeRoot)}
 	if e.Store != nil {
 		e.Local.StoreDir = diagnosis.StoreDirOf(e.Store.Store.Dir)
@@ -141,7 +141,7 @@ func (c *collector) checkNotEmpty(e *Evidence) error {
 		return nil
 	}
 	if len(e.Gaps) == 0 {
-		return cmderr.Usagef("no nats-server runs on this machine: give a log, a store or a monitoring address such as nats-0:8222")
+		return cmderr.Usagef("no nats-server is running on this machine: specify a log, a store or a monitoring address such as nats-0:8222")
 	}
 	var reasons []string
 	for _, g := range e.Gaps {
@@ -185,6 +185,7 @@ func (c *collector) findServers(ctx context.Context, e *Evidence) error {
 	return nil
 }
 
+// onlyArchived reports whether all targets come from archives of nats audit gather.
 func (c *collector) onlyArchived() bool {
 	return len(c.archived) > 0 && len(c.archived) == len(c.targets)
 }

@@ -17,8 +17,8 @@ import (
 	"storebench/internal/worker"
 )
 
-// MaxConfigMapSize is twice the limit of Kubernetes, in bytes, because kubectl apply keeps a
-// copy of the data in an annotation.
+// MaxConfigMapSize is the largest accepted ConfigMap, in bytes. It is twice the Kubernetes limit, because
+// kubectl apply keeps a copy of the data in an annotation.
 const MaxConfigMapSize = 2 << 20
 
 // configMap is a ConfigMap, or a list of them.
@@ -55,7 +55,7 @@ func readConfig(ctx context.Context, name string) (config.Config, error) {
 		return config.Config{}, err
 	}
 	if len(text) > MaxConfigMapSize {
-		return config.Config{}, cmderr.Usagef("%s is larger than a ConfigMap: give only the one with nats.conf", name)
+		return config.Config{}, cmderr.Usagef("%s is larger than a ConfigMap: specify only the one with nats.conf", name)
 	}
 	var m configMap
 	if err := yaml.Unmarshal(text, &m); err != nil { // the error may quote a secret
@@ -63,7 +63,7 @@ func readConfig(ctx context.Context, name string) (config.Config, error) {
 	}
 	found := slices.DeleteFunc(append(m.Items, m), func(m configMap) bool { return m.Data["nats.conf"] == "" })
 	if len(found) != 1 {
-		return config.Config{}, cmderr.Usagef("%s has %d ConfigMaps with a nats.conf; give one: kubectl get configmap NAME -o yaml", name, len(found))
+		return config.Config{}, cmderr.Usagef("%s has %d ConfigMaps with a nats.conf; specify one: kubectl get configmap NAME -o yaml", name, len(found))
 	}
 	conf, err := config.Source{LookupEnv: os.LookupEnv, Files: found[0].Data, MaxBytes: MaxConfigMapSize}.Read("nats.conf")
 	if err != nil {

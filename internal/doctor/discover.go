@@ -25,10 +25,10 @@ var loopback = regexp.MustCompile(`^(https?://)?([^/@]*@)?(localhost|127\.|\[::1
 func (c *collector) discover(ctx context.Context, e *Evidence) stage {
 	facts, inspectVolumes := sysinfo.Machine(ctx, c.Store)
 	c.processes = facts.Servers
-	automatic := !c.namesSources()
+	automatic := !c.hasSources()
 	if automatic || slices.ContainsFunc(c.Monitors, loopback.MatchString) {
 		for _, u := range facts.Unread {
-			if u.What == host.Processes { // as in a container
+			if u.What == host.ItemProcesses { // as in a container
 				e.Gaps = append(e.Gaps, Gap{Source: diagnosis.Machine, Target: u.What, Reason: u.Why + "; " + u.Remedy})
 			}
 		}
@@ -42,7 +42,7 @@ func (c *collector) discover(ctx context.Context, e *Evidence) stage {
 			if paths.UsesDir {
 				c.storePID = p.PID
 			}
-			if automatic || paths.UsesDir && !c.namesServers() {
+			if automatic || paths.UsesDir && !c.hasServers() {
 				c.selectProcess(e, p, paths)
 			}
 		}
@@ -76,7 +76,7 @@ func (c *collector) selectProcess(e *Evidence, p host.Server, paths serverPaths)
 	if p.Monitor == "" || err != nil {
 		e.Gaps = append(e.Gaps, Gap{
 			Source: diagnosis.Monitoring, Target: fmt.Sprintf("nats-server with PID %d", p.PID),
-			Reason: "no monitoring port is known; run as the server's user or as root, set http_port in nats.conf, or give the address",
+			Reason: "no monitoring port is known; run as the server's user or as root, set http_port in nats.conf, or specify the address",
 		})
 		return
 	}
@@ -98,7 +98,7 @@ type pathsTask struct {
 	Servers []host.Server
 }
 
-// resolveTimeout is for all servers together, because the volume of one may be hung.
+// resolveTimeout limits path resolution for all servers together, because the volume of one may be hung.
 const resolveTimeout = time.Second
 
 // call resolves the paths in a worker. On a timeout it returns them unresolved, and the stage
@@ -112,11 +112,13 @@ func (t pathsTask) call(ctx context.Context) []serverPaths {
 	return t.unresolved()
 }
 
+// sendPaths is the worker handler of pathsTask.
 func sendPaths(_ context.Context, t pathsTask, out *worker.Encoder) error {
 	out.Send(t.resolve())
 	return nil
 }
 
+// unresolved returns each server's paths below /proc/PID/root, without resolving symlinks.
 func (t pathsTask) unresolved() (all []serverPaths) {
 	for _, s := range t.Servers {
 		all = append(all, serverPaths{Store: s.Reach(s.StoreDir), Log: s.Reach(s.Log)})
@@ -124,7 +126,8 @@ func (t pathsTask) unresolved() (all []serverPaths) {
 	return all
 }
 
-// resolve compares directories rather than names, because links and mounts give a store several paths.
+// resolve returns each server's resolved paths and whether it uses Dir. It compares directories rather
+// than names, because symlinks and mounts give a store several paths.
 func (t pathsTask) resolve() []serverPaths {
 	type result struct {
 		index int

@@ -21,7 +21,7 @@ func TestServerPaths(t *testing.T) {
 		{PID: os.Getpid()},
 		{PID: os.Getpid(), StoreDir: dir + "/link/", Log: dir + "/log"},
 		{PID: os.Getpid(), StoreDir: dir + "/emptied"},
-		{PID: -1, StoreDir: dir + "/copy"}, // in its root, this path leads elsewhere
+		{PID: -1, StoreDir: dir + "/copy"}, // in its root, this path is another directory
 	}
 	for store, want := range map[string]int{"/a": 1, "/link": 1, "/a/jetstream/": 1, "/far": 1, "/emptied": 2, "/copy": -1, "": -1} {
 		all := pathsTask{dir + store, processes}.call(t.Context())
@@ -43,11 +43,11 @@ func TestServerUsing(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := host.Server{PID: os.Getpid(), StoreDir: link + "/", User: root}
-	elsewhere := host.Server{PID: -1, StoreDir: data, User: new(uint32(8))} // in its root, this path leads elsewhere
+	elsewhere := host.Server{PID: -1, StoreDir: data, User: new(uint32(8))} // in its root, this path is another directory
 	processes := []host.Server{{User: root}, {StoreDir: "/other", User: new(uint32(7))}, elsewhere, own}
 	for dir, want := range map[string]*uint32{data: root, link: root, other: root, data + "/jetstream/": root, own.Reach(data): root, data + "/copy": nil, "/jetstream": nil} {
 		if got := serverUsing(dir, processes).User; got != want {
-			t.Errorf("%s: %v", dir, got)
+			t.Errorf("serverUsing(%q).User = %v, want %v", dir, got, want)
 		}
 	}
 }

@@ -45,14 +45,14 @@ type Options struct {
 	volumeOnly bool // Store is not known to hold a store
 }
 
-// namesServers reports whether the options name servers to query.
-func (o *Options) namesServers() bool {
+// hasServers reports whether the options specify servers to query.
+func (o *Options) hasServers() bool {
 	return o.Server != "" || o.Context != "" || len(o.Monitors)+len(o.archived) > 0
 }
 
-// namesSources reports whether the options name anything to examine.
-func (o *Options) namesSources() bool {
-	return o.namesServers() || o.Store != "" || len(o.Logs)+len(o.heaps)+len(o.configs) > 0
+// hasSources reports whether the options specify anything to examine.
+func (o *Options) hasSources() bool {
+	return o.hasServers() || o.Store != "" || len(o.Logs)+len(o.heaps)+len(o.configs) > 0
 }
 
 // Names of the worker handlers.

@@ -46,6 +46,7 @@ func (g Gap) String() string {
 	return g.Target + ": " + g.Reason
 }
 
+// merge adds the evidence that one stage collected to e.
 func (e *Evidence) merge(part *Evidence) {
 	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
 	e.Servers, e.Heaps = append(e.Servers, part.Servers...), append(e.Heaps, part.Heaps...)
@@ -110,19 +111,19 @@ func (g Gap) analyze() diagnosis.Analysis {
 // pastAfter is the age from which a finding in a log is history when running servers were queried too.
 const pastAfter = 10 * time.Minute
 
-// downgradePast keeps old log findings from hiding the present state of the servers, given by
-// live. Lost data stays lost, and an error can keep JetStream down until the next restart.
+// downgradePast lowers the severity of old log findings, so that they do not hide live, the findings about
+// the running servers. It exempts data loss, and errors that can keep JetStream down until a restart.
 func downgradePast(findings, live []diagnosis.Finding, now time.Time) []diagnosis.Finding {
-	troubled := slices.ContainsFunc(live, func(f diagnosis.Finding) bool { return f.Severity >= diagnosis.Inconclusive })
+	degraded := slices.ContainsFunc(live, func(f diagnosis.Finding) bool { return f.Severity >= diagnosis.Inconclusive })
 	findings = slices.Clone(findings)
 	for i := range findings {
 		f := &findings[i]
 		lostData := f.Kind == diagnosis.Damaged || f.Kind == diagnosis.NotPersistent
 		lastingError := f.Kind == diagnosis.Full || f.Kind == diagnosis.IOError || f.Kind == diagnosis.Permission
-		if f.Until.IsZero() || now.Sub(f.Until) < pastAfter || lostData || lastingError && troubled {
+		if f.Until.IsZero() || now.Sub(f.Until) < pastAfter || lostData || lastingError && degraded {
 			continue
 		}
-		if f.Severity = min(f.Severity, diagnosis.Warning); troubled || f.Storage == diagnosis.Unknown {
+		if f.Severity = min(f.Severity, diagnosis.Warning); degraded || f.Storage == diagnosis.Unknown {
 			f.Severity = diagnosis.Clear
 		}
 		f.MarkPast()

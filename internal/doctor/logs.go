@@ -36,7 +36,7 @@ func (c *collector) readLogs(ctx context.Context, e *Evidence) error {
 	if len(c.Logs) == 0 {
 		analyzer.Since = cmp.Or(c.Since, c.now.Add(-discoveredLogAge))
 		if !c.readDiscoveredLogs(ctx, e, analyzer) {
-			return nil // a quiet server is no reason for UNKNOWN
+			return nil // a server that logs nothing must not make the result UNKNOWN
 		}
 	} else if err := c.readNamedLogs(ctx, e, analyzer); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (c *collector) readDiscoveredLogs(ctx context.Context, e *Evidence, analyze
 	deadline, idleTimeout := time.Now().Add(discoveredLogsTimeout), worker.IdleTimeout
 	for i, name := range c.logs {
 		share := (time.Until(deadline) / time.Duration(len(c.logs)-i)).Round(time.Millisecond)
-		ctx, cancel := context.WithTimeoutCause(ctx, share, fmt.Errorf("not read within %v; give it as an argument to read all of it", share))
+		ctx, cancel := context.WithTimeoutCause(ctx, share, fmt.Errorf("timed out after %v; pass it as an argument to read all of it", share))
 		recent, err := c.readLogTail(ctx, name, idleTimeout, analyzer)
 		cancel()
 		anyRecent = anyRecent || recent
@@ -118,7 +118,7 @@ func (c *collector) readLogTail(ctx context.Context, name string, idleTimeout ti
 	case err == nil && !recent:
 		err = errors.New("it has no recent nats-server log line")
 	case err == nil && truncated && first.After(analyzer.Since):
-		err = fmt.Errorf("only its last %d MiB were read; give it as an argument to read all of it", discoveredLogTail>>20)
+		err = fmt.Errorf("only its last %d MiB were read; pass it as an argument to read all of it", discoveredLogTail>>20)
 	}
 	return recent, err
 }

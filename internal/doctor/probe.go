@@ -63,7 +63,7 @@ func (c *collector) runProbe(ctx context.Context) (*results.Run, error) {
 		return nil, err
 	}
 	profile.Resolve(false)
-	profile.Thresholds = nil // an undecided one would add rounds
+	profile.Thresholds = nil // an inconclusive one would add rounds
 	profile.MaxDuration = profiles.Duration(c.Probe + probeOverhead)
 	for i := range profile.Steps {
 		if s := &profile.Steps[i]; s.Name == step {
@@ -75,8 +75,8 @@ func (c *collector) runProbe(ctx context.Context) (*results.Run, error) {
 	return engine.Run(ctx, req)
 }
 
-// analyze reports on the median rather than a high percentile, because a few seconds give few
-// samples and a busy machine adds to the tail.
+// analyze turns the probe's latency and incidents into findings. It uses the median rather than a high
+// percentile, because a few seconds give few samples and a busy machine inflates the tail.
 func (p *ProbeResult) analyze() diagnosis.Analysis {
 	a := diagnosis.Analysis{Source: diagnosis.Probe}
 	add := func(id string, severity diagnosis.Severity, answer diagnosis.Answer, kind diagnosis.Kind, summary, evidence string) {

@@ -34,7 +34,7 @@ func (c *collector) readStore(ctx context.Context, e *Evidence) error {
 	}
 	if c.Store == "" {
 		var cancel func()
-		ctx, cancel = context.WithTimeoutCause(ctx, discoveredStoreTimeout, fmt.Errorf("not read within %v; give it as an argument to read all of it", discoveredStoreTimeout))
+		ctx, cancel = context.WithTimeoutCause(ctx, discoveredStoreTimeout, fmt.Errorf("timed out after %v; pass it as an argument to read all of it", discoveredStoreTimeout))
 		defer cancel()
 	}
 	progress := c.Progress
@@ -57,7 +57,7 @@ func (c *collector) readStore(ctx context.Context, e *Evidence) error {
 	return nil
 }
 
-// sendStore runs in a worker.
+// sendStore is the worker handler that reads a store and sends its store.Facts.
 func sendStore(ctx context.Context, t storeTask, out *worker.Encoder) error {
 	if v, err := volume.Inspect(t.Dir); err == nil && !v.InMemory() {
 		_, _ = volume.DirectRead(v) // hangs on a dead disk even if the store is in the page cache

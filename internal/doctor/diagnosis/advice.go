@@ -41,7 +41,7 @@ var kindSteps = map[Kind][]Step{
 	Slow: {
 		ReduceLoad,
 		AvoidRestart,
-		{"On {node}, find out whether the device, a throttle or the I/O semaphore is the limit.", "storebench doctor"},
+		{"On {node}, find out whether the device, a throttle or the I/O semaphore is the bottleneck.", "storebench doctor"},
 		MoveLeaders,
 	},
 	Full: {

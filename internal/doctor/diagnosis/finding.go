@@ -61,7 +61,7 @@ const (
 	Clear Severity = iota
 	// Warning is a risk, or a problem that does not disrupt JetStream now (exit 0).
 	Warning
-	// Inconclusive means that the evidence does not decide (exit 4). It prints as UNKNOWN.
+	// Inconclusive means that the evidence is insufficient (exit 4). It prints as UNKNOWN.
 	Inconclusive
 	// Failing means that JetStream is or was disrupted, or lost data (exit 3).
 	Failing
@@ -168,9 +168,10 @@ func (f *Finding) MarkPast() {
 	}
 }
 
+// blamesStorage reports whether the finding's answer is Yes or Likely.
 func (f Finding) blamesStorage() bool { return f.Storage == Yes || f.Storage == Likely }
 
-// isSymptom reports whether f is an effect whose cause is open.
+// isSymptom reports whether f is an effect whose cause is unknown.
 func (f Finding) isSymptom() bool { return f.Storage == Unknown && f.Severity > Clear }
 
 // explainsSymptoms reports whether f is a fault that can cause lag, timeouts and loss of quorum.

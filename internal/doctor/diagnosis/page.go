@@ -89,6 +89,7 @@ func (r *Report) otherFindingsPart(verbose bool) page.Part {
 	return page.Items("Also found", items...)
 }
 
+// warningsPart lists the log messages that no finding accounts for.
 func (r *Report) warningsPart(verbose bool) page.Part {
 	part := page.Part{Title: "Other log messages (not interpreted)"}
 	for i, g := range r.Warnings {
@@ -102,6 +103,7 @@ func (r *Report) warningsPart(verbose bool) page.Part {
 	return part
 }
 
+// timeRange formats a period, with dates only if it spans more than one day.
 func timeRange(first, last time.Time) string {
 	switch {
 	case first.IsZero():

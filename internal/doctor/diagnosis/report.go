@@ -112,7 +112,7 @@ func (r *Report) rank() {
 	r.Findings, r.related = slices.Concat([]Finding{primary}, related, others), 1+len(related)
 }
 
-// strength orders findings of equal severity by how much they say about the cause.
+// strength orders findings of equal severity by how conclusively they identify the cause.
 func strength(f Finding) int {
 	switch {
 	case f.Storage == Yes:
@@ -139,7 +139,7 @@ func (r *Report) summarizeFindings() {
 		}
 	}
 	r.Nodes = slices.Compact(slices.Sorted(slices.Values(r.Nodes)))
-	// A crash or a measured CPU shortage does not clear storage while a storage fault is open.
+	// A crash or measured CPU contention does not rule out storage while a symptom or storage fault is unexplained.
 	if primary.Storage == None && slices.ContainsFunc(r.Findings[r.related:], func(f Finding) bool {
 		return f.isSymptom() || f.blamesStorage() && f.explainsSymptoms()
 	}) {
@@ -154,9 +154,9 @@ func (r *Report) summarizeFindings() {
 	}
 	switch {
 	case r.Storage == Unknown && primary.Steps == nil:
-		steps = slices.Concat(r.settlingSteps(), steps)
+		steps = slices.Concat(r.missingEvidenceSteps(), steps)
 	case r.Storage == Unknown:
-		steps = slices.Concat(steps[:min(len(steps), MaxSteps-1)], r.settlingSteps())
+		steps = slices.Concat(steps[:min(len(steps), MaxSteps-1)], r.missingEvidenceSteps())
 	case r.Storage == None && primary.Cause == "":
 		steps = slices.Concat(steps, r.routineSteps())
 	}
@@ -175,7 +175,7 @@ func (r *Report) summarizeNoFindings() {
 	}
 	if len(r.Checked) == 0 {
 		r.Severity, r.Storage = Inconclusive, Unknown
-		r.Headline, r.Steps = r.headline("Nothing could be examined on {node}"), r.expandSteps(r.settlingSteps(), r.Nodes)
+		r.Headline, r.Steps = r.headline("Nothing could be examined on {node}"), r.expandSteps(r.missingEvidenceSteps(), r.Nodes)
 		return
 	}
 	var warnings int64
@@ -230,8 +230,8 @@ func selectEvidence(findings []Finding) []string {
 	return evidence
 }
 
-// settlingSteps returns commands that collect the missing evidence.
-func (r *Report) settlingSteps() (steps []Step) {
+// missingEvidenceSteps returns commands that collect the missing evidence.
+func (r *Report) missingEvidenceSteps() (steps []Step) {
 	if !r.has(Probe) {
 		steps = append(steps, ProbeDisk)
 	}
@@ -277,6 +277,7 @@ func (r *Report) has(source Source) bool {
 	return slices.ContainsFunc(r.analyses, func(a Analysis) bool { return a.Source == source && a.Checked != "" })
 }
 
+// nodeCount returns the number of nodes that source covers.
 func (r *Report) nodeCount(source Source) (n int) {
 	for _, a := range r.analyses {
 		if a.Source == source {
@@ -299,6 +300,7 @@ func (r *Report) expandSteps(steps []Step, nodes []string) []Step {
 	return expanded
 }
 
+// expand replaces the {node} and {store} placeholders in text.
 func (r *Report) expand(text string, nodes []string) string {
 	return strings.NewReplacer(NodeName, nodeList(nodes, 4), StoreDir, r.storeDir(nodes)).Replace(text)
 }

@@ -51,15 +51,15 @@ func TestAnswer(t *testing.T) {
 		{"an advisory", []Finding{advisory}, Clear, None, "", "No sign of a storage problem on n0."},
 		{"a risk", []Finding{advisory, temporaryDir}, Warning, Yes, NotPersistent, "The store of n0 is temporary."},
 		{"a symptom", []Finding{slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
-		{"a risk explains no symptom", []Finding{temporaryDir, slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
-		{"a risk explains no crash", []Finding{temporaryDir, crash}, Failing, None, "", "n1 crashed. No sign that storage caused it."},
+		{"a risk does not explain a symptom", []Finding{temporaryDir, slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
+		{"a risk does not explain a crash", []Finding{temporaryDir, crash}, Failing, None, "", "n1 crashed. No sign that storage caused it."},
 		{"a fault explains a symptom", []Finding{lostQuorum, slowDisk}, Failing, Yes, Slow, "Storage is too slow on n0."},
-		{"a milder fault does too", []Finding{lostQuorum, suspectDisk}, Failing, Likely, Slow, "Storage may be too slow on host."},
+		{"a milder fault explains a symptom", []Finding{lostQuorum, suspectDisk}, Failing, Likely, Slow, "Storage may be too slow on host."},
 		{"a measured cause explains a symptom", []Finding{lostQuorum, measuredCPU}, Failing, None, "", "n0 is CPU-bound. Storage is not the cause."},
-		{"a counter explains no symptom", []Finding{throttleCount, slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
-		{"a counter does not clear storage", []Finding{throttleCount}, Warning, None, "", "host was CPU-throttled. No sign of a storage problem."},
-		{"a crash leaves a symptom open", []Finding{lostQuorum, crash}, Failing, Unknown, "", "n1 crashed. Storage is not ruled out."},
-		{"another cause leaves a slow disk open", []Finding{measuredCPU, suspectDisk}, Failing, Unknown, "", "n0 is CPU-bound. Storage is not ruled out."},
+		{"a counter does not explain a symptom", []Finding{throttleCount, slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
+		{"a counter does not rule out storage", []Finding{throttleCount}, Warning, None, "", "host was CPU-throttled. No sign of a storage problem."},
+		{"a crash does not explain a symptom", []Finding{lostQuorum, crash}, Failing, Unknown, "", "n1 crashed. Storage is not ruled out."},
+		{"another cause does not rule out a slow disk", []Finding{measuredCPU, suspectDisk}, Failing, Unknown, "", "n0 is CPU-bound. Storage is not ruled out."},
 		{"storage comes before other failures", []Finding{crash, measuredCPU, fullDisk}, Failing, Yes, Full, "The volume is full on n1."},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -67,8 +67,8 @@ func TestAnswer(t *testing.T) {
 			if r.Severity != tt.severity || r.Storage != tt.storage || r.Kind != tt.kind || r.Headline != tt.headline {
 				t.Errorf("got %v, %s, %q: %s", r.Severity, r.Storage, r.Kind, r.Headline)
 			}
-			settles := slices.ContainsFunc(r.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "storebench doctor") })
-			if len(r.Steps) == 0 || len(r.Steps) > MaxSteps || r.Storage == Unknown && !settles {
+			suggestsDoctor := slices.ContainsFunc(r.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "storebench doctor") })
+			if len(r.Steps) == 0 || len(r.Steps) > MaxSteps || r.Storage == Unknown && !suggestsDoctor {
 				t.Errorf("steps: %q", r.Steps)
 			}
 		})
@@ -158,7 +158,7 @@ Do now
   1. Slow down or pause publishers.
   2. Do not restart n0: recovery on this volume will be slow.
   3. On n0, find out whether the device, a throttle or the I/O semaphore is the
-     limit.
+     bottleneck.
        storebench doctor
   4. If the other nodes are healthy, move leaders off n0.
        nats stream cluster step-down STREAM

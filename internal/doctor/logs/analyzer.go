@@ -35,7 +35,7 @@ type Analyzer struct {
 	buckets     map[bucketKey]*tally
 	step        time.Duration // bucket width; doubles when there are too many
 	transitions int
-	groups      groups
+	groups      warningGroups
 
 	total, foreign, selected int64
 }
@@ -51,14 +51,14 @@ type bucketKey struct {
 type Source struct {
 	analyzer *Analyzer
 	label    string
-	segments map[writer]*segment
-	writer   writer // of the previous line
+	segments map[processKey]*segment
+	process  processKey // of the previous line
 	current  *segment
 	last     time.Time
 }
 
-// writer identifies a process within a Source. PID 0 stands for the latest process with that prefix.
-type writer struct {
+// processKey identifies a process within a Source. PID 0 stands for the latest process with that prefix.
+type processKey struct {
 	prefix string
 	pid    int
 }
@@ -69,7 +69,7 @@ func (a *Analyzer) Source(label string) *Source {
 	if a.buckets == nil {
 		a.buckets, a.step = map[bucketKey]*tally{}, time.Minute
 	}
-	return &Source{analyzer: a, label: label, segments: map[writer]*segment{}}
+	return &Source{analyzer: a, label: label, segments: map[processKey]*segment{}}
 }
 
 // Counts returns the number of nats-server's lines and of all lines.
@@ -88,7 +88,7 @@ func (s *Source) Add(e serverlog.Event) {
 	}
 	s.last = e.At
 	seg := s.segmentOf(&e)
-	seg.describe(&e)
+	seg.recordServerInfo(&e)
 	if !e.At.IsZero() && (e.At.Before(a.Since) || !a.Until.IsZero() && e.At.After(a.Until)) {
 		return
 	}
@@ -104,28 +104,28 @@ func (s *Source) Add(e serverlog.Event) {
 	if sig != noSignal {
 		a.count(seg, sig, &e)
 	}
-	if !sig.reported() {
+	if !sig.handledByRules() {
 		a.groups.add(seg, &e)
 	}
 }
 
 // segmentOf returns the segment that e belongs to. Each start and each new PID begins a new one.
 func (s *Source) segmentOf(e *serverlog.Event) *segment {
-	w, starts := writer{e.Source, e.Process}, e.Kind == serverlog.Starting
-	if s.current != nil && w == s.writer && !starts {
+	w, starts := processKey{e.Source, e.Process}, e.Kind == serverlog.Starting
+	if s.current != nil && w == s.process && !starts {
 		return s.current
 	}
 	a, seg := s.analyzer, s.segments[w]
 	if len(a.segments) >= maxSegments {
-		seg = cmp.Or(seg, s.segments[writer{prefix: w.prefix}], a.segments[maxSegments-1])
+		seg = cmp.Or(seg, s.segments[processKey{prefix: w.prefix}], a.segments[maxSegments-1])
 	} else {
 		if seg == nil || starts {
 			seg = &segment{label: cmp.Or(strings.Clone(podName(e.Source)), s.label)}
 			a.segments = append(a.segments, seg)
 		}
-		s.segments[w], s.segments[writer{prefix: w.prefix}] = seg, seg
+		s.segments[w], s.segments[processKey{prefix: w.prefix}] = seg, seg
 	}
-	s.writer, s.current = w, seg
+	s.process, s.current = w, seg
 	return seg
 }
 
@@ -138,6 +138,8 @@ func podName(prefix string) string {
 	return name
 }
 
+// count adds e to the tally of its segment, signal and time bucket. It widens the buckets if there are too
+// many.
 func (a *Analyzer) count(seg *segment, sig signal, e *serverlog.Event) {
 	key := bucketKey{seg, sig, a.bucketStart(e.At)}
 	t := a.buckets[key]
@@ -159,10 +161,12 @@ func (a *Analyzer) count(seg *segment, sig signal, e *serverlog.Event) {
 	}
 }
 
+// bucketStart rounds a time down to the bucket width, as Unix time.
 func (a *Analyzer) bucketStart(at time.Time) int64 {
 	return at.Unix() - at.Unix()%int64(a.step/time.Second)
 }
 
+// bucket returns the tally for key, creating it if necessary.
 func bucket(buckets map[bucketKey]*tally, key bucketKey) *tally {
 	if buckets[key] == nil {
 		buckets[key] = &tally{}

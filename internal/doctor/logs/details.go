@@ -32,7 +32,7 @@ func details(observations []observation, step time.Duration) []page.Part {
 		if t.took > 0 {
 			worst = page.Duration(t.took)
 		}
-		table.Rows = append(table.Rows, []string{string(sig), measure.Comma(t.count), worst, page.Clock(t.first), page.Clock(t.last), t.who()})
+		table.Rows = append(table.Rows, []string{string(sig), measure.Comma(t.count), worst, page.Clock(t.first), page.Clock(t.last), t.formatNodes()})
 	}
 	if first.IsZero() {
 		return []page.Part{table}

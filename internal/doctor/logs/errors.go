@@ -9,12 +9,13 @@ import (
 	"storebench/internal/page"
 )
 
+// storageFinding returns a Failing finding that is attributed to storage.
 func storageFinding(id string, answer diagnosis.Answer, kind diagnosis.Kind, summary string, evidence ...string) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Severity: diagnosis.Failing, Storage: answer, Kind: kind, Summary: summary, Evidence: evidence}
 }
 
-// fact returns a finding for a failure that the log does not attribute to storage.
-func fact(id, summary string, steps ...diagnosis.Step) diagnosis.Finding {
+// nonStorageFinding returns a finding for a failure that the log does not attribute to storage.
+func nonStorageFinding(id, summary string, steps ...diagnosis.Step) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Severity: diagnosis.Failing, Storage: diagnosis.None, Summary: summary, Steps: steps}
 }
 
@@ -26,6 +27,7 @@ type errorRule struct {
 	refine func(*incident, *total, *diagnosis.Finding) bool
 }
 
+// faults returns the signals of the given faults.
 func faults(list ...serverlog.Fault) (signals []signal) {
 	for _, f := range list {
 		signals = append(signals, faultSignal(f))
@@ -69,7 +71,7 @@ var errorRules = []errorRule{
 			return true
 		}},
 	{append(faults(serverlog.Missing), groupMissing), storageFinding("files-missing", diagnosis.Yes, diagnosis.Damaged, "Files have disappeared from the store of {node}"), refineMissing},
-	{faults(serverlog.Corrupt), storageFinding("corrupt", diagnosis.Yes, diagnosis.Damaged, "The store of {node} is damaged"), warnOfMeta},
+	{faults(serverlog.Corrupt), storageFinding("corrupt", diagnosis.Yes, diagnosis.Damaged, "The store of {node} is damaged"), addLostMetaWarning},
 	{[]signal{messagesLost}, storageFinding("messages-lost", diagnosis.Likely, diagnosis.Damaged, "A stream on {node} has probably lost its newest messages",
 		"At startup a consumer was ahead of its stream, as after a power loss before fsync."), nil},
 	{[]signal{notOpened}, storageFinding("store-not-opened", diagnosis.Likely, diagnosis.Damaged, "{node} cannot load a stream, probably because of its files"), unlessExplained},
@@ -91,10 +93,10 @@ var errorRules = []errorRule{
 	{faults(serverlog.AccountLimit), storageFinding("account-limit", diagnosis.Likely, diagnosis.Full, "An account has reached its JetStream limit on {node}"),
 		withSteps(diagnosis.Step{Text: "Compare the account's usage with its limits, and raise them.", Command: "nats account info"}, findLargestStreams)},
 
-	{faults(serverlog.NoFiles), fact("file-limit", "{node} ran out of file descriptors", diagnosis.Step{Text: "Raise the open-file limit of {node} (LimitNOFILE, ulimit -n)."}), nil},
-	{faults(serverlog.NoMemory), fact("out-of-memory", "{node} ran out of memory", raiseMemory), nil},
-	{faults(serverlog.MemoryLimit), fact("memory-store-limit", "{node} reached max_memory_store", findLargestStreams), nil},
-	{[]signal{crashed}, fact("crash", "{node} crashed or was killed", checkExitReason),
+	{faults(serverlog.NoFiles), nonStorageFinding("file-limit", "{node} ran out of file descriptors", diagnosis.Step{Text: "Raise the open-file limit of {node} (LimitNOFILE, ulimit -n)."}), nil},
+	{faults(serverlog.NoMemory), nonStorageFinding("out-of-memory", "{node} ran out of memory", raiseMemory), nil},
+	{faults(serverlog.MemoryLimit), nonStorageFinding("memory-store-limit", "{node} reached max_memory_store", findLargestStreams), nil},
+	{[]signal{crashed}, nonStorageFinding("crash", "{node} crashed or was killed", checkExitReason),
 		func(in *incident, t *total, f *diagnosis.Finding) bool {
 			if slices.Contains(t.subjects, "oom-kill") {
 				f.Summary, f.Steps = "{node} ran out of memory", []diagnosis.Step{raiseMemory}
@@ -106,12 +108,13 @@ var errorRules = []errorRule{
 			}
 			return true
 		}},
-	{[]signal{fatal}, fact("fatal-error", "{node} exited with a fatal error"), nil},
-	{[]signal{notLoaded}, fact("not-loaded", "{node} rejected a stored stream or consumer", diagnosis.CopyStore), nil},
+	{[]signal{fatal}, nonStorageFinding("fatal-error", "{node} exited with a fatal error"), nil},
+	{[]signal{notLoaded}, nonStorageFinding("not-loaded", "{node} rejected a stored stream or consumer", diagnosis.CopyStore), nil},
 	{[]signal{writeFailed}, diagnosis.Finding{ID: "write-failed", Severity: diagnosis.Failing, Storage: diagnosis.Unknown, Summary: "JetStream writes failed on {node}",
 		Steps: []diagnosis.Step{diagnosis.KernelLog, {Text: "On {node}, check free space.", Command: "df -h {store}"}}}, refineWriteFailure},
 }
 
+// raiseMemory is the advice after an out-of-memory error.
 var raiseMemory = diagnosis.Step{Text: "Raise the memory limit of {node}, and set GOMEMLIMIT below it."}
 
 // lookalikes are nats-server bugs that resemble a storage fault.
@@ -129,6 +132,7 @@ var lookalikes = []struct {
 	{"message to", 0, 0, "A message over 32 MiB causes this error on a healthy disk."},
 }
 
+// errorFindings applies errorRules to the incident.
 func (in *incident) errorFindings() (findings []diagnosis.Finding) {
 	for _, rule := range errorRules {
 		t := in.sum(rule.signals...)
@@ -151,6 +155,7 @@ func (in *incident) errorFindings() (findings []diagnosis.Finding) {
 	return findings
 }
 
+// withSteps returns an errorRule.refine function that sets the finding's steps.
 func withSteps(steps ...diagnosis.Step) func(*incident, *total, *diagnosis.Finding) bool {
 	return func(_ *incident, _ *total, f *diagnosis.Finding) bool {
 		f.Steps = steps
@@ -158,11 +163,15 @@ func withSteps(steps ...diagnosis.Step) func(*incident, *total, *diagnosis.Findi
 	}
 }
 
+// unlessExplained is an errorRule.refine function that discards the finding if the same nodes logged a
+// more specific storage fault.
 func unlessExplained(in *incident, t *total, _ *diagnosis.Finding) bool {
 	return in.sumOn(t.nodes, storageFaults...).count == 0
 }
 
-func warnOfMeta(_ *incident, t *total, f *diagnosis.Finding) bool {
+// addLostMetaWarning is an errorRule.refine function that adds LostMetaWarning if the lines concern the
+// meta group.
+func addLostMetaWarning(_ *incident, t *total, f *diagnosis.Finding) bool {
 	if slices.Contains(t.subjects, "_meta_") || strings.Contains(t.example, "_meta_") {
 		f.Urgent = diagnosis.LostMetaWarning
 	}
@@ -179,6 +188,8 @@ func (t *total) mayDeleteMeta() bool {
 	})
 }
 
+// refineFull adjusts the volume-full finding: it notes that JetStream was disabled, and discards the
+// finding if another fault caused that.
 func refineFull(in *incident, t *total, f *diagnosis.Finding) bool {
 	noSpace := in.sum(faults(serverlog.NoSpace)...)
 	if noSpace.count == 0 && !unlessExplained(in, t, f) {
@@ -193,6 +204,8 @@ func refineFull(in *incident, t *total, f *diagnosis.Finding) bool {
 	return true
 }
 
+// refineMissing adjusts the files-missing finding for a temporary store, or when only one Raft group is
+// affected.
 func refineMissing(in *incident, t *total, f *diagnosis.Finding) bool {
 	oneGroup := t.count == in.count(groupMissing) && len(t.subjects) == 1
 	switch {
@@ -206,9 +219,11 @@ func refineMissing(in *incident, t *total, f *diagnosis.Finding) bool {
 		f.Storage = diagnosis.Likely
 		f.Evidence = []string{"Only one Raft group is affected. The server also logs this for a stream or consumer that was just deleted."}
 	}
-	return warnOfMeta(in, t, f)
+	return addLostMetaWarning(in, t, f)
 }
 
+// refineWriteFailure attributes a failed write to the file system if the line has a matching errno, and
+// discards it if a more specific fault was logged.
 func refineWriteFailure(in *incident, t *total, f *diagnosis.Finding) bool {
 	if containsAny(t.example, "invalid argument", "not supported", "not implemented", "bad file descriptor", "short write", "timed out", "ncorrect") {
 		f.Storage, f.Kind, f.Summary, f.Steps = diagnosis.Likely, diagnosis.IOError, "The file system of {node} rejects writes", nil

@@ -102,7 +102,7 @@ func (n *node) derivedObservations() (all []observation) {
 	return all
 }
 
-// incident is a period of trouble on any of the nodes.
+// incident is a period in which any of the nodes logged problems, with a tally per node and signal.
 type incident struct {
 	nodes   []*node
 	tallies map[*node]map[signal]*tally
@@ -136,8 +136,10 @@ type total struct {
 	nodes []*node
 }
 
+// sum adds up the given signals over all nodes.
 func (in *incident) sum(signals ...signal) *total { return in.sumOn(in.nodes, signals...) }
 
+// sumOn adds up the given signals over the given nodes.
 func (in *incident) sumOn(nodes []*node, signals ...signal) *total {
 	sum := &total{}
 	for _, n := range nodes {
@@ -154,10 +156,11 @@ func (in *incident) sumOn(nodes []*node, signals ...signal) *total {
 	return sum
 }
 
+// count returns the number of lines with the given signals on all nodes.
 func (in *incident) count(signals ...signal) int64 { return in.sum(signals...).count }
 
-// where returns the nodes whose own tally of sig satisfies match.
-func (in *incident) where(sig signal, match func(*node, *tally) bool) []*node {
+// nodesWhere returns the nodes whose own tally of sig satisfies match.
+func (in *incident) nodesWhere(sig signal, match func(*node, *tally) bool) []*node {
 	return slices.DeleteFunc(slices.Clone(in.nodes), func(n *node) bool { return in.tallies[n][sig] == nil || !match(n, in.tallies[n][sig]) })
 }
 
@@ -171,19 +174,19 @@ func (t *total) apply(f diagnosis.Finding, evidence ...string) diagnosis.Finding
 
 const maxEvidence = 4
 
-// who names the nodes of t.
-func (t *total) who() string { return page.Names(nodeNames(t.nodes)) }
+// formatNodes names the nodes of t.
+func (t *total) formatNodes() string { return page.Names(nodeNames(t.nodes)) }
 
 // quote returns a sentence with the example line, or "" if there are no lines.
 func (t *total) quote() string {
 	if t.count > 1 {
-		return fmt.Sprintf("%s logged %s such as: %s", t.who(), measure.Plural(t.count, "line"), t.example)
+		return fmt.Sprintf("%s logged %s such as: %s", t.formatNodes(), measure.Plural(t.count, "line"), t.example)
 	}
-	return page.If(t.count == 1, "%s logged: %s", t.who(), t.example)
+	return page.If(t.count == 1, "%s logged: %s", t.formatNodes(), t.example)
 }
 
-// upTo formats the maximum duration of t, which is unknown if the lines were truncated.
-func (t *total) upTo() string {
+// formatMax formats the maximum duration of t, which is unknown if the lines were truncated.
+func (t *total) formatMax() string {
 	if t.took == 0 {
 		return "too long"
 	}

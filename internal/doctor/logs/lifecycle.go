@@ -32,8 +32,8 @@ func lifecycleFindings(nodes []*node, observations []observation) (findings []di
 	return findings
 }
 
-// at formats a time for a sentence, or returns "" if it is unknown.
-func at(t time.Time) string { return page.If(!t.IsZero(), " at %s", page.Time(t)) }
+// formatAt formats a time for a sentence, or returns "" if it is unknown.
+func formatAt(t time.Time) string { return page.If(!t.IsZero(), " at %s", page.Time(t)) }
 
 // lostState detects the latest start at which the node lacked data that it had before. The server
 // does not warn of that.
@@ -46,7 +46,7 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 		switch {
 		case fresh && restored:
 			f = storageFinding("meta-lost", diagnosis.Likely, diagnosis.Damaged, "{node} started with its streams but without cluster metadata",
-				fmt.Sprintf("%s restored streams%s, but found no _meta_ state.", n.name, at(r.start)),
+				fmt.Sprintf("%s restored streams%s, but found no _meta_ state.", n.name, formatAt(r.start)),
 				"The directory was lost, or the server previously ran standalone or with another system account.")
 			f.Urgent = diagnosis.LostMetaWarning
 			if hadMeta {
@@ -54,15 +54,15 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 			}
 		case fresh && hadMeta:
 			f = storageFinding("store-emptied", diagnosis.Yes, diagnosis.NotPersistent, "{node} restarted with an empty store",
-				fmt.Sprintf("%s found no JetStream state%s, although it had some at an earlier start.", n.name, at(r.start)))
+				fmt.Sprintf("%s found no JetStream state%s, although it had some at an earlier start.", n.name, formatAt(r.start)))
 			f.Urgent, f.Steps = diagnosis.LostMetaWarning, emptyStoreSteps
 		case fresh && slices.ContainsFunc(cluster, func(peer *node) bool { return peer != n && peer.wasEstablished(r.start) }):
 			f = storageFinding("store-empty", diagnosis.Likely, diagnosis.NotPersistent, "{node} joined with an empty store",
-				fmt.Sprintf("%s found no JetStream state%s, while other servers had theirs. This is normal only for a new server.", n.name, at(r.start)))
+				fmt.Sprintf("%s found no JetStream state%s, while other servers had theirs. This is normal only for a new server.", n.name, formatAt(r.start)))
 			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
 		case i > 0 && n.runs[i-1].seen[serverlog.StreamRestored] && !restored && !r.clustered() && r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready]:
 			f = storageFinding("streams-gone", diagnosis.Likely, diagnosis.NotPersistent, "{node} restarted without its streams",
-				fmt.Sprintf("%s restored no stream%s, although it did at the previous start. This is normal only if all were deleted.", n.name, at(r.start)))
+				fmt.Sprintf("%s restored no stream%s, although it did at the previous start. This is normal only if all were deleted.", n.name, formatAt(r.start)))
 			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
 		}
 		if f.ID != "" && (found == nil || f.Severity >= found.Severity) {
@@ -111,7 +111,7 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 	}
 	last := kills[len(kills)-1].end
 	f := storageFinding("catchup-kills", diagnosis.Likely, diagnosis.CatchupMemory, "{node} probably runs out of memory while catching up",
-		fmt.Sprintf("%s was killed %s%s%s.", n.name, times(int64(len(kills))), page.If(oom, " for lack of memory"), page.If(!last.IsZero(), ", last%s", at(last))),
+		fmt.Sprintf("%s was killed %s%s%s.", n.name, formatTimes(int64(len(kills))), page.If(oom, " by the OOM killer"), page.If(!last.IsZero(), ", last%s", formatAt(last))),
 		fmt.Sprintf("Before that, %s logged: %s", catchup.node.name, catchup.example),
 		"A replica holds new Raft entries in memory until it has caught up, so a slow disk increases its memory use.")
 	f.Since, f.Until = catchup.first, last
@@ -139,21 +139,23 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	var f diagnosis.Finding
 	switch {
 	case loop != nil:
-		f = fact("restart-loop", "{node} is in a restart loop", checkExitReason)
+		f = nonStorageFinding("restart-loop", "{node} is in a restart loop", checkExitReason)
 		f.Since, f.Until = loop[0].end, loop[len(loop)-1].end
-		f.Evidence = []string{fmt.Sprintf("%s crashed, was killed or was stopped soon after its start %s%s.", n.name, times(int64(len(loop))), page.If(!f.Until.IsZero(), ", last%s", at(f.Until)))}
+		f.Evidence = []string{fmt.Sprintf("%s crashed, was killed or was stopped soon after its start %s%s.", n.name, formatTimes(int64(len(loop))), page.If(!f.Until.IsZero(), ", last%s", formatAt(f.Until)))}
 		if slices.ContainsFunc(loop, (*run).interruptedRecovery) {
 			f.Storage = diagnosis.Unknown
 			f.Evidence = append(f.Evidence, "It was stopped before it had recovered its streams, as happens when a slow volume exceeds a startup probe.")
 			f.Steps = []diagnosis.Step{checkExitReason, {Text: "Give the startup probe of {node} more time, and check its memory limit."}}
 		}
 	case killed != nil:
-		f = fact("unclean-restart", "{node} restarted without a shutdown", checkExitReason)
+		f = nonStorageFinding("unclean-restart", "{node} restarted without a shutdown", checkExitReason)
 		f.Since, f.Until = killed.end, killed.end
-		f.Evidence = []string{fmt.Sprintf("%s started%s, and its previous process had not logged a shutdown.", n.name, at(killed.end))}
+		f.Evidence = []string{fmt.Sprintf("%s started%s, and its previous process had not logged a shutdown.", n.name, formatAt(killed.end))}
 		if killed.interruptedRecovery() {
 			f.Storage, f.Summary = diagnosis.Unknown, "{node} was killed while recovering its streams"
-		} else if !slices.ContainsFunc(observations, func(o observation) bool { return o.signal.reported() && o.first.Sub(killed.end).Abs() <= startupGrace }) {
+		} else if !slices.ContainsFunc(observations, func(o observation) bool {
+			return o.signal.handledByRules() && o.first.Sub(killed.end).Abs() <= startupGrace
+		}) {
 			f.Severity = diagnosis.Warning
 		}
 	default:
@@ -162,6 +164,8 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	return &f
 }
 
+// interruptedRecovery reports whether the process began to recover its streams, and neither became ready
+// nor crashed.
 func (r *run) interruptedRecovery() bool {
 	recovering := r.seen[serverlog.RestoreStarting] || r.seen[serverlog.StreamRestored] || r.seen[serverlog.Recovering]
 	return recovering && !r.seen[serverlog.Ready] && !r.seen[serverlog.Died] && !r.seen[serverlog.Panic]
@@ -176,10 +180,11 @@ func (n *node) incompleteStart() *diagnosis.Finding {
 	}
 	f := symptom("start-incomplete", "{node} has not finished starting")
 	f.Since, f.Until = r.start, n.last
-	f.Evidence = []string{fmt.Sprintf(`The log of %s ends%s without "Server is ready".`, n.name, at(n.last))}
+	f.Evidence = []string{fmt.Sprintf(`The log of %s ends%s without "Server is ready".`, n.name, formatAt(n.last))}
 	return &f
 }
 
+// temporaryStore returns a finding if the node's store is in a temporary directory, or nil.
 func (n *node) temporaryStore() *diagnosis.Finding {
 	if !n.temporary {
 		return nil

@@ -97,11 +97,11 @@ func TestVerdicts(t *testing.T) {
 		{"slow client blocks a read loop", logAt(0, "[INF] 10.0.0.8:5100 - cid:8 - Slow Consumer Detected: WriteDeadline of 10s exceeded", clientWait), "warning none", ""},
 
 		{"errno in a panic without a path", start(0) + "panic: commit failed: no space left on device", "failing yes full", "volume-full"},
-		{"the same panic alone", "panic: commit failed: input/output error", "failing yes io-error", "io-error"},
+		{"errno in a panic without other lines", "panic: commit failed: input/output error", "failing yes io-error", "io-error"},
 		{"errno in an unknown line", "[WRN] Could not do something new: read-only file system", "failing yes io-error", "read-only"},
 		{"errno about the PID file", start(0) + logAt(1, "[FTL] Could not write pidfile: open /run/nats.pid: permission denied"), "failing none", "fatal-error"},
 		{"disabled", "[ERR] JetStream out of resources, will be DISABLED", "failing yes full", "volume-full"},
-		{"disabled for damage", "[WRN] RAFT [a - S-R3F-b] Critical write error: malformed or corrupt message\n[ERR] JetStream out of resources, will be DISABLED", "failing yes damaged", "corrupt"},
+		{"disabled after corruption", "[WRN] RAFT [a - S-R3F-b] Critical write error: malformed or corrupt message\n[ERR] JetStream out of resources, will be DISABLED", "failing yes damaged", "corrupt"},
 		{"max_file_store", "[ERR] JetStream file resource limits exceeded for server", "failing yes full", "store-limit"},
 		{"max_memory_store", "[ERR] JetStream memory resource limits exceeded for server", "failing none", "memory-store-limit"},
 		{"permission", storeFailed + "open " + block + ": permission denied", "failing yes permission", "permission"},
@@ -130,7 +130,7 @@ func TestVerdicts(t *testing.T) {
 		{"lasting loss of health", logAt(0, unhealthy) + logAt(40, unhealthy) + logAt(80, unhealthy), "failing unknown", "unhealthy"},
 		{"no meta leader", logAt(0, "[INF] JetStream cluster no metadata leader") + logAt(300, elected), "failing unknown", "no-meta-leader"},
 		{"unhealthy again after SIGTERM", start(0) + logAt(10, unhealthy) + stop(30) + start(40) + logAt(50, unhealthy), "unknown unknown", "unhealthy"},
-		{"the same with a meta leader", start(0, elected) + logAt(10, unhealthy) + stop(30) + start(40, elected) + logAt(50, unhealthy), "unknown unknown", "unhealthy"},
+		{"unhealthy again despite a meta leader", start(0, elected) + logAt(10, unhealthy) + stop(30) + start(40, elected) + logAt(50, unhealthy), "unknown unknown", "unhealthy"},
 		{"slow start", logAt(0, "[INF] Starting nats-server") + logAt(300, "[INF] Server is ready"), "unknown unknown", "slow-start"},
 		{"log ends during startup", logAt(0, "[INF] Starting nats-server", recovering), "unknown unknown", "start-incomplete"},
 

@@ -38,6 +38,7 @@ type transition struct {
 	segment *segment
 }
 
+// isTransition reports whether kind is a lifecycle event, such as a start, an election or a crash.
 func isTransition(kind serverlog.Kind) bool {
 	switch kind {
 	case serverlog.Starting, serverlog.StoreDirectory, serverlog.Bootstrapping, serverlog.Recovering, serverlog.RestoreStarting,
@@ -48,7 +49,7 @@ func isTransition(kind serverlog.Kind) bool {
 	return false
 }
 
-// addTransition reports whether it stored e. It skips repetitions.
+// addTransition stores the lifecycle event e, unless it is a repetition, and reports whether it did.
 func (s *segment) addTransition(e *serverlog.Event) bool {
 	if e.Kind == serverlog.Starting {
 		s.started, s.stopped = e.At, time.Time{}
@@ -71,8 +72,8 @@ var storeDirPattern = regexp.MustCompile(`(?:/[^"':\s]*|[A-Z]:\\[^"':]*)[/\\]jet
 // storeDirIn returns the JetStream directory in a file error, or "".
 func storeDirIn(text string) string { return storeDirPattern.FindString(text) }
 
-// describe records what e says about the server itself.
-func (s *segment) describe(e *serverlog.Event) {
+// recordServerInfo records the server's name, version, store directory and state from e.
+func (s *segment) recordServerInfo(e *serverlog.Event) {
 	switch e.Kind {
 	case serverlog.Starting, serverlog.Ready:
 		s.active = true
@@ -102,7 +103,7 @@ type node struct {
 	runs                    []*run
 }
 
-// run is the lifetime of one process.
+// run is the lifetime of one nats-server process.
 type run struct {
 	segment           *segment  // that contains its start; nil if the log begins later
 	start, ready, end time.Time // end is the first sign of its exit or, failing that, the next start
@@ -113,6 +114,7 @@ type run struct {
 	waiting           bool           // the last period is open
 }
 
+// clustered reports whether the process started JetStream in clustered mode.
 func (r *run) clustered() bool {
 	return r.seen[serverlog.Bootstrapping] || r.seen[serverlog.Recovering]
 }
@@ -166,6 +168,7 @@ func buildNodes(segments []*segment) ([]*node, map[*segment]*node) {
 	return nodes, nodeOf
 }
 
+// buildRuns splits the node's lifecycle events into one run per process.
 func (n *node) buildRuns(transitions []transition) {
 	slices.SortStableFunc(transitions, func(a, b transition) int { return a.at.Compare(b.at) })
 	r := &run{seen: map[serverlog.Kind]bool{}}
@@ -199,6 +202,7 @@ func (n *node) buildRuns(transitions []transition) {
 	}
 }
 
+// endWait ends the current period without a meta leader, if any.
 func (r *run) endWait(at time.Time) {
 	if r.waiting {
 		r.leaderless[len(r.leaderless)-1][1], r.waiting = at, false

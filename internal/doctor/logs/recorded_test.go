@@ -44,9 +44,9 @@ func TestRecorded(t *testing.T) {
 		allNodes  bool
 		wantCause diagnosis.Cause
 	}{
-		"flush-all": {kind: diagnosis.Slow, allNodes: true}, "flush-all-always": {kind: diagnosis.Slow, allNodes: true},
-		"slots": {kind: diagnosis.Slow, allNodes: true}, "flush-one": {kind: diagnosis.Slow}, "flush-one-always": {kind: diagnosis.Slow},
-		"hang": {kind: diagnosis.Slow}, "hang-long": {kind: diagnosis.Slow}, "hang-long-again": {kind: diagnosis.Slow},
+		"fsync-all": {kind: diagnosis.Slow, allNodes: true}, "fsync-all-always": {kind: diagnosis.Slow, allNodes: true},
+		"semaphore": {kind: diagnosis.Slow, allNodes: true}, "fsync-one": {kind: diagnosis.Slow}, "fsync-one-always": {kind: diagnosis.Slow},
+		"hang": {kind: diagnosis.Slow}, "hang-long": {kind: diagnosis.Slow}, "hang-long-2": {kind: diagnosis.Slow},
 		"stalls": {kind: diagnosis.Slow}, "read": {kind: diagnosis.Slow},
 		"full": {kind: diagnosis.Full}, "io-error": {kind: diagnosis.IOError}, "read-only": {kind: diagnosis.IOError},
 		"cpu-quota": {wantCause: diagnosis.CPU}, "pauses": {wantCause: diagnosis.CPU},
@@ -87,7 +87,7 @@ func TestRecorded(t *testing.T) {
 }
 
 func TestPeerOfHungNode(t *testing.T) {
-	r := diagnoseRecording(t, "hang-long-again", "nats-1")
+	r := diagnoseRecording(t, "hang-long-2", "nats-1")
 	if r.Storage != diagnosis.Unknown || r.Cause != "" || !strings.Contains(r.Steps[0].Text, "log of nats-0") {
 		t.Errorf("want an unknown answer that asks for the log of nats-0:\n%s", render(t, r))
 	}

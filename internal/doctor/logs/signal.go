@@ -11,7 +11,8 @@ import (
 	"storebench/internal/nats/serverlog"
 )
 
-// signal is the meaning of a line for the rules. The values name the rows of the verbose table.
+// signal is the category of a log line that the rules work with. The values name the rows of the verbose
+// table.
 type signal string
 
 const (
@@ -70,6 +71,7 @@ const (
 // faultSignal returns the signal of lines with the given fault.
 func faultSignal(f serverlog.Fault) signal { return signal("error: " + f) }
 
+// kindSignals maps the kinds of log line that need no further classification to their signals.
 var kindSignals = map[serverlog.Kind]signal{
 	serverlog.StateWriteSlow: stateWrite, serverlog.StoreWorkSlow: storeLock, serverlog.StreamLag: streamLag,
 	serverlog.AcksPastEnd: acksAhead, serverlog.AppendsPending: pending, serverlog.RaftOverrun: overrun,
@@ -83,8 +85,8 @@ var kindSignals = map[serverlog.Kind]signal{
 	serverlog.KernelIOError: kernelError, serverlog.KernelHungTask: blockedInIO,
 }
 
-// reported reports whether lines with this signal are left to the rules instead of being listed as warnings.
-func (s signal) reported() bool {
+// handledByRules reports whether lines with this signal are left to the rules instead of being listed as warnings.
+func (s signal) handledByRules() bool {
 	return s != noSignal && s != slowClient && s != raftRetry && s != routeReset && s != indexOutdated
 }
 
@@ -175,6 +177,7 @@ var shutdownNoise = []serverlog.Kind{
 	serverlog.HealthcheckFailed, serverlog.NotCurrent, serverlog.MetaLeaderAwaited, serverlog.NoQuorum, serverlog.RouteClosed, serverlog.CatchupFailed, serverlog.APIUnavailable,
 }
 
+// classifyFault returns the signal of a line that has a Fault.
 func classifyFault(e *serverlog.Event) signal {
 	switch {
 	case e.Fault == serverlog.Corrupt && e.Kind == serverlog.StateDamaged:
@@ -188,8 +191,9 @@ func classifyFault(e *serverlog.Event) signal {
 	return faultSignal(e.Fault)
 }
 
-// classifySnapshot separates waiting from working. Up to v2.12.4 the build time includes the wait for
-// the JetStream lock, which is held while a new Raft group's files are written.
+// classifySnapshot returns the signal of a slow meta snapshot: lock wait, encoding or size. Up to v2.12.4
+// the build time includes the wait for the JetStream lock, which is held while a new Raft group's files
+// are written.
 func classifySnapshot(e *serverlog.Event) signal {
 	var work time.Duration
 	m := encodingTimes.FindStringSubmatch(e.Text)
@@ -209,6 +213,7 @@ func classifySnapshot(e *serverlog.Event) signal {
 	return metaSnapshot
 }
 
+// classifySubscription returns the signal of a slow internal subscription on subject.
 func classifySubscription(subject string) signal {
 	switch {
 	case strings.HasPrefix(subject, "$NRG."):
@@ -228,7 +233,8 @@ func isMessageSubject(subject string) bool {
 	return subject != "" && subject[0] != '$' && subject[0] != '_' || strings.HasPrefix(subject, "$KV.") || strings.HasPrefix(subject, "$O.")
 }
 
-// classifyClosedRoute sets e.Subject to the peer's name, if the line has it.
+// classifyClosedRoute returns the signal for the reason a route was closed. It sets e.Subject to the
+// peer's name, if the line has it.
 func classifyClosedRoute(e *serverlog.Event) signal {
 	var sig signal
 	switch reason, _, _ := strings.Cut(e.Subject, " ("); reason {
@@ -244,6 +250,7 @@ func classifyClosedRoute(e *serverlog.Event) signal {
 	return sig
 }
 
+// maxSubjects is the number of stream, consumer or peer names that a tally keeps.
 const maxSubjects = 4
 
 // tally summarizes the lines of a signal.

@@ -13,7 +13,7 @@ import (
 	"storebench/results/measure"
 )
 
-// The rules in this file separate a slow disk from a shortage of CPU. Without CPU, a server is slow at
+// The rules in this file separate a slow disk from CPU contention. A starved server is slow at
 // what it does most: reading from clients and queueing their messages. Neither waits for a write.
 // A slow disk first delays whatever needs the JetStream lock, which is held while Raft groups are
 // created and deleted. In the recordings, CPU faults produce 5 to 20 times as many lines of the first
@@ -33,7 +33,7 @@ var (
 	allWaits  = []signal{raftWait, usageWait, createWait, requestWait, publishWait, clientLoop, routeLoop}
 )
 
-// cpuStarved reports whether the slow lines have the pattern of a CPU shortage or a paused process.
+// cpuStarved reports whether the slow lines have the pattern of CPU contention or a paused process.
 func (in *incident) cpuStarved() bool {
 	cpu, disk := in.count(cpuWaits...), in.count(usageWait, createWait, raftWait)
 	return (cpu >= minWaits && cpu > 2*disk || in.count(metaEncode) > 0 && disk == 0) && !in.blockedByClients()
@@ -59,7 +59,7 @@ func (in *incident) stuckReplicas() []*node {
 	if in.cpuStarved() {
 		return nil
 	}
-	return in.where(acksAhead, func(n *node, t *tally) bool {
+	return in.nodesWhere(acksAhead, func(n *node, t *tally) bool {
 		r := n.runs[n.runIndex(t.first, nil)]
 		return t.span() >= minAcksAhead && (!r.seen[serverlog.Recovering] || t.first.Sub(r.start) > incidentGap)
 	})
@@ -70,7 +70,7 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 	state, lock, snapshot := in.sum(stateWrite), in.sum(storeLock), in.sum(metaSnapshot, metaLockWait)
 	stuck, contended, starved := in.sumOn(in.stuckReplicas(), acksAhead), in.lockContended(), in.cpuStarved()
 	if starved && (snapshot.took < longSnapshot || snapshot.took <= in.sum(cpuWaits...).took) {
-		snapshot = &total{} // a snapshot is also slow without CPU, but no slower than everything else
+		snapshot = &total{} // a snapshot is also slow under CPU contention, but no slower than everything else
 	}
 	slowSnapshots := snapshot.count > 1 || snapshot.took >= longSnapshot || snapshot.count > 0 && in.count(metaLockWait, raftWait, usageWait) > 0
 	if state.count+lock.count+stuck.count == 0 && !slowSnapshots && !contended || in.sumOn(stuck.nodes, storageFaults...).count > 0 && state.count == 0 {
@@ -87,7 +87,7 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 	if contended {
 		suspects = append(suspects, in.sum(diskWaits...).nodes...)
 		if state.count == 0 && stuck.count == 0 {
-			suspects = append(suspects, in.where(noQuorum, func(_ *node, t *tally) bool { return t.count >= minQuorumLoss })...)
+			suspects = append(suspects, in.nodesWhere(noQuorum, func(_ *node, t *tally) bool { return t.count >= minQuorumLoss })...)
 		}
 	}
 	suspects = slices.DeleteFunc(slices.Clone(in.nodes), func(n *node) bool { return !slices.Contains(suspects, n) })
@@ -99,13 +99,13 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 	held := in.sum(diskWaits...)
 	oldSemaphore := slices.ContainsFunc(suspects, func(n *node) bool { return n.version != "" && !natsfs.HasMaxConcurrentIO(n.version) })
 	return []diagnosis.Finding{t.apply(f,
-		page.If(state.count > 0, "WriteFullState took %s%s on %s (expected: under 100 ms).", state.upTo(), page.If(state.bytes > 0, " for %s", page.Size(state.bytes)), state.who()),
+		page.If(state.count > 0, "WriteFullState took %s%s on %s (expected: under 100 ms).", state.formatMax(), page.If(state.bytes > 0, " for %s", page.Size(state.bytes)), state.formatNodes()),
 		page.If(state.bytes >= smallState, "A stream with millions of subjects or deleted messages also has a slow index."),
-		page.If(lock.count > 0, "Applying a stream's limits took %s on %s; a very large stream can also cause this.", lock.upTo(), lock.who()),
-		page.If(snapshot.count > 0, "A metadata snapshot took %s%s on %s (expected: under 1 s).", snapshot.upTo(), assets(snapshot), snapshot.who()),
-		page.If(stuck.count > 0, "For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.who(), measure.Plural(stuck.peak, "message")),
-		page.If(contended, "%s on %s waited %s for the JetStream lock, which is held during writes; a CPU shortage would delay clients first.",
-			measure.Plural(held.count, "request"), held.who(), held.upTo()),
+		page.If(lock.count > 0, "Applying a stream's limits took %s on %s; a very large stream can also cause this.", lock.formatMax(), lock.formatNodes()),
+		page.If(snapshot.count > 0, "A metadata snapshot took %s%s on %s (expected: under 1 s).", snapshot.formatMax(), formatAssetCounts(snapshot), snapshot.formatNodes()),
+		page.If(stuck.count > 0, "For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.formatNodes(), measure.Plural(stuck.peak, "message")),
+		page.If(contended, "%s on %s waited %s for the JetStream lock, which is held during writes; CPU contention would delay clients first.",
+			measure.Plural(held.count, "request"), held.formatNodes(), held.formatMax()),
 		page.If(oldSemaphore, "This nats-server version allows only 4 to 16 concurrent disk operations (4,096 since 2.12.14 and 2.14.4)."),
 		page.If(len(suspects) > 1, "%d nodes are affected, which suggests shared storage or the load.", len(suspects)),
 	)}
@@ -113,7 +113,8 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 
 var assetCounts = regexp.MustCompile(`streams: (\d+), consumers: (\d+)`)
 
-func assets(snapshot *total) string {
+// formatAssetCounts returns " for N streams and M consumers" from a meta snapshot line, or "".
+func formatAssetCounts(snapshot *total) string {
 	if m := assetCounts.FindStringSubmatch(snapshot.example); m != nil {
 		return fmt.Sprintf(" for %s streams and %s consumers", m[1], m[2])
 	}

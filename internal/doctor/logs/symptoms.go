@@ -17,6 +17,7 @@ const (
 	pendingLimit  = 20_000           // entries that a follower caches (cachePendingEntry in nats-server)
 )
 
+// symptom returns an Inconclusive finding for an effect whose cause is unknown.
 func symptom(id, summary string) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: summary}
 }
@@ -33,18 +34,18 @@ var symptomRules = []struct {
 	{"slow-handlers", "Request processing stalled on {node}", allWaits, false, describeWaits},
 	{"slow-meta-snapshot", "Metadata snapshots were slow on {node}", []signal{metaSnapshot, metaLockWait, metaEncode, metaOversized}, false,
 		func(_ *incident, t *total) string {
-			return fmt.Sprintf("A metadata snapshot took %s%s on %s (expected: under 1 s).", t.upTo(), assets(t), t.who())
+			return fmt.Sprintf("A metadata snapshot took %s%s on %s (expected: under 1 s).", t.formatMax(), formatAssetCounts(t), t.formatNodes())
 		}},
 	{"stream-lag", "Streams fell behind on {node}", []signal{streamLag}, false, func(_ *incident, t *total) string {
-		return fmt.Sprintf("%s reported high message lag (over 10,000 messages not yet applied)%s.", t.who(), t.about())
+		return fmt.Sprintf("%s reported high message lag (over 10,000 messages not yet applied)%s.", t.formatNodes(), t.formatSubject())
 	}},
 	{"appends-pending", "Raft entries piled up on {node}", []signal{pending}, false, describePending},
 	{"no-quorum", "Streams or consumers lost quorum on {node}", []signal{noQuorum}, true, func(_ *incident, t *total) string {
-		return fmt.Sprintf("%s reported no quorum %s%s%s.", t.who(), times(t.count), t.during(), t.about())
+		return fmt.Sprintf("%s reported no quorum %s%s%s.", t.formatNodes(), formatTimes(t.count), t.formatSpan(), t.formatSubject())
 	}},
 	{"no-meta-leader", "{node} had no metadata leader", []signal{leaderless}, true, func(_ *incident, t *total) string {
-		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.who(),
-			cmp.Or(page.If(t.took > electionTime, "for %s", t.upTo()), "at the end of the log"))
+		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.formatNodes(),
+			cmp.Or(page.If(t.took > electionTime, "for %s", t.formatMax()), "at the end of the log"))
 	}},
 	{"meta-leader-awaited", "{node} could not reach a metadata leader", []signal{metaAwaited}, true, quoteLines},
 	{"unhealthy", "Health checks failed on {node}", []signal{healthFailed}, true, quoteLines},
@@ -56,15 +57,15 @@ var symptomRules = []struct {
 		return page.If(len(in.stuckReplicas()) == 0, "%s", t.quote()) // otherwise slowStorage reports it
 	}},
 	{"slow-start", "Startup was slow on {node}", []signal{slowStart}, false, func(_ *incident, t *total) string {
-		return fmt.Sprintf("Startup took %s on %s%s.", t.upTo(), t.who(), t.about())
+		return fmt.Sprintf("Startup took %s on %s%s.", t.formatMax(), t.formatNodes(), t.formatSubject())
 	}},
 	{"slow-rebuild", "Store recovery was slow on {node}", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
-		t := in.sumOn(in.where(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated)
-		return page.If(t.count > 0, "%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.who(), page.Duration(t.span()))
+		t := in.sumOn(in.nodesWhere(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated)
+		return page.If(t.count > 0, "%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.formatNodes(), page.Duration(t.span()))
 	}},
 }
 
-// symptoms returns the findings whose cause the log leaves open. A pattern that suggests CPU or the
+// symptoms returns the findings whose cause the log does not show. A pattern that suggests CPU or the
 // network comes first, with the severity of the worst symptom.
 func (in *incident) symptoms() (findings []diagnosis.Finding) {
 	worst := diagnosis.Inconclusive
@@ -87,10 +88,10 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 	case in.count(stateWrite) > 0:
 	case in.cpuStarved():
 		t := in.sum(clientLoop, publishWait, metaEncode)
-		f := symptom("cpu-pattern", "CPU seems short on {node}")
+		f := symptom("cpu-pattern", "CPU contention is likely on {node}")
 		f.Cause = diagnosis.CPU
-		causes = append(causes, t.apply(f, fmt.Sprintf("%s that need no disk took %s, against %d that wait for writes. A CPU limit or a paused process has this pattern.",
-			measure.Plural(t.count, "operation"), t.upTo(), in.count(usageWait, createWait, raftWait))))
+		causes = append(causes, t.apply(f, fmt.Sprintf("%s that need no disk I/O took %s, compared with %d that wait for writes. A CPU limit or a paused process has this pattern.",
+			measure.Plural(t.count, "operation"), t.formatMax(), in.count(usageWait, createWait, raftWait))))
 	case in.count(routeStalled) > 0 && in.count(allWaits...) == 0:
 		causes, routes = routes, nil
 	}
@@ -119,12 +120,13 @@ func (in *incident) lostRoutes() []diagnosis.Finding {
 	if stalled.count > 0 {
 		t = stalled
 	}
-	return []diagnosis.Finding{t.apply(f, fmt.Sprintf("Routes from %s%s stalled or broke %s%s.", t.who(),
-		page.If(t.subjects != nil, " to %s", page.Names(t.subjects)), times(t.count), t.during()), note)}
+	return []diagnosis.Finding{t.apply(f, fmt.Sprintf("Routes from %s%s stalled or broke %s%s.", t.formatNodes(),
+		page.If(t.subjects != nil, " to %s", page.Names(t.subjects)), formatTimes(t.count), t.formatSpan()), note)}
 }
 
 func quoteLines(_ *incident, t *total) string { return t.quote() }
 
+// describeWaits summarizes the slow handlers and read loops, or returns "" if slow clients explain them.
 func describeWaits(in *incident, t *total) string {
 	if in.blockedByClients() {
 		return ""
@@ -139,10 +141,10 @@ func describeWaits(in *incident, t *total) string {
 		{"read loops", []signal{clientLoop, routeLoop}},
 	} {
 		if sum := in.sum(w.signals...); sum.count > 0 {
-			parts = append(parts, fmt.Sprintf("%s took %s", w.name, sum.upTo()))
+			parts = append(parts, fmt.Sprintf("%s took %s", w.name, sum.formatMax()))
 		}
 	}
-	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.who(), page.Names(parts), measure.Plural(t.count, "warning"))
+	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.formatNodes(), page.Names(parts), measure.Plural(t.count, "warning"))
 }
 
 // describePending extrapolates when the fastest-growing Raft group reaches pendingLimit.
@@ -157,22 +159,24 @@ func describePending(in *incident, t *total) string {
 			outlook = fmt.Sprintf(" At %s entries/s, the cache limit of 20,000 is reached in %s.", measure.Significant(rate), page.Seconds(float64(pendingLimit-own.peak)/rate))
 		}
 	}
-	return fmt.Sprintf("%s Raft entries are pending on %s.%s They are in the WAL, not lost.", measure.Comma(t.peak), t.who(), outlook)
+	return fmt.Sprintf("%s Raft entries are pending on %s.%s They are in the WAL, not lost.", measure.Comma(t.peak), t.formatNodes(), outlook)
 }
 
-func times(n int64) string {
+// formatTimes returns "once" or "N times".
+func formatTimes(n int64) string {
 	if n == 1 {
 		return "once"
 	}
 	return measure.Comma(n) + " times"
 }
 
-func (t *total) during() string {
+// formatSpan returns " in DURATION" for the period of t, or "" if it is under a second.
+func (t *total) formatSpan() string {
 	return page.If(t.span() >= time.Second, " in %s", page.Duration(t.span()))
 }
 
-// about names the first subject of t.
-func (t *total) about() string {
+// formatSubject returns " for NAME" with the first stream, consumer or peer of t, or "".
+func (t *total) formatSubject() string {
 	if len(t.subjects) == 0 {
 		return ""
 	}

@@ -28,12 +28,13 @@ var routineWarnings = []string{
 	"Metalayer blocking snapshot", "deprecated", "Maximum payloads over", "Health check OK", "Cache lookup", "on catchup request",
 }
 
-// groups counts warnings by pattern.
-type groups struct {
+// warningGroups counts warnings by pattern.
+type warningGroups struct {
 	byPattern map[string]*group
 	key       []byte
 }
 
+// group is the warnings that share a pattern, with the segments that logged them.
 type group struct {
 	diagnosis.WarningGroup
 	segments []*segment
@@ -41,7 +42,7 @@ type group struct {
 }
 
 // add counts e if it is a warning, a slow consumer or a closed route, and not part of every startup.
-func (g *groups) add(seg *segment, e *serverlog.Event) {
+func (g *warningGroups) add(seg *segment, e *serverlog.Event) {
 	var notice bool
 	switch e.Kind {
 	case serverlog.SlowConsumer, serverlog.ProducerStalled:
@@ -123,7 +124,7 @@ func appendPattern(key []byte, text string) []byte {
 }
 
 // list returns the groups, the most frequent first and notices last.
-func (g *groups) list(nodeOf map[*segment]*node) (list []diagnosis.WarningGroup) {
+func (g *warningGroups) list(nodeOf map[*segment]*node) (list []diagnosis.WarningGroup) {
 	for _, pattern := range slices.Sorted(maps.Keys(g.byPattern)) {
 		w := g.byPattern[pattern].WarningGroup
 		for _, seg := range g.byPattern[pattern].segments {

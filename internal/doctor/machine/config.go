@@ -26,7 +26,7 @@ func AnalyzeConfig(name string, c config.Config) diagnosis.Analysis {
 		a.report(temporaryStore, "%s sets store_dir to %s, which is emptied at boot or periodically.", file, c.StoreDir)
 	}
 	if c.MaxFileStore == 0 {
-		a.report(advisory("no-max-file-store", "max_file_store is not set"), "The default is %s of the free space at startup, so it can change with each restart.", percent(defaultStoreShare))
+		a.report(advisory("no-max-file-store", "max_file_store is not set"), "The default is %s of the free space at startup, so it can change with each restart.", percent(defaultStoreFraction))
 	}
 	if c.MaxConcurrentIO > 0 && c.MaxConcurrentIO <= smallSemaphore {
 		a.report(semaphoreAdvisory, "%s sets max_concurrent_io to %d (default: 4,096), so Raft votes can time out.", file, c.MaxConcurrentIO)

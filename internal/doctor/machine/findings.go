@@ -5,68 +5,72 @@ import "storebench/internal/doctor/diagnosis"
 var (
 	kernelLogFirst = []diagnosis.Step{diagnosis.AvoidRestart, diagnosis.KernelLog, diagnosis.MoveLeaders}
 	addSpace       = diagnosis.Step{Text: "Enlarge the volume. Do not delete files from the store."}
-	enlargePool    = diagnosis.Step{Text: "Enlarge the pool that the evidence names: df does not show it. Do not delete files from the store."}
+	enlargePool    = diagnosis.Step{Text: "Enlarge the pool named above: df does not show it. Do not delete files from the store."}
 )
 
 // Storage problems.
 var (
-	volumeHung = storage("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", kernelLogFirst...)
-	frozen     = storage("frozen", diagnosis.Failing, diagnosis.Slow, "The store's file system on {node} is frozen")
-	throttled  = storage("io-throttled", diagnosis.Failing, diagnosis.Slow, "A cgroup I/O limit throttles storage on {node}",
+	volumeHung = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", kernelLogFirst...)
+	frozen     = storageFinding("frozen", diagnosis.Failing, diagnosis.Slow, "The store's file system on {node} is frozen")
+	throttled  = storageFinding("io-throttled", diagnosis.Failing, diagnosis.Slow, "A cgroup I/O limit throttles storage on {node}",
 		diagnosis.Step{Text: "Raise the I/O limit (io.max, or IOWriteIOPSMax in systemd)."}, diagnosis.ReduceLoad, diagnosis.MoveLeaders)
-	hungTask       = likely(storage("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", kernelLogFirst...))
-	networkTimeout = likely(storage("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", kernelLogFirst...))
-	ioPressure     = likely(storage("io-pressure", diagnosis.Warning, diagnosis.Slow, "Storage is probably saturated on {node}",
+	hungTask       = likely(storageFinding("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", kernelLogFirst...))
+	networkTimeout = likely(storageFinding("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", kernelLogFirst...))
+	ioPressure     = likely(storageFinding("io-pressure", diagnosis.Warning, diagnosis.Slow, "Storage is probably saturated on {node}",
 		diagnosis.Step{Text: "Find the busy device.", Command: "iostat -x 5"}, diagnosis.ProbeDisk))
 
-	readFailed   = storage("read-failed", diagnosis.Failing, diagnosis.IOError, "Reads from the volume on {node} fail")
-	readOnly     = storage("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
-	kernelErrors = storage("kernel-io-errors", diagnosis.Failing, diagnosis.IOError, "The kernel logged storage errors on {node}")
-	diskFailing  = storage("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
-	diskWorn     = storage("disk-worn", diagnosis.Warning, diagnosis.IOError, "A disk on {node} is worn or has media errors")
-	raidDegraded = storage("raid-degraded", diagnosis.Warning, diagnosis.IOError, "The RAID on {node} is degraded",
+	readFailed   = storageFinding("read-failed", diagnosis.Failing, diagnosis.IOError, "Reads from the volume on {node} fail")
+	readOnly     = storageFinding("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
+	kernelErrors = storageFinding("kernel-io-errors", diagnosis.Failing, diagnosis.IOError, "The kernel logged storage errors on {node}")
+	diskFailing  = storageFinding("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
+	diskWorn     = storageFinding("disk-worn", diagnosis.Warning, diagnosis.IOError, "A disk on {node} is worn or has media errors")
+	raidDegraded = storageFinding("raid-degraded", diagnosis.Warning, diagnosis.IOError, "The RAID on {node} is degraded",
 		diagnosis.Step{Text: "Identify the failed disk.", Command: "cat /proc/mdstat"}, diagnosis.CopyStore)
 
-	volumeFull        = storage("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
-	noInodes          = storage("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
-	nearlyFull        = storage("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
-	overcommitted     = storage("overcommitted", diagnosis.Warning, diagnosis.Full, "JetStream's limits exceed the size of the volume on {node}", addSpace)
-	poolOvercommitted = storage("thin-pool-overcommitted", diagnosis.Warning, diagnosis.Full, "The thin pool on {node} is overcommitted",
+	volumeFull        = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
+	noInodes          = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
+	nearlyFull        = storageFinding("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
+	overcommitted     = storageFinding("overcommitted", diagnosis.Warning, diagnosis.Full, "JetStream's limits exceed the size of the volume on {node}", addSpace)
+	poolOvercommitted = storageFinding("thin-pool-overcommitted", diagnosis.Warning, diagnosis.Full, "The thin pool on {node} is overcommitted",
 		diagnosis.Step{Text: "Check the pool's usage, and alert on it: df does not show it.", Command: "lvs"})
-	limitShrinks = storage("limit-shrinks", diagnosis.Warning, diagnosis.Full, "The store on {node} may exceed its limit after a restart",
+	limitShrinks = storageFinding("limit-shrinks", diagnosis.Warning, diagnosis.Full, "The store on {node} may exceed its limit after a restart",
 		diagnosis.Step{Text: "Set max_file_store above the size of the store and below the size of the volume."})
 
-	notPersistent = storage("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
-	unsupported   = storage("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
+	notPersistent = storageFinding("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
+	unsupported   = storageFinding("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
 		diagnosis.CopyStore, diagnosis.Step{Text: "Plan a move to ext4 or XFS on a block device."})
-	unsafeOption = storage("unsafe-mount-option", diagnosis.Warning, diagnosis.NotPersistent, "A mount option on {node} disables durability",
+	unsafeOption = storageFinding("unsafe-mount-option", diagnosis.Warning, diagnosis.NotPersistent, "A mount option on {node} disables durability",
 		diagnosis.Step{Text: "Remove the option from fstab or the storage class, and mount the volume again."})
-	containerLayer = storage("container-layer", diagnosis.Warning, diagnosis.NotPersistent, "Data on {node} is lost when its container is removed")
-	temporaryStore = storage("temporary-store", diagnosis.Warning, diagnosis.NotPersistent, "The store of {node} is in a temporary directory")
+	containerLayer = storageFinding("container-layer", diagnosis.Warning, diagnosis.NotPersistent, "Data on {node} is lost when its container is removed")
+	temporaryStore = storageFinding("temporary-store", diagnosis.Warning, diagnosis.NotPersistent, "The store of {node} is in a temporary directory")
 )
 
 // Other problems. Counters do not show that they caused an incident, so they are only warnings.
 var (
-	cpuThrottled = resource("cpu-throttled", diagnosis.CPU, "A CPU quota throttles {node}")
-	oomKill      = resource("oom-kill", diagnosis.Memory, "{node} ran out of memory")
-	lowMemory    = resource("memory-pressure", diagnosis.Memory, "{node} is short of memory")
+	cpuThrottled = resourceFinding("cpu-throttled", diagnosis.CPU, "A CPU quota throttles {node}")
+	oomKill      = resourceFinding("oom-kill", diagnosis.Memory, "{node} ran out of memory")
+	lowMemory    = resourceFinding("memory-pressure", diagnosis.Memory, "{node} is under memory pressure")
 
 	incomplete = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
 )
 
-func storage(id string, severity diagnosis.Severity, kind diagnosis.Kind, summary string, steps ...diagnosis.Step) diagnosis.Finding {
+// storageFinding returns a finding with the answer Yes.
+func storageFinding(id string, severity diagnosis.Severity, kind diagnosis.Kind, summary string, steps ...diagnosis.Step) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Severity: severity, Storage: diagnosis.Yes, Kind: kind, Summary: summary, Steps: steps}
 }
 
+// likely returns f with its answer weakened to Likely.
 func likely(f diagnosis.Finding) diagnosis.Finding {
 	f.Storage = diagnosis.Likely
 	return f
 }
 
-func resource(id string, cause diagnosis.Cause, summary string) diagnosis.Finding {
+// resourceFinding returns a warning about CPU or memory.
+func resourceFinding(id string, cause diagnosis.Cause, summary string) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Severity: diagnosis.Warning, Storage: diagnosis.None, Cause: cause, Summary: summary}
 }
 
+// advisory returns a finding that is listed, but affects neither the severity nor the answer.
 func advisory(id, summary string) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Storage: diagnosis.None, Summary: summary}
 }

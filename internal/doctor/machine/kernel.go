@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	recentMessage = time.Hour      // a kernel message up to this age is part of a current incident
-	staleMessage  = 24 * time.Hour // an older one is only listed
-	nearHighShare = 0.95           // of memory.high, above which the kernel throttles a cgroup
-	maxDirtyBytes = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
+	recentMessage    = time.Hour      // a kernel message up to this age is part of a current incident
+	staleMessage     = 24 * time.Hour // an older one is only listed
+	nearHighFraction = 0.95           // of memory.high, above which the kernel throttles a cgroup
+	maxDirtyBytes    = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
 )
 
 func (a *analyzer) checkKernelLog() {
 	for _, m := range slices.Backward(a.Host.Messages) {
 		text := page.Time(m.Last) + page.If(m.Count > 1, " (%s times)", measure.Comma(int64(m.Count))) + ": " + strings.TrimSuffix(m.Text, ".")
-		a.detail("kernel log", "%s%s", text, page.If(m.Earlier, " (before this volume was mounted)"))
+		a.detail("kernel log", "%s%s", text, page.If(m.BeforeMount, " (before this volume was mounted)"))
 		f, ok := a.classify(m)
 		age := a.Host.At.Sub(m.Last)
 		switch {
-		case !ok || m.Earlier || age > staleMessage:
+		case !ok || m.BeforeMount || age > staleMessage:
 			continue
 		case age > recentMessage && f.Kind == diagnosis.Slow: // the stall is over
 			continue
@@ -57,7 +57,7 @@ func (a *analyzer) classify(m host.Message) (diagnosis.Finding, bool) {
 }
 
 // checkCgroups evaluates the limits of the servers. Without a server, this process stands in for
-// one, but its CPU and memory counters say nothing about JetStream.
+// one, but its CPU and memory counters do not apply to JetStream.
 func (a *analyzer) checkCgroups() {
 	if l := a.Host.Limits; len(a.Host.Servers) == 0 && l != nil {
 		a.checkIOLimits("This process", l)
@@ -75,12 +75,14 @@ func (a *analyzer) checkCgroups() {
 		if l.OOMKills > 0 {
 			a.report(oomKill, "The cgroup of %s has had %s.", name, measure.Plural(l.OOMKills, "OOM kill"))
 		}
-		if l.MemoryHigh > 0 && float64(l.MemoryUsed) > nearHighShare*float64(l.MemoryHigh) {
+		if l.MemoryHigh > 0 && float64(l.MemoryUsed) > nearHighFraction*float64(l.MemoryHigh) {
 			a.report(lowMemory, "%s uses %s including page cache, and is throttled above %s (memory.high).", name, page.Size(l.MemoryUsed), page.Size(l.MemoryHigh))
 		}
 	}
 }
 
+// checkIOLimits reports the cgroup I/O limits of the named process on this volume. They are a failure only
+// under I/O pressure.
 func (a *analyzer) checkIOLimits(name string, l *system.Limits) {
 	var limits []string
 	for _, limit := range l.IO {
@@ -125,4 +127,4 @@ func (a *analyzer) checkHost() {
 	}
 }
 
-func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
+func percent(fraction float64) string { return fmt.Sprintf("%.0f%%", 100*fraction) }

@@ -78,7 +78,7 @@ func (a *analyzer) gaps() (phrases []string, reasons page.Lines) {
 	}
 	switch v := a.Volume; {
 	case v.Path == "":
-		add("file system and devices", "name a directory on the volume")
+		add("file system and devices", "specify a directory on the volume")
 	case v.ReadLatency == 0 && v.ReadError == "" && !v.InMemory() && !v.Unresponsive && !v.Incomplete:
 		add("whether the device responds", "nothing on the volume can be read with direct I/O", "--probe 5s tests it with writes")
 	}
@@ -108,7 +108,7 @@ func (a *analyzer) detail(name, format string, args ...any) {
 	a.details.Add(name, fmt.Sprintf(format, args...))
 }
 
-// isWithin reports whether path is dir or lies below it.
+// isWithin reports whether path is dir or is inside it.
 func isWithin(path, dir string) bool {
 	return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
 }

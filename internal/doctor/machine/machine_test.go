@@ -36,7 +36,7 @@ func newFixture() fixture {
 			At: now, Pressure: &host.Pressure{}, Memory: &host.Memory{Throttle: 1 << 30}, Limits: &system.Limits{},
 			Disks: []host.Disk{{Name: "nvme0n1", Healthy: new(true)}},
 			Servers: []host.Server{{
-				PID: 7, Version: "2.15.3", StoreDir: "/data/js", Mount: &host.Mount{Point: "/data", FileSystem: "xfs", Number: "259:1"},
+				PID: 7, Version: "2.15.3", StoreDir: "/data/js", Mount: &host.Mount{MountPoint: "/data", FileSystem: "xfs", Number: "259:1"},
 				MaxFileStore: 80 << 30, Slots: 4096, OpenFiles: 100, MaxFiles: 1e6, MemLimit: "3GiB",
 				Limits: &system.Limits{CPUs: 4, Periods: 1000, Memory: 4 << 30},
 				Store:  &host.Store{Used: 30 << 30, Available: 60 << 30, VolumeSize: 100 << 30, Promised: 70 << 30},
@@ -52,7 +52,7 @@ func (f fixture) log(kind host.MessageKind, age time.Duration, text string) {
 
 // storeIn moves the server's store and drops the inspected volume.
 func (f fixture) storeIn(dir, mountPoint, fileSystem string) {
-	*f.v, f.s.StoreDir, f.s.Mount = system.Volume{}, dir, &host.Mount{Point: mountPoint, FileSystem: fileSystem, Number: "8:1"}
+	*f.v, f.s.StoreDir, f.s.Mount = system.Volume{}, dir, &host.Mount{MountPoint: mountPoint, FileSystem: fileSystem, Number: "8:1"}
 }
 
 // check compares the answer and finding IDs of a with want, and looks for text in the verbose report.
@@ -133,10 +133,10 @@ func TestAnalyze(t *testing.T) {
 		{"recent error", func(f fixture) { f.log(host.DeviceError, time.Minute, ioError) }, "failing yes io-error kernel-io-errors", ioError},
 		{"error today", func(f fixture) { f.log(host.VolumeError, 3*time.Hour, ioError) }, "warning yes io-error kernel-io-errors", "09:00:00"},
 		{"error last week", func(f fixture) { f.log(host.DeviceError, 170*time.Hour, ioError) }, "clear none", ioError},
-		{"error before the mount", func(f fixture) { f.log(host.DeviceError, 0, ioError); f.Host.Messages[0].Earlier = true }, "clear none", "before this volume"},
+		{"error before the mount", func(f fixture) { f.log(host.DeviceError, 0, ioError); f.Host.Messages[0].BeforeMount = true }, "clear none", "before this volume"},
 		{"device warning", func(f fixture) { f.log(host.DeviceNotice, 0, "nvme0n1: odd") }, "clear none device-warning", ""},
 		{"SMART failure", func(f fixture) { f.Host.Disks[0].Healthy = new(false) }, "failing yes io-error disk-failing", ""},
-		{"worn disk", func(f fixture) { f.Host.Disks[0].Worn = 1.2 }, "warning yes io-error disk-worn", "120%"},
+		{"worn disk", func(f fixture) { f.Host.Disks[0].EnduranceUsed = 1.2 }, "warning yes io-error disk-worn", "120%"},
 		{"RAID", func(f fixture) { f.v.Device.MissingDisks, f.v.Device.Syncing = 1, "recover" }, "warning yes io-error raid-degraded raid-syncing", ""},
 
 		{"not persistent", func(f fixture) { f.v.Durability.State = system.NotDurable }, "warning yes not-persistent not-persistent", ""},

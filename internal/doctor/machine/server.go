@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	defaultStoreShare = 0.75 // of the free space, if max_file_store is not set (diskAvailable in nats-server)
-	smallSemaphore    = 16   // the largest default before 2.12.14 and 2.14.4 on up to 32 CPUs
-	openFilesShare    = 0.8  // of RLIMIT_NOFILE
+	defaultStoreFraction = 0.75 // of the free space, if max_file_store is not set (diskAvailable in nats-server)
+	smallSemaphore       = 16   // the largest default before 2.12.14 and 2.14.4 on up to 32 CPUs
+	openFilesFraction    = 0.8  // of RLIMIT_NOFILE
 )
 
 var semaphoreAdvisory = advisory("small-io-semaphore", "The I/O semaphore is small")
@@ -42,6 +42,7 @@ func (a *analyzer) checkFrozen(s host.Server) {
 	a.report(f, "%s is blocked in a write to a frozen file system, as during a snapshot or backup.", serverName(s))
 }
 
+// checkServer evaluates the store location, I/O semaphore, open files and GOMEMLIMIT of a local server.
 func (a *analyzer) checkServer(s host.Server) {
 	name := serverName(s)
 	a.details.Add("server", page.List(name, page.If(s.StoreDir != "", "store %s", s.StoreDir), page.If(s.MaxFileStore > 0, "max_file_store %s", page.Size(s.MaxFileStore)),
@@ -56,7 +57,7 @@ func (a *analyzer) checkServer(s host.Server) {
 		}
 		a.report(semaphoreAdvisory, "%s allows %d concurrent disk operations, so Raft votes can time out. %s", name, s.Slots, fix)
 	}
-	if s.MaxFiles > 0 && float64(s.OpenFiles) >= openFilesShare*float64(s.MaxFiles) {
+	if s.MaxFiles > 0 && float64(s.OpenFiles) >= openFilesFraction*float64(s.MaxFiles) {
 		a.report(advisory("open-files", "A server is near its limit of open files"), "%s has %s of %s files open. At the limit, writes fail: raise LimitNOFILE.", name, measure.Comma(s.OpenFiles), measure.Comma(s.MaxFiles))
 	}
 	if l, set := s.Limits, parseMemLimit(s.MemLimit); l != nil && l.Memory > 0 && (set == 0 || set > l.Memory) {
@@ -64,6 +65,7 @@ func (a *analyzer) checkServer(s host.Server) {
 	}
 }
 
+// checkStoreMount reports a store that is not persistent, or that shares its volume with another server.
 func (a *analyzer) checkStoreMount(s host.Server) {
 	name, m, inspected := serverName(s), s.Mount, a.Volume.Path != ""
 	switch {
@@ -71,7 +73,7 @@ func (a *analyzer) checkStoreMount(s host.Server) {
 		if !inspected {
 			a.report(notPersistent, "%s stores in %s, on %s.", name, s.StoreDir, m.FileSystem)
 		}
-	case diagnosis.IsTemporary(s.StoreDir+"/") && (m == nil || !diagnosis.IsTemporary(m.Point)):
+	case diagnosis.IsTemporary(s.StoreDir+"/") && (m == nil || !diagnosis.IsTemporary(m.MountPoint)):
 		a.report(temporaryStore, "%s stores in %s, which is emptied at boot or periodically.", name, s.StoreDir)
 	case m != nil && m.FileSystem == "overlay" && !inspected:
 		a.report(containerLayer, "%s stores in %s, in its container's writable layer.", name, s.StoreDir)
@@ -81,12 +83,13 @@ func (a *analyzer) checkStoreMount(s host.Server) {
 	}
 }
 
+// checkStoreLimits compares max_file_store and the streams' max_bytes with the capacity of the volume.
 func (a *analyzer) checkStoreLimits(s host.Server) {
 	if s.Store == nil {
 		return
 	}
 	name, used := serverName(s), s.Store.Used
-	capacity, defaultLimit := used+s.Store.Available, int64(defaultStoreShare*float64(s.Store.Available))
+	capacity, defaultLimit := used+s.Store.Available, int64(defaultStoreFraction*float64(s.Store.Available))
 	a.detail("store", "%s used, %s available; max_bytes total %s, %s without max_bytes", page.Size(used), page.Size(s.Store.Available), page.Size(s.Store.Promised), measure.Plural(s.Store.Unbounded, "stream"))
 	if s.MaxFileStore > capacity {
 		a.report(overcommitted, "%s has a max_file_store of %s, but the volume is full at %s.", name, page.Size(s.MaxFileStore), page.Size(capacity))
@@ -97,10 +100,10 @@ func (a *analyzer) checkStoreLimits(s host.Server) {
 	// 2.15.3 counts the store itself as free space (finalizeDynamicMaxStore); earlier releases may not.
 	if s.MaxFileStore == 0 && defaultLimit < used {
 		f := limitShrinks
-		if defaultStoreShare*float64(capacity) >= float64(used) {
+		if defaultStoreFraction*float64(capacity) >= float64(used) {
 			f = advisory(f.ID, "On older versions, the store exceeds its limit after a restart")
 		}
-		a.report(f, "%s stores %s with %s free. Without max_file_store, the limit is %s of the space at startup.", name, page.Size(used), page.Size(s.Store.Available), percent(defaultStoreShare))
+		a.report(f, "%s stores %s with %s free. Without max_file_store, the limit is %s of the space at startup.", name, page.Size(used), page.Size(s.Store.Available), percent(defaultStoreFraction))
 	}
 }
 

@@ -13,12 +13,13 @@ import (
 
 // Free space thresholds. nats-server disables JetStream when a write finds no space.
 const (
-	lowSpaceShare = 0.03     // the critical KubePersistentVolumeFillingUp alert of kubernetes-mixin
-	fullBytes     = 32 << 20 // four message blocks of the largest size
-	lowInodes     = 1000
-	fullInodes    = 10 // about what one replicated stream needs
+	lowSpaceFraction = 0.03     // the critical KubePersistentVolumeFillingUp alert of kubernetes-mixin
+	fullBytes        = 32 << 20 // four message blocks of the largest size
+	lowInodes        = 1000
+	fullInodes       = 10 // about what one replicated stream needs
 )
 
+// overview returns the volume, device and space lines at the top of a report.
 func overview(v system.Volume) (lines page.Lines) {
 	if v.Path == "" {
 		return nil
@@ -46,7 +47,7 @@ func (a *analyzer) checkSpace() {
 }
 
 func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
-	if float64(free.Bytes) < lowSpaceShare*float64(free.Size) {
+	if float64(free.Bytes) < lowSpaceFraction*float64(free.Size) {
 		f := nearlyFull
 		if free.Bytes < fullBytes {
 			f = volumeFull
@@ -54,7 +55,7 @@ func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
 		if free.Pool != "" {
 			f.Steps = append(f.Steps, enlargePool)
 		}
-		a.report(f, "%s has %s of %s %s (expected: over %s).", dir, page.Size(free.Bytes), page.Size(free.Size), free.Available(), percent(lowSpaceShare))
+		a.report(f, "%s has %s of %s %s (expected: over %s).", dir, page.Size(free.Bytes), page.Size(free.Size), free.Available(), percent(lowSpaceFraction))
 	}
 	if free.InodesKnown && free.Inodes < lowInodes {
 		f := nearlyFull
@@ -65,6 +66,7 @@ func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
 	}
 }
 
+// checkResponse reports a volume that is hung, frozen or read-only, or that fails reads.
 func (a *analyzer) checkResponse() {
 	v := a.Volume
 	for _, s := range a.Host.Servers {
@@ -98,7 +100,7 @@ func (a *analyzer) checkDurability() {
 	if v.Durability.State == system.NotDurable {
 		f, event := notPersistent, "reboot"
 		if !v.InMemory() && system.ClassifyMount(v.FileSystem, nil).State.Risk() == 0 && system.ClassifyMount(v.FileSystem, v.MountOptions).State == system.NotDurable {
-			f, event = unsafeOption, "power failure"
+			f, event = unsafeOption, "power loss"
 		}
 		a.report(f, "Data in %s can be lost in a %s, even after an fsync: %s.", v.Path, event, v.Durability.Reason)
 	} else if d, ok := v.Unsupported(); ok {
@@ -154,15 +156,15 @@ func (a *analyzer) checkDevices() {
 		case ephemeralDisk.MatchString(d.Model):
 			a.report(advisory("ephemeral-disk", "The disk is erased when the instance stops"), "%s is instance storage. Keep replicas in other zones.", name)
 		case d.Rotational != nil && *d.Rotational && physicalDisk.MatchString(d.Kind) && !virtualDisk.MatchString(d.Model):
-			a.report(advisory("hard-disk", "The device is a rotating disk"), "An fsync on %s takes about 10 ms. Use an SSD.", name)
+			a.report(advisory("hard-disk", "The device is an HDD"), "An fsync on %s takes about 10 ms. Use an SSD.", name)
 		}
 	}
 	for _, d := range a.Host.Disks {
-		health := page.List(measure.Plural(d.Errors, "media error"), page.If(d.Worn > 0, "%s of its rated life used", percent(d.Worn)))
+		health := page.List(measure.Plural(d.Errors, "media error"), page.If(d.EnduranceUsed > 0, "%s of its rated endurance used", percent(d.EnduranceUsed)))
 		a.detail("SMART", "%s (%s): %s", d.Name, d.Model, health)
 		if d.Healthy != nil && !*d.Healthy {
 			a.report(diskFailing, "%s (%s) fails its SMART health check: %s.", d.Name, d.Model, health)
-		} else if d.Errors > 0 || d.Worn >= 1 {
+		} else if d.Errors > 0 || d.EnduranceUsed >= 1 {
 			a.report(diskWorn, "%s (%s) reports %s.", d.Name, d.Model, health)
 		}
 	}

@@ -21,7 +21,7 @@ const (
 	// largeHeap is the live heap in bytes from which its composition matters. A catch-up that keeps
 	// pace with the disk stays below it: the recorded ones in package heap use about 250 MiB.
 	largeHeap = 1 << 30
-	// minOverviewFraction is the share of the heap from which a factor is always listed.
+	// minOverviewFraction is the fraction of the heap from which a factor is always listed.
 	minOverviewFraction = 0.05
 )
 
@@ -130,6 +130,7 @@ func (p *Profile) finding() (f diagnosis.Finding, ok bool) {
 	return f, true
 }
 
+// bytesOf returns the heap bytes that the named factors use.
 func (p *Profile) bytesOf(factors []string) (n int64) {
 	for _, s := range p.Heap.Factors {
 		if slices.Contains(factors, s.Name) {

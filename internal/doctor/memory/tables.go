@@ -25,6 +25,7 @@ func (p *Profile) factorTable(title string, minFraction float64) page.Part {
 	return t
 }
 
+// residentTable breaks down the server's resident memory.
 func (p *Profile) residentTable() page.Part {
 	t := page.Part{Title: "Resident memory", Columns: []string{"part", "#size"}}
 	for _, part := range p.Heap.Resident(p.Resident, p.Stats) {
@@ -33,6 +34,7 @@ func (p *Profile) residentTable() page.Part {
 	return t
 }
 
+// unknownTable lists the largest allocation stacks that belong to no factor.
 func (p *Profile) unknownTable() page.Part {
 	t := page.Part{Title: "Largest unclassified stacks", Columns: []string{"#size", "functions"}}
 	for _, s := range p.Heap.Unknown {

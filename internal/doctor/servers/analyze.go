@@ -54,6 +54,7 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 	return a
 }
 
+// node returns the server's name, version and store_dir for the report.
 func (s *server) node() diagnosis.Node {
 	n := diagnosis.Node{Name: s.label}
 	if s.Process != nil {
@@ -126,8 +127,9 @@ func serverTable(all []*server) page.Part {
 	return t
 }
 
+// ioTable lists each server's goroutines in file I/O and the statistics of its store's device.
 func ioTable(all []*server) page.Part {
-	t := page.Part{Title: "Goroutines in I/O, and the store's device", Columns: []string{"server", "#in file I/O", "#at semaphore", "device", "#busy", "#write", "#flush"}}
+	t := page.Part{Title: "Goroutines in I/O, and the store's device", Columns: []string{"server", "#in file I/O", "#at semaphore", "device", "#util", "#write", "#cache flush"}}
 	for _, s := range all {
 		row := append([]string{s.label}, slices.Repeat([]string{unknownCell}, 6)...)
 		if stacks := s.Before.Stacks; stacks != nil {

@@ -32,12 +32,12 @@ var bundles = map[string]string{
 	"hung-one-2.12.4":        "failing yes slow hung-volume nats-0",
 	"throttle":               "failing yes slow io-throttled nats-0",
 	"throttle-2.12.4":        "failing yes slow io-throttled nats-0",
-	"slots":                  "failing yes slow io-semaphore nats-0 nats-1 nats-2",
+	"semaphore":              "failing yes slow io-semaphore nats-0 nats-1 nats-2",
 	"full":                   "failing likely full jetstream-disabled nats-0",
 	"cpu":                    "failing none cpu cpu-quota nats-0 nats-1 nats-2",
 	"route":                  "failing none network route-down nats-0 nats-1",
-	"route-of-pool":          "failing none network route-down nats-0 nats-1",
-	"route-of-system":        "failing none network route-down nats-0 nats-1",
+	"route-pooled":           "failing none network route-down nats-0 nats-1",
+	"route-system":           "failing none network route-down nats-0 nats-1",
 	"route-no-leader":        "failing none network route-down nats-0 nats-1",
 	"route-no-leader-2.12.4": "failing none network route-down nats-0 nats-1",
 	"stream":                 "failing none overload stream-overload nats-1",
@@ -61,7 +61,7 @@ func readBundle(t *testing.T, name string) []Sample {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if header.Name == "seen.json" {
+		if header.Name == "evidence.json" {
 			var bundle struct{ Servers []Sample }
 			if err := json.NewDecoder(archive).Decode(&bundle); err != nil {
 				t.Fatal(err)

@@ -32,6 +32,7 @@ func (s *server) peer(name string) *server {
 	return nil
 }
 
+// hasRoute reports whether s had a route to the other server in either snapshot.
 func (s *server) hasRoute(to *server) bool {
 	return s.Before.Routes.To(to.name) || s.After.Routes.To(to.name)
 }

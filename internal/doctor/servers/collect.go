@@ -27,7 +27,7 @@ type Sample struct {
 	monitor.Sample
 	Process *host.Server `json:"process,omitempty"`
 	// System holds the statistics of the machine and the store's device between the snapshots.
-	System *measure.Context `json:"around,omitempty"`
+	System *measure.Context `json:"system,omitempty"`
 }
 
 // Name returns the server name, or the address if the server did not report a name.
@@ -78,7 +78,7 @@ func Collect(ctx context.Context, targets []*monitor.Server, processes []host.Se
 			first := s.After.Timings[0]
 			reason := first.Error
 			if first.Hung {
-				reason = fmt.Sprintf("no response within %v", endpointTimeout)
+				reason = fmt.Sprintf("timed out after %v", endpointTimeout)
 			} else if target.Queued && reason == monitor.ErrNoEndpoint.Error() {
 				reason = "no responder in the system account: the server has stopped, or its routes are down"
 			}

@@ -37,8 +37,8 @@ func TestCollect(t *testing.T) {
 		required bool
 	}{
 		"connection refused":         {t.Context(), monitor.Found, closed, 0, "connection refused", true},
-		"timeout of a remote server": {expired, monitor.At, closed, 0, "no response within 4s", true},
-		"timeout of a local server":  {expired, monitor.Found, closed, 1, "no response within 4s", false},
+		"timeout of a remote server": {expired, monitor.At, closed, 0, "timed out after 4s", true},
+		"timeout of a local server":  {expired, monitor.Found, closed, 1, "timed out after 4s", false},
 		"blocked endpoint":           {t.Context(), monitor.At, proxy.URL, 1, "/jsz of n0: access denied", true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -88,6 +88,7 @@ var (
 	errorDetail = regexp.MustCompile(`(error: | /)(?:.*(no space left on device|disk quota exceeded|permission denied|operation not permitted|input/output error|read-only file system))?.*`)
 )
 
+// healthError redacts the names and paths in an error of /healthz.
 func (r redactor) healthError(text string) string {
 	return quotedNames.ReplaceAllStringFunc(errorDetail.ReplaceAllString(text, "$1$2"), func(quoted string) string {
 		parts := strings.SplitN(quoted[1:len(quoted)-1], " > ", 3)

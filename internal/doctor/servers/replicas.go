@@ -48,7 +48,7 @@ func streamsByName(j *monitor.Jsz) map[string]*monitor.Stream {
 	return streams
 }
 
-// eachStream returns a check that reports the first stream for which f holds, and counts the others.
+// eachStream returns a check that reports the first stream that f matches, and counts the others.
 func eachStream(f func(s *server, name string, r replica) string) check {
 	return func(s *server) string {
 		var found []string
@@ -79,8 +79,8 @@ func missingMessages(s *server, name string, r replica) string {
 		}
 		fewer := r.hasFewer(other, s.After.Jsz.Now)
 		justFilled := r.before.State.Messages == 0 && other.before.State.Messages > 0
-		stable := (deleted(r.Stream) == deleted(r.before) || justFilled) && deleted(other.Stream) == deleted(other.before)
-		alreadyFewer := deleted(r.before) > deleted(other.Stream)
+		stable := (deletedCount(r.Stream) == deletedCount(r.before) || justFilled) && deletedCount(other.Stream) == deletedCount(other.before)
+		alreadyFewer := deletedCount(r.before) > deletedCount(other.Stream)
 		if r.endsEarlier(other) || fewer && stable || (fewer && alreadyFewer || r.hasStableGap(other)) && peer.keptUp(other, s, r) {
 			return fmt.Sprintf("Stream %s has %s on %s (sequences %d to %d), but %s on %s (%d to %d).", name, measure.Plural(int64(r.State.Messages), "message"),
 				s.label, r.State.First, r.State.Last, measure.Comma(int64(other.State.Messages)), peer.label, other.State.First, other.State.Last)
@@ -89,24 +89,26 @@ func missingMessages(s *server, name string, r replica) string {
 	return ""
 }
 
-// deleted returns the number of sequences up to the last that a replica does not hold.
-func deleted(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
+// deletedCount returns the number of sequences up to the last that a replica does not hold.
+func deletedCount(s *monitor.Stream) uint64 { return s.State.Last - s.State.Messages }
 
-// gaps returns the number of deleted sequences after the first message.
-func gaps(s *monitor.Stream) uint64 { return deleted(s) - min(deleted(s), max(s.State.First, 1)-1) }
+// interiorDeletes returns the number of deleted sequences after the first message.
+func interiorDeletes(s *monitor.Stream) uint64 {
+	return deletedCount(s) - min(deletedCount(s), max(s.State.First, 1)-1)
+}
 
 // hasFewer reports whether r has deleted more messages than other, apart from those that expire about now.
 func (r replica) hasFewer(other replica, now time.Time) bool {
 	expiring := r.Config != nil && r.Config.MaxAge > 0 && now.Sub(other.State.FirstTime) > r.Config.MaxAge-maxClockSkew && r.State.First > other.State.First
-	return deleted(r.Stream) > deleted(other.Stream) && r.State.Messages < other.State.Messages && !expiring
+	return deletedCount(r.Stream) > deletedCount(other.Stream) && r.State.Messages < other.State.Messages && !expiring
 }
 
 // hasStableGap reports whether r has the same gap in both snapshots while other has none. Under
 // max_msgs the message counts are equal nevertheless, because r keeps older messages.
 func (r replica) hasStableGap(other replica) bool {
-	n := gaps(r.Stream)
-	stable := n == gaps(r.before) && max(r.State.First, other.State.First) <= r.before.State.First+r.before.State.Messages/2
-	return stable && n > 0 && gaps(other.Stream)+gaps(other.before) == 0 && (n > maxTransientGaps || r.Config != nil && r.Config.Retention == "limits")
+	n := interiorDeletes(r.Stream)
+	stable := n == interiorDeletes(r.before) && max(r.State.First, other.State.First) <= r.before.State.First+r.before.State.Messages/2
+	return stable && n > 0 && interiorDeletes(other.Stream)+interiorDeletes(other.before) == 0 && (n > maxTransientGaps || r.Config != nil && r.Config.Retention == "limits")
 }
 
 // endsEarlier reports whether r ends before other while both are idle. Without a leader, a replica
@@ -116,6 +118,7 @@ func (r replica) endsEarlier(other replica) bool {
 	return idle && r.State.Last < other.State.Last && !r.leaderless() && !other.leaderless()
 }
 
+// leaderless reports whether the stream had no leader in either snapshot.
 func (r replica) leaderless() bool {
 	return r.Cluster != nil && r.before.Cluster != nil && r.Cluster.Leader == "" && r.before.Cluster.Leader == ""
 }

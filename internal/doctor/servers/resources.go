@@ -15,6 +15,7 @@ const (
 	highMemoryFraction = 0.9  // of GOMEMLIMIT
 )
 
+// cpuSaturated detects CPU usage near GOMAXPROCS, or a long queue of runnable goroutines.
 func cpuSaturated(s *server) string {
 	v := s.After.Varz
 	if v == nil || v.Processors <= 0 {
@@ -29,6 +30,7 @@ func cpuSaturated(s *server) string {
 	return ""
 }
 
+// cpuQuotaExhausted detects a cgroup CPU quota that throttled the server in at least half of its periods.
 func cpuQuotaExhausted(s *server) string {
 	if s.Process == nil || s.Process.Limits == nil {
 		return ""
@@ -38,7 +40,7 @@ func cpuQuotaExhausted(s *server) string {
 		"%s is limited to %.3g CPUs, and was throttled in %s of %s periods.", s.label, l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods))
 }
 
-// throttledWithIdleDevice holds if goroutines that seem to be in I/O are waiting for the CPU quota.
+// throttledWithIdleDevice matches if goroutines that seem to be in I/O are waiting for the CPU quota.
 func throttledWithIdleDevice(s *server) string {
 	return page.If(idleDevice(s) != "", "%s", cpuQuotaExhausted(s))
 }
@@ -56,7 +58,7 @@ func cpuStarved(s *server) string {
 	return fmt.Sprintf("On %s, other processes or the hypervisor took the CPU %s of the time.", s.label, percent(s.System.CPULost()))
 }
 
-// slowResponses holds if even lock-free endpoints are slow in both snapshots.
+// slowResponses matches if even lock-free endpoints are slow in both snapshots.
 func slowResponses(s *server) string {
 	first, second := latencyOf(s.Before, lockFreeEndpoints), latencyOf(s.After, lockFreeEndpoints)
 	return page.If(s.Answered() && min(first.max, second.max) >= slowResponse, "On %s, %s without waiting for the disk (normal: a few ms).", s.label, second)
@@ -70,6 +72,7 @@ func nearMemoryLimit(s *server) string {
 	return fmt.Sprintf("%s uses %s of memory with a GOMEMLIMIT of %s, so the garbage collector runs more often.", s.label, page.Size(v.Memory), page.Size(*v.MemoryLimit))
 }
 
+// memoryDuringCatchup detects memory usage near GOMEMLIMIT while a replica catches up.
 func memoryDuringCatchup(s *server) string {
 	return page.If(catchingUp(s) != "", "%s", nearMemoryLimit(s))
 }

@@ -20,13 +20,16 @@ const (
 // route is one end of a connection in both snapshots. before is zero if the connection is new.
 type route struct{ before, after monitor.Route }
 
+// receivedNothing reports whether no bytes arrived between the snapshots.
 func (r route) receivedNothing() bool {
 	return r.before.Remote == r.after.Remote && r.before.InBytes == r.after.InBytes
 }
 
+// sent reports whether bytes were sent between the snapshots.
 func (r route) sent() bool { return r.after.OutBytes > r.before.OutBytes }
 
-// backlogged ignores a buffer that filled only recently and is draining, as after one large message.
+// backlogged reports whether the send buffer exceeds routeBacklog. It ignores one that filled only
+// recently and is draining, as after one large message.
 func (r route) backlogged() bool {
 	draining := r.before.Pending < routeBacklog && r.before.OutBytes-r.before.Pending < r.after.OutBytes-r.after.Pending
 	return r.after.Pending >= routeBacklog && !draining
@@ -58,8 +61,8 @@ func count[T any](items []T, match func(T) bool) (n int) {
 	return n
 }
 
-// routeLoss detects that there is no route to peer, or that its data does not arrive. Silence alone
-// proves nothing: two followers may not talk for 10 s, and replies may use a gateway or leaf node.
+// routeLoss detects that there is no route to peer, or that its data does not arrive. An idle route
+// proves nothing: two followers may exchange no data for 10 s, and replies may use a gateway or leaf node.
 func (s *server) routeLoss(peer *server) string {
 	if s.After.Routes != nil && !s.After.Routes.To(peer.name) {
 		return fmt.Sprintf("%s has no route to %s, although both are running.", s.label, peer.label)
@@ -84,7 +87,7 @@ func bytesMissing(local, remote []route) bool {
 	})
 }
 
-// routeDown considers only running peers that have no problem of their own.
+// routeDown detects a broken route to a running peer that has no problem of its own.
 func routeDown(s *server) string {
 	for _, p := range s.peers {
 		if loss := s.routeLoss(p); loss != "" && !p.explained && p.After.Answered() {
@@ -94,6 +97,7 @@ func routeDown(s *server) string {
 	return ""
 }
 
+// anyRouteDown is like routeDown, but also considers peers that have a problem of their own.
 func anyRouteDown(s *server) string {
 	for _, p := range s.peers {
 		if loss := s.routeLoss(p); loss != "" && p.Answered() {
@@ -108,6 +112,7 @@ func rtt(r route) time.Duration {
 	return d
 }
 
+// slowRoute detects a route with a high round-trip time or a backlogged send buffer.
 func slowRoute(s *server) string {
 	for _, r := range s.routesTo("") {
 		name := r.after.Remote

@@ -2,7 +2,7 @@ package servers
 
 import "storebench/internal/doctor/diagnosis"
 
-// check returns a sentence of evidence if a condition holds on a server, and "" otherwise.
+// check returns a sentence of evidence if a server matches a condition, and "" otherwise.
 //
 // Unless a source is given, thresholds were chosen so that the recorded faults in
 // ../testdata/bundles exceed them and healthy clusters, even on a busy machine, do not.
@@ -10,7 +10,7 @@ type check func(*server) string
 
 type checks []check
 
-// run returns the evidence of the checks that hold.
+// run returns the evidence of the checks that match.
 func (cs checks) run(s *server) (evidence []string) {
 	for _, c := range cs {
 		if sentence := c(s); sentence != "" {
@@ -46,11 +46,11 @@ type rule struct {
 	supporting checks // further evidence
 }
 
-// disruption shows that a shortage of CPU or memory affects JetStream.
-var disruption = checks{slowResponses, lastingHealthFailure, noMetaLeader, replicaLag}
+// disruptionChecks match if CPU or memory pressure is affecting JetStream.
+var disruptionChecks = checks{slowResponses, lastingHealthFailure, noMetaLeader, replicaLag}
 
-// mayLag shows that a server's replicas may still receive the messages that they lack.
-var mayLag = checks{replicaLag, anyRouteDown, locksHeld, goroutinesInIO}
+// lagChecks match if a server's replicas may still receive the messages that they lack.
+var lagChecks = checks{replicaLag, anyRouteDown, locksHeld, goroutinesInIO}
 
 var (
 	readLog    = diagnosis.Step{Text: "Find the reason in the log of {node}.", Command: "storebench doctor nats.log"}
@@ -66,7 +66,7 @@ var rules = []rule{
 		when: checks{healthError(`no space left on device|disk quota exceeded`), noFreeSpace}, supporting: checks{jetStreamDisabled},
 	},
 	{
-		id: "write-denied", summary: "JetStream may not write to its store on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Permission,
+		id: "write-denied", summary: "JetStream is denied write access to its store on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Permission,
 		when: checks{healthError(`permission denied|operation not permitted`)},
 	},
 	{
@@ -135,11 +135,11 @@ var rules = []rule{
 	},
 	{
 		id: "catchup-memory", summary: "A catch-up is probably exhausting memory on {node}", severity: diagnosis.Warning, storage: diagnosis.Likely, kind: diagnosis.CatchupMemory,
-		when: checks{memoryDuringCatchup}, failingIf: disruption, supporting: checks{catchingUp},
+		when: checks{memoryDuringCatchup}, failingIf: disruptionChecks, supporting: checks{catchingUp},
 	},
 	{
 		id: "memory-limit", summary: "Memory is nearly exhausted on {node}", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.Memory,
-		when: checks{nearMemoryLimit}, failingIf: disruption, supporting: checks{cpuSaturated},
+		when: checks{nearMemoryLimit}, failingIf: disruptionChecks, supporting: checks{cpuSaturated},
 	},
 	{
 		id: "cpu-quota", summary: "A CPU limit throttles {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.CPU,
@@ -151,7 +151,7 @@ var rules = []rule{
 	},
 	{
 		id: "cpu-saturated", summary: "The CPU is saturated on {node}", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.CPU,
-		when: checks{cpuSaturated, cpuStarved}, failingIf: disruption, supporting: checks{idleDevice},
+		when: checks{cpuSaturated, cpuStarved}, failingIf: disruptionChecks, supporting: checks{idleDevice},
 	},
 	{
 		id: "slow-responses", summary: "All requests are slow on {node}", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, cause: diagnosis.CPU,
@@ -192,14 +192,14 @@ var rules = []rule{
 	},
 	{
 		id: "replicas-differ", summary: "Replicas on {node} lack messages that other replicas have", role: independent, severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
-		when: checks{eachStream(missingMessages)}, unless: mayLag, steps: []diagnosis.Step{
+		when: checks{eachStream(missingMessages)}, unless: lagChecks, steps: []diagnosis.Step{
 			{Text: "Before any restart or repair, copy the store of every server that has a replica.", Command: diagnosis.CopyStore.Command},
 			diagnosis.InspectStore, diagnosis.KernelLog,
 		},
 	},
 	{
 		id: "consumer-ahead", summary: "A stream on {node} has probably lost messages", role: independent, severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
-		when: checks{eachStream(consumerAhead)}, unless: mayLag,
+		when: checks{eachStream(consumerAhead)}, unless: lagChecks,
 	},
 
 	{id: "no-meta-leader", summary: "There is no meta leader on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{noMetaLeader}},

@@ -49,6 +49,7 @@ type latency struct {
 	hung bool
 }
 
+// latencyOf summarizes the response times of the given endpoints in one snapshot.
 func latencyOf(snap *monitor.Snapshot, endpoints []string) (l latency) {
 	for _, t := range snap.Timings {
 		if t.Behind != "" || t.Error != "" && !t.Hung || !slices.Contains(endpoints, t.Endpoint) {
@@ -81,6 +82,7 @@ func locksHeld(s *server) string {
 	return ""
 }
 
+// goroutinesInIO detects many goroutines blocked in file I/O in both snapshots.
 func goroutinesInIO(s *server) string {
 	a, b := s.Before.Stacks, s.After.Stacks
 	if a == nil || b == nil || min(a.Disk.Count(), b.Disk.Count()) < manyInIO {
@@ -90,7 +92,8 @@ func goroutinesInIO(s *server) string {
 		s.label, a.Disk.Count(), b.Disk.Count(), manyInIO, b.Disk[0].Function)
 }
 
-// noIOWait is evidence against storage.
+// noIOWait matches if few goroutines are in file I/O or waiting for it, which is evidence against a
+// storage problem.
 func noIOWait(s *server) string {
 	stacks := s.Before.Stacks
 	if stacks == nil {
@@ -100,7 +103,7 @@ func noIOWait(s *server) string {
 	return page.If(n < manyInIO, "On %s, %d of %d goroutines were in file I/O or waiting for it.", s.label, n, stacks.Goroutines)
 }
 
-// ioUnobserved holds if neither stacks nor device statistics could have shown a slow disk.
+// ioUnobserved matches if neither stacks nor device statistics could have shown a slow disk.
 func ioUnobserved(s *server) string {
 	return page.If(s.Before.Stacks == nil && s.device().Name == "", "The I/O of %s could not be observed.", s.label)
 }
@@ -124,6 +127,8 @@ func slowOperations(s *server) string {
 	return ""
 }
 
+// semaphoreWaits detects queuing for the I/O semaphore, from the counters of /varz or from goroutine
+// stacks.
 func semaphoreWaits(s *server) string {
 	var first, second int
 	if a, b := s.Before.Varz, s.After.Varz; a != nil && b != nil && a.DiskWait != nil && b.DiskWait != nil {
@@ -139,7 +144,8 @@ func semaphoreWaits(s *server) string {
 	return page.If(min(first, second) >= manyAtSemaphore, "On %s, %d and then %d file operations were waiting for the I/O semaphore (normal: none).", s.label, first, second)
 }
 
-// blockedOnLog requires an idle CPU, which excludes a server that merely logs a lot.
+// blockedOnLog detects a server that is blocked writing its log. It requires an idle CPU, which excludes a
+// server that merely logs a lot.
 func blockedOnLog(s *server) string {
 	for _, snap := range []*monitor.Snapshot{s.Before, s.After} {
 		if !snap.Stacks.Logging() || snap.Varz != nil && snap.Varz.CPU >= idleCPU {
@@ -157,34 +163,38 @@ func (s *server) device() measure.Device {
 	return *s.System.Device
 }
 
-// deviceLoad holds if the device reaches both a utilization and a mean latency in seconds.
+// deviceLoad matches if the device reaches both a utilization and a mean latency in seconds.
 func deviceLoad(s *server, utilization, seconds float64) string {
 	d := s.device()
 	return page.If(d.Busy >= utilization && max(d.FlushSeconds, d.WriteSeconds, d.ReadSeconds) >= seconds,
-		"Device %s of %s was %s busy; a write took %s and a flush %s%s (normal: under %s).", d.Name, s.label, percent(d.Busy),
+		"Device %s of %s was at %s utilization; a write took %s and a cache flush %s%s (normal: under %s).", d.Name, s.label, percent(d.Busy),
 		page.Seconds(d.WriteSeconds), page.Seconds(d.FlushSeconds), page.If(d.ReadSeconds >= seconds, ", a read %s", page.Seconds(d.ReadSeconds)), page.Seconds(cause.DeviceSlow))
 }
 
-// busyDevice holds if the device is slow, but short of saturatedDevice.
+// busyDevice matches if the device is slow, but short of saturatedDevice.
 func busyDevice(s *server) string {
 	return page.If(saturatedDevice(s) == "", "%s", deviceLoad(s, cause.DeviceBusy, cause.DeviceSlow))
 }
 
+// saturatedDevice matches if the store's device is fully utilized and has a high latency.
 func saturatedDevice(s *server) string {
 	return deviceLoad(s, cause.DeviceSaturated, cause.DeviceStall)
 }
 
+// hungDevice matches if the store's device is fully utilized but completes no request.
 func hungDevice(s *server) string {
 	d := s.device()
-	return page.If(d.Busy >= cause.DeviceSaturated && d.Reads+d.Writes+d.Flushes == 0, "Device %s of %s was %s busy and completed no request.", d.Name, s.label, percent(d.Busy))
+	return page.If(d.Busy >= cause.DeviceSaturated && d.Reads+d.Writes+d.Flushes == 0, "Device %s of %s was at %s utilization and completed no request.", d.Name, s.label, percent(d.Busy))
 }
 
-// idleDevice is evidence against storage.
+// idleDevice matches if the store's device has a low utilization, which is evidence against a storage
+// problem.
 func idleDevice(s *server) string {
 	d := s.device()
-	return page.If(d.Name != "" && d.Busy < cause.DeviceBusy, "Device %s of %s was only %s busy.", d.Name, s.label, percent(d.Busy))
+	return page.If(d.Name != "" && d.Busy < cause.DeviceBusy, "Device %s of %s was at only %s utilization.", d.Name, s.label, percent(d.Busy))
 }
 
+// frozen matches if the server is blocked on a frozen file system.
 func frozen(s *server) string {
 	return page.If(s.Process != nil && s.Process.Frozen, "The kernel reports that a thread of %s is waiting for a frozen file system.", s.label)
 }
@@ -199,7 +209,7 @@ func ioThrottled(s *server) string {
 	if limit == nil {
 		return ""
 	}
-	return fmt.Sprintf("The cgroup of %s limits device %s (%s), which was only %s busy.", s.label, d.Name, results.FormatIOLimit(*limit), percent(d.Busy))
+	return fmt.Sprintf("The cgroup of %s limits device %s (%s), which was at only %s utilization.", s.label, d.Name, results.FormatIOLimit(*limit), percent(d.Busy))
 }
 
 func lowFreeSpace(s *server) string {
@@ -214,7 +224,7 @@ func lowFreeSpace(s *server) string {
 	return page.If(float64(store.Available) < minFreeFraction*float64(size), "The volume of %s has %s free of %s.", s.label, page.Size(store.Available), page.Size(size))
 }
 
-// noFreeSpace holds if free space is exhausted, or low while writes have failed.
+// noFreeSpace matches if free space is exhausted, or low while writes have failed.
 func noFreeSpace(s *server) string {
 	low := lowFreeSpace(s)
 	if low == "" {
@@ -224,7 +234,7 @@ func noFreeSpace(s *server) string {
 	return page.If(store.Available < minFreeBytes || store.InodesKnown && store.Inodes == 0 || jetStreamDisabled(s)+walErrors(s) != "", "%s", low)
 }
 
-// storeLimit returns a check that holds if at least fraction of max_file_store is used.
+// storeLimit returns a check that matches if at least fraction of max_file_store is used.
 func storeLimit(fraction float64) check {
 	return func(s *server) string {
 		j := s.After.Jsz
@@ -248,6 +258,7 @@ func jetStreamDisabled(s *server) string {
 		"JetStream is configured on %s but disabled. nats-server does this when its volume is full or not writable.", s.label)
 }
 
+// walErrors detects Raft groups that stopped after a write error.
 func walErrors(s *server) string {
 	n := 0
 	for _, g := range s.After.Groups {
@@ -274,9 +285,9 @@ func storeMissing(s *server) string {
 	return page.If(stored > 0, "%s reports %s in file streams, but %s has no files.", s.label, page.Size(int64(stored)), p.StoreDir)
 }
 
-// temporaryStore accepts a volume that is mounted below a temporary directory.
+// temporaryStore detects a store in a temporary directory, unless a volume is mounted there.
 func temporaryStore(s *server) string {
 	dir := s.node().StoreDir
-	mounted := s.Process != nil && s.Process.Mount != nil && diagnosis.IsTemporary(s.Process.Mount.Point)
+	mounted := s.Process != nil && s.Process.Mount != nil && diagnosis.IsTemporary(s.Process.Mount.MountPoint)
 	return page.If(diagnosis.IsTemporary(dir+"/") && !mounted, "%s stores its data in %s, which a reboot or a periodic cleanup erases.", s.label, dir)
 }

@@ -16,7 +16,7 @@ import (
 // Thresholds for symptoms.
 const (
 	highLag          = 200             // Raft entries
-	longSilence      = 5 * time.Second // a leader sends a heartbeat every second
+	maxInactive      = 5 * time.Second // a leader sends a heartbeat every second
 	longIngestQueue  = 5_000           // messages waiting to be stored
 	longCatchupQueue = 1_000           // messages fetched but not stored
 	longMetaQueue    = 100             // API requests
@@ -24,6 +24,7 @@ const (
 	maxPending       = 20_000          // paeDropThreshold
 )
 
+// unresponsive matches if no monitoring endpoint responded in the second snapshot.
 func unresponsive(s *server) string {
 	if !s.Answered() {
 		return fmt.Sprintf("No endpoint of %s responded within %s, in two attempts.", s.label, page.Duration(s.After.Timing("routez").Took))
@@ -53,9 +54,10 @@ func healthError(pattern string) check {
 	}
 }
 
+// healthFailure matches any error of /healthz.
 var healthFailure = healthError("")
 
-// lastingHealthFailure holds if both health checks failed. An error about a consumer counts only if
+// lastingHealthFailure matches if both health checks failed. An error about a consumer counts only if
 // it repeats, because a new consumer is briefly not current.
 func lastingHealthFailure(s *server) string {
 	after := s.After.Health.Reasons()
@@ -75,6 +77,7 @@ func noStreamLeader(s *server, name string, r replica) string {
 	return page.If(r.leaderless(), "On %s, stream %s had no leader in either snapshot.", s.label, name)
 }
 
+// metaBacklog detects a long queue of JetStream API requests for the meta group.
 func metaBacklog(s *server) string {
 	j := s.After.Jsz
 	if j == nil || j.Meta == nil || j.Meta.Requests < longMetaQueue {
@@ -96,12 +99,14 @@ func longestQueue(snap *monitor.Snapshot, kind string) (stream string, length in
 	return stream, length
 }
 
+// ingestBacklog detects a long queue of messages waiting to be stored, in both snapshots.
 func ingestBacklog(s *server) string {
 	_, before := longestQueue(s.Before, "messages")
 	stream, after := longestQueue(s.After, "messages")
 	return page.If(min(before, after) >= longIngestQueue, "On %s, %s messages are waiting to be stored in stream %s.", s.label, measure.Comma(after), stream)
 }
 
+// catchingUp matches if a stream or Raft group on the server is catching up.
 func catchingUp(s *server) string {
 	if stream, n := longestQueue(s.After, "snapshot"); n >= longCatchupQueue {
 		return fmt.Sprintf("%s is catching up on stream %s: %s fetched messages are not stored yet.", s.label, stream, measure.Comma(n))
@@ -143,21 +148,21 @@ func pendingEntries(s *server) string {
 type lag struct {
 	groups, behind int
 	entries        uint64        // maximum
-	silence        time.Duration // maximum
+	inactive       time.Duration // maximum
 }
 
 func (l *lag) add(r monitor.Replica) {
-	if l.groups++; r.Lag >= highLag || r.Active >= longSilence || r.Offline {
+	if l.groups++; r.Lag >= highLag || r.Active >= maxInactive || r.Offline {
 		l.behind++
 	}
-	l.entries, l.silence = max(l.entries, r.Lag), max(l.silence, r.Active)
+	l.entries, l.inactive = max(l.entries, r.Lag), max(l.inactive, r.Active)
 }
 
 // describe returns evidence if the named server is behind both in l and in the earlier snapshot.
 func (l lag) describe(name string, earlier lag) string {
 	return page.If(l.behind > 0 && earlier.behind > 0, "%s is behind in %d of %s%s%s.", name, l.behind, measure.Plural(l.groups, "Raft group"),
 		page.If(l.entries > 0, ", by up to %s entries", measure.Comma(int64(l.entries))),
-		page.If(l.silence >= longSilence, ", and has been silent for up to %s", page.Duration(l.silence)))
+		page.If(l.inactive >= maxInactive, ", and has been inactive for up to %s", page.Duration(l.inactive)))
 }
 
 // followerLag returns, for both snapshots, the lag of each follower in the meta group and the
@@ -171,6 +176,7 @@ func followerLag(leaders ...*server) (before, after map[string]lag) {
 	return before, after
 }
 
+// addFollowers adds to byName the lag of the followers of the groups that leader leads in j.
 func addFollowers(byName map[string]lag, leader string, j *monitor.Jsz) {
 	if j == nil {
 		return
@@ -193,10 +199,12 @@ func addFollowers(byName map[string]lag, leader string, j *monitor.Jsz) {
 	}
 }
 
+// lag returns how far the server was behind its leaders in each snapshot.
 func (s *server) lag() (before, after lag) {
 	return s.cluster.lagBefore[s.name], s.cluster.lagAfter[s.name]
 }
 
+// replicaLag matches if the leaders report the server as behind in both snapshots.
 func replicaLag(s *server) string {
 	before, after := s.lag()
 	return after.describe(s.label, before)

@@ -15,7 +15,7 @@ import (
 
 // Thresholds. Those without a source are rules of thumb.
 const (
-	minFreeShare       = 0.03
+	minFreeFraction    = 0.03
 	criticalFreeBytes  = 256 << 20
 	minFreeInodes      = 1000
 	maxStateLag        = time.Hour // a healthy server writes index.db every 2 to 2.5 minutes
@@ -138,7 +138,7 @@ var checks = []check{{
 	id: "files-unreadable", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
 	summary:  "Store files were not read on {node}",
 	evidence: unreadFiles,
-	steps:    []diagnosis.Step{{Text: "Run as the server's user, and name the target of any symbolic link.", Command: "storebench doctor {store}"}},
+	steps:    []diagnosis.Step{{Text: "Run as the server's user, and specify the target of any symlink.", Command: "storebench doctor {store}"}},
 }, {
 	id: "blocks-absent", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
 	summary:  "Messages may be missing on {node}",
@@ -202,6 +202,7 @@ var checks = []check{{
 	note:     "Keep them: they may hold data that the next start moves into place.",
 }}
 
+// sentenceIf returns the formatted sentence if condition is true, and nil otherwise.
 func sentenceIf(condition bool, format string, args ...any) []string {
 	if !condition {
 		return nil
@@ -237,6 +238,8 @@ func eachStream(predicate func(*Facts, storedir.Stream) string) func(*Facts) []s
 
 func comma(n uint64) string { return measure.Comma(int64(n)) }
 
+// lostMessages describes definite message loss in s: missing or truncated blocks, or a consumer ahead of
+// the stream. It returns "" if there is none.
 func lostMessages(f *Facts, s storedir.Stream) string {
 	state := cmp.Or(s.Log.State, &storedir.State{})
 	if n := max(s.Log.EmptyBlocks, state.LostBlocks); n > 0 {
@@ -296,6 +299,7 @@ func absentMessages(f *Facts, s storedir.Stream) string {
 	return ""
 }
 
+// absentMetaSnapshot returns evidence if an encrypted meta group has no snapshot.
 func absentMetaSnapshot(f *Facts) []string {
 	s := f.Store
 	absent := slices.ContainsFunc(s.Groups, func(g storedir.Group) bool {
@@ -305,6 +309,7 @@ func absentMetaSnapshot(f *Facts) []string {
 		"The meta group has no snapshot, and its encrypted log does not show whether it had one.")
 }
 
+// unreadFiles returns evidence about the files that were unreadable or skipped.
 func unreadFiles(f *Facts) []string {
 	if d := f.Store.Deep; d != nil && d.SkippedBlocks > 0 && f.Store.Unreadable.Count == 0 {
 		return []string{fmt.Sprintf("To limit the load, verification skipped the remaining %s.", measure.Plural(d.SkippedBlocks, "block"))}
@@ -312,6 +317,7 @@ func unreadFiles(f *Facts) []string {
 	return describe(f.Store.Unreadable)
 }
 
+// slowReads returns evidence if read latency rose during checksum verification.
 func slowReads(f *Facts) []string {
 	d := f.Store.Deep
 	if d == nil || d.Slowdown == nil {
@@ -328,11 +334,13 @@ func lowSpace(f *Facts) []string {
 		return nil
 	}
 	return slices.Concat(
-		sentenceIf(float64(f.Free.Bytes) < minFreeShare*float64(f.Free.Size), "Only %s of %s is %s; the store uses %s.",
+		sentenceIf(float64(f.Free.Bytes) < minFreeFraction*float64(f.Free.Size), "Only %s of %s is %s; the store uses %s.",
 			page.Size(f.Free.Bytes), page.Size(f.Free.Size), f.Free.Available(), page.Size(f.Store.Bytes)),
 		sentenceIf(lowInodes(f), "The volume has only %s.", measure.Plural(f.Free.Inodes, "free inode")))
 }
 
+// staleState describes a state file (index.db) that is missing or at least maxStateLag behind the blocks,
+// or returns "".
 func staleState(f *Facts, s storedir.Stream) string {
 	l := s.Log
 	if l.State == nil {
@@ -342,6 +350,8 @@ func staleState(f *Facts, s storedir.Stream) string {
 	return page.If(l.State.Stale && lag >= maxStateLag, "has a state file that is %s behind its %s of blocks", page.Duration(lag), page.Size(l.BlockBytes))
 }
 
+// highCardinality describes a stream with more than maxCardinality subjects or interior deletes, or
+// returns "".
 func highCardinality(_ *Facts, s storedir.Stream) string {
 	subjects, deleted := cmp.Or(s.Log.State, &storedir.State{}).Subjects, cmp.Or(s.Log.Totals(), &storedir.Totals{}).Deleted()
 	if subjects > maxCardinality {

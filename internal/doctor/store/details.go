@@ -58,6 +58,7 @@ func (s *summary) add(l storedir.Log) {
 	}
 }
 
+// overview returns the contents, size and restart cost of the store for the top of a report.
 func overview(f *Facts, sum summary) []page.Part {
 	s, part := f.Store, page.Part{Title: "Store"}
 	if s.Files == 0 {
@@ -82,6 +83,7 @@ func overview(f *Facts, sum summary) []page.Part {
 	return []page.Part{part}
 }
 
+// details returns the tables of a verbose report.
 func details(s *storedir.Store, sum summary) []page.Part {
 	var problems []storedir.Item
 	for _, l := range s.Lists() {
@@ -99,6 +101,7 @@ func details(s *storedir.Store, sum summary) []page.Part {
 	}
 }
 
+// table returns a table with a row for each of the first limit items.
 func table[T any](title string, items []T, limit int, row func(T) []string, columns ...string) page.Part {
 	part := page.Part{Title: title, Columns: columns}
 	for _, item := range items[:min(len(items), limit)] {

@@ -13,9 +13,9 @@ import (
 // Stacks summarizes a goroutine dump.
 type Stacks struct {
 	Goroutines int   `json:"goroutines"`
-	Runnable   int   `json:"runnable"`        // waiting for a CPU
-	Disk       Sites `json:"disk,omitempty"`  // in a system call on a file
-	Semaphore  Sites `json:"slots,omitempty"` // waiting for the I/O semaphore
+	Runnable   int   `json:"runnable"`            // waiting for a CPU
+	Disk       Sites `json:"disk,omitempty"`      // in a system call on a file
+	Semaphore  Sites `json:"semaphore,omitempty"` // waiting for the I/O semaphore
 }
 
 // Site counts the goroutines that are blocked in one function of nats-server.
