@@ -40,7 +40,7 @@ func (r *reader) effectiveCipher() (natsfs.Cipher, error) {
 		if !unknown {
 			cipher, err = s.cipher()
 		} else if hasKey {
-			r.assume(s, u, "taken as chacha, nats-server's default; --cipher aes says otherwise")
+			r.assume(s, u, "assuming chacha, nats-server's default; override with --cipher aes")
 		}
 		if err != nil {
 			return "", err
@@ -49,11 +49,11 @@ func (r *reader) effectiveCipher() (natsfs.Cipher, error) {
 	if hasKey {
 		return cipher, nil
 	}
-	const consequence = "so nats-server encrypts nothing, without a word"
+	const consequence = "so nats-server silently disables encryption"
 	if keys, ciphers := r.encryption.keys, r.encryption.ciphers; len(keys) > 0 {
 		r.note("%s: %s is empty, %s", keys[0].position, keys[0].key, consequence)
 	} else if len(ciphers) > 0 {
-		r.note("%s: cipher is set and no key is, %s", ciphers[0].position, consequence)
+		r.note("%s: cipher is set without a key, %s", ciphers[0].position, consequence)
 	}
 	return natsfs.CipherNone, nil
 }
@@ -62,7 +62,7 @@ func (r *reader) effectiveCipher() (natsfs.Cipher, error) {
 func (r *reader) hasKey() (hasKey bool, err error) {
 	for _, s := range r.encryption.keys {
 		if u, unknown := s.value.(unresolved); unknown {
-			r.assume(s, u, "a server does not start without it, so the store is taken as encrypted; --cipher none says otherwise")
+			r.assume(s, u, "assuming an encrypted store, since the server cannot start without it; override with --cipher none")
 			hasKey = true
 			continue
 		}
@@ -75,6 +75,7 @@ func (r *reader) hasKey() (hasKey bool, err error) {
 	return hasKey, nil
 }
 
+// cipher parses the value as a cipher name, ignoring case.
 func (s setting) cipher() (natsfs.Cipher, error) {
 	name, err := s.text()
 	if err != nil {

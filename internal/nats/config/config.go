@@ -27,9 +27,9 @@ type Config struct {
 	// JetStream reports whether JetStream is enabled.
 	JetStream bool
 	// StoreDir is store_dir as written, empty if it is not set. The server keeps
-	// its data in the directory jetstream below it.
+	// its data in its jetstream subdirectory.
 	StoreDir   string
-	SyncAlways bool
+	SyncAlways bool // sync_interval: always
 	// SyncInterval is sync_interval, or 0 if it is always or not set.
 	SyncInterval time.Duration
 	// MaxConcurrentIO is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
@@ -95,12 +95,13 @@ func (s Source) Read(path string) (Config, error) {
 
 // reader builds a Config from parsed settings.
 type reader struct {
-	cfg        Config
-	jetStream  string // position of the jetstream setting
-	encryption encryption
-	assumed    []unresolved // references that are already reported in Config.Assumed
+	cfg          Config
+	jetStreamPos string // position of the jetstream setting
+	encryption   encryption
+	assumed      []unresolved // references that are already reported in Config.Assumed
 }
 
+// note adds a warning to Config.Notes.
 func (r *reader) note(format string, args ...any) {
 	r.cfg.Notes = append(r.cfg.Notes, fmt.Sprintf(format, args...))
 }
@@ -125,7 +126,7 @@ func (r *reader) noteUnresolved(unresolved []unresolved) {
 		byReason[u.reason] = append(byReason[u.reason], u.position)
 	}
 	for _, reason := range reasons {
-		r.note("%s: %s; not needed here", strings.Join(byReason[reason], ", "), reason)
+		r.note("%s: %s; ignored", strings.Join(byReason[reason], ", "), reason)
 	}
 }
 
@@ -141,11 +142,12 @@ func (b *block) sorted() []setting {
 // typeError returns an error that describes the expected value without quoting the actual one.
 func (s setting) typeError(detail string) error {
 	if u, ok := s.value.(unresolved); ok {
-		return fmt.Errorf("%s: %s is needed, and its value is %s", s.position, s.key, u.reason)
+		return fmt.Errorf("%s: %s is required, but its value is %s", s.position, s.key, u.reason)
 	}
 	return fmt.Errorf("%s: %s must be %s", s.position, s.key, detail)
 }
 
+// text returns the value if it is a string, and a typeError otherwise.
 func (s setting) text() (string, error) {
 	if v, ok := s.value.(string); ok {
 		return v, nil
@@ -163,6 +165,7 @@ func (s setting) bool() (bool, error) {
 // byteOrderMark is prepended to files by some Windows editors.
 const byteOrderMark = "\ufeff"
 
+// readRoot reads all top-level settings into r.cfg and returns the first error.
 func (r *reader) readRoot(root *block) error {
 	var firstErr error
 	for _, s := range root.sorted() {
@@ -185,9 +188,9 @@ func (r *reader) readRoot(root *block) error {
 		case "server_name":
 			r.cfg.Name, _ = s.value.(string)
 		case "jetstream":
-			r.jetStream = s.position
+			r.jetStreamPos = s.position
 			if s.duplicate {
-				r.note("%s: jetstream is set more than once; nats-server takes the last one alone", s.position)
+				r.note("%s: jetstream is set more than once; nats-server uses only the last one", s.position)
 			}
 			err = r.readJetStream(s)
 		default:
@@ -198,14 +201,14 @@ func (r *reader) readRoot(root *block) error {
 	if firstErr != nil {
 		return firstErr
 	}
-	if len(root.unresolved) > 0 && r.jetStream == "" {
-		return fmt.Errorf("%s: %s, and nothing else says whether JetStream is on", root.unresolved[0].position, root.unresolved[0].reason)
+	if len(root.unresolved) > 0 && r.jetStreamPos == "" {
+		return fmt.Errorf("%s: %s; cannot determine whether JetStream is enabled", root.unresolved[0].position, root.unresolved[0].reason)
 	}
 	switch {
-	case r.jetStream != "" && !r.cfg.JetStream:
-		r.note("%s: this turns JetStream off", r.jetStream)
+	case r.jetStreamPos != "" && !r.cfg.JetStream:
+		r.note("%s: JetStream is disabled", r.jetStreamPos)
 	case r.cfg.JetStream && r.cfg.StoreDir == "":
-		r.note("%s: JetStream is on and has no store_dir: nats-server stores below the temporary directory, which is emptied from time to time", r.jetStream)
+		r.note("%s: store_dir is not set, so JetStream uses the temporary directory, which may be cleaned up at any time", r.jetStreamPos)
 	}
 	return nil
 }
@@ -231,24 +234,26 @@ func monitorAddress(s setting) string {
 func (r *reader) noteKey(s setting) {
 	switch {
 	case strings.HasPrefix(s.key, byteOrderMark):
-		r.note("%s: the file begins with a byte-order mark, which nats-server takes for a part of the first key: save it without", s.position)
+		r.note("%s: the file starts with a byte-order mark, which nats-server reads as part of the first key: remove it", s.position)
 	case s.key == "sync_always":
-		r.note("%s: sync_always is no key of nats-server, which refuses the file: write sync_interval: always into the jetstream block", s.position)
+		r.note("%s: nats-server rejects the key sync_always: use sync_interval: always in the jetstream block", s.position)
 	}
 }
 
+// readStoreDir reads store_dir, which may be set at the top level or in the jetstream block, but not both.
 func (r *reader) readStoreDir(s setting) error {
 	if r.cfg.StoreDir != "" {
-		return fmt.Errorf("%s: %s is set twice; nats-server refuses that", s.position, s.key)
+		return fmt.Errorf("%s: %s is set twice, which nats-server rejects", s.position, s.key)
 	}
 	dir, err := s.text()
 	if strings.ContainsFunc(dir, unicode.IsControl) {
-		return fmt.Errorf(`%s: %s holds a control character: a \ within double quotes is an escape; write / or \\`, s.position, s.key)
+		return fmt.Errorf(`%s: %s contains a control character: \ starts an escape sequence in double quotes; use / or \\`, s.position, s.key)
 	}
 	r.cfg.StoreDir = dir
 	return err
 }
 
+// readJetStream reads the jetstream setting: a boolean, "enabled", "disabled" or a block.
 func (r *reader) readJetStream(s setting) error {
 	switch v := s.value.(type) {
 	case bool:
@@ -273,7 +278,7 @@ func (r *reader) readJetStream(s setting) error {
 func (r *reader) readJetStreamBlock(b *block) error {
 	var firstErr error
 	if len(b.unresolved) > 0 {
-		firstErr = fmt.Errorf("%s: %s, and it belongs to the jetstream block", b.unresolved[0].position, b.unresolved[0].reason)
+		firstErr = fmt.Errorf("%s: %s; the jetstream block is incomplete", b.unresolved[0].position, b.unresolved[0].reason)
 	}
 	for _, s := range b.sorted() {
 		firstErr = cmp.Or(firstErr, r.readJetStreamKey(s))
@@ -319,11 +324,11 @@ func (r *reader) noteJetStreamKey(s setting) {
 	switch {
 	case slices.Contains(ignoredJetStreamKeys, s.key):
 	case s.key == "sync_always":
-		r.note("%s: sync_always is no key of nats-server, which refuses the file: write sync_interval: always", s.position)
+		r.note("%s: nats-server rejects the key sync_always: use sync_interval: always", s.position)
 	case strings.HasPrefix(s.key, "{"):
-		r.note("%s: this looks like a template that was not rendered: render it first (helm template), or take the file from the running pod", s.position)
+		r.note("%s: this looks like an unrendered template: render it first (helm template), or copy the file from the running pod", s.position)
 	default:
-		r.note("%s: nats-server v%s does not know the key here, and refuses the jetstream block", s.position, server.VERSION) // the key may be a secret: see missingValueError
+		r.note("%s: unknown key in the jetstream block, which nats-server v%s rejects", s.position, server.VERSION) // the key may be a secret: see missingValueError
 	}
 }
 
@@ -347,17 +352,18 @@ func (r *reader) readSync(s setting) error {
 			return s.typeError(expected)
 		}
 		r.cfg.SyncInterval = time.Duration(v) * time.Second
-		r.note("%s: %s is not in quotes, so nats-server takes it as a number of seconds (an m means a million)", s.position, s.key)
+		r.note("%s: %s is not in quotes, so nats-server reads it as a number of seconds (m means million)", s.position, s.key)
 	default:
 		return s.typeError(expected)
 	}
 	return nil
 }
 
+// readConcurrentIO reads max_concurrent_io and checks its range.
 func (r *reader) readConcurrentIO(s setting) error {
 	n, ok := s.value.(int64)
 	if !ok || n < natsfs.MinConcurrentIO || n > natsfs.MaxConcurrentIO {
-		return s.typeError(fmt.Sprintf("a whole number from %d to %d", natsfs.MinConcurrentIO, natsfs.MaxConcurrentIO))
+		return s.typeError(fmt.Sprintf("an integer from %d to %d", natsfs.MinConcurrentIO, natsfs.MaxConcurrentIO))
 	}
 	r.cfg.MaxConcurrentIO = int(n)
 	return nil
@@ -383,5 +389,5 @@ func (r *reader) readMaxFile(s setting) error {
 			return nil
 		}
 	}
-	return s.typeError(`a number of bytes, or in quotes a whole number with K, M, G or T behind it`)
+	return s.typeError(`a number of bytes, or a quoted integer with the suffix K, M, G or T`)
 }

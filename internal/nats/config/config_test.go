@@ -40,15 +40,15 @@ func TestReadConfig(t *testing.T) {
 		{"empty", "", Config{Cipher: natsfs.CipherNone}},
 		{"no jetstream", "port: 4222\n", Config{Cipher: natsfs.CipherNone}},
 		{"name, monitoring and log", "server_name: nats-0\nhttp: 8222\nlog_file: nats.log", Config{Name: "nats-0", Monitor: ":8222", LogFile: "nats.log", Cipher: natsfs.CipherNone}},
-		{"listen and a path", "listen: 10.0.0.1:4222\nhttp_base_path: /nats", Config{Host: "10.0.0.1", BasePath: "/nats", Cipher: natsfs.CipherNone}},
+		{"listen and base path", "listen: 10.0.0.1:4222\nhttp_base_path: /nats", Config{Host: "10.0.0.1", BasePath: "/nats", Cipher: natsfs.CipherNone}},
 		{"host", "host: 10.0.0.1", Config{Host: "10.0.0.1", Cipher: natsfs.CipherNone}},
-		{"monitoring by TLS", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: natsfs.CipherNone}},
-		{"monitoring at any port", "http_port: -1", Config{Cipher: natsfs.CipherNone}},
+		{"https monitoring", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: natsfs.CipherNone}},
+		{"random monitoring port", "http_port: -1", Config{Cipher: natsfs.CipherNone}},
 		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: natsfs.CipherNone}},
 		{"true", "jetstream: true\nstore_dir: /data", Config{JetStream: true, StoreDir: "/data", Cipher: natsfs.CipherNone}},
 		{"disabled", "jetstream: Disabled", Config{Cipher: natsfs.CipherNone}},
 		{"empty block", "jetstream {}", Config{JetStream: true, Cipher: natsfs.CipherNone}},
-		{"switched off", "jetstream { enabled: false, store_dir: /d }", Config{StoreDir: "/d", Cipher: natsfs.CipherNone}},
+		{"disabled in block", "jetstream { enabled: false, store_dir: /d }", Config{StoreDir: "/d", Cipher: natsfs.CipherNone}},
 		{"all", `jetstream {
 			store_dir: "/data/nats"
 			sync_interval: "30s"
@@ -57,15 +57,15 @@ func TestReadConfig(t *testing.T) {
 			key: "k"
 			max_file_store: 10GB
 		}`, Config{JetStream: true, StoreDir: "/data/nats", SyncInterval: 30 * time.Second, MaxConcurrentIO: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
-		{"other case and names", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
+		{"mixed case and aliases", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
 			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, MaxConcurrentIO: 4, Cipher: natsfs.CipherNone}},
-		{"key alone", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
-		{"key of the environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
-		{"cipher alone", "jetstream { cipher: aes }", Config{JetStream: true, Cipher: natsfs.CipherNone}},
+		{"key only", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
+		{"key from environment", `jetstream { key: $STOREBENCH_TEST_KEY, cipher: ChachaPoly }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
+		{"cipher only", "jetstream { cipher: aes }", Config{JetStream: true, Cipher: natsfs.CipherNone}},
 		{"empty key", `jetstream { key: "" }`, Config{JetStream: true, Cipher: natsfs.CipherNone}},
 		{"tpm", "jetstream { tpm { keys_file: k.json, cipher: aes } }", Config{JetStream: true, Cipher: natsfs.CipherAES}},
 		{"zero interval", `jetstream { sync_interval: "0s" }`, Config{JetStream: true, Cipher: natsfs.CipherNone}},
-		{"variable", "SLOTS: 32\njetstream { max_concurrent_io: $SLOTS }", Config{JetStream: true, MaxConcurrentIO: 32, Cipher: natsfs.CipherNone}},
+		{"variable", "MAX_IO: 32\njetstream { max_concurrent_io: $MAX_IO }", Config{JetStream: true, MaxConcurrentIO: 32, Cipher: natsfs.CipherNone}},
 		{"json", `{"jetstream": {"max_concurrent_io": 8, "store_dir": "/d"}}`, Config{JetStream: true, StoreDir: "/d", MaxConcurrentIO: 8, Cipher: natsfs.CipherNone}},
 	}
 	for _, tt := range tests {
@@ -85,15 +85,15 @@ func TestReadConfig(t *testing.T) {
 func TestReadConfigIncludes(t *testing.T) {
 	path := writeConfig(t, map[string]string{
 		"nats.conf": "include ./js.conf\nauthorization {\n  include 'auth.conf'\n}\n",
-		"js.conf":   "# include nats.conf\njetstream {\n  include \"slots.conf\"\n  note: \"include nats.conf\"\n}\n",
-		"auth.conf": "user: a, password: b\n", "slots.conf": "max_concurrent_io: 64\n",
+		"js.conf":   "# include nats.conf\njetstream {\n  include \"io.conf\"\n  note: \"include nats.conf\"\n}\n",
+		"auth.conf": "user: a, password: b\n", "io.conf": "max_concurrent_io: 64\n",
 	})
 	got, err := Read(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !got.JetStream || got.MaxConcurrentIO != 64 {
-		t.Errorf("got %+v", got)
+		t.Errorf("Read = %+v, want JetStream with MaxConcurrentIO 64", got)
 	}
 }
 
@@ -105,9 +105,9 @@ func TestReadConfigErrors(t *testing.T) {
 		files map[string]string
 		want  string // in the error
 	}{
-		{"slots below", map[string]string{"nats.conf": "jetstream {\n  max_concurrent_io: 3\n}"}, "nats.conf:2:3: max_concurrent_io must be"},
-		{"slots above", map[string]string{"nats.conf": "jetstream { max_concurrent_io: 8193 }"}, "nats.conf:1:13: max_concurrent_io must be"},
-		{"slots as text", map[string]string{"nats.conf": "jetstream { max_concurrent_io: " + secret + " }"}, "max_concurrent_io must be"},
+		{"max_concurrent_io too low", map[string]string{"nats.conf": "jetstream {\n  max_concurrent_io: 3\n}"}, "nats.conf:2:3: max_concurrent_io must be"},
+		{"max_concurrent_io too high", map[string]string{"nats.conf": "jetstream { max_concurrent_io: 8193 }"}, "nats.conf:1:13: max_concurrent_io must be"},
+		{"max_concurrent_io as string", map[string]string{"nats.conf": "jetstream { max_concurrent_io: " + secret + " }"}, "max_concurrent_io must be"},
 		{"interval", map[string]string{"nats.conf": "jetstream {\n sync_interval: \"" + secret + "\"\n}"}, "nats.conf:2:2: sync_interval must be"},
 		{"negative interval", map[string]string{"nats.conf": "jetstream { sync_interval: -5 }"}, "sync_interval must be"},
 		{"huge interval", map[string]string{"nats.conf": "jetstream { sync_interval: 99999999999999 }"}, "sync_interval must be"},
@@ -115,32 +115,32 @@ func TestReadConfigErrors(t *testing.T) {
 		{"cipher", map[string]string{"nats.conf": "jetstream { key: k, cipher: " + secret + " }"}, "cipher must be chacha or aes"},
 		{"key as number", map[string]string{"nats.conf": "jetstream {\n key: 123454321\n}"}, "nats.conf:2:2: key must be a string"},
 		{"jetstream", map[string]string{"nats.conf": "jetstream: " + secret}, "jetstream must be"},
-		{"store twice", map[string]string{"nats.conf": "store_dir: /" + secret + "\njetstream { store_dir: /" + secret + " }"}, "set twice"},
+		{"duplicate store_dir", map[string]string{"nats.conf": "store_dir: /" + secret + "\njetstream { store_dir: /" + secret + " }"}, "set twice"},
 		{"in an included file", map[string]string{"nats.conf": "jetstream { include js.conf }", "js.conf": "\n\n max_concurrent_io: 1"}, "js.conf:3:2: max_concurrent_io"},
 		{"syntax", map[string]string{"nats.conf": "port: 4222\njetstream {\n  key: \"" + secret + "\" \"" + secret + "\"\n}\n"}, "nats.conf:3:"},
 		{"escape", map[string]string{"nats.conf": "\npassword: \"" + secret + "\\q\"\n"}, "nats.conf:2:"},
-		{"cut short", map[string]string{"nats.conf": "password: \"" + secret}, "the file ends"},
-		{"block not closed", map[string]string{"nats.conf": "jetstream {\n  key: " + secret + "\n"}, "not valid"},
-		{"key without a value", map[string]string{"nats.conf": secret}, "not valid"},
+		{"truncated", map[string]string{"nats.conf": "password: \"" + secret}, "unexpected end of file"},
+		{"unclosed block", map[string]string{"nats.conf": "jetstream {\n  key: " + secret + "\n"}, "invalid nats-server configuration"},
+		{"key without a value", map[string]string{"nats.conf": secret}, "invalid nats-server configuration"},
 		{"password with a comma", map[string]string{"nats.conf": "authorization { password: correct," + strings.ToLower(secret) + " }"}, "has no value"},
-		{"letters behind a comma", map[string]string{"nats.conf": "jetstream { key: correct,horse }"}, "nats.conf:1:26: the key here has no value"},
+		{"unquoted value with a comma", map[string]string{"nats.conf": "jetstream { key: correct,horse }"}, "nats.conf:1:26: key has no value"},
 		{"number out of range", map[string]string{"nats.conf": "\nport: 99999999999999999999\n"}, "nats.conf:2:"},
 		{"date", map[string]string{"nats.conf": "a: 2026-19-41T25:00:00Z\n"}, "nats.conf:1:"},
 		{"syntax in an included file", map[string]string{"nats.conf": "a: b\ninclude x.conf", "x.conf": "\npassword: \"" + secret}, "x.conf:2:"},
-		{"include of itself", map[string]string{"nats.conf": "a: 1\ninclude nats.conf"}, "nats.conf:2:"},
-		{"include in a circle", map[string]string{"nats.conf": "include a.conf", "a.conf": "\ninclude ./nats.conf"}, "a.conf:2:"},
+		{"self include", map[string]string{"nats.conf": "a: 1\ninclude nats.conf"}, "nats.conf:2:"},
+		{"include cycle", map[string]string{"nats.conf": "include a.conf", "a.conf": "\ninclude ./nats.conf"}, "a.conf:2:"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := Read(writeConfig(t, tt.files))
 			if err == nil {
-				t.Fatal("no error")
+				t.Fatal("Read succeeded, want an error")
 			}
 			if !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %q, want %q in it", err, tt.want)
+				t.Errorf("error = %q, want substring %q", err, tt.want)
 			}
 			if strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "123454321") {
-				t.Errorf("a value is in %q", err)
+				t.Errorf("error leaks a value: %q", err)
 			}
 		})
 	}
@@ -158,29 +158,29 @@ func TestReadConfigNotes(t *testing.T) {
 		want  Config
 		note  string // "" for none
 	}{
-		{"Helm's server_name", map[string]string{"nats.conf": `{"jetstream": {"store_dir": "/d"}, "server_name": $SERVER_NAME}`}, plain, "nats.conf:1:52: a variable that is not set here; not needed here"},
-		{"a password", map[string]string{"nats.conf": on + "authorization { password: $" + secret + " }"}, plain, "nats.conf:2:28: a variable that is not set"},
+		{"Helm's server_name", map[string]string{"nats.conf": `{"jetstream": {"store_dir": "/d"}, "server_name": $SERVER_NAME}`}, plain, "nats.conf:1:52: an unset variable; ignored"},
+		{"password", map[string]string{"nats.conf": on + "authorization { password: $" + secret + " }"}, plain, "nats.conf:2:28: an unset variable"},
 		{"routes and tags", map[string]string{"nats.conf": on + "cluster { routes: [$A, $B] }\ntags: [$C]"}, plain, "nats.conf:2:21, "},
-		{"a rotation key", map[string]string{"nats.conf": "jetstream { store_dir: /d, prev_key: $" + secret + " }"}, plain, "a variable that is not set"},
-		{"a variable of the environment that cannot be read", map[string]string{"nats.conf": on + "a: $STOREBENCH_TEST_BAD"}, plain, "put quotes into it"},
-		{"a variable in an included file", map[string]string{"nats.conf": on + "include x.conf", "x.conf": "\npassword: $" + secret}, plain, "x.conf:2:12: a variable"},
-		{"an included file that is not there", map[string]string{"nats.conf": on + "authorization { include auth.conf }"}, plain, "nats.conf:2:25: the file included here cannot be read: no such file"},
-		{"an include beside the block", map[string]string{"nats.conf": on + "include ./" + secret}, plain, "nats.conf:2:9: the file included here cannot be read"},
-		{"an include of a directory", map[string]string{"nats.conf": on + "include ."}, plain, "not a regular file"},
-		{"an absolute include", map[string]string{"nats.conf": on + "include /etc/nats/auth.conf"}, plain, "even when its name is absolute"},
-		{"an unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, Config{JetStream: true, StoreDir: "/d", SyncInterval: 2e6 * time.Second, Cipher: natsfs.CipherNone}, "nats.conf:1:28: sync_interval is not in quotes"},
-		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "sync_always is no key of nats-server, which refuses the file"},
-		{"sync_always beside the block", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "sync_always is no key"},
-		{"another key that is refused", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "does not know the key here, and refuses the jetstream block"},
-		{"every other key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_mem: 1G, domain: hub, limits { max_ack_pending: 5 }, unique_tag: az }"}, plain, ""},
-		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: natsfs.CipherNone}, "nats.conf:1:1: this turns JetStream off"},
-		{"a second block", map[string]string{"nats.conf": "jetstream { store_dir: /a, max_concurrent_io: 16 }\n" + on}, plain, "nats.conf:2:1: jetstream is set more than once"},
-		{"a byte-order mark", map[string]string{"nats.conf": "\ufeffport: 4222\n" + on}, plain, "byte-order mark"},
-		{"an empty key", map[string]string{"nats.conf": "jetstream { store_dir: /d, key: $STOREBENCH_TEST_EMPTY, cipher: aes }"}, plain, "key is empty, so nats-server encrypts nothing"},
-		{"a cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, cipher: aes }"}, plain, "nats.conf:1:28: cipher is set and no key is, so nats-server encrypts nothing"},
-		{"a TPM's cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, tpm { cipher: aes } }"}, plain, "nats.conf:1:34: cipher is set and no key is"},
-		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "below the temporary directory"},
-		{"a template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "a template that was not rendered"},
+		{"prev_key", map[string]string{"nats.conf": "jetstream { store_dir: /d, prev_key: $" + secret + " }"}, plain, "an unset variable"},
+		{"malformed environment variable", map[string]string{"nats.conf": on + "a: $STOREBENCH_TEST_BAD"}, plain, "include quotes in its value"},
+		{"variable in included file", map[string]string{"nats.conf": on + "include x.conf", "x.conf": "\npassword: $" + secret}, plain, "x.conf:2:12: an unset variable"},
+		{"missing include", map[string]string{"nats.conf": on + "authorization { include auth.conf }"}, plain, "nats.conf:2:25: cannot read the included file: no such file"},
+		{"top-level include", map[string]string{"nats.conf": on + "include ./" + secret}, plain, "nats.conf:2:9: cannot read the included file"},
+		{"include of a directory", map[string]string{"nats.conf": on + "include ."}, plain, "not a regular file"},
+		{"absolute include", map[string]string{"nats.conf": on + "include /etc/nats/auth.conf"}, plain, "resolves even an absolute path"},
+		{"unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, Config{JetStream: true, StoreDir: "/d", SyncInterval: 2e6 * time.Second, Cipher: natsfs.CipherNone}, "nats.conf:1:28: sync_interval is not in quotes"},
+		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "nats-server rejects the key sync_always"},
+		{"top-level sync_always", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "rejects the key sync_always"},
+		{"unknown key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "unknown key in the jetstream block, which nats-server"},
+		{"ignored keys", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_mem: 1G, domain: hub, limits { max_ack_pending: 5 }, unique_tag: az }"}, plain, ""},
+		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: natsfs.CipherNone}, "nats.conf:1:1: JetStream is disabled"},
+		{"duplicate block", map[string]string{"nats.conf": "jetstream { store_dir: /a, max_concurrent_io: 16 }\n" + on}, plain, "nats.conf:2:1: jetstream is set more than once"},
+		{"byte-order mark", map[string]string{"nats.conf": "\ufeffport: 4222\n" + on}, plain, "byte-order mark"},
+		{"empty key", map[string]string{"nats.conf": "jetstream { store_dir: /d, key: $STOREBENCH_TEST_EMPTY, cipher: aes }"}, plain, "key is empty, so nats-server silently disables encryption"},
+		{"cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, cipher: aes }"}, plain, "nats.conf:1:28: cipher is set without a key, so nats-server silently disables encryption"},
+		{"TPM cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, tpm { cipher: aes } }"}, plain, "nats.conf:1:34: cipher is set without a key"},
+		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "uses the temporary directory"},
+		{"template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "an unrendered template"},
 		{"bcrypt", map[string]string{"nats.conf": on + "password: $2a$11$W2zko751KUvVy59mUTWmpOdWjpEm5qhcCZRd05GjI/sSOT.xtiHyG"}, plain, ""},
 	}
 	for _, tt := range tests {
@@ -191,13 +191,13 @@ func TestReadConfigNotes(t *testing.T) {
 			}
 			notes := strings.Join(got.Notes, "\n")
 			if got.Notes = nil; tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
-				t.Errorf("notes %q, want %q in them", notes, tt.note)
+				t.Errorf("notes = %q, want substring %q", notes, tt.note)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Error(diff)
 			}
 			if strings.Contains(notes, secret) {
-				t.Errorf("a value is in %q", notes)
+				t.Errorf("notes leak a value: %q", notes)
 			}
 		})
 	}
@@ -206,7 +206,7 @@ func TestReadConfigNotes(t *testing.T) {
 // A server cannot start with an unset variable, so a key that is unset here must exist there.
 func TestReadUnsetKeyVariables(t *testing.T) {
 	t.Setenv("STOREBENCH_TEST_BAD", `"`+secret)
-	const keyNote, cipherNote = "taken as encrypted", "taken as chacha"
+	const keyNote, cipherNote = "assuming an encrypted store", "assuming chacha"
 	for _, tt := range []struct {
 		name, text string
 		want       natsfs.Cipher
@@ -214,26 +214,26 @@ func TestReadUnsetKeyVariables(t *testing.T) {
 	}{
 		{"key", "key: $" + secret, natsfs.CipherChaCha, []string{keyNote}},
 		{"key and cipher", "encryption_key: $" + secret + ", cipher: aes", natsfs.CipherAES, []string{keyNote}},
-		{"key of another variable", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{keyNote, "does not know the key here"}},
-		{"key that cannot be read here", "key: $STOREBENCH_TEST_BAD", natsfs.CipherChaCha, []string{keyNote}},
-		{"key of a TPM", "tpm { keys_file: $" + secret + ", cipher: aes }", natsfs.CipherAES, []string{keyNote}},
+		{"indirect key", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{keyNote, "unknown key in the jetstream block"}},
+		{"malformed key variable", "key: $STOREBENCH_TEST_BAD", natsfs.CipherChaCha, []string{keyNote}},
+		{"TPM key", "tpm { keys_file: $" + secret + ", cipher: aes }", natsfs.CipherAES, []string{keyNote}},
 		{"cipher", "key: k, cipher: $" + secret, natsfs.CipherChaCha, []string{cipherNote}},
 		{"all", "key: $" + secret + ", cipher: $" + secret + "2", natsfs.CipherChaCha, []string{keyNote, cipherNote}},
-		{"cipher without a key", "cipher: $" + secret, natsfs.CipherNone, []string{"cipher is set and no key is", "not needed here"}},
+		{"cipher without a key", "cipher: $" + secret, natsfs.CipherNone, []string{"cipher is set without a key", "; ignored"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := Read(writeConfig(t, map[string]string{"nats.conf": "jetstream { store_dir: /d, " + tt.text + " }"}))
 			notes := slices.Concat(got.Notes, got.Assumed)
 			if err != nil || got.Cipher != tt.want || len(notes) != len(tt.notes) {
-				t.Fatalf("%+v, %v; want %s and %d notes", got, err, tt.want, len(tt.notes))
+				t.Fatalf("Read = %+v, %v; want cipher %s and %d notes", got, err, tt.want, len(tt.notes))
 			}
 			for _, words := range tt.notes {
 				if !slices.ContainsFunc(notes, func(note string) bool { return strings.Contains(note, words) }) {
-					t.Errorf("no note has %q: %q", words, notes)
+					t.Errorf("no note contains %q: %q", words, notes)
 				}
 			}
 			if strings.Contains(strings.Join(notes, ""), secret) {
-				t.Errorf("a value is in %q", notes)
+				t.Errorf("notes leak a value: %q", notes)
 			}
 		})
 	}
@@ -242,25 +242,25 @@ func TestReadUnsetKeyVariables(t *testing.T) {
 // An unresolved reference is an error if Config depends on it.
 func TestReadRequiredValueMissing(t *testing.T) {
 	for _, tt := range []struct{ name, text, want string }{
-		{"slots", "jetstream { max_concurrent_io: $SLOTS_NOT_SET }", "nats.conf:1:13: max_concurrent_io is needed, and its value is a variable that is not set here"},
-		{"store_dir", "store_dir: $HOME/nats", "nats-server takes all that follows the $ for its name"},
-		{"store_dir in braces", "store_dir: ${DATA_DIR}", "write the value out, in quotes"},
-		{"sync", "jetstream { sync_interval: $A_NOT_SET }", "sync_interval is needed"},
-		{"JetStream itself", "jetstream: $A_NOT_SET", "jetstream is needed"},
-		{"an include that may hold the block", "include js.conf", "and nothing else says whether JetStream is on"},
-		{"an include within the block", "jetstream { include js.conf }", "and it belongs to the jetstream block"},
-		{"a placeholder", "jetstream {\n  store_dir:\n}\nport: 4222", "nats.conf:2:3: the key here has no value"},
-		{"a placeholder before a key", "jetstream {\n  store_dir:\n  max_mem: 1G\n}", "nats.conf:"},
-		{"a path that begins with a dot", "store_dir: ./hub", "a value that begins with a dot: put it in quotes"},
-		{"backslashes", `store_dir: "C:\nats"`, "a \\ within double quotes is an escape"},
-		{"a list that is cut off", "cluster { routes: [nats://a:1,\n", "not valid as a nats-server configuration"},
-		{"a template", "jetstream {\n  max_mem: {{ .Values.x }}\n}", "a template that was not rendered"},
-		{"a ConfigMap", "apiVersion: v1\nkind: ConfigMap\ndata:\n  nats.conf: |\n    port: 4222\n", "kubectl get configmap NAME"},
+		{"max_concurrent_io", "jetstream { max_concurrent_io: $IO_NOT_SET }", "nats.conf:1:13: max_concurrent_io is required, but its value is an unset variable"},
+		{"store_dir", "store_dir: $HOME/nats", "nats-server treats everything after the $ as the name"},
+		{"store_dir in braces", "store_dir: ${DATA_DIR}", "use a quoted literal value"},
+		{"sync", "jetstream { sync_interval: $A_NOT_SET }", "sync_interval is required"},
+		{"jetstream", "jetstream: $A_NOT_SET", "jetstream is required"},
+		{"missing top-level include", "include js.conf", "cannot determine whether JetStream is enabled"},
+		{"missing include in jetstream block", "jetstream { include js.conf }", "the jetstream block is incomplete"},
+		{"placeholder", "jetstream {\n  store_dir:\n}\nport: 4222", "nats.conf:2:3: key has no value"},
+		{"placeholder before a key", "jetstream {\n  store_dir:\n  max_mem: 1G\n}", "nats.conf:"},
+		{"unquoted relative path", "store_dir: ./hub", "a value that starts with a dot must be quoted"},
+		{"backslashes", `store_dir: "C:\nats"`, "\\ starts an escape sequence in double quotes"},
+		{"truncated list", "cluster { routes: [nats://a:1,\n", "invalid nats-server configuration"},
+		{"template", "jetstream {\n  max_mem: {{ .Values.x }}\n}", "an unrendered template"},
+		{"ConfigMap", "apiVersion: v1\nkind: ConfigMap\ndata:\n  nats.conf: |\n    port: 4222\n", "kubectl get configmap NAME"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := Read(writeConfig(t, map[string]string{"nats.conf": tt.text}))
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want %q in it", err, tt.want)
+				t.Errorf("error = %v, want substring %q", err, tt.want)
 			}
 		})
 	}
@@ -269,11 +269,11 @@ func TestReadRequiredValueMissing(t *testing.T) {
 // An invalid setting does not hide the others.
 func TestReadReturnsPartialConfig(t *testing.T) {
 	got, err := Read(writeConfig(t, map[string]string{"nats.conf": "http: 8222\nlog_file: /l\njetstream { max_concurrent_io: $A_NOT_SET, max_file_store: 1G, store_dir: /d }"}))
-	if err == nil || !strings.Contains(err.Error(), "max_concurrent_io is needed") {
-		t.Errorf("error %v", err)
+	if err == nil || !strings.Contains(err.Error(), "max_concurrent_io is required") {
+		t.Errorf("error = %v, want one about max_concurrent_io", err)
 	}
 	if got.Monitor != ":8222" || got.LogFile != "/l" || got.StoreDir != "/d" || got.MaxFileStore != 1e9 || !got.JetStream {
-		t.Errorf("the rest: %+v", got)
+		t.Errorf("Read = %+v, want the valid settings", got)
 	}
 }
 
@@ -309,7 +309,7 @@ func TestJetStreamKeys(t *testing.T) {
 	slices.Sort(known)
 	slices.Sort(got)
 	if diff := cmp.Diff(known, slices.Compact(got)); diff != "" {
-		t.Errorf("(-here +nats-server):\n%s", diff)
+		t.Errorf("(-known +nats-server):\n%s", diff)
 	}
 }
 
@@ -317,7 +317,7 @@ func TestReadConfigNoFile(t *testing.T) {
 	dir := t.TempDir()
 	for _, path := range []string{filepath.Join(dir, "none.conf"), dir} {
 		if _, err := Read(path); err == nil || !strings.Contains(err.Error(), path) {
-			t.Errorf("%s: %v", path, err)
+			t.Errorf("Read(%q) = %v, want an error with the path", path, err)
 		}
 	}
 }
@@ -328,7 +328,7 @@ func TestConfigSource(t *testing.T) {
 	path := writeConfig(t, map[string]string{"nats.conf": "log_file: $LOG\njetstream { store_dir: $STORE }"})
 	got, err := Source{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100, nil}.Read(path)
 	if err == nil || got.StoreDir != "" || got.LogFile != "/log" {
-		t.Errorf("%+v, %v; the store is not known", got, err)
+		t.Errorf("Read = %+v, %v; want only LogFile, and an error for store_dir", got, err)
 	}
 }
 
@@ -348,10 +348,10 @@ func FuzzReadConfig(f *testing.F) {
 		}
 		cfg, err := Read(path)
 		if err != nil && strings.Contains(err.Error(), secret) {
-			t.Errorf("the error shows a value: %v", err)
+			t.Errorf("error leaks a value: %v", err)
 		}
 		if strings.Contains(strings.Join(cfg.Notes, ""), secret) {
-			t.Errorf("a note shows a value: %q", cfg.Notes)
+			t.Errorf("notes leak a value: %q", cfg.Notes)
 		}
 	})
 }
@@ -378,12 +378,12 @@ func FuzzParser(f *testing.F) {
 		want, natsErr := natsParse(text)
 		switch {
 		case err != nil && natsErr == nil && !strings.Contains(err.Error(), "has no value"):
-			t.Errorf("nats-server reads it, and here is an error: %v", err)
+			t.Errorf("loader rejects input that nats-server accepts: %v", err)
 		case err == nil && natsErr != nil && len(l.unresolved) == 0:
-			t.Errorf("it is read, and nats-server says: %v", natsErr)
+			t.Errorf("loader accepts input that nats-server rejects: %v", natsErr)
 		case err == nil && natsErr == nil:
 			if diff := cmp.Diff(want, plainValue(got)); diff != "" {
-				t.Errorf("(-nats-server +here):\n%s", diff)
+				t.Errorf("(-nats-server +loader):\n%s", diff)
 			}
 		}
 	})

@@ -62,7 +62,7 @@ func (l *loader) load(path string) (*block, error) {
 		return nil, unreadableError{err}
 	}
 	if l.bytes += int64(len(data)); l.bytes > l.MaxBytes {
-		return nil, fmt.Errorf("%s: with this file the configuration has over %d MB, which none has", filepath.Clean(path), l.MaxBytes>>20)
+		return nil, fmt.Errorf("%s: the configuration exceeds the limit of %d MB", filepath.Clean(path), l.MaxBytes>>20)
 	}
 	l.stack = append(l.stack, filepath.Clean(path))
 	defer func() { l.stack = l.stack[:len(l.stack)-1] }()
@@ -121,8 +121,10 @@ type fileParser struct {
 	stack  []*container // innermost last
 }
 
+// top returns the innermost open block or list.
 func (f *fileParser) top() *container { return f.stack[len(f.stack)-1] }
 
+// position returns the file:line:column of a token.
 func (f *fileParser) position(it natsfs.Token) string { return formatPosition(f.path, it.Line, it.Pos) }
 
 // read parses text. It recovers from panics, which nats-server's lexer raises on some inputs.
@@ -130,7 +132,7 @@ func (f *fileParser) read(text string) (err error) {
 	var it natsfs.Token
 	defer func() {
 		if recover() != nil {
-			err = f.invalid(it, text, "")
+			err = f.syntaxError(it, text, "")
 		}
 	}()
 	next := natsfs.Lex(text)
@@ -139,21 +141,21 @@ func (f *fileParser) read(text string) (err error) {
 		switch it.Type {
 		case natsfs.ItemEOF:
 			if key := f.top().key; key != nil && key.key != "}" { // the closing brace of a JSON file is lexed as a key
-				return f.invalid(it, text, "a key has no value")
+				return f.syntaxError(it, text, "a key has no value")
 			}
 			return nil
 		case natsfs.ItemError:
-			return f.invalid(it, text, lexerReason(it.Value))
+			return f.syntaxError(it, text, lexerReason(it.Value))
 		}
-		if err := f.item(it); err != nil {
+		if err := f.handleToken(it); err != nil {
 			return err
 		}
 	}
 }
 
-// invalid returns a syntax error, with a hint if the text looks like another format.
-func (f *fileParser) invalid(it natsfs.Token, text, reason string) error {
-	parts := []string{formatPosition(f.path, max(it.Line, 1), it.Pos), "not valid as a nats-server configuration"}
+// syntaxError returns a syntax error, with a hint if the text looks like another format.
+func (f *fileParser) syntaxError(it natsfs.Token, text, reason string) error {
+	parts := []string{formatPosition(f.path, max(it.Line, 1), it.Pos), "invalid nats-server configuration"}
 	if reason != "" {
 		parts = append(parts, reason)
 	}
@@ -163,10 +165,10 @@ func (f *fileParser) invalid(it natsfs.Token, text, reason string) error {
 	return errors.New(strings.Join(parts, ": "))
 }
 
-// item handles one token.
-func (f *fileParser) item(it natsfs.Token) error {
+// handleToken advances the parser by one token.
+func (f *fileParser) handleToken(it natsfs.Token) error {
 	if len(f.stack) > maxConfigDepth {
-		return fmt.Errorf("%s: over %d blocks and lists within each other", f.position(it), maxConfigDepth)
+		return fmt.Errorf("%s: blocks and lists are nested more than %d deep", f.position(it), maxConfigDepth)
 	}
 	switch it.Type {
 	case natsfs.ItemText, natsfs.ItemCommentStart:
@@ -180,30 +182,30 @@ func (f *fileParser) item(it natsfs.Token) error {
 	case natsfs.ItemArrayStart:
 		f.stack = append(f.stack, &container{list: []any{}})
 	case natsfs.ItemMapEnd, natsfs.ItemArrayEnd:
-		return f.close(it)
+		return f.closeContainer(it)
 	case natsfs.ItemInclude:
 		return f.include(it)
 	case natsfs.ItemVariable:
-		return f.set(it, f.variable(it))
+		return f.set(it, f.resolveVariable(it))
 	default:
 		if it.Type == natsfs.ItemInteger && unknownUnit.MatchString(it.Value) {
-			return fmt.Errorf("%s: nats-server does not know the unit of this number, and reads on as if its key has no value: write it like 10G, 10GB or 10GiB, or put it in quotes if it is text", f.position(it))
+			return fmt.Errorf("%s: unknown unit, so nats-server would parse the key as if it has no value: use a form such as 10G, 10GB or 10GiB, or quote the value if it is a string", f.position(it))
 		}
 		value, ok := parseScalar(it)
 		if !ok {
-			return fmt.Errorf("%s: a number or date here is out of its range; put it in quotes if it is text", f.position(it))
+			return fmt.Errorf("%s: number or date out of range: quote the value if it is a string", f.position(it))
 		}
 		return f.set(it, value)
 	}
 	return nil
 }
 
-// close ends a block or list and assigns it to its parent.
-func (f *fileParser) close(it natsfs.Token) error {
+// closeContainer ends a block or list and assigns it to its parent.
+func (f *fileParser) closeContainer(it natsfs.Token) error {
 	closed := f.top()
 	switch {
 	case len(f.stack) == 1 || (closed.block != nil) != (it.Type == natsfs.ItemMapEnd):
-		return f.invalid(it, "", "a brace or bracket too many")
+		return f.syntaxError(it, "", "unmatched closing brace or bracket")
 	case closed.key != nil:
 		return missingValueError(*closed.key)
 	}
@@ -218,21 +220,21 @@ func (f *fileParser) close(it natsfs.Token) error {
 // would take the closing brace as the value and lose the block. The key is not quoted, because the
 // part of an unquoted secret after a comma is lexed as a key.
 func missingValueError(s setting) error {
-	return fmt.Errorf("%s: the key here has no value, and nats-server would not see the block that it stands in: fill it in, take the line out, or put a value with a comma in quotes", s.position)
+	return fmt.Errorf("%s: key has no value, so nats-server would ignore the enclosing block: set a value, remove the line, or quote a value that contains a comma", s.position)
 }
 
 // formatHint returns advice if text looks like a ConfigMap or a template, and "" otherwise.
 func formatHint(text string) string {
 	switch {
-	case configMap.MatchString(text):
-		return "this is a Kubernetes ConfigMap: take the file out of it (kubectl get configmap NAME -o jsonpath='{.data.nats\\.conf}' > nats.conf)"
+	case configMapPattern.MatchString(text):
+		return "this is a Kubernetes ConfigMap: extract the file (kubectl get configmap NAME -o jsonpath='{.data.nats\\.conf}' > nats.conf)"
 	case strings.Contains(text, "{{"):
-		return "this looks like a template that was not rendered: render it first (helm template), or take the file from the running pod"
+		return "this looks like an unrendered template: render it first (helm template), or copy the file from the running pod"
 	}
 	return ""
 }
 
-var configMap = regexp.MustCompile(`(?m)^kind:\s*ConfigMap\s*$`)
+var configMapPattern = regexp.MustCompile(`(?m)^kind:\s*ConfigMap\s*$`)
 
 // set assigns value to the pending key, or appends it to the current list.
 func (f *fileParser) set(it natsfs.Token, value any) error {
@@ -242,7 +244,7 @@ func (f *fileParser) set(it natsfs.Token, value any) error {
 		top.list = append(top.list, value)
 		return nil
 	case top.key == nil:
-		return f.invalid(it, "", "a value without a key")
+		return f.syntaxError(it, "", "a value without a key")
 	}
 	s := *top.key
 	top.key = nil
@@ -268,16 +270,16 @@ func (f *fileParser) include(it natsfs.Token) error {
 		return fmt.Errorf("%s: this file includes itself; remove one of the includes", position)
 	}
 	if f.loader.files++; f.loader.files > maxConfigFiles {
-		return fmt.Errorf("%s: over %d included files", position, maxConfigFiles)
+		return fmt.Errorf("%s: more than %d included files", position, maxConfigFiles)
 	}
 	if f.top().block == nil {
-		return f.invalid(it, "", "an include within a list")
+		return f.syntaxError(it, "", "include inside a list")
 	}
 	included, err := f.loader.load(file)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
-		reason := "the file included here cannot be read: " + unreadable.reason.Error()
+		reason := "cannot read the included file: " + unreadable.reason.Error()
 		if filepath.IsAbs(it.Value) {
-			reason += "; nats-server looks for it below the directory of the file that includes it, even when its name is absolute"
+			reason += "; nats-server resolves even an absolute path relative to the including file"
 		}
 		f.top().block.unresolved = append(f.top().block.unresolved, f.record(unresolved{position, reason}))
 		return nil
@@ -302,9 +304,9 @@ func (f *fileParser) record(u unresolved) unresolved {
 // bcryptPrefix follows the $ of a password hash, which nats-server does not treat as a variable.
 const bcryptPrefix = "2a$"
 
-// variable resolves a variable in the enclosing blocks, innermost first, and then in the
+// resolveVariable resolves a resolveVariable in the enclosing blocks, innermost first, and then in the
 // environment.
-func (f *fileParser) variable(it natsfs.Token) any {
+func (f *fileParser) resolveVariable(it natsfs.Token) any {
 	if strings.HasPrefix(it.Value, bcryptPrefix) {
 		return "$" + it.Value
 	}
@@ -316,9 +318,9 @@ func (f *fileParser) variable(it natsfs.Token) any {
 			return s.value
 		}
 	}
-	reason := "a variable that is not set here"
+	reason := "an unset variable"
 	if strings.ContainsAny(it.Value, "/{}") {
-		reason += " (nats-server takes all that follows the $ for its name, slashes and braces too: write the value out, in quotes)"
+		reason += " (nats-server treats everything after the $ as the name, including slashes and braces: use a quoted literal value)"
 	}
 	text, set := f.loader.LookupEnv(it.Value)
 	if !set {
@@ -327,7 +329,7 @@ func (f *fileParser) variable(it natsfs.Token) any {
 	const key = "value"
 	values, err := conf.Parse(key + "=" + text) // as nats-server parses environment variables
 	if err != nil {
-		return f.record(unresolved{f.position(it), "a variable of the environment that nats-server cannot read: put quotes into it"})
+		return f.record(unresolved{f.position(it), "an environment variable that nats-server cannot parse: include quotes in its value"})
 	}
 	return values[key]
 }
@@ -336,9 +338,9 @@ func (f *fileParser) variable(it natsfs.Token) any {
 func lexerReason(message string) string {
 	switch {
 	case strings.HasPrefix(message, "Unexpected EOF"):
-		return "the file ends, or holds a zero byte, inside a block, a value or a key"
+		return "unexpected end of file or NUL byte in a block, key or value"
 	case strings.HasPrefix(message, "Floats must start with a digit"):
-		return "a value that begins with a dot: put it in quotes"
+		return "a value that starts with a dot must be quoted"
 	case strings.HasPrefix(message, "Expected value but found new line"):
 		return "a key has no value"
 	}

@@ -34,8 +34,8 @@ func parseScalar(it natsfs.Token) (value any, ok bool) {
 	return value, err == nil
 }
 
-// suffixes are the unit prefixes of integers: powers of 1000, or of 1024 if b or i follows.
-const suffixes = "kmgtpe"
+// unitPrefixes are the unit prefixes of integers: powers of 1000, or of 1024 if b or i follows.
+const unitPrefixes = "kmgtpe"
 
 // unknownUnit matches suffixes that nats-server's lexer accepts but its parser does not: any run of
 // b and i other than b, i and ib.
@@ -53,7 +53,7 @@ func parseInteger(text string) (int64, error) {
 	if len(suffix) > 1 {
 		base = 1024
 	}
-	power := strings.IndexByte(suffixes, suffix[0]) + 1
+	power := strings.IndexByte(unitPrefixes, suffix[0]) + 1
 	if power == 0 { // non-ASCII digits, which nats-server also rejects
 		return 0, strconv.ErrSyntax
 	}
