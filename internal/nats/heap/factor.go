@@ -8,7 +8,8 @@ import (
 // serverPackage is the import path prefix of nats-server's functions.
 const serverPackage = "github.com/nats-io/nats-server/"
 
-// Factor is a purpose for which nats-server allocates memory.
+// Factor is a category of nats-server's heap usage, such as send buffers, with the rules that
+// recognize its allocation stacks.
 type Factor struct {
 	Name   string `json:"name"` // stable, such as "catchup-source"
 	Title  string `json:"title"`
@@ -27,7 +28,7 @@ type rule struct {
 // calls returns a rule that matches any of functions at any depth.
 func calls(functions ...string) rule { return rule{allOf: [][]string{functions}} }
 
-// and additionally requires one of functions.
+// and returns a copy of r that also requires one of functions on the stack.
 func (r rule) and(functions ...string) rule {
 	r.allOf = append(slices.Clip(r.allOf), functions)
 	return r
@@ -37,7 +38,7 @@ func (r rule) and(functions ...string) rule {
 // which may also name types.
 func allocatedBy(methods ...string) rule { return rule{innermost: methods} }
 
-// factors are tried in order, so those that identify a use precede those that identify a data
+// factors are tried in order, so those that identify a purpose precede those that identify a data
 // structure. The function names are the same in 2.12.4 and 2.15.3; testdata has profiles of both.
 var factors = []Factor{
 	{
@@ -136,6 +137,7 @@ func factorOf(stack []string) int {
 	})
 }
 
+// matches reports whether r applies to stack, a list of function names, innermost first.
 func (r rule) matches(stack []string) bool {
 	if r.innermost != nil {
 		first := slices.IndexFunc(stack, func(frame string) bool { return strings.HasPrefix(frame, "server.(*") })
@@ -149,6 +151,7 @@ func (r rule) matches(stack []string) bool {
 	return true
 }
 
+// withinAny reports whether frame is within one of functions.
 func withinAny(functions []string, frame string) bool {
 	return slices.ContainsFunc(functions, func(name string) bool { return within(frame, name) })
 }

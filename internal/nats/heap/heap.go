@@ -40,16 +40,16 @@ type Stack struct {
 	Functions []string `json:"functions"`
 }
 
-// maxUnknown limits Profile.Unknown.
-const maxUnknown = 20
+// maxUnknownStacks limits the length of Profile.Unknown.
+const maxUnknownStacks = 20
 
 const (
-	// maxProfile limits the uncompressed size. A server with 100,000 Raft groups produces a few
+	// maxProfileBytes limits the uncompressed size. A server with 100,000 Raft groups produces a few
 	// megabytes, and parsing can take a hundred times the input size in memory.
-	maxProfile = 8 << 20
-	// maxStacks limits the total size of the expanded stacks in bytes, since samples can
+	maxProfileBytes = 8 << 20
+	// maxStackBytes limits the total size of the expanded stacks in bytes, since samples can
 	// reference the same location many times.
-	maxStacks = 128 << 20
+	maxStackBytes = 128 << 20
 )
 
 // ErrNotHeap is wrapped by the errors for invalid input.
@@ -68,14 +68,14 @@ func Read(r io.Reader) (*Profile, error) {
 			return nil, fmt.Errorf("%w: %w", ErrNotHeap, err)
 		}
 	}
-	data, err := io.ReadAll(io.LimitReader(plain, maxProfile+1))
+	data, err := io.ReadAll(io.LimitReader(plain, maxProfileBytes+1))
 	switch {
 	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, fmt.Errorf("%w: it is truncated or corrupt: %w", ErrNotHeap, err)
 	case err != nil:
 		return nil, err
-	case len(data) > maxProfile:
-		return nil, fmt.Errorf("%w: it is larger than %d MiB", ErrNotHeap, maxProfile>>20)
+	case len(data) > maxProfileBytes:
+		return nil, fmt.Errorf("%w: it is larger than %d MiB", ErrNotHeap, maxProfileBytes>>20)
 	case bytes.HasPrefix(data, []byte("heap profile:")):
 		return nil, fmt.Errorf("%w in binary format: fetch it again without debug=1", ErrNotHeap)
 	case len(data) == 0:
@@ -125,8 +125,8 @@ func classify(p *profile.Profile) (*Profile, error) {
 		}
 		var stack []string
 		for _, l := range s.Location {
-			if expanded += sizes[l.ID]; expanded > maxStacks {
-				return nil, fmt.Errorf("%w: its stacks have over %d MiB of names", ErrNotHeap, maxStacks>>20)
+			if expanded += sizes[l.ID]; expanded > maxStackBytes {
+				return nil, fmt.Errorf("%w: its stacks exceed %d MiB of function names", ErrNotHeap, maxStackBytes>>20)
 			}
 			stack = append(stack, names[l.ID]...)
 		}
@@ -154,13 +154,14 @@ func classify(p *profile.Profile) (*Profile, error) {
 	slices.SortFunc(out.Unknown, func(a, b Stack) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), slices.Compare(a.Functions, b.Functions))
 	})
-	out.Unknown = out.Unknown[:min(len(out.Unknown), maxUnknown)]
+	out.Unknown = out.Unknown[:min(len(out.Unknown), maxUnknownStacks)]
 	return out, nil
 }
 
 // stringHeaderSize is the per-element overhead of a []string in bytes.
 const stringHeaderSize = 16
 
+// sampleTypes lists the sample types of p for an error message.
 func sampleTypes(p *profile.Profile) string {
 	var all []string
 	for _, t := range p.SampleType {

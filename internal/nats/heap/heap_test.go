@@ -25,7 +25,7 @@ var recorded = map[string][]string{
 	"sender-2.15.3":   {"send-buffers", "consumer-blocks", "raft-blocks"},
 }
 
-func readFile(t *testing.T, name string) *Profile {
+func readProfile(t *testing.T, name string) *Profile {
 	t.Helper()
 	f, err := os.Open(filepath.Join("testdata", name+".pb.gz"))
 	if err != nil {
@@ -39,10 +39,10 @@ func readFile(t *testing.T, name string) *Profile {
 	return p
 }
 
-func TestRecorded(t *testing.T) {
+func TestRecordedProfiles(t *testing.T) {
 	for name, want := range recorded {
 		t.Run(name, func(t *testing.T) {
-			p := readFile(t, name)
+			p := readProfile(t, name)
 			sum := p.Rest
 			for i, s := range p.Factors {
 				sum += s.Bytes
@@ -51,7 +51,7 @@ func TestRecorded(t *testing.T) {
 				}
 			}
 			if sum != p.Bytes {
-				t.Errorf("the factors and the rest are %d bytes, the profile has %d", sum, p.Bytes)
+				t.Errorf("factors and unknown stacks sum to %d bytes, want %d", sum, p.Bytes)
 			}
 			if p.Rest > p.Bytes/20 {
 				t.Errorf("%d of %d bytes are unattributed: %v", p.Rest, p.Bytes, p.Unknown)
@@ -61,7 +61,7 @@ func TestRecorded(t *testing.T) {
 }
 
 // A stack that matches no rule is reported, whatever started its goroutine.
-func TestUnknown(t *testing.T) {
+func TestUnknownStacks(t *testing.T) {
 	server := func(name string) string { return serverPackage + "v2/server." + name }
 	p := &profile.Profile{SampleType: []*profile.ValueType{{Type: "inuse_objects", Unit: "count"}, {Type: "inuse_space", Unit: "bytes"}}, PeriodType: &profile.ValueType{Type: "space", Unit: "bytes"}, Period: 1}
 	add := func(bytes int64, names ...string) {
@@ -85,10 +85,10 @@ func TestUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.Rest != 700 || len(got.Unknown) != 1 || got.Unknown[0].Functions[1] != "server.(*newThing).grow" {
-		t.Errorf("unknown: %d, %+v", got.Rest, got.Unknown)
+		t.Errorf("unknown stacks = %d bytes in %+v, want 700 in one", got.Rest, got.Unknown)
 	}
 	if len(got.Factors) != 2 || got.Factors[0].Name != "send-buffers" || got.Factors[1].Name != "stream-state" {
-		t.Errorf("factors %+v", got.Factors)
+		t.Errorf("factors = %+v, want send-buffers and stream-state", got.Factors)
 	}
 }
 
@@ -101,20 +101,20 @@ func TestNotHeap(t *testing.T) {
 		return b.String()
 	}
 	for name, text := range map[string]string{
-		"empty": "", "text": "heap profile: 3: 24 [5: 100] @ heap/1048576\n", "another program's": own("heap"),
-		"goroutines": own("goroutine"), "no profile": strings.Repeat("x", 1000), "truncated": own("heap")[:100],
+		"empty": "", "text": "heap profile: 3: 24 [5: 100] @ heap/1048576\n", "other program": own("heap"),
+		"goroutines": own("goroutine"), "garbage": strings.Repeat("x", 1000), "truncated": own("heap")[:100],
 	} {
 		if p, err := Read(strings.NewReader(text)); !errors.Is(err, ErrNotHeap) {
-			t.Errorf("%s: %+v, %v", name, p, err)
+			t.Errorf("%s: Read = %+v, %v; want ErrNotHeap", name, p, err)
 		}
 	}
 }
 
 func TestDecompressionBomb(t *testing.T) {
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
 	zeros := make([]byte, 1<<20)
-	for range maxProfile>>20 + 2 {
+	for range maxProfileBytes>>20 + 2 {
 		if _, err := w.Write(zeros); err != nil {
 			t.Fatal(err)
 		}
@@ -122,8 +122,8 @@ func TestDecompressionBomb(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if p, err := Read(&packed); !errors.Is(err, ErrNotHeap) || !strings.Contains(err.Error(), "larger than") {
-		t.Errorf("%+v, %v", p, err)
+	if p, err := Read(&compressed); !errors.Is(err, ErrNotHeap) || !strings.Contains(err.Error(), "larger than") {
+		t.Errorf("Read = %+v, %v; want a size error", p, err)
 	}
 }
 
@@ -134,9 +134,9 @@ func TestResident(t *testing.T) {
 		"# Stack = 1966080 / 1966080\n# MSpan = 3390720 / 4896000\n# MCache = 4592 / 16072\n# BuckHashSys = 1482952\n# GCSys = 6346096\n# OtherSys = 901000\n# PauseNs = [1 2]\n# MaxRSS = 562565120\n"
 	stats, found := ReadStats(strings.NewReader(text))
 	if !found || stats.HeapInuse != 481_280_000 || stats.Stack != 1_966_080 || stats.Runtime != 3390720+4592+1482952+6346096+901000 {
-		t.Fatalf("%+v, %v", stats, found)
+		t.Fatalf("ReadStats = %+v, %v", stats, found)
 	}
-	p := readFile(t, "receiver-2.15.3")
+	p := readProfile(t, "receiver-2.15.3")
 	parts := p.Resident(resident, &stats)
 	var sum, rest int64
 	for _, part := range parts {
@@ -191,11 +191,11 @@ func TestReadManyNames(t *testing.T) {
 		Function:   []*profile.Function{f}, Location: []*profile.Location{l},
 		Sample: []*profile.Sample{{Value: []int64{1}, Location: slices.Repeat([]*profile.Location{l}, 100_000)}},
 	}
-	var packed bytes.Buffer
-	if err := p.Write(&packed); err != nil {
+	var compressed bytes.Buffer
+	if err := p.Write(&compressed); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(&packed); !errors.Is(err, ErrNotHeap) || !strings.Contains(err.Error(), "its stacks have over") {
-		t.Errorf("%d bytes with 1,000,000,000 names: %v", packed.Len(), err)
+	if _, err := Read(&compressed); !errors.Is(err, ErrNotHeap) || !strings.Contains(err.Error(), "its stacks exceed") {
+		t.Errorf("Read of a profile with 1,000,000,000 frames = %v, want a size error", err)
 	}
 }

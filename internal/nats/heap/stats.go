@@ -17,12 +17,12 @@ type Stats struct {
 	Runtime      int64 `json:"runtime"` // garbage collector and allocator metadata
 }
 
-// maxText limits the bytes read from a text profile.
-const maxText = 256 << 20
+// maxTextBytes limits the bytes read from a text profile.
+const maxTextBytes = 256 << 20
 
 // ReadStats parses the statistics in a text profile, and reports whether it found them.
 func ReadStats(r io.Reader) (s Stats, found bool) {
-	in := bufio.NewScanner(io.LimitReader(r, maxText))
+	in := bufio.NewScanner(io.LimitReader(r, maxTextBytes))
 	in.Buffer(nil, 1<<20)
 	for in.Scan() {
 		name, value, ok := strings.Cut(strings.TrimPrefix(in.Text(), "# "), " = ")
