@@ -61,7 +61,7 @@ type listResponse struct {
 
 // list requests all pages of a list and concatenates them.
 func (s *System) list(ctx context.Context, subject string) (all listResponse, err error) {
-	memory := safejson.NewMemory(maxDecoded)
+	memory := safejson.NewMemory(maxDecodedBytes)
 	for offset := 0; ; {
 		var page listResponse
 		reply, err := s.nc.RequestWithContext(ctx, s.api+subject, fmt.Appendf(nil, `{"offset":%d}`, offset))
@@ -71,7 +71,7 @@ func (s *System) list(ctx context.Context, subject string) (all listResponse, er
 				err = errors.New(page.Error.Description)
 			}
 		case errors.Is(err, nats.ErrNoResponders):
-			err = errors.New("the account has no JetStream, or the context names another domain")
+			err = errors.New("JetStream is not enabled for the account, or the context has the wrong domain")
 		case errors.Is(s.nc.LastError(), nats.ErrPermissionViolation):
 			err = fmt.Errorf("%w: the user may not publish to %s>", ErrRefused, s.api)
 		}

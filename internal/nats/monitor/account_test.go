@@ -22,8 +22,8 @@ func TestStreamsPaginates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const many = 300 // a page holds 256
-	for i := range many {
+	const numStreams = 300 // a page holds 256
+	for i := range numStreams {
 		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: fmt.Sprint("S", i), Subjects: []string{fmt.Sprint("s", i)}}); err != nil {
 			t.Fatal(err)
 		}
@@ -39,15 +39,15 @@ func TestStreamsPaginates(t *testing.T) {
 	}
 	defer client.Close()
 	all, missing, err := client.Streams(t.Context(), true)
-	if err != nil || len(all) != many || missing != nil {
-		t.Fatalf("%d streams, %v missing, %v", len(all), missing, err)
+	if err != nil || len(all) != numStreams || missing != nil {
+		t.Fatalf("Streams = %d streams, %v missing, %v; want %d streams", len(all), missing, err, numStreams)
 	}
 	consumers := 0
 	for _, stream := range all {
 		consumers += len(stream.Consumers)
 	}
 	if consumers != 2 {
-		t.Errorf("%d consumers", consumers)
+		t.Errorf("got %d consumers, want 2", consumers)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestStreamsErrors(t *testing.T) {
 		defer client.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		go func() { // a forbidden request gets no reply, so end it once the server has objected
+		go func() { // a forbidden request gets no reply, so cancel it once the permissions error arrives
 			for client.nc.LastError() == nil && ctx.Err() == nil {
 				time.Sleep(time.Millisecond)
 			}

@@ -25,19 +25,20 @@ var artifactPath = regexp.MustCompile(`^(capture/clusters/[^/]+/[^/]+)/(\w+)/\d+
 // maxArchivedServers limits the cost of analysis, which compares all pairs of servers.
 const maxArchivedServers = 500
 
+// errNotGathered means that the archive has no response for an endpoint.
 var errNotGathered = errors.New("not in the archive")
 
 // Archived returns the servers in a `nats audit gather` archive. They replay the recorded responses.
 func Archived(archive *zip.Reader) (servers []*Server, err error) {
 	pages := map[string]map[string][]*zip.File{} // by server directory and endpoint, in order
-	budget := uint64(maxResponse)
+	budget := uint64(maxResponseBytes)
 	for _, file := range archive.File {
 		m := artifactPath.FindStringSubmatch(file.Name)
 		if m == nil || artifactEndpoints[m[2]] == "" {
 			continue
 		}
 		if file.UncompressedSize64 > budget { // archive/zip enforces the declared size
-			return nil, fmt.Errorf("the archive has more than %d MiB of monitoring data", maxResponse>>20)
+			return nil, fmt.Errorf("the archive has more than %d MiB of monitoring data", maxResponseBytes>>20)
 		}
 		budget -= file.UncompressedSize64
 		dir, endpoint := m[1], artifactEndpoints[m[2]]
@@ -102,7 +103,7 @@ func readPage(file *zip.File) (page map[string]json.RawMessage, err error) {
 		return nil, err
 	}
 	defer r.Close()
-	if err := safejson.Decode(r, maxResponse, &page); err != nil {
+	if err := safejson.Decode(r, maxResponseBytes, &page); err != nil {
 		return nil, errors.New("not a valid monitoring response")
 	}
 	if data := page["data"]; data != nil && page["server"] != nil {

@@ -40,15 +40,15 @@ func TestArchived(t *testing.T) {
 		"jetstream_info/0001": `{"server":{},"data":{"now":"2026-05-02T03:00:00Z","account_details":[{"name":"A"}]}}`, "jetstream_info/0002": `{"server":{},"data":{"account_details":[{"name":"B"}]}}`,
 	}))
 	if err != nil || len(servers) != 1 {
-		t.Fatal(servers, err)
+		t.Fatalf("Archived = %v, %v; want one server", servers, err)
 	}
 	snapshot := Watch(t.Context(), servers, 0, time.Minute)[0].After
 	if snapshot.Varz == nil || snapshot.Varz.Version != "2.12.4" || snapshot.Jsz == nil || len(snapshot.Jsz.Accounts) != 2 || snapshot.Health.Reasons() == nil || snapshot.Routes != nil {
-		t.Errorf("%+v", snapshot)
+		t.Errorf("unexpected snapshot: %+v", snapshot)
 	}
 	bomb := archive(map[string]string{"jetstream_info/0001": "{}", "jetstream_info/0002": "{}"})
 	for _, page := range bomb.File {
-		page.UncompressedSize64 = maxResponse/2 + 1
+		page.UncompressedSize64 = maxResponseBytes/2 + 1
 	}
 	if _, err := Archived(bomb); err == nil || !strings.Contains(err.Error(), "more than") {
 		t.Errorf("oversized pages: %v", err)

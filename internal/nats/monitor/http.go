@@ -25,18 +25,19 @@ const DefaultPort = "8222"
 
 // At returns the server at a monitoring address such as http://127.0.0.1:8222. The scheme and port are
 // optional. A path is taken as http_base_path, without a trailing endpoint name.
-func At(address string) (*Server, error) { return newHTTPServer(client, address) }
+func At(address string) (*Server, error) { return newHTTPServer(defaultClient, address) }
 
 // Found is like At for an address discovered from a local process. The address is
 // untrusted: requests fail unless it resolves to an IP of this machine.
-func Found(address string) (*Server, error) { return newHTTPServer(local, address) }
+func Found(address string) (*Server, error) { return newHTTPServer(localClient, address) }
 
+// newHTTPServer returns a Server that sends its requests to address with c.
 func newHTTPServer(c *http.Client, address string) (*Server, error) {
 	u, err := parseAddress(address)
 	if err != nil {
 		return nil, err
 	}
-	return &Server{Name: displayURL(u), Found: c == local, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
+	return &Server{Name: displayURL(u), Found: c == localClient, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
 		to := u.JoinPath(req.endpoint)
 		to.RawQuery = req.query.Encode()
 		return fetch(ctx, c, to, req.endpoint == "healthz")
@@ -46,13 +47,14 @@ func newHTTPServer(c *http.Client, address string) (*Server, error) {
 // endpointSuffix matches an endpoint name at the end of a path.
 var endpointSuffix = regexp.MustCompile(`/(var|js|health|conn|route|subs|subscriptions|gateway|leaf|account|accstat|raft|stacks|ipqueues|expvar)z$`)
 
+// parseAddress returns the base URL of a monitoring address, adding the default scheme and port.
 func parseAddress(address string) (*url.URL, error) {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
 	u, err := url.Parse(address)
 	if strings.Contains(address, "@") && (err != nil || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")) {
-		return nil, errAddress // part of the password would be parsed as the host
+		return nil, errInvalidAddress // part of the password would be parsed as the host
 	}
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 		return nil, errors.New("expected the URL of a monitoring port (http_port in nats.conf), such as http://127.0.0.1:8222")
@@ -75,16 +77,16 @@ func displayURL(u *url.URL) string {
 // Fetch sends a GET request to u, such as a profiling URL, and passes the response body to read.
 // Errors omit the credentials and query of u.
 func Fetch(ctx context.Context, u *url.URL, read func(io.Reader) error) error {
-	resp, err := fetch(ctx, client, u, false)
+	resp, err := fetch(ctx, defaultClient, u, false)
 	if err != nil {
 		return fmt.Errorf("get %s: %w", displayURL(u), err)
 	}
 	defer resp.Close()
-	return read(io.LimitReader(resp, maxResponse))
+	return read(io.LimitReader(resp, maxResponseBytes))
 }
 
-// client is for addresses that the user gave. It reuses connections, since probes poll many times per second.
-var client = newClient(&http.Transport{Proxy: http.ProxyFromEnvironment})
+// defaultClient is for addresses that the user gave. It reuses connections, since probes poll many times per second.
+var defaultClient = newClient(&http.Transport{Proxy: http.ProxyFromEnvironment})
 
 // newClient sets the connection limits of t and returns a client that uses it
 // and does not follow redirects.
@@ -106,7 +108,7 @@ func fetch(ctx context.Context, c *http.Client, u *url.URL, health bool) (io.Rea
 	}
 	resp, err := c.Do(req)
 	if err != nil {
-		return nil, explain(err)
+		return nil, explainHTTPError(err)
 	}
 	if resp.StatusCode == http.StatusOK {
 		return resp.Body, nil
@@ -134,7 +136,7 @@ func fetch(ctx context.Context, c *http.Client, u *url.URL, health bool) (io.Rea
 // proxy, the HTTP status is the reason.
 func failedHealth(resp *http.Response) (io.ReadCloser, error) {
 	var health Health
-	err := safejson.NewMemory(maxHealthBytes).Decode(io.LimitReader(resp.Body, maxResponse), &health)
+	err := safejson.NewMemory(maxHealthBytes).Decode(io.LimitReader(resp.Body, maxResponseBytes), &health)
 	if health.Errors == nil && (err != nil || health.Reasons() == nil) { // a truncated list is sufficient
 		health = Health{Status: "error", Error: "status " + resp.Status}
 	}
@@ -146,13 +148,13 @@ func failedHealth(resp *http.Response) (io.ReadCloser, error) {
 const maxHealthBytes = 4 << 20
 
 var (
-	errNotMonitoring = errors.New("not a nats-server monitoring port (http_port in nats.conf, usually 8222; 4222 is for clients)")
-	errAddress       = errors.New("invalid address: percent-encode / ? # @ % , and spaces in a password")
-	errNeedsTLS      = errors.New("the port requires TLS: use https://")
+	errNotMonitoring  = errors.New("not a nats-server monitoring port (http_port in nats.conf, usually 8222; 4222 is for clients)")
+	errInvalidAddress = errors.New("invalid address: percent-encode / ? # @ % , and spaces in a password")
+	errNeedsTLS       = errors.New("the port requires TLS: use https://")
 )
 
-// explain adds a remedy to a transport error, and removes the URL, which may contain a password.
-func explain(err error) error {
+// explainHTTPError adds a remedy to a transport error, and removes the URL, which may contain a password.
+func explainHTTPError(err error) error {
 	var inner *url.Error
 	if errors.As(err, &inner) {
 		err = inner.Err

@@ -26,7 +26,7 @@ func TestFound(t *testing.T) {
 			t.Errorf("%s: an unknown certificate was accepted", path)
 		}
 	}
-	if local.Transport.(*http.Transport).Proxy != nil {
+	if localClient.Transport.(*http.Transport).Proxy != nil {
 		t.Error("the local client uses a proxy")
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"syscall"
 )
 
-// local is the client for discovered servers. Any user can start a process that
+// localClient is the client for discovered servers. Any user can start a process that
 // looks like a nats-server, so its address is untrusted and the client connects
 // only to this machine. It bypasses proxies and skips certificate verification,
 // since the certificate is usually for the server's public name. No credentials
 // are sent, and responses are trusted no more than those over plain HTTP.
-var local = newClient(&http.Transport{
+var localClient = newClient(&http.Transport{
 	DialContext:     (&net.Dialer{Control: requireLocal}).DialContext,
 	TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 })

@@ -27,7 +27,7 @@ type Server struct {
 	// Found is set if the address was discovered, not given by the user, and is thus untrusted.
 	Found bool
 
-	memory *safejson.Memory // budget for decoded responses; nil for maxDecoded per response
+	memory *safejson.Memory // budget for decoded responses; nil for maxDecodedBytes per response
 	send   func(context.Context, request) (io.ReadCloser, error)
 }
 
@@ -54,12 +54,12 @@ func (e *RequestError) Unwrap() error { return e.Err }
 var ErrNoEndpoint = errors.New("no such endpoint (404): check the port")
 
 const (
-	// maxResponse limits the bytes read from a response. 1,000 Raft groups take under 1 MB, and the
+	// maxResponseBytes limits the bytes read from a response. 1,000 Raft groups take under 1 MB, and the
 	// stacks of 100,000 goroutines 100 MB.
-	maxResponse = 256 << 20
-	// maxDecoded limits the memory of decoded responses, in bytes. A snapshot of 10,000 replicated
+	maxResponseBytes = 256 << 20
+	// maxDecodedBytes limits the memory of decoded responses, in bytes. A snapshot of 10,000 replicated
 	// streams with three consumers each takes about 55 MB.
-	maxDecoded = 384 << 20
+	maxDecodedBytes = 384 << 20
 	// maxAccounts replaces the default page size of jsz, which is 1,024 accounts.
 	maxAccounts = 100_000
 )
@@ -67,12 +67,12 @@ const (
 // Sharing returns copies of servers that share one memory budget for their responses. Each
 // discovered server gets its own fraction instead, so that it cannot starve the others.
 func Sharing(servers []*Server) []*Server {
-	shared := safejson.NewMemory(maxDecoded)
+	shared := safejson.NewMemory(maxDecodedBytes)
 	copies := make([]*Server, len(servers))
 	for i, s := range servers {
 		c := *s
 		if c.memory = shared; s.Found {
-			c.memory = safejson.NewMemory(maxDecoded / int64(len(servers)))
+			c.memory = safejson.NewMemory(maxDecodedBytes / int64(len(servers)))
 		}
 		copies[i] = &c
 	}
@@ -84,7 +84,7 @@ func (s *Server) get(ctx context.Context, req request, v any) error {
 	return s.read(ctx, req, func(body io.Reader) error {
 		memory := s.memory
 		if memory == nil {
-			memory = safejson.NewMemory(maxDecoded)
+			memory = safejson.NewMemory(maxDecodedBytes)
 		}
 		err := memory.Decode(body, v)
 		if err == nil || errors.As(err, new(*safejson.BudgetError)) {
@@ -94,11 +94,12 @@ func (s *Server) get(ctx context.Context, req request, v any) error {
 	})
 }
 
+// read sends req and passes the size-limited response body to read. Errors are of type *RequestError.
 func (s *Server) read(ctx context.Context, req request, read func(io.Reader) error) error {
 	body, err := s.send(ctx, req)
 	if err == nil {
 		defer body.Close()
-		err = read(io.LimitReader(body, maxResponse))
+		err = read(io.LimitReader(body, maxResponseBytes))
 	}
 	if ctx.Err() != nil { // the response may be truncated
 		err = context.Cause(ctx)

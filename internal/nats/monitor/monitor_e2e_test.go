@@ -20,6 +20,6 @@ func TestOversizedResponse(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := at.Jsz(t.Context()); err == nil || !strings.Contains(err.Error(), "in account_details.stream_detail they need more than") {
-		t.Errorf("5,000,000 streams without a name: %v", err)
+		t.Errorf("Jsz with 5,000,000 streams = %v, want a memory limit error", err)
 	}
 }

@@ -24,7 +24,7 @@ import (
 const secret = "canary-secret"
 
 // startServer starts a nats-server with a system account and JetStream.
-func startServer(t *testing.T, more string) *server.Server {
+func startServer(t *testing.T, extraConfig string) *server.Server {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	config := fmt.Sprintf(`server_name: one
@@ -36,7 +36,7 @@ accounts {
 system_account: SYSTEM
 jetstream { store_dir: %[2]q, max_file_store: 1GB }
 %[3]s
-`, secret, t.TempDir(), more)
+`, secret, t.TempDir(), extraConfig)
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB }
 	return s
 }
 
-const monitored = `http: "127.0.0.1:-1"`
+const httpPortConfig = `http: "127.0.0.1:-1"`
 
 func clientURL(s *server.Server, user string) string {
 	return fmt.Sprintf("nats://%s:%s@%s", user, secret, s.Addr())
@@ -65,7 +65,7 @@ func clientURL(s *server.Server, user string) string {
 
 // TestTake checks that HTTP and the system account return the same data, without secrets.
 func TestTake(t *testing.T) {
-	s := startServer(t, monitored)
+	s := startServer(t, httpPortConfig)
 	nc, err := nats.Connect(clientURL(s, "app"))
 	if err != nil {
 		t.Fatal(err)
@@ -92,34 +92,34 @@ func TestTake(t *testing.T) {
 	defer system.Close()
 	all, err := system.Servers(t.Context())
 	if err != nil || len(all) != 1 || all[0].Name != "one" {
-		t.Fatalf("%v, %v", all, err)
+		t.Fatalf("Servers = %v, %v; want one server", all, err)
 	}
 	for _, target := range []*Server{byHTTP, all[0]} {
-		l := Take(t.Context(), target, 10*time.Second)
-		if l.Varz == nil || l.Jsz == nil || l.Health == nil || l.Timing("connz").Error != "" {
-			t.Fatalf("%+v", l)
+		snap := Take(t.Context(), target, 10*time.Second)
+		if snap.Varz == nil || snap.Jsz == nil || snap.Health == nil || snap.Timing("connz").Error != "" {
+			t.Fatalf("incomplete snapshot: %+v", snap)
 		}
-		if v := l.Varz; v.Name != "one" || v.JetStream.Config.MaxStore != 1<<30 || v.DiskWait == nil || v.MemoryLimit != nil || v.Memory <= 0 {
-			t.Errorf("%+v", v)
+		if v := snap.Varz; v.Name != "one" || v.JetStream.Config.MaxStore != 1<<30 || v.DiskWait == nil || v.MemoryLimit != nil || v.Memory <= 0 {
+			t.Errorf("unexpected varz: %+v", v)
 		}
-		if a := l.Jsz.Accounts; len(a) != 1 || len(a[0].Streams) != 1 || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.Storage != "file" {
-			t.Errorf("%+v", a)
+		if a := snap.Jsz.Accounts; len(a) != 1 || len(a[0].Streams) != 1 || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.Storage != "file" {
+			t.Errorf("unexpected accounts: %+v", a)
 		}
-		if l.Health.Status != "ok" || !l.Answered() {
-			t.Errorf("%+v", l.Health)
+		if snap.Health.Status != "ok" || !snap.Answered() {
+			t.Errorf("health = %+v, want ok", snap.Health)
 		}
 		stacks, err := target.Stacksz(t.Context())
 		if err != nil || stacks.Goroutines < 10 {
-			t.Errorf("%+v, %v", stacks, err)
+			t.Errorf("Stacksz = %+v, %v; want at least 10 goroutines", stacks, err)
 		}
-		if text := fmt.Sprintf("%+v", l); strings.Contains(text, secret) {
+		if text := fmt.Sprintf("%+v", snap); strings.Contains(text, secret) {
 			t.Error("the snapshot contains a secret")
 		}
 	}
 }
 
 func TestAddressErrors(t *testing.T) {
-	s := startServer(t, monitored)
+	s := startServer(t, httpPortConfig)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -130,22 +130,22 @@ func TestAddressErrors(t *testing.T) {
 	}
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }))
 	defer page.Close()
-	safe := httptest.NewUnstartedServer(http.NotFoundHandler())
-	safe.Config.ErrorLog = log.New(io.Discard, "", 0)
-	safe.StartTLS()
-	defer safe.Close()
+	tlsServer := httptest.NewUnstartedServer(http.NotFoundHandler())
+	tlsServer.Config.ErrorLog = log.New(io.Discard, "", 0)
+	tlsServer.StartTLS()
+	defer tlsServer.Close()
 	followed := false
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { followed = true }))
 	defer other.Close()
 	redirect := httptest.NewServer(http.RedirectHandler(strings.Replace(other.URL, "//", "//me:"+secret+"@", 1), http.StatusFound))
 	defer redirect.Close()
 	for address, want := range map[string]string{
-		"http://me:" + secret + "@" + free:            "connection refused",
-		s.Addr().String():                             "4222 is for clients",
-		"https://" + s.MonitorAddr().String():         "use http://",
-		strings.Replace(safe.URL, "https", "http", 1): "use https://",
+		"http://me:" + secret + "@" + free:                 "connection refused",
+		s.Addr().String():                                  "4222 is for clients",
+		"https://" + s.MonitorAddr().String():              "use http://",
+		strings.Replace(tlsServer.URL, "https", "http", 1): "use https://",
 		redirect.URL:                  "redirected to " + other.URL,
-		safe.URL:                      "SSL_CERT_FILE",
+		tlsServer.URL:                 "SSL_CERT_FILE",
 		page.URL + "?token=" + secret: "not a nats-server monitoring port",
 		"http://" + s.MonitorAddr().String() + "/elsewhere": "check the port",
 	} {
@@ -170,11 +170,11 @@ func TestAddressErrors(t *testing.T) {
 func TestLoginErrors(t *testing.T) {
 	s := startServer(t, "")
 	wrong := fmt.Sprintf("nats://nobody:%s@%s", secret, s.Addr())
-	for url, want := range map[string]error{wrong: ErrRefused, "nats://me:" + secret + "@127.0.0.1:1": ErrUnreachable, "nats://me:" + secret + "@[::1": errAddress,
-		"me:" + secret + "#1@127.0.0.1:1": errAddress} {
+	for url, want := range map[string]error{wrong: ErrRefused, "nats://me:" + secret + "@127.0.0.1:1": ErrUnreachable, "nats://me:" + secret + "@[::1": errInvalidAddress,
+		"me:" + secret + "#1@127.0.0.1:1": errInvalidAddress} {
 		_, err := Connect(Login{URL: url})
 		if err == nil || want != nil && !errors.Is(err, want) || strings.Contains(err.Error(), secret) {
-			t.Errorf("%v, want %v", err, want)
+			t.Errorf("Connect = %v, want %v without the password", err, want)
 		}
 	}
 	system, err := Connect(Login{URL: clientURL(s, "app")})
@@ -183,12 +183,12 @@ func TestLoginErrors(t *testing.T) {
 	}
 	defer system.Close()
 	if _, err := system.Servers(t.Context()); !errors.Is(err, ErrRefused) {
-		t.Errorf("%v, want ErrRefused", err)
+		t.Errorf("Servers = %v, want ErrRefused", err)
 	}
 }
 
-// TestHung checks that a hung endpoint blocks later ones only on a queued server.
-func TestHung(t *testing.T) {
+// TestHungEndpoint checks that a hung endpoint blocks later ones only on a queued server.
+func TestHungEndpoint(t *testing.T) {
 	const timeout = 200 * time.Millisecond
 	responses := func(ctx context.Context, req request) (io.ReadCloser, error) {
 		if req.endpoint == "raftz" {
@@ -198,12 +198,12 @@ func TestHung(t *testing.T) {
 		return io.NopCloser(strings.NewReader(`{"server_id":"A"}`)), nil
 	}
 	for _, queued := range []bool{false, true} {
-		l := Take(t.Context(), &Server{Name: "one", Queued: queued, send: responses}, timeout)
-		if hung := l.Timing("raftz"); !hung.Hung || hung.Took < timeout || l.Varz == nil {
-			t.Errorf("%+v", l.Timings)
+		snap := Take(t.Context(), &Server{Name: "one", Queued: queued, send: responses}, timeout)
+		if hung := snap.Timing("raftz"); !hung.Hung || hung.Took < timeout || snap.Varz == nil {
+			t.Errorf("timings = %+v, want raftz to time out and varz to succeed", snap.Timings)
 		}
-		if behind := l.Timing("healthz"); (behind.Behind == "raftz") != queued || (l.Health == nil) != queued {
-			t.Errorf("queued %v: %+v", queued, l.Timings)
+		if behind := snap.Timing("healthz"); (behind.Behind == "raftz") != queued || (snap.Health == nil) != queued {
+			t.Errorf("queued %v: %+v", queued, snap.Timings)
 		}
 	}
 }
@@ -223,14 +223,14 @@ func TestRecheckHealth(t *testing.T) {
 			return io.NopCloser(strings.NewReader(texts[responses[n-1]])), nil
 		}
 		if h := Watch(t.Context(), []*Server{{Name: "one", send: send}}, 0, time.Minute)[0].After.Health; (h.Reasons() == nil) != healthy {
-			t.Errorf("%s: %+v", responses, h)
+			t.Errorf("responses %q: health = %+v, want healthy = %v", responses, h, healthy)
 		}
 	}
 }
 
 // At max_connections the server usually closes the connection before the client has read the reason.
 func TestLoginAtMaxConnections(t *testing.T) {
-	if err := explainLogin(errors.New("write tcp: write: broken pipe")); !strings.Contains(err.Error(), "max_connections") {
+	if err := explainConnectError(errors.New("write tcp: write: broken pipe")); !strings.Contains(err.Error(), "max_connections") {
 		t.Error(err)
 	}
 }

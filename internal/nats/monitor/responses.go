@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Varz is a subset of nats-server's Varz. A pointer is nil if the server's version lacks the field.
+// Varz is a subset of the /varz response. A pointer is nil if the server's version lacks the field.
 type Varz struct {
 	ID      string    `json:"server_id"`
 	Name    string    `json:"server_name"`
@@ -44,7 +44,7 @@ type DiskWait struct {
 	Time    time.Duration `json:"wait_time"`
 }
 
-// Meta is the meta group. Only its leader reports Replicas.
+// Meta is a server's view of the JetStream meta group. Only its leader reports Replicas.
 type Meta struct {
 	Leader   string    `json:"leader,omitempty"`
 	Size     int       `json:"cluster_size"`
@@ -68,7 +68,7 @@ type Cluster struct {
 	Replicas []Replica `json:"replicas,omitempty"`
 }
 
-// Jsz is a subset of nats-server's JSInfo.
+// Jsz is a subset of the /jsz response (JSInfo in nats-server).
 type Jsz struct {
 	Now      time.Time       `json:"now,omitzero"`
 	Config   JetStreamConfig `json:"config"`
@@ -128,7 +128,7 @@ type Consumer struct {
 	} `json:"delivered,omitzero"`
 }
 
-// Group is a subset of nats-server's RaftzGroup.
+// Group is one server's view of a Raft group: a subset of nats-server's RaftzGroup.
 type Group struct {
 	ID         string `json:"id"`     // this server's peer ID
 	Leader     string `json:"leader"` // the leader's peer ID, if there is one
@@ -173,7 +173,7 @@ func (h *Health) Reasons() (reasons []string) {
 	return reasons
 }
 
-// Queue is an internal queue of the server.
+// Queue is an internal queue of the server, from /ipqueuesz.
 type Queue struct {
 	Pending int `json:"pending"`
 }

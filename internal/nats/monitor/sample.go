@@ -39,14 +39,14 @@ func Watch(ctx context.Context, servers []*Server, interval, timeout time.Durati
 	}
 	forEach(func(s *Sample, server *Server) {
 		if s.Before = Take(ctx, server, timeout); s.Before.Answered() {
-			s.Before.Stacks = try(ctx, timeout, server.Stacksz)
+			s.Before.Stacks = getOrNil(ctx, timeout, server.Stacksz)
 		}
 	})
 	sleep(ctx, interval)
 	forEach(func(s *Sample, server *Server) {
 		var stacks *Stacks
 		if first := s.Before.Stacks; first != nil && (first.Disk.Count()+first.Semaphore.Count() >= minGoroutinesInIO || first.Logging()) {
-			stacks = try(ctx, timeout, server.Stacksz)
+			stacks = getOrNil(ctx, timeout, server.Stacksz)
 		}
 		s.After = Take(ctx, server, timeout)
 		s.After.Stacks = stacks
@@ -71,7 +71,7 @@ func (s Sample) recheckHealth(ctx context.Context, server *Server, period, timeo
 	recheck := func(attempts int, resolved func(reasons []string) bool) {
 		for range attempts {
 			sleep(ctx, period/time.Duration(attempts))
-			health := try(ctx, timeout, server.Healthz)
+			health := getOrNil(ctx, timeout, server.Healthz)
 			if health == nil {
 				return
 			}
@@ -92,8 +92,8 @@ func (s Sample) recheckHealth(ctx context.Context, server *Server, period, timeo
 	}
 }
 
-// try returns the result of get, or nil if it fails or times out.
-func try[T any](ctx context.Context, timeout time.Duration, get func(context.Context) (*T, error)) *T {
+// getOrNil returns the result of get, or nil if it fails or times out.
+func getOrNil[T any](ctx context.Context, timeout time.Duration, get func(context.Context) (*T, error)) *T {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if v, err := get(ctx); err == nil {
@@ -102,6 +102,7 @@ func try[T any](ctx context.Context, timeout time.Duration, get func(context.Con
 	return nil
 }
 
+// sleep waits for d or until ctx is done.
 func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

@@ -32,7 +32,7 @@ type Timing struct {
 	Took     time.Duration `json:"took_ns"`        // excludes connection setup if the request succeeded
 	Hung     bool          `json:"hung,omitempty"` // the request timed out
 	Error    string        `json:"error,omitempty"`
-	// Behind is the hung endpoint because of which this request was skipped.
+	// Behind is set if the request was skipped, and names the hung endpoint that would have blocked it.
 	Behind string `json:"behind,omitempty"`
 }
 
@@ -73,6 +73,7 @@ type batch struct {
 // fetcher sends a request and returns a function that stores the response in the snapshot.
 type fetcher func(context.Context) (store func(), err error)
 
+// assign returns a fetcher that stores the result of get in field.
 func assign[T any](get func(context.Context) (T, error), field *T) fetcher {
 	return func(ctx context.Context) (func(), error) {
 		v, err := get(ctx)
@@ -80,6 +81,7 @@ func assign[T any](get func(context.Context) (T, error), field *T) fetcher {
 	}
 }
 
+// raftz returns a fetcher that adds the Raft groups of account to the snapshot.
 func (b *batch) raftz(account string) fetcher {
 	return func(ctx context.Context) (func(), error) {
 		groups, err := b.server.Raftz(ctx, account)
@@ -87,6 +89,8 @@ func (b *batch) raftz(account string) fetcher {
 	}
 }
 
+// start runs f in the background. If the server handles requests sequentially, it waits for f
+// instead, or skips it if an earlier request has hung.
 func (b *batch) start(ctx context.Context, endpoint string, f fetcher) {
 	b.mu.Lock()
 	timing, index := Timing{Endpoint: endpoint}, len(b.snapshot.Timings)

@@ -25,7 +25,7 @@ type Site struct {
 	Count    int    `json:"count"`
 }
 
-// Sites is sorted by descending count.
+// Sites lists where goroutines are blocked, by descending count.
 type Sites []Site
 
 // Count returns the total number of goroutines.
@@ -101,12 +101,14 @@ func parseStacks(r io.Reader) (*Stacks, error) {
 	return s, lines.Err()
 }
 
+// countSite increments the count of site, tracking at most maxSites distinct sites.
 func countSite(counts map[Site]int, site Site) {
 	if len(counts) < maxSites || counts[site] > 0 {
 		counts[site]++
 	}
 }
 
+// sortSites returns the sites with their counts, in descending order.
 func sortSites(counts map[Site]int) (sites Sites) {
 	for site, n := range counts {
 		sites = append(sites, Site{site.Function, site.Call, n})
@@ -126,6 +128,7 @@ type goroutine struct {
 	acquiring bool   // function is acquiring the I/O semaphore
 }
 
+// addFrame parses one line of the goroutine's stack trace: a function or its source position.
 func (g *goroutine) addFrame(line string) {
 	switch {
 	case len(line) > maxFrameBytes:

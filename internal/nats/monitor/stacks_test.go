@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The stacks are those of nats-server 2.12.4 and 2.15.3, shortened.
-const stacks = `goroutine 12 [syscall, 2 minutes]:
+// The goroutineDump are those of nats-server 2.12.4 and 2.15.3, shortened.
+const goroutineDump = `goroutine 12 [syscall, 2 minutes]:
 syscall.Syscall(0x4a, 0x12, 0x0, 0x0)
 	/go/src/syscall/syscall_linux.go:74 +0x25
 internal/poll.(*FD).Fsync(0xc0001)
@@ -56,7 +56,7 @@ github.com/nats-io/nats-server/v2/server.(*client).readLoop(0xc0001)
 `
 
 func TestStacks(t *testing.T) {
-	got, err := parseStacks(strings.NewReader(stacks))
+	got, err := parseStacks(strings.NewReader(goroutineDump))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestLogging(t *testing.T) {
 	for state, want := range map[string]bool{"syscall": true, "IO wait": true, "runnable": false} {
 		got, err := parseStacks(strings.NewReader("goroutine 7 [" + state + "]:\nos.(*File).Write(0x1)\n" + serverPackage + "(*Server).Warnf.func1(0x1)\n"))
 		if err != nil || got.Logging() != want {
-			t.Errorf("%s: %+v, %v", state, got, err)
+			t.Errorf("%s: parseStacks = %+v, %v; want Logging() = %v", state, got, err, want)
 		}
 	}
 }

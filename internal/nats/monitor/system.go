@@ -62,12 +62,13 @@ func Connect(login Login) (*System, error) {
 		}
 	}
 	if err != nil {
-		return nil, explainLogin(err)
+		return nil, explainConnectError(err)
 	}
 	return &System{nc, api}, nil
 }
 
-func explainLogin(err error) error {
+// explainConnectError adds a remedy to a connection error, and removes text that may contain a password.
+func explainConnectError(err error) error {
 	text := strings.ToLower(err.Error())
 	switch {
 	case strings.Contains(text, "authorization violation"), strings.Contains(text, "authentication"):
@@ -79,7 +80,7 @@ func explainLogin(err error) error {
 	case errors.Is(err, nats.ErrSecureConnRequired), strings.Contains(text, "tls"):
 		return errors.New("log in: the server requires TLS or a client certificate (set them in a nats CLI context)")
 	case errors.As(err, new(*url.Error)), errors.As(err, new(*net.AddrError)): // these and DNS errors may quote a password
-		return fmt.Errorf("log in: %w", errAddress)
+		return fmt.Errorf("log in: %w", errInvalidAddress)
 	case errors.As(err, new(*net.DNSError)):
 		return fmt.Errorf("log in: %w: cannot resolve the host name", ErrUnreachable)
 	}
@@ -170,6 +171,7 @@ func (s *System) ping(ctx context.Context) (map[string]*Server, error) {
 	return servers, nil
 }
 
+// server returns a Server that is queried through the system account by its server ID.
 func (s *System) server(name, id string) *Server {
 	return &Server{Name: name, Queued: true, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
 		endpoint := strings.ToUpper(req.endpoint)
@@ -187,12 +189,12 @@ func (s *System) server(name, id string) *Server {
 		if err != nil {
 			return nil, err
 		}
-		return unwrap(reply.Data, req.endpoint == "stacksz")
+		return unwrapReply(reply.Data, req.endpoint == "stacksz")
 	}}
 }
 
-// unwrap removes the envelope from a response of the system account.
-func unwrap(reply []byte, profile bool) (io.ReadCloser, error) {
+// unwrapReply removes the envelope from a response of the system account.
+func unwrapReply(reply []byte, profile bool) (io.ReadCloser, error) {
 	var a struct {
 		Data  json.RawMessage `json:"data"`
 		Error *struct {
