@@ -134,7 +134,7 @@ func TestRoundCutByDurationIsInconclusive(t *testing.T) {
 func TestUnusableServerIsRejected(t *testing.T) {
 	g := newTarget(t)
 	for version, want := range map[string]string{
-		"some other tool":      "is no nats-server",
+		"some other tool":      "is not a nats-server",
 		"nats-server: v2.9.25": "the Raft probes need 2.10 or newer",
 	} {
 		o := clitest.Run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", fakeServer(t, version, ""))...)

@@ -37,7 +37,7 @@ var versionLine = regexp.MustCompile(`^nats-server: v((\d+)\.(\d+)\.\d+\S*)$`)
 func ProgramVersion(ctx context.Context, path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return "", fmt.Errorf("make %s absolute: %w", path, err)
+		return "", fmt.Errorf("resolve %s: %w", path, err)
 	}
 	ctx, stop := context.WithTimeout(ctx, versionTimeout)
 	defer stop()
@@ -60,7 +60,7 @@ func ProgramVersion(ctx context.Context, path string) (string, error) {
 		err = ctx.Err()
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("%s --version gave no answer within %v: name a nats-server that runs here", path, versionTimeout)
+		err = fmt.Errorf("%s --version timed out after %v: specify a nats-server binary that runs on this machine", path, versionTimeout)
 	}
 	return "", err
 }
@@ -80,39 +80,42 @@ func runVersion(ctx context.Context, path string) (string, error) {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay):
-		return "", fmt.Errorf("%s cannot be run: %w; name a nats-server that is built for %s/%s", path, err, runtime.GOOS, runtime.GOARCH)
+		return "", fmt.Errorf("cannot run %s: %w; specify a nats-server binary built for %s/%s", path, err, runtime.GOOS, runtime.GOARCH)
 	}
 	return output.buf.String(), nil
 }
 
+// checkProgram returns an error unless path is an executable regular file.
 func checkProgram(path string) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s does not exist: name the file of an installed nats-server, such as /usr/local/bin/nats-server", path)
+		return fmt.Errorf("%s does not exist: specify the path of a nats-server binary, such as /usr/local/bin/nats-server", path)
 	case err != nil:
-		return fmt.Errorf("look at %s: %w", path, err)
+		return fmt.Errorf("check %s: %w", path, err)
 	case info.IsDir():
-		return fmt.Errorf("%s is a directory: name the nats-server in it", path)
+		return fmt.Errorf("%s is a directory: specify the nats-server binary in it", path)
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%s is no regular file: name the file of an installed nats-server", path)
+		return fmt.Errorf("%s is not a regular file: specify the path of a nats-server binary", path)
 	case runtime.GOOS != "windows" && info.Mode()&0o111 == 0:
-		return fmt.Errorf("%s is not executable: make it so (chmod +x), or name another nats-server", path)
+		return fmt.Errorf("%s is not executable: run chmod +x, or specify another nats-server binary", path)
 	}
 	return nil
 }
 
+// parseVersion extracts the version from the --version output of the binary at path, and rejects
+// releases that are too old.
 func parseVersion(path, output string) (string, error) {
 	line, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
 	line = strings.TrimSpace(line)
 	match := versionLine.FindStringSubmatch(line)
 	if match == nil {
-		return "", fmt.Errorf("%s is no nats-server: asked for its --version it %s", path, describeOutput(line))
+		return "", fmt.Errorf("%s is not a nats-server: --version %s", path, describeOutput(line))
 	}
 	major, errMajor := strconv.Atoi(match[2])
 	minor, errMinor := strconv.Atoi(match[3])
 	if errMajor != nil || errMinor != nil {
-		return "", fmt.Errorf("%s is no nats-server: asked for its --version it %s", path, describeOutput(line))
+		return "", fmt.Errorf("%s is not a nats-server: --version %s", path, describeOutput(line))
 	}
 	if major < 2 || major == 2 && minor < minMinorVersion {
 		return "", fmt.Errorf("%s is nats-server %s: the Raft probes need 2.%d or newer", path, match[1], minMinorVersion)
@@ -132,6 +135,7 @@ func describeOutput(line string) string {
 	return fmt.Sprintf("printed %q", string(text))
 }
 
+// printable replaces a non-printable rune with U+FFFD.
 func printable(r rune) rune {
 	if !unicode.IsPrint(r) {
 		return unicode.ReplacementChar

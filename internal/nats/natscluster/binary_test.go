@@ -15,7 +15,7 @@ import (
 func writeScript(t *testing.T, mode os.FileMode, script string) string {
 	t.Helper()
 	if runtime.GOOS == "windows" {
-		t.Skip("there is no shell")
+		t.Skip("requires a POSIX shell")
 	}
 	path := filepath.Join(t.TempDir(), "program")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), mode); err != nil {
@@ -29,27 +29,27 @@ func TestProgramVersion(t *testing.T) {
 		name, script, want string
 		wantErr            []string
 	}{
-		{"a release", `echo "nats-server: v2.12.4"`, "2.12.4", nil},
-		{"what it was asked", `[ "$*" = --version ] && echo "nats-server: v2.10.0"`, "2.10.0", nil},
-		{"a candidate", `echo "nats-server: v2.14.0-RC.1"`, "2.14.0-RC.1", nil},
-		{"newer than all that is known", `echo "nats-server: v3.0.0"`, "3.0.0", nil},
-		{"on stderr, and it fails", `echo "nats-server: v2.15.2" >&2; exit 3`, "2.15.2", nil},
-		{"more lines", `printf 'nats-server: v2.15.2\r\nand more\n'`, "2.15.2", nil},
+		{"release", `echo "nats-server: v2.12.4"`, "2.12.4", nil},
+		{"only --version is passed", `[ "$*" = --version ] && echo "nats-server: v2.10.0"`, "2.10.0", nil},
+		{"release candidate", `echo "nats-server: v2.14.0-RC.1"`, "2.14.0-RC.1", nil},
+		{"future major version", `echo "nats-server: v3.0.0"`, "3.0.0", nil},
+		{"stderr and nonzero exit", `echo "nats-server: v2.15.2" >&2; exit 3`, "2.15.2", nil},
+		{"extra lines", `printf 'nats-server: v2.15.2\r\nand more\n'`, "2.15.2", nil},
 		{"too old", `echo "nats-server: v2.9.25"`, "", []string{"is nats-server 2.9.25", "2.10 or newer"}},
-		{"much too old", `echo "nats-server: v1.4.1"`, "", []string{"is nats-server 1.4.1", "2.10 or newer"}},
-		{"another program", `echo "nats: v0.3.0"; echo more`, "", []string{"is no nats-server", `printed "nats: v0.3.0"`}},
-		{"half of it", `echo "nats-server: v2"`, "", []string{"is no nats-server"}},
-		{"more than a number", `echo "nats-server: v2.99999999999999999999.1"`, "", []string{"is no nats-server"}},
-		{"silence", `exit 1`, "", []string{"is no nats-server", "printed nothing"}},
-		{"an escape", `printf '\033[31mred\n'`, "", []string{"is no nats-server", `"�[31mred"`}},
-		{"a long line", `head -c 100000 /dev/zero | tr '\0' x`, "", []string{"is no nats-server", "x…"}},
+		{"old major version", `echo "nats-server: v1.4.1"`, "", []string{"is nats-server 1.4.1", "2.10 or newer"}},
+		{"another program", `echo "nats: v0.3.0"; echo more`, "", []string{"is not a nats-server", `printed "nats: v0.3.0"`}},
+		{"incomplete version", `echo "nats-server: v2"`, "", []string{"is not a nats-server"}},
+		{"version overflow", `echo "nats-server: v2.99999999999999999999.1"`, "", []string{"is not a nats-server"}},
+		{"no output", `exit 1`, "", []string{"is not a nats-server", "printed nothing"}},
+		{"escape sequence", `printf '\033[31mred\n'`, "", []string{"is not a nats-server", `"�[31mred"`}},
+		{"long line", `head -c 100000 /dev/zero | tr '\0' x`, "", []string{"is not a nats-server", "x…"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			path := writeScript(t, 0o755, test.script)
 			got, err := ProgramVersion(t.Context(), path)
 			if got != test.want || (err == nil) != (test.want != "") {
-				t.Fatalf("%q, %v; want %q", got, err, test.want)
+				t.Fatalf("ProgramVersion = %q, %v; want %q", got, err, test.want)
 			}
 			requireErrorContains(t, err, append(test.wantErr, path)...)
 		})
@@ -63,25 +63,25 @@ func requireErrorContains(t *testing.T, err error, words ...string) {
 		return
 	}
 	if text := err.Error(); len(text) > 500 || strings.Contains(text, "\n") {
-		t.Errorf("an error of %d bytes: %q", len(text), text)
+		t.Errorf("error has %d bytes, want one short line: %q", len(text), text)
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("error %q, want %q in it", err, word)
+			t.Errorf("error = %q, want substring %q", err, word)
 		}
 	}
 }
 
-func TestNoProgram(t *testing.T) {
+func TestInvalidProgram(t *testing.T) {
 	dir := t.TempDir()
-	garbage := filepath.Join(dir, "odd")
-	if err := os.WriteFile(garbage, []byte("\x7fELF and no more"), 0o755); err != nil {
+	garbage := filepath.Join(dir, "garbage")
+	if err := os.WriteFile(garbage, []byte("\x7fELF truncated"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	tests := []struct{ name, path, wantErr string }{
-		{"missing", filepath.Join(dir, "missing"), "does not exist: name the file of an installed nats-server"},
-		{"a directory", dir, "is a directory: name the nats-server in it"},
-		{"no program of this system", garbage, "cannot be run"},
+		{"missing", filepath.Join(dir, "missing"), "does not exist: specify the path of a nats-server binary"},
+		{"directory", dir, "is a directory: specify the nats-server binary in it"},
+		{"invalid executable", garbage, "cannot run"},
 	}
 	if runtime.GOOS != "windows" {
 		tests = append(tests, struct{ name, path, wantErr string }{"not executable", writeScript(t, 0o644, "exit 0"), "chmod +x"})
@@ -90,7 +90,7 @@ func TestNoProgram(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			version, err := ProgramVersion(t.Context(), test.path)
 			if err == nil {
-				t.Fatalf("it has the version %q", version)
+				t.Fatalf("ProgramVersion = %q, want an error", version)
 			}
 			requireErrorContains(t, err, test.wantErr, test.path)
 		})
@@ -102,7 +102,7 @@ func TestRelativeProgram(t *testing.T) {
 	_, err := ProgramVersion(t.Context(), "no-such-server")
 	dir, wdErr := os.Getwd()
 	if err == nil || wdErr != nil {
-		t.Fatalf("%v, %v", err, wdErr)
+		t.Fatalf("ProgramVersion = %v, want an error; Getwd = %v", err, wdErr)
 	}
 	requireErrorContains(t, err, filepath.Join(dir, "no-such-server"))
 }
@@ -114,13 +114,13 @@ func TestProgramHangs(t *testing.T) {
 	defer stop()
 	_, err := ProgramVersion(ctx, path)
 	if err == nil {
-		t.Fatal("it has a version")
+		t.Fatal("ProgramVersion succeeded, want a timeout")
 	}
-	requireErrorContains(t, err, "gave no answer", path)
+	requireErrorContains(t, err, "timed out after", path)
 
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := ProgramVersion(canceled, path); !errors.Is(err, context.Canceled) {
-		t.Errorf("after an end: %v, want that it was canceled", err)
+		t.Errorf("ProgramVersion after cancel = %v, want context.Canceled", err)
 	}
 }

@@ -27,8 +27,7 @@ const Account = "BENCH"
 
 // Options configures a cluster.
 type Options struct {
-	// Program is a nats-server binary; empty is the nats-server linked into this
-	// program.
+	// Program is a nats-server binary; empty means the embedded nats-server.
 	Program string
 	// Stores are the servers' store directories, which must exist. Renaming or replacing one after
 	// Start does not affect the server.
@@ -49,7 +48,7 @@ type Options struct {
 	Environment []string
 	// Profiled enables the profiling port; see Node.HeapProfile.
 	Profiled bool
-	// SlowLogThreshold is the threshold above which the linked-in server logs slow read loops and internal
+	// SlowLogThreshold is the threshold above which the embedded server logs slow read loops and internal
 	// subscriptions. 0 means 2s, which external programs always use.
 	SlowLogThreshold time.Duration
 	// Logs optionally receive each server's unmodified stderr, across restarts. Writes must not
@@ -190,9 +189,9 @@ func (c *Cluster) killAll(ctx context.Context) error {
 
 // ErrStillRunning means that a killed server did not exit in time, because it is blocked on a hung
 // volume or starved of CPU.
-var ErrStillRunning = errors.New("a killed nats-server has not ended in time")
+var ErrStillRunning = errors.New("timed out waiting for a killed nats-server to exit")
 
-// StillRunningError lists the servers that were still running when Close gave up.
+// StillRunningError lists the servers that were still running when Close timed out.
 type StillRunningError struct{ Nodes []int }
 
 func (e *StillRunningError) Error() string {

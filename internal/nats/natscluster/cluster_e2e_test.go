@@ -59,7 +59,7 @@ func closeCluster(t *testing.T, c *Cluster) {
 		t.Error(err)
 	}
 	if left := processes(t); len(left) > 0 {
-		t.Errorf("processes %v are left", left)
+		t.Errorf("leaked processes: %v", left)
 	}
 }
 
@@ -106,15 +106,15 @@ func waitFor(t *testing.T, what string, cond func() bool) {
 		select {
 		case <-tick.C:
 		case <-timeout:
-			t.Fatalf("%s: not within %v", what, testTimeout)
+			t.Fatalf("timed out after %v waiting for %s", testTimeout, what)
 		}
 	}
 }
 
-// forEachProgram runs a test with the linked-in nats-server and with an external one.
+// forEachProgram runs a test with the embedded nats-server and with an external one.
 func forEachProgram(t *testing.T, test func(t *testing.T, program string)) {
-	t.Run("linked", func(t *testing.T) { test(t, "") })
-	t.Run("program", func(t *testing.T) {
+	t.Run("embedded", func(t *testing.T) { test(t, "") })
+	t.Run("external", func(t *testing.T) {
 		test(t, natstest.Program(t))
 	})
 }
@@ -273,7 +273,7 @@ func TestLog(t *testing.T) {
 	if _, err := nc.Request("$JS.API.INFO", nil, testTimeout); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "a pause of a read loop in the log", func() bool {
+	waitFor(t, "a slow read loop warning", func() bool {
 		return slices.ContainsFunc(c.Node(0).Log(time.Time{}), func(e serverlog.Event) bool {
 			return e.Kind == serverlog.ReadLoopSlow && e.Took > 0 && e.Level == serverlog.Warning
 		})
@@ -297,20 +297,20 @@ func TestLogIsBounded(t *testing.T) {
 		Logs:    [Size]io.Writer{&logWriter},
 	}))
 	n := c.Node(0)
-	waitFor(t, "its end", func() bool { return n.Err() != nil })
+	waitFor(t, "the server to exit", func() bool { return n.Err() != nil })
 	kept := n.Log(time.Time{})
 	if len(kept) != maxEvents || !kept[maxEvents-2].Severe() || !kept[maxEvents-1].Severe() || kept[maxEvents-3].Severe() {
-		t.Errorf("%d events, the last of them %+v; want %d, the last two grave", len(kept), kept[max(0, len(kept)-3):], maxEvents)
+		t.Errorf("got %d events ending in %+v, want %d ending in two severe ones", len(kept), kept[max(0, len(kept)-3):], maxEvents)
 	}
 	if later := n.Log(time.Now()); len(later) > 0 {
-		t.Errorf("%d events from now on", len(later))
+		t.Errorf("Log(now) returned %d events, want 0", len(later))
 	}
 	var exited *ExitError
 	if err := n.Err(); !errors.As(err, &exited) || strings.Count(exited.LastLog, "[warning]") != maxErrorLines {
 		t.Errorf("%v, want %d lines", err, maxErrorLines)
 	}
 	if want := strings.Repeat(line+"\n", 2000) + warnings + "\n" + warnings + "\n" + line + "\n"; logWriter.String() != want {
-		t.Errorf("the whole log has %d bytes, want %d", logWriter.Len(), len(want))
+		t.Errorf("the raw log has %d bytes, want %d", logWriter.Len(), len(want))
 	}
 }
 
@@ -323,32 +323,32 @@ func TestDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: Account, Stream: "S"}
-	nonsense := natsfs.NodeCommand{Op: "nonsense"}
+	bogus := natsfs.NodeCommand{Op: "bogus"}
 	// The reply to an abandoned command must not be taken for the next one's.
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	var answer natsfs.NodeReply
-	if err := c.Node(0).Do(canceled, nonsense, &answer); !errors.Is(err, context.Canceled) && err != nil {
-		t.Errorf("%v, want an end", err)
+	var reply natsfs.NodeReply
+	if err := c.Node(0).Do(canceled, bogus, &reply); !errors.Is(err, context.Canceled) && err != nil {
+		t.Errorf("Do after cancel = %v, want context.Canceled", err)
 	}
-	answer = natsfs.NodeReply{}
-	if err := c.Node(0).Do(testContext(t), state, &answer); err != nil || answer.Error != "" || !answer.End.After(answer.Begin) {
-		t.Errorf("%+v, %v", answer, err)
+	reply = natsfs.NodeReply{}
+	if err := c.Node(0).Do(testContext(t), state, &reply); err != nil || reply.Error != "" || !reply.End.After(reply.Begin) {
+		t.Errorf("Do(full-state) = %+v, %v", reply, err)
 	}
-	if err := c.Node(0).Do(testContext(t), nonsense, &answer); err != nil || !strings.Contains(answer.Error, "nonsense") {
-		t.Errorf("%+v, %v; want that it cannot", answer, err)
+	if err := c.Node(0).Do(testContext(t), bogus, &reply); err != nil || !strings.Contains(reply.Error, "bogus") {
+		t.Errorf("Do(bogus) = %+v, %v; want an error in the reply", reply, err)
 	}
 	if err := syscall.Kill(c.Node(0).PID(), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := c.Node(0).Do(testContext(t), state, &answer); err == nil {
-			t.Error("a server that is gone answers")
+		if err := c.Node(0).Do(testContext(t), state, &reply); err == nil {
+			t.Error("Do succeeded on a killed server")
 		}
 	}
 	other := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, "exec sleep 1000")}))
-	if err := other.Node(0).Do(testContext(t), state, &answer); !errors.Is(err, ErrExternal) {
-		t.Errorf("%v, want ErrForeign", err)
+	if err := other.Node(0).Do(testContext(t), state, &reply); !errors.Is(err, ErrExternal) {
+		t.Errorf("Do = %v, want ErrExternal", err)
 	}
 	closeCluster(t, other)
 }

@@ -19,6 +19,7 @@ type ports struct{ client, monitor, route, profile int }
 
 const portsPerServer = 4
 
+// newPorts assigns the first portsPerServer port numbers of p.
 func newPorts(p []int) *ports { return &ports{client: p[0], monitor: p[1], route: p[2], profile: p[3]} }
 
 // free reports whether all the ports are unused.
@@ -86,12 +87,12 @@ jetstream {
   max_memory_store: 64MB
 %s}
 `, n.Name, n.Name, loopback, own.client, loopback, own.monitor, Account, c.password, c.password,
-		c.profiling(own), c.name, loopback, own.route, advertise, c.password, strings.Join(routes, ", "),
+		c.profilingConfig(own), c.name, loopback, own.route, advertise, c.password, strings.Join(routes, ", "),
 		int64(maxFileStore), c.storeConfig())
 }
 
-// profiling returns the prof_port line, or "" if profiling is off.
-func (c *Cluster) profiling(own *ports) string {
+// profilingConfig returns the prof_port line, or "" if profilingConfig is off.
+func (c *Cluster) profilingConfig(own *ports) string {
 	if !c.opts.Profiled {
 		return ""
 	}

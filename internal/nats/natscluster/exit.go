@@ -12,7 +12,7 @@ const maxErrorLines = 6
 
 // exitError returns the error for a server that exited unexpectedly.
 func (n *Node) exitError(r *process) error {
-	state := "its process has not ended"
+	state := "process has not exited"
 	select {
 	case <-r.exited:
 		state = cmp.Or(r.state, r.cmd.ProcessState.String())
@@ -33,7 +33,7 @@ type ExitError struct {
 }
 
 func (e *ExitError) Error() string {
-	return fmt.Sprintf("nats-server %s ended by itself (%s); %s", e.Node, e.State, describeLog(e.LastLog))
+	return fmt.Sprintf("nats-server %s exited unexpectedly (%s); %s", e.Node, e.State, describeLog(e.LastLog))
 }
 
 // Crashed reports whether the server itself failed. That excludes signals, clean exits, and fatal
@@ -42,9 +42,10 @@ func (e *ExitError) Crashed() bool {
 	return strings.HasPrefix(e.State, "exit status ") && e.State != "exit status 0" && !strings.Contains(e.LastLog, "fatal error: ")
 }
 
+// describeLog formats a server's last log lines for an error message.
 func describeLog(lines string) string {
 	if lines == "" {
-		return "it logged nothing"
+		return "no log output"
 	}
-	return "its last lines: " + lines
+	return "last log lines: " + lines
 }

@@ -22,9 +22,9 @@ import (
 // Servers exit when their parent is killed.
 func TestParentKilled(t *testing.T) {
 	programs := map[string]func(t *testing.T) string{
-		"linked":  func(*testing.T) string { return "" },
-		"program": func(t *testing.T) string { return natstest.Program(t) },
-		"script":  func(t *testing.T) string { return writeScript(t, 0o755, natstest.Program(t)+` "$@"; exit $?`) },
+		"embedded": func(*testing.T) string { return "" },
+		"external": func(t *testing.T) string { return natstest.Program(t) },
+		"script":   func(t *testing.T) string { return writeScript(t, 0o755, natstest.Program(t)+` "$@"; exit $?`) },
 	}
 	for name, programPath := range programs {
 		t.Run(name, func(t *testing.T) {
@@ -46,13 +46,13 @@ func TestParentKilled(t *testing.T) {
 				t.Errorf("servers %v, %v", pids, err)
 			}
 			if n := len(processes(t)); n < 1+Size {
-				t.Errorf("%d processes, want at least the holder and %d servers", n, Size)
+				t.Errorf("%d processes, want at least the parent and %d servers", n, Size)
 			}
 			if err := parent.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
 			_ = parent.Wait() // it was killed
-			waitFor(t, "the end of the servers", func() bool { return len(processes(t)) == 0 })
+			waitFor(t, "the servers to exit", func() bool { return len(processes(t)) == 0 })
 		})
 	}
 }
@@ -65,11 +65,11 @@ func TestSupervisorKilled(t *testing.T) {
 			c := formCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, script)}))
 			n := c.Node(1)
 			group := n.PID()
-			if err := n.current().cmd.Process.Kill(); err != nil {
+			if err := n.currentProcess().cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
-			waitFor(t, "the end of the server", func() bool { return errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) })
-			waitFor(t, "that it is told", func() bool { return n.Err() != nil })
+			waitFor(t, "the server to exit", func() bool { return errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) })
+			waitFor(t, "the exit to be reported", func() bool { return n.Err() != nil })
 		})
 	}
 }
@@ -81,21 +81,21 @@ func TestServerExits(t *testing.T) {
 	if err := syscall.Kill(n.PID(), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "that it is told", func() bool { return n.Err() != nil })
-	requireEnded(t, c, n.Err(), n.Name, "killed")
+	waitFor(t, "the exit to be reported", func() bool { return n.Err() != nil })
+	requireExitError(t, c, n.Err(), n.Name, "killed")
 	_, err := c.WaitFormed(testContext(t))
-	requireEnded(t, c, err, n.Name, "killed")
+	requireExitError(t, c, err, n.Name, "killed")
 }
 
-func requireEnded(t *testing.T, c *Cluster, err error, words ...string) {
+func requireExitError(t *testing.T, c *Cluster, err error, words ...string) {
 	t.Helper()
-	var ended *ExitError
-	if !errors.As(err, &ended) {
-		t.Fatalf("%v, want an EndedError", err)
+	var exitErr *ExitError
+	if !errors.As(err, &exitErr) {
+		t.Fatalf("error = %v, want an ExitError", err)
 	}
-	for _, word := range append(words, ended.Node, ended.State, ended.LastLog) {
+	for _, word := range append(words, exitErr.Node, exitErr.State, exitErr.LastLog) {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("error %q, want %q in it", err, word)
+			t.Errorf("error = %q, want substring %q", err, word)
 		}
 	}
 	requireNoSecrets(t, c, err.Error())
@@ -111,17 +111,17 @@ func TestStoppedServer(t *testing.T) {
 	if err := syscall.Kill(stopped, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "that it is missed", func() bool { return slices.Equal(c.missing(t.Context()), []int{0}) })
+	waitFor(t, "server 0 to be reported missing", func() bool { return slices.Equal(c.missingNodes(t.Context()), []int{0}) })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	_, err := c.WaitFormed(ctx)
 	requireNotFormed(t, c, err, []int{0})
 	requireOthersRespond(t, c)
 
-	waitExit, cancelNow := context.WithCancel(t.Context())
+	canceled, cancelNow := context.WithCancel(t.Context())
 	cancelNow()
-	if _, err := c.WaitFormed(waitExit); !errors.Is(err, context.Canceled) {
-		t.Errorf("after the caller's end: %v", err)
+	if _, err := c.WaitFormed(canceled); !errors.Is(err, context.Canceled) {
+		t.Errorf("WaitFormed after cancel = %v, want context.Canceled", err)
 	}
 	if err := syscall.Kill(stopped, syscall.SIGCONT); err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ func requireOthersRespond(t *testing.T, c *Cluster) {
 	defer system.Close()
 	all, err := system.Servers(testContext(t))
 	if err != nil || len(all) != Size {
-		t.Fatalf("%d servers, %v; want also the one that hangs", len(all), err)
+		t.Fatalf("Servers = %d servers, %v; want all, including the hung one", len(all), err)
 	}
 	for i, one := range all {
 		timeout := testTimeout

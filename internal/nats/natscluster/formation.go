@@ -19,13 +19,14 @@ type FormationError struct {
 }
 
 func (e *FormationError) Error() string {
-	text := fmt.Sprintf("the cluster was not formed within %v", e.After.Round(time.Millisecond))
+	text := fmt.Sprintf("the cluster did not form within %v", e.After.Round(time.Millisecond))
 	if len(e.Missing) == 0 {
-		return text + "; a moment later it was"
+		return text + "; it formed just after the deadline"
 	}
-	return fmt.Sprintf("%s (missing: servers %v); of the first of them: %s", text, e.Missing, describeLog(e.LastLog))
+	return fmt.Sprintf("%s (missing: servers %v); server %d: %s", text, e.Missing, e.Missing[0], describeLog(e.LastLog))
 }
 
+// pollInterval is the delay between queries while waiting for a cluster to form or a leader to change.
 const pollInterval = 20 * time.Millisecond
 
 // WaitFormed waits until the meta group has a leader and all servers are current, and returns the
@@ -34,7 +35,7 @@ const pollInterval = 20 * time.Millisecond
 // and restarts the clock, unless the cluster has formed before and clients may know its ports.
 func (c *Cluster) WaitFormed(ctx context.Context) (time.Duration, error) {
 	for {
-		missing := c.missing(ctx)
+		missing := c.missingNodes(ctx)
 		if ctx.Err() == nil && len(missing) == 0 {
 			c.formed = true
 			return time.Since(c.launched), nil
@@ -51,7 +52,7 @@ func (c *Cluster) WaitFormed(ctx context.Context) (time.Duration, error) {
 			if !errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 				return time.Since(c.launched), context.Cause(ctx)
 			}
-			missing = c.missing(context.WithoutCancel(ctx))
+			missing = c.missingNodes(context.WithoutCancel(ctx))
 			e := &FormationError{After: time.Since(c.launched), Missing: missing}
 			if len(missing) > 0 {
 				e.LastLog = c.nodes[missing[0]].lastLines()
@@ -75,15 +76,15 @@ func (c *Cluster) firstExitError() error {
 // metaTimeout limits a query of the meta group, which blocks while a server's locks are held.
 const metaTimeout = 2 * time.Second
 
-// missing returns the servers that are not in the meta group, according to the leader or to
+// missingNodes returns the servers that are not in the meta group, according to the leader or to
 // themselves.
-func (c *Cluster) missing(ctx context.Context) (missing []int) {
+func (c *Cluster) missingNodes(ctx context.Context) (missing []int) {
 	ctx, cancel := context.WithTimeout(ctx, metaTimeout)
 	defer cancel()
 	var infos [Size]clusterInfo
 	var wg sync.WaitGroup
 	for i, n := range c.nodes {
-		wg.Go(func() { infos[i], _ = n.meta(ctx) }) // an unresponsive server counts as missing
+		wg.Go(func() { infos[i], _ = n.metaInfo(ctx) }) // an unresponsive server counts as missing
 	}
 	wg.Wait()
 	leader := slices.IndexFunc(c.nodes[:], func(n *Node) bool {

@@ -18,8 +18,8 @@ const (
 )
 
 var (
-	errLoopback = errors.New("the loopback interface, by which the servers of the Raft group talk, carried nothing for a while")
-	errStopped  = errors.New("a signal stopped a server of the Raft group for a while")
+	errLoopbackStalled = errors.New("the loopback interface stalled, delaying the test cluster")
+	errServerStopped   = errors.New("a signal stopped a server of the test cluster")
 )
 
 // WatchInterference starts watching for delays that are unrelated to storage: a stalled loopback interface
@@ -42,16 +42,16 @@ func (c *Cluster) WatchInterference() (stop func() error) {
 func loopbackPair() (client, server net.Conn, err error) {
 	l, err := net.Listen("tcp", loopback+":0")
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %v", errLoopback, err)
+		return nil, nil, fmt.Errorf("%w: %v", errLoopbackStalled, err)
 	}
 	defer l.Close()
 	if client, err = net.DialTimeout("tcp", l.Addr().String(), requestTimeout); err != nil {
-		return nil, nil, fmt.Errorf("%w: %v", errLoopback, err) // not wrapped, or the errno could be mistaken for a volume error
+		return nil, nil, fmt.Errorf("%w: %v", errLoopbackStalled, err) // not wrapped, or the errno could be mistaken for a volume error
 	}
 	_ = l.(*net.TCPListener).SetDeadline(time.Now().Add(requestTimeout))
 	if server, err = l.Accept(); err != nil {
 		_ = client.Close()
-		return nil, nil, fmt.Errorf("%w: %v", errLoopback, err)
+		return nil, nil, fmt.Errorf("%w: %v", errLoopbackStalled, err)
 	}
 	return client, server, nil
 }
@@ -71,12 +71,12 @@ func detectInterference(ctx context.Context, client, server net.Conn, stopped fu
 			case <-time.After(interferencePollInterval):
 			}
 		} else if timeouts++; timeouts == maxFailedPolls || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return errLoopback
+			return errLoopbackStalled
 		}
 		if !stopped() {
 			stoppedPolls = 0
 		} else if stoppedPolls++; stoppedPolls == maxFailedPolls {
-			return errStopped
+			return errServerStopped
 		}
 	}
 	return nil

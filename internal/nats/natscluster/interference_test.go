@@ -14,10 +14,10 @@ func TestDetectInterference(t *testing.T) {
 		down, stopped time.Duration // in each second
 		want          error
 	}{
-		"nothing":                   {},
-		"moments, which do not add": {down: 200 * time.Millisecond, stopped: 200 * time.Millisecond},
-		"the loopback is down":      {down: 900 * time.Millisecond, want: errLoopback},
-		"a server is stopped":       {stopped: 900 * time.Millisecond, want: errStopped},
+		"no interference":                {},
+		"short pauses do not accumulate": {down: 200 * time.Millisecond, stopped: 200 * time.Millisecond},
+		"loopback down":                  {down: 900 * time.Millisecond, want: errLoopbackStalled},
+		"server stopped":                 {stopped: 900 * time.Millisecond, want: errServerStopped},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -86,7 +86,7 @@ func requirePrivate(t *testing.T, c *Cluster) {
 		for _, name := range []string{"cmdline", "environ"} {
 			text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name))
 			if err != nil || bytes.Contains(text, []byte(c.password)) {
-				t.Errorf("process %d: the password is in its %s, or %v", pid, name, err)
+				t.Errorf("process %d: %s is unreadable or contains the password (read error: %v)", pid, name, err)
 			}
 		}
 	}
@@ -97,14 +97,14 @@ func requireCredentials(t *testing.T, c *Cluster) {
 	t.Helper()
 	p := c.Node(0).ports.Load()
 	for what, options := range map[string][]nats.Option{
-		"nobody": nil, "a guess": {nats.UserInfo("bench", "")}, "the route's user": {nats.UserInfo("route", c.password)},
+		"no credentials": nil, "empty password": {nats.UserInfo("bench", "")}, "route user": {nats.UserInfo("route", c.password)},
 	} {
 		nc, err := nats.Connect(fmt.Sprintf("nats://%s:%d", loopback, p.client), options...)
 		if err == nil {
 			nc.Close()
 		}
 		if !errors.Is(err, nats.ErrAuthorization) {
-			t.Errorf("%s as a client: %v, want that it is refused", what, err)
+			t.Errorf("%s: Connect = %v, want ErrAuthorization", what, err)
 		}
 	}
 	conn, err := net.Dial("tcp", net.JoinHostPort(loopback, strconv.Itoa(p.route)))
@@ -129,7 +129,7 @@ func requireNoSecrets(t *testing.T, c *Cluster, text string) {
 	t.Helper()
 	for _, secret := range append(c.opts.Stores[:], c.password) {
 		if strings.Contains(text, secret) {
-			t.Errorf("%q is in %q", secret, text)
+			t.Errorf("secret %q leaked in %q", secret, text)
 		}
 	}
 }

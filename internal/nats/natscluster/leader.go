@@ -21,20 +21,20 @@ func (c *Cluster) SetMetaLeader(ctx context.Context, node int) (time.Duration, e
 	}
 	defer nc.Close()
 	return c.transferLeader(ctx, nc, "$JS.API.META.LEADER.STEPDOWN", node, func() (clusterInfo, error) {
-		info, err := c.nodes[other].meta(ctx)
+		info, err := c.nodes[other].metaInfo(ctx)
 		if err != nil {
 			return clusterInfo{}, err
 		}
 		for _, n := range c.nodes { // only the leader reports replicas
 			if n.Name == info.Leader {
-				info, err = n.meta(ctx)
+				info, err = n.metaInfo(ctx)
 			}
 		}
 		return info, err
 	})
 }
 
-// SetStreamLeader is SetMetaLeader for a stream. nc is a client of Account.
+// SetStreamLeader is like SetMetaLeader for a stream's Raft group. nc is a client of Account.
 func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream string, node int) (time.Duration, error) {
 	return c.transferLeader(ctx, nc, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, node, func() (clusterInfo, error) {
 		return streamClusterInfo(ctx, nc, stream)
@@ -51,18 +51,19 @@ func (c *Cluster) StreamLeader(ctx context.Context, nc *nats.Conn, stream string
 // otherNode returns a server other than node, whose volume may be slow.
 func (c *Cluster) otherNode(node int) int { return (node + 1) % Size }
 
+// streamClusterInfo requests the leader and replicas of a stream from the JetStream API.
 func streamClusterInfo(ctx context.Context, nc *nats.Conn, stream string) (clusterInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	reply, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO."+stream, nil)
 	if err != nil {
-		return clusterInfo{}, fmt.Errorf("ask for the leader of stream %s: %w", stream, err)
+		return clusterInfo{}, fmt.Errorf("get the leader of stream %s: %w", stream, err)
 	}
 	var info struct {
 		Cluster clusterInfo `json:"cluster"`
 	}
 	if err := json.Unmarshal(reply.Data, &info); err != nil {
-		return clusterInfo{}, fmt.Errorf("read the leader of stream %s: %w", stream, err)
+		return clusterInfo{}, fmt.Errorf("decode the info of stream %s: %w", stream, err)
 	}
 	return info.Cluster, nil
 }
@@ -94,7 +95,7 @@ func (c *Cluster) transferLeader(ctx context.Context, nc *nats.Conn, subject str
 			err = stepDown(ctx, nc, subject, preferred)
 		}
 		if ctx.Err() != nil {
-			return time.Since(start), errors.Join(fmt.Errorf("%s does not become leader: %w", name, context.Cause(ctx)), err)
+			return time.Since(start), errors.Join(fmt.Errorf("transfer leadership to %s: %w", name, context.Cause(ctx)), err)
 		}
 		_, _ = pollUntil(ctx, poll, func(m clusterInfo) bool { return m.Leader != "" && m.Leader != before }) // the next poll has the result
 		if now, err = pollUntil(ctx, poll, ready); err == nil && now.Leader == name {
@@ -121,13 +122,15 @@ func pollUntil(ctx context.Context, poll func() (clusterInfo, error), done func(
 	}
 }
 
+// stepDown sends a stepdown request with the preferred placement as its body, and retries without
+// it if the server rejects that.
 func stepDown(ctx context.Context, nc *nats.Conn, subject string, preferred []byte) error {
 	for _, body := range [][]byte{preferred, nil} {
 		ctx, cancel := context.WithTimeout(ctx, stepDownTimeout)
 		reply, err := nc.RequestWithContext(ctx, subject, body)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("ask a leader to step down: %w", err)
+			return fmt.Errorf("request leader stepdown: %w", err)
 		}
 		if !strings.Contains(string(reply.Data), `"error"`) {
 			return nil

@@ -20,12 +20,12 @@ const testTimeout = time.Minute
 
 // parentCommand starts a cluster from the JSON Options on stdin, prints the servers' PIDs, and
 // waits until it is killed.
-const parentCommand = "hold-cluster"
+const parentCommand = "cluster-parent"
 
 // TestMain also lets the test binary act as a server or as the parent of a cluster.
 func TestMain(m *testing.M) {
 	var err error
-	switch role(os.Args) {
+	switch subcommand(os.Args) {
 	case Command:
 		err = Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
 	case parentCommand:
@@ -40,13 +40,15 @@ func TestMain(m *testing.M) {
 	os.Exit(0)
 }
 
-func role(args []string) string {
+// subcommand returns the first command-line argument, or "".
+func subcommand(args []string) string {
 	if len(args) < 2 {
 		return ""
 	}
 	return args[1]
 }
 
+// runParent implements parentCommand.
 func runParent() error {
 	var opts Options
 	ctx, stop := context.WithTimeout(context.Background(), testTimeout)

@@ -14,7 +14,7 @@ import (
 type Group = monitor.Group
 
 // ErrNoRaftz is returned by servers that have no such endpoint.
-var ErrNoRaftz = errors.New("this nats-server has no /raftz (2.10.18 and later have)")
+var ErrNoRaftz = errors.New("this nats-server has no /raftz (added in 2.10.18)")
 
 // MonitorURL returns the URL of the server's monitoring port.
 func (n *Node) MonitorURL() string {
@@ -37,9 +37,10 @@ func query[T any](ctx context.Context, n *Node, request func(*monitor.Server, co
 // group's lock, so its latency reflects lock contention.
 func (n *Node) Raftz(ctx context.Context) (map[string]Group, error) { return n.raftz(ctx, Account) }
 
-// MetaRaftz is like Raftz for the meta group.
+// MetaRaftz returns the server's view of the meta group, keyed by its name.
 func (n *Node) MetaRaftz(ctx context.Context) (map[string]Group, error) { return n.raftz(ctx, "") }
 
+// raftz returns the Raft groups of account, or the meta group if account is empty.
 func (n *Node) raftz(ctx context.Context, account string) (map[string]Group, error) {
 	groups, err := query(ctx, n, func(s *monitor.Server, ctx context.Context) (map[string]Group, error) { return s.Raftz(ctx, account) })
 	if errors.Is(err, monitor.ErrNoEndpoint) {
@@ -54,20 +55,21 @@ type clusterInfo struct {
 	Replicas []monitor.Replica `json:"replicas"`
 }
 
-func (n *Node) meta(ctx context.Context) (clusterInfo, error) {
+// metaInfo returns this server's view of the metaInfo group.
+func (n *Node) metaInfo(ctx context.Context) (clusterInfo, error) {
 	m, err := query(ctx, n, (*monitor.Server).Meta)
 	if err != nil {
 		return clusterInfo{}, err
 	}
 	if m == nil {
-		return clusterInfo{}, errors.New("it has no meta group yet")
+		return clusterInfo{}, errors.New("the server has no meta group yet")
 	}
 	return clusterInfo{m.Leader, m.Replicas}, nil
 }
 
 // MetaLeader returns the meta leader according to this server, or "" if there is none.
 func (n *Node) MetaLeader(ctx context.Context) (string, error) {
-	m, err := n.meta(ctx)
+	m, err := n.metaInfo(ctx)
 	return m.Leader, err
 }
 
@@ -129,18 +131,19 @@ func (r Reads) Sub(before Reads) Reads {
 // with the runtime's MemStats.
 func (n *Node) HeapProfile(ctx context.Context, text bool) ([]byte, error) {
 	if text {
-		return n.heap(ctx, "debug=1")
+		return n.fetchHeap(ctx, "debug=1")
 	}
-	return n.heap(ctx, "")
+	return n.fetchHeap(ctx, "")
 }
 
 // CollectGarbage runs a garbage collection in a Profiled server and waits for it.
 func (n *Node) CollectGarbage(ctx context.Context) error {
-	_, err := n.heap(ctx, "gc=1")
+	_, err := n.fetchHeap(ctx, "gc=1")
 	return err
 }
 
-func (n *Node) heap(ctx context.Context, query string) (profile []byte, err error) {
+// fetchHeap fetches /debug/pprof/fetchHeap with the given query string.
+func (n *Node) fetchHeap(ctx context.Context, query string) (profile []byte, err error) {
 	u := &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", loopback, n.ports.Load().profile), Path: "/debug/pprof/heap", RawQuery: query}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

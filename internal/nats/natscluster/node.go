@@ -22,7 +22,7 @@ import (
 )
 
 // Node is one server of a cluster. Its process is this program run with Command, which either is
-// the linked-in nats-server or supervises an external one. It exits when its stdin closes.
+// the embedded nats-server or supervises an external one. It exits when its stdin closes.
 type Node struct {
 	cluster *Cluster
 	// Name is the server name. It is also a server tag, for stream placement.
@@ -71,7 +71,8 @@ const (
 	maxLines  = 40
 )
 
-var errPortTaken = errors.New("a port was taken in between")
+// errPortTaken means that another process bound a port between freePorts and the server's start.
+var errPortTaken = errors.New("port taken by another process")
 
 // start starts the server and waits for its PID.
 func (n *Node) start() error {
@@ -127,7 +128,7 @@ func (n *Node) spawn() (*process, io.Reader, error) {
 	}
 	p := &process{cmd: cmd, stdin: stdin, replies: make(chan []byte, 1), supervised: c.opts.Program != "", stderrDone: make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{})}
 	go p.readReplies(stdout)
-	t := task{Config: n.config(), Report: c.opts.SlowLogThreshold, Program: c.opts.Program, Inherited: len(c.opts.Inherit)}
+	t := serverSpec{Config: n.config(), SlowLogThreshold: c.opts.SlowLogThreshold, Program: c.opts.Program, Inherited: len(c.opts.Inherit)}
 	go func() { _ = json.NewEncoder(stdin).Encode(t) }() // start detects a process that does not read it
 	return p, stderr, nil
 }
@@ -158,7 +159,7 @@ func (p *process) readReplies(stdout io.Reader) {
 }
 
 // wait reaps the process. It first waits for the pipes to be drained, because cmd.Wait closes them.
-// The stdout of a linked-in server is not waited for, since nobody may be reading it.
+// The stdout of an embedded server is not waited for, since nobody may be reading it.
 func (p *process) wait() {
 	<-p.stderrDone
 	if p.supervised {
@@ -221,7 +222,7 @@ func appendLine(lines []string, line string) []string {
 	return append(lines, line)
 }
 
-// FormatEvent formats an event for a result.
+// FormatEvent formats a log event as "[level] text", for result files and errors.
 func FormatEvent(e serverlog.Event) string { return fmt.Sprintf("[%s] %s", e.Level, e.Text) }
 
 // Log returns the storage-related events since the given time, across restarts.
@@ -263,7 +264,7 @@ func (n *Node) lastLines() string {
 
 // Err returns an ExitError if the server exited without being killed by Kill or Close.
 func (n *Node) Err() error {
-	p := n.current()
+	p := n.currentProcess()
 	if p == nil || p.killed.Load() {
 		return nil
 	}
@@ -275,16 +276,17 @@ func (n *Node) Err() error {
 	}
 }
 
-func (n *Node) current() *process {
+// currentProcess returns the running or most recent process, or nil before the first start.
+func (n *Node) currentProcess() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.proc
 }
 
 // ErrExternal is returned by Do for an external nats-server.
-var ErrExternal = errors.New("only the nats-server linked into this program takes commands")
+var ErrExternal = errors.New("only the embedded nats-server accepts commands")
 
-// Do sends a command to the linked-in server and decodes the reply into result. If ctx ends first,
+// Do sends a command to the embedded server and decodes the reply into result. If ctx ends first,
 // the command still runs.
 func (n *Node) Do(ctx context.Context, command, result any) error {
 	if n.cluster.opts.Program != "" {
@@ -294,11 +296,11 @@ func (n *Node) Do(ctx context.Context, command, result any) error {
 	if err != nil {
 		return fmt.Errorf("encode a command for %s: %w", n.Name, err)
 	}
-	p := n.current()
+	p := n.currentProcess()
 	p.commandMu.Lock()
 	defer p.commandMu.Unlock()
 	if _, err := p.stdin.Write(append(line, '\n')); err != nil {
-		return fmt.Errorf("ask %s: %w", n.Name, err)
+		return fmt.Errorf("send a command to %s: %w", n.Name, err)
 	}
 	for p.pending++; ; {
 		select {
@@ -310,7 +312,7 @@ func (n *Node) Do(ctx context.Context, command, result any) error {
 				return json.Unmarshal(reply, result)
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("ask %s: %w", n.Name, context.Cause(ctx))
+			return fmt.Errorf("send a command to %s: %w", n.Name, context.Cause(ctx))
 		}
 	}
 }
@@ -324,8 +326,8 @@ func (n *Node) Kill(ctx context.Context) error {
 // Restart starts a killed server with the same ports and store.
 func (n *Node) Restart() error { return n.start() }
 
-// Rejoin is like Restart, but picks new ports if one of the old ones has been taken. Existing
-// clients cannot reconnect in that case.
+// Rejoin restarts a killed server like Restart, but picks new ports if an old one is in use.
+// Existing clients cannot reconnect in that case.
 func (n *Node) Rejoin() error {
 	if !n.ports.Load().free() {
 		fresh, err := freePorts(portsPerServer)
@@ -349,7 +351,7 @@ func (n *Node) PID() int {
 
 // kill terminates the process. A supervisor kills its child when stdin closes and then exits.
 func (n *Node) kill() {
-	p := n.current()
+	p := n.currentProcess()
 	if p == nil {
 		return
 	}
@@ -362,7 +364,7 @@ func (n *Node) kill() {
 
 // waitExit waits until the process exits or ctx ends.
 func (n *Node) waitExit(ctx context.Context) error {
-	p := n.current()
+	p := n.currentProcess()
 	if p == nil {
 		return nil
 	}

@@ -23,9 +23,9 @@ func TestCloseReportsRunningServers(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 20 { // select picks randomly between an exit and a canceled context
-		var left *StillRunningError
-		if err := c.Close(canceled); !errors.As(err, &left) || !slices.Equal(left.Nodes, []int{1}) {
-			t.Fatalf("%v, want that server 1 is left", err)
+		var running *StillRunningError
+		if err := c.Close(canceled); !errors.As(err, &running) || !slices.Equal(running.Nodes, []int{1}) {
+			t.Fatalf("Close = %v, want a StillRunningError for server 1", err)
 		}
 	}
 }
@@ -33,7 +33,7 @@ func TestCloseReportsRunningServers(t *testing.T) {
 func TestCrashed(t *testing.T) {
 	for last, want := range map[string]bool{"": true, "[unknown] panic: no block": true, "[warning] Waiting; [unknown] fatal error: newosproc": false} {
 		if got := (&ExitError{State: "exit status 2", LastLog: last}).Crashed(); got != want {
-			t.Errorf("after %q it has crashed: %v", last, got)
+			t.Errorf("Crashed() with log %q = %v, want %v", last, got, want)
 		}
 	}
 }

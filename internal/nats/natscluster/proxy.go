@@ -40,7 +40,7 @@ func NewLink(node int) (*Link, error) {
 	for to := range l.relays {
 		listener, err := net.Listen("tcp", loopback+":0")
 		if err != nil {
-			return nil, errors.Join(fmt.Errorf("listen between the servers: %w", err), l.Close())
+			return nil, errors.Join(fmt.Errorf("start the route proxy: %w", err), l.Close())
 		}
 		l.relays[to] = &relay{Listener: listener}
 		l.wg.Go(func() { l.accept(to) })
@@ -48,7 +48,7 @@ func NewLink(node int) (*Link, error) {
 	return l, nil
 }
 
-// Throttle limits each direction to speed bytes per second (0 means unlimited) and adds a one-way
+// Throttle limits each direction to speed bytes/s (0 means unlimited) and adds a one-way
 // delay. It also affects existing connections.
 func (l *Link) Throttle(speed int64, delay time.Duration) {
 	limit := rate.Inf
@@ -66,7 +66,8 @@ func (l *Link) Throttle(speed int64, delay time.Duration) {
 // throughput.
 func burst(speed int64) int { return max(chunkSize, int(speed/20)) }
 
-// Route implements Options.Route.
+// Route implements Options.Route. It returns the proxy's address for routes to or from the link's
+// server, and address for all others.
 func (l *Link) Route(from, to int, address string) string {
 	if from != l.node && to != l.node {
 		return address

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// echo is a server that sends back what it gets.
-func echo(t *testing.T) string {
+// startEchoServer starts a TCP startEchoServer server and returns its address.
+func startEchoServer(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", loopback+":0")
 	if err != nil {
@@ -36,12 +36,12 @@ func TestLink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := echo(t)
+	address := startEchoServer(t)
 	if got := l.Route(1, 2, address); got != address {
-		t.Errorf("servers 1 and 2 find each other at %s, want %s", got, address)
+		t.Errorf("Route(1, 2) = %s, want %s", got, address)
 	}
 	if own, others := l.Route(0, 0, address), l.Route(2, 0, address); own == address || own != others {
-		t.Errorf("server 0 says that it is at %s, the others find it at %s", own, others)
+		t.Errorf("Route(0, 0) = %s and Route(2, 0) = %s, want the same proxy address", own, others)
 	}
 	const speed, size = 1 << 20, 128 << 10
 	l.Throttle(speed, 20*time.Millisecond)
@@ -58,7 +58,7 @@ func TestLink(t *testing.T) {
 		t.Error(err)
 	}
 	if err := roundTrip(l.Route(0, 1, address), 1); err == nil {
-		t.Error("it carries something after its end")
+		t.Error("round trip succeeded after Close")
 	}
 }
 

@@ -15,30 +15,30 @@ import (
 // Command is the hidden subcommand that runs one server of a cluster.
 const Command = "raft-server"
 
-// task is the first line that a server process reads.
-type task struct {
-	Config    string        `json:"config"` // contents, not a path
-	Report    time.Duration `json:"report,omitempty"`
-	Program   string        `json:"program,omitempty"`
-	Inherited int           `json:"inherited,omitempty"` // number of descriptors from 3 to keep open; the store directory is next
+// serverSpec describes the server to run. A server process reads it from the first line of its stdin.
+type serverSpec struct {
+	Config           string        `json:"config"` // contents, not a path
+	SlowLogThreshold time.Duration `json:"slow_log_threshold,omitempty"`
+	Program          string        `json:"program,omitempty"`
+	Inherited        int           `json:"inherited,omitempty"` // number of descriptors from 3 to keep open; the store directory is next
 }
 
-// ServeFunc runs the linked-in nats-server with the given configuration text until commands reaches
+// ServeFunc runs the embedded nats-server with the given configuration text until commands reaches
 // EOF. It writes one reply line per command.
-type ServeFunc func(config string, report time.Duration, commands io.Reader, replies io.Writer) error
+type ServeFunc func(config string, slowLogThreshold time.Duration, commands io.Reader, replies io.Writer) error
 
-// Serve implements Command. It reads a task from stdin, writes the PID of nats-server to stdout,
-// and then runs the linked-in server or supervises an external one, whose exit status it writes
+// Serve implements Command. It reads a serverSpec from stdin, writes the PID of nats-server to stdout,
+// and then runs the embedded server or supervises an external one, whose exit status it writes
 // last. It returns when stdin closes, and the caller must then exit.
-func Serve(stdin io.Reader, stdout io.Writer, linked ServeFunc) error {
+func Serve(stdin io.Reader, stdout io.Writer, embedded ServeFunc) error {
 	in := bufio.NewReader(stdin)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("read the task (this command is for storebench itself): %w", err)
+		return fmt.Errorf("read the server spec (this command is for internal use): %w", err)
 	}
-	var t task
+	var t serverSpec
 	if err := json.Unmarshal(line, &t); err != nil {
-		return fmt.Errorf("read the task (this command is for storebench itself): %w", err)
+		return fmt.Errorf("read the server spec (this command is for internal use): %w", err)
 	}
 	if t.Program == "" {
 		if err := json.NewEncoder(stdout).Encode(os.Getpid()); err != nil {
@@ -53,12 +53,12 @@ func Serve(stdin io.Reader, stdout io.Writer, linked ServeFunc) error {
 	if t.Program != "" {
 		return supervise(t, in, stdout)
 	}
-	return linked(t.Config, t.Report, in, stdout)
+	return embedded(t.Config, t.SlowLogThreshold, in, stdout)
 }
 
 // supervise runs an external nats-server and kills its process group when commands reaches EOF. On
 // Linux, the child is also killed if this process dies.
-func supervise(t task, commands io.Reader, replies io.Writer) error {
+func supervise(t serverSpec, commands io.Reader, replies io.Writer) error {
 	runtime.LockOSThread() // Pdeathsig fires when the parent thread exits
 	// A pipe suffices, because nats-server 2.10 to 2.15 reads its configuration only once.
 	config, configWriter, err := os.Pipe()
@@ -69,7 +69,7 @@ func supervise(t task, commands io.Reader, replies io.Writer) error {
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = childProcAttr()
 	for i := range t.Inherited {
-		cmd.ExtraFiles = append(cmd.ExtraFiles, os.NewFile(uintptr(3+i), "held"))
+		cmd.ExtraFiles = append(cmd.ExtraFiles, os.NewFile(uintptr(3+i), "inherited"))
 	}
 	cmd.ExtraFiles = append(cmd.ExtraFiles, config)
 	err = cmd.Start()

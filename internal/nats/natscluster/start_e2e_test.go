@@ -27,7 +27,7 @@ func TestInvalidStore(t *testing.T) {
 	}
 	c := startCluster(t, opts)
 	_, err := c.WaitFormed(testContext(t))
-	requireEnded(t, c, err, c.Node(1).Name, "[fatal]", "not a directory")
+	requireExitError(t, c, err, c.Node(1).Name, "[fatal]", "not a directory")
 	opts.Stores[1] = file
 	if _, err := Start(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "not a directory") {
 		t.Errorf("a file as the store: %v", err)
@@ -37,7 +37,7 @@ func TestInvalidStore(t *testing.T) {
 // A program that exits, crashes or hangs produces an error that explains it.
 func TestBrokenPrograms(t *testing.T) {
 	tests := []struct{ name, script, want string }{
-		{"ends at once", "exit 3", "exit status 3"},
+		{"exits immediately", "exit 3", "exit status 3"},
 		{"is another program", "echo what is -c >&2; exit 1", "what is -c"},
 		{"crashes", `for i in 1 2 3; do echo "[1] 2025/01/01 00:00:00.000000 [WRN] line $i" >&2; done
 echo "panic: a broken build" >&2; i=0; while [ $i -lt 100 ]; do echo "goroutine $i [running]:" >&2; i=$((i+1)); done; exit 2`, "panic: a broken build"},
@@ -47,32 +47,32 @@ echo "panic: a broken build" >&2; i=0; while [ $i -lt 100 ]; do echo "goroutine 
 		t.Run(test.name, func(t *testing.T) {
 			c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, test.script)}))
 			_, err := c.WaitFormed(testContext(t))
-			requireEnded(t, c, err, test.want)
+			requireExitError(t, c, err, test.want)
 		})
 	}
-	t.Run("says nothing", func(t *testing.T) {
+	t.Run("hangs silently", func(t *testing.T) {
 		c := startCluster(t, testOptions(t, Options{Program: writeScript(t, 0o755, "exec sleep 1000")}))
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := c.WaitFormed(ctx)
-		requireNotFormed(t, c, err, []int{0, 1, 2}, "it logged nothing")
+		requireNotFormed(t, c, err, []int{0, 1, 2}, "no log output")
 	})
-	t.Run("cannot be run", func(t *testing.T) {
+	t.Run("invalid executable", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "program")
-		if err := os.WriteFile(path, []byte("\x7fELF and no more"), 0o755); err != nil {
+		if err := os.WriteFile(path, []byte("\x7fELF truncated"), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		opts := testOptions(t, Options{Program: path})
 		c, err := Start(t.Context(), opts)
 		if err == nil {
 			closeCluster(t, c)
-			t.Fatal("it started")
+			t.Fatal("Start succeeded, want an error")
 		}
 		if !strings.Contains(err.Error(), "exec format error") {
-			t.Errorf("error %q", err)
+			t.Errorf("error = %q, want exec format error", err)
 		}
 		if left := processes(t); len(left) > 0 {
-			t.Errorf("processes %v are left", left)
+			t.Errorf("leaked processes: %v", left)
 		}
 	})
 }
@@ -81,14 +81,14 @@ func requireNotFormed(t *testing.T, c *Cluster, err error, missing []int, words 
 	t.Helper()
 	var formErr *FormationError
 	if !errors.As(err, &formErr) {
-		t.Fatalf("%v, want a FormError", err)
+		t.Fatalf("error = %v, want a FormationError", err)
 	}
 	if !slices.Equal(formErr.Missing, missing) || formErr.After <= 0 {
-		t.Errorf("%+v, want that %v are missing", formErr, missing)
+		t.Errorf("error = %+v, want Missing = %v", formErr, missing)
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("error %q, want %q in it", err, word)
+			t.Errorf("error = %q, want substring %q", err, word)
 		}
 	}
 	requireNoSecrets(t, c, err.Error())
@@ -105,7 +105,7 @@ func TestPortInUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		if after := *c.Node(0).ports.Load(); after == before || c.launches != 2 {
-			t.Errorf("ports %+v after %+v, with %d launches; want others at the second", after, before, c.launches)
+			t.Errorf("ports %+v after %+v, with %d launches; want new ports and 2 launches", after, before, c.launches)
 		}
 		connect(t, c, 0)
 	})
@@ -149,13 +149,13 @@ func TestPortInUse(t *testing.T) {
 		if err := n.Restart(); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "its end", func() bool { return n.Err() != nil })
+		waitFor(t, "the server to exit", func() bool { return n.Err() != nil })
 		before := *p
 		if _, err := c.WaitFormed(testContext(t)); !errors.Is(err, errPortTaken) || !strings.Contains(err.Error(), strconv.Itoa(port)) {
 			t.Errorf("%s port %d: %v", what, port, err)
 		}
 		if after := *n.ports.Load(); after != before || c.launches != 1 {
-			t.Errorf("%s port: a cluster that had formed got other ports, with %d launches", what, c.launches)
+			t.Errorf("%s port: a formed cluster changed its ports (%d launches)", what, c.launches)
 		}
 		if err := l.Close(); err != nil {
 			t.Error(err)
@@ -173,16 +173,16 @@ func TestOptions(t *testing.T) {
 		},
 	}))
 	if len(routes) != Size*Size || routes[[2]int{0, 2}] != routes[[2]int{1, 2}] || routes[[2]int{0, 2}] == routes[[2]int{0, 1}] {
-		t.Errorf("the ways between the servers that were asked for are %v", routes)
+		t.Errorf("unexpected Route calls: %v", routes)
 	}
 	jsz, err := query(testContext(t), c.Node(0), (*monitor.Server).Jsz)
 	if err != nil || jsz.Config.SyncInterval != 1500*time.Millisecond || jsz.Config.SyncAlways {
-		t.Errorf("%+v, %v", jsz, err)
+		t.Errorf("Jsz = %+v, %v; want a sync interval of 1.5s", jsz, err)
 	}
 	createStream(t, connect(t, c, 0))
 	found, err := filepath.Glob(filepath.Join(c.opts.Stores[0], "jetstream", Account, "streams", "S", "meta.key"))
 	if err != nil || len(found) != 1 {
-		t.Errorf("the stream's key: %v, %v; want one, as the store is encrypted", found, err)
+		t.Errorf("key files = %v, %v; want one for an encrypted store", found, err)
 	}
 	config := c.Node(0).config()
 	for _, want := range []string{"max_concurrent_io: 7\n", "max_outstanding_catchup: 1048576\n", "prof_port: ", "no_advertise: true\n"} {
@@ -192,6 +192,6 @@ func TestOptions(t *testing.T) {
 	}
 	always := (&Cluster{opts: Options{SyncAlways: true, SyncInterval: time.Second}}).storeConfig()
 	if always != "  sync_interval: always\n" {
-		t.Errorf("sync always is written %q", always)
+		t.Errorf("storeConfig with SyncAlways = %q", always)
 	}
 }

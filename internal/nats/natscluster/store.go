@@ -10,7 +10,7 @@ import (
 // openStore keeps the store directory open, because its path may be replaced later.
 func (n *Node) openStore(path string) (err error) {
 	if n.store, err = os.OpenRoot(path); err != nil {
-		return fmt.Errorf("open the store of a server: %w", err)
+		return fmt.Errorf("open the store directory: %w", err)
 	}
 	n.dir, err = n.store.Open(".")
 	return err

@@ -32,7 +32,7 @@ func TestStoreReplacedBySymlinks(t *testing.T) {
 		if err := os.WriteFile(victim, []byte("precious"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		planted := swap(t, scratch, victim)
+		planted := replaceWithSymlinks(t, scratch, victim)
 
 		store := func(stream string) {
 			t.Helper()
@@ -51,25 +51,25 @@ func TestStoreReplacedBySymlinks(t *testing.T) {
 		}
 		store("LAST")
 		if text, err := os.ReadFile(victim); err != nil || string(text) != "precious" {
-			t.Errorf("the file that the links lead to has %d other bytes, %v", len(text), err)
+			t.Errorf("symlink target was modified: %d bytes, %v", len(text), err)
 		}
 		if now := listTree(t, scratch); len(now) != planted {
-			t.Errorf("%d files in the directory that was put there, of %d", len(now), planted)
+			t.Errorf("planted directory has %d entries, want %d", len(now), planted)
 		}
 		for _, stream := range []string{"S", "LATER", "LAST"} {
-			waitFor(t, stream+" in the directory that the server was started in", func() bool {
-				blocks, err := os.ReadDir(filepath.Join(scratch+"-away", filepath.Base(opts.Stores[restarted]), "jetstream", Account, "streams", stream, "msgs"))
+			waitFor(t, stream+" in the original store directory", func() bool {
+				blocks, err := os.ReadDir(filepath.Join(scratch+"-moved", filepath.Base(opts.Stores[restarted]), "jetstream", Account, "streams", stream, "msgs"))
 				return err == nil && len(blocks) > 0
 			})
 		}
 	})
 }
 
-// swap renames dir and replaces it with a copy in which every file is a symlink to victim. It
+// replaceWithSymlinks renames dir and replaces it with a copy in which every file is a symlink to victim. It
 // returns the number of entries in the copy.
-func swap(t *testing.T, dir, victim string) int {
+func replaceWithSymlinks(t *testing.T, dir, victim string) int {
 	t.Helper()
-	moved := dir + "-away"
+	moved := dir + "-moved"
 	if err := os.Rename(dir, moved); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ package natscluster
 import "context"
 
 // Resource usage is only available on Linux.
+
 func (n *Node) PeakMemory() int64 { return 0 }
 
 func (n *Node) Memory() Memory { return Memory{} }
