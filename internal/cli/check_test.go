@@ -41,7 +41,7 @@ func TestServerSettings(t *testing.T) {
 		want string
 	}{
 		{[]string{"--server-version", "2.15.1"}, exitPass, "semaphore=[4096]"},
-		{[]string{"--server-version", "v2.16.0-RC.1"}, exitPass, "2.16 counts as 2.15"},
+		{[]string{"--server-version", "v2.16.0-RC.1"}, exitPass, "2.16 is treated as 2.15"},
 		{[]string{"--server-version", "2.12.4", "--io-semaphore", "6,32"}, exitPass, "semaphore=[6 32] (--io-semaphore)"},
 		{[]string{"--nats-config", sixteen}, exitPass, "sync=always cipher=none semaphore=[16]"},
 		{[]string{"--nats-config", sixteen, "--sync", "default", "--io-semaphore", "8"}, exitPass, "sync=default cipher=none semaphore=[8]"},

@@ -6,7 +6,7 @@ import (
 )
 
 // Each checksum read of an encrypted block allocates a buffer, because nats-server never returns it
-// to the pool. docs/catch-up.md cites this test.
+// to the pool.
 func TestLastChecksumBuffers(t *testing.T) {
 	const reads, buffer = 20, 256 << 10 // defaultTinyBlockSize: the blocks are smaller
 	for cipher, fresh := range map[Cipher]uint64{CipherNone: 0, CipherAES: reads, CipherChaCha: reads} {
@@ -16,7 +16,7 @@ func TestLastChecksumBuffers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			fill(t, st, 10)
+			storeMessages(t, st, 10)
 			if err := st.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -35,7 +35,7 @@ func TestLastChecksumBuffers(t *testing.T) {
 			}
 			runtime.ReadMemStats(&after)
 			if got := (after.TotalAlloc - before.TotalAlloc) / buffer; got != fresh {
-				t.Errorf("%d reads took %d fresh buffers, want %d", reads, got, fresh)
+				t.Errorf("%d reads allocated %d buffers, want %d", reads, got, fresh)
 			}
 			if err := st.Close(); err != nil {
 				t.Error(err)

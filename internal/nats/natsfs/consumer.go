@@ -26,7 +26,7 @@ func (s *Store) OpenConsumer(name string) (*Consumer, error) {
 	}
 	v := reflect.ValueOf(store)
 	if got := v.Type().String(); got != "*server.consumerFileStore" {
-		return nil, fmt.Errorf("open consumer %q of stream %q: its store is a %s", name, s.cfg.Name, got)
+		return nil, fmt.Errorf("open consumer %q of stream %q: unexpected store type %s", name, s.cfg.Name, got)
 	}
 	return &Consumer{store: store, file: v.UnsafePointer()}, nil
 }
@@ -45,7 +45,7 @@ func (c *Consumer) SetPending(n int) error {
 		state.Pending[seq] = &server.Pending{Sequence: seq, Timestamp: now}
 	}
 	if err := c.store.ForceUpdate(&state); err != nil {
-		return fmt.Errorf("write the state of a consumer: %w", err)
+		return fmt.Errorf("write consumer state: %w", err)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (c *Consumer) WriteState() error {
 		err = consumerWriteState(c.file, state)
 	}
 	if err != nil {
-		return fmt.Errorf("write the state of a consumer: %w", err)
+		return fmt.Errorf("write consumer state: %w", err)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func findLayout(store reflect.Type) (layout, error) {
 	for _, spec := range l.fields() {
 		owner := owners[spec.owner]
 		if owner == nil {
-			return layout{}, fmt.Errorf("nats-server %s has no %s behind its file store: storebench was made for %s", server.VERSION, spec.owner, TestedVersion)
+			return layout{}, fmt.Errorf("nats-server %s has no type %s in its file store: storebench requires %s", server.VERSION, spec.owner, TestedVersion)
 		}
 		offset, err := fieldOffset(owner, spec)
 		if err != nil {
@@ -65,13 +65,14 @@ func findLayout(store reflect.Type) (layout, error) {
 	return l, nil
 }
 
+// fieldOffset returns the byte offset of a field in owner, after checking its type.
 func fieldOffset(owner reflect.Type, spec fieldSpec) (uintptr, error) {
 	f, ok := owner.FieldByName(spec.name)
 	if !ok || len(f.Index) != 1 {
-		return 0, fmt.Errorf("nats-server %s has no field %s.%s: storebench was made for %s", server.VERSION, spec.owner, spec.name, TestedVersion)
+		return 0, fmt.Errorf("nats-server %s has no field %s.%s: storebench requires %s", server.VERSION, spec.owner, spec.name, TestedVersion)
 	}
 	if got := f.Type.String(); got != spec.typ {
-		return 0, fmt.Errorf("nats-server %s has field %s.%s of type %s, not %s: storebench was made for %s",
+		return 0, fmt.Errorf("nats-server %s has field %s.%s of type %s, not %s: storebench requires %s",
 			server.VERSION, spec.owner, spec.name, got, spec.typ, TestedVersion)
 	}
 	return f.Offset, nil
@@ -92,24 +93,29 @@ func (l layout) setServer(cfg *server.FileStoreConfig, s *server.Server) {
 	*(**server.Server)(unsafe.Add(unsafe.Pointer(cfg), l.configServer)) = s
 }
 
-// Callers must hold the same locks as nats-server when reading the fields below.
+// The accessors below take a *fileStore or *msgBlock. Callers must hold the same locks as nats-server.
 
+// storeMutex returns fileStore.mu.
 func (l layout) storeMutex(fs unsafe.Pointer) *sync.RWMutex {
 	return (*sync.RWMutex)(unsafe.Add(fs, l.storeLock))
 }
 
+// blockMutex returns msgBlock.mu.
 func (l layout) blockMutex(mb unsafe.Pointer) *sync.RWMutex {
 	return (*sync.RWMutex)(unsafe.Add(mb, l.blockLock))
 }
 
+// writeErr returns fileStore.werr, the sticky write error.
 func (l layout) writeErr(fs unsafe.Pointer) error {
 	return *(*error)(unsafe.Add(fs, l.storeErr))
 }
 
+// lastBlock returns fileStore.lmb, the *msgBlock that is being written.
 func (l layout) lastBlock(fs unsafe.Pointer) unsafe.Pointer {
 	return *(*unsafe.Pointer)(unsafe.Add(fs, l.storeLast))
 }
 
+// blockPath returns msgBlock.mfn, the path of the block's file.
 func (l layout) blockPath(mb unsafe.Pointer) string {
 	return *(*string)(unsafe.Add(mb, l.blockFile))
 }

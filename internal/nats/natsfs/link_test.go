@@ -36,6 +36,7 @@ var natsSource = sync.OnceValues(func() (source, error) {
 	return src, nil
 })
 
+// natsDir returns the directory of nats-server's source in the module cache.
 func natsDir() (string, error) {
 	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", serverModule).Output()
 	if err != nil {
@@ -96,6 +97,7 @@ func (s source) function(pkg, name string) (found *ast.FuncDecl) {
 	return found
 }
 
+// functionName returns "name", or "(*recv).name" for a method.
 func functionName(f *ast.FuncDecl) string {
 	if f.Recv == nil {
 		return f.Name.Name
@@ -103,6 +105,7 @@ func functionName(f *ast.FuncDecl) string {
 	return "(" + types.ExprString(f.Recv.List[0].Type) + ")." + f.Name.Name
 }
 
+// typeExpr returns the definition of a named type, or nil.
 func (s source) typeExpr(pkg, name string) (found ast.Expr) {
 	s.decls(pkg, func(d ast.Decl) {
 		g, ok := d.(*ast.GenDecl)
@@ -118,8 +121,8 @@ func (s source) typeExpr(pkg, name string) (found ast.Expr) {
 	return found
 }
 
-// fields lists a struct's fields as "name type", or "(embedded) type".
-func fields(e ast.Expr) (list []string) {
+// structFields lists a struct's structFields as "name type", or "(embedded) type".
+func structFields(e ast.Expr) (list []string) {
 	st, ok := e.(*ast.StructType)
 	if !ok {
 		return nil
@@ -166,6 +169,7 @@ func signatureOf(f *ast.FuncDecl) (sig signature) {
 	return sig
 }
 
+// typeList returns one type per parameter or result.
 func typeList(l *ast.FieldList) (list []string) {
 	if l == nil {
 		return nil
@@ -178,13 +182,14 @@ func typeList(l *ast.FieldList) (list []string) {
 	return list
 }
 
-// entry is one linknamed symbol of this package.
-type entry struct {
+// linkEntry is one linknamed symbol of this package.
+type linkEntry struct {
 	local, symbol string
 	nats          string // its nats: line
 }
 
-func (e entry) pkg() string {
+// pkg returns the nats-server package that declares the symbol.
+func (e linkEntry) pkg() string {
 	if strings.Contains(e.symbol, serverModule+"/conf.") {
 		return "conf"
 	}
@@ -202,7 +207,7 @@ func ownSource(t *testing.T) source {
 }
 
 // ownEntries collects every go:linkname of this package's source.
-func ownEntries(own source) (entries []entry) {
+func ownEntries(own source) (entries []linkEntry) {
 	for _, f := range own {
 		for _, group := range f.Comments {
 			entries = append(entries, groupEntries(group)...)
@@ -211,7 +216,8 @@ func ownEntries(own source) (entries []entry) {
 	return entries
 }
 
-func groupEntries(group *ast.CommentGroup) (entries []entry) {
+// groupEntries returns the go:linkname directives in a comment group, with their nats: lines.
+func groupEntries(group *ast.CommentGroup) (entries []linkEntry) {
 	var nats string
 	for _, c := range group.List {
 		if line, ok := strings.CutPrefix(c.Text, "//nats:"); ok {
@@ -219,7 +225,7 @@ func groupEntries(group *ast.CommentGroup) (entries []entry) {
 		}
 		if args, ok := strings.CutPrefix(c.Text, "//go:linkname "); ok {
 			words := strings.Fields(args)
-			e := entry{local: words[0], nats: nats}
+			e := linkEntry{local: words[0], nats: nats}
 			if len(words) > 1 {
 				e.symbol = words[1]
 			}
@@ -229,8 +235,8 @@ func groupEntries(group *ast.CommentGroup) (entries []entry) {
 	return entries
 }
 
-// check compares an entry with nats-server's source and with its local declaration.
-func check(e entry, nats, own source) error {
+// checkEntry compares an entry with nats-server's source and with its local declaration.
+func checkEntry(e linkEntry, nats, own source) error {
 	if e.nats == "" {
 		return fmt.Errorf("%s has no nats: line with the original declaration", e.local)
 	}
@@ -246,30 +252,31 @@ func check(e entry, nats, own source) error {
 	}
 	want := f.Decls[0].(*ast.FuncDecl)
 	if symbol := serverModule + "/" + e.pkg() + "." + functionName(want); e.symbol != symbol {
-		return fmt.Errorf("%s is linked to %s, its nats: line is of %s", e.local, e.symbol, symbol)
+		return fmt.Errorf("%s is linked to %s, but its nats: line declares %s", e.local, e.symbol, symbol)
 	}
-	real := nats.function(e.pkg(), functionName(want))
-	if real == nil {
+	upstream := nats.function(e.pkg(), functionName(want))
+	if upstream == nil {
 		return fmt.Errorf("nats-server has no %s", functionName(want))
 	}
-	if diff := cmp.Diff(signatureOf(want), signatureOf(real)); diff != "" {
-		return fmt.Errorf("%s is not as declared in nats-server (- here, + there):\n%s", functionName(want), diff)
+	if diff := cmp.Diff(signatureOf(want), signatureOf(upstream)); diff != "" {
+		return fmt.Errorf("%s differs from nats-server's declaration (-local +upstream):\n%s", functionName(want), diff)
 	}
-	return checkDeclaration(e, signatureOf(real), nats, own)
+	return checkDeclaration(e, signatureOf(upstream), nats, own)
 }
 
-func checkType(e entry, name string, nats source) error {
+// checkType checks that e links to the type descriptor of an existing nats-server struct.
+func checkType(e linkEntry, name string, nats source) error {
 	if want := "type:*" + serverModule + "/server." + name; e.symbol != want {
 		return fmt.Errorf("%s is linked to %s, not to %s", e.local, e.symbol, want)
 	}
-	if fields(nats.typeExpr("server", name)) == nil {
+	if structFields(nats.typeExpr("server", name)) == nil {
 		return fmt.Errorf("nats-server has no struct type %s", name)
 	}
 	return nil
 }
 
 // checkVariable compares a duration variable with its declaration in nats-server, "name = value".
-func checkVariable(e entry, text string, nats, own source) error {
+func checkVariable(e linkEntry, text string, nats, own source) error {
 	name, value, _ := strings.Cut(text, " = ")
 	if want := serverModule + "/server." + name; e.symbol != want {
 		return fmt.Errorf("%s is linked to %s, not to %s", e.local, e.symbol, want)
@@ -278,10 +285,10 @@ func checkVariable(e entry, text string, nats, own source) error {
 		return fmt.Errorf("nats-server's %s is %q, not %q", name, got, value)
 	}
 	if got := nats.value("server", value); !strings.HasSuffix(got, "* time.Second") {
-		return fmt.Errorf("nats-server's %s is %q, which is no duration", value, got)
+		return fmt.Errorf("nats-server's %s is %q, not a duration", value, got)
 	}
 	if got := own.valueType("natsfs", e.local); got != "time.Duration" {
-		return fmt.Errorf("%s is a %q here, not a time.Duration", e.local, got)
+		return fmt.Errorf("%s is declared as %q, not a time.Duration", e.local, got)
 	}
 	return nil
 }
@@ -323,14 +330,14 @@ func (s source) valueType(pkg, name string) string {
 }
 
 // checkDeclaration compares the local declaration with nats-server's signature.
-func checkDeclaration(e entry, real signature, nats, own source) error {
+func checkDeclaration(e linkEntry, upstream signature, nats, own source) error {
 	decl := own.function("natsfs", e.local)
 	if decl == nil {
 		return fmt.Errorf("%s has no declaration", e.local)
 	}
-	want := signature{Params: externalTypes(e.pkg(), real.Params, nats, own), Results: externalTypes(e.pkg(), real.Results, nats, own)}
+	want := signature{Params: externalTypes(e.pkg(), upstream.Params, nats, own), Results: externalTypes(e.pkg(), upstream.Results, nats, own)}
 	if diff := cmp.Diff(want, signatureOf(decl)); diff != "" {
-		return fmt.Errorf("%s does not fit nats-server's declaration (- there, + here):\n%s", e.local, diff)
+		return fmt.Errorf("%s does not match nats-server's declaration (-upstream +local):\n%s", e.local, diff)
 	}
 	return nil
 }
@@ -371,13 +378,14 @@ func underlying(e ast.Expr) string {
 func checkFields(nats source) error {
 	for _, w := range new(layout).fields() {
 		want := w.name + " " + strings.Replace(w.typ, "*server.", "*", 1)
-		if !slices.Contains(fields(nats.typeExpr("server", w.owner)), want) {
+		if !slices.Contains(structFields(nats.typeExpr("server", w.owner)), want) {
 			return fmt.Errorf("nats-server's %s has no field %q", w.owner, want)
 		}
 	}
 	return checkItemTypes(nats)
 }
 
+// checkItemTypes compares the Item constants with those of nats-server's lexer.
 func checkItemTypes(nats source) error {
 	got := nats.iotas("conf", "itemType")
 	for name, want := range map[string]int{
@@ -393,9 +401,10 @@ func checkItemTypes(nats source) error {
 	return nil
 }
 
+// checkAll compares all linked symbols, fields and mirrored structs with nats-server's source.
 func checkAll(nats, own source) error {
 	for _, e := range ownEntries(own) {
-		if err := check(e, nats, own); err != nil {
+		if err := checkEntry(e, nats, own); err != nil {
 			return err
 		}
 	}
@@ -417,7 +426,7 @@ func TestLinkedSymbols(t *testing.T) {
 	}
 	for _, e := range entries {
 		t.Run(e.local, func(t *testing.T) {
-			if err := check(e, nats, own); err != nil {
+			if err := checkEntry(e, nats, own); err != nil {
 				t.Error(err)
 			}
 		})
@@ -478,14 +487,14 @@ func TestLinkedSymbolsChange(t *testing.T) {
 				t.Fatal(err)
 			}
 			if strings.Count(string(text), tt.old) != 1 {
-				t.Fatalf("%s does not hold %q once", tt.file, tt.old)
+				t.Fatalf("%s does not contain %q exactly once", tt.file, tt.old)
 			}
 			modified := maps.Clone(base)
 			if err := modified.parse(tt.file, strings.Replace(string(text), tt.old, tt.new, 1)); err != nil {
 				t.Fatal(err)
 			}
 			if err := checkAll(modified, own); err == nil {
-				t.Error("the change was not seen")
+				t.Error("the change was not detected")
 			}
 		})
 	}
@@ -499,8 +508,8 @@ func TestLinkedSymbolWithoutEntry(t *testing.T) {
 	tests := []struct{ name, code string }{
 		{"no nats line", "//go:linkname f " + serverModule + "/server.newDiskIOSemaphore\nfunc f(n int) unsafe.Pointer"},
 		{"linked elsewhere", "//nats:func newDiskIOSemaphore(n int) *diskIOSemaphore\n//go:linkname f " + serverModule + "/server.removeAllWithRetry\nfunc f(n int) unsafe.Pointer"},
-		{"own type differs", "//nats:func newDiskIOSemaphore(n int) *diskIOSemaphore\n//go:linkname f " + serverModule + "/server.newDiskIOSemaphore\nfunc f(n int64) unsafe.Pointer"},
-		{"own result missing", "//nats:func newDiskIOSemaphore(n int) *diskIOSemaphore\n//go:linkname f " + serverModule + "/server.newDiskIOSemaphore\nfunc f(n int)"},
+		{"local type differs", "//nats:func newDiskIOSemaphore(n int) *diskIOSemaphore\n//go:linkname f " + serverModule + "/server.newDiskIOSemaphore\nfunc f(n int64) unsafe.Pointer"},
+		{"local result missing", "//nats:func newDiskIOSemaphore(n int) *diskIOSemaphore\n//go:linkname f " + serverModule + "/server.newDiskIOSemaphore\nfunc f(n int)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -512,7 +521,7 @@ func TestLinkedSymbolWithoutEntry(t *testing.T) {
 				t.Fatal("the entry was not collected")
 			}
 			if err := checkAll(nats, own); err == nil {
-				t.Error("the entry passed")
+				t.Error("checkAll succeeded, want an error")
 			}
 		})
 	}

@@ -18,6 +18,7 @@ type logBuffer struct {
 	fatal string // the first fatal error
 }
 
+// add appends a line, evicting the oldest if the buffer is full, and returns it.
 func (l *logBuffer) add(level, text string) string {
 	line := "[" + level + "] " + text
 	if len(line) > maxLogLine {
@@ -32,12 +33,14 @@ func (l *logBuffer) add(level, text string) string {
 	return line
 }
 
+// all returns a copy of the lines, oldest first.
 func (l *logBuffer) all() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.lines)
 }
 
+// fatalLine returns the first fatal error, or "".
 func (l *logBuffer) fatalLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

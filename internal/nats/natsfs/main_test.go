@@ -44,7 +44,7 @@ func runAndKill(t *testing.T, messages uint64, env ...string) (acknowledged uint
 	}
 	_ = cmd.Wait() // it was killed
 	if acknowledged < messages {
-		t.Fatalf("the writer ended after %d messages, want %d", acknowledged, messages)
+		t.Fatalf("the writer exited after %d messages, want %d", acknowledged, messages)
 	}
 	return acknowledged
 }

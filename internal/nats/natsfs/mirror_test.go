@@ -58,7 +58,7 @@ func checkMirrors(nats, own source) error {
 // those of the upstream struct.
 func checkMirror(m mirror, nats, own source) error {
 	pkg, name, _ := strings.Cut(m.upstream, ".")
-	want := fields(nats.typeExpr(pkg, name))
+	want := structFields(nats.typeExpr(pkg, name))
 	if want == nil {
 		return fmt.Errorf("%s: nats-server has no struct %s", m.local, m.upstream)
 	}
@@ -66,7 +66,7 @@ func checkMirror(m mirror, nats, own source) error {
 		fieldName, typ, _ := strings.Cut(field, " ")
 		want[i] = fieldName + " " + externalTypes(pkg, []string{typ}, nats, own)[0]
 	}
-	if diff := cmp.Diff(want, fields(own.typeExpr("natsfs", m.local))); diff != "" {
+	if diff := cmp.Diff(want, structFields(own.typeExpr("natsfs", m.local))); diff != "" {
 		return fmt.Errorf("%s differs from %s (- upstream, + mirror):\n%s", m.local, m.upstream, diff)
 	}
 	return nil

@@ -43,7 +43,7 @@ const (
 // Compression is the algorithm with which JetStream compresses full blocks.
 type Compression string
 
-// The compressions of nats-server. The zero value means CompressionNone.
+// The compression algorithms of nats-server. The zero value means CompressionNone.
 const (
 	CompressionNone Compression = "none"
 	CompressionS2   Compression = "s2"
@@ -53,7 +53,7 @@ func (c Cipher) encrypts() bool { return c != "" && c != CipherNone }
 
 func checkSemaphoreSize(n int) error {
 	if n < MinConcurrentIO || n > MaxConcurrentIO {
-		return fmt.Errorf("%d I/O slots: nats-server takes %d to %d (max_concurrent_io)", n, MinConcurrentIO, MaxConcurrentIO)
+		return fmt.Errorf("I/O semaphore size %d is out of range: max_concurrent_io must be %d to %d", n, MinConcurrentIO, MaxConcurrentIO)
 	}
 	return nil
 }

@@ -14,12 +14,12 @@ import (
 
 // NodeCommand triggers a task that nats-server normally runs every minute or two.
 type NodeCommand struct {
-	Op      string `json:"do"` // one of the Command constants
+	Op      string `json:"op"` // one of the Command constants
 	Account string `json:"account,omitempty"`
 	Stream  string `json:"stream,omitempty"`
 }
 
-// Values of NodeCommand.Do.
+// Values of NodeCommand.Op.
 const (
 	CommandMetaSnapshot   = "meta-snapshot"   // the node must be the meta leader
 	CommandStreamSnapshot = "stream-snapshot" // of a stream's Raft group
@@ -37,7 +37,7 @@ type NodeReply struct {
 	Install  float64 `json:"install_seconds,omitempty"`
 	Bytes    int     `json:"bytes,omitempty"`
 	// Skipped is true if there was no work to do or nats-server declined to take a snapshot.
-	Skipped bool   `json:"nothing,omitempty"`
+	Skipped bool   `json:"skipped,omitempty"`
 	Error   string `json:"error,omitempty"`
 	// NotLeader is true if the command failed because the node is not the meta leader.
 	NotLeader bool `json:"not_leader,omitempty"`
@@ -45,24 +45,24 @@ type NodeReply struct {
 
 // ServeNode runs a nats-server in this process with the given configuration text, logging to
 // stderr, and executes commands. The server logs read loops and internal subscriptions that are
-// slower than report; 0 means the default of 2s.
+// slower than slowLogThreshold; 0 means the default of 2s.
 //
 // It returns when commands reaches EOF. The server is still running then, so the caller must exit.
-func ServeNode(config string, report time.Duration, commands io.Reader, replies io.Writer) error {
+func ServeNode(config string, slowLogThreshold time.Duration, commands io.Reader, replies io.Writer) error {
 	if err := CheckVersion(); err != nil {
 		return err
 	}
 	opts := &server.Options{}
 	if err := opts.ProcessConfigString(config); err != nil {
-		return fmt.Errorf("read the configuration of a node: %w", err)
+		return fmt.Errorf("parse server configuration: %w", err)
 	}
 	opts.NoSigs = true // the signal handler would exit the process
 	ns, err := server.NewServer(opts)
 	if err != nil {
-		return fmt.Errorf("make nats-server: %w", err)
+		return fmt.Errorf("create nats-server: %w", err)
 	}
-	if report > 0 {
-		readLoopReport = report // set before the server's goroutines start
+	if slowLogThreshold > 0 {
+		readLoopReport = slowLogThreshold // set before the server's goroutines start
 	}
 	ns.ConfigureLogger()
 	go ns.Start()
@@ -72,20 +72,22 @@ func ServeNode(config string, report time.Duration, commands io.Reader, replies 
 // node executes commands on a server.
 type node struct{ ns *server.Server }
 
+// serveCommands reads one JSON command per line until EOF, and writes a reply to each.
 func (n *node) serveCommands(commands io.Reader, replies io.Writer) error {
 	out := json.NewEncoder(replies)
 	for lines := bufio.NewScanner(commands); lines.Scan(); {
 		var c NodeCommand
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
-			return fmt.Errorf("read a command of a node: %w", err)
+			return fmt.Errorf("decode command: %w", err)
 		}
 		if err := out.Encode(n.do(c)); err != nil {
-			return fmt.Errorf("answer a command of a node: %w", err)
+			return fmt.Errorf("write reply: %w", err)
 		}
 	}
 	return nil
 }
 
+// do executes and times a command, and records any error in the reply.
 func (n *node) do(c NodeCommand) NodeReply {
 	reply := NodeReply{Begin: time.Now()}
 	err := n.execute(c, &reply)
@@ -108,7 +110,7 @@ var noopErrors = []string{
 	"raft: snapshot can not be installed while catchups running",
 }
 
-var errNotLeader = errors.New("this server does not lead the meta group")
+var errNotLeader = errors.New("this server is not the meta leader")
 
 func (n *node) execute(c NodeCommand, reply *NodeReply) error {
 	switch c.Op {
@@ -121,7 +123,7 @@ func (n *node) execute(c NodeCommand, reply *NodeReply) error {
 	case CommandSync:
 		return n.withStore(c, (*Store).SyncBlocks)
 	}
-	return fmt.Errorf("a node cannot %q", c.Op)
+	return fmt.Errorf("unknown command %q", c.Op)
 }
 
 // metaSnapshot is equivalent to JetStreamSnapshotMeta, but times its two phases.

@@ -38,7 +38,7 @@ func (s *Server) CreateGroup(name string) error {
 		serverBootstrapRaftNode(s.ns, &server.RaftConfig{Name: name, Store: log.dir}, append([]string{self}, otherPeers...), true),
 		s.semaphore.WriteTermVote(log.dir, TermVote(1, self)))
 	if err != nil {
-		return errors.Join(fmt.Errorf("make Raft group %q: %w", name, err), log.Close())
+		return errors.Join(fmt.Errorf("create Raft group %q: %w", name, err), log.Close())
 	}
 	n, err := s.startGroup(name, log)
 	if err != nil {
@@ -75,10 +75,11 @@ func (s *Server) openLog(name string) (*Store, error) {
 	return s.OpenStore(dir, StoreConfig{Name: name, BlockSize: groupBlockSize, Cipher: s.opts.Cipher, Key: s.key, SyncAlways: s.opts.SyncAlways})
 }
 
+// startGroup starts a Raft node with log as its WAL.
 func (s *Server) startGroup(name string, log *Store) (server.RaftNode, error) {
 	wal, ok := log.ss.(server.WAL)
 	if !ok {
-		return nil, errors.New("nats-server's file store is no log of a Raft group")
+		return nil, errors.New("nats-server's file store does not implement WAL")
 	}
 	cfg := &server.RaftConfig{Name: name, Store: log.dir, Log: wal, Track: true, Managed: true, Recovering: true}
 	n, err := serverStartRaftNode(s.ns, globalAccount, cfg, map[string]string{})

@@ -36,7 +36,7 @@ func TestGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	if index, _, _ := n.Progress(); n.Term() != 1 || index != 1 || n.ClusterSize() != 3 {
-		t.Errorf("the group of %d is in term %d at %d", n.ClusterSize(), n.Term(), index)
+		t.Errorf("got size %d, term %d, index %d; want 3, 1, 1", n.ClusterSize(), n.Term(), index)
 	}
 	if err := s.StartGroup("C-R3F-9"); err == nil {
 		t.Error("a group without files was started")
@@ -46,7 +46,7 @@ func TestGroup(t *testing.T) {
 	}
 	for _, line := range s.Warnings() {
 		if line != NoRouteWarning {
-			t.Errorf("the server warns %q", line)
+			t.Errorf("unexpected warning %q", line)
 		}
 	}
 }

@@ -27,6 +27,7 @@ func writeUntilKilled(dir string) {
 	fmt.Fprintln(os.Stderr, err)
 }
 
+// killedConfig configures the store of a writer that is killed or abandoned.
 var killedConfig = StoreConfig{Name: "KILLED", Subjects: []string{"s"}, BlockSize: 64 << 10}
 
 // Abandon and a real kill both leave a stale index.db and all acknowledged messages.
@@ -38,7 +39,7 @@ func TestAbandonMatchesKill(t *testing.T) {
 			if acked < 500 {
 				t.Fatalf("%d messages were acknowledged", acked)
 			}
-			s := open(t, Options{})
+			s := openServer(t, Options{})
 			st, err := s.OpenStore(dir, killedConfig)
 			if err != nil {
 				t.Fatal(err)
@@ -48,7 +49,7 @@ func TestAbandonMatchesKill(t *testing.T) {
 				t.Errorf("%d messages acknowledged, recovered %+v", acked, got)
 			}
 			if w := strings.Join(s.Warnings(), "\n"); !strings.Contains(w, "Stream state outdated") {
-				t.Errorf("the state was not older than the blocks: %q", w)
+				t.Errorf("warnings = %q, want an outdated stream state", w)
 			}
 			if err := st.Close(); err != nil {
 				t.Error(err)
@@ -57,10 +58,12 @@ func TestAbandonMatchesKill(t *testing.T) {
 	}
 }
 
+// killWriter fills a store in a child process, kills it, and returns the number of acknowledged messages.
 func killWriter(t *testing.T, dir string) (acked uint64) {
 	return runAndKill(t, 700, writerEnv+"="+dir)
 }
 
+// abandonWriter is like killWriter, but calls Abandon in this process.
 func abandonWriter(t *testing.T, dir string) (acked uint64) {
 	st, err := OpenStore(dir, killedConfig)
 	if err != nil {
@@ -94,14 +97,14 @@ func TestServerRestart(t *testing.T) {
 				if cfg.Name == "" {
 					cfg = StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}}
 				}
-				s := open(t, opts)
+				s := openServer(t, opts)
 				st := createStream(t, s, cfg)
 				for i := range consumers {
 					if err := s.CreateConsumer(t.Context(), cfg.Name, fmt.Sprint("c", i)); err != nil {
 						t.Fatal(err)
 					}
 				}
-				fill(t, st, messages)
+				storeMessages(t, st, messages)
 				if !clean {
 					if err := st.Abandon(); err != nil {
 						t.Fatal(err)
@@ -110,9 +113,9 @@ func TestServerRestart(t *testing.T) {
 				closeServer(t, s)
 				index := filepath.Join(st.Dir(), "msgs", "index.db")
 				if _, err := os.Stat(index); (err == nil) != clean {
-					t.Errorf("state after the stop: %v", err)
+					t.Errorf("Stat(index.db) after shutdown = %v, want exists = %v", err, clean)
 				}
-				s = open(t, opts)
+				s = openServer(t, opts)
 				reopened, err := s.Stream(cfg)
 				if err != nil {
 					t.Fatal(err)
@@ -121,7 +124,7 @@ func TestServerRestart(t *testing.T) {
 					t.Errorf("%d messages were recovered, want %d", got, messages)
 				}
 				if got, err := s.Consumers(t.Context(), cfg.Name); err != nil || got != consumers {
-					t.Errorf("%d consumers were recovered, %v", got, err)
+					t.Errorf("Consumers = %d, %v; want %d", got, err, consumers)
 				}
 			})
 		}
@@ -129,17 +132,17 @@ func TestServerRestart(t *testing.T) {
 }
 
 func TestStreamNotFound(t *testing.T) {
-	if _, err := open(t, Options{}).Stream(StreamConfig{Name: "NONE"}); err == nil {
-		t.Error("a stream that was never made was found")
+	if _, err := openServer(t, Options{}).Stream(StreamConfig{Name: "NONE"}); err == nil {
+		t.Error("Stream succeeded for a nonexistent stream")
 	}
 }
 
 func TestRemoveMsg(t *testing.T) {
-	st := createStream(t, open(t, Options{}), StreamConfig{})
-	fill(t, st, 10)
+	st := createStream(t, openServer(t, Options{}), StreamConfig{})
+	storeMessages(t, st, 10)
 	for i, want := range []bool{true, false} {
 		if removed, err := st.RemoveMsg(5); err != nil || removed != want {
-			t.Errorf("removal %d: %v, %v", i+1, removed, err)
+			t.Errorf("RemoveMsg call %d = %v, %v; want %v", i+1, removed, err, want)
 		}
 	}
 	if got := st.State(); got.Msgs != 9 || got.FirstSeq != 1 || got.LastSeq != 10 {
@@ -169,7 +172,7 @@ func TestSmallStateFileSize(t *testing.T) {
 				t.Fatal(err)
 			}
 			if info.Size() < 60 || info.Size() > 80 {
-				t.Errorf("the state has %d bytes", info.Size())
+				t.Errorf("index.db has %d bytes, want 60 to 80", info.Size())
 			}
 			if err := st.Close(); err != nil {
 				t.Error(err)
@@ -182,9 +185,9 @@ func TestSmallStateFileSize(t *testing.T) {
 func TestConsumerState(t *testing.T) {
 	for _, m := range modes {
 		t.Run(m.name, func(t *testing.T) {
-			s := open(t, m.opts)
+			s := openServer(t, m.opts)
 			st := createStream(t, s, m.stream)
-			fill(t, st, 10)
+			storeMessages(t, st, 10)
 			c, err := st.OpenConsumer("c")
 			if err != nil {
 				t.Fatal(err)
@@ -221,7 +224,7 @@ func TestConsumerState(t *testing.T) {
 
 // AwaitReaders blocks only while the write lock is held.
 func TestAwaitReaders(t *testing.T) {
-	st := createStream(t, open(t, Options{}), StreamConfig{})
+	st := createStream(t, openServer(t, Options{}), StreamConfig{})
 	st.AwaitReaders()
 	lock := st.layout.storeMutex(st.fs)
 	lock.Lock()
@@ -232,7 +235,7 @@ func TestAwaitReaders(t *testing.T) {
 	}()
 	select {
 	case <-ctx.Done():
-		t.Error("a reader had the lock that a writer holds")
+		t.Error("acquired the read lock while the write lock was held")
 	case <-time.After(10 * time.Millisecond):
 	}
 	lock.Unlock()

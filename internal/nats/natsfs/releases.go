@@ -9,7 +9,7 @@ import (
 )
 
 // cpuRuleText describes sizeForCores to the user.
-const cpuRuleText = "4 to 16 by its CPUs (half of them above 32)"
+const cpuRuleText = "one per CPU, 4 to 16 (half the CPU count above 32)"
 
 // semaphoreRule describes the default I/O semaphore size of one minor version.
 type semaphoreRule struct {
@@ -19,16 +19,16 @@ type semaphoreRule struct {
 }
 
 const (
-	never       = 1 << 30 // a patch number that no release reaches
-	newestPatch = never - 1
+	neverPatch  = 1 << 30 // a patch number that no release reaches
+	newestPatch = neverPatch - 1
 )
 
 // semaphoreRules is keyed by minor version, and was read from the source of the releases on both
 // sides of each change: 2.10.25 and 2.10.26, 2.12.12 and 2.12.14, 2.14.3 and 2.14.4 (nats-server
 // pull request 8336). There is no 2.13, and 2.12.13 is not available as a module.
 var semaphoreRules = map[int]semaphoreRule{
-	10: {byCoresFrom: 26, fixedFrom: never},
-	11: {byCoresFrom: 0, fixedFrom: never},
+	10: {byCoresFrom: 26, fixedFrom: neverPatch},
+	11: {byCoresFrom: 0, fixedFrom: neverPatch},
 	12: {byCoresFrom: 0, fixedFrom: 14},
 	14: {byCoresFrom: 0, fixedFrom: 4},
 	15: {byCoresFrom: 0, fixedFrom: 0},
@@ -51,7 +51,7 @@ func ruleFor(major, minor int) (rule semaphoreRule, newer, known bool) {
 // newest patch. The note, if any, explains the assumptions made.
 func DefaultSemaphoreSize(version string, cores int) (size int, note string, err error) {
 	if cores < 1 {
-		return 0, "", fmt.Errorf("%d cores: a nats-server has at least 1", cores)
+		return 0, "", fmt.Errorf("invalid CPU count %d: must be at least 1", cores)
 	}
 	major, minor, patch, err := parseServerVersion(version)
 	if err != nil {
@@ -60,10 +60,10 @@ func DefaultSemaphoreSize(version string, cores int) (size int, note string, err
 	rule, newer, known := ruleFor(major, minor)
 	switch {
 	case !known:
-		return 0, "", fmt.Errorf("nats-server version %q: the slots of 2.10 to 2.%d are known (there is no 2.13); give --io-semaphore for another", version, newestMinor)
+		return 0, "", fmt.Errorf("nats-server version %q: the I/O semaphore size is known only for 2.10 to 2.%d (there is no 2.13); set --io-semaphore", version, newestMinor)
 	case newer:
 		size, _ = rule.size(newestPatch, cores)
-		note = fmt.Sprintf("%d.%d counts as 2.%d, the newest version known here", major, minor, newestMinor)
+		note = fmt.Sprintf("%d.%d is treated as 2.%d, the latest known version", major, minor, newestMinor)
 	case patch < 0:
 		size, note = rule.newestSize(minor, cores)
 	default:
@@ -72,6 +72,7 @@ func DefaultSemaphoreSize(version string, cores int) (size int, note string, err
 	return size, note, nil
 }
 
+// size returns the default semaphore size of a patch release, and a note on how it is derived.
 func (r semaphoreRule) size(patch, cores int) (size int, note string) {
 	switch {
 	case patch >= r.fixedFrom:
@@ -87,15 +88,15 @@ func (r semaphoreRule) size(patch, cores int) (size int, note string) {
 func (r semaphoreRule) newestSize(minor, cores int) (size int, note string) {
 	size, note = r.size(newestPatch, cores)
 	switch {
-	case r.fixedFrom > 0 && r.fixedFrom < never:
-		note = fmt.Sprintf("2.%d was taken as its newest patch; before 2.%d.%d a nats-server has %s", minor, minor, r.fixedFrom, cpuRuleText)
+	case r.fixedFrom > 0 && r.fixedFrom < neverPatch:
+		note = fmt.Sprintf("assuming the latest 2.%d patch release; before 2.%d.%d the size is %s", minor, minor, r.fixedFrom, cpuRuleText)
 	case r.byCoresFrom > 0:
-		note += fmt.Sprintf("; 2.%d was taken as its newest patch, before 2.%d.%d it has %d", minor, minor, r.byCoresFrom, MinConcurrentIO)
+		note += fmt.Sprintf("; assuming the latest 2.%d patch release; before 2.%d.%d the size is %d", minor, minor, r.byCoresFrom, MinConcurrentIO)
 	}
 	return size, note
 }
 
-// sizeForCores is the formula in filestore.go before max_concurrent_io existed.
+// sizeForCores returns the I/O semaphore size of releases without max_concurrent_io (filestore.go).
 func sizeForCores(cores int) int {
 	if cores > 32 {
 		return cores / 2
@@ -106,7 +107,7 @@ func sizeForCores(cores int) int {
 // parseServerVersion parses a version. patch is -1 if absent. Suffixes such as "-RC.1" and "+ds"
 // are ignored.
 func parseServerVersion(version string) (major, minor, patch int, err error) {
-	errSyntax := fmt.Errorf("nats-server version %q: write it as 2.12 or 2.12.14", version)
+	errSyntax := fmt.Errorf("invalid nats-server version %q: use a form such as 2.12 or 2.12.14", version)
 	core := strings.TrimPrefix(strings.TrimSpace(version), "v")
 	if end := strings.IndexAny(core, "-+"); end >= 0 {
 		core = core[:end]

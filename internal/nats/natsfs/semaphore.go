@@ -8,7 +8,7 @@ import (
 // SemaphoreStats holds nats-server's cumulative wait statistics for an I/O semaphore. A wait in progress
 // is counted only in Waiters.
 type SemaphoreStats struct {
-	Size    int           // size of the semaphore
+	Size    int           // max_concurrent_io
 	Waiters int64         // currently waiting
 	Waits   uint64        // completed waits
 	Wait    time.Duration // total wait time

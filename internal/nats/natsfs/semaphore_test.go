@@ -11,10 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestNewSlots(t *testing.T) {
+func TestNewSemaphore(t *testing.T) {
 	for _, n := range []int{-1, 0, MinConcurrentIO - 1, MaxConcurrentIO + 1} {
 		if _, err := NewSemaphore(n); err == nil {
-			t.Errorf("%d slots were made", n)
+			t.Errorf("NewSemaphore(%d) succeeded, want an error", n)
 		}
 	}
 	for _, n := range []int{MinConcurrentIO, DefaultConcurrentIO, MaxConcurrentIO} {
@@ -47,17 +47,17 @@ func TestWriteTermVote(t *testing.T) {
 		}
 	}
 	if len(v.NewTerm) != 8 || binary.LittleEndian.Uint64(v.NewTerm) != 7 {
-		t.Errorf("a new term is %x", v.NewTerm)
+		t.Errorf("NewTerm = %x, want term 7", v.NewTerm)
 	}
 	if len(v.Vote) != 8+PeerIDLen || string(v.Vote[8:]) != "S1Nunr6R" {
-		t.Errorf("a vote is %q", v.Vote)
+		t.Errorf("Vote = %q, want a vote for S1Nunr6R", v.Vote)
 	}
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(names) != 1 {
-		t.Errorf("left in the directory: %q, %v", names, err)
+		t.Errorf("directory contains %q, %v; want only tav.idx", names, err)
 	}
 	if err := s.WriteTermVote(filepath.Join(dir, "none"), v.Vote); err == nil {
-		t.Error("a write into a directory that is not there succeeded")
+		t.Error("WriteTermVote succeeded in a missing directory")
 	}
 }
 
@@ -69,7 +69,7 @@ func semaphoreRelease(d unsafe.Pointer)
 
 // Each operation blocks while the server's semaphore is exhausted, and the wait is counted.
 func TestServerSemaphore(t *testing.T) {
-	if got := open(t, Options{}).SemaphoreStats().Size; got != DefaultConcurrentIO {
+	if got := openServer(t, Options{}).SemaphoreStats().Size; got != DefaultConcurrentIO {
 		t.Errorf("default size %d, want %d", got, DefaultConcurrentIO)
 	}
 	for name, write := range map[string]func(s *Server, dir string) error{
@@ -83,7 +83,7 @@ func TestServerSemaphore(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, dir := open(t, Options{MaxConcurrentIO: MinConcurrentIO}), t.TempDir()
+			s, dir := openServer(t, Options{MaxConcurrentIO: MinConcurrentIO}), t.TempDir()
 			if got := s.SemaphoreStats(); got != (SemaphoreStats{Size: MinConcurrentIO}) {
 				t.Fatalf("before any write: %+v", got)
 			}

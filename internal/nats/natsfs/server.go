@@ -73,7 +73,7 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 	}
 	ns, err := server.NewServer(s.natsOptions())
 	if err != nil {
-		return nil, fmt.Errorf("make nats-server: %w", err)
+		return nil, fmt.Errorf("create nats-server: %w", err)
 	}
 	ns.SetLoggerV2(s.log, false, false, false)
 	s.ns = ns
@@ -98,6 +98,7 @@ func (o Options) check() error {
 	return nil
 }
 
+// natsOptions converts s.opts to nats-server's options.
 func (s *Server) natsOptions() *server.Options {
 	o := &server.Options{
 		ServerName:             serverName,
@@ -136,7 +137,7 @@ func (s *Server) start(ctx context.Context) error {
 			<-started
 			s.ns.Shutdown()
 		}()
-		return fmt.Errorf("start nats-server in %s (does the volume hang?): %w", s.opts.StoreDir, context.Cause(ctx))
+		return fmt.Errorf("start nats-server in %s (is the volume hung?): %w", s.opts.StoreDir, context.Cause(ctx))
 	}
 	if line := s.log.fatalLine(); line != "" {
 		return errors.Join(fmt.Errorf("start nats-server in %s: %s", s.opts.StoreDir, line), s.Close(ctx))
@@ -144,6 +145,7 @@ func (s *Server) start(ctx context.Context) error {
 	return nil
 }
 
+// connect opens the in-process client connection for the JetStream API.
 func (s *Server) connect() error {
 	nc, err := nats.Connect("", nats.InProcessServer(s.ns), nats.Name(serverName), nats.NoReconnect(), nats.Timeout(requestTimeout))
 	if err != nil {
@@ -152,7 +154,7 @@ func (s *Server) connect() error {
 	s.nc = nc
 	s.js, err = jetstream.New(nc, jetstream.WithDefaultTimeout(requestTimeout))
 	if err != nil {
-		return fmt.Errorf("use JetStream of the embedded nats-server: %w", err)
+		return fmt.Errorf("create JetStream client: %w", err)
 	}
 	return nil
 }
@@ -181,7 +183,7 @@ func (s *Server) Close(ctx context.Context) error {
 	case <-s.closed:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("close nats-server in %s (does the volume hang?): %w", s.opts.StoreDir, context.Cause(ctx))
+		return fmt.Errorf("close nats-server in %s (is the volume hung?): %w", s.opts.StoreDir, context.Cause(ctx))
 	}
 }
 
@@ -210,7 +212,7 @@ func (s *Server) CreateStream(ctx context.Context, cfg StreamConfig) (*Store, er
 		return nil, fmt.Errorf("create stream %q: %w", cfg.Name, err)
 	}
 	if cfg.MaxBytes < 0 {
-		return nil, fmt.Errorf("create stream %q: max bytes %d is below 0", cfg.Name, cfg.MaxBytes)
+		return nil, fmt.Errorf("create stream %q: negative max bytes %d", cfg.Name, cfg.MaxBytes)
 	}
 	if _, err := s.js.CreateStream(ctx, cfg.clientConfig()); err != nil {
 		return nil, fmt.Errorf("create stream %q: %w", cfg.Name, err)
@@ -245,6 +247,7 @@ func (s *Server) Consumers(ctx context.Context, stream string) (int, error) {
 	return found.CachedInfo().State.Consumers, nil
 }
 
+// clientConfig converts c for the nats.go client.
 func (c StreamConfig) clientConfig() jetstream.StreamConfig {
 	compression := jetstream.NoCompression
 	if c.Compression == CompressionS2 {
@@ -269,10 +272,12 @@ func (c StreamConfig) clientConfig() jetstream.StreamConfig {
 	}
 }
 
+// storeDir returns the directory of a stream's file store.
 func (s *Server) storeDir(stream string) string {
 	return filepath.Join(s.opts.StoreDir, server.JetStreamStoreDir, globalAccount, "streams", stream)
 }
 
+// storeConfig returns the configuration with which OpenStore can reopen a stream's store.
 func (s *Server) storeConfig(cfg StreamConfig) StoreConfig {
 	return StoreConfig{
 		Name:        cfg.Name,
@@ -287,6 +292,7 @@ func (s *Server) storeConfig(cfg StreamConfig) StoreConfig {
 	}
 }
 
+// storeCipher converts c to nats-server's type.
 func storeCipher(c Cipher) server.StoreCipher {
 	switch c {
 	case CipherAES:

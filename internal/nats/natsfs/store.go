@@ -55,6 +55,7 @@ func (s *Server) OpenStore(dir string, cfg StoreConfig) (*Store, error) {
 	return openStore(s.ns, dir, cfg)
 }
 
+// openStore opens a standalone store. It uses the I/O semaphore and log of ns, which may be nil.
 func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	if err := CheckVersion(); err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	}
 	ss, ok := fileStorePointer(fs).Interface().(server.StreamStore)
 	if !ok {
-		return nil, fmt.Errorf("nats-server %s: its file store is no stream store", server.VERSION)
+		return nil, fmt.Errorf("nats-server %s: its file store does not implement StreamStore", server.VERSION)
 	}
 	s, err := newStore(ss, dir, cfg)
 	if err != nil {
@@ -90,7 +91,7 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 
 func (c StoreConfig) check() error {
 	if c.Name == "" {
-		return errors.New("it needs the name of its stream")
+		return errors.New("missing stream name")
 	}
 	if c.Cipher.encrypts() && c.Key.IsZero() {
 		return fmt.Errorf("cipher %s needs a key", c.Cipher)
@@ -136,7 +137,7 @@ func newStore(ss server.StreamStore, dir string, cfg StoreConfig) (*Store, error
 	}
 	v := reflect.ValueOf(ss)
 	if want := fileStorePointer(nil).Type(); v.Type() != want {
-		return nil, fmt.Errorf("store of stream %q is a %s, not a %s: the stream is not in files", cfg.Name, v.Type(), want)
+		return nil, fmt.Errorf("store of stream %q is a %s, not a %s: the stream does not use file storage", cfg.Name, v.Type(), want)
 	}
 	return &Store{ss: ss, fs: v.UnsafePointer(), layout: l, dir: dir, cfg: cfg}, nil
 }
@@ -207,6 +208,7 @@ func (s *Store) SyncBlocks() error {
 	return nil
 }
 
+// writeErr returns the store's sticky write error. It takes the read lock.
 func (s *Store) writeErr() error {
 	lock := s.layout.storeMutex(s.fs)
 	lock.RLock()
@@ -228,16 +230,17 @@ func (s *Store) MarkDirty() {
 // clean or another call is running, and fails above 1,000,000 subjects or
 // interior deletes.
 func (s *Store) WriteFullState() error {
-	return s.fullState(storeWriteFullState)
+	return s.writeState(storeWriteFullState)
 }
 
 // ForceWriteFullState is the variant of WriteFullState used at shutdown. It waits for a running
 // write and has no size limit. It also does nothing if the state is clean.
 func (s *Store) ForceWriteFullState() error {
-	return s.fullState(storeForceWriteFullState)
+	return s.writeState(storeForceWriteFullState)
 }
 
-func (s *Store) fullState(write func(unsafe.Pointer) error) error {
+// writeState writes index.db by calling write, or returns ErrClosed.
+func (s *Store) writeState(write func(unsafe.Pointer) error) error {
 	if storeIsClosed(s.fs) {
 		return fmt.Errorf("write state of stream %q: %w", s.cfg.Name, ErrClosed)
 	}
@@ -269,7 +272,7 @@ func (s *Store) LastChecksum() ([8]byte, error) {
 	defer lock.RUnlock()
 	mb := s.layout.lastBlock(s.fs)
 	if mb == nil {
-		return sum, fmt.Errorf("last checksum of stream %q: it has no block; store a message first", s.cfg.Name)
+		return sum, fmt.Errorf("last checksum of stream %q: the store has no blocks; store a message first", s.cfg.Name)
 	}
 	got, file := s.blockChecksum(mb)
 	if len(got) != len(sum) {
@@ -278,6 +281,7 @@ func (s *Store) LastChecksum() ([8]byte, error) {
 	return [8]byte(got), nil
 }
 
+// blockChecksum returns the last checksum and the path of a *msgBlock, under the block's lock.
 func (s *Store) blockChecksum(mb unsafe.Pointer) (sum []byte, file string) {
 	lock := s.layout.blockMutex(mb)
 	lock.Lock()
@@ -321,7 +325,7 @@ func (s *Store) Abandon() error {
 // are closed with the server.
 func (s *Store) Close() error {
 	if !s.standalone {
-		return fmt.Errorf("close store of stream %q: it belongs to a server; close that", s.cfg.Name)
+		return fmt.Errorf("close store of stream %q: it belongs to a server; close the server instead", s.cfg.Name)
 	}
 	// Stop also writes the state, but ignores errors.
 	err := s.ForceWriteFullState()

@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// open starts a server in a temporary directory and closes it at the end of the test.
-func open(t *testing.T, opts Options) *Server {
+// openServer starts a server in a temporary directory and closes it at the end of the test.
+func openServer(t *testing.T, opts Options) *Server {
 	t.Helper()
 	if opts.StoreDir == "" {
 		opts.StoreDir = t.TempDir()
@@ -51,7 +51,8 @@ func createStream(t *testing.T, s *Server, cfg StreamConfig) *Store {
 	return st
 }
 
-func fill(t *testing.T, st *Store, n int) {
+// storeMessages stores n messages of 1 KiB on ten subjects.
+func storeMessages(t *testing.T, st *Store, n int) {
 	t.Helper()
 	msg := make([]byte, 1<<10)
 	for i := range n {
@@ -79,9 +80,9 @@ func TestStore(t *testing.T) {
 	const messages = 20
 	for _, m := range modes {
 		t.Run(m.name, func(t *testing.T) {
-			s := open(t, m.opts)
+			s := openServer(t, m.opts)
 			st := createStream(t, s, m.stream)
-			fill(t, st, messages)
+			storeMessages(t, st, messages)
 			checkWritten(t, st, messages)
 			state := st.State()
 			closeServer(t, s)
@@ -89,21 +90,22 @@ func TestStore(t *testing.T) {
 				t.Errorf("sync of a closed store: %v", err)
 			}
 			if _, err := st.StoreMsg("orders.1", nil, nil); err == nil {
-				t.Error("a closed store took a message")
+				t.Error("StoreMsg succeeded on a closed store")
 			}
 			if w := s.Warnings(); len(w) > 0 {
-				t.Errorf("the server warned: %q", w)
+				t.Errorf("unexpected warnings: %q", w)
 			}
 			checkReopened(t, st, state)
 		})
 	}
 }
 
+// checkWritten syncs a server's store, writes its state, and checks that it holds the given number of messages.
 func checkWritten(t *testing.T, st *Store, messages uint64) {
 	t.Helper()
 	index := filepath.Join(st.Dir(), "msgs", "index.db")
 	if _, err := os.Stat(index); err == nil {
-		t.Error("index.db is there before the state was written")
+		t.Error("index.db exists before the state was written")
 	}
 	for name, do := range map[string]func() error{"sync": st.SyncBlocks, "state": st.WriteFullState, "forced state": st.ForceWriteFullState} {
 		if err := do(); err != nil {
@@ -119,10 +121,10 @@ func checkWritten(t *testing.T, st *Store, messages uint64) {
 		t.Errorf("state (- want, + got), %d bytes:\n%s", got.Bytes, diff)
 	}
 	if _, err := st.LastChecksum(); err == nil {
-		t.Error("the checksum of a server's store was read")
+		t.Error("LastChecksum succeeded on a server's store")
 	}
 	if err := st.Close(); err == nil {
-		t.Error("a server's store was closed by itself")
+		t.Error("Close succeeded on a server's store")
 	}
 }
 
@@ -194,13 +196,13 @@ func TestLastChecksumThenStore(t *testing.T) {
 				if got := st.State().Msgs; got != 10*round {
 					t.Fatalf("round %d: recovered %d messages", round, got)
 				}
-				// An empty store has an empty block, its checksum is zeros.
+				// The checksum of an empty store is zero.
 				if sum, err := st.LastChecksum(); err != nil || (sum == [8]byte{}) != (round == 0) {
 					t.Errorf("round %d: %x, %v", round, sum, err)
 				}
-				fill(t, st, 10)
+				storeMessages(t, st, 10)
 				if _, err := st.LastChecksum(); err == nil {
-					t.Error("the checksum was read of a store with pending writes")
+					t.Error("LastChecksum succeeded after a write")
 				}
 				if err := st.Close(); err != nil {
 					t.Fatal(err)
@@ -225,7 +227,7 @@ func TestLastChecksumUnreadable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill(t, st, 1)
+	storeMessages(t, st, 1)
 	if err := st.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -237,38 +239,38 @@ func TestLastChecksumUnreadable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := st.LastChecksum(); err == nil || !strings.Contains(err.Error(), "1.blk") {
-		t.Errorf("checksum of a block that is gone: %v", err)
+		t.Errorf("LastChecksum of a removed block = %v, want an error that names it", err)
 	}
 }
 
 // SyncBlocks returns the error that nats-server only records. A directory named index.db causes it.
 func TestSyncBlocksError(t *testing.T) {
-	s := open(t, Options{})
+	s := openServer(t, Options{})
 	st := createStream(t, s, StreamConfig{})
-	fill(t, st, 5)
+	storeMessages(t, st, 5)
 	if err := os.Mkdir(filepath.Join(st.Dir(), "msgs", "index.db"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	first := st.SyncBlocks()
 	if first == nil {
-		t.Fatal("the failed sync was swallowed")
+		t.Fatal("SyncBlocks succeeded, want an error")
 	}
 	if err := st.SyncBlocks(); err == nil {
-		t.Error("a store that failed to sync synced again")
+		t.Error("SyncBlocks succeeded after a failed sync")
 	}
 	if _, err := st.StoreMsg("orders.1", nil, nil); err == nil {
-		t.Error("a store that failed to sync took a message")
+		t.Error("StoreMsg succeeded after a failed sync")
 	}
 	if w := strings.Join(s.Warnings(), "\n"); !strings.Contains(w, "[ERR]") || !strings.Contains(w, "Critical write error") {
-		t.Errorf("the server's error is not in its lines: %q", w)
+		t.Errorf("warnings = %q, want a critical write error", w)
 	}
 }
 
 func TestMaxBytesDiscardsOld(t *testing.T) {
-	st := createStream(t, open(t, Options{}), StreamConfig{Name: "S", Subjects: []string{"s"}, MaxBytes: 256 << 10})
-	fill(t, st, 1000)
+	st := createStream(t, openServer(t, Options{}), StreamConfig{Name: "S", Subjects: []string{"s"}, MaxBytes: 256 << 10})
+	storeMessages(t, st, 1000)
 	if got := st.State(); got.LastSeq != 1000 || got.FirstSeq == 1 || got.Bytes > 256<<10 {
-		t.Errorf("state is %+v", got)
+		t.Errorf("state = %+v, want the oldest messages discarded", got)
 	}
 }
 
@@ -278,13 +280,13 @@ func TestWrongKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill(t, st, 1)
+	storeMessages(t, st, 1)
 	if err := st.Close(); err != nil {
 		t.Fatal(err)
 	}
 	cfg.Key = NewKey()
 	if _, err := OpenStore(dir, cfg); err == nil {
-		t.Error("a store was opened with another key")
+		t.Error("OpenStore succeeded with the wrong key")
 	}
 }
 
@@ -299,22 +301,22 @@ func TestOpenErrors(t *testing.T) {
 		want string
 	}{
 		{"no directory", Options{}, "store directory"},
-		{"3 slots", Options{StoreDir: "x", MaxConcurrentIO: 3}, "4 to 8192"},
-		{"9000 slots", Options{StoreDir: "x", MaxConcurrentIO: 9000}, "4 to 8192"},
+		{"semaphore too small", Options{StoreDir: "x", MaxConcurrentIO: 3}, "4 to 8192"},
+		{"semaphore too large", Options{StoreDir: "x", MaxConcurrentIO: 9000}, "4 to 8192"},
 		{"cipher", Options{StoreDir: "x", Cipher: "rot13"}, "rot13"},
-		{"a file", Options{StoreDir: file}, "start nats-server"},
+		{"not a directory", Options{StoreDir: file}, "start nats-server"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := Open(context.Background(), tt.opts); err == nil || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v", err)
+				t.Errorf("Open = %v, want an error containing %q", err, tt.want)
 			}
 		})
 	}
 }
 
 func TestCreateStreamErrors(t *testing.T) {
-	s := open(t, Options{})
+	s := openServer(t, Options{})
 	tests := []struct {
 		name string
 		cfg  StreamConfig
@@ -327,7 +329,7 @@ func TestCreateStreamErrors(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := s.CreateStream(context.Background(), tt.cfg); err == nil {
-				t.Error("it was made")
+				t.Error("CreateStream succeeded, want an error")
 			}
 		})
 	}
@@ -344,7 +346,7 @@ func TestOpenStoreErrors(t *testing.T) {
 	for name, cfg := range tests {
 		t.Run(name, func(t *testing.T) {
 			if _, err := OpenStore(t.TempDir(), cfg); err == nil {
-				t.Error("it was opened")
+				t.Error("OpenStore succeeded, want an error")
 			}
 		})
 	}
@@ -356,15 +358,15 @@ func TestKeyIsRedacted(t *testing.T) {
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%x"} {
 		for _, v := range []any{k, cfg, &cfg} {
 			if got := fmt.Sprintf(verb, v); strings.Contains(got, k.text()) {
-				t.Errorf("%s shows the key", verb)
+				t.Errorf("%s leaks the key", verb)
 			}
 		}
 	}
-	if s := open(t, Options{Cipher: CipherAES}); strings.Contains(strings.Join(s.Warnings(), ""), s.key.text()) {
-		t.Error("the log shows the key")
+	if s := openServer(t, Options{Cipher: CipherAES}); strings.Contains(strings.Join(s.Warnings(), ""), s.key.text()) {
+		t.Error("the log leaks the key")
 	}
 	if k.text() == NewKey().text() {
-		t.Error("two keys are the same")
+		t.Error("NewKey returned the same key twice")
 	}
 }
 
@@ -387,12 +389,12 @@ func TestLogBufferIsBounded(t *testing.T) {
 
 // The wrapper adds no allocations to nats-server's StoreMsg.
 func TestStoreMsgAllocations(t *testing.T) {
-	st := createStream(t, open(t, Options{}), StreamConfig{Name: "S", Subjects: []string{"s"}, MaxBytes: 1 << 20})
+	st := createStream(t, openServer(t, Options{}), StreamConfig{Name: "S", Subjects: []string{"s"}, MaxBytes: 1 << 20})
 	msg := make([]byte, 128)
 	ours := testing.AllocsPerRun(2000, func() { _, _ = st.StoreMsg("s", nil, msg) })
 	theirs := testing.AllocsPerRun(2000, func() { _, _, _ = st.ss.StoreMsg("s", nil, msg, 0) })
 	if ours > theirs {
-		t.Errorf("%v allocations a message, nats-server's own %v", ours, theirs)
+		t.Errorf("%v allocations per message, want at most nats-server's %v", ours, theirs)
 	}
 }
 
@@ -401,7 +403,7 @@ func TestLoadMsg(t *testing.T) {
 	for _, cipher := range []Cipher{CipherNone, CipherChaCha} {
 		t.Run(string(cipher), func(t *testing.T) {
 			dir := t.TempDir()
-			reopened := func() *Store {
+			reopen := func() *Store {
 				t.Helper()
 				st, err := OpenStore(dir, StoreConfig{Name: "S", Cipher: cipher, Key: DeriveKey("a test")})
 				if err != nil {
@@ -409,7 +411,7 @@ func TestLoadMsg(t *testing.T) {
 				}
 				return st
 			}
-			st := reopened()
+			st := reopen()
 			for _, payload := range []string{"one", "two"} {
 				if _, err := st.StoreMsg("", nil, []byte(payload)); err != nil {
 					t.Fatal(err)
@@ -418,7 +420,7 @@ func TestLoadMsg(t *testing.T) {
 			if err := st.Close(); err != nil {
 				t.Fatal(err)
 			}
-			st = reopened()
+			st = reopen()
 			for seq, want := range map[uint64]string{1: "one", 2: "two", 3: ""} {
 				if got, err := st.LoadMsg(seq); err != nil || string(got) != want {
 					t.Errorf("message %d: %q, %v; want %q", seq, got, err, want)
@@ -428,7 +430,7 @@ func TestLoadMsg(t *testing.T) {
 				t.Error(err)
 			}
 			if _, err := st.LoadMsg(1); err == nil {
-				t.Error("a closed store was read")
+				t.Error("LoadMsg succeeded on a closed store")
 			}
 		})
 	}

@@ -1,2 +1,2 @@
-// This file is empty on purpose: with an assembly file in the package the
-// compiler accepts functions without a body, which go:linkname fills.
+// This file is intentionally empty. An assembly file lets the package declare
+// functions without a body, as go:linkname requires.

@@ -34,26 +34,28 @@ func CheckVersion() error {
 	return err
 }
 
+// checkVersion returns an error unless version is TestedVersion.
 func checkVersion(version string) error {
 	if version != TestedVersion {
-		return fmt.Errorf("built with nats-server %s: storebench reaches into its disk code and was tested with %s only; build it with that version", version, TestedVersion)
+		return fmt.Errorf("built with nats-server %s: storebench links to its internals and supports only %s; rebuild with that version", version, TestedVersion)
 	}
 	return nil
 }
 
+// checkBuild returns an error if the nats-server module is replaced, modified or another version.
 func checkBuild(info *debug.BuildInfo) error {
 	for _, m := range info.Deps {
 		if m.Path != serverModule {
 			continue
 		}
 		if m.Replace != nil {
-			return fmt.Errorf("built with %s replaced by %s: storebench reaches into its disk code and was tested with v%s only; remove the replacement", serverModule, m.Replace.Path, TestedVersion)
+			return fmt.Errorf("built with %s replaced by %s: storebench links to its internals and supports only v%s; remove the replace directive", serverModule, m.Replace.Path, TestedVersion)
 		}
 		if m.Version != "v"+TestedVersion {
-			return fmt.Errorf("built with %s %s: storebench reaches into its disk code and was tested with v%s only; build it with that version", serverModule, m.Version, TestedVersion)
+			return fmt.Errorf("built with %s %s: storebench links to its internals and supports only v%s; rebuild with that version", serverModule, m.Version, TestedVersion)
 		}
 		if m.Sum != "" && m.Sum != testedSum {
-			return fmt.Errorf("built with an altered %s %s: its checksum is not the released one; build it from the module proxy's copy", serverModule, m.Version)
+			return fmt.Errorf("built with a modified %s %s: checksum mismatch; rebuild with the released module", serverModule, m.Version)
 		}
 	}
 	return nil

@@ -28,7 +28,7 @@ func TestCheckBuild(t *testing.T) {
 		{"no sum", debug.Module{Path: serverModule, Version: "v2.15.3"}, true},
 		{"not listed", debug.Module{Path: "example.com/x", Version: "v1.0.0"}, true},
 		{"other version", debug.Module{Path: serverModule, Version: "v2.15.1"}, false},
-		{"altered", debug.Module{Path: serverModule, Version: "v2.15.3", Sum: "h1:x"}, false},
+		{"modified", debug.Module{Path: serverModule, Version: "v2.15.3", Sum: "h1:x"}, false},
 		{"replaced", debug.Module{Path: serverModule, Version: "v2.15.3", Replace: &debug.Module{Path: "../fork"}}, false},
 	}
 	for _, tt := range tests {
@@ -48,7 +48,7 @@ func TestFindLayoutErrors(t *testing.T) {
 	for name, typ := range tests {
 		t.Run(name, func(t *testing.T) {
 			if _, err := findLayout(typ); err == nil {
-				t.Error("it passed")
+				t.Error("findLayout succeeded, want an error")
 			}
 		})
 	}
