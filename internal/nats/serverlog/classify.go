@@ -37,8 +37,8 @@ const slowSnapshot = 2 * time.Second
 // classify sets the fields of e that follow from text, and reports whether text is specific to
 // nats-server. If logged is true, the server's logger wrote the line.
 func (e *Event) classify(text string, logged bool) (known bool) {
-	by, name, message := cutSpeaker(text)
-	if message == "" || e.Level == Trace || e.Level == Debug && by != raft {
+	comp, name, message := cutComponent(text)
+	if message == "" || e.Level == Trace || e.Level == Debug && comp != raft {
 		return false // these levels contain client payloads
 	}
 	r, known := matchRule(rulesByInitial[message[0]], message)
@@ -52,10 +52,10 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		e.extract(message[len(r.prefix):])
 	}
 	if e.Level == Unknown || e.Level >= Warning || r.fault != "" {
-		if by == connection && strings.Contains(message, `"`) { // a client chooses its name, user and subjects
+		if comp == connection && strings.Contains(message, `"`) { // a client chooses its name, user and subjects
 			message = quotedText.ReplaceAllString(message, `""`)
 		}
-		e.Fault = cmp.Or(findFault(message, by, by == store || by == raft || inStore(e.Kind)), r.fault)
+		e.Fault = cmp.Or(findFault(message, comp, comp == store || comp == raft || isStoreKind(e.Kind)), r.fault)
 		if r.fault == MemoryLimit {
 			e.Fault = MemoryLimit
 		}
@@ -66,15 +66,16 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 	case e.Kind == MetaSnapshotSlow && e.Took > 0 && e.Took <= slowSnapshot,
 		(e.Kind == WriteError || e.Kind == SnapshotFailed) && e.Fault == "" && closedError.MatchString(message):
 		e.Kind = Other
-	case by == connection && e.Kind == Other && e.Level != Info && containsAny(message, "JetStream system temporarily unavailable", "equest type "):
+	case comp == connection && e.Kind == Other && e.Level != Info && containsAny(message, "JetStream system temporarily unavailable", "equest type "):
 		e.Kind = APIUnavailable // as reported for MQTT clients
 	case e.Fault != "" && e.Subject == "":
-		e.Subject = printable(name, maxName)
+		e.Subject = printable(name, maxNameLen)
 	}
-	return known || e.Fault != "" && apiError.MatchString(message) || by == store || by == raft || by == connection && e.Level != Unknown ||
+	return known || e.Fault != "" && apiError.MatchString(message) || comp == store || comp == raft || comp == connection && e.Level != Unknown ||
 		logged && e.Level != Info && (e.Fault != "" || hasServerWords(message)) || e.Level == Unknown && strings.HasPrefix(message, "JetStream ")
 }
 
+// matchRule returns the first of candidates that matches message.
 func matchRule(candidates []rule, message string) (rule, bool) {
 	for i := range candidates {
 		r := &candidates[i]
@@ -88,7 +89,8 @@ func matchRule(candidates []rule, message string) (rule, bool) {
 	return rule{}, false
 }
 
-func inStore(kind Kind) bool {
+// isStoreKind reports whether messages of this kind come from the storage layer.
+func isStoreKind(kind Kind) bool {
 	switch kind {
 	case WriteError, SnapshotFailed, DataDamaged, StateDamaged, StateOutdated, RestoreFailed, ReplicaReset, CatchupFailed:
 		return true
@@ -140,7 +142,7 @@ func (e *Event) extract(rest string) {
 			e.Subject, _, _ = strings.Cut(rest[strings.LastIndexByte(rest[:at], '\'')+1:], "'")
 		}
 	}
-	e.Subject = shorten(e.Subject, maxName)
+	e.Subject = truncate(e.Subject, maxNameLen)
 }
 
 // after returns the text that follows the first marker, or "".
@@ -187,8 +189,8 @@ func scanDigits(text string) (n int) {
 	return n
 }
 
-// captured returns the first group of pattern in text, or "".
-func captured(pattern *regexp.Regexp, text string) string {
+// firstGroup returns the first group of pattern in text, or "".
+func firstGroup(pattern *regexp.Regexp, text string) string {
 	if m := pattern.FindStringSubmatch(text); m != nil {
 		return m[1]
 	}

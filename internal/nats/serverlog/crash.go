@@ -27,7 +27,7 @@ var (
 
 // cutCrash splits a line of a crash or a startup error, which has no level, into header and text.
 // It reports whether the line is one and belongs to nats-server.
-func (p Parser) cutCrash(w wrapped, line string) (header, text string, ok bool) {
+func (p Parser) cutCrash(w wrappedLine, line string) (header, text string, ok bool) {
 	if containsAny(line, "anic: ", "atal error: ", "SIG", "Killed", "runtime: ", "Segmentation ") {
 		if header, text, found := cutBefore(line, crashPattern); found {
 			reason, _, _ := strings.Cut(crashRepair.Replace(text), " goroutine ") // if the lines were joined
@@ -46,6 +46,7 @@ func (p Parser) cutCrash(w wrapped, line string) (header, text string, ok bool) 
 	return "", line, false
 }
 
+// mayBeStack is a cheap check for lines that could match stackPattern.
 func mayBeStack(line string) bool {
 	return containsAny(line, "0x", ".go:", "goroutine ", "runtime stack", "exit status ", "frames elided") || strings.HasSuffix(line, ")")
 }
@@ -55,13 +56,13 @@ func (e *Event) classifyStack(text string) bool {
 	if !mayBeStack(text) || !stackPattern.MatchString(text) {
 		return false
 	}
-	e.Kind, e.Subject = Stack, shorten(captured(serverFunction, text), maxName)
+	e.Kind, e.Subject = Stack, truncate(firstGroup(serverFunction, text), maxNameLen)
 	return true
 }
 
 // cutBefore splits line before the first match of pattern, which may start with a space.
 func cutBefore(line string, pattern *regexp.Regexp) (header, text string, found bool) {
-	span := pattern.FindStringIndex(line[:min(len(line), maxHead)])
+	span := pattern.FindStringIndex(line[:min(len(line), maxHeaderLen)])
 	if span == nil {
 		return "", line, false
 	}

@@ -45,21 +45,21 @@ func TestCrashes(t *testing.T) {
 			for order, log := range map[string][]string{
 				"": {fmt.Sprintf(tt.line, before), crash, fmt.Sprintf(tt.line, after)}, ", newest first": {fmt.Sprintf(tt.line, after), crash, fmt.Sprintf(tt.line, before)},
 			} {
-				if e := second(t, log); e.Kind != want || e.Foreign || e.Text != strings.TrimPrefix(text, fatal) {
+				if e := secondEvent(t, log); e.Kind != want || e.Foreign || e.Text != strings.TrimPrefix(text, fatal) {
 					t.Errorf("%s%s: %+v", tt.name, order, e)
 				}
 			}
 		}
 		if tt.other != "" {
 			for _, text := range []string{panicked, fatal + exporter} { // the exporter uses the same logger
-				if e := second(t, []string{fmt.Sprintf(tt.line, before), fmt.Sprintf(tt.other, text)}); !e.Foreign || e.Kind != Other {
+				if e := secondEvent(t, []string{fmt.Sprintf(tt.line, before), fmt.Sprintf(tt.other, text)}); !e.Foreign || e.Kind != Other {
 					t.Errorf("%s: another program's crash is attributed to the server: %+v", tt.name, e)
 				}
 			}
 		}
 	}
 	for _, line := range []string{"http: panic serving 10.0.0.1:5: x", "recovered panic: x", before + " panic: x"} {
-		if e := second(t, []string{before, line}); e.Kind == Panic {
+		if e := secondEvent(t, []string{before, line}); e.Kind == Panic {
 			t.Errorf("%q is classified as a crash", line)
 		}
 	}
@@ -75,24 +75,24 @@ func TestCrashAttribution(t *testing.T) {
 		log  []string
 		ours bool
 	}{
-		{"of the reloader", []string{"2026/05/02 03:10:00 Starting NATS Server Config Reloader", "panic: too many open files"}, false},
-		{"of the exporter", []string{"[1] 2026/05/02 03:10:00.10 [INF] Prometheus exporter listening at http://0.0.0.0:7777/metrics", "fatal error: concurrent map writes"}, false},
-		{"fatal line of the exporter", []string{"[12] 2026/05/02 03:10:02.10 [FTL] Got an error starting the exporter: no such host"}, false},
-		{"a stack alone", []string{"panic: x", "goroutine 41 [running]:", "github.com/nats-io/nats-server/v2/server.(*stream).processJetStreamMsg(0xc0001)", "\t/src/server/stream.go:5211 +0x1d"}, true},
-		{"a stack of containerd", []string{"2026-05-02T03:11:02.1Z stderr F panic: x", "2026-05-02T03:11:02.1Z stderr F created by github.com/nats-io/nats-server/v2/server.(*Server).startGoRoutine in goroutine 1"}, true},
-		{"a stack of main", []string{"panic: x", "main.main()", "\tgithub.com/nats-io/nats-server/v2/main.go:133 +0x1d"}, true},
+		{"reloader", []string{"2026/05/02 03:10:00 Starting NATS Server Config Reloader", "panic: too many open files"}, false},
+		{"exporter", []string{"[1] 2026/05/02 03:10:00.10 [INF] Prometheus exporter listening at http://0.0.0.0:7777/metrics", "fatal error: concurrent map writes"}, false},
+		{"exporter fatal line", []string{"[12] 2026/05/02 03:10:02.10 [FTL] Got an error starting the exporter: no such host"}, false},
+		{"server stack", []string{"panic: x", "goroutine 41 [running]:", "github.com/nats-io/nats-server/v2/server.(*stream).processJetStreamMsg(0xc0001)", "\t/src/server/stream.go:5211 +0x1d"}, true},
+		{"server stack in containerd format", []string{"2026-05-02T03:11:02.1Z stderr F panic: x", "2026-05-02T03:11:02.1Z stderr F created by github.com/nats-io/nats-server/v2/server.(*Server).startGoRoutine in goroutine 1"}, true},
+		{"server main stack", []string{"panic: x", "main.main()", "\tgithub.com/nats-io/nats-server/v2/main.go:133 +0x1d"}, true},
 		{"another program's stack", []string{"panic: x", "main.main()", "\t/go/src/github.com/nats-io/prometheus-nats-exporter/main.go:297 +0x1d"}, false},
-		{"a stack beside another's crash", []string{"[pod/nats-0/reloader] panic: x", "[pod/nats-0/nats] github.com/nats-io/nats-server/v2/server.(*Server).Start(0xc0001)"}, false},
+		{"server stack with sidecar crash", []string{"[pod/nats-0/reloader] panic: x", "[pod/nats-0/nats] github.com/nats-io/nats-server/v2/server.(*Server).Start(0xc0001)"}, false},
 		{"server-specific panic", []string{"panic: JetStream Cluster Unknown group entry op type: 8"}, true},
 		{"client panic", []string{"panic: nats: JetStream not enabled"}, false},
-		{"clients alone", []string{closed, "panic: x"}, true},
-		{"the crash first", []string{"panic: x", "goroutine 1 [running]:", ready}, true},
-		{"for the store", []string{ready, "panic: sync /data/jetstream/$SYS/_js_/_meta_/tav.idx: input/output error"}, true},
-		{"for the configuration", []string{ready, "panic: open /etc/nats-config/nats.conf: no such file or directory"}, false},
+		{"only client lines", []string{closed, "panic: x"}, true},
+		{"crash before server lines", []string{"panic: x", "goroutine 1 [running]:", ready}, true},
+		{"store file", []string{ready, "panic: sync /data/jetstream/$SYS/_js_/_meta_/tav.idx: input/output error"}, true},
+		{"configuration file", []string{ready, "panic: open /etc/nats-config/nats.conf: no such file or directory"}, false},
 	} {
 		crashed, lines := false, 0
 		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) { crashed = crashed || e.Kind == Panic || e.Kind == Died; lines++ }); err != nil || crashed != tt.ours || lines != len(tt.log) {
-			t.Errorf("%s: a crash of nats-server: %v, want %v; %d lines, %v", tt.name, crashed, tt.ours, lines, err)
+			t.Errorf("%s: attributed to nats-server = %v, want %v; %d lines, error %v", tt.name, crashed, tt.ours, lines, err)
 		}
 	}
 }
@@ -104,35 +104,35 @@ func TestWarningAttribution(t *testing.T) {
 		log  []string
 		ours bool
 	}{
-		{"alone", []string{unknown}, true},
-		{"after the server's", []string{ready, unknown}, true},
-		{"before the server's", []string{unknown, ready}, true},
-		{"of the exporter alone", []string{"[1] 2026/05/02 03:10:03.100000 [ERR] Could not find server id: Get \"http://localhost:8222/varz\": connection refused"}, false},
-		{"of the exporter", []string{"[pod/nats-0/metrics] " + unknown, "[pod/nats-0/nats] " + ready}, false},
-		{"of the exporter, last", []string{"[pod/nats-0/nats] " + ready, "[pod/nats-0/metrics] " + unknown}, false},
+		{"only line", []string{unknown}, true},
+		{"after a server line", []string{ready, unknown}, true},
+		{"before a server line", []string{unknown, ready}, true},
+		{"exporter only", []string{"[1] 2026/05/02 03:10:03.100000 [ERR] Could not find server id: Get \"http://localhost:8222/varz\": connection refused"}, false},
+		{"exporter", []string{"[pod/nats-0/metrics] " + unknown, "[pod/nats-0/nats] " + ready}, false},
+		{"exporter last", []string{"[pod/nats-0/nats] " + ready, "[pod/nats-0/metrics] " + unknown}, false},
 	} {
 		ours := false
 		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) {
 			ours = ours || e.Level == Warning && !e.Foreign && e.Kind == Other
 		}); err != nil || ours != tt.ours {
-			t.Errorf("%s: nats-server's: %v, want %v; %v", tt.name, ours, tt.ours, err)
+			t.Errorf("%s: attributed to nats-server = %v, want %v; error %v", tt.name, ours, tt.ours, err)
 		}
 	}
 }
 
-// second returns the event of a log's second line.
-func second(t *testing.T, log []string) Event {
+// secondEvent returns the event of a log's secondEvent line.
+func secondEvent(t *testing.T, log []string) Event {
 	t.Helper()
 	var events []Event
 	if err := (Parser{}).Read(strings.NewReader(strings.Join(log, "\n")), func(e Event) { events = append(events, e) }); err != nil || len(events) != len(log) {
-		t.Fatalf("%d events of %q, %v", len(events), log, err)
+		t.Fatalf("Read(%q) = %d events, %v; want one per line", log, len(events), err)
 	}
 	return events[1]
 }
 
 // The hex digits of a TAI64N timestamp must not count as another program's name.
 func TestCrashAfterTAITimestamp(t *testing.T) {
-	if e := second(t, []string{"@400000006a028c363ad468c0 [7] [INF] Server is ready", "@400000006a028c37000fffff panic: oops"}); e.Kind != Panic {
-		t.Errorf("%+v", e)
+	if e := secondEvent(t, []string{"@400000006a028c363ad468c0 [7] [INF] Server is ready", "@400000006a028c37000fffff panic: oops"}); e.Kind != Panic {
+		t.Errorf("got %+v, want a panic", e)
 	}
 }

@@ -11,7 +11,7 @@ import (
 const (
 	maxPastedLines   = 100
 	maxContinuations = 3
-	minQuotedMarker  = 13 // shorter markers could be another program's words
+	minQuotedMarker  = 13 // shorter markers could match another program's output
 )
 
 var (
@@ -24,8 +24,8 @@ var (
 
 // findQuoted searches a foreign line for a message of nats-server's, such as one in a sentence or in
 // a client's error. The event's text omits what precedes the message.
-func (p Parser) findQuoted(w wrapped) (Event, bool) {
-	line := hide(printable(plain(chomp(w.line)), maxHead))
+func (p Parser) findQuoted(w wrappedLine) (Event, bool) {
+	line := maskSecrets(printable(stripEscapes(chomp(w.line)), maxHeaderLen))
 	quote := func(text string) (Event, bool) {
 		e := Event{At: w.at, Level: Error, Kind: Other, Text: text}
 		known := e.classify(text, false)
@@ -35,12 +35,12 @@ func (p Parser) findQuoted(w wrapped) (Event, bool) {
 		if c := line[at]; c < '1' || c > 'z' || at > 0 && !strings.Contains(" \"'`(*_>\x9c\x98", line[at-1:at]) { // the last two end “ and ‘
 			continue
 		}
-		by, _, message := cutSpeaker(line[at:])
+		comp, _, message := cutComponent(line[at:])
 		if message == "" {
 			continue
 		}
 		r, _ := matchRule(rulesByInitial[message[0]], message)
-		if by == store || by == raft || len(r.prefix+r.contains) >= minQuotedMarker {
+		if comp == store || comp == raft || len(r.prefix+r.contains) >= minQuotedMarker {
 			return quote(line[at:])
 		}
 	}
@@ -52,7 +52,7 @@ func (p Parser) findQuoted(w wrapped) (Event, bool) {
 	}
 	if header, level, text := cutLevel(line); level == Fatal && !fromExporter(text) {
 		e := Event{Level: Fatal, Kind: Other, Text: text}
-		e.Source, e.At, e.Process = p.readHead(header)
+		e.Source, e.At, e.Process = p.parseHeader(header)
 		e.classify(text, true)
 		return e, true
 	}
@@ -74,7 +74,7 @@ func (p Parser) findQuoted(w wrapped) (Event, bool) {
 // only if it completes a secret or changes the classification: any other could be another program's.
 // It uses only buffered input, so it never blocks.
 func joinWrapped(line string, in *bufio.Reader) string {
-	header, level, _ := cutLevel(plain(chomp(line)))
+	header, level, _ := cutLevel(stripEscapes(chomp(line)))
 	if level < Warning || strings.Count(header, `"`)%2 == 1 || len(line) > MaxText {
 		return line
 	}
@@ -85,14 +85,14 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		raw, _, _ := bytes.Cut(ahead[length:], []byte("\n"))
 		length = min(length+len(raw)+1, len(ahead))
 		next := strings.TrimSpace(strings.TrimPrefix(string(raw[:min(len(raw), MaxText)]), comment))
-		_, level, _ := cutLevel(plain(next))
+		_, level, _ := cutLevel(stripEscapes(next))
 		if next == "" || level != Unknown || datePattern.MatchString(next) || crashPattern.MatchString(next) || stackPattern.MatchString(next) ||
 			best.Text != "" && !Parse(next).Foreign {
 			break
 		}
 		lastWord := spaced[strings.LastIndexByte(spaced, ' ')+1:]
 		firstWord, _, _ := strings.Cut(next, " ")
-		if hide(lastWord+firstWord) != hide(lastWord)+hide(firstWord) {
+		if maskSecrets(lastWord+firstWord) != maskSecrets(lastWord)+maskSecrets(firstWord) {
 			spaced += next
 			unspaced, line, consumed = spaced, spaced, length
 			continue

@@ -9,7 +9,7 @@ import (
 // Fault is the reason for a failed operation on the store, or an exhausted resource.
 type Fault string
 
-// The faults.
+// Faults, with the errors or limits that cause them.
 const (
 	NoSpace      Fault = "no-space"      // ENOSPC, EDQUOT, EFBIG
 	StoreLimit   Fault = "store-limit"   // max_file_store
@@ -25,20 +25,20 @@ const (
 	NoFiles      Fault = "no-files"     // EMFILE, ENFILE
 )
 
-// scope is the evidence that a fault's text needs before it is attributed to the store.
-type scope int
+// faultScope is the evidence that a fault's text needs before it is attributed to the store.
+type faultScope int
 
 const (
-	always      scope = iota
-	unlessOther       // unless the message is about another file or a socket
-	storeOnly         // only if the message is about the store
+	always      faultScope = iota
+	unlessOther            // unless the message is about another file or a socket
+	storeOnly              // only if the message is about the store
 )
 
 // faultTexts are error strings of Linux, macOS, Windows and nats-server. The first match wins.
 var faultTexts = []struct {
 	text  string
 	fault Fault
-	scope scope
+	scope faultScope
 }{
 	{"no space left on device", NoSpace, unlessOther},
 	{"not enough space on the disk", NoSpace, unlessOther},
@@ -87,15 +87,16 @@ var faultTexts = []struct {
 	{"corrupt", Corrupt, storeOnly},
 }
 
-var faultSieve = func() *sieve {
+// faultFilter finds candidates among faultTexts: bit i stands for faultTexts[i].
+var faultFilter = func() *prefilter {
 	var words []string
 	for _, f := range faultTexts {
 		words = append(words, f.text)
 	}
-	return newSieve(words...)
+	return newPrefilter(words...)
 }()
 
-// These patterns match lowercase text.
+// These patterns decide whether a lowercase message is about the store or another resource.
 var (
 	storePath     = regexp.MustCompile(`[/\\]jetstream(?:[/\\:"]|$)|\.blk\b|index\.db|tav\.idx|storage (?:streams )?directory`)
 	storeWords    = regexp.MustCompile(`\b(?:jetstream|stream|consumer|filestore|store|wal|snapshot|(?:msg|message) block)\b`)
@@ -105,8 +106,8 @@ var (
 
 // findFault returns the fault that message reports, or "". If inStore is true, the message is known
 // to come from the storage layer.
-func findFault(message string, by speaker, inStore bool) Fault {
-	candidates := faultSieve.scan(message)
+func findFault(message string, comp component, inStore bool) Fault {
+	candidates := faultFilter.scan(message)
 	if candidates == 0 {
 		return ""
 	}
@@ -119,7 +120,7 @@ func findFault(message string, by speaker, inStore bool) Fault {
 		case f.scope == always, inStore, storePath.MatchString(lower):
 			return f.fault
 		case otherResource.MatchString(lower):
-		case f.scope == unlessOther && (by != connection || f.fault != Permission), storeWords.MatchString(lower):
+		case f.scope == unlessOther && (comp != connection || f.fault != Permission), storeWords.MatchString(lower):
 			return f.fault
 		}
 	}

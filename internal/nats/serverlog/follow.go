@@ -23,6 +23,7 @@ func Follow(ctx context.Context, file *os.File, caughtUp func()) io.Reader {
 	return &follower{ctx: ctx, file: file, caughtUp: caughtUp, offset: offset, lineEnded: true}
 }
 
+// follower is the io.Reader that Follow returns.
 type follower struct {
 	ctx       context.Context
 	file      *os.File

@@ -10,7 +10,7 @@ import (
 // checkEvent verifies that the strings of an event are bounded and safe to print.
 func checkEvent(t *testing.T, e Event) {
 	t.Helper()
-	if len(e.Text) > MaxText || len(e.Subject) > maxName || len(e.Source) > maxName {
+	if len(e.Text) > MaxText || len(e.Subject) > maxNameLen || len(e.Source) > maxNameLen {
 		t.Errorf("text, subject and source have %d, %d and %d bytes", len(e.Text), len(e.Subject), len(e.Source))
 	}
 	for _, text := range []string{e.Text, e.Subject, e.Source} {

@@ -16,7 +16,7 @@ import (
 //	prefix            PID server time
 
 const (
-	maxHead          = 1 << 10 // maximum header length in bytes
+	maxHeaderLen     = 1 << 10 // maximum header length in bytes
 	maxCachedSources = 1 << 10
 	serverTimeLayout = "2006/01/02 15:04:05" // optionally followed by a fraction
 )
@@ -25,23 +25,23 @@ const (
 var labels = []string{"[TRC]", "[DBG]", "[INF]", "[WRN]", "[ERR]", "[FTL]"}
 
 var (
-	// ownHead matches a header that ends with nats-server's PID and timestamp.
-	ownHead = regexp.MustCompile(`\[\d+\] \d{4}/\d\d/\d\d [\d:.]+ $`)
+	// serverHeader matches a header that ends with nats-server's PID and timestamp.
+	serverHeader = regexp.MustCompile(`\[\d+\] \d{4}/\d\d/\d\d [\d:.]+ $`)
 
 	criStream      = regexp.MustCompile(`\bstd(?:out|err) [FP]\b`)
 	hostAndPID     = regexp.MustCompile(`(?:(\S+) |^)\S+?\[(\d+)\]:\s*$`)
 	sternNamespace = regexp.MustCompile(`^[a-z0-9-]+ ([a-z0-9.-]+ [a-z0-9-]+)$`) // namespace, pod, container
 
-	bareOwnTime = regexp.MustCompile(`^\s*(?:\[(\d{1,9})\] )?(\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(?:\.\d{1,9})?)(?:\s|$)`)
-	leadingDate = regexp.MustCompile(`^[ \[]*(` + datePattern.String() + `)`)
-	leadingPID  = regexp.MustCompile(`^\[(\d{1,9})\] `)
+	leadingServerTime = regexp.MustCompile(`^\s*(?:\[(\d{1,9})\] )?(\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(?:\.\d{1,9})?)(?:\s|$)`)
+	leadingDate       = regexp.MustCompile(`^[ \[]*(` + datePattern.String() + `)`)
+	leadingPID        = regexp.MustCompile(`^\[(\d{1,9})\] `)
 )
 
 // cutLevel splits a line around its first level label. Without one, the whole line is text.
 func cutLevel(line string) (header string, level Level, text string) {
 	for at := 0; ; at++ {
 		next := strings.IndexByte(line[at:], '[')
-		if at += next; next < 0 || at >= maxHead || at+5 > len(line) {
+		if at += next; next < 0 || at >= maxHeaderLen || at+5 > len(line) {
 			return "", Unknown, line
 		}
 		if line[at+1] < 'D' || line[at+1] > 'W' { // a PID or a pod name
@@ -49,7 +49,7 @@ func cutLevel(line string) (header string, level Level, text string) {
 		}
 		level, end := Trace+Level(slices.Index(labels, line[at:at+5])), at+5
 		if level == Unknown { // some embedders spell it out: "[ERROR]"
-			if width := strings.IndexByte(line[at:min(len(line), at+9)], ']'); width > 0 && ownHead.MatchString(line[:at]) {
+			if width := strings.IndexByte(line[at:min(len(line), at+9)], ']'); width > 0 && serverHeader.MatchString(line[:at]) {
 				level, end = parseLevel(line[at+1:at+width]), at+width+1
 			}
 		}
@@ -72,15 +72,15 @@ type headerCache struct {
 	at      time.Time         // the value of second
 }
 
-// readHead parses a header. The server's timestamp and PID take precedence over the collector's.
-func (p Parser) readHead(header string) (source string, at time.Time, pid int) {
+// parseHeader parses a header. The server's timestamp and PID take precedence over the collector's.
+func (p Parser) parseHeader(header string) (source string, at time.Time, pid int) {
 	header = strings.TrimSuffix(header, " ")
 	day := strings.LastIndexByte(header, ' ') + 1 - len("2006/01/02 ")
 	if day >= 0 && (day == 0 || header[day-1] == ' ') && header[day+4] == '/' && header[day+7] == '/' {
 		header, at = header[:day], p.parseServerTime(header[day:])
 	}
 	prefix, pid := cutPID(header)
-	source, collectorTime, collectorPID := p.readPrefix(prefix)
+	source, collectorTime, collectorPID := p.parsePrefix(prefix)
 	return source, cmp.Or(at, collectorTime), cmp.Or(pid, collectorPID)
 }
 
@@ -118,8 +118,8 @@ func cutPID(header string) (rest string, pid int) {
 	return trimmed[:open], int(n)
 }
 
-// readPrefix parses what a log collector or viewer prepended to a line. The source is printable and masked.
-func (p Parser) readPrefix(prefix string) (source string, at time.Time, pid int) {
+// parsePrefix parses what a log collector or viewer prepended to a line. The source is printable and masked.
+func (p Parser) parsePrefix(prefix string) (source string, at time.Time, pid int) {
 	if strings.TrimSpace(prefix) == "" {
 		return "", time.Time{}, 0
 	}
@@ -127,11 +127,11 @@ func (p Parser) readPrefix(prefix string) (source string, at time.Time, pid int)
 		if m := rfc5424.FindStringSubmatch(prefix); m != nil {
 			at, _ = time.Parse(time.RFC3339Nano, m[2])
 			pid, _ = strconv.Atoi(m[4])
-			return hide(printable(m[3], maxName)), at.UTC(), pid
+			return maskSecrets(printable(m[3], maxNameLen)), at.UTC(), pid
 		}
 	}
 	at, prefix = p.cutDate(cutLineNumber(prefix))
-	if p.headers == nil || len(prefix) > maxHead {
+	if p.headers == nil || len(prefix) > maxHeaderLen {
 		o := parseOrigin(prefix)
 		return o.source, at, o.pid
 	}
@@ -162,7 +162,7 @@ func parseOrigin(prefix string) (o origin) {
 	// A number, a sentence or the level of a parent process is not a name.
 	isLevel := slices.Contains([]string{"DEBUG", "INFO", "WARN", "WARNING", "ERROR", "SEVERE"}, name)
 	if strings.ContainsFunc(name, unicode.IsLetter) && strings.Count(name, " ") <= 3 && !isLevel {
-		o.source = hide(printable(sternNamespace.ReplaceAllString(name, "$1"), maxName))
+		o.source = maskSecrets(printable(sternNamespace.ReplaceAllString(name, "$1"), maxNameLen))
 	}
 	return o
 }
@@ -172,7 +172,7 @@ func (p Parser) cutBareHeader(line string) (text string, at time.Time, pid int) 
 	text = cutLineNumber(line)
 	if m := leadingDate.FindStringSubmatch(text); m != nil {
 		text, at = text[len(m[0]):], p.parseDate(m[1])
-	} else if m := bareOwnTime.FindStringSubmatch(text); m != nil {
+	} else if m := leadingServerTime.FindStringSubmatch(text); m != nil {
 		text, at = text[len(m[0]):], p.parseServerTime(m[2])
 		pid, _ = strconv.Atoi(m[1])
 	}

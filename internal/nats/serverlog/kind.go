@@ -22,7 +22,7 @@ const (
 	ReadLoopSlow          Kind = "read-loop-slow"           // over 2 s; Subject is the connection, Took
 )
 
-// Symptoms of slow storage, which CPU shortage and network faults can also cause.
+// Symptoms of slow storage, which CPU contention and network faults can also cause.
 const (
 	StreamLag         Kind = "stream-lag"          // over 10,000 proposed messages are not applied
 	AcksPastEnd       Kind = "acks-past-end"       // acks for messages that the local replica lacks; Count of them
@@ -60,7 +60,7 @@ const (
 	TemporaryStore Kind = "temporary-store"
 )
 
-// Lifecycle.
+// Server startup, leadership and shutdown.
 const (
 	Starting         Kind = "starting"
 	Version          Kind = "version"         // Subject, such as "2.15.2"
@@ -82,7 +82,7 @@ const (
 	UnitRestarted    Kind = "unit-restarted"
 )
 
-// Kernel messages, as in a journal.
+// Kernel messages, as found in the systemd journal.
 const (
 	KernelIOError  Kind = "kernel-io-error"  // on any device of the machine
 	KernelHungTask Kind = "kernel-hung-task" // a nats-server thread was in uninterruptible sleep for minutes

@@ -31,12 +31,12 @@ func Parse(line string) Event { return Parser{}.Parse(line) }
 // lines, Parse returns the first.
 func (p Parser) Parse(line string) Event {
 	first, _ := p.unwrap(line[:min(len(line), MaxLine)])
-	e, _ := p.read(first)
+	e, _ := p.parseWrapped(first)
 	return e
 }
 
-// parts is a line split into header, level and message.
-type parts struct {
+// lineParts is a line split into header, level and message.
+type lineParts struct {
 	header, text string
 	level        Level
 	labeled      bool // the level is in nats-server's format, "[WRN]"
@@ -45,7 +45,7 @@ type parts struct {
 }
 
 // splitUnlabeled splits a line that has no nats-server level label.
-func (p Parser) splitUnlabeled(w wrapped) (s parts) {
+func (p Parser) splitUnlabeled(w wrappedLine) (s lineParts) {
 	s.header, s.text, s.own = p.cutCrash(w, w.line)
 	if !s.own {
 		s.header, s.text, s.level = cutSyslog(w.line)
@@ -67,23 +67,23 @@ func (p Parser) splitUnlabeled(w wrapped) (s parts) {
 	return s
 }
 
-// read converts an unwrapped line to an event. If undecided is true, a later line may still show
+// parseWrapped converts an unwrapped line to an event. If undecided is true, a later line may still show
 // that nats-server wrote this one.
-func (p Parser) read(w wrapped) (e Event, undecided bool) {
+func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 	if isBinary(w.line) {
 		return Event{Kind: Other, Foreign: true, Text: ellipsis}, false
 	}
-	w.line = stripMarkup(plain(chomp(w.line)))
-	s := parts{labeled: true, own: true}
+	w.line = stripMarkup(stripEscapes(chomp(w.line)))
+	s := lineParts{labeled: true, own: true}
 	if s.header, s.level, s.text = cutLevel(w.line); s.level == Unknown {
 		s = p.splitUnlabeled(w)
 	}
-	source, at, pid := p.readHead(s.header)
+	source, at, pid := p.parseHeader(s.header)
 	if !s.labeled && s.header == "" {
 		s.text, at, pid = p.cutBareHeader(s.text)
 	}
 	if w.source != "" {
-		source = hide(printable(w.source, maxName))
+		source = maskSecrets(printable(w.source, maxNameLen))
 	}
 
 	e = Event{Source: source, At: cmp.Or(at, w.at), Process: pid, Level: s.level, Kind: Other}
@@ -100,7 +100,7 @@ func (p Parser) read(w wrapped) (e Event, undecided bool) {
 	if !own && (!known || e.Kind == Panic || e.Kind == Stack) {
 		e.Foreign, e.Kind, e.Fault, e.Subject, e.Level = true, Other, "", "", min(e.Level, Error)
 	}
-	e.Text = shorten(text, MaxText)
+	e.Text = truncate(text, MaxText)
 	p.programs.learn(w, s.header, &e, known)
 	e.Source = cmp.Or(e.Source, w.file)
 
@@ -111,15 +111,15 @@ func (p Parser) read(w wrapped) (e Event, undecided bool) {
 }
 
 // unsafeText detects in one pass a possible secret or a non-printable byte.
-var unsafeText = newSieve(secretMarkers()...).orByte(notPlain)
+var unsafeText = newPrefilter(secretMarkers()...).orByte(notPrintableASCII)
 
 // sanitize makes a message printable and masks its secrets.
 func sanitize(text string) string {
-	text = strings.TrimRight(text[:min(len(text), maxInner)], " ")
+	text = strings.TrimRight(text[:min(len(text), maxMessageLen)], " ")
 	if unsafeText.scan(text) == 0 {
 		return text
 	}
-	return hide(strings.TrimRight(printable(text, maxInner), " "))
+	return maskSecrets(strings.TrimRight(printable(text, maxMessageLen), " "))
 }
 
 // connectionNotice matches routine notices that can contain words such as "error".

@@ -56,7 +56,7 @@ func TestParseFormats(t *testing.T) {
 		{"docker", `{"log":"[7] 2026/11/22 06:31:08.123456 [WRN] ` + text + `\n","stream":"stderr","time":"2026-11-22T06:31:09Z"}`, Warning, at, "", 7},
 		{"docker, no time", `{"log":"[7] [WRN] ` + text + `\n","stream":"stderr","time":"2026-11-22T06:31:08.987654321Z"}`, Warning, nano, "", 7},
 		{"journal as JSON", `{"MESSAGE":"[7] [WRN] ` + text + `","PRIORITY":6}`, Warning, time.Time{}, "", 7},
-		{"compose before Docker's JSON", `nats-0  | {"log":"` + own + `\n","stream":"stderr"}`, Warning, at, "nats-0", 7},
+		{"compose prefix and Docker JSON", `nats-0  | {"log":"` + own + `\n","stream":"stderr"}`, Warning, at, "nats-0", 7},
 		{"kubectl --prefix before JSON", `[pod/nats-0/nats] {"log":"` + own + `\n"}`, Warning, at, "pod/nats-0/nats", 7},
 		{"JSON in JSON", `{"line":"{\"log\":\"` + bare + `\\n\",\"time\":\"2026-11-22T06:31:08.987Z\"}","pod":"nats-0"}`, Warning, milli, "nats-0", 7},
 		{"stern", "nats-0 › nats " + own, Warning, at, "nats-0 › nats", 7},
@@ -77,13 +77,13 @@ func TestParseFormats(t *testing.T) {
 		{"logfmt around a line", `time="2026-11-22T06:31:08.987Z" level=info msg="` + own + `"`, Warning, at, "", 7},
 		{"Grafana", "2026-11-22 06:31:08.987 | " + bare, Warning, milli, "", 7},
 		{"web console", "Nov 22, 2026  06:31:08.987 " + text, Unknown, milli, "", 0},
-		{"a date without a level", "2026-11-22 06:31:08,987 " + text, Unknown, milli, "", 0},
-		{"the server's date without a level", "[7] 2026/11/22 06:31:08.123456 " + text, Unknown, at, "", 7},
+		{"date without level", "2026-11-22 06:31:08,987 " + text, Unknown, milli, "", 0},
+		{"server date without level", "[7] 2026/11/22 06:31:08.123456 " + text, Unknown, at, "", 7},
 		{"date and PID", "2026/11/22 06:31:08.123456 [7] " + text, Unknown, at, "", 7},
 		{"German months", "22. Nov 2026 06:31:08 host7 nats-server[7]: " + text, Unknown, second, "host7", 7},
 		{"French months", "22 nov. 06:31:08 host7 nats-server[7]: " + text, Unknown, second, "host7", 7},
 		{"syslog without a year", "Nov 22 06:31:08 host7 nats-server[7]: " + text, Unknown, second, "host7", 7},
-		{"syslog under another name", "Nov 22 06:31:08 host7 queue[7]: " + text, Unknown, second, "host7", 7},
+		{"syslog with another tag", "Nov 22 06:31:08 host7 queue[7]: " + text, Unknown, second, "host7", 7},
 		{"syslog's severity", "<28>Nov 22 06:31:08 host7 queue[7]: " + text, Warning, second, "host7", 7},
 		{"RFC 5424", "<28>1 2026-11-22T06:31:08.987Z host7 nats-server 7 - - " + text, Warning, milli, "host7", 7},
 		{"RFC 5424 with data", `<30>1 2026-11-22T06:31:08.987Z host7 nats 7 - [meta id="1"] ` + bare, Warning, milli, "host7", 7},
@@ -91,7 +91,7 @@ func TestParseFormats(t *testing.T) {
 		{"TAI64N before the server's time", "@400000006a028c363ad46cc0 " + own, Warning, at, "", 7},
 		{"svlogd -tt", "2026-11-22_06:31:08.98700 " + bare, Warning, milli, "", 7},
 		{"Unix time", "1795329068.987000 host7 nats-server[7]: " + text, Unknown, milli, "host7", 7},
-		{"a weekday, a zone and a unit", "Sun 2026-11-22 06:31:08 CET host7 nats.service[7]: " + text, Unknown, second, "host7", 7},
+		{"weekday, zone and unit", "Sun 2026-11-22 06:31:08 CET host7 nats.service[7]: " + text, Unknown, second, "host7", 7},
 		{"weekday and zone with another tag", "Sun 2026-11-22 06:31:08 UTC host7 queue[7]: " + text, Unknown, second, "host7", 7},
 		{"monotonic time", "[   10.000000] host7 queue[7]: " + text, Unknown, time.Time{}, "host7", 7},
 		{"dmesg -T", "[Sun Nov 22 06:31:08 2026] " + text, Unknown, second, "", 0},
@@ -272,7 +272,7 @@ func TestParseSanitizes(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := Parse("[1] [INF] " + tt.text).Text; got != tt.want {
-				t.Errorf("%q, want %q", got, tt.want)
+				t.Errorf("Text = %q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -299,7 +299,7 @@ func TestParseLongLines(t *testing.T) {
 			}
 		})
 	}
-	if e := Parse(strings.Repeat(" ", maxHead) + "[WRN] hello"); e.Level != Unknown {
+	if e := Parse(strings.Repeat(" ", maxHeaderLen) + "[WRN] hello"); e.Level != Unknown {
 		t.Errorf("found level %v after the maximum header length", e.Level)
 	}
 }
@@ -307,7 +307,7 @@ func TestParseLongLines(t *testing.T) {
 func TestLevelString(t *testing.T) {
 	for level, want := range map[Level]string{Unknown: "unknown", Info: "info", Warning: "warning", Fatal: "fatal", -1: "unknown", 99: "unknown"} {
 		if got := level.String(); got != want {
-			t.Errorf("%d is %q", level, got)
+			t.Errorf("Level(%d).String() = %q, want %q", level, got, want)
 		}
 	}
 }

@@ -60,13 +60,14 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 type assembler struct {
 	parser     Parser
 	in         *bufio.Reader
-	emit       func(wrapped)
+	emit       func(wrappedLine)
 	lines      int
 	partial    []byte   // an incomplete containerd line
 	record     []string // an incomplete indented JSON object, starting with its "{" line
 	recordSize int
 }
 
+// add emits the log lines in one physical line, or buffers it if it is part of a JSON object.
 func (a *assembler) add(raw []byte) {
 	trimmed := bytes.TrimSpace(raw)
 	if len(trimmed) == 0 {
@@ -86,7 +87,8 @@ func (a *assembler) add(raw []byte) {
 	a.emitAll(a.parser.unwrap(line))
 }
 
-func (a *assembler) emitAll(first wrapped, more []wrapped) {
+// emitAll emits the results of Parser.unwrap in order.
+func (a *assembler) emitAll(first wrappedLine, more []wrappedLine) {
 	a.emit(first)
 	for _, w := range more {
 		a.emit(w)
@@ -159,5 +161,5 @@ func tailHeader(line string) (name string, ok bool) {
 	if m := kubeletPath.FindStringSubmatch(name); m != nil {
 		name = m[1]
 	}
-	return printable(strings.Join(strings.Fields(strings.ReplaceAll(name, "/", " ")), "-"), maxName), true
+	return printable(strings.Join(strings.Fields(strings.ReplaceAll(name, "/", " ")), "-"), maxNameLen), true
 }

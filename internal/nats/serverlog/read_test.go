@@ -30,7 +30,7 @@ func TestRead(t *testing.T) {
 		cri    = "2026-11-22T06:31:08.987654321Z stderr "
 	)
 	filler := func(n int) string { return "[1] [INF] " + strings.Repeat("x", n-len("[1] [INF] ")) }
-	long := shorten(strings.Repeat("x", MaxLine), MaxText)
+	long := truncate(strings.Repeat("x", MaxLine), MaxText)
 	tests := []struct {
 		name, log string
 		want      []string
@@ -41,7 +41,7 @@ func TestRead(t *testing.T) {
 		{"no final newline", a + "\n" + b, []string{"a", "b"}},
 		{"MaxLine", filler(MaxLine) + "\n" + a, []string{long, "a"}},
 		{"MaxLine-1", filler(MaxLine-1) + "\n" + a, []string{long, "a"}},
-		{"excess is dropped", filler(MaxLine) + " " + a + "\n" + b, []string{long, "b"}},
+		{"over MaxLine", filler(MaxLine) + " " + a + "\n" + b, []string{long, "b"}},
 		{"binary data", "\x00\xff " + a + "\n\x00\xff panic: x", []string{"a", ellipsis}},
 		{"containerd parts", cri + "P [7] [INF] a\n" + cri + "P b\n" + cri + "F c\r\n" + cri + "F " + a + "\n" + cri + "P " + b, []string{"abc", "a", "b"}},
 		{"Loki values", `{"values":[["1795329068000000001","` + a + `"],["1795329069000000000","` + b + `"]]}`, []string{"a", "b"}},
@@ -132,8 +132,8 @@ func TestReadBoundsMemory(t *testing.T) {
 }
 
 func TestUnwrapClipsLongLines(t *testing.T) {
-	if w, _ := (Parser{}).unwrap("panic: " + strings.Repeat("x", MaxLine)); len(w.line) != maxHead+maxInner {
-		t.Errorf("kept %d bytes, want %d", len(w.line), maxHead+maxInner)
+	if w, _ := (Parser{}).unwrap("panic: " + strings.Repeat("x", MaxLine)); len(w.line) != maxHeaderLen+maxMessageLen {
+		t.Errorf("kept %d bytes, want %d", len(w.line), maxHeaderLen+maxMessageLen)
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// secrets match credentials and client data in log messages. Capture groups are kept and the rest
+// secretPatterns match credentials and client data in log messages. Capture groups are kept and the rest
 // of a match is masked. The marker is a substring of every match and serves as a cheap prefilter.
-var secrets = []struct {
+var secretPatterns = []struct {
 	marker  string
 	pattern *regexp.Regexp
 }{
@@ -82,29 +82,29 @@ var (
 	namedSecret  = regexp.MustCompile(`(?i)(\b(?:password|token|secret) )` + inQuotes)
 	namedMarkers = []string{"password ", "token ", "secret "}
 	dataMarkers  = []string{`: "`, `: '`, `: \`, `] "`, `] \`}
-	secretSieve  = newSieve(secretMarkers()...)
+	secretFilter = newPrefilter(secretMarkers()...)
 )
 
-// secretMarkers returns all markers in the order of their bits in secretSieve.
+// secretMarkers returns all markers in the order of their bits in secretFilter.
 func secretMarkers() (markers []string) {
-	for _, s := range secrets {
+	for _, s := range secretPatterns {
 		markers = append(markers, s.marker)
 	}
 	return slices.Concat(markers, namedMarkers, dataMarkers)
 }
 
-// hide replaces credentials and client data with an ellipsis.
-func hide(text string) string {
-	hits := secretSieve.scan(text)
+// maskSecrets replaces credentials and client data with an ellipsis.
+func maskSecrets(text string) string {
+	hits := secretFilter.scan(text)
 	if hits == 0 {
 		return text
 	}
-	for i, s := range secrets {
+	for i, s := range secretPatterns {
 		if hits>>i&1 != 0 && (strings.HasPrefix(s.pattern.String(), "(?i)") || strings.Contains(text, s.marker)) {
 			text = s.pattern.ReplaceAllString(text, "${1}"+ellipsis+"${2}")
 		}
 	}
-	hits >>= len(secrets)
+	hits >>= len(secretPatterns)
 	if hits&(1<<len(namedMarkers)-1) != 0 && strings.Contains(text, `"`) && containsAny(strings.ToLower(text), namedMarkers...) {
 		text = namedSecret.ReplaceAllString(text, "${1}"+ellipsis)
 	}
@@ -117,6 +117,7 @@ func hide(text string) string {
 // dockerChunk is the size in bytes at which Docker splits a line.
 const dockerChunk = 16 << 10
 
+// onlyEscapedQuotes matches text without an unescaped double quote, such as part of a %q string.
 var onlyEscapedQuotes = regexp.MustCompile(`^(?:[^"]|\\")*$`)
 
 // dropPayload removes a message payload traced with -DV, or a fragment of one that a collector split

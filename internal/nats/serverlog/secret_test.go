@@ -43,11 +43,11 @@ func TestMaskCredentials(t *testing.T) {
 		`[7] [ERR] 10.0.0.9:5 - rid:7 - Slow Consumer Detected: WriteDeadline of 10s exceeded with 3 chunks of 9 total bytes. nats://a:s3cr3t@n1`,
 	} {
 		if e := Parse(line); strings.Contains(e.Source+e.Subject+e.Text, "s3cr3t") {
-			t.Errorf("%+v", e)
+			t.Errorf("Parse(%q) leaks the secret: %+v", line, e)
 		}
 	}
 	if n := len(secretMarkers()); n > 62 {
-		t.Errorf("%d markers do not fit in needsCleanup", n)
+		t.Errorf("%d markers do not fit in the bits of unsafeText", n)
 	}
 }
 

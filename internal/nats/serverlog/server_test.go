@@ -28,7 +28,7 @@ func runServer(t *testing.T, logFile, store string, do func(nats.JetStreamContex
 	defer s.WaitForShutdown()
 	defer s.Shutdown()
 	if !s.ReadyForConnections(time.Minute) {
-		t.Fatal("the server does not get ready")
+		t.Fatal("the server did not start")
 	}
 	conn, err := nats.Connect("", nats.InProcessServer(s))
 	if err != nil {
@@ -49,7 +49,7 @@ func TestServer(t *testing.T) {
 	dir := t.TempDir()
 	store := filepath.Join(dir, "a store")
 	logs := []string{filepath.Join(dir, "first.log"), filepath.Join(dir, "second.log")}
-	began := time.Now().Truncate(time.Microsecond)
+	start := time.Now().Truncate(time.Microsecond)
 	runServer(t, logs[0], store, func(js nats.JetStreamContext) error {
 		if _, err := js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders"}}); err != nil {
 			return err
@@ -77,8 +77,8 @@ func TestServer(t *testing.T) {
 		}
 	}
 	for _, e := range slices.Concat(first, second) {
-		if e.Level < Info || e.Level > Warning || e.At.Before(began) || e.At.After(time.Now()) || e.Storage() {
-			t.Errorf("%+v", e)
+		if e.Level < Info || e.Level > Warning || e.At.Before(start) || e.At.After(time.Now()) || e.Storage() {
+			t.Errorf("unexpected event: %+v", e)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package serverlog parses nats-server logs (v2.2 to v2.15) into events. It classifies the lines that
-// bear on storage, on the symptoms of slow storage, and on a server's lifecycle, including what systemd,
+// concern storage, the symptoms of slow storage, and a server's lifecycle, including what systemd,
 // the kernel and the Go runtime print when a server exits. All other lines have the kind Other.
 //
 // The input is untrusted. The strings in an Event are bounded, valid UTF-8 and safe to print.
@@ -9,10 +9,10 @@ import "time"
 
 // Size limits in bytes.
 const (
-	MaxLine  = 1 << 20  // an input line, including a collector's wrapper
-	maxInner = 64 << 10 // the part that nats-server wrote
-	MaxText  = 4 << 10  // Event.Text
-	maxName  = 1 << 10  // Event.Subject and Event.Source
+	MaxLine       = 1 << 20  // an input line, including a collector's wrapper
+	maxMessageLen = 64 << 10 // the part that nats-server wrote
+	MaxText       = 4 << 10  // Event.Text
+	maxNameLen    = 1 << 10  // Event.Subject and Event.Source
 )
 
 // Event is one log line. Each Kind documents which of Subject, Took, Count and Bytes it sets. They

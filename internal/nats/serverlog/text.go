@@ -29,8 +29,8 @@ func chomp(line string) string {
 	return line
 }
 
-// plain removes color codes, JSON remnants and an echoed Ctrl-C.
-func plain(line string) string {
+// stripEscapes removes color codes, JSON remnants and an echoed Ctrl-C.
+func stripEscapes(line string) string {
 	if strings.Contains(line, `\u00`) {
 		line = strings.TrimRight(jsonUnescaper.Replace(line), `"} `)
 	}
@@ -90,7 +90,7 @@ func isBinary(line string) bool {
 
 // printable returns text that is safe to print on a terminal and at most limit bytes long.
 func printable(text string, limit int) string {
-	if slices.ContainsFunc([]byte(text), notPlain) {
+	if slices.ContainsFunc([]byte(text), notPrintableASCII) {
 		text = strings.Map(func(r rune) rune {
 			switch {
 			case r == '\t':
@@ -101,14 +101,14 @@ func printable(text string, limit int) string {
 			return utf8.RuneError
 		}, text)
 	}
-	return shorten(text, limit)
+	return truncate(text, limit)
 }
 
-// notPlain reports whether c is outside printable ASCII.
-func notPlain(c byte) bool { return c < ' ' || c > '~' }
+// notPrintableASCII reports whether c is outside printable ASCII.
+func notPrintableASCII(c byte) bool { return c < ' ' || c > '~' }
 
-// shorten truncates valid UTF-8 to at most limit bytes, including a trailing ellipsis.
-func shorten(text string, limit int) string {
+// truncate truncates valid UTF-8 to at most limit bytes, including a trailing ellipsis.
+func truncate(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 )
 
+// weekday matches an abbreviated English day name and a space.
 const weekday = `(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) `
 
 // datePattern matches the timestamps of log collectors and viewers: RFC 3339 and its variants,
@@ -25,6 +26,7 @@ var monthPrefixes = [][]string{
 	{"sep", "set"}, {"oct", "okt", "ott", "out"}, {"nov"}, {"dec", "dez", "déc", "dic"},
 }
 
+// zone returns the time zone of timestamps that have none.
 func (p Parser) zone() *time.Location { return cmp.Or(p.Location, time.UTC) }
 
 // cutDate removes one timestamp from a prefix. RFC 3339 and syslog timestamps bypass datePattern, which is slow.

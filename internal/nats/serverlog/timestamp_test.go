@@ -30,7 +30,7 @@ func TestParseMonth(t *testing.T) {
 	} {
 		for _, name := range strings.Fields(names) {
 			if got := parseMonth(name); got != i+1 {
-				t.Errorf("%s is month %d, want %d", name, got, i+1)
+				t.Errorf("parseMonth(%q) = %d, want %d", name, got, i+1)
 			}
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// wrapped is a log line with the metadata of the collector record that carried it.
-type wrapped struct {
+// wrappedLine is a log line with the metadata of the collector record that contained it.
+type wrappedLine struct {
 	line      string
 	source    string
 	container string // container or program name
@@ -28,7 +28,7 @@ const (
 )
 
 // inherit fills in missing metadata from the enclosing record.
-func (w wrapped) inherit(outer wrapped) wrapped {
+func (w wrappedLine) inherit(outer wrappedLine) wrappedLine {
 	w.source, w.container, w.tag = cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.tag, outer.tag)
 	w.at, w.level = cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level)
 	return w
@@ -36,7 +36,7 @@ func (w wrapped) inherit(outer wrapped) wrapped {
 
 // unwrap extracts the log lines from one input line and drops traced message payloads. There is
 // more than one if the input is a Loki record or has lost its line breaks.
-func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
+func (p Parser) unwrap(line string) (first wrappedLine, more []wrappedLine) {
 	first.line = line
 	for range maxDepth {
 		lines := p.unwrapRecord(first.line)
@@ -55,7 +55,7 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 		first.line = clip(first.line)
 		return first, more
 	}
-	var joined []wrapped
+	var joined []wrappedLine
 	for i := 1; i < len(bounds); i++ {
 		next, rest := p.unwrap(strings.Clone(first.line[bounds[i-1]:bounds[i]]))
 		joined = append(append(joined, next.inherit(first)), rest...)
@@ -66,12 +66,13 @@ func (p Parser) unwrap(line string) (first wrapped, more []wrapped) {
 
 // clip drops the part of a line that is never parsed. It copies the rest, because Read may retain many lines.
 func clip(line string) string {
-	if len(line) > maxHead+maxInner {
-		return strings.Clone(line[:maxHead+maxInner])
+	if len(line) > maxHeaderLen+maxMessageLen {
+		return strings.Clone(line[:maxHeaderLen+maxMessageLen])
 	}
 	return line
 }
 
+// pidAndTime matches the optional PID and timestamp before nats-server's level label.
 const pidAndTime = `(?:\[\d+\] )?(?:\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} )?`
 
 var (
@@ -112,7 +113,7 @@ func joinedLineBounds(line string) (ends []int) {
 }
 
 // unwrapRecord returns the lines in a JSON or logfmt record, or nil if line is neither.
-func (p Parser) unwrapRecord(line string) []wrapped {
+func (p Parser) unwrapRecord(line string) []wrappedLine {
 	start := line[:min(len(line), maxPrefix)]
 	open := strings.IndexByte(start, '{')
 	if open < 0 && strings.IndexByte(line, '=') < 0 {
@@ -136,7 +137,7 @@ func (p Parser) unwrapRecord(line string) []wrapped {
 	if strings.Count(record, "{")+strings.Count(record, "[") > maxContainers || json.Unmarshal([]byte(record), &fields) != nil {
 		return nil
 	}
-	source, _, _ := p.readPrefix(plain(prefix))
+	source, _, _ := p.parsePrefix(stripEscapes(prefix))
 	return p.recordLines(fields, source)
 }
 
@@ -152,11 +153,11 @@ var (
 )
 
 // recordLines returns the non-empty lines in a decoded record.
-func (p Parser) recordLines(fields map[string]any, defaultSource string) (lines []wrapped) {
+func (p Parser) recordLines(fields map[string]any, defaultSource string) (lines []wrappedLine) {
 	if fields == nil {
 		return nil
 	}
-	w := wrapped{
+	w := wrappedLine{
 		source:    cmp.Or(lookupField(fields, sourceKeys), defaultSource),
 		container: lookupField(fields, programKeys),
 		tag:       lookupField(fields, tagKeys),
@@ -177,7 +178,7 @@ func (p Parser) recordLines(fields map[string]any, defaultSource string) (lines 
 	if w.at = parseUnixTime(timestamp); w.at.IsZero() {
 		w.at, _ = p.cutDate(timestamp)
 	}
-	return []wrapped{w}
+	return []wrappedLine{w}
 }
 
 // lookupField returns the first non-empty field among keys, searching nested objects last.
@@ -197,6 +198,7 @@ func lookupField(fields map[string]any, keys []string) string {
 	return ""
 }
 
+// fieldText returns a decoded JSON value as text, or "". For an object, that is its name field.
 func fieldText(field any) string {
 	switch field := field.(type) {
 	case string:

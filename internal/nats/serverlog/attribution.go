@@ -22,7 +22,7 @@ type programs map[string]bool
 
 // programKey appends what distinguishes the line's program from others in the same stream: the collector's
 // metadata and the letters of the header. Digits vary with the time and the PID.
-func (w wrapped) programKey(key []byte, header string) []byte {
+func (w wrappedLine) programKey(key []byte, header string) []byte {
 	key = append(append(append(append(key, w.source...), 0), w.container...), 0)
 	if strings.HasPrefix(header, "@4") { // a TAI64N timestamp
 		_, header, _ = strings.Cut(header, " ")
@@ -35,13 +35,14 @@ func (w wrapped) programKey(key []byte, header string) []byte {
 	return key
 }
 
-func (p programs) has(w wrapped, header string) bool {
+// has reports whether the program that wrote the line is known to be nats-server.
+func (p programs) has(w wrappedLine, header string) bool {
 	var buf [256]byte
 	return p[string(w.programKey(buf[:0], header))]
 }
 
 // learn adds the line's program if the line identifies it as nats-server.
-func (p programs) learn(w wrapped, header string, e *Event, known bool) {
+func (p programs) learn(w wrappedLine, header string, e *Event, known bool) {
 	if p == nil || len(p) >= maxPrograms {
 		return
 	}
@@ -58,9 +59,9 @@ func (p programs) learn(w wrapped, header string, e *Event, known bool) {
 }
 
 // isServer reports whether a header belongs to nats-server. For a single line, it does unless it names another source.
-func (p Parser) isServer(w wrapped, header string) bool {
+func (p Parser) isServer(w wrappedLine, header string) bool {
 	if p.programs == nil {
-		source, _, _ := p.readPrefix(header)
+		source, _, _ := p.parsePrefix(header)
 		return source == "" || natsTag.MatchString(header)
 	}
 	return p.programs.has(w, header) || natsTag.MatchString(header)
@@ -76,7 +77,7 @@ func fromExporter(text string) bool {
 type attributor struct {
 	parser  Parser
 	deliver func(Event)
-	pending []wrapped
+	pending []wrappedLine
 	lines   int
 	logged  bool   // some line had the server's level or timestamp
 	file    string // from the last header of tail
@@ -87,7 +88,8 @@ func (a *attributor) mayQuote() bool {
 	return !a.parser.Server && (len(a.parser.programs) == 0 || !a.logged && a.lines <= maxExcerptLines)
 }
 
-func (a *attributor) add(w wrapped) {
+// add parses a line and delivers or delays it. It also delivers the pending lines that it attributes.
+func (a *attributor) add(w wrappedLine) {
 	if name, ok := tailHeader(chomp(w.line)); ok {
 		a.file = name
 		return
@@ -95,18 +97,18 @@ func (a *attributor) add(w wrapped) {
 	a.lines++
 	w.file = a.file
 	before := len(a.parser.programs)
-	e, undecided := a.parser.read(w)
+	e, undecided := a.parser.parseWrapped(w)
 	a.logged = a.logged || !e.Foreign && (e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack)
 	undecided = undecided || e.Foreign && a.mayQuote() &&
 		(a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT ["))
-	if undecided && len(a.pending) < maxPrograms && len(w.line) <= maxInner {
+	if undecided && len(a.pending) < maxPrograms && len(w.line) <= maxMessageLen {
 		a.pending = append(a.pending, w)
 	} else {
 		a.deliver(e)
 	}
 	if len(a.parser.programs) > before {
-		a.pending = slices.DeleteFunc(a.pending, func(w wrapped) bool {
-			e, _ := a.parser.read(w)
+		a.pending = slices.DeleteFunc(a.pending, func(w wrappedLine) bool {
+			e, _ := a.parser.parseWrapped(w)
 			if !e.Foreign {
 				a.deliver(e)
 			}
@@ -118,7 +120,7 @@ func (a *attributor) add(w wrapped) {
 // flush delivers the lines that are still pending at the end of the input.
 func (a *attributor) flush() {
 	for _, w := range a.pending {
-		e, _ := a.parser.read(w)
+		e, _ := a.parser.parseWrapped(w)
 		if e.Foreign && a.mayQuote() {
 			if quoted, ok := a.parser.findQuoted(w); ok {
 				e = quoted

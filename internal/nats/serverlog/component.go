@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// speaker is the server component that logged a message.
-type speaker int
+// component is the server component that logged a message.
+type component int
 
 const (
-	server     speaker = iota
-	connection         // "10.0.0.7:6222 - rid:7 - TEXT"
-	store              // "Filestore [STORE] TEXT"
-	raft               // "RAFT [SERVER - GROUP] TEXT"
+	server     component = iota
+	connection           // "10.0.0.7:6222 - rid:7 - TEXT"
+	store                // "Filestore [STORE] TEXT"
+	raft                 // "RAFT [SERVER - GROUP] TEXT"
 )
 
-// cutSpeaker removes the component prefix from a message. The name is that of the store, Raft group or connection.
-func cutSpeaker(text string) (by speaker, name, message string) {
+// cutComponent removes the component prefix from a message. The name is that of the store, Raft group or connection.
+func cutComponent(text string) (comp component, name, message string) {
 	text = strings.TrimLeft(text, " ")
 	if rest, ok := strings.CutPrefix(text, "Filestore ["); ok {
 		if name, message, ok := strings.Cut(rest, "] "); ok {
@@ -35,6 +35,7 @@ func cutSpeaker(text string) (by speaker, name, message string) {
 	return connection, name, message
 }
 
+// isInternalClient reports whether name is the log prefix of one of the server's own clients.
 func isInternalClient(name string) bool {
 	return name == "SYSTEM" || name == "JETSTREAM" || name == "ACCOUNT"
 }
@@ -43,7 +44,7 @@ func isInternalClient(name string) bool {
 // is optional. The name is empty if text has no such prefix.
 func cutConnection(text string) (name, line string) {
 	bare := strings.TrimPrefix(text, "- ")
-	end := numberEnd(bare)
+	end := connectionIDLen(bare)
 	if end > 0 && strings.HasPrefix(bare[end:], " - ") {
 		text = bare
 	} else {
@@ -53,7 +54,7 @@ func cutConnection(text string) (name, line string) {
 			return "", text
 		}
 		if !isInternalClient(text[:end]) {
-			number := numberEnd(rest)
+			number := connectionIDLen(rest)
 			if number == 0 {
 				return "", text
 			}
@@ -75,8 +76,8 @@ func cutConnection(text string) (name, line string) {
 	return text[:end], line
 }
 
-// numberEnd returns the length of a leading connection ID such as "lid_ws:3", or 0.
-func numberEnd(text string) int {
+// connectionIDLen returns the length of a leading connection ID such as "lid_ws:3", or 0.
+func connectionIDLen(text string) int {
 	i := 0
 	for i < len(text) && (text[i] >= 'a' && text[i] <= 'z' || text[i] == '_') {
 		i++

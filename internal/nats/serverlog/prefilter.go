@@ -1,12 +1,12 @@
 package serverlog
 
-// sieve is a prefilter that searches for up to 64 words in one pass, using the shift-and algorithm on
+// prefilter is a prefilter that searches for up to 64 words in one pass, using the shift-and algorithm on
 // their last four bytes. It ignores case, and has false positives but no false negatives.
-type sieve [256][4]uint64
+type prefilter [256][4]uint64
 
-// newSieve assigns bit i to words[i].
-func newSieve(words ...string) *sieve {
-	s := &sieve{}
+// newPrefilter assigns bit i to words[i].
+func newPrefilter(words ...string) *prefilter {
+	s := &prefilter{}
 	for i, word := range words {
 		for position := range len(s[0]) {
 			at := len(word) - len(s[0]) + position
@@ -21,7 +21,7 @@ func newSieve(words ...string) *sieve {
 }
 
 // orByte assigns bit 63 to any byte for which match returns true.
-func (s *sieve) orByte(match func(byte) bool) *sieve {
+func (s *prefilter) orByte(match func(byte) bool) *prefilter {
 	for c := range s {
 		for position := range s[c] {
 			if position < len(s[c])-1 || match(byte(c)) {
@@ -33,7 +33,7 @@ func (s *sieve) orByte(match func(byte) bool) *sieve {
 }
 
 // scan returns the bits of the words that text may contain.
-func (s *sieve) scan(text string) (words uint64) {
+func (s *prefilter) scan(text string) (words uint64) {
 	one, two, three := ^uint64(0), ^uint64(0), ^uint64(0)
 	for i := range len(text) {
 		masks := &s[text[i]]

@@ -41,7 +41,7 @@ func (e *Event) classifyManager(text string) bool {
 		if r.kind == UnitRestarted {
 			e.Count = parseInt(m[1])
 		} else if e.Subject = systemdResults[strings.ToLower(m[1])]; e.Subject == "" {
-			e.Subject = shorten(m[1], maxName)
+			e.Subject = truncate(m[1], maxNameLen)
 		}
 		return true
 	}
