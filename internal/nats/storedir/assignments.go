@@ -12,7 +12,8 @@ import (
 	"storebench/internal/safejson"
 )
 
-// assignments is the content of the meta snapshot, which is readable even in an encrypted store.
+// assignments holds the stream configurations and Raft groups listed in the meta snapshot, which is
+// readable even in an encrypted store.
 type assignments struct {
 	configs map[Asset]*Config
 	assets  map[string]Asset // by Raft group
@@ -33,14 +34,15 @@ type streamAssignment struct {
 		Service string `json:"svc"`
 	} `json:"client"`
 	Config    json.RawMessage `json:"stream"`
-	Group     named           `json:"group"`
+	Group     namedObject     `json:"group"`
 	Consumers []struct {
-		Name  string `json:"name"`
-		Group named  `json:"group"`
+		Name  string      `json:"name"`
+		Group namedObject `json:"group"`
 	}
 }
 
-type named struct {
+// namedObject decodes only the name field of a JSON object.
+type namedObject struct {
 	Name string `json:"name"`
 }
 
@@ -66,7 +68,7 @@ func (a assignments) load(snapshot []byte) {
 	var streams []streamAssignment
 	_ = safejson.Unmarshal(data, &streams, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)) // keeps a partial result
 	for _, s := range streams {
-		var stream named
+		var stream namedObject
 		config, err := parseConfig(s.Config)
 		if err != nil || json.Unmarshal(s.Config, &stream) != nil {
 			continue

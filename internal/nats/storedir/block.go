@@ -66,9 +66,10 @@ func scanBlock(in io.Reader, size int64, key string, yield func(record) bool) (o
 	return offset, errTooLarge
 }
 
+// classifyReadError converts S2 errors and EOF to damage, and returns other errors unchanged.
 func classifyReadError(err error) error {
 	if errors.Is(err, s2.ErrCorrupt) || errors.Is(err, s2.ErrCRC) || errors.Is(err, s2.ErrUnsupported) || errors.Is(err, s2.ErrTooLarge) {
-		return damage("corrupt compressed data")
+		return damageError("corrupt compressed data")
 	}
 	return eofAsTruncated(err)
 }
@@ -85,12 +86,13 @@ func decompress(in *bufio.Reader, size int64) (*bufio.Reader, error) {
 	_, n := binary.Uvarint(header[len(compressedMagic):])
 	compressedSize := size - int64(len(compressedMagic)+n+checksumSize)
 	if n <= 0 || compressedSize < 0 {
-		return nil, damage("invalid compression header")
+		return nil, damageError("invalid compression header")
 	}
 	_, _ = in.Discard(len(compressedMagic) + n) // already buffered
 	return bufio.NewReaderSize(io.MultiReader(s2.NewReader(io.LimitReader(in, compressedSize)), in), 64<<10), nil
 }
 
+// subjectSeed seeds record.subjectHash.
 var subjectSeed = maphash.MakeSeed()
 
 // recordReader verifies records without holding their payloads in memory.
@@ -100,6 +102,7 @@ type recordReader struct {
 	subject []byte
 }
 
+// next reads one record and verifies its lengths and checksum.
 func (r *recordReader) next() (record, error) {
 	var header [recordHeaderSize]byte
 	if _, err := io.ReadFull(r.in, header[:]); err != nil {
@@ -114,7 +117,7 @@ func (r *recordReader) next() (record, error) {
 	}
 	bodySize := rec.length - minRecordSize - int64(subjectSize+len(headersSizeField))
 	if bodySize < 0 || rec.length > maxRecordSize {
-		return record{}, damage("invalid record length")
+		return record{}, damageError("invalid record length")
 	}
 	r.subject = slices.Grow(r.subject[:0], subjectSize)[:subjectSize]
 	for _, field := range [][]byte{r.subject, headersSizeField} {
@@ -123,7 +126,7 @@ func (r *recordReader) next() (record, error) {
 		}
 	}
 	if headersSizeField != nil && int64(le.Uint32(headersSizeField)) > bodySize {
-		return record{}, damage("invalid header length")
+		return record{}, damageError("invalid header length")
 	}
 	r.hash.Reset()
 	r.hash.Write(header[4:20])

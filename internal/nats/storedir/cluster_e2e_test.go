@@ -87,7 +87,7 @@ func TestCluster(t *testing.T) {
 			}
 			assigned := 0 // a shutdown does not always write a meta snapshot
 			for dir, terms := range terms {
-				store := read(t, dir, Options{Deep: true})
+				store := mustRead(t, dir, Options{Deep: true})
 				checkGroups(t, store, terms, cipher != server.NoCipher)
 				if usesMetaSnapshot(t, store) {
 					assigned++
@@ -118,6 +118,7 @@ func raftTerms(t *testing.T, s *server.Server) map[string]uint64 {
 	return terms
 }
 
+// checkGroups checks the Raft groups of a server with one R3 stream and one consumer.
 func checkGroups(t *testing.T, store *Store, terms map[string]uint64, encrypted bool) {
 	t.Helper()
 	wantNoProblems(t, store)
@@ -152,5 +153,5 @@ func usesMetaSnapshot(t *testing.T, store *Store) bool {
 		return s.Config != nil
 	}
 	must(t, os.RemoveAll(filepath.Join(store.Dir, store.Groups[0].Account, "_js_", s.Group)))
-	return read(t, store.Dir, Options{}).Damaged.Count == 1
+	return mustRead(t, store.Dir, Options{}).Damaged.Count == 1
 }

@@ -23,6 +23,7 @@ const (
 	maxConsumerStateSize = 256 << 20
 )
 
+// readConsumers adds the consumers in d, a stream's obs directory, to s, sorted by name.
 func (r *reader) readConsumers(d directory, s *Stream) {
 	r.listAssets(d, func(name string, _ fs.FileInfo) {
 		n := len(s.Consumers)
@@ -36,6 +37,7 @@ func (r *reader) readConsumers(d directory, s *Stream) {
 	slices.SortFunc(s.Consumers, func(a, b Consumer) int { return cmp.Compare(a.Name, b.Name) })
 }
 
+// readConsumer reads and validates the files of one consumer of s in d.
 func (r *reader) readConsumer(d directory, s *Stream, name string) Consumer {
 	c := Consumer{Name: name}
 	var encrypted, established bool
@@ -54,7 +56,7 @@ func (r *reader) readConsumer(d directory, s *Stream, name string) Consumer {
 	})
 	// An unreplicated consumer writes o.dat right after meta.inf (selectStartingSeqNo in consumer.go).
 	if established && (r.standalone || s.Config != nil && s.Config.Replicas == 1) {
-		r.reportTo(&r.store.Incomplete, d.join("o.dat"), r.require(d, "o.dat", "meta.inf"))
+		r.reportTo(&r.store.Incomplete, d.join("o.dat"), r.requireFile(d, "o.dat", "meta.inf"))
 	}
 	r.readMeta(d, "o.dat", func(data []byte) error {
 		if encrypted {

@@ -42,6 +42,7 @@ func decodeChecksummed(in io.Reader, size int64, key string, decode func(*decode
 	return nil
 }
 
+// eofAsTruncated converts EOF to errTruncated, and returns other errors unchanged.
 func eofAsTruncated(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errTruncated
@@ -60,6 +61,7 @@ func newDecoder(in io.Reader, size int64) *decoder {
 	return &decoder{in: bufio.NewReaderSize(in, int(min(size, 64<<10))), remaining: size}
 }
 
+// fail records err, which may be nil, unless there is an earlier error.
 func (d *decoder) fail(err error) {
 	if d.err == nil {
 		d.err = eofAsTruncated(err)

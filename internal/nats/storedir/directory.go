@@ -22,6 +22,7 @@ type directory struct {
 	path string // relative to the store
 }
 
+// join returns the path of name relative to the store.
 func (d directory) join(name string) string { return path.Join(d.path, name) }
 
 // missing reports whether name is known not to exist.
@@ -56,7 +57,7 @@ func (r *reader) list(d directory, fn func(name string, info fs.FileInfo)) {
 	}
 }
 
-// stat accounts for one directory entry. It returns nil unless that is a directory or regular file.
+// stat adds one directory entry to the store's totals. It returns nil unless that is a directory or regular file.
 func (r *reader) stat(d directory, name string) fs.FileInfo {
 	info, err := d.root.Lstat(name)
 	r.progress()
@@ -68,7 +69,7 @@ func (r *reader) stat(d directory, name string) fs.FileInfo {
 		r.store.Files++
 		r.store.Bytes += info.Size()
 	case !info.IsDir():
-		err = errIrregular
+		err = errNotRegular
 	}
 	if err != nil {
 		r.report(d.join(name), err)
@@ -118,7 +119,7 @@ func (r *reader) open(d directory, name string, fn func(file) error) error {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return errIrregular
+		return errNotRegular
 	}
 	f, err := d.root.Open(name)
 	if err != nil {
@@ -146,7 +147,7 @@ func (r *reader) readFile(d directory, name string, limit int64) (data []byte, e
 	return data, err
 }
 
-// parseFile calls parse with the content of a file, if it exists, and reports a lasting error.
+// parseFile calls parse with the content of a file, if it exists, and reports an error that persists.
 func (r *reader) parseFile(d directory, name string, limit int64, parse func([]byte) error) {
 	r.report(d.join(name), r.retry(func() error {
 		data, err := r.readFile(d, name, limit)
@@ -157,8 +158,8 @@ func (r *reader) parseFile(d directory, name string, limit int64, parse func([]b
 	}))
 }
 
-// require returns errMissing if name does not exist although dependent does.
-func (r *reader) require(d directory, name, dependent string) error {
+// requireFile returns errMissing if name does not exist although dependent does.
+func (r *reader) requireFile(d directory, name, dependent string) error {
 	return r.retry(func() error {
 		if d.missing(name) && !d.missing(dependent) {
 			return errMissing

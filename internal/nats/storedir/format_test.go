@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
+// withChecksum returns body followed by its nats-server checksum for key.
 func withChecksum(key string, body []byte) []byte {
 	h := newHash(key)
 	h.Write(body)
@@ -40,6 +41,7 @@ func stateFile(version byte) []byte {
 	return withChecksum("S", append(u(b, 1), "checksum"...))
 }
 
+// decodeStateBytes decodes a plaintext state file of stream S.
 func decodeStateBytes(data []byte) (*State, error) {
 	return decodeState(bytes.NewReader(data), int64(len(data)), "S", false, func(blockEntry) bool { return false })
 }
@@ -144,7 +146,7 @@ func FuzzBlock(f *testing.F) {
 		if err != nil && !isDamage(err) || err == nil && offset != int64(len(data)) && !bytes.HasPrefix(data, []byte(compressedMagic)) {
 			t.Errorf("got offset %d, %v for %d bytes", offset, err, len(data))
 		}
-		c := newCounter(nil, time.Time{})
+		c := newMsgCounter(nil, time.Time{})
 		c.add(contents)
 		if got := c.totals(nil); got.Msgs > uint64(contents.records) || got.Msgs > 0 && got.Last < got.First {
 			t.Errorf("got %+v for %d records", got, contents.records)

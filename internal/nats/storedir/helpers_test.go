@@ -54,7 +54,8 @@ func emptyRecord(key string) string {
 	return string(h.Sum(header))
 }
 
-func read(t *testing.T, dir string, opts Options) *Store {
+// mustRead finds and reads the store in dir.
+func mustRead(t *testing.T, dir string, opts Options) *Store {
 	t.Helper()
 	found, err := Find(dir)
 	must(t, err)
@@ -72,6 +73,7 @@ func openDir(t *testing.T, dir string) (*reader, directory) {
 	return &reader{ctx: t.Context(), store: &Store{Deep: &Deep{}}, assignments: newAssignments()}, directory{root: root}
 }
 
+// wantPaths checks that list has exactly the paths in want, in any order.
 func wantPaths(t *testing.T, name string, list List, want ...string) {
 	t.Helper()
 	var got []string
@@ -85,6 +87,7 @@ func wantPaths(t *testing.T, name string, list List, want ...string) {
 	}
 }
 
+// wantNoProblems checks that all problem lists of store are empty.
 func wantNoProblems(t *testing.T, store *Store) {
 	t.Helper()
 	for i, list := range store.Lists() {

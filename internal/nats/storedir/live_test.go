@@ -38,7 +38,7 @@ func TestConcurrentChanges(t *testing.T) {
 			writeFiles(t, dir, map[string]string{consumer + "/meta.inf": "{}", group + "/meta.inf": "{}", group + "/msgs/1.blk": "", "SYS/_js_/_meta_/peers.idx": "\x00\x00\x00\x00\x00\x00\x00\x00"})
 			must(t, os.WriteFile(filepath.Join(dir, test.trigger), []byte(large), 0o600))
 			changed := false
-			store := read(t, dir, Options{Deep: true, Progress: func(_, bytes int64) {
+			store := mustRead(t, dir, Options{Deep: true, Progress: func(_, bytes int64) {
 				if !changed && bytes >= int64(len(large)) {
 					changed = true
 					must(t, test.change(filepath.Join(dir, test.target)))
@@ -70,7 +70,7 @@ func TestBlocksVanish(t *testing.T) {
 	const blocks = 3 * listBatch
 	for _, afterFiles := range []int64{listBatch, blocks + 2} { // during and after the listing
 		dir, calls := storeWithBlocks(t, blocks), 0
-		store := read(t, dir, Options{Deep: true, Progress: func(files, _ int64) {
+		store := mustRead(t, dir, Options{Deep: true, Progress: func(files, _ int64) {
 			if files < afterFiles {
 				return
 			}
@@ -93,11 +93,11 @@ func TestLastBlockChangesBetweenReads(t *testing.T) {
 		first, second       string
 		incomplete, damaged int64
 	}{
-		"write completes":    {short, valid, 0, 0},
-		"writes continue":    {short, valid + short, 0, 0},
-		"write interrupted":  {short, short, 1, 0},
-		"corrupt":            {corrupt, corrupt, 0, 1},
-		"corrupt further on": {short, valid + corrupt, 0, 1},
+		"write completes":     {short, valid, 0, 0},
+		"writes continue":     {short, valid + short, 0, 0},
+		"write interrupted":   {short, short, 1, 0},
+		"corrupt":             {corrupt, corrupt, 0, 1},
+		"corrupt second read": {short, valid + corrupt, 0, 1},
 	} {
 		dir, replaced := t.TempDir(), false
 		writeFiles(t, dir, map[string]string{"1.blk": valid + test.first, "next": valid + test.second})

@@ -17,19 +17,20 @@ type logOwner struct {
 	configTime time.Time
 }
 
-// blockFile is a directory entry N.blk.
+// blockFile is the index and size in bytes of a message block file, INDEX.blk.
 type blockFile struct {
 	index uint64
 	size  int64
 }
 
+// blockName returns the file name of a message block, such as "7.blk".
 func blockName(index uint64) string { return strconv.FormatUint(index, 10) + ".blk" }
 
 // blockKey returns the checksum key for the records of a block.
 func (o logOwner) blockKey(index uint64) string { return o.name + "-" + strconv.FormatUint(index, 10) }
 
 const (
-	// minKeySize is minBlkKeySize in filestore.go.
+	// minKeySize is the smallest valid key file in bytes (minBlkKeySize in filestore.go).
 	minKeySize = 64
 	// Without Options.Deep, only the newest blocks of a compressed stream are checked for
 	// truncation, and only if they have few chunks. Each chunk (1 MiB of messages) takes one read.
@@ -42,7 +43,7 @@ const (
 func (r *reader) readLog(d directory, l *Log, owner logOwner) {
 	purging := func() bool { return !d.missing("__msgs__") || !d.missing("__new_msgs__") }
 	if l.Purging = purging(); !l.Purging {
-		r.report(d.join("msgs"), r.require(d, "msgs", "meta.inf"))
+		r.report(d.join("msgs"), r.requireFile(d, "msgs", "meta.inf"))
 	}
 	r.enter(d, "msgs", func(d directory) {
 		blocks := r.listBlocks(d, l, owner)
@@ -104,6 +105,7 @@ func (r *reader) listBlocks(d directory, l *Log, owner logOwner) (blocks []block
 	return blocks
 }
 
+// addBlock updates the totals and the first and last block of l with a block file.
 func (l *Log) addBlock(index uint64, info fs.FileInfo) {
 	l.Blocks++
 	l.BlockBytes += info.Size()
@@ -186,6 +188,8 @@ func (c *Config) mayRemoveSilently(s *State) bool {
 		c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs) || c.MaxBytes > 0 && s.Bytes > uint64(c.MaxBytes))
 }
 
+// isMissingOrTruncated reports whether a block listed in the state file is gone or has lost data.
+// In a compressed stream, only the newest blocks are checked for truncation.
 func (r *reader) isMissingOrTruncated(d directory, b blockEntry, l *Log, c *Config) bool {
 	r.progress()
 	info, err := d.root.Lstat(blockName(b.index))

@@ -25,6 +25,7 @@ const (
 	maxPeersSize       = 1 << 16 // 8 bytes per peer
 )
 
+// readGroups reads the Raft groups in d, an account's _js_ directory.
 func (r *reader) readGroups(d directory, account string) {
 	r.listAssets(d, func(name string, _ fs.FileInfo) {
 		r.readStable(d, name, func() bool {
@@ -34,6 +35,7 @@ func (r *reader) readGroups(d directory, account string) {
 	})
 }
 
+// readGroup completes g from its directory d and adds it to the store.
 func (r *reader) readGroup(d directory, g Group) {
 	files, bytes := r.store.Files, r.store.Bytes
 	owner := logOwner{name: g.Name}
@@ -95,7 +97,7 @@ func (r *reader) checkRaftLog(d directory, g Group, owner logOwner) {
 	if compacted && g.Snapshot == nil {
 		r.reportTo(r.snapshotList(g), d.join("snapshots"), r.retry(func() error {
 			if names, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); names == nil && r.store.Complete() && !d.missing("meta.inf") {
-				return damage("no snapshot, although the Raft log was compacted")
+				return damageError("no snapshot, although the Raft log was compacted")
 			}
 			return nil
 		}))

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Options configure [Read].
+// Options configures [Read].
 type Options struct {
 	// Deep verifies and counts the records of every block that is not encrypted.
 	Deep bool
@@ -73,6 +73,7 @@ func Read(ctx context.Context, dir string, opts Options) (*Store, error) {
 	return r.store, ctx.Err()
 }
 
+// readAccount reads the streams and Raft groups in an account's directory.
 func (r *reader) readAccount(d directory, account string) {
 	r.list(d, func(name string, info fs.FileInfo) {
 		switch {
@@ -151,33 +152,35 @@ func (r *reader) countFiles(d directory) {
 	})
 }
 
+// progress calls Options.Progress, if set.
 func (r *reader) progress() {
 	if r.opts.Progress != nil {
 		r.opts.Progress(r.store.Files, r.store.Bytes)
 	}
 }
 
-// damage is an error in the content of a store, as opposed to a failure to read it.
-type damage string
+// damageError is an error in the content of a store, as opposed to a failure to read it.
+type damageError string
 
-func (d damage) Error() string { return string(d) }
+func (d damageError) Error() string { return string(d) }
 
 const (
-	errMalformed   damage = "malformed"
-	errChecksum    damage = "checksum mismatch"
-	errTruncated   damage = "truncated"
-	errMissing     damage = "missing"
-	errInvalidJSON damage = "invalid JSON"
+	errMalformed   damageError = "malformed"
+	errChecksum    damageError = "checksum mismatch"
+	errTruncated   damageError = "truncated"
+	errMissing     damageError = "missing"
+	errInvalidJSON damageError = "invalid JSON"
 )
 
 var (
 	errNewerFormat = errors.New("written in a format newer than that of nats-server 2.15")
 	errTooLarge    = errors.New("implausibly large")
-	errIrregular   = errors.New("not a regular file")
+	errNotRegular  = errors.New("not a regular file")
 )
 
+// isDamage reports whether err is about the content of the store, not a failure to read it.
 func isDamage(err error) bool {
-	_, ok := errors.AsType[damage](err)
+	_, ok := errors.AsType[damageError](err)
 	return ok
 }
 

@@ -35,7 +35,7 @@ func TestReadGarbage(t *testing.T) {
 		"SYS/_js_/_meta_/snapshots/snap.1.5":      "x",
 	})
 	synctest.Test(t, func(t *testing.T) {
-		store := read(t, dir, Options{})
+		store := mustRead(t, dir, Options{})
 		wantPaths(t, "Damaged", store.Damaged, "A/streams/GARBAGE/meta.inf", "A/streams/SHORT/obs/C/o.dat", "A/streams/NOMETA/meta.inf", "A/streams/NOMETA/meta.sum",
 			"SYS/_js_/S-R3F-x/tav.idx", "SYS/_js_/S-R3F-x/peers.idx", "SYS/_js_/S-R3F-x/snapshots/snap.1.5")
 		wantPaths(t, "DamagedStates", store.DamagedStates, "A/streams/GARBAGE/msgs/index.db", "A/streams/SHORT/msgs/index.db")
@@ -52,7 +52,7 @@ func TestReadGarbage(t *testing.T) {
 func TestInterruptedDeletionIsNotDamage(t *testing.T) {
 	dir, state := t.TempDir(), string(stateFile(maxStateVersion))
 	writeFiles(t, dir, map[string]string{"A/streams/.S/msgs/index.db": state, "SYS/_js_/.S/msgs/index.db": state})
-	store := read(t, dir, Options{Deep: true})
+	store := mustRead(t, dir, Options{Deep: true})
 	wantPaths(t, "Leftovers", store.Leftovers, "A/streams/.S", "SYS/_js_/.S")
 	store.Leftovers = List{}
 	wantNoProblems(t, store)
@@ -63,12 +63,12 @@ func TestSymlinksAreNotFollowed(t *testing.T) {
 		t.Skip("creating a symbolic link requires a privilege")
 	}
 	dir, outside := storeWithBlocks(t, 1), storeWithBlocks(t, 2)
-	before := read(t, dir, Options{})
+	before := mustRead(t, dir, Options{})
 	links := map[string]string{"A/streams/OUT": outside + "/A/streams/S", "A/streams/IN": "S", "A/streams/S/msgs/2.blk": outside + "/A/streams/S/msgs/2.blk"}
 	for name, target := range links {
 		must(t, os.Symlink(target, filepath.Join(dir, name)))
 	}
-	store := read(t, dir, Options{Deep: true})
+	store := mustRead(t, dir, Options{Deep: true})
 	wantPaths(t, "Unreadable", store.Unreadable, "A/streams/OUT", "A/streams/IN", "A/streams/S/msgs/2.blk")
 	if len(store.Streams) != 1 || store.Bytes != before.Bytes || store.Deep.Blocks != 1 {
 		t.Errorf("a link was followed: %+v", store)
@@ -103,7 +103,7 @@ func TestMaxRead(t *testing.T) {
 	dir := storeWithBlocks(t, 50)
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		store := read(t, dir, Options{Deep: true, MaxRead: 10 * minRecordSize})
+		store := mustRead(t, dir, Options{Deep: true, MaxRead: 10 * minRecordSize})
 		if elapsed := time.Since(start); store.Deep.Records != 50 || elapsed != 5*time.Second {
 			t.Errorf("read %d records in %v, want 50 in 5s", store.Deep.Records, elapsed)
 		}
@@ -136,7 +136,7 @@ func TestMemoryDoesNotGrowWithBlocks(t *testing.T) {
 	}
 	dir := storeWithBlocks(t, 5000)
 	before := heap()
-	store := read(t, dir, Options{})
+	store := mustRead(t, dir, Options{})
 	if retained := heap() - before; retained > 64<<10 || store.Streams[0].Log.Blocks != 5000 {
 		t.Errorf("%d bytes retained for %d blocks", retained, store.Streams[0].Log.Blocks)
 	}
@@ -148,11 +148,11 @@ func TestLargeFiles(t *testing.T) {
 	dir := storeWithBlocks(t, 1)
 	writeFiles(t, dir, map[string]string{state: "", consumer: "", "A/streams/S/obs/C/meta.inf": "{}"})
 	must(t, errors.Join(os.Truncate(filepath.Join(dir, state), 1<<40), os.Truncate(filepath.Join(dir, consumer), 1<<30)))
-	wantPaths(t, "Unreadable", read(t, dir, Options{}).Unreadable, state, consumer)
+	wantPaths(t, "Unreadable", mustRead(t, dir, Options{}).Unreadable, state, consumer)
 
 	must(t, os.Truncate(filepath.Join(dir, state), 16<<20))
 	calls := 0
-	if read(t, dir, Options{Progress: func(int64, int64) { calls++ }}); calls < 256 {
+	if mustRead(t, dir, Options{Progress: func(int64, int64) { calls++ }}); calls < 256 {
 		t.Errorf("%d progress calls while reading 16 MiB, want one per 64 KiB", calls)
 	}
 }
@@ -171,7 +171,7 @@ func TestKeyRewritten(t *testing.T) {
 	dir := t.TempDir()
 	writeFiles(t, dir, map[string]string{"A/streams/S/meta.inf": "x", "A/streams/S/meta.key": "k", "A/streams/S/msgs/1.blk": ""})
 	for _, want := range []bool{false, true} {
-		if got := read(t, dir, Options{}).Streams[0].KeyRewritten; got != want {
+		if got := mustRead(t, dir, Options{}).Streams[0].KeyRewritten; got != want {
 			t.Errorf("KeyRewritten = %v, want %v", got, want)
 		}
 		must(t, os.Chtimes(filepath.Join(dir, "A/streams/S/meta.key"), time.Time{}, time.Now()))
@@ -186,7 +186,7 @@ func TestMetaGroupMissing(t *testing.T) {
 		dir := t.TempDir()
 		files["A/streams/S/msgs/1.blk"] = ""
 		writeFiles(t, dir, files)
-		wantPaths(t, "LostMeta", read(t, dir, Options{}).LostMeta, "A/streams/S")
+		wantPaths(t, "LostMeta", mustRead(t, dir, Options{}).LostMeta, "A/streams/S")
 	}
 }
 

@@ -45,6 +45,7 @@ func connect(t *testing.T, s *server.Server) jetstream.JetStream {
 	return js
 }
 
+// startStandalone starts an unclustered server and returns its store_dir and a client.
 func startStandalone(t *testing.T, cipher server.StoreCipher) (dir string, js jetstream.JetStream, stop func()) {
 	t.Helper()
 	dir = t.TempDir()
@@ -135,15 +136,15 @@ func fingerprint(t *testing.T, dir string) string {
 	return string(h.Sum(nil))
 }
 
-func TestAgreesWithServer(t *testing.T) {
+func TestReadMatchesServer(t *testing.T) {
 	for cipher, serverCipher := range map[Cipher]server.StoreCipher{Plain: server.NoCipher, ChaCha: server.ChaCha, AES: server.AES} {
 		t.Run("cipher="+string(cipher), func(t *testing.T) {
 			dir, js, stop := startStandalone(t, serverCipher)
 			want := populate(t, js)
-			wantNoProblems(t, read(t, dir, Options{Deep: true}))
+			wantNoProblems(t, mustRead(t, dir, Options{Deep: true}))
 			stop()
 			before := fingerprint(t, dir)
-			store := read(t, dir, Options{Deep: true})
+			store := mustRead(t, dir, Options{Deep: true})
 			if fingerprint(t, dir) != before {
 				t.Error("Read modified the store")
 			}
@@ -161,7 +162,7 @@ func TestAgreesWithServer(t *testing.T) {
 				}
 				c := s.Consumers[0].State
 				got[s.Name] = streamInfo{*l.Totals(), l.State.Subjects, l.State.Deleted(), c.Pending, c.DeliveredStream}
-				if s.Config.MaxBytes <= 0 && s.Config.MaxMsgs <= 0 && *l.Counted != l.State.Totals { // see counter for limits
+				if s.Config.MaxBytes <= 0 && s.Config.MaxMsgs <= 0 && *l.Counted != l.State.Totals { // see msgCounter for limits
 					t.Errorf("%s: counted %+v, want %+v", s.Name, l.Counted, l.State.Totals)
 				}
 			}
@@ -180,7 +181,7 @@ func TestBitFlips(t *testing.T) {
 	populate(t, js)
 	stop()
 	var want []string
-	for _, s := range read(t, dir, Options{}).Streams {
+	for _, s := range mustRead(t, dir, Options{}).Streams {
 		if !strings.HasPrefix(s.Name, "SMALL") {
 			continue
 		}
@@ -195,5 +196,5 @@ func TestBitFlips(t *testing.T) {
 		must(t, errors.Join(os.WriteFile(path, data, 0o600), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Minute))))
 		want = append(want, name)
 	}
-	wantPaths(t, "DamagedBlocks", read(t, dir, Options{Deep: true}).DamagedBlocks, want[0], want[1])
+	wantPaths(t, "DamagedBlocks", mustRead(t, dir, Options{Deep: true}).DamagedBlocks, want[0], want[1])
 }

@@ -65,7 +65,7 @@ func decodeState(in io.Reader, size int64, key string, encrypted bool, isLost fu
 	return s, nil
 }
 
-// decode follows recoverFullState in filestore.go.
+// decode parses the body of a plaintext state file, as recoverFullState in filestore.go does.
 func (s *State) decode(d *decoder, isLost func(blockEntry) bool) error {
 	magic, version := d.byte(), d.byte()
 	switch {
@@ -92,6 +92,7 @@ func (s *State) decode(d *decoder, isLost func(blockEntry) bool) error {
 	return d.err
 }
 
+// unixNano converts Unix nanoseconds to UTC, and 0 to the zero time.
 func unixNano(ns int64) time.Time {
 	if ns == 0 {
 		return time.Time{}
@@ -99,6 +100,7 @@ func unixNano(ns int64) time.Time {
 	return time.Unix(0, ns).UTC()
 }
 
+// skipSubject skips one entry of a state file's subject table.
 func skipSubject(d *decoder, version byte) {
 	length := d.uvarint()
 	if length == 0 {
@@ -112,6 +114,7 @@ func skipSubject(d *decoder, version byte) {
 	}
 }
 
+// decodeBlockEntry reads one entry of a state file's block table. Its times are relative to baseTime.
 func decodeBlockEntry(d *decoder, version byte, baseTime time.Time) blockEntry {
 	b := blockEntry{index: d.uvarint(), bytes: d.uvarint()}
 	first := d.uvarint()
@@ -127,7 +130,7 @@ func decodeBlockEntry(d *decoder, version byte, baseTime time.Time) blockEntry {
 	return b
 }
 
-// skipSequenceSet follows Decode in nats-server's avl package.
+// skipSequenceSet skips a block's set of deleted sequences (Decode in nats-server's avl package).
 func skipSequenceSet(d *decoder) {
 	const magic = 22
 	var header [10]byte

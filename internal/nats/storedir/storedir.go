@@ -78,6 +78,7 @@ type Item struct {
 	Reason string `json:"reason"`
 }
 
+// add counts a file, and lists it unless the list is full.
 func (l *List) add(path, reason string) {
 	l.Count++
 	if len(l.Items) < maxItems {
@@ -114,6 +115,7 @@ func (a Asset) String() string {
 	return ""
 }
 
+// streamPath returns the stream's directory relative to the store.
 func (a Asset) streamPath() string { return path.Join(a.Account, "streams", a.Stream) }
 
 // Stream describes a stream's directory.

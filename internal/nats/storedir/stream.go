@@ -15,6 +15,7 @@ const (
 	copySkew = time.Second
 )
 
+// readStreams reads the streams in d, an account's streams directory.
 func (r *reader) readStreams(d directory, account string) {
 	r.listAssets(d, func(name string, info fs.FileInfo) {
 		if r.persists(info, func() bool { return d.missing(name+"/meta.inf") && !d.missing(name) }) {
@@ -27,6 +28,7 @@ func (r *reader) readStreams(d directory, account string) {
 	})
 }
 
+// readStream completes s from its directory d and adds it to the store.
 func (r *reader) readStream(d directory, s Stream) {
 	files, bytes := r.store.Files, r.store.Bytes
 	var keyTime, metaTime time.Time
@@ -63,7 +65,7 @@ func (r *reader) readStream(d directory, s Stream) {
 // nats-server loads neither without meta.inf and meta.sum (EnableJetStream in jetstream.go).
 func (r *reader) readMeta(d directory, dependent string, parse func([]byte) error) {
 	for _, name := range []string{"meta.inf", "meta.sum"} {
-		r.report(d.join(name), r.require(d, name, dependent))
+		r.report(d.join(name), r.requireFile(d, name, dependent))
 	}
 	r.parseFile(d, "meta.inf", maxMetaSize, parse)
 }
@@ -80,15 +82,17 @@ func (r *reader) verifyMeta(d directory, key string, meta []byte) error {
 	if staged, err := r.readFile(d, "meta.inf.new", maxMetaSize); err == nil && string(sum) == metaChecksum(key, staged) {
 		return nil
 	}
-	return damage("does not match meta.sum")
+	return damageError("does not match meta.sum")
 }
 
+// metaChecksum returns the expected content of meta.sum for the content of a meta.inf.
 func metaChecksum(key string, meta []byte) string {
 	h := newHash(key)
 	h.Write(meta)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
+// cipherForKeySize infers the cipher from the size of meta.key in bytes.
 func cipherForKeySize(size int64) Cipher {
 	switch size {
 	case 72:
@@ -99,10 +103,11 @@ func cipherForKeySize(size int64) Cipher {
 	return Unknown
 }
 
+// parseConfig decodes a stream's JSON configuration. Its error never quotes the data.
 func parseConfig(data []byte) (*Config, error) {
 	var c Config
 	if json.Unmarshal(data, &c) != nil { // the error could quote the file
-		return nil, damage("invalid JSON, or encrypted and meta.key is missing")
+		return nil, damageError("invalid JSON, or encrypted and meta.key is missing")
 	}
 	c.Compression = cmp.Or(c.Compression, "none")
 	return &c, nil

@@ -68,6 +68,7 @@ func isIOError(err error) bool {
 	return errors.Is(err, unix.EIO) || errors.Is(err, unix.EUCLEAN) || errors.Is(err, unix.EBADMSG)
 }
 
+// disableReadahead advises the kernel not to prefetch from f.
 func disableReadahead(f *os.File) {
 	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) // only a hint
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+// ownedFile is a fake fs.FileInfo with an owner, a group and a mode.
 type ownedFile struct {
 	fs.FileInfo
 	uid, gid uint32

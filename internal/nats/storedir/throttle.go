@@ -21,7 +21,7 @@ const (
 	// cachedLatency is the latency below which a read is assumed to hit the page cache.
 	cachedLatency = 100 * time.Microsecond
 	latencyWindow = 20
-	// minSlowdown exceeds the variation of a healthy disk, and is the budget of a replicated write.
+	// minSlowdown exceeds the variation of a healthy disk, and is the latency budget of a replicated write.
 	minSlowdown = 10 * time.Millisecond
 )
 

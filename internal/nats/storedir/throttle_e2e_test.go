@@ -33,7 +33,7 @@ func largeStore(t *testing.T) string {
 func TestDeepReadStopsOnSlowVolume(t *testing.T) {
 	volume := volumetest.File(t, faultfs.FileConfig{Backing: largeStore(t), Faults: volumetest.Faults(t, "read 1ms")})
 	slowDown := sync.OnceFunc(func() { must(t, volume.SetFaults(volumetest.Faults(t, "read 200ms")...)) })
-	store := read(t, volume.Path(), Options{Deep: true, MaxRead: 64 << 20, Progress: func(_, bytes int64) {
+	store := mustRead(t, volume.Path(), Options{Deep: true, MaxRead: 64 << 20, Progress: func(_, bytes int64) {
 		if bytes > 20<<20 { // the second stream is being listed
 			slowDown()
 		}

@@ -24,7 +24,7 @@ type Deep struct {
 // sets l.Counted.
 func (r *reader) verifyBlocks(d directory, l *Log, blocks []blockFile, owner logOwner) {
 	slices.SortFunc(blocks, func(a, b blockFile) int { return cmp.Compare(b.index, a.index) })
-	deep, counter, complete := r.store.Deep, newCounter(owner.config, r.store.ReadAt), true
+	deep, counter, complete := r.store.Deep, newMsgCounter(owner.config, r.store.ReadAt), true
 	for _, b := range blocks {
 		path := d.join(blockName(b.index))
 		contents, offset, err := r.verifyBlock(d, b.index, owner)

@@ -28,7 +28,7 @@ func TestCounter(t *testing.T) {
 		"all expired":          {&Config{MaxAge: time.Second}, nil, Totals{0, 0, 9, 8}},
 		"state file is ahead":  {nil, &State{Totals: Totals{Last: 11}}, Totals{7, 700, 1, 11}},
 	} {
-		c := newCounter(test.limits, time.Unix(10, 0))
+		c := newMsgCounter(test.limits, time.Unix(10, 0))
 		c.add(newer)
 		c.add(older)
 		if got := *c.totals(test.state); got != test.want {
@@ -46,7 +46,7 @@ func TestCounterLastSequence(t *testing.T) {
 		for _, seq := range seqs {
 			contents.add(record{seq: seq})
 		}
-		c := newCounter(nil, time.Now())
+		c := newMsgCounter(nil, time.Now())
 		if c.add(contents); *c.totals(nil) != want {
 			t.Errorf("%x: got %+v, want %+v", seqs, c.totals(nil), want)
 		}
@@ -54,7 +54,7 @@ func TestCounterLastSequence(t *testing.T) {
 }
 
 func TestCounterSubjectLimit(t *testing.T) {
-	c := newCounter(&Config{MaxMsgsPerSubject: 1}, time.Now())
+	c := newMsgCounter(&Config{MaxMsgsPerSubject: 1}, time.Now())
 	for i := range uint64(maxSubjects + 2) {
 		c.fitsSubject(record{subjectHash: i})
 	}

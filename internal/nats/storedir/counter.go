@@ -22,7 +22,8 @@ type blockContents struct {
 	lastSeq     uint64   // includes erased and skipped messages
 }
 
-// add follows rebuildStateFromBufLocked in filestore.go. It always returns true, for use with scanBlock.
+// add records a message or tombstone, as rebuildStateFromBufLocked in filestore.go does. It always
+// returns true, for use with scanBlock.
 func (c *blockContents) add(rec record) bool {
 	if c.records++; c.records == 1 {
 		c.firstLength = rec.length
@@ -40,13 +41,13 @@ func (c *blockContents) add(rec record) bool {
 	return true
 }
 
-// counter computes what a server would load from the blocks alone: all valid messages except those
+// msgCounter computes what a server would load from the blocks alone: all valid messages except those
 // removed by a tombstone or a stream limit. It takes the newest block first, so that tombstones
 // precede their messages and limits drop the oldest.
 //
 // The result can exceed what the running server held: limits leave no tombstones, so a message
 // that one dropped reappears if later deletes made space. Per-message TTLs are ignored.
-type counter struct {
+type msgCounter struct {
 	limits   Config
 	cutoff   int64 // messages up to this Unix time in nanoseconds exceed max_age
 	deleted  avl.SequenceSet
@@ -57,8 +58,9 @@ type counter struct {
 	result      Totals
 }
 
-func newCounter(limits *Config, now time.Time) *counter {
-	c := &counter{subjects: map[uint64]int64{}}
+// newMsgCounter returns a counter that applies limits, which may be nil, as of now.
+func newMsgCounter(limits *Config, now time.Time) *msgCounter {
+	c := &msgCounter{subjects: map[uint64]int64{}}
 	if limits != nil {
 		c.limits = *limits
 	}
@@ -69,7 +71,8 @@ func newCounter(limits *Config, now time.Time) *counter {
 	return c
 }
 
-func (c *counter) add(b blockContents) {
+// add counts the live messages of a block. Blocks must be added newest first.
+func (c *msgCounter) add(b blockContents) {
 	c.result.Last = max(c.result.Last, b.lastSeq)
 	for _, seq := range b.tombstones {
 		c.deleted.Insert(seq)
@@ -86,7 +89,8 @@ func (c *counter) add(b blockContents) {
 	}
 }
 
-func (c *counter) fitsStream(m record) bool {
+// fitsStream counts m and reports whether it is within max_msgs, max_bytes and max_age.
+func (c *msgCounter) fitsStream(m record) bool {
 	c.msgs++
 	c.bytes += m.length
 	l := &c.limits
@@ -94,7 +98,8 @@ func (c *counter) fitsStream(m record) bool {
 	return !c.full
 }
 
-func (c *counter) fitsSubject(m record) bool {
+// fitsSubject counts m and reports whether it is within max_msgs_per_subject.
+func (c *msgCounter) fitsSubject(m record) bool {
 	if c.limits.MaxMsgsPerSubject <= 0 || len(c.subjects) > maxSubjects {
 		return true
 	}
@@ -104,7 +109,7 @@ func (c *counter) fitsSubject(m record) bool {
 
 // totals returns the result, or nil if there were too many subjects. A server never restarts below
 // the last sequence of the state file, which may be nil.
-func (c *counter) totals(state *State) *Totals {
+func (c *msgCounter) totals(state *State) *Totals {
 	if len(c.subjects) > maxSubjects {
 		return nil
 	}
