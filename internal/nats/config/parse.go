@@ -62,7 +62,7 @@ func (l *loader) load(path string) (*block, error) {
 		return nil, unreadableError{err}
 	}
 	if l.bytes += int64(len(data)); l.bytes > l.MaxBytes {
-		return nil, fmt.Errorf("%s: the configuration exceeds the limit of %d MB", filepath.Clean(path), l.MaxBytes>>20)
+		return nil, fmt.Errorf("%s: the configuration is too large (over %d MB)", filepath.Clean(path), l.MaxBytes>>20)
 	}
 	l.stack = append(l.stack, filepath.Clean(path))
 	defer func() { l.stack = l.stack[:len(l.stack)-1] }()
@@ -277,7 +277,7 @@ func (f *fileParser) include(it natsfs.Token) error {
 	}
 	included, err := f.loader.load(file)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
-		reason := "cannot read the included file: " + unreadable.reason.Error()
+		reason := "the included file cannot be read: " + unreadable.reason.Error()
 		if filepath.IsAbs(it.Value) {
 			reason += "; nats-server resolves even an absolute path relative to the including file"
 		}
