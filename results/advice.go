@@ -13,13 +13,13 @@ var fixes = map[cause.Name]string{
 	cause.Device:     "use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it",
 	cause.Throttle:   "raise the I/O limit: the cgroup's io.max, or the IOPS limit of the pod, virtual machine or storage class",
 	cause.Blocked:    "find what blocks writes while the device is idle: a snapshot or backup that freezes the file system, or a virus scanner",
-	cause.CPU:        "run it again on an idle machine, or with a higher CPU limit",
-	cause.Memory:     "run it again on a machine with free memory, or with a higher memory limit",
+	cause.CPU:        "rerun on an idle machine, or with a higher CPU limit",
+	cause.Memory:     "rerun on a machine with free memory, or with a higher memory limit",
 	cause.FileSystem: "put the store directory on a block device with an in-kernel file system, such as ext4 or XFS",
 	cause.Network:    "put the store directory on a local or block volume, not on a network file system",
 	cause.ThinPool:   "check the pool's data and metadata usage with lvs, and extend it or run fstrim; if it has free space, check the kernel log (dmesg)",
-	cause.Part:       "find out what the largest part is used for, and reduce it",
-	cause.Unknown:    "run it again with a longer --duration, and inspect the rounds with --verbose",
+	cause.Part:       "investigate and reduce the largest component",
+	cause.Unknown:    "rerun with a longer --duration, and inspect the rounds with --verbose",
 }
 
 // Advice returns what an operator can do about the finding, or "" if it passed.
@@ -34,7 +34,7 @@ func (f Finding) Advice() string {
 	case f.Cause != nil:
 		return fixes[f.Cause.Name]
 	case f.Undecided:
-		return "run it again with a longer --duration on an idle machine"
+		return "rerun with a longer --duration on an idle machine"
 	}
-	return "run it again; if it stays inconclusive, see the reasons with --verbose"
+	return "rerun; if it stays inconclusive, see the reasons with --verbose"
 }

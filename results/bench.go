@@ -77,7 +77,8 @@ func (o BenchOp) Values(parameter string) []string {
 	return nil
 }
 
-// Quantity parses a positive number, size or duration.
+// Quantity parses a positive number, a size (as bytes) or a duration (as seconds). It returns false
+// for anything else.
 func Quantity(value string) (float64, bool) {
 	x, err := strconv.ParseFloat(value, 64)
 	if err != nil {
@@ -172,10 +173,10 @@ type Target struct {
 // Prediction is the extrapolated value of a metric.
 type Prediction struct {
 	Metric string            `json:"metric"`
-	Labels map[string]string `json:"labels,omitempty"` // of its measurement
+	Labels map[string]string `json:"labels,omitempty"` // the measurement's labels
 	Unit   measure.Unit      `json:"unit"`
 	At     map[string]string `json:"at"` // the values on the axes
 	// Extrapolated has no value if the cells do not support one.
 	Extrapolated Estimate `json:"extrapolated"`
-	Reason       string   `json:"reason"` // the model, and its error where it could be checked
+	Reason       string   `json:"reason"` // the model and its holdout error, or why there is no value
 }

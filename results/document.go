@@ -30,8 +30,8 @@ const MaxDocument = 240 << 20
 // returns only the run, and evaluate.Document recomputes the rest.
 type Document struct {
 	*Run
-	Rules    int      `json:"rules_version"`      // of this verdict; overrides Run.Rules
-	Matrices []Matrix `json:"matrices,omitempty"` // of a benchmark, one per operation
+	Rules    int      `json:"rules_version"`      // rules version of Verdict; overrides Run.Rules
+	Matrices []Matrix `json:"matrices,omitempty"` // one per benchmark operation
 	Verdict  Verdict  `json:"verdict"`
 }
 
@@ -42,7 +42,7 @@ func (d Document) Encode() ([]byte, error) {
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", " ")
 	if err := enc.Encode(d); err != nil {
-		return nil, fmt.Errorf("encode the run: %w", err)
+		return nil, fmt.Errorf("encode result file: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -72,9 +72,9 @@ type nopCloser struct{ io.Writer }
 func (nopCloser) Close() error { return nil }
 
 // ErrDocument is wrapped by the error for a file that is not a readable result file.
-var ErrDocument = errors.New("not a readable run document")
+var ErrDocument = errors.New("invalid result file")
 
-// buffers reduces garbage when many files are read.
+// buffers pools read buffers, to reduce garbage when many files are read.
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // Read reads a result file, compressed or not. name is used in errors.
@@ -129,18 +129,18 @@ func decompress(in io.Reader, limit int64, data *bytes.Buffer) ([]byte, error) {
 	_, err := data.ReadFrom(io.LimitReader(source, limit+1))
 	switch {
 	case errors.Is(err, zstd.ErrDecoderSizeExceeded), errors.Is(err, zstd.ErrWindowSizeExceeded), int64(data.Len()) > limit:
-		return nil, fmt.Errorf("it is larger than %d bytes, which no run is", limit)
+		return nil, fmt.Errorf("larger than %d bytes", limit)
 	case err != nil:
-		return nil, fmt.Errorf("it is cut short or damaged: %w", err)
+		return nil, fmt.Errorf("truncated or corrupt: %w", err)
 	}
 	text := bytes.TrimRight(data.Bytes(), " \t\r\n") // a truncated file may end in a newline
 	if len(text) == 0 {
-		return nil, errors.New("it is empty")
+		return nil, errors.New("file is empty")
 	}
 	return text, nil
 }
 
-// decoders are reused, because allocating a window costs more than reading a small file.
+// decoders pools zstd decoders, because allocating a window costs more than reading a small file.
 var decoders sync.Pool
 
 // getDecoder returns a pooled or new decoder. It has no goroutines, so it need not be closed.
@@ -151,7 +151,8 @@ func getDecoder() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxDocument))
 }
 
-var errForeign = errors.New("it is JSON, but no run of storebench")
+// errNotStorebench is the error for valid JSON that storebench did not write.
+var errNotStorebench = errors.New("valid JSON, but not written by storebench")
 
 // checkHeader decodes only the tool and schema, so that a file of another schema is rejected for
 // its version and not for a changed field.
@@ -167,15 +168,15 @@ func checkHeader(data []byte) error {
 	var semantic *jsonv2.SemanticError
 	switch {
 	case errors.As(err, &semantic):
-		return errForeign
+		return errNotStorebench
 	case err != nil:
 		return describeError(err, len(data))
 	case head.Tool.Name != ToolName || head.Schema == nil:
-		return errForeign
+		return errNotStorebench
 	case *head.Schema > Schema:
-		return fmt.Errorf("its schema is %d (written by storebench %s), this program reads %d: use a newer storebench", *head.Schema, head.Tool.Version, Schema)
+		return fmt.Errorf("unsupported schema %d (written by storebench %s), expected %d: upgrade storebench", *head.Schema, head.Tool.Version, Schema)
 	case *head.Schema < Schema:
-		return fmt.Errorf("its schema is %d (written by storebench %s), this program reads %d: run the check again, or use storebench %s for it", *head.Schema, head.Tool.Version, Schema, head.Tool.Version)
+		return fmt.Errorf("unsupported schema %d (written by storebench %s), expected %d: rerun the check, or read it with storebench %s", *head.Schema, head.Tool.Version, Schema, head.Tool.Version)
 	}
 	return nil
 }
@@ -186,14 +187,15 @@ func describeError(err error, length int) error {
 	var semantic *jsonv2.SemanticError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("it is cut short after %d bytes", length)
+		return fmt.Errorf("truncated after %d bytes", length)
 	case errors.As(err, &syntax):
-		return fmt.Errorf("it is not JSON (byte %d: %w)", syntax.ByteOffset, syntax.Err)
+		return fmt.Errorf("not JSON (byte %d: %w)", syntax.ByteOffset, syntax.Err)
 	case errors.As(err, &semantic):
 		path := strings.ReplaceAll(strings.TrimPrefix(string(semantic.JSONPointer), "/"), "/", ".")
-		return fmt.Errorf("it was changed or damaged: at %s, byte %d, %w", path, semantic.ByteOffset, cmp.Or(semantic.Err, errType))
+		return fmt.Errorf("invalid value at %s, byte %d: %w", path, semantic.ByteOffset, cmp.Or(semantic.Err, errWrongType))
 	}
 	return err
 }
 
-var errType = errors.New("stands a value of another type")
+// errWrongType describes a JSON value that does not match its field's type.
+var errWrongType = errors.New("wrong type")

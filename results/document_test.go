@@ -17,6 +17,7 @@ import (
 	"storebench/results/evaluate"
 )
 
+// encode returns run as a result file, compressed if name ends in .zst.
 func encode(t testing.TB, name string, run *results.Run) []byte {
 	t.Helper()
 	data, err := evaluate.Document(run).Encode()
@@ -35,8 +36,8 @@ func TestRoundTrip(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			want := fullRun(t)
 			data := encode(t, name, want)
-			if zipped := bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}); zipped != strings.HasSuffix(name, ".zst") {
-				t.Errorf("compressed: %v", zipped)
+			if compressed := bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}); compressed != strings.HasSuffix(name, ".zst") {
+				t.Errorf("compressed = %v, want %v", compressed, !compressed)
 			}
 			got, err := results.Read(name, bytes.NewReader(data))
 			if err != nil {
@@ -58,19 +59,19 @@ func TestRoundTrip(t *testing.T) {
 // The verdict is in the file for other tools, but storebench recomputes it.
 func TestDocumentVerdict(t *testing.T) {
 	data := encode(t, "run.json", fullRun(t))
-	var shown struct {
+	var stored struct {
 		Verdict struct{ Status string }
 	}
-	if err := json.Unmarshal(data, &shown); err != nil || shown.Verdict.Status != "fail" {
-		t.Fatalf("verdict %q, %v", shown.Verdict.Status, err)
+	if err := json.Unmarshal(data, &stored); err != nil || stored.Verdict.Status != "fail" {
+		t.Fatalf("verdict %q, %v", stored.Verdict.Status, err)
 	}
-	for _, other := range []string{`"status": "pass"`, `"status": "better than ever"`, `"status": 7`} {
+	for _, other := range []string{`"status": "pass"`, `"status": "bogus"`, `"status": 7`} {
 		run, err := results.Read("run.json", bytes.NewReader(bytes.ReplaceAll(data, []byte(`"status": "fail"`), []byte(other))))
 		if err != nil {
 			t.Fatalf("with %s: %v", other, err)
 		}
 		if got := evaluate.Run(run).Status; got != results.Fail {
-			t.Errorf("with %s the verdict is %s", other, got)
+			t.Errorf("with %s: verdict = %s, want fail", other, got)
 		}
 	}
 }
@@ -83,7 +84,7 @@ func TestReadTruncated(t *testing.T) {
 			data := bytes.TrimSpace(encode(t, name, fullRun(t)))
 			for n := len(data) - 1; n >= 4; n -= step {
 				_, err := results.Read(name, bytes.NewReader(data[:n]))
-				if !errors.Is(err, results.ErrDocument) || !strings.Contains(err.Error(), "cut short") {
+				if !errors.Is(err, results.ErrDocument) || !strings.Contains(err.Error(), "truncated") {
 					t.Fatalf("the first %d of %d bytes: %v", n, len(data), err)
 				}
 			}
@@ -92,45 +93,45 @@ func TestReadTruncated(t *testing.T) {
 }
 
 func TestReadRejects(t *testing.T) {
-	whole := string(encode(t, "run.json", fullRun(t)))
+	valid := string(encode(t, "run.json", fullRun(t)))
 	change := func(from, to string) string {
-		if !strings.Contains(whole, from) {
-			t.Fatalf("%q is not in the document", from)
+		if !strings.Contains(valid, from) {
+			t.Fatalf("%q not found in the result file", from)
 		}
-		return strings.Replace(whole, from, to, 1)
+		return strings.Replace(valid, from, to, 1)
 	}
 	tests := []struct{ name, text, want string }{
-		{"empty", "", "it is empty"},
-		{"white space", " \n\t", "it is empty"},
-		{"text", "no json at all", "it is not JSON (byte 1"},
-		{"yaml", "name: raft\n", "it is not JSON"},
-		{"binary", "\x1f\x8b\x08\x00", "it is not JSON"},
-		{"two documents", whole + whole, "it is not JSON"},
-		{"the magic of zstd alone", "\x28\xb5\x2f\xfd", "cut short or damaged"},
-		{"invalid zstd", "\x28\xb5\x2f\xfd\xff\xff\xff\xff", "cut short or damaged"},
-		{"null", "null", "no run of storebench"},
-		{"a list", "[1]", "no run of storebench"},
-		{"a number", "7", "no run of storebench"},
-		{"another tool's", `{"fio version": "fio-3.39", "jobs": []}`, "no run of storebench"},
-		{"another tool's with a tool", `{"tool": "fio", "schema": 1}`, "no run of storebench"},
-		{"another tool's by name", `{"tool": {"name": "fio"}, "schema": 1}`, "no run of storebench"},
-		{"without a schema", `{"tool": {"name": "storebench"}}`, "no run of storebench"},
-		{"a schema that is text", change(`"schema": 2`, `"schema": "2"`), "no run of storebench"},
-		{"a newer schema", change(`"schema": 2`, `"schema": 3`), "its schema is 3 (written by storebench test), this program reads 2: use a newer storebench"},
-		{"a newer schema of another shape", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "its schema is 9 (written by storebench 3.0)"},
-		{"an older schema of another shape", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "its schema is 1 (written by storebench 0.1.0-dev), this program reads 2: run the check again, or use storebench 0.1.0-dev for it"},
-		{"a field of another type", change(`"steps": [`, `"steps": 7, "other": [`), "steps, byte"},
-		{"a modified threshold", change(`"value": 0.01`, `"value": 10`), "fields do not match the text"},
-		{"a distribution that was changed", change(`"count": 1000`, `"count": 1001`), "read distribution"},
+		{"empty", "", "file is empty"},
+		{"white space", " \n\t", "file is empty"},
+		{"text", "no json at all", "not JSON (byte 1"},
+		{"yaml", "name: raft\n", "not JSON"},
+		{"binary", "\x1f\x8b\x08\x00", "not JSON"},
+		{"two documents", valid + valid, "not JSON"},
+		{"zstd magic only", "\x28\xb5\x2f\xfd", "truncated or corrupt"},
+		{"invalid zstd", "\x28\xb5\x2f\xfd\xff\xff\xff\xff", "truncated or corrupt"},
+		{"null", "null", "not written by storebench"},
+		{"array", "[1]", "not written by storebench"},
+		{"number", "7", "not written by storebench"},
+		{"fio output", `{"fio version": "fio-3.39", "jobs": []}`, "not written by storebench"},
+		{"tool is a string", `{"tool": "fio", "schema": 1}`, "not written by storebench"},
+		{"other tool name", `{"tool": {"name": "fio"}, "schema": 1}`, "not written by storebench"},
+		{"missing schema", `{"tool": {"name": "storebench"}}`, "not written by storebench"},
+		{"schema is a string", change(`"schema": 2`, `"schema": "2"`), "not written by storebench"},
+		{"newer schema", change(`"schema": 2`, `"schema": 3`), "unsupported schema 3 (written by storebench test), expected 2: upgrade storebench"},
+		{"newer schema with other fields", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "unsupported schema 9 (written by storebench 3.0)"},
+		{"older schema with other fields", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "unsupported schema 1 (written by storebench 0.1.0-dev), expected 2: rerun the check, or read it with storebench 0.1.0-dev"},
+		{"wrong field type", change(`"steps": [`, `"steps": 7, "other": [`), "steps, byte"},
+		{"modified threshold", change(`"value": 0.01`, `"value": 10`), "fields do not match the text"},
+		{"modified distribution", change(`"count": 1000`, `"count": 1001`), "read distribution"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			run, err := results.Read("that.json", strings.NewReader(tt.text))
+			run, err := results.Read("run.json", strings.NewReader(tt.text))
 			if !errors.Is(err, results.ErrDocument) || run != nil {
-				t.Fatalf("run %v, error %v", run, err)
+				t.Fatalf("Read() = %v, %v, want ErrDocument", run, err)
 			}
-			if !strings.HasPrefix(err.Error(), "that.json: ") || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("error %q, want %q in it", err, tt.want)
+			if !strings.HasPrefix(err.Error(), "run.json: ") || !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("error = %q, want it to contain %q", err, tt.want)
 			}
 		})
 	}
@@ -144,8 +145,8 @@ func TestReadHuge(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, in := range map[string]io.Reader{
-		"plain":  bytes.NewReader(bytes.Repeat([]byte("x"), limit+1)),
-		"packed": bytes.NewReader(compressed),
+		"plain": bytes.NewReader(bytes.Repeat([]byte("x"), limit+1)),
+		"zstd":  bytes.NewReader(compressed),
 	} {
 		if _, err := results.Decompress(in, limit, new(bytes.Buffer)); err == nil || !strings.Contains(err.Error(), "larger than 1048576 bytes") {
 			t.Errorf("%s: %v", name, err)
@@ -156,12 +157,12 @@ func TestReadHuge(t *testing.T) {
 	}
 }
 
-// An I/O error is passed on.
+// Read wraps the reader's error.
 func TestReadError(t *testing.T) {
-	broken := errors.New("the disk is gone")
-	_, err := results.Read("that.json", io.MultiReader(strings.NewReader("{"), iotest.ErrReader(broken)))
-	if !errors.Is(err, broken) {
-		t.Errorf("error %v", err)
+	readErr := errors.New("read failed")
+	_, err := results.Read("run.json", io.MultiReader(strings.NewReader("{"), iotest.ErrReader(readErr)))
+	if !errors.Is(err, readErr) {
+		t.Errorf("error = %v, want %v", err, readErr)
 	}
 }
 
@@ -174,15 +175,15 @@ func FuzzRead(f *testing.F) {
 	f.Add(encode(f, "run.json", benchRun()))
 	f.Add(full[:len(full)/2])
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))
-	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"},"profile":{"limits":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
+	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"},"profile":{"thresholds":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && isBomb(data) {
-			t.Skip("decompresses to too much")
+		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && isZstdBomb(data) {
+			t.Skip("decompressed size is too large")
 		}
 		run, err := results.Read("fuzzed", bytes.NewReader(data))
 		if err != nil {
 			if !errors.Is(err, results.ErrDocument) {
-				t.Fatalf("error of an unknown kind: %v", err)
+				t.Fatalf("error does not wrap ErrDocument: %v", err)
 			}
 			return
 		}
@@ -190,21 +191,22 @@ func FuzzRead(f *testing.F) {
 		if v.Status == results.Pass || v.Status == results.Warn {
 			checkPassHasEvidence(t, run, v)
 		}
-		again, err := evaluate.Document(run).Encode()
+		encoded, err := evaluate.Document(run).Encode()
 		if err != nil {
-			t.Fatalf("what was read cannot be written: %v", err)
+			t.Fatalf("encode: %v", err)
 		}
-		back, err := results.Read("again", bytes.NewReader(again))
+		decoded, err := results.Read("again", bytes.NewReader(encoded))
 		if err != nil {
-			t.Fatalf("what was written cannot be read: %v", err)
+			t.Fatalf("read after encode: %v", err)
 		}
-		if got := evaluate.Run(back).Status; got != v.Status {
+		if got := evaluate.Run(decoded).Status; got != v.Status {
 			t.Fatalf("verdict %s, but %s after a round trip", v.Status, got)
 		}
 	})
 }
 
-func isBomb(data []byte) bool {
+// isZstdBomb reports whether data decompresses to 1 MiB or more.
+func isZstdBomb(data []byte) bool {
 	dec, err := zstd.NewReader(bytes.NewReader(data), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(1<<20))
 	if err != nil {
 		return true
@@ -218,7 +220,7 @@ func isBomb(data []byte) bool {
 // finding has an observed value.
 func checkPassHasEvidence(t *testing.T, run *results.Run, v results.Verdict) {
 	if len(v.Findings) == 0 || len(run.Measured()) == 0 || run.Interrupted {
-		t.Fatalf("%s of %d findings and %d measured steps, interrupted %v", v.Status, len(v.Findings), len(run.Measured()), run.Interrupted)
+		t.Fatalf("%s with %d findings and %d measured steps, interrupted %v", v.Status, len(v.Findings), len(run.Measured()), run.Interrupted)
 	}
 	for _, in := range run.Incidents {
 		if in.Kind != results.OutOfTime && !(in.Kind == results.Aborted && run.Bench != nil) {
@@ -256,7 +258,7 @@ func TestBenchDocument(t *testing.T) {
 	}
 	for _, part := range []string{`"bench": {`, `"matrices": [`, `"knees": [`} {
 		if !bytes.Contains(data, []byte(part)) {
-			t.Errorf("%s is not in the document", part)
+			t.Errorf("%s not found in the result file", part)
 		}
 	}
 	if bytes.Contains(encode(t, "run.json", fullRun(t)), []byte(`"matrices"`)) {

@@ -7,7 +7,7 @@ import (
 // Resource is something that a workload consumes and a volume provides.
 type Resource string
 
-// The resources.
+// The resources that headroom is computed for.
 const (
 	WriteIOPS  Resource = "write_iops"
 	Throughput Resource = "write_throughput"
@@ -26,7 +26,7 @@ type Headroom struct {
 	// FailBelow and WarnBelow are the thresholds as ratios; 0 if the profile has none.
 	FailBelow float64 `json:"fail_below,omitempty"`
 	WarnBelow float64 `json:"warn_below,omitempty"`
-	Status    Status  `json:"status"` // of those thresholds
+	Status    Status  `json:"status"` // the outcome of those thresholds
 }
 
 // Plan marks a run as a capacity plan.

@@ -17,6 +17,7 @@ const (
 	logEnd   = "-----END STOREBENCH RUN-----"
 )
 
+// logLineLength is the number of base64 characters per line.
 const logLineLength = 120
 
 // EncodeLog encodes the document for a container's log: compressed, in base64, between two
@@ -48,7 +49,7 @@ type Collected struct {
 
 // FromLog returns every run in a log and ignores other lines. Lines may have the prefixes of
 // kubectl logs (--prefix, --timestamps), and with --prefix the lines of several pods may be
-// interleaved. A truncated or damaged run has its own error; the returned error is that of reading.
+// interleaved. A truncated or damaged run has its own error; the returned error is a read error.
 func FromLog(name string, in io.Reader) ([]Collected, error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxLogLine)
@@ -56,7 +57,7 @@ func FromLog(name string, in io.Reader) ([]Collected, error) {
 	var found []*logBlock
 	for number := 1; lines.Scan(); number++ {
 		line := strings.TrimRight(lines.Text(), "\r ")
-		source := sourceOf(line)
+		source := podPrefix(line)
 		b := open[source]
 		switch {
 		case strings.HasSuffix(line, logBegin):
@@ -76,7 +77,7 @@ func FromLog(name string, in io.Reader) ([]Collected, error) {
 	}
 	var all []Collected
 	for _, b := range found {
-		run, err := b.run(fmt.Sprintf("%s, line %d", name, b.line))
+		run, err := b.decode(fmt.Sprintf("%s, line %d", name, b.line))
 		all = append(all, Collected{run, err})
 	}
 	return all, nil
@@ -87,27 +88,28 @@ const maxLogLine = 16 << 20
 
 // logBlock accumulates the lines of one encoded run.
 type logBlock struct {
-	line  int
+	line  int // line number of the opening delimiter
 	text  strings.Builder
 	ended bool
 }
 
 // ErrTruncated is wrapped by the error for a run without its closing delimiter.
-var ErrTruncated = errors.New("the log ends, or another run begins, before its last line: fetch the whole log (kubectl logs --tail=-1)")
+var ErrTruncated = errors.New("missing end marker: fetch the whole log (kubectl logs --tail=-1)")
 
-func (b *logBlock) run(name string) (*Run, error) {
+// decode returns the run in the block. name is used in errors.
+func (b *logBlock) decode(name string) (*Run, error) {
 	if !b.ended {
 		return nil, fmt.Errorf("%s: %w: %w", name, ErrDocument, ErrTruncated)
 	}
 	compressed, err := base64.StdEncoding.DecodeString(b.text.String())
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: a line is missing or damaged: %w", name, ErrDocument, err)
+		return nil, fmt.Errorf("%s: %w: missing or corrupt line: %w", name, ErrDocument, err)
 	}
 	return Read(name, bytes.NewReader(compressed))
 }
 
-// sourceOf returns the pod prefix that kubectl logs --prefix adds, or "".
-func sourceOf(line string) string {
+// podPrefix returns the pod prefix that kubectl logs --prefix adds, or "".
+func podPrefix(line string) string {
 	if !strings.HasPrefix(line, "[") {
 		return ""
 	}

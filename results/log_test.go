@@ -24,21 +24,21 @@ func TestFromLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := string(first)
-	cut := text[:strings.Index(text, results.LogEnd)]
+	truncated := text[:strings.Index(text, results.LogEnd)]
 	tests := []struct {
 		name, log string
-		ids       []string // empty for one that is damaged
+		ids       []string // "" for a corrupt run
 	}{
 		{"among other lines", "a report\n\n" + text + "done\n", []string{one.ID}},
 		{"two in a row", text + string(second), []string{one.ID, "second"}},
 		{"with carriage returns", strings.ReplaceAll(text, "\n", "\r\n"), []string{one.ID}},
-		{"with timestamps", prefixed("2026-03-01T12:00:00.123456789Z ", text), []string{one.ID}},
-		{"interleaved pods", interleaved(prefixed("[pod/a-1/storebench] ", text), prefixed("[pod/b-1/storebench] ", string(second))), []string{one.ID, "second"}},
-		{"cut short", cut, []string{""}},
-		{"cut short before another", cut + string(second), []string{"", "second"}},
-		{"a line is missing", text[:len(results.LogBegin)+1] + text[len(results.LogBegin)+1+results.LogLineLength+1:], []string{""}},
+		{"with timestamps", prefixLines("2026-03-01T12:00:00.123456789Z ", text), []string{one.ID}},
+		{"interleaved pods", interleaveLines(prefixLines("[pod/a-1/storebench] ", text), prefixLines("[pod/b-1/storebench] ", string(second))), []string{one.ID, "second"}},
+		{"truncated", truncated, []string{""}},
+		{"truncated, then complete", truncated + string(second), []string{"", "second"}},
+		{"missing line", text[:len(results.LogBegin)+1] + text[len(results.LogBegin)+1+results.LogLineLength+1:], []string{""}},
 		{"none", "VERDICT  PASS\n-----BEGIN CERTIFICATE-----\n", nil},
-		{"an end without a beginning", results.LogEnd + "\n", nil},
+		{"end marker only", results.LogEnd + "\n", nil},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -64,12 +64,13 @@ func TestFromLog(t *testing.T) {
 	}
 }
 
-func prefixed(prefix, text string) string {
+// prefixLines adds prefix to each line of text.
+func prefixLines(prefix, text string) string {
 	return prefix + strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\n"+prefix) + "\n"
 }
 
-// interleaved takes a line of each in turn.
-func interleaved(a, b string) string {
+// interleaveLines alternates the lines of a and b.
+func interleaveLines(a, b string) string {
 	left, right := strings.SplitAfter(a, "\n"), strings.SplitAfter(b, "\n")
 	var out strings.Builder
 	for i := range max(len(left), len(right)) {
@@ -89,7 +90,7 @@ func FuzzFromLog(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(text)
-	f.Add([]byte(prefixed("[pod/a/b] ", string(text))))
+	f.Add([]byte(prefixLines("[pod/a/b] ", string(text))))
 	f.Add([]byte(results.LogBegin + "\n" + results.LogBegin + "\n" + results.LogEnd))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		found, err := results.FromLog("log", bytes.NewReader(data))

@@ -84,7 +84,7 @@ func (run *Run) Kind() Kind {
 	return Check
 }
 
-// Tool identifies the program that made a run.
+// Tool identifies the storebench build that produced a run.
 type Tool struct {
 	Name       string `json:"name"`
 	Version    string `json:"version"`
@@ -92,7 +92,7 @@ type Tool struct {
 	Go         string `json:"go"`
 }
 
-// Host is the machine that a run was made on.
+// Host is the machine on which a run executed.
 type Host struct {
 	OS     string `json:"os"`
 	Arch   string `json:"arch"`
@@ -139,17 +139,17 @@ type Step struct {
 	Semaphore   int               `json:"io_semaphore,omitempty"` // max_concurrent_io; 0 if it has no such parameter
 	Writers     int               `json:"writers,omitempty"`      // concurrency; 0 if it has no such parameter
 	GroupCommit bool              `json:"group_commit,omitempty"` // concurrent messages share an fsync
-	Informative bool              `json:"informative,omitempty"`
-	Background  bool              `json:"background,omitempty"` // it ran concurrently with all other steps
-	Note        string            `json:"note,omitempty"`       // which servers have this semaphore size
-	Rounds      int               `json:"rounds"`               // as planned; an extension may double them
+	Informative bool              `json:"informative,omitempty"`  // it does not affect the verdict
+	Background  bool              `json:"background,omitempty"`   // it ran concurrently with all other steps
+	Note        string            `json:"note,omitempty"`         // which servers have this semaphore size
+	Rounds      int               `json:"rounds"`                 // as planned; an extension may double them
 	// Scale is the factor from the durations that the step measured to those of the whole workload,
 	// if it ran only a part; otherwise 0.
 	Scale    float64       `json:"scale,omitempty"`
-	Extended bool          `json:"extended,omitempty"`
+	Extended bool          `json:"extended,omitempty"` // it got extra rounds to decide a threshold
 	Duration time.Duration `json:"duration_ns"`
 	Warmup   time.Duration `json:"warmup_ns,omitempty"`
-	// PeakMemory is the largest resident memory of a worker of this step.
+	// PeakMemory is the peak RSS of this step's workers, in bytes.
 	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
 	// Measurements are in the order in which the probe first reported them.
 	Measurements []measure.Measurement `json:"measurements,omitempty"`
@@ -276,7 +276,7 @@ type IncidentKind string
 const (
 	Stalled              IncidentKind = "stalled"               // the volume did not respond by a round's deadline
 	VolumeError          IncidentKind = "error"                 // the volume returned an I/O error, or crashed a server
-	ToolError            IncidentKind = "tool-error"            // another error, which says nothing about the volume
+	ToolError            IncidentKind = "tool-error"            // another error, not caused by the volume
 	Full                 IncidentKind = "full"                  // free space fell to the reserve, or ran out
 	LiveImpact           IncidentKind = "live-impact"           // the canary's fsyncs slowed on a volume with live data
 	Interrupted          IncidentKind = "interrupted"           // the user ended the run
@@ -341,7 +341,7 @@ func (s Step) Same(other Step) bool {
 	return s.Title() == other.Title() && s.Probe == other.Probe && maps.Equal(s.Labels, other.Labels)
 }
 
-// Fill substitutes the step's parameters in a title.
+// Fill replaces each {name} in title with the step's parameter of that name.
 func (s Step) Fill(title string) string {
 	return profiles.ExpandTitle(title, func(name string) (string, bool) {
 		value, ok := s.Parameters[name]
@@ -379,7 +379,8 @@ func (run *Run) HasPressure() bool {
 	return run.Observed(func(c measure.Context) bool { return c.Pressure != nil })
 }
 
-// Observed reports whether has is true for the context of every round with latencies.
+// Observed reports whether a system statistic was available throughout the run: whether has
+// returns true for the context of every round with latencies.
 func (run *Run) Observed(has func(measure.Context) bool) bool {
 	for _, m := range run.Measurements() {
 		for _, r := range m.Rounds {
@@ -399,19 +400,19 @@ func LabelPairs(labels map[string]string) (all []string) {
 	return all
 }
 
-// FormatIOLimit describes a cgroup's I/O limit.
+// FormatIOLimit formats a cgroup's I/O limit for display, such as "50 write IOPS, 1.0 MiB/s write".
 func FormatIOLimit(l system.IOLimit) string {
 	var parts []string
 	for _, limit := range []struct {
 		n    int64
 		text string
 	}{
-		{l.Reads, measure.Comma(l.Reads) + " reads"}, {l.Writes, measure.Comma(l.Writes) + " writes"},
-		{l.ReadBytes, measure.Size(l.ReadBytes).Human() + " read"}, {l.WriteBytes, measure.Size(l.WriteBytes).Human() + " written"},
+		{l.Reads, measure.Comma(l.Reads) + " read IOPS"}, {l.Writes, measure.Comma(l.Writes) + " write IOPS"},
+		{l.ReadBytes, measure.Size(l.ReadBytes).Human() + "/s read"}, {l.WriteBytes, measure.Size(l.WriteBytes).Human() + "/s write"},
 	} {
 		if limit.n > 0 {
 			parts = append(parts, limit.text)
 		}
 	}
-	return strings.Join(parts, ", ") + " a second"
+	return strings.Join(parts, ", ")
 }

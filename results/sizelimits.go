@@ -31,20 +31,20 @@ func (run *Run) checkSize() error {
 	}{
 		{"steps", len(run.Steps), 2000},
 		{"measurements", measurements, 10_000},
-		{"rounds of measurements", rounds, 500_000},
-		{"limits", len(run.Profile.Thresholds), 1000},
-		{"measurements to hold against limits", findings, 200_000},
-		{"figures", len(run.Profile.KeyMetrics), 1000},
+		{"rounds", rounds, 500_000},
+		{"thresholds", len(run.Profile.Thresholds), 1000},
+		{"threshold evaluations", findings, 200_000},
+		{"key metrics", len(run.Profile.KeyMetrics), 1000},
 		{"incidents", len(run.Incidents), 10_000},
 		{"notes", len(run.Notes), 10_000},
-		{"cells of a benchmark", cells, maxCells},
+		{"benchmark cells", cells, maxCells},
 	} {
 		if limit.n > limit.max {
-			return fmt.Errorf("it has too many %s: %s, where at most %s are read", limit.what, measure.Comma(int64(limit.n)), measure.Comma(int64(limit.max)))
+			return fmt.Errorf("too many %s: %s (max %s)", limit.what, measure.Comma(int64(limit.n)), measure.Comma(int64(limit.max)))
 		}
 	}
 	return nil
 }
 
-// maxCells is far above the size of any real benchmark.
+// maxCells is the max number of benchmark cells in a result file, far above any real benchmark.
 const maxCells = 4096

@@ -30,14 +30,14 @@ var statusNames = []string{"pass", "warn", "incomplete", "inconclusive", "fail"}
 // String returns the status in lower case.
 func (s Status) String() string { return statusNames[s-Pass] }
 
-// MarshalText returns String.
+// MarshalText implements encoding.TextMarshaler.
 func (s Status) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // UnmarshalText parses the name of a status.
 func (s *Status) UnmarshalText(text []byte) error {
 	i := slices.Index(statusNames, string(text))
 	if i < 0 {
-		return fmt.Errorf("status %q is none of %s", text, strings.Join(statusNames, ", "))
+		return fmt.Errorf("invalid status %q; expected one of: %s", text, strings.Join(statusNames, ", "))
 	}
 	*s = Pass + Status(i)
 	return nil
@@ -77,7 +77,7 @@ type Finding struct {
 	High *float64 `json:"high,omitempty"`
 	// Margin is the factor between Observed and the threshold; below 1 the threshold is violated.
 	Margin *float64 `json:"margin,omitempty"`
-	// MeasuredSeconds is the measuring time in seconds.
+	// MeasuredSeconds is the total duration of the measured rounds.
 	MeasuredSeconds float64 `json:"measured_seconds,omitempty"`
 	// FromCanary reports that the canary's samples, which cover the whole run, were used.
 	FromCanary bool `json:"from_canary,omitempty"`
@@ -173,9 +173,9 @@ type ChangePoint struct {
 	Metric string  `json:"metric"`
 	Before float64 `json:"before_seconds"` // median latency
 	After  float64 `json:"after_seconds"`
-	// Spent is the device's I/O until then, which estimates the size of a burst credit.
+	// Traffic is the device's I/O until then, which estimates the size of a burst credit.
 	// It is nil if unknown.
-	Spent *Traffic `json:"traffic,omitempty"`
+	Traffic *Traffic `json:"traffic,omitempty"`
 }
 
 // FirstTouch is a measurement whose first round was significantly slower than the rest, as on a new
@@ -194,15 +194,15 @@ type FirstTouch struct {
 
 // Names of the findings about the run as a whole that other packages look for.
 const (
-	RuleAllCells    = "every cell was measured"
-	RuleDurable     = "the volume is durable"
-	RuleSupported   = "the file system is supported"
-	RuleNoopSync    = "fsync reaches the storage"
-	RuleBaseline    = "no worse than the baseline"
-	RuleInterrupted = "the run was not interrupted"
+	RuleAllCells    = "all cells measured"
+	RuleDurable     = "volume is durable"
+	RuleSupported   = "file system is supported"
+	RuleNoopSync    = "fsync reaches storage"
+	RuleBaseline    = "no regression from baseline"
+	RuleInterrupted = "run not interrupted"
 )
 
-// GrowingBacklog is the confounder of a threshold that was met while the backlog grew.
+// GrowingBacklog is the confounder of a threshold that passed while the backlog grew.
 const GrowingBacklog = "growing backlog"
 
 // AboutDurability reports whether the finding concerns data safety and not performance.

@@ -90,7 +90,7 @@ func TestBenchErrors(t *testing.T) {
 		"need a single --probe":                  {Metric: "append"},
 		"more than 64 cells":                     {Probes: fsync, Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
 		"--duration 1m0s is too short":           {Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
-		"--predict concurrency=3: 4 is measured": {Probes: fsync, Vary: vary("concurrency=1,2,4"), Predict: &vary("concurrency=3")[0]},
+		"--predict concurrency=3: 4 is already measured": {Probes: fsync, Vary: vary("concurrency=1,2,4"), Predict: &vary("concurrency=3")[0]},
 	} {
 		if _, err := planBench(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a usage error with %q", err, want)

@@ -68,7 +68,7 @@ func (d *Disk) deviceStats(work Work, busy float64) *measure.Device {
 func (d *Disk) cpuWait(began time.Time, from, to float64) *measure.CPUWait {
 	m, first, last := d.Machine, math.Floor(from/sliceWidth), math.Floor(to/sliceWidth)
 	w := &measure.CPUWait{
-		Start: began.Add(time.Duration(first * sliceWidth * 1e9)).UTC(), Width: sliceWidth, Sources: []string{"steal", "quota", "threads", "sentinel"},
+		Start: began.Add(time.Duration(first * sliceWidth * 1e9)).UTC(), Width: sliceWidth, Sources: []string{"steal", "quota", "threads", "jitter"},
 	}
 	slices := make([]measure.CPUWaitSlice, int(last-first)+1)
 	for i := range slices {

@@ -23,6 +23,7 @@ var rateResources = []struct {
 	{results.SyncedMessages, profiles.StoreRate},
 }
 
+// required returns the workload's demand for a resource, in that resource's unit.
 func required(d profiles.Demand, r results.Resource) float64 {
 	return map[results.Resource]float64{
 		results.WriteIOPS: d.WriteIOPS, results.Throughput: d.Throughput, results.SyncedMessages: d.SyncedMessages, results.Space: d.Space,
@@ -66,7 +67,8 @@ func Headrooms(run *results.Run, findings []results.Finding) (all []results.Head
 	return all, complete
 }
 
-// roundFactor undoes the rounding of a bound to three digits.
+// roundFactor rounds x to a multiple of 0.05. That recovers a threshold's factor, such as 3.5x,
+// from a value that was rounded to three digits.
 func roundFactor(x float64) float64 { return math.Round(x*20) / 20 }
 
 // MaxRate returns the highest message rate at which every resource has at least the ratio that

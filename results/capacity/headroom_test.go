@@ -45,6 +45,7 @@ func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput
 	return run
 }
 
+// unchanged is a workload modifier that does nothing.
 func unchanged(*profiles.Workload) {}
 
 func TestHeadroom(t *testing.T) {
@@ -85,7 +86,7 @@ func TestHeadroomNeedsEveryResource(t *testing.T) {
 		t.Errorf("got %+v and %+v without IOPS", v.Headroom, v.Capacity)
 	}
 	if v := evaluate.Run(capacityRun(t, unchanged, 100, 0, 0)); v.Headroom == nil {
-		t.Error("a shortfall of IOPS has no headroom without the throughput")
+		t.Error("Headroom = nil, want the IOPS shortfall even though throughput was not measured")
 	}
 }
 
@@ -113,13 +114,13 @@ func TestVolumeTypes(t *testing.T) {
 	for _, v := range capacity.VolumeTypes(w.Demand()) {
 		switch {
 		case strings.Contains(v.Title, "sc1") && v.MinSize != 0:
-			t.Errorf("%+v suffices for 500 IOPS", v)
+			t.Errorf("%+v: want MinSize 0 for 500 IOPS", v)
 		case strings.Contains(v.Title, "gp3") && !v.Provisioned:
 			if v.MinSize < 80<<30 || v.CrashRecovery < 480 || v.CrashRecovery > 530 {
-				t.Errorf("%+v", v)
+				t.Errorf("got %+v, want at least 80 GiB and a crash recovery of 480 to 530 s", v)
 			}
 			return
 		}
 	}
-	t.Error("no gp3")
+	t.Error("gp3 is not listed")
 }

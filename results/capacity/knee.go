@@ -10,14 +10,14 @@ import (
 // loadAxes are the parameters that set the amount of load.
 var loadAxes = []string{results.ConcurrencyAxis, "groups", "streams", "consumers", results.RateAxis}
 
-// scaling is the exponent by which throughput must follow the load to count as scaling:
+// scalingExponent is the exponent by which throughput must follow the load to count as scaling:
 // twice the load must bring 19% more.
 //
 // The knee thus maximizes throughput⁴/load, a variant of Kleinrock's power ("Power and
 // deterministic rules of thumb for probabilistic problems in computer communications",
 // ICC 1979). His exponent of 0.5 would put the knee of a file system with group commit
 // at one writer.
-const scaling = .25
+const scalingExponent = .25
 
 // knees finds the knee along each load axis. It uses the largest I/O semaphore, so that
 // the knee is the volume's.
@@ -29,7 +29,7 @@ func (g *grid) knees() (all []results.Knee) {
 		}
 		for _, line := range g.lines(axis.Parameter) {
 			largest := len(sizes) == 0 || line[0].At[results.SemaphoreAxis] == sizes[len(sizes)-1]
-			if len(line) > 1 && largest && (!line[0].paced || axis.Parameter == results.RateAxis) {
+			if len(line) > 1 && largest && (!line[0].openLoop || axis.Parameter == results.RateAxis) {
 				all = append(all, findKnee(axis.Parameter, line))
 			}
 		}
@@ -37,13 +37,14 @@ func (g *grid) knees() (all []results.Knee) {
 	return all
 }
 
+// findKnee returns the saturation point among cells that differ only in parameter.
 func findKnee(parameter string, line []gridCell) results.Knee {
 	// gain is by how much a's throughput exceeds what scaling from b requires, as a logarithm.
 	gain := func(a, b gridCell) (mean, low float64) {
 		x, _ := results.Quantity(a.At[parameter])
 		y, _ := results.Quantity(b.At[parameter])
 		mean, interval := logRatio(a.rates, b.rates)
-		required := scaling * math.Log(x/y)
+		required := scalingExponent * math.Log(x/y)
 		return mean - required, interval.Low - required
 	}
 	top, last := 0, len(line)-1
@@ -52,19 +53,19 @@ func findKnee(parameter string, line []gridCell) results.Knee {
 			top = i
 		}
 	}
-	rival := last
+	runnerUp := last
 	if top == last {
-		rival--
+		runnerUp--
 	}
-	_, low := gain(line[top], line[rival])
+	_, low := gain(line[top], line[runnerUp])
 	return results.Knee{Parameter: parameter, Cell: line[top].Cell, Saturated: top < last, Significant: low > 0}
 }
 
-// leastEffect is the smallest speedup that counts as an effect of the semaphore's size,
-// and leastWait the share of the latency that the semaphore must account for.
+// minSpeedup is the smallest speedup that counts as an effect of the semaphore's size,
+// and minWaitShare the share of the latency that the semaphore must account for.
 const (
-	leastEffect = 1.1
-	leastWait   = .1
+	minSpeedup   = 1.1
+	minWaitShare = .1
 )
 
 // semaphoreEffect returns the effect with the longest semaphore wait, preferring those
@@ -90,12 +91,12 @@ func (g *grid) semaphoreEffect() (worst *results.SemaphoreEffect) {
 
 // semaphoreLimited reports whether the semaphore made small significantly slower than large.
 func semaphoreLimited(small, large gridCell) bool {
-	if large.Latency.Incomplete > 0 || small.Mean != nil && *small.SemaphoreWait < leastWait**small.Mean {
+	if large.Latency.Incomplete > 0 || small.Mean != nil && *small.SemaphoreWait < minWaitShare**small.Mean {
 		return false
 	}
 	exceeds := func(a, b []float64) bool {
 		mean, interval := logRatio(a, b)
-		return mean > math.Log(leastEffect) && interval.Low > 0
+		return mean > math.Log(minSpeedup) && interval.Low > 0
 	}
 	// A cell that timed out has no further rounds to compare.
 	return small.Latency.Incomplete > 0 || exceeds(large.rates, small.rates) || exceeds(small.means, large.means)

@@ -56,18 +56,18 @@ func roundDown(x float64) float64 {
 
 // activeConsumers returns how many consumers can write their state at the maximum rate.
 func activeConsumers(w profiles.Workload, iops float64) float64 {
-	with := func(consumers int) float64 {
+	iopsFor := func(consumers int) float64 {
 		w.Consumers, w.Fanout = consumers, float64(consumers)
 		w.Rate = max(w.Rate, profiles.MaxStateWriteRate)
 		return w.Demand().WriteIOPS
 	}
 	const many = 10_000 // so that the journal's writes are constant
-	each := (with(2*many) - with(many)) / many
-	return max(0, (iops-(with(many)-many*each))/each)
+	perConsumer := (iopsFor(2*many) - iopsFor(many)) / many
+	return max(0, (iops-(iopsFor(many)-many*perConsumer))/perConsumer)
 }
 
-// electableGroups returns the estimate of the largest election storm. It leaves out the steps
-// for other servers' I/O semaphores.
+// electableGroups returns how many Raft groups can vote within an election timeout, as estimated
+// by the largest election storm. It ignores steps at other server versions' I/O semaphore sizes.
 func electableGroups(run *results.Run) (groups float64) {
 	largest := 0.0
 	for _, step := range run.Steps {
@@ -97,7 +97,7 @@ func recoverySpeed(run *results.Run) float64 {
 // VolumeType is a vendor's volume type, evaluated by its published limits.
 type VolumeType struct {
 	Title string `json:"title"`
-	// MinSize is the smallest sufficient size in bytes, or 0 if Shortfall says why there is none.
+	// MinSize is the smallest sufficient size in bytes, or 0 if there is none; Shortfall then has the reason.
 	MinSize   int64  `json:"min_size,omitempty"`
 	Shortfall string `json:"shortfall,omitempty"`
 	// Provisioned reports that the limits are the highest that can be bought, not the baseline.

@@ -40,7 +40,7 @@ type gridCell struct {
 	results.Cell
 	rates, means []float64 // throughput and mean latency; NaN where unknown
 	queued       bool      // an operation waited for the I/O semaphore
-	paced        bool      // open loop: the load determines the throughput
+	openLoop     bool      // open loop: the load determines the throughput
 	order        []int     // index on each axis
 }
 
@@ -51,7 +51,7 @@ func newGrid(run *results.Run, op results.BenchOp) *grid {
 			continue
 		}
 		c := gridCell{Cell: results.Cell{Step: step.Title(), At: map[string]string{}}}
-		c.paced = op.OpenLoop && step.Loop == measure.OpenLoop
+		c.openLoop = op.OpenLoop && step.Loop == measure.OpenLoop
 		for _, axis := range op.Axes {
 			c.At[axis.Parameter] = step.Parameters[axis.Parameter]
 			c.order = append(c.order, slices.Index(axis.Values, c.At[axis.Parameter]))
@@ -66,7 +66,7 @@ func newGrid(run *results.Run, op results.BenchOp) *grid {
 				c.rates[i] = reads / c.rates[i]
 			}
 		}
-		c.Throughput = meanOfKnown(c.rates)
+		c.Throughput = finiteMean(c.rates)
 		g.cells = append(g.cells, c)
 	}
 	slices.SortStableFunc(g.cells, func(a, b gridCell) int { return slices.Compare(a.order, b.order) })
@@ -90,9 +90,9 @@ func (c *gridCell) summarize(rounds []measure.Round) {
 		}
 	}
 	c.Latency, c.Mean = results.PercentilesOf(rounds), results.Finite(measure.MergedRounds(rounds).Mean())
-	if values := known(c.means); c.Latency.Count == 0 && len(values) > 0 { // one value per round
+	if values := finiteValues(c.means); c.Latency.Count == 0 && len(values) > 0 { // one value per round
 		slices.Sort(values)
-		c.Latency, c.Mean = results.Percentiles{Count: int64(len(values)), Max: &values[len(values)-1]}, meanOfKnown(values)
+		c.Latency, c.Mean = results.Percentiles{Count: int64(len(values)), Max: &values[len(values)-1]}, finiteMean(values)
 		if len(values) > 1 {
 			c.Latency.P50 = &values[(len(values)-1)/2]
 		}
@@ -112,12 +112,14 @@ func roundValues(rounds []measure.Round) []float64 {
 	return values
 }
 
-func known(values []float64) []float64 {
+// finiteValues returns values without NaNs and infinities.
+func finiteValues(values []float64) []float64 {
 	return slices.DeleteFunc(slices.Clone(values), func(x float64) bool { return results.Finite(x) == nil })
 }
 
-func meanOfKnown(values []float64) *float64 {
-	if values = known(values); len(values) == 0 {
+// finiteMean returns the mean of the finite values, or nil if there are none.
+func finiteMean(values []float64) *float64 {
+	if values = finiteValues(values); len(values) == 0 {
 		return nil
 	}
 	return results.Finite(measure.Mean(values))
@@ -130,7 +132,7 @@ func logRatio(a, b []float64) (float64, measure.Interval) {
 	for i := range min(len(a), len(b)) {
 		logs = append(logs, math.Log(a[i]/b[i]))
 	}
-	if logs = known(logs); len(logs) < 2 {
+	if logs = finiteValues(logs); len(logs) < 2 {
 		return measure.Mean(logs), measure.Interval{Low: math.Inf(-1), High: math.Inf(1)}
 	}
 	return measure.Mean(logs), measure.MeanInterval(logs, measure.Final)
@@ -158,18 +160,18 @@ func (g *grid) lines(parameter string) [][]gridCell {
 
 // BenchFindings reports whether a benchmark has data for all its cells.
 func BenchFindings(run *results.Run) []results.Finding {
-	var with, cells float64
+	var measured, cells float64
 	for _, m := range Matrices(run) {
 		for _, c := range m.Cells {
 			if cells++; c.Latency.Count > 0 {
-				with++
+				measured++
 			}
 		}
 	}
-	f := results.Finding{Name: results.RuleAllCells, Unit: measure.Count, Observed: &with, Status: results.Pass, Reasons: []string{"met"}}
-	if with == 0 || with < cells {
+	f := results.Finding{Name: results.RuleAllCells, Unit: measure.Count, Observed: &measured, Status: results.Pass, Reasons: []string{"all cells have data"}}
+	if measured == 0 || measured < cells {
 		f.Status = results.Inconclusive
-		f.Reasons = []string{fmt.Sprintf("%.0f of %.0f cells have no data", cells-with, cells)}
+		f.Reasons = []string{fmt.Sprintf("%.0f of %.0f cells have no data", cells-measured, cells)}
 	}
 	return []results.Finding{f}
 }

@@ -10,13 +10,12 @@ import (
 	"storebench/results/measure"
 )
 
-// axis is an axis of a benchmark.
 func axis(parameter string, values ...string) results.Axis {
 	return results.Axis{Parameter: parameter, Values: values}
 }
 
-// around3 is three rounds close to a rate.
-func around3(rate float64) []float64 { return []float64{rate, rate * 1.004, rate * .997} }
+// roundsNear returns the throughput of three rounds, each within 0.4% of rate.
+func roundsNear(rate float64) []float64 { return []float64{rate, rate * 1.004, rate * .997} }
 
 func TestEvaluateCells(t *testing.T) {
 	run := benchOf([]results.Axis{axis("concurrency", "2", "16")}, func(at map[string]string) []float64 {
@@ -34,7 +33,7 @@ func TestEvaluateCells(t *testing.T) {
 		t.Errorf("a cell without data has values: %+v", c)
 	}
 	if got := evaluate.Run(run).Status; got != results.Inconclusive {
-		t.Errorf("status with a missing cell is %s", got)
+		t.Errorf("status with a missing cell = %s, want inconclusive", got)
 	}
 }
 
@@ -45,10 +44,10 @@ func TestKnee(t *testing.T) {
 		at                     string
 		saturated, significant bool
 	}{
-		{"saturates", map[string][]float64{"1": around3(100), "8": around3(700), "64": around3(750)}, "8", true, true},
-		{"scales", map[string][]float64{"1": around3(100), "8": around3(700), "64": around3(4000)}, "64", false, true},
-		{"flat", map[string][]float64{"1": around3(100), "8": around3(100), "64": around3(100)}, "1", true, true},
-		{"noisy", map[string][]float64{"1": around3(100), "8": around3(700), "64": {300, 2000, 900}}, "8", true, false},
+		{"saturates", map[string][]float64{"1": roundsNear(100), "8": roundsNear(700), "64": roundsNear(750)}, "8", true, true},
+		{"scales", map[string][]float64{"1": roundsNear(100), "8": roundsNear(700), "64": roundsNear(4000)}, "64", false, true},
+		{"flat", map[string][]float64{"1": roundsNear(100), "8": roundsNear(100), "64": roundsNear(100)}, "1", true, true},
+		{"noisy", map[string][]float64{"1": roundsNear(100), "8": roundsNear(700), "64": {300, 2000, 900}}, "8", true, false},
 		{"one round", map[string][]float64{"1": {100}, "8": {700}, "64": {750}}, "8", true, false},
 	} {
 		run := benchOf([]results.Axis{axis("concurrency", "1", "8", "64")}, func(at map[string]string) []float64 { return test.rates[at["concurrency"]] })
@@ -60,7 +59,6 @@ func TestKnee(t *testing.T) {
 }
 
 // A semaphore size is recommended only from a measurement that the semaphore limited.
-// Equal throughput at all sizes once led to a recommendation of 4.
 func TestSemaphoreEffect(t *testing.T) {
 	for _, test := range []struct {
 		name            string
@@ -68,14 +66,14 @@ func TestSemaphoreEffect(t *testing.T) {
 		wait            float64 // seconds per round of 20 operations of 1 ms, at the small size
 		queued, limited bool
 	}{
-		{"no difference", around3(3.35), around3(3.35), 0, false, false},
-		{"faster without waits", around3(100), around3(400), 0, false, false},
-		{"faster with negligible waits", around3(100), around3(400), .0001, true, false},
-		{"waits without a difference", around3(100), around3(100), .015, true, false},
-		{"waits with noise", around3(100), []float64{60, 400, 150}, .015, true, false},
-		{"small is faster", around3(400), around3(100), .015, true, false},
-		{"limited", around3(100), around3(400), .015, true, true},
-		{"timed out", []float64{0}, around3(400), .015, true, true},
+		{"no difference", roundsNear(3.35), roundsNear(3.35), 0, false, false},
+		{"faster without waits", roundsNear(100), roundsNear(400), 0, false, false},
+		{"faster with negligible waits", roundsNear(100), roundsNear(400), .0001, true, false},
+		{"waits without a difference", roundsNear(100), roundsNear(100), .015, true, false},
+		{"waits with noise", roundsNear(100), []float64{60, 400, 150}, .015, true, false},
+		{"small is faster", roundsNear(400), roundsNear(100), .015, true, false},
+		{"limited", roundsNear(100), roundsNear(400), .015, true, true},
+		{"timed out", []float64{0}, roundsNear(400), .015, true, true},
 	} {
 		run := benchOf([]results.Axis{axis("io-semaphore", "4", "4096")}, func(at map[string]string) []float64 {
 			return map[string][]float64{"4": test.small, "4096": test.large}[at["io-semaphore"]]
@@ -85,7 +83,7 @@ func TestSemaphoreEffect(t *testing.T) {
 		}
 		e := capacity.Matrices(run)[0].Semaphore
 		if (e != nil) != test.queued || e != nil && (e.Limited != test.limited || e.Larger.At["io-semaphore"] != "4096") {
-			t.Errorf("%s: %+v", test.name, e)
+			t.Errorf("%s: effect = %+v, want queued %v, limited %v", test.name, e, test.queued, test.limited)
 		}
 	}
 }

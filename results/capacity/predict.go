@@ -11,52 +11,52 @@ import (
 	"storebench/results/measure"
 )
 
-// A figure is extrapolated from so many values at least. The largest stands aside first:
-// a rule that is found without it must come as near to it as mostMissed.
+// Extrapolation needs at least minValues parameter values. The largest is held out: a model fitted
+// to the others must predict it with a relative error of at most maxError.
 const (
 	minValues = 3
 	maxError  = 0.2
 )
 
-// PredictionTarget is a value that figures can be extrapolated to. It is an error where the parameter
-// was varied over too few quantities, or the value lies among them.
+// PredictionTarget validates an extrapolation target. It returns an error unless the benchmark
+// varies parameter over at least three positive quantities, all smaller than value.
 func PredictionTarget(o results.BenchOp, parameter, value string) (*results.Target, error) {
 	values := o.Values(parameter)
 	target, ok := results.Quantity(value)
 	switch {
 	case values == nil:
-		return nil, fmt.Errorf("%s is not varied: name a parameter of --vary", parameter)
+		return nil, fmt.Errorf("%s is not varied: use a parameter passed to --vary", parameter)
 	case !ok:
-		return nil, fmt.Errorf("%s is no quantity", value)
+		return nil, fmt.Errorf("%s is not a number, size or duration", value)
 	case len(values) < minValues:
-		return nil, fmt.Errorf("%d values are too few to extrapolate from: give --vary %s at least %d", len(values), parameter, minValues)
+		return nil, fmt.Errorf("too few values to extrapolate from (%d): --vary %s needs at least %d", len(values), parameter, minValues)
 	}
-	for _, each := range values {
-		switch x, is := results.Quantity(each); {
-		case !is:
-			return nil, fmt.Errorf("%s is no quantity above 0: leave it out of --vary", each)
+	for _, v := range values {
+		switch x, valid := results.Quantity(v); {
+		case !valid:
+			return nil, fmt.Errorf("%s is not a positive number, size or duration: remove it from --vary", v)
 		case x >= target:
-			return nil, fmt.Errorf("%s is measured already: name a larger value", each)
+			return nil, fmt.Errorf("%s is already measured: choose a larger target", v)
 		}
 	}
 	return &results.Target{Parameter: parameter, Value: value}, nil
 }
 
-// shape is how a figure may follow a parameter: in a line with what of returns.
-type shape struct {
-	of    func(float64) float64
-	words string
+// model is a growth model: the metric is linear in transform(parameter).
+type model struct {
+	transform   func(float64) float64
+	description string
 }
 
-// sample is what was measured at one value of a parameter, a figure a round.
+// sample holds a metric's per-round values at one parameter value.
 type sample struct {
-	at     string
-	x      float64
+	at     string  // the parameter value as text
+	x      float64 // the same, parsed
 	values []float64
 }
 
-// predictions extrapolate to what is wanted the mean of the latency that cells are compared by,
-// and memory, of which that whose parts are known will do.
+// predictions extrapolates the mean latency and the memory metrics to the benchmark's target. If a
+// step breaks memory down into parts, only the memory metrics with such a breakdown are used.
 func (g *grid) predictions(run *results.Run) (all []results.Prediction) {
 	want := run.Bench.Target
 	if want == nil {
@@ -65,37 +65,37 @@ func (g *grid) predictions(run *results.Run) (all []results.Prediction) {
 	target, _ := results.Quantity(want.Value)
 	for _, line := range g.lines(want.Parameter) {
 		step := run.Step(line[0].Step)
-		apart := slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Kind == measure.Part })
+		hasParts := slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Kind == measure.Part })
 		for _, m := range step.Measurements {
-			memory := m.Kind == measure.Memory && (!apart || len(step.PartsOf(m)) > 0)
+			memory := m.Kind == measure.Memory && (!hasParts || len(step.PartsOf(m)) > 0)
 			if m.Metric != g.Metric && !memory {
 				continue
 			}
 			p := results.Prediction{Metric: m.Metric, Labels: m.Labels, Unit: m.Unit, At: maps.Clone(line[0].At)}
 			p.At[want.Parameter] = want.Value
-			samples, whole := samplesOf(run, line, want.Parameter, m)
-			p.Extrapolated, p.Reason = predict(samples, whole, m.Unit, target, measure.Final)
+			samples, complete := samplesOf(run, line, want.Parameter, m)
+			p.Extrapolated, p.Reason = predict(samples, complete, m.Unit, target, measure.Final)
 			all = append(all, p)
 		}
 	}
 	return all
 }
 
-// predict extrapolates a figure from its samples, which are whole where no round is without it. It says by what rule,
-// or why there is none.
-func predict(samples []sample, whole bool, unit measure.Unit, target float64, confidence measure.Confidence) (e results.Estimate, reason string) {
+// predict extrapolates samples to target. complete is false if a round has no value. reason
+// describes the model, or why there is no estimate.
+func predict(samples []sample, complete bool, unit measure.Unit, target float64, confidence measure.Confidence) (e results.Estimate, reason string) {
 	switch {
-	case !whole:
-		return e, "a round has no value, or was given up before its end"
+	case !complete:
+		return e, "a round has no value or timed out"
 	case len(samples) < minValues:
-		return e, fmt.Sprintf("%s are too few: it takes %d", measure.Plural(len(samples), "value"), minValues)
+		return e, fmt.Sprintf("only %s measured, need %d", measure.Plural(len(samples), "value"), minValues)
 	}
-	return extrapolate(samples, shapesOf(samples, unit), unit != measure.Seconds, target, confidence)
+	return extrapolate(samples, candidateModels(samples, unit), unit != measure.Seconds, target, confidence)
 }
 
-// samplesOf are the figures of a measurement in the cells of a line. They are whole where
-// each round of each cell has one.
-func samplesOf(run *results.Run, line []gridCell, parameter string, like measure.Measurement) (samples []sample, whole bool) {
+// samplesOf returns a measurement's values in each cell of a line. complete is false if any round
+// has no value.
+func samplesOf(run *results.Run, line []gridCell, parameter string, like measure.Measurement) (samples []sample, complete bool) {
 	for _, cell := range line {
 		s := sample{at: cell.At[parameter]}
 		s.x, _ = results.Quantity(s.at)
@@ -122,57 +122,55 @@ func samplesOf(run *results.Run, line []gridCell, parameter string, like measure
 	return samples, true
 }
 
-// shapesOf are those that are tried. A time grows in a line with the work. Memory may do so
-// too, or grow by as much with each doubling, or in a line up to one of the values between the
-// first and the last, from where on it stays as it is: buffers are bounded.
-func shapesOf(samples []sample, unit measure.Unit) []shape {
-	all := []shape{{func(x float64) float64 { return x }, "it goes on to grow in a line"}}
+// candidateModels returns the models to try. Time grows linearly with the work. Memory may also
+// grow logarithmically, or level off at one of the inner sample points, since buffers are bounded.
+func candidateModels(samples []sample, unit measure.Unit) []model {
+	all := []model{{func(x float64) float64 { return x }, "linear growth"}}
 	if unit == measure.Seconds {
 		return all
 	}
-	all = append(all, shape{math.Log, "each doubling goes on to add as much"})
+	all = append(all, model{math.Log, "logarithmic growth"})
 	for _, s := range samples[1 : len(samples)-1] {
-		all = append(all, shape{func(x float64) float64 { return min(x, s.x) }, "it stays as it is from " + measure.FormatParameter(s.at) + " on"})
+		all = append(all, model{func(x float64) float64 { return min(x, s.x) }, "no growth beyond " + measure.FormatParameter(s.at)})
 	}
 	return all
 }
 
-// trial is how a shape that was found without the largest value did there.
-type trial struct {
-	shape
-	missed float64 // by this share of what was measured
+// holdout is the error of a model on the largest sample, when fitted without it.
+type holdout struct {
+	model
+	relativeError float64 // as a fraction of the measured value
 }
 
-// extrapolate takes the shape that, found without the largest value, comes nearest to what
-// was measured there. The interval spans those of all shapes that come near enough, each made
-// wider by the share by which the shape was off. What is bounded may stop growing right after the
-// largest value, so its interval reaches down to there.
-func extrapolate(samples []sample, shapes []shape, bounded bool, target float64, confidence measure.Confidence) (e results.Estimate, reason string) {
+// extrapolate predicts the value at target with the model that has the lowest holdout error. The
+// interval spans the prediction intervals of all models within maxError, each widened by its error.
+// A bounded metric may stop growing after the largest sample, so its interval extends down to that.
+func extrapolate(samples []sample, models []model, bounded bool, target float64, confidence measure.Confidence) (e results.Estimate, reason string) {
 	rest, last := samples[:len(samples)-1], samples[len(samples)-1]
 	measured := measure.Mean(last.values)
-	var trials []trial
-	for _, s := range shapes {
-		guess, _ := fit(rest, s).At(s.of(last.x), confidence)
-		trials = append(trials, trial{s, math.Abs(guess-measured) / measured})
+	var holdouts []holdout
+	for _, s := range models {
+		predicted, _ := fit(rest, s).At(s.transform(last.x), confidence)
+		holdouts = append(holdouts, holdout{s, math.Abs(predicted-measured) / measured})
 	}
-	slices.SortStableFunc(trials, func(a, b trial) int { return cmp.Compare(a.missed, b.missed) })
-	best := trials[0]
-	if !(best.missed <= maxError) {
-		return e, fmt.Sprintf("a rule that is found without %s misses it by %.0f %%, and %.0f %% is the most: measure larger values, or more rounds",
-			measure.FormatParameter(last.at), 100*best.missed, 100*maxError)
+	slices.SortStableFunc(holdouts, func(a, b holdout) int { return cmp.Compare(a.relativeError, b.relativeError) })
+	best := holdouts[0]
+	if !(best.relativeError <= maxError) {
+		return e, fmt.Sprintf("the best model's holdout error at %s is %.0f%% (max %.0f%%); measure larger values or more rounds",
+			measure.FormatParameter(last.at), 100*best.relativeError, 100*maxError)
 	}
-	reason = fmt.Sprintf("if %s; found without %s, this rule misses it by %.0f %%", best.words, measure.FormatParameter(last.at), 100*best.missed)
+	reason = fmt.Sprintf("assuming %s; holdout error at %s is %.0f%%", best.description, measure.FormatParameter(last.at), 100*best.relativeError)
 	low, high, others := math.Inf(1), math.Inf(-1), 0
-	for i, t := range trials {
-		if !(t.missed <= maxError) {
+	for i, t := range holdouts {
+		if !(t.relativeError <= maxError) {
 			break
 		}
-		line := fit(samples, t.shape)
-		value, next := line.At(t.of(target), confidence)
-		if _, here := line.At(t.of(last.x), confidence); bounded {
+		line := fit(samples, t.model)
+		value, next := line.At(t.transform(target), confidence)
+		if _, here := line.At(t.transform(last.x), confidence); bounded {
 			next.Low = min(next.Low, here.Low)
 		}
-		low, high = min(low, next.Low*(1-t.missed)), max(high, next.High*(1+t.missed))
+		low, high = min(low, next.Low*(1-t.relativeError)), max(high, next.High*(1+t.relativeError))
 		if i == 0 {
 			e.Value = results.Finite(value)
 		} else {
@@ -180,21 +178,21 @@ func extrapolate(samples []sample, shapes []shape, bounded bool, target float64,
 		}
 	}
 	if others > 0 {
-		reason += fmt.Sprintf("; the range includes %s within %.0f %%", measure.Plural(others, "other rule"), 100*maxError)
+		reason += fmt.Sprintf("; the range includes %s within %.0f%%", measure.Plural(others, "other model"), 100*maxError)
 	}
 	if bounded {
-		reason += "; the low end is for no further growth"
+		reason += "; the low end assumes no further growth"
 	}
 	e.Low, e.High = results.Finite(max(0, low)), results.Finite(high)
 	return e, reason
 }
 
-// fit finds the line of a shape through all figures.
-func fit(samples []sample, s shape) measure.Line {
+// fit fits a model to all values of samples.
+func fit(samples []sample, s model) measure.Line {
 	var x, y []float64
-	for _, each := range samples {
-		for _, figure := range each.values {
-			x, y = append(x, s.of(each.x)), append(y, figure)
+	for _, v := range samples {
+		for _, value := range v.values {
+			x, y = append(x, s.transform(v.x)), append(y, value)
 		}
 	}
 	return measure.FitLine(x, y)

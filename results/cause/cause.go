@@ -13,7 +13,8 @@ import (
 // Name identifies a cause.
 type Name string
 
-// The causes.
+// The causes. Throttle is an I/O limit above the device, such as a cgroup's. Blocked is a stall
+// while the device is idle, as on a frozen file system.
 const (
 	Semaphore  Name = "io-semaphore"
 	Device     Name = "device"
@@ -34,7 +35,8 @@ type Cause struct {
 	Evidence []string `json:"evidence,omitempty"`
 }
 
-// OfHost reports whether the host lacked CPU or memory. That does not clear the volume; see Against.
+// OfHost reports whether the host lacked CPU or memory. That does not clear the volume; see
+// DeviceEvidence.
 func (c Cause) OfHost() bool { return c.Name == CPU || c.Name == Memory }
 
 // Case is a violated threshold to be explained.
@@ -100,7 +102,7 @@ func Find(c Case) Cause {
 	contended := s.lost >= measure.CPUContentionHigh
 	cpuRuledOut := c.FailsWithoutCPUWait && s.cpuRuledOut(c)
 	switch {
-	case c.Kind == measure.Integrity && s.device == "": // no load excuses losing data
+	case c.Kind == measure.Integrity && s.device == "": // load never explains data loss
 		return s.cause(FileSystem, c)
 	case c.Kind == measure.Integrity:
 		return s.cause(Device, c)
@@ -112,7 +114,7 @@ func Find(c Case) Cause {
 		return s.cause(Memory, c)
 	case s.throttled(c):
 		return s.cause(Throttle, c)
-	case s.slow(c):
+	case s.deviceSlow(c):
 		return s.cause(Device, c)
 	case allOf(c.FileSystems, system.IsNetwork): // no block device of this machine can be slow
 		return s.cause(Network, c)
@@ -130,23 +132,23 @@ func Find(c Case) Cause {
 
 // DeviceEvidence returns evidence of a slow device in rounds that the host may also explain, or nil.
 func DeviceEvidence(rounds []measure.Round) []string {
-	if s := observe(rounds); s.request() >= DeviceSlow {
+	if s := observe(rounds); s.requestLatency() >= DeviceSlow {
 		return s.cause(Device, Case{}).Evidence
 	}
 	return nil
 }
 
-// cpuExplains reports whether the latency would have met its threshold with the lost CPU time.
+// cpuExplains reports whether the latency would have passed its threshold without CPU contention.
 // Under heavy contention it may be threadsSlowed times longer still, since each write passes
 // through several threads. A saturated device with slow requests rules that out: a starved
 // machine leaves its devices idle.
 func (s observation) cpuExplains(c Case) bool {
-	if !s.cpuWaitsTimed && c.Kind == measure.FileSync && s.lost >= measure.CPUContentionLow && s.request() < c.Seconds/c.Excess/2 {
+	if !s.cpuWaitsTimed && c.Kind == measure.FileSync && s.lost >= measure.CPUContentionLow && s.requestLatency() < c.Seconds/c.Excess/2 {
 		return true // the device is fast on average, and the CPU waits were not timed
 	}
 	adjusted := c.Excess * (1 - s.lost)
 	return s.lost >= measure.CPUContentionLow && (adjusted < 1 || s.lost >= measure.CPUContentionHigh && adjusted < threadsSlowed) &&
-		(s.busy < DeviceSaturated || s.request() < deviceLong*c.Seconds)
+		(s.busy < DeviceSaturated || s.requestLatency() < deviceLong*c.Seconds)
 }
 
 // cpuRuledOut reports whether unobserved CPU waits cannot explain the latency either. Sequential
@@ -170,7 +172,7 @@ func (s observation) cpuShareNeeded(c Case) float64 {
 	return measure.CPUContentionHigh
 }
 
-// throttled reports that tasks wait for block I/O while the device is idle and fast, so a cgroup or
+// throttled reports whether tasks wait for block I/O while the device is idle and fast, so a cgroup or
 // driver holds requests back. That needs a device whose requests are counted (those of a multipath
 // head may not be) and no hidden or network volume. I/O pressure must be twice the lost CPU time,
 // since a wait ends only when its task runs again. Near a known limit the device need not be idle.
@@ -178,31 +180,31 @@ func (s observation) throttled(c Case) bool {
 	if c.IOLimit != "" {
 		return (c.IOLimitBelow || s.busy < DeviceBusy) && (s.io >= IOPressure || !s.pressure)
 	}
-	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.request() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, system.IsNetwork) &&
-		(c.Seconds == 0 || s.request() < deviceRequest*c.Seconds)
+	return s.io >= max(IOPressure, 2*s.lost) && s.busy < deviceIdle && s.requestLatency() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, system.IsNetwork) &&
+		(c.Seconds == 0 || s.requestLatency() < deviceRequest*c.Seconds)
 }
 
-// blocked reports that a small write stalled while the device was idle and no task waited for it.
+// blocked reports whether a small write stalled while the device was idle and no task waited for it.
 // One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
 func (s observation) blocked(c Case) bool {
 	return c.Kind == measure.Canary && c.Seconds >= measure.StallSeconds && s.device != "" && !s.hidden && s.busy < beforeStall &&
 		s.pressure && s.io < s.busy+ioIdle && c.IOLimit == "" && !s.deviceStalled(c)
 }
 
-// slow reports that the device was saturated, or that it was busy and one of these holds: a request
-// takes a good part of the latency, tasks waited for I/O during a maximum, or operations stopped completing.
-func (s observation) slow(c Case) bool {
-	return s.busy >= DeviceSaturated || c.Max && s.request() >= DeviceStall || s.busy >= DeviceBusy &&
-		(s.request() >= deviceRequest*c.Seconds || c.Max && s.io >= IOPressure || s.stopped)
+// deviceSlow reports whether the device was saturated, or that it was busy and one of these holds: a request
+// takes a significant share of the latency, tasks waited for I/O during a maximum, or operations stopped completing.
+func (s observation) deviceSlow(c Case) bool {
+	return s.busy >= DeviceSaturated || c.Max && s.requestLatency() >= DeviceStall || s.busy >= DeviceBusy &&
+		(s.requestLatency() >= deviceRequest*c.Seconds || c.Max && s.io >= IOPressure || s.stopped)
 }
 
-// deviceStalled reports that in some time slice the requests took at least half of the latency.
+// deviceStalled reports whether in some time slice the requests took at least half of the latency.
 func (s observation) deviceStalled(c Case) bool {
 	return s.worstRequest >= max(DeviceStall, c.Seconds/2)
 }
 
 // slowPeriodLatency returns the median request latency of the slices in which operations exceeded
-// the threshold. It returns 0 unless that is well above the mean and a good part of the latency.
+// the threshold. It returns 0 unless that is well above the mean and a significant share of the latency.
 func (s observation) slowPeriodLatency(c Case) float64 {
 	if c.Excess == 0 || c.Seconds == 0 {
 		return 0
@@ -216,7 +218,7 @@ func (s observation) slowPeriodLatency(c Case) float64 {
 	if c.Kind == measure.FileSync {
 		latency = c.Seconds
 	}
-	if len(requests) == 0 || measure.Median(requests) < max(deviceRequest*latency, slowPeriodRatio*s.request()) {
+	if len(requests) == 0 || measure.Median(requests) < max(deviceRequest*latency, slowPeriodRatio*s.requestLatency()) {
 		return 0
 	}
 	return measure.Median(requests)
@@ -227,7 +229,8 @@ func allOf(fileSystems []string, match func(string) bool) bool {
 	return len(fileSystems) > 0 && !slices.ContainsFunc(fileSystems, func(name string) bool { return !match(name) })
 }
 
-// Caveat describes what a shortage on the host leaves open.
+// Caveat returns a note that CPU or memory contention makes the result ambiguous. It applies only
+// if OfHost is true.
 func (c Cause) Caveat() string {
-	return "this machine was short of " + string(c.Name) + ", so this run cannot say whether the volume or the " + string(c.Name) + " is the cause"
+	return "the cause may be " + string(c.Name) + " contention on the host, not the volume"
 }

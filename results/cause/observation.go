@@ -29,6 +29,7 @@ type observation struct {
 	waited, maxWait, total float64
 }
 
+// observe aggregates the system statistics of rounds.
 func observe(rounds []measure.Round) observation {
 	s := observation{stopped: len(rounds) > 0, lost: measure.MeanCPULost(rounds), cpuWaitsTimed: true}
 	devices, pressures, cpus, busiest := 0.0, 0.0, 0.0, -1.0
@@ -93,8 +94,8 @@ func endsInStall(r measure.Round) bool {
 	return r.Elapsed-last >= measure.StallSeconds
 }
 
-// request returns the mean latency of the slowest kind of request.
-func (s observation) request() float64 { return max(s.flush, s.write, s.read) }
+// requestLatency returns the mean device latency of the slowest kind of request, in seconds.
+func (s observation) requestLatency() float64 { return max(s.flush, s.write, s.read) }
 
 // cause returns the named cause with its evidence. For Unknown that is everything observed.
 func (s observation) cause(name Name, c Case) Cause {
@@ -105,17 +106,17 @@ func (s observation) cause(name Name, c Case) Cause {
 		}
 	}
 	unknown, above := name == Unknown, name == Throttle || name == Blocked
-	add(c.Kind == measure.Integrity, "acknowledged messages were not there when the store was read again")
+	add(c.Kind == measure.Integrity, "acknowledged messages were missing when the store was reopened")
 	add(name == Throttle && c.IOLimit != "", "%s", c.IOLimit)
 	if name == Semaphore {
-		add(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.semaphoreSize, seconds(s.maxWait))
+		add(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.semaphoreSize, formatSeconds(s.maxWait))
 		add(s.pendingWaits > 0, "%d operations were still waiting for the semaphore when the round timed out", s.pendingWaits)
 	}
 	add(name == Memory, "tasks waited for memory %.0f%% of the time (PSI)", 100*s.memory)
 	if name == CPU || unknown && s.lost >= measure.CPUContentionLow {
 		add(true, "tasks waited for a CPU %.0f%% of the time", 100*s.lost)
 		add(s.quota >= measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time", 100*s.quota)
-		add(s.steal >= measure.CPUContentionLow, "the hypervisor took %.0f%% of the CPU time", 100*s.steal)
+		add(s.steal >= measure.CPUContentionLow, "CPU steal time was %.0f%%", 100*s.steal)
 	}
 	remote := name == Network || name == FileSystem && c.Kind != measure.Integrity
 	add(remote || unknown && len(c.FileSystems) > 1, "the file system is %s", strings.Join(c.FileSystems, " and "))
@@ -123,18 +124,19 @@ func (s observation) cause(name Name, c Case) Cause {
 	add(s.pressure && s.io < ioIdle && (remote || unknown), "the wait is not in a block device")
 	if s.device != "" && (name == Device || above || unknown) {
 		add(true, "%s was at %.0f%% utilization", s.device, 100*s.busy)
-		add(s.slowPeriodLatency(c) > 0 && !s.slow(c), "while operations were slow its requests took %s", seconds(s.slowPeriodLatency(c)))
-		add(s.deviceStalled(c) && !s.slow(c) && c.Seconds > 0, "at one moment its requests took %s", seconds(s.worstRequest))
-		took := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
+		add(s.slowPeriodLatency(c) > 0 && !s.deviceSlow(c), "device latency was %s during the slow operations", formatSeconds(s.slowPeriodLatency(c)))
+		add(s.deviceStalled(c) && !s.deviceSlow(c) && c.Seconds > 0, "device latency peaked at %s", formatSeconds(s.worstRequest))
+		latency := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
 		requests := []string{"flush", "write", "read"} // sorted slowest first, since a short report shows only one
-		slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(took[b], took[a]) })
+		slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(latency[b], latency[a]) })
 		for _, request := range requests {
-			add(took[request] > 0, "mean device %s latency %s", request, seconds(took[request]))
+			add(latency[request] > 0, "mean device %s latency %s", request, formatSeconds(latency[request]))
 		}
 		add(s.stopped, "operations stopped completing")
 	}
-	add(len(found.Evidence) == 0, "this system has neither pressure figures (PSI) nor counters of the block device")
+	add(len(found.Evidence) == 0, "neither PSI nor block device statistics are available")
 	return found
 }
 
-func seconds(s float64) string { return measure.FormatValue(s, measure.Seconds) }
+// formatSeconds formats a duration for display.
+func formatSeconds(s float64) string { return measure.FormatValue(s, measure.Seconds) }

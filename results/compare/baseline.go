@@ -35,6 +35,7 @@ func (b *Baseline) Fits(run *results.Run) error {
 	return nil
 }
 
+// input returns the arguments of New that compare run with the baseline.
 func (b *Baseline) input(run *results.Run) ([]Group, Options) {
 	groups := Sides([]Source{NewSource(b.Run, "")}, []Source{NewSource(run, "")})
 	return groups, Options{Tool: run.Tool, Reference: groups[0].Name, Threshold: &b.Threshold}
@@ -70,7 +71,7 @@ func (b *Baseline) Apply(run *results.Run) {
 	case err != nil:
 		incident.Detail = err.Error()
 	case *c.Status == results.Pass:
-		run.Notes = append(run.Notes, fmt.Sprintf("no metric is significantly worse than in the baseline of %s by more than %g%%", b.Run.Started.Format(time.DateOnly), 100*b.Threshold))
+		run.Notes = append(run.Notes, fmt.Sprintf("no metric regressed significantly by more than %g%% from the baseline of %s", 100*b.Threshold, b.Run.Started.Format(time.DateOnly)))
 		return
 	case c.Changes[0].Regression:
 		incident.Kind, incident.Detail = results.Regressed, "regressions: "+summarize(c.ChangesWhere(func(x Change) bool { return x.Regression }))

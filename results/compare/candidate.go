@@ -90,6 +90,7 @@ func (c *Comparison) recommend() {
 	}
 }
 
+// evaluateAll evaluates the candidates concurrently.
 func evaluateAll(candidates []*Candidate) {
 	var workers errgroup.Group
 	workers.SetLimit(runtime.GOMAXPROCS(0))

@@ -71,7 +71,7 @@ type Sample struct {
 // Outcome classifies a change.
 type Outcome string
 
-// The outcomes.
+// The outcomes of a change.
 const (
 	Worse        Outcome = "worse"
 	Better       Outcome = "better"
@@ -101,6 +101,8 @@ func changesBetween(candidate string, base, changed []Source, quietOnly bool) (c
 	return changes
 }
 
+// newChange tests two series for a difference: with the Mann–Whitney test if they have enough
+// rounds, and otherwise by the gap between them.
 func newChange(base, changed *series) Change {
 	c := Change{ID: base.id, Name: base.id, Step: base.step, Unit: base.unit, Base: base.summary(), New: changed.summary(), base: base, changed: changed}
 	c.Ratio, c.Outcome = results.Finite(c.New.Median/c.Base.Median), c.apparentOutcome()
@@ -134,6 +136,7 @@ func (c *Change) apparentOutcome() Outcome {
 	return Worse
 }
 
+// markTooFewRounds makes the change inconclusive and discards its p-value.
 func (c *Change) markTooFewRounds() {
 	c.P, c.Outcome, c.Reason = nil, Inconclusive, "too few rounds"
 }

@@ -13,8 +13,8 @@ import (
 	"storebench/results/measure"
 )
 
-// gated compares two sides with a regression threshold of 20%.
-func gated(t *testing.T, base, changed []Source) *Comparison {
+// compareWithGate compares two sides with a regression threshold of 20%.
+func compareWithGate(t *testing.T, base, changed []Source) *Comparison {
 	t.Helper()
 	c, err := New(Sides(base, changed), Options{Reference: "base", Threshold: new(.2)})
 	if err != nil {
@@ -23,7 +23,8 @@ func gated(t *testing.T, base, changed []Source) *Comparison {
 	return c
 }
 
-func contended(steal float64) func(*results.Run) {
+// withSteal returns an edit that sets the CPU steal share of every round.
+func withSteal(steal float64) func(*results.Run) {
 	return func(run *results.Run) {
 		for i := range run.Steps[0].Measurements[0].Rounds {
 			run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Steal: steal}
@@ -61,20 +62,20 @@ func TestRegressionGate(t *testing.T) {
 		{"slower in some rounds", base, sources(newRun(t, "x", append(latencies(3, 10), latencies(2, 20)...))), Unchanged, results.Pass},
 		{"below the threshold", side(2, 5, 10), side(2, 5, 11), Worse, results.Pass},
 		{"within the noise of single runs", base, side(1, 5, 15), Inconclusive, results.Inconclusive},
-		{"the same with two runs per side", side(2, 3, 10), side(2, 3, 15), Worse, results.Fail},
+		{"same ratio with two runs per side", side(2, 3, 10), side(2, 3, 15), Worse, results.Fail},
 		{"too few rounds", base, side(1, 4, 20), Inconclusive, results.Inconclusive},
 		{"few rounds against many", side(1, 3, 10), side(1, 10, 20), Worse, results.Fail},
 		{"few rounds that overlap", base, side(1, 2, 10), Unchanged, results.Pass},
 		{"few rounds far apart", base, side(1, 2, 50), Worse, results.Fail},
 		{"one round equally far apart", base, side(1, 1, 50), Inconclusive, results.Inconclusive},
-		{"CPU contention in the new run", base, side(1, 5, 30, contended(.3)), Inconclusive, results.Inconclusive},
-		{"slower than contention explains", base, side(1, 5, 400, contended(.3)), Worse, results.Fail},
-		{"CPU contention in both runs", side(1, 5, 10, contended(.3)), side(1, 5, 30, contended(.3)), Worse, results.Fail},
+		{"CPU contention in the new run", base, side(1, 5, 30, withSteal(.3)), Inconclusive, results.Inconclusive},
+		{"slower than contention explains", base, side(1, 5, 400, withSteal(.3)), Worse, results.Fail},
+		{"CPU contention in both runs", side(1, 5, 10, withSteal(.3)), side(1, 5, 30, withSteal(.3)), Worse, results.Fail},
 		{"timeouts count as slow", base, side(1, 5, 10, timedOut), Worse, results.Fail},
-		{"a step is missing", side(1, 5, 10, extraStep), side(1, 5, 10), Unchanged, results.Inconclusive},
+		{"a step is missing", side(1, 5, 10, addExtraStep), side(1, 5, 10), Unchanged, results.Inconclusive},
 		{"an I/O error", base, side(1, 5, 10, ioError), Unchanged, results.Inconclusive},
 	} {
-		c := gated(t, test.base, test.changed)
+		c := compareWithGate(t, test.base, test.changed)
 		got := c.ChangesWhere(func(x Change) bool { return x.ID == "fsync.p50" })[0]
 		if got.Outcome != test.outcome || *c.Status != test.status {
 			t.Errorf("%s: got %s and %s, want %s and %s", test.name, got.Outcome, c.Status, test.outcome, test.status)
@@ -117,7 +118,7 @@ func TestDirection(t *testing.T) {
 			run.ID, run.Steps[0].Measurements[0].Unit = id, test.unit
 			return sources(run)
 		}
-		if got := gated(t, side("a", 1, 2, 3, 4, 5), side("b", 11, 12, 13, 14, 15)).Changes[0].Outcome; got != test.want {
+		if got := compareWithGate(t, side("a", 1, 2, 3, 4, 5), side("b", 11, 12, 13, 14, 15)).Changes[0].Outcome; got != test.want {
 			t.Errorf("%s %q: got %s, want %s", test.unit, test.thresholds, got, test.want)
 		}
 	}
@@ -133,7 +134,7 @@ func TestMatching(t *testing.T) {
 			run.Steps[0].Measurements = []measure.Measurement{m, own, delay}
 		}
 	}
-	c := gated(t, sources(newRun(t, "a", latencies(1, 1), with("x"))), sources(newRun(t, "b", latencies(1, 1), with("y"))))
+	c := compareWithGate(t, sources(newRun(t, "a", latencies(1, 1), with("x"))), sources(newRun(t, "b", latencies(1, 1), with("y"))))
 	if len(c.Changes) != 2 {
 		t.Errorf("got %+v, want p50 and p99 of the unlabeled measurement", c.Changes)
 	}
@@ -166,7 +167,7 @@ func TestFalseAlarms(t *testing.T) {
 	const comparisons = 200
 	alarms := 0
 	for range comparisons {
-		if slices.ContainsFunc(gated(t, draw("a"), draw("b")).Changes, func(x Change) bool { return x.Outcome != Unchanged }) {
+		if slices.ContainsFunc(compareWithGate(t, draw("a"), draw("b")).Changes, func(x Change) bool { return x.Outcome != Unchanged }) {
 			alarms++
 		}
 	}

@@ -139,7 +139,7 @@ func checkDistinct(groups []Group) error {
 	seen := map[string]bool{}
 	for _, run := range allRuns(groups) {
 		if seen[run.ID] {
-			return fmt.Errorf("run %s is given twice", run.ID)
+			return fmt.Errorf("run %s is specified more than once", run.ID)
 		}
 		seen[run.ID] = true
 	}

@@ -51,7 +51,8 @@ func sources(runs ...*results.Run) (all []Source) {
 	return all
 }
 
-func labeled(pairs ...string) func(*results.Run) {
+// withLabels returns an edit that sets a run's labels from name, value pairs.
+func withLabels(pairs ...string) func(*results.Run) {
 	return func(run *results.Run) {
 		run.Labels = map[string]string{}
 		for pair := range slices.Chunk(pairs, 2) {
@@ -62,8 +63,9 @@ func labeled(pairs ...string) func(*results.Run) {
 
 var workload = profiles.Workload{Rate: 1000, MessageSize: 1024, Streams: 4, Consumers: 43, Replicas: 3}
 
-// delivers adds measured capacities, of which the write IOPS are scarce.
-func delivers(t *testing.T, iops float64) func(*results.Run) {
+// withIOPS returns an edit that adds a workload and measured capacities, with write IOPS as the
+// bottleneck.
+func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 	return func(run *results.Run) {
 		run.Profile.Workload = workload
 		add := func(probe, metric string, unit measure.Unit, x float64) {
@@ -77,25 +79,27 @@ func delivers(t *testing.T, iops float64) func(*results.Run) {
 	}
 }
 
-func interrupted(run *results.Run) { run.Interrupted = true }
+func markInterrupted(run *results.Run) { run.Interrupted = true }
 
-func otherWorkload(run *results.Run) { run.Profile.Workload.Rate = 5000 }
+func changeWorkload(run *results.Run) { run.Profile.Workload.Rate = 5000 }
 
-func skipsStep(run *results.Run) {
+// addSkippedStep adds a step with a fail-level threshold and marks it as skipped.
+func addSkippedStep(run *results.Run) {
 	run.Skipped, run.Profile.Steps = []string{"tape"}, append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
-	limit, _ := profiles.ParseThreshold("tape.write max < 1s")
-	limit.Level = profiles.LevelFail
-	run.Profile.Thresholds = append(run.Profile.Thresholds, limit)
+	threshold, _ := profiles.ParseThreshold("tape.write max < 1s")
+	threshold.Level = profiles.LevelFail
+	run.Profile.Thresholds = append(run.Profile.Thresholds, threshold)
 }
 
-func extraStep(run *results.Run) {
+// addExtraStep adds a copy of the first step under another name.
+func addExtraStep(run *results.Run) {
 	run.Steps = append(run.Steps, run.Steps[0])
 	run.Steps[1].Name = "extra"
 }
 
 func TestRanking(t *testing.T) {
 	group := func(name string, ms float64, edits ...func(*results.Run)) Group {
-		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, delivers(t, 1e6/ms))...))}
+		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, withIOPS(t, 1e6/ms))...))}
 	}
 	warns := func(run *results.Run) {
 		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
@@ -108,16 +112,16 @@ func TestRanking(t *testing.T) {
 		status      results.Status
 		recommended string
 	}{
-		{"verdict, then headroom", []Group{group("a", 10), group("b", 50), group("warn", 5, warns), group("partial", 1, skipsStep), empty, group("slow", 2000), group("slower", 4000), none}, results.Pass, "a"},
+		{"verdict, then headroom", []Group{group("a", 10), group("b", 50), group("warn", 5, warns), group("partial", 1, addSkippedStep), empty, group("slow", 2000), group("slower", 4000), none}, results.Pass, "a"},
 		{"a warning qualifies", []Group{group("warn", 5, warns), group("slow", 2000)}, results.Warn, "warn"},
 		{"all fail", []Group{group("slow", 2000), group("slower", 4000)}, results.Fail, ""},
 		{"a failure and no result", []Group{group("slow", 2000), none}, results.Inconclusive, ""},
 		{"no data", []Group{empty, none}, results.Inconclusive, ""},
-		{"skipped steps", []Group{group("partial", 1, skipsStep)}, results.Inconclusive, ""},
-		{"one of two runs skipped steps", []Group{with(group("a", 1, skipsStep), group("b", 1))}, results.Inconclusive, ""},
-		{"one of two runs was interrupted", []Group{with(group("a", 1, interrupted), group("b", 1))}, results.Inconclusive, ""},
+		{"skipped steps", []Group{group("partial", 1, addSkippedStep)}, results.Inconclusive, ""},
+		{"one of two runs skipped steps", []Group{with(group("a", 1, addSkippedStep), group("b", 1))}, results.Inconclusive, ""},
+		{"one of two runs was interrupted", []Group{with(group("a", 1, markInterrupted), group("b", 1))}, results.Inconclusive, ""},
 		{"a benchmark", []Group{group("a", 1, func(run *results.Run) { run.Bench = &results.Bench{} })}, results.Inconclusive, ""},
-		{"different workloads", []Group{group("a", 10), group("b", 50, otherWorkload)}, results.Inconclusive, ""},
+		{"different workloads", []Group{group("a", 10), group("b", 50, changeWorkload)}, results.Inconclusive, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			reversed := slices.Clone(test.groups)
@@ -141,7 +145,7 @@ func TestRanking(t *testing.T) {
 func TestRankingReportsTies(t *testing.T) {
 	var groups []Group
 	for name, iops := range map[string]float64{"first": 3000, "close": 2900, "behind": 2000} {
-		groups = append(groups, Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 1), delivers(t, iops)))})
+		groups = append(groups, Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 1), withIOPS(t, iops)))})
 	}
 	c, err := New(groups, Options{})
 	if err != nil {
@@ -155,7 +159,7 @@ func TestRankingReportsTies(t *testing.T) {
 }
 
 func TestCandidateOfSeveralRuns(t *testing.T) {
-	run := func(id string, iops float64) *results.Run { return newRun(t, id, latencies(5, 20), delivers(t, iops)) }
+	run := func(id string, iops float64) *results.Run { return newRun(t, id, latencies(5, 20), withIOPS(t, iops)) }
 	average := run("b", 3000)
 	c, err := New([]Group{{Runs: sources(run("a", 2000), average, run("c", 4000))}}, Options{})
 	if err != nil {
@@ -177,14 +181,14 @@ func TestByVolume(t *testing.T) {
 		want    []string // name and number of runs
 		warning string
 	}{
-		{"labels", []edits{{labeled("class", "gp3", "node", "a", "rack", "1")}, {labeled("class", "gp3", "node", "a")}, {labeled("class", "io2")}}, []string{"gp3 a: 2", "io2: 1"}, ""},
-		{"equal values of different labels", []edits{{labeled("class", "a")}, {labeled("node", "a")}}, []string{"a: 1", "node=a: 1"}, ""},
-		{"workloads", []edits{{labeled("class", "a")}, {labeled("class", "a"), otherWorkload}}, []string{"a (workload 1): 1", "a (workload 2): 1"}, ""},
-		{"paths", []edits{{}, {}, {func(r *results.Run) { r.Volume.Path = "/mnt" }}, {labeled("class", "a")}}, []string{"/data: 2", "/mnt: 1", "a: 1"}, "3 runs without a class/node label"},
+		{"labels", []edits{{withLabels("class", "gp3", "node", "a", "rack", "1")}, {withLabels("class", "gp3", "node", "a")}, {withLabels("class", "io2")}}, []string{"gp3 a: 2", "io2: 1"}, ""},
+		{"equal values of different labels", []edits{{withLabels("class", "a")}, {withLabels("node", "a")}}, []string{"a: 1", "node=a: 1"}, ""},
+		{"workloads", []edits{{withLabels("class", "a")}, {withLabels("class", "a"), changeWorkload}}, []string{"a (workload 1): 1", "a (workload 2): 1"}, ""},
+		{"paths", []edits{{}, {}, {func(r *results.Run) { r.Volume.Path = "/mnt" }}, {withLabels("class", "a")}}, []string{"/data: 2", "/mnt: 1", "a: 1"}, "3 runs without a class/node label"},
 		{"hosts", []edits{{}, {func(r *results.Run) { r.Host.CPUs = 8 }}}, []string{"/data 0 CPUs: 1", "/data 8 CPUs: 1"}, "2 runs without"},
-		{"other labels", []edits{{labeled("rack", "1")}, {labeled("rack", "2")}}, []string{"/data rack=1: 1", "/data rack=2: 1"}, "2 runs without"},
-		{"a duplicate", []edits{{labeled("class", "a")}, {func(r *results.Run) { r.ID = "0" }}}, []string{"a: 1"}, "the same run"},
-		{"a benchmark", []edits{{labeled("class", "a")}, {func(r *results.Run) { r.Bench = &results.Bench{} }}}, []string{"a: 1"}, "1.json is ignored"},
+		{"other labels", []edits{{withLabels("rack", "1")}, {withLabels("rack", "2")}}, []string{"/data rack=1: 1", "/data rack=2: 1"}, "2 runs without"},
+		{"a duplicate", []edits{{withLabels("class", "a")}, {func(r *results.Run) { r.ID = "0" }}}, []string{"a: 1"}, "the same run"},
+		{"a benchmark", []edits{{withLabels("class", "a")}, {func(r *results.Run) { r.Bench = &results.Bench{} }}}, []string{"a: 1"}, "1.json is ignored"},
 	} {
 		var runs []*results.Run
 		for i, edits := range test.runs {
@@ -228,7 +232,7 @@ func TestBaseline(t *testing.T) {
 		{"slower, with p too high to stop early", newRun(t, "b", latencies(5, 20)), results.Fail, true},
 		{"slower", newRun(t, "b", latencies(15, 20)), results.Fail, false},
 		{"slower in too few rounds", newRun(t, "b", latencies(2, 20)), results.Inconclusive, true},
-		{"a step without a baseline", newRun(t, "b", latencies(5, 10), extraStep), results.Inconclusive, false},
+		{"a step without a baseline", newRun(t, "b", latencies(5, 10), addExtraStep), results.Inconclusive, false},
 		{"no data", newRun(t, "b", nil), results.Inconclusive, false},
 	} {
 		if more := baseline.Undecided(test.run, measure.Early)["fsync"]; more != test.moreRounds {
@@ -245,8 +249,8 @@ func TestBaselineFits(t *testing.T) {
 	for want, edit := range map[string]func(*results.Run){
 		"<nil>":                 func(run *results.Run) { run.Host.Kernel = "6.13" },
 		"CPU count is 0, was 8": func(run *results.Run) { run.Host.CPUs = 8 },
-		"--rate is 0, was 5000": otherWorkload,
-		"not a completed check": interrupted,
+		"--rate is 0, was 5000": changeWorkload,
+		"not a completed check": markInterrupted,
 	} {
 		baseline := &Baseline{Run: newRun(t, "a", nil, edit)}
 		if err := baseline.Fits(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {

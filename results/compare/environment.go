@@ -31,6 +31,7 @@ type setting struct {
 // get returns the setting's value in run as text.
 func (s setting) get(run *results.Run) string { return cmp.Or(fmt.Sprint(s.value(run)), "none") }
 
+// settings are compared between runs, to report differences and to validate a baseline.
 var settings = []setting{
 	{"file system", false, func(r *results.Run) any { return r.Volume.FileSystem }},
 	{"mount options", false, func(r *results.Run) any { return strings.Join(r.Volume.MountOptions, ",") }},
@@ -74,6 +75,7 @@ func profileVersion(run *results.Run) any {
 	return version
 }
 
+// cgroupLimits formats the CPU, memory and I/O limits of a run's cgroup.
 func cgroupLimits(run *results.Run) any {
 	limits := run.Host.Limits
 	if limits == nil {

@@ -15,14 +15,14 @@ import (
 // set, and those of the Kubernetes jobs.
 var VolumeLabels = []string{"class", "storage-class", "node", "zone"}
 
-// Sides returns two groups, of which the first is meant to be the reference.
+// Sides returns the two groups of a before-and-after comparison, named "base" and "new".
 func Sides(base, changed []Source) []Group {
 	return []Group{{Name: "base", Runs: base}, {Name: "new", Runs: changed}}
 }
 
 // ByVolume returns a group for each combination of volume and workload. Runs are of the same
-// volume if they agree in the labels named by by; those with none of these labels are told
-// apart by location. The warnings report runs that were left out or had no such label.
+// volume if they agree in the labels named by by; those with none of these labels are
+// distinguished by location. The warnings report runs that were left out or had no such label.
 func ByVolume(runs, concurrent []Source, by []string) (groups []Group, warnings []string) {
 	runs, warnings = usable(runs)
 	concurrent, more := usable(concurrent)
@@ -31,7 +31,7 @@ func ByVolume(runs, concurrent []Source, by []string) (groups []Group, warnings 
 
 	unlabeled := slices.DeleteFunc(runsOf(all), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
 	if len(unlabeled) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, which cannot tell identical machines apart (use check --label)",
+		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, which cannot distinguish identical machines (use check --label)",
 			measure.Plural(len(unlabeled), "run"), strings.Join(by, "/")))
 	}
 	locations := locationNames(unlabeled)
@@ -101,6 +101,7 @@ func selectLabels(run *results.Run, names []string) map[string]string {
 	return labels
 }
 
+// labelText formats labels as space-separated name=value pairs.
 func labelText(labels map[string]string) string { return strings.Join(results.LabelPairs(labels), " ") }
 
 // labelValues joins the values of labels in the order of names.

@@ -11,7 +11,7 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// Interference tells whether the candidates slow each other down, as volumes on a shared backend do.
+// Interference reports whether the candidates slow each other down, as volumes on a shared backend do.
 type Interference struct {
 	// Shared is true if at least two candidates are slower under concurrent load, false if none
 	// is, and nil if that is inconclusive.
@@ -21,7 +21,7 @@ type Interference struct {
 	Inconclusive []string `json:"inconclusive,omitempty"`
 }
 
-// minSlowdown is the smallest slowdown that is blamed on a shared backend. Processes on one
+// minSlowdown is the smallest slowdown that is attributed to a shared backend. Processes on one
 // machine cause smaller ones through CPU caches and memory.
 const minSlowdown = 1.2
 
@@ -79,17 +79,17 @@ func checkOverlap(candidates []*Candidate) error {
 	for _, c := range candidates {
 		if len(c.Concurrent) > 0 {
 			if tested++; len(c.Runs) == 0 {
-				errs = append(errs, fmt.Errorf("%s has no run alone", c.Name))
+				errs = append(errs, fmt.Errorf("%s has no isolated run", c.Name))
 			}
 		}
 		for _, run := range c.Runs {
 			if overlaps(c, run, func(c *Candidate) []Source { return c.Runs }) {
-				errs = append(errs, fmt.Errorf("run %s of %s was not alone: it overlaps a run of another volume", run.ID, c.Name))
+				errs = append(errs, fmt.Errorf("run %s of %s was not isolated: it overlaps a run of another volume", run.ID, c.Name))
 			}
 		}
 		for _, run := range c.Concurrent {
 			if !overlaps(c, run, func(c *Candidate) []Source { return c.Concurrent }) {
-				errs = append(errs, fmt.Errorf("run %s of %s overlaps no run of another volume: start them together with check --start-at", run.ID, c.Name))
+				errs = append(errs, fmt.Errorf("run %s of %s does not overlap a run of another volume: start them together with check --start-at", run.ID, c.Name))
 			}
 		}
 	}

@@ -14,14 +14,15 @@ import (
 
 // timedRuns returns a run of node a and one of node b that starts after delay.
 func timedRuns(t *testing.T, delay time.Duration, a, b []time.Duration, edits ...func(*results.Run)) []Source {
-	first := newRun(t, "a"+delay.String(), a, append(edits, labeled("node", "a"))...)
-	second := newRun(t, "b"+delay.String(), b, append(edits, labeled("node", "b"))...)
+	first := newRun(t, "a"+delay.String(), a, append(edits, withLabels("node", "a"))...)
+	second := newRun(t, "b"+delay.String(), b, append(edits, withLabels("node", "b"))...)
 	second.Started, second.Ended = second.Started.Add(delay), second.Ended.Add(delay)
 	return sources(first, second)
 }
 
-func interference(alone, together []Source) (*Comparison, error) {
-	groups, _ := ByVolume(alone, together, []string{"node"})
+// compareInterference runs an interference test on runs grouped by node.
+func compareInterference(isolated, concurrent []Source) (*Comparison, error) {
+	groups, _ := ByVolume(isolated, concurrent, []string{"node"})
 	return New(groups, Options{Interference: true})
 }
 
@@ -39,9 +40,9 @@ func TestInterference(t *testing.T) {
 	}
 	both := []string{"a", "b"}
 	for _, test := range []struct {
-		name     string
-		together []Source
-		want     Interference
+		name       string
+		concurrent []Source
+		want       Interference
 	}{
 		{"shared backend", timedRuns(t, 0, slow, slow), Interference{Shared: new(true), Slower: both}},
 		{"separate backends", timedRuns(t, 0, usual, usual), Interference{Shared: new(false)}},
@@ -51,7 +52,7 @@ func TestInterference(t *testing.T) {
 		{"noisy rounds", timedRuns(t, 0, noisy, usual), Interference{Inconclusive: both[:1]}},
 		{"CPU contention", timedRuns(t, 0, slow, slow, stolen), Interference{Inconclusive: both}},
 	} {
-		c, err := interference(timedRuns(t, time.Hour, usual, usual), test.together)
+		c, err := compareInterference(timedRuns(t, time.Hour, usual, usual), test.concurrent)
 		if err != nil {
 			t.Fatalf("%s: %v", test.name, err)
 		}
@@ -62,15 +63,15 @@ func TestInterference(t *testing.T) {
 }
 
 func TestInterferenceErrors(t *testing.T) {
-	alone, together := timedRuns(t, time.Hour, nil, nil), timedRuns(t, 0, nil, nil)
+	isolated, concurrent := timedRuns(t, time.Hour, nil, nil), timedRuns(t, 0, nil, nil)
 	for want, sides := range map[string][2][]Source{
-		"overlaps no run":      {alone, timedRuns(t, 2*time.Hour, nil, nil)},
-		"was not alone":        {timedRuns(t, time.Second, nil, nil), together},
-		"at least two volumes": {alone, together[:1]},
-		"b has no run alone":   {alone[:1], together},
-		"given twice":          {together, together},
+		"does not overlap":      {isolated, timedRuns(t, 2*time.Hour, nil, nil)},
+		"was not isolated":      {timedRuns(t, time.Second, nil, nil), concurrent},
+		"at least two volumes":  {isolated, concurrent[:1]},
+		"b has no isolated run": {isolated[:1], concurrent},
+		"more than once":        {concurrent, concurrent},
 	} {
-		if _, err := interference(sides[0], sides[1]); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := compareInterference(sides[0], sides[1]); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

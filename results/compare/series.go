@@ -34,6 +34,7 @@ func (s *series) sample() *benchmath.Sample {
 	return benchmath.NewSample(s.values, &benchmath.DefaultThresholds)
 }
 
+// summary returns the round count, median and mean CPU contention of the series.
 func (s *series) summary() Sample {
 	sorted, n := slices.Sorted(slices.Values(s.values)), len(s.values)
 	return Sample{Rounds: n, Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, CPUContention: measure.MeanCPULost(s.rounds)}
@@ -72,7 +73,7 @@ func seriesOf(sources []Source, quietOnly bool) (all []*series) {
 // statsOf returns the statistics of m that are compared: the median and p99 of a distribution,
 // and any other that has a threshold.
 func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.Stat {
-	// Harness delays are not the volume's, parts are covered by their whole, and a watch has no planned rounds.
+	// Harness delays are not the volume's, parts are covered by their whole, and the canary has no planned rounds.
 	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Canary || len(m.Rounds) == 0 {
 		return nil
 	}

@@ -18,7 +18,7 @@ const tailQuantile = 0.9
 // canaryOf returns the same threshold as a check on the canary's writes. ok is false unless c
 // is a quantile of fsync latency in a run with a canary.
 func canaryOf(c check) (canary check, ok bool) {
-	if c.m.Kind != measure.FileSync || c.limit.Stat.Name != profiles.StatQuantile || c.step.Informative {
+	if c.m.Kind != measure.FileSync || c.threshold.Stat.Name != profiles.StatQuantile || c.step.Informative {
 		return c, false
 	}
 	for step, m := range c.run.Measurements() {
@@ -36,36 +36,36 @@ func canaryOf(c check) (canary check, ok bool) {
 func canaryTail(o outcome) outcome {
 	canary, ok := canaryOf(o.check)
 	status, undecided := o.reported()
-	openWarning := status == results.Warn && undecided
-	if !ok || o.limit.Stat.Quantile < tailQuantile || status != results.Pass && !openWarning {
+	undecidedWarning := status == results.Warn && undecided
+	if !ok || o.threshold.Stat.Quantile < tailQuantile || status != results.Pass && !undecidedWarning {
 		return o
 	}
-	limit := *o.limit
-	limit.Level = profiles.LevelWarn
-	canary.limit, canary.m.Rounds = &limit, skipSlowStart(canary.m.Rounds, limit.Bound)
+	threshold := *o.threshold
+	threshold.Level = profiles.LevelWarn
+	canary.threshold, canary.m.Rounds = &threshold, skipSlowStart(canary.m.Rounds, threshold.Bound)
 	if needsMoreWrites(canary, o.m.Rounds) {
 		o.canary = canary.step.Title()
 	}
-	seen := decide(canary)
-	if seen.status == results.Pass || !seen.violates() || explainedByCPU(canary) {
+	result := decide(canary)
+	if result.status == results.Pass || !result.violates() || explainedByCPU(canary) {
 		return o
 	}
-	if seen.status != results.Fail || !failsOverWholeRun(canary) {
-		seen.undecided, o.canary = true, canary.step.Title()
-		if openWarning {
+	if result.status != results.Fail || !failsOverWholeRun(canary) {
+		result.undecided, o.canary = true, canary.step.Title()
+		if undecidedWarning {
 			return o
 		}
 	}
-	seen.origin = &o
-	return seen.withNote("measured by the canary between the steps (the step's own fsyncs: %s)", o.reasons()[0])
+	result.origin = &o
+	return result.withNote("measured by the canary between steps (the step's own fsyncs: %s)", o.reasons()[0])
 }
 
 // needsMoreWrites reports whether a write of the canary or the step was slow, while the canary
 // has too few writes to estimate the quantile. The slow period may recur.
 func needsMoreWrites(canary check, own []measure.Round) bool {
 	writes := measure.MergedRounds(canary.m.Rounds)
-	slow := !canary.limit.Passes(max(writes.Max(), measure.MergedRounds(own).Max()))
-	return slow && writes.Count() < int64(measure.MinSamples(canary.limit.Stat.Quantile))
+	slow := !canary.threshold.Passes(max(writes.Max(), measure.MergedRounds(own).Max()))
+	return slow && writes.Count() < int64(measure.MinSamples(canary.threshold.Stat.Quantile))
 }
 
 // explainedByCPU reports whether the canary's point estimate meets the threshold without the
@@ -76,17 +76,17 @@ func explainedByCPU(canary check) bool {
 	if !cpuWaitsTimed(rounds) || slices.ContainsFunc(rounds, func(r measure.Round) bool { return r.Context.Device == nil }) {
 		return false
 	}
-	rest := canary.estimateOn(withSlowDevice(canary.limit, rounds, nil))
-	return rest.value != nil && canary.limit.Passes(*rest.value)
+	rest := canary.estimateOn(withSlowDevice(canary.threshold, rounds, nil))
+	return rest.value != nil && canary.threshold.Passes(*rest.value)
 }
 
 // failsOverWholeRun reports whether the threshold fails at measure.Early confidence, assuming
 // that the volume was fast whenever the canary was paused.
 func failsOverWholeRun(canary check) bool {
-	limit := *canary.limit
-	limit.Stat.Quantile = 1 - (1-limit.Stat.Quantile)/coverage(canary.m.Rounds)
-	canary.limit, canary.confidence = &limit, measure.Early
-	return limit.Stat.Quantile > 0 && canary.compareOn(canary.m.Rounds).status == results.Fail
+	threshold := *canary.threshold
+	threshold.Stat.Quantile = 1 - (1-threshold.Stat.Quantile)/coverage(canary.m.Rounds)
+	canary.threshold, canary.confidence = &threshold, measure.Early
+	return threshold.Stat.Quantile > 0 && canary.compareOn(canary.m.Rounds).status == results.Fail
 }
 
 // coverage returns the share of the time from the first round's start to the last one's end
@@ -109,20 +109,20 @@ func coverage(rounds []measure.Round) float64 {
 // samples. It also withholds a pass if the volume was slow most of the time.
 func canaryMedian(o outcome) outcome {
 	canary, ok := canaryOf(o.check)
-	if !ok || o.limit.Stat.Quantile >= tailQuantile {
+	if !ok || o.threshold.Stat.Quantile >= tailQuantile {
 		return o
 	}
 	switch _, undecided := o.reported(); {
 	case undecided && o.violates():
-		if seen := decide(canary); seen.status == results.Fail {
-			o.status, o.undecided, o.cause = results.Fail, false, new(findCause(seen))
-			return o.withReason("above the threshold, and so are the canary's writes between the steps")
+		if result := decide(canary); result.status == results.Fail {
+			o.status, o.undecided, o.cause = results.Fail, false, new(findCause(result))
+			return o.withReason("above the threshold, as are the canary's writes between steps")
 		}
-	case o.status == results.Pass && o.limit.Level != profiles.LevelWarn:
-		canary.m.Rounds = skipSlowStart(canary.m.Rounds, o.limit.Bound)
-		if seen := decide(canary); seen.status == results.Fail && mostlySlow(canary) {
-			o.status, o.undecided, o.cause = results.Inconclusive, true, new(findCause(seen))
-			return o.withReason("met by the step's own fsyncs, but not by the canary's writes between the steps")
+	case o.status == results.Pass && o.threshold.Level != profiles.LevelWarn:
+		canary.m.Rounds = skipSlowStart(canary.m.Rounds, o.threshold.Bound)
+		if result := decide(canary); result.status == results.Fail && mostlySlow(canary) {
+			o.status, o.undecided, o.cause = results.Inconclusive, true, new(findCause(result))
+			return o.withReason("the step's own fsyncs passed, but the canary's writes between steps failed")
 		}
 	}
 	return o

@@ -21,14 +21,14 @@ func findCause(o outcome) cause.Cause {
 	}
 	rounds := o.violatingRounds()
 	c := causeCase(o.run, o.step, rounds)
-	c.Kind, c.Max, c.FailsWithoutCPUWait = o.m.Kind, o.limit.Stat.Name == profiles.StatMax, o.ownEvidence().conclusive
+	c.Kind, c.Max, c.FailsWithoutCPUWait = o.m.Kind, o.threshold.Stat.Name == profiles.StatMax, o.ownEvidence().conclusive
 	if o.unit() == measure.Seconds && o.value != nil {
-		c.Seconds = max(*o.value, o.limit.Bound)
+		c.Seconds = max(*o.value, o.threshold.Bound)
 	}
 	if c.Max && o.m.Kind == measure.Batch {
-		c.Excess = projectedDuration(rounds) / o.limit.Bound
-	} else if !o.perRound() { // an average loss of CPU time says nothing about one operation
-		c.Excess = c.Seconds / o.limit.Bound
+		c.Excess = projectedDuration(rounds) / o.threshold.Bound
+	} else if !o.perRound() { // an average loss of CPU time cannot explain one operation
+		c.Excess = c.Seconds / o.threshold.Bound
 	}
 	found := cause.Find(c)
 	if found.OfHost() && o.beyondCPU() {
@@ -44,7 +44,8 @@ func causeCase(run *results.Run, step results.Step, rounds []measure.Round) caus
 	return c
 }
 
-// ownEvidence returns o.evidence, except for a Raft step: the CPU waits of its servers are unknown.
+// ownEvidence returns the signs of a slow disk found under CPU contention. It returns none for a
+// Raft step, because the CPU waits of its servers are unknown.
 func (o outcome) ownEvidence() diskEvidence {
 	if o.step.Raft {
 		return diskEvidence{}
@@ -54,17 +55,17 @@ func (o outcome) ownEvidence() diskEvidence {
 
 // violatingRounds returns the rounds that violate the threshold on their own, or all if none does.
 func (c check) violatingRounds() []measure.Round {
-	var bad []measure.Round
+	var violating []measure.Round
 	for _, r := range c.m.Rounds {
-		x, ok := results.StatOf(c.limit.Stat, r)
-		if d := r.Distribution; ok && (!c.limit.Passes(x) || d != nil && d.Lost() > 0) {
-			bad = append(bad, r)
+		x, ok := results.StatOf(c.threshold.Stat, r)
+		if d := r.Distribution; ok && (!c.threshold.Passes(x) || d != nil && d.Lost() > 0) {
+			violating = append(violating, r)
 		}
 	}
-	if len(bad) == 0 {
+	if len(violating) == 0 {
 		return c.m.Rounds
 	}
-	return bad
+	return violating
 }
 
 // projectedDuration returns how many seconds the slowest election storm would have taken without
@@ -84,7 +85,7 @@ func projectedDuration(rounds []measure.Round) (worst float64) {
 // largestPart names the largest parts of a value that is too large.
 func largestPart(parts []results.Part) cause.Cause {
 	first := parts[0]
-	c := cause.Cause{Name: cause.Part, Evidence: []string{fmt.Sprintf("%s has %.0f%% (%s)", first.Name, 100*first.Share, first.Description)}}
+	c := cause.Cause{Name: cause.Part, Evidence: []string{fmt.Sprintf("%s accounts for %.0f%% (%s)", first.Name, 100*first.Share, first.Description)}}
 	var next []string
 	for _, p := range parts[1:min(maxListed, len(parts))] {
 		next = append(next, fmt.Sprintf("%s %.0f%%", p.Name, 100*p.Share))
@@ -96,7 +97,7 @@ func largestPart(parts []results.Part) cause.Cause {
 }
 
 // partsFix returns the fix for the largest part that has one, and a different fix for another
-// sizeable part.
+// sizable part.
 func partsFix(parts []results.Part) string {
 	const maxFixes, minShare = 2, 0.1
 	var fixes []string
@@ -111,20 +112,20 @@ func partsFix(parts []results.Part) string {
 
 // cpusNeeded returns the CPUs that throttled rounds used plus those they were denied, or 0 if no
 // CPU quota throttled them.
-func cpusNeeded(run *results.Run, rounds []measure.Round) (most float64) {
+func cpusNeeded(run *results.Run, rounds []measure.Round) (needed float64) {
 	for _, r := range rounds {
 		if c := r.Context.CPU; c != nil && c.Throttled >= measure.CPUContentionLow {
-			most = max(most, c.Own*float64(run.Host.CPUs)+c.Throttled)
+			needed = max(needed, c.Own*float64(run.Host.CPUs)+c.Throttled)
 		}
 	}
-	return most
+	return needed
 }
 
 // quotaFix returns the fix for a run that a CPU quota throttled.
 func quotaFix(run *results.Run) string {
 	fix := fmt.Sprintf("give this run at least %.1f CPUs", cpusNeeded(run, run.Rounds()))
 	if limits := run.Host.Limits; limits != nil && limits.CPUs > 0 {
-		fix += fmt.Sprintf("; its quota grants %.3g", limits.CPUs)
+		fix += fmt.Sprintf("; its CPU quota is %.3g", limits.CPUs)
 	}
 	return fix
 }
@@ -149,7 +150,9 @@ func reachedIOLimit(run *results.Run, rounds []measure.Round) (text string, belo
 			if name != d.Name {
 				share = nearShareBelow
 			}
-			near := func(done uint64, most int64) bool { return most > 0 && float64(done) >= share*float64(most)*r.Elapsed }
+			near := func(done uint64, maxRate int64) bool {
+				return maxRate > 0 && float64(done) >= share*float64(maxRate)*r.Elapsed
+			}
 			if l := run.Host.Limits.IOLimitOn(name); l != nil &&
 				(near(d.Reads, l.Reads) || near(d.Writes, l.Writes) || near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)) {
 				return fmt.Sprintf("a cgroup limits %s to %s", l.Name, results.FormatIOLimit(*l)), name != d.Name

@@ -11,30 +11,30 @@ import (
 // Caveats lists what a run cannot show, whatever its verdict.
 func Caveats(run *results.Run) []string {
 	took := run.Ended.Sub(run.Started).Round(100 * time.Millisecond)
-	longer := "--duration 10m measures"
+	longer := "--duration 10m"
 	switch {
 	case run.Profile.Soak:
-		longer = "a longer --duration measures"
+		longer = "a longer --duration"
 	case run.Bench != nil:
-		longer = "more --rounds and a longer --duration measure"
+		longer = "more --rounds and a longer --duration"
 	}
 	caveats := []string{
-		fmt.Sprintf("burst credits, throttling or neighbours that show only after more than %v (%s longer)", took, longer),
-		"a cache that loses acknowledged writes on power loss (docs/limits.md)",
+		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
+		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
 	}
 	if written := bytesWritten(run); written > 0 && !run.Profile.Soak {
-		caveats = append(caveats, fmt.Sprintf("performance once a cache of more than %s is full: the measurements wrote no more than that", measure.Size(written).Human()))
+		caveats = append(caveats, fmt.Sprintf("performance after a cache larger than %s fills: the run wrote only that much", measure.Size(written).Human()))
 	}
 	if run.Volume.Device.Name == "" {
-		caveats = append(caveats, "the device: this volume has no block device in /proc/diskstats, so no cause below the file system can be named")
+		caveats = append(caveats, "causes below the file system: this volume has no block device in /proc/diskstats")
 	}
 	if !run.Observed(func(c measure.Context) bool { return c.CPUWait != nil }) {
-		caveats = append(caveats, "when this process waited for a CPU, so no slow operation could be attributed to that")
+		caveats = append(caveats, "CPU waits of this process: slow operations could not be matched to CPU contention")
 	}
 	if run.Raft != nil {
-		return append(caveats, "the network between servers: the three servers of the Raft groups ran on this machine and shared its CPUs")
+		return append(caveats, "the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
 	}
-	return append(caveats, "a real Raft group: this run used only nats-server's disk code")
+	return append(caveats, "Raft replication: this run used only nats-server's filestore code, without a test cluster")
 }
 
 // bytesWritten returns the bytes that the device wrote during all rounds. It counts each round

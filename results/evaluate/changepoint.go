@@ -38,10 +38,10 @@ func changePoint(run *results.Run) []results.Finding {
 	}
 	step := run.Step(s.Step)
 	f := results.Finding{
-		Name: "the volume does not slow down", Title: "The volume got slower", Status: results.Warn,
+		Name: "no sustained slowdown", Title: "Sustained slowdown", Status: results.Warn,
 		Step: s.Step, Load: step.Load, Unit: measure.Seconds, Observed: results.Finite(s.After),
 		Cause:  new(cause.Find(causeCase(run, step, s.slow))),
-		Impact: "this is typical of exhausted burst credits; a long-running server gets the slow performance",
+		Impact: "this is typical of exhausted burst credits; a long-running server sees the lower performance",
 		Fix:    "use a volume whose baseline performance is sufficient without burst credits",
 	}
 	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds))
@@ -49,21 +49,21 @@ func changePoint(run *results.Run) []results.Finding {
 		f.Reasons = []string{fmt.Sprintf("%s, %.1f s into each round", rose, s.At)}
 		return []results.Finding{f}
 	}
-	f.Reasons = []string{fmt.Sprintf("%s at %s, %s into the run, and stayed there",
+	f.Reasons = []string{fmt.Sprintf("%s at %s, %s into the run, and did not recover",
 		rose, run.Started.Add(duration(s.At)).UTC().Format("15:04:05 UTC"), duration(s.At).Truncate(time.Second))}
-	if s.Spent != nil {
+	if s.Traffic != nil {
 		f.Reasons = append(f.Reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: the size of the burst credit, if that is what ran out",
-			measure.Size(s.Spent.Bytes).Human(), measure.Comma(int64(s.Spent.Operations))))
+			measure.Size(s.Traffic.Bytes).Human(), measure.Comma(int64(s.Traffic.Operations))))
 	}
 	var failed []string
-	later := evaluator{confounders: confounders, confidence: measure.Final}.thresholds(run.Window(s.At, math.Inf(1)))
+	later := evaluator{confounders: confounders, confidence: measure.Final}.evaluateThresholds(run.Window(s.At, math.Inf(1)))
 	for _, after := range later.findings {
 		if after.Status == results.Fail {
 			failed, f.Status, f.Cause = append(failed, after.Title), results.Fail, after.Cause
 		}
 	}
 	if len(failed) > 0 {
-		f.Reasons = append(f.Reasons, "after that it fails: "+strings.Join(failed, "; "))
+		f.Reasons = append(f.Reasons, "thresholds failed after the slowdown: "+strings.Join(failed, "; "))
 	}
 	return []results.Finding{f}
 }
@@ -86,17 +86,17 @@ func findSlowdown(run *results.Run) (slowdown, bool) {
 		if m.Unit != measure.Seconds || m.Kind == measure.Harness || step.Informative || !closedLoop && !run.Profile.Soak {
 			continue
 		}
-		if s, ok := detect(step, m, func(r measure.Round) float64 { return r.Start.Sub(run.Started).Seconds() }); ok {
+		if s, ok := detectSlowdown(step, m, func(r measure.Round) float64 { return r.Start.Sub(run.Started).Seconds() }); ok {
 			lasting = append(lasting, s)
 		} else if !closedLoop || measuresThroughput(step) { // which fills the cache in each round on purpose
 			continue
-		} else if s, ok := detect(step, m, func(measure.Round) float64 { return 0 }); ok {
+		} else if s, ok := detectSlowdown(step, m, func(measure.Round) float64 { return 0 }); ok {
 			s.recurring = true
 			recurring = append(recurring, s)
 		}
 	}
 	byRatio := func(a, b slowdown) int { return cmp.Compare(a.After/a.Before, b.After/b.Before) }
-	if lasting = significant(lasting); len(lasting) > 0 {
+	if lasting = significantSlowdowns(lasting); len(lasting) > 0 {
 		largest := slices.MaxFunc(lasting, byRatio)
 		for _, s := range lasting { // steps take turns, so another one may have seen it first
 			if s.At >= largest.lastFast {
@@ -104,7 +104,7 @@ func findSlowdown(run *results.Run) (slowdown, bool) {
 			}
 		}
 		largest.At = (largest.lastFast + largest.At) / 2
-		largest.Spent = trafficAt(run, largest.At)
+		largest.Traffic = trafficAt(run, largest.At)
 		return largest, true
 	}
 	if len(recurring) > 0 {
@@ -113,14 +113,15 @@ func findSlowdown(run *results.Run) (slowdown, bool) {
 	return slowdown{}, false
 }
 
+// measuresThroughput reports whether a step has a metric in bytes per second.
 func measuresThroughput(step results.Step) bool {
 	return slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Unit == measure.BytesPerSecond })
 }
 
-// significant drops the slowdowns that may be a bad period at the end of the run. Of n rounds,
+// significantSlowdowns drops the slowdowns that may be a bad period at the end of the run. Of n rounds,
 // √n and at least 2 must be slow, which approximates the 1% level of Pettitt's test. One fewer
 // suffices if a second step slowed down too.
-func significant(all []slowdown) []slowdown {
+func significantSlowdowns(all []slowdown) []slowdown {
 	confirmed := slices.ContainsFunc(all, func(s slowdown) bool { return s.Step != all[0].Step })
 	return slices.DeleteFunc(all, func(s slowdown) bool {
 		needed := max(2, int(math.Sqrt(float64(s.rounds))))
@@ -131,16 +132,16 @@ func significant(all []slowdown) []slowdown {
 	})
 }
 
-// sample is one time slice of a round.
-type sample struct {
+// sliceLatency is the median latency of one time slice of a round.
+type sliceLatency struct {
 	start, end float64 // seconds
 	latency    float64 // median
 	round      int
 }
 
-// detect looks for a change point in the slices of m. origin returns the time at which a round starts.
-func detect(step results.Step, m measure.Measurement, origin func(measure.Round) float64) (s slowdown, ok bool) {
-	samples := samplesOf(m.Rounds, origin)
+// detectSlowdown looks for a change point in the slices of m. origin returns the time at which a round starts.
+func detectSlowdown(step results.Step, m measure.Measurement, origin func(measure.Round) float64) (s slowdown, ok bool) {
+	samples := sliceLatencies(m.Rounds, origin)
 	latencies := make([]float64, len(samples))
 	for i, x := range samples {
 		latencies[i] = x.latency
@@ -154,7 +155,7 @@ func detect(step results.Step, m measure.Measurement, origin func(measure.Round)
 	}}
 	var fast []measure.Round
 	for i, r := range m.Rounds {
-		if slices.ContainsFunc(samples[at:], func(x sample) bool { return x.round == i }) {
+		if slices.ContainsFunc(samples[at:], func(x sliceLatency) bool { return x.round == i }) {
 			s.slow = append(s.slow, r)
 		} else {
 			fast = append(fast, r)
@@ -169,20 +170,20 @@ func contentionExplains(lostBefore, lostAfter, ratio float64) bool {
 	return lostAfter >= measure.CPUContentionHigh && (lostAfter >= 2*lostBefore || 1-lostBefore >= ratio*(1-lostAfter))
 }
 
-// samplesOf returns the slices of rounds in order of time. It skips the last partial slice of
+// sliceLatencies returns the slices of rounds in order of time. It skips the last partial slice of
 // each round, which holds mostly slow operations.
-func samplesOf(rounds []measure.Round, origin func(measure.Round) float64) (all []sample) {
+func sliceLatencies(rounds []measure.Round, origin func(measure.Round) float64) (all []sliceLatency) {
 	for i, r := range rounds {
 		if r.Distribution == nil {
 			continue
 		}
 		for _, s := range r.Distribution.Slices() {
 			if start := origin(r) + s.Start; s.Start+s.Width <= r.Elapsed {
-				all = append(all, sample{start, start + s.Width, s.Median, i})
+				all = append(all, sliceLatency{start, start + s.Width, s.Median, i})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b sample) int { return cmp.Compare(a.start, b.start) })
+	slices.SortStableFunc(all, func(a, b sliceLatency) int { return cmp.Compare(a.start, b.start) })
 	return all
 }
 

@@ -12,9 +12,9 @@ import (
 	"storebench/results/measure"
 )
 
-// paced returns a run with closed-loop rounds of 1 s, 10 s apart. latency takes the seconds
+// closedLoopRun returns a run with closed-loop rounds of 1 s, 10 s apart. latency takes the seconds
 // since the start of the run and of the round.
-func paced(t *testing.T, rounds int, latency func(run, round float64) time.Duration) *results.Run {
+func closedLoopRun(t *testing.T, rounds int, latency func(run, round float64) time.Duration) *results.Run {
 	t.Helper()
 	var all []measure.Round
 	begin := time.Date(2026, 1, 2, 3, 4, 0, 0, time.UTC)
@@ -35,20 +35,20 @@ func paced(t *testing.T, rounds int, latency func(run, round float64) time.Durat
 	return run
 }
 
-// hours returns a soak run with one round per minute and the autocorrelated noise of a shared disk.
-func hours(t *testing.T, minutes int, seed uint64, latency func(minute float64) time.Duration) *results.Run {
+// soakRun returns a soak run with one round per minute and the autocorrelated noise of a shared disk.
+func soakRun(t *testing.T, minutes int, seed uint64, latency func(minute float64) time.Duration) *results.Run {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 7))
 	begin := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 	var all []measure.Round
 	var traffic []results.Traffic
-	neighbour := 0.0
+	noise := 0.0
 	for i := range minutes {
 		recorder := measure.NewRecorder(1, 10*time.Second)
-		neighbour = 0.7*neighbour + 0.3*rng.NormFloat64()
+		noise = 0.7*noise + 0.3*rng.NormFloat64()
 		for n := range 100 {
 			at := float64(n) / 10
-			took := time.Duration(float64(latency(float64(i)+at/60)) * math.Exp(neighbour+0.4*rng.NormFloat64()))
+			took := time.Duration(float64(latency(float64(i)+at/60)) * math.Exp(noise+0.4*rng.NormFloat64()))
 			recorder.Shard(0).Record(time.Duration(at*float64(time.Second))+took, took)
 		}
 		all = append(all, measure.Round{Start: begin.Add(time.Duration(i) * time.Minute), Elapsed: 10, Distribution: recorder.Distribution()})
@@ -60,8 +60,8 @@ func hours(t *testing.T, minutes int, seed uint64, latency func(minute float64) 
 	return run
 }
 
-// from returns a latency that is slow between two times, and otherwise 2 ms.
-func from(slow time.Duration, begin, end float64) func(float64) time.Duration {
+// slowDuring returns a latency function that yields slow in [begin, end), and otherwise 2 ms.
+func slowDuring(slow time.Duration, begin, end float64) func(float64) time.Duration {
 	return func(minute float64) time.Duration {
 		if begin <= minute && minute < end {
 			return slow
@@ -70,16 +70,17 @@ func from(slow time.Duration, begin, end float64) func(float64) time.Duration {
 	}
 }
 
+// never is a time after the end of any test run.
 const never = 1e9
 
-// slowBetween is a latency for paced: 12 ms between two seconds of the run, and otherwise 2 ms.
+// slowBetween returns a latency function for closedLoopRun: 12 ms between two seconds of the run, and otherwise 2 ms.
 func slowBetween(begin, end float64) func(run, round float64) time.Duration {
-	return func(run, _ float64) time.Duration { return from(12*ms, begin, end)(run) }
+	return func(run, _ float64) time.Duration { return slowDuring(12*ms, begin, end)(run) }
 }
 
 func TestChangePointInShortRun(t *testing.T) {
 	inRound := func(begin float64) func(_, round float64) time.Duration {
-		return func(_, round float64) time.Duration { return from(12*ms, begin, never)(round) }
+		return func(_, round float64) time.Duration { return slowDuring(12*ms, begin, never)(round) }
 	}
 	steal := func(shares ...float64) func(*results.Run) {
 		return func(run *results.Run) {
@@ -92,32 +93,32 @@ func TestChangePointInShortRun(t *testing.T) {
 		name    string
 		latency func(run, round float64) time.Duration
 		change  func(*results.Run)
-		reason  string // part of it; empty if there is no change point
+		reason  string // substring; empty if there is no change point
 	}{
 		{"between rounds", slowBetween(15, never), nil, "15s into the run"},
 		{"within a round", slowBetween(20.5, never), nil, "at 03:04:20 UTC"},
 		{"the credit refills between rounds", inRound(.4), nil, "0.4 s into each round"},
-		{"it refills a little", func(run, round float64) time.Duration {
+		{"the credit partly refills", func(run, round float64) time.Duration {
 			return min(slowBetween(15, never)(run, 0), inRound(.2)(0, round))
-		}, nil, "stayed there"},
-		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), "stayed there"},
+		}, nil, "did not recover"},
+		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), "did not recover"},
 		{"in the last round of two steps", slowBetween(35, never), func(run *results.Run) {
 			run.Steps = append(run.Steps, run.Steps[0])
 			run.Steps[1].Variant = "other"
-		}, "stayed there"},
+		}, "did not recover"},
 
 		{"in the last round of one step", slowBetween(35, never), nil, ""},
 		{"one slow round", slowBetween(20, 25), nil, ""},
 		{"slow at first", slowBetween(0, 15), nil, ""},
-		{"only twice as slow", func(run, _ float64) time.Duration { return from(4*ms, 15, never)(run) }, nil, ""},
-		{"under a millisecond", func(run, _ float64) time.Duration { return from(18*ms, 15, never)(run) / 20 }, nil, ""},
+		{"only twice as slow", func(run, _ float64) time.Duration { return slowDuring(4*ms, 15, never)(run) }, nil, ""},
+		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, ""},
 		{"only at the end of each round", inRound(.9), nil, ""},
 		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), ""},
-		{"a tenth as much CPU is left", slowBetween(15, never), steal(.6, .6, .96, .96, .96), ""},
+		{"available CPU dropped tenfold", slowBetween(15, never), steal(.6, .6, .96, .96, .96), ""},
 		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.OpenLoop }, ""},
 		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Background = true }, ""},
 	} {
-		run, want := paced(t, 5, tt.latency), results.Pass
+		run, want := closedLoopRun(t, 5, tt.latency), results.Pass
 		if tt.change != nil {
 			tt.change(run)
 		}
@@ -138,21 +139,21 @@ func TestChangePointInSoak(t *testing.T) {
 		at      float64 // minute; 0 if there is no change point
 		want    results.Status
 	}{
-		{"one hour", 60, from(20*ms, 40, never), 40, results.Warn},
-		{"half an hour", 30, from(20*ms, 20, never), 20, results.Warn},
-		{"only the last 40 minutes of six hours fail", 360, from(98*ms, 320, never), 320, results.Fail},
-		{"a stall at the end", 60, from(3*time.Second, 58, never), 0, 0},
-		{"a stall every ten minutes", 60, func(minute float64) time.Duration { return from(3*time.Second, 9, 10)(math.Mod(minute, 10)) }, 0, 0},
-		{"a backup that ends", 120, from(40*ms, 50, 70), 0, 0},
-		{"only twice as slow", 60, from(4*ms, 30, never), 0, 0},
+		{"one hour", 60, slowDuring(20*ms, 40, never), 40, results.Warn},
+		{"half an hour", 30, slowDuring(20*ms, 20, never), 20, results.Warn},
+		{"only the last 40 minutes of six hours fail", 360, slowDuring(98*ms, 320, never), 320, results.Fail},
+		{"a stall at the end", 60, slowDuring(3*time.Second, 58, never), 0, 0},
+		{"a stall every ten minutes", 60, func(minute float64) time.Duration { return slowDuring(3*time.Second, 9, 10)(math.Mod(minute, 10)) }, 0, 0},
+		{"a backup that ends", 120, slowDuring(40*ms, 50, 70), 0, 0},
+		{"only twice as slow", 60, slowDuring(4*ms, 30, never), 0, 0},
 	} {
-		run := hours(t, tt.minutes, 1, tt.latency)
+		run := soakRun(t, tt.minutes, 1, tt.latency)
 		v := Run(run)
 		switch p := v.ChangePoint; {
 		case (p == nil) != (tt.at == 0):
 			t.Errorf("%s: change point %+v", tt.name, p)
 		case p == nil:
-		case math.Abs(p.At/60-tt.at) > 1 || math.Abs(float64(p.Spent.Operations)/1000-tt.at) > 1 || v.Findings[0].Status != tt.want:
+		case math.Abs(p.At/60-tt.at) > 1 || math.Abs(float64(p.Traffic.Operations)/1000-tt.at) > 1 || v.Findings[0].Status != tt.want:
 			t.Errorf("%s: %v: %s", tt.name, v.Findings[0].Status, v.Findings[0].Reason())
 		}
 	}
@@ -161,7 +162,7 @@ func TestChangePointInSoak(t *testing.T) {
 func TestChangePointFalseAlarms(t *testing.T) {
 	alarms := 0
 	for seed := range uint64(100) {
-		if _, found := findSlowdown(hours(t, 30, seed, from(0, never, never))); found {
+		if _, found := findSlowdown(soakRun(t, 30, seed, slowDuring(0, never, never))); found {
 			alarms++
 		}
 	}
@@ -172,7 +173,7 @@ func TestChangePointFalseAlarms(t *testing.T) {
 
 // The volume may recover, so a change point must not end a run early.
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
-	run := paced(t, 5, slowBetween(25, never))
+	run := closedLoopRun(t, 5, slowBetween(25, never))
 	run.Profile.Thresholds = runOf(t, nil, "disk.write p50 < 10ms").Profile.Thresholds
 	if failure, _ := EarlyFailure(run, run.Steps[0]); failure != nil || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
@@ -185,8 +186,8 @@ func TestChangePointInRecordedSoaks(t *testing.T) {
 	const credit = 41000
 	for name, at := range map[string]float64{"credit-1349s": 1349, "credit-1057s": 1057} {
 		s, found := findSlowdown(runtest.Read(t, "testdata/"+name+".json.zst"))
-		if !found || math.Abs(s.At/at-1) > .05 || math.Abs(float64(s.Spent.Operations)/credit-1) > .1 {
-			t.Errorf("%s: change point at %.0f s after %+v", name, s.At, s.Spent)
+		if !found || math.Abs(s.At/at-1) > .05 || math.Abs(float64(s.Traffic.Operations)/credit-1) > .1 {
+			t.Errorf("%s: change point at %.0f s after %+v", name, s.At, s.Traffic)
 		}
 	}
 }

@@ -50,11 +50,11 @@ func (c confounder) applyTo(before outcome) outcome {
 	return after
 }
 
-// outcome is a check with its result so far. Stages pass it by value.
+// outcome is the result so far of evaluating one threshold on one measurement. Stages pass it by value.
 type outcome struct {
 	check
 	estimate
-	compared  results.Status // of stage 2
+	compared  results.Status // before any confounder
 	status    results.Status // Pass, Inconclusive or Fail, whatever the threshold's level
 	undecided bool           // more rounds could decide it
 	changedBy []string       // names of confounders
@@ -69,7 +69,7 @@ type outcome struct {
 	canary   string       // title of the canary step, if it should run longer
 }
 
-// withReason returns o with a new reason in place of everything said so far.
+// withReason returns o with a new reason in place of the previous reason and notes.
 func (o outcome) withReason(format string, args ...any) outcome {
 	o.reason, o.notes = fmt.Sprintf(format, args...), nil
 	return o
@@ -82,11 +82,11 @@ func (o outcome) withNote(format string, args ...any) outcome {
 }
 
 // violates reports whether the point estimate violates the threshold, significantly or not.
-func (o outcome) violates() bool { return o.value != nil && !o.limit.Passes(*o.value) }
+func (o outcome) violates() bool { return o.value != nil && !o.threshold.Passes(*o.value) }
 
 // reported applies the threshold's level: a warn-level threshold is at most a warning.
 func (o outcome) reported() (status results.Status, undecided bool) {
-	if o.limit.Level != profiles.LevelWarn || o.status == results.Pass {
+	if o.threshold.Level != profiles.LevelWarn || o.status == results.Pass {
 		return o.status, o.undecided
 	}
 	return results.Warn, o.undecided || o.status == results.Inconclusive
@@ -103,42 +103,42 @@ func (o outcome) stepsToExtend() (titles []string) {
 	return titles
 }
 
-// withholdPass makes a rule that turns a pass into inconclusive if doubt returns a reason.
-func withholdPass(doubt func(check) string) func(outcome) outcome {
+// withholdPass returns a rule that turns a pass into inconclusive if findReason returns a reason.
+func withholdPass(findReason func(check) string) func(outcome) outcome {
 	return func(o outcome) outcome {
 		if o.status != results.Pass {
 			return o
 		}
-		reason := doubt(o.check)
+		reason := findReason(o.check)
 		if reason == "" {
 			return o
 		}
 		o.status = results.Inconclusive
-		return o.withReason("met, but %s", reason)
+		return o.withReason("within the threshold, but %s", reason)
 	}
 }
 
-// warmCache doubts reads that the page cache may have served.
+// warmCache returns a reason if the page cache may have served reads that had to be cold.
 func warmCache(c check) string {
 	for _, r := range c.m.Rounds {
 		if cache := r.Context.Cache; !cache.Cold() {
-			return "the page cache should have been empty, and " + cmp.Or(cache.Unknown,
-				fmt.Sprintf("%s of %s pages were still in it", measure.Comma(cache.Resident), measure.Comma(cache.Pages)))
+			return "the page cache may have been warm: " + cmp.Or(cache.Unknown,
+				fmt.Sprintf("%s of %s pages were still cached", measure.Comma(cache.Resident), measure.Comma(cache.Pages)))
 		}
 	}
 	return ""
 }
 
-// inlineFiles doubts a maximum that one device read per small file would push over the
+// inlineFiles returns a reason if one device read per small file would push a maximum over the
 // threshold. btrfs stores such files in its metadata, which cannot be evicted.
 func inlineFiles(c check) string {
 	for _, r := range c.m.Rounds {
 		cache, device := r.Context.Cache, r.Context.Device
-		if c.limit.Stat.Name != profiles.StatMax || cache == nil || device == nil || r.Distribution == nil {
+		if c.threshold.Stat.Name != profiles.StatMax || cache == nil || device == nil || r.Distribution == nil {
 			continue
 		}
 		extra := float64(cache.InMetadata) * device.ReadSeconds / float64(max(1, r.Distribution.Count()))
-		if extra > 0 && !c.limit.Passes(r.Distribution.Max()+extra) {
+		if extra > 0 && !c.threshold.Passes(r.Distribution.Max()+extra) {
 			return "small files were cached with the file system's metadata; after a reboot each may need a read, which took " +
 				measure.FormatValue(device.ReadSeconds, measure.Seconds)
 		}
@@ -146,11 +146,11 @@ func inlineFiles(c check) string {
 	return ""
 }
 
-// missingRounds doubts a metric that some rounds of its step did not produce.
+// missingRounds returns a reason if some rounds of the step did not produce the metric.
 func missingRounds(c check) string {
 	measured, total := 0, c.step.RoundsMeasured()
 	for _, r := range c.m.Rounds {
-		if _, ok := results.StatOf(c.limit.Stat, r); ok {
+		if _, ok := results.StatOf(c.threshold.Stat, r); ok {
 			measured++
 		}
 	}
@@ -160,15 +160,15 @@ func missingRounds(c check) string {
 	return fmt.Sprintf("measured in only %d of %d rounds", measured, total)
 }
 
-// histogramOverflow doubts a distribution whose tail is unknown.
+// histogramOverflow returns a reason if latencies exceeded the histogram's range.
 func histogramOverflow(c check) string {
 	if clamped := measure.LostIn(c.m.Rounds).Clamped; clamped > 0 {
-		return measure.Plural(clamped, "operation") + " took longer than can be recorded, so the tail is unknown"
+		return measure.Plural(clamped, "operation") + " exceeded the histogram range, so the tail is unknown"
 	}
 	return ""
 }
 
-// growingBacklog doubts an open-loop latency that rose throughout most rounds, and at least
+// growingBacklog returns a reason if an open-loop latency rose throughout most rounds, and at least
 // two. Only the end of the round kept it under the threshold.
 func growingBacklog(c check) string {
 	if c.step.Loop != measure.OpenLoop || c.m.Kind != measure.Latency {
@@ -232,7 +232,7 @@ func shortTimeout(o outcome) outcome {
 	o.undecided = false
 	o = o.withReason("%s within the timeout of %s, which is shorter than the threshold", all.DescribeLost(), timeout)
 	if o.m.TimeoutParam != "" {
-		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.TimeoutParam, duration(o.limit.Bound))
+		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.TimeoutParam, duration(o.threshold.Bound))
 	}
 	return o
 }
@@ -253,10 +253,10 @@ func hostShortage(o outcome) outcome {
 // still decide it, unless every round must meet the threshold.
 func (o outcome) blameHost(by cause.Cause) outcome {
 	o.status, o.undecided, o.cause = results.Inconclusive, !o.perRound(), &by
-	return o.withNote("%s: run it again on an idle machine", by.Caveat())
+	return o.withNote("%s: rerun on an idle machine", by.Caveat())
 }
 
-// mapRounds returns f of each round.
+// mapRounds returns a copy of rounds with f applied to each.
 func mapRounds(rounds []measure.Round, f func(measure.Round) measure.Round) []measure.Round {
 	mapped := make([]measure.Round, len(rounds))
 	for i, r := range rounds {
@@ -265,13 +265,15 @@ func mapRounds(rounds []measure.Round, f func(measure.Round) measure.Round) []me
 	return mapped
 }
 
+// duration converts seconds to a time.Duration.
 func duration(seconds float64) time.Duration {
 	return time.Duration(math.Round(seconds * float64(time.Second)))
 }
 
-// hungRun applies to the canary of a run that hung: the write that hung never reported its latency.
+// hungRun returns a reason for the canary's max latency in a run that hung, because the write that
+// hung was never recorded.
 func hungRun(c check) string {
-	if c.m.Kind == measure.Canary && c.limit.Stat.Name == profiles.StatMax && slices.ContainsFunc(c.run.Incidents, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
+	if c.m.Kind == measure.Canary && c.threshold.Stat.Name == profiles.StatMax && slices.ContainsFunc(c.run.Incidents, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
 		return "the volume hung for longer than any completed write shows"
 	}
 	return ""

@@ -12,7 +12,7 @@ import (
 	"storebench/results/measure"
 )
 
-// TestCorpus evaluates the recorded runs. See the README beside them.
+// TestCorpus evaluates the recorded runs. See results/testdata/corpus/README.md.
 func TestCorpus(t *testing.T) {
 	const dir = "../testdata/corpus"
 	const pass, warn, inconclusive, fail = results.Pass, results.Warn, results.Inconclusive, results.Fail
@@ -54,7 +54,7 @@ func TestCorpus(t *testing.T) {
 			if v.Status != tt.want || found.Name != tt.cause {
 				t.Errorf("%v because of %v, want %v because of %q", v.Status, found, tt.want, tt.cause)
 			}
-			if tt.truth == fail && found.OfHost() && !strings.Contains(strings.Join(found.Evidence, "; "), "against the volume") {
+			if tt.truth == fail && found.OfHost() && !strings.Contains(strings.Join(found.Evidence, "; "), "signs of a slow volume") {
 				t.Errorf("no evidence against the volume in %q", found.Evidence)
 			}
 			sameStatus := func(a, b results.Finding) bool { return a.Status == b.Status }
@@ -62,7 +62,7 @@ func TestCorpus(t *testing.T) {
 				t.Errorf("the rule %q has no effect", tt.rule)
 			}
 
-			// A kernel that exposes less may leave the verdict open, but must not make it wrong.
+			// A kernel that exposes less may make the verdict inconclusive, but must not make it wrong.
 			for _, hide := range []func(*measure.Context){
 				func(c *measure.Context) { c.CPUWait = nil },
 				func(c *measure.Context) { c.Pressure = nil },
@@ -74,7 +74,7 @@ func TestCorpus(t *testing.T) {
 				}
 				got := Run(run).Status
 				if got != tt.truth && got != inconclusive && (tt.truth != pass || got != warn) {
-					t.Errorf("%v with fewer kernel statistics, but the truth is %v", got, tt.truth)
+					t.Errorf("%v with fewer kernel statistics, want %v or inconclusive", got, tt.truth)
 				}
 			}
 		})

@@ -18,31 +18,31 @@ type diskEvidence struct {
 	conclusive bool
 }
 
-// discountCPUWait asks whether the threshold would have been met without CPU contention.
+// discountCPUWait checks whether the threshold would have passed without CPU contention.
 // It excludes the affected samples, fast and slow alike. If at least half remain and they
-// meet the threshold, it passes. If they violate it, the failure stands. Otherwise the host
+// are within the threshold, it passes. If they violate it, the failure stands. Otherwise the host
 // may be the cause.
 func discountCPUWait(o outcome) outcome {
-	stat, rounds := o.limit.Stat, o.m.Rounds
+	stat, rounds := o.threshold.Stat, o.m.Rounds
 	single := stat.Name == profiles.StatValue // one sample per round
 	if o.status == results.Pass || o.value == nil || o.beyondCPU() || o.perRound() && (single || o.m.Kind == measure.Batch) {
 		return o // the last two have no time slices to match with CPU waits
 	}
 	failed, timed := o.status == results.Fail, cpuWaitsTimed(rounds)
-	kept, excluded := excludeCPUWait(stat, o.limit.Bound, rounds)
+	kept, excluded := excludeCPUWait(stat, o.threshold.Bound, rounds)
 	if excluded.Operations == 0 && excluded.Slices == 0 {
 		o.evidence.conclusive = failed && timed && o.perRound() && o.failsAtBest(rounds, kept)
 		return o
 	}
 
 	clean := o.compareOn(kept)
-	cleared := clean.status == results.Pass && o.compareOn(withSlowDevice(o.limit, rounds, kept)).status == results.Pass
+	cleared := clean.status == results.Pass && o.compareOn(withSlowDevice(o.threshold, rounds, kept)).status == results.Pass
 	enoughLeft := 2*excluded.Operations <= excluded.Total && 2*measure.Elapsed(kept) >= measure.Elapsed(rounds)
 	switch {
 	case cleared && enoughLeft && !o.perRound(): // any excluded operation may have been the maximum
 		clean.excluded = true
 		return clean.withNote("%s are excluded: this process waited %.2f s for a CPU; including them, %v is %s",
-			describeExcluded(excluded, single), excluded.Seconds, stat, o.amount(*o.value))
+			describeExcluded(excluded, single), excluded.Seconds, stat, o.format(*o.value))
 	case !single && !timed: // whole rounds were excluded, which is too coarse to assign blame
 		return o
 	case !failed && clean.value != nil:
@@ -55,11 +55,11 @@ func discountCPUWait(o outcome) outcome {
 	switch {
 	case o.evidence.conclusive || o.failsAtBest(fairSample(o, kept), kept):
 		if clean.value != nil {
-			o.evidence.text = fmt.Sprintf("%v was %s even without CPU contention", stat, o.amount(*clean.value))
+			o.evidence.text = fmt.Sprintf("%v was %s even without CPU contention", stat, o.format(*clean.value))
 		}
 	case clean.status == results.Pass || !single:
 		if clean.status == results.Pass && !cleared {
-			o.evidence.text = "its device was slow at the same time"
+			o.evidence.text = "the device was slow at the same time"
 		}
 		return o.blameHost(cause.Cause{Name: cause.CPU, Evidence: []string{describeCPUWait(clean, excluded)}})
 	}
@@ -70,7 +70,7 @@ func discountCPUWait(o outcome) outcome {
 // less than half of the threshold even in the time that the process had a CPU.
 func (o outcome) beyondCPU() bool {
 	available := 1 - measure.MeanCPULost(o.m.Rounds)
-	return o.status == results.Fail && o.limit.Op.HigherIsBetter() && o.value != nil && 2**o.value < available*o.limit.Bound
+	return o.status == results.Fail && o.threshold.Op.HigherIsBetter() && o.value != nil && 2**o.value < available*o.threshold.Bound
 }
 
 // cpuWaitsTimed reports whether every round recorded when the process waited for a CPU.
@@ -107,15 +107,15 @@ func excludeCPUWait(stat profiles.Stat, bound float64, rounds []measure.Round) (
 
 // withSlowDevice returns the kept samples plus those that were slow while the device was
 // slow too. A pass must hold for these as well.
-func withSlowDevice(limit *profiles.Threshold, rounds, kept []measure.Round) []measure.Round {
-	switch limit.Stat.Name {
+func withSlowDevice(threshold *profiles.Threshold, rounds, kept []measure.Round) []measure.Round {
+	switch threshold.Stat.Name {
 	case profiles.StatValue:
 		return kept
 	case profiles.StatRate:
 		return mapRounds(rounds, measure.Round.LowContentionOrDeviceBoundSlices)
 	}
 	return mapRounds(rounds, func(r measure.Round) measure.Round {
-		r.Distribution = r.UncontendedOrDeviceBound(limit.Bound)
+		r.Distribution = r.UncontendedOrDeviceBound(threshold.Bound)
 		return r
 	})
 }
@@ -123,23 +123,24 @@ func withSlowDevice(limit *profiles.Threshold, rounds, kept []measure.Round) []m
 // fairSample returns the samples that may count against the volume. For a quantile, kept is
 // biased towards slow operations, so it selects by time slice instead.
 func fairSample(o outcome, kept []measure.Round) []measure.Round {
-	if o.limit.Stat.Name != profiles.StatQuantile {
+	if o.threshold.Stat.Name != profiles.StatQuantile {
 		return kept
 	}
-	return mapRounds(o.m.Rounds, func(r measure.Round) measure.Round { return r.LowContentionOps(max(o.limit.Bound, *o.value)) })
+	return mapRounds(o.m.Rounds, func(r measure.Round) measure.Round { return r.LowContentionOps(max(o.threshold.Bound, *o.value)) })
 }
 
 // failsAtBest reports whether the threshold fails on rounds after subtracting the longest
 // possible CPU wait from each operation. A time-based statistic uses kept instead.
 func (c check) failsAtBest(rounds, kept []measure.Round) bool {
 	best := kept
-	if !timeBased(c.limit.Stat) {
-		queued := c.step.Loop == measure.OpenLoop && c.limit.Stat.Name != profiles.StatMax // the slowest one heads its queue
-		best = mapRounds(rounds, func(r measure.Round) measure.Round { return r.WithoutCPUWait(c.limit.Bound, queued) })
+	if !timeBased(c.threshold.Stat) {
+		queued := c.step.Loop == measure.OpenLoop && c.threshold.Stat.Name != profiles.StatMax // the slowest one heads its queue
+		best = mapRounds(rounds, func(r measure.Round) measure.Round { return r.WithoutCPUWait(c.threshold.Bound, queued) })
 	}
 	return c.compareOn(best).status == results.Fail
 }
 
+// describeExcluded formats the excluded samples, such as "900 of 3,000 operations".
 func describeExcluded(excluded measure.Excluded, wholeRounds bool) string {
 	if excluded.Operations == 0 {
 		return measure.Plural(excluded.Slices, "time slice") + " without a completed operation"
@@ -151,11 +152,12 @@ func describeExcluded(excluded measure.Excluded, wholeRounds bool) string {
 	return fmt.Sprintf("%s of %s %s", measure.Comma(excluded.Operations), measure.Comma(excluded.Total), what)
 }
 
+// describeCPUWait formats the CPU wait and its effect. clean is the outcome without the excluded samples.
 func describeCPUWait(clean outcome, excluded measure.Excluded) string {
-	stat := clean.limit.Stat
+	stat := clean.threshold.Stat
 	text := fmt.Sprintf("this process waited %.2f s for a CPU, which affected %s", excluded.Seconds, describeExcluded(excluded, stat.Name == profiles.StatValue))
 	if clean.value != nil {
-		text += fmt.Sprintf("; without them, %v is %s", stat, clean.amount(*clean.value))
+		text += fmt.Sprintf("; without them, %v is %s", stat, clean.format(*clean.value))
 	}
 	return text
 }

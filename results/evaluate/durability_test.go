@@ -27,9 +27,9 @@ func TestDurabilityLimitsVerdict(t *testing.T) {
 		{"network", "nfs4", "hard", "", enough, results.Warn, results.RuleSupported},
 		{"network, inconclusive latency", "nfs4", "hard", "", tooFew, results.Inconclusive, results.RuleSupported},
 		{"nobarrier", "ext4", "nobarrier", "", enough, results.Fail, results.RuleDurable},
-		{"nobarrier, power cut passed", "ext4", "nobarrier", system.DurabilityTested, enough, results.Pass, ""},
-		{"network, power cut passed", "cifs", "nostrictsync", system.DurabilityTested, enough, results.Warn, results.RuleSupported},
-		{"power cut failed", "ext4", "", system.NotDurable, enough, results.Fail, results.RuleDurable},
+		{"nobarrier, power loss test passed", "ext4", "nobarrier", system.DurabilityTested, enough, results.Pass, ""},
+		{"network, power loss test passed", "cifs", "nostrictsync", system.DurabilityTested, enough, results.Warn, results.RuleSupported},
+		{"power loss test failed", "ext4", "", system.NotDurable, enough, results.Fail, results.RuleDurable},
 	} {
 		run := runtest.New(t, tt.rounds, "disk.write p99 < 10ms")
 		run.Volume.FileSystem, run.Volume.MountOptions = tt.fsType, []string{tt.option}
@@ -48,7 +48,7 @@ func TestDurabilityLimitsVerdict(t *testing.T) {
 }
 
 func TestNoopSyncMakesDurabilitySuspect(t *testing.T) {
-	if got := Run(synced(t, 2*time.Microsecond, 8*time.Microsecond)).Durability; got.State != system.DurabilitySuspect {
+	if got := Run(syncRun(t, 2*time.Microsecond, 8*time.Microsecond)).Durability; got.State != system.DurabilitySuspect {
 		t.Errorf("got %+v, want %s", got, system.DurabilitySuspect)
 	}
 }

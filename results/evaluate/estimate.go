@@ -36,7 +36,7 @@ func (e estimate) failed() bool { return e.lost.Failed+e.lost.Missed+e.lost.Clam
 func (e estimate) censored() bool { return e.lost.Unfinished > 0 }
 
 // perRound reports whether a single round decides a threshold on stat: a maximum, or a value
-// other than a rate. One short round says little about the rate that a volume sustains.
+// other than a rate. One short round is weak evidence of the rate that a volume sustains.
 func perRound(stat profiles.Stat, unit measure.Unit) bool {
 	return stat.Name == profiles.StatMax || stat.Name == profiles.StatValue && unit != measure.PerSecond && unit != measure.BytesPerSecond
 }
@@ -45,7 +45,7 @@ func perRound(stat profiles.Stat, unit measure.Unit) bool {
 func (c check) estimateOn(rounds []measure.Round) estimate {
 	var values []float64
 	for _, r := range rounds {
-		if x, ok := results.StatOf(c.limit.Stat, r); ok {
+		if x, ok := results.StatOf(c.threshold.Stat, r); ok {
 			values = append(values, x)
 		}
 	}
@@ -53,12 +53,12 @@ func (c check) estimateOn(rounds []measure.Round) estimate {
 	if len(values) == 0 {
 		return e
 	}
-	if c.limit.Stat.Name != profiles.StatRate { // a rate counts completed operations only
+	if c.threshold.Stat.Name != profiles.StatRate { // a rate counts completed operations only
 		e.lost = measure.LostIn(rounds)
 	}
 	e.atLeast = e.failed() || e.censored()
 	switch {
-	case c.limit.Stat.Name == profiles.StatQuantile:
+	case c.threshold.Stat.Name == profiles.StatQuantile:
 		return c.estimateQuantile(e, rounds)
 	case c.perRound():
 		e.value = c.worst(values)
@@ -69,12 +69,12 @@ func (c check) estimateOn(rounds []measure.Round) estimate {
 
 // estimateQuantile treats p99 < B as: at most 1% of operations exceed B.
 func (c check) estimateQuantile(e estimate, rounds []measure.Round) estimate {
-	ds, q := measure.Distributions(rounds), c.limit.Stat.Quantile
+	ds, q := measure.Distributions(rounds), c.threshold.Stat.Quantile
 	shareOf := measure.FractionAbove
 	if c.m.Kind == measure.Canary {
 		shareOf = measure.FractionOfTime
 	}
-	e.shareInterval, e.effective, e.share = shareOf(ds, c.limit.Bound, c.confidence)
+	e.shareInterval, e.effective, e.share = shareOf(ds, c.threshold.Bound, c.confidence)
 	value, atLeast := measure.Merged(ds).QuantileOfAll(q)
 	e.value, e.atLeast = results.Finite(value), atLeast
 	if c.confidence == measure.Final { // only reports show this interval, and it is expensive
@@ -89,7 +89,7 @@ func (c check) worst(values []float64) *float64 {
 	switch {
 	case len(values) == 0:
 		return nil
-	case c.limit.Op.HigherIsBetter():
+	case c.threshold.Op.HigherIsBetter():
 		return results.Finite(slices.Min(values))
 	}
 	return results.Finite(slices.Max(values))
@@ -98,8 +98,8 @@ func (c check) worst(values []float64) *float64 {
 // estimateMean treats the value of each round as one sample.
 func (c check) estimateMean(e estimate, values []float64) estimate {
 	floor := 0.0
-	if c.limit.Op.HigherIsBetter() {
-		values, e.beforeDrop = sustained(c.limit, values)
+	if c.threshold.Op.HigherIsBetter() {
+		values, e.beforeDrop = sustained(c.threshold, values)
 		floor = max(0, measure.MeanLowerBound(values, c.confidence))
 	}
 	e.value, e.interval = results.Finite(measure.Mean(values)), measure.MeanInterval(values, c.confidence)
@@ -113,34 +113,35 @@ func (c check) estimateMean(e estimate, values []float64) estimate {
 // sustained returns the rates after a lasting drop, such as when a cache is full, and the
 // mean of those before it. Without a drop it returns all rates and 0. A drop in the last
 // round alone counts only if it violates the threshold.
-func sustained(limit *profiles.Threshold, rates []float64) (after []float64, before float64) {
-	for i := 1; i < len(rates) && limit.Passes(slices.Min(rates[:i])); i++ {
-		if slices.Min(rates[:i]) > minSlowdown*slices.Max(rates[i:]) && (i < len(rates)-1 || !limit.Passes(rates[i])) {
+func sustained(threshold *profiles.Threshold, rates []float64) (after []float64, before float64) {
+	for i := 1; i < len(rates) && threshold.Passes(slices.Min(rates[:i])); i++ {
+		if slices.Min(rates[:i]) > minSlowdown*slices.Max(rates[i:]) && (i < len(rates)-1 || !threshold.Passes(rates[i])) {
 			return rates[i:], measure.Mean(rates[:i])
 		}
 	}
 	return rates, 0
 }
 
-// compare is stage 2. It returns Inconclusive unless the whole range of plausible values
-// is on one side of the threshold.
+// compare is stage 2: it compares an estimate with the threshold. It returns Inconclusive
+// unless the whole range of plausible values is on one side of it.
 func (c check) compare(e estimate) results.Status {
 	var met, violated bool
 	switch {
 	case e.rounds == 0:
-	case c.limit.Stat.Name == profiles.StatQuantile:
-		allowed := 1 - c.limit.Stat.Quantile
+	case c.threshold.Stat.Name == profiles.StatQuantile:
+		allowed := 1 - c.threshold.Stat.Quantile
 		met, violated = e.shareInterval.High <= allowed, e.shareInterval.Low > allowed
 	case c.perRound():
-		violated = e.failed() || e.value != nil && (!c.limit.Passes(*e.value) || e.censored() && *e.value >= c.limit.Bound)
+		violated = e.failed() || e.value != nil && (!c.threshold.Passes(*e.value) || e.censored() && *e.value >= c.threshold.Bound)
 		met = !violated && !e.censored()
 	default:
-		low, high := c.limit.Passes(e.interval.Low), c.limit.Passes(e.interval.High)
+		low, high := c.threshold.Passes(e.interval.Low), c.threshold.Passes(e.interval.High)
 		met, violated = low && high, e.failed() || !low && !high
 	}
 	return statusOf(met, violated)
 }
 
+// statusOf returns Pass if met, Fail if violated, and otherwise Inconclusive.
 func statusOf(met, violated bool) results.Status {
 	switch {
 	case met:
@@ -151,7 +152,8 @@ func statusOf(met, violated bool) results.Status {
 	return results.Inconclusive
 }
 
-// compareOn runs stages 1 and 2. Confounders call it with modified rounds.
+// compareOn estimates the statistic from rounds and compares it with the threshold. Confounders
+// call it with modified rounds.
 func (c check) compareOn(rounds []measure.Round) outcome {
 	e := c.estimateOn(rounds)
 	status := c.compare(e)

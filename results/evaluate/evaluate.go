@@ -32,12 +32,12 @@ func Document(run *results.Run) results.Document {
 // finding. Use measure.Early if the run may continue afterwards.
 func UndecidedSteps(run *results.Run, confidence measure.Confidence) map[string]bool {
 	e, undecided := newEvaluator(confidence).interim(), map[string]bool{}
-	for _, f := range slices.Concat(e.runFindings(run), modeFindings(run)) {
+	for _, f := range slices.Concat(e.runFindings(run), benchFindings(run)) {
 		if f.Undecided {
 			undecided[f.Step] = true
 		}
 	}
-	for _, title := range e.thresholds(run).extend {
+	for _, title := range e.evaluateThresholds(run).extend {
 		undecided[title] = true
 	}
 	return undecided
@@ -50,22 +50,22 @@ func UndecidedSteps(run *results.Run, confidence measure.Confidence) map[string]
 // suspect reports that there is no such failure yet, but more rounds like these would yield one.
 func EarlyFailure(run *results.Run, step results.Step) (failure *results.Finding, suspect bool) {
 	// The verdict will use the canary and the scheduling delays of all steps, so these count here too.
-	alone := withMaxDelay(run)
-	alone.Steps = slices.DeleteFunc(alone.Steps, func(s results.Step) bool { return s.Title() != step.Title() && !s.Background })
+	partial := withMaxDelay(run)
+	partial.Steps = slices.DeleteFunc(partial.Steps, func(s results.Step) bool { return s.Title() != step.Title() && !s.Background })
 	e := newEvaluator(measure.Early).interim()
-	for _, f := range slices.Concat(e.runFindings(alone), modeFindings(alone), e.thresholds(alone).findings) {
+	for _, f := range slices.Concat(e.runFindings(partial), benchFindings(partial), e.evaluateThresholds(partial).findings) {
 		own := f.Threshold != nil && f.Step == step.Title()
 		if f.Status == results.Fail && (f.Threshold == nil || own && (perRound(f.Threshold.Stat, f.Unit) || step.RoundsMeasured() > 1)) {
 			return &f, false
 		}
-		suspect = suspect || own && !perRound(f.Threshold.Stat, f.Unit) && looksFailed(f)
+		suspect = suspect || own && !perRound(f.Threshold.Stat, f.Unit) && likelyFailure(f)
 	}
 	return nil, suspect
 }
 
-// looksFailed reports whether the observed value violates a fail-level threshold and the
+// likelyFailure reports whether the observed value violates a fail-level threshold and the
 // host does not explain it.
-func looksFailed(f results.Finding) bool {
+func likelyFailure(f results.Finding) bool {
 	return f.Threshold.Level == profiles.LevelFail && f.Observed != nil && !f.Threshold.Passes(*f.Observed) && (f.Cause == nil || !f.Cause.OfHost())
 }
 
@@ -86,8 +86,9 @@ func (e evaluator) interim() evaluator {
 	return e
 }
 
+// run returns the verdict of a run under e's rules.
 func (e evaluator) run(run *results.Run) results.Verdict {
-	v := e.verdict(run, slices.Concat(e.runFindings(run), modeFindings(run)))
+	v := e.verdict(run, slices.Concat(e.runFindings(run), benchFindings(run)))
 	if s, ok := findSlowdown(run); ok && !s.recurring {
 		v.ChangePoint = &s.ChangePoint
 	}
@@ -96,7 +97,7 @@ func (e evaluator) run(run *results.Run) results.Verdict {
 
 // verdict adds the thresholds to the findings about the run as a whole.
 func (e evaluator) verdict(run *results.Run, findings []results.Finding) results.Verdict {
-	t := e.thresholds(run)
+	t := e.evaluateThresholds(run)
 	v := results.Verdict{
 		Findings: blameThinPool(run.Volume.ThinPool, slices.Concat(findings, t.findings)), Informative: t.informative, Skipped: t.skipped,
 		Durability: durabilityOf(run.Volume, findings), NoopSyncTested: noopSyncTested(run), FirstTouch: firstTouches(run),
@@ -118,8 +119,8 @@ func (e evaluator) verdict(run *results.Run, findings []results.Finding) results
 	return v
 }
 
-// modeFindings returns the findings of a benchmark.
-func modeFindings(run *results.Run) []results.Finding {
+// benchFindings returns the findings of a benchmark, and nil for other runs.
+func benchFindings(run *results.Run) []results.Finding {
 	if run.Kind() == results.Benchmarking {
 		return capacity.BenchFindings(run)
 	}
@@ -133,28 +134,28 @@ type thresholdResults struct {
 	extend                []string // titles of the steps that should get more rounds
 }
 
-// thresholds evaluates all thresholds of the run's profile.
-func (e evaluator) thresholds(run *results.Run) (all thresholdResults) {
+// evaluateThresholds evaluates all thresholds of the run's profile.
+func (e evaluator) evaluateThresholds(run *results.Run) (all thresholdResults) {
 	run = withMaxDelay(run)
 	for i := range run.Profile.Thresholds {
-		t := e.threshold(run, &run.Profile.Thresholds[i])
+		t := e.evaluateThreshold(run, &run.Profile.Thresholds[i])
 		all.findings, all.informative = append(all.findings, t.findings...), append(all.informative, t.informative...)
 		all.skipped, all.extend = append(all.skipped, t.skipped...), append(all.extend, t.extend...)
 	}
 	return all
 }
 
-// threshold evaluates one threshold on every measurement that it matches. Unless its steps
+// evaluateThreshold evaluates one threshold on every measurement that it matches. Unless its steps
 // were skipped, a threshold without a measurement is inconclusive.
-func (e evaluator) threshold(run *results.Run, limit *profiles.Threshold) (t thresholdResults) {
-	expected, reason := results.Step{}, "no step measured this"
+func (e evaluator) evaluateThreshold(run *results.Run, threshold *profiles.Threshold) (t thresholdResults) {
+	expected, reason := results.Step{}, "no step measured this metric"
 	for _, step := range run.Steps {
 		for _, m := range step.Measurements {
-			if !limit.Matches(step.Subject(m)) {
+			if !threshold.Matches(step.Subject(m)) {
 				continue
 			}
-			o := decide(check{evaluator: e, run: run, step: step, m: m, limit: scaledThreshold(limit, step)})
-			if f := extrapolate(explain(o), limit, step); step.Informative {
+			o := decide(check{evaluator: e, run: run, step: step, m: m, threshold: scaledThreshold(threshold, step)})
+			if f := extrapolate(explain(o), threshold, step); step.Informative {
 				t.informative = append(t.informative, f)
 			} else if t.findings = append(t.findings, f); !f.Contended {
 				t.extend = append(t.extend, o.stepsToExtend()...)
@@ -163,49 +164,49 @@ func (e evaluator) threshold(run *results.Run, limit *profiles.Threshold) (t thr
 				t.findings = append(t.findings, explain(*o.origin))
 			}
 		}
-		if step.MayMeasure(limit) {
-			expected, reason = step, "no round of this step got this far"
+		if step.MayMeasure(threshold) {
+			expected, reason = step, "the step ended before measuring this metric"
 			if len(step.Measurements) == 0 {
-				t.findings = append(t.findings, noData(limit, step, "no round of this step was measured"))
+				t.findings = append(t.findings, noData(threshold, step, "the step completed no rounds"))
 			}
 		}
 	}
 	switch {
 	case len(t.findings) > 0:
-	case wouldMeasure(run, limit, run.Skipped):
-		t.skipped = []string{limit.Text}
-	case !wouldMeasure(run, limit, run.NotApplicable):
-		t.findings = []results.Finding{noData(limit, expected, reason)}
+	case wouldMeasure(run, threshold, run.Skipped):
+		t.skipped = []string{threshold.Text}
+	case !wouldMeasure(run, threshold, run.NotApplicable):
+		t.findings = []results.Finding{noData(threshold, expected, reason)}
 	}
 	return t
 }
 
-// wouldMeasure reports whether one of the named steps of the profile could match limit.
-func wouldMeasure(run *results.Run, limit *profiles.Threshold, steps []string) bool {
+// wouldMeasure reports whether one of the named steps of the profile could match threshold.
+func wouldMeasure(run *results.Run, threshold *profiles.Threshold, steps []string) bool {
 	return slices.ContainsFunc(run.Profile.Steps, func(s profiles.Step) bool {
-		return !s.Informative && slices.Contains(steps, s.Name) && limit.MayMatch(s)
+		return !s.Informative && slices.Contains(steps, s.Name) && threshold.MayMatch(s)
 	})
 }
 
 // check is the input of the pipeline: one threshold and one measurement.
 type check struct {
 	evaluator
-	run   *results.Run
-	step  results.Step
-	m     measure.Measurement
-	limit *profiles.Threshold
+	run       *results.Run
+	step      results.Step
+	m         measure.Measurement
+	threshold *profiles.Threshold
 }
 
 // unit returns the unit of the threshold's statistic.
-func (c check) unit() measure.Unit { return c.limit.Stat.Unit(c.m.Unit) }
+func (c check) unit() measure.Unit { return c.threshold.Stat.Unit(c.m.Unit) }
 
-// amount formats a value of the threshold's statistic.
-func (c check) amount(x float64) string { return measure.FormatValue(x, c.unit()) }
+// format formats a value of the threshold's statistic.
+func (c check) format(x float64) string { return measure.FormatValue(x, c.unit()) }
 
 // perRound reports whether the threshold must hold in every round.
-func (c check) perRound() bool { return perRound(c.limit.Stat, c.unit()) }
+func (c check) perRound() bool { return perRound(c.threshold.Stat, c.unit()) }
 
-// decide runs the first three stages.
+// decide estimates the statistic, compares it with the threshold and applies the confounders.
 func decide(c check) outcome {
 	o := c.compareOn(c.m.Rounds)
 	for _, rule := range c.confounders {

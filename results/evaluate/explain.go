@@ -18,7 +18,7 @@ const maxListed = 3
 
 // explain is stage 4: it turns an outcome into a finding, with reasons, cause and fix.
 func explain(o outcome) results.Finding {
-	f := newFinding(o.limit, o.step)
+	f := newFinding(o.threshold, o.step)
 	if o.origin != nil { // few writes make this "percentile" their maximum, so it is not called fsync latency
 		f.ID, f.Title = profiles.IOStall+".recurring", "recurring stalls between steps"
 	} else if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
@@ -29,7 +29,7 @@ func explain(o outcome) results.Finding {
 
 	f.Observed, f.Low, f.High = o.value, results.Finite(o.interval.Low), results.Finite(o.interval.High)
 	f.AtLeast, f.Excluded, f.EffectiveSamples, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
-	f.Margin = results.Margin(o.limit, o.value, o.atLeast)
+	f.Margin = results.Margin(o.threshold, o.value, o.atLeast)
 
 	f.Status, f.Undecided = o.reported()
 	f.Confounders = o.changedBy
@@ -49,7 +49,7 @@ func explain(o outcome) results.Finding {
 // onlyContended reports whether a warn-level threshold is undecided because of CPU contention,
 // without any evidence against the volume.
 func (o outcome) onlyContended() bool {
-	if o.limit.Level != profiles.LevelWarn || o.status != results.Inconclusive || o.value == nil || o.compared == results.Pass {
+	if o.threshold.Level != profiles.LevelWarn || o.status != results.Inconclusive || o.value == nil || o.compared == results.Pass {
 		return false
 	}
 	// The servers and clients of a Raft step always compete for CPUs, and their waits are not recorded.
@@ -62,26 +62,26 @@ func (o outcome) onlyContended() bool {
 }
 
 // newFinding returns the parts of a finding that do not depend on a measurement.
-func newFinding(limit *profiles.Threshold, step results.Step) results.Finding {
-	subject := profiles.Subject{Step: limit.Labels["step"], Probe: limit.Probe, Metric: limit.Metric, Labels: limit.Labels}
+func newFinding(threshold *profiles.Threshold, step results.Step) results.Finding {
+	subject := profiles.Subject{Step: threshold.Labels["step"], Probe: threshold.Probe, Metric: threshold.Metric, Labels: threshold.Labels}
 	if step.Name != "" {
-		subject = step.Subject(measure.Measurement{Metric: limit.Metric})
+		subject = step.Subject(measure.Measurement{Metric: threshold.Metric})
 	}
 	metric := profiles.MetricOf(subject)
 	title := metric.Title
-	if !timeBased(limit.Stat) {
-		title += ", " + limit.Stat.String()
+	if !timeBased(threshold.Stat) {
+		title += ", " + threshold.Stat.String()
 	}
 	return results.Finding{
-		ID: metric.ThresholdID(limit.Stat), Metric: metric.ID,
-		Name: limit.Text, Threshold: limit, Title: step.Fill(cmp.Or(limit.Title, title)), Topic: cmp.Or(step.Topic, limit.Probe),
-		Step: step.Title(), Load: step.Load, Impact: limit.Why,
+		ID: metric.ThresholdID(threshold.Stat), Metric: metric.ID,
+		Name: threshold.Text, Threshold: threshold, Title: step.Fill(cmp.Or(threshold.Title, title)), Topic: cmp.Or(step.Topic, threshold.Probe),
+		Step: step.Title(), Load: step.Load, Impact: threshold.Why,
 	}
 }
 
 // noData returns the finding of a threshold without a measurement.
-func noData(limit *profiles.Threshold, step results.Step, reason string) results.Finding {
-	f := newFinding(limit, step)
+func noData(threshold *profiles.Threshold, step results.Step, reason string) results.Finding {
+	f := newFinding(threshold, step)
 	f.Status, f.NoData, f.Reasons = results.Inconclusive, true, []string{"no data: " + reason}
 	return f
 }
@@ -93,32 +93,32 @@ func (o outcome) reasons() []string {
 	}
 	all := []string{describeComparison(o)}
 	if o.beforeDrop > 0 {
-		all = append(all, fmt.Sprintf("it was %s until a cache filled or a burst credit ran out; only the later rounds count", o.amount(o.beforeDrop)))
+		all = append(all, fmt.Sprintf("it was %s until a cache filled or a burst credit ran out; only the later rounds count", o.format(o.beforeDrop)))
 	}
 	if lost := o.lost.DescribeLost(); lost != "" {
 		all = append(all, lost+", which counts against the threshold")
 	}
-	if o.compared != results.Pass && o.limit.Stat.Name == profiles.StatMax {
+	if o.compared != results.Pass && o.threshold.Stat.Name == profiles.StatMax {
 		all = append(all, describeStalls(o.m.Rounds)...)
 	}
 	return slices.Concat(all, o.notes, o.m.Warnings)
 }
 
-// describeComparison describes the result of stage 2.
+// describeComparison describes the comparison with the threshold, before any confounder.
 func describeComparison(o outcome) string {
 	var text string
 	switch rounds := measure.Plural(o.rounds, "round"); {
 	case o.rounds == 0:
-		return "no data: no round measured this"
+		return "no data: no round measured this metric"
 	case o.compared != results.Inconclusive:
-		text = describeDecided(o.limit, o.compared)
-	case o.limit.Stat.Name == profiles.StatQuantile:
+		text = describeDecided(o.threshold, o.compared)
+	case o.threshold.Stat.Name == profiles.StatQuantile:
 		text = fmt.Sprintf("not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%), which allows %.2f%%; effective sample size %.0f",
-			100*o.share, 100*o.shareInterval.Low, 100*o.shareInterval.High, 100*(1-o.limit.Stat.Quantile), o.effective)
+			100*o.share, 100*o.shareInterval.Low, 100*o.shareInterval.High, 100*(1-o.threshold.Stat.Quantile), o.effective)
 	case o.perRound():
 		text = "the slowest operation did not finish"
 	default:
-		text = "not enough data: the threshold lies within the 95% CI over " + rounds
+		text = "not enough data: the threshold is inside the 95% CI over " + rounds
 	}
 	if o.perRound() {
 		text += " in the worst of " + measure.Plural(o.rounds, "round")
@@ -126,11 +126,12 @@ func describeComparison(o outcome) string {
 	return text
 }
 
-func describeDecided(limit *profiles.Threshold, status results.Status) string {
+// describeDecided returns the reason for a clear pass or failure.
+func describeDecided(threshold *profiles.Threshold, status results.Status) string {
 	switch {
 	case status == results.Pass:
-		return "met"
-	case limit.Op.HigherIsBetter():
+		return "within the threshold"
+	case threshold.Op.HigherIsBetter():
 		return "below the threshold"
 	}
 	return "above the threshold"
@@ -160,10 +161,10 @@ func withCause(o outcome) outcome {
 	case o.status == results.Fail:
 		o.cause = new(findCause(o))
 	case o.undecided && lost < measure.CPUContentionLow:
-		o = o.withNote("a longer --duration may decide it")
+		o = o.withNote("try a longer --duration")
 	case o.undecided:
 		contention := fmt.Sprintf("CPU contention %.0f%% of the time", 100*lost)
-		o = o.withNote("a longer --duration may decide it, and so may an idle machine: there was %s", contention)
+		o = o.withNote("try a longer --duration or an idle machine (%s)", contention)
 		if lost >= measure.CPUContentionHigh { // CPU waits come in clusters, which shrinks the effective sample size
 			o.cause = &cause.Cause{Name: cause.CPU, Evidence: []string{contention}}
 		}
@@ -176,7 +177,7 @@ func withCause(o outcome) outcome {
 		against = slices.Insert(against, 0, text)
 	}
 	if len(against) > 0 {
-		o.cause = &cause.Cause{Name: o.cause.Name, Evidence: append(slices.Clip(o.cause.Evidence), "against the volume: "+strings.Join(against, ", "))}
+		o.cause = &cause.Cause{Name: o.cause.Name, Evidence: append(slices.Clip(o.cause.Evidence), "signs of a slow volume: "+strings.Join(against, ", "))}
 	}
 	return o
 }

@@ -21,11 +21,11 @@ func TestFirstTouch(t *testing.T) {
 		want   bool
 	}{
 		{"slow at first", rounds(20*ms, 2*ms, 2100*time.Microsecond, 1900*time.Microsecond, 2*ms), true},
-		{"the same throughout", rounds(2*ms, 2*ms, 2100*time.Microsecond, 1900*time.Microsecond, 2*ms), false},
+		{"constant", rounds(2*ms, 2*ms, 2100*time.Microsecond, 1900*time.Microsecond, 2*ms), false},
 		{"fast at first", rounds(1*ms, 20*ms, 21*ms, 19*ms, 20*ms), false},
-		{"slower at first, and so are others", rounds(20*ms, 2*ms, 15*ms, 3*ms, 9*ms), false},
-		{"a little slower than rounds that hardly differ", rounds(2400*time.Microsecond, 2*ms, 2*ms, 2*ms, 2*ms), false},
-		{"too few later rounds to have a noise", rounds(20*ms, 2*ms, 2*ms), false},
+		{"slow first round within the noise", rounds(20*ms, 2*ms, 15*ms, 3*ms, 9*ms), false},
+		{"slightly slower than very stable rounds", rounds(2400*time.Microsecond, 2*ms, 2*ms, 2*ms, 2*ms), false},
+		{"too few later rounds", rounds(20*ms, 2*ms, 2*ms), false},
 		{"a round without operations", append(rounds(20*ms, 2*ms, 2*ms, 2*ms), latencies()), false},
 		{"values", values(20, 2, 2, 2, 2), false},
 	}
@@ -34,13 +34,13 @@ func TestFirstTouch(t *testing.T) {
 			run := runOf(t, tt.rounds, "disk.write max < 1h")
 			got := Run(run).FirstTouch
 			if (len(got) == 1) != tt.want || len(got) > 1 {
-				t.Fatalf("%+v, want one: %v", got, tt.want)
+				t.Fatalf("FirstTouch = %+v, want one: %v", got, tt.want)
 			}
 			if !tt.want {
 				return
 			}
 			if f := got[0]; f.Step != "disk" || f.Metric != "write" || f.First < .0195 || f.First > .0205 || f.Later < .0019 || f.Later > .0021 || f.LaterHigh <= f.Later || f.LaterHigh >= f.First {
-				t.Errorf("%+v", f)
+				t.Errorf("FirstTouch = %+v, want 20 ms first and 2 ms later", f)
 			}
 		})
 	}

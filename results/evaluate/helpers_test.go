@@ -9,13 +9,13 @@ import (
 const ms = time.Millisecond
 
 var (
-	started   = runtest.Started
-	limit     = runtest.Threshold
-	runOf     = runtest.New
-	ops       = runtest.Ops
-	latencies = runtest.Latencies
-	lost      = runtest.WithDistribution
-	around    = runtest.WithContext
-	values    = runtest.Values
-	times     = runtest.Repeat
+	started      = runtest.Started
+	newThreshold = runtest.Threshold
+	runOf        = runtest.New
+	ops          = runtest.Ops
+	latencies    = runtest.Latencies
+	withLost     = runtest.WithDistribution
+	withContext  = runtest.WithContext
+	values       = runtest.Values
+	times        = runtest.Repeat
 )

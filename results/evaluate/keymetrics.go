@@ -15,23 +15,23 @@ import (
 func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetric {
 	var all []results.KeyMetric
 	var titles, steps []string
-	for _, wanted := range run.Profile.KeyMetrics {
+	for _, spec := range run.Profile.KeyMetrics {
 		for step, m := range run.Measurements() {
-			if step.Informative || !wanted.Selector.Matches(step.Subject(m)) {
+			if step.Informative || !spec.Selector.Matches(step.Subject(m)) {
 				continue
 			}
-			f, ok := summarize(wanted.Selector.Stat, m.Rounds)
+			f, ok := summarize(spec.Selector.Stat, m.Rounds)
 			if !ok {
 				continue
 			}
-			f.Title, f.Unit = step.Fill(wanted.Title), wanted.Selector.Stat.Unit(m.Unit)
-			if asked, ok := run.Profile.Workload.Value(wanted.Required); ok {
-				f.Required = &asked
+			f.Title, f.Unit = step.Fill(spec.Title), spec.Selector.Stat.Unit(m.Unit)
+			if required, ok := run.Profile.Workload.Value(spec.Required); ok {
+				f.Required = &required
 			}
-			if j := findingFor(findings, wanted.Selector.Stat, step, m); j != nil {
-				f.Value, f.AtLeast = *j.Observed, j.AtLeast
+			if finding := findingFor(findings, spec.Selector.Stat, step, m); finding != nil {
+				f.Value, f.AtLeast = *finding.Observed, finding.AtLeast
 				if f.Required == nil {
-					f.Required = &j.Threshold.Bound
+					f.Required = &finding.Threshold.Bound
 				}
 			}
 			all, titles, steps = append(all, f), append(titles, f.Title), append(steps, step.Title())

@@ -16,42 +16,42 @@ func TestKeyMetrics(t *testing.T) {
 	other := run.Steps[0]
 	other.Variant, other.Labels, other.Parameters = "size=8KiB", map[string]string{"size": "8KiB"}, map[string]string{"size": "8KiB"}
 	other.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: []measure.Round{{Elapsed: 1, Distribution: &measure.Distribution{Failed: 3}}}}}
-	aside := other
-	aside.Name, aside.Informative = "aside", true
-	aside.Measurements = []measure.Measurement{{Metric: "groups", Unit: measure.Count, Rounds: values(7)}}
-	run.Steps = append(run.Steps, other, aside)
+	informative := other
+	informative.Name, informative.Informative = "informative", true
+	informative.Measurements = []measure.Measurement{{Metric: "groups", Unit: measure.Count, Rounds: values(7)}}
+	run.Steps = append(run.Steps, other, informative)
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: "groups", Unit: measure.Count, Rounds: values(5, 9, 6)})
-	for _, f := range []struct{ text, title, asked string }{
+	for _, f := range []struct{ text, title, required string }{
 		{"disk.write{size=4KiB} p50", "Writes of {size}, median", ""},
-		{"disk.write rate", "Writes a second", ""},
-		{"disk.write{size=4KiB} max", "Longest write", ""},
+		{"disk.write rate", "Write IOPS", ""},
+		{"disk.write{size=4KiB} max", "Max write latency", ""},
 		{"disk.groups value", "Groups", "raft-groups"},
 		{"disk.missing value", "Nothing", ""},
 	} {
-		figure, err := profiles.ParseKeyMetric(f.text)
+		metric, err := profiles.ParseKeyMetric(f.text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		figure.Title, figure.Required = f.title, f.asked
-		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, figure)
+		metric.Title, metric.Required = f.title, f.required
+		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, metric)
 	}
-	asked := 2000.
+	required := 2000.
 	want := []results.KeyMetric{
 		{Title: "Writes of 4 KiB, median", Value: .002, Unit: measure.Seconds},
-		{Title: "Writes a second", Value: 1000, Unit: measure.PerSecond},
-		{Title: "Longest write", Value: .004, Unit: measure.Seconds},
-		{Title: "Groups", Value: 6, Unit: measure.Count, Required: &asked},
+		{Title: "Write IOPS", Value: 1000, Unit: measure.PerSecond},
+		{Title: "Max write latency", Value: .004, Unit: measure.Seconds},
+		{Title: "Groups", Value: 6, Unit: measure.Count, Required: &required},
 	}
 	got := Run(run).KeyMetrics
 	for i := range got {
 		if got[i].Unit != measure.Count {
-			got[i].Value = float64(int(got[i].Value*1e4+.5)) / 1e4 // a histogram's width
+			got[i].Value = float64(int(got[i].Value*1e4+.5)) / 1e4 // round off the histogram's resolution
 		}
 	}
 	// The step whose operations failed has a rate of 0 and a title of its own.
 	want = append(want[:1:1], append([]results.KeyMetric{
-		{Title: "Writes a second (disk)", Value: 1000, Unit: measure.PerSecond},
-		{Title: "Writes a second (disk size=8KiB)", Unit: measure.PerSecond},
+		{Title: "Write IOPS (disk)", Value: 1000, Unit: measure.PerSecond},
+		{Title: "Write IOPS (disk size=8KiB)", Unit: measure.PerSecond},
 	}, want[2:]...)...)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -62,28 +62,28 @@ func TestKeyMetrics(t *testing.T) {
 func TestKeyMetricMatchesFinding(t *testing.T) {
 	var rounds []measure.Round
 	for range 3 {
-		rounds = append(rounds, disturbedRound(5, 10, 20*ms, 0, 0))
+		rounds = append(rounds, contendedRound(5, 10, 20*ms, 0, 0))
 	}
 	run := runOf(t, rounds, "disk.write p99 < 10ms")
 	for _, text := range []string{"disk.write p99", "disk.write p98"} {
-		figure, err := profiles.ParseKeyMetric(text)
+		metric, err := profiles.ParseKeyMetric(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		figure.Title = text
-		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, figure)
+		metric.Title = text
+		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, metric)
 	}
 	v := Run(run)
 	if evaluated, all := v.KeyMetrics[0].Value, v.KeyMetrics[1].Value; evaluated != *v.Findings[0].Observed || evaluated >= 2e-3 || all < 15e-3 {
-		t.Errorf("p99 is %v s, judged as %v s; p98, which no limit is about, is %v s", evaluated, *v.Findings[0].Observed, all)
+		t.Errorf("key metric p99 = %v s, finding p99 = %v s, p98 (no threshold) = %v s", evaluated, *v.Findings[0].Observed, all)
 	}
 }
 
 func TestDisambiguate(t *testing.T) {
 	got := disambiguate(
-		[]string{"flush", "flush", "storm", "storm", "one", "one", "alone"},
-		[]string{"fsync", "fsync-parallel", "storm slots=4", "storm slots=6", "a", "a", "b"})
-	want := []string{"flush (fsync)", "flush (fsync-parallel)", "storm (slots=4)", "storm (slots=6)", "one", "one", "alone"}
+		[]string{"fsync", "fsync", "storm", "storm", "one", "one", "alone"},
+		[]string{"fsync", "fsync-parallel", "storm io-semaphore=4", "storm io-semaphore=6", "a", "a", "b"})
+	want := []string{"fsync (fsync)", "fsync (fsync-parallel)", "storm (io-semaphore=4)", "storm (io-semaphore=6)", "one", "one", "alone"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

@@ -12,20 +12,20 @@ import (
 func mergeRounds(runs []*results.Run) *results.Run {
 	runs = slices.Clone(runs)
 	slices.SortStableFunc(runs, func(a, b *results.Run) int { return a.Started.Compare(b.Started) })
-	whole := *runs[len(runs)-1]
-	whole.Steps = nil
+	merged := *runs[len(runs)-1]
+	merged.Steps = nil
 	for _, run := range runs {
 		for _, step := range run.Steps {
-			i := slices.IndexFunc(whole.Steps, step.Same)
+			i := slices.IndexFunc(merged.Steps, step.Same)
 			if i < 0 {
-				i = len(whole.Steps)
-				whole.Steps = append(whole.Steps, step)
-				whole.Steps[i].Measurements = nil
+				i = len(merged.Steps)
+				merged.Steps = append(merged.Steps, step)
+				merged.Steps[i].Measurements = nil
 			}
-			whole.Steps[i].Measurements = appendRounds(whole.Steps[i].Measurements, step.Measurements)
+			merged.Steps[i].Measurements = appendRounds(merged.Steps[i].Measurements, step.Measurements)
 		}
 	}
-	return &whole
+	return &merged
 }
 
 // appendRounds adds the rounds of measurements to those of the same metrics.
@@ -48,17 +48,17 @@ func appendRounds(all, more []measure.Measurement) []measure.Measurement {
 func Merged(runs []*results.Run) (*results.Run, results.Verdict) {
 	e := newEvaluator(measure.Final)
 	var rules []results.Finding
-	with := map[string]int{} // runs that have a finding of that name
+	runsWith := map[string]int{} // runs that have a finding of that name
 	for _, run := range runs {
 		names := map[string]bool{}
 		for _, f := range e.runFindings(run) {
 			rules, names[f.Name] = append(rules, f), true
 		}
 		for name := range names {
-			with[name]++
+			runsWith[name]++
 		}
 	}
-	rules = slices.DeleteFunc(rules, func(f results.Finding) bool { return f.Status == results.Inconclusive && with[f.Name] < len(runs) })
-	whole := mergeRounds(runs)
-	return whole, e.verdict(whole, rules)
+	rules = slices.DeleteFunc(rules, func(f results.Finding) bool { return f.Status == results.Inconclusive && runsWith[f.Name] < len(runs) })
+	merged := mergeRounds(runs)
+	return merged, e.verdict(merged, rules)
 }

@@ -83,11 +83,11 @@ func syncsWithoutIO(run *results.Run, kind measure.Kind, what string) string {
 			var text string
 			switch d := r.Context.Device; {
 			case r.Context.DownstreamRequests != nil:
-				requests, text = int64(*r.Context.DownstreamRequests), "the whole machine made %s to a disk or a network"
+				requests, text = int64(*r.Context.DownstreamRequests), "the host issued %s to any disk or network"
 			// A file system may span devices, so one device's count is evidence only if fsync was
 			// instant. Persistent memory (dax) needs no requests.
 			case d != nil && !dax && r.Distribution.Quantile(0.5) < syscallSeconds:
-				requests, text = int64(d.Writes+d.Flushes), "the volume's device got %s"
+				requests, text = int64(d.Writes+d.Flushes), "the volume's device received %s"
 			default:
 				continue
 			}

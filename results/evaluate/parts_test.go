@@ -9,13 +9,13 @@ import (
 	"storebench/results/measure"
 )
 
-// madeOf is a value of each of some rounds, and what it was made of, by who had it.
-func madeOf(who string, whole []float64, parts map[string][]float64) []measure.Measurement {
-	all := []measure.Measurement{{Metric: "weight", Unit: measure.Bytes, Labels: map[string]string{"who": who}, Rounds: values(whole...)}}
-	for name, of := range parts {
+// withParts returns a server's memory measurement, followed by one for each of its parts.
+func withParts(server string, whole []float64, parts map[string][]float64) []measure.Measurement {
+	all := []measure.Measurement{{Metric: "memory", Unit: measure.Bytes, Labels: map[string]string{"server": server}, Rounds: values(whole...)}}
+	for name, perRound := range parts {
 		all = append(all, measure.Measurement{
-			Metric: "share", Unit: measure.Bytes, Kind: measure.Part, PartOf: "weight", Description: "what " + name + " is", Fix: "less " + name,
-			Labels: map[string]string{"who": who, measure.PartLabel: name}, Rounds: values(of...),
+			Metric: "share", Unit: measure.Bytes, Kind: measure.Part, PartOf: "memory", Description: "description of " + name, Fix: "reduce " + name,
+			Labels: map[string]string{"server": server, measure.PartLabel: name}, Rounds: values(perRound...),
 		})
 	}
 	return all
@@ -24,11 +24,11 @@ func madeOf(who string, whole []float64, parts map[string][]float64) []measure.M
 // Parts belong to the measurement with the same labels, largest first.
 func TestPartsOf(t *testing.T) {
 	step := results.Step{Measurements: append(
-		madeOf("a", []float64{10, 10}, map[string][]float64{"stones": {8, 8}, "feathers": {4}}),
-		madeOf("b", []float64{99}, map[string][]float64{"lead": {99}})...)}
+		withParts("a", []float64{10, 10}, map[string][]float64{"cache": {8, 8}, "index": {4}}),
+		withParts("b", []float64{99}, map[string][]float64{"buffers": {99}})...)}
 	parts := step.PartsOf(step.Measurements[0])
-	if len(parts) != 2 || parts[0].Name != "stones" || parts[0].Share != .8 || parts[1].Value != 2 {
-		t.Errorf("%+v, want 8 of stones and 2 of feathers", parts)
+	if len(parts) != 2 || parts[0].Name != "cache" || parts[0].Share != .8 || parts[1].Value != 2 {
+		t.Errorf("%+v, want 8 of cache and 2 of index", parts)
 	}
 	if parts := (results.Step{}).PartsOf(step.Measurements[0]); parts != nil {
 		t.Errorf("%+v of a step without parts", parts)
@@ -37,46 +37,46 @@ func TestPartsOf(t *testing.T) {
 
 // Titles distinguish the measurements of one metric by their labels.
 func TestTitlesHaveLabels(t *testing.T) {
-	run := runOf(t, values(10), "disk.weight value < 20B")
-	run.Profile.Thresholds[0].Title = "Weight"
-	run.Steps[0].Measurements = append(madeOf("a", []float64{10}, nil), madeOf("b", []float64{10}, nil)...)
-	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "Weight (a)" || all[1].Title != "Weight (b)" {
+	run := runOf(t, values(10), "disk.memory value < 20B")
+	run.Profile.Thresholds[0].Title = "Memory"
+	run.Steps[0].Measurements = append(withParts("a", []float64{10}, nil), withParts("b", []float64{10}, nil)...)
+	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "Memory (a)" || all[1].Title != "Memory (b)" {
 		t.Errorf("%+v, want titles that name a and b", all)
 	}
 }
 
 // A violated threshold names the largest part and its fix.
-func TestLargestPartIsToBlame(t *testing.T) {
+func TestLargestPartIsTheCause(t *testing.T) {
 	for bound, want := range map[string]results.Status{"5B": results.Fail, "20B": results.Pass} {
-		run := runOf(t, values(10), "disk.weight value < "+bound)
-		run.Steps[0].Measurements = madeOf("a", []float64{10}, map[string][]float64{"stones": {8}, "feathers": {2}})
+		run := runOf(t, values(10), "disk.memory value < "+bound)
+		run.Steps[0].Measurements = withParts("a", []float64{10}, map[string][]float64{"cache": {8}, "index": {2}})
 		f := Run(run).Findings[0]
 		if f.Status != want {
 			t.Fatalf("under %s: %v (%s), want %v", bound, f.Status, f.Reason(), want)
 		}
 		if want == results.Pass {
 			if f.Cause != nil || f.Advice() != "" {
-				t.Errorf("a limit that is met blames %+v", f.Cause)
+				t.Errorf("passed threshold has cause %+v", f.Cause)
 			}
 			continue
 		}
-		if f.Cause.Name != cause.Part || !strings.HasPrefix(f.Cause.Evidence[0], "stones has 80%") || f.Advice() != "less stones; less feathers" {
-			t.Errorf("cause %+v, advice %q; want stones first", f.Cause, f.Advice())
+		if f.Cause.Name != cause.Part || !strings.HasPrefix(f.Cause.Evidence[0], "cache accounts for 80%") || f.Advice() != "reduce cache; reduce index" {
+			t.Errorf("cause %+v, advice %q; want cache first", f.Cause, f.Advice())
 		}
 	}
 }
 
 // A busy volume does not explain a server's memory use.
-func TestMemoryIsNotTheVolumes(t *testing.T) {
-	run := runOf(t, values(10), "disk.weight value < 5B")
-	weight := measure.Measurement{Metric: "weight", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}
-	weight.Rounds[0].Context = measure.Context{Device: &measure.Device{Name: "sda", Busy: 1, Writes: 100, WriteSeconds: 1}, Pressure: &measure.Pressure{IO: 1, IOFull: 1}}
-	run.Steps[0].Measurements = []measure.Measurement{weight}
+func TestVolumeDoesNotExplainMemory(t *testing.T) {
+	run := runOf(t, values(10), "disk.memory value < 5B")
+	memory := measure.Measurement{Metric: "memory", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}
+	memory.Rounds[0].Context = measure.Context{Device: &measure.Device{Name: "sda", Busy: 1, Writes: 100, WriteSeconds: 1}, Pressure: &measure.Pressure{IO: 1, IOFull: 1}}
+	run.Steps[0].Measurements = []measure.Measurement{memory}
 	if f := Run(run).Findings[0]; f.Status != results.Fail || !f.OfMemory || f.Cause.Name != cause.Unknown {
 		t.Errorf("%s by %+v, of memory: %v", f.Status, f.Cause, f.OfMemory)
 	}
 	run.Steps[0].Measurements[0].Kind = measure.Latency
 	if f := Run(run).Findings[0]; f.OfMemory || f.Cause.Name == cause.Unknown {
-		t.Errorf("what is no memory is blamed on %+v: the test shows nothing", f.Cause)
+		t.Errorf("control with a latency metric: cause = %+v, want a known cause", f.Cause)
 	}
 }

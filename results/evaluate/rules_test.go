@@ -23,20 +23,20 @@ func TestRules(t *testing.T) {
 	fast := func() measure.Round { return latencies(ops(1000, ms)) }
 	edit := func(run *results.Run, change func(*results.Run)) *results.Run { change(run); return run }
 	healthy := func(change func(*results.Run)) *results.Run { return edit(runOf(t, times(3, fast()), p99), change) }
-	repeat := func(r measure.Round, c measure.Context, limit string) *results.Run {
-		return runOf(t, times(3, around(r, c)), limit)
+	repeat := func(r measure.Round, c measure.Context, threshold string) *results.Run {
+		return runOf(t, times(3, withContext(r, c)), threshold)
 	}
 	scenarios := map[string]scenario{
-		"CPU contention":  {runOf(t, times(3, disturbedRound(5, 10, 20*ms, 0, 0)), p99), pass, fail},
+		"CPU contention":  {runOf(t, times(3, contendedRound(5, 10, 20*ms, 0, 0)), p99), pass, fail},
 		"warm page cache": {repeat(fast(), measure.Context{Cache: &measure.Cache{Pages: 10, Resident: 3}}, p99), inconclusive, pass},
 		"files cached with metadata": {repeat(latencies(ops(2, 900*ms)), measure.Context{
 			Cache: &measure.Cache{Pages: 100, InMetadata: 600}, Device: &measure.Device{Reads: 32, ReadSeconds: .5},
 		}, "disk.write max < 10s"), inconclusive, pass},
 		"missing rounds":     {runOf(t, []measure.Round{fast(), latencies(), fast()}, p99), inconclusive, pass},
-		"histogram overflow": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.Clamped = 1 })), p99), inconclusive, pass},
-		"growing backlog":    {openLoop(t, func(due time.Duration) time.Duration { return due }), inconclusive, pass},
+		"histogram overflow": {runOf(t, times(3, withLost(fast(), func(d *measure.Distribution) { d.Clamped = 1 })), p99), inconclusive, pass},
+		"growing backlog":    {openLoopRun(t, func(due time.Duration) time.Duration { return due }), inconclusive, pass},
 		// Only the request for more rounds differs.
-		"short timeout": {runOf(t, times(3, lost(fast(), func(d *measure.Distribution) { d.Censor(1, 4, 1) })), "disk.write max < 10s"), inconclusive, inconclusive},
+		"short timeout": {runOf(t, times(3, withLost(fast(), func(d *measure.Distribution) { d.Censor(1, 4, 1) })), "disk.write max < 10s"), inconclusive, inconclusive},
 		"host shortage": {repeat(latencies(ops(1000, 50*ms)), measure.Context{Pressure: &measure.Pressure{Memory: .6}}, p99), inconclusive, fail},
 		"hang": {edit(runOf(t, times(3, fast()), "disk.write max < 2s"), func(run *results.Run) {
 			run.Steps[0].Measurements[0].Kind, run.Incidents = measure.Canary, []results.Incident{{Kind: results.Stalled}}
@@ -46,8 +46,8 @@ func TestRules(t *testing.T) {
 
 		"durability":   {healthy(func(run *results.Run) { run.Volume.Durability.State = system.NotDurable }), fail, pass},
 		"incidents":    {healthy(func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} }), fail, pass},
-		"no-op fsync":  {synced(t, 2*time.Microsecond, 8*time.Microsecond), warn, pass},
-		"change point": {paced(t, 5, slowBetween(15, never)), warn, pass},
+		"no-op fsync":  {syncRun(t, 2*time.Microsecond, 8*time.Microsecond), warn, pass},
+		"change point": {closedLoopRun(t, 5, slowBetween(15, never)), warn, pass},
 		"space":        {healthy(func(run *results.Run) { run.Profile.Workload.Stored, run.Volume.SizeBytes = 1<<30, 1<<30 }), fail, pass},
 	}
 	for _, name := range ruleNames() {
@@ -86,6 +86,7 @@ func ruleNames() (names []string) {
 	return names
 }
 
+// withoutRule returns an evaluator with the named confounder or run rule disabled.
 func withoutRule(name string) evaluator {
 	e := newEvaluator(measure.Final)
 	e.confounders = slices.DeleteFunc(slices.Clone(confounders), func(c confounder) bool { return c.name == name })
@@ -93,14 +94,14 @@ func withoutRule(name string) evaluator {
 	return e
 }
 
-// openLoop returns a run at 1,000 operations per second whose latency depends on when they are due.
-func openLoop(t *testing.T, latency func(due time.Duration) time.Duration) *results.Run {
-	const lasts = 1400 * ms
-	recorder := measure.NewRecorder(1, 2*lasts)
-	for due := time.Duration(0); due < lasts; due += ms {
+// openLoopRun returns a run at 1,000 operations per second whose latency depends on when they are due.
+func openLoopRun(t *testing.T, latency func(due time.Duration) time.Duration) *results.Run {
+	const roundDuration = 1400 * ms
+	recorder := measure.NewRecorder(1, 2*roundDuration)
+	for due := time.Duration(0); due < roundDuration; due += ms {
 		recorder.Shard(0).Record(due+latency(due), latency(due))
 	}
-	run := runOf(t, times(3, measure.Round{Elapsed: (lasts + latency(lasts)).Seconds(), Distribution: recorder.Distribution()}), "disk.write max < 2s")
+	run := runOf(t, times(3, measure.Round{Elapsed: (roundDuration + latency(roundDuration)).Seconds(), Distribution: recorder.Distribution()}), "disk.write max < 2s")
 	run.Steps[0].Loop = measure.OpenLoop
 	return run
 }
@@ -116,7 +117,7 @@ func TestGrowingBacklog(t *testing.T) {
 		{"slow at first", func(due time.Duration) time.Duration { return max(ms, 200*ms-due/2) }, results.Pass},
 		{"slow at the end", func(due time.Duration) time.Duration { return max(ms, due-1200*ms) }, results.Pass},
 	} {
-		if f := Run(openLoop(t, tt.latency)).Findings[0]; f.Status != tt.want {
+		if f := Run(openLoopRun(t, tt.latency)).Findings[0]; f.Status != tt.want {
 			t.Errorf("%s: %v (%s), want %v", tt.name, f.Status, f.Reason(), tt.want)
 		}
 	}

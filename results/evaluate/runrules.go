@@ -20,7 +20,7 @@ var runRules = []runRule{
 	{name: "incidents", find: incidents, benchmarks: true},
 	{name: "no-op fsync", find: noopSync},
 	{name: "change point", find: changePoint, finalOnly: true},
-	{name: "space", find: space},
+	{name: "space", find: spaceFindings},
 }
 
 // runRule is a named rule that returns zero or more findings.
@@ -31,6 +31,7 @@ type runRule struct {
 	finalOnly  bool // later rounds can reverse it, so it must not steer a run in progress
 }
 
+// runFindings applies the rules about the run as a whole.
 func (e evaluator) runFindings(run *results.Run) (all []results.Finding) {
 	for _, rule := range e.runRules {
 		if rule.benchmarks || run.Bench == nil {
@@ -40,74 +41,75 @@ func (e evaluator) runFindings(run *results.Run) (all []results.Finding) {
 	return all
 }
 
-// space fails a volume that is too small for the stored bytes. Too little free space only warns,
+// spaceFindings fails a volume that is too small for the stored bytes. Too little free space only warns,
 // because the volume may already hold the store.
-func space(run *results.Run) []results.Finding {
+func spaceFindings(run *results.Run) []results.Finding {
 	need, size, free := measure.Size(run.Profile.Workload.Demand().Space), measure.Size(run.Volume.SizeBytes), measure.Size(run.Volume.AvailableBytes)
-	f := results.Finding{Name: "the store fits", Impact: "JetStream rejects messages at max_file_store, which is 75% of the free space by default"}
+	f := results.Finding{Name: "enough space for the workload", Impact: "JetStream rejects messages at max_file_store, which is 75% of the free space by default"}
 	switch {
 	case size > 0 && need > size:
 		f.Status, f.Title, f.Fix = results.Fail, "The volume is too small", "use a volume of at least "+need.Human()
 		f.Reasons = []string{fmt.Sprintf("it has %s, and the workload needs %s", size.Human(), need.Human())}
 	case size > 0 && need > free:
 		f.Status, f.Title, f.Fix = results.Warn, "The volume has too little free space", "free up space, unless the volume already holds this store"
-		f.Reasons = []string{fmt.Sprintf("%s are free, and the workload needs %s", free.Human(), need.Human())}
+		f.Reasons = []string{fmt.Sprintf("%s is free, and the workload needs %s", free.Human(), need.Human())}
 	default:
 		return nil
 	}
 	return []results.Finding{f}
 }
 
+// baselineFix is the advice for a confirmed or possible regression.
 const baselineFix = "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline"
 
 // incidentFindings has the finding for each kind of incident.
 var incidentFindings = map[results.IncidentKind]results.Finding{
 	results.Stalled: {
-		Name: "the volume answers", Title: "I/O hang", Status: results.Fail,
+		Name: "no I/O hang", Title: "I/O hang", Status: results.Fail,
 		Impact: "a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders",
 		Fix:    "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
 	},
 	results.VolumeError: {
-		Name: "the volume gives no error", Title: "I/O error", Status: results.Fail,
+		Name: "no I/O errors", Title: "I/O error", Status: results.Fail,
 		Impact: "since nats-server 2.14.0 a critical write error stops the affected store",
 		Fix:    "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
 	},
 	results.ToolError: {
-		Name: "the step ran", Title: "A step could not be run", Status: results.Inconclusive,
-		Impact: "what this step measures is unknown",
-		Fix:    "fix the error and run it again",
+		Name: "no step errors", Title: "A step could not be run", Status: results.Inconclusive,
+		Impact: "the metrics of this step are missing",
+		Fix:    "fix the error and rerun",
 	},
 	results.Full: {
-		Name: "free space stays above the reserve", Title: "Free space ran out", Status: results.Inconclusive,
-		Impact: "the run ended there; a full volume stops JetStream",
-		Fix:    "free space on the volume, or use a larger one, and run it again",
+		Name: "free space above reserve", Title: "Free space ran out", Status: results.Inconclusive,
+		Impact: "the run was aborted; a full volume stops JetStream",
+		Fix:    "free up space or use a larger volume, then rerun",
 	},
 	results.LiveImpact: {
-		Name: "live data is not slowed down", Title: "Live data was slowed down", Status: results.Inconclusive,
+		Name: "no impact on live data", Title: "The run slowed down live I/O", Status: results.Inconclusive,
 		Impact: "the run ended because it raised fsync latency for live data: this volume has little spare capacity",
 		Fix:    "run it on a volume of the same type without live data, or at off-peak hours",
 	},
 	results.Aborted: {
-		Name: "the round ended by itself", Title: "A round timed out", Status: results.Inconclusive,
+		Name: "no round timeouts", Title: "A round timed out", Status: results.Inconclusive,
 		Impact: "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
 	},
 	results.SlowOperation: {
-		Name: "the volume answers at once", Title: "I/O stall outside the measurements", Status: results.Inconclusive,
+		Name: "no I/O stalls outside measurements", Title: "I/O stall outside the measurements", Status: results.Inconclusive,
 		Impact: "the volume stalled, or had to wake up first, like an automount or a disk that spins up",
-		Fix:    "run it again now with a longer --duration: a volume that was idle is awake, and one that stalls will stall again",
+		Fix:    "rerun now with a longer --duration: a wake-up delay will not recur, but a real stall will",
 	},
 	results.Regressed: {
-		Name: results.RuleBaseline, Title: "The volume is slower than in the baseline", Status: results.Fail,
+		Name: results.RuleBaseline, Title: "The volume is slower than the baseline", Status: results.Fail,
 		Impact: "a server on this volume has less capacity than before", Fix: baselineFix,
 	},
 	results.BaselineInconclusive: {
 		Name: results.RuleBaseline, Title: "The comparison with the baseline is inconclusive", Status: results.Inconclusive,
-		Impact: "it may be slower than it was", Fix: baselineFix,
+		Impact: "the volume may have regressed", Fix: baselineFix,
 	},
 	results.Interrupted: {
 		Name: results.RuleInterrupted, Title: "The run was interrupted", Status: results.Inconclusive,
-		Impact: "what was measured before is kept",
-		Fix:    "run it again and let it finish",
+		Impact: "the results are partial",
+		Fix:    "rerun and let it finish",
 	},
 }
 
@@ -115,7 +117,7 @@ var incidentFindings = map[results.IncidentKind]results.Finding{
 func incidents(run *results.Run) (all []results.Finding) {
 	seen := run.Incidents
 	if run.Interrupted && !slices.ContainsFunc(seen, func(in results.Incident) bool { return in.Kind == results.Interrupted }) {
-		seen = append(slices.Clip(seen), results.Incident{Kind: results.Interrupted, At: run.Ended, Detail: "before all was measured"})
+		seen = append(slices.Clip(seen), results.Incident{Kind: results.Interrupted, At: run.Ended, Detail: "before all steps had finished"})
 	}
 	for _, in := range seen {
 		switch {
@@ -129,12 +131,13 @@ func incidents(run *results.Run) (all []results.Finding) {
 	return all
 }
 
+// incidentFinding returns the finding for an incident, with its time, detail and cause.
 func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	f, known := incidentFindings[in.Kind]
 	if !known {
 		f = results.Finding{
-			Name: "nothing unknown went wrong", Title: "Something unknown went wrong", Status: results.Inconclusive,
-			Impact: "this version of storebench does not know this kind of incident",
+			Name: "no unknown incidents", Title: "Unknown incident", Status: results.Inconclusive,
+			Impact: "this version of storebench does not recognize this kind of incident",
 		}
 	}
 	verb := string(in.Kind)

@@ -15,24 +15,24 @@ type Timeline struct {
 	Stalled float64
 }
 
-// Interval is a part of a run.
+// Interval is one row of a Timeline.
 type Interval struct {
 	At      float64              // seconds since the start of the run
-	Figures []*results.KeyMetric // as those of the whole run; nil where nothing was measured
-	Stalled float64
+	Figures []*results.KeyMetric // parallel to those of the Timeline; nil where nothing was measured
+	Stalled float64              // share of the interval's measured time, 0 to 1
 }
 
-// intervalWidths are round numbers of seconds.
+// intervalWidths are the preferred widths of a timeline interval, in seconds.
 var intervalWidths = []float64{1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600, 900, 1800, 3600}
 
 // NewTimeline divides a soak run into at most the given number of intervals. It returns nil for
 // other runs and for one without data. Each interval spans two rounds, so that none is empty.
-func NewTimeline(run *results.Run, most int) *Timeline {
+func NewTimeline(run *results.Run, maxIntervals int) *Timeline {
 	if !run.Profile.Soak {
 		return nil
 	}
-	line := &Timeline{Figures: keyMetrics(run, nil)}
-	if len(line.Figures) == 0 {
+	timeline := &Timeline{Figures: keyMetrics(run, nil)}
+	if len(timeline.Figures) == 0 {
 		return nil
 	}
 	rounds, last := 0, 0.0 // when the last round began
@@ -42,32 +42,32 @@ func NewTimeline(run *results.Run, most int) *Timeline {
 			last = max(last, r.Start.Sub(run.Started).Seconds())
 		}
 	}
-	width := max(last/float64(most), 2*last/float64(rounds))
+	width := max(last/float64(maxIntervals), 2*last/float64(rounds))
 	if i := slices.IndexFunc(intervalWidths, func(w float64) bool { return w >= width }); i >= 0 {
 		width = intervalWidths[i]
 	}
-	line.Stalled = stalledShare(run)
+	timeline.Stalled = stalledShare(run)
 	for at := 0.0; at <= last; at += width {
 		part := run.Window(at, at+width)
-		s := Interval{At: at, Figures: make([]*results.KeyMetric, len(line.Figures))}
+		s := Interval{At: at, Figures: make([]*results.KeyMetric, len(timeline.Figures))}
 		for _, c := range keyMetrics(part, nil) {
-			if i := slices.IndexFunc(line.Figures, func(f results.KeyMetric) bool { return f.Title == c.Title }); i >= 0 {
+			if i := slices.IndexFunc(timeline.Figures, func(f results.KeyMetric) bool { return f.Title == c.Title }); i >= 0 {
 				s.Figures[i] = &c
 			}
 		}
 		s.Stalled = stalledShare(part)
-		line.Intervals = append(line.Intervals, s)
+		timeline.Intervals = append(timeline.Intervals, s)
 	}
-	return line
+	return timeline
 }
 
 // stalledShare returns the share of the measured time in which operations stalled. It ignores
-// batches, whose operations wait for each other, and marks, for which others wait.
+// batches, whose operations wait for each other, markers, for which others wait, and harness delays.
 func stalledShare(run *results.Run) float64 {
 	stalled, measured := 0.0, 0.0
 	for _, step := range run.Steps {
 		byRound := map[int64][]measure.Stall{}
-		lasted := map[int64]float64{}
+		elapsed := map[int64]float64{}
 		for _, m := range step.Measurements {
 			if m.Kind == measure.Batch || m.Kind == measure.Marker || m.Kind == measure.Harness {
 				continue
@@ -76,12 +76,12 @@ func stalledShare(run *results.Run) float64 {
 				if r.Distribution != nil { // the metrics of a round began at the same time
 					at := r.Start.UnixNano()
 					byRound[at] = append(byRound[at], r.Distribution.Stalls...)
-					lasted[at] = max(lasted[at], r.Elapsed)
+					elapsed[at] = max(elapsed[at], r.Elapsed)
 				}
 			}
 		}
 		for at, stalls := range byRound {
-			measured += lasted[at]
+			measured += elapsed[at]
 			for _, s := range measure.MergeStalls(stalls) {
 				stalled += s.Seconds
 			}

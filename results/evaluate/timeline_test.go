@@ -9,15 +9,15 @@ import (
 	"storebench/results"
 )
 
-// figured is a steady run with its median over time.
-func figured(t *testing.T, minutes int, latency func(minute float64) time.Duration) *results.Run {
+// soakWithKeyMetric returns a soak run whose key metric is the median write latency.
+func soakWithKeyMetric(t *testing.T, minutes int, latency func(minute float64) time.Duration) *results.Run {
 	t.Helper()
 	f, err := profiles.ParseKeyMetric("disk.write p50")
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.Title = "Write, p50"
-	run := hours(t, minutes, 1, latency)
+	run := soakRun(t, minutes, 1, latency)
 	run.Profile.KeyMetrics = []profiles.KeyMetric{f}
 	return run
 }
@@ -27,7 +27,7 @@ func TestTimeline(t *testing.T) {
 	tests := []struct {
 		name    string
 		minutes int
-		width   float64 // seconds of a stretch
+		width   float64 // seconds per interval
 		rows    int
 	}{
 		{"half an hour", 30, 120, 15},
@@ -37,39 +37,39 @@ func TestTimeline(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			run := figured(t, tc.minutes, from(0, 1e9, 1e9))
-			run.Ended = run.Ended.Add(time.Second) // it closes, and measures nothing
-			line := NewTimeline(run, 30)
-			if len(line.Intervals) != tc.rows {
-				t.Fatalf("%d stretches, want %d", len(line.Intervals), tc.rows)
+			run := soakWithKeyMetric(t, tc.minutes, slowDuring(0, 1e9, 1e9))
+			run.Ended = run.Ended.Add(time.Second) // cleanup time, without measurements
+			timeline := NewTimeline(run, 30)
+			if len(timeline.Intervals) != tc.rows {
+				t.Fatalf("%d intervals, want %d", len(timeline.Intervals), tc.rows)
 			}
-			for i, s := range line.Intervals {
+			for i, s := range timeline.Intervals {
 				if s.At != float64(i)*tc.width || s.Figures[0] == nil {
-					t.Errorf("stretch %d: %+v", i, s)
+					t.Errorf("interval %d: %+v", i, s)
 				}
 			}
 		})
 	}
-	run := figured(t, 30, from(0, 1e9, 1e9))
+	run := soakWithKeyMetric(t, 30, slowDuring(0, 1e9, 1e9))
 	run.Profile.Soak = false
-	if line := NewTimeline(run, 30); line != nil {
-		t.Errorf("a run that is not steady: %+v", line)
+	if timeline := NewTimeline(run, 30); timeline != nil {
+		t.Errorf("NewTimeline() = %+v for a run that is not a soak, want nil", timeline)
 	}
 }
 
-// A minute in which each write takes 3 s is one in sixty that stands still.
+// One minute of 3 s writes in an hour is a stalled share of 1/60.
 func TestTimelineStalled(t *testing.T) {
-	line := NewTimeline(figured(t, 60, from(3*time.Second, 30, 31)), 60)
+	timeline := NewTimeline(soakWithKeyMetric(t, 60, slowDuring(3*time.Second, 30, 31)), 60)
 	stalled := 0
-	for _, s := range line.Intervals {
+	for _, s := range timeline.Intervals {
 		if s.Stalled > 0 {
 			stalled++
 			if s.At != 30*60 || s.Stalled < 0.4 {
-				t.Errorf("%+v", s)
+				t.Errorf("stalled interval = %+v, want minute 30 with a share of at least 0.4", s)
 			}
 		}
 	}
-	if stalled != 1 || math.Abs(line.Stalled-1./60) > 0.01 {
-		t.Errorf("%d minutes with stalls, %v of the time", stalled, line.Stalled)
+	if stalled != 1 || math.Abs(timeline.Stalled-1./60) > 0.01 {
+		t.Errorf("%d minutes with stalls, %v of the time", stalled, timeline.Stalled)
 	}
 }

@@ -16,14 +16,14 @@ import (
 
 // TestRun modifies a passing run and checks the verdict.
 func TestRun(t *testing.T) {
-	noCPU := measure.Context{CPU: &measure.CPU{Steal: .7}, CPUWait: &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}}
+	contended := measure.Context{CPU: &measure.CPU{Steal: .7}, CPUWait: &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}}
 	for index := range 10 {
-		noCPU.CPUWait.Slices = append(noCPU.CPUWait.Slices, measure.CPUWaitSlice{Index: index, Steal: .07})
+		contended.CPUWait.Slices = append(contended.CPUWait.Slices, measure.CPUWaitSlice{Index: index, Steal: .07})
 	}
 	slow := times(3, latencies(ops(1000, 50*ms)))
 	incident := func(kind results.IncidentKind) func(*testing.T, *results.Run) {
 		return func(_ *testing.T, run *results.Run) {
-			run.Incidents = []results.Incident{{Kind: kind, Step: "disk", Round: 2, At: started.Add(time.Second), Detail: "it happened"}}
+			run.Incidents = []results.Incident{{Kind: kind, Step: "disk", Round: 2, At: started.Add(time.Second), Detail: "test detail"}}
 		}
 	}
 	warn := func(run *results.Run) { run.Profile.Thresholds[0].Level = profiles.LevelWarn }
@@ -32,20 +32,20 @@ func TestRun(t *testing.T) {
 		change  func(*testing.T, *results.Run)
 		want    results.Status
 		partial bool
-		names   []string // of findings beside the limit's
-		reason  string   // a part of the first finding's
+		names   []string // of the run rules' findings
+		reason  string   // substring of the first finding's reason
 	}{
-		{"nothing", func(*testing.T, *results.Run) {}, results.Pass, false, nil, "met"},
-		{"stalled", incident(results.Stalled), results.Fail, false, []string{"the volume answers"}, "stalled after 1s: it happened"},
-		{"an I/O error", incident(results.VolumeError), results.Fail, false, []string{"the volume gives no error"}, "it happened"},
-		{"an error of the tool", incident(results.ToolError), results.Inconclusive, false, []string{"the step ran"}, "it happened"},
-		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space stays above the reserve"}, "it happened"},
-		{"live data was slowed down", incident(results.LiveImpact), results.Inconclusive, false, []string{"live data is not slowed down"}, "it happened"},
-		{"a stall outside the measurements", incident(results.SlowOperation), results.Inconclusive, false, []string{"the volume answers at once"}, "it happened"},
-		{"interrupted", incident(results.Interrupted), results.Inconclusive, false, []string{"the run was not interrupted"}, "it happened"},
-		{"interrupted before a step", func(_ *testing.T, run *results.Run) { run.Interrupted = true }, results.Inconclusive, false, []string{"the run was not interrupted"}, ""},
-		{"an incident of a kind that is not known", incident("flood"), results.Inconclusive, false, []string{"nothing unknown went wrong"}, "it happened"},
-		{"out of time with enough data", incident(results.OutOfTime), results.Pass, false, nil, "met"},
+		{"unchanged", func(*testing.T, *results.Run) {}, results.Pass, false, nil, "within the threshold"},
+		{"stalled", incident(results.Stalled), results.Fail, false, []string{"no I/O hang"}, "stalled after 1s: test detail"},
+		{"an I/O error", incident(results.VolumeError), results.Fail, false, []string{"no I/O errors"}, "test detail"},
+		{"tool error", incident(results.ToolError), results.Inconclusive, false, []string{"no step errors"}, "test detail"},
+		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space above reserve"}, "test detail"},
+		{"impact on live data", incident(results.LiveImpact), results.Inconclusive, false, []string{"no impact on live data"}, "test detail"},
+		{"a stall outside the measurements", incident(results.SlowOperation), results.Inconclusive, false, []string{"no I/O stalls outside measurements"}, "test detail"},
+		{"interrupted", incident(results.Interrupted), results.Inconclusive, false, []string{results.RuleInterrupted}, "test detail"},
+		{"interrupted before a step", func(_ *testing.T, run *results.Run) { run.Interrupted = true }, results.Inconclusive, false, []string{results.RuleInterrupted}, ""},
+		{"unknown incident kind", incident("flood"), results.Inconclusive, false, []string{"no unknown incidents"}, "test detail"},
+		{"out of time with enough data", incident(results.OutOfTime), results.Pass, false, nil, "within the threshold"},
 		{"out of time without data", func(t *testing.T, run *results.Run) {
 			incident(results.OutOfTime)(t, run)
 			run.Steps[0].Measurements = nil
@@ -54,18 +54,18 @@ func TestRun(t *testing.T) {
 			incident(results.OutOfTime)(t, run)
 			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(100, ms)))
 		}, results.Inconclusive, false, nil, "not enough data"},
-		{"the volume does not persist", func(_ *testing.T, run *results.Run) {
+		{"volume not durable", func(_ *testing.T, run *results.Run) {
 			run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}
 		}, results.Fail, false, []string{results.RuleDurable}, "tmpfs is memory"},
-		{"a further target does not persist", func(_ *testing.T, run *results.Run) {
+		{"additional target not durable", func(_ *testing.T, run *results.Run) {
 			memory := system.Volume{Path: "/b", Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}}
 			run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/a"}, memory}}
 		}, results.Fail, false, []string{results.RuleDurable}, "/b: tmpfs is memory"},
-		{"servers without a volume stand in memory", func(_ *testing.T, run *results.Run) {
+		{"peer servers in memory", func(_ *testing.T, run *results.Run) {
 			run.Raft = &results.Raft{Peers: &system.Volume{Durability: system.Durability{State: system.NotDurable}}}
-		}, results.Pass, false, nil, "met"},
-		{"no limits", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds = nil }, results.Inconclusive, false, nil, ""},
-		{"no limits, and the volume does not persist", func(_ *testing.T, run *results.Run) {
+		}, results.Pass, false, nil, "within the threshold"},
+		{"no thresholds", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds = nil }, results.Inconclusive, false, nil, ""},
+		{"no thresholds, volume not durable", func(_ *testing.T, run *results.Run) {
 			run.Profile.Thresholds = nil
 			run.Volume.Durability.State = system.NotDurable
 		}, results.Fail, false, []string{results.RuleDurable}, ""},
@@ -77,86 +77,86 @@ func TestRun(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops(100, ms)))
 		}, results.Warn, false, nil, "not enough data"},
 		{"a warning without data", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements = nil }, results.Inconclusive, false, nil, "no data"},
-		{"a warning whose cause is the CPU", func(t *testing.T, run *results.Run) {
+		{"warning caused by CPU contention", func(t *testing.T, run *results.Run) {
 			warn(run)
-			run.Profile.Thresholds = append(run.Profile.Thresholds, limit(t, "disk.write max < 2s", profiles.LevelFail))
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, results.Pass, false, nil, "cannot say whether the volume or the CPU"},
-		{"a rate that is short by what the CPU explains", func(t *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = limit(t, "disk.write rate > 3000/s", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
-		{"a rate that is short by more than the CPU explains", func(t *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = limit(t, "disk.write rate > 10000/s", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk.write max < 2s", profiles.LevelFail))
+			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
+		}, results.Pass, false, nil, "may be CPU contention on the host"},
+		{"rate shortfall explained by CPU contention", func(t *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.write rate > 3000/s", profiles.LevelFail)
+			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
+		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
+		{"rate shortfall too large for CPU contention", func(t *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.write rate > 10000/s", profiles.LevelFail)
+			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
 		}, results.Fail, false, nil, "below the threshold"},
-		{"no threshold but one that the CPU left undecided", func(_ *testing.T, run *results.Run) {
+		{"only threshold undecided due to CPU contention", func(_ *testing.T, run *results.Run) {
 			warn(run)
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
-		{"a failure whose cause is the CPU", func(_ *testing.T, run *results.Run) {
-			run.Steps[0].Measurements[0].Rounds = times(3, around(slow[0], noCPU))
-		}, results.Inconclusive, false, nil, "cannot say whether the volume or the CPU"},
-		{"a failure of one round in which the CPU was free", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = limit(t, "disk.write max < 10ms", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = append(times(3, around(latencies(ops(1000, ms)), noCPU)), slow[0])
+			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
+		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
+		{"failure caused by CPU contention", func(_ *testing.T, run *results.Run) {
+			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
+		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
+		{"failure in the only round without CPU contention", func(_ *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.write max < 10ms", profiles.LevelFail)
+			run.Steps[0].Measurements[0].Rounds = append(times(3, withContext(latencies(ops(1000, ms)), contended)), slow[0])
 		}, results.Fail, false, nil, "above the threshold"},
 
 		{"the worst finding wins: fail over inconclusive", func(t *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Rounds = slow
 			incident(results.ToolError)(t, run)
-		}, results.Fail, false, []string{"the step ran"}, ""},
+		}, results.Fail, false, []string{"no step errors"}, ""},
 		{"the worst finding wins: inconclusive over warn", func(t *testing.T, run *results.Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = slow
 			incident(results.ToolError)(t, run)
-		}, results.Inconclusive, false, []string{"the step ran"}, ""},
+		}, results.Inconclusive, false, []string{"no step errors"}, ""},
 
 		{"the step was skipped", func(_ *testing.T, run *results.Run) {
 			run.Skipped = []string{"disk"}
-			run.Profile.Thresholds = append(run.Profile.Thresholds, limit(t, "tape.write p99 < 10ms", profiles.LevelFail))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "tape.write p99 < 10ms", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
 			run.Skipped = []string{"tape"}
-		}, results.Incomplete, true, nil, "met"},
+		}, results.Incomplete, true, nil, "within the threshold"},
 		{"all steps were skipped", func(_ *testing.T, run *results.Run) {
 			run.Skipped, run.Steps = []string{"disk"}, nil
 		}, results.Inconclusive, true, nil, ""},
-		{"skipped, and its informative sister ran", func(_ *testing.T, run *results.Run) {
+		{"skipped, only an informative step ran", func(_ *testing.T, run *results.Run) {
 			run.Skipped = []string{"disk"}
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "older", Probe: "disk", Informative: true})
 			run.Steps[0].Name, run.Steps[0].Informative = "older", true
 		}, results.Inconclusive, true, nil, ""},
-		{"another variant was skipped, and this one brought no data", func(_ *testing.T, run *results.Run) {
+		{"threshold matches no variant of the skipped step", func(_ *testing.T, run *results.Run) {
 			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 16KiB"}
-			run.Profile.Thresholds[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
 			run.Skipped, run.Steps = []string{"disk"}, nil
 		}, results.Inconclusive, false, nil, "no data"},
-		{"one of the skipped step's variants is asked for", func(_ *testing.T, run *results.Run) {
+		{"threshold matches a variant of the skipped step", func(_ *testing.T, run *results.Run) {
 			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 4KiB"}
-			run.Profile.Thresholds[0] = limit(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
 			run.Skipped, run.Steps = []string{"disk"}, nil
 		}, results.Inconclusive, true, nil, ""},
-		{"a step that ran without data is not covered by one that was skipped", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = limit(t, "disk.write{kind=own} p99 < 10ms", profiles.LevelFail)
+		{"skipped step does not hide a step without data", func(_ *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.write{kind=own} p99 < 10ms", profiles.LevelFail)
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped, run.Steps[0].Measurements = []string{"other"}, nil
 		}, results.Inconclusive, false, nil, "no data"},
 
-		{"one that another step with the same probe does not measure was left out", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds = append(run.Profile.Thresholds, limit(t, "disk.drain value < 4s", profiles.LevelFail))
+		{"metric only in the skipped step of a probe", func(_ *testing.T, run *results.Run) {
+			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk.drain value < 4s", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped = []string{"other"}
 		}, results.Incomplete, true, nil, ""},
-		{"a value that some rounds do not have", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = limit(t, "disk.drain value < 4s", profiles.LevelFail)
+		{"value missing from some rounds", func(_ *testing.T, run *results.Run) {
+			run.Profile.Thresholds[0] = newThreshold(t, "disk.drain value < 4s", profiles.LevelFail)
 			drain := run.Steps[0].Measurements[0]
 			drain.Metric, drain.Rounds = "drain", values(1, 2)
 			run.Steps[0].Measurements = append(run.Steps[0].Measurements, drain)
 		}, results.Inconclusive, false, nil, "in only 2 of 3 rounds"},
-		{"a warning beside the figures is told", func(_ *testing.T, run *results.Run) {
+		{"measurement warning is reported", func(_ *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Warnings = []string{"the cache was warm"}
 		}, results.Pass, false, nil, "the cache was warm"},
-		{"a statistic that is not known", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds[0].Stat.Name = "mode" }, results.Inconclusive, false, nil, "no data"},
+		{"unknown statistic", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds[0].Stat.Name = "mode" }, results.Inconclusive, false, nil, "no data"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -173,10 +173,10 @@ func TestRun(t *testing.T) {
 				}
 			}
 			if diff := cmp.Diff(tt.names, names); diff != "" {
-				t.Errorf("findings that are no limits (-want +got):\n%s", diff)
+				t.Errorf("run rule findings (-want +got):\n%s", diff)
 			}
 			if len(v.Findings) > 0 && !strings.Contains(v.Findings[0].Reason(), tt.reason) {
-				t.Errorf("reason %q, want %q in it", v.Findings[0].Reason(), tt.reason)
+				t.Errorf("reason %q, want it to contain %q", v.Findings[0].Reason(), tt.reason)
 			}
 		})
 	}
@@ -194,11 +194,11 @@ func TestInformative(t *testing.T) {
 		if v.Status != results.Pass || len(v.Findings) != 1 || len(v.Informative) != 1 || len(UndecidedSteps(run, measure.Final)) != 0 {
 			t.Fatalf("%s with %d findings, %d informative", v.Status, len(v.Findings), len(v.Informative))
 		}
-		if broken := v.Informative[0].Status == results.Fail; broken != (took > 10*ms) {
+		if failed := v.Informative[0].Status == results.Fail; failed != (took > 10*ms) {
 			t.Errorf("informative at %v is %s", took, v.Informative[0].Status)
 		}
 	}
-	t.Run("alone it decides nothing", func(t *testing.T) {
+	t.Run("only informative steps", func(t *testing.T) {
 		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
 		run.Steps[0].Informative = true
 		if v := Run(run); v.Status != results.Inconclusive {
@@ -216,7 +216,7 @@ func TestEveryMeasurement(t *testing.T) {
 	run.Steps = append(run.Steps, other)
 	v := Run(run)
 	if v.Status != results.Inconclusive || len(v.Findings) != 2 {
-		t.Fatalf("%s of %d findings", v.Status, len(v.Findings))
+		t.Fatalf("%s with %d findings", v.Status, len(v.Findings))
 	}
 	if diff := cmp.Diff(map[string]bool{"disk size=8KiB": true}, UndecidedSteps(run, measure.Final)); diff != "" {
 		t.Errorf("undecided steps (-want +got):\n%s", diff)
@@ -224,9 +224,9 @@ func TestEveryMeasurement(t *testing.T) {
 }
 
 func TestStalledCause(t *testing.T) {
-	held := latencies(ops(100, ms))
-	held.Context.Pressure = &measure.Pressure{IO: .6}
-	held.Context.Device = &measure.Device{Name: "vdb", WriteSeconds: 60e-6}
+	throttled := latencies(ops(100, ms))
+	throttled.Context.Pressure = &measure.Pressure{IO: .6}
+	throttled.Context.Device = &measure.Device{Name: "vdb", WriteSeconds: 60e-6}
 	for _, tt := range []struct {
 		kind               results.IncidentKind
 		fileSystem, device string
@@ -237,47 +237,47 @@ func TestStalledCause(t *testing.T) {
 		{results.Stalled, "fuse.s", "", nil, cause.FileSystem},
 		{results.Stalled, "nfs4", "", nil, cause.Network},
 		{results.VolumeError, "nfs4", "", nil, cause.Network},
-		{results.Stalled, "ext4", "vdb", []measure.Round{held}, cause.Throttle},
-		{results.VolumeError, "ext4", "vdb", []measure.Round{held}, cause.Device},
+		{results.Stalled, "ext4", "vdb", []measure.Round{throttled}, cause.Throttle},
+		{results.VolumeError, "ext4", "vdb", []measure.Round{throttled}, cause.Device},
 	} {
 		run := runOf(t, tt.rounds)
 		run.Volume.FileSystem, run.Volume.Device.Name = tt.fileSystem, tt.device
-		run.Incidents = []results.Incident{{Kind: tt.kind, At: started, Detail: "no answer"}}
+		run.Incidents = []results.Incident{{Kind: tt.kind, At: started, Detail: "timed out"}}
 		if got := Run(run).Problems()[0].Cause; got == nil || got.Name != tt.want {
-			t.Errorf("%s of %s on device %q: the cause is %v, want %s", tt.kind, tt.fileSystem, tt.device, got, tt.want)
+			t.Errorf("%s of %s on device %q: cause = %v, want %s", tt.kind, tt.fileSystem, tt.device, got, tt.want)
 		}
 	}
 }
 
 // Additional targets can explain only a Raft step.
-func TestVolumesOfAStep(t *testing.T) {
-	facts := func(path, fileSystem, device string) system.Volume {
+func TestStepVolumes(t *testing.T) {
+	volume := func(path, fileSystem, device string) system.Volume {
 		return system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Name: device}}
 	}
 	run := &results.Run{
-		Volume: facts("/a", "ext4", "sda"),
-		Raft:   &results.Raft{Targets: []system.Volume{facts("/b", "xfs", "sdb"), facts("/c", "nfs4", "")}},
+		Volume: volume("/a", "ext4", "sda"),
+		Raft:   &results.Raft{Targets: []system.Volume{volume("/b", "xfs", "sdb"), volume("/c", "nfs4", "")}},
 	}
-	alone, group := results.Step{Name: "fsync"}, results.Step{Name: "raft-stall", Raft: true}
+	single, group := results.Step{Name: "fsync"}, results.Step{Name: "raft-stall", Raft: true}
 	for _, tt := range []struct {
 		step                 results.Step
-		devices, FileSystems string
-	}{{alone, "sda", "ext4"}, {group, "sda sdb ", "ext4 xfs nfs4"}} {
+		devices, fileSystems string
+	}{{single, "sda", "ext4"}, {group, "sda sdb ", "ext4 xfs nfs4"}} {
 		volumes := run.Volumes(tt.step)
 		if got := strings.Join(results.Devices(volumes), " "); got != tt.devices {
 			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.devices)
 		}
-		if got := strings.Join(results.FileSystems(volumes), " "); got != tt.FileSystems {
-			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.FileSystems)
+		if got := strings.Join(results.FileSystems(volumes), " "); got != tt.fileSystems {
+			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.fileSystems)
 		}
 	}
-	run.Steps = []results.Step{alone, group}
+	run.Steps = []results.Step{single, group}
 	for _, tt := range []struct {
 		step, target string
 		want         cause.Name
 	}{{"fsync", "", cause.Device}, {"raft-stall", "", cause.Device}, {"", "/b", cause.Device}, {"fsync", "/c", cause.Network}} {
-		if got := incidentCause(run, results.Incident{Kind: results.Stalled, Step: tt.step, Target: tt.target, Detail: "no answer"}); got.Name != tt.want {
-			t.Errorf("no answer in %q of %q is blamed on %s, want %s", tt.step, tt.target, got.Name, tt.want)
+		if got := incidentCause(run, results.Incident{Kind: results.Stalled, Step: tt.step, Target: tt.target, Detail: "timed out"}); got.Name != tt.want {
+			t.Errorf("hang in step %q on target %q: cause = %s, want %s", tt.step, tt.target, got.Name, tt.want)
 		}
 	}
 }
@@ -291,7 +291,7 @@ func TestOverlappingStalls(t *testing.T) {
 	f := Run(runOf(t, []measure.Round{r}, "disk.write max < 2s")).Findings[0]
 	const want = "stalled 20% of the time: 2.5 s at 12:00:01.0 UTC, 1.0 s at 12:00:09.0 UTC, 0.5 s at 12:00:00.0 UTC"
 	if !strings.Contains(f.Reason(), want) {
-		t.Errorf("reason %q, want %q in it", f.Reason(), want)
+		t.Errorf("reason %q, want it to contain %q", f.Reason(), want)
 	}
 }
 
@@ -299,26 +299,26 @@ func TestOverlappingStalls(t *testing.T) {
 func TestEarlyFailure(t *testing.T) {
 	slow, fast := latencies(ops(1000, 50*ms)), latencies(ops(1000, ms))
 	for _, tt := range []struct {
-		name, limit      string
+		name, threshold  string
 		rounds           []measure.Round
-		certain, suspect bool
+		failure, suspect bool
 	}{
 		{"a maximum", "disk.write max < 10ms", times(1, slow), true, false},
-		{"a maximum that holds", "disk.write max < 10ms", times(2, fast), false, false},
+		{"a maximum that passes", "disk.write max < 10ms", times(2, fast), false, false},
 		{"a quantile of one round", "disk.write p99 < 10ms", times(1, slow), false, true},
-		{"one that holds", "disk.write p99 < 10ms", times(1, fast), false, false},
+		{"a quantile that passes", "disk.write p99 < 10ms", times(1, fast), false, false},
 		{"a quantile", "disk.write p99 < 10ms", times(2, slow), true, false},
-		{"a quantile that some more may decide", "disk.write p99 < 10ms", times(2, latencies(ops(987, ms), ops(13, 50*ms))), false, true},
+		{"a quantile that needs more rounds", "disk.write p99 < 10ms", times(2, latencies(ops(987, ms), ops(13, 50*ms))), false, true},
 		{"a rate of two rounds", "disk.write rate > 2000/s", times(2, slow), true, false},
 	} {
-		run := runOf(t, tt.rounds, tt.limit)
-		if got, suspect := EarlyFailure(run, run.Steps[0]); (got != nil) != tt.certain || suspect != tt.suspect {
-			t.Errorf("%s: %v, suspect: %v; want that it is certain: %v, suspect: %v", tt.name, got, suspect, tt.certain, tt.suspect)
+		run := runOf(t, tt.rounds, tt.threshold)
+		if got, suspect := EarlyFailure(run, run.Steps[0]); (got != nil) != tt.failure || suspect != tt.suspect {
+			t.Errorf("%s: EarlyFailure() = %v, %v; want failure %v, suspect %v", tt.name, got, suspect, tt.failure, tt.suspect)
 		}
 	}
 	run := runOf(t, nil)
 	run.Volume.Durability.State = system.NotDurable
 	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
-		t.Error("a volume that does not persist data may become one that does")
+		t.Error("no early failure for a volume that is not durable")
 	}
 }

@@ -18,16 +18,20 @@ func coarseIndex(nanos int64) int { return logLinear(nanos, coarseBits) }
 // coarseFloor returns the lowest latency of a bucket in nanoseconds.
 func coarseFloor(index int) int64 { return logLinearFloor(index, coarseBits) }
 
+// fineIndex returns the fine bucket of a latency in nanoseconds.
 func fineIndex(nanos int64) int { return logLinear(nanos, fineBits) }
 
+// fineFloor returns the lowest latency of a fine bucket in nanoseconds.
 func fineFloor(index int) int64 { return logLinearFloor(index, fineBits) }
 
-func logLinear(nanos int64, perOctave int) int {
-	shift := max(bits.Len64(uint64(nanos))-(perOctave+1), 0)
-	return shift<<perOctave + int(nanos>>shift)
+// logLinear returns the bucket of nanos in a histogram with 2^octaveBits buckets per octave.
+func logLinear(nanos int64, octaveBits int) int {
+	shift := max(bits.Len64(uint64(nanos))-(octaveBits+1), 0)
+	return shift<<octaveBits + int(nanos>>shift)
 }
 
-func logLinearFloor(index, perOctave int) int64 {
-	shift := max(index>>perOctave-1, 0)
-	return int64(index-shift<<perOctave) << shift
+// logLinearFloor is the inverse of logLinear: it returns the lowest value of a bucket.
+func logLinearFloor(index, octaveBits int) int64 {
+	shift := max(index>>octaveBits-1, 0)
+	return int64(index-shift<<octaveBits) << shift
 }

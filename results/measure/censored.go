@@ -110,7 +110,7 @@ func (d *Distribution) DescribeLost() string {
 	for _, lost := range []struct {
 		n    int64
 		what string
-	}{{d.Failed, "failed"}, {d.Missed, "could not be sent"}, {d.Unfinished, "did not finish"}, {d.Clamped, "took longer than can be recorded"}} {
+	}{{d.Failed, "failed"}, {d.Missed, "could not be sent"}, {d.Unfinished, "did not finish"}, {d.Clamped, "exceeded the histogram range"}} {
 		switch {
 		case lost.n == 0:
 		case len(parts) == 0:

@@ -62,10 +62,10 @@ func TestCensoredIsBoundedAndRoundTrips(t *testing.T) {
 		t.Errorf("merged %+v %s", both, diff)
 	}
 	for name, text := range map[string]string{
-		"more than unfinished": `{"count":0,"unfinished":1,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":2}]}`,
-		"out of order":         `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":1},{"seconds":3,"count":1}]}`,
-		"negative duration":    `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":-4,"count":1}]}`,
-		"zero count":           `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"given_up":[{"seconds":4,"count":0}]}`,
+		"more than unfinished": `{"count":0,"unfinished":1,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"censored":[{"seconds":4,"count":2}]}`,
+		"out of order":         `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"censored":[{"seconds":4,"count":1},{"seconds":3,"count":1}]}`,
+		"negative duration":    `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"censored":[{"seconds":-4,"count":1}]}`,
+		"zero count":           `{"count":0,"unfinished":3,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"censored":[{"seconds":4,"count":0}]}`,
 	} {
 		if err := new(Distribution).UnmarshalJSON([]byte(text)); err == nil {
 			t.Errorf("%s: no error", name)

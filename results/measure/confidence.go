@@ -24,6 +24,7 @@ const (
 // Interval is a confidence interval in the unit of its statistic. An unknown end is infinite.
 type Interval struct{ Low, High float64 }
 
+// unbounded is the interval of a statistic with too little data.
 var unbounded = Interval{math.Inf(-1), math.Inf(1)}
 
 // MinSamples returns how many independent operations, all within a threshold, show that the
@@ -184,6 +185,7 @@ func PredictionInterval(values []float64) Interval {
 	return Interval{mean - half, mean + half}
 }
 
+// studentT returns the critical value of Student's t distribution with df degrees of freedom.
 func studentT(df float64, level Confidence) float64 {
 	return distuv.StudentsT{Mu: 0, Sigma: 1, Nu: df}.Quantile(float64(level))
 }

@@ -31,7 +31,7 @@ func healthyLatency(random *rand.Rand) time.Duration {
 func TestMinSamples(t *testing.T) {
 	for q, want := range map[float64]int{0.99: 368, 0.999: 3688, 0.5: 6, 0.01: 1, 0: 1, 1: math.MaxInt} {
 		if got := MinSamples(q); got != want {
-			t.Errorf("%v needs %d, want %d", q, got, want)
+			t.Errorf("MinSamples(%v) = %d, want %d", q, got, want)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestBinomialInterval(t *testing.T) {
 	}
 }
 
-func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
+func TestBurstReducesEffectiveSampleSize(t *testing.T) {
 	for name, c := range map[string]struct {
 		slow  time.Duration
 		round int // -1: half of round 2; else all of that round
@@ -71,7 +71,7 @@ func TestSlowBurstLeavesFewEffectiveOperations(t *testing.T) {
 			})
 			share, effective, _ := FractionAbove(all, 0.1, Final)
 			if effective > 100 || share.High < 0.01 || share.Low > 0.01 {
-				t.Errorf("effective %v, share %v; one burst must decide nothing", effective, share)
+				t.Errorf("effective %v, share %v; want an inconclusive interval after one burst", effective, share)
 			}
 		})
 	}
@@ -117,7 +117,7 @@ func TestCensoredBelowThreshold(t *testing.T) {
 	}
 }
 
-func TestNoDataDecidesNothing(t *testing.T) {
+func TestNoDataIsUnbounded(t *testing.T) {
 	for name, rounds := range map[string][]*Distribution{"none": nil, "nil": {nil}, "empty": {{}, {}}} {
 		t.Run(name, func(t *testing.T) {
 			share, effective, observed := FractionAbove(rounds, 0.1, Final)
@@ -139,7 +139,7 @@ func TestQuantileInterval(t *testing.T) {
 	if i.Low > trueP99 || i.High < trueP99 || i.High-i.Low > 0.5e-3 {
 		t.Errorf("p99 is in %v, want a narrow interval about %v", i, trueP99)
 	}
-	few := []*Distribution{recorded(time.Millisecond, 2*time.Millisecond)}
+	few := []*Distribution{distributionFrom(time.Millisecond, 2*time.Millisecond)}
 	if i := QuantileInterval(few, 0.99); i.Low > 0.0011 || !math.IsInf(i.High, 1) {
 		t.Errorf("p99 of two operations is in %v", i)
 	}

@@ -47,7 +47,7 @@ func TestCoverageAsDocumented(t *testing.T) {
 		c := tt.coverage(t, 1000)
 		for name, x := range map[string][2]float64{"miss all bursts": {c.missed, tt.missed}, "are covered": {c.high, tt.high}, "pass": {c.pass, tt.pass}} {
 			if math.Abs(x[0]-x[1]) > 1 {
-				t.Errorf("%+v: %.1f %% of the runs %s, documented as %.0f %%", tt.burstyVolume, x[0], name, x[1])
+				t.Errorf("%+v: %.1f%% of the runs %s, documented as %.0f%%", tt.burstyVolume, x[0], name, x[1])
 			}
 		}
 	}
@@ -80,8 +80,8 @@ func TestInterimAnalysesWithBursts(t *testing.T) {
 		return 100 * float64(passed) / runs
 	}
 	two, frequent := falsePassRate(1), falsePassRate(Early)
-	t.Logf("%.1f %% false passes with two analyses, %.1f %% with one after each round", two, frequent)
+	t.Logf("%.1f%% false passes with two analyses, %.1f%% with one after each round", two, frequent)
 	if two > 4 || frequent > 6 {
-		t.Errorf("%.1f and %.1f %% false passes, documented as 3 and 5 %%", two, frequent)
+		t.Errorf("%.1f%% and %.1f%% false passes, documented as 3%% and 5%%", two, frequent)
 	}
 }

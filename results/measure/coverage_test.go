@@ -112,11 +112,12 @@ func distributionOf(counts [][len(latencyClasses)]int64) *Distribution {
 
 // coverage holds percentages of runs.
 type coverage struct {
-	missed     float64 // met no burst
+	missed     float64 // saw no burst
 	high, low  float64 // the end of the interval is on the right side of the true share
 	pass, fail float64 // of a p99 threshold
 }
 
+// coverage simulates runs and reports how often the confidence interval is right.
 func (v burstyVolume) coverage(t *testing.T, runs int) (c coverage) {
 	random := rand.NewPCG(11, uint64(v.rounds))
 	for range runs {
@@ -139,29 +140,29 @@ func (v burstyVolume) coverage(t *testing.T, runs int) (c coverage) {
 // the measured time.
 func TestIntervalCoversTheTrueShare(t *testing.T) {
 	for name, v := range map[string]burstyVolume{
-		"isolated, 0.1 %":                     {share: .001, burst: 1, rounds: 5},
-		"isolated, 1 %":                       {share: .01, burst: 1, rounds: 5},
-		"isolated, 1 %, 3 rounds":             {share: .01, burst: 1, rounds: 3},
-		"bursts of 5, 1 %":                    {share: .01, burst: 5, rounds: 5},
-		"bursts of 10, 1 %":                   {share: .01, burst: 10, rounds: 5},
-		"bursts of 30, 5 %":                   {share: .05, burst: 30, rounds: 5},
-		"stalls of 10 ms, 2 %":                {share: .02, burst: 10, rounds: 5, kind: stalls},
-		"closed loop, bursts of 10, 2 %":      {share: .02, burst: 10, rounds: 5, kind: closedLoop},
-		"every 2.5 s, isolated":               {share: .0004, burst: 1, rounds: 5, kind: periodic},
-		"every 2.5 s, 0.2 %":                  {share: .002, burst: 5, rounds: 5, kind: periodic},
-		"every 2.5 s, 1 %":                    {share: .01, burst: 25, rounds: 5, kind: periodic},
-		"every 2.5 s, 5 %":                    {share: .05, burst: 125, rounds: 5, kind: periodic},
-		"every 2.5 s, bursts of 1,000":        {share: .05, burst: 1000, rounds: 5, kind: periodic, rate: 8000},
-		"every 1.5 s, 1 %, 3 rounds":          {share: .01, burst: 15, rounds: 3, kind: periodic},
-		"rounds differ by 1.2, 1 %":           {share: .01, burst: 1, rounds: 5, logStdDev: .2},
-		"rounds differ by 1.2, 1 %, 3 rounds": {share: .01, burst: 1, rounds: 3, logStdDev: .2},
+		"isolated, 0.1%":                     {share: .001, burst: 1, rounds: 5},
+		"isolated, 1%":                       {share: .01, burst: 1, rounds: 5},
+		"isolated, 1%, 3 rounds":             {share: .01, burst: 1, rounds: 3},
+		"bursts of 5, 1%":                    {share: .01, burst: 5, rounds: 5},
+		"bursts of 10, 1%":                   {share: .01, burst: 10, rounds: 5},
+		"bursts of 30, 5%":                   {share: .05, burst: 30, rounds: 5},
+		"stalls of 10 ms, 2%":                {share: .02, burst: 10, rounds: 5, kind: stalls},
+		"closed loop, bursts of 10, 2%":      {share: .02, burst: 10, rounds: 5, kind: closedLoop},
+		"every 2.5 s, isolated":              {share: .0004, burst: 1, rounds: 5, kind: periodic},
+		"every 2.5 s, 0.2%":                  {share: .002, burst: 5, rounds: 5, kind: periodic},
+		"every 2.5 s, 1%":                    {share: .01, burst: 25, rounds: 5, kind: periodic},
+		"every 2.5 s, 5%":                    {share: .05, burst: 125, rounds: 5, kind: periodic},
+		"every 2.5 s, bursts of 1,000":       {share: .05, burst: 1000, rounds: 5, kind: periodic, rate: 8000},
+		"every 1.5 s, 1%, 3 rounds":          {share: .01, burst: 15, rounds: 3, kind: periodic},
+		"rounds differ by 1.2, 1%":           {share: .01, burst: 1, rounds: 5, logStdDev: .2},
+		"rounds differ by 1.2, 1%, 3 rounds": {share: .01, burst: 1, rounds: 3, logStdDev: .2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := v.coverage(t, 1000)
 			t.Logf("%+.1f", c)
 			if c.high < 97 || c.low < 97 {
-				t.Errorf("the high end covers in %.1f %% of runs, the low one in %.1f %%; want 97", c.high, c.low)
+				t.Errorf("the high end covers in %.1f%% of runs, the low one in %.1f%%; want 97", c.high, c.low)
 			}
 		})
 	}
@@ -207,7 +208,7 @@ func TestFractionOfTimeCovers(t *testing.T) {
 
 // A healthy machine is noisy: its speed differs by round and drifts, and it sometimes pauses. As
 // long as that stays below the threshold, the rounds must suffice for a p99.
-func TestHealthyNoisyRoundsAreEnough(t *testing.T) {
+func TestNoisyHealthyRoundsDecideP99(t *testing.T) {
 	const runs = 100
 	for _, rounds := range []int{3, 5} {
 		random := rand.New(rand.NewPCG(uint64(rounds), 1))
@@ -273,7 +274,7 @@ func TestInterimAnalysesAddLittleError(t *testing.T) {
 
 // With contention a third of the time, a volume that violates the threshold must not pass, and one
 // far within it must not fail.
-func TestUndisturbedCoverage(t *testing.T) {
+func TestUncontendedCoverage(t *testing.T) {
 	const runs, threshold, seed = 150, .01, 12
 	random := rand.New(rand.NewPCG(seed, 1))
 	for _, tt := range []struct {
@@ -295,9 +296,9 @@ func TestUndisturbedCoverage(t *testing.T) {
 				failed++
 			}
 		}
-		t.Logf("own share %.2f %%: %d of %d pass, %d fail", 100*tt.own, passed, runs, failed)
+		t.Logf("own share %.2f%%: %d of %d pass, %d fail", 100*tt.own, passed, runs, failed)
 		if pass, fail := float64(passed)/runs, float64(failed)/runs; pass < tt.minPass || pass > tt.maxPass || fail > tt.maxFail {
-			t.Errorf("own share %.2f %%: %.3f pass, %.3f fail; %.3f to %.3f may pass and at most %.3f fail", 100*tt.own, pass, fail, tt.minPass, tt.maxPass, tt.maxFail)
+			t.Errorf("own share %.2f%%: %.3f pass, %.3f fail; %.3f to %.3f may pass and at most %.3f fail", 100*tt.own, pass, fail, tt.minPass, tt.maxPass, tt.maxFail)
 		}
 	}
 }
@@ -305,7 +306,7 @@ func TestUndisturbedCoverage(t *testing.T) {
 // noisyRound simulates 2 s at 200 operations per second, of which the volume slows the share own. A
 // third of the slices have CPU contention, which delays a tenth of their operations.
 func noisyRound(random *rand.Rand, own float64) Round {
-	w := &CPUWait{Start: roundStart, Width: .1, Sources: []string{"sentinel"}}
+	w := &CPUWait{Start: roundStart, Width: .1, Sources: []string{"jitter"}}
 	r := NewRecorder(1, 2*time.Second)
 	for index := range 20 {
 		contended := random.Float64() < 1./3

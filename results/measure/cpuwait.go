@@ -14,7 +14,7 @@ type CPUWait struct {
 	Width float64   `json:"slice_width_seconds"`
 	// Slices are those with at least 1 ms of CPU wait or device latency, in time order.
 	Slices []CPUWaitSlice `json:"slices,omitempty"`
-	// Sources lists the available sources: steal, quota, threads and sentinel (the jitter monitor).
+	// Sources lists the available sources: steal, quota, threads and jitter (the jitter monitor).
 	Sources []string `json:"sources"`
 	// SoftwareDevice reports whether the volume's device is implemented in software on this machine (loop
 	// device, dm-crypt, FUSE), so that CPU contention slows its requests too.
@@ -34,7 +34,7 @@ type CPUWaitSlice struct {
 	Throttled float64 `json:"throttled_seconds,omitempty"`
 	// RunQueueDelay is the largest run-queue delay of a thread of this process (schedstat).
 	RunQueueDelay float64 `json:"run_queue_seconds,omitempty"`
-	// Delay is the sum of the jitter monitor's wakeup delays, and Latest the largest.
+	// Delay is the sum of the jitter monitor's wakeup delays, and MaxDelay the largest.
 	Delay    float64 `json:"delay_seconds,omitempty"`
 	MaxDelay float64 `json:"max_delay_seconds,omitempty"`
 	// VolumeShare is the share (0 to 1) of the used CPU time that went to serving the volume.
@@ -67,7 +67,7 @@ func StartJitterMonitor(servers VolumeServers, devices []string) (stop func()) {
 	source := localMachine()
 	source.devices = devices
 	s := newJitterMonitor(source, time.Now())
-	s.volumeCPU, s.served = newVolumeCPU(servers), len(servers.Processes) > 0 || source.hasSoftwareDevice()
+	s.volumeCPU, s.softwareDevice = newVolumeCPU(servers), len(servers.Processes) > 0 || source.hasSoftwareDevice()
 	if !activeMonitor.CompareAndSwap(nil, s) {
 		return func() {}
 	}
@@ -94,15 +94,16 @@ func cpuWaitBetween(from, to time.Time) *CPUWait {
 	return s.between(from, to)
 }
 
+// between returns the CPU waits recorded in an interval, or nil if no source is available.
 func (s *jitterMonitor) between(from, to time.Time) *CPUWait {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.seen) == 0 {
+	if len(s.sources) == 0 {
 		return nil
 	}
 	first, last := max(0, s.indexOf(from)), s.indexOf(to)
 	w := &CPUWait{
-		Start: s.start.Add(time.Duration(first) * s.width).UTC(), Width: s.width.Seconds(), Sources: slices.Clone(s.seen), SoftwareDevice: s.served,
+		Start: s.start.Add(time.Duration(first) * s.width).UTC(), Width: s.width.Seconds(), Sources: slices.Clone(s.sources), SoftwareDevice: s.softwareDevice,
 	}
 	s.slice(last) // create it if it had no delay yet
 	for _, slice := range s.slices {
@@ -138,14 +139,14 @@ func (w *CPUWait) frequent() bool {
 	return until > 0 && total >= frequentWaitShare*w.Width*float64(until)
 }
 
-// lost estimates how long an operation in flight during an interval waited for a CPU, in seconds:
+// estimateWait estimates how long an operation in flight during an interval waited for a CPU, in seconds:
 // as long as the jitter monitor did (likely), and at most (upper).
 //
 // An operation that sleeps on the disk needs a CPU only a few times, so it can lose maxDelaysPerOp
 // times the max delay, not the sum of all waits. Steal and throttling always affect it. In a slice
 // where the device alone exceeds the threshold only steal counts, since it also delays the device's
 // completions.
-func (w *CPUWait) lost(start time.Time, from, to, threshold float64) (likely, upper float64) {
+func (w *CPUWait) estimateWait(start time.Time, from, to, threshold float64) (likely, upper float64) {
 	forced, delay, waited, maxDelay := 0.0, 0.0, 0.0, w.MaxDelay()
 	for s := range w.during(start, from, to) {
 		if w.deviceBound(s, threshold) {
@@ -169,7 +170,7 @@ func (w *CPUWait) deviceBound(s CPUWaitSlice, threshold float64) bool {
 // time, which assumes 50% utilization.
 func (w *CPUWait) backlog(start time.Time, at, threshold float64) (seconds float64) {
 	next, offset := 0, start.Sub(w.Start).Seconds()
-	for s := range w.during(start, 0, at-w.Width) { // lost covers the later slices
+	for s := range w.during(start, 0, at-w.Width) { // estimateWait covers the later slices
 		wait := min(w.Width, s.wait())
 		if w.deviceBound(s, threshold) {
 			wait = min(w.Width, s.Steal)

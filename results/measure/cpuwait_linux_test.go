@@ -10,27 +10,28 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-var idle = map[string]string{
+// idleMachine holds the /proc and /sys files of a machine without CPU contention.
+var idleMachine = map[string]string{
 	"proc/stat":                        "cpu  10 0 10 900 0 0 0 100 0 0\ncpu0 5 0 5 450 0 0 0 50 0 0\ncpu1 5 0 5 450 0 0 0 50 0 0\nintr 1\n",
 	"proc/self/cgroup":                 "0::/pod\n",
 	"sys/fs/cgroup/cgroup.controllers": "cpu",
 	"sys/fs/cgroup/pod/cpu.stat":       "throttled_usec 1000000\n",
 	"proc/self/task/7/schedstat":       "5 1000000000 9\n",
 	"proc/self/task/8/schedstat":       "5 2000000000 9\n",
-	"proc/self/task/999/never-has":     "one",
+	"proc/self/task/999/status":        "no schedstat",
 }
 
 // The growth of the counters between two samples belongs to the slice between them.
 func TestCPUWaitFromKernelCounters(t *testing.T) {
-	kernel := fakeMachine(t, idle)
+	kernel := fakeMachine(t, idleMachine)
 	start := time.Now()
 	s := newJitterMonitor(machineAt(kernel), start)
 	for name, text := range map[string]string{
-		"stat":                              "cpu  10 0 10 900 0 0 0 108 0 0\ncpu0 5 0 5 450 0 0 0 54 0 0\ncpu1 5 0 5 450 0 0 0 54 0 0\n",
-		"../sys/fs/cgroup/pod/cpu.stat":     "throttled_usec 1020000\n",
-		"self/task/7/schedstat":             "5 1030000000 9\n",
-		"self/task/8/schedstat":             "5 2010000000 9\n",
-		"../proc/self/task/999/never-asked": "",
+		"stat":                            "cpu  10 0 10 900 0 0 0 108 0 0\ncpu0 5 0 5 450 0 0 0 54 0 0\ncpu1 5 0 5 450 0 0 0 54 0 0\n",
+		"../sys/fs/cgroup/pod/cpu.stat":   "throttled_usec 1020000\n",
+		"self/task/7/schedstat":           "5 1030000000 9\n",
+		"self/task/8/schedstat":           "5 2010000000 9\n",
+		"../proc/self/task/999/unrelated": "",
 	} {
 		if err := os.WriteFile(filepath.Join(kernel.Proc, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -44,7 +45,7 @@ func TestCPUWaitFromKernelCounters(t *testing.T) {
 	s.addDelay(start.Add(590*time.Millisecond), start.Add(630*time.Millisecond))
 	s.addDelay(start.Add(700*time.Millisecond), start.Add(700*time.Millisecond+100*time.Microsecond)) // within idleDelay
 	want := &CPUWait{
-		Width: 0.1, Sources: []string{"steal", "quota", "threads", "sentinel"},
+		Width: 0.1, Sources: []string{"steal", "quota", "threads", "jitter"},
 		Slices: []CPUWaitSlice{
 			{Index: 1, Steal: 0.04, Throttled: 0.02, RunQueueDelay: 0.03},
 			{Index: 3, Delay: 0.01, MaxDelay: 0.04}, {Index: 4, Delay: 0.03, MaxDelay: 0.04},
@@ -62,18 +63,18 @@ func TestCPUWaitFromKernelCounters(t *testing.T) {
 	}
 }
 
-// A counter that cannot be read is left out of Seen.
+// A counter that cannot be read is left out of Sources.
 func TestCPUWaitWithMissingCounters(t *testing.T) {
 	for name, tt := range map[string]struct {
 		exclude string
 		want    []string
 	}{
-		"no stat":      {"proc/stat", []string{"quota", "threads", "sentinel"}},
-		"no cgroup":    {"proc/self/cgroup", []string{"steal", "threads", "sentinel"}},
-		"no schedstat": {"proc/self/task", []string{"steal", "quota", "sentinel"}},
+		"no stat":      {"proc/stat", []string{"quota", "threads", "jitter"}},
+		"no cgroup":    {"proc/self/cgroup", []string{"steal", "threads", "jitter"}},
+		"no schedstat": {"proc/self/task", []string{"steal", "quota", "jitter"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kernel := fakeMachine(t, idle)
+			kernel := fakeMachine(t, idleMachine)
 			if err := os.RemoveAll(filepath.Join(filepath.Dir(kernel.Proc), tt.exclude)); err != nil {
 				t.Fatal(err)
 			}
@@ -110,9 +111,9 @@ func TestStartJitterMonitor(t *testing.T) {
 
 // A slow device is recorded even without CPU wait. It is stalled only if requests were in flight
 // for a whole slice.
-func TestSlowDeviceOnAQuietMachine(t *testing.T) {
+func TestSlowDeviceWithoutCPUWait(t *testing.T) {
 	start := time.Now()
-	s := newJitterMonitor(machineAt(fakeMachine(t, idle)), start)
+	s := newJitterMonitor(machineAt(fakeMachine(t, idleMachine)), start)
 	s.slice(1).DeviceLatency = .005
 	s.slice(2).DeviceLatency = .0005
 	if w := s.between(start, start.Add(time.Second)); len(w.Slices) != 1 || w.Slices[0].DeviceLatency != .005 || w.hasWaits() || w.frequent() {
@@ -127,29 +128,29 @@ func TestSlowDeviceOnAQuietMachine(t *testing.T) {
 // A pause is a long gap in which the process neither ran nor waited for a CPU.
 func TestLongestPause(t *testing.T) {
 	for name, tt := range map[string]struct {
-		gap          time.Duration
-		waited, own  float64
-		before       float64 // waited in the slice before
-		unseen, want bool
+		gap               time.Duration
+		waited, own       float64
+		before            float64 // waited in the slice before
+		noSchedstat, want bool
 	}{
-		"paused":                               {gap: 5 * time.Second, waited: .3, own: .1, want: true},
-		"brief gap":                            {gap: time.Second},
-		"without a CPU":                        {gap: 5 * time.Second, waited: 4},
-		"without a CPU during the last sample": {gap: 5 * time.Second, before: 4},
-		"computing":                            {gap: 5 * time.Second, own: 4},
-		"no schedstat":                         {gap: 5 * time.Second, unseen: true},
+		"paused":                          {gap: 5 * time.Second, waited: .3, own: .1, want: true},
+		"brief gap":                       {gap: time.Second},
+		"CPU wait":                        {gap: 5 * time.Second, waited: 4},
+		"CPU wait during the last sample": {gap: 5 * time.Second, before: 4},
+		"computing":                       {gap: 5 * time.Second, own: 4},
+		"no schedstat":                    {gap: 5 * time.Second, noSchedstat: true},
 	} {
-		s := newJitterMonitor(machineAt(fakeMachine(t, idle)), time.Now())
+		s := newJitterMonitor(machineAt(fakeMachine(t, idleMachine)), time.Now())
 		s.ended.RunQueueDelay = tt.before
 		now := waitCounters{at: s.last.at.Add(tt.gap), own: tt.own, threads: map[string]float64{"7": 1 + tt.waited}}
-		if tt.unseen {
+		if tt.noSchedstat {
 			now.threads = nil
 		}
 		if got := s.maxPauseUntil(now); (got == tt.gap) != tt.want {
 			t.Errorf("%s: pause of %v", name, got)
 		}
 	}
-	s := newJitterMonitor(machineAt(fakeMachine(t, idle)), time.Now())
+	s := newJitterMonitor(machineAt(fakeMachine(t, idleMachine)), time.Now())
 	activeMonitor.Store(s)
 	defer activeMonitor.Store(nil)
 	s.last.at = s.last.at.Add(-time.Hour)

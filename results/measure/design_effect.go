@@ -130,6 +130,7 @@ func nearestEdge(rounds []*Distribution, threshold float64) int {
 	return best
 }
 
+// sumOf returns the total counts of all clusters.
 func sumOf(all []cluster) (sum cluster) {
 	for _, c := range all {
 		sum.total += c.total

@@ -58,6 +58,7 @@ type Slice struct {
 	Max    float64 // seconds, exact
 }
 
+// slice is the coarse histogram of the operations that ended in one time slice.
 type slice struct {
 	index      int // it starts at index × width
 	count, max int64
@@ -199,7 +200,7 @@ func Merged(all []*Distribution) *Distribution {
 	return whole
 }
 
-// Equal reports whether both hold the same operations. go-cmp compares runs by it.
+// Equal reports whether both hold the same operations. go-cmp uses it to compare runs.
 func (d *Distribution) Equal(other *Distribution) bool {
 	if d == nil || other == nil {
 		return d == other
@@ -229,6 +230,7 @@ func (d *Distribution) bins() []int64 {
 	return flat
 }
 
+// canAdd returns an error if adding other would overflow a counter.
 func (d *Distribution) canAdd(other *Distribution) error {
 	for _, pair := range [][2]int64{
 		{d.Count(), other.Count()},
@@ -239,7 +241,7 @@ func (d *Distribution) canAdd(other *Distribution) error {
 		{d.Clamped, other.Clamped},
 	} {
 		if pair[0] > math.MaxInt64-pair[1] {
-			return errors.New("merge two distributions: too many operations to count")
+			return errors.New("merge distributions: count overflow")
 		}
 	}
 	return nil
@@ -268,6 +270,7 @@ func (d *Distribution) mergeHistogram(other *Distribution) {
 	d.sum += other.sum
 }
 
+// mergeSlices adds the time slices of other, at the larger of the two widths.
 func (d *Distribution) mergeSlices(other *Distribution) {
 	if len(other.slices) == 0 {
 		return
@@ -308,6 +311,7 @@ func joinEqual(all []slice) []slice {
 	return joined
 }
 
+// joinBuckets merges two sorted bucket lists into a new one.
 func joinBuckets(a, b []bucket) []bucket {
 	joined := make([]bucket, 0, len(a)+len(b))
 	for len(a) > 0 && len(b) > 0 {
@@ -351,6 +355,7 @@ func (s slice) equal(other slice) bool {
 		slices.Equal(s.buckets, other.buckets)
 }
 
+// newPacked returns an empty sparse HDR histogram for latencies up to maxLatency.
 func newPacked() *hdrhistogram.PackedHistogram {
 	return hdrhistogram.NewPacked(1, maxLatency, significantDigits)
 }

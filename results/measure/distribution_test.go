@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// recorded returns the distribution of latencies that ended 1 ms apart.
-func recorded(latencies ...time.Duration) *Distribution {
+// distributionFrom returns the distribution of latencies that ended 1 ms apart.
+func distributionFrom(latencies ...time.Duration) *Distribution {
 	r := NewRecorder(1, time.Second)
 	for i, d := range latencies {
 		r.Shard(0).Record(time.Duration(i)*time.Millisecond, d)
@@ -22,8 +22,8 @@ func recorded(latencies ...time.Duration) *Distribution {
 	return r.Distribution()
 }
 
-// noisy returns a distribution of n latencies spread over 6 decades.
-func noisy(seed uint64, n int) (*Distribution, []float64) {
+// randomDistribution returns n latencies spread over 6 decades, as a distribution and as sorted seconds.
+func randomDistribution(seed uint64, n int) (*Distribution, []float64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	latencies, exact := make([]time.Duration, n), make([]float64, n)
 	for i := range latencies {
@@ -31,35 +31,35 @@ func noisy(seed uint64, n int) (*Distribution, []float64) {
 		exact[i] = latencies[i].Seconds()
 	}
 	slices.Sort(exact)
-	return recorded(latencies...), exact
+	return distributionFrom(latencies...), exact
 }
 
 func TestDistributionStatistics(t *testing.T) {
-	d, exact := noisy(1, 10_000)
+	d, exact := randomDistribution(1, 10_000)
 	sum := 0.0
 	for _, v := range exact {
 		sum += v
 	}
-	close := func(name string, got, want, tolerance float64) {
+	checkNear := func(name string, got, want, tolerance float64) {
 		t.Helper()
 		if math.Abs(got-want) > tolerance*want {
-			t.Errorf("%s is %v, want %v", name, got, want)
+			t.Errorf("%s = %v, want %v", name, got, want)
 		}
 	}
-	close("mean", d.Mean(), sum/10_000, 1e-12)
-	close("min", d.Min(), exact[0], 0)
-	close("max", d.Max(), exact[9999], 0)
-	close("rate", d.Rate(4), 2500, 0)
+	checkNear("mean", d.Mean(), sum/10_000, 1e-12)
+	checkNear("min", d.Min(), exact[0], 0)
+	checkNear("max", d.Max(), exact[9999], 0)
+	checkNear("rate", d.Rate(4), 2500, 0)
 	for _, q := range []float64{0.5, 0.9, 0.99, 0.999} {
-		close("quantile", d.Quantile(q), exact[int(q*10_000)-1], 0.0011)
+		checkNear("quantile", d.Quantile(q), exact[int(q*10_000)-1], 0.0011)
 	}
 	for _, at := range []int{0, 5000, 9000, 9900, 9999} {
-		close("count above", float64(d.CountAbove(exact[at]*1.002)+1), float64(10_000-at), 0.02)
+		checkNear("count above", float64(d.CountAbove(exact[at]*1.002)+1), float64(10_000-at), 0.02)
 	}
 }
 
 func TestCountAboveAtMinAndMax(t *testing.T) {
-	d := recorded(100*time.Millisecond, 100*time.Millisecond, 23*time.Millisecond)
+	d := distributionFrom(100*time.Millisecond, 100*time.Millisecond, 23*time.Millisecond)
 	for threshold, want := range map[float64]int64{
 		0.1: 0, 0.0999: 2, 0.023: 2, 0.0229: 3, 0: 3, -1: 3, 1e300: 0, math.Inf(1): 0, math.NaN(): 3,
 	} {
@@ -84,7 +84,7 @@ func TestEmptyDistribution(t *testing.T) {
 }
 
 func TestOutOfRangeIsClampedAndCounted(t *testing.T) {
-	d := recorded(-1, 0, time.Hour, time.Hour+1, math.MaxInt64)
+	d := distributionFrom(-1, 0, time.Hour, time.Hour+1, math.MaxInt64)
 	if d.Clamped != 3 || d.Count() != 5 || d.Min() != 0 || d.Max() != 3600 {
 		t.Errorf("clamped %d of %d, from %v to %v s; want 3 of 5, 0 to 3600", d.Clamped, d.Count(), d.Min(), d.Max())
 	}
@@ -129,7 +129,7 @@ func TestRecordSpan(t *testing.T) {
 		t.Errorf("%d samples in the last slice, want 46", all[len(all)-1].Count)
 	}
 	if len(d.Stalls) != 1 || d.Stalls[0].Seconds != stall.Seconds() {
-		t.Errorf("stalls %v, want the one", d.Stalls)
+		t.Errorf("stalls %v, want one", d.Stalls)
 	}
 }
 
@@ -176,7 +176,7 @@ func TestLongestStallsAreKept(t *testing.T) {
 	}
 }
 
-func TestShardsMergeToTheSameAsOne(t *testing.T) {
+func TestMergedShardsEqualSingleShard(t *testing.T) {
 	one, four := NewRecorder(1, time.Second), NewRecorder(4, time.Second)
 	random := rand.New(rand.NewPCG(5, 5))
 	for i := range 20_000 {
@@ -190,7 +190,7 @@ func TestShardsMergeToTheSameAsOne(t *testing.T) {
 }
 
 func TestMergeOverflow(t *testing.T) {
-	d, before := recorded(time.Second), recorded(time.Second)
+	d, before := distributionFrom(time.Second), distributionFrom(time.Second)
 	d.Failed, before.Failed = 1, 1
 	if err := d.Merge(&Distribution{Failed: math.MaxInt64}); err == nil {
 		t.Error("no error")
@@ -201,11 +201,11 @@ func TestMergeOverflow(t *testing.T) {
 }
 
 func TestDistributionRoundTrip(t *testing.T) {
-	big, _ := noisy(7, 5000)
+	big, _ := randomDistribution(7, 5000)
 	big.Failed, big.Missed, big.Unfinished = 1, 2, 3
 	cases := map[string]*Distribution{
-		"empty": {}, "lost alone": {Missed: 5}, "noisy": big,
-		"ends": recorded(0, 1, time.Hour, time.Hour+1), "unfinished stall": {Unfinished: 1, Stalls: []Stall{{3, 2}}},
+		"empty": {}, "only lost": {Missed: 5}, "noisy": big,
+		"range limits": distributionFrom(0, 1, time.Hour, time.Hour+1), "unfinished stall": {Unfinished: 1, Stalls: []Stall{{3, 2}}},
 	}
 	for name, d := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -218,30 +218,30 @@ func TestDistributionRoundTrip(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !back.Equal(d) {
-				t.Errorf("%s came back different", text)
+				t.Errorf("%s changed in a round trip", text)
 			}
 		})
 	}
 }
 
 func TestInvalidDistributionsAreRejected(t *testing.T) {
-	text, err := json.Marshal(recorded(5000, 6000, 600*time.Millisecond))
+	text, err := json.Marshal(distributionFrom(5000, 6000, 600*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
-	cases := map[string][2]string{ // replace one by the other
-		"unknown key":        {`"count"`, `"counts"`},
-		"count":              {`"count":3`, `"count":4`},
-		"negative":           {`"count":3`, `"count":3,"failed":-1`},
-		"min in no bin":      {`"min_nanoseconds":5000`, `"min_nanoseconds":5100`},
-		"max over an hour":   {`"max_nanoseconds":600000000`, `"max_nanoseconds":3600000000001`},
-		"sum":                {`"sum_nanoseconds":6`, `"sum_nanoseconds":-6`},
-		"bin off its start":  {`[5000,1`, `[5001,1`},
-		"bin negative":       {`[5000,1`, `[5000,-1`},
-		"bins uneven":        {`[5000,1`, `[5000`},
-		"slice width":        {`"slice_width_nanoseconds":100000000`, `"slice_width_nanoseconds":1`},
-		"slice out of range": {`[[0,`, `[[256,`},
-		"stall too short":    {`"seconds":0.6`, `"seconds":0.1`},
+	cases := map[string][2]string{ // old and new text
+		"unknown key":          {`"count"`, `"counts"`},
+		"count":                {`"count":3`, `"count":4`},
+		"negative":             {`"count":3`, `"count":3,"failed":-1`},
+		"min outside the bins": {`"min_nanoseconds":5000`, `"min_nanoseconds":5100`},
+		"max over an hour":     {`"max_nanoseconds":600000000`, `"max_nanoseconds":3600000000001`},
+		"sum":                  {`"sum_nanoseconds":6`, `"sum_nanoseconds":-6`},
+		"misaligned bin":       {`[5000,1`, `[5001,1`},
+		"bin negative":         {`[5000,1`, `[5000,-1`},
+		"odd bin list":         {`[5000,1`, `[5000`},
+		"slice width":          {`"slice_width_nanoseconds":100000000`, `"slice_width_nanoseconds":1`},
+		"slice out of range":   {`[[0,`, `[[256,`},
+		"stall too short":      {`"seconds":0.6`, `"seconds":0.1`},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -249,11 +249,11 @@ func TestInvalidDistributionsAreRejected(t *testing.T) {
 			if bad == string(text) {
 				t.Fatalf("%s has no %s", text, c[0])
 			}
-			d := recorded(time.Second)
+			d := distributionFrom(time.Second)
 			if err := json.Unmarshal([]byte(bad), d); err == nil {
 				t.Errorf("%s was accepted", bad)
 			}
-			if !d.Equal(recorded(time.Second)) {
+			if !d.Equal(distributionFrom(time.Second)) {
 				t.Error("the receiver was changed")
 			}
 		})
@@ -261,9 +261,9 @@ func TestInvalidDistributionsAreRejected(t *testing.T) {
 }
 
 func FuzzDistributionJSON(f *testing.F) {
-	big, _ := noisy(3, 300)
+	big, _ := randomDistribution(3, 300)
 	big.addStall(1, 2)
-	for _, d := range []*Distribution{{}, big, recorded(0, time.Hour)} {
+	for _, d := range []*Distribution{{}, big, distributionFrom(0, time.Hour)} {
 		text, err := json.Marshal(d)
 		if err != nil {
 			f.Fatal(err)
@@ -320,20 +320,20 @@ func TestBinsMatchHDRHistogram(t *testing.T) {
 		}
 		last := min(fineFloor(bin+1)-1, maxLatency)
 		if !hist.ValuesAreEquivalent(floor, last) || last < maxLatency && hist.ValuesAreEquivalent(floor, last+1) {
-			t.Fatalf("bin %d, %d to %d ns, is no bin of an HDR histogram", bin, floor, last)
+			t.Fatalf("bin %d, %d to %d ns, does not match an HDR histogram bin", bin, floor, last)
 		}
 	}
 }
 
-func TestRecordAllocatesNothing(t *testing.T) {
+func TestRecordDoesNotAllocate(t *testing.T) {
 	s := newShard(time.Second)
 	end := time.Duration(0)
 	got := testing.AllocsPerRun(10_000, func() {
-		end += 50 * time.Millisecond // slices are folded on the way
+		end += 50 * time.Millisecond // long enough that slices are merged
 		s.Record(end, end%time.Second)
 	})
 	if got != 0 {
-		t.Errorf("%v allocations an operation", got)
+		t.Errorf("%v allocations per operation, want 0", got)
 	}
 }
 

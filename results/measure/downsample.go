@@ -24,6 +24,7 @@ func Downsample(all []Measurement, width time.Duration) {
 	}
 }
 
+// downsample widens the slices to at least width nanoseconds, and coarsens the histogram.
 func (d *Distribution) downsample(width int64) {
 	if d.Count() == 0 {
 		return
@@ -61,8 +62,8 @@ func (w *CPUWait) downsample(width float64) *CPUWait {
 			continue
 		}
 		into := &wide.Slices[last]
-		if late := into.Delay + s.Delay; late > 0 { // preserves Late × (1 - Volume)
-			into.VolumeShare = (into.VolumeShare*into.Delay + s.VolumeShare*s.Delay) / late
+		if delay := into.Delay + s.Delay; delay > 0 { // preserves Delay × (1 - VolumeShare)
+			into.VolumeShare = (into.VolumeShare*into.Delay + s.VolumeShare*s.Delay) / delay
 		}
 		into.Steal, into.Throttled, into.RunQueueDelay, into.Delay = into.Steal+s.Steal, into.Throttled+s.Throttled, into.RunQueueDelay+s.RunQueueDelay, into.Delay+s.Delay
 		into.MaxDelay, into.DeviceLatency = max(into.MaxDelay, s.MaxDelay), max(into.DeviceLatency, s.DeviceLatency)

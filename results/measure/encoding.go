@@ -44,7 +44,7 @@ func (n *int64List) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	}
 	length := bytes.Count(text, []byte(",")) + 1
 	if text.Kind() != '[' || length > 2*fineBuckets {
-		return fmt.Errorf("%.20s is no list of at most %d numbers", text, 2*fineBuckets)
+		return fmt.Errorf("expected an array of at most %d integers, got %.20s", 2*fineBuckets, text)
 	}
 	*n = make(int64List, 0, length)
 	x, digits := int64(0), 0
@@ -53,7 +53,7 @@ func (n *int64List) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 		case '0' <= c && c <= '9' && digits < 18:
 			x, digits = 10*x+int64(c-'0'), digits+1
 		case c > ' ' && c != ',' && c != ']':
-			return fmt.Errorf("in a list of counts and latencies stands a %c", c)
+			return fmt.Errorf("unexpected character %q in an integer array", c)
 		case c > ' ' && digits > 0:
 			*n, x, digits = append(*n, x), 0, 0
 		}
@@ -97,6 +97,7 @@ func (d *Distribution) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	return nil
 }
 
+// distribution validates w and converts it. Each read method below checks and copies one part.
 func (w *distributionJSON) distribution() (*Distribution, error) {
 	d := &Distribution{Failed: w.Failed, Missed: w.Missed, Unfinished: w.Unfinished, Clamped: w.Clamped}
 	for _, read := range []func(*Distribution) error{w.readCounters, w.readBins, w.readSlices, w.readStalls, w.readCensored} {
@@ -107,7 +108,7 @@ func (w *distributionJSON) distribution() (*Distribution, error) {
 	return d, nil
 }
 
-// maxCount is low enough that the counts of many rounds can be summed.
+// maxCount is the largest count that is decoded, low enough that the counts of many rounds can be summed.
 const maxCount = int64(1) << 53
 
 func (w *distributionJSON) readCounters(d *Distribution) error {
@@ -119,11 +120,11 @@ func (w *distributionJSON) readCounters(d *Distribution) error {
 		}
 	}
 	if w.Clamped > w.Count {
-		return fmt.Errorf("%d clamped of %d operations", w.Clamped, w.Count)
+		return fmt.Errorf("clamped count %d exceeds count %d", w.Clamped, w.Count)
 	}
 	if w.Count == 0 {
 		if w.Min != 0 || w.Max != 0 || w.Sum != 0 || w.SliceWidth != 0 {
-			return errors.New("latencies of no operations")
+			return errors.New("latencies are set, but count is 0")
 		}
 		return nil
 	}
@@ -131,7 +132,7 @@ func (w *distributionJSON) readCounters(d *Distribution) error {
 		return fmt.Errorf("latencies from %d to %d ns are out of range", w.Min, w.Max)
 	}
 	if !w.sumInRange() {
-		return fmt.Errorf("sum %d ns does not fit count, min and max", w.Sum)
+		return fmt.Errorf("sum %d ns is inconsistent with count, min and max", w.Sum)
 	}
 	d.min, d.max, d.sum = w.Min, w.Max, w.Sum
 	return nil
@@ -152,7 +153,7 @@ func (w *distributionJSON) sumInRange() bool {
 
 func (w *distributionJSON) readBins(d *Distribution) error {
 	if len(w.Bins)%2 != 0 {
-		return errors.New("a bin without a count")
+		return errors.New("odd number of bin values")
 	}
 	if len(w.Bins) == 0 {
 		if w.Count != 0 {
@@ -176,13 +177,13 @@ func (w *distributionJSON) readBins(d *Distribution) error {
 		last = value
 	}
 	if d.Count() != w.Count {
-		return fmt.Errorf("bins hold %d operations, not %d", d.Count(), w.Count)
+		return fmt.Errorf("bins contain %d operations, expected %d", d.Count(), w.Count)
 	}
 	if first := w.Bins[0]; first != binOf(w.Min) {
-		return fmt.Errorf("the first bin, %d ns, does not hold the shortest latency %d ns", first, w.Min)
+		return fmt.Errorf("the first bin, %d ns, does not contain the min latency %d ns", first, w.Min)
 	}
 	if last := w.Bins[len(w.Bins)-2]; last != binOf(w.Max) {
-		return fmt.Errorf("the last bin, %d ns, does not hold the longest latency %d ns", last, w.Max)
+		return fmt.Errorf("the last bin, %d ns, does not contain the max latency %d ns", last, w.Max)
 	}
 	return nil
 }
@@ -192,7 +193,7 @@ func binOf(nanos int64) int64 { return fineFloor(fineIndex(nanos)) }
 
 func (w *distributionJSON) readSlices(d *Distribution) error {
 	if len(w.Slices) > maxSlices {
-		return fmt.Errorf("%d slices, at most %d are possible", len(w.Slices), maxSlices)
+		return fmt.Errorf("too many slices: %d (max %d)", len(w.Slices), maxSlices)
 	}
 	if w.Count > 0 && !validWidth(w.SliceWidth) {
 		return fmt.Errorf("slice width %d ns is not 100 ms times a power of two", w.SliceWidth)
@@ -211,11 +212,12 @@ func (w *distributionJSON) readSlices(d *Distribution) error {
 		d.slices = append(d.slices, s)
 	}
 	if total != w.Count {
-		return fmt.Errorf("slices hold %d operations, not %d", total, w.Count)
+		return fmt.Errorf("slices contain %d operations, expected %d", total, w.Count)
 	}
 	return nil
 }
 
+// validWidth reports whether a slice width is sliceWidth times a power of two.
 func validWidth(width int64) bool {
 	n := width / sliceWidth
 	return width%sliceWidth == 0 && n > 0 && n&(n-1) == 0 && width <= math.MaxInt64/maxSlices
@@ -224,10 +226,10 @@ func validWidth(width int64) bool {
 // readSlice decodes a slice of at most count operations of at most longest nanoseconds.
 func readSlice(flat []int64, longest, count int64) (slice, error) {
 	if len(flat) < 4 || len(flat)%2 != 0 || len(flat) > 2+2*coarseBuckets {
-		return slice{}, fmt.Errorf("a slice of %d numbers", len(flat))
+		return slice{}, fmt.Errorf("invalid slice length %d", len(flat))
 	}
 	if flat[0] < 0 || flat[0] >= maxSlices || flat[1] < 0 || flat[1] > longest {
-		return slice{}, fmt.Errorf("slice %d with longest latency %d ns is out of range", flat[0], flat[1])
+		return slice{}, fmt.Errorf("slice %d with max latency %d ns is out of range", flat[0], flat[1])
 	}
 	s := slice{index: int(flat[0]), max: flat[1], buckets: make([]bucket, 0, len(flat)/2-1)}
 	last := int64(-1)
@@ -241,14 +243,14 @@ func readSlice(flat []int64, longest, count int64) (slice, error) {
 		s.buckets = append(s.buckets, bucket{int(index), n})
 	}
 	if int(last) != coarseIndex(s.max) {
-		return slice{}, fmt.Errorf("slice %d: longest latency %d ns is not in its last bucket", s.index, s.max)
+		return slice{}, fmt.Errorf("slice %d: max latency %d ns is not in its last bucket", s.index, s.max)
 	}
 	return s, nil
 }
 
 func (w *distributionJSON) readStalls(d *Distribution) error {
 	if len(w.Stalls) > maxStalls {
-		return fmt.Errorf("%d stalls, at most %d are kept", len(w.Stalls), maxStalls)
+		return fmt.Errorf("too many stalls: %d (max %d)", len(w.Stalls), maxStalls)
 	}
 	for i, s := range w.Stalls {
 		if s.At < 0 || s.Seconds < StallSeconds || i > 0 && s.Seconds > w.Stalls[i-1].Seconds {
@@ -263,12 +265,12 @@ func (w *distributionJSON) readStalls(d *Distribution) error {
 
 func (w *distributionJSON) readCensored(d *Distribution) error {
 	if len(w.Censored) > maxCensored {
-		return fmt.Errorf("%d times of operations that were given up, at most %d are kept", len(w.Censored), maxCensored)
+		return fmt.Errorf("too many censored durations: %d (max %d)", len(w.Censored), maxCensored)
 	}
 	known := int64(0)
 	for i, g := range w.Censored {
 		if g.Seconds < 0 || g.Count < 1 || g.Count > w.Unfinished-known || i > 0 && g.Seconds <= w.Censored[i-1].Seconds {
-			return fmt.Errorf("%d operations given up after %v s are out of order or range", g.Count, g.Seconds)
+			return fmt.Errorf("censored entry of %d operations at %v s is out of order or range", g.Count, g.Seconds)
 		}
 		known += g.Count
 	}

@@ -8,7 +8,7 @@ import (
 
 // Excluded counts what was left out of some rounds because of CPU contention.
 type Excluded struct {
-	Operations int64   // excluded
+	Operations int64   // operations excluded
 	Total      int64   // total operations
 	Slices     int     // slices excluded
 	Seconds    float64 // CPU wait in the excluded time
@@ -28,7 +28,7 @@ func (e *Excluded) Add(other Excluded) {
 func (r Round) WithoutCPUWait(threshold float64, queued bool) Round {
 	if d := r.Distribution; d != nil && r.Context.CPUWait.hasWaits() {
 		r.Distribution = d.mapLatencies(func(start, end, low, _ float64) (float64, bool) {
-			_, lost := r.Context.CPUWait.lost(r.Start, start-low, end, threshold)
+			_, lost := r.Context.CPUWait.estimateWait(r.Start, start-low, end, threshold)
 			if queued {
 				lost += r.Context.CPUWait.backlog(r.Start, start-low, threshold)
 			}
@@ -54,7 +54,7 @@ func (r Round) Uncontended(threshold float64) (*Distribution, Excluded) {
 // overstate the slow fraction.
 func (r Round) LowContentionOps(span float64) Round {
 	r.Distribution, _ = r.exclude(func(start, end, took float64) bool {
-		likely, _ := r.Context.CPUWait.lost(r.Start, start-max(took, span), end, span)
+		likely, _ := r.Context.CPUWait.estimateWait(r.Start, start-max(took, span), end, span)
 		return likely >= contentionShare*span
 	})
 	return r
@@ -87,7 +87,7 @@ func (r Round) contended(start, end, took, threshold float64) bool {
 		minSpan, threshold = w.Width, math.Inf(1)
 	}
 	span := max(took, minSpan)
-	likely, upper := w.lost(r.Start, start-span, end, minSpan)
+	likely, upper := w.estimateWait(r.Start, start-span, end, minSpan)
 	return likely >= contentionShare*span && took-upper <= threshold
 }
 

@@ -17,9 +17,9 @@ func roundOf(w *CPUWait, operations ...[2]float64) Round {
 	return Round{Start: roundStart, Elapsed: 10, Distribution: r.Distribution(), Context: Context{CPUWait: w}}
 }
 
-func TestUndisturbed(t *testing.T) {
+func TestUncontended(t *testing.T) {
 	cpuWait := func(slices ...CPUWaitSlice) *CPUWait {
-		return &CPUWait{Start: roundStart, Width: .1, Slices: slices, Sources: []string{"steal", "sentinel"}}
+		return &CPUWait{Start: roundStart, Width: .1, Slices: slices, Sources: []string{"steal", "jitter"}}
 	}
 	for _, tt := range []struct {
 		name           string
@@ -36,7 +36,7 @@ func TestUndisturbed(t *testing.T) {
 		{"steal, which also slows the device", roundOf(cpuWait(CPUWaitSlice{Index: 20, Steal: .06, DeviceLatency: .008}), [2]float64{2.05, 20}), 0, 1, 0},
 		{"many short run-queue delays", roundOf(cpuWait(CPUWaitSlice{Index: 20, RunQueueDelay: .09}), [2]float64{2.05, 15}), 1, 0, 1},
 		{"no CPU wait", roundOf(cpuWait(), [2]float64{2.05, 15}), 1, 0, 1},
-		{"nothing was observed", roundOf(nil, [2]float64{2.05, 15}), 1, 0, 1},
+		{"CPU waits not observed", roundOf(nil, [2]float64{2.05, 15}), 1, 0, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			kept, excluded := tt.round.Uncontended(.01)
@@ -60,7 +60,7 @@ func TestUndisturbed(t *testing.T) {
 }
 
 // Delays caused by the volume's own servers are not contention.
-func TestVolumesOwnCPU(t *testing.T) {
+func TestVolumeCPUIsNotContention(t *testing.T) {
 	for _, tt := range []struct {
 		slice            CPUWaitSlice
 		systemWait, wait float64
@@ -78,7 +78,7 @@ func TestVolumesOwnCPU(t *testing.T) {
 	before := busy.CPULost()
 	busy.CPU.Volume = .9
 	if lost := busy.CPULost(); before < .7 || lost > 1e-9 {
-		t.Errorf("%v of the CPUs lost, and %v where the volume's servers used them", before, lost)
+		t.Errorf("CPULost() = %v for unrelated load and %v for the volume's servers, want at least 0.7 and 0", before, lost)
 	}
 }
 
@@ -105,12 +105,12 @@ func TestLowContentionSlices(t *testing.T) {
 	}
 	r.Context.CPUWait = nil
 	if same, excluded := r.LowContentionSlices(); same.Distribution != r.Distribution || same.Elapsed != 1 || excluded != (Excluded{}) {
-		t.Errorf("%+v excluded where nothing was observed", excluded)
+		t.Errorf("%+v excluded without CPU wait data", excluded)
 	}
 	for share, kept := range map[float64]bool{.05: true, .2: false} {
 		value := Round{Value: new(1.0), Context: Context{CPU: &CPU{Steal: share}}}
 		if quiet, _ := value.LowContentionSlices(); (quiet.Value != nil) != kept || value.Value == nil {
-			t.Errorf("with %.0f %% of the CPUs stolen a single value is %v", 100*share, quiet.Value)
+			t.Errorf("with %.0f%% steal, Value = %v", 100*share, quiet.Value)
 		}
 	}
 }

@@ -77,6 +77,7 @@ func Significant(x float64) string {
 	return strconv.FormatFloat(x, 'f', max(0, min(maxDecimals, digits)), 64)
 }
 
+// maxDecimals caps the digits after the decimal point.
 const maxDecimals = 6
 
 // Number formats x with thousands separators, rounded to an integer from 100 on.

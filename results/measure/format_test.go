@@ -30,7 +30,7 @@ func TestFormatValue(t *testing.T) {
 		}
 	}
 	if one, many := Plural(1, "round"), Plural(2000, "round"); one != "1 round" || many != "2,000 rounds" {
-		t.Errorf("%q and %q", one, many)
+		t.Errorf("Plural() = %q and %q, want 1 round and 2,000 rounds", one, many)
 	}
 }
 
@@ -40,7 +40,7 @@ func TestFormatParameter(t *testing.T) {
 		"4s": "4 s", "150ms": "150 ms", "1m30s": "1m30s", "open": "open", "1,4": "1,4", "": "",
 	} {
 		if got := FormatParameter(value); got != want {
-			t.Errorf("%q: %q, want %q", value, got, want)
+			t.Errorf("FormatParameter(%q) = %q, want %q", value, got, want)
 		}
 	}
 }

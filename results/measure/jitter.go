@@ -9,16 +9,16 @@ import (
 // jitterMonitor sleeps in a loop and records how late it wakes up. Once per slice it also samples
 // the kernel's counters. It is safe for concurrent use.
 type jitterMonitor struct {
-	source    machine
-	volumeCPU *volumeCPU // nil if there are no volumes
-	served    bool       // a device is implemented in software
-	start     time.Time
-	width     time.Duration
+	source         machine
+	volumeCPU      *volumeCPU // nil if there are no volumes
+	softwareDevice bool       // a device is implemented in software
+	start          time.Time
+	width          time.Duration
 
-	mu     sync.Mutex
-	slices []CPUWaitSlice // ascending by index
-	seen   []string
-	last   waitCounters
+	mu      sync.Mutex
+	slices  []CPUWaitSlice // ascending by index
+	sources []string       // see CPUWait.Sources
+	last    waitCounters
 	// ended is the last slice whose counters were read.
 	ended    CPUWaitSlice
 	maxPause time.Duration // of this process
@@ -47,20 +47,21 @@ func newJitterMonitor(source machine, start time.Time) *jitterMonitor {
 	s := &jitterMonitor{source: source, start: start, width: time.Duration(sliceWidth)}
 	s.last = source.readWaits()
 	if s.last.steal >= 0 {
-		s.seen = append(s.seen, "steal")
+		s.sources = append(s.sources, "steal")
 	}
 	if s.last.quota >= 0 {
-		s.seen = append(s.seen, "quota")
+		s.sources = append(s.sources, "quota")
 	}
 	if s.last.threads != nil {
-		s.seen = append(s.seen, "threads")
+		s.sources = append(s.sources, "threads")
 	}
-	if len(s.seen) > 0 { // without kernel counters, a delay could be this process's own fault
-		s.seen = append(s.seen, "sentinel")
+	if len(s.sources) > 0 { // without kernel counters, a delay could be this process's own fault
+		s.sources = append(s.sources, "jitter")
 	}
 	return s
 }
 
+// indexOf returns the index of the slice that contains a time.
 func (s *jitterMonitor) indexOf(at time.Time) int { return int(at.Sub(s.start) / s.width) }
 
 // run samples until stop is closed.

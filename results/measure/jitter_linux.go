@@ -20,6 +20,7 @@ func nanosleep(d time.Duration) {
 	_ = unix.Nanosleep(&span, nil)
 }
 
+// readWaits samples the kernel counters that the jitter monitor uses.
 func (m machine) readWaits() waitCounters {
 	w := waitCounters{at: time.Now(), own: m.cpuSecondsOf([]int{os.Getpid()}), quota: m.throttled(), threads: m.runQueueDelays(), devices: m.readDevices(m.devices)}
 	w.steal, w.busy = m.readSteal()

@@ -24,7 +24,7 @@ const (
 // Kind classifies a metric, so that evaluation need not know metrics by name.
 type Kind string
 
-// The kinds.
+// The kinds of metric.
 const (
 	Latency Kind = "" // latency of successive operations, or a plain value
 	// Service is the time from the actual start of an operation, for writers that have one in
@@ -46,7 +46,7 @@ const (
 	Part Kind = "part"
 	// Memory is the servers' memory use, which does not depend on the volume.
 	Memory Kind = "memory"
-	// Canary is the canary, which writes sequentially throughout the run.
+	// Canary is the latency of small durable writes, made one at a time throughout the run.
 	Canary Kind = "canary"
 	// Unshared is the step's rate if each message needs its own fsync.
 	Unshared Kind = "unshared"
@@ -60,7 +60,7 @@ const PartLabel = "part"
 // Loop is the load model of a step.
 type Loop string
 
-// The loops.
+// The load models.
 const (
 	OpenLoop   Loop = ""       // at a fixed rate, or all at once
 	ClosedLoop Loop = "closed" // as fast as possible
@@ -75,8 +75,8 @@ type Measurement struct {
 	Kind   Kind   `json:"kind,omitempty"`
 	// TimeoutParam names the step parameter that holds the operations' timeout, if any.
 	TimeoutParam string `json:"timeout_parameter,omitempty"`
-	// For a Part: PartOf is the metric of the whole, What describes the part, and Change is how to
-	// reduce it, if known.
+	// For a Part: PartOf is the metric of the whole, Description explains the part, and Fix is how
+	// to reduce it, if known.
 	PartOf      string `json:"part_of,omitempty"`
 	Description string `json:"description,omitempty"`
 	Fix         string `json:"fix,omitempty"`

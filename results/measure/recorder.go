@@ -50,8 +50,8 @@ type Shard struct {
 	minStall  int // index of the shortest
 }
 
-// denseSlice has 32-bit counts, like the bins. No round is long enough for one worker to overflow
-// them.
+// denseSlice is the fixed-size histogram of one time slice in a Shard. Its counts have 32 bits, like
+// the bins: no round is long enough for one worker to overflow them.
 type denseSlice struct {
 	max     int64
 	buckets [coarseBuckets]uint32
@@ -148,6 +148,7 @@ func (s *Shard) addStall(at, took int64) {
 	}
 }
 
+// distribution converts the shard to a Distribution.
 func (s *Shard) distribution() *Distribution {
 	d := &Distribution{Clamped: s.clamped}
 	if s.min > s.max {
@@ -172,6 +173,7 @@ func (s *Shard) distribution() *Distribution {
 	return d
 }
 
+// sparse returns s without its empty buckets, as the slice at index.
 func (s *denseSlice) sparse(index int) slice {
 	sparse := slice{index: index, max: s.max}
 	for b, n := range s.buckets[:coarseIndex(s.max)+1] {

@@ -18,7 +18,7 @@ func TestLine(t *testing.T) {
 		return y
 	}
 	if y, next := FitLine(x, along(func() float64 { return 0 })).At(40, Final); math.Abs(y-83) > 1e-9 || next.High-next.Low > 1e-6 {
-		t.Errorf("%v %v, want 83", y, next)
+		t.Errorf("At(40) = %v, %v, want exactly 83", y, next)
 	}
 	const runs = 5000
 	random, within := rand.New(rand.NewPCG(1, 2)), 0
@@ -29,7 +29,7 @@ func TestLine(t *testing.T) {
 		}
 	}
 	if share := float64(within) / runs; math.Abs(share-.95) > .02 {
-		t.Errorf("%.3f of the points lie within, want 0.95", share)
+		t.Errorf("coverage = %.3f, want 0.95", share)
 	}
 	if _, next := FitLine([]float64{1, 2}, []float64{5, 6}).At(3, Final); !math.IsInf(next.High, 1) {
 		t.Errorf("interval from two points is %v, want unbounded", next)

@@ -27,6 +27,7 @@ type sample struct {
 	downstream *uint64
 }
 
+// deviceCounters are a block device's cumulative counters from /proc/diskstats.
 type deviceCounters struct {
 	reads, writes, flushes           uint64
 	readSectors, writtenSectors      uint64
@@ -92,6 +93,7 @@ func (c *ContextSampler) OnStop(onStop func()) { c.onStop = onStop }
 // AddProcess adds a process that was started after StartContext.
 func (c *ContextSampler) AddProcess(pid int) { c.pids = append(c.pids, pid) }
 
+// sample reads all counters.
 func (c *ContextSampler) sample() sample {
 	s := sample{at: time.Now()}
 	debug.ReadGCStats(&s.gc)
@@ -126,6 +128,8 @@ func busiestDevice(names []string, a, b []*deviceCounters, elapsed float64) (top
 	return top
 }
 
+// deviceBetween returns a device's statistics between two samples that are elapsed seconds apart,
+// or nil if one is missing.
 func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *Device {
 	if a == nil || b == nil {
 		return nil
@@ -145,7 +149,8 @@ func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *Device {
 	return d
 }
 
-// downstreamBetween returns nil if the count fell, as when a disk or interface was removed.
+// downstreamBetween returns the downstream requests between two samples. It returns nil if one is
+// missing or the count fell, as when a disk or interface was removed.
 func downstreamBetween(a, b *uint64) *uint64 {
 	if a == nil || b == nil || *b < *a {
 		return nil
@@ -153,6 +158,7 @@ func downstreamBetween(a, b *uint64) *uint64 {
 	return new(*b - *a)
 }
 
+// pressureBetween returns the PSI stall shares between two samples, or nil if one is missing.
 func pressureBetween(a, b *pressureCounters, elapsed float64) *Pressure {
 	if a == nil || b == nil {
 		return nil
@@ -166,6 +172,7 @@ func pressureBetween(a, b *pressureCounters, elapsed float64) *Pressure {
 	}
 }
 
+// cpuBetween returns the CPU usage between two samples, or nil if one is missing.
 func cpuBetween(a, b *cpuCounters, elapsed float64) *CPU {
 	if a == nil || b == nil {
 		return nil
@@ -180,7 +187,8 @@ func cpuBetween(a, b *cpuCounters, elapsed float64) *CPU {
 	}
 }
 
-// gcBetween takes MaxPause from the last 256 pauses, which is all that the runtime keeps.
+// gcBetween returns the GC activity between two samples. MaxPause covers only the last 256 pauses,
+// which is all that the runtime keeps.
 func gcBetween(a, b *debug.GCStats) *GC {
 	gc := &GC{
 		Cycles: uint32(b.NumGC - a.NumGC),

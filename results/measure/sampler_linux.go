@@ -26,6 +26,7 @@ type machine struct {
 
 func localMachine() machine { return machineAt(linux.Host) }
 
+// machineAt returns a machine that reads the given /proc and /sys trees.
 func machineAt(kernel linux.Kernel) machine {
 	groups, _ := kernel.Cgroups("self") // no cgroups, no throttling
 	return machine{Kernel: kernel, quotas: groups.CPU}
@@ -133,6 +134,7 @@ func Completions(device string) func() (requests uint64, more bool) {
 	return machine{Kernel: linux.Host}.completions(device)
 }
 
+// completions implements Completions.
 func (m machine) completions(device string) func() (uint64, bool) {
 	var last deviceCounters
 	var at time.Time
@@ -163,6 +165,7 @@ func (m machine) bytesRead() (bytes uint64, known bool) {
 	return bytes, err == nil
 }
 
+// readPressure returns the host's PSI counters, or nil if they are unavailable.
 func (m machine) readPressure() *pressureCounters {
 	fs, err := procfs.NewFS(m.Proc)
 	if err != nil {
@@ -185,6 +188,7 @@ func (m machine) readPressure() *pressureCounters {
 	return p
 }
 
+// readCPU returns the host's CPU counters, or nil. The time of pids counts as this process's own.
 func (m machine) readCPU(pids []int) *cpuCounters {
 	fs, err := procfs.NewFS(m.Proc)
 	if err != nil {

@@ -50,16 +50,16 @@ func TestContextFromKernelCounters(t *testing.T) {
 		return "some avg10=0.00 avg60=0.00 avg300=0.00 total=" + n + "\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=" + n + "\n"
 	}
 	before := map[string]string{
-		"proc/diskstats":                       diskBefore,
-		"proc/pressure/cpu":                    psi("100"),
-		"proc/pressure/memory":                 psi("0"),
-		"proc/pressure/io":                     psi("1000000"),
-		"proc/stat":                            "cpu  100 0 100 700 100 0 0 0 0 0\ncpu0 50 0 50 350 50 0 0 0 0 0\ncpu1 50 0 50 350 50 0 0 0 0 0\n",
-		"proc/self/cgroup":                     "0::/pod/box\n",
-		"sys/fs/cgroup/cgroup.controllers":     "cpu",
-		"sys/fs/cgroup/pod/cpu.stat":           "usage_usec 5\nthrottled_usec 1000000\n",
-		"sys/fs/cgroup/pod/box/cpu.stat":       "usage_usec 5\nthrottled_usec 0\n",
-		"sys/fs/cgroup/pod/other/never-looked": "",
+		"proc/diskstats":                    diskBefore,
+		"proc/pressure/cpu":                 psi("100"),
+		"proc/pressure/memory":              psi("0"),
+		"proc/pressure/io":                  psi("1000000"),
+		"proc/stat":                         "cpu  100 0 100 700 100 0 0 0 0 0\ncpu0 50 0 50 350 50 0 0 0 0 0\ncpu1 50 0 50 350 50 0 0 0 0 0\n",
+		"proc/self/cgroup":                  "0::/pod/box\n",
+		"sys/fs/cgroup/cgroup.controllers":  "cpu",
+		"sys/fs/cgroup/pod/cpu.stat":        "usage_usec 5\nthrottled_usec 1000000\n",
+		"sys/fs/cgroup/pod/box/cpu.stat":    "usage_usec 5\nthrottled_usec 0\n",
+		"sys/fs/cgroup/pod/other/unrelated": "",
 	}
 	kernel := fakeMachine(t, before)
 	m := machineAt(kernel)
@@ -100,7 +100,7 @@ func TestContextFromKernelCounters(t *testing.T) {
 }
 
 func TestThrottledTimeOfCgroupV1(t *testing.T) {
-	for name, mount := range map[string]string{"joined": "cpu,cpuacct", "alone": "cpu"} {
+	for name, mount := range map[string]string{"combined": "cpu,cpuacct", "separate": "cpu"} {
 		t.Run(name, func(t *testing.T) {
 			kernel := fakeMachine(t, map[string]string{
 				"proc/self/cgroup": "4:memory:/x\n3:" + mount + ":/docker/abc\n0::/\n",
@@ -119,7 +119,7 @@ func TestUnavailableCountersAreNil(t *testing.T) {
 	s := sample{}
 	machineAt(kernel).read([]string{"sda"}, nil, &s)
 	if s.devices != nil || s.pressure != nil || s.cpu != nil {
-		t.Errorf("read %+v from nothing", s)
+		t.Errorf("sample = %+v without any counters, want nil fields", s)
 	}
 }
 
@@ -136,27 +136,27 @@ func TestContextOfThisMachine(t *testing.T) {
 		t.Errorf("context %+v, want GC, no device and no semaphore", got)
 	}
 	if got := StartContext([]string{"no-such-device"}).Stop(); got.Device != nil {
-		t.Errorf("device %+v out of nowhere", got.Device)
+		t.Errorf("Device = %+v for an unknown device, want nil", got.Device)
 	}
 }
 
 // A disk is hardware, even below a linear logical volume.
 func TestSoftwareDevice(t *testing.T) {
 	kernel := fakeMachine(t, map[string]string{
-		"sys/devices/sda/device/model":       "disk",
-		"sys/devices/sda/sda1/partition":     "1",
-		"sys/devices/loop0/size":             "1",
-		"sys/devices/dm-0/dm/uuid":           "LVM-abc\n",
-		"sys/devices/dm-0/slaves/sda1/x":     "",
-		"sys/devices/dm-1/dm/uuid":           "CRYPT-LUKS2-abc\n",
-		"sys/devices/dm-1/slaves/sda1/x":     "",
-		"sys/devices/dm-2/dm/uuid":           "LVM-def\n",
-		"sys/devices/dm-2/slaves/dm-1/x":     "",
-		"sys/devices/dm-3/dm/uuid":           "LVM-abc-tpool\n",
-		"sys/devices/dm-3/slaves/sda1/x":     "",
-		"sys/devices/dm-4/dm/uuid":           "mpath-3600\n",
-		"sys/devices/dm-4/slaves/sda/x":      "",
-		"sys/class/block/of-all/placeholder": "",
+		"sys/devices/sda/device/model":      "disk",
+		"sys/devices/sda/sda1/partition":    "1",
+		"sys/devices/loop0/size":            "1",
+		"sys/devices/dm-0/dm/uuid":          "LVM-abc\n",
+		"sys/devices/dm-0/slaves/sda1/x":    "",
+		"sys/devices/dm-1/dm/uuid":          "CRYPT-LUKS2-abc\n",
+		"sys/devices/dm-1/slaves/sda1/x":    "",
+		"sys/devices/dm-2/dm/uuid":          "LVM-def\n",
+		"sys/devices/dm-2/slaves/dm-1/x":    "",
+		"sys/devices/dm-3/dm/uuid":          "LVM-abc-tpool\n",
+		"sys/devices/dm-3/slaves/sda1/x":    "",
+		"sys/devices/dm-4/dm/uuid":          "mpath-3600\n",
+		"sys/devices/dm-4/slaves/sda/x":     "",
+		"sys/class/block/dummy/placeholder": "",
 	})
 	for name, dir := range map[string]string{
 		"sda": "sda", "sda1": "sda/sda1", "loop0": "loop0", "dm-0": "dm-0", "dm-1": "dm-1", "dm-2": "dm-2", "dm-3": "dm-3", "dm-4": "dm-4",
@@ -178,7 +178,7 @@ func TestSoftwareDevice(t *testing.T) {
 
 // Loopback traffic does not count, and a sandbox without disks yields nil.
 func TestDownstreamRequests(t *testing.T) {
-	const network = "two lines\nof titles\n lo: 0 0 0 0 0 0 0 0 0 9000 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 7 0 0 0 0 0 0\n"
+	const network = "header 1\nheader 2\n lo: 0 0 0 0 0 0 0 0 0 9000 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 7 0 0 0 0 0 0\n"
 	for name, tt := range map[string]struct {
 		disks   string
 		servers []int
@@ -187,7 +187,7 @@ func TestDownstreamRequests(t *testing.T) {
 		"disks and a network": {diskBefore, []int{42}, new(uint64(3*(100+5) + 7))},
 		"no disk":             {"", []int{42}, nil},
 		"no server":           {diskBefore, nil, nil},
-		"a server is gone":    {diskBefore, []int{42, 43}, nil},
+		"server exited":       {diskBefore, []int{42, 43}, nil},
 	} {
 		m := machineAt(fakeMachine(t, map[string]string{"proc/diskstats": tt.disks, "proc/42/net/dev": network}))
 		if diff := cmp.Diff(tt.want, m.downstream(&volumeCPU{VolumeServers: VolumeServers{Processes: tt.servers}})); diff != "" {
@@ -209,14 +209,14 @@ func TestCompletions(t *testing.T) {
 			own                   string // bytes requested by this process; 4096 per read
 			want                  uint64
 		}{
-			{"all so far", 10, 5, 100, "", 110},
-			{"quick reads", 13, 6, 100, "", 110},
+			{"first call", 10, 5, 100, "", 110},
+			{"fast reads", 13, 6, 100, "", 110},
 			{"a write", 14, 6, 101, "", 111},
-			{"reads that keep it busy", 34, 25, 101, "", 131},
+			{"reads saturate the device", 34, 25, 101, "", 131},
 			{"a stalled read", 35, 3000, 101, "", 132},
 			{"a backup", 55, 3020, 101, "0", 132},
-			{"the first of two of its own", 56, 3040, 101, "8192", 133},
-			{"the second", 57, 3060, 101, "8192", 134},
+			{"first of two own reads", 56, 3040, 101, "8192", 133},
+			{"second own read", 57, 3060, 101, "8192", 134},
 			{"the backup again", 77, 3080, 101, "8192", 134},
 		} {
 			line := fmt.Sprintf(" 8 0 sda %d 0 %d %d %d 0 800 50 0 1000 70 0 0 0 0 0 0\n", tt.reads, 8*tt.reads, tt.readMs, tt.writes)

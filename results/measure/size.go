@@ -47,7 +47,7 @@ func (s Size) String() string {
 	return best + unit
 }
 
-// MarshalText returns String.
+// MarshalText implements encoding.TextMarshaler.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // UnmarshalText parses a size, rounding a fraction such as 1.5GiB to the nearest byte. It rejects a
@@ -66,21 +66,21 @@ func (s *Size) UnmarshalText(text []byte) error {
 func parseSize(text string) (Size, error) {
 	switch {
 	case text == "":
-		return 0, fmt.Errorf("is empty; write a number with a unit, such as 64MiB")
+		return 0, fmt.Errorf("is empty; use a number with a unit, such as 64MiB")
 	case strings.HasPrefix(text, "-"):
-		return 0, fmt.Errorf("is negative; write 0 or more")
+		return 0, fmt.Errorf("is negative; use 0 or more")
 	case len(text) > maxSizeText:
 		return 0, fmt.Errorf("is longer than %d characters", maxSizeText)
 	}
 	suffix := strings.TrimLeft(text, "0123456789.")
 	number, ok := new(big.Rat).SetString(strings.TrimSuffix(text, suffix))
 	if !ok {
-		return 0, fmt.Errorf("does not begin with a number; write a number with a unit, such as 64MiB")
+		return 0, fmt.Errorf("does not begin with a number; use a number with a unit, such as 64MiB")
 	}
 	name := cmp.Or(strings.TrimSpace(suffix), "B")
 	i := slices.IndexFunc(sizeUnits, func(u sizeUnit) bool { return strings.EqualFold(name, u.name) })
 	if i < 0 {
-		return 0, fmt.Errorf("has the unknown unit %q; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB", name)
+		return 0, fmt.Errorf("has unknown unit %q; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB", name)
 	}
 	if sizeUnits[i].bytes == 1 && !number.IsInt() {
 		return 0, fmt.Errorf("is not a whole number of bytes")
@@ -88,7 +88,7 @@ func parseSize(text string) (Size, error) {
 	number.Mul(number, big.NewRat(sizeUnits[i].bytes, 1))
 	bytes, err := strconv.ParseInt(number.FloatString(0), 10, 64) // FloatString rounds half up
 	if err != nil {
-		return 0, fmt.Errorf("is too large; the largest size is 8EiB less a byte")
+		return 0, fmt.Errorf("is too large; use less than 8EiB")
 	}
 	return Size(bytes), nil
 }

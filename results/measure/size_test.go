@@ -27,7 +27,7 @@ func TestSizeUnmarshalText(t *testing.T) {
 		{"upper case", "1GIB", 1 << 30, "1GiB"},
 		{"fraction", "1.5GiB", 3 << 29, "1536MiB"},
 		{"fraction to the nearest byte", "0.3KiB", 307, "307B"},
-		{"fraction of no unit that is whole", "5.0", 5, "5B"},
+		{"whole number with a decimal point", "5.0", 5, "5B"},
 		{"spaces", " 10 KB ", 10e3, "10KB"},
 		{"bytes that make a kibibyte", "1024", 1024, "1KiB"},
 		{"zero", "0", 0, "0B"},
@@ -40,14 +40,14 @@ func TestSizeUnmarshalText(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got != tc.want {
-				t.Errorf("size of %q is %d, want %d", tc.text, got, tc.want)
+				t.Errorf("UnmarshalText(%q) = %d, want %d", tc.text, got, tc.want)
 			}
 			want := tc.print
 			if want == "" {
 				want = tc.text
 			}
 			if got.String() != want {
-				t.Errorf("text of %d is %q, want %q", got, got, want)
+				t.Errorf("Size(%d).String() = %q, want %q", got, got, want)
 			}
 		})
 	}
@@ -60,22 +60,22 @@ func TestSizeUnmarshalTextRejects(t *testing.T) {
 		{"unit alone", "MiB", "does not begin with a number"},
 		{"word", "many", "does not begin with a number"},
 		{"unknown unit", "5GBs", `unknown unit "GBs"`},
-		{"unit without a byte", "64M", "use B, KB"},
+		{"unit without B", "64M", "use B, KB"},
 		{"two dots", "1.2.3KiB", "does not begin with a number"},
 		{"exponent", "1e3", `unknown unit "e3"`},
 		{"half a byte", "2300.5B", "not a whole number of bytes"},
-		{"one too many", "9223372036854775808", "too large"},
-		{"too large by its unit", "9000000000TiB", "too large"},
+		{"overflow by one", "9223372036854775808", "too large"},
+		{"overflow after scaling", "9000000000TiB", "too large"},
 		{"too long", strings.Repeat("9", 1000), "longer than"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got := measure.Size(7)
 			err := got.UnmarshalText([]byte(tc.text))
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
-				t.Errorf("error is %v, want one with %q", err, tc.want)
+				t.Errorf("error = %v, want it to contain %q", err, tc.want)
 			}
 			if got != 7 {
-				t.Errorf("a refused text changed the size to %d", got)
+				t.Errorf("a failed parse changed the size to %d", got)
 			}
 		})
 	}
@@ -83,7 +83,7 @@ func TestSizeUnmarshalTextRejects(t *testing.T) {
 
 func TestSizeStringOfNegative(t *testing.T) {
 	if got := measure.Size(-2048).String(); got != "-2048B" {
-		t.Errorf("got %q", got)
+		t.Errorf("String() = %q, want -2048B", got)
 	}
 }
 

@@ -44,4 +44,5 @@ func MergeStalls(stalls []Stall) []Stall {
 	return joined
 }
 
+// begin returns when the stall started, in seconds since the start of the round.
 func (s Stall) begin() float64 { return max(0, s.At-s.Seconds) }

@@ -9,12 +9,12 @@ import (
 )
 
 // The CPU time of a volume's server appears in CPU.Volume.
-func TestServersUseCPUs(t *testing.T) {
+func TestVolumeServerCPU(t *testing.T) {
 	stop := StartJitterMonitor(VolumeServers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
 	defer stop()
 	c := StartContext(nil)
 	used := ownCPUSeconds()
-	for began := time.Now(); time.Since(began) < 250*time.Millisecond; { // use a CPU, as far as there is one
+	for began := time.Now(); time.Since(began) < 250*time.Millisecond; { // spin
 	}
 	used = ownCPUSeconds() - used
 	got, took := c.Lap()

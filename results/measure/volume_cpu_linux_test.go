@@ -10,7 +10,7 @@ func TestMatchesThread(t *testing.T) {
 		"kworker/0:1-events": false, "ksoftirqd/0": false, "": false,
 	} {
 		if got := s.matchesThread(thread); got != want {
-			t.Errorf("%q serves the volume: %v, want %v", thread, got, want)
+			t.Errorf("matchesThread(%q) = %v, want %v", thread, got, want)
 		}
 	}
 }

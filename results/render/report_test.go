@@ -162,7 +162,7 @@ func TestExplanation(t *testing.T) {
 		{[]results.Finding{warned, unmeasured, slow}, "slow", "Use a volume"},
 		{[]results.Finding{noisy, warned}, "warned", "Use a volume"},
 		{[]results.Finding{slow, incident(results.Stalled)}, "I/O hang", "Find out why"},
-		{[]results.Finding{unmeasured, incident(results.Full)}, "Free space", "Free space"},
+		{[]results.Finding{unmeasured, incident(results.Full)}, "Free space", "Free up space"},
 	} {
 		got := explanation(Report{Document: results.Document{Run: &results.Run{}, Verdict: results.Verdict{Findings: tt.findings}}})
 		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[len(got)-1].Value, tt.fix) {

@@ -165,6 +165,7 @@ var mountRules = []MountRule{
 	},
 }
 
+// fuseTypes returns "fuse.NAME" for each space-separated name.
 func fuseTypes(subtypes string) (types []string) {
 	for subtype := range strings.FieldsSeq(subtypes) {
 		types = append(types, "fuse."+subtype)
@@ -197,6 +198,7 @@ func (v Volume) Unsupported() (d Durability, ok bool) {
 	return Durability{}, false
 }
 
+// classify returns the durability that the rule assigns to a mount; ok is false if it does not match.
 func (r MountRule) classify(fsType string, options []string) (_ Durability, ok bool) {
 	matches := func(pattern string) bool {
 		prefix, wildcard := strings.CutSuffix(pattern, "*")

@@ -23,7 +23,7 @@ const (
 	// fail.
 	ThinPool = "thin pool"
 	// LoopPool is the file system that holds the sparse file of a loop device.
-	LoopPool = "loop file's volume"
+	LoopPool = "loop device's backing file system"
 	// QuotaPool is the limit of a btrfs subvolume.
 	QuotaPool = "quota group"
 )

@@ -26,13 +26,13 @@ type Volume struct {
 	FreeBytes      int64 `json:"free_bytes"`
 	AvailableBytes int64 `json:"available_bytes"`
 	BlockSizeBytes int64 `json:"block_size_bytes"`
-	// Pool is Free.Pool.
+	// Pool names the pool that limits the free space, if any; see Free.Pool.
 	Pool string `json:"pool,omitempty"`
 	// Inodes is 0 when the file system has no fixed number of them (btrfs).
 	Inodes     int64 `json:"inodes"`
 	InodesFree int64 `json:"inodes_free"`
 
-	// Device is the block device whose counters show the volume's work: for an
+	// Device is the block device whose counters show the volume's I/O: for an
 	// overlay the one below its upper directory.
 	Device Device `json:"device"`
 	// Below lists the underlying layers from the top down, if there is more than one device.

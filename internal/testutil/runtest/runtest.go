@@ -23,12 +23,12 @@ var Started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 // Threshold parses a threshold and sets its level.
 func Threshold(t testing.TB, text string, level profiles.Level) profiles.Threshold {
 	t.Helper()
-	l, err := profiles.ParseThreshold(text)
+	threshold, err := profiles.ParseThreshold(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Level, l.Why = level, "it breaks"
-	return l
+	threshold.Level, threshold.Why = level, "test rationale"
+	return threshold
 }
 
 // New returns a run with one step, whose name and probe are "disk" and whose metric is "write".
@@ -42,7 +42,7 @@ func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Ru
 		Profile: profiles.Profile{Name: "test", Steps: []profiles.Step{
 			{Name: "disk", Probe: "disk"},
 		}},
-		Steps: []results.Step{{Name: "disk", Probe: "disk", Topic: "device", Load: "writes of 4 KiB", Loop: measure.ClosedLoop, Parameters: map[string]string{"size": "4KiB"}, Labels: map[string]string{"size": "4KiB"}, Rounds: len(rounds)}},
+		Steps: []results.Step{{Name: "disk", Probe: "disk", Topic: "device", Load: "4 KiB writes", Loop: measure.ClosedLoop, Parameters: map[string]string{"size": "4KiB"}, Labels: map[string]string{"size": "4KiB"}, Rounds: len(rounds)}},
 	}
 	if len(rounds) > 0 {
 		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
@@ -63,11 +63,11 @@ type Batch struct {
 func Ops(n int, latency time.Duration) Batch { return Batch{n, latency} }
 
 // Latencies returns a one-second round over which each batch is spread evenly.
-func Latencies(kinds ...Batch) measure.Round {
+func Latencies(batches ...Batch) measure.Round {
 	recorder := measure.NewRecorder(1, time.Second)
-	for _, k := range kinds {
-		for i := range k.n {
-			recorder.Shard(0).Record(time.Duration(i+1)*time.Second/time.Duration(k.n), k.latency)
+	for _, b := range batches {
+		for i := range b.n {
+			recorder.Shard(0).Record(time.Duration(i+1)*time.Second/time.Duration(b.n), b.latency)
 		}
 	}
 	return measure.Round{Start: Started, Elapsed: 1, Distribution: recorder.Distribution()}
@@ -99,7 +99,7 @@ func Repeat(n int, r measure.Round) []measure.Round {
 	return slices.Repeat([]measure.Round{r}, n)
 }
 
-// Full returns a run that sets every part of the result file.
+// Full returns a run that populates every section of the result file.
 func Full(t testing.TB) *results.Run {
 	slow := WithDistribution(Latencies(Ops(1000, ms), Ops(40, 700*ms)), func(d *measure.Distribution) {
 		d.Failed, d.Missed, d.Unfinished = 1, 2, 3
@@ -113,7 +113,7 @@ func Full(t testing.TB) *results.Run {
 	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", &rotational
 	run.Profile.MaxDuration = profiles.Duration(time.Minute)
 	run.Labels, run.Skipped, run.Notes = map[string]string{"class": "gp3"}, []string{"tape"}, []string{"a caveat"}
-	run.Semaphore = results.Semaphore{Evaluated: []int{4096}, Source: "the default"}
+	run.Semaphore = results.Semaphore{Evaluated: []int{4096}, Source: "default"}
 	run.Incidents = []results.Incident{{Kind: results.VolumeError, Step: "disk", Round: 2, At: Started.Add(time.Second), Detail: "EIO"}}
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements,
 		measure.Measurement{Metric: "drain", Labels: map[string]string{"kind": "own"}, Unit: measure.Seconds, Rounds: Values(1, 2), Warnings: []string{"w"}},

@@ -14,8 +14,8 @@
 			<error message="interrupted after 12s: interrupted by the user" type="inconclusive"><![CDATA[The run was interrupted
 Step: fsync
 Reason: interrupted after 12s: interrupted by the user
-Impact: what was measured before is kept
-Fix: run it again and let it finish
+Impact: the results are partial
+Fix: rerun and let it finish
 ]]></error>
 		</testcase>
 		<testcase name="Max fsync latency, concurrency 1" classname="storebench.small.fsync" time="1.000">
@@ -23,9 +23,9 @@ Fix: run it again and let it finish
 Threshold: fsync.fdatasync max < 2s
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 800 µs, measured for 1 s
-Reason: met, but measured in only 1 of 3 rounds; the first round was cold
+Reason: within the threshold, but measured in only 1 of 3 rounds; the first round was cold
 Impact: A stalled fsync blocks every writer waiting for the lock.
-Fix: run it again; if it stays inconclusive, see the reasons with --verbose
+Fix: rerun; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
 		<testcase name="fsync" classname="storebench.small.fsync" time="1.000">
@@ -33,9 +33,9 @@ Fix: run it again; if it stays inconclusive, see the reasons with --verbose
 Threshold: fsync.fdatasync rate > 500/s
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 60/s (95% CI ≥ 0/s), measured for 1 s
-Reason: not enough data: the threshold lies within the 95% CI over 1 round; a longer --duration may decide it; the first round was cold
+Reason: not enough data: the threshold is inside the 95% CI over 1 round; try a longer --duration; the first round was cold
 Impact: The workload requires this rate.
-Fix: run it again with a longer --duration on an idle machine
+Fix: rerun with a longer --duration on an idle machine
 ]]></error>
 		</testcase>
 		<testcase name="fsync p99" classname="storebench.small.fsync" time="1.000">
@@ -43,9 +43,9 @@ Fix: run it again with a longer --duration on an idle machine
 Threshold: fsync.fdatasync p99 < 10ms
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 726 µs (95% CI ≥ 500 µs), measured for 1 s
-Reason: not enough data: 0.00% of operations exceeded the threshold (95% CI 0.00 to 5.96%), which allows 1.00%; effective sample size 60; a longer --duration may decide it; the first round was cold
+Reason: not enough data: 0.00% of operations exceeded the threshold (95% CI 0.00 to 5.96%), which allows 1.00%; effective sample size 60; try a longer --duration; the first round was cold
 Impact: A rule of thumb for any Raft log.
-Fix: run it again with a longer --duration on an idle machine
+Fix: rerun with a longer --duration on an idle machine
 ]]></system-out>
 		</testcase>
 	</testsuite>
@@ -64,10 +64,10 @@ Fix: run it again with a longer --duration on an idle machine
 Threshold: term-vote.election max < 4s
 Step: election-storm: 2,000 Raft groups as voters, I/O semaphore 4,096
 Result: 5.00 s, measured for 3 s
-Reason: above the threshold in the worst of 3 rounds; stalled 91% of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; this machine was short of CPU, so this run cannot say whether the volume or the CPU is the cause: run it again on an idle machine
-Cause: CPU contention: tasks waited for a CPU 40% of the time; the hypervisor took 40% of the CPU time
+Reason: above the threshold in the worst of 3 rounds; stalled 91% of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; the cause may be CPU contention on the host, not the volume: rerun on an idle machine
+Cause: CPU contention: tasks waited for a CPU 40% of the time; CPU steal time was 40%
 Impact: An election that takes over 4 s times out and restarts.
-Fix: run it again on an idle machine, or with a higher CPU limit
+Fix: rerun on an idle machine, or with a higher CPU limit
 ]]></error>
 		</testcase>
 	</testsuite>

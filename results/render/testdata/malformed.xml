@@ -41,9 +41,9 @@
 Threshold: odd.lost rate > 1/s
 Step: odd size=8KiB
 Result: 0/s (95% CI ≥ 0/s), measured for 1 s
-Reason: not enough data: the threshold lies within the 95% CI over 1 round; a longer --duration may decide it
+Reason: not enough data: the threshold is inside the 95% CI over 1 round; try a longer --duration
 Impact: No impact.
-Fix: run it again with a longer --duration on an idle machine
+Fix: rerun with a longer --duration on an idle machine
 ]]></system-out>
 		</testcase>
 		<testcase name="odd huge" classname="storebench.small.odd.size=8KiB" time="3.000">
@@ -52,18 +52,18 @@ Threshold: odd.huge value < 1KiB
 Step: odd size=8KiB
 Result: 4194304 TiB, measured for 3 s
 Reason: above the threshold in the worst of 3 rounds
-Cause: cause unknown: this system has neither pressure figures (PSI) nor counters of the block device
+Cause: cause unknown: neither PSI nor block device statistics are available
 Impact: No impact.
-Fix: run it again with a longer --duration, and inspect the rounds with --verbose
+Fix: rerun with a longer --duration, and inspect the rounds with --verbose
 ]]></system-out>
 		</testcase>
 		<testcase name="odd missing, p99.9" classname="storebench.small.odd.size=8KiB" time="0.000">
-			<error message="no data: no round of this step got this far, threshold p99.9 &lt; 1 s" type="inconclusive"><![CDATA[odd missing, p99.9
+			<error message="no data: the step ended before measuring this metric, threshold p99.9 &lt; 1 s" type="inconclusive"><![CDATA[odd missing, p99.9
 Threshold: odd.missing p99.9 < 1s
 Step: odd size=8KiB
-Reason: no data: no round of this step got this far
+Reason: no data: the step ended before measuring this metric
 Impact: No impact.
-Fix: run it again; if it stays inconclusive, see the reasons with --verbose
+Fix: rerun; if it stays inconclusive, see the reasons with --verbose
 ]]></error>
 		</testcase>
 	</testsuite>
