@@ -16,10 +16,10 @@ func TestDue(t *testing.T) {
 	}{
 		{"closed", Closed{}, 1 << 40, 0, false},
 		{"open", Open{Rate: 1000}, 1500, 1500 * time.Millisecond, false},
-		{"a burst begins", Bursts{Rate: 100, Factor: 10}, 0, 0, false},
+		{"start of a burst", Bursts{Rate: 100, Factor: 10}, 0, 0, false},
 		{"in a burst", Bursts{Rate: 100, Factor: 10}, 500, 500 * time.Millisecond, false},
 		{"after a burst", Bursts{Rate: 100, Factor: 10}, 1100, 2 * time.Second, false},
-		{"the third burst", Bursts{Rate: 100, Factor: 10}, 2*1900 + 100, 20100 * time.Millisecond, false},
+		{"third burst", Bursts{Rate: 100, Factor: 10}, 2*1900 + 100, 20100 * time.Millisecond, false},
 		{"bursts, rate 0", Bursts{Factor: 10}, 0, 0, true},
 		{"open, rate 0", Open{}, 0, 0, true},
 		{"open, negative", Open{Rate: -1}, 1, 0, true},
@@ -28,7 +28,7 @@ func TestDue(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			at, ok := c.pacer.Due(c.n)
 			if ok == c.never || at.Round(time.Microsecond) != c.want {
-				t.Errorf("operation %d is due at %v, %v; want %v, %v", c.n, at, ok, c.want, !c.never)
+				t.Errorf("Due(%d) = %v, %v; want %v, %v", c.n, at, ok, c.want, !c.never)
 			}
 		})
 	}
@@ -49,7 +49,7 @@ func TestBurstsAreMonotonic(t *testing.T) {
 }
 
 func TestDueBefore(t *testing.T) {
-	for _, p := range []Pacer{Open{Rate: 7}, Bursts{Rate: 7, Factor: 3}, limited{Open{Rate: 100}, 42}} {
+	for _, p := range []Pacer{Open{Rate: 7}, Bursts{Rate: 7, Factor: 3}, limitedPacer{Open{Rate: 100}, 42}} {
 		want := int64(0)
 		for {
 			if at, ok := p.Due(want); !ok || at >= 3*time.Second {
@@ -58,11 +58,11 @@ func TestDueBefore(t *testing.T) {
 			want++
 		}
 		if got := dueBefore(p, 3*time.Second); got != want {
-			t.Errorf("%+v: %d are due before 3s, want %d", p, got, want)
+			t.Errorf("dueBefore(%+v, 3s) = %d, want %d", p, got, want)
 		}
 	}
 	if got := dueBefore(Open{Rate: 1}, 0); got != 0 {
-		t.Errorf("%d are due before the start", got)
+		t.Errorf("dueBefore(0) = %d, want 0", got)
 	}
 }
 

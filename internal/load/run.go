@@ -121,11 +121,11 @@ func (cfg *Config) validate() error {
 		return fmt.Errorf("load needs at least 1 worker, not %d", cfg.Workers)
 	}
 	if cfg.Duration <= 0 || cfg.Warmup < 0 || cfg.Grace < 0 {
-		return fmt.Errorf("load needs a duration above 0 and no negative times: duration %v, warm-up %v, grace %v",
+		return fmt.Errorf("load needs a positive duration and a non-negative warm-up and grace period: duration %v, warm-up %v, grace %v",
 			cfg.Duration, cfg.Warmup, cfg.Grace)
 	}
 	if _, ok := cfg.Pacer.Due(0); !ok {
-		return errors.New("load has no operation that is ever due: give a rate above 0")
+		return errors.New("load schedules no operations: the rate must be positive")
 	}
 	return nil
 }
@@ -189,8 +189,8 @@ func (r *run) missed(begun int64) int64 {
 // measuredEnd returns the end of the measured interval, which is early if the run was canceled or
 // all workers stopped.
 func (r *run) measuredEnd(now time.Duration, reachedEnd bool) time.Duration {
-	if cut := time.Duration(r.canceledAt.Load()); cut < r.end {
-		return max(cut, r.warmup)
+	if canceled := time.Duration(r.canceledAt.Load()); canceled < r.end {
+		return max(canceled, r.warmup)
 	}
 	if reachedEnd {
 		return r.end

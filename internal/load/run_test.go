@@ -40,7 +40,7 @@ func TestClosedLoop(t *testing.T) {
 			t.Errorf("done %d, recorded %d, want 200 of each", out.Done, out.Response.Count())
 		}
 		if out.Service != nil {
-			t.Error("closed loop has a service time apart from the response time")
+			t.Error("Service is set in closed loop, want nil")
 		}
 		if out.Elapsed != time.Second || out.Response.Quantile(0.5) != 0.01 {
 			t.Errorf("elapsed %v, median %v s; want 1s and 0.01", out.Elapsed, out.Response.Quantile(0.5))
@@ -99,7 +99,7 @@ func TestManyWorkersShareShards(t *testing.T) {
 		t.Errorf("%d shards, want %d", len(shards), 3*maxShards)
 	}
 	const n = 50_000
-	out, err := Run(t.Context(), Config{Workers: 1024, Pacer: limited{Open{Rate: 1e9}, n}, Duration: time.Minute}, func(int, int64) error { return nil })
+	out, err := Run(t.Context(), Config{Workers: 1024, Pacer: limitedPacer{Open{Rate: 1e9}, n}, Duration: time.Minute}, func(int, int64) error { return nil })
 	if err != nil || out.Response.Count() != n {
 		t.Errorf("%d of %d are recorded, error %v", out.Response.Count(), n, err)
 	}
@@ -121,10 +121,10 @@ func TestNoCoordinatedOmission(t *testing.T) {
 			t.Errorf("done %d, want 1000", out.Done)
 		}
 		if service := out.Service.Quantile(0.99); service > 0.002 {
-			t.Errorf("service p99 %v s, want one slow operation to stay out of it", service)
+			t.Errorf("service p99 %v s, want it unaffected by one slow operation", service)
 		}
 		if response := out.Response.Quantile(0.99); response < 0.8 {
-			t.Errorf("response p99 %v s, want it to hold the queue", response)
+			t.Errorf("response p99 %v s, want it to include queueing", response)
 		}
 		if first := out.Response.Stalls[0]; first.Seconds != 1.001 || first.At != 4.001 {
 			t.Errorf("longest stall %+v, want 1.001 s that ended at 4.001 s", first)
@@ -160,7 +160,7 @@ func TestLateWakeupIsSchedDelay(t *testing.T) {
 			t.Fatal(err)
 		}
 		if out.Response.Max() != 0.001 || out.SchedDelay.Max() != 0.005 || out.SchedDelay.Count() != out.Done {
-			t.Errorf("longest response %v s, woken late by up to %v s in %d of %d; want 1 ms and 5 ms in all",
+			t.Errorf("max response %v s, max scheduling delay %v s, recorded for %d of %d; want 1 ms and 5 ms, for all",
 				out.Response.Max(), out.SchedDelay.Max(), out.SchedDelay.Count(), out.Done)
 		}
 	})
@@ -175,10 +175,10 @@ func TestBacklogAfterLateWakeupIsSchedDelay(t *testing.T) {
 			t.Fatal(err)
 		}
 		if longest := out.Response.Max(); longest > 0.007 {
-			t.Errorf("longest response %v s, want the 6 operations of a late wake after each other", longest)
+			t.Errorf("max response %v s, want at most the 6 queued operations back to back", longest)
 		}
 		if longest := out.SchedDelay.Max(); longest != 0.055 {
-			t.Errorf("woken late by up to %v s, want 55 ms", longest)
+			t.Errorf("max scheduling delay %v s, want 55 ms", longest)
 		}
 	})
 }
@@ -192,7 +192,7 @@ func TestBacklogIsDrained(t *testing.T) {
 			t.Errorf("done %d, missed %d in %v; want all 100 in 2s", out.Done, out.Missed, out.Elapsed)
 		}
 		if longest := out.Response.Max(); longest != 1.01 {
-			t.Errorf("longest response %v s, want 1.01: the last was due at 0.99 s", longest)
+			t.Errorf("max response %v s, want 1.01: the last was due at 0.99 s", longest)
 		}
 	})
 }
@@ -300,8 +300,8 @@ func TestCancelKeepsMeasurements(t *testing.T) {
 		unfinished int64
 		within     time.Duration
 	}{
-		"idle volume":         {false, 0, 0},
-		"hung in cancel time": {true, 1, cancelTimeout},
+		"idle volume":    {false, 0, 0},
+		"hung operation": {true, 1, cancelTimeout},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -325,7 +325,7 @@ func TestCancelKeepsMeasurements(t *testing.T) {
 					t.Errorf("ended %v after the cancel, want %v", over, c.within)
 				}
 				if out.Done+out.Unfinished != 101 || out.Unfinished != c.unfinished || out.Missed != 0 {
-					t.Errorf("done %d, unfinished %d, missed %d; want 101 in all, %d of them unfinished",
+					t.Errorf("done %d, unfinished %d, missed %d; want 101 in total, %d of them unfinished",
 						out.Done, out.Unfinished, out.Missed, c.unfinished)
 				}
 			})
@@ -335,14 +335,14 @@ func TestCancelKeepsMeasurements(t *testing.T) {
 
 func TestConsecutiveFailuresStopWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		broken := errors.New("input/output error")
+		errIO := errors.New("input/output error")
 		var calls atomic.Int64
 		fail := func(int, int64) error {
 			calls.Add(1)
-			return broken
+			return errIO
 		}
 		out := mustRun(t, t.Context(), Config{Workers: 2, Duration: time.Hour}, fail)
-		if calls.Load() != 2*maxFailures || out.Failed != 2*maxFailures || !errors.Is(out.FirstError, broken) {
+		if calls.Load() != 2*maxFailures || out.Failed != 2*maxFailures || !errors.Is(out.FirstError, errIO) {
 			t.Errorf("%d calls, %d failed, first error %v", calls.Load(), out.Failed, out.FirstError)
 		}
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: 10 * time.Second}
@@ -377,12 +377,12 @@ func TestInvalidConfig(t *testing.T) {
 		"no duration":    {Workers: 1},
 		"negative grace": {Workers: 1, Duration: time.Second, Grace: -1},
 		"rate 0":         {Workers: 1, Duration: time.Second, Pacer: Open{}},
-		"no rate":        {Workers: 1, Duration: time.Second, Pacer: Open{Rate: math.NaN()}},
+		"NaN rate":       {Workers: 1, Duration: time.Second, Pacer: Open{Rate: math.NaN()}},
 	}
 	for name, cfg := range cases {
 		t.Run(name, func(t *testing.T) {
 			if _, err := Run(t.Context(), cfg, sleepOp(0)); err == nil {
-				t.Error("no error")
+				t.Error("Run() succeeded, want an error")
 			}
 		})
 	}
@@ -392,11 +392,11 @@ func TestInvalidConfig(t *testing.T) {
 // the results.
 func TestAbandonedWorkersDoNotRace(t *testing.T) {
 	release := make(chan struct{})
-	var begun, back atomic.Int64
+	var started, returned atomic.Int64
 	cfg := Config{Workers: 4, Duration: 20 * ms, Grace: ms}
 	out, err := Run(t.Context(), cfg, func(worker int, n int64) error {
-		begun.Add(1)
-		defer back.Add(1)
+		started.Add(1)
+		defer returned.Add(1)
 		if worker%2 == 1 && n > 50 {
 			<-release
 		}
@@ -407,7 +407,7 @@ func TestAbandonedWorkersDoNotRace(t *testing.T) {
 	}
 	close(release)
 	// On a busy machine, a worker that is not hung may be abandoned too, so wait for all.
-	for back.Load() < begun.Load() {
+	for returned.Load() < started.Load() {
 		<-time.After(ms)
 	}
 	if out.Response.Count() != out.Done {
@@ -415,6 +415,7 @@ func TestAbandonedWorkersDoNotRace(t *testing.T) {
 	}
 }
 
+// loops are a closed and an open loop that never wait, for measuring the overhead of Run.
 var loops = map[string]Pacer{"closed": Closed{}, "open": Open{Rate: 1e9}}
 
 // runEmpty runs count empty operations, and then stops the worker by failing.
@@ -448,13 +449,13 @@ func BenchmarkHarnessCost(b *testing.B) {
 	}
 }
 
-// limited ends a pacer after a number of operations.
-type limited struct {
+// limitedPacer ends a pacer after a number of operations.
+type limitedPacer struct {
 	Pacer
 	operations int64
 }
 
-func (l limited) Due(n int64) (time.Duration, bool) {
+func (l limitedPacer) Due(n int64) (time.Duration, bool) {
 	if n >= l.operations {
 		return 0, false
 	}

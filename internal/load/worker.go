@@ -107,11 +107,13 @@ func newRun(cfg Config, op func(worker int, n int64) error) *run {
 
 func (r *run) now() time.Duration { return r.clock.Now() - r.start }
 
+// cancel stops the run and records when it was first canceled.
 func (r *run) cancel() {
 	r.canceledAt.CompareAndSwap(math.MaxInt64, int64(r.now()))
 	r.stopped.Store(true)
 }
 
+// work runs operations until none is due, the run stops, or maxFailures of them fail in a row.
 func (w *worker) work(ctx context.Context) {
 	defer w.exit()
 	for now := w.now(); !w.stopped.Load(); {
@@ -142,6 +144,7 @@ func (w *worker) nextOp() int64 {
 	return (w.taken-1)*int64(w.cfg.Workers) + int64(w.id)
 }
 
+// exit marks the worker as exited. The last one closes finished.
 func (w *worker) exit() {
 	w.state.CompareAndSwap(owned, exited)
 	if w.running.Add(-1) == 0 {
@@ -188,6 +191,7 @@ func (w *worker) measured(end time.Duration) bool {
 	return w.due >= w.warmup || w.closed && end > w.warmup
 }
 
+// record counts a finished operation, and records its latency if it succeeded after the warm-up.
 func (w *worker) record(start, end time.Duration, err error) {
 	measured := w.measured(end)
 	if measured {
@@ -222,6 +226,7 @@ func (w *worker) recordLatency(since, service time.Duration) {
 	}
 }
 
+// fail counts a failed operation and keeps the worker's first error.
 func (w *worker) fail(end time.Duration, measured bool, err error) {
 	w.consecutiveFailures++
 	if measured {
