@@ -53,7 +53,7 @@ func CommandError(ctx context.Context, err error) error {
 	case err != nil && errors.Is(ctx.Err(), context.Canceled):
 		return cmderr.ErrInterrupted
 	case errors.Is(err, ErrTimeout):
-		return fmt.Errorf("%w: its volume hangs; dmesg -T may show why", err)
+		return fmt.Errorf("%w: the volume is hung; check dmesg -T", err)
 	case errors.As(err, &remote) && remote.Kind == kindUsage:
 		return cmderr.AsUsage(err)
 	}
@@ -69,7 +69,7 @@ func Handle[T any](do func(context.Context, T, *Encoder) error) Handler {
 	return func(ctx context.Context, text json.RawMessage, out *Encoder) error {
 		context.AfterFunc(ctx, func() { // there is nothing to clean up
 			time.Sleep(ExitGrace)
-			os.Exit(1) //nolint:forbidigo // a worker's handler may be blocked for good
+			os.Exit(1) //nolint:forbidigo // a worker's handler may be blocked forever
 		})
 		var task T
 		err := json.Unmarshal(text, &task)

@@ -22,20 +22,20 @@ import (
 // Process is the parent's handle on a worker. No method blocks on a volume: a separate goroutine,
 // which may never return, waits for the exit.
 type Process[E any] struct {
-	Messages <-chan Message[E] // closed at its last one
-	Exited   <-chan struct{}   // closed when the process is gone
+	Messages <-chan Message[E] // closed after the last message
+	Exited   <-chan struct{}   // closed when the process has exited
 
 	name   string
 	cmd    *exec.Cmd
 	stdin  io.WriteCloser
 	stderr *prefixBuffer
-	last   atomic.Pointer[Message[E]] // the newest one that ended a task
+	last   atomic.Pointer[Message[E]] // the latest message with Done or Err
 }
 
-// startTimeout bounds the start of a process, which reads the program's file.
+// startTimeout bounds the start of a process, which reads the executable.
 const startTimeout = 10 * time.Second
 
-// killTimeout is how long a killed process may take to be gone.
+// killTimeout is how long a killed process may take to exit.
 const killTimeout = 300 * time.Millisecond
 
 // InheritedFD is the descriptor of the first open file passed to a worker.
@@ -59,8 +59,8 @@ func Start[E any](name, handler string, task any, files ...*os.File) (*Process[E
 	p.cmd.SysProcAttr, p.cmd.ExtraFiles = reexec.NewProcessGroup(), files
 	read, write, err := p.pipes()
 	if err == nil {
-		err = startWithin(p.cmd, startTimeout)
-		_ = write.Close() // the worker holds its own
+		err = startWithTimeout(p.cmd, startTimeout)
+		_ = write.Close() // the worker has its own copy
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
@@ -76,8 +76,8 @@ func Start[E any](name, handler string, task any, files ...*os.File) (*Process[E
 // PID returns the process ID.
 func (p *Process[E]) PID() int { return p.cmd.Process.Pid }
 
-// pipes connects the worker. The pipe of its messages is our own and not
-// os/exec's, whose Wait would close it with some still unread.
+// pipes sets up the worker's stdin, stdout and stderr, and returns both ends of stdout. It does not
+// use StdoutPipe, because Wait would close that with messages still unread.
 func (p *Process[E]) pipes() (read, write *os.File, err error) {
 	p.stdin, err = p.cmd.StdinPipe()
 	if err != nil {
@@ -89,9 +89,9 @@ func (p *Process[E]) pipes() (read, write *os.File, err error) {
 	return read, write, err
 }
 
-// startWithin starts cmd without waiting longer than that: execve reads the
-// program's file, which may lie on the volume.
-func startWithin(cmd *exec.Cmd, wait time.Duration) error {
+// startWithTimeout starts cmd, or returns ErrTimeout after wait. execve reads the executable, which may
+// be on a hung volume.
+func startWithTimeout(cmd *exec.Cmd, wait time.Duration) error {
 	started := make(chan error)
 	abandoned := make(chan struct{})
 	go func() {
@@ -99,7 +99,7 @@ func startWithin(cmd *exec.Cmd, wait time.Duration) error {
 		select {
 		case started <- err:
 		case <-abandoned:
-			if err == nil { // nobody waits for it any more
+			if err == nil { // the caller has timed out
 				_ = cmd.Process.Kill()
 				_ = cmd.Wait()
 			}
@@ -110,11 +110,11 @@ func startWithin(cmd *exec.Cmd, wait time.Duration) error {
 		return err
 	case <-time.After(wait):
 		close(abandoned)
-		return fmt.Errorf("%w within %v", ErrTimeout, wait)
+		return fmt.Errorf("%w after %v", ErrTimeout, wait)
 	}
 }
 
-// read turns what the worker writes into messages until the pipe ends.
+// read decodes the worker's messages from pipe until EOF.
 func (p *Process[E]) read(pipe io.ReadCloser, to chan<- Message[E]) {
 	defer close(to)
 	defer pipe.Close()
@@ -124,16 +124,16 @@ func (p *Process[E]) read(pipe io.ReadCloser, to chan<- Message[E]) {
 		if err != nil {
 			return
 		}
-		var l frame
+		var f frame
 		m := Message[E]{}
-		if err = json.Unmarshal(text, &l); err == nil && l.Event != nil {
-			err = json.Unmarshal(l.Event, &m.Event)
+		if err = json.Unmarshal(text, &f); err == nil && f.Event != nil {
+			err = json.Unmarshal(f.Event, &m.Event)
 		}
-		if m.Err, m.Done = l.Err, l.Done; err != nil {
-			m.Err = &Error{Text: fmt.Sprintf("%s sent a line that is no message: %v", p.name, err)}
+		if m.Err, m.Done = f.Err, f.Done; err != nil {
+			m.Err = &Error{Text: fmt.Sprintf("%s sent a malformed message: %v", p.name, err)}
 		}
-		if l.Data > 0 {
-			m.Data = make([]byte, l.Data)
+		if f.Data > 0 {
+			m.Data = make([]byte, f.Data)
 			if _, err := io.ReadFull(in, m.Data); err != nil {
 				return
 			}
@@ -147,12 +147,12 @@ func (p *Process[E]) read(pipe io.ReadCloser, to chan<- Message[E]) {
 
 // Timeouts bounds the wait for a worker. Zero means no timeout.
 type Timeouts struct {
-	Total time.Duration // for the end of the task
-	Idle  time.Duration // for the next progress: a message, a completed I/O wait, or CPU use
+	Total time.Duration // until the task ends
+	Idle  time.Duration // without progress, which is a message, a completed I/O wait, or CPU use
 }
 
 // OnIdle is called once per worker that has an idle timeout and has been idle for idleNotice, so
-// that the user is told before the timeout. Set it before the first worker starts.
+// that the user is notified before the timeout. Set it before the first worker starts.
 var OnIdle = func(string) {}
 
 // busyCPUDivisor defines progress by CPU time: a worker that uses 1/20 of a CPU is busy. On a hung
@@ -167,13 +167,13 @@ const idleNotice = 2 * time.Second
 func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message[E])) error {
 	const parts = 20
 	part, partsLeft := time.Tick(wait.Total/parts), parts // nil for 0
-	poll := timer(wait.Idle / 10)
+	poll := newTimer(wait.Idle / 10)
 	defer poll.Stop()
 	// Time is counted in ticks rather than by the clock, so that it does not advance while this
 	// process is suspended, as by Ctrl-Z.
 	idle, notified := time.Duration(0), false
 	var before []string
-	worked := time.Duration(math.MaxInt64) // starting up is not progress
+	lastCPU := time.Duration(math.MaxInt64) // starting up is not progress
 	for {
 		select {
 		case m, ok := <-p.Messages:
@@ -190,12 +190,12 @@ func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message
 			idle = 0
 		case <-poll.C:
 			idle += wait.Idle / 10
-			now, computed := kernelWaits(p.PID()), cpuTime(p.PID())
-			answered := slices.ContainsFunc(before, func(wait string) bool { return !slices.Contains(now, wait) })
-			if answered || computed-worked >= wait.Idle/10/busyCPUDivisor {
+			now, cpu := kernelWaits(p.PID()), cpuTime(p.PID())
+			waitEnded := slices.ContainsFunc(before, func(wait string) bool { return !slices.Contains(now, wait) })
+			if waitEnded || cpu-lastCPU >= wait.Idle/10/busyCPUDivisor {
 				idle = 0 // slow or busy, not hung
 			}
-			before, worked = now, computed
+			before, lastCPU = now, cpu
 			if idle >= wait.Idle {
 				return p.timedOut(wait.Idle, len(now) > 0)
 			} else if idle >= idleNotice && !notified {
@@ -213,19 +213,21 @@ func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message
 	}
 }
 
-// timer returns a timer that never fires if after is 0.
-func timer(after time.Duration) *time.Timer {
+// newTimer returns a newTimer that never fires if after is 0.
+func newTimer(after time.Duration) *time.Timer {
 	if after <= 0 {
 		after = math.MaxInt64
 	}
 	return time.NewTimer(after)
 }
 
-func (p *Process[E]) timedOut(within time.Duration, blocked bool) error {
+// timedOut returns the error for a worker that exceeded timeout. It matches ErrTimeout unless the
+// worker was stopped by a signal, and also ErrBlocked if blocked is set or the file system is frozen.
+func (p *Process[E]) timedOut(timeout time.Duration, blocked bool) error {
 	if wasStopped(p.PID()) && len(kernelWaits(p.PID())) == 0 { // the volume is not the cause
-		return &Error{Text: fmt.Sprintf("%s: a signal stopped process %d of storebench, so that it did not end in time", p.name, p.PID())}
+		return &Error{Text: fmt.Sprintf("%s: worker process %d was stopped by a signal and did not finish in time", p.name, p.PID())}
 	}
-	t := &timeoutError{text: fmt.Sprintf("%s: %v within %v", p.name, ErrTimeout, within.Round(time.Millisecond))}
+	t := &timeoutError{text: fmt.Sprintf("%s: %v after %v", p.name, ErrTimeout, timeout.Round(time.Millisecond))}
 	if why := p.Blocked(); why == ErrFrozen {
 		t.text, t.blocked = fmt.Sprintf("%s, %v", t.text, why), why
 	} else if blocked {
@@ -248,11 +250,11 @@ func (p *Process[E]) Crashed() error {
 	select {
 	case <-p.Exited:
 	case <-time.After(time.Second):
-		return &Error{Text: p.name + " closed its pipe and did not exit"}
+		return &Error{Text: p.name + ": worker closed its pipe but did not exit"}
 	}
-	text := fmt.Sprintf("%s ended before its task did (%s)", p.name, p.cmd.ProcessState)
-	if said := p.stderr.firstLines(3); said != "" {
-		text += ": " + said
+	text := fmt.Sprintf("%s: worker exited unexpectedly (%s)", p.name, p.cmd.ProcessState)
+	if stderr := p.stderr.firstLines(3); stderr != "" {
+		text += ": " + stderr
 	}
 	return &Error{Text: text}
 }
@@ -262,7 +264,7 @@ func (p *Process[E]) Release() { _ = p.stdin.Close() }
 
 // Stop releases the worker, kills it after grace, and reports whether it exited. One that did not
 // is blocked in the kernel and keeps its locks until the volume responds.
-func (p *Process[E]) Stop(grace time.Duration) (gone bool) {
+func (p *Process[E]) Stop(grace time.Duration) (exited bool) {
 	p.Release()
 	go p.Drain()
 	if p.waitExit(grace) {
@@ -291,6 +293,7 @@ func (p *Process[E]) Finish(wait time.Duration) error {
 	return nil
 }
 
+// waitExit reports whether the process exits within wait.
 func (p *Process[E]) waitExit(wait time.Duration) bool {
 	if wait <= 0 {
 		wait = time.Millisecond
@@ -319,12 +322,13 @@ type prefixBuffer struct {
 func (t *prefixBuffer) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if room := t.limit - t.buf.Len(); room > 0 {
-		t.buf.Write(b[:min(room, len(b))])
+	if free := t.limit - t.buf.Len(); free > 0 {
+		t.buf.Write(b[:min(free, len(b))])
 	}
 	return len(b), nil
 }
 
+// firstLines returns up to n lines, joined by semicolons.
 func (t *prefixBuffer) firstLines(n int) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,17 +13,18 @@ import (
 // error other than *Error is reported as an internal error.
 type Handler func(ctx context.Context, task json.RawMessage, out *Encoder) error
 
-// Serve is a worker: it reads one task from stdin, does it, and writes messages to stdout.
+// Serve is the main function of a worker: it reads one task from stdin, runs handle on it, and
+// writes messages to stdout. It returns an error only if the task cannot be read.
 func Serve(handle Handler, stdin io.Reader, stdout io.Writer) error {
 	in := json.NewDecoder(stdin)
 	var task json.RawMessage
 	if err := in.Decode(&task); err != nil {
-		return fmt.Errorf("read the task (this command is for storebench itself): %w", err)
+		return fmt.Errorf("read the task (this command is internal to storebench): %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
-		_, _ = io.Copy(io.Discard, stdin) // it ends with the process that holds the other end
+		_, _ = io.Copy(io.Discard, stdin) // returns when the parent closes the pipe or exits
 		cancel()
 	}()
 	out := NewEncoder(stdout)
@@ -45,7 +46,7 @@ type Encoder struct {
 // NewEncoder returns an Encoder that writes to w.
 func NewEncoder(w io.Writer) *Encoder { return &Encoder{w: w} }
 
-// Send sends an event.
+// Send sends event as JSON. An event that cannot be encoded fails the task.
 func (e *Encoder) Send(event any) {
 	text, err := json.Marshal(event)
 	if err != nil {
@@ -57,9 +58,9 @@ func (e *Encoder) Send(event any) {
 
 // Fail reports the failure of the task immediately. The worker may go on to clean up; its last
 // message has the outcome of that.
-func (e *Encoder) Fail(why *Error) { _ = e.writeFrame(frame{Err: why}, nil) }
+func (e *Encoder) Fail(err *Error) { _ = e.writeFrame(frame{Err: err}, nil) }
 
-// Write sends data.
+// Write sends raw bytes, which the parent receives as Message.Data.
 func (e *Encoder) Write(data []byte) (int, error) {
 	if len(data) == 0 {
 		return 0, nil
@@ -67,8 +68,8 @@ func (e *Encoder) Write(data []byte) (int, error) {
 	return len(data), e.writeFrame(frame{Data: len(data)}, data)
 }
 
-func (e *Encoder) writeFrame(l frame, data []byte) error {
-	head, err := json.Marshal(l)
+func (e *Encoder) writeFrame(f frame, data []byte) error {
+	head, err := json.Marshal(f)
 	if err != nil {
 		return err
 	}

@@ -11,11 +11,12 @@ import (
 	"storebench/internal/worker"
 )
 
-// TestWorkerStopped: the silence of a worker that a signal has stopped is not that of a volume, also when it goes on just before its end.
+// A worker that was stopped by a signal is not reported as a hung volume, even if it was continued
+// before the timeout.
 func TestWorkerStopped(t *testing.T) {
 	t.Parallel()
 	for _, continued := range []bool{false, true} {
-		p, err := worker.Start[int]("it", "sleep", nil)
+		p, err := worker.Start[int]("test", "sleep", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,8 +28,8 @@ func TestWorkerStopped(t *testing.T) {
 			_ = syscall.Kill(p.PID(), syscall.SIGCONT)
 		}
 		err = p.Await(t.Context(), worker.Timeouts{Total: 10 * step}, func(worker.Message[int]) {})
-		if err == nil || errors.Is(err, worker.ErrTimeout) || !strings.Contains(err.Error(), "a signal stopped") {
-			t.Errorf("continued %v: %v", continued, err)
+		if err == nil || errors.Is(err, worker.ErrTimeout) || !strings.Contains(err.Error(), "stopped by a signal") {
+			t.Errorf("continued %v: Await() = %v, want an error that names the signal", continued, err)
 		}
 	}
 }

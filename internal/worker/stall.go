@@ -14,15 +14,15 @@ type waitTracker map[string]time.Time
 
 // poll returns the age of the oldest wait of a process. All ages restart when progress changes.
 func (w *waitTracker) poll(pid int, progress uint64) (longest time.Duration) {
-	still, now := waitTracker{}, time.Now()
+	current, now := waitTracker{}, time.Now()
 	for _, wait := range kernelWaits(pid) {
 		wait = fmt.Sprint(wait, progress)
-		if still[wait] = (*w)[wait]; still[wait].IsZero() {
-			still[wait] = now
+		if current[wait] = (*w)[wait]; current[wait].IsZero() {
+			current[wait] = now
 		}
-		longest = max(longest, now.Sub(still[wait]))
+		longest = max(longest, now.Sub(current[wait]))
 	}
-	*w = still
+	*w = current
 	return longest
 }
 

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// stuckThreshold is how long a thread of a killed process must have waited in the kernel without
-	// running once before the volume counts as what blocks it, on a machine that is short of CPU.
+	// stuckThreshold is how long a thread of a killed process must stay in one kernel wait before
+	// the volume is blamed rather than CPU contention.
 	stuckThreshold = time.Second
-	// stuckTimeout is how long a killed process may take there to come as far as that wait.
+	// stuckTimeout is how long Stuck watches for such a wait.
 	stuckTimeout = 3 * time.Second
 )
 
@@ -38,7 +38,7 @@ func wasStopped(pid int) bool {
 	return err == nil && info.Signo != 0
 }
 
-// Where a thread waits in the kernel for a server.
+// Wait channels (/proc/PID/wchan) of a thread that waits for a file server.
 const (
 	wchanFUSE = "request_wait_answer"   // fs/fuse/dev.c
 	wchanNFS  = "rpc_wait_bit_killable" // net/sunrpc/sched.c
@@ -47,7 +47,7 @@ const (
 // kernelWaits returns an identifier for each thread that waits for a disk (state D) or a file
 // server. A wait has ended when its identifier is no longer returned.
 func kernelWaits(pid int) (all []string) {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is a good one
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is valid
 	for _, thread := range threads {
 		if wait := threadWait(thread); wait != "" {
 			all = append(all, thread+wait)
@@ -56,28 +56,30 @@ func kernelWaits(pid int) (all []string) {
 	return all
 }
 
-// threadWait tells a wait of a thread from its next one, by how often it has given up its CPU; empty where it does not wait.
-// One that waits for a dead NFS server runs every few seconds to connect anew, so there its system call tells,
-// and what it has read and written: the syncs of one file are all the same call.
+// threadWait returns an identifier for the current I/O wait of the thread with the given /proc
+// directory, or "" if it is not waiting. The identifier is its context switch count.
+//
+// A thread that waits for a dead NFS server wakes every few seconds to reconnect, so an NFS wait is
+// identified by the system call instead. The I/O counters distinguish repeated fsyncs of one file.
 func threadWait(thread string) string {
 	read := func(name string) string {
 		text, _ := os.ReadFile(filepath.Join(thread, name)) // the thread may be gone
 		return string(text)
 	}
-	status, where := read("status"), read("wchan")
-	if where == wchanNFS {
+	status, wchan := read("status"), read("wchan")
+	if wchan == wchanNFS {
 		if call := read("syscall"); call != "" {
 			return call + read("io")
 		}
 	}
-	if !strings.Contains(status, "\nState:\tD") && where != wchanFUSE {
+	if !strings.Contains(status, "\nState:\tD") && wchan != wchanFUSE {
 		return ""
 	}
 	_, switches, _ := strings.Cut(status, "\nvoluntary_ctxt_switches:")
 	return switches
 }
 
-// cpuTime is what a process has used of the CPUs; 0 where it cannot be read.
+// cpuTime returns the CPU time that a process has used, or 0 if it cannot be read.
 func cpuTime(pid int) time.Duration {
 	p, err := procfs.NewProc(pid)
 	if err != nil {

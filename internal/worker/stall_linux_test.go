@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-func TestWaitOf(t *testing.T) {
-	wait := func(state, where, call, switches string, io ...string) string {
+func TestThreadWait(t *testing.T) {
+	wait := func(state, wchan, call, switches string, io ...string) string {
 		thread := t.TempDir()
 		for name, text := range map[string]string{
-			"status": "Name:\tx\nState:\t" + state + "\nvoluntary_ctxt_switches:\t" + switches, "wchan": where, "syscall": call, "io": strings.Join(io, ""),
+			"status": "Name:\tx\nState:\t" + state + "\nvoluntary_ctxt_switches:\t" + switches, "wchan": wchan, "syscall": call, "io": strings.Join(io, ""),
 		} {
 			if err := os.WriteFile(filepath.Join(thread, name), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
@@ -23,19 +23,19 @@ func TestWaitOf(t *testing.T) {
 		name, before, after string
 		ended               bool
 	}{
-		{"a dead disk", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "28"), false},
-		{"a slow disk, in one call", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "30"), true},
-		{"a dead FUSE server", wait("S", wchanFUSE, "0 0x3", "28"), wait("S", wchanFUSE, "0 0x3", "28"), false},
-		{"a dead NFS server", wait("D", wchanNFS, "137 0x10", "28"), wait("D", wchanNFS, "137 0x10", "30"), false},
-		{"a slow NFS server", wait("D", wchanNFS, "137 0x10", "28"), wait("D", wchanNFS, "137 0x20", "30"), true},
-		{"a slow NFS server, in the next sync of a file", wait("D", wchanNFS, "75 0x3", "28", "syscw: 4"), wait("D", wchanNFS, "75 0x3", "30", "syscw: 5"), true},
-		{"the same where calls are not shown", wait("D", wchanNFS, "", "28"), wait("D", wchanNFS, "", "30"), true},
+		{"dead disk", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "28"), false},
+		{"slow disk, same system call", wait("D", "io_schedule", "0 0x3", "28"), wait("D", "io_schedule", "0 0x3", "30"), true},
+		{"dead FUSE server", wait("S", wchanFUSE, "0 0x3", "28"), wait("S", wchanFUSE, "0 0x3", "28"), false},
+		{"dead NFS server", wait("D", wchanNFS, "137 0x10", "28"), wait("D", wchanNFS, "137 0x10", "30"), false},
+		{"slow NFS server", wait("D", wchanNFS, "137 0x10", "28"), wait("D", wchanNFS, "137 0x20", "30"), true},
+		{"slow NFS server, next fsync of the same file", wait("D", wchanNFS, "75 0x3", "28", "syscw: 4"), wait("D", wchanNFS, "75 0x3", "30", "syscw: 5"), true},
+		{"NFS without the syscall file", wait("D", wchanNFS, "", "28"), wait("D", wchanNFS, "", "30"), true},
 	} {
 		if tt.before == "" || (tt.before != tt.after) != tt.ended {
-			t.Errorf("%s: %q, then %q", tt.name, tt.before, tt.after)
+			t.Errorf("%s: threadWait() = %q, then %q; want a change: %v", tt.name, tt.before, tt.after, tt.ended)
 		}
 	}
 	if idle := wait("S", "futex_wait", "202", "28"); idle != "" {
-		t.Errorf("an idle thread waits: %q", idle)
+		t.Errorf("threadWait() of an idle thread = %q, want none", idle)
 	}
 }

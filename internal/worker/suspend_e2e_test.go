@@ -17,10 +17,10 @@ import (
 const suspendTimeout = 2 * time.Second
 
 func init() {
-	// Each prints a line when it begins to wait for a silent worker.
+	// Each prints a line when it begins to wait for an idle worker.
 	wait := func(timeouts worker.Timeouts) func() error {
 		return func() error {
-			p, err := worker.Start[int]("it", "sleep", nil)
+			p, err := worker.Start[int]("test", "sleep", nil)
 			if err != nil {
 				return err
 			}
@@ -58,9 +58,9 @@ func TestParentSuspended(t *testing.T) {
 			const suspended = 2 * suspendTimeout
 			time.Sleep(suspended)
 			_ = parent.Process.Signal(syscall.SIGCONT)
-			// A lower bound, which a busy machine cannot break.
+			// A lower bound, which also holds on a busy machine.
 			if err := parent.Wait(); err != nil || time.Since(began) < suspended+suspendTimeout/2 {
-				t.Errorf("it ended after %v with %v", time.Since(began), err)
+				t.Errorf("parent exited after %v with error %v, want at least %v", time.Since(began), err, suspended+suspendTimeout/2)
 			}
 		})
 	}

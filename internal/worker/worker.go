@@ -17,7 +17,7 @@ import (
 const Command = "worker"
 
 // ErrTimeout is matched by the error of a worker that exceeded its Timeouts.
-var ErrTimeout = errors.New("no answer")
+var ErrTimeout = errors.New("timed out")
 
 // ErrBlocked is matched in addition to ErrTimeout if the worker was waiting in the kernel for a
 // disk or a file server, and not for a CPU.
@@ -60,7 +60,7 @@ type frame struct {
 	Done  bool            `json:"done,omitempty"`
 }
 
-// Error is an error that crossed the pipe.
+// Error is an error that a worker reported to its parent.
 type Error struct {
 	Text string `json:"text"`
 	// Kind classifies the error in the handler's terms; empty for an internal error.
@@ -69,5 +69,5 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-// Kind is a kind of error.
+// Kind classifies an Error, since error types do not survive the pipe. Handlers define the values.
 type Kind string

@@ -32,9 +32,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// step is the unit of time of the test handlers.
 const step = 50 * time.Millisecond
 
-// handlers get a number of steps.
+// handlers are the tasks that the test binary runs as a worker, by name.
 var handlers = map[string]worker.Handler{
 	"compute": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
 		for begin := time.Now(); time.Since(begin) < 60*step; {
@@ -45,7 +46,7 @@ var handlers = map[string]worker.Handler{
 		}
 		return nil
 	},
-	"speak": func(_ context.Context, task json.RawMessage, out *worker.Encoder) error {
+	"count": func(_ context.Context, task json.RawMessage, out *worker.Encoder) error {
 		var steps int
 		err := json.Unmarshal(task, &steps)
 		for i := range steps {
@@ -55,7 +56,7 @@ var handlers = map[string]worker.Handler{
 		}
 		return err
 	},
-	"chatter": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
+	"heartbeat": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
 		for range time.Minute / step {
 			time.Sleep(step)
 			out.Send(0)
@@ -67,7 +68,7 @@ var handlers = map[string]worker.Handler{
 		return nil
 	},
 	"fail": func(context.Context, json.RawMessage, *worker.Encoder) error {
-		return fmt.Errorf("read it: %w", &worker.Error{Text: "as told", Kind: "usage"})
+		return fmt.Errorf("read it: %w", &worker.Error{Text: "injected error", Kind: "usage"})
 	},
 	"panic": func(context.Context, json.RawMessage, *worker.Encoder) error { panic("on purpose") },
 }
@@ -78,21 +79,21 @@ var parents map[string]func() error
 // Await delivers all messages of a worker, or returns its error or a timeout.
 func TestAwait(t *testing.T) {
 	for _, test := range []struct {
-		name, work string
-		wait       worker.Timeouts
-		want       string // of the error
+		name, handler string
+		wait          worker.Timeouts
+		want          string // substring of the error; empty for success
 	}{
-		{"to the end", "speak", worker.Timeouts{}, ""},
-		{"signs of life", "speak", worker.Timeouts{Idle: time.Minute}, ""},
-		{"deadline despite messages", "chatter", worker.Timeouts{Total: 2 * step}, "no answer within 100ms"},
+		{"no timeouts", "count", worker.Timeouts{}, ""},
+		{"messages count as progress", "count", worker.Timeouts{Idle: time.Minute}, ""},
+		{"deadline despite messages", "heartbeat", worker.Timeouts{Total: 2 * step}, "timed out after 100ms"},
 		{"CPU time counts as progress", "compute", worker.Timeouts{Idle: 40 * step}, ""},
-		{"silence", "sleep", worker.Timeouts{Idle: step}, "no answer within 50ms"},
-		{"error", "fail", worker.Timeouts{}, "as told"},
+		{"idle timeout", "sleep", worker.Timeouts{Idle: step}, "timed out after 50ms"},
+		{"error", "fail", worker.Timeouts{}, "injected error"},
 		{"crash", "panic", worker.Timeouts{}, "panic: on purpose"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			p, err := worker.Start[int]("it", test.work, 5)
+			p, err := worker.Start[int]("test", test.handler, 5)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -111,7 +112,7 @@ func TestAwait(t *testing.T) {
 					t.Errorf("error %v, want %q", err, test.want)
 				}
 			} else if err != nil || events != "01234" || text != "line 0\nline 1\nline 2\nline 3\nline 4\n" {
-				t.Errorf("it said %q and %q, %v", events, text, err)
+				t.Errorf("got events %q, data %q, error %v", events, text, err)
 			}
 		})
 	}
@@ -119,15 +120,15 @@ func TestAwait(t *testing.T) {
 
 func TestAwaitCanceled(t *testing.T) {
 	t.Parallel()
-	p, err := worker.Start[int]("it", "sleep", nil)
+	p, err := worker.Start[int]("test", "sleep", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
-	why := errors.New("enough")
-	cancel(why)
-	if err := p.Await(ctx, worker.Timeouts{}, func(worker.Message[int]) {}); !errors.Is(err, why) {
-		t.Errorf("%v, want %v", err, why)
+	cause := errors.New("canceled by the test")
+	cancel(cause)
+	if err := p.Await(ctx, worker.Timeouts{}, func(worker.Message[int]) {}); !errors.Is(err, cause) {
+		t.Errorf("Await() = %v, want %v", err, cause)
 	}
 	p.Stop(0)
 	<-p.Exited

@@ -98,7 +98,7 @@ func TestSlowVolume(t *testing.T) {
 	v, _, log := coldVolume(t, "read 1s")
 	for _, args := range [][]string{{"doctor", log}, {"doctor", v.Path()}} {
 		o := clitest.Run(t, args...)
-		if strings.Contains(o.Stdout+o.Stderr, "not respond") || strings.Contains(o.Stdout+o.Stderr, "no answer") {
+		if strings.Contains(o.Stdout+o.Stderr, "not respond") || strings.Contains(o.Stdout+o.Stderr, "timed out after") {
 			t.Errorf("%q reports a hang:\n%s%s", args, o.Stderr, o.Stdout)
 		}
 	}
