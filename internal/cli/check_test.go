@@ -51,7 +51,7 @@ func TestServerSettings(t *testing.T) {
 		{[]string{"--nats-config", conf("jetstream { sync_interval: 2m }")}, exitPass, "sync_interval is not in quotes"},
 		{[]string{"--nats-config", conf("jetstream { max_concurrent_io: $" + canary + " }")}, exitUsage, "nats.conf:2:13"},
 		{[]string{"--nats-config", conf("jetstream {")}, exitUsage, "nats.conf:"},
-		{[]string{"--nats-server", program("nats-server: v2.12.4")}, exitPass, "nats-server 2.12.4, named with --nats-server"},
+		{[]string{"--nats-server", program("nats-server: v2.12.4")}, exitPass, "nats-server 2.12.4, from --nats-server"},
 		{[]string{"--nats-server", program("nats-server: v2.9.25")}, exitUsage, "2.10 or newer"},
 		{[]string{"--nats-server", program("another tool")}, exitUsage, "another tool"},
 	} {

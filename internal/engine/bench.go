@@ -52,16 +52,16 @@ const (
 	defaultConcurrency = "1,8,64"
 	maxCells           = 64 // per probe
 
-	// Without a budget, the rounds share defaultBenchTime within these bounds, and the
-	// deadline allows each of them roundAllowance besides its probe's own allowance.
+	// Without --duration, the rounds share defaultBenchTime within these bounds, and the
+	// deadline allows each round roundAllowance on top of its probe's overhead.
 	defaultBenchTime = 36 * time.Second
 	minDefaultRound  = 400 * time.Millisecond
 	maxDefaultRound  = 2 * time.Second
 	roundAllowance   = 10 * time.Second
 
-	// With a budget, the rounds take budgetShare of it; the rest is for preparing stores.
-	budgetShare = 0.7
-	minRound    = 50 * time.Millisecond
+	// With --duration, the rounds take measuredFraction of it; the rest is for preparing stores.
+	measuredFraction = 0.7
+	minRound         = 50 * time.Millisecond
 )
 
 func (b *Bench) newJob(req *Request) (*job, error) {
@@ -161,15 +161,16 @@ func (b *Bench) check(steps []stepSpec) error {
 	if b.Metric == "" {
 		return nil
 	}
-	metric, err := metricOf(steps[0].probe.Info(), b.Metric)
+	metric, err := lookupMetric(steps[0].probe.Info(), b.Metric)
 	if err == nil && metric.Unit != measure.Seconds {
 		err = fmt.Errorf("--metric %s is in %s: choose a latency", b.Metric, metric.Unit)
 	}
 	return err
 }
 
+// appliesTo reports whether ov sets a parameter of s's probe.
 func (ov Override) appliesTo(s stepSpec) bool {
-	return (ov.Probe == "" || ov.Probe == s.Probe) && s.has(ov.Parameter)
+	return (ov.Probe == "" || ov.Probe == s.Probe) && s.hasParameter(ov.Parameter)
 }
 
 // parameters returns a probe's parameters. The user chose those in given, so they must
@@ -197,7 +198,7 @@ func (b *Bench) parameters(o Options, s stepSpec, unused map[string]string) (set
 		given["size"] = o.Profile.Workload.MessageSize.String()
 		delete(unused, "message-size")
 	}
-	if len(b.Vary) == 0 && s.has(results.ConcurrencyAxis) {
+	if len(b.Vary) == 0 && s.hasParameter(results.ConcurrencyAxis) {
 		given[results.ConcurrencyAxis] = defaultConcurrency
 	}
 	for _, ov := range slices.Concat(b.Set, b.Vary) {
@@ -244,8 +245,8 @@ func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.
 		}
 	}
 	axes = slices.DeleteFunc(append(axes, semaphoreParameter), func(name string) bool {
-		follows := name == results.ConcurrencyAxis && given[name] == "" && given["streams"] != ""
-		return follows || !s.has(name)
+		derived := name == results.ConcurrencyAxis && given[name] == "" && given["streams"] != ""
+		return derived || !s.hasParameter(name)
 	})
 	for _, name := range slices.Concat(axes, slices.Collect(maps.Keys(given))) {
 		named[name] = true
@@ -253,7 +254,7 @@ func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.
 	combinations := 1
 	for _, values := range set {
 		if combinations *= strings.Count(values, ",") + 1; combinations > maxCells {
-			return op, nil, fmt.Errorf("more than %d cells: give fewer values", maxCells)
+			return op, nil, fmt.Errorf("more than %d cells: specify fewer values", maxCells)
 		}
 	}
 	var cells []*runner.Step
@@ -288,7 +289,7 @@ func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.
 // would not run as given.
 func newCell(o Options, s stepSpec, values, given map[string]string, named map[string]bool) (*runner.Step, error) {
 	const concurrency = results.ConcurrencyAxis
-	if n := values[concurrency]; n != "" && s.has("streams") && given["streams"] == "" {
+	if n := values[concurrency]; n != "" && s.hasParameter("streams") && given["streams"] == "" {
 		if _, err := probes.Canonical(s.probe, concurrency, n); err != nil {
 			return nil, err
 		}
@@ -296,7 +297,7 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 			return nil, fmt.Errorf("concurrency %s needs one stream per writer: %w", n, err)
 		}
 		values["streams"] = n
-	} else if n == "" && s.has(concurrency) && s.has("streams") && (given["streams"] != "" || values["mode"] == "alone") {
+	} else if n == "" && s.hasParameter(concurrency) && s.hasParameter("streams") && (given["streams"] != "" || values["mode"] == "alone") {
 		values[concurrency] = values["streams"]
 	}
 	cell, err := newStep(o, s, 1, values, named)
@@ -308,7 +309,7 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 	case info.InvalidReason != "":
 		return nil, fmt.Errorf("%s", info.InvalidReason)
 	case info.NeedsEmbeddedServer && o.Server.Program != "":
-		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the linked-in server")
+		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the embedded server")
 	case info.Raft && o.Server.FixedSemaphore > 0 && given[semaphoreParameter] != "":
 		return nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
 	case ran["mode"] == "alone" && ran[concurrency] != ran["streams"]:
@@ -318,7 +319,7 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 		switch want, _ := probes.Canonical(s.probe, name, values[name]); {
 		case want == ran[name]:
 		case name == concurrency:
-			return nil, fmt.Errorf("concurrency %s cannot drive %s streams: give --concurrency values of at least %[2]s", want, ran[name])
+			return nil, fmt.Errorf("concurrency %s cannot drive %s streams: use --concurrency values of at least %[2]s", want, ran[name])
 		default:
 			return nil, fmt.Errorf("%s=%s would run as %s with the other parameters (see storebench probes show %s)", name, want, ran[name], s.Probe)
 		}
@@ -326,16 +327,16 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 	return cell, nil
 }
 
-// setDurations sets the duration of the rounds, and o's budget if it has none. Rounds have
+// setDurations sets the duration of the rounds, and o's time limit if it has none. Rounds have
 // no warm-up: on a slow volume most operations would begin in it and go unrecorded.
 func (b *Bench) setDurations(p *plan, o *Options) error {
 	rounds := time.Duration(len(p.steps)) * time.Duration(b.Rounds)
 	each := min(max(defaultBenchTime/rounds, minDefaultRound), maxDefaultRound)
 	if o.Budget > 0 {
-		each = time.Duration(budgetShare*float64(o.Budget-runner.CleanupTime))/rounds - runner.RoundOverhead
+		each = time.Duration(measuredFraction*float64(o.Budget-runner.CleanupTime))/rounds - runner.RoundOverhead
 		if each < minRound {
-			need := runner.CleanupTime + time.Duration(float64(rounds*(minRound+runner.RoundOverhead))/budgetShare)
-			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: give at least %v", o.Budget, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
+			need := runner.CleanupTime + time.Duration(float64(rounds*(minRound+runner.RoundOverhead))/measuredFraction)
+			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: use at least %v", o.Budget, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
 		}
 	}
 	deadline := runner.CleanupTime

@@ -8,8 +8,8 @@ import (
 	"storebench/internal/cmderr"
 )
 
-// vary parses overrides such as "concurrency=1,4".
-func vary(texts ...string) []Override {
+// parseOverrides parses overrides such as "concurrency=1,4".
+func parseOverrides(texts ...string) []Override {
 	var all []Override
 	for _, text := range texts {
 		name, value, _ := strings.Cut(text, "=")
@@ -19,16 +19,16 @@ func vary(texts ...string) []Override {
 }
 
 // planBench plans a benchmark over the test profile's workload, which is not encrypted.
-func planBench(b Bench, budget time.Duration, semaphores ...string) (*plan, error) {
+func planBench(b Bench, timeLimit time.Duration, semaphores ...string) (*plan, error) {
 	b.Rounds = 3
-	o := Options{Profile: testProfile(), Budget: budget, CPUs: 6, Semaphores: semaphores}
+	o := Options{Profile: testProfile(), Budget: timeLimit, CPUs: 6, Semaphores: semaphores}
 	o.Profile.Workload.Cipher = "none"
 	p, _, err := b.plan(&o)
 	return p, err
 }
 
-// The values that a cell shows are the ones that run. lastChecksum once ran unencrypted,
-// and concurrency 1 as 4.
+// The values that a cell shows are the ones that run. In particular, lastChecksum is
+// encrypted by default, and concurrency 1 is not raised.
 func TestBenchParameters(t *testing.T) {
 	given := func(names ...string) map[string]string {
 		flags := map[string]string{}
@@ -49,15 +49,15 @@ func TestBenchParameters(t *testing.T) {
 		{Bench{Workload: given("cipher")}, "last-checksum concurrency=1 io-semaphore=4", "cipher=none"},
 		{Bench{Workload: given("rate")}, "block-write concurrency=1 io-semaphore=4", "mode=open"},
 		{Bench{Workload: given("message-size")}, "fsync concurrency=1", "size=2KiB"},
-		{Bench{Workload: given("streams"), Vary: vary("concurrency=4,8")}, "block-write concurrency=8 io-semaphore=4", "streams=3"},
-		{Bench{Workload: given("streams"), Vary: vary("concurrency=4,8")}, "full-state concurrency=8 io-semaphore=4", "streams=8"},
-		{Bench{Vary: vary("cipher=none,aes")}, "last-checksum cipher=aes io-semaphore=4", "cipher=aes"},
+		{Bench{Workload: given("streams"), Vary: parseOverrides("concurrency=4,8")}, "block-write concurrency=8 io-semaphore=4", "streams=3"},
+		{Bench{Workload: given("streams"), Vary: parseOverrides("concurrency=4,8")}, "full-state concurrency=8 io-semaphore=4", "streams=8"},
+		{Bench{Vary: parseOverrides("cipher=none,aes")}, "last-checksum cipher=aes io-semaphore=4", "cipher=aes"},
 	} {
 		p, err := planBench(test.bench, 0, "4", "2.12.12")
 		if err != nil {
 			t.Fatalf("%s: %v", test.cell, err)
 		}
-		for _, want := range vary(strings.Fields(test.want)...) {
+		for _, want := range parseOverrides(strings.Fields(test.want)...) {
 			if got := p.step(t, test.cell).Parameters[want.Parameter]; got != want.Value {
 				t.Errorf("%s runs with %s=%s, want %s", test.cell, want.Parameter, got, want.Value)
 			}
@@ -66,11 +66,11 @@ func TestBenchParameters(t *testing.T) {
 }
 
 func TestBenchSchedule(t *testing.T) {
-	for budget, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 2170 * time.Millisecond} {
-		p, err := planBench(Bench{}, budget, "4", "16", "4096")
+	for timeLimit, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 2170 * time.Millisecond} {
+		p, err := planBench(Bench{}, timeLimit, "4", "16", "4096")
 		must(t, err)
 		if len(p.steps) != 30 || p.steps[0].Duration != want {
-			t.Errorf("budget %v: %d cells with rounds of %v, want 30 of %v", budget, len(p.steps), p.steps[0].Duration, want)
+			t.Errorf("time limit %v: %d cells with rounds of %v, want 30 of %v", timeLimit, len(p.steps), p.steps[0].Duration, want)
 		}
 	}
 }
@@ -78,19 +78,19 @@ func TestBenchSchedule(t *testing.T) {
 func TestBenchErrors(t *testing.T) {
 	fsync := []string{"fsync"}
 	for want, b := range map[string]Bench{
-		`did you mean "fsync"`:                   {Probes: []string{"fsnc"}},
-		`unknown parameter "depth"`:              {Probes: fsync, Vary: vary("depth=1,2")},
-		"no selected probe has":                  {Vary: vary("depth=1,2")},
-		"given twice":                            {Vary: vary("cipher=none,aes"), Set: vary("cipher=aes")},
-		"use --vary":                             {Set: vary("cipher=none,aes")},
-		"--rate has no effect on fsync":          {Probes: fsync, Workload: map[string]string{"rate": "rate"}},
-		"concurrency 1 cannot drive 3 streams":   {Workload: map[string]string{"streams": "streams"}},
-		"concurrency 256 needs one stream":       {Vary: vary("concurrency=256")},
-		"burst=2 would run as 1":                 {Set: vary("burst=2")},
-		"need a single --probe":                  {Metric: "append"},
-		"more than 64 cells":                     {Probes: fsync, Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
-		"--duration 1m0s is too short":           {Vary: vary("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
-		"--predict concurrency=3: 4 is already measured": {Probes: fsync, Vary: vary("concurrency=1,2,4"), Predict: &vary("concurrency=3")[0]},
+		`did you mean "fsync"`:                           {Probes: []string{"fsnc"}},
+		`unknown parameter "depth"`:                      {Probes: fsync, Vary: parseOverrides("depth=1,2")},
+		"no selected probe has":                          {Vary: parseOverrides("depth=1,2")},
+		"given twice":                                    {Vary: parseOverrides("cipher=none,aes"), Set: parseOverrides("cipher=aes")},
+		"use --vary":                                     {Set: parseOverrides("cipher=none,aes")},
+		"--rate has no effect on fsync":                  {Probes: fsync, Workload: map[string]string{"rate": "rate"}},
+		"concurrency 1 cannot drive 3 streams":           {Workload: map[string]string{"streams": "streams"}},
+		"concurrency 256 needs one stream":               {Vary: parseOverrides("concurrency=256")},
+		"burst=2 would run as 1":                         {Set: parseOverrides("burst=2")},
+		"need a single --probe":                          {Metric: "append"},
+		"more than 64 cells":                             {Probes: fsync, Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
+		"--duration 1m0s is too short":                   {Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
+		"--predict concurrency=3: 4 is already measured": {Probes: fsync, Vary: parseOverrides("concurrency=1,2,4"), Predict: &parseOverrides("concurrency=3")[0]},
 	} {
 		if _, err := planBench(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a usage error with %q", err, want)

@@ -22,7 +22,7 @@ var loadFractions = []float64{0.25, 0.5, 0.75, 1, 1.5}
 
 func (Capacity) newJob(req *Request) (*job, error) {
 	if req.Profile.Soak {
-		return nil, cmderr.Usagef("profile %s runs one load for hours: choose another --profile for a plan", req.Profile.Name)
+		return nil, cmderr.Usagef("profile %s is a soak test: choose another --profile for plan", req.Profile.Name)
 	}
 	j, err := Check{}.newJob(req)
 	if err != nil {
@@ -33,7 +33,7 @@ func (Capacity) newJob(req *Request) (*job, error) {
 	return j, nil
 }
 
-// capacityDriver adds steps at several message rates, once the profile's have shown which rate
+// capacityDriver adds steps at several message rates, once the profile's steps have shown which rate
 // the volume sustains.
 type capacityDriver struct {
 	*checkDriver
@@ -59,7 +59,7 @@ func (d *capacityDriver) Schedule(ctx context.Context, r *runner.Runner) {
 	d.runExtra(ctx, r)
 }
 
-// maxCurveRate keeps the curve below the rate at which the CPU of a small machine sets the latency.
+// maxCurveRate, in msg/s, keeps the latency curve below the rate at which a small machine is CPU-bound.
 const maxCurveRate = 20_000
 
 // measureLoad runs one round of a probe with the workload at another message rate.
@@ -73,7 +73,7 @@ func (d *capacityDriver) measureLoad(ctx context.Context, r *runner.Runner, prob
 	if err != nil {
 		return err
 	}
-	if spec.has("parts") {
+	if spec.hasParameter("parts") {
 		spec.Set = map[string]string{"parts": "together"}
 	}
 	variants, err := expand(o, spec, 1)

@@ -15,11 +15,11 @@ import (
 )
 
 // Check runs the steps of the profile to evaluate its thresholds. A soak profile runs them until
-// the budget ends.
+// the time limit.
 type Check struct{}
 
 func (Check) newJob(req *Request) (*job, error) {
-	profile, err := checkedProfile(req.Options)
+	profile, err := canonicalProfile(req.Options)
 	if err != nil {
 		return nil, err
 	}
@@ -29,13 +29,13 @@ func (Check) newJob(req *Request) (*job, error) {
 	}
 	p.notes = append(p.notes, p.workloadNotes(profile.Workload)...)
 	j := baseJob(req, profile, p)
-	j.result.Semaphore.Evaluated = p.semaphores(req.Options)
+	j.result.Semaphore.Evaluated = p.evaluatedSemaphores(req.Options)
 	j.policy.FinalSync, j.policy.ReportWaits = true, true
 	if profile.Name != "quick" {
 		j.policy.Hints.LessSpace = "--profile quick, " + j.policy.Hints.LessSpace
 	}
-	j.policy.Hints.LiveData = "--allow-live runs fewer steps at a limited rate, and stops when they slow the volume down"
-	j.policy.Hints.NoMemoryDir = ", or leave these steps out with --skip " + strings.Join(p.peerSteps(), ",")
+	j.policy.Hints.LiveData = "--allow-live runs only rate-limited steps, and stops if latency rises"
+	j.policy.Hints.NoMemoryDir = ", or skip these steps with --skip " + strings.Join(p.peerSteps(), ",")
 	base := profileDriver{req: req, profile: profile}
 	if profile.Soak {
 		j.driver, j.policy = &soakDriver{base}, soakPolicy(j.policy)
@@ -48,7 +48,7 @@ func (Check) newJob(req *Request) (*job, error) {
 // profileDriver is what the check and soak drivers have in common.
 type profileDriver struct {
 	req     *Request
-	profile profiles.Profile // from checkedProfile
+	profile profiles.Profile // from canonicalProfile
 }
 
 // Finish adds nothing: the steps and the profile are the whole result.
@@ -61,8 +61,8 @@ func (d *profileDriver) applyBaseline(r *runner.Runner) {
 	}
 }
 
-// A run is divided into sets, in each of which a step has at most one round. countSets returns
-// the number of sets that the planned rounds need.
+// countSets returns the number of sets that the planned rounds need. A set is one pass over the
+// steps, in which each has at most one round.
 func countSets(steps []*runner.Step) (sets int) {
 	for _, s := range steps {
 		sets = max(sets, s.Rounds)
@@ -70,9 +70,9 @@ func countSets(steps []*runner.Step) (sets int) {
 	return sets
 }
 
-// due reports whether s has a round in the given set. After every set it has had at least its
+// isDue reports whether s has a round in the given set. After every set it has had at least its
 // proportional share of rounds, so a run that ends early leaves no step with too few.
-func due(s *runner.Step, set, sets int) bool { return s.Done*sets < s.Rounds*set }
+func isDue(s *runner.Step, set, sets int) bool { return s.Done*sets < s.Rounds*set }
 
 // checkDriver runs the planned rounds, and then extra rounds until every threshold is decided.
 type checkDriver struct {
@@ -100,11 +100,12 @@ func (d *checkDriver) Schedule(ctx context.Context, r *runner.Runner) {
 // each other, which needs all rounds of every step.
 func (d *checkDriver) synchronized() bool { return !d.req.StartAt.IsZero() }
 
+// round runs one round of s, under fail-fast if that is enabled, and reports whether it ran.
 func (d *checkDriver) round(ctx context.Context, r *runner.Runner, s *runner.Step) bool {
 	if d.failFast != nil {
 		return d.failFast.round(ctx, s)
 	}
-	return roundOrExtra(ctx, r, s)
+	return runRound(ctx, r, s)
 }
 
 // minSets is the number of sets before the first evaluation. It takes three rounds to estimate
@@ -125,7 +126,7 @@ func (d *checkDriver) runPlanned(ctx context.Context, r *runner.Runner) {
 			order = r.Shuffled(order)
 		}
 		for _, s := range order {
-			if due(s, set, sets) && d.round(ctx, r, s) && d.failFast != nil {
+			if isDue(s, set, sets) && d.round(ctx, r, s) && d.failFast != nil {
 				d.failFast.confirmSuspects(ctx)
 			}
 		}
@@ -140,7 +141,7 @@ func (d *checkDriver) trimDecided(r *runner.Runner) {
 	if !slices.ContainsFunc(r.Steps, needsTime) {
 		return
 	}
-	onMax := func(l profiles.Threshold) bool { return l.Stat.Name == profiles.StatMax }
+	onMax := func(t profiles.Threshold) bool { return t.Stat.Name == profiles.StatMax }
 	for _, s := range r.Steps {
 		if !needsTime(s) && !hasThreshold(s, d.profile.Thresholds, onMax) {
 			s.Rounds = min(s.Rounds, max(s.Done, minSets))
@@ -159,7 +160,7 @@ func (d *checkDriver) undecided(r *runner.Runner, confidence measure.Confidence)
 	return undecided
 }
 
-// runExtra runs sets of the undecided steps until they are decided or the budget ends. The first
+// runExtra runs sets of the undecided steps until they are decided or time runs out. The first
 // evaluation uses the verdict's confidence level. The repeated ones use a higher level, so that
 // evaluating often does not produce a decision by chance.
 func (d *checkDriver) runExtra(ctx context.Context, r *runner.Runner) {
@@ -169,9 +170,9 @@ func (d *checkDriver) runExtra(ctx context.Context, r *runner.Runner) {
 		for _, s := range r.Shuffled(extraSet(r.Steps, undecided)) {
 			ran = d.round(ctx, r, s) || ran
 		}
-		still := d.undecided(r, measure.Early)
-		maps.DeleteFunc(undecided, func(title string, _ bool) bool { return !still[title] })
-		if canary := runner.CanaryOf(r.Steps); canary != nil && still[canary.Title()] { // the extra rounds may have made it undecided
+		remaining := d.undecided(r, measure.Early)
+		maps.DeleteFunc(undecided, func(title string, _ bool) bool { return !remaining[title] })
+		if canary := runner.CanaryOf(r.Steps); canary != nil && remaining[canary.Title()] { // the extra rounds may have made it undecided
 			undecided[canary.Title()] = true
 		}
 	}
@@ -181,7 +182,7 @@ func (d *checkDriver) runExtra(ctx context.Context, r *runner.Runner) {
 const maxRoundsPerSet = 5
 
 // extraSet repeats each undecided step as often as its round fits into the longest of theirs;
-// otherwise a cluster step would take most of the budget. The canary runs alone only when no other
+// otherwise a cluster step would take most of the time. The canary runs alone only when no other
 // step is undecided, because it can only revoke a pass that the others must earn first.
 func extraSet(all []*runner.Step, undecided map[string]bool) (set []*runner.Step) {
 	steps := slices.DeleteFunc(slices.Clone(all), func(s *runner.Step) bool { return !undecided[s.Title()] || s.Stopped })

@@ -7,9 +7,9 @@ import (
 	"storebench/profiles"
 )
 
-// durationFactor returns the factor for the length of the rounds. They shrink if the budget is
-// below the planned time, and grow if it exceeds the profile's budget. In between, the spare time
-// is for undecided thresholds.
+// durationFactor returns the factor for the length of the rounds. They shrink if the time limit
+// is below the planned time, and grow if it exceeds the profile's max-duration. In between, the
+// spare time goes to undecided thresholds.
 //
 // Cluster steps are a large part of the planned time, so skipping them reduces it, but not below
 // the time that the selected steps measure.
@@ -28,7 +28,7 @@ func (p *plan) durationFactor(o Options) float64 {
 	for _, s := range p.specs {
 		rounds, each := time.Duration(s.RoundsOf(o.Profile)), time.Duration(s.Duration+s.Warmup)
 		switch {
-		case selected(o, s.Step):
+		case isSelected(o, s.Step):
 			measured += rounds * (each + runner.RoundOverhead)
 		case s.probe.Info().Raft:
 			planned -= rounds * (each + clusterOverhead)
@@ -40,6 +40,6 @@ func (p *plan) durationFactor(o Options) float64 {
 // clusterOverhead is the time to form a cluster and create its streams on a healthy volume.
 const clusterOverhead = 2500 * time.Millisecond
 
-func scaled(d profiles.Duration, factor float64) time.Duration {
+func scaleDuration(d profiles.Duration, factor float64) time.Duration {
 	return time.Duration(float64(d) * factor).Round(time.Millisecond)
 }

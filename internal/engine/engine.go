@@ -28,10 +28,10 @@ type job struct {
 	steps  []*runner.Step
 	driver runner.Driver
 	policy runner.Policy
-	result *results.Run // with all that is known before the run
+	result *results.Run // prefilled with what is known before the run
 }
 
-// Run performs a request; see runner.Runner.Run for what it guarantees.
+// Run plans and executes req, and returns its result. See runner.Runner.Run for errors and cleanup.
 func Run(ctx context.Context, req Request) (*results.Run, error) {
 	r, driver, err := newRunner(req)
 	if err != nil {
@@ -50,6 +50,7 @@ func Simulate(ctx context.Context, req Request, facts system.Volume, perform fun
 	return r.Simulate(ctx, driver, facts, perform), nil
 }
 
+// newRunner validates and plans req, and returns the runner and the driver that execute it.
 func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	if req.Mode == nil {
 		req.Mode = Check{}
@@ -60,8 +61,8 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	}
 	r := runner.New(runner.Config{
 		Dir: req.Dir, Targets: req.Targets, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
-		Budget: cmp.Or(req.Budget, time.Duration(req.Profile.MaxDuration)), Reserve: req.Reserve,
-		AllowLive: req.AllowLive, Precondition: req.Precondition, PowerCuts: req.PowerCuts, Observe: req.Observe,
+		MaxDuration: cmp.Or(req.Budget, time.Duration(req.Profile.MaxDuration)), Reserve: req.Reserve,
+		AllowLive: req.AllowLive, Precondition: req.Precondition, Durability: req.PowerCuts, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
 	if req.Baseline != nil {
 		if err := req.Baseline.Fits(j.result); err != nil {
@@ -78,7 +79,7 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 		steps: p.steps,
 		policy: runner.Policy{
 			StallTimeout: task.StallTimeout,
-			Hints:        runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkload},
+			Hints:        runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkloadHint},
 		},
 		result: &results.Run{
 			Tool: req.Tool, Host: req.Host, StartAt: req.StartAt, Seed: req.Seed, Labels: req.Labels, Profile: profile,
@@ -88,12 +89,12 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 	}
 }
 
-// smallerWorkload is the hint for a run whose workload determines the space that it needs.
-const smallerWorkload = "a smaller workload, --min-free"
+// smallerWorkloadHint is the hint for a run whose workload determines the space that it needs.
+const smallerWorkloadHint = "a smaller workload, --min-free"
 
-// checkedProfile validates the profile of a run that has thresholds. It returns a copy whose
+// canonicalProfile validates the profile of a run that has thresholds. It returns a copy whose
 // thresholds and key metrics are in canonical form.
-func checkedProfile(o Options) (p profiles.Profile, err error) {
+func canonicalProfile(o Options) (p profiles.Profile, err error) {
 	if err := checkConcurrency(o); err != nil {
 		return p, err
 	}
@@ -109,8 +110,8 @@ func checkedProfile(o Options) (p profiles.Profile, err error) {
 	return p, err
 }
 
-// roundOrExtra runs a round of s, and marks s as extended if that exceeds its planned rounds.
-func roundOrExtra(ctx context.Context, r *runner.Runner, s *runner.Step) bool {
+// runRound runs a round of s, and marks s as extended if that exceeds its planned rounds.
+func runRound(ctx context.Context, r *runner.Runner, s *runner.Step) bool {
 	ran := r.Round(ctx, s)
 	if ran {
 		s.Extended = s.Done > s.Rounds

@@ -34,7 +34,7 @@ func simulate(t *testing.T, req Request, abort bool) (run *results.Run, rounds [
 
 // A benchmark visits every cell once before it repeats any.
 func TestBenchDriver(t *testing.T) {
-	bench := &Bench{Probes: []string{"fsync"}, Vary: vary("concurrency=1,2,4"), Rounds: 2}
+	bench := &Bench{Probes: []string{"fsync"}, Vary: parseOverrides("concurrency=1,2,4"), Rounds: 2}
 	run, rounds := simulate(t, Request{Mode: bench, Options: Options{Profile: testProfile()}}, false)
 	if len(rounds) != 6 || run.Bench == nil || run.Bench.Operations[0].Metric != "fdatasync" {
 		t.Fatalf("rounds %q, matrix %+v", rounds, run.Bench)
@@ -46,9 +46,9 @@ func TestBenchDriver(t *testing.T) {
 	}
 }
 
-// An aborted round ends its step in a check. A soak continues until the budget ends.
+// An aborted round ends its step in a check. A soak continues until the time limit.
 func TestAbortedRounds(t *testing.T) {
-	soak, check := hourly(), hourly()
+	soak, check := soakProfile(), soakProfile()
 	check.Soak = false
 	run, rounds := simulate(t, Request{Options: Options{Profile: soak}}, true)
 	if len(rounds) != 71 || len(run.Incidents) > 0 || run.Steps[0].Extended { // 71 rounds of 50 s fit into an hour with its cleanup

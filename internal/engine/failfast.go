@@ -25,7 +25,7 @@ const (
 type failFast struct {
 	runner  *runner.Runner
 	cancel  context.CancelCauseFunc // ends the rounds
-	start   time.Time               // of the budget
+	start   time.Time               // when the time limit began to count
 	cutoff  time.Duration           // from start
 	failure *results.Finding        // nil until one is certain
 	// suspect steps exceed a threshold so far, but have too few rounds to be certain.
@@ -33,7 +33,7 @@ type failFast struct {
 }
 
 func newFailFast(r *runner.Runner, planned time.Duration, cancel context.CancelCauseFunc) *failFast {
-	f := &failFast{runner: r, cancel: cancel, start: r.Deadline.Add(-r.Budget), cutoff: max(minCutoff, planned/3), suspect: map[*runner.Step]bool{}}
+	f := &failFast{runner: r, cancel: cancel, start: r.Deadline.Add(-r.MaxDuration), cutoff: max(minCutoff, planned/3), suspect: map[*runner.Step]bool{}}
 	if planned <= shortProfile {
 		f.cutoff = min(f.cutoff, maxCutoff)
 	}
@@ -54,7 +54,7 @@ func (f *failFast) evaluate(s *runner.Step) {
 
 // round runs a round of s. It then ends the run if failure is certain and every step has had one.
 func (f *failFast) round(ctx context.Context, s *runner.Step) bool {
-	ran := roundOrExtra(ctx, f.runner, s)
+	ran := runRound(ctx, f.runner, s)
 	pending := func(s *runner.Step) bool { return s.Done == 0 && !s.Stopped && !s.Background }
 	if ran && f.failure != nil && !slices.ContainsFunc(f.runner.Steps, pending) {
 		f.cancel(runner.ErrStopped)
@@ -64,10 +64,10 @@ func (f *failFast) round(ctx context.Context, s *runner.Step) bool {
 
 // confirmSuspects runs the rounds of suspect steps out of turn, to fail a bad volume before the
 // cutoff. It waits a third of the cutoff after a step's first round, so that one slow period or
-// a first-write penalty does not affect all of them. It uses only the first third of the budget,
-// and leaves out cluster steps, whose rounds are long.
+// a first-write penalty does not affect all of them. It uses only the first third of the time limit,
+// and skips cluster steps, whose rounds are long.
 func (f *failFast) confirmSuspects(ctx context.Context) {
-	until := f.start.Add(f.runner.Budget / 3)
+	until := f.start.Add(f.runner.MaxDuration / 3)
 	ready := func(s *runner.Step) bool { return f.suspect[s] && !s.Raft && time.Since(s.Started) >= f.cutoff/3 }
 	for _, s := range f.runner.Steps {
 		for ready(s) && f.failure == nil && time.Now().Before(until) {
@@ -85,6 +85,6 @@ func (f *failFast) finish() {
 		return
 	}
 	r.Deadline = f.start.Add(f.cutoff)
-	r.Note("the run ended after %.0f s, since the verdict was certain (%s): what was not measured by then changes nothing in it; --fail-fast=false runs all rounds",
+	r.Note("stopped early after %.0f s because failure was certain (%s); use --fail-fast=false to run all rounds",
 		time.Since(r.Result().Started).Seconds(), cmp.Or(f.failure.Title, f.failure.Name))
 }

@@ -8,10 +8,10 @@ import (
 )
 
 // Prepare implements runner.Driver.
-func (d *profileDriver) Prepare(r *runner.Runner) { d.fit(r, r.Space()) }
+func (d *profileDriver) Prepare(r *runner.Runner) { d.shrinkToFit(r, r.Space()) }
 
-// fit shrinks the steps that adapt to the available space, memory and time, and notes how.
-func (*profileDriver) fit(r *runner.Runner, space runner.Space) {
+// shrinkToFit shrinks the steps that adapt to the available space, memory and time, and notes how.
+func (*profileDriver) shrinkToFit(r *runner.Runner, space runner.Space) {
 	limits := probes.Limits{Volume: space.Usable, Memory: runner.FreeMemory(), Time: timePerClusterRound(r), ServersInMemory: space.ServersInMemory, Thin: space.Thin}
 	for _, s := range r.Steps {
 		if change := probes.Fit(s.Instance, limits); change != "" {

@@ -11,21 +11,21 @@ import (
 // A check shrinks an adaptive step to the usable space, and describes it accordingly. A benchmark does not.
 func TestFit(t *testing.T) {
 	const usable = 1 << 30
-	for _, mode := range []Mode{Check{}, &Bench{Probes: []string{"catchup"}, Set: vary("stream-size=9GB"), Rounds: 1}} {
-		r, driver, err := newRunner(Request{Mode: mode, Options: Options{Profile: loaded(t, "incident-catchup"), Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}})
+	for _, mode := range []Mode{Check{}, &Bench{Probes: []string{"catchup"}, Set: parseOverrides("stream-size=9GB"), Rounds: 1}} {
+		r, driver, err := newRunner(Request{Mode: mode, Options: Options{Profile: mustLoadProfile(t, "incident-catchup"), Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}})
 		must(t, err)
 		before := r.Space().Needed
 		if check, ok := driver.(*checkDriver); ok {
-			check.fit(r, runner.Space{Usable: usable, Needed: before})
+			check.shrinkToFit(r, runner.Space{Usable: usable, Needed: before})
 		} else {
 			driver.Prepare(r) // on a volume without free space
 			if after := r.Space().Needed; after != before {
-				t.Errorf("a benchmark needed %d bytes and now needs %d", before, after)
+				t.Errorf("benchmark needs %d bytes after Prepare, want %d", after, before)
 			}
 			continue
 		}
 		if after := r.Space().Needed; before <= usable || after > usable {
-			t.Errorf("it needed %d bytes and now needs %d; %d are usable", before, after, usable)
+			t.Errorf("check needs %d bytes before and %d after, want it to shrink to at most %d", before, after, usable)
 		}
 		step := r.Steps[0]
 		if size := step.Parameters["stream-size"]; size == "9GB" || step.Labels["stream-size"] != size {

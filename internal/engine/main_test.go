@@ -17,18 +17,18 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fakeProbe only describes itself.
+// fakeProbe is a probe with a fixed Info that does no I/O.
 type fakeProbe struct{ info probes.Info }
 
 func (p *fakeProbe) Info() probes.Info { return p.info }
 
 func (p *fakeProbe) Run(context.Context, *probes.Env) ([]measure.Measurement, error) { return nil, nil }
 
-// raftStep returns a cluster step. With place "all" it has no servers outside the volume.
-func raftStep(name, place string) *runner.Step {
+// raftStep returns a cluster step. With placement "all" it has no servers outside the volume.
+func raftStep(name, placement string) *runner.Step {
 	probe := &fakeProbe{}
-	if place != "all" {
+	if placement != "all" {
 		probe.info.PeerFootprint = probes.Footprint{Bytes: 1 << 20, Files: 10}
 	}
-	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": place}}, Instance: probe}
+	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": placement}}, Instance: probe}
 }

@@ -16,7 +16,8 @@ import (
 	"storebench/results"
 )
 
-// semaphoreParameter is the size of the I/O semaphore. Its values may also be server versions.
+// semaphoreParameter names the probe parameter for the I/O semaphore size. Its values may also be
+// server versions.
 const semaphoreParameter = "io-semaphore"
 
 // checkOverrides rejects an override for a probe that the profile does not use, or for a
@@ -28,25 +29,26 @@ func (p *plan) checkOverrides(o Options) error {
 			if ov.Probe != "" && ov.Probe != s.Probe {
 				continue
 			}
-			if s.has(ov.Parameter) {
+			if s.hasParameter(ov.Parameter) {
 				matched = true
 			} else if ov.Probe != "" {
 				return cmderr.AsUsage(probes.Set(s.probe, ov.Parameter, ov.Value))
 			}
 		}
 		if !matched {
-			return cmderr.Usagef("profile %s has no step of %s with parameter %q (storebench probes show PROBE names them)", o.Profile.Name, ov.probeText(), ov.Parameter)
+			return cmderr.Usagef("profile %s has no step of %s with parameter %q (see storebench probes show PROBE)", o.Profile.Name, ov.probeText(), ov.Parameter)
 		}
 	}
 	return nil
 }
 
-// has reports whether the step's probe has a parameter.
-func (s stepSpec) has(parameter string) bool {
+// hasParameter reports whether the step's probe hasParameter a parameter.
+func (s stepSpec) hasParameter(parameter string) bool {
 	_, has := probes.Value(s.probe, parameter)
 	return has
 }
 
+// probeText names the probe that o applies to, for error messages.
 func (o Override) probeText() string {
 	if o.Probe == "" {
 		return "any probe"
@@ -70,8 +72,8 @@ func (p *plan) ignoresSemaphores(o Options) bool {
 			requested = append(requested, value)
 		}
 	}
-	own := strconv.Itoa(o.Server.FixedSemaphore)
-	return slices.ContainsFunc(requested, func(value string) bool { return value != own })
+	fixed := strconv.Itoa(o.Server.FixedSemaphore)
+	return slices.ContainsFunc(requested, func(value string) bool { return value != fixed })
 }
 
 // expand returns a step for each combination of the spec's parameter values.
@@ -125,7 +127,7 @@ func nameVariants(variants []*runner.Step, names []string) {
 func (s stepSpec) parameters(o Options) (set map[string]string, named map[string]bool, err error) {
 	set, named = map[string]string{}, map[string]bool{}
 	for name, value := range workloadParameters(o.Profile.Workload, s.probe) {
-		if s.has(name) {
+		if s.hasParameter(name) {
 			set[name] = value
 		}
 	}
@@ -133,7 +135,7 @@ func (s stepSpec) parameters(o Options) (set map[string]string, named map[string
 	for name, value := range s.Set {
 		assign(name, value)
 	}
-	if len(o.Semaphores) > 0 && s.has(semaphoreParameter) {
+	if len(o.Semaphores) > 0 && s.hasParameter(semaphoreParameter) {
 		assign(semaphoreParameter, strings.Join(o.Semaphores, ","))
 	}
 	for _, ov := range o.Set {
@@ -170,7 +172,8 @@ func resolveSemaphores(list string, cpus int) (string, error) {
 	return strings.Join(values, ","), nil
 }
 
-// canaryRound is the length of a round of the canary alone. None is planned; an undecided canary gets them.
+// canaryRound is the duration of a round in which only the canary runs. Such rounds are added only
+// while the canary's thresholds are undecided.
 const canaryRound = time.Second
 
 // newStep returns a step with a new probe, which validates the values.
@@ -190,7 +193,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 	semaphore, _ := strconv.Atoi(parameters[semaphoreParameter]) // 0 if it has none
 	writers, _ := strconv.Atoi(parameters[publishersParameter])
 	info := probe.Info()
-	duration := scaled(s.Duration, scale)
+	duration := scaleDuration(s.Duration, scale)
 	rounds := max(1, int(math.Round(float64(s.RoundsOf(o.Profile))*roundsFactor(o))))
 	if s.Background {
 		duration, rounds = canaryRound, 0
@@ -200,7 +203,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
 		Writers: writers, GroupCommit: parameters["fsyncs"] == "shared",
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
-		Rounds: rounds, Duration: duration, Warmup: scaled(s.Warmup, min(scale, 1)),
+		Rounds: rounds, Duration: duration, Warmup: scaleDuration(s.Warmup, min(scale, 1)),
 	}}, nil
 }
 

@@ -16,7 +16,7 @@ import (
 type plan struct {
 	specs         []stepSpec // all steps of the profile
 	steps         []*runner.Step
-	skipped       []string // names of the steps that the user left out
+	skipped       []string // names of the steps that the user skipped
 	notApplicable []string // names of the steps whose operation the workload hardly uses
 	notes         []string // caveats
 }
@@ -45,13 +45,13 @@ func newPlan(o Options) (*plan, error) {
 			return nil, err
 		}
 		if _, isCanary := spec.probe.(*probes.Canary); step.Background && !isCanary {
-			return nil, cmderr.Usagef("step %s: only the probe canary runs beside the rounds of others", step.Name)
+			return nil, cmderr.Usagef("step %s: only the canary probe can run in the background", step.Name)
 		}
 		p.specs = append(p.specs, spec)
 	}
 	scale := p.durationFactor(o)
 	for _, step := range p.specs {
-		if !selected(o, step.Step) {
+		if !isSelected(o, step.Step) {
 			p.skipped = append(p.skipped, step.Name)
 			continue
 		}
@@ -63,13 +63,13 @@ func newPlan(o Options) (*plan, error) {
 			return nil, fmt.Errorf("step %s: %w", step.Name, err)
 		}
 		if step.Background && len(variants) > 1 {
-			return nil, cmderr.Usagef("step %s runs beside others, once: give each of its parameters one value", step.Name)
+			return nil, cmderr.Usagef("step %s runs in the background: each of its parameters must have a single value", step.Name)
 		}
 		if step.notApplicable(o, variants) {
 			p.notApplicable = append(p.notApplicable, step.Name)
 			continue
 		}
-		variants = p.runnable(o, step.Name, variants)
+		variants = p.filterRunnable(o, step.Name, variants)
 		if len(variants) == 0 {
 			p.skipped = append(p.skipped, step.Name)
 		}
@@ -81,8 +81,8 @@ func newPlan(o Options) (*plan, error) {
 	return p, nil
 }
 
-// runnable drops the variants of a step that cannot run with these options, and notes why.
-func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runner.Step {
+// filterRunnable drops the variants of a step that cannot run with these options, and notes why.
+func (p *plan) filterRunnable(o Options, step string, variants []*runner.Step) []*runner.Step {
 	if o.AllowLive {
 		variants = slices.DeleteFunc(variants, func(s *runner.Step) bool { return !s.Info().RateLimited })
 	}
@@ -93,7 +93,7 @@ func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runn
 		case info.InvalidReason != "":
 			reason = info.InvalidReason
 		case info.NeedsEmbeddedServer && o.Server.Program != "":
-			reason = "only the linked-in nats-server supports it, and --nats-server names another"
+			reason = "it needs the embedded nats-server, and --nats-server is set"
 		default:
 			return false
 		}
@@ -102,16 +102,16 @@ func (p *plan) runnable(o Options, step string, variants []*runner.Step) []*runn
 	switch {
 	case reason == "":
 	case len(variants) == 0:
-		p.notes = append(p.notes, fmt.Sprintf("step %s was left out: %s", step, reason))
+		p.notes = append(p.notes, fmt.Sprintf("step %s was skipped: %s", step, reason))
 	default:
-		p.notes = append(p.notes, fmt.Sprintf("step %s was left out in part: %s", step, reason))
+		p.notes = append(p.notes, fmt.Sprintf("step %s was partly skipped: %s", step, reason))
 	}
 	return variants
 }
 
-// semaphores returns the I/O semaphore sizes that the verdict is for. It omits the fixed size of
+// evaluatedSemaphores returns the I/O semaphore sizes that the verdict is for. It omits the fixed size of
 // the cluster's server unless the user chose that too.
-func (p *plan) semaphores(o Options) []int {
+func (p *plan) evaluatedSemaphores(o Options) []int {
 	var all []int
 	for _, s := range p.steps {
 		value := s.Parameters[semaphoreParameter]
@@ -136,13 +136,13 @@ func (p *plan) check(o Options) error {
 		return err
 	}
 	if canary := runner.CanaryOf(p.steps); canary != nil && len(p.steps) == 1 {
-		return cmderr.Usagef("step %s runs beside the rounds of others: choose one of those as well", canary.Name)
+		return cmderr.Usagef("step %s runs in the background: select at least one other step", canary.Name)
 	}
 	if len(p.steps) == 0 && len(p.notApplicable) > 0 {
-		return cmderr.Usagef("no step is left to run: the workload does next to nothing of what %s measures", strings.Join(p.notApplicable, ", "))
+		return cmderr.Usagef("no steps to run: not applicable to this workload: %s", strings.Join(p.notApplicable, ", "))
 	}
 	if len(p.steps) == 0 {
-		return cmderr.Usagef("%s", strings.Join(append([]string{"no step is left to run"}, p.notes...), "; "))
+		return cmderr.Usagef("%s", strings.Join(append([]string{"no steps to run"}, p.notes...), "; "))
 	}
 	p.noteUnused(o)
 	return p.checkTargets(o)
@@ -151,14 +151,14 @@ func (p *plan) check(o Options) error {
 // noteUnused notes the cluster options that have no effect.
 func (p *plan) noteUnused(o Options) {
 	if o.MemoryDir != "" && runner.ServersInMemory(p.steps, len(o.Targets)) == 0 {
-		p.notes = append(p.notes, "--memory-dir is not used: no chosen step has a server without a volume")
+		p.notes = append(p.notes, "--memory-dir is ignored: no selected step runs a server in memory")
 	}
 	if o.Server.Program != "" && !runner.UsesCluster(p.steps) {
-		p.notes = append(p.notes, "--nats-server is not used: no chosen step has a Raft group")
+		p.notes = append(p.notes, "--nats-server is ignored: no selected step runs a cluster")
 		return
 	}
 	if p.ignoresSemaphores(o) {
-		p.notes = append(p.notes, fmt.Sprintf("nats-server %s does not take max_concurrent_io: the steps with a Raft group run once, with its own default of %d slots", o.Server.Version, o.Server.FixedSemaphore))
+		p.notes = append(p.notes, fmt.Sprintf("nats-server %s does not support max_concurrent_io: cluster steps run once, with its fixed I/O semaphore size of %d", o.Server.Version, o.Server.FixedSemaphore))
 	}
 }
 
@@ -168,13 +168,13 @@ func (p *plan) checkTargets(o Options) error {
 	case len(o.Targets) == 0:
 		return nil
 	case len(o.Targets) >= runner.ClusterSize:
-		return cmderr.Usagef("%d directories to measure: a Raft group has %d servers, each on one of them, so give no more", len(o.Targets)+1, runner.ClusterSize)
+		return cmderr.Usagef("too many directories (%d): the test cluster has %d servers, one per directory", len(o.Targets)+1, runner.ClusterSize)
 	case !runner.UsesCluster(p.steps):
-		return cmderr.Usagef("--target is a volume for another server of a Raft group, and no chosen step runs one: leave it out, or choose such a step")
+		return cmderr.Usagef("--target is set, but no selected step runs a cluster: remove it, or select a cluster step")
 	}
 	for _, s := range p.steps {
 		if s.Raft && !s.HasPeers() {
-			return cmderr.Usagef("step %s puts all %d servers on the first volume (placement=all), and leaves none for --target: leave one of the two out", s.Title(), runner.ClusterSize)
+			return cmderr.Usagef("step %s puts all %d servers on the first volume (placement=all): skip the step, or remove --target", s.Title(), runner.ClusterSize)
 		}
 	}
 	return nil
@@ -191,7 +191,7 @@ func (p *plan) peerSteps() []string {
 	return names
 }
 
-// Validate checks every probe, parameter and threshold of a profile.
+// Validate returns a usage error if a profile has an invalid probe, parameter, threshold or key metric.
 func Validate(p *profiles.Profile) error {
 	if _, err := checkThresholds(p.Thresholds); err != nil {
 		return err

@@ -34,7 +34,8 @@ func testProfile() *profiles.Profile {
 	}
 }
 
-func planned(t *testing.T, o Options) *plan {
+// mustPlan returns the plan for o, which defaults to testProfile on 6 CPUs.
+func mustPlan(t *testing.T, o Options) *plan {
 	t.Helper()
 	if o.Profile == nil {
 		o.Profile = testProfile()
@@ -47,7 +48,7 @@ func planned(t *testing.T, o Options) *plan {
 	return p
 }
 
-func titles(p *plan) []string {
+func stepTitles(p *plan) []string {
 	var all []string
 	for _, s := range p.steps {
 		all = append(all, s.Title())
@@ -59,7 +60,7 @@ func (p *plan) step(t *testing.T, title string) *runner.Step {
 	t.Helper()
 	i := slices.IndexFunc(p.steps, func(s *runner.Step) bool { return s.Title() == title })
 	if i < 0 {
-		t.Fatalf("no step %q in %q", title, titles(p))
+		t.Fatalf("no step %q in %q", title, stepTitles(p))
 	}
 	return p.steps[i]
 }
@@ -79,19 +80,19 @@ func TestPlanSelection(t *testing.T) {
 		{"only by glob", Options{Only: []string{"storm*"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
 		{"two globs", Options{Only: []string{"fsync*", "write"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 		{"skip", Options{Skip: []string{"storm*"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
-		{"skip of only", Options{Only: []string{"storm*"}, Skip: []string{"*-older"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
-		{"known slots need no stand-in", Options{Semaphores: []string{"16"}}, []string{"floor", "write", "storm"}, nil},
-		{"known slots, another workload", Options{Profile: queues, Semaphores: []string{"16"}}, []string{"floor", "write", "storm", "queues"}, nil},
-		{"two slots", Options{Semaphores: []string{"6", "4096"}}, []string{
+		{"only and skip", Options{Only: []string{"storm*"}, Skip: []string{"*-older"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
+		{"known semaphore size drops the informational step", Options{Semaphores: []string{"16"}}, []string{"floor", "write", "storm"}, nil},
+		{"known semaphore size keeps other informational steps", Options{Profile: queues, Semaphores: []string{"16"}}, []string{"floor", "write", "storm", "queues"}, nil},
+		{"two semaphore sizes", Options{Semaphores: []string{"6", "4096"}}, []string{
 			"floor", "write io-semaphore=6", "write io-semaphore=4096", "storm io-semaphore=6", "storm io-semaphore=4096",
 		}, nil},
-		{"the same slots twice", Options{Semaphores: []string{"6", " 6"}}, []string{"floor", "write", "storm"}, nil},
-		{"beside live data", Options{AllowLive: true}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
+		{"duplicate semaphore size", Options{Semaphores: []string{"6", " 6"}}, []string{"floor", "write", "storm"}, nil},
+		{"--allow-live", Options{AllowLive: true}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := planned(t, test.options)
-			if diff := cmp.Diff(test.steps, titles(p)); diff != "" {
+			p := mustPlan(t, test.options)
+			if diff := cmp.Diff(test.steps, stepTitles(p)); diff != "" {
 				t.Errorf("steps (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(test.skipped, p.skipped); diff != "" {
@@ -103,21 +104,21 @@ func TestPlanSelection(t *testing.T) {
 
 // A canary has no planned rounds and takes no time from the other steps.
 func TestPlanCanary(t *testing.T) {
-	without := planned(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
+	without := mustPlan(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Background: true})
-	p := planned(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms"}}})
+	p := mustPlan(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms"}}})
 	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["interval"] != "10ms" {
 		t.Errorf("%d rounds, parameters %v; want a canary with no rounds, every 10ms", s.Rounds, s.Parameters)
 	}
 	if with := p.step(t, "floor").Duration; with != without {
-		t.Errorf("the others measure for %v, without a canary for %v", with, without)
+		t.Errorf("round duration with a canary = %v, want %v", with, without)
 	}
-	if p := planned(t, Options{Profile: profile, Skip: []string{"canary"}}); runner.CanaryOf(p.steps) != nil {
-		t.Error("a canary that was left out runs")
+	if p := mustPlan(t, Options{Profile: profile, Skip: []string{"canary"}}); runner.CanaryOf(p.steps) != nil {
+		t.Error("a skipped canary is in the plan")
 	}
-	if p := planned(t, Options{Profile: profile, AllowLive: true}); runner.CanaryOf(p.steps) != nil {
-		t.Error("a second canary runs beside live data")
+	if p := mustPlan(t, Options{Profile: profile, AllowLive: true}); runner.CanaryOf(p.steps) != nil {
+		t.Error("the canary step is in the plan with --allow-live")
 	}
 	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms,20ms"}}}} {
 		if o.Profile = profile; !cmderr.IsUsage(planError(o)) {
@@ -126,7 +127,7 @@ func TestPlanCanary(t *testing.T) {
 	}
 	profile.Steps[0].Background = true
 	if err := planError(Options{Profile: profile}); !cmderr.IsUsage(err) {
-		t.Errorf("fsync beside others: %v, want a usage error", err)
+		t.Errorf("background fsync: %v, want a usage error", err)
 	}
 }
 
@@ -140,36 +141,36 @@ func TestPlanParameters(t *testing.T) {
 	tests := []struct {
 		name, step string
 		options    Options
-		parameters map[string]string // some of them
-		labels     map[string]string // all of them
+		parameters map[string]string // a subset
+		labels     map[string]string // the complete set
 	}{
-		{"the workload and the step", "write", Options{},
+		{"workload and step", "write", Options{},
 			map[string]string{"rate": "500", "message-size": "2KiB", "streams": "3", "mode": "open", "concurrency": "4"},
 			map[string]string{"mode": "open"}},
-		{"the workload's groups", "storm", Options{},
+		{"groups from the workload", "storm", Options{},
 			map[string]string{"groups": "700", "io-semaphore": "4096"}, map[string]string{"mode": "storm"}},
-		{"a server's version on 6 cores", "storm-older", Options{},
+		{"server version on 6 cores", "storm-older", Options{},
 			map[string]string{"io-semaphore": "6"}, map[string]string{"mode": "storm", "io-semaphore": "6"}},
-		{"slots that are known", "storm", Options{Semaphores: []string{"16"}},
+		{"known semaphore size", "storm", Options{Semaphores: []string{"16"}},
 			map[string]string{"io-semaphore": "16"}, map[string]string{"mode": "storm", "io-semaphore": "16"}},
 		{"set for one probe", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}}},
 			map[string]string{"groups": "9"}, map[string]string{"mode": "storm", "groups": "9"}},
 		{"set for every probe", "write", Options{Set: []Override{{"", "concurrency", "8"}}},
 			map[string]string{"concurrency": "8"}, map[string]string{"mode": "open", "concurrency": "8"}},
-		{"set over the step", "write", Options{Set: []Override{{"block-write", "mode", "closed"}}},
+		{"set overrides the step", "write", Options{Set: []Override{{"block-write", "mode", "closed"}}},
 			map[string]string{"mode": "closed"}, map[string]string{"mode": "closed"}},
-		{"set over the slots", "storm", Options{Semaphores: []string{"16"}, Set: []Override{{"term-vote", "io-semaphore", "8"}}},
+		{"set overrides --io-semaphore", "storm", Options{Semaphores: []string{"16"}, Set: []Override{{"term-vote", "io-semaphore", "8"}}},
 			map[string]string{"io-semaphore": "8"}, map[string]string{"mode": "storm", "io-semaphore": "8"}},
-		{"the last one wins", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}, {"term-vote", "groups", "10"}}},
+		{"last override wins", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}, {"term-vote", "groups", "10"}}},
 			map[string]string{"groups": "10"}, map[string]string{"mode": "storm", "groups": "10"}},
-		{"in one form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
+		{"canonical form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
 			map[string]string{"message-size": "4KiB"}, map[string]string{"mode": "open", "message-size": "4KiB"}},
-		{"gently beside live data", "floor", Options{AllowLive: true},
+		{"rate limit with --allow-live", "floor", Options{AllowLive: true},
 			map[string]string{"writes-per-second": "100"}, map[string]string{"concurrency": "1", "writes-per-second": "100"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := planned(t, test.options).step(t, test.step)
+			s := mustPlan(t, test.options).step(t, test.step)
 			for name, want := range test.parameters {
 				if got := s.Parameters[name]; got != want {
 					t.Errorf("%s=%s, want %s", name, got, want)
@@ -186,12 +187,12 @@ func TestPlanParameters(t *testing.T) {
 }
 
 func TestPlanVariants(t *testing.T) {
-	p := planned(t, Options{Only: []string{"write"}, Set: []Override{{"", "concurrency", "3,4"}, {"block-write", "message-size", "1KiB,64KiB"}}})
+	p := mustPlan(t, Options{Only: []string{"write"}, Set: []Override{{"", "concurrency", "3,4"}, {"block-write", "message-size", "1KiB,64KiB"}}})
 	want := []string{
 		"write concurrency=3 message-size=1KiB", "write concurrency=3 message-size=64KiB",
 		"write concurrency=4 message-size=1KiB", "write concurrency=4 message-size=64KiB",
 	}
-	if diff := cmp.Diff(want, titles(p)); diff != "" {
+	if diff := cmp.Diff(want, stepTitles(p)); diff != "" {
 		t.Errorf("variants (-want +got):\n%s", diff)
 	}
 	seen := map[string]bool{}
@@ -205,29 +206,29 @@ func TestPlanVariants(t *testing.T) {
 }
 
 func TestPlanSemaphoreNote(t *testing.T) {
-	p := planned(t, Options{CPUs: 64})
+	p := mustPlan(t, Options{CPUs: 64})
 	s := p.step(t, "storm-older")
 	if !s.Informative || s.Parameters["io-semaphore"] != "32" || !strings.Contains(s.Note, "2.12.12") {
-		t.Errorf("informative %v, slots %s, note %q", s.Informative, s.Parameters["io-semaphore"], s.Note)
+		t.Errorf("informative %v, semaphore size %s, note %q", s.Informative, s.Parameters["io-semaphore"], s.Note)
 	}
 	if note := p.step(t, "storm").Note; note != "" {
 		t.Errorf("a step without a version has the note %q", note)
 	}
 }
 
-func TestPlanTimes(t *testing.T) {
+func TestPlanDurations(t *testing.T) {
 	tests := []struct {
 		name             string
-		budget           time.Duration
+		timeLimit        time.Duration
 		duration, warmup time.Duration
 	}{
-		{"the profile's", 0, time.Second, 200 * time.Millisecond},
+		{"default", 0, time.Second, 200 * time.Millisecond},
 		{"half", 10 * time.Second, 500 * time.Millisecond, 100 * time.Millisecond},
-		{"ten times; a warm-up need not be longer", 200 * time.Second, 10 * time.Second, 200 * time.Millisecond},
+		{"ten times, same warm-up", 200 * time.Second, 10 * time.Second, 200 * time.Millisecond},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := planned(t, Options{Budget: test.budget})
+			p := mustPlan(t, Options{Budget: test.timeLimit})
 			s := p.step(t, "write")
 			if s.Duration != test.duration || s.Warmup != test.warmup {
 				t.Errorf("duration %v, warm-up %v; want %v and %v", s.Duration, s.Warmup, test.duration, test.warmup)
@@ -240,47 +241,47 @@ func TestPlanTimes(t *testing.T) {
 }
 
 // Skipping cluster steps reduces the planned time, but not below what the other steps measure.
-func TestPlanTimesWithoutRaft(t *testing.T) {
+func TestPlanDurationsWithoutRaft(t *testing.T) {
 	for _, test := range []struct {
-		planned, raft time.Duration // the profile's, and a Raft step's
-		budget        time.Duration
+		planned, raft time.Duration // of the profile, and of a Raft round
+		timeLimit     time.Duration
 		want          time.Duration // of the step write
 	}{
-		{60 * time.Second, 2 * time.Second, 37500 * time.Millisecond, time.Second}, // 5 rounds of 4.5 s are given back
+		{60 * time.Second, 2 * time.Second, 37500 * time.Millisecond, time.Second}, // 5 rounds of 4.5 s are subtracted
 		{60 * time.Second, 2 * time.Second, 18750 * time.Millisecond, 500 * time.Millisecond},
 		{20 * time.Second, 1400 * time.Millisecond, 9125 * time.Millisecond, 500 * time.Millisecond}, // 19.5 s of 20 s
-		{20 * time.Second, 2 * time.Second, 9125 * time.Millisecond, 500 * time.Millisecond},         // more than all
+		{20 * time.Second, 2 * time.Second, 9125 * time.Millisecond, 500 * time.Millisecond},         // more than the planned time
 		{20 * time.Second, 2 * time.Second, 20 * time.Second, time.Second},
 	} {
 		profile := testProfile()
 		profile.MaxDuration = profiles.Duration(test.planned)
 		profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(test.raft)})
-		p := planned(t, Options{Profile: profile, Skip: []string{"raft"}, Budget: test.budget})
+		p := mustPlan(t, Options{Profile: profile, Skip: []string{"raft"}, Budget: test.timeLimit})
 		if got := p.step(t, "write").Duration; got != test.want {
-			t.Errorf("planned %v, Raft rounds of %v, budget %v: %v a round, want %v", test.planned, test.raft, test.budget, got, test.want)
+			t.Errorf("planned %v, Raft rounds of %v, time limit %v: round duration = %v, want %v", test.planned, test.raft, test.timeLimit, got, test.want)
 		}
 	}
 }
 
 func TestBuiltinPlansFit(t *testing.T) {
-	most := map[string]int64{"raft": 2 << 30, "quick": 512 << 20}
+	maxBytes := map[string]int64{"raft": 2 << 30, "quick": 512 << 20}
 	for _, name := range profiles.Names() {
 		for _, sync := range []string{"default", "always"} {
 			profile, err := profiles.Load(name)
 			must(t, err)
 			profile.Workload.Sync = sync
 			profile.Resolve(false)
-			p := planned(t, Options{Profile: profile})
+			p := mustPlan(t, Options{Profile: profile})
 			need := runner.New(runner.Config{}, runner.Policy{}, p.steps, &results.Run{}).Space().Needed
-			if limit, has := most[name]; has && sync == "default" && need > limit {
-				t.Errorf("%s needs %d bytes, at most %d are promised", name, need, limit)
+			if limit, has := maxBytes[name]; has && sync == "default" && need > limit {
+				t.Errorf("%s needs %d bytes, want at most %d", name, need, limit)
 			}
 			var took time.Duration
 			for _, s := range p.steps {
 				took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + runner.RoundOverhead)
 			}
-			if budget := time.Duration(profile.MaxDuration) - runner.CleanupTime; took > budget {
-				t.Errorf("%s with sync %s: its rounds take %v, the budget leaves %v", name, sync, took, budget)
+			if timeLimit := time.Duration(profile.MaxDuration) - runner.CleanupTime; took > timeLimit {
+				t.Errorf("%s with sync %s: rounds take %v, want at most %v", name, sync, took, timeLimit)
 			}
 		}
 	}
@@ -295,24 +296,24 @@ func TestPlanErrors(t *testing.T) {
 		options Options
 		wantErr string
 	}{
-		{"a glob's typo", Options{Only: []string{"stom"}}, `did you mean "storm"?`},
-		{"a glob that reaches nothing", Options{Skip: []string{"xyz*"}}, "expected one of floor, write, storm, storm-older"},
-		{"no glob", Options{Only: []string{"["}}, "syntax error in pattern"},
-		{"nothing left", Options{Skip: []string{"*"}}, "no step is left"},
-		{"nothing gentle left", Options{Only: []string{"storm"}, AllowLive: true}, "no step is left"},
-		{"a probe's typo", set("term-vot", "groups", "9"), `"term-vot"`},
-		{"a probe that the profile has not", set("block-sync", "dirty-for", "1s"), `"block-sync"`},
-		{"a parameter's typo", set("term-vote", "group", "9"), "available: mode, groups"},
-		{"a parameter of no probe", set("", "frobs", "9"), `no step of any probe with parameter "frobs"`},
-		{"a target and no Raft group", Options{Targets: []string{"b"}}, "no chosen step runs one"},
-		{"too few", set("", "concurrency", "0"), "at least 1"},
-		{"one bad value of a list", set("", "concurrency", "4,0"), "at least 1"},
-		{"no value in a list", set("", "concurrency", "4,"), "not an integer"},
-		{"too few slots", Options{Semaphores: []string{"3"}}, "at least 4"},
-		{"too many slots", Options{Semaphores: []string{"9000"}}, "at most 8192"},
-		{"no such server", set("term-vote", "io-semaphore", "2.13.1"), "2.13"},
-		{"a negative size", set("block-write", "message-size", "-1KiB"), "negative"},
-		{"a bad choice", set("block-write", "cipher", "rot13"), "none, chacha, aes"},
+		{"misspelled glob", Options{Only: []string{"stom"}}, `did you mean "storm"?`},
+		{"glob without a match", Options{Skip: []string{"xyz*"}}, "expected one of floor, write, storm, storm-older"},
+		{"malformed glob", Options{Only: []string{"["}}, "syntax error in pattern"},
+		{"all steps skipped", Options{Skip: []string{"*"}}, "no steps to run"},
+		{"no rate-limited step", Options{Only: []string{"storm"}, AllowLive: true}, "no steps to run"},
+		{"misspelled probe", set("term-vot", "groups", "9"), `"term-vot"`},
+		{"probe not in the profile", set("block-sync", "dirty-for", "1s"), `"block-sync"`},
+		{"misspelled parameter", set("term-vote", "group", "9"), "available: mode, groups"},
+		{"unknown parameter", set("", "frobs", "9"), `no step of any probe with parameter "frobs"`},
+		{"target without a cluster", Options{Targets: []string{"b"}}, "no selected step runs a cluster"},
+		{"value too small", set("", "concurrency", "0"), "at least 1"},
+		{"invalid value in a list", set("", "concurrency", "4,0"), "at least 1"},
+		{"empty value in a list", set("", "concurrency", "4,"), "not an integer"},
+		{"semaphore too small", Options{Semaphores: []string{"3"}}, "at least 4"},
+		{"semaphore too large", Options{Semaphores: []string{"9000"}}, "at most 8192"},
+		{"unknown server version", set("term-vote", "io-semaphore", "2.13.1"), "2.13"},
+		{"negative size", set("block-write", "message-size", "-1KiB"), "negative"},
+		{"invalid choice", set("block-write", "cipher", "rot13"), "none, chacha, aes"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -322,7 +323,7 @@ func TestPlanErrors(t *testing.T) {
 				t.Fatalf("error %v, want a usage error", err)
 			}
 			if !strings.Contains(err.Error(), test.wantErr) {
-				t.Errorf("error %q, want %q in it", err, test.wantErr)
+				t.Errorf("error %q, want it to contain %q", err, test.wantErr)
 			}
 		})
 	}
@@ -338,20 +339,20 @@ func TestPlanTargets(t *testing.T) {
 	}{
 		{"none", nil, nil, ""},
 		{"two", []string{"b", "c"}, []*runner.Step{raftStep("raft", "leader")}, ""},
-		{"three", []string{"b", "c", "d"}, []*runner.Step{raftStep("raft", "leader")}, "4 directories to measure"},
-		{"no Raft group", []string{"b"}, nil, "no chosen step runs one"},
+		{"three", []string{"b", "c", "d"}, []*runner.Step{raftStep("raft", "leader")}, "too many directories (4)"},
+		{"no cluster", []string{"b"}, nil, "no selected step runs a cluster"},
 		{"all servers on the volume", []string{"b"}, []*runner.Step{raftStep("raft", "leader"), raftStep("raft", "all")}, "placement=all"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := planned(t, Options{})
+			p := mustPlan(t, Options{})
 			p.steps = append(p.steps, test.steps...)
 			err := p.checkTargets(Options{Targets: test.targets})
 			if test.wantErr == "" && err == nil {
 				return
 			}
 			if test.wantErr == "" || !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.wantErr) {
-				t.Errorf("error %v, want a usage error and %q in it", err, test.wantErr)
+				t.Errorf("error %v, want a usage error containing %q", err, test.wantErr)
 			}
 		})
 	}
@@ -365,9 +366,9 @@ func TestPlanUnused(t *testing.T) {
 		step  *runner.Step
 		notes int
 	}{
-		{"no Raft group", planned(t, Options{}).steps[0], 2},
+		{"no cluster", mustPlan(t, Options{}).steps[0], 2},
 		{"all servers on the volume", raftStep("raft", "all"), 1},
-		{"all is used", raftStep("raft", "leader"), 0},
+		{"both options used", raftStep("raft", "leader"), 0},
 	}
 	for _, test := range tests {
 		p := &plan{steps: []*runner.Step{test.step}}
@@ -376,7 +377,7 @@ func TestPlanUnused(t *testing.T) {
 		}
 		p.notes = nil
 		if p.noteUnused(Options{}); len(p.notes) > 0 {
-			t.Errorf("%s: notes %q of nothing", test.name, p.notes)
+			t.Errorf("%s: notes without options = %q, want none", test.name, p.notes)
 		}
 	}
 }
@@ -387,34 +388,34 @@ func TestPlanFixedSemaphore(t *testing.T) {
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(time.Second)})
 	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
 	older := Server{Program: "/bin/server", Version: "2.12.4", FixedSemaphore: 6}
-	asked := []string{"4", "4096"}
+	sizes := []string{"4", "4096"}
 	tests := []struct {
-		name    string
-		options Options
-		steps   []string
-		own     string // semaphore size of the step raft, if it has no variants
-		judged  []int
-		notes   int
+		name      string
+		options   Options
+		steps     []string
+		raftSize  string // semaphore size of the step raft, if it has no variants
+		evaluated []int
+		notes     int
 	}{
-		{"it takes them", Options{Semaphores: asked, Server: Server{Program: "/bin/server", Version: "2.15.2"}},
+		{"server with max_concurrent_io", Options{Semaphores: sizes, Server: Server{Program: "/bin/server", Version: "2.15.2"}},
 			append(slices.Clone(disk), "raft io-semaphore=4", "raft io-semaphore=4096"), "", []int{4, 4096}, 0},
-		{"it does not", Options{Semaphores: asked, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
-		{"its own were asked for", Options{Semaphores: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
-		{"nothing was asked for", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},
+		{"server without max_concurrent_io", Options{Semaphores: sizes, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
+		{"fixed size requested", Options{Semaphores: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
+		{"no size requested", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},
 		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"raft-propose", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			test.options.Profile = profile
-			p := planned(t, test.options)
-			if diff := cmp.Diff(test.steps, titles(p)); diff != "" {
+			p := mustPlan(t, test.options)
+			if diff := cmp.Diff(test.steps, stepTitles(p)); diff != "" {
 				t.Errorf("steps (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(test.judged, p.semaphores(test.options)); diff != "" {
-				t.Errorf("slots that are judged (-want +got):\n%s", diff)
+			if diff := cmp.Diff(test.evaluated, p.evaluatedSemaphores(test.options)); diff != "" {
+				t.Errorf("evaluated semaphore sizes (-want +got):\n%s", diff)
 			}
-			if test.own != "" && p.step(t, "raft").Parameters[semaphoreParameter] != test.own {
-				t.Errorf("the step has %s slots, want %s", p.step(t, "raft").Parameters[semaphoreParameter], test.own)
+			if test.raftSize != "" && p.step(t, "raft").Parameters[semaphoreParameter] != test.raftSize {
+				t.Errorf("semaphore size = %s, want %s", p.step(t, "raft").Parameters[semaphoreParameter], test.raftSize)
 			}
 			if len(p.notes) != test.notes {
 				t.Errorf("notes %q, want %d", p.notes, test.notes)
@@ -423,34 +424,34 @@ func TestPlanFixedSemaphore(t *testing.T) {
 	}
 }
 
-// Steps that need the built-in nats-server are dropped if another is named.
-func TestPlanLinked(t *testing.T) {
+// Steps that need the embedded nats-server are skipped with --nats-server.
+func TestPlanEmbeddedServer(t *testing.T) {
 	variants := func() []*runner.Step {
-		linked := raftStep("raft", "leader")
-		linked.Instance.(*fakeProbe).info.NeedsEmbeddedServer = true
-		return []*runner.Step{linked, raftStep("raft", "follower")}
+		embedded := raftStep("raft", "leader")
+		embedded.Instance.(*fakeProbe).info.NeedsEmbeddedServer = true
+		return []*runner.Step{embedded, raftStep("raft", "follower")}
 	}
 	p := &plan{}
-	if kept := p.runnable(Options{}, "raft", variants()); len(kept) != 2 || len(p.notes) != 0 {
+	if kept := p.filterRunnable(Options{}, "raft", variants()); len(kept) != 2 || len(p.notes) != 0 {
 		t.Errorf("%d variants kept, notes %q", len(kept), p.notes)
 	}
-	foreign := Options{Server: Server{Program: "/bin/server", Version: "2.12.4"}}
-	if kept := p.runnable(foreign, "raft", variants()); len(kept) != 1 || kept[0].Parameters["placement"] != "follower" {
+	installed := Options{Server: Server{Program: "/bin/server", Version: "2.12.4"}}
+	if kept := p.filterRunnable(installed, "raft", variants()); len(kept) != 1 || kept[0].Parameters["placement"] != "follower" {
 		t.Errorf("%d variants kept", len(kept))
 	}
-	if len(p.notes) != 1 || !strings.Contains(p.notes[0], "step raft was left out") {
+	if len(p.notes) != 1 || !strings.Contains(p.notes[0], "step raft was partly skipped") {
 		t.Errorf("notes %q", p.notes)
 	}
-	unfit := variants()
-	unfit[1].Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
-	if kept := p.runnable(Options{}, "raft", unfit); len(kept) != 1 || kept[0].Parameters["placement"] != "leader" {
+	invalid := variants()
+	invalid[1].Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
+	if kept := p.filterRunnable(Options{}, "raft", invalid); len(kept) != 1 || kept[0].Parameters["placement"] != "leader" {
 		t.Errorf("%d variants kept", len(kept))
 	}
-	if last := p.notes[len(p.notes)-1]; last != "step raft was left out in part: a follower has nothing to do" {
+	if last := p.notes[len(p.notes)-1]; last != "step raft was partly skipped: a follower has nothing to do" {
 		t.Errorf("note %q", last)
 	}
-	foreign.Profile = testProfile()
-	if err := p.check(foreign); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--nats-server") {
-		t.Errorf("nothing left: %v, want a usage error and why", err)
+	installed.Profile = testProfile()
+	if err := p.check(installed); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--nats-server") {
+		t.Errorf("empty plan: %v, want a usage error that names --nats-server", err)
 	}
 }

@@ -16,11 +16,11 @@ type Request struct {
 	Mode    Mode // nil is Check
 	Dir     string
 	Reserve runner.Reserve
-	// Precondition writes the space that the rounds need once beforehand, outside the budget.
+	// Precondition writes the space that the rounds need once beforehand, outside the time limit.
 	Precondition bool
 	// FailFast ends a check once it is certain to fail. A soak and a run with StartAt ignore it.
 	FailFast bool
-	// StartAt synchronizes runs: measuring and the budget start then. Zero starts at once.
+	// StartAt synchronizes runs: measurement and the time limit start then. Zero starts immediately.
 	StartAt time.Time
 	// Baseline is an earlier run to compare a check with, or nil.
 	Baseline *compare.Baseline
@@ -47,11 +47,11 @@ type Options struct {
 	Set []Override
 	// Semaphores are the values of max_concurrent_io to test; empty if they are unknown.
 	Semaphores []string
-	// ServerVersion is the nats-server version that the verdict is for; empty is the built-in one.
+	// ServerVersion is the nats-server version that the verdict is for; empty means the embedded one.
 	ServerVersion string
 	// Only and Skip select steps by globs on the step's or the probe's name.
 	Only, Skip []string
-	// Budget is the maximum duration of the run; 0 is the profile's.
+	// Budget is the maximum duration of the run; 0 uses the profile's max-duration.
 	Budget time.Duration
 	// AllowLive permits a volume with a live store, and selects only rate-limited steps.
 	AllowLive bool

@@ -12,8 +12,8 @@ import (
 	"storebench/results"
 )
 
-// selected reports whether --probe and --skip include s.
-func selected(o Options, s profiles.Step) bool {
+// isSelected reports whether --probe and --skip include s.
+func isSelected(o Options, s profiles.Step) bool {
 	return (len(o.Only) == 0 || matchesAny(o.Only, s)) && !matchesAny(o.Skip, s)
 }
 
@@ -21,6 +21,7 @@ func matchesAny(globs []string, s profiles.Step) bool {
 	return slices.ContainsFunc(globs, func(glob string) bool { return matches(glob, s) })
 }
 
+// matches reports whether glob matches the name of s or of its probe.
 func matches(glob string, s profiles.Step) bool {
 	for _, name := range []string{s.Name, s.Probe} {
 		if ok, _ := path.Match(glob, name); ok {
@@ -52,7 +53,7 @@ func checkGlobs(o Options) error {
 }
 
 // allSteps returns the steps of the profile with their parameters, including those that --probe
-// and --skip leave out.
+// and --skip exclude.
 func allSteps(o Options) ([]results.Step, error) {
 	var steps []results.Step
 	for _, step := range o.Profile.Steps {
@@ -74,7 +75,7 @@ func allSteps(o Options) ([]results.Step, error) {
 	return steps, nil
 }
 
-// checkConcurrency refuses a --concurrency that a selected step would raise in order to have
+// checkConcurrency rejects a --concurrency that a selected step would raise in order to have
 // a writer for each stream.
 func checkConcurrency(o Options) error {
 	if !slices.ContainsFunc(o.Set, func(ov Override) bool { return ov.Probe == "" && ov.Parameter == publishersParameter }) {
@@ -85,7 +86,7 @@ func checkConcurrency(o Options) error {
 		if err != nil {
 			return err
 		}
-		if !selected(o, step) || !s.has(publishersParameter) {
+		if !isSelected(o, step) || !s.hasParameter(publishersParameter) {
 			continue
 		}
 		set, _, err := s.parameters(o)
@@ -106,6 +107,7 @@ func checkConcurrency(o Options) error {
 	return nil
 }
 
+// didYouMean returns an error suffix that suggests the known name closest to word, or "".
 func didYouMean(word string, known []string) string {
 	if near := profiles.Nearest(word, known); near != "" {
 		return fmt.Sprintf(" (did you mean %q?)", near)

@@ -12,7 +12,7 @@ import (
 	"storebench/profiles"
 )
 
-// Server is an installed nats-server. The zero value is the built-in one.
+// Server is an installed nats-server. The zero value is the embedded one.
 type Server struct {
 	Program string // path of the binary
 	Version string
@@ -45,7 +45,8 @@ type ServerSettings struct {
 	Sync                string // default, always or a duration
 }
 
-// ApplyServer sets the request's workload, overrides and I/O semaphore sizes from s.
+// ApplyServer sets the request's workload, overrides and I/O semaphore sizes from s. It returns a
+// usage error if the server version is invalid or does not support the configuration.
 func (req *Request) ApplyServer(s ServerSettings) error {
 	w := &req.Profile.Workload
 	if c := s.Config; c != nil {
@@ -86,7 +87,7 @@ func (req *Request) chooseSemaphores(s ServerSettings) error {
 	case s.Semaphores != "":
 		req.Semaphores, req.SemaphoreSource = strings.Split(s.Semaphores, ","), "--io-semaphore"
 	case configured && req.ServerVersion != "" && !natsfs.HasMaxConcurrentIO(req.ServerVersion):
-		return cmderr.Usagef("%s sets max_concurrent_io, which nats-server %s does not know: name the server that reads this file (2.12.14, 2.14.4, 2.15 or newer), or leave the file out", s.ConfigFile, req.ServerVersion)
+		return cmderr.Usagef("%s sets max_concurrent_io, which nats-server %s does not support: specify the version that uses this file (2.12.14, 2.14.4, 2.15 or newer), or omit the file", s.ConfigFile, req.ServerVersion)
 	case configured:
 		req.Semaphores, req.SemaphoreSource = []string{strconv.Itoa(s.Config.MaxConcurrentIO)}, "max_concurrent_io of "+s.ConfigFile
 	case s.Version != "":
@@ -94,9 +95,9 @@ func (req *Request) chooseSemaphores(s ServerSettings) error {
 	case req.Server.Program != "":
 		return req.useDefaultSemaphore("--nats-server")
 	case req.Profile.Workload.Semaphore > 0:
-		req.SemaphoreSource = "the profile's; see --server-version"
+		req.SemaphoreSource = "from the profile; see --server-version"
 	default:
-		req.SemaphoreSource = "today's default; see --server-version"
+		req.SemaphoreSource = "current default; see --server-version"
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (req *Request) useDefaultSemaphore(flag string) error {
 		return cmderr.Usagef("%s: %w", flag, err)
 	}
 	req.Semaphores = []string{strconv.Itoa(size)}
-	req.SemaphoreSource = "the default of nats-server " + req.ServerVersion + ", named with " + flag
+	req.SemaphoreSource = "default of nats-server " + req.ServerVersion + ", from " + flag
 	if note != "" {
 		req.SemaphoreSource += "; " + note
 	}

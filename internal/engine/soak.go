@@ -15,11 +15,11 @@ func soakPolicy(p runner.Policy) runner.Policy {
 	p.StallTimeout = runner.MaxStallTimeout
 	p.ContinueAfterAbort = true // the thresholds count the abandoned operations
 	p.OpenEnded, p.OneRoundSuffices = true, true
-	p.MaxSlices = 36000 // those of one hour, which bounds the size of the result file
+	p.MaxSlices = 36000 // as many as a one-hour run has; this bounds the size of the result file
 	return p
 }
 
-// roundsFactor scales the number of rounds of a soak profile with the budget. It is at least a
+// roundsFactor scales the number of rounds of a soak profile with the time limit. It is at least a
 // half, so that a short run can show a change, and at most 6, to bound the result file. Beyond
 // those limits the length of the rounds changes instead.
 func roundsFactor(o Options) float64 {
@@ -29,7 +29,7 @@ func roundsFactor(o Options) float64 {
 	return min(6, max(0.5, float64(o.Budget)/float64(o.Profile.MaxDuration)))
 }
 
-// soakDriver runs sets of rounds until the budget ends, whatever is decided by then.
+// soakDriver runs sets of rounds until the time limit, even if all thresholds are decided.
 type soakDriver struct{ profileDriver }
 
 // Schedule implements runner.Driver.
@@ -43,7 +43,7 @@ func (d *soakDriver) Schedule(ctx context.Context, r *runner.Runner) {
 	for set, ran := 1, true; ran; set++ {
 		ran = false
 		for _, s := range order {
-			if due(s, set, sets) && r.Round(ctx, s) {
+			if isDue(s, set, sets) && r.Round(ctx, s) {
 				ran = true
 				recordTraffic(run, sampler)
 			}

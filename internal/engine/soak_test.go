@@ -7,20 +7,20 @@ import (
 	"storebench/profiles"
 )
 
-// hourly returns a soak profile with one round per minute.
-func hourly() *profiles.Profile {
+// soakProfile returns a soak profile with one round per minute.
+func soakProfile() *profiles.Profile {
 	p := testProfile()
 	p.Soak, p.MaxDuration, p.Rounds = true, profiles.Duration(time.Hour), 60
 	p.Steps = []profiles.Step{{Name: "floor", Probe: "fsync", Duration: profiles.Duration(50 * time.Second)}}
 	return p
 }
 
-// A longer budget adds rounds of the same length. Only extreme budgets change the length.
+// A longer time limit adds rounds of the same length. Only extreme limits change the length.
 func TestSoakRounds(t *testing.T) {
 	for _, test := range []struct {
-		budget time.Duration
-		rounds int
-		each   time.Duration
+		timeLimit time.Duration
+		rounds    int
+		each      time.Duration
 	}{
 		{0, 60, 50 * time.Second},
 		{time.Hour, 60, 50 * time.Second},
@@ -29,21 +29,21 @@ func TestSoakRounds(t *testing.T) {
 		{12 * time.Hour, 360, 100 * time.Second},
 		{6 * time.Minute, 30, 10 * time.Second},
 	} {
-		s := planned(t, Options{Profile: hourly(), Budget: test.budget}).steps[0]
+		s := mustPlan(t, Options{Profile: soakProfile(), Budget: test.timeLimit}).steps[0]
 		if s.Rounds != test.rounds || s.Duration != test.each {
-			t.Errorf("budget %v: %d rounds of %v, want %d of %v", test.budget, s.Rounds, s.Duration, test.rounds, test.each)
+			t.Errorf("time limit %v: %d rounds of %v, want %d of %v", test.timeLimit, s.Rounds, s.Duration, test.rounds, test.each)
 		}
 	}
 }
 
 // A benchmark takes the workload of a soak profile, but is not a soak.
 func TestBenchOfSoakProfile(t *testing.T) {
-	o := Options{Profile: hourly(), Budget: time.Minute, CPUs: 6}
-	b := &Bench{Probes: []string{"fsync"}, Vary: vary("concurrency=1,4"), Rounds: 3}
+	o := Options{Profile: soakProfile(), Budget: time.Minute, CPUs: 6}
+	b := &Bench{Probes: []string{"fsync"}, Vary: parseOverrides("concurrency=1,4"), Rounds: 3}
 	if _, _, err := b.plan(&o); err != nil {
 		t.Fatal(err)
 	}
 	if o.Profile.Soak {
-		t.Error("the benchmark is steady")
+		t.Error("Profile.Soak = true, want false")
 	}
 }

@@ -50,7 +50,7 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 		added = append(slices.Clone(added), "catchup.peak value < "+c.MemoryLimit)
 	}
 	profile.Thresholds, err = WithThresholds(profile.Thresholds, added, steps)
-	profile.Resolve(c.FailOnWarn) // for bounds that are relative to the demand
+	profile.Resolve(c.FailOnWarn) // for thresholds that are relative to the demand
 	return err
 }
 
@@ -74,13 +74,14 @@ func WithThresholds(thresholds []profiles.Threshold, overrides []string, steps [
 	return thresholds, nil
 }
 
+// withThreshold applies one value of --threshold, which replaces or adds to thresholds.
 func withThreshold(thresholds []profiles.Threshold, text string, steps []profiles.Step) ([]profiles.Threshold, error) {
 	t, err := profiles.ParseOverride(text)
 	if err != nil {
 		return nil, err
 	}
 	t.Threshold.Why = "set with --threshold"
-	if t.Metric == "" { // the long form may leave out the probe's metric
+	if t.Metric == "" { // the long form may omit the probe's metric
 		if t.Threshold, err = checkThreshold(t.Threshold); err != nil {
 			return nil, err
 		}
@@ -103,7 +104,7 @@ func checkThresholds(thresholds []profiles.Threshold) ([]profiles.Threshold, err
 	for _, threshold := range thresholds {
 		full, err := checkThreshold(threshold)
 		if err != nil {
-			return nil, cmderr.Usagef("limit %q: %w", threshold, err)
+			return nil, cmderr.Usagef("threshold %q: %w", threshold, err)
 		}
 		checked = append(checked, full)
 	}
@@ -112,49 +113,49 @@ func checkThresholds(thresholds []profiles.Threshold) ([]profiles.Threshold, err
 
 // hasThreshold reports whether a threshold that satisfies match may apply to s.
 func hasThreshold(s *runner.Step, thresholds []profiles.Threshold, match func(profiles.Threshold) bool) bool {
-	return !s.Informative && slices.ContainsFunc(thresholds, func(l profiles.Threshold) bool {
-		return match(l) && l.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+	return !s.Informative && slices.ContainsFunc(thresholds, func(t profiles.Threshold) bool {
+		return match(t) && t.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
 	})
 }
 
 // supportedThresholds drops the thresholds that cannot be evaluated with server, with a note for each.
 func supportedThresholds(thresholds []profiles.Threshold, server Server) (kept []profiles.Threshold, notes []string) {
 	for _, threshold := range thresholds {
-		reason := server.unsupported(threshold)
+		reason := server.unsupportedReason(threshold)
 		if reason == "" {
 			kept = append(kept, threshold)
 			continue
 		}
-		notes = append(notes, fmt.Sprintf("the limit %s is not judged: %s", threshold, reason))
+		notes = append(notes, fmt.Sprintf("threshold %s was not evaluated: %s", threshold, reason))
 	}
 	return kept, notes
 }
 
-// unsupported returns why a threshold cannot be evaluated with s, or "". For example, a quiet log
+// unsupportedReason returns why a threshold cannot be evaluated with s, or "". For example, a quiet log
 // proves nothing about pauses shorter than those that the server logs.
-func (s Server) unsupported(threshold profiles.Threshold) string {
+func (s Server) unsupportedReason(threshold profiles.Threshold) string {
 	switch {
 	case s.Program == "":
 		return ""
-	case threshold.Bound < probes.MinLoggedPause.Seconds() && onMetric(threshold, func(i probes.Info) []string { return i.LogMetrics }):
-		return fmt.Sprintf("nats-server logs only pauses of %v and more; only the one linked in can log shorter ones", probes.MinLoggedPause)
+	case threshold.Bound < probes.MinLoggedPause.Seconds() && usesMetric(threshold, func(i probes.Info) []string { return i.LogMetrics }):
+		return fmt.Sprintf("nats-server logs only pauses of %v or longer; shorter ones need the embedded server", probes.MinLoggedPause)
 	case s.PicksSuccessor && (threshold.Metric == probes.LeadersMoved || threshold.Metric == probes.SteppedDown):
-		return fmt.Sprintf("nats-server %s picks the new leader itself, so this cannot be timed", s.Version)
-	case s.NoRaftz && onMetric(threshold, func(i probes.Info) []string { return i.RaftzMetrics }):
-		return fmt.Sprintf("nats-server %s has no /raftz, which shows how far its Raft groups are", s.Version)
+		return fmt.Sprintf("nats-server %s ignores the preferred leader, so leader transfer cannot be timed", s.Version)
+	case s.NoRaftz && usesMetric(threshold, func(i probes.Info) []string { return i.RaftzMetrics }):
+		return fmt.Sprintf("nats-server %s has no /raftz endpoint to report Raft progress", s.Version)
 	}
 	return ""
 }
 
-// onMetric reports whether a threshold is on one of the metrics that the function selects.
-func onMetric(threshold profiles.Threshold, metrics func(probes.Info) []string) bool {
+// usesMetric reports whether a threshold is on one of the metrics that the function selects.
+func usesMetric(threshold profiles.Threshold, metrics func(probes.Info) []string) bool {
 	probe, err := probes.New(threshold.Probe)
 	return err == nil && slices.Contains(metrics(probe.Info()), threshold.Metric)
 }
 
 // checkThreshold is checkThresholds for one threshold.
 func checkThreshold(threshold profiles.Threshold) (profiles.Threshold, error) {
-	threshold, metric, err := checkSelection(threshold, threshold.Title)
+	threshold, metric, err := checkSelector(threshold, threshold.Title)
 	if err != nil {
 		return threshold, err
 	}
@@ -165,25 +166,25 @@ func checkThreshold(threshold profiles.Threshold) (profiles.Threshold, error) {
 // checkKeyMetrics validates and completes key metrics as checkThresholds does thresholds.
 func checkKeyMetrics(keyMetrics []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
 	var checked []profiles.KeyMetric
-	for _, f := range keyMetrics {
-		of, _, err := checkSelection(f.Selector, f.Title)
+	for _, m := range keyMetrics {
+		selector, _, err := checkSelector(m.Selector, m.Title)
 		if err != nil {
-			return nil, cmderr.Usagef("figure %q: %w", f.Title, err)
+			return nil, cmderr.Usagef("key metric %q: %w", m.Title, err)
 		}
-		f.Selector = of
-		checked = append(checked, f)
+		m.Selector = selector
+		checked = append(checked, m)
 	}
 	return checked, nil
 }
 
-// checkSelection validates the probe, metric and labels of a threshold or key metric, and the
+// checkSelector validates the probe, metric and labels of a threshold or key metric, and the
 // placeholders in its title.
-func checkSelection(threshold profiles.Threshold, title string) (profiles.Threshold, probes.Metric, error) {
+func checkSelector(threshold profiles.Threshold, title string) (profiles.Threshold, probes.Metric, error) {
 	probe, err := probes.New(threshold.Probe)
 	if err != nil {
 		return threshold, probes.Metric{}, fmt.Errorf("%w%s", err, didYouMean(threshold.Probe, probes.Names()))
 	}
-	metric, err := metricOf(probe.Info(), threshold.Metric)
+	metric, err := lookupMetric(probe.Info(), threshold.Metric)
 	if err != nil {
 		return threshold, metric, err
 	}
@@ -197,7 +198,8 @@ func checkSelection(threshold profiles.Threshold, title string) (profiles.Thresh
 	return threshold, metric, err
 }
 
-func metricOf(info probes.Info, name string) (probes.Metric, error) {
+// lookupMetric returns the probe's metric with the given name, or its first if name is empty.
+func lookupMetric(info probes.Info, name string) (probes.Metric, error) {
 	if name == "" {
 		return info.Metrics[0], nil
 	}
@@ -208,7 +210,7 @@ func metricOf(info probes.Info, name string) (probes.Metric, error) {
 		}
 		known = append(known, m.Name)
 	}
-	return probes.Metric{}, fmt.Errorf("%w metric %q of probe %s%s (it has: %s)",
+	return probes.Metric{}, fmt.Errorf("%w metric %q of probe %s%s (available: %s)",
 		probes.ErrUnknown, name, info.Name, didYouMean(name, known), strings.Join(known, ", "))
 }
 
@@ -224,7 +226,7 @@ func canonicalLabels(labels map[string]string, probe probes.Probe) (map[string]s
 			for _, p := range probes.Parameters(probe) {
 				known = append(known, p.Name)
 			}
-			return nil, fmt.Errorf("%w label %q of probe %s%s (it has: step, %s)",
+			return nil, fmt.Errorf("%w label %q of probe %s%s (available: step, %s)",
 				probes.ErrUnknown, name, probe.Info().Name, didYouMean(name, known), strings.Join(slices.Sorted(slices.Values(known)), ", "))
 		}
 		var err error

@@ -12,11 +12,11 @@ import (
 	"storebench/results"
 )
 
-func parsed(t *testing.T, text string) profiles.Threshold {
+func mustParseThreshold(t *testing.T, text string) profiles.Threshold {
 	t.Helper()
-	limit, err := profiles.ParseThreshold(text)
+	threshold, err := profiles.ParseThreshold(text)
 	must(t, err)
-	return limit
+	return threshold
 }
 
 func TestCheckThresholds(t *testing.T) {
@@ -24,20 +24,20 @@ func TestCheckThresholds(t *testing.T) {
 		name, text, metric string
 		labels             map[string]string
 	}{
-		{"the first metric is meant", "block-write p99 < 10ms", "store", nil},
-		{"a metric of its own", "block-sync.sync p99 < 1s", "sync", nil},
-		{"sizes in one form", "block-write{message-size=2048B} p99 < 10ms", "store", map[string]string{"message-size": "2KiB"}},
-		{"a pattern stays as it is", "block-write{message-size=*KiB} p99 < 10ms", "store", map[string]string{"message-size": "*KiB"}},
-		{"a step's name is no parameter", "fsync{step=fsync*,pattern=append} max < 2s", "fdatasync", map[string]string{"step": "fsync*", "pattern": "append"}},
-		{"a rate of latencies", "block-write rate > 1000/s", "store", nil},
-		{"a value in bytes a second", "fsync.throughput value > 10MiB/s", "throughput", nil},
-		{"a count", "term-vote.groups_elected value > 2000", "groups_elected", nil},
+		{"default metric", "block-write p99 < 10ms", "store", nil},
+		{"explicit metric", "block-sync.sync p99 < 1s", "sync", nil},
+		{"canonical size", "block-write{message-size=2048B} p99 < 10ms", "store", map[string]string{"message-size": "2KiB"}},
+		{"glob unchanged", "block-write{message-size=*KiB} p99 < 10ms", "store", map[string]string{"message-size": "*KiB"}},
+		{"step label", "fsync{step=fsync*,pattern=append} max < 2s", "fdatasync", map[string]string{"step": "fsync*", "pattern": "append"}},
+		{"rate of a latency metric", "block-write rate > 1000/s", "store", nil},
+		{"throughput", "fsync.throughput value > 10MiB/s", "throughput", nil},
+		{"count", "term-vote.groups_elected value > 2000", "groups_elected", nil},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			limit := parsed(t, test.text)
-			written := len(limit.Labels)
-			checked, err := checkThresholds([]profiles.Threshold{limit})
+			threshold := mustParseThreshold(t, test.text)
+			written := len(threshold.Labels)
+			checked, err := checkThresholds([]profiles.Threshold{threshold})
 			must(t, err)
 			if checked[0].Metric != test.metric {
 				t.Errorf("metric %q, want %q", checked[0].Metric, test.metric)
@@ -45,7 +45,7 @@ func TestCheckThresholds(t *testing.T) {
 			if diff := cmp.Diff(test.labels, checked[0].Labels); diff != "" {
 				t.Errorf("labels (-want +got):\n%s", diff)
 			}
-			if len(limit.Labels) != written {
+			if len(threshold.Labels) != written {
 				t.Error("the caller's labels were changed")
 			}
 		})
@@ -54,25 +54,25 @@ func TestCheckThresholds(t *testing.T) {
 
 func TestCheckThresholdsErrors(t *testing.T) {
 	tests := []struct{ name, text, wantErr string }{
-		{"a probe's typo", "block-wrte p99 < 10ms", `did you mean "block-write"?`},
-		{"no probe at all", "xyzzy p99 < 10ms", "available: block-sync"},
-		{"a metric's typo", "block-write.stor p99 < 10ms", `did you mean "store"?`},
-		{"another probe's metric", "block-write.drain value < 4s", "it has: store, store_service"},
-		{"a label's typo", "block-write{mod=open} p99 < 10ms", `did you mean "mode"?`},
-		{"a value that there is not", "block-write{mode=ajar} p99 < 10ms", "not one of: open, closed"},
-		{"a value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
-		{"bytes for a time", "block-write p99 < 10MiB", "with a unit"},
-		{"no unit for a time", "block-write p99 < 10", "with a unit"},
-		{"a time for a count", "term-vote.groups_elected value > 4s", "with a unit"},
+		{"misspelled probe", "block-wrte p99 < 10ms", `did you mean "block-write"?`},
+		{"unknown probe", "xyzzy p99 < 10ms", "available: block-sync"},
+		{"misspelled metric", "block-write.stor p99 < 10ms", `did you mean "store"?`},
+		{"another probe's metric", "block-write.drain value < 4s", "available: store, store_service"},
+		{"misspelled label", "block-write{mod=open} p99 < 10ms", `did you mean "mode"?`},
+		{"invalid label value", "block-write{mode=ajar} p99 < 10ms", "not one of: open, closed"},
+		{"label value out of range", "block-write{io-semaphore=3} p99 < 10ms", "at least 4"},
+		{"size for a latency", "block-write p99 < 10MiB", "with a unit"},
+		{"latency without a unit", "block-write p99 < 10", "with a unit"},
+		{"duration for a count", "term-vote.groups_elected value > 4s", "with a unit"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			_, err := checkThresholds([]profiles.Threshold{parsed(t, "block-write p99 < 10ms"), parsed(t, test.text)})
+			_, err := checkThresholds([]profiles.Threshold{mustParseThreshold(t, "block-write p99 < 10ms"), mustParseThreshold(t, test.text)})
 			if !cmderr.IsUsage(err) {
 				t.Fatalf("error %v, want a usage error", err)
 			}
 			if !strings.Contains(err.Error(), test.wantErr) || !strings.Contains(err.Error(), test.text) {
-				t.Errorf("error %q, want %q and the limit in it", err, test.wantErr)
+				t.Errorf("error %q, want it to contain %q and the threshold", err, test.wantErr)
 			}
 		})
 	}
@@ -108,10 +108,10 @@ func TestBuiltinProfilesAreValid(t *testing.T) {
 // TestBuiltinThresholdsHaveMetrics checks that reports have a title and a stable ID for every built-in threshold.
 func TestBuiltinThresholdsHaveMetrics(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
-		limits, err := checkThresholds(p.Thresholds)
+		thresholds, err := checkThresholds(p.Thresholds)
 		must(t, err)
-		plan := planned(t, Options{Profile: p})
-		for _, l := range limits {
+		plan := mustPlan(t, Options{Profile: p})
+		for _, l := range thresholds {
 			for _, s := range plan.steps {
 				subject := profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: l.Metric, Labels: s.Parameters}
 				if s.Informative || !l.Matches(subject) || l.Metric == "during" && s.Parameters["mode"] == "alone" {
@@ -129,27 +129,27 @@ func TestBuiltinThresholdsHaveMetrics(t *testing.T) {
 // An installed server cannot evaluate pauses shorter than it logs, leader transfers before 2.11,
 // or anything that needs /raftz before 2.10.18. Each dropped threshold gets a note.
 func TestSupportedThresholds(t *testing.T) {
-	limits, err := checkThresholds([]profiles.Threshold{
-		parsed(t, "raft-stall.readloop value < 100ms"), parsed(t, "raft-stall.leaders_moved max < 10s"), parsed(t, "raft-stall.readloop value < 2s"),
-		parsed(t, "raft-stall.raftz max < 100ms"), parsed(t, "block-write p99 < 10ms"), parsed(t, "raft-election.stepped_down max < 4s"),
-		parsed(t, "raft-lag.lag value < 100"),
+	thresholds, err := checkThresholds([]profiles.Threshold{
+		mustParseThreshold(t, "raft-stall.readloop value < 100ms"), mustParseThreshold(t, "raft-stall.leaders_moved max < 10s"), mustParseThreshold(t, "raft-stall.readloop value < 2s"),
+		mustParseThreshold(t, "raft-stall.raftz max < 100ms"), mustParseThreshold(t, "block-write p99 < 10ms"), mustParseThreshold(t, "raft-election.stepped_down max < 4s"),
+		mustParseThreshold(t, "raft-lag.lag value < 100"),
 	})
 	must(t, err)
-	if kept, notes := supportedThresholds(limits, Server{}); len(kept) != len(limits) || notes != nil {
-		t.Errorf("linked in: %v, notes %q", kept, notes)
+	if kept, notes := supportedThresholds(thresholds, Server{}); len(kept) != len(thresholds) || notes != nil {
+		t.Errorf("embedded server: %v, notes %q", kept, notes)
 	}
-	kept, notes := supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.12.4"})
-	if diff := cmp.Diff(limits[1:], kept); diff != "" {
+	kept, notes := supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.12.4"})
+	if diff := cmp.Diff(thresholds[1:], kept); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if len(notes) != 1 || !strings.Contains(notes[0], "raft-stall.readloop value < 100ms") {
 		t.Errorf("notes %q", notes)
 	}
-	if kept, notes := supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true}); len(kept) != len(limits)-3 || len(notes) != 3 || !strings.Contains(notes[1], "raft-stall.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
+	if kept, notes := supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true}); len(kept) != len(thresholds)-3 || len(notes) != 3 || !strings.Contains(notes[1], "raft-stall.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
 		t.Errorf("before 2.11: %v, notes %q", kept, notes)
 	}
-	kept, notes = supportedThresholds(limits, Server{Program: "/nats-server", Version: "2.10.17", NoRaftz: true})
-	if diff := cmp.Diff([]profiles.Threshold{limits[1], limits[2], limits[4], limits[5]}, kept); diff != "" {
+	kept, notes = supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.17", NoRaftz: true})
+	if diff := cmp.Diff([]profiles.Threshold{thresholds[1], thresholds[2], thresholds[4], thresholds[5]}, kept); diff != "" {
 		t.Errorf("without /raftz (-want +got):\n%s", diff)
 	}
 	if len(notes) != 3 || !strings.Contains(notes[2], "raft-lag.lag value < 100") {
@@ -163,9 +163,9 @@ func TestWithThresholds(t *testing.T) {
 		want  []string // level and text of the thresholds on block-sync.stall, in order
 	}{
 		"none": {nil, []string{"fail block-sync.stall max < 2s", "warn block-sync.stall max < 100ms"}},
-		"one takes the place of both levels": {
+		"replaces both levels": {
 			[]string{"block-sync.stall max < 1s"}, []string{"fail block-sync.stall max < 1s"}},
-		"the last of two on a statistic counts": {
+		"last override of a statistic wins": {
 			[]string{"block-sync.stall max < 1s", "block-sync.stall max < 3s"}, []string{"fail block-sync.stall max < 3s"}},
 		"another statistic is added": {
 			[]string{"block-sync.stall mean < 1s"},
@@ -185,16 +185,16 @@ func TestWithThresholds(t *testing.T) {
 				t.Fatal(err)
 			}
 			var got []string
-			for _, limit := range all {
-				if limit.Probe == "block-sync" && limit.Metric == "stall" {
-					got = append(got, string(limit.Level)+" "+limit.Text)
+			for _, threshold := range all {
+				if threshold.Probe == "block-sync" && threshold.Metric == "stall" {
+					got = append(got, string(threshold.Level)+" "+threshold.Text)
 				}
 			}
 			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Errorf("limits (-want +got):\n%s", diff)
+				t.Errorf("thresholds (-want +got):\n%s", diff)
 			}
 			if others := len(all) - len(got); others != len(profile.Thresholds)-2 {
-				t.Errorf("%d other limits are left of %d", others, len(profile.Thresholds)-2)
+				t.Errorf("%d other thresholds remain, want %d", others, len(profile.Thresholds)-2)
 			}
 		})
 	}

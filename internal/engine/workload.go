@@ -22,6 +22,7 @@ type workloadFlag struct {
 	field any // a pointer
 }
 
+// workloadFlags returns the workload flags, bound to the fields of w.
 func workloadFlags(w *profiles.Workload) []workloadFlag {
 	return []workloadFlag{
 		{"rate", &w.Rate}, {"size", &w.MessageSize}, {"streams", &w.Streams}, {"consumers", &w.Consumers}, {"fanout", &w.Fanout},
@@ -29,7 +30,7 @@ func workloadFlags(w *profiles.Workload) []workloadFlag {
 	}
 }
 
-// WorkloadFlags returns the command-line flags that set values, which are keyed by flag name.
+// WorkloadFlags formats values, keyed by flag name, as a command line such as "--rate 5000 --size 2KiB".
 func WorkloadFlags(values map[string]string) string {
 	var words []string
 	for _, f := range workloadFlags(&profiles.Workload{}) {
@@ -97,7 +98,7 @@ func probeWorkload(w profiles.Workload, probe probes.Probe) (part profiles.Workl
 		return part, float64(w.RaftGroups()) / float64(part.Groups)
 	case *probes.Recovery: // keeps the ratio of streams to consumers
 		streams := float64(maxRestartStreams)
-		if encrypted(w) {
+		if isEncrypted(w) {
 			streams = maxProbeStreams
 		}
 		shrink := max(1, float64(w.Streams)/streams, float64(w.Consumers)/maxProbeConsumers)
@@ -114,20 +115,21 @@ func probeWorkload(w profiles.Workload, probe probes.Probe) (part profiles.Workl
 	return part, 1
 }
 
-func encrypted(w profiles.Workload) bool { return w.Cipher != "" && w.Cipher != "none" }
+func isEncrypted(w profiles.Workload) bool { return w.Cipher != "" && w.Cipher != "none" }
 
 // restartStreamSize returns the bytes per stream for a restart, which reads the last block of each
 // encrypted stream. Profiles encrypt these streams to test reads, so without encryption in the
 // workload, the total is capped at that of maxProbeStreams full blocks.
 func restartStreamSize(w profiles.Workload) measure.Size {
 	total := measure.Size(maxProbeStreams * probes.FullBlock)
-	if encrypted(w) {
+	if isEncrypted(w) {
 		total = cmp.Or(w.Stored, math.MaxInt64)
 	}
 	return min(probes.FullBlock, max(4<<10, total/measure.Size(w.Streams)))
 }
 
-// publishersParameter is the number of concurrent writers. In a probe with streams they are publishers.
+// publishersParameter names the probe parameter for the number of concurrent writers, which are
+// publishers in a probe with streams.
 const publishersParameter = "concurrency"
 
 // groupCommitPublishers is the default for a workload whose messages share fsyncs, as in
@@ -196,8 +198,8 @@ func (p *plan) workloadNotes(w profiles.Workload) []string {
 	var capped []string
 	whole := map[string]float64{"rate": w.Rate, "streams": float64(w.Streams), "consumers": float64(w.Consumers), "groups": float64(w.RaftGroups())}
 	for _, name := range slices.Sorted(maps.Keys(whole)) {
-		if most := largest[name]; most > 0 && most < whole[name] {
-			capped = append(capped, measure.Number(most)+" "+cmp.Or(map[string]string{"rate": "msg/s", "groups": "Raft groups"}[name], name))
+		if used := largest[name]; used > 0 && used < whole[name] {
+			capped = append(capped, measure.Number(used)+" "+cmp.Or(map[string]string{"rate": "msg/s", "groups": "Raft groups"}[name], name))
 		}
 	}
 	if runner.UsesCluster(p.steps) && w.Rate > maxClusterRate {
@@ -209,12 +211,12 @@ func (p *plan) workloadNotes(w profiles.Workload) []string {
 	if capped != nil {
 		notes = append(notes, "probes ran with at most "+strings.Join(capped, ", ")+"; the headroom is for the whole workload")
 	}
-	if encrypted(w) && w.Stored == 0 && w.Streams > maxProbeStreams {
+	if isEncrypted(w) && w.Stored == 0 && w.Streams > maxProbeStreams {
 		notes = append(notes, "the restart time assumes a full 4 MiB block in every encrypted stream; use --stored if they are smaller")
 	}
 	crashes := func(s *runner.Step) bool { return s.Parameters["state"] == "killed" }
 	if w.Stored > 0 && !slices.ContainsFunc(p.steps, crashes) {
-		notes = append(notes, "no step of this run measures crash recovery, so the stored bytes count only toward the space")
+		notes = append(notes, "no step in this run measures crash recovery, so --stored is only checked against free space")
 	}
 	return notes
 }

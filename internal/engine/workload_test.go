@@ -10,7 +10,7 @@ import (
 	"storebench/results/measure"
 )
 
-func loaded(t *testing.T, name string) *profiles.Profile {
+func mustLoadProfile(t *testing.T, name string) *profiles.Profile {
 	t.Helper()
 	p, err := profiles.Load(name)
 	if name == "plan" {
@@ -31,8 +31,8 @@ func flagValues(text string) map[string]string {
 	return values
 }
 
-// plannedCheck returns the job of a check with a profile, workload flags and server settings.
-func plannedCheck(t *testing.T, profile, workload string, server ServerSettings) *job {
+// mustPlanCheck returns the job of a check with a profile, workload flags and server settings.
+func mustPlanCheck(t *testing.T, profile, workload string, server ServerSettings) *job {
 	t.Helper()
 	p, err := profiles.Load(profile)
 	must(t, err)
@@ -72,7 +72,7 @@ func TestRestartStreamSize(t *testing.T) {
 
 func TestThresholdsFollowDemand(t *testing.T) {
 	var texts []string
-	for _, l := range plannedCheck(t, "raft", "rate=5000,consumers=150", ServerSettings{}).result.Profile.Thresholds {
+	for _, l := range mustPlanCheck(t, "raft", "rate=5000,consumers=150", ServerSettings{}).result.Profile.Thresholds {
 		texts = append(texts, l.Text)
 	}
 	for _, want := range []string{"write-iops.iops value > 772/s", "fsync.throughput value > 50.4MB/s", "term-vote.election max < 4s"} {
@@ -86,10 +86,10 @@ func TestThresholdsFollowDemand(t *testing.T) {
 func TestLargeWorkloads(t *testing.T) {
 	for _, profile := range profiles.Names() {
 		for _, workload := range []string{"streams=33931,consumers=35443,stored=24GiB", "streams=3,consumers=4150,rate=200", "streams=2,rate=77000,stored=61GiB,kind=workqueue"} {
-			plannedCheck(t, profile, workload, ServerSettings{})
+			mustPlanCheck(t, profile, workload, ServerSettings{})
 		}
 	}
-	j := plannedCheck(t, "raft", "streams=33931,consumers=35443,replicas=1,stored=24GiB", ServerSettings{})
+	j := mustPlanCheck(t, "raft", "streams=33931,consumers=35443,replicas=1,stored=24GiB", ServerSettings{})
 	if s := j.step(t, "recovery"); s.Parameters["streams"] != "128" || s.Scale < 260 || s.Scale > 270 {
 		t.Errorf("the restart has %s streams and a scale of %g", s.Parameters["streams"], s.Scale)
 	}
@@ -97,10 +97,10 @@ func TestLargeWorkloads(t *testing.T) {
 		t.Errorf("the crash recovery is for %s, with a scale of %g", s.Parameters["store-size"], s.Scale)
 	}
 	if notes := strings.Join(j.result.Notes, "\n"); !strings.Contains(notes, "128 streams") {
-		t.Errorf("the notes do not name the cap: %s", notes)
+		t.Errorf("the notes do not mention the cap: %s", notes)
 	}
-	if notes := strings.Join(plannedCheck(t, "soak", "stored=1GB", ServerSettings{}).result.Notes, "\n"); !strings.Contains(notes, "crash recovery") {
-		t.Errorf("the notes do not name the untested stored bytes: %s", notes)
+	if notes := strings.Join(mustPlanCheck(t, "soak", "stored=1GB", ServerSettings{}).result.Notes, "\n"); !strings.Contains(notes, "crash recovery") {
+		t.Errorf("the notes do not mention the untested stored bytes: %s", notes)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestWorkloadParameters(t *testing.T) {
 		{"", ServerSettings{Sync: "always", Version: "2.14.10"}, "fsyncs", "own"},
 		{"replicas=1", always, "fsyncs", "own"},
 	} {
-		if got := plannedCheck(t, "quick", tt.workload, tt.server).step(t, "block-write").Parameters[tt.parameter]; got != tt.want {
+		if got := mustPlanCheck(t, "quick", tt.workload, tt.server).step(t, "block-write").Parameters[tt.parameter]; got != tt.want {
 			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)
 		}
 	}
@@ -134,7 +134,7 @@ func TestApplyWorkloadErrors(t *testing.T) {
 		"fanout=2,kind=workqueue":  "one consumer",
 		"keys=5,kind=stream":       "--keys needs --kind kv",
 	} {
-		if err := ApplyWorkload(&loaded(t, "quick").Workload, flagValues(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if err := ApplyWorkload(&mustLoadProfile(t, "quick").Workload, flagValues(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}

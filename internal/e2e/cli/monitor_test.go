@@ -187,7 +187,7 @@ func TestMonitorExitsOnHungVolume(t *testing.T) {
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
-	if code != exitTool || !strings.Contains(stderr, "gives no answer") || !strings.Contains(stderr, "storebench clean") {
+	if code != exitTool || !strings.Contains(stderr, "is not responding") || !strings.Contains(stderr, "storebench clean") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 	waitEmpty(t, volume.Path())

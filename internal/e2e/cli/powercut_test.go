@@ -96,7 +96,7 @@ func TestPowercut(t *testing.T) {
 	if err != nil || len(kept) != 2 {
 		t.Fatalf("left are %v, %v", kept, err)
 	}
-	expect(0, "it is to be kept; to remove it, name it: storebench clean "+kept[0], "clean", dir)
+	expect(0, "it is marked to be kept; remove it with: storebench clean "+kept[0], "clean", dir)
 	for _, path := range kept {
 		expect(0, "removed  "+path, "clean", path)
 	}

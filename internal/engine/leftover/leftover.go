@@ -67,14 +67,16 @@ type listing struct {
 	Named     bool // the directory is itself the scratch directory
 }
 
+// list finds the scratch directories in dir through a worker.
 func list(ctx context.Context, dir string) (listing, error) {
 	found, err := listTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: task.StallTimeout})
 	if errors.Is(err, worker.ErrTimeout) {
-		return found, fmt.Errorf("look for leftovers: %w: it hangs; dmesg -T may show why", err)
+		return found, fmt.Errorf("list leftovers: %w: the volume is hung; check dmesg -T", err)
 	}
 	return found, task.RestoreUsage(err)
 }
 
+// listTask lists the scratch directories in dir, or dir itself if it is one.
 var listTask = task.Define("list-leftovers", func(ctx context.Context, dir string, out task.Out[listing]) error {
 	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) { // removal needs no free space
 		return err
@@ -118,12 +120,14 @@ func Remove(ctx context.Context, old volume.Leftover, force volume.ClearOptions,
 	return err
 }
 
+// removeInput is the input of removeTask.
 type removeInput struct {
 	Path        string
 	Force       volume.ClearOptions
 	LockTimeout time.Duration
 }
 
+// removeTask locks and removes one scratch directory.
 var removeTask = task.Define("remove-leftover", func(ctx context.Context, in removeInput, _ task.Out[task.None]) error {
 	ctx, cancel := context.WithTimeout(ctx, in.LockTimeout)
 	defer cancel()
@@ -140,24 +144,24 @@ func RemoveOwn(scratch *volume.Scratch) error {
 
 // RemovedMessage returns the message for a leftover that was removed.
 func RemovedMessage(old volume.Leftover) string {
-	return fmt.Sprintf("removed %s, left behind by run %s of %s", old.Path, old.Marker.RunID, old.Marker.Started.Format(time.RFC3339))
+	return fmt.Sprintf("removed %s, left behind by run %s, started %s", old.Path, old.Marker.RunID, old.Marker.Started.Format(time.RFC3339))
 }
 
 // KeptReason explains why a leftover is not removed, and what the user can do.
 func KeptReason(old volume.Leftover) string {
 	switch {
 	case old.Foreign && old.Locked:
-		return fmt.Sprintf("a run of user %d is still going on there; each of you measures the other, too", old.Owner)
+		return fmt.Sprintf("a run by user %d is in progress there, and the two runs affect each other's results", old.Owner)
 	case old.Foreign && old.Marker.RunID == "":
-		return fmt.Sprintf("it belongs to user %d, and only that user or root sees whether a run is still going on there, which would disturb this one", old.Owner)
+		return fmt.Sprintf("it belongs to user %d; only that user or root can check whether it is in use by a run that would affect this one", old.Owner)
 	case old.Foreign:
-		return fmt.Sprintf("it belongs to user %d: storebench clean removes it, as that user or as root", old.Owner)
+		return fmt.Sprintf("it belongs to user %d: run storebench clean as that user or as root", old.Owner)
 	case old.Locked && old.Dead:
-		return fmt.Sprintf("run %s (process %d) has ended, but one of its processes still waits for the disk, and lets go when the volume answers", old.Marker.RunID, old.Marker.PID)
+		return fmt.Sprintf("run %s (process %d) has ended, but one of its workers is still blocked on I/O and holds the lock until the volume responds", old.Marker.RunID, old.Marker.PID)
 	case old.Locked:
-		return fmt.Sprintf("a process of run %s (process %d) holds it: wait for that run to end; if it is dead, one of its workers is still blocked in the kernel and lets go when the volume answers", old.Marker.RunID, old.Marker.PID)
+		return fmt.Sprintf("it is locked by run %s (process %d): wait for that run to end; if it has ended, one of its workers is blocked in the kernel and holds the lock until the volume responds", old.Marker.RunID, old.Marker.PID)
 	case old.Marker.Keep:
-		return "it is to be kept; to remove it, name it: storebench clean " + old.Path
+		return "it is marked to be kept; remove it with: storebench clean " + old.Path
 	}
 	return fmt.Sprintf("this file system has no reliable locks, so run %s (process %d) may still be alive: if it is not, remove the directory", old.Marker.RunID, old.Marker.PID)
 }

@@ -25,13 +25,14 @@ type File struct {
 // Resolve checks that name can be written. A forbidden destination, or a directory that does
 // not respond within timeout, is a usage error.
 func Resolve(ctx context.Context, name string, timeout time.Duration) (File, error) {
-	found, err := resolveTask.Call(ctx, "look at "+name, name, worker.Timeouts{Total: timeout})
+	found, err := resolveTask.Call(ctx, "check "+name, name, worker.Timeouts{Total: timeout})
 	if errors.Is(err, worker.ErrTimeout) {
-		return File{}, cmderr.Usagef("%s: its directory did not answer within %v; name a file on another volume", name, timeout)
+		return File{}, cmderr.Usagef("%s: access to its directory timed out after %v; choose a file on another volume", name, timeout)
 	}
 	return found, task.RestoreUsage(err)
 }
 
+// resolveTask is the worker side of Resolve.
 var resolveTask = task.Define("resolve-output", func(_ context.Context, name string, out task.Out[File]) error {
 	path, regular, err := userfile.Check(name)
 	if err != nil {
@@ -48,7 +49,7 @@ const saveTimeout = 2 * time.Minute
 func Save(ctx context.Context, path string, data []byte, mode fs.FileMode) error {
 	_, err := saveTask.Call(ctx, "the volume of "+path, saveInput{path, data, mode}, worker.Timeouts{Total: saveTimeout, Idle: task.StallTimeout})
 	if errors.Is(err, worker.ErrTimeout) || err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w, so the file is not saved; name one on another volume (%s may be left beside it; a later report there removes it)", err, userfile.TempPattern)
+		return fmt.Errorf("%w; the file was not saved: choose another volume (%s may be left in its directory until the next report is saved there)", err, userfile.TempPattern)
 	}
 	return err
 }
@@ -59,6 +60,7 @@ type saveInput struct {
 	Mode fs.FileMode
 }
 
+// saveTask is the worker side of Save. Its events are heartbeats.
 var saveTask = task.Define("save", func(_ context.Context, in saveInput, out task.Out[task.None]) error {
 	return userfile.Save(in.Path, in.Data, in.Mode, func() { out.Send(task.None{}) })
 })

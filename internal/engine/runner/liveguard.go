@@ -11,32 +11,33 @@ const (
 	canarySlack  = 1e-3
 )
 
-// liveGuard compares the latest fsyncs of a supervisor's canary with the first ones.
+// liveGuard detects that a run slows down a live server on the same volume, by comparing the
+// canary's recent fsync latency with its baseline.
 type liveGuard struct {
 	baseline float64 // seconds; 0 until the first window is full
 	window   []float64
 }
 
-// slow adds a latency and reports whether the run affects live data.
-func (c *liveGuard) slow(seconds float64) bool {
+// observe records an fsync latency and reports whether the run is slowing down the live server.
+func (g *liveGuard) observe(seconds float64) bool {
 	if seconds <= 0 {
 		return false
 	}
-	c.window = append(c.window, seconds)
-	if len(c.window) < canaryWindow {
+	g.window = append(g.window, seconds)
+	if len(g.window) < canaryWindow {
 		return false
 	}
-	c.window = c.window[len(c.window)-canaryWindow:]
-	if c.baseline == 0 {
-		c.baseline = c.recent()
-		c.window = c.window[:0]
+	g.window = g.window[len(g.window)-canaryWindow:]
+	if g.baseline == 0 {
+		g.baseline = g.median()
+		g.window = g.window[:0]
 		return false
 	}
-	return c.recent() > 2*c.baseline && c.recent() > c.baseline+canarySlack
+	return g.median() > 2*g.baseline && g.median() > g.baseline+canarySlack
 }
 
-// recent returns the median of the window in seconds.
-func (c *liveGuard) recent() float64 {
-	sorted := slices.Sorted(slices.Values(c.window))
+// median returns the median of the window in seconds.
+func (g *liveGuard) median() float64 {
+	sorted := slices.Sorted(slices.Values(g.window))
 	return sorted[len(sorted)/2]
 }

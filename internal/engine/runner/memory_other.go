@@ -2,8 +2,8 @@
 
 package runner
 
-// peakMemory is known on Linux only.
+// peakMemory returns 0: it is implemented on Linux only.
 func peakMemory() int64 { return 0 }
 
-// FreeMemory is known on Linux only.
+// FreeMemory returns 0, for unknown: it is implemented on Linux only.
 func FreeMemory() int64 { return 0 }

@@ -28,6 +28,6 @@ func (r *Runner) Needs() Needs {
 		}
 		round = max(round, memory)
 	}
-	peers := float64(r.need(roleMemory, r.Steps).Bytes) * (1 + memorySlack)
-	return Needs{Volume: r.need(rolePrimary, r.Steps), Memory: baseMemory + round + int64(peers)}
+	peers := float64(r.footprint(roleMemory, r.Steps).Bytes) * (1 + memorySlack)
+	return Needs{Volume: r.footprint(rolePrimary, r.Steps), Memory: baseMemory + round + int64(peers)}
 }

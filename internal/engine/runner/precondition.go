@@ -25,22 +25,23 @@ const minPreconditionRate = 2e6
 const fillChunk = 8 << 20
 
 // precondition writes the space that the rounds need on each volume once, so that they pay no
-// first-write penalty. It does not count against the budget.
+// first-write penalty. It does not count against the time limit.
 func (r *Runner) precondition(ctx context.Context) {
 	for _, t := range r.targets {
 		if t.role == roleMemory {
 			continue
 		}
-		if err := r.preconditionOne(ctx, t); err != nil {
+		if err := r.preconditionTarget(ctx, t); err != nil {
 			r.halt("", 0, t.annotate(err))
 			return
 		}
 	}
 }
 
-func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
+// preconditionTarget writes t's scratch area once, and extends the deadline by the time that takes.
+func (r *Runner) preconditionTarget(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
-	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, size(bytes))})
+	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
 	start, sampler := time.Now(), measure.StartContext(nil)
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve, Seed: r.rand.Uint64()}
 	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
@@ -49,7 +50,7 @@ func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
 	err = discountCPUWait(err, sampler.Stop().CPULost())
 	r.Deadline = r.Deadline.Add(elapsed)
 	if slices.Contains(t.Facts.MountOptions, "discard") {
-		r.warn("%s discards what is removed (mount option discard), so preconditioned blocks may be new again", t)
+		r.warn("%s is mounted with discard, so preconditioning may have no effect", t)
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -57,7 +58,7 @@ func (r *Runner) preconditionOne(ctx context.Context, t *target) error {
 	case err != nil:
 		return fmt.Errorf("preconditioning: %w", err)
 	}
-	r.Note("the scratch area on %s (%s) was written once before measuring, in %v", t, size(bytes), elapsed.Round(100*time.Millisecond))
+	r.Note("preconditioned the scratch area on %s (%s) in %v", t, formatSize(bytes), elapsed.Round(100*time.Millisecond))
 	return nil
 }
 
@@ -94,6 +95,8 @@ func fill(ctx context.Context, in fillInput, out task.Out[task.None]) error {
 	return nil
 }
 
+// writeRandom writes in.Bytes of random data to f, with an fsync and a heartbeat after each chunk.
+// It fails with task.ErrReserve before it would use the reserve.
 func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[task.None]) error {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], in.Seed)
@@ -108,7 +111,7 @@ func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[tas
 			return err
 		}
 		if free.Bytes-int64(len(chunk)) < in.Reserve {
-			return fmt.Errorf("%w: %s are %s, %s are kept", task.ErrReserve, size(free.Bytes), free.Available(), size(in.Reserve))
+			return fmt.Errorf("%w: %s %s, %s reserved", task.ErrReserve, formatSize(free.Bytes), free.Available(), formatSize(in.Reserve))
 		}
 		_, _ = source.Read(chunk) // never fails
 		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {

@@ -22,7 +22,7 @@ func (r *Runner) preflight(ctx context.Context) error {
 		return err
 	}
 	for _, t := range r.targets {
-		if err := r.checkLiveData(t.Guard); err != nil {
+		if err := r.checkLiveData(t.LiveStores); err != nil {
 			return err
 		}
 	}
@@ -38,34 +38,34 @@ func (r *Runner) preflight(ctx context.Context) error {
 }
 
 // checkThinPools warns of overcommitted pools, and of the space that the run takes from a pool
-// whose free space is unknown. It refuses a run that is larger than the whole pool.
+// whose free space is unknown. It rejects a run that is larger than the whole pool.
 func (r *Runner) checkThinPools() error {
 	for _, t := range r.targets {
 		pool := t.Facts.ThinPool
 		if pool.Overcommitted() {
-			r.warn("the thin pool of %s is overcommitted: it has %s for %s of volumes", t, size(pool.SizeBytes), size(pool.ProvisionedBytes))
+			r.warn("the thin pool of %s is overcommitted: it has %s for %s of volumes", t, formatSize(pool.SizeBytes), formatSize(pool.ProvisionedBytes))
 		}
 		if pool == nil || pool.FreeBytes != nil {
 			continue
 		}
-		bytes := r.allocation(t)
+		bytes := r.thinPoolAllocation(t)
 		if pool.SizeBytes > 0 && bytes > pool.SizeBytes {
-			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: extend the pool, or run fewer steps with --probe", t.Facts.Path, size(pool.SizeBytes), size(bytes))
+			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: extend the pool, or run fewer steps with --probe", t.Facts.Path, formatSize(pool.SizeBytes), formatSize(bytes))
 		}
-		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); this run allocates up to %s in it, until fstrim", t, size(bytes))
+		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); this run allocates up to %s, which stays allocated until fstrim", t, formatSize(bytes))
 	}
 	return nil
 }
 
-// allocation estimates the bytes that the run takes from a thin pool, which does not get freed
+// thinPoolAllocation estimates the bytes that the run takes from a thin pool, which does not get freed
 // blocks back without discard. The rounds of a step reuse blocks or stay well within its footprint:
 // a quick check allocated a tenth of the estimate on ext4. A soak may touch every free block.
-func (r *Runner) allocation(t *target) (bytes int64) {
+func (r *Runner) thinPoolAllocation(t *target) (bytes int64) {
 	if r.result.Profile.Soak {
 		return t.Facts.AvailableBytes
 	}
 	for _, s := range r.Steps {
-		bytes += r.need(t.role, []*Step{s}).Bytes
+		bytes += r.footprint(t.role, []*Step{s}).Bytes
 	}
 	return min(bytes, t.Facts.AvailableBytes)
 }
@@ -74,36 +74,37 @@ func (r *Runner) allocation(t *target) (bytes int64) {
 func (r *Runner) checkDistinct() error {
 	for i, t := range r.targets {
 		for _, other := range r.targets[:i] {
-			if t.same(other) {
+			if t.sameDir(other) {
 				return t.duplicateError(other)
 			}
-			if what := t.shares(other); what != "" {
-				r.warn("%s and %s lie on one %s: what slows one down slows the other, and servers that store there are no separate copies", other, t, what)
+			if what := t.sharedStorage(other); what != "" {
+				r.warn("%s and %s are on the same %s: they share its performance, and their replicas are not independent", other, t, what)
 			}
 		}
 		if t.role == roleMemory && !t.Facts.InMemory() {
-			r.Note("%s is not in memory (%s), so its disk is part of what the Raft probes see", t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
+			r.Note("%s is not in memory (%s), so its disk affects the results of the Raft probes", t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
 		}
 	}
 	return nil
 }
 
-func (t *target) same(other *target) bool {
+// sameDir reports whether two targets are the same directory, by identity or by path.
+func (t *target) sameDir(other *target) bool {
 	return t.ID.Same(other.ID) || t.Facts.Path == other.Facts.Path
 }
 
 // duplicateError returns the error for two targets that are the same directory.
 func (t *target) duplicateError(other *target) error {
 	if t.role == roleMemory {
-		return cmderr.Usagef("%s is to be measured, so the other servers cannot store there: name another directory for them with --memory-dir", t.Facts.Path)
+		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir", t.Facts.Path)
 	}
-	return cmderr.Usagef("%s and %s are one directory: each server of a Raft group needs a volume of its own", other.dir, t.dir)
+	return cmderr.Usagef("%s and %s are the same directory: each server of the test cluster needs its own volume", other.dir, t.dir)
 }
 
-// shares returns what two targets have in common: "file system", "disk" or "".
-func (t *target) shares(other *target) string {
+// sharedStorage returns what two targets have in common: "file system", "disk" or "".
+func (t *target) sharedStorage(other *target) string {
 	switch here, there := t.Facts.Device, other.Facts.Device; {
-	case t.onFileSystemOf(other):
+	case t.sameFileSystem(other):
 		return "file system"
 	case here.Disk != "" && here.Disk == there.Disk:
 		return "disk"
@@ -111,8 +112,8 @@ func (t *target) shares(other *target) string {
 	return ""
 }
 
-// onFileSystemOf reports whether two targets share their free space.
-func (t *target) onFileSystemOf(other *target) bool {
+// sameFileSystem reports whether two targets share their free space.
+func (t *target) sameFileSystem(other *target) bool {
 	number := t.Facts.Device.Number // btrfs subvolumes differ in ID but not in device number
 	return t.ID.SameFileSystem(other.ID) || number != "" && number == other.Facts.Device.Number
 }
@@ -128,9 +129,9 @@ func (r *Runner) checkLiveData(guard volume.StoreSearch) error {
 	}
 	where := strings.Join(stores[:min(3, len(stores))], "; ")
 	if !r.AllowLive {
-		return fmt.Errorf("JetStream data lies on the same volume: %s. A full load would slow that server down; %s", where, r.Hints.LiveData)
+		return fmt.Errorf("found JetStream data on the same volume: %s. A full run would slow that server down; %s", where, r.Hints.LiveData)
 	}
-	r.warn("running beside live JetStream data: %s", where)
+	r.warn("running alongside live JetStream data: %s", where)
 	return nil
 }
 
@@ -143,7 +144,7 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 		exiting := old.Locked && old.Dead
 		switch {
 		case old.Locked && old.Marker.Canary:
-			r.Note("a canary (storebench monitor) writes to %s meanwhile", t)
+			r.Note("storebench monitor is also writing to %s", t)
 			continue
 		case t.role == roleMemory && (old.Foreign || old.Locked && !old.Dead): // runs share this directory
 			continue
@@ -153,8 +154,8 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 		case !old.Removable() && !exiting:
 			return fmt.Errorf("%s: %s", old.Path, leftover.KeptReason(old))
 		}
-		if err := leftover.Remove(ctx, old, volume.ClearOptions{}, r.capToBudget(task.StallTimeout)); err != nil {
-			return fmt.Errorf("the leftover %s of run %s cannot be removed: %w", old.Path, old.Marker.RunID, err)
+		if err := leftover.Remove(ctx, old, volume.ClearOptions{}, r.capToDeadline(task.StallTimeout)); err != nil {
+			return fmt.Errorf("cannot remove %s, left behind by run %s: %w", old.Path, old.Marker.RunID, err)
 		}
 		r.warn("%s", leftover.RemovedMessage(old))
 		removed = true
@@ -165,7 +166,7 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 	return r.inspect(ctx, t) // the free space has changed
 }
 
-// checkSpace sets each target's reserve, and checks that the steps fit besides it.
+// checkSpace sets each target's reserve, and checks that the steps fit in the remaining space.
 func (r *Runner) checkSpace() error {
 	for _, s := range r.Steps {
 		if err := cmp.Or(s.checkMemory(FreeMemory()), s.checkResourceLimits()); err != nil {
@@ -173,7 +174,7 @@ func (r *Runner) checkSpace() error {
 		}
 	}
 	for _, t := range r.targets {
-		t.reserve, t.spareInodes = r.reserveOn(t), r.needOn(t).Files/10
+		t.reserve, t.spareInodes = r.reserveBytes(t), r.fileSystemFootprint(t).Files/10
 	}
 	for _, t := range slices.Backward(r.targets) { // memory first: its error is more helpful on a shared file system
 		check := r.checkVolumeSpace
@@ -190,7 +191,7 @@ func (r *Runner) checkSpace() error {
 // checkMemory returns an error if a round needs more than free bytes of memory; 0 means unknown.
 func (s *Step) checkMemory(free int64) error {
 	if need := s.Info().Memory; free > 0 && need > free {
-		return cmderr.Usagef("step %s needs up to %s of memory, and this machine or a limit on this container has %s left: ask for less (%s)", s.Title(), size(need), size(free), s.Load)
+		return cmderr.Usagef("step %s needs up to %s of memory, but only %s is available to this process: reduce the load (%s)", s.Title(), formatSize(need), formatSize(free), s.Load)
 	}
 	return nil
 }
@@ -198,7 +199,8 @@ func (s *Step) checkMemory(free int64) error {
 // memorySlack is the reserve in memory, as a fraction of the space needed.
 const memorySlack = 0.1
 
-func (r *Runner) reserveOn(t *target) int64 {
+// reserveBytes returns the bytes that must stay free on t.
+func (r *Runner) reserveBytes(t *target) int64 {
 	switch {
 	case t.role == roleMemory && t.Facts.InMemory():
 		return int64(memorySlack * float64(t.need.Bytes))
@@ -208,24 +210,25 @@ func (r *Runner) reserveOn(t *target) int64 {
 	return int64(r.Reserve.Fraction * float64(t.Facts.SizeBytes))
 }
 
-// needOn returns the space that t and the other targets on its file system need together.
-func (r *Runner) needOn(t *target) probes.Footprint {
+// fileSystemFootprint returns the space that t and the other targets on its file system need together.
+func (r *Runner) fileSystemFootprint(t *target) probes.Footprint {
 	need := t.need
 	for _, other := range r.targets {
-		if other != t && t.onFileSystemOf(other) {
-			need = sum(need, other.need)
+		if other != t && t.sameFileSystem(other) {
+			need = addFootprints(need, other.need)
 		}
 	}
 	return need
 }
 
+// checkVolumeSpace returns an error if t has too few free bytes or inodes for the run and the reserve.
 func (r *Runner) checkVolumeSpace(t *target) error {
-	f, need := t.Facts, r.needOn(t)
+	f, need := t.Facts, r.fileSystemFootprint(t)
 	if f.AvailableBytes-need.Bytes < t.reserve {
-		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: free some space, or ask for less (%s)", f.Path, size(f.AvailableBytes), f.FreeSpace().Available(), size(need.Bytes), size(t.reserve), r.Hints.LessSpace)
+		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: free up space, or reduce the workload (%s)", f.Path, formatSize(f.AvailableBytes), f.FreeSpace().Available(), formatSize(need.Bytes), formatSize(t.reserve), r.Hints.LessSpace)
 	}
 	if t.lacksInodes(need) {
-		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: make room, or ask for less (%s)", f.Path, f.InodesFree, need.Files, r.Hints.LessSpace)
+		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: remove files, or reduce the workload (%s)", f.Path, f.InodesFree, need.Files, r.Hints.LessSpace)
 	}
 	return nil
 }
@@ -241,9 +244,9 @@ func (r *Runner) checkSharedSpace(t *target, others []volume.Marker) error {
 			owners = append(owners, other.String())
 		}
 	}
-	if need := r.needOn(t).Bytes; otherBytes > 0 && t.Facts.AvailableBytes-otherBytes-need < t.reserve {
-		return fmt.Errorf("%s has %s %s; this run needs up to %s of it, others that write there up to %s (%s), and %s stays free: wait for their end, free some space, or ask for less (%s)",
-			t.Facts.Path, size(t.Facts.AvailableBytes), t.Facts.FreeSpace().Available(), size(need), size(otherBytes), strings.Join(owners, "; "), size(t.reserve), r.Hints.LessSpace)
+	if need := r.fileSystemFootprint(t).Bytes; otherBytes > 0 && t.Facts.AvailableBytes-otherBytes-need < t.reserve {
+		return fmt.Errorf("%s has %s %s; this run needs up to %s, other runs need up to %s (%s), and %s is reserved: wait for them to finish, free up space, or reduce the workload (%s)",
+			t.Facts.Path, formatSize(t.Facts.AvailableBytes), t.Facts.FreeSpace().Available(), formatSize(need), formatSize(otherBytes), strings.Join(owners, "; "), formatSize(t.reserve), r.Hints.LessSpace)
 	}
 	return nil
 }
@@ -255,19 +258,19 @@ func (t *target) lacksInodes(need probes.Footprint) bool {
 // checkMemorySpace checks the space for the servers that have no volume. A tmpfs may report more
 // free space than the machine has memory.
 func (r *Runner) checkMemorySpace(t *target) error {
-	f, need := t.Facts, r.needOn(t)
+	f, need := t.Facts, r.fileSystemFootprint(t)
 	total := need.Bytes + t.reserve
-	requirement := fmt.Sprintf("the %s of a Raft group that are not on the volume need up to %s there", measure.Plural(ServersInMemory(r.Steps, len(r.Targets)), "server"), size(t.need.Bytes+t.reserve))
+	requirement := fmt.Sprintf("the test cluster needs up to %[2]s there for %[1]s", measure.Plural(ServersInMemory(r.Steps, len(r.Targets)), "server"), formatSize(t.need.Bytes+t.reserve))
 	if need != t.need {
-		requirement += fmt.Sprintf(" (%s with what else this run writes to the same file system)", size(total))
+		requirement += fmt.Sprintf(" (%s including this run's other data on that file system)", formatSize(total))
 	}
 	switch {
 	case f.AvailableBytes < total:
-		return cmderr.Usagef("%s has %s available, and %s: give it more room (in a container mount an emptyDir of medium Memory there, or a larger --shm-size), name a larger directory with --memory-dir%s", f.Path, size(f.AvailableBytes), requirement, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s has %s available, and %s: enlarge it (in a container, mount an emptyDir with medium: Memory, or raise --shm-size), or choose a larger --memory-dir%s", f.Path, formatSize(f.AvailableBytes), requirement, r.Hints.NoMemoryDir)
 	case t.lacksInodes(need):
-		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: name another directory with --memory-dir%s", f.Path, f.InodesFree, requirement, need.Files, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: choose another --memory-dir%s", f.Path, f.InodesFree, requirement, need.Files, r.Hints.NoMemoryDir)
 	case t.FreeMemory > 0 && t.FreeMemory < total:
-		return cmderr.Usagef("%s is in memory, of which this machine or a limit on this container has %s left, and %s: give it more memory, name a directory on a disk with --memory-dir%s", f.Path, size(t.FreeMemory), requirement, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s is in memory, only %s of memory is available, and %s: add memory, or choose a --memory-dir on a disk%s", f.Path, formatSize(t.FreeMemory), requirement, r.Hints.NoMemoryDir)
 	}
 	return nil
 }
@@ -281,12 +284,12 @@ func (r *Runner) CheckStep(s *Step) error {
 		return err
 	}
 	for _, t := range r.targets {
-		need := r.need(t.role, []*Step{s})
+		need := r.footprint(t.role, []*Step{s})
 		if t.role == roleMemory && !s.HasPeers() {
 			continue
 		}
 		if free := t.Facts.AvailableBytes - t.reserve; need.Bytes > free {
-			return fmt.Errorf("%s would need %s, and %s has %s besides the reserve", s.Title(), size(need.Bytes), t.Facts.Path, size(max(0, free)))
+			return fmt.Errorf("%s would need %s, and %s has %s free beyond the reserve", s.Title(), formatSize(need.Bytes), t.Facts.Path, formatSize(max(0, free)))
 		}
 		if t.lacksInodes(need) {
 			return fmt.Errorf("%s would need %d inodes, and %s has %d free", s.Title(), need.Files, t.Facts.Path, t.Facts.InodesFree)
@@ -306,14 +309,14 @@ type Space struct {
 	ServersInMemory int
 }
 
-// Space is valid from Driver.Prepare on.
+// Space returns the free and required space of the primary volume. It is valid from Driver.Prepare on.
 func (r *Runner) Space() Space {
 	t := r.primary()
-	s := Space{Reserve: r.reserveOn(t), Usable: t.Facts.AvailableBytes - r.reserveOn(t), Needed: r.need(rolePrimary, r.Steps).Bytes, Thin: t.Facts.ThinPool != nil}
+	s := Space{Reserve: r.reserveBytes(t), Usable: t.Facts.AvailableBytes - r.reserveBytes(t), Needed: r.footprint(rolePrimary, r.Steps).Bytes, Thin: t.Facts.ThinPool != nil}
 	if last := r.targets[len(r.targets)-1]; last.role == roleMemory && last.Facts.InMemory() {
 		s.ServersInMemory = ServersInMemory(r.Steps, len(r.Targets))
 	}
 	return s
 }
 
-func size(n int64) string { return measure.Size(n).Human() }
+func formatSize(n int64) string { return measure.Size(n).Human() }

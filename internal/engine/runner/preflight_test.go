@@ -32,18 +32,18 @@ func TestCheckSpace(t *testing.T) {
 		usage    bool
 		contains []string // in the error; nil if the run fits
 	}{
-		{"room for all", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Fraction: 0.05}, false, nil},
-		{"nobody knows the memory", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},
-		{"a small /dev/shm", disk(500*mib, 1), memory(64*mib, 900*mib), peer, Reserve{}, true,
-			[]string{"/mem has 64.0 MiB available", "the 2 servers", "need up to 110 MiB there", "emptyDir of medium Memory", "--memory-dir", "or skip steps"}},
-		{"a small machine", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
-			[]string{"has 109 MiB left", "110 MiB", "--memory-dir"}},
+		{"enough space", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Fraction: 0.05}, false, nil},
+		{"free memory unknown", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},
+		{"small /dev/shm", disk(500*mib, 1), memory(64*mib, 900*mib), peer, Reserve{}, true,
+			[]string{"/mem has 64.0 MiB available", "for 2 servers", "needs up to 110 MiB there", "emptyDir with medium: Memory", "--memory-dir", "or skip steps"}},
+		{"low memory", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
+			[]string{"only 109 MiB of memory", "110 MiB", "--memory-dir"}},
 		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Footprint{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
-		{"peers on a disk of their own", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Fraction: 0.05}, false, nil},
-		{"and too little reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
-		{"peers on the volume's own disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Fraction: 0.05}, false, nil},
-		{"and too little for both", disk(150*mib, 1), disk(150*mib, 1), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "151 MiB with what else"}},
-		{"a small volume", disk(30*mib, 1), memory(900*mib, 0), peer, Reserve{Bytes: 30 * mib}, false, []string{"needs up to 1.0 MiB and keeps 30.0 MiB"}},
+		{"peers on another disk", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Fraction: 0.05}, false, nil},
+		{"peers on another disk without space for the reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
+		{"peers on the same disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Fraction: 0.05}, false, nil},
+		{"peers on the same disk without space for both", disk(150*mib, 1), disk(150*mib, 1), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "151 MiB including"}},
+		{"small volume", disk(30*mib, 1), memory(900*mib, 0), peer, Reserve{Bytes: 30 * mib}, false, []string{"needs up to 1.0 MiB and keeps 30.0 MiB"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -52,14 +52,14 @@ func TestCheckSpace(t *testing.T) {
 			r.targets[0].inspection, r.targets[1].inspection = test.volume, test.memory
 			err := r.checkSpace()
 			if len(test.contains) == 0 && err != nil || len(test.contains) > 0 && err == nil {
-				t.Fatalf("error %v, want one: %v", err, len(test.contains) > 0)
+				t.Fatalf("error = %v, want error: %v", err, len(test.contains) > 0)
 			}
 			if err != nil && cmderr.IsUsage(err) != test.usage {
 				t.Errorf("error %v, want a usage error: %v", err, test.usage)
 			}
-			for _, words := range test.contains {
-				if !strings.Contains(err.Error(), words) {
-					t.Errorf("error %q, want %q in it", err, words)
+			for _, want := range test.contains {
+				if !strings.Contains(err.Error(), want) {
+					t.Errorf("error %q, want it to contain %q", err, want)
 				}
 			}
 		})
@@ -73,21 +73,21 @@ func TestCheckDistinct(t *testing.T) {
 	}
 	id := func(device, file uint64) volume.Identity { return volume.Identity{Device: device, File: file} }
 	tests := []struct {
-		name   string
-		target inspection
-		memory inspection
-		note   string
-		fails  string
+		name    string
+		target  inspection
+		memory  inspection
+		note    string
+		wantErr string
 	}{
-		{"nothing", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", ""},
-		{"a file system", at("/b", id(1, 2), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "the volume and the target /b lie on one file system", ""},
-		{"subvolumes of one file system", at("/b", id(2, 1), "8:1", "sda", "btrfs"), at("/m", id(3, 1), "", "", "tmpfs"), "lie on one file system", ""},
-		{"partitions of one disk", at("/b", id(2, 1), "8:2", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "lie on one disk", ""},
+		{"distinct", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", ""},
+		{"same file system", at("/b", id(1, 2), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "the volume and the target /b are on the same file system", ""},
+		{"subvolumes of one file system", at("/b", id(2, 1), "8:1", "sda", "btrfs"), at("/m", id(3, 1), "", "", "tmpfs"), "are on the same file system", ""},
+		{"partitions of one disk", at("/b", id(2, 1), "8:2", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "are on the same disk", ""},
 		{"peers on a disk", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(4, 1), "8:4", "sdc", "xfs"), "the memory directory /m is not in memory (xfs)", ""},
-		{"peers on who knows what", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", volume.Identity{}, "", "", ""), "its file system is unknown", ""},
-		{"one directory", at("/b", id(1, 1), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", "/a and /b are one directory"},
-		{"one path", at("/a", volume.Identity{}, "", "", ""), at("/m", id(3, 1), "", "", "tmpfs"), "", "are one directory"},
-		{"memory that is a target", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/n", id(2, 1), "8:2", "sdb", "ext4"), "", "--memory-dir"},
+		{"peers on an unknown file system", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", volume.Identity{}, "", "", ""), "its file system is unknown", ""},
+		{"same directory", at("/b", id(1, 1), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", "/a and /b are the same directory"},
+		{"same path", at("/a", volume.Identity{}, "", "", ""), at("/m", id(3, 1), "", "", "tmpfs"), "", "are the same directory"},
+		{"memory directory is a target", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/n", id(2, 1), "8:2", "sdb", "ext4"), "", "--memory-dir"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -96,13 +96,13 @@ func TestCheckDistinct(t *testing.T) {
 			r.targets[1].inspection, r.targets[2].inspection = test.target, test.memory
 			err := r.checkDistinct()
 			switch {
-			case test.fails != "" && (!cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.fails)):
-				t.Errorf("error %v, want a usage error and %q in it", err, test.fails)
-			case test.fails == "" && err != nil:
+			case test.wantErr != "" && (!cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.wantErr)):
+				t.Errorf("error %v, want a usage error containing %q", err, test.wantErr)
+			case test.wantErr == "" && err != nil:
 				t.Error(err)
 			case test.note != "":
 				requireNote(t, r, test.note)
-			case test.fails == "" && len(r.result.Notes) > 0:
+			case test.wantErr == "" && len(r.result.Notes) > 0:
 				t.Errorf("notes %q", r.result.Notes)
 			}
 		})

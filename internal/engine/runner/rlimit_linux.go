@@ -34,29 +34,29 @@ func (s *Step) checkResourceLimits() error {
 		var limit unix.Rlimit
 		exempt := l.resource == unix.RLIMIT_NPROC && os.Geteuid() == 0
 		if unix.Getrlimit(l.resource, &limit) == nil && limit.Cur < l.need && !exempt {
-			return cmderr.Usagef("step %s needs %d %s, and this process may have %d: raise the limit, as with ulimit %s %d",
+			return cmderr.Usagef("step %s needs %d %s, but the limit is %d: raise it, for example with ulimit %s %d",
 				s.Title(), l.need, l.what, limit.Cur, l.flag, l.need/l.unit)
 		}
 	}
-	if most := maxTasks(); most < baseThreads+parallel {
-		return cmderr.Usagef("step %s needs %d threads, and the cgroup's pids.max is %d: raise it (podPidsLimit, --pids-limit or TasksMax)",
-			s.Title(), baseThreads+parallel, most)
+	if limit := maxTasks(); limit < baseThreads+parallel {
+		return cmderr.Usagef("step %s needs %d threads, but the cgroup's pids.max is %d: raise it (podPidsLimit, --pids-limit or TasksMax)",
+			s.Title(), baseThreads+parallel, limit)
 	}
 	return nil
 }
 
 // maxTasks returns the lowest pids.max of this process's cgroup (v2) and its parents.
 func maxTasks() uint64 {
-	most := uint64(math.MaxUint64)
+	limit := uint64(math.MaxUint64)
 	groups, _ := os.ReadFile("/proc/self/cgroup") // without it, only the root is read
 	_, group, _ := strings.Cut(string(groups), "0::")
 	for dir := filepath.Join("/", strings.TrimSpace(group)); ; dir = filepath.Dir(dir) {
 		text, _ := os.ReadFile(filepath.Join("/sys/fs/cgroup", dir, "pids.max")) // absent or "max" without a limit
 		if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
-			most = min(most, n)
+			limit = min(limit, n)
 		}
 		if dir == "/" {
-			return most
+			return limit
 		}
 	}
 }

@@ -17,13 +17,13 @@ import (
 var ErrStopped = errors.New("stopped by the driver")
 
 var (
-	errFull       = errors.New("a write found no free space")
-	errLiveImpact = errors.New("the canary beside live data slowed down")
-	// errOverBudget ends a round that overran the budget while the volume was responsive. With
+	errFull       = errors.New("out of free space")
+	errLiveImpact = errors.New("fsync latency rose on a volume with live data")
+	// errTimeLimit ends a round that overran the time limit while the volume was responsive. With
 	// more time it might have finished, so it is not a stall.
-	errOverBudget = errors.New("the round did not fit into the rest of the budget")
-	// errFormationOverBudget is errOverBudget for a round in which even a healthy cluster might not have formed.
-	errFormationOverBudget = errors.New("the Raft group had too little of the budget left to form")
+	errTimeLimit = errors.New("the round did not finish within the time limit")
+	// errFormationTimeLimit is errTimeLimit for a round in which even a healthy cluster might not have formed.
+	errFormationTimeLimit = errors.New("too little time was left to form the cluster")
 )
 
 // formationTimeout is how long a healthy cluster may take to form; the probes use the same value.
@@ -32,7 +32,7 @@ const formationTimeout = 20 * time.Second
 // Halted returns the reason why no more rounds may start, or nil.
 func (r *Runner) Halted() error { return r.halted }
 
-// HasTime reports whether another round of s fits into the budget.
+// HasTime reports whether another round of s fits in the remaining time.
 func (r *Runner) HasTime(s *Step) bool {
 	need := max(s.Duration+s.Warmup+RoundOverhead, s.MaxRoundTime)
 	if s.Done == 0 && r.Similar != nil {
@@ -46,7 +46,7 @@ func (r *Runner) HasTime(s *Step) bool {
 }
 
 // Round runs one round of s and reports whether it ran. It does not if the run is halted, the
-// step is stopped, or the budget is spent. A failure becomes an incident in the result.
+// step is stopped, or time has run out. A failure becomes an incident in the result.
 func (r *Runner) Round(ctx context.Context, s *Step) bool {
 	if r.halted == nil && ctx.Err() != nil {
 		r.halt(s.Title(), s.Done, context.Cause(ctx))
@@ -87,7 +87,7 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	s.abortedDir = ""
 	sampler := measure.StartContext(nil, p.PID())
 	full := s.Warmup + s.Duration + s.Info().Overhead + r.StallTimeout
-	timeout := r.capToBudget(full)
+	timeout := r.capToDeadline(full)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
 		r.record(s, m.Event.Measurements)
 		r.record(CanaryOf(r.Steps), m.Event.Canary)
@@ -100,11 +100,11 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	cpuLost := sampler.Stop().CPULost()
 	err = discountCPUWait(errors.Join(err, r.reap(p, s, err, cpuLost)), cpuLost)
 	if isStall(err) && timeout < full && !errors.Is(err, worker.ErrBlocked) && r.responsive(ctx, s) {
-		cause := errOverBudget
+		cause := errTimeLimit
 		if s.Raft && timeout < s.Warmup+s.Duration+formationTimeout {
-			cause = errFormationOverBudget
+			cause = errFormationTimeLimit
 		}
-		return fmt.Errorf("%w: it was ended after %v", cause, timeout.Round(time.Millisecond))
+		return fmt.Errorf("%w: stopped after %v", cause, timeout.Round(time.Millisecond))
 	}
 	return err
 }
@@ -129,7 +129,7 @@ func (r *Runner) roundInput(s *Step) roundInput {
 	return in
 }
 
-// clusterInput returns nil for a step without a cluster.
+// clusterInput returns the server and the peer directories for a round of s, or nil if s has no cluster.
 func (r *Runner) clusterInput(s *Step) *clusterInput {
 	if !s.Raft {
 		return nil
@@ -167,7 +167,7 @@ func (r *Runner) notifyUpdate(s *Step) {
 func (r *Runner) stopOutOfTime(s *Step) {
 	s.Stopped = true
 	if s.Done < s.Rounds && !(r.OneRoundSuffices && s.Done > 0) {
-		r.addIncident(results.OutOfTime, s.Title(), s.Done+1, fmt.Errorf("%d of %d rounds fitted into the budget of %v", s.Done, s.Rounds, r.Budget))
+		r.addIncident(results.OutOfTime, s.Title(), s.Done+1, fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.Done, s.Rounds, r.MaxDuration))
 	}
 }
 
@@ -179,7 +179,7 @@ func (r *Runner) recordAbort(s *Step) {
 	}
 	s.Stopped = true
 	if !s.Informative {
-		r.addIncident(results.Aborted, s.Title(), s.Done, errors.New("its writes were still in flight, so this step got no further round"))
+		r.addIncident(results.Aborted, s.Title(), s.Done, errors.New("writes were still in flight at the end of the round, so the step's remaining rounds were skipped"))
 	}
 }
 
@@ -187,12 +187,12 @@ func (r *Runner) recordAbort(s *Step) {
 func (r *Runner) recordFailure(ctx context.Context, s *Step, err error) {
 	we, fromWorker := errors.AsType[*worker.Error](err)
 	switch {
-	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errStarved):
+	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errCPUContention):
 		r.halt(s.Title(), s.Done, err)
-	case errors.Is(err, errFormationOverBudget):
+	case errors.Is(err, errFormationTimeLimit):
 		s.Done--
 		r.stopOutOfTime(s)
-	case errors.Is(err, errOverBudget):
+	case errors.Is(err, errTimeLimit):
 		r.recordAbort(s)
 	case ctx.Err() != nil:
 		r.halt(s.Title(), s.Done, context.Cause(ctx))
@@ -215,7 +215,7 @@ func (r *Runner) halt(step string, round int, cause error) {
 	switch {
 	case errors.Is(cause, ErrStopped):
 		return
-	case errors.Is(cause, errStarved):
+	case errors.Is(cause, errCPUContention):
 		kind = results.ToolError
 	case errors.Is(cause, worker.ErrTimeout):
 		kind = results.Stalled

@@ -25,32 +25,32 @@ import (
 
 // The reserve is enforced on every target.
 func TestSpaceGuardOnEveryTarget(t *testing.T) {
-	const more = 1 << 62 // than there is
+	const huge = 1 << 62 // exceeds any free space
 	for i, name := range []string{"volume", "target", "memory"} {
 		t.Run(name, func(t *testing.T) {
-			r := opened(t, newTestRunner(Config{Targets: []string{emptyDir(t)}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", "leader", smallPeer)))
-			requireGuard(t, r, r.targets[i], func(g *target) { g.reserve = more }, "available")
+			r := mustOpen(t, newTestRunner(Config{Targets: []string{emptyDir(t)}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", "leader", smallPeer)))
+			requireReserveEnforced(t, r, r.targets[i], func(tgt *target) { tgt.reserve = huge }, "available")
 		})
 	}
 	t.Run("inodes", func(t *testing.T) {
-		r := opened(t, newTestRunner(Config{}, emptyDir(t), raftStep("raft", placeAll, smallPeer)))
+		r := mustOpen(t, newTestRunner(Config{}, emptyDir(t), raftStep("raft", placeAll, smallPeer)))
 		if r.primary().Facts.Inodes == 0 {
-			t.Skip("it has no fixed number of inodes")
+			t.Skip("the file system has no fixed number of inodes")
 		}
-		requireGuard(t, r, r.primary(), func(g *target) { g.spareInodes = more }, "inodes free")
+		requireReserveEnforced(t, r, r.primary(), func(tgt *target) { tgt.spareInodes = huge }, "inodes free")
 	})
 }
 
-// requireGuard checks that the run is canceled after raiseReserve has raised a target's reserve.
-func requireGuard(t *testing.T, r *Runner, g *target, raiseReserve func(*target), contains string) {
+// requireReserveEnforced checks that the run is canceled after raiseReserve has raised a target's reserve.
+func requireReserveEnforced(t *testing.T, r *Runner, tgt *target, raiseReserve func(*target), contains string) {
 	t.Helper()
-	raiseReserve(g)
+	raiseReserve(tgt)
 	ctx, stop := context.WithCancelCause(t.Context())
 	r.watchAll(stop)
 	<-ctx.Done()
 	err := context.Cause(ctx)
-	if !errors.Is(err, task.ErrReserve) || !strings.Contains(err.Error(), g.Facts.Path) || !strings.Contains(err.Error(), contains) {
-		t.Errorf("it ended with %v, want the reserve of %s and %q", err, g.Facts.Path, contains)
+	if !errors.Is(err, task.ErrReserve) || !strings.Contains(err.Error(), tgt.Facts.Path) || !strings.Contains(err.Error(), contains) {
+		t.Errorf("cause = %v, want the reserve of %s and %q", err, tgt.Facts.Path, contains)
 	}
 }
 
@@ -58,52 +58,52 @@ func requireGuard(t *testing.T, r *Runner, g *target, raiseReserve func(*target)
 func TestRoundOnTargets(t *testing.T) {
 	tests := []struct {
 		name string
-		ends error
-		left bool
+		err  error
+		kept bool
 	}{
-		{"it ends", nil, false},
-		{"it fails", errors.New("failed"), false},
-		{"it is cut", probes.ErrAborted, true},
+		{"success", nil, false},
+		{"failure", errors.New("failed"), false},
+		{"aborted", probes.ErrAborted, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Chdir(".") // the round enters its scratch directory
 			var scratches []volume.DirRef
 			for range 4 {
-				scratches = append(scratches, scratchIn(t, t.TempDir()).DirRef)
+				scratches = append(scratches, createScratch(t, t.TempDir()).DirRef)
 			}
 			probe := &fakeProbe{run: func(env *probes.Env) error {
 				if env.Raft.Program != "/bin/server" || env.Raft.Version != "2.12.4" || filepath.IsAbs(env.Dir) {
 					t.Errorf("environment %+v", env)
 				}
 				for i, dir := range append([]string{env.Dir, env.Raft.Memory}, env.Raft.Targets...) {
-					if left := entries(t, dir); len(left) != 0 {
-						t.Errorf("%s holds %v", dir, left)
+					if left := dirEntries(t, dir); len(left) != 0 {
+						t.Errorf("%s contains %v, want it empty", dir, left)
 					}
-					if want := filepath.Join(scratches[i].Path, "round"); !identified(t, dir).Same(identified(t, want)) {
+					if want := filepath.Join(scratches[i].Path, "round"); !mustIdentify(t, dir).Same(mustIdentify(t, want)) {
 						t.Errorf("%s is not %s", dir, want)
 					}
 				}
 				if len(env.Locks) != 4 || slices.Contains(env.Locks, nil) {
 					t.Errorf("locks %v, want 4", env.Locks)
 				}
-				return test.ends
+				return test.err
 			}}
 			err := runProbe(t.Context(), roundInput{Scratch: scratches[0], Name: "round",
 				Cluster: &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &scratches[1], Targets: scratches[2:]}}, probe, func(roundEvent) {})
-			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.ends != nil && !test.left) {
+			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.err != nil && !test.kept) {
 				t.Errorf("error %v", err)
 			}
 			for _, scratch := range scratches {
-				if _, err := os.Stat(filepath.Join(scratch.Path, "round")); (err == nil) != test.left {
-					t.Errorf("%s: %v; want it there: %v", scratch.Path, err, test.left)
+				if _, err := os.Stat(filepath.Join(scratch.Path, "round")); (err == nil) != test.kept {
+					t.Errorf("%s: %v; want it kept: %v", scratch.Path, err, test.kept)
 				}
 			}
 		})
 	}
 }
 
-func identified(t *testing.T, dir string) volume.Identity {
+func mustIdentify(t *testing.T, dir string) volume.Identity {
 	t.Helper()
 	id, err := volume.Identify(dir)
 	must(t, err)
@@ -113,7 +113,7 @@ func identified(t *testing.T, dir string) volume.Identity {
 // A round with all servers on the primary volume gets no other directory.
 func TestRoundWithoutPeers(t *testing.T) {
 	t.Chdir(".")
-	s := scratchIn(t, t.TempDir())
+	s := createScratch(t, t.TempDir())
 	probe := &fakeProbe{run: func(env *probes.Env) error {
 		if env.Raft.Memory != "" || env.Raft.Targets != nil || len(env.Locks) != 1 {
 			t.Errorf("%+v with %d locks", env.Raft, len(env.Locks))
@@ -129,7 +129,7 @@ func TestRoundWithoutPeers(t *testing.T) {
 
 // The cluster time is the sum over all rounds of all cluster steps.
 func TestRaftSeconds(t *testing.T) {
-	lived := func(seconds ...float64) measure.Measurement {
+	lifetimes := func(seconds ...float64) measure.Measurement {
 		m := measure.Measurement{Metric: lifetimeMetric}
 		for _, s := range seconds {
 			m.Rounds = append(m.Rounds, measure.Round{Elapsed: s})
@@ -138,20 +138,20 @@ func TestRaftSeconds(t *testing.T) {
 	}
 	disk, raft, all := &Step{}, raftStep("raft", "leader", smallPeer), raftStep("raft-all", placeAll, probes.Footprint{})
 	r := &Runner{Steps: []*Step{disk, raft, all}, result: &results.Run{Raft: &results.Raft{}}}
-	other := lived(100)
+	other := lifetimes(100)
 	other.Metric = "publish"
-	disk.Measurements = []measure.Measurement{lived(50)}
-	raft.Measurements = []measure.Measurement{lived(1, 2.5), other}
-	all.Measurements = []measure.Measurement{lived(4)}
+	disk.Measurements = []measure.Measurement{lifetimes(50)}
+	raft.Measurements = []measure.Measurement{lifetimes(1, 2.5), other}
+	all.Measurements = []measure.Measurement{lifetimes(4)}
 	if got := r.Result().Raft.Seconds; got != 7.5 {
 		t.Errorf("%v s, want 7.5 s", got)
 	}
 	if again := r.Result().Raft.Seconds; again != 7.5 {
-		t.Errorf("asked again %v s, want 7.5 s", again)
+		t.Errorf("second call: %v s, want 7.5 s", again)
 	}
 	r.result.Raft = nil
 	if run := r.Result(); run.Raft != nil {
-		t.Errorf("a run without a Raft group has %+v", run.Raft)
+		t.Errorf("Raft = %+v without a cluster, want nil", run.Raft)
 	}
 }
 
@@ -162,18 +162,18 @@ func TestDedupCPUWait(t *testing.T) {
 		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{CPUWait: &w}}}}
 	}
 	all := dedupCPUWait([]measure.Measurement{round(0.01), round(0.01), round(0.02), {Rounds: make([]measure.Round, 1)}})
-	of := func(i int) *measure.CPUWait { return all[i].Rounds[0].Context.CPUWait }
-	if of(0) != of(1) || of(1) == of(2) || of(2).Slices[0].Delay != 0.02 || of(3) != nil {
-		t.Errorf("%p %p %p %p", of(0), of(1), of(2), of(3))
+	wait := func(i int) *measure.CPUWait { return all[i].Rounds[0].Context.CPUWait }
+	if wait(0) != wait(1) || wait(1) == wait(2) || wait(2).Slices[0].Delay != 0.02 || wait(3) != nil {
+		t.Errorf("records %p %p %p %p, want only the first two shared and the last nil", wait(0), wait(1), wait(2), wait(3))
 	}
 }
 
-// inOrder is a minimal Driver: it runs the planned rounds of each step in turn.
-type inOrder struct{}
+// sequentialDriver is a minimal Driver: it runs the planned rounds of each step in turn.
+type sequentialDriver struct{}
 
-func (inOrder) Prepare(*Runner)     {}
-func (inOrder) Finish(*results.Run) {}
-func (inOrder) Schedule(ctx context.Context, r *Runner) {
+func (sequentialDriver) Prepare(*Runner)     {}
+func (sequentialDriver) Finish(*results.Run) {}
+func (sequentialDriver) Schedule(ctx context.Context, r *Runner) {
 	for _, s := range r.Steps {
 		for range s.Rounds {
 			r.Round(ctx, s)
@@ -196,8 +196,8 @@ func TestRoundErrors(t *testing.T) {
 		{"I/O error", &worker.Error{Kind: task.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
 		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
-		{"budget ended in the round", errOverBudget, results.Aborted, results.Inconclusive, false},
-		{"budget ended before the cluster formed", errFormationOverBudget, results.OutOfTime, results.Inconclusive, false},
+		{"time limit during the round", errTimeLimit, results.Aborted, results.Inconclusive, false},
+		{"time limit before the cluster formed", errFormationTimeLimit, results.OutOfTime, results.Inconclusive, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			profile, err := profiles.Load("quick")
@@ -211,8 +211,8 @@ func TestRoundErrors(t *testing.T) {
 						steps = append(steps, &Step{Step: results.Step{Name: s.Name, Probe: s.Probe, Rounds: 3}, Instance: &fakeProbe{}})
 					}
 				}
-				r := New(Config{Budget: time.Minute}, Policy{}, steps, &results.Run{Profile: *profile})
-				run := r.Simulate(t.Context(), inOrder{}, system.Volume{}, func(context.Context, SimulatedRound) error {
+				r := New(Config{MaxDuration: time.Minute}, Policy{}, steps, &results.Run{Profile: *profile})
+				run := r.Simulate(t.Context(), sequentialDriver{}, system.Volume{}, func(context.Context, SimulatedRound) error {
 					rounds++
 					time.Sleep(time.Second)
 					return test.err

@@ -42,6 +42,7 @@ func (d *roundDirs) prepare(ctx context.Context, in roundInput) (env *probes.Env
 	return env, nil
 }
 
+// prepareCluster creates the directories of the cluster's other servers.
 func (d *roundDirs) prepareCluster(ctx context.Context, in clusterInput) (env probes.RaftEnv, err error) {
 	env.Program, env.Version = in.Program, in.Version
 	if in.Memory != nil {
@@ -69,7 +70,7 @@ func (d *roundDirs) create(ctx context.Context, scratch volume.DirRef) (*volume.
 	}
 	d.scratches = append(d.scratches, s)
 	if err := s.Root().Mkdir(d.name, 0o700); err != nil {
-		return nil, fmt.Errorf("make the round's directory: %w", err)
+		return nil, fmt.Errorf("create the round's directory: %w", err)
 	}
 	return s, nil
 }
@@ -82,14 +83,15 @@ func (d *roundDirs) remove() (err error) {
 	return err
 }
 
-// removeSibling removes the directories of another round.
-func (d *roundDirs) removeSibling(name string) (err error) {
+// removeRound removes the directories of another round.
+func (d *roundDirs) removeRound(name string) (err error) {
 	for _, s := range d.scratches {
 		err = errors.Join(err, s.RemoveAll(name))
 	}
 	return err
 }
 
+// release unlocks the scratch directories.
 func (d *roundDirs) release() {
 	for _, s := range d.scratches {
 		_ = s.Release() // the worker's exit releases it too

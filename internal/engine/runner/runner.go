@@ -24,15 +24,15 @@ const (
 	// RoundOverhead is the time that a round takes besides measuring: starting a process and a
 	// server, and creating and removing streams.
 	RoundOverhead = 150 * time.Millisecond
-	// CleanupTime is the part of the budget that is kept for cleanup and the report.
+	// CleanupTime is the part of the time limit that is kept for cleanup and the report.
 	CleanupTime = 1500 * time.Millisecond
 	// MaxStallTimeout is the longest wait for a volume that is slow but still makes progress.
 	MaxStallTimeout = 2 * time.Minute
 
-	// gracePeriod is how long a round may overrun the budget, so that a hang near the end can
+	// gracePeriod is how long a round may overrun the time limit, so that a hang near the end can
 	// be distinguished from slowness.
 	gracePeriod = 2 * time.Second
-	// minTimeout is the shortest timeout, which applies when the budget is spent.
+	// minTimeout is the shortest timeout, which applies when time has run out.
 	minTimeout = 300 * time.Millisecond
 )
 
@@ -54,17 +54,18 @@ type Config struct {
 	Targets []string
 	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
 	MemoryDir string
-	// ServerProgram and ServerVersion identify the cluster's nats-server; empty is the built-in one.
+	// ServerProgram and ServerVersion identify the cluster's nats-server; empty means the embedded one.
 	ServerProgram, ServerVersion string
 
-	Budget  time.Duration
-	Reserve Reserve
+	// MaxDuration is the time limit of the run, including cleanup.
+	MaxDuration time.Duration
+	Reserve     Reserve
 	// AllowLive permits a volume with a live JetStream store. The run stops if it slows that down.
 	AllowLive bool
 	// Precondition writes the space that the rounds need before the first of them.
 	Precondition bool
-	// PowerCuts is the result of a power loss test of the volume, or nil.
-	PowerCuts *system.Durability
+	// Durability is the result of a power loss test of the volume, or nil.
+	Durability *system.Durability
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
 }
@@ -82,7 +83,7 @@ type Policy struct {
 	// ReuseSpace requires free space for the largest step instead of for all steps together.
 	ReuseSpace bool
 
-	// OpenEnded estimates the remaining time from the budget instead of the planned rounds.
+	// OpenEnded estimates the remaining time from the time limit instead of the planned rounds.
 	OpenEnded bool
 	// OneRoundSuffices records no incident for a step that runs out of time after its first round.
 	OneRoundSuffices bool
@@ -116,7 +117,7 @@ type Progress struct {
 	Rounds    int
 	Done      bool          // the round has ended
 	Remaining time.Duration // estimated time until the run ends
-	Note      string        // something the user must see at once
+	Note      string        // a message to print immediately
 	Incident  bool          // Note is an incident, which the report repeats
 }
 
@@ -126,7 +127,7 @@ type Runner struct {
 	Policy
 	// Steps become the steps of the result. A driver may add to them.
 	Steps []*Step
-	// Deadline is the end of the budget.
+	// Deadline is when the time limit expires.
 	Deadline time.Time
 	// OnUpdate, if set, is called when a step gets measurements or fails, possibly in mid-round.
 	OnUpdate func(*Step)
@@ -141,12 +142,12 @@ type Runner struct {
 }
 
 // New returns a Runner that fills in result. It reads the seed, the start time and the
-// descriptions of the tool and the host from there. The budget starts now.
+// descriptions of the tool and the host from there. The time limit starts now.
 func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 	now := time.Now()
-	result.Schema, result.ID, result.Started, result.MaxDuration = results.Schema, volume.NewRunID("", now), now.UTC(), c.Budget.Seconds()
+	result.Schema, result.ID, result.Started, result.MaxDuration = results.Schema, volume.NewRunID("", now), now.UTC(), c.MaxDuration.Seconds()
 	r := &Runner{
-		Config: c, Policy: p, Steps: steps, Deadline: now.Add(c.Budget),
+		Config: c, Policy: p, Steps: steps, Deadline: now.Add(c.MaxDuration),
 		result: result, rand: rand.New(rand.NewPCG(result.Seed, 1)),
 	}
 	r.targets = []*target{{role: rolePrimary, dir: c.Dir}}
@@ -224,10 +225,10 @@ func (r *Runner) Result() *results.Run {
 	return r.result
 }
 
-// lifetimeMetric is measured once per round over the whole life of a cluster.
+// lifetimeMetric names the metric whose rounds span the whole lifetime of a cluster.
 const lifetimeMetric = "memory"
 
-// clusterSeconds returns the total lifetime of the run's clusters.
+// clusterSeconds returns the total lifetime of the run's clusters in seconds.
 func (r *Runner) clusterSeconds() float64 {
 	total := 0.0
 	for step, m := range r.result.Measurements() {
@@ -247,11 +248,12 @@ func (r *Runner) Shuffled(steps []*Step) []*Step {
 	return order
 }
 
-// capToBudget limits a timeout to the rest of the budget and its grace period.
-func (r *Runner) capToBudget(timeout time.Duration) time.Duration {
+// capToDeadline limits a timeout to the remaining time plus the grace period.
+func (r *Runner) capToDeadline(timeout time.Duration) time.Duration {
 	return max(minTimeout, min(timeout, time.Until(r.Deadline)+gracePeriod))
 }
 
+// progress sends p to the observer, with an estimate of the remaining time.
 func (r *Runner) progress(p Progress) {
 	if r.Observe != nil {
 		p.Remaining = r.timeLeft()
@@ -263,25 +265,25 @@ func (r *Runner) progress(p Progress) {
 const setupFactor = 1.25
 
 // timeLeft estimates how long the run will take from now: the time of the planned rounds that
-// remain, or the rest of the budget if the run has no fixed number of rounds or has exceeded it.
+// remain, or the time until the deadline if the run has no fixed number of rounds or has exceeded it.
 func (r *Runner) timeLeft() time.Duration {
-	budget := max(0, time.Until(r.Deadline))
+	remaining := max(0, time.Until(r.Deadline))
 	if r.OpenEnded {
-		return budget
+		return remaining
 	}
 	var left time.Duration
 	for _, s := range r.Steps {
 		switch {
 		case s.Background || s.Stopped:
 		case s.Done > s.Rounds:
-			return budget
+			return remaining
 		case s.Done == 0 || s.MaxRoundTime == 0:
 			left += time.Duration(float64(s.Rounds) * float64(s.Duration+s.Warmup) * setupFactor)
 		default:
 			left += time.Duration(s.Rounds-s.Done) * s.MaxRoundTime
 		}
 	}
-	return min(left, budget)
+	return min(left, remaining)
 }
 
 // Note adds a caveat to the result and reports whether it is new.
@@ -301,10 +303,11 @@ func (r *Runner) warn(format string, args ...any) {
 	}
 }
 
+// addIncident records an incident in the result and reports it to the observer.
 func (r *Runner) addIncident(kind results.IncidentKind, step string, round int, cause error) {
 	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
 	r.result.Incidents = append(r.result.Incidents, results.Incident{
-		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetOf(cause), Frozen: errors.Is(cause, worker.ErrFrozen),
+		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetPath(cause), Frozen: errors.Is(cause, worker.ErrFrozen),
 	})
 	r.progress(Progress{Step: step, Round: round, Incident: true, Note: strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")})
 }

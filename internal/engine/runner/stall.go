@@ -26,19 +26,22 @@ type process interface {
 	WatchStalls(progress func() uint64) (stop func() (longest, now time.Duration))
 }
 
-var errStarved = errors.New("no answer in time while this machine was short of CPU")
+// errCPUContention marks a timeout that CPU contention may have caused.
+var errCPUContention = errors.New("timed out under CPU contention")
 
-// discountCPUWait marks a timeout with errStarved if a large fraction of CPU time was lost. It
+// discountCPUWait marks a timeout with errCPUContention if a large fraction of CPU time was lost. It
 // does not if the worker was blocked in the kernel, where it needs no CPU.
 func discountCPUWait(err error, cpuLost float64) error {
 	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUContentionHigh {
-		return fmt.Errorf("%w %.0f %% of the time, so this run cannot say whether the volume or the CPU is the cause (%w)", errStarved, 100*cpuLost, err)
+		return fmt.Errorf("%w (%.0f%% of the time), so the cause may be the volume or the CPU (%w)", errCPUContention, 100*cpuLost, err)
 	}
 	return err
 }
 
 // isStall reports whether err is a timeout that CPU contention does not explain.
-func isStall(err error) bool { return errors.Is(err, worker.ErrTimeout) && !errors.Is(err, errStarved) }
+func isStall(err error) bool {
+	return errors.Is(err, worker.ErrTimeout) && !errors.Is(err, errCPUContention)
+}
 
 // reap waits for a round's worker to exit, and kills it if necessary. After a successful round,
 // writes in flight get the stall timeout to complete. Under CPU contention a killed worker may be
@@ -46,26 +49,26 @@ func isStall(err error) bool { return errors.Is(err, worker.ErrTimeout) && !erro
 func (r *Runner) reap(p process, s *Step, outcome error, cpuLost float64) error {
 	grace := task.ExitGrace
 	if outcome == nil {
-		grace = r.capToBudget(r.StallTimeout)
+		grace = r.capToDeadline(r.StallTimeout)
 	}
 	pid := p.PID()
 	switch {
 	case p.Stop(grace):
 		return nil
 	case outcome != nil && !errors.Is(outcome, worker.ErrTimeout):
-		r.warn("process %d of %s is still blocked in the kernel and was left behind", pid, s.Title())
+		r.warn("process %d of %s is still blocked in the kernel and was abandoned", pid, s.Title())
 		return nil // not a stall: it did not get the stall timeout
 	case cpuLost >= measure.CPUContentionHigh && !p.Stuck():
-		return fmt.Errorf("%w from process %d, which was killed", worker.ErrTimeout, pid)
+		return fmt.Errorf("%w waiting for process %d, which was killed", worker.ErrTimeout, pid)
 	}
-	return fmt.Errorf("%w from process %d, which is %w and was left behind", worker.ErrTimeout, pid, p.Blocked())
+	return fmt.Errorf("%w waiting for process %d, which is %w and was abandoned", worker.ErrTimeout, pid, p.Blocked())
 }
 
-// responseTimeout is how long a volume has for the write of responsive.
+// responseTimeout bounds the test write with which responsive checks a volume.
 const responseTimeout = time.Second
 
 // responsive reports whether every volume of s completes a small write and fsync. It tests them
-// in parallel, since the budget is spent.
+// in parallel, since time has run out.
 func (r *Runner) responsive(ctx context.Context, s *Step) bool {
 	var wg sync.WaitGroup
 	var failed atomic.Bool
@@ -82,10 +85,11 @@ func (r *Runner) responsive(ctx context.Context, s *Step) bool {
 }
 
 // longWait is the shortest wait outside the rounds that is an incident: the 2 s at which
-// nats-server warns. It prevents a pass but is no failure, since the volume may have been asleep
-// or its server short of CPU.
+// nats-server warns. It prevents a pass but is not a failure, since the volume may have been
+// asleep or its server under CPU contention.
 const longWait = 2 * time.Second
 
+// reportsWaits reports whether a long I/O wait on t outside the rounds is recorded as an incident.
 func (r *Runner) reportsWaits(t *target) bool { return r.ReportWaits && t.role != roleMemory }
 
 // watchWaits watches a worker for long waits on t. The function that it returns records an
@@ -109,31 +113,32 @@ func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(whe
 		const samplingError = 2 * worker.PollInterval
 		longest, now := stop()
 		if longest += samplingError; longest >= longWait {
-			r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("%s stood still for about %.1f s %s", t, longest.Seconds(), when)))
+			r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when)))
 		}
 		return now+samplingError >= longWait
 	}
 }
 
 // finalSync detects failed background writes: most messages and consumer states are never
-// fsynced. It also writes out the dirty pages of others, so it is skipped next to live data.
+// fsynced. It also writes out the dirty pages of others, so it is skipped on a volume with live data.
 func (r *Runner) finalSync(ctx context.Context) {
 	if r.halted != nil || !r.FinalSync || r.AllowLive {
 		return
 	}
-	p, err := syncTask.Start("settle", r.primary().Facts.Path)
+	p, err := syncTask.Start("final sync", r.primary().Facts.Path)
 	if err != nil {
 		return
 	}
 	defer p.Stop(task.ExitGrace)
-	defer r.watchWaits(r.primary(), p, true)("in the last sync")
-	timeout := max(r.capToBudget(task.StallTimeout), longWait+responseTimeout)
+	defer r.watchWaits(r.primary(), p, true)("during the final sync")
+	timeout := max(r.capToDeadline(task.StallTimeout), longWait+responseTimeout)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[task.None]) {})
 	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == task.KindVolume {
-		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a write in the background has failed: %w", we))
+		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a background write failed: %w", we))
 	}
 }
 
+// syncTask calls syncfs on the file system of dir.
 var syncTask = task.Define("sync", func(_ context.Context, dir string, _ task.Out[task.None]) error {
 	return probes.Syncfs(dir)
 })

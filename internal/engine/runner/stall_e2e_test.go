@@ -46,35 +46,35 @@ func stall(t *testing.T, v interface {
 // A stall that no round measures prevents a pass, and one that never ends fails.
 func TestStallOutsideRounds(t *testing.T) {
 	t.Parallel()
-	for _, when := range []string{"was made", "during the run", "was removed", "removing the scratch directory"} {
+	for _, when := range []string{"was created", "during the run", "was removed", "removing the scratch directory"} {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
 			r, target, want := newTestRunner(Config{}, v.Path()), "", results.SlowOperation
 			t.Cleanup(func() {
-				for _, g := range r.targets {
-					if g.supervisor != nil {
-						<-g.supervisor.Exited
+				for _, tgt := range r.targets {
+					if tgt.supervisor != nil {
+						<-tgt.supervisor.Exited
 					}
 				}
 			})
 			switch when {
-			case "was made":
+			case "was created":
 				must(t, r.inspectAll(t.Context()))
 				stall(t, v, stallTime)
 				must(t, r.startSupervisors(t.Context()))
 			case "during the run":
 				target = v.Path()
-				r = opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("group", "leader", smallPeer)))
+				r = mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("group", "leader", smallPeer)))
 				if !r.supervisorInput(r.targets[1]).Canary { // statfs alone succeeds on a hung block device
 					t.Error("nothing writes to the target between rounds")
 				}
 				<-stall(t, v, stallTime)
 			case "was removed":
-				opened(t, r)
+				mustOpen(t, r)
 				stall(t, v, stallTime)
 			default:
-				opened(t, r)
+				mustOpen(t, r)
 				stall(t, v, time.Hour)
 				want = results.Stalled
 			}
@@ -98,14 +98,14 @@ func TestStallInFinalSync(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-			r := opened(t, newTestRunner(Config{}, v.Path()))
+			r := mustOpen(t, newTestRunner(Config{}, v.Path()))
 			if !visible {
 				r.primary().Facts.Device.Name = ""
 			}
 			must(t, os.WriteFile(filepath.Join(v.Path(), "other"), make([]byte, 1<<20), 0o600))
 			stall(t, v, stallTime)
 			r.finalSync(t.Context())
-			if got := slices.ContainsFunc(r.result.Incidents, func(in results.Incident) bool { return strings.Contains(in.Detail, "in the last sync") }); got != visible {
+			if got := slices.ContainsFunc(r.result.Incidents, func(in results.Incident) bool { return strings.Contains(in.Detail, "during the final sync") }); got != visible {
 				t.Errorf("incidents %+v", r.result.Incidents)
 			}
 		})
@@ -115,10 +115,10 @@ func TestStallInFinalSync(t *testing.T) {
 // A stall that begins between two rounds is measured although the next round has no canary yet.
 func TestStallBetweenRounds(t *testing.T) {
 	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
-	scratch := scratchIn(t, v.Path())
+	scratch := createScratch(t, v.Path())
 	t.Chdir(".") // the round enters its scratch directory
-	const lasts = 2500 * time.Millisecond
-	stall(t, v, lasts)
+	const duration = 2500 * time.Millisecond
+	stall(t, v, duration)
 	var mu sync.Mutex
 	longest := 0.0
 	send := func(ev roundEvent) {
@@ -130,8 +130,8 @@ func TestStallBetweenRounds(t *testing.T) {
 	}
 	idle := &fakeProbe{run: func(*probes.Env) error { return nil }}
 	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.DirRef, Name: "round", Canary: map[string]string{"interval": "20ms"}}, idle, send))
-	if longest < lasts.Seconds()/2 {
-		t.Errorf("the canary measured %.3fs of a stall of %v", longest, lasts)
+	if longest < duration.Seconds()/2 {
+		t.Errorf("the canary measured %.3fs of a stall of %v", longest, duration)
 	}
 }
 
@@ -144,7 +144,7 @@ func TestBlockedWorkerUnderCPUContention(t *testing.T) {
 	p, err := inspectTask.Start("inspect", inspectInput{Dir: v.Path()})
 	must(t, err)
 	err = p.Await(t.Context(), worker.Timeouts{Total: stallTime}, func(worker.Message[*inspection]) {})
-	if err = discountCPUWait(errors.Join(err, r.reap(p, &Step{}, err, lost)), lost); !errors.Is(err, worker.ErrBlocked) || errors.Is(err, errStarved) {
+	if err = discountCPUWait(errors.Join(err, r.reap(p, &Step{}, err, lost)), lost); !errors.Is(err, worker.ErrBlocked) || errors.Is(err, errCPUContention) {
 		t.Errorf("got %v, want a worker blocked in the kernel", err)
 	}
 }
@@ -170,16 +170,16 @@ func TestWritebackError(t *testing.T) {
 	}
 }
 
-// Preconditioning checks the reserve before each piece, since others may write meanwhile.
+// Preconditioning checks the reserve before each chunk, since others may write meanwhile.
 func TestPreconditionKeepsReserve(t *testing.T) {
-	r := opened(t, newTestRunner(Config{}, volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
-	g := r.primary()
-	g.reserve, g.need.Bytes = 20<<20, 1<<30
-	err := r.preconditionOne(t.Context(), g)
+	r := mustOpen(t, newTestRunner(Config{}, volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
+	tgt := r.primary()
+	tgt.reserve, tgt.need.Bytes = 20<<20, 1<<30
+	err := r.preconditionTarget(t.Context(), tgt)
 	if we, ok := errors.AsType[*worker.Error](err); !ok || we.Kind != task.KindSpace || !strings.Contains(err.Error(), task.ErrReserve.Error()) {
 		t.Errorf("got %v, want %v", err, task.ErrReserve)
 	}
-	if left := entries(t, g.scratch.Path); len(left) != 1 {
+	if left := dirEntries(t, tgt.scratch.Path); len(left) != 1 {
 		t.Errorf("the scratch directory contains %v, want only its marker", left)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"storebench/results/system"
 )
 
-// Measuring and the budget start at the requested time.
+// Measurement and the time limit start at the requested time.
 func TestAwaitStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTestRunner(Config{}, t.TempDir())
@@ -17,15 +17,15 @@ func TestAwaitStart(t *testing.T) {
 		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronised: new(true), MaxError: .01}
 		r.awaitStart(t.Context())
 		if now := time.Now(); !now.Equal(at) || !r.result.Started.Equal(at) || !r.Deadline.Equal(at.Add(time.Minute)) {
-			t.Errorf("at %v: began at %v, until %v; want to begin at %v", now, r.result.Started, r.Deadline, at)
+			t.Errorf("returned at %v with start %v and deadline %v, want start %v", now, r.result.Started, r.Deadline, at)
 		}
 		if len(r.result.Notes) > 0 {
-			t.Errorf("notes %q of a run that began in time, by a good clock", r.result.Notes)
+			t.Errorf("notes = %q, want none for a punctual start with a synchronized clock", r.result.Notes)
 		}
 
 		time.Sleep(3 * time.Second)
-		r.awaitStart(t.Context()) // as if getting ready had taken that long
-		requireNote(t, r, "began 3s after the moment")
+		r.awaitStart(t.Context()) // as if preflight had taken that long
+		requireNote(t, r, "started 3s late")
 
 		r.result.Host.Clock.Synchronised = new(false)
 		ctx, stop := context.WithTimeout(t.Context(), time.Second/2)
@@ -34,8 +34,8 @@ func TestAwaitStart(t *testing.T) {
 		before := time.Now()
 		r.awaitStart(ctx)
 		if waited := time.Since(before); waited != time.Second/2 {
-			t.Errorf("it waited %v after it was sent to end", waited-time.Second/2)
+			t.Errorf("awaitStart returned %v after cancellation", waited-time.Second/2)
 		}
-		requireNote(t, r, "clock is not synchronised")
+		requireNote(t, r, "clock is not synchronized")
 	})
 }

@@ -24,21 +24,22 @@ import (
 )
 
 const (
-	// pollInterval is how often a supervisor reads the free space. Next to live data it uses
+	// pollInterval is how often a supervisor reads the free space. With live data it uses
 	// livePollInterval, and times an fsync at each poll.
 	pollInterval     = 200 * time.Millisecond
 	livePollInterval = 50 * time.Millisecond
 	// interruptCleanupTimeout bounds cleanup after Ctrl-C.
 	interruptCleanupTimeout = 2 * time.Second
-	// minCleanupTimeout bounds cleanup on a hung volume when the budget is spent.
+	// minCleanupTimeout bounds cleanup on a hung volume when time has run out.
 	minCleanupTimeout = 700 * time.Millisecond
 )
 
-// startSupervisors returns when every scratch directory is locked.
+// startSupervisors starts a supervisor for each target, and returns when every scratch directory is locked.
 func (r *Runner) startSupervisors(ctx context.Context) error {
-	return r.eachTarget("making the scratch directory on", func(t *target) error { return r.startSupervisor(ctx, t) })
+	return r.eachTarget("creating the scratch directory on", func(t *target) error { return r.startSupervisor(ctx, t) })
 }
 
+// startSupervisor starts the worker that creates and locks t's scratch directory, and waits for the lock.
 func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
 	p, err := supervisorTask.Start("the volume of "+t.Facts.Path, r.supervisorInput(t))
 	if err != nil {
@@ -46,7 +47,7 @@ func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
 	}
 	endWatch := r.watchWaits(t, p, false)
 	locked, err := r.awaitLock(ctx, p)
-	endWatch("while the scratch directory was made")
+	endWatch("while the scratch directory was created")
 	if err != nil {
 		_ = p.Finish(minCleanupTimeout) // it removes whatever it created
 		return err
@@ -56,7 +57,7 @@ func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
 		t.endWatch = r.watchWaits(t, p, false)
 	}
 	if locked.Lockless {
-		r.Note("%s has no directory locks: two runs at the same time would not notice each other, and leftovers are not removed automatically", t)
+		r.Note("%s does not support directory locks: concurrent runs cannot detect each other, and leftovers are not removed automatically", t)
 	}
 	return r.checkSharedSpace(t, locked.Others)
 }
@@ -71,7 +72,7 @@ func (r *Runner) supervisorInput(t *target) supervisorInput {
 		in.Canary, in.Interval = true, livePollInterval
 	case t.role == roleExtra && r.reportsWaits(t):
 		// The canary of the rounds does not write here. On the primary's disk a second one would disturb the measurement.
-		in.Canary = t.shares(r.primary()) == ""
+		in.Canary = t.sharedStorage(r.primary()) == ""
 	}
 	return in
 }
@@ -92,10 +93,10 @@ func (r *Runner) awaitLock(ctx context.Context, p *worker.Process[supervisorEven
 	if locked != nil {
 		return locked, nil
 	}
-	return nil, task.RestoreUsage(cmp.Or(err, errors.New("the process that keeps the lock did not report that it has it")))
+	return nil, task.RestoreUsage(cmp.Or(err, errors.New("the supervisor exited without locking the scratch directory")))
 }
 
-// watchAll watches every supervisor. The channel receives a value for each live-data baseline.
+// watchAll runs watch for every target in the background. The channel receives a value for each live-data baseline.
 func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
 	baselines := make(chan struct{}, len(r.targets))
 	for _, t := range r.targets {
@@ -106,7 +107,7 @@ func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
 
 // awaitBaselines delays the load until the idle latency of each live volume is known.
 func (r *Runner) awaitBaselines(ctx context.Context, cancel context.CancelCauseFunc, baselines <-chan struct{}) {
-	timeout := time.After(r.capToBudget(task.StallTimeout))
+	timeout := time.After(r.capToDeadline(task.StallTimeout))
 	for _, t := range r.targets {
 		if !r.guardsLiveData(t) {
 			continue
@@ -116,7 +117,7 @@ func (r *Runner) awaitBaselines(ctx context.Context, cancel context.CancelCauseF
 		case <-ctx.Done():
 			return
 		case <-timeout:
-			cancel(fmt.Errorf("the canary's first fsyncs: %w", worker.ErrTimeout))
+			cancel(fmt.Errorf("measuring the baseline fsync latency: %w", worker.ErrTimeout))
 			return
 		}
 	}
@@ -131,18 +132,18 @@ func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baselines chan
 		case m.Err != nil:
 			cancel(t.annotate(m.Err))
 		case free != nil && free.Bytes < t.reserve:
-			cancel(fmt.Errorf("%w: %s has %s %s, %s is kept", task.ErrReserve, t.Facts.Path, size(free.Bytes), free.Available(), size(t.reserve)))
+			cancel(fmt.Errorf("%w: %s has %s %s, %s is reserved", task.ErrReserve, t.Facts.Path, formatSize(free.Bytes), free.Available(), formatSize(t.reserve)))
 		case free != nil && free.InodesKnown && free.Inodes < t.spareInodes:
-			cancel(fmt.Errorf("%w: %s has %d inodes free, %d are kept", task.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
-		case r.guardsLiveData(t) && live.slow(m.Event.Fsync):
-			cancel(fmt.Errorf("%w: median %.1f ms, at the start %.1f ms", errLiveImpact, live.recent()*1e3, live.baseline*1e3))
+			cancel(fmt.Errorf("%w: %s has %d inodes free, %d are reserved", task.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
+		case r.guardsLiveData(t) && live.observe(m.Event.Fsync):
+			cancel(fmt.Errorf("%w: median %.1f ms, baseline %.1f ms", errLiveImpact, live.median()*1e3, live.baseline*1e3))
 		}
 		if !hadBaseline && live.baseline > 0 {
 			baselines <- struct{}{}
 		}
 	}
 	// This has no effect after the run. Before its end, the target would be unguarded.
-	cancel(&worker.Error{Kind: task.KindTool, Text: "the keeper of " + t.scratch.Path + " ended before the run did"})
+	cancel(&worker.Error{Kind: task.KindTool, Text: "the supervisor of " + t.scratch.Path + " exited unexpectedly"})
 }
 
 // close ends the supervisors, in parallel so that a hung one does not use up the others' time.
@@ -181,7 +182,7 @@ func (r *Runner) close(interrupted bool) {
 		}
 		switch {
 		case timedOut:
-			r.warn("the scratch directory %s goes when the volume answers, or with: storebench clean %s", t.scratch.Path, t.Facts.Path)
+			r.warn("the scratch directory %s will be removed when the volume responds, or run: storebench clean %s", t.scratch.Path, t.Facts.Path)
 		case err != nil:
 			r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s", t.scratch.Path, err, t.Facts.Path)
 		}
@@ -201,6 +202,7 @@ func (t *target) stillBlocked() bool {
 	return end("while the scratch directory was removed")
 }
 
+// supervisorInput is the input of supervisorTask.
 type supervisorInput struct {
 	Dir      volume.DirRef
 	Marker   volume.Marker
@@ -210,20 +212,23 @@ type supervisorInput struct {
 	Shared   bool          // other runs may be alive in Dir
 }
 
-// supervisorEvent has Locked set in the first event, and the other fields in all later ones.
+// supervisorEvent is a message from a supervisor. Locked is set in the first, and the other fields
+// in all later ones.
 type supervisorEvent struct {
 	Locked *lockedScratch
 	Free   *system.Free
 	Fsync  float64 // the canary's latency in seconds
 }
 
+// lockedScratch describes the scratch directory that a supervisor has created and locked.
 type lockedScratch struct {
 	Scratch  volume.DirRef
 	Lockless bool
 	Others   []volume.Marker // runs in other directories of the same file system
 }
 
-// supervisorTask removes its directory even if the parent was killed, or the volume recovers much later.
+// supervisorTask is the worker side of a supervisor. It removes its scratch directory even if the
+// parent was killed, or the volume recovers much later.
 var supervisorTask = task.Define("supervise", func(ctx context.Context, in supervisorInput, out task.Out[supervisorEvent]) error {
 	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
 	create := volume.CreateScratch
@@ -274,6 +279,7 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 	}
 }
 
+// otherRuns returns the markers of other runs on the same file system. A timeout is not an error.
 func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, error) {
 	ctx, cancel := context.WithTimeout(ctx, leftover.LockTimeout)
 	defer cancel()
@@ -284,10 +290,11 @@ func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, e
 	return others, err
 }
 
-// maxFillRate, in bytes per second, exceeds the throughput of a volume.
+// maxFillRate is an upper bound on how fast a volume can fill up, in bytes per second.
 const maxFillRate = 4e9
 
-// nextPoll returns a delay in which the reserve cannot be reached. A canary keeps a fixed rate.
+// nextPoll returns the delay until the next poll, which shrinks as free space nears the reserve.
+// A canary keeps a fixed rate.
 func (in supervisorInput) nextPoll(free int64) time.Duration {
 	if in.Canary {
 		return in.Interval

@@ -43,6 +43,7 @@ type target struct {
 	endWatch    func(when string) bool // from watchWaits on the supervisor, or nil
 }
 
+// primary returns the volume under test.
 func (r *Runner) primary() *target { return r.targets[0] }
 
 // volumesOf returns the targets that s writes to, except the memory directory.
@@ -55,17 +56,18 @@ func (r *Runner) volumesOf(s *Step) (all []*target) {
 	return all
 }
 
+// updateNeeds recomputes the space that the steps need on each target.
 func (r *Runner) updateNeeds() {
 	for _, t := range r.targets {
-		t.need = r.need(t.role, r.Steps)
+		t.need = r.footprint(t.role, r.Steps)
 	}
 }
 
-// need returns the space that steps need on a target with the given role.
-func (r *Runner) need(role role, steps []*Step) (need probes.Footprint) {
-	add := sum
+// footprint returns the space that steps need on a target with the given role.
+func (r *Runner) footprint(role role, steps []*Step) (need probes.Footprint) {
+	add := addFootprints
 	if r.ReuseSpace || role == roleMemory {
-		add = larger
+		add = maxFootprint
 	}
 	for _, s := range steps {
 		if role == rolePrimary {
@@ -81,11 +83,11 @@ func (r *Runner) need(role role, steps []*Step) (need probes.Footprint) {
 	return need
 }
 
-func sum(a, b probes.Footprint) probes.Footprint {
+func addFootprints(a, b probes.Footprint) probes.Footprint {
 	return probes.Footprint{Bytes: a.Bytes + b.Bytes, Files: a.Files + b.Files}
 }
 
-func larger(a, b probes.Footprint) probes.Footprint {
+func maxFootprint(a, b probes.Footprint) probes.Footprint {
 	return probes.Footprint{Bytes: max(a.Bytes, b.Bytes), Files: max(a.Files, b.Files)}
 }
 
@@ -127,10 +129,10 @@ func (t *target) annotate(err error) error {
 	return targetError{err, t.Facts.Path}
 }
 
-// targetOf returns the path of the extra target that err is attributed to, or "".
-func targetOf(err error) string {
-	of, _ := errors.AsType[targetError](err)
-	return of.path
+// targetPath returns the path of the extra target that err is attributed to, or "".
+func targetPath(err error) string {
+	te, _ := errors.AsType[targetError](err)
+	return te.path
 }
 
 // stalledError reports that a volume under test hung before the first round.
@@ -149,7 +151,7 @@ func (r *Runner) eachTarget(activity string, do func(*target) error) error {
 		case !isStall(err):
 			return err
 		case t.role == roleMemory:
-			return fmt.Errorf("%s %s: %w: name another one with --memory-dir", activity, t, err)
+			return fmt.Errorf("%s %s: %w: choose another --memory-dir", activity, t, err)
 		default:
 			return t.annotate(stalledError{fmt.Errorf("%s %s: %w", activity, t, err)})
 		}
@@ -159,11 +161,11 @@ func (r *Runner) eachTarget(activity string, do func(*target) error) error {
 
 // setupTimeouts bound the inspection of a target and the creation of its scratch directory.
 func (r *Runner) setupTimeouts() worker.Timeouts {
-	return worker.Timeouts{Total: r.capToBudget(MaxStallTimeout), Idle: r.capToBudget(task.StallTimeout)}
+	return worker.Timeouts{Total: r.capToDeadline(MaxStallTimeout), Idle: r.capToDeadline(task.StallTimeout)}
 }
 
 func (r *Runner) inspectAll(ctx context.Context) error {
-	return r.eachTarget("the first look at", func(t *target) error { return r.inspect(ctx, t) })
+	return r.eachTarget("inspecting", func(t *target) error { return r.inspect(ctx, t) })
 }
 
 // inspect fills in t.inspection. Only the worker resolves a relative directory.
@@ -174,10 +176,10 @@ func (r *Runner) inspect(ctx context.Context, t *target) error {
 	}
 	err = task.RestoreUsage(err)
 	if t.role == roleMemory && cmderr.IsUsage(err) {
-		err = fmt.Errorf("%s: %w (--memory-dir names another)", t, err)
+		err = fmt.Errorf("%s: %w (choose another with --memory-dir)", t, err)
 	}
 	if err == nil && t.FirstCreate >= longWait && r.reportsWaits(t) {
-		r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("it took %.1f s to create the first file on %s", t.FirstCreate.Seconds(), t)))
+		r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("creating the first file on %s took %.1f s", t, t.FirstCreate.Seconds())))
 	}
 	r.describeTargets()
 	return err
@@ -193,14 +195,14 @@ func (r *Runner) describeTargets() {
 	}
 	// Without root the search is always incomplete, so these are details and not warnings.
 	for _, t := range r.targets {
-		for _, gap := range t.Guard.Skipped {
+		for _, gap := range t.LiveStores.Skipped {
 			if note := "search for live JetStream data: " + gap; !slices.Contains(v.Notes, note) {
 				v.Notes = append(slices.Clip(v.Notes), note)
 			}
 		}
 	}
-	if r.PowerCuts != nil {
-		v.Durability = *r.PowerCuts
+	if r.Durability != nil {
+		v.Durability = *r.Durability
 	}
 	if !UsesCluster(r.Steps) {
 		return
@@ -221,6 +223,7 @@ func (r *Runner) describeTargets() {
 	r.result.Raft = raft
 }
 
+// inspectInput is the input of inspectTask.
 type inspectInput struct {
 	Dir    string
 	Memory bool // Dir is the memory directory; if it is empty, the worker selects one
@@ -232,7 +235,7 @@ type inspection struct {
 	ID          volume.Identity
 	Servers     measure.VolumeServers // the processes and kernel threads that serve the volume
 	Leftovers   []volume.Leftover
-	Guard       volume.StoreSearch
+	LiveStores  volume.StoreSearch
 	FirstCreate time.Duration // latency of creating the first file
 	FreeMemory  int64         // bytes available to this run; 0 if unknown
 }
@@ -241,7 +244,8 @@ type inspection struct {
 // hang. An incomplete search is noted in the result.
 const liveSearchTimeout = 5 * time.Second
 
-// inspectTask writes only one test file, which it removes.
+// inspectTask describes a target and searches it for leftovers and live stores. It writes only one
+// test file, which it removes.
 var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInput, out task.Out[*inspection]) error {
 	if in.Memory && in.Dir == "" {
 		in.Dir = defaultMemoryDir()
@@ -255,7 +259,7 @@ var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInp
 	} else {
 		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
 		defer cancel()
-		if found.Guard, err = volume.LiveStores(ctx, found.Facts.Path); err != nil {
+		if found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path); err != nil {
 			return err
 		}
 	}
@@ -263,8 +267,8 @@ var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInp
 	return nil
 })
 
-// inspectDir fails if dir is unusable. A full volume with removable leftovers is accepted,
-// because preflight removes them and inspects it again.
+// inspectDir describes dir, and fails if it is unusable. A full volume with removable leftovers is
+// accepted, because preflight removes them and inspects it again.
 func inspectDir(ctx context.Context, dir string) (found *inspection, err error) {
 	start := time.Now()
 	unusable := volume.CheckTarget(dir)
@@ -288,12 +292,12 @@ func inspectDir(ctx context.Context, dir string) (found *inspection, err error) 
 	return found, nil
 }
 
-const sharedMemory = "/dev/shm"
+const sharedMemoryDir = "/dev/shm"
 
 // defaultMemoryDir returns a directory in memory or, failing that, the temporary directory.
 func defaultMemoryDir() string {
-	if facts, err := volume.Inspect(sharedMemory); err == nil && facts.InMemory() {
-		return sharedMemory
+	if facts, err := volume.Inspect(sharedMemoryDir); err == nil && facts.InMemory() {
+		return sharedMemoryDir
 	}
 	return os.TempDir()
 }

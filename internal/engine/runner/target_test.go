@@ -21,7 +21,7 @@ import (
 	"storebench/results/measure"
 )
 
-// fakeProbe is a probe with a Raft group.
+// fakeProbe is a probe with a fixed Info and fixed measurements. Run calls run.
 type fakeProbe struct {
 	info     probes.Info
 	run      func(env *probes.Env) error
@@ -38,22 +38,23 @@ func (p *fakeProbe) Run(_ context.Context, env *probes.Env) ([]measure.Measureme
 const placeAll = "all"
 
 // raftStep returns a cluster step whose other servers each need the given space.
-func raftStep(name, place string, peer probes.Footprint) *Step {
-	if place == placeAll {
+func raftStep(name, placement string, peer probes.Footprint) *Step {
+	if placement == placeAll {
 		peer = probes.Footprint{}
 	}
 	return &Step{
-		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": place}},
+		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": placement}},
 		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, PeerFootprint: peer}},
 	}
 }
 
+// smallPeer is the footprint of a peer server that fits on any test machine.
 var smallPeer = probes.Footprint{Bytes: 1 << 20, Files: 10}
 
 // emptyDir returns an empty directory, in memory if possible.
 func emptyDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp(sharedMemory, "storebench-test-")
+	dir, err := os.MkdirTemp(sharedMemoryDir, "storebench-test-")
 	if err != nil {
 		return t.TempDir()
 	}
@@ -67,7 +68,7 @@ func emptyDir(t *testing.T) string {
 
 // newTestRunner returns a Runner that has done nothing yet.
 func newTestRunner(c Config, dir string, steps ...*Step) *Runner {
-	c.Dir, c.Budget = dir, time.Minute
+	c.Dir, c.MaxDuration = dir, time.Minute
 	policy := Policy{StallTimeout: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
 	return New(c, policy, steps, &results.Run{Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}})
 }
@@ -80,8 +81,8 @@ func openUnguarded(t *testing.T, r *Runner) error {
 	if err := r.inspectAll(t.Context()); err != nil {
 		return err
 	}
-	for _, g := range r.targets {
-		g.Guard = volume.StoreSearch{}
+	for _, tgt := range r.targets {
+		tgt.LiveStores = volume.StoreSearch{}
 	}
 	if err := r.preflight(t.Context()); err != nil {
 		return err
@@ -89,15 +90,15 @@ func openUnguarded(t *testing.T, r *Runner) error {
 	return r.startSupervisors(t.Context())
 }
 
-// opened opens the targets until the test ends.
-func opened(t *testing.T, r *Runner) *Runner {
+// mustOpen opens the targets until the test ends.
+func mustOpen(t *testing.T, r *Runner) *Runner {
 	t.Helper()
 	must(t, openUnguarded(t, r))
 	return r
 }
 
-// scratchIn creates a scratch directory of another run, locked until the test ends.
-func scratchIn(t *testing.T, dir string) *volume.Scratch {
+// createScratch creates a scratch directory of another run, locked until the test ends.
+func createScratch(t *testing.T, dir string) *volume.Scratch {
 	t.Helper()
 	s, err := volume.CreateScratch(t.Context(), volume.DirRef{Path: dir}, volume.Marker{RunID: "other"})
 	must(t, err)
@@ -105,7 +106,7 @@ func scratchIn(t *testing.T, dir string) *volume.Scratch {
 	return s
 }
 
-func entries(t *testing.T, dir string) []string {
+func dirEntries(t *testing.T, dir string) []string {
 	t.Helper()
 	var names []string
 	found, err := os.ReadDir(dir)
@@ -116,43 +117,43 @@ func entries(t *testing.T, dir string) []string {
 	return names
 }
 
-func requireNote(t *testing.T, r *Runner, words string) {
+func requireNote(t *testing.T, r *Runner, want string) {
 	t.Helper()
-	if !slices.ContainsFunc(r.result.Notes, func(note string) bool { return strings.Contains(note, words) }) {
-		t.Errorf("no note says %q: %q", words, r.result.Notes)
+	if !slices.ContainsFunc(r.result.Notes, func(note string) bool { return strings.Contains(note, want) }) {
+		t.Errorf("no note contains %q: %q", want, r.result.Notes)
 	}
 }
 
 // Each target gets a locked scratch directory, which rounds use and cleanup removes.
 func TestTargets(t *testing.T) {
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
-	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", "leader", smallPeer)))
+	r := mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", "leader", smallPeer)))
 	name := "storebench-" + r.result.ID
 	for _, d := range []string{dir, target, memory} {
-		if diff := cmp.Diff([]string{name}, entries(t, d)); diff != "" {
+		if diff := cmp.Diff([]string{name}, dirEntries(t, d)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", d, diff)
 		}
 		if found, err := volume.Leftovers(t.Context(), d); err != nil || len(found) != 1 || !found[0].Locked && !found[0].Lockless {
-			t.Errorf("%s: %+v, %v; want one that is held", d, found, err)
+			t.Errorf("%s: %+v, %v; want one locked scratch directory", d, found, err)
 		}
 	}
 	at := func(dir string) volume.DirRef {
 		path := filepath.Join(dir, name)
-		return volume.DirRef{Path: path, ID: identified(t, path)}
+		return volume.DirRef{Path: path, ID: mustIdentify(t, path)}
 	}
 	inMemory := at(memory)
 	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &inMemory, Targets: []volume.DirRef{at(target)}}
 	if diff := cmp.Diff(want, r.clusterInput(r.Steps[0])); diff != "" {
-		t.Errorf("task (-want +got):\n%s", diff)
+		t.Errorf("cluster input (-want +got):\n%s", diff)
 	}
 	if c := r.result.Raft; c == nil || c.Server != "2.12.4" || c.Linked || len(c.Targets) != 1 || c.Targets[0].Path != target || c.Peers == nil || c.Peers.Path != memory {
-		t.Errorf("the run has %+v", c)
+		t.Errorf("Raft = %+v", c)
 	}
-	requireNote(t, r, "lie on one file system")
+	requireNote(t, r, "are on the same file system")
 	r.close(false)
 	for _, d := range []string{dir, target, memory} {
-		if left := entries(t, d); len(left) != 0 {
-			t.Errorf("%s holds %v", d, left)
+		if left := dirEntries(t, d); len(left) != 0 {
+			t.Errorf("%s contains %v, want it empty", d, left)
 		}
 	}
 }
@@ -169,13 +170,13 @@ func TestTargetsOfSteps(t *testing.T) {
 		targets []string
 		steps   []*Step
 		roles   []role
-		need    probes.Footprint // of the last
+		need    probes.Footprint // of the last target
 		raft    bool
 	}{
-		{"no Raft group", nil, []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
+		{"no cluster", nil, []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
 		{"all servers on the volume", nil, []*Step{plain(), all()}, []role{rolePrimary}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
 		{"two in memory", nil, []*Step{leader(), all()}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
-		{"the largest counts in memory", nil, []*Step{leader(), raftStep("more", "follower", probes.Footprint{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
+		{"memory is sized for the largest step", nil, []*Step{leader(), raftStep("more", "follower", probes.Footprint{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
 		{"one in memory", []string{"b"}, []*Step{leader()}, []role{rolePrimary, roleExtra, roleMemory}, smallPeer, true},
 		{"none in memory", []string{"b", "c"}, []*Step{leader(), leader()}, []role{rolePrimary, roleExtra, roleExtra}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
 	}
@@ -183,22 +184,22 @@ func TestTargetsOfSteps(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			r := newTestRunner(Config{Targets: test.targets}, "a", test.steps...)
 			var roles []role
-			for _, g := range r.targets {
-				roles = append(roles, g.role)
+			for _, tgt := range r.targets {
+				roles = append(roles, tgt.role)
 			}
 			if diff := cmp.Diff(test.roles, roles); diff != "" {
 				t.Errorf("targets (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(test.need, r.targets[len(r.targets)-1].need); diff != "" {
-				t.Errorf("need of the last (-want +got):\n%s", diff)
+				t.Errorf("footprint of the last target (-want +got):\n%s", diff)
 			}
 			r.describeTargets()
 			if (r.result.Raft != nil) != test.raft || test.raft && (!r.result.Raft.Linked || r.result.Raft.Server != "2.15.3") {
-				t.Errorf("the run has %+v, want one: %v", r.result.Raft, test.raft)
+				t.Errorf("Raft = %+v, want it set: %v", r.result.Raft, test.raft)
 			}
 			for _, s := range r.Steps {
 				if in := r.clusterInput(s); (in != nil) != s.Raft {
-					t.Errorf("step %s has the task %+v", s.Name, in)
+					t.Errorf("step %s has cluster input %+v", s.Name, in)
 				}
 			}
 		})
@@ -206,20 +207,20 @@ func TestTargetsOfSteps(t *testing.T) {
 }
 
 // A duplicate is detected by identity, not by name.
-func TestOneDirectoryTwice(t *testing.T) {
+func TestDuplicateDirectory(t *testing.T) {
 	dir := emptyDir(t)
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(dir, link); err != nil {
-		t.Skip("no symbolic links here")
+		t.Skip("symbolic links are not supported")
 	}
 	tests := []struct {
 		name     string
 		options  Config
 		contains string
 	}{
-		{"as a target", Config{Targets: []string{dir}}, "are one directory"},
-		{"as a target through a link", Config{Targets: []string{link}}, "are one directory"},
-		{"two targets", Config{Targets: []string{emptyDir(t), link}}, "are one directory"},
+		{"as a target", Config{Targets: []string{dir}}, "are the same directory"},
+		{"as a target through a link", Config{Targets: []string{link}}, "are the same directory"},
+		{"two targets", Config{Targets: []string{emptyDir(t), link}}, "are the same directory"},
 		{"as memory", Config{MemoryDir: link}, "--memory-dir"},
 	}
 	for _, test := range tests {
@@ -227,10 +228,10 @@ func TestOneDirectoryTwice(t *testing.T) {
 			r := newTestRunner(test.options, dir, raftStep("raft", "leader", smallPeer))
 			err := openUnguarded(t, r)
 			if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.contains) {
-				t.Errorf("error %v, want a usage error and %q in it", err, test.contains)
+				t.Errorf("error %v, want a usage error containing %q", err, test.contains)
 			}
-			if left := entries(t, dir); len(left) != 0 {
-				t.Errorf("it holds %v", left)
+			if left := dirEntries(t, dir); len(left) != 0 {
+				t.Errorf("the volume contains %v, want it empty", left)
 			}
 		})
 	}
@@ -247,12 +248,12 @@ func TestBadTargets(t *testing.T) {
 		usage    bool
 		contains []string
 	}{
-		{"a target that is missing", Config{Targets: []string{file + "-not"}}, smallPeer, true, []string{"file-not does not exist"}},
-		{"a target that is a file", Config{Targets: []string{file}}, smallPeer, true, []string{"is not a directory"}},
-		{"memory that is missing", Config{MemoryDir: file + "-not"}, smallPeer, true, []string{"file-not does not exist", "--memory-dir"}},
+		{"missing target", Config{Targets: []string{file + "-not"}}, smallPeer, true, []string{"file-not does not exist"}},
+		{"target is a file", Config{Targets: []string{file}}, smallPeer, true, []string{"is not a directory"}},
+		{"missing memory directory", Config{MemoryDir: file + "-not"}, smallPeer, true, []string{"file-not does not exist", "--memory-dir"}},
 		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Footprint{Bytes: 1 << 50, Files: 1}, true,
 			[]string{" available", "2 servers", "up to 2253 TiB", "--memory-dir", "or skip steps"}},
-		{"a target that is too small", Config{Targets: []string{emptyDir(t), emptyDir(t)}}, probes.Footprint{Bytes: 1 << 50, Files: 1}, false,
+		{"target too small", Config{Targets: []string{emptyDir(t), emptyDir(t)}}, probes.Footprint{Bytes: 1 << 50, Files: 1}, false,
 			[]string{" available; this run needs up to"}},
 	}
 	for _, test := range tests {
@@ -262,13 +263,13 @@ func TestBadTargets(t *testing.T) {
 			if err == nil || cmderr.IsUsage(err) != test.usage {
 				t.Fatalf("error %v, want a usage error: %v", err, test.usage)
 			}
-			for _, words := range test.contains {
-				if !strings.Contains(err.Error(), words) {
-					t.Errorf("error %q, want %q in it", err, words)
+			for _, want := range test.contains {
+				if !strings.Contains(err.Error(), want) {
+					t.Errorf("error %q, want it to contain %q", err, want)
 				}
 			}
-			if left := entries(t, dir); len(left) != 0 {
-				t.Errorf("the volume holds %v", left)
+			if left := dirEntries(t, dir); len(left) != 0 {
+				t.Errorf("the volume contains %v, want it empty", left)
 			}
 		})
 	}
@@ -277,33 +278,33 @@ func TestBadTargets(t *testing.T) {
 // The scratch directories are removed even if their supervisor processes were killed.
 func TestSupervisorKilled(t *testing.T) {
 	dir, memory := emptyDir(t), emptyDir(t)
-	r := opened(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
-	for _, g := range r.targets {
-		process, err := os.FindProcess(g.supervisor.PID())
+	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	for _, tgt := range r.targets {
+		process, err := os.FindProcess(tgt.supervisor.PID())
 		must(t, err)
 		must(t, process.Kill())
 	}
 	r.close(false)
-	if left := append(entries(t, dir), entries(t, memory)...); len(left) != 0 {
+	if left := append(dirEntries(t, dir), dirEntries(t, memory)...); len(left) != 0 {
 		t.Errorf("%v was left behind", left)
 	}
 }
 
 // A run removes a killed run's leftovers from every target.
-func TestKilledRunsTargets(t *testing.T) {
+func TestLeftoversRemovedFromAllTargets(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("there are no locks on directories")
+		t.Skip("directory locks are not supported")
 	}
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
 	for _, d := range []string{dir, target, memory} {
-		dead := scratchIn(t, d)
+		dead := createScratch(t, d)
 		must(t, os.WriteFile(filepath.Join(dead.Path, "data"), []byte("left behind"), 0o600))
 		must(t, dead.Release())
 	}
-	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	r := mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
 	for _, d := range []string{dir, target, memory} {
 		requireNote(t, r, "removed "+d)
-		if diff := cmp.Diff([]string{"storebench-" + r.result.ID}, entries(t, d)); diff != "" {
+		if diff := cmp.Diff([]string{"storebench-" + r.result.ID}, dirEntries(t, d)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", d, diff)
 		}
 	}
@@ -312,43 +313,43 @@ func TestKilledRunsTargets(t *testing.T) {
 // Only one run may use a volume at a time, but runs share the memory directory.
 func TestConcurrentRuns(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("there are no locks on directories")
+		t.Skip("directory locks are not supported")
 	}
 	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
 	step := raftStep("raft", "leader", smallPeer)
-	other := scratchIn(t, memory)
-	r := opened(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
+	other := createScratch(t, memory)
+	r := mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
 	if notes := strings.Join(r.result.Notes, "\n"); strings.Contains(notes, other.Path) {
 		t.Errorf("the live run's directory is reported as a leftover: %s", notes)
 	}
 	r.close(false)
-	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, entries(t, memory)); diff != "" {
+	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, dirEntries(t, memory)); diff != "" {
 		t.Errorf("memory (-want +got):\n%s", diff)
 	}
-	scratchIn(t, target)
+	createScratch(t, target)
 	r = newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step)
-	if err := openUnguarded(t, r); err == nil || !strings.Contains(err.Error(), "holds it") {
-		t.Errorf("a target under another run: %v", err)
+	if err := openUnguarded(t, r); err == nil || !strings.Contains(err.Error(), "is locked by run") {
+		t.Errorf("error = %v, want a target locked by another run", err)
 	}
 }
 
 // If one target cannot be locked, the other scratch directories are removed.
 func TestLockFails(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("there are no locks on directories")
+		t.Skip("directory locks are not supported")
 	}
 	dir, target := emptyDir(t), emptyDir(t)
 	r := newTestRunner(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, dir, raftStep("raft", "leader", smallPeer))
 	must(t, errors.Join(r.inspectAll(t.Context()), r.checkDistinct(), r.checkSpace()))
-	late := scratchIn(t, target)
+	late := createScratch(t, target)
 	if err := r.startSupervisors(t.Context()); err == nil || !strings.Contains(err.Error(), "run other") {
 		t.Errorf("error %v, want one that names the other run", err)
 	}
 	r.close(false)
-	if left := entries(t, dir); len(left) != 0 {
-		t.Errorf("the volume holds %v", left)
+	if left := dirEntries(t, dir); len(left) != 0 {
+		t.Errorf("the volume contains %v, want it empty", left)
 	}
-	if diff := cmp.Diff([]string{filepath.Base(late.Path)}, entries(t, target)); diff != "" {
+	if diff := cmp.Diff([]string{filepath.Base(late.Path)}, dirEntries(t, target)); diff != "" {
 		t.Errorf("target (-want +got):\n%s", diff)
 	}
 }
@@ -356,7 +357,7 @@ func TestLockFails(t *testing.T) {
 func TestTargetIsNamedOnce(t *testing.T) {
 	for _, text := range []string{"input/output error", "the target /mnt/b: input/output error"} {
 		if got := (targetError{errors.New(text), "/mnt/b"}).Error(); got != "the target /mnt/b: input/output error" {
-			t.Errorf("%s: %s", text, got)
+			t.Errorf("targetError(%q) = %q, want the target named once", text, got)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"storebench/results/measure"
 )
 
+// roundInput tells a worker which probe to run, where, and for how long.
 type roundInput struct {
 	Scratch    volume.DirRef // on the primary target
 	Name       string        // of the round's directory in each scratch directory
@@ -35,11 +36,12 @@ type roundInput struct {
 
 // clusterInput is a cluster's nats-server and its scratch directories outside the primary target.
 type clusterInput struct {
-	Program, Version string // empty for the built-in server
+	Program, Version string // empty for the embedded server
 	Memory           *volume.DirRef
 	Targets          []volume.DirRef
 }
 
+// roundEvent is a message from a round's worker to the runner.
 type roundEvent struct {
 	Measurements []measure.Measurement
 	Canary       []measure.Measurement
@@ -47,6 +49,7 @@ type roundEvent struct {
 	PeakMemory   int64 // the worker's peak RSS in bytes
 }
 
+// roundTask runs one round of a probe in a worker.
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
 	defer measure.StartJitterMonitor(in.Servers, in.Devices)()
 	probe, err := probes.NewWith(in.Probe, in.Parameters)
@@ -70,12 +73,12 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	}
 	env.Probe, env.Canary = probe.Info(), canary
 	if in.AbortedDir != "" {
-		if err := dirs.removeSibling(in.AbortedDir); err != nil {
+		if err := dirs.removeRound(in.AbortedDir); err != nil {
 			return err
 		}
 	}
 	measured, err := probe.Run(ctx, env)
-	if isEnvironmental(err) || suspended() != nil { // failed or delayed operations would count against the volume
+	if isEnvironmental(err) || checkSuspended() != nil { // failed or delayed operations would count against the volume
 		measured = nil
 	}
 	if in.MinSlice > 0 {
@@ -90,22 +93,22 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	} else {
 		err = errors.Join(err, dirs.remove())
 	}
-	return errors.Join(err, env.Canary.Stop(aborted), suspended())
+	return errors.Join(err, env.Canary.Stop(aborted), checkSuspended())
 }
 
-// suspendedFor is a variable for tests.
+// suspendedFor returns the longest time for which this process was suspended. Tests replace it.
 var suspendedFor = measure.LongestPause
 
-// suspended returns an error if this process was suspended during the round.
-func suspended() error {
+// checkSuspended returns an error if this process was checkSuspended during the round.
+func checkSuspended() error {
 	if d := suspendedFor(); d > 0 {
-		return fmt.Errorf("storebench itself was stopped for %.1f s, as when its container or its machine is paused", d.Seconds())
+		return fmt.Errorf("storebench was suspended for %.1f s; its container or machine may have been paused", d.Seconds())
 	}
 	return nil
 }
 
-// canaryFile is relative to the scratch directory, so a canary keeps running while the round's
-// directory is removed.
+// canaryFile is the file that a canary writes. It is directly in the scratch directory, so the
+// canary keeps running while the round's directory is removed.
 const canaryFile = "canary"
 
 // startCanary calls setup. If the round has a canary, that times setup and then starts writing.
@@ -118,7 +121,7 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 		return nil, err
 	}
 	canary, report := probe.(*probes.Canary), func(r measure.Round) {
-		if suspended() == nil {
+		if checkSuspended() == nil {
 			send(roundEvent{Canary: probes.CanaryMeasurements(r)})
 		}
 	}

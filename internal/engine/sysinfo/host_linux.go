@@ -12,7 +12,7 @@ import (
 	"storebench/results"
 )
 
-// Host describes this machine without its name.
+// Host describes this machine, omitting its hostname.
 func Host() results.Host {
 	facts := host.Counters()
 	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: host.Clock(), Writeback: writebackSettings()}
@@ -30,7 +30,7 @@ func Host() results.Host {
 func writebackSettings() map[string]int64 {
 	settings := map[string]int64{}
 	for _, name := range []string{"dirty_expire_centisecs", "dirty_writeback_centisecs", "dirty_background_ratio", "dirty_background_bytes", "dirty_ratio", "dirty_bytes"} {
-		text, _ := os.ReadFile("/proc/sys/vm/" + name) // a missing one is left out
+		text, _ := os.ReadFile("/proc/sys/vm/" + name) // a missing sysctl is omitted
 		if value, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
 			settings[name] = value
 		}

@@ -8,8 +8,8 @@ import (
 	"storebench/results"
 )
 
-// Host describes this machine without its name. The kernel's version and the
-// memory are read on Linux only.
+// Host describes this machine, omitting its hostname. The kernel version and the
+// memory size are read on Linux only.
 func Host() results.Host {
 	return results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU()}
 }

@@ -47,22 +47,22 @@ const (
 // dir and for the servers' stores; dir may be empty. If the volume hangs, its facts come from the
 // mount table and are marked Unresponsive. Other failures are in the machine's Unread.
 func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (system.Volume, host.Facts, error)) {
-	var on system.Volume
+	var vol system.Volume
 	var err error
 	volumeDone := make(chan struct{})
 	go func() {
 		defer close(volumeDone)
 		if dir != "" {
-			on, err = Volume(ctx, dir)
+			vol, err = Volume(ctx, dir)
 		}
 	}()
 	var devices []string
 	select {
 	case <-volumeDone:
 		if err != nil {
-			return machine, func() (system.Volume, host.Facts, error) { return on, machine, err }
+			return machine, func() (system.Volume, host.Facts, error) { return vol, machine, err }
 		}
-		devices = on.Devices()
+		devices = vol.Devices()
 	case <-time.After(deviceTimeout):
 		if mounted, err := volume.InspectMountTable(dir); err == nil {
 			devices = mounted.Devices()
@@ -80,11 +80,12 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 		if err == nil {
 			err = context.Cause(ctx)
 		}
-		return on, complete, err
+		return vol, complete, err
 	}
 }
 
-// Volume returns the facts of dir's volume alone.
+// Volume describes the volume that holds dir. If the volume is slow or hung, the facts are marked
+// Incomplete or Unresponsive. It returns a usage error if dir is not an accessible directory.
 func Volume(ctx context.Context, dir string) (system.Volume, error) {
 	return volumeWithTimeout(ctx, dir, volumeTimeout)
 }
@@ -93,27 +94,27 @@ func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (
 	errSlow := errors.New("the volume is slow")
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errSlow)
 	defer cancel()
-	on, err := volumeTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: worker.IdleTimeout})
+	vol, err := volumeTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: worker.IdleTimeout})
 	switch {
 	case errors.Is(err, errSlow):
 		// Under CPU contention this deadline can precede the idle timeout, so the volume may be hung.
-		on.Path, on.Incomplete = cmp.Or(on.Path, dir), true
-		on.Notes = append(on.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
-		return on, nil
-	case errors.Is(err, worker.ErrTimeout) && on.Path != "":
-		on.Unresponsive = true
-		on.Notes = append(on.Notes, fmt.Sprintf("the volume did not respond within %v", worker.IdleTimeout))
-		return on, nil
+		vol.Path, vol.Incomplete = cmp.Or(vol.Path, dir), true
+		vol.Notes = append(vol.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
+		return vol, nil
+	case errors.Is(err, worker.ErrTimeout) && vol.Path != "":
+		vol.Unresponsive = true
+		vol.Notes = append(vol.Notes, fmt.Sprintf("the volume did not respond within %v", worker.IdleTimeout))
+		return vol, nil
 	}
-	return on, task.RestoreUsage(err)
+	return vol, task.RestoreUsage(err)
 }
 
 // measureStores fills in the used and free space of each server's store.
 func measureStores(ctx context.Context, machine *host.Facts) {
 	var all errgroup.Group
 	all.SetLimit(parallelStores)
-	share := min(storesTimeout, parallelStores*storesTimeout/time.Duration(max(1, len(machine.Servers))))
-	errTooLarge := fmt.Errorf("it was not read within %v: it is large, or its volume is slow", share.Round(time.Millisecond))
+	timeout := min(storesTimeout, parallelStores*storesTimeout/time.Duration(max(1, len(machine.Servers))))
+	errTooLarge := fmt.Errorf("not read within %v: the store is large, or its volume is slow", timeout.Round(time.Millisecond))
 	failed := make([]error, len(machine.Servers))
 	for i := range machine.Servers {
 		s := &machine.Servers[i]
@@ -121,7 +122,7 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 			continue
 		}
 		all.Go(func() error {
-			storeCtx, stop := context.WithTimeoutCause(ctx, share, errTooLarge)
+			storeCtx, stop := context.WithTimeoutCause(ctx, timeout, errTooLarge)
 			defer stop()
 			s.Store, failed[i] = storeTask.Call(storeCtx, s.StoreDir, storePath{Root: s.Reach(""), Dir: s.StoreDir}, worker.Timeouts{Idle: storeIdleTimeout})
 			return nil
@@ -158,11 +159,11 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
-		return cmderr.Usagef("cannot access %s (%v): name a directory on the volume", dir, errors.Unwrap(err))
+		return cmderr.Usagef("cannot access %s (%v): specify a directory on the volume", dir, errors.Unwrap(err))
 	case err != nil:
 		return err
 	case !info.IsDir():
-		return cmderr.Usagef("%s is not a directory: name one on the volume", dir)
+		return cmderr.Usagef("%s is not a directory: specify a directory on the volume", dir)
 	}
 	found, err := volume.Inspect(dir)
 	if err != nil {
@@ -184,12 +185,13 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 	return nil
 }
 
+// inspectHost sends the facts of this machine, its nats-server processes and the given block devices.
 func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]) error {
 	ctx, stop := context.WithTimeout(ctx, hostTimeout-hostMargin)
 	defer stop()
 	found := host.Inspect(ctx, host.Options{Devices: devices, ReadConfig: readConfig})
 	for i := range found.Servers {
-		defaultSemaphore(&found.Servers[i])
+		setDefaultSemaphore(&found.Servers[i])
 	}
 	out.Send(found)
 	return nil
@@ -215,8 +217,8 @@ func openAsServer(name string) (*os.File, error) {
 	return volume.OpenRegular(name)
 }
 
-// defaultSemaphore fills in the I/O semaphore size that follows from a server's version and CPUs.
-func defaultSemaphore(s *host.Server) {
+// setDefaultSemaphore fills in the I/O semaphore size that follows from a server's version and CPUs.
+func setDefaultSemaphore(s *host.Server) {
 	if s.Slots > 0 || s.Version == "" {
 		return
 	}
@@ -266,17 +268,17 @@ type storePath struct {
 // measure sends the size of the store. Until then it sends nil once per second, as a heartbeat.
 func (p storePath) measure(ctx context.Context, send func(*host.Store)) error {
 	p.Dir = ResolveInRoot(p.Root, p.Dir)
-	on := p.Dir
-	if _, err := os.Lstat(on); errors.Is(err, fs.ErrNotExist) {
-		on = filepath.Dir(on)
+	existing := p.Dir
+	if _, err := os.Lstat(existing); errors.Is(err, fs.ErrNotExist) {
+		existing = filepath.Dir(existing)
 	}
-	free, err := volume.FreeSpace(on)
+	free, err := volume.FreeSpace(existing)
 	if err != nil {
 		return err
 	}
 	found := &host.Store{Available: free.Bytes, VolumeSize: free.Size, Pool: free.Pool, Inodes: free.Inodes, InodesKnown: free.InodesKnown}
 	dir, err := storedir.Find(p.Dir)
-	if _, none := errors.AsType[*storedir.NotStoreError](err); none || on != p.Dir { // no stream yet, or one behind a link
+	if _, none := errors.AsType[*storedir.NotStoreError](err); none || existing != p.Dir { // no stream yet, or one behind a link
 		_, err := os.Lstat(p.Dir + "/jetstream")
 		found.Gone = errors.Is(err, fs.ErrNotExist)
 		send(found)

@@ -9,7 +9,7 @@ import (
 	"storebench/internal/worker"
 )
 
-// TestMain makes this binary's workers hang, as on a dead volume, until the parent gives up.
+// TestMain makes this binary's workers hang, as on a dead volume, until the parent times out.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == worker.Command {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -21,8 +21,8 @@ func TestMain(m *testing.M) {
 // If the overall deadline precedes the idle timeout, the facts are marked as incomplete.
 func TestVolumeDeadline(t *testing.T) {
 	dir := t.TempDir()
-	on, err := volumeWithTimeout(t.Context(), dir, time.Millisecond)
-	if err != nil || !on.Incomplete || on.Unresponsive || on.Path != dir || len(on.Notes) != 1 {
-		t.Errorf("%+v, %v", on, err)
+	vol, err := volumeWithTimeout(t.Context(), dir, time.Millisecond)
+	if err != nil || !vol.Incomplete || vol.Unresponsive || vol.Path != dir || len(vol.Notes) != 1 {
+		t.Errorf("volumeWithTimeout() = %+v, %v; want incomplete facts with one note", vol, err)
 	}
 }

@@ -14,9 +14,10 @@ import (
 )
 
 // ErrReserve reports that free space fell to the reserve.
-var ErrReserve = errors.New("the reserve of free space was reached")
+var ErrReserve = errors.New("free space fell to the reserve")
 
-// RestoreUsage marks a worker's usage error as one again, and returns any other unchanged.
+// RestoreUsage converts a worker's error of KindUsage back to a cmderr usage error. It returns
+// other errors unchanged.
 func RestoreUsage(err error) error {
 	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == KindUsage {
 		return cmderr.AsUsage(we)
@@ -32,7 +33,8 @@ const (
 	KindTool   worker.Kind = ""       // anything else
 )
 
-func classified(err error) *worker.Error {
+// toWorkerError converts err to the form that is sent to the parent process, with its Kind.
+func toWorkerError(err error) *worker.Error {
 	return &worker.Error{Text: err.Error(), Kind: Classify(err)}
 }
 
@@ -45,7 +47,7 @@ func Classify(err error) worker.Kind {
 		return KindSpace
 	}
 	is := func(fault error) bool { return errors.Is(err, fault) }
-	if slices.ContainsFunc(faults, is) || slices.ContainsFunc(systemFaults, is) || isDeadFUSE(err) || errors.Is(err, probes.ErrVolume) {
+	if slices.ContainsFunc(volumeErrnos, is) || slices.ContainsFunc(platformVolumeErrnos, is) || isDeadFUSE(err) || errors.Is(err, probes.ErrVolume) {
 		return KindVolume
 	}
 	return KindTool
@@ -54,8 +56,8 @@ func Classify(err error) worker.Kind {
 // IsFull reports whether err means that a volume or a quota is exhausted.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
-// faults are the errors of a disk or its server on every system; see also systemFaults.
-var faults = []error{syscall.EIO, syscall.EROFS, syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT}
+// volumeErrnos are the errors of a disk or its server on every system; see also platformVolumeErrnos.
+var volumeErrnos = []error{syscall.EIO, syscall.EROFS, syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT}
 
 // isDeadFUSE reports whether err comes from a file whose FUSE server died. The same error
 // numbers on a network connection are not the volume's fault.

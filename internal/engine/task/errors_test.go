@@ -25,22 +25,22 @@ func TestClassify(t *testing.T) {
 		err  error
 		want worker.Kind
 	}{
-		{"refused", fmt.Errorf("target: %w", volume.ErrUnusable), KindUsage},
+		{"unusable directory", fmt.Errorf("target: %w", volume.ErrUnusable), KindUsage},
 		{"full", file(syscall.ENOSPC), KindSpace},
-		{"an I/O error", file(syscall.EIO), KindVolume},
-		{"an I/O error without a file", fmt.Errorf("sync: %w", syscall.EIO), KindVolume},
-		{"a FUSE server that died", fmt.Errorf("write: %w", file(syscall.ENOTCONN)), KindVolume},
-		{"one that died in the operation", errors.Join(errors.New("removal"), file(syscall.ECONNABORTED)), KindVolume},
-		{"one that died in a rename", link(syscall.ENOTCONN), KindVolume},
-		{"a client's connection", fmt.Errorf("publish: %w", connection(syscall.ENOTCONN)), KindTool},
-		{"a client's connection that was cut", connection(syscall.ECONNABORTED), KindTool},
-		{"a connection beside a missing file", errors.Join(file(fs.ErrNotExist), connection(syscall.ENOTCONN)), KindTool},
-		{"a server that only the volume crashes", fmt.Errorf("%w: exit status 2", probes.ErrVolume), KindVolume},
-		{"anything else", errors.New("no"), KindTool},
+		{"I/O error", file(syscall.EIO), KindVolume},
+		{"I/O error without a file", fmt.Errorf("sync: %w", syscall.EIO), KindVolume},
+		{"dead FUSE server", fmt.Errorf("write: %w", file(syscall.ENOTCONN)), KindVolume},
+		{"FUSE server died during a write", errors.Join(errors.New("removal"), file(syscall.ECONNABORTED)), KindVolume},
+		{"FUSE server died during a rename", link(syscall.ENOTCONN), KindVolume},
+		{"closed client connection", fmt.Errorf("publish: %w", connection(syscall.ENOTCONN)), KindTool},
+		{"aborted client connection", connection(syscall.ECONNABORTED), KindTool},
+		{"connection error joined with a missing file", errors.Join(file(fs.ErrNotExist), connection(syscall.ENOTCONN)), KindTool},
+		{"server crash caused by the volume", fmt.Errorf("%w: exit status 2", probes.ErrVolume), KindVolume},
+		{"other error", errors.New("no"), KindTool},
 	}
 	for _, test := range tests {
 		if got := Classify(test.err); got != test.want {
-			t.Errorf("%s: %v is of kind %q, want %q", test.name, test.err, got, test.want)
+			t.Errorf("%s: Classify(%v) = %q, want %q", test.name, test.err, got, test.want)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func Define[In, E any](name string, handle func(context.Context, In, Out[E]) err
 	return Task[In, E]{name}
 }
 
-// envelope is a task on the worker's stdin.
+// envelope is the JSON form of a task on the worker's stdin: its name and its input.
 type envelope[In any] struct {
 	Name  string `json:"name"`
 	Input In     `json:"input"`
@@ -63,7 +63,7 @@ func Serve(ctx context.Context, text json.RawMessage, out *worker.Encoder) error
 		return fmt.Errorf("unknown task %q", t.Name)
 	}
 	if err := handle(ctx, t.Input, out); err != nil {
-		return classified(err)
+		return toWorkerError(err)
 	}
 	return nil
 }
@@ -74,8 +74,8 @@ type Out[E any] struct{ out *worker.Encoder }
 // Send emits an event.
 func (o Out[E]) Send(event E) { o.out.Send(event) }
 
-// Fail reports an error at once. The task may go on to clean up.
-func (o Out[E]) Fail(err error) { o.out.Fail(classified(err)) }
+// Fail reports an error immediately. The task may go on to clean up.
+func (o Out[E]) Fail(err error) { o.out.Fail(toWorkerError(err)) }
 
 // Start starts a worker for the task. Errors refer to it by label.
 func (t Task[In, E]) Start(label string, in In) (*worker.Process[E], error) {

@@ -27,7 +27,7 @@ type Canary struct {
 
 // Event is one report of a canary. Exactly one of the first four fields is set.
 type Event struct {
-	// Removed describes a leftover that was removed. These beats precede Volume.
+	// Removed describes a leftover that was removed. These events precede Volume.
 	Removed string
 	Volume  *system.Volume // sent when the canary's process starts
 	Free    *system.Free
@@ -43,14 +43,14 @@ type Write struct {
 	Fsync float64
 }
 
-// Volume runs a canary until ctx ends, and calls beat for each report; there are none while the
+// Volume runs a canary until ctx ends, and calls emit for each event; there are none while the
 // volume hangs. It returns a usage error if the directory is unusable from the start, and an error
 // if the volume hangs at the end. The worker then removes its scratch directory when it can.
-func Volume(ctx context.Context, c Canary, beat func(Event)) error {
+func Volume(ctx context.Context, c Canary, emit func(Event)) error {
 	failed := false
-	err := supervise(ctx, "canary", canaryTask, c, beat, func(err error) { failed = true; beat(Event{Err: err}) })
+	err := supervise(ctx, "canary", canaryTask, c, emit, func(err error) { failed = true; emit(Event{Err: err}) })
 	if errors.Is(err, worker.ErrTimeout) {
-		return fmt.Errorf("%s gives no answer (%w); its scratch directory goes when it does, or with: storebench clean %s", c.Dir, err, c.Dir)
+		return fmt.Errorf("%s is not responding (%w); its scratch directory will be removed when it responds, or run: storebench clean %s", c.Dir, err, c.Dir)
 	}
 	if err != nil || failed {
 		err = errors.Join(err, leftover.CleanCanaries(context.WithoutCancel(ctx), c.Dir))
@@ -61,7 +61,7 @@ func Volume(ctx context.Context, c Canary, beat func(Event)) error {
 // ErrorLabels are the values of ErrorLabel.
 var ErrorLabels = []string{"io", "full", "directory", "other"}
 
-// ErrorLabel returns the metric label for a Beat's Fault. "directory" means missing or not writable.
+// ErrorLabel returns the metric label for an Event's Err. "directory" means missing or not writable.
 func ErrorLabel(err error) string {
 	if we, ok := errors.AsType[*worker.Error](err); ok {
 		switch we.Kind {
@@ -87,7 +87,7 @@ var canaryTask = task.Define("canary", runCanary)
 // killed, or the volume recovers much later.
 func runCanary(ctx context.Context, c Canary, out task.Out[Event]) (err error) {
 	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
-	facts, err := prepare(ctx, c.Dir, out)
+	facts, err := prepareDir(ctx, c.Dir, out)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func runCanary(ctx context.Context, c Canary, out task.Out[Event]) (err error) {
 		if err != nil {
 			return err
 		}
-		beat := Event{Free: &free}
+		event := Event{Free: &free}
 		if free.Bytes >= c.Reserve+c.Size && (free.Inodes > spareInodes || !free.InodesKnown) {
 			if scratch == nil {
 				if scratch, err = volume.CreateSharedScratch(ctx, dir, c.marker()); err != nil {
@@ -125,9 +125,9 @@ func runCanary(ctx context.Context, c Canary, out task.Out[Event]) (err error) {
 			if err != nil {
 				return err
 			}
-			beat.Wrote = &Write{total.Seconds(), fsync.Seconds()}
+			event.Wrote = &Write{total.Seconds(), fsync.Seconds()}
 		}
-		out.Send(beat)
+		out.Send(event)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -136,9 +136,9 @@ func runCanary(ctx context.Context, c Canary, out task.Out[Event]) (err error) {
 	}
 }
 
-// prepare inspects dir and removes leftovers. It fails if one cannot be removed, because each
+// prepareDir inspects dir and removes leftovers. It fails if one cannot be removed, because each
 // restart would then add another.
-func prepare(ctx context.Context, dir string, out task.Out[Event]) (system.Volume, error) {
+func prepareDir(ctx context.Context, dir string, out task.Out[Event]) (system.Volume, error) {
 	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) {
 		return system.Volume{}, err
 	}
@@ -155,13 +155,14 @@ func prepare(ctx context.Context, dir string, out task.Out[Event]) (system.Volum
 			continue
 		}
 		if err := volume.Clear(ctx, old.Path, volume.ClearOptions{}); err != nil {
-			return facts, fmt.Errorf("the leftover %s cannot be removed: %w", old.Path, err)
+			return facts, fmt.Errorf("cannot remove leftover %s: %w", old.Path, err)
 		}
 		out.Send(Event{Removed: leftover.RemovedMessage(old)})
 	}
 	return facts, nil
 }
 
+// marker returns the marker that identifies the canary's scratch directory.
 func (c Canary) marker() volume.Marker {
 	now := time.Now().UTC()
 	return volume.Marker{Version: c.Version, Started: now, Canary: true, RunID: volume.NewRunID("watch-", now)}

@@ -24,6 +24,7 @@ func Log(ctx context.Context, file string, count func(lines map[string]int64), f
 	return err
 }
 
+// logTask follows a log from its end, and sends the number of new lines of each kind.
 var logTask = task.Define("follow-log", func(ctx context.Context, file string, out task.Out[map[string]int64]) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -31,10 +32,10 @@ var logTask = task.Define("follow-log", func(ctx context.Context, file string, o
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && !info.Mode().IsRegular() {
-		return cmderr.Usagef("follow the log: %s is no file; name the one that nats-server writes (log_file in nats.conf)", file)
+		return cmderr.Usagef("follow the log: %s is not a regular file; specify the file that nats-server writes (log_file in nats.conf)", file)
 	}
 	if _, err := f.Seek(0, io.SeekEnd); err != nil {
-		return fmt.Errorf("go to the end of %s: %w", file, err)
+		return fmt.Errorf("seek to the end of %s: %w", file, err)
 	}
 	lines, sent := map[string]int64{}, time.Time{}
 	atEnd := func() {

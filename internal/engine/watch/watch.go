@@ -72,7 +72,7 @@ func awaitExit[E any](ctx context.Context, label string, p *worker.Process[E], e
 			canceled, timeout = nil, time.After(task.StallTimeout+time.Second) // time to clean up
 		case <-timeout:
 			go p.Drain()
-			return fmt.Errorf("%s: %w within %v", label, worker.ErrTimeout, task.StallTimeout)
+			return fmt.Errorf("%s: %w after %v", label, worker.ErrTimeout, task.StallTimeout)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // changesProfile reports whether the options change the steps, parameters, workload or thresholds
-// of the original profile, or allow less than its planned time. A longer budget is no change.
+// of the original profile, or allow less than its planned time. A longer time limit is not a change.
 func (o Options) changesProfile() bool {
 	original := o.Original
 	if original == nil {
@@ -22,9 +22,9 @@ func (o Options) changesProfile() bool {
 
 // thresholdTexts returns the level and canonical text of each threshold.
 func thresholdTexts(thresholds []profiles.Threshold) (texts []string) {
-	checked, _ := checkThresholds(thresholds) // checkedProfile reports the error
-	for _, l := range checked {
-		texts = append(texts, string(l.Level)+" "+l.Text)
+	checked, _ := checkThresholds(thresholds) // canonicalProfile reports the error
+	for _, t := range checked {
+		texts = append(texts, string(t.Level)+" "+t.Text)
 	}
 	return texts
 }

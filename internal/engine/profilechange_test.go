@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A run counts as one of the built-in profile only if no flag changes what that requires.
+// A profile is marked as changed if and only if a flag changes what it requires.
 func TestChangesProfile(t *testing.T) {
 	for _, tc := range []struct {
 		name string
@@ -15,7 +15,7 @@ func TestChangesProfile(t *testing.T) {
 		{"no flag", func(*testing.T, *Options) {}, false},
 		{"--duration 5m", func(_ *testing.T, o *Options) { o.Budget = 5 * time.Minute }, false},
 		{"--duration 20s", func(_ *testing.T, o *Options) { o.Budget = 20 * time.Second }, true},
-		{"--set to what it is", func(_ *testing.T, o *Options) { o.Set = []Override{{"block-sync", "cipher", "none"}} }, false},
+		{"--set to the current value", func(_ *testing.T, o *Options) { o.Set = []Override{{"block-sync", "cipher", "none"}} }, false},
 		{"--set", func(_ *testing.T, o *Options) { o.Set = []Override{{"term-vote", "groups", "500"}} }, true},
 		{"--sync default", func(_ *testing.T, o *Options) { o.Set = []Override{{"", "sync", "default"}} }, false},
 		{"--sync always", func(_ *testing.T, o *Options) {
@@ -26,9 +26,9 @@ func TestChangesProfile(t *testing.T) {
 		{"--skip", func(_ *testing.T, o *Options) { o.Skip = []string{"recovery"} }, true},
 		{"--allow-live", func(_ *testing.T, o *Options) { o.AllowLive = true }, true},
 		{"--threshold", func(t *testing.T, o *Options) {
-			o.Profile.Thresholds = append(o.Profile.Thresholds, parsed(t, "block-write mean < 1ms"))
+			o.Profile.Thresholds = append(o.Profile.Thresholds, mustParseThreshold(t, "block-write mean < 1ms"))
 		}, true},
-		{"a limit less", func(_ *testing.T, o *Options) { o.Profile.Thresholds = o.Profile.Thresholds[1:] }, true},
+		{"threshold removed", func(_ *testing.T, o *Options) { o.Profile.Thresholds = o.Profile.Thresholds[1:] }, true},
 		{"--rate", func(t *testing.T, o *Options) {
 			if err := ApplyWorkload(&o.Profile.Workload, flagValues("rate=2000")); err != nil {
 				t.Fatal(err)
@@ -36,12 +36,12 @@ func TestChangesProfile(t *testing.T) {
 		}, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			req := Request{Options: Options{Profile: loaded(t, "raft"), Original: loaded(t, "raft"), CPUs: 2}}
+			req := Request{Options: Options{Profile: mustLoadProfile(t, "raft"), Original: mustLoadProfile(t, "raft"), CPUs: 2}}
 			tc.flag(t, &req.Options)
-			profile, err := checkedProfile(req.Options)
+			profile, err := canonicalProfile(req.Options)
 			must(t, err)
 			if profile.Changed != tc.want {
-				t.Errorf("%s, want changes: %v", profile.ID(), tc.want)
+				t.Errorf("%s: Changed = %v, want %v", profile.ID(), profile.Changed, tc.want)
 			}
 		})
 	}

@@ -1,7 +1,0 @@
-//go:build !linux
-
-package task
-
-// systemFaults is empty: Linux's additional error numbers mean something else here
-// (on macOS, EILSEQ is a file name that is not UTF-8).
-var systemFaults []error
