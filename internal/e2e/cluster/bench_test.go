@@ -10,21 +10,21 @@ import (
 	"storebench/results/capacity"
 )
 
-// This is the mechanism of the outage: on a slow volume, 32 elections at once queue behind
+// This is the mechanism of the outage: on a slow volume, 32 concurrent elections queue behind
 // an I/O semaphore of 4. With 4,096 they never wait.
 func TestBenchShowsSemaphoreQueue(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t, "flush 20ms")
-	o, doc := run(t, "bench", g.dir, "--probe", "term-vote", "--set", "mode=storm", "--raft-groups", "32", "--io-semaphore", "4,4096", "--rounds", "1")
+	tgt := newTarget(t, "flush 20ms")
+	o, result := run(t, "bench", tgt.dir, "--probe", "term-vote", "--set", "mode=storm", "--raft-groups", "32", "--io-semaphore", "4,4096", "--rounds", "1")
 	clitest.RequireCode(t, o, 0)
-	effect := capacity.Matrices(&doc.Run)[0].Semaphore
+	effect := capacity.Matrices(&result.Run)[0].Semaphore
 	if effect == nil || effect.Queued.At[results.SemaphoreAxis] != "4" || effect.Larger == nil {
-		t.Fatalf("semaphore effect is %+v, want a queue at size 4", effect)
+		t.Fatalf("semaphore effect = %+v, want a queue at size 4", effect)
 	}
 	if wait := *effect.Queued.SemaphoreWait; wait < 0.020 {
-		t.Errorf("mean wait at size 4 is %v s, less than one flush", wait)
+		t.Errorf("mean wait at size 4 = %v s, want at least one fsync (20ms)", wait)
 	}
 	if wait := effect.Larger.SemaphoreWait; wait != nil && *wait > 0 {
-		t.Errorf("mean wait at size 4096 is %v s, want none", *wait)
+		t.Errorf("mean wait at size 4096 = %v s, want 0", *wait)
 	}
 }

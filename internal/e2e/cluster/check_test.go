@@ -17,11 +17,11 @@ import (
 	"storebench/results/measure"
 )
 
-// acks returns the publish ack latencies of a step.
-func acks(t *testing.T, doc clitest.ResultFile, title string) *measure.Distribution {
+// ackLatencies returns the publish ack latencies of a step.
+func ackLatencies(t *testing.T, result clitest.ResultFile, title string) *measure.Distribution {
 	t.Helper()
 	all := &measure.Distribution{}
-	for _, m := range doc.Step(title).Measurements {
+	for _, m := range result.Step(title).Measurements {
 		for _, r := range m.Rounds {
 			if m.Metric != "ack" {
 				continue
@@ -40,35 +40,35 @@ func acks(t *testing.T, doc clitest.ResultFile, title string) *measure.Distribut
 // With sync always, every ack waits for the leader's own fsync.
 func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t, "flush 30ms")
+	tgt := newTarget(t, "flush 30ms")
 	profile := writeProfile(t, proposeStep("2s"), "raft-propose.ack p50 < 15ms")
-	// Under CPU contention the threshold stays undecided, and gets more rounds until --duration.
-	o, doc := run(t, g.check(profile, "--sync", "always", "--duration", "60s")...)
-	if status := doc.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
+	// Under CPU contention the threshold stays inconclusive and gets more rounds until --duration.
+	o, result := run(t, tgt.check(profile, "--sync", "always", "--duration", "60s")...)
+	if status := result.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
 		t.Errorf("verdict %s with exit code %d, want FAIL, or INCONCLUSIVE under CPU contention", status, o.Code)
 	}
-	if p50 := acks(t, doc, "raft-propose").Quantile(0.5); p50 < 0.030 {
-		t.Errorf("ack p50 is %v s, less than one flush", p50)
+	if p50 := ackLatencies(t, result, "raft-propose").Quantile(0.5); p50 < 0.030 {
+		t.Errorf("ack p50 = %v s, want at least one fsync (30ms)", p50)
 	}
 }
 
 func TestRoles(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t)
-	o, doc := run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--role", "leader,follower", "--verbose")...)
-	if r := doc.Raft; r == nil || !r.Linked || r.Server != doc.Tool.NATSServer || r.Peers == nil || r.Peers.Path != g.memory || len(r.Targets) > 0 {
-		t.Errorf("servers are %+v, want the linked version with its peers in %s", doc.Raft, g.memory)
+	tgt := newTarget(t)
+	o, result := run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--role", "leader,follower", "--verbose")...)
+	if r := result.Raft; r == nil || !r.Linked || r.Server != result.Tool.NATSServer || r.Peers == nil || r.Peers.Path != tgt.memory || len(r.Targets) > 0 {
+		t.Errorf("Raft = %+v, want the linked version with its peers in %s", result.Raft, tgt.memory)
 	}
-	acks(t, doc, "raft-propose placement=leader")
-	acks(t, doc, "raft-propose placement=follower")
+	ackLatencies(t, result, "raft-propose placement=leader")
+	ackLatencies(t, result, "raft-propose placement=follower")
 	requireContains(t, o.Stdout, "the result does not apply once this server becomes the leader")
 }
 
 // An installed nats-server cannot run the meta-snapshot step, so the run cannot pass.
 func TestInstalledServerOnThreeTargets(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t)
-	second, third := filepath.Join(g.dir, "second"), filepath.Join(g.dir, "third")
+	tgt := newTarget(t)
+	second, third := filepath.Join(tgt.dir, "second"), filepath.Join(tgt.dir, "third")
 	for _, dir := range []string{second, third} {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
@@ -85,15 +85,15 @@ func TestInstalledServerOnThreeTargets(t *testing.T) {
     probe: meta-snapshot
     set: {placement: leader}
     duration: 1s`, ackThreshold, snapshotThreshold)
-	o, doc := run(t, "check", g.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
-	if r := doc.Raft; r == nil || r.Linked || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
-		t.Errorf("servers are %+v, want an installed one on each target", doc.Raft)
+	o, result := run(t, "check", tgt.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
+	if r := result.Raft; r == nil || r.Linked || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
+		t.Errorf("Raft = %+v, want an installed one on each target", result.Raft)
 	}
-	if o.Code == 0 || !slices.Equal(doc.Verdict.Skipped, []string{snapshotThreshold}) {
-		t.Errorf("exit code %d with %q skipped, want non-zero with %q", o.Code, doc.Verdict.Skipped, snapshotThreshold)
+	if o.Code == 0 || !slices.Equal(result.Verdict.Skipped, []string{snapshotThreshold}) {
+		t.Errorf("exit code %d with %q skipped, want non-zero with %q", o.Code, result.Verdict.Skipped, snapshotThreshold)
 	}
-	acks(t, doc, "raft-propose")
-	requireContains(t, o.Stdout, "step meta-snapshot was left out", "lie on one file system")
+	ackLatencies(t, result, "raft-propose")
+	requireContains(t, o.Stdout, "step meta-snapshot was skipped", "are on the same file system")
 }
 
 // fakeServer returns a script that prints version for --version and otherwise runs body.
@@ -109,52 +109,52 @@ func fakeServer(t *testing.T, version, body string) string {
 
 const supportedVersion = "nats-server: v2.12.4"
 
-func TestCrashingServerIsNotBlamedOnTheVolume(t *testing.T) {
-	g := newTarget(t)
+func TestServerCrashIsToolError(t *testing.T) {
+	tgt := newTarget(t)
 	server := fakeServer(t, supportedVersion, `echo "panic: a broken build" >&2; exit 2`)
-	o, doc := run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", server)...)
+	o, result := run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", server)...)
 	clitest.RequireCode(t, o, 4)
-	if len(doc.Incidents) != 1 || doc.Incidents[0].Kind != results.ToolError {
-		t.Fatalf("incidents are %+v, want one tool error", doc.Incidents)
+	if len(result.Incidents) != 1 || result.Incidents[0].Kind != results.ToolError {
+		t.Fatalf("incidents = %+v, want one tool error", result.Incidents)
 	}
-	requireContains(t, doc.Incidents[0].Detail, "exit status 2", "panic: a broken build")
+	requireContains(t, result.Incidents[0].Detail, "exit status 2", "panic: a broken build")
 }
 
-// A round that --duration cuts short is no evidence of a hung volume.
-func TestRoundCutByDurationIsInconclusive(t *testing.T) {
-	g := newTarget(t)
+// A round that --duration cuts short is not evidence of a hung volume.
+func TestTruncatedRoundIsInconclusive(t *testing.T) {
+	tgt := newTarget(t)
 	server := fakeServer(t, supportedVersion, "exec sleep 60")
-	o, doc := run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", server, "--duration", "5s")...)
+	o, result := run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", server, "--duration", "5s")...)
 	clitest.RequireCode(t, o, 4)
-	if doc.Verdict.Status != results.Inconclusive || strings.Contains(o.Stdout, "I/O hang") {
-		t.Errorf("verdict %s, want INCONCLUSIVE without a hang", doc.Verdict.Status)
+	if result.Verdict.Status != results.Inconclusive || strings.Contains(o.Stdout, "I/O hang") {
+		t.Errorf("verdict %s, want INCONCLUSIVE without a hang", result.Verdict.Status)
 	}
 }
 
 func TestUnusableServerIsRejected(t *testing.T) {
-	g := newTarget(t)
+	tgt := newTarget(t)
 	for version, want := range map[string]string{
 		"some other tool":      "is not a nats-server",
 		"nats-server: v2.9.25": "the Raft probes need 2.10 or newer",
 	} {
-		o := clitest.Run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", fakeServer(t, version, ""))...)
+		o := clitest.Run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", fakeServer(t, version, ""))...)
 		clitest.RequireCode(t, o, 2)
 		requireContains(t, o.Stderr, want)
 	}
 }
 
 func TestSmallMemoryDirIsRejected(t *testing.T) {
-	g := newTarget(t)
+	tgt := newTarget(t)
 	const size = 16 << 20
-	tmpfs, err := faultfs.NewTmpfs(t.Context(), g.memory, size)
+	tmpfs, err := faultfs.NewTmpfs(t.Context(), tgt.memory, size)
 	volumetest.Require(t, "root", err)
 	defer func() {
 		if err := tmpfs.Close(); err != nil {
 			t.Error(err)
 		}
 	}()
-	o := clitest.Run(t, g.check(writeProfile(t, proposeStep("1s"), ackThreshold))...)
+	o := clitest.Run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold))...)
 	clitest.RequireCode(t, o, 2)
 	requireContains(t, o.Stderr, measure.Size(size).Human()+" available", "--memory-dir")
-	clitest.RequireEmpty(t, g.memory)
+	clitest.RequireEmpty(t, tgt.memory)
 }

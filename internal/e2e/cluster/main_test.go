@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(clitest.Main(m.Run)) }
 
-// hangTimeout guards against waiting for something that never happens.
+// hangTimeout bounds every wait in these tests.
 const hangTimeout = 2 * time.Minute
 
 // ackThreshold is the threshold of the tests that are not about a verdict.
@@ -92,18 +92,19 @@ func newTarget(t *testing.T, faults ...string) target {
 }
 
 // check returns the arguments of a check of the target.
-func (g target) check(profile string, more ...string) []string {
-	return append([]string{"check", g.dir, "--memory-dir", g.memory, "--profile", profile}, more...)
+func (tgt target) check(profile string, more ...string) []string {
+	return append([]string{"check", tgt.dir, "--memory-dir", tgt.memory, "--profile", profile}, more...)
 }
 
-// serversStarted reports whether all three servers have created their stores. Unlike the
-// forming of a cluster, that has no deadline which a busy machine could miss.
-func (g target) serversStarted() bool {
-	return exists(g.dir, "storebench-*", "*", "server-0", "jetstream") &&
-		exists(g.memory, "storebench-*", "*", "server-1", "jetstream") &&
-		exists(g.memory, "storebench-*", "*", "server-2", "jetstream")
+// serversStarted reports whether all three servers have created their stores. Unlike
+// cluster formation, this has no deadline that a busy machine could miss.
+func (tgt target) serversStarted() bool {
+	return exists(tgt.dir, "storebench-*", "*", "server-0", "jetstream") &&
+		exists(tgt.memory, "storebench-*", "*", "server-1", "jetstream") &&
+		exists(tgt.memory, "storebench-*", "*", "server-2", "jetstream")
 }
 
+// exists reports whether any file matches the glob made of these path elements.
 func exists(pattern ...string) bool {
 	found, err := filepath.Glob(filepath.Join(pattern...))
 	return err == nil && len(found) > 0
@@ -129,13 +130,13 @@ func start(t *testing.T, ready func() bool, args ...string) *exec.Cmd {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() }) // if the test failed before it waited
-	clitest.WaitFor(t, "storebench "+args[0]+" to start its work", hangTimeout, ready)
+	clitest.WaitFor(t, "storebench "+args[0]+" to be ready", hangTimeout, ready)
 	return cmd
 }
 
 // wait returns the exit code of a started command.
 func wait(cmd *exec.Cmd) int {
-	_ = cmd.Wait() // the exit code tells the error
+	_ = cmd.Wait() // callers check the exit code
 	return cmd.ProcessState.ExitCode()
 }
 

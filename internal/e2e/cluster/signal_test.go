@@ -16,14 +16,14 @@ import (
 )
 
 // longCheck returns the arguments of a check that is still running when it is signaled.
-func longCheck(t *testing.T, g target, more ...string) []string {
-	return g.check(writeProfile(t, proposeStep("2m"), ackThreshold), more...)
+func longCheck(t *testing.T, tgt target, more ...string) []string {
+	return tgt.check(writeProfile(t, proposeStep("2m"), ackThreshold), more...)
 }
 
 func TestInterruptStopsServers(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t)
-	cmd := start(t, g.serversStarted, longCheck(t, g)...)
+	tgt := newTarget(t)
+	cmd := start(t, tgt.serversStarted, longCheck(t, tgt)...)
 	if n := len(servers(t)); n != natscluster.Size {
 		t.Errorf("%d servers are running, want %d", n, natscluster.Size)
 	}
@@ -38,18 +38,18 @@ func TestInterruptStopsServers(t *testing.T) {
 	}
 }
 
-func TestKilledServersMakeTheRunInconclusive(t *testing.T) {
+func TestKilledServersAreInconclusive(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t)
+	tgt := newTarget(t)
 	path := filepath.Join(t.TempDir(), "run.json")
-	cmd := start(t, g.serversStarted, longCheck(t, g, "-o", "json="+path)...)
+	cmd := start(t, tgt.serversStarted, longCheck(t, tgt, "-o", "json="+path)...)
 	signal(syscall.SIGKILL, servers(t)...)
 	if code := wait(cmd); code != 4 {
 		t.Errorf("exit code %d, want 4", code)
 	}
 	incidents := clitest.ReadResult(t, path).Incidents
 	if len(incidents) != 1 || incidents[0].Kind != results.ToolError {
-		t.Fatalf("incidents are %+v, want one tool error", incidents)
+		t.Fatalf("incidents = %+v, want one tool error", incidents)
 	}
 	requireContains(t, incidents[0].Detail, "signal: killed")
 }
@@ -60,7 +60,7 @@ func signal(s syscall.Signal, pids ...int) {
 	}
 }
 
-// killAll kills all processes of the test at once, as the end of a container does. It
+// killAll kills all processes of the test at once, as stopping a container does. It
 // stops them first, so that none can react to the death of another.
 func killAll(t *testing.T) {
 	var stopped []int
@@ -78,8 +78,8 @@ func TestKillLeavesNothing(t *testing.T) {
 	t.Parallel()
 	for name, sign := range map[string]int{"process": 1, "group": -1} {
 		t.Run(name, func(t *testing.T) {
-			g := newTarget(t)
-			cmd := start(t, g.serversStarted, longCheck(t, g)...)
+			tgt := newTarget(t)
+			cmd := start(t, tgt.serversStarted, longCheck(t, tgt)...)
 			signal(syscall.SIGKILL, sign*cmd.Process.Pid)
 			wait(cmd)
 		})
@@ -88,16 +88,17 @@ func TestKillLeavesNothing(t *testing.T) {
 
 func TestKilledWorkersNeverPass(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t)
-	cmd := start(t, g.serversStarted, longCheck(t, g)...)
+	tgt := newTarget(t)
+	cmd := start(t, tgt.serversStarted, longCheck(t, tgt)...)
 	signal(syscall.SIGKILL, slices.DeleteFunc(processes(t), func(pid int) bool { return pid == cmd.Process.Pid })...)
 	if wait(cmd) == 0 {
-		t.Error("exit code 0")
+		t.Error("exit code 0, want non-zero")
 	}
 	waitForExit(t)
-	clean(t, g.dir, g.memory)
+	clean(t, tgt.dir, tgt.memory)
 }
 
+// clean runs storebench clean on each directory and checks that it is empty afterwards.
 func clean(t *testing.T, dirs ...string) {
 	t.Helper()
 	for _, dir := range dirs {
@@ -106,51 +107,53 @@ func clean(t *testing.T, dirs ...string) {
 	}
 }
 
-func TestCleanFindsWhatKilledCommandsLeave(t *testing.T) {
+func TestCleanAfterKill(t *testing.T) {
 	t.Parallel()
-	hasScratchFiles := func(g target) bool {
-		found, _ := filepath.Glob(filepath.Join(g.dir, "storebench-*", "*")) // the pattern is valid
-		return len(found) > 1                                                // more than the marker
+	hasScratchFiles := func(tgt target) bool {
+		found, _ := filepath.Glob(filepath.Join(tgt.dir, "storebench-*", "*")) // the pattern is valid
+		return len(found) > 1                                                  // more than the marker
 	}
 	for _, tt := range []struct {
 		name  string
 		args  func(*testing.T, target) []string
 		ready func(target) bool
 	}{
-		{"check", func(t *testing.T, g target) []string { return longCheck(t, g) }, target.serversStarted},
-		{"check --precondition", func(t *testing.T, g target) []string { return longCheck(t, g, "--precondition") }, hasScratchFiles},
-		{"bench", func(_ *testing.T, g target) []string { return []string{"bench", g.dir, "--probe", "fsync"} }, hasScratchFiles},
-		{"plan", func(t *testing.T, g target) []string {
-			return []string{"plan", g.dir, "--memory-dir", g.memory, "--profile", writeProfile(t, proposeStep("2s"), ackThreshold)}
+		{"check", func(t *testing.T, tgt target) []string { return longCheck(t, tgt) }, target.serversStarted},
+		{"check --precondition", func(t *testing.T, tgt target) []string { return longCheck(t, tgt, "--precondition") }, hasScratchFiles},
+		{"bench", func(_ *testing.T, tgt target) []string { return []string{"bench", tgt.dir, "--probe", "fsync"} }, hasScratchFiles},
+		{"plan", func(t *testing.T, tgt target) []string {
+			return []string{"plan", tgt.dir, "--memory-dir", tgt.memory, "--profile", writeProfile(t, proposeStep("2s"), ackThreshold)}
 		}, hasScratchFiles},
-		{"monitor", func(_ *testing.T, g target) []string { return []string{"monitor", g.dir, "--listen", "127.0.0.1:0"} }, hasScratchFiles},
-		{"doctor --probe", func(_ *testing.T, g target) []string {
-			return []string{"doctor", "--store", g.dir, "--probe", "1m", "--interval", "100ms"}
+		{"monitor", func(_ *testing.T, tgt target) []string {
+			return []string{"monitor", tgt.dir, "--listen", "127.0.0.1:0"}
+		}, hasScratchFiles},
+		{"doctor --probe", func(_ *testing.T, tgt target) []string {
+			return []string{"doctor", "--store", tgt.dir, "--probe", "1m", "--interval", "100ms"}
 		}, hasScratchFiles},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			g := newTarget(t)
-			cmd := start(t, func() bool { return tt.ready(g) }, tt.args(t, g)...)
+			tgt := newTarget(t)
+			cmd := start(t, func() bool { return tt.ready(tgt) }, tt.args(t, tgt)...)
 			killAll(t)
 			wait(cmd)
-			if !exists(g.dir, "storebench-*") {
+			if !exists(tgt.dir, "storebench-*") {
 				t.Fatal("the kill left no scratch directory to clean")
 			}
-			clean(t, g.dir, g.memory)
+			clean(t, tgt.dir, tgt.memory)
 		})
 	}
 }
 
-func TestNextRunRemovesWhatAKilledRunLeft(t *testing.T) {
+func TestNextRunRemovesLeftovers(t *testing.T) {
 	t.Parallel()
-	g := newTarget(t)
-	cmd := start(t, g.serversStarted, longCheck(t, g)...)
+	tgt := newTarget(t)
+	cmd := start(t, tgt.serversStarted, longCheck(t, tgt)...)
 	killAll(t)
 	wait(cmd)
-	if !exists(g.dir, "storebench-*") || !exists(g.memory, "storebench-*") {
+	if !exists(tgt.dir, "storebench-*") || !exists(tgt.memory, "storebench-*") {
 		t.Fatal("the kill left no scratch directories to remove")
 	}
-	run(t, g.check(writeProfile(t, proposeStep("500ms"), ackThreshold))...) // newTarget verifies the result
+	run(t, tgt.check(writeProfile(t, proposeStep("500ms"), ackThreshold))...) // newTarget verifies the result
 }
 
 func TestCleanUnmountsKilledSimulate(t *testing.T) {

@@ -24,14 +24,14 @@ import (
 // directory is removed once the fsync returns.
 func TestKilledRun(t *testing.T) {
 	t.Parallel()
-	v := fuse(t)
-	run := startCheck(t, v.Path(), "--profile", profile(t, "probe: fsync, duration: 2m"))
-	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(v.Path()))
+	v := newFUSEVolume(t)
+	run := startCheck(t, v.Path(), "--profile", writeProfile(t, "probe: fsync, duration: 2m"))
+	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
 	scratch := waitForFile(t, v.Path(), "storebench-*")
 	must(t, v.SetFaults(volumetest.Faults(t, "fsync 5m")...))
 	var last faultfs.Counts
 	since := time.Now()
-	clitest.WaitFor(t, "a worker stuck in fsync", hangGuard, func() bool {
+	clitest.WaitFor(t, "a worker stuck in fsync", hangTimeout, func() bool {
 		counts, err := v.Counts()
 		must(t, err)
 		if counts.Writes != last.Writes {
@@ -42,7 +42,7 @@ func TestKilledRun(t *testing.T) {
 	must(t, run.cmd.Process.Kill())
 	run.wait()
 
-	expect(t, runCheck(t, v.Path(), "--profile", profile(t, shortFsync)).Outcome, 1, "still waits for the disk")
+	expect(t, runCheck(t, v.Path(), "--profile", writeProfile(t, shortFsync)).Outcome, 1, "still blocked on I/O")
 	expect(t, clitest.Run(t, "clean", v.Path()), 1, "kept")
 	if _, err := os.Stat(scratch); err != nil {
 		t.Errorf("a locked scratch directory was removed: %v", err)
@@ -53,7 +53,7 @@ func TestKilledRun(t *testing.T) {
 
 func TestInterruptKeepsMeasurements(t *testing.T) {
 	dir := clitest.NewVolume(t)
-	run := startCheck(t, dir, "--profile", profile(t, repeatedFsync))
+	run := startCheck(t, dir, "--profile", writeProfile(t, repeatedFsync))
 	waitForFile(t, dir, "storebench-*", "step0-[1-9]*") // any round but the first
 	must(t, run.cmd.Process.Signal(os.Interrupt))
 	expect(t, run.wait().Outcome, 130)
@@ -72,9 +72,9 @@ func abandonScratch(t *testing.T, dir string) string {
 	return s.Path
 }
 
-// Leftovers are removed even if they have filled the volume. A volume that others filled is refused.
+// Leftovers are removed even if they have filled the volume. A volume full of other files is rejected.
 func TestVolumeFullOfLeftovers(t *testing.T) {
-	dir, short := t.TempDir(), profile(t, shortFsync)
+	dir, short := t.TempDir(), writeProfile(t, shortFsync)
 	volumetest.Require(t, "root", unix.Mount("tmpfs", dir, "tmpfs", 0, "size=64m,nr_inodes=256"))
 	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
 	fill := func(dir string) {
@@ -98,15 +98,15 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 	expect(t, runCheck(t, dir, "--profile", short).Outcome, 2, "is full; free up space or inodes")
 }
 
-// A run counts the space that another run on the volume has claimed, and stops when someone
-// else uses up the reserve.
+// A run counts the space that another run on the volume has claimed, and stops when another
+// process uses up the reserve.
 func TestReserve(t *testing.T) {
 	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 256 << 20, Dir: t.TempDir()}).Path()
 	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
 	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
-	large := profile(t, "probe: fsync, duration: 2m, set: {max-bytes: 130MiB, writes-per-second: 10}")
+	large := writeProfile(t, "probe: fsync, duration: 2m, set: {max-bytes: 130MiB, writes-per-second: 10}")
 	first := startCheck(t, a, "--profile", large)
-	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(a))
+	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(a))
 	id := strings.TrimPrefix(filepath.Base(waitForFile(t, a, "storebench-*")), "storebench-")
 	expect(t, runCheck(t, b, "--profile", large).Outcome, 1, id)
 	clitest.RequireEmpty(t, b)
@@ -118,7 +118,7 @@ func TestReserve(t *testing.T) {
 	defer filler.Close()
 	must(t, unix.Fallocate(int(filler.Fd()), 0, 0, free.Bytes-4<<20))
 	if in := first.wait().incident(results.Full); first.Code == 0 || !strings.Contains(in.Detail, "reserve") {
-		t.Errorf("exit code %d after %q", first.Code, in.Detail)
+		t.Errorf("exit code %d with incident %q, want a non-zero code and the reserve", first.Code, in.Detail)
 	}
 	waitForCleanup(t, a)
 }
@@ -133,7 +133,7 @@ func TestStoreTooLarge(t *testing.T) {
 func TestPrecondition(t *testing.T) {
 	const area = 64 << 20
 	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-	slow := profile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 64MiB, writes-per-second: 10}")
+	slow := writeProfile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 64MiB, writes-per-second: 10}")
 	written := func(flag string) uint64 {
 		before, err := v.Counts()
 		must(t, err)
@@ -144,6 +144,6 @@ func TestPrecondition(t *testing.T) {
 		return after.Sub(before).WrittenBytes
 	}
 	if without, with := written("--precondition=false"), written("--precondition"); without > area/2 || with < area {
-		t.Errorf("%d bytes were written without the flag and %d with it; the area has %d", without, with, area)
+		t.Errorf("wrote %d bytes without --precondition and %d with it; the scratch area is %d bytes", without, with, area)
 	}
 }

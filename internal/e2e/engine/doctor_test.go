@@ -48,28 +48,28 @@ func TestDoctorHidesProcessSecrets(t *testing.T) {
 		jetstream { store_dir: %q, key: canary-key, max_file_store: 900T, max_concurrent_io: 8 }
 		leafnodes { remotes: [ { url: "nats://canary-leaf:canary-secret@127.0.0.1:1", account: A } ] }`, dir, filepath.Join(dir, "store"))
 	must(t, os.WriteFile(config, []byte(text), 0o600))
-	server := startNamed(t, program, "--config", config, "--name", "canary-name")
+	server := startAsNATSServer(t, program, "--config", config, "--name", "canary-name")
 	// A test binary has no module versions in its build information; storebench has.
-	versioned := startNamed(t, clitest.Path, natscluster.Command)
-	clitest.WaitFor(t, "the server's ports", hangGuard, func() bool {
+	versioned := startAsNATSServer(t, clitest.Path, natscluster.Command)
+	clitest.WaitFor(t, "the server's ports", hangTimeout, func() bool {
 		ports, err := filepath.Glob(filepath.Join(dir, "*.ports"))
 		return err == nil && len(ports) > 0
 	})
 
-	document, page := filepath.Join(dir, "facts.json"), filepath.Join(dir, "facts.html")
-	o := clitest.Run(t, "doctor", dir, "--interval", "0s", "--verbose", "-o", "text", "-o", "json="+document, "-o", "html="+page, "-o", "markdown="+page+".md")
+	jsonFile, page := filepath.Join(dir, "facts.json"), filepath.Join(dir, "facts.html")
+	o := clitest.Run(t, "doctor", dir, "--interval", "0s", "--verbose", "-o", "text", "-o", "json="+jsonFile, "-o", "html="+page, "-o", "markdown="+page+".md")
 	all := o.Stdout + o.Stderr
-	for _, file := range []string{document, page, page + ".md"} {
+	for _, file := range []string{jsonFile, page, page + ".md"} {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, all)
 		}
 		all += string(data)
-		if file == document {
+		if file == jsonFile {
 			e := parseDoctorReport(t, string(data))
 			s := e.server(t, server)
 			if s.StoreDir != filepath.Join(dir, "store") || s.Slots != 8 || s.MaxFileStore != 900e12 || s.MemLimit != "1GiB" || s.GC != "" || s.OpenFiles == 0 || s.MaxFiles == 0 || s.Store == nil || s.Store.Available == 0 {
-				t.Errorf("%+v", s)
+				t.Errorf("unexpected server facts: %+v", s)
 			}
 			if s := e.server(t, versioned); s.Version != natsfs.TestedVersion {
 				t.Errorf("version %q, want %s", s.Version, natsfs.TestedVersion)
@@ -81,8 +81,8 @@ func TestDoctorHidesProcessSecrets(t *testing.T) {
 	}
 }
 
-// startNamed starts a program under the name nats-server, until the test ends.
-func startNamed(t *testing.T, program string, args ...string) *exec.Cmd {
+// startAsNATSServer starts a program under the name nats-server, until the test ends.
+func startAsNATSServer(t *testing.T, program string, args ...string) *exec.Cmd {
 	t.Helper()
 	copied := filepath.Join(t.TempDir(), "nats-server")
 	data, err := os.ReadFile(program)
@@ -98,22 +98,22 @@ func startNamed(t *testing.T, program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// server returns the description of a process.
-func (e doctorReport) server(t *testing.T, of *exec.Cmd) host.Server {
+// server returns the report's entry for the nats-server that cmd started.
+func (e doctorReport) server(t *testing.T, cmd *exec.Cmd) host.Server {
 	t.Helper()
-	i := slices.IndexFunc(e.Details.Machine.Host.Servers, func(s host.Server) bool { return s.PID == of.Process.Pid })
+	i := slices.IndexFunc(e.Details.Machine.Host.Servers, func(s host.Server) bool { return s.PID == cmd.Process.Pid })
 	if i < 0 {
-		t.Fatalf("%s is not listed: %+v", of, e.Details.Machine.Host.Servers)
+		t.Fatalf("%s is not listed: %+v", cmd, e.Details.Machine.Host.Servers)
 	}
 	return e.Details.Machine.Host.Servers[i]
 }
 
 func TestDoctorOnHungFUSE(t *testing.T) {
 	t.Parallel()
-	v := fuse(t)
+	v := newFUSEVolume(t)
 	got := parseDoctorReport(t, clitest.Run(t, "doctor", v.Path(), "--json", "-v").Stdout).Details.Machine.Volume
 	if got.MountPoint != v.Path() || !strings.HasPrefix(got.FileSystem, "fuse") {
-		t.Errorf("%+v", got)
+		t.Errorf("volume = %+v, want FUSE mounted at %s", got, v.Path())
 	}
 	hang(t, v)
 	o := clitest.Run(t, "doctor", v.Path(), "--json", "-v")
@@ -123,10 +123,10 @@ func TestDoctorOnHungFUSE(t *testing.T) {
 	}
 }
 
-// The probe finds a slow disk below an idle store, which no other source can show.
+// The probe finds a slow disk under an idle store, which no other source can show.
 func TestDoctorProbe(t *testing.T) {
 	t.Parallel()
-	o := clitest.Run(t, "doctor", fuse(t, "fsync 300ms").Path(), "--probe", "3s", "--json")
+	o := clitest.Run(t, "doctor", newFUSEVolume(t, "fsync 300ms").Path(), "--probe", "3s", "--json")
 	expect(t, o, 3)
 	if r := parseDoctorReport(t, o.Stdout); r.Storage != diagnosis.Yes || r.Kind != diagnosis.Slow {
 		t.Error(o.Stdout)
@@ -140,7 +140,7 @@ func TestVolumeServers(t *testing.T) {
 	if processes, threads := volume.Daemons(facts); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
 		t.Errorf("processes %v and threads %v, want one process and the threads of %s", processes, threads, facts.Device.Name)
 	}
-	run := runCheck(t, fuse(t, "fsync cpu 100ms").Path(), "--profile", profile(t, "probe: fsync, duration: 1s"))
+	run := runCheck(t, newFUSEVolume(t, "fsync cpu 100ms").Path(), "--profile", writeProfile(t, "probe: fsync, duration: 1s"))
 	run.requireCompleted()
 	result := run.result()
 	for _, m := range result.Measurements() {

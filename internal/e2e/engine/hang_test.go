@@ -26,37 +26,37 @@ func TestHangDuringRound(t *testing.T) {
 	mountPoint := filepath.Join(parent, "hung")
 	must(t, os.Mkdir(mountPoint, 0o755))
 	v := volumetest.File(t, faultfs.FileConfig{Dir: mountPoint})
-	run := startCheck(t, v.Path(), "--profile", profile(t, repeatedFsync))
-	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(v.Path()))
+	run := startCheck(t, v.Path(), "--profile", writeProfile(t, repeatedFsync))
+	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
 	resume := hang(t, v)
 
 	expect(t, clitest.Run(t, "clean", parent), 0)
-	runCheck(t, parent, "--profile", profile(t, shortFsync)).requireCompleted()
+	runCheck(t, parent, "--profile", writeProfile(t, shortFsync)).requireCompleted()
 
 	expect(t, run.wait().Outcome, 3, "I/O hang", "storebench clean")
 	resume()
 	waitForCleanup(t, v.Path())
 }
 
-func TestHungFromTheStart(t *testing.T) {
+func TestHungAtStart(t *testing.T) {
 	t.Parallel()
-	v := fuse(t)
+	v := newFUSEVolume(t)
 	hang(t, v)
 	run := startCheck(t, v.Path(), "--profile", "quick", "--duration", "8s")
-	expect(t, clitest.Run(t, "clean", v.Path()), 1, v.Path()+": no answer within 10s")
+	expect(t, clitest.Run(t, "clean", v.Path()), 1, v.Path()+": timed out after 10s")
 	expect(t, run.wait().Outcome, 3, "I/O hang")
 	if !strings.Contains(run.Stdout, v.Path()) {
 		t.Error("the report does not name the volume")
 	}
 }
 
-// A hung target fails the check. A hung memory directory says nothing about the volume.
+// A hung target fails the check. A hung memory directory is a tool error.
 func TestHungPeerDirectory(t *testing.T) {
 	t.Parallel()
-	v := fuse(t)
+	v := newFUSEVolume(t)
 	hang(t, v)
-	target := startCheck(t, clitest.NewVolume(t), "--profile", profile(t, raftGroup), "--target", v.Path())
-	memory := startCheck(t, clitest.NewVolume(t), "--profile", profile(t, raftGroup), "--memory-dir", v.Path())
+	target := startCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, raftGroup), "--target", v.Path())
+	memory := startCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, raftGroup), "--memory-dir", v.Path())
 	expect(t, target.wait().Outcome, 3, "the target "+v.Path())
 	expect(t, memory.wait().Outcome, 1, "--memory-dir")
 }
@@ -64,9 +64,9 @@ func TestHungPeerDirectory(t *testing.T) {
 // A target that hangs later does not prevent the cleanup of the other directories.
 func TestTargetHangsLater(t *testing.T) {
 	t.Parallel()
-	dir, memory, target := clitest.NewVolume(t), clitest.NewVolume(t), fuse(t)
-	run := startCheck(t, dir, "--profile", profile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
-	clitest.WaitFor(t, "a round", hangGuard, clitest.RoundRunning(dir))
+	dir, memory, target := clitest.NewVolume(t), clitest.NewVolume(t), newFUSEVolume(t)
+	run := startCheck(t, dir, "--profile", writeProfile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
+	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(dir))
 	resume := hang(t, target)
 	expect(t, run.wait().Outcome, 3, "storebench clean "+target.Path())
 	waitForCleanup(t, dir)
@@ -78,8 +78,8 @@ func TestTargetHangsLater(t *testing.T) {
 // Preconditioning may take longer than the hang timeout as long as it makes progress.
 func TestPreconditionTimeout(t *testing.T) {
 	t.Parallel()
-	flags := []string{"--profile", profile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 32MiB}"), "--precondition"}
-	slow, hung := fuse(t, "fsync 3s"), fuse(t, "fsync 3s")
+	flags := []string{"--profile", writeProfile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 32MiB}"), "--precondition"}
+	slow, hung := newFUSEVolume(t, "fsync 3s"), newFUSEVolume(t, "fsync 3s")
 	slowRun, hungRun := startCheck(t, slow.Path(), flags...), startCheck(t, hung.Path(), flags...)
 	waitForFile(t, hung.Path(), "storebench-*", "precondition")
 	resume := hang(t, hung)
@@ -92,12 +92,12 @@ func TestPreconditionTimeout(t *testing.T) {
 	waitForCleanup(t, slow.Path())
 }
 
-// A round that the budget cuts short is not blamed on a volume that responds.
-func TestBudgetEnds(t *testing.T) {
+// A round that the time limit cuts short is not blamed on a responsive volume.
+func TestTimeLimitDuringRound(t *testing.T) {
 	t.Parallel()
 	server := filepath.Join(t.TempDir(), "server")
 	must(t, os.WriteFile(server, []byte("#!/bin/sh\n[ \"$1\" = --version ] && exec echo nats-server: v2.15.3\nexec sleep 60\n"), 0o700))
-	run := runCheck(t, clitest.NewVolume(t), "--profile", profile(t, raftGroup), "--nats-server", server, "--duration", "15s")
+	run := runCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, raftGroup), "--nats-server", server, "--duration", "15s")
 	expect(t, run.Outcome, 4)
 	if strings.Contains(run.Stdout, "I/O hang") {
 		t.Error("the report blames the volume")
@@ -120,7 +120,7 @@ func TestFrozen(t *testing.T) {
 	t.Parallel()
 	_, err := os.Stat("/proc/self/wchan")
 	volumetest.Require(t, "wait channels in /proc", err)
-	dir, short := clitest.NewVolume(t), profile(t, shortFsync)
+	dir, short := clitest.NewVolume(t), writeProfile(t, shortFsync)
 	thaw := freeze(t, dir)
 	run := runCheck(t, dir, "--profile", short)
 	thaw()
@@ -133,10 +133,10 @@ func TestFrozen(t *testing.T) {
 		all, _ := linux.Host.Processes()
 		return slices.ContainsFunc(all, linux.Host.Frozen)
 	}
-	clitest.WaitFor(t, "the exit of the abandoned worker", hangGuard, func() bool { return !blocked() })
+	clitest.WaitFor(t, "the exit of the abandoned worker", hangTimeout, func() bool { return !blocked() })
 	thaw = freeze(t, dir)
 	run = startCheck(t, dir, "--profile", short)
-	clitest.WaitFor(t, "a blocked worker", hangGuard, blocked)
+	clitest.WaitFor(t, "a blocked worker", hangTimeout, blocked)
 	time.Sleep(2 * time.Second)
 	thaw()
 	if in := run.wait().incident(results.SlowOperation); run.Code == 0 {
@@ -146,21 +146,21 @@ func TestFrozen(t *testing.T) {
 
 func TestOutputOnHungVolume(t *testing.T) {
 	t.Parallel()
-	v := fuse(t)
+	v := newFUSEVolume(t)
 	resume := hang(t, v)
 	json := startCheck(t, t.TempDir(), "--profile", "quick", "-o", "json="+filepath.Join(v.Path(), "run.json"))
 	text := startCheck(t, t.TempDir(), "--profile", "quick", "-o", "text="+filepath.Join(v.Path(), "run.txt"))
-	expect(t, json.wait().Outcome, 2, "did not answer")
-	expect(t, text.wait().Outcome, 2, "did not answer")
+	expect(t, json.wait().Outcome, 2, "timed out")
+	expect(t, text.wait().Outcome, 2, "timed out")
 	resume()
 	waitForCleanup(t, v.Path())
 }
 
-// Saving waits for a slow volume and gives up on a hung one. An unsaved pass exits 1;
+// Saving waits for a slow volume and times out on a hung one. An unsaved pass exits 1;
 // other verdicts keep their exit code.
 func TestOutputOnSlowVolume(t *testing.T) {
 	t.Parallel()
-	run := runCheck(t, clitest.NewVolume(t), "--profile", profile(t, shortFsync))
+	run := runCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, shortFsync))
 	v := volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20})
 	save := func(file, fault string) clitest.Outcome {
 		faults, err := faultfs.ParseBlockFaults(fault)
@@ -172,5 +172,5 @@ func TestOutputOnSlowVolume(t *testing.T) {
 	slow, hung := filepath.Join(v.Path(), "slow.json"), filepath.Join(v.Path(), "hung.json")
 	expect(t, save(slow, "flush 4s"), run.Code, "waiting for the volume of "+slow)
 	expect(t, clitest.Run(t, "report", slow), run.Code)
-	expect(t, save(hung, "flush 1m"), max(run.Code, 1), hung+": no answer within 10s, so the file is not saved")
+	expect(t, save(hung, "flush 1m"), max(run.Code, 1), hung+": timed out after 10s; the file was not saved")
 }

@@ -39,6 +39,7 @@ func TestMain(m *testing.M) {
 	os.Exit(clitest.Main(m.Run))
 }
 
+// serveNATS runs a nats-server with the given command line until it shuts down.
 func serveNATS(args []string) error {
 	opts, err := server.ConfigureOptions(flag.NewFlagSet("nats-server", flag.ExitOnError), args, nil, nil, nil)
 	if err != nil {
@@ -53,8 +54,8 @@ func serveNATS(args []string) error {
 	return nil
 }
 
-// hangGuard bounds waits that only a hang would exceed, even on a busy machine.
-const hangGuard = time.Minute
+// hangTimeout bounds waits that only a hang would exceed, even on a busy machine.
+const hangTimeout = time.Minute
 
 // Steps for profile. The repeated one lasts until the test ends the run.
 const (
@@ -63,9 +64,9 @@ const (
 	raftGroup     = "probe: raft-propose, duration: 1s"
 )
 
-// profile writes a profile and returns its path. Its steps have one round by default, and its
+// writeProfile writes a writeProfile and returns its path. Its steps have one round by default, and its
 // only threshold applies if a step runs the fsync probe.
-func profile(t *testing.T, steps ...string) string {
+func writeProfile(t *testing.T, steps ...string) string {
 	t.Helper()
 	text := `name: test
 description: short rounds
@@ -78,7 +79,7 @@ steps:
 	for i, step := range steps {
 		text += fmt.Sprintf("  - {name: step%d, %s}\n", i, step)
 		if strings.HasPrefix(step, "probe: fsync,") {
-			thresholds = `{threshold: "fsync.fdatasync max < 1h", level: fail, rationale: "Any volume meets it."}`
+			thresholds = `{threshold: "fsync.fdatasync max < 1h", level: fail, rationale: "Any volume passes."}`
 		}
 	}
 	file := filepath.Join(t.TempDir(), "test.yaml")
@@ -93,8 +94,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fuse returns a FUSE volume with the given faults.
-func fuse(t *testing.T, faults ...string) *faultfs.File {
+// newFUSEVolume returns a FUSE volume with the given faults.
+func newFUSEVolume(t *testing.T, faults ...string) *faultfs.File {
 	t.Helper()
 	config := faultfs.FileConfig{Dir: t.TempDir()}
 	for _, text := range faults {
@@ -120,6 +121,7 @@ type check struct {
 	file            string
 }
 
+// startCheck starts storebench check on dir, with a text report and a result file.
 func startCheck(t *testing.T, dir string, flags ...string) *check {
 	t.Helper()
 	c := &check{t: t, file: filepath.Join(t.TempDir(), "run.json")}
@@ -130,6 +132,7 @@ func startCheck(t *testing.T, dir string, flags ...string) *check {
 	return c
 }
 
+// runCheck runs storebench check on dir and waits for it to exit.
 func runCheck(t *testing.T, dir string, flags ...string) *check {
 	t.Helper()
 	return startCheck(t, dir, flags...).wait()
@@ -142,8 +145,8 @@ func (c *check) wait() *check {
 	go func() { _ = c.cmd.Wait(); close(done) }() // callers check the exit code
 	select {
 	case <-done:
-	case <-time.After(3 * hangGuard):
-		c.t.Fatalf("%s hangs", c.cmd)
+	case <-time.After(3 * hangTimeout):
+		c.t.Fatalf("%s did not exit", c.cmd)
 	}
 	c.Outcome = clitest.Outcome{Code: c.cmd.ProcessState.ExitCode(), Stdout: c.stdout.String(), Stderr: c.stderr.String()}
 	c.t.Logf("exit code %d\n%s%s", c.Code, c.Stderr, c.Stdout)
@@ -182,7 +185,7 @@ func expect(t *testing.T, o clitest.Outcome, code int, phrases ...string) {
 	output := strings.Join(strings.Fields(o.Stdout+" "+o.Stderr), " ")
 	for _, phrase := range phrases {
 		if !strings.Contains(output, phrase) {
-			t.Errorf("the output lacks %q:\n%s%s", phrase, o.Stderr, o.Stdout)
+			t.Errorf("output does not contain %q:\n%s%s", phrase, o.Stderr, o.Stdout)
 		}
 	}
 }
@@ -191,7 +194,7 @@ func expect(t *testing.T, o clitest.Outcome, code int, phrases ...string) {
 func waitForFile(t *testing.T, pattern ...string) string {
 	t.Helper()
 	var found []string
-	clitest.WaitFor(t, filepath.Join(pattern...), hangGuard, func() bool {
+	clitest.WaitFor(t, filepath.Join(pattern...), hangTimeout, func() bool {
 		found, _ = filepath.Glob(filepath.Join(pattern...))
 		return len(found) > 0
 	})
@@ -201,7 +204,7 @@ func waitForFile(t *testing.T, pattern ...string) string {
 // waitForCleanup waits until the workers that were stuck on dir have removed their files.
 func waitForCleanup(t *testing.T, dir string) {
 	t.Helper()
-	clitest.WaitFor(t, "the cleanup of "+dir, hangGuard, func() bool {
+	clitest.WaitFor(t, "the cleanup of "+dir, hangTimeout, func() bool {
 		entries, err := os.ReadDir(dir)
 		return err == nil && !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != "lost+found" })
 	})

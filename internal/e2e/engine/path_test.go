@@ -18,12 +18,12 @@ import (
 	"storebench/probes"
 )
 
-// parts is the number of profiles over which the probes are spread. The Raft probes are spread
+// probeShards is the number of profiles over which the probes are spread. The Raft probes are spread
 // separately: they take longest, and each profile needs one, because only they write to all volumes.
-const parts = 4
+const probeShards = 4
 
-// everyProbe returns a profile with a short round of each probe in a part.
-func everyProbe(t *testing.T, part int) string {
+// shardProfile returns a profile with a short round of each probe in a part.
+func shardProfile(t *testing.T, part int) string {
 	t.Helper()
 	small := map[string]string{
 		"max-bytes": "1MiB", "groups": "8", "storm-timeout": "500ms", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
@@ -35,7 +35,7 @@ func everyProbe(t *testing.T, part int) string {
 		probe, err := probes.New(name)
 		must(t, err)
 		raft := probe.Info().Raft
-		if seen[raft]++; seen[raft]%parts != part {
+		if seen[raft]++; seen[raft]%probeShards != part {
 			continue
 		}
 		var set []string
@@ -46,15 +46,15 @@ func everyProbe(t *testing.T, part int) string {
 		}
 		steps = append(steps, fmt.Sprintf("probe: %s, duration: 300ms, set: {%s}", name, strings.Join(set, ", ")))
 	}
-	return profile(t, steps...)
+	return writeProfile(t, steps...)
 }
 
 // mutatingCalls are the system calls that create, write, rename or remove a file by name.
 const mutatingCalls = "openat,open,creat,mkdir,mkdirat,mknod,mknodat,unlink,unlinkat,rmdir,rename,renameat,renameat2,link,linkat,symlink,symlinkat,truncate,chmod,fchmodat,chown,lchown,fchownat,utimensat"
 
 var (
-	readOnly = regexp.MustCompile(`open(at)?\(.*O_RDONLY`)
-	quoted   = regexp.MustCompile(`"([^"]*)"`)
+	readOnlyOpen = regexp.MustCompile(`open(at)?\(.*O_RDONLY`)
+	quotedString = regexp.MustCompile(`"([^"]*)"`)
 )
 
 // requireNoPaths fails the test if a call changed something below one of dirs through an absolute
@@ -62,10 +62,10 @@ var (
 func requireNoPaths(t *testing.T, lines []string, dirs ...string) {
 	t.Helper()
 	for _, line := range lines {
-		if readOnly.MatchString(line) || strings.Contains(line, "resumed>") {
+		if readOnlyOpen.MatchString(line) || strings.Contains(line, "resumed>") {
 			continue
 		}
-		for _, m := range quoted.FindAllStringSubmatch(line, -1) {
+		for _, m := range quotedString.FindAllStringSubmatch(line, -1) {
 			if slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(m[1], dir) }) {
 				t.Fatalf("a call used an absolute path: %s", line)
 			}
@@ -74,7 +74,7 @@ func requireNoPaths(t *testing.T, lines []string, dirs ...string) {
 }
 
 // TestScratchAccess runs three sets of subtests as one parallel group, so that those that wait overlap
-// with those that compute. They must not run beside the hang tests, whose verdicts need an idle CPU.
+// with those that compute. They must not run alongside the hang tests, whose verdicts need an idle CPU.
 func TestScratchAccess(t *testing.T) {
 	testProbesUseNoPaths(t)
 	testCommandsUseNoPaths(t)
@@ -83,13 +83,13 @@ func TestScratchAccess(t *testing.T) {
 
 // Every probe and cluster node writes relative to an open scratch directory, on all volumes.
 func testProbesUseNoPaths(t *testing.T) {
-	for part := range parts {
+	for part := range probeShards {
 		t.Run("probes "+strconv.Itoa(part), func(t *testing.T) {
 			t.Parallel()
 			dir, target, memory := clitest.NewVolume(t), clitest.NewVolume(t), clitest.NewVolume(t)
-			lines := trace(t, mutatingCalls, "check", dir, "--profile", everyProbe(t, part), "--precondition", "--target", target, "--memory-dir", memory)
+			lines := trace(t, mutatingCalls, "check", dir, "--profile", shardProfile(t, part), "--precondition", "--target", target, "--memory-dir", memory)
 			for _, d := range []string{dir, target, memory} {
-				if count(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
+				if countMatches(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
 					t.Errorf("nothing was written to %s", d)
 				}
 			}
@@ -98,7 +98,7 @@ func testProbesUseNoPaths(t *testing.T) {
 	}
 }
 
-// So do the other commands that write to a volume.
+// The other commands that write to a volume also use only paths relative to an open directory.
 func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
 		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
@@ -117,7 +117,7 @@ func testCommandsUseNoPaths(t *testing.T) {
 				abandonScratch(t, dir)
 			}
 			lines := traceCommand(t, mutatingCalls, "sh", "-c", command, clitest.Path, dir)
-			if count(lines, `unlinkat\(\d+<`+regexp.QuoteMeta(dir)+`[^>]*>, "storebench-`) == 0 {
+			if countMatches(lines, `unlinkat\(\d+<`+regexp.QuoteMeta(dir)+`[^>]*>, "storebench-`) == 0 {
 				t.Errorf("no scratch directory was removed:\n%s", strings.Join(lines[max(0, len(lines)-20):], "\n"))
 			}
 			requireNoPaths(t, lines, dir)
@@ -162,12 +162,12 @@ func testScratchDirectorySwapped(t *testing.T) {
 		t.Run("swapped during "+probe, func(t *testing.T) {
 			t.Parallel()
 			dir, victim := clitest.NewVolume(t), filepath.Join(t.TempDir(), "victim")
-			must(t, os.WriteFile(victim, []byte("precious"), 0o600))
-			run := startCheck(t, dir, "--profile", profile(t, "probe: "+probe+", duration: 1s, rounds: 2"))
+			must(t, os.WriteFile(victim, []byte("original"), 0o600))
+			run := startCheck(t, dir, "--profile", writeProfile(t, "probe: "+probe+", duration: 1s, rounds: 2"))
 			waitForFile(t, dir, "storebench-*", "step0-*", "*")
 			must(t, swap(waitForFile(t, dir, "storebench-*"), victim))
 			run.wait()
-			if got, err := os.ReadFile(victim); err != nil || string(got) != "precious" {
+			if got, err := os.ReadFile(victim); err != nil || string(got) != "original" {
 				t.Errorf("the victim changed: %d bytes, %v", len(got), err)
 			}
 			if _, err := os.Stat(filepath.Join(dir, "moved")); !errors.Is(err, fs.ErrNotExist) {

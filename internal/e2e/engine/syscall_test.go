@@ -25,6 +25,7 @@ func trace(t *testing.T, calls string, args ...string) []string {
 	return traceCommand(t, calls, append([]string{clitest.Path}, args...)...)
 }
 
+// traceCommand is like trace for any command.
 func traceCommand(t *testing.T, calls string, command ...string) []string {
 	t.Helper()
 	strace, err := exec.LookPath("strace")
@@ -39,9 +40,9 @@ func traceCommand(t *testing.T, calls string, command ...string) []string {
 	return strings.Split(string(data), "\n")
 }
 
-// count returns the number of lines that match. A call that another thread interrupts
+// countMatches returns the number of lines that match. A call that another thread interrupts
 // takes two lines, and only the first has the arguments.
-func count(lines []string, pattern string) int {
+func countMatches(lines []string, pattern string) int {
 	re, n := regexp.MustCompile(pattern), 0
 	for _, line := range lines {
 		if re.MatchString(line) {
@@ -59,8 +60,8 @@ func TestElectionStormSyscalls(t *testing.T) {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
 			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, storm-timeout: 1m, groups: %d, role: %s}", groups, role)
-			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", profile(t, step))
-			storms := count(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
+			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step))
+			storms := countMatches(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
 			if storms == 0 {
 				t.Fatal("no storm ran")
 			}
@@ -69,7 +70,7 @@ func TestElectionStormSyscalls(t *testing.T) {
 				"renames":                `rename.*/S-R3F-\d+/tav\.idx\.tmp", .*/S-R3F-\d+/tav\.idx"`,
 				"directory fsyncs":       `fsync\(\d+<.*/S-R3F-\d+>`,
 			} {
-				if got, want := count(lines, pattern), storms*groups*writes; got != want {
+				if got, want := countMatches(lines, pattern), storms*groups*writes; got != want {
 					t.Errorf("%d %s in %d storms, want %d", got, what, storms, want)
 				}
 			}
@@ -83,13 +84,13 @@ func TestBlockWriteSyscalls(t *testing.T) {
 	for mode, perMessage := range map[string]int{"always": 1, "default": 0} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			doc := filepath.Join(t.TempDir(), "run.json")
+			file := filepath.Join(t.TempDir(), "run.json")
 			step := "probe: block-write, duration: 500ms, set: {mode: open, fsyncs: own, sync: " + mode + "}"
-			lines := trace(t, "pwrite64,write,fsync", "check", clitest.NewVolume(t), "--profile", profile(t, step), "-o", "json="+doc)
-			writes := count(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
-			syncs := count(lines, `fsync\(\d+<[^>]*\.blk>`)
+			lines := trace(t, "pwrite64,write,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step), "-o", "json="+file)
+			writes := countMatches(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
+			syncs := countMatches(lines, `fsync\(\d+<[^>]*\.blk>`)
 			stored := int64(0)
-			run := clitest.ReadResult(t, doc)
+			run := clitest.ReadResult(t, file)
 			for _, m := range run.Measurements() {
 				for _, r := range m.Rounds {
 					if m.Metric == "store" {
@@ -98,7 +99,7 @@ func TestBlockWriteSyscalls(t *testing.T) {
 				}
 			}
 			if stored == 0 || int64(writes) < stored {
-				t.Errorf("%d messages were measured and %d writes seen", stored, writes)
+				t.Errorf("%d messages measured and %d writes traced, want at least one write per message", stored, writes)
 			}
 			if syncs != writes*perMessage {
 				t.Errorf("%d fsyncs for %d writes, want %d each", syncs, writes, perMessage)
@@ -120,7 +121,7 @@ func TestLastChecksumSyscalls(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "run.json")
 			step := "probe: last-checksum, duration: 500ms, set: {block-size: 1MiB, concurrency: 1, cipher: " + cipher + "}"
 			reads, rounds := 0, 0
-			for _, line := range trace(t, "read,pread64", "check", clitest.NewVolume(t), "--profile", profile(t, step), "-o", "json="+file) {
+			for _, line := range trace(t, "read,pread64", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step), "-o", "json="+file) {
 				if got := blockRead.FindStringSubmatch(line); got != nil {
 					reads++
 					if bytes, _ := strconv.Atoi(got[2]); got[1] != want.call || bytes < want.min || bytes > want.max {
@@ -149,15 +150,15 @@ func TestDoctorOnlyReads(t *testing.T) {
 	writeStore(t, store)
 	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
 		"doctor", store, "--deep", "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
-	of := regexp.QuoteMeta(store)
-	if opened := count(lines, `openat\(.*`+of+`.*O_RDONLY`); opened < 10 {
+	storePattern := regexp.QuoteMeta(store)
+	if opened := countMatches(lines, `openat\(.*`+storePattern+`.*O_RDONLY`); opened < 10 {
 		t.Fatalf("only %d files of the store were opened:\n%s", opened, strings.Join(lines, "\n"))
 	}
 	for what, pattern := range map[string]string{
-		"opened for writing": `openat?\(.*` + of + `.*(O_WRONLY|O_RDWR|O_CREAT|O_TRUNC)`,
-		"changed":            `(creat|unlink|unlinkat|rename|renameat2?|f?truncate|p?write(64)?|mkdir(at)?|f?chmod(at)?|utimensat)\([^)]*` + of,
+		"opened for writing": `openat?\(.*` + storePattern + `.*(O_WRONLY|O_RDWR|O_CREAT|O_TRUNC)`,
+		"changed":            `(creat|unlink|unlinkat|rename|renameat2?|f?truncate|p?write(64)?|mkdir(at)?|f?chmod(at)?|utimensat)\([^)]*` + storePattern,
 	} {
-		if n := count(lines, pattern); n != 0 {
+		if n := countMatches(lines, pattern); n != 0 {
 			t.Errorf("%d files of the store were %s", n, what)
 		}
 	}
@@ -170,8 +171,8 @@ func writeStore(t *testing.T, dir string) {
 	must(t, err)
 	s.Start()
 	defer func() { s.Shutdown(); s.WaitForShutdown() }()
-	if !s.ReadyForConnections(hangGuard) {
-		t.Fatal("the server does not start")
+	if !s.ReadyForConnections(hangTimeout) {
+		t.Fatal("the server did not start")
 	}
 	nc, err := nats.Connect(s.ClientURL())
 	must(t, err)
