@@ -28,14 +28,14 @@ func AsUsage(err error) error {
 // IsUsage reports whether err was made by Usagef or AsUsage.
 func IsUsage(err error) bool { return errors.As(err, new(usageError)) }
 
-// ErrInterrupted means that the user ended the command. It has no message.
+// ErrInterrupted means that the user interrupted the command. [Message] returns "" for it.
 var ErrInterrupted = errors.New("interrupted")
 
-// Interruptible runs do, which may block on a pipe or a hung volume, and abandons it when ctx is
+// Interruptible runs fn, which may block on a pipe or a hung volume, and abandons it when ctx is
 // done. After cancellation, any error becomes ErrInterrupted.
-func Interruptible(ctx context.Context, do func() error) error {
+func Interruptible(ctx context.Context, fn func() error) error {
 	done := make(chan error, 1)
-	go func() { done <- do() }()
+	go func() { done <- fn() }()
 	select {
 	case <-ctx.Done():
 		return ErrInterrupted

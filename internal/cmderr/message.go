@@ -32,10 +32,10 @@ func redactCredentials(text string, args []string) string {
 		if fileName.MatchString(arg) && !strings.Contains(arg, "://") {
 			continue
 		}
-		for _, login := range credentialPatterns {
-			if m := login.FindStringSubmatch(arg); m != nil {
+		for _, pattern := range credentialPatterns {
+			if m := pattern.FindStringSubmatch(arg); m != nil {
 				secret, hidden := m[1]+m[2]+m[3], m[1]+"…"+m[3]
-				quoted := strconv.Quote(secret) // as %q has it
+				quoted := strconv.Quote(secret) // as printed by %q
 				text = strings.NewReplacer(secret, hidden, quoted[1:len(quoted)-1], hidden).Replace(text)
 			}
 		}
@@ -50,9 +50,9 @@ func Message(err error) string {
 		return ""
 	}
 	text := actionsCommand.ReplaceAllString(redactCredentials(err.Error(), os.Args), `\n$1`)
-	lines := strings.Split(text, "\n") // of several errors
+	lines := strings.Split(text, "\n") // errors.Join puts each error on its own line
 	for i := range lines {
-		lines[i] = html.Visible(lines[i]) // a file or a server may have had a part in it
+		lines[i] = html.Visible(lines[i]) // may contain text from a file or a server
 	}
 	return strings.Join(lines, "\n")
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestMessage: each error has its line, and a name in one cannot begin another, which GitHub Actions might take for
-// a command.
+// Each joined error gets its own line, but a newline in a file name cannot inject a GitHub Actions
+// workflow command.
 func TestMessage(t *testing.T) {
 	err := errors.Join(errors.New("open a\n ::add-mask::b\x1b: no such file"), errors.New("open c: no such file"))
 	if got, want := Message(err), "open a\\n ::add-mask::b\\x1b: no such file\nopen c: no such file"; got != want {
@@ -15,7 +15,7 @@ func TestMessage(t *testing.T) {
 	}
 }
 
-// TestRedactCredentials: an error repeats no password, token or query of an argument, and all of a file's name.
+// Passwords, tokens and queries in arguments are redacted; file names are not.
 func TestRedactCredentials(t *testing.T) {
 	for arg, want := range map[string]string{
 		"nats://me:a@b/c d@h:4222": "nats://…@h:4222", "me:pw@h": "…@h", "token@h:8222": "…@h:8222", "--context=me:pw@h": "--context=…@h",
@@ -23,7 +23,7 @@ func TestRedactCredentials(t *testing.T) {
 		"10:00@gp3.json": "10:00@gp3.json", `C:\logs\nats@1`: `C:\logs\nats@1`, `me:a"b\c@h`: "…@h", "https://me:pw@h/a.json": "https://…@h/a.json",
 	} {
 		if got := redactCredentials(fmt.Sprintf("open %s: %[1]q", arg), []string{arg}); got != fmt.Sprintf("open %s: %[1]q", want) {
-			t.Errorf("%s: %s", arg, got)
+			t.Errorf("redactCredentials(%q) = %q, want the argument shown as %q", arg, got, want)
 		}
 	}
 }

@@ -21,9 +21,9 @@ import (
 // File describes a file to read.
 type File struct {
 	Name      string `json:"name"`
-	Kind      string `json:"kind"`           // describes the file in errors, such as "log"
-	Inherited bool   `json:"open,omitempty"` // the worker inherits Handle
-	Last      int64  `json:"last,omitempty"` // if set, accept only a regular file and read its last Last bytes
+	Kind      string `json:"kind"`                // describes the file in errors, such as "log"
+	Inherited bool   `json:"inherited,omitempty"` // the worker inherits Handle
+	Last      int64  `json:"last,omitempty"`      // if set, accept only a regular file and read its last Last bytes
 
 	Handle *os.File `json:"-"` // an open file to read instead of Name
 }
@@ -33,16 +33,16 @@ type Event string
 
 const (
 	eventOpened    Event = "opened"
-	eventWaiting   Event = "waits" // keep-alive while reading a pipe
-	EventTruncated Event = "long"  // the file is longer than File.Last
+	eventWaiting   Event = "waiting"   // keep-alive while reading a pipe
+	EventTruncated Event = "truncated" // the file is longer than File.Last
 )
 
-// readFile is the name of the worker handler.
+// readFile names the worker handler sendFile.
 const readFile = "read-file"
 
 // Open starts a worker that reads the file, and calls onEvent with its status messages. Reading
-// ends when ctx is done or the worker is idle for wait.
-func (t File) Open(ctx context.Context, wait time.Duration, onEvent func(Event)) (io.ReadCloser, error) {
+// ends when ctx is done or the worker is idle for idleTimeout.
+func (t File) Open(ctx context.Context, idleTimeout time.Duration, onEvent func(Event)) (io.ReadCloser, error) {
 	var inherited []*os.File
 	if t.Handle != nil {
 		t.Inherited, inherited = true, []*os.File{t.Handle}
@@ -55,7 +55,7 @@ func (t File) Open(ctx context.Context, wait time.Duration, onEvent func(Event))
 	in, out := io.Pipe()
 	opened := make(chan error, 1) // receives the result of opening the file
 	go func() {
-		err := p.Await(reading, worker.Timeouts{Idle: wait}, func(m worker.Message[Event]) {
+		err := p.Await(reading, worker.Timeouts{Idle: idleTimeout}, func(m worker.Message[Event]) {
 			switch {
 			case m.Event == eventOpened:
 				opened <- nil
@@ -82,14 +82,15 @@ func (t File) Open(ctx context.Context, wait time.Duration, onEvent func(Event))
 	return pipeReader{in, cancel}, nil
 }
 
+// pipeReader reads the data that a worker sends. Close stops the worker.
 type pipeReader struct {
 	*io.PipeReader
 	cancel func()
 }
 
-func (o pipeReader) Close() error {
-	o.cancel()
-	return o.PipeReader.Close()
+func (r pipeReader) Close() error {
+	r.cancel()
+	return r.PipeReader.Close()
 }
 
 // Open opens a file through a worker; kind describes it in errors. A descriptor inherited from the
@@ -106,7 +107,7 @@ func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
 	return File{Name: name, Kind: kind}.Open(ctx, worker.IdleTimeout, func(Event) {})
 }
 
-// sendFile is the worker's side of Open.
+// sendFile runs in a worker and streams the file's content to [File.Open].
 func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
 	f, err := t.OpenDirect(func() { out.Send(eventWaiting) })
 	if err != nil {
@@ -161,7 +162,7 @@ func (t File) OpenDirect(keepAlive func()) (*os.File, error) {
 	switch info, err := os.Stat(t.Name); {
 	case err != nil: // os.Open reports it
 	case info.IsDir():
-		return nil, cmderr.Usagef("%s is a directory; name a %s in it", t.Name, t.Kind)
+		return nil, cmderr.Usagef("%s is a directory; expected a %s", t.Name, t.Kind)
 	case !info.Mode().IsRegular():
 		go func() {
 			for range time.Tick(time.Second) {

@@ -23,25 +23,25 @@ import (
 type Log struct {
 	Name        string
 	Stdin       io.Reader
-	IdleTimeout time.Duration
+	IdleTimeout time.Duration // after which a blocked read of a file counts as a hang
 }
 
-// silenceTimeout ends the reading of a pipe whose writer neither writes nor closes it. It exceeds
+// pipeIdleTimeout is how long to wait for data on a pipe that stays open. It exceeds
 // worker.IdleTimeout, which detects a hung volume.
-const silenceTimeout = 20 * time.Second
+const pipeIdleTimeout = 20 * time.Second
 
-var errSilent = fmt.Errorf("no input for %v; if it comes from kubectl logs, omit --follow", silenceTimeout)
+var errPipeIdle = fmt.Errorf("no input for %v; if it comes from kubectl logs, omit --follow", pipeIdleTimeout)
 
 // Read calls add for each event of the log, which may be compressed. It returns an error if the
 // input stalls.
 func (l Log) Read(ctx context.Context, add func(serverlog.Event)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silence := time.AfterFunc(silenceTimeout, func() { cancel(errSilent) })
-	defer silence.Stop()
-	err := l.read(ctx, func() { silence.Reset(silenceTimeout) }, add)
-	if err != nil && errors.Is(context.Cause(ctx), errSilent) {
-		return fmt.Errorf("%s: %w", l.Name, errSilent)
+	idle := time.AfterFunc(pipeIdleTimeout, func() { cancel(errPipeIdle) })
+	defer idle.Stop()
+	err := l.read(ctx, func() { idle.Reset(pipeIdleTimeout) }, add)
+	if err != nil && errors.Is(context.Cause(ctx), errPipeIdle) {
+		return fmt.Errorf("%s: %w", l.Name, errPipeIdle)
 	}
 	return err
 }
@@ -57,6 +57,7 @@ func (w progressWriter) Write(p []byte) (int, error) {
 	return w.Writer.Write(p)
 }
 
+// read implements Read, and calls progress whenever data arrives.
 func (l Log) read(ctx context.Context, progress func(), add func(serverlog.Event)) error {
 	in, err := l.Open(ctx)
 	if err != nil {

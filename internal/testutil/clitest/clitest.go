@@ -22,7 +22,7 @@ import (
 	"storebench/results"
 )
 
-// Path is the built program. Main sets it.
+// Path is the path of the storebench binary under test. Main sets it.
 var Path string
 
 // Main builds storebench, runs a package's tests with volumetest.Run, and returns the exit code.
@@ -40,7 +40,8 @@ func Main(tests func() int) int {
 	})
 }
 
-// ServeIfChild does not return if this test binary was started as a volume server or a cluster node.
+// ServeIfChild runs the faultfs server or cluster node that this test binary was started as, and
+// exits. In the test process itself it returns at once.
 func ServeIfChild() {
 	faultfs.ServeIfChild()
 	if len(os.Args) != 2 || os.Args[1] != natscluster.Command {
@@ -53,7 +54,7 @@ func ServeIfChild() {
 	os.Exit(0)
 }
 
-// Outcome is the result of a command.
+// Outcome is the exit code, output and run time of a command.
 type Outcome struct {
 	Code           int
 	Stdout, Stderr string
@@ -78,7 +79,9 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 }
 
 // ProcessTag returns an environment variable that identifies the processes of a test.
-func ProcessTag(t *testing.T) string { return fmt.Sprintf("PROGRAMTEST=%d %s", os.Getpid(), t.Name()) }
+func ProcessTag(t *testing.T) string {
+	return fmt.Sprintf("STOREBENCH_TEST=%d %s", os.Getpid(), t.Name())
+}
 
 // Finish runs cmd and captures its output.
 func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
@@ -114,7 +117,7 @@ func ReadResult(t *testing.T, path string) ResultFile {
 	return doc
 }
 
-// Finding returns the first finding of a step whose name begins with name.
+// Finding returns the first finding of step with the given name prefix, or fails the test.
 func (d ResultFile) Finding(t *testing.T, name, step string) results.Finding {
 	t.Helper()
 	for _, f := range d.Verdict.Findings {
@@ -140,7 +143,7 @@ func NewVolume(t *testing.T) string {
 	return volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30, Dir: t.TempDir()}).Path()
 }
 
-// RequireEmpty fails the test when a run left something in dir.
+// RequireEmpty fails the test if dir contains anything but lost+found.
 func RequireEmpty(t *testing.T, dir string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -159,7 +162,7 @@ func WaitFor(t *testing.T, what string, timeout time.Duration, condition func() 
 	t.Helper()
 	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, timeout)
+			t.Fatalf("timed out after %v waiting for %s", timeout, what)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func Params(setup func(*testscript.Env) error) testscript.Params {
 			return setup(env)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "empty": empty, "contains": contains, "write": write, "hold": hold, "abandon": abandon,
+			"exits": cmdExits, "empty": cmdEmpty, "contains": cmdContains, "write": cmdWrite, "hold": cmdHold, "abandon": cmdAbandon,
 		},
 	}
 }
@@ -55,10 +55,11 @@ func ExitCode(err error) (int, error) {
 	return 0, err
 }
 
-// lastCode is the key of a script's last exit code.
+// lastCode is the key of a script's last exit code in testscript.Env.Values.
 type lastCode struct{}
 
-func exits(ts *testscript.TestScript, neg bool, args []string) {
+// cmdExits is the script command that runs a program and checks its exit code.
+func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE[,CODE...] PROGRAM [ARG...]")
 	}
@@ -72,7 +73,8 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-func empty(ts *testscript.TestScript, neg bool, args []string) {
+// cmdEmpty is the script command that checks that directories are empty.
+func cmdEmpty(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: empty DIR...")
 	}
@@ -87,7 +89,8 @@ func empty(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-func contains(ts *testscript.TestScript, neg bool, args []string) {
+// cmdContains is the script command that checks that a file contains literal text.
+func cmdContains(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 2 {
 		ts.Fatalf("usage: contains FILE|stdout|stderr TEXT")
 	}
@@ -96,26 +99,29 @@ func contains(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-func write(ts *testscript.TestScript, neg bool, args []string) {
+// cmdWrite is the script command that writes text to a file.
+func cmdWrite(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: write FILE TEXT")
 	}
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(args[1]), 0o600))
 }
 
-func hold(ts *testscript.TestScript, _ bool, args []string) {
-	scratch := otherScratch(ts, args)
+// cmdHold is the script command that creates a locked scratch directory, as a live run does.
+func cmdHold(ts *testscript.TestScript, _ bool, args []string) {
+	scratch := createOtherScratch(ts, args)
 	ts.Defer(func() { ts.Check(scratch.Remove(context.Background())) })
 }
 
-func abandon(ts *testscript.TestScript, _ bool, args []string) {
-	scratch := otherScratch(ts, args)
+// cmdAbandon is the script command that creates an unlocked scratch directory, as a killed run leaves.
+func cmdAbandon(ts *testscript.TestScript, _ bool, args []string) {
+	scratch := createOtherScratch(ts, args)
 	ts.Check(os.WriteFile(filepath.Join(scratch.Path, "data"), []byte("left behind"), 0o600))
 	ts.Check(scratch.Release())
 }
 
-// otherScratch creates the scratch directory of the run "other-run".
-func otherScratch(ts *testscript.TestScript, args []string) *volume.Scratch {
+// createOtherScratch creates the scratch directory of the run "other-run".
+func createOtherScratch(ts *testscript.TestScript, args []string) *volume.Scratch {
 	if len(args) != 1 {
 		ts.Fatalf("usage: hold|abandon DIR")
 	}

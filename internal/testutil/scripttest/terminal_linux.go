@@ -50,7 +50,7 @@ const endMarker = "\x00"
 func (term *Terminal) Close() string {
 	defer term.TTY.Close()
 	if _, err := term.TTY.WriteString(endMarker); err != nil {
-		term.TTY.Close() // the reader ends at that, too
+		term.TTY.Close() // also unblocks the reader
 	}
 	return <-term.output
 }
