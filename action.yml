@@ -1,49 +1,49 @@
-# A step for GitHub Actions that checks a volume and fails when it is too slow, or slower than it was:
+# A GitHub Action that checks a volume, and fails if it misses a threshold or regresses from a baseline:
 #
 #   - uses: OWNER/storebench@v1.2.3
 #     with:
 #       directory: /mnt/data
 #       baseline: storage.json.zst
 #
-# docs/ci-and-kubernetes.md tells how a baseline is made.
+# See docs/ci.md for how to record a baseline.
 name: storebench
-description: Check whether a volume sustains NATS JetStream, and whether it became slower
+description: Check whether a volume sustains NATS JetStream, and whether it has regressed
 inputs:
   directory:
-    description: The directory whose volume is checked, such as the store directory of nats-server
+    description: A directory on the volume to check, such as the store_dir of nats-server
     required: true
   profile:
-    description: What is asked of the volume, a built-in profile (quick takes 15 s, raft a minute) or a file
+    description: A built-in profile (quick takes 20 seconds, raft a minute) or a profile file
     default: raft
   baseline:
-    description: An earlier run to compare with (a file that this action left as its output run); none by default
+    description: A result file to compare with, such as the "run" output of an earlier job
     default: ""
   fail-on-regression:
-    description: With a baseline, how much worse a figure may be
+    description: The percentage by which a metric may be worse than in the baseline
     default: 20%
   fail-on:
-    description: What fails the step, fail or warn; with never it always succeeds
+    description: The lowest level that fails the step, fail or warn; with never, no verdict fails it
     default: fail
   args:
-    description: More flags of storebench check, one a line, such as --label=class=gp3
+    description: Additional flags for storebench check, one per line, such as --label=class=gp3
     default: ""
   image:
-    description: A container image to take the program from; by default it is that of the release, or built from source
+    description: A container image to copy the binary from, instead of downloading a release or building from source
     default: ""
 outputs:
   run:
-    description: The run document, to keep as a baseline or to judge again
+    description: Path of the result file, for use as a baseline or with storebench report
     value: ${{ steps.check.outputs.run }}
   junit:
-    description: The limits as JUnit tests
+    description: Path of the JUnit report, with one test per threshold
     value: ${{ steps.check.outputs.junit }}
   report:
-    description: The report as one HTML page
+    description: Path of the self-contained HTML report
     value: ${{ steps.check.outputs.report }}
 runs:
   using: composite
   steps:
-    # The version that the action was asked for: uses: …@v1.2.3 takes that release, anything else its source.
+    # A ref such as v1.2.3 downloads that release; any other ref is built from source.
     - name: get storebench
       id: get
       shell: bash
@@ -76,7 +76,7 @@ runs:
           tar -xf "$archive" storebench
           exit
         fi
-        echo "no release for this: it is built from source"
+        echo "no release binary for this ref and platform: building from source"
         echo "source=true" >>"$GITHUB_OUTPUT"
     - if: steps.get.outputs.source == 'true'
       uses: actions/setup-go@v6

@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       runs:
-        description: Runs of each case
+        description: Number of runs per case
         default: "1"
 permissions:
   contents: read
