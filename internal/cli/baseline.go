@@ -12,19 +12,20 @@ import (
 // baselineFlags compare a check with an earlier run.
 type baselineFlags struct{ file, failOn string }
 
-// defaultRegression exceeds the difference between two runs on the same idle volume.
+// defaultRegression is the default of --fail-on-regression. It exceeds the difference between two
+// runs on the same idle volume.
 const defaultRegression = "20%"
 
 func (f *baselineFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.file, "baseline", "", "fail on a regression from the run saved in `FILE`")
-	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "`PERCENT` by which a metric may be worse than in --baseline (default "+defaultRegression+")")
+	cmd.Flags().StringVar(&f.file, "baseline", "", "exit 3 on a regression from the result `FILE` of an earlier check with the same profile and workload")
+	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "with --baseline: `PERCENT` by which a metric may get worse (default "+defaultRegression+")")
 }
 
 // read returns the baseline, or nil if there is none.
 func (f *baselineFlags) read(ctx context.Context) (*compare.Baseline, error) {
 	if f.file == "" {
 		if f.failOn != "" {
-			return nil, usagef("--fail-on-regression takes something to compare with: give --baseline, too")
+			return nil, usagef("--fail-on-regression requires --baseline")
 		}
 		return nil, nil
 	}

@@ -27,8 +27,8 @@ var benchRejectedFlags = [][2]string{
 	{"fail-on", "bench gives no verdict; use storebench check"},
 	{"baseline", "bench gives no verdict; use storebench compare"},
 	{"fail-on-regression", "bench gives no verdict; use storebench compare"},
-	{"skip", "name the probes to run with --probe"},
-	{"fanout", "bench has no consumers that read; use storebench check"},
+	{"skip", "select probes with --probe"},
+	{"fanout", "bench does not run reading consumers; use storebench check"},
 	{"kind", "use --set block-write.work-queue=N or block-write.keys=N"},
 	{"keys", "use --set block-write.keys=N"},
 	{"stored", "bench does not fill the volume; use storebench check"},
@@ -46,19 +46,30 @@ func newBench() *cobra.Command {
 		Use:   "bench DIR",
 		Short: "Measure latency distributions by concurrency and I/O semaphore size",
 		Long: `Measure fsync, block write, encrypted lastChecksum and WriteFullState on the
-volume of DIR at each concurrency and I/O semaphore size. For each combination,
-print latency percentiles, ops/s and the wait for the semaphore; then state
-where each operation saturates and whether the semaphore mattered.
+volume of DIR, for each combination (cell) of concurrency and I/O semaphore
+size. Print latency percentiles, ops/s and semaphore wait per cell, then where
+each operation saturates and whether the semaphore size mattered.
 
+DIR is an existing, writable directory on a volume without live JetStream data.
 Concurrency N is N concurrent operations, each on its own stream or file unless
 --streams is given. They run as fast as possible; --rate paces block writes.
-Each round visits all cells in random order.
+The I/O semaphore is nats-server's limit on concurrent disk I/O; it does not
+apply to the fsync probe. Each round measures all cells in random order.
 
 There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
-2 usage, 3 the volume hung or returned an error, 130 interrupted.`,
-		Example: `  storebench bench /mnt/new
-  storebench bench /mnt/new --concurrency 1,8,64 --io-semaphore 4,16,4096
+2 usage, 3 the volume hung or returned an error, 130 interrupted.
+
+Guide: docs/benchmark.md`,
+		Example: `  # The four operations at concurrency 1, 8 and 64
+  storebench bench /mnt/new
+
+  # Concurrency by I/O semaphore size, also saved as HTML
+  storebench bench /mnt/new --concurrency 1,8,64 --io-semaphore 4,16,4096 -o bench.html
+
+  # Latency histograms of two operations
   storebench bench /mnt/new --probe fsync,lastChecksum --histogram
+
+  # Another probe parameter
   storebench bench /mnt/new --probe block-write --vary sync=default,always`,
 		SuggestFor: []string{"benchmark"},
 		Args:       cobra.MaximumNArgs(1),
@@ -66,13 +77,15 @@ There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
 	}
 	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("probe").Usage = "`LIST` of probes or nats-server functions (default: fsync, block-write, lastChecksum, WriteFullState)"
+	flags.Lookup("probe").Usage = "`LIST` of probes or nats-server functions; see storebench probes (default: fsync,block-write,lastChecksum,WriteFullState)"
 	flags.Lookup("concurrency").Usage = "`LIST` of concurrency levels (default: 1,8,64 unless --vary is given)"
+	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
+	flags.Lookup("verbose").Usage = "also print every measurement and round"
 	flags.Lookup("duration").Usage = "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)"
 	flags.Lookup("set").Usage = "set a probe parameter, `NAME=VALUE`; see storebench probes show (repeatable)"
 	flags.StringArrayVar(&f.vary, "vary", nil, "vary another probe parameter, `NAME=LIST`; see storebench probes show (repeatable)")
-	flags.StringVar(&f.predict, "predict", "", "extrapolate mean latency and server memory to a larger value of a varied parameter, `NAME=VALUE`")
-	flags.StringVar(&f.metric, "metric", "", "`NAME` of the probe's latency metric to report")
+	flags.StringVar(&f.predict, "predict", "", "extrapolate mean latency and server memory to a larger value of a varied parameter, `NAME=VALUE`; requires a single --probe")
+	flags.StringVar(&f.metric, "metric", "", "`NAME` of the latency metric to report; requires a single --probe")
 	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
 	f.out.addHistogram(cmd)
 	markRare(cmd, "predict", "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from")
@@ -90,13 +103,13 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	f.set = nil // bench has them
+	f.set = nil // already applied to bench; request would parse them again
 	req, err := f.request(cmd, args)
 	if err != nil {
 		return err
 	}
 	if f.from.Location != "" {
-		req.Notes = append(req.Notes, "--workload-from does not set the rate or the streams of bench: use --rate and --streams")
+		req.Notes = append(req.Notes, "--workload-from does not set the message rate or stream count of bench: use --rate and --streams")
 	}
 	req.Mode = bench
 	return runAndReport(cmd, *req, &f.out)
@@ -109,7 +122,7 @@ func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
 			return nil, usagef("--%s: %s", rejected[0], rejected[1])
 		}
 	}
-	b = &engine.Bench{Probes: expandProbes(f.only), Metric: f.metric, Rounds: f.rounds, Workload: map[string]string{}}
+	b = &engine.Bench{Probes: expandProbes(f.probeGlobs), Metric: f.metric, Rounds: f.rounds, Workload: map[string]string{}}
 	for flag, parameter := range benchParameters {
 		if cmd.Flags().Changed(flag) {
 			b.Workload[parameter] = flag
@@ -148,7 +161,7 @@ func expandProbes(names []string) (all []string) {
 	return all
 }
 
-// parseOverrides parses [PROBE.]NAME=VALUE.
+// parseOverrides parses the [PROBE.]NAME=VALUE values of a flag. flag and example appear in errors.
 func parseOverrides(flag, example string, texts []string) ([]engine.Override, error) {
 	var all []engine.Override
 	for _, text := range texts {
@@ -165,20 +178,20 @@ func parseOverrides(flag, example string, texts []string) ([]engine.Override, er
 	return all, nil
 }
 
-// addHistogram adds the flag that draws the distributions of a benchmark.
+// addHistogram adds --histogram.
 func (o *outputs) addHistogram(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "draw the latency distribution of each cell of a benchmark")
+	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "print a latency histogram for each benchmark cell")
 }
 
 // benchExitError returns the exit code of a benchmark, which has no verdict.
 func benchExitError(run *results.Run) error {
-	had := func(kinds ...results.IncidentKind) bool {
+	hasIncident := func(kinds ...results.IncidentKind) bool {
 		return slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return slices.Contains(kinds, in.Kind) })
 	}
 	switch {
-	case had(results.Stalled, results.VolumeError):
+	case hasIncident(results.Stalled, results.VolumeError):
 		return codeError(exitFail)
-	case had(results.ToolError, results.Full), len(run.Measured()) == 0:
+	case hasIncident(results.ToolError, results.Full), len(run.Measured()) == 0:
 		return codeError(exitTool)
 	}
 	return nil

@@ -23,13 +23,13 @@ import (
 type checkFlags struct {
 	profile, natsConfig, serverVersion string
 	workload                           map[string]string // values of the workload flags, by name
-	from                               workload.Source   // source of the workload
-	only, skip, set, thresholds        []string
+	from                               workload.Source   // --workload-from and --creds
+	probeGlobs, skip, set, thresholds  []string
 	targets                            []string
 	role                               string
 	concurrency, semaphores            string
 	cipher, compression, sync          string
-	budget                             time.Duration
+	maxDuration                        time.Duration
 	startAt, powercut                  string
 	memoryLimit                        string
 	allowLive, precondition            bool
@@ -48,37 +48,51 @@ func (f *checkFlags) command() *cobra.Command {
 		Short: "Check whether a volume can sustain a JetStream workload",
 		Long: `Run nats-server's own filestore and Raft code on the volume of DIR, print the
 latency of fsync, block writes, lastChecksum and WriteFullState, and evaluate
-the results against thresholds. The verdict is the last part of the report.
+the results against thresholds. The report ends with the verdict.
 
-DIR is the store directory that nats-server will use, or another on the same
-volume. storebench writes only to scratch directories and removes them: one in
-DIR, and one in memory for the other two servers of its 3-node test cluster.
+DIR is an existing, writable directory on a volume without live JetStream data,
+such as the future store_dir. Root is not needed. storebench writes only to
+scratch directories and removes them: one in DIR, and one in memory for the
+other two servers of its 3-node test cluster.
+
+The default workload is 1,000 msg/s of 1 KiB, 4 streams (R3) and 43 consumers;
+the workload flags change it. A check takes about a minute, or 20 seconds with
+--profile quick.
 
 Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
-2 usage, 3 fail, 4 inconclusive or incomplete (a pass with skipped steps),
-130 interrupted.`,
-		Example: `  storebench check /var/lib/nats
-  storebench check /mnt/new --profile quick
+2 usage, 3 fail, 4 inconclusive or incomplete (steps were skipped),
+130 interrupted. In CI, treat every code but 0 as a failure.
+
+Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
+		Example: `  # The default workload
+  storebench check /var/lib/nats
+
+  # Your workload, from flags or from a running cluster
   storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
   storebench check /mnt/new --workload-from nats-0:8222 --cipher none
-  storebench check /mnt/new --threshold 'fsync.p99<10ms' --fail-on warn
-  storebench check /mnt/new --baseline last-month.json -o junit=storage.xml`,
+
+  # A CI gate with your own threshold and a JUnit report
+  storebench check /mnt/new --threshold 'fsync.p99<10ms' -o storage.xml
+
+  # A regression gate: save a baseline once, then compare with it
+  storebench check /mnt/new -o baseline.json
+  storebench check /mnt/new --baseline baseline.json`,
 		SuggestFor: []string{"run", "start", "test"},
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       f.run,
 	}
 	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("duration").Usage += " (default: the profile's)"
+	flags.Lookup("duration").Usage += " (default: set by the profile)"
 	flags.StringArrayVar(&f.targets, "target", nil, "`DIR` on another volume, for another server of the test cluster (repeatable; at most three volumes)")
-	flags.StringVar(&f.role, "role", "", "`LIST` of roles of the server on this volume: leader, follower or all")
+	flags.StringVar(&f.role, "role", "", "`LIST` of Raft roles to test for the server on this volume: leader, follower or all")
 	normalizeFlag(cmd, "role", listOf(oneOf("leader", "follower", "all"), "leader,follower"))
 	flags.StringVar(&f.startAt, "start-at", "", "start measuring at `TIME`, to synchronize runs: +30s or 2026-03-01T12:00:00Z; --duration counts from then")
 	flags.BoolVar(&f.failFast, "fail-fast", true, "stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
 	normalizeFlag(cmd, "memory-limit", byteSize)
 	flags.StringVar(&f.powercut, "powercut", "", "include the power loss test in `FILE`, from storebench powercut verify -o json")
-	flags.BoolVar(&f.allowLive, "allow-live", false, "run next to a live JetStream store: fewer steps, rate-limited, stopped if they slow it down")
+	flags.BoolVar(&f.allowLive, "allow-live", false, "run on a volume with live JetStream data: fewer steps, rate-limited, and aborted if the live store slows down")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
 	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition")
 	return cmd
@@ -104,7 +118,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 
 // checkGlobs rejects an empty glob, as from an unset shell variable. It would select every step.
 func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
-	for name, globs := range map[string][]string{"probe": f.only, "skip": f.skip} {
+	for name, globs := range map[string][]string{"probe": f.probeGlobs, "skip": f.skip} {
 		if cmd.Flags().Changed(name) && (len(globs) == 0 || slices.Contains(globs, "")) {
 			return usagef("--%s %q: expected a probe, a step or a glob, such as fsync*", name, strings.Join(globs, ","))
 		}
@@ -120,17 +134,17 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err := f.checkGlobs(cmd); err != nil {
 		return nil, err
 	}
-	if f.budget < 0 || f.budget > 0 && f.budget < 3*time.Second {
-		return nil, usagef("--duration %v: expected at least 3s", f.budget)
+	if f.maxDuration < 0 || f.maxDuration > 0 && f.maxDuration < 3*time.Second {
+		return nil, usagef("--duration %v: expected at least 3s", f.maxDuration)
 	}
 	profile, err := f.loadProfile(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}
 	original := *profile
-	req := &engine.Request{Tool: tool(), Host: sysinfo.Host()}
+	req := &engine.Request{Tool: toolInfo(), Host: sysinfo.Host()}
 	req.Original = &original
-	req.Profile, req.Only, req.Skip, req.Budget = profile, resolveProbes(f.only), resolveProbes(f.skip), f.budget
+	req.Profile, req.Only, req.Skip, req.Budget = profile, resolveProbes(f.probeGlobs), resolveProbes(f.skip), f.maxDuration
 	req.FailFast = f.failFast
 	req.AllowLive, req.Precondition, req.CPUs = f.allowLive, f.precondition, runtime.NumCPU()
 	if f.startAt != "" {
@@ -139,7 +153,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		}
 	}
 	if f.precondition && f.allowLive {
-		return nil, usagef("--precondition writes as fast as possible, which would slow down live data: leave one of the two flags out")
+		return nil, usagef("--precondition cannot be used with --allow-live: it writes at full speed and would slow down the live store")
 	}
 	if err := f.applyRunFlags(req); err != nil {
 		return nil, err
@@ -150,17 +164,17 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	}
 	if config != nil {
 		req.Notes = append(req.Notes, config.Notes...)
-		if f.cipher == "" { // otherwise the flag settles it
+		if f.cipher == "" { // --cipher makes the assumptions moot
 			req.Notes = append(req.Notes, config.Assumed...)
 		}
 	}
 	if req.Dir, req.Targets, err = f.directories(args, config); err != nil {
 		return nil, err
 	}
-	if err := addPowerCuts(cmd.Context(), f.powercut, req); err != nil {
+	if err := addPowerLossTest(cmd.Context(), f.powercut, req); err != nil {
 		return nil, err
 	}
-	if err := f.raft.apply(cmd, &req.Options); err != nil {
+	if err := f.cluster.apply(cmd, &req.Options); err != nil {
 		return nil, err
 	}
 	found, err := f.discoverWorkload(cmd)
@@ -172,7 +186,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		return nil, err
 	}
 	return req, req.ApplyCriteria(engine.Criteria{
-		Workload: f.workload, Thresholds: f.thresholds, MemoryLimit: f.memoryLimit, FailOnWarn: f.out.failOn == failWarn,
+		Workload: f.workload, Thresholds: f.thresholds, MemoryLimit: f.memoryLimit, FailOnWarn: f.out.failOn == failOnWarn,
 	})
 }
 
@@ -185,9 +199,10 @@ func resolveProbes(names []string) []string {
 	return resolved
 }
 
-// readConfig names the worker task that reads nats.conf.
+// readConfig names the worker handler that reads nats.conf.
 const readConfig = "read-config"
 
+// readConfig parses the --nats-config file in a worker. It returns nil without that flag.
 func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 	if f.natsConfig == "" {
 		return nil, nil
@@ -196,8 +211,8 @@ func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 	return &config, err
 }
 
-// directories returns the directory to check and those on other volumes. The first --target is
-// the one to check only if neither an argument nor nats.conf names it.
+// directories returns the directory to check and the --target directories on other volumes. If
+// neither an argument nor nats.conf gives the former, it is the first --target.
 func (f *checkFlags) directories(args []string, config *config.Config) (dir string, targets []string, err error) {
 	if len(args) == 0 && len(f.targets) > 0 && (config == nil || config.StoreDir == "") {
 		return f.targets[0], f.targets[1:], nil
@@ -214,9 +229,9 @@ func targetDir(args []string, config *config.Config) (string, error) {
 	case config != nil && config.StoreDir != "":
 		return config.StoreDir, nil
 	case config != nil:
-		return "", usagef("the nats.conf names no store_dir: name the directory to check")
+		return "", usagef("--nats-config has no store_dir: pass the directory to check")
 	}
-	return "", usagef("name a directory on the volume, such as /var/lib/nats")
+	return "", usagef("missing DIR: pass a directory on the volume, such as /var/lib/nats")
 }
 
 // applySettings applies nats.conf, the server flags and the parameter overrides to req.
@@ -238,7 +253,7 @@ func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) e
 		name, value, ok := strings.Cut(set, "=")
 		probe, parameter, dotted := strings.Cut(name, ".")
 		if !ok || !dotted || probe == "" || parameter == "" || value == "" {
-			return usagef("--set %q: write PROBE.PARAMETER=VALUE, such as term-vote.groups=500", set)
+			return usagef("--set %q: expected PROBE.PARAMETER=VALUE, such as term-vote.groups=500", set)
 		}
 		req.Set = append(req.Set, engine.Override{Probe: probes.Resolve(probe), Parameter: parameter, Value: value})
 	}

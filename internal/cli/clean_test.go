@@ -10,9 +10,9 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// TestCleanShowsNames: the name of a directory neither steers the terminal nor makes a line of its
-// own. A leftover's own name and its run hold letters and digits alone.
-func TestCleanShowsNames(t *testing.T) {
+// Control characters in a parent directory's name are escaped. The scratch directory's own name
+// and run ID cannot contain any.
+func TestCleanEscapesNames(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "\x1b[31mred\nremoved  x\x07")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -24,14 +24,14 @@ func TestCleanShowsNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var said bytes.Buffer
+	var out bytes.Buffer
 	cmd := newClean()
 	cmd.SetArgs([]string{dir})
-	cmd.SetOut(&said)
+	cmd.SetOut(&out)
 	if err := cmd.ExecuteContext(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := said.String(); strings.ContainsAny(got, "\x1b\x07") || strings.Count(got, "\n") != 1 || !strings.Contains(got, `/\x1b[31mred\nremoved  x\a/storebench-dead of run dead`) {
-		t.Errorf("%q", got)
+	if got := out.String(); strings.ContainsAny(got, "\x1b\x07") || strings.Count(got, "\n") != 1 || !strings.Contains(got, `/\x1b[31mred\nremoved  x\a/storebench-dead of run dead`) {
+		t.Errorf("output = %q, want one line with escaped control characters", got)
 	}
 }

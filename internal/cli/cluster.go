@@ -5,26 +5,25 @@ import (
 	"os"
 	"path/filepath"
 
-	"storebench/internal/nats/natsfs"
-
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
 	"storebench/internal/worker"
 )
 
-// raftFlags configure the test cluster.
-type raftFlags struct{ natsServer, memoryDir string }
+// clusterFlags configure the test cluster.
+type clusterFlags struct{ natsServer, memoryDir string }
 
-func (f *raftFlags) addTo(cmd *cobra.Command) {
+func (f *clusterFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.natsServer, "nats-server", "", "run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")
 	flags.StringVar(&f.memoryDir, "memory-dir", "", "`DIR` for the test cluster's other servers (default: /dev/shm)")
 }
 
 // apply sets the cluster options. It runs the --nats-server binary to get its version.
-func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
+func (f *clusterFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 	if err := rejectEmpty(cmd, "nats-server", "memory-dir"); err != nil {
 		return err
 	}
@@ -32,7 +31,7 @@ func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 	if f.natsServer == "" {
 		return nil
 	}
-	path, version, err := findProgram(cmd.Context(), f.natsServer)
+	path, version, err := findServerBinary(cmd.Context(), f.natsServer)
 	if err != nil {
 		return err
 	}
@@ -40,19 +39,20 @@ func (f *raftFlags) apply(cmd *cobra.Command, o *engine.Options) error {
 	return err
 }
 
-// findProgram returns the absolute path and the version of a nats-server binary.
-func findProgram(ctx context.Context, program string) (path, version string, err error) {
-	if path, err = filepath.Abs(program); err != nil {
-		return "", "", usagef("--nats-server %s: %w", program, err)
+// findServerBinary returns the absolute path and the version of a nats-server binary.
+func findServerBinary(ctx context.Context, binary string) (path, version string, err error) {
+	if path, err = filepath.Abs(binary); err != nil {
+		return "", "", usagef("--nats-server %s: %w", binary, err)
 	}
 	version, err = worker.Call[string](ctx, path, readServerVersion, path)
 	return path, version, err
 }
 
-// readServerVersion names the worker task that sendVersion handles.
-const readServerVersion = "ask-version"
+// readServerVersion names the worker handler sendVersion.
+const readServerVersion = "read-server-version"
 
-// sendVersion runs in the worker. The binary is killed when ctx ends.
+// sendVersion runs the nats-server binary at path in a worker, and sends its version. The binary
+// is killed when ctx is done.
 func sendVersion(ctx context.Context, path string, out *worker.Encoder) error {
 	version, err := natscluster.ProgramVersion(ctx, path)
 	if err != nil {

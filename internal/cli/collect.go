@@ -26,22 +26,24 @@ func newCollect() *cobra.Command {
 	var out outputs
 	cmd := &cobra.Command{
 		Use:   "collect [LOG...]",
-		Short: "Extract runs from container logs",
-		Long: `Extract the runs from logs that storebench check -o log wrote, such as those of the
-jobs of storebench k8s manifests. Without LOG it reads stdin. Each run is saved in its own
-file, and the volumes are ranked as by storebench compare.
+		Short: "Extract result files from container logs",
+		Long: `Extract the runs that storebench check -o log wrote to a log, as the jobs of
+storebench k8s manifests do. Without LOG, read stdin. Each run is saved as a
+result file, and the volumes are ranked as by storebench compare.
 
-Exit codes: 0 every run passes, 1 a run is damaged or cannot be saved, 2 the logs
-contain no run, 3 a volume fails, 4 a run is inconclusive. A pod that never started
-has no log and goes unnoticed; storebench k8s check reports it.`,
+A pod that never started has no log and is not reported; use storebench k8s
+check to detect that.
+
+Exit codes: 0 every run passes, 1 a run is corrupt or cannot be saved, 2 the
+logs contain no run, 3 a volume fails, 4 a run is inconclusive.`,
 		Example: `  mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   storebench k8s collect --dir runs gp3.log premium.log`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := worker.Call[any](cmd.Context(), dir, findDirectory, dir); err != nil {
+			if _, err := worker.Call[any](cmd.Context(), dir, statDirectory, dir); err != nil {
 				return err
 			}
-			if err := out.check(cmd.Context()); err != nil {
+			if err := out.prepare(cmd.Context()); err != nil {
 				return err
 			}
 			found, err := collectFrom(cmd.Context(), cmd.InOrStdin(), args)
@@ -54,22 +56,23 @@ has no log and goes unnoticed; storebench k8s check reports it.`,
 			return saveAndRank(cmd, &out, dir, found)
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", ".", "where the runs are saved")
+	cmd.Flags().StringVar(&dir, "dir", ".", "save the result files in this existing `DIR`")
 	out.addTo(cmd, render.ComparisonNames())
 	return cmd
 }
 
-// findDirectory names the worker handler sendDirectory.
-const findDirectory = "find-directory"
+// statDirectory names the worker handler checkDirectory.
+const statDirectory = "stat-directory"
 
-// sendDirectory runs in a worker and returns an error unless dir is a directory.
-func sendDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
+// checkDirectory runs in a worker and returns an error unless dir is a directory.
+func checkDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return usagef("--dir %s: no such directory", dir)
 	}
 	return nil
 }
 
+// collectFrom extracts the runs embedded in the log files, or in stdin if there are no paths.
 func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]results.Collected, error) {
 	if len(paths) == 0 {
 		return results.FromLog("stdin", stdin)
@@ -81,7 +84,7 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 			return nil, err
 		}
 		found, err := results.FromLog(path, f)
-		_ = f.Close() // it was only read
+		_ = f.Close() // read-only
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +93,8 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 	return all, nil
 }
 
-// saveAndRank saves the runs that are intact and ranks them. A damaged run is a candidate without a result.
+// saveAndRank saves the intact runs in dir and prints their ranking. A corrupt run is listed as a
+// candidate without a result.
 func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.Collected) error {
 	var sources []compare.Source
 	var damaged []compare.Group
@@ -110,7 +114,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 	if groups = append(groups, damaged...); len(groups) == 0 {
 		return errors.Join(errs...)
 	}
-	c, err := compare.New(groups, compare.Options{Tool: tool()})
+	c, err := compare.New(groups, compare.Options{Tool: toolInfo()})
 	if err != nil {
 		return err
 	}
@@ -119,7 +123,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
 		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: html.Command("storebench", "compare", "-v", dir)}}
 	}
-	if err := errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparison(c)))...); err != nil {
+	if err := errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparisonRenderer(c)))...); err != nil {
 		return err
 	}
 	return statusExitError(*c.Status, false)
@@ -128,7 +132,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 // safeName matches the run IDs and labels that may become part of a file name. They are untrusted.
 var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
 
-// saveInDir saves a run under its storage class, if it has that label, and its ID.
+// saveInDir saves a run as dir/[STORAGE_CLASS-]ID.json.zst and returns that path.
 func saveInDir(ctx context.Context, dir string, run *results.Run) (string, error) {
 	if !safeName.MatchString(run.ID) {
 		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)

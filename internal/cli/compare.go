@@ -41,7 +41,9 @@ labels (check --label class=gp3), or else by path, device and host. With
 Exit codes: 0 done, 1 tool error or an unreadable file among many, 2 usage or
 nothing to compare. A ranking exits 3 if every candidate fails, and 4 if none
 can be recommended. --fail-on-regression exits 3 on a regression, and 4 if that
-is inconclusive.`,
+is inconclusive.
+
+Guide: docs/ci.md`,
 		Example: `  storebench compare last-month.json today.json
   storebench compare --fail-on-regression 20% base*.json -- new*.json
   storebench compare runs -o volumes.html
@@ -56,14 +58,14 @@ is inconclusive.`,
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "test the other candidates for changes against the one named `NAME`")
 	flags.StringVar(&f.failOnRegression, "fail-on-regression", "", "exit 3 if a metric is significantly worse by more than `PERCENT`, such as 20%")
-	flags.BoolVar(&f.interference, "interference", false, "test for a shared backend: are volumes slower in the concurrent runs after -- than alone in those before it?")
+	flags.BoolVar(&f.interference, "interference", false, "test for a shared backend: compare the runs made alone (before --) with those made concurrently (after --)")
 	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every change and every run")
 	return cmd
 }
 
 func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	ctx := cmd.Context()
-	o := compare.Options{Tool: tool(), Reference: f.reference, Interference: f.interference}
+	o := compare.Options{Tool: toolInfo(), Reference: f.reference, Interference: f.interference}
 	if o.Threshold, err = parseRegression(f.failOnRegression); err != nil {
 		return err
 	}
@@ -76,12 +78,12 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	first, unreadable := f.read(ctx, sides[0])
 	second, more := f.read(ctx, sides[1])
 	unreadable = append(unreadable, more...)
-	var unread error
+	var readErr error
 	for _, file := range unreadable {
-		unread = errors.Join(unread, file.err)
+		readErr = errors.Join(readErr, file.err)
 	}
-	if unread != nil && sides[1] != nil {
-		return unread
+	if readErr != nil && sides[1] != nil {
+		return readErr
 	}
 
 	var groups []compare.Group
@@ -90,7 +92,7 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 		groups = compare.Sides(first, second)
 		o.Reference = groups[0].Name
 	} else if groups, warnings = compare.ByVolume(first, second, f.by); len(groups) < 2 {
-		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), unread)
+		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), readErr)
 	}
 	for _, file := range unreadable {
 		groups = append(groups, compare.Group{Name: file.path, Reason: strings.TrimPrefix(errorText(file.err), file.path+": ")})
@@ -100,17 +102,17 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 		return asUsage(err)
 	}
 	c.Warnings = warnings
-	if err := f.out.check(ctx); err != nil {
+	if err := f.out.prepare(ctx); err != nil {
 		return err
 	}
 	var code error
 	if c.Status != nil {
 		code = statusExitError(*c.Status, false)
 	}
-	if unread != nil && exitCode(code) != exitFail {
+	if readErr != nil && exitCode(code) != exitFail {
 		code = codeError(exitTool) // the report names each file
 	}
-	return finalError(f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c)), code)
+	return finalError(f.out.write(ctx, cmd.OutOrStdout(), f.out.comparisonRenderer(c)), code)
 }
 
 // findSides returns the files on both sides of the arguments. The second side is nil if the
@@ -166,7 +168,7 @@ func (f *compareFlags) read(ctx context.Context, paths []string) (sources []comp
 			unreadable = append(unreadable, unreadableFile{path, errs[i]})
 			continue
 		}
-		sources, f.out.found = append(sources, compare.NewSource(runs[i], path)), append(f.out.found, path)
+		sources, f.out.inputs = append(sources, compare.NewSource(runs[i], path)), append(f.out.inputs, path)
 	}
 	return sources, unreadable
 }
@@ -175,7 +177,7 @@ func (f *compareFlags) read(ctx context.Context, paths []string) (sources []comp
 func tooFewVolumesMessage(sources []compare.Source) string {
 	const message = "expected runs of at least two volumes"
 	if labels := compare.VaryingLabels(sources); len(labels) > 0 {
-		return message + "; to tell these apart use --by " + strings.Join(labels, ",")
+		return message + "; to group them differently, use --by " + strings.Join(labels, ",")
 	}
 	return message + ", or two sides: BASE... -- NEW..."
 }

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestParseThreshold(t *testing.T) {
+func TestParseRegression(t *testing.T) {
 	for text, want := range map[string]float64{"20%": .2, "0%": 0, "2.5%": .025, "150%": 1.5} {
 		if got, err := parseRegression(text); err != nil || *got != want {
-			t.Errorf("%s: %v, %v", text, got, err)
+			t.Errorf("parseRegression(%q) = %v, %v, want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"20", "%", "-1%", "NaN%", "1e9%", "a%"} {

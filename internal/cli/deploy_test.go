@@ -12,18 +12,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// metricSelector is a metric of storebench in an expression, with what is asked of its labels.
+// metricSelector matches a storebench metric and its label matchers in a PromQL expression.
 var metricSelector = regexp.MustCompile(`\b(storebench_[a-z0-9_]+)(?:\{([^}]*)\})?`)
 
-// labelMatcher is one of a series, or what a selector asks of it.
+// labelMatcher matches a label of a series, or a label matcher of a selector.
 var labelMatcher = regexp.MustCompile(`([a-z_]+)(=~|!=|!~|=)"([^"]*)"`)
 
-// series are the label sets of each metric that storebench exports.
+// series maps each exported metric name to its label sets.
 type series map[string][]map[string]string
 
-// exported reads the golden files of the prometheus format and of storebench monitor, which
-// their own tests compare with what is written and served.
-func exported(t *testing.T) series {
+// exportedSeries reads the series from the golden files of the prometheus format and of
+// storebench monitor.
+func exportedSeries(t *testing.T) series {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(repositoryRoot, "results", "render", "testdata", "*.prom"))
 	if err != nil || len(files) == 0 {
@@ -41,7 +41,7 @@ func exported(t *testing.T) series {
 				labels[l[1]] = l[3]
 			}
 			all[found[1]] = append(all[found[1]], labels)
-			if native, is := strings.CutSuffix(found[1], "_count"); is {
+			if native, ok := strings.CutSuffix(found[1], "_count"); ok {
 				all[native] = append(all[native], labels)
 			}
 		}
@@ -49,20 +49,20 @@ func exported(t *testing.T) series {
 	return all
 }
 
-// check finds what would never have data in an expression and in the text beside it: a
-// metric, a label or a value that nobody exports. It returns how many metrics there are.
-func (s series) check(t *testing.T, title, expression string, shown []string) int {
+// checkQuery fails the test if expression uses a metric, label or label value that is not
+// exported, or if no series has one of the shown labels. It returns the number of selectors.
+func (s series) checkQuery(t *testing.T, title, expression string, shown []string) int {
 	t.Helper()
 	selectors := metricSelector.FindAllStringSubmatch(expression, -1)
 	has := func(metric, name, value string) bool {
 		return slices.ContainsFunc(s[metric], func(labels map[string]string) bool {
-			got, is := labels[name]
-			return is && (value == "" || got == value)
+			got, ok := labels[name]
+			return ok && (value == "" || got == value)
 		})
 	}
 	for _, found := range selectors {
 		if len(s[found[1]]) == 0 {
-			t.Errorf("%s: nobody exports %s", title, found[1])
+			t.Errorf("%s: metric %s is not exported", title, found[1])
 			continue
 		}
 		for _, l := range labelMatcher.FindAllStringSubmatch(found[2], -1) {
@@ -78,22 +78,22 @@ func (s series) check(t *testing.T, title, expression string, shown []string) in
 	}
 	for _, name := range shown {
 		if !slices.ContainsFunc(selectors, func(found []string) bool { return has(found[1], name, "") }) {
-			t.Errorf("%s: it shows the label %s, which no series has", title, name)
+			t.Errorf("%s: no series has the template label %s", title, name)
 		}
 	}
 	return len(selectors)
 }
 
-// namesIn are the labels that a text shows: $labels.path in an alert, {{path}} in a dashboard.
-func namesIn(text string) (all []string) {
+// templateLabels returns the labels in a template: $labels.path in an alert, {{path}} in a dashboard.
+func templateLabels(text string) (all []string) {
 	for _, m := range regexp.MustCompile(`(?:\$labels\.|\{\{)([a-z_]+)`).FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
 	return all
 }
 
-// TestAlerts checks the alert rules against what storebench exports: an alert on a metric or
-// a label that nobody exports never fires.
+// TestAlerts checks the alert rules against the exported series. An alert on an unknown
+// metric or label would never fire.
 func TestAlerts(t *testing.T) {
 	var rules struct {
 		Groups []struct {
@@ -108,21 +108,21 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(fileText(t, filepath.Join(repositoryRoot, "deploy", "alerts.yaml"))), &rules); err != nil {
 		t.Fatal(err)
 	}
-	all := exported(t)
+	all := exportedSeries(t)
 	for _, group := range rules.Groups {
 		for _, rule := range group.Rules {
-			metrics := all.check(t, rule.Alert, rule.Expr, namesIn(rule.Annotations["summary"]))
+			metrics := all.checkQuery(t, rule.Alert, rule.Expr, templateLabels(rule.Annotations["summary"]))
 			if rule.Alert == "" || metrics == 0 || rule.Annotations["summary"] == "" || rule.Labels["severity"] == "" {
-				t.Errorf("alert %q lacks a part", rule.Alert)
+				t.Errorf("alert %q lacks a name, metric, summary or severity", rule.Alert)
 			}
 		}
 	}
 	if len(rules.Groups) != 2 {
-		t.Errorf("%d groups of alerts, want those of check and of watch", len(rules.Groups))
+		t.Errorf("%d groups of alerts, want 2 (check and monitor)", len(rules.Groups))
 	}
 }
 
-// TestDashboard does the same for the dashboard's queries.
+// TestDashboard checks the dashboard's queries against the exported series.
 func TestDashboard(t *testing.T) {
 	var dashboard struct {
 		UID, Title string
@@ -142,18 +142,18 @@ func TestDashboard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := exported(t)
+	all := exportedSeries(t)
 	for _, variable := range dashboard.Templating.List {
-		all.check(t, variable.Name, variable.Definition, nil)
+		all.checkQuery(t, variable.Name, variable.Definition, nil)
 	}
 	ids := map[int]bool{}
 	for _, panel := range dashboard.Panels {
 		if panel.Title == "" || panel.Description == "" || len(panel.Targets) == 0 || ids[panel.ID] {
-			t.Errorf("panel %d %q lacks a part, or a number of its own", panel.ID, panel.Title)
+			t.Errorf("panel %d %q lacks a title, description, query or unique ID", panel.ID, panel.Title)
 		}
 		ids[panel.ID] = true
 		for _, target := range panel.Targets {
-			if all.check(t, panel.Title, target.Expr, namesIn(target.LegendFormat)) == 0 {
+			if all.checkQuery(t, panel.Title, target.Expr, templateLabels(target.LegendFormat)) == 0 {
 				t.Errorf("%s: a query has no metric", panel.Title)
 			}
 		}
@@ -163,12 +163,10 @@ func TestDashboard(t *testing.T) {
 	}
 }
 
-// registryHost is a host name before an image's path: a name with a dot, or with
-// a port, before the first slash.
+// registryHost matches an image reference that starts with a registry host.
 var registryHost = regexp.MustCompile(`(?m)(?:image: *"?|^FROM |^ARG [A-Z_]+=|IMAGE: )([a-z0-9-]+(\.[a-z0-9-]+)+(:[0-9]+)?|localhost(:[0-9]+)?)/`)
 
-// TestNoRegistry keeps the files that name an image free of a registry's host:
-// which one it comes from is the user's.
+// TestNoRegistry checks that no deployment file or manifest hard-codes a registry.
 func TestNoRegistry(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(repositoryRoot, "deploy", "*"))
 	if err != nil || len(files) < 3 {
@@ -187,9 +185,9 @@ func TestNoRegistry(t *testing.T) {
 			t.Errorf("%s names a registry: %s", file, found)
 		}
 	}
-	for _, planted := range []string{"image: \"host.invalid/x\"", "FROM host.invalid:5000/go AS build", "ARG GO_IMAGE=localhost:5000/go", "  IMAGE: a.b/c"} {
-		if !registryHost.MatchString(planted) {
-			t.Errorf("%s is not found", planted)
+	for _, sample := range []string{"image: \"host.invalid/x\"", "FROM host.invalid:5000/go AS build", "ARG GO_IMAGE=localhost:5000/go", "  IMAGE: a.b/c"} {
+		if !registryHost.MatchString(sample) {
+			t.Errorf("registryHost does not match %q", sample)
 		}
 	}
 }

@@ -25,20 +25,21 @@ type destination struct {
 	open *os.File
 }
 
-func (p destination) String() string {
-	if p.file == "" {
+func (d destination) String() string {
+	if d.file == "" {
 		return "stdout"
 	}
-	return p.file
+	return d.file
 }
 
-// writeOpen writes at the current offset, so that the shell's > and >> work as usual.
-func (p destination) writeOpen(data []byte) error {
-	_, err := p.open.Write(data)
-	return errors.Join(err, p.open.Close())
+// writeOpen writes data to d.open and closes it. It writes at the current offset, so that the
+// shell's > and >> work as usual.
+func (d destination) writeOpen(data []byte) error {
+	_, err := d.open.Write(data)
+	return errors.Join(err, d.open.Close())
 }
 
-// findDestination checks before the run that file can be written.
+// findDestination resolves an output path and checks that it is writable. "" and "-" are stdout.
 func findDestination(ctx context.Context, file string) (destination, error) {
 	if file == "" || file == "-" {
 		return destination{}, nil
@@ -84,9 +85,9 @@ func openWithTimeout(path string, timeout time.Duration) (*os.File, error) {
 		done <- result{f, err}
 	}()
 	select {
-	case a := <-done:
-		return a.file, a.err
+	case r := <-done:
+		return r.file, r.err
 	case <-time.After(timeout):
-		return nil, fmt.Errorf("it could not be opened within %v; a pipe needs a reader", timeout)
+		return nil, fmt.Errorf("open timed out after %v; a pipe needs a reader", timeout)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"storebench/results/measure"
 )
 
-// minProbe is the shortest --probe that gives a usable sample on a slow disk.
-const minProbe = 3 * time.Second
+// minProbeDuration is the shortest --probe that gives a usable sample on a slow disk.
+const minProbeDuration = 3 * time.Second
 
 type doctorFlags struct {
 	doctor.Options
@@ -33,23 +33,30 @@ type doctorFlags struct {
 
 func newDoctor() *cobra.Command {
 	out := outputs{private: true, activity: "collecting evidence"}
-	f := doctorFlags{Options: doctor.Options{Tool: tool(), WorkerIdle: workerIdle}}
+	f := doctorFlags{Options: doctor.Options{Tool: toolInfo(), WorkerIdle: workerIdle}}
 	cmd := &cobra.Command{
 		Use:   "doctor [SOURCE...]",
 		Short: "Find out whether storage is the cause of an incident",
-		Long: `Answer one question: is storage the cause, on which node, and what should you do now?
+		Long: `Report whether storage is the cause of an incident, on which node, and what to
+do next. Nothing is written to the volume, except by --probe.
 
-A SOURCE is a nats-server log (- for stdin), a store directory, a directory on a volume, a
-monitoring address such as nats-0:8222, a heap profile, a nats.conf, an archive of
-'nats audit gather', or a bundle saved with --out. Without a SOURCE, the nats-servers of
-this machine are examined. Nothing is written to the volume, except by --probe.
+Without a SOURCE, the nats-servers on this machine are examined. A SOURCE is:
 
-The first word is the severity. In JSON, .storage is yes, likely, unknown or none, and
-.storage_kind is slow, full, io-error, damaged, not-persistent, permission or catchup-memory.
-Other log messages are counted and quoted, not interpreted.
+  a nats-server log (- for stdin)
+  a monitoring address, such as nats-0:8222
+  a store directory, or any directory on a volume
+  a nats.conf or a heap profile
+  an archive from 'nats audit gather', or a bundle saved with --out
 
-Exit codes: 0 CLEAR or WARNING, 3 FAILING (whatever the cause), 4 UNKNOWN, 1 nothing could be
-examined, 2 usage, 130 interrupted.`,
+The report starts with the severity. Log messages unrelated to storage are
+counted and quoted, not interpreted. With --json, .storage is yes, likely,
+unknown or none, and .storage_kind is slow, full, io-error, damaged,
+not-persistent, permission or catchup-memory.
+
+Exit codes: 0 CLEAR or WARNING, 1 nothing could be examined, 2 usage, 3 FAILING
+(for any cause), 4 UNKNOWN, 130 interrupted.
+
+Guide: docs/troubleshooting.md`,
 		Example: `  storebench doctor
   storebench doctor nats-0.log nats-1.log nats-2.log
   kubectl logs -l app.kubernetes.io/name=nats --prefix --tail=-1 | storebench doctor -
@@ -63,12 +70,12 @@ examined, 2 usage, 130 interrupted.`,
 				return err
 			}
 			if out.isInput(f.bundleTo.file, f.bundle, "out") {
-				return usagef("--out %s: it would replace what this command reads: name another file", f.bundle)
+				return usagef("--out %s: would overwrite an input file; choose another name", f.bundle)
 			}
 			if f.json {
 				out.specs = append(out.specs, "json")
 			}
-			if err := out.check(ctx); err != nil {
+			if err := out.prepare(ctx); err != nil {
 				return err
 			}
 			// The responses of a large cluster stay in memory.
@@ -82,20 +89,20 @@ examined, 2 usage, 130 interrupted.`,
 			if f.bundle != "" {
 				writeErr = errors.Join(writeErr, f.saveBundle(ctx, evidence))
 			}
-			return finalError(writeErr, statusExitError(report.Severity.Status(), out.failOn == failWarn))
+			return finalError(writeErr, statusExitError(report.Severity.Status(), out.failOn == failOnWarn))
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Store, "store", "", "store `DIR` on this machine; its absence is an error")
-	flags.DurationVar(&f.Probe, "probe", 0, "measure fsync latency on the store's volume for this long, at up to 100 IOPS")
-	flags.BoolVar(&f.Deep, "deep", false, "read all unencrypted blocks of the store and verify their checksums")
-	flags.StringVar(&f.maxRead, "max-read", "50MB/s", "read `RATE` of --deep; 0 for no limit")
+	flags.StringVar(&f.Store, "store", "", "JetStream store `DIR` on this machine; it must exist")
+	flags.DurationVar(&f.Probe, "probe", 0, "measure fsync latency on the volume of --store for this `TIME` (at least 3s), at up to 100 IOPS")
+	flags.BoolVar(&f.Deep, "deep", false, "read all unencrypted blocks of --store and verify their checksums")
+	flags.StringVar(&f.maxRead, "max-read", "50MB/s", "maximum read `RATE` of --deep; 0 for no limit")
 	flags.StringVar(&f.since, "since", "", "ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
 	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
-	flags.StringVar(&f.Context, "context", "", "query all servers through the system account of this nats CLI context")
+	flags.StringVar(&f.Context, "context", "", "query all servers through the system account of the nats CLI context `NAME`")
 	flags.StringVar(&f.Server, "server", "", "query all servers through the system account at this client `URL`")
 	flags.StringVar(&f.Creds, "creds", "", "credentials `FILE` for --server")
-	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "time between the two snapshots of each server")
+	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "`TIME` between the two snapshots of each server")
 	flags.StringVar(&f.rss, "rss", "", "resident memory `SIZE` of the server when the heap profile was taken")
 	flags.StringVar(&f.bundle, "out", "", "save the evidence in a bundle `FILE` such as bundle.tar.zst, without messages or credentials")
 	flags.BoolVar(&f.redact, "redact", false, "replace the names of accounts, streams and consumers in the bundle")
@@ -129,22 +136,22 @@ func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (
 	case !f.Until.IsZero() && f.Until.Before(f.Since):
 		return usagef("--until is before --since")
 	case f.Server != "" && f.Context != "":
-		return usagef("give either --server or --context")
+		return usagef("--server cannot be used with --context")
 	case f.Creds != "" && f.Server == "":
-		return usagef("--creds needs --server")
+		return usagef("--creds requires --server")
 	case (f.Probe != 0 || f.Deep) && f.Store == "":
-		return usagef("--probe and --deep need a directory: give it with --store")
-	case f.Probe != 0 && f.Probe < minProbe:
-		return usagef("--probe %v: the minimum is %v", f.Probe, minProbe)
+		return usagef("--probe and --deep require --store")
+	case f.Probe != 0 && f.Probe < minProbeDuration:
+		return usagef("--probe %v: the minimum is %v", f.Probe, minProbeDuration)
 	case f.Interval < 0:
 		return usagef("--interval %v: expected a duration such as 5s", f.Interval)
 	case f.redact && f.bundle == "":
-		return usagef("--redact needs --out")
+		return usagef("--redact requires --out")
 	case f.bundle == "":
 		return nil
 	}
 	if f.bundleTo, err = findDestination(ctx, f.bundle); err == nil && f.bundleTo.file == "" {
-		return usagef("--out %s: give a file, because the report goes to stdout", f.bundle)
+		return usagef("--out %s: expected a file, because the report goes to stdout", f.bundle)
 	}
 	return err
 }
@@ -166,6 +173,7 @@ func parseTime(flag, value string, now time.Time) (time.Time, error) {
 	return time.Time{}, usagef("%s %q: expected a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), or an age such as 2h", flag, value)
 }
 
+// collect gathers the evidence from all sources. It returns when ctx is done, even if a read hangs.
 func (f *doctorFlags) collect(ctx context.Context, stdin io.Reader) (*doctor.Evidence, error) {
 	f.Stdin = stdin
 	if f.Deep {
@@ -184,7 +192,8 @@ func (f *doctorFlags) collect(ctx context.Context, stdin io.Reader) (*doctor.Evi
 	return evidence, nil
 }
 
-// saveBundle creates the file for its owner only, because it names streams and quotes logs.
+// saveBundle writes the evidence to the --out file. Only the owner can read it, because it
+// contains stream names and log lines.
 func (f *doctorFlags) saveBundle(ctx context.Context, evidence *doctor.Evidence) error {
 	data, err := encodeFile(f.bundleTo.file, func(w io.Writer) error { return evidence.WriteBundle(w, f.redact) })
 	switch {

@@ -71,7 +71,7 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB, cipher: aes, key: %[1]s }
 
 // Secrets in URLs, the environment, a server's configuration, its messages and its log are in
 // no output and in no bundle. The bundle reproduces the report.
-func TestDoctorKeepsSecrets(t *testing.T) {
+func TestDoctorRedactsSecrets(t *testing.T) {
 	t.Setenv("NATS_PASSWORD", canary)
 	s := startServerWithSecrets(t)
 	log := tempFile(t, "nats.log", fmt.Sprintf(`[7] 2026/11/22 06:31:08.123456 [INF] Server is ready
@@ -130,6 +130,7 @@ func requireNoSecrets(t *testing.T, bundle, server string, secrets ...string) {
 	}
 }
 
+// decompressed returns the decompressed content of file.
 func decompressed(t *testing.T, file string) string {
 	t.Helper()
 	in, err := input.Decompress(strings.NewReader(fileText(t, file)))
@@ -190,7 +191,7 @@ func startOperatorServer(t *testing.T) (s *server.Server, creds string, secrets 
 }
 
 // Secrets in a credentials file or a nats CLI context are in no output and in no bundle.
-func TestDoctorKeepsLogins(t *testing.T) {
+func TestDoctorRedactsCredentials(t *testing.T) {
 	t.Parallel()
 	alpha := startServerWithSecrets(t)
 	operator, creds, secrets := startOperatorServer(t)
@@ -223,7 +224,7 @@ func TestDoctorKeepsLogins(t *testing.T) {
 }
 
 // An error names the line but does not quote it, and a ConfigMap cannot include a local file.
-func TestConfigMapKeepsSecrets(t *testing.T) {
+func TestConfigMapErrorsOmitSecrets(t *testing.T) {
 	t.Parallel()
 	name := filepath.Join(t.TempDir(), "cm.yaml")
 	for data, want := range map[string]string{

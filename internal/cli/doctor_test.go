@@ -50,6 +50,7 @@ type doctorCase struct {
 	text   string // in the JSON report or the error
 }
 
+// run runs doctor --json and checks its exit code, answer and text, and that no secret leaks.
 func (c doctorCase) run(t *testing.T) {
 	t.Helper()
 	out, err := runDoctor(t, append([]string{"--json"}, c.args...)...)
@@ -69,6 +70,7 @@ func (c doctorCase) run(t *testing.T) {
 	}
 }
 
+// compressed returns text as compressed by newWriter.
 func compressed(t *testing.T, text string, newWriter func(io.Writer) io.WriteCloser) string {
 	t.Helper()
 	var buf bytes.Buffer

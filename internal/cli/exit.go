@@ -11,7 +11,7 @@ import (
 	"storebench/results"
 )
 
-// The exit codes; the README lists them.
+// Process exit codes.
 const (
 	exitPass         = 0
 	exitTool         = 1
@@ -21,7 +21,7 @@ const (
 	exitInterrupted  = 130
 )
 
-// usagef and asUsage abbreviate the usage errors of flag validation.
+// usagef and asUsage return usage errors, which exit with code 2.
 func usagef(format string, args ...any) error { return cmderr.Usagef(format, args...) }
 func asUsage(err error) error                 { return cmderr.AsUsage(err) }
 
@@ -54,8 +54,8 @@ func errorText(err error) string {
 	return cmderr.Message(err)
 }
 
-// finalError returns the verdict's exit error even if the report could not be written. A pass that
-// could not be written is a tool error.
+// finalError chooses between a failure to write the report and the verdict's exit error. The
+// verdict wins, and writeErr is then printed; after a pass, writeErr is returned.
 func finalError(writeErr, verdict error) error {
 	if writeErr == nil || verdict == nil {
 		return errors.Join(writeErr, verdict)
@@ -64,7 +64,7 @@ func finalError(writeErr, verdict error) error {
 	return verdict
 }
 
-// verdictExitError returns the exit code of a verdict, or nil for 0. With failWarn, thresholds at
+// verdictExitError returns the exit code of a verdict, or nil for 0. With failOnWarn, thresholds at
 // level warn count like those at level fail.
 func verdictExitError(run *results.Run, v results.Verdict, failOn string) error {
 	switch {
@@ -72,21 +72,21 @@ func verdictExitError(run *results.Run, v results.Verdict, failOn string) error 
 		return codeError(exitInterrupted)
 	case run.Bench != nil:
 		return benchExitError(run)
-	case failOn == failNever:
+	case failOn == failOnNever:
 		return nil
-	case v.Status == results.Fail, failOn == failWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
+	case v.Status == results.Fail, failOn == failOnWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
 		return codeError(exitFail)
 	case v.Status == results.Inconclusive, v.Status == results.Incomplete,
-		failOn == failWarn && slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Warn }):
+		failOn == failOnWarn && slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Warn }):
 		return codeError(exitInconclusive)
 	}
 	return nil
 }
 
 // statusExitError returns the exit code of a status, or nil for 0.
-func statusExitError(s results.Status, failOnWarn bool) error {
+func statusExitError(s results.Status, warningsFail bool) error {
 	switch {
-	case s == results.Fail, s == results.Warn && failOnWarn:
+	case s == results.Fail, s == results.Warn && warningsFail:
 		return codeError(exitFail)
 	case s == results.Inconclusive, s == results.Incomplete:
 		return codeError(exitInconclusive)

@@ -17,13 +17,13 @@ type workloadFlag struct {
 }
 
 var workloadFlags = []workloadFlag{
-	{"rate", "publish rate over all streams in `MSG/S`, such as 5k", messageRate},
+	{"rate", "total publish rate of all streams in `MSG/S`, such as 5k", messageRate},
 	{"size", "message `SIZE`, such as 512 or 2KiB (1K = 1kB = 1000)", messageSize},
 	{"streams", "`N` streams", count(1, math.MaxInt32)},
-	{"consumers", "`N` consumers over all streams", count(0, math.MaxInt32)},
+	{"consumers", "`N` consumers in total", count(0, math.MaxInt32)},
 	{"fanout", "`N` consumers receive each message, on average (default 1)", positiveNumber},
 	{"kind", "`KIND` of the streams: stream, workqueue or kv", oneOf(profiles.KindStream, profiles.KindWorkQueue, profiles.KindKV)},
-	{"keys", "`N` keys over all KV buckets; implies --kind kv", count(1, math.MaxInt32)},
+	{"keys", "`N` KV keys in total; implies --kind kv", count(1, math.MaxInt32)},
 	{"replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},
 	{"raft-groups", "`N` Raft groups on the server (default: one per replicated stream and consumer, plus one)", count(1, math.MaxInt32)},
 	{"stored", "total `SIZE` of all streams, such as 200GB", byteSize},
@@ -34,18 +34,18 @@ var workloadFlags = []workloadFlag{
 const maxConcurrency = 1024
 
 // addSharedFlags adds the flags of check, bench and plan, and their grouped help. The value
-// that f.budget has at the time of the call is the default.
+// that f.maxDuration has at the time of the call is the default.
 func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.profile, "profile", profiles.Default, "`NAME` of the base workload and thresholds: "+strings.Join(profiles.Names(), ", ")+", or a file")
+	flags.StringVar(&f.profile, "profile", profiles.Default, "`NAME` of the profile with the base workload, steps and thresholds: "+strings.Join(profiles.Names(), ", ")+", or a YAML file")
 	f.addWorkloadFlags(cmd)
 	f.addServerFlags(cmd)
 
-	flags.StringSliceVar(&f.only, "probe", nil, "run only this `LIST` of probes, steps, globs or nats-server functions, such as fsync,lastChecksum")
+	flags.StringSliceVar(&f.probeGlobs, "probe", nil, "run only this `LIST` of probes, steps, globs or nats-server functions, such as fsync,lastChecksum; a pass is then INCOMPLETE")
 	flags.StringSliceVar(&f.skip, "skip", nil, "skip this `LIST` of probes, steps or globs; a pass is then INCOMPLETE")
 	flags.StringVar(&f.concurrency, "concurrency", "", "`LIST` of concurrency levels, such as 8 or 4,16,64")
 	normalizeFlag(cmd, "concurrency", listOf(count(1, maxConcurrency), "1,8,64"))
-	flags.DurationVar(&f.budget, "duration", f.budget, "maximum run `TIME`, such as 90 (seconds) or 5m")
+	flags.DurationVar(&f.maxDuration, "duration", f.maxDuration, "maximum run `TIME`, such as 90 (seconds) or 5m")
 	flags.StringArrayVar(&f.set, "set", nil, "set a probe parameter, `PROBE.NAME=VALUE`[,VALUE]; see storebench probes show (repeatable)")
 	f.addRunFlags(cmd)
 
@@ -76,7 +76,7 @@ func (f *checkFlags) addWorkloadFlags(cmd *cobra.Command) {
 // addServerFlags adds the flags that describe the configuration of nats-server.
 func (f *checkFlags) addServerFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.natsConfig, "nats-config", "", "read the server settings, and a missing DIR, from this nats.conf `FILE`")
+	flags.StringVar(&f.natsConfig, "nats-config", "", "read the server settings from this nats.conf `FILE`; its store_dir is the default DIR")
 	flags.StringVar(&f.serverVersion, "server-version", "", "use the defaults of nats-server `VERSION` (2.10+)")
 	normalizeFlag(cmd, "server-version", serverVersion)
 	flags.StringVar(&f.sync, "sync", "", "sync_interval `MODE`: default (2m), always, or a duration")
@@ -85,6 +85,6 @@ func (f *checkFlags) addServerFlags(cmd *cobra.Command) {
 	normalizeFlag(cmd, "cipher", oneOf("none", "chacha", "aes"))
 	flags.StringVar(&f.compression, "compression", "", "stream compression `MODE`: none or s2")
 	normalizeFlag(cmd, "compression", oneOf("none", "s2"))
-	flags.StringVar(&f.semaphores, "io-semaphore", "", "`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096")
+	flags.StringVar(&f.semaphores, "io-semaphore", "", "`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096 (default: 4096, or that of the profile or server)")
 	normalizeFlag(cmd, "io-semaphore", listOf(semaphoreSize, "4,16,4096"))
 }

@@ -69,7 +69,7 @@ func TestBadInput(t *testing.T) {
 		"check --memory-limit 8GiB":               "incident-catchup",
 		"check --min-free 100%":                   "between 0% and 100%",
 		"check --probe=":                          "expected a probe",
-		"check --target=":                         "is given as",
+		"check --target=":                         "empty value",
 		"check --set block-write":                 "PROBE.PARAMETER=VALUE",
 		"check --label novalue":                   "KEY=VALUE",
 		"check --start-at 12:00":                  "such as +30s",

@@ -111,6 +111,7 @@ func parseSize(text string) (size measure.Size, ok bool) {
 	return size, ok && err == nil && size > 0
 }
 
+// byteSize is the normalizer of a positive size, such as 2KiB.
 func byteSize(text string) (string, error) {
 	size, ok := parseSize(text)
 	if !ok {
@@ -119,6 +120,7 @@ func byteSize(text string) (string, error) {
 	return size.String(), nil
 }
 
+// messageSize is byteSize, up to the largest max_payload of nats-server.
 func messageSize(text string) (string, error) {
 	if size, ok := parseSize(text); ok && size > profiles.MaxMessageSize {
 		return "", fmt.Errorf("expected at most %v, the largest max_payload of nats-server", profiles.MaxMessageSize)
@@ -129,6 +131,7 @@ func messageSize(text string) (string, error) {
 // perSecond matches the optional unit of a message rate.
 var perSecond = regexp.MustCompile(` *(msgs?)?/s(ec)?$`)
 
+// messageRate is the normalizer of a rate in msg/s: "5k msg/s" becomes "5000".
 func messageRate(text string) (string, error) {
 	x, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
 	if !ok || x == 0 {
@@ -137,6 +140,7 @@ func messageRate(text string) (string, error) {
 	return strconv.FormatFloat(x, 'f', -1, 64), nil
 }
 
+// positiveNumber is the normalizer of a number above zero, which may be fractional.
 func positiveNumber(text string) (string, error) {
 	x, ok := parseNumber(text)
 	if !ok || x == 0 {
@@ -157,6 +161,7 @@ func syncMode(text string) (string, error) {
 	return mode, nil
 }
 
+// duration is the normalizer of a duration, such as "5 min". A bare number is seconds.
 func duration(text string) (string, error) {
 	text = strings.NewReplacer(" ", "", "min", "m", "sec", "s").Replace(text)
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
@@ -168,7 +173,7 @@ func duration(text string) (string, error) {
 	return text, nil
 }
 
-// count accepts a whole number from least to most.
+// count returns a normalizer that accepts a whole number from minValue to maxValue.
 func count(minValue, maxValue int) normalizer {
 	return func(text string) (string, error) {
 		x, ok := parseNumber(text)
@@ -182,7 +187,7 @@ func count(minValue, maxValue int) normalizer {
 	}
 }
 
-// oneOf accepts one of the choices, in any case.
+// oneOf returns a normalizer that accepts one of the choices, ignoring case.
 func oneOf(choices ...string) normalizer {
 	return func(text string) (string, error) {
 		if text = strings.ToLower(text); slices.Contains(choices, text) {
@@ -193,15 +198,15 @@ func oneOf(choices ...string) normalizer {
 	}
 }
 
-// listOf accepts comma-separated values. It refuses a leading zero, so that 4,096 is not
-// taken for the list of 4 and 96.
+// listOf returns a normalizer of comma-separated values. It rejects a leading zero, so that
+// 4,096 is not parsed as 4 and 96.
 func listOf(element normalizer, example string) normalizer {
 	return func(text string) (string, error) {
 		values := strings.Split(text, ",")
 		for i, value := range values {
 			value = strings.TrimSpace(value)
 			if len(value) > 1 && value[0] == '0' {
-				return "", fmt.Errorf("a comma separates the values of a list here, as in %s", example)
+				return "", fmt.Errorf("expected a list without thousands separators, such as %s", example)
 			}
 			var err error
 			if values[i], err = element(value); err != nil {
@@ -212,6 +217,7 @@ func listOf(element normalizer, example string) normalizer {
 	}
 }
 
+// serverVersion is the normalizer of a supported nats-server version.
 func serverVersion(text string) (string, error) {
 	if natsfs.ValidateVersion(text) != nil || natsfs.TooOld(text) {
 		return "", errors.New("expected a nats-server version, 2.10 or newer, such as 2.12 or 2.12.14")
@@ -232,12 +238,12 @@ func rejectEmpty(cmd *cobra.Command, names ...string) error {
 	for _, name := range names {
 		flag := cmd.Flags().Lookup(name)
 		given := []string{flag.Value.String()}
-		if list, is := flag.Value.(interface{ GetSlice() []string }); is {
+		if list, ok := flag.Value.(interface{ GetSlice() []string }); ok {
 			given = list.GetSlice()
 		}
 		for _, value := range given {
 			if flag.Changed && strings.TrimSpace(value) == "" {
-				return usagef("--%s is given as %q: name one, or leave the flag out", name, value)
+				return usagef("--%s %q: empty value; set it or omit the flag", name, value)
 			}
 		}
 	}

@@ -17,7 +17,7 @@ const helpWidth = 80
 
 const (
 	helpAllFlag    = "help-all"
-	rareAnnotation = "rare"
+	rareAnnotation = "rare" // marks a flag that only --help-all lists
 )
 
 // flagGroup is a section of a command's help.
@@ -26,7 +26,7 @@ type flagGroup struct {
 	flags []string // in display order
 }
 
-// runGroup also takes every flag that no group lists.
+// runGroup is the title of the help section that also gets the flags listed in no other.
 const runGroup = "Run"
 
 // flagGroups are the help sections of the commands that have --help-all.
@@ -40,7 +40,7 @@ var flagGroups = []flagGroup{
 
 // addHelpAll groups the flags in the help of cmd, and adds --help-all to list the rare ones too.
 func addHelpAll(cmd *cobra.Command) {
-	cmd.Flags().BoolFunc(helpAllFlag, "show help with all flags", func(string) error { return cmd.Flags().Set("help", "true") })
+	cmd.Flags().BoolFunc(helpAllFlag, "show help, including rarely used flags", func(string) error { return cmd.Flags().Set("help", "true") })
 }
 
 // markRare lists the named flags of cmd only under --help-all.
@@ -67,6 +67,7 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
+// writeCommands prints the subcommands of cmd by group.
 func writeCommands(w io.Writer, cmd *cobra.Command) {
 	for _, group := range append(slices.Clone(cmd.Groups()), &cobra.Group{Title: "Commands:"}) {
 		var rows [][2]string
@@ -79,6 +80,7 @@ func writeCommands(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
+// writeFlags prints the visible flags, in flagGroups sections if the command has --help-all.
 func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 	groups := flagGroups
 	if flags.Lookup(helpAllFlag) == nil {
@@ -193,6 +195,7 @@ func wrap(words []string, first, indent, continuation string) string {
 	return b.String() + line
 }
 
+// tooWide reports whether line exceeds helpWidth.
 func tooWide(line string) bool { return utf8.RuneCountInString(line) > helpWidth }
 
 func indentOf(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " "))] }

@@ -21,7 +21,7 @@ import (
 )
 
 func newK8s() *cobra.Command {
-	return newParent("k8s", "Check the storage classes of a Kubernetes cluster, or monitor its volumes", newK8sCheck(), newManifests(), newCollect())
+	return newParent("k8s", "Check Kubernetes storage classes, or monitor their volumes", newK8sCheck(), newManifests(), newCollect())
 }
 
 // manifestTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
@@ -33,7 +33,7 @@ func newManifests() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use:   "manifests {--storage-class CLASS[,CLASS...] | --watch} --image IMAGE [-- FLAG...]",
-		Short: "Print a job for each storage class, or a sidecar that runs storebench monitor",
+		Short: "Print a job per storage class, or a monitoring sidecar",
 		Long: `Print the jobs of storebench k8s check without contacting a cluster. Flags after
 -- are passed to storebench check. Each pod has an ephemeral claim. Its exit code
 and termination message give the verdict, and its log contains the run for
@@ -45,13 +45,17 @@ shared backend.
 
 With --watch, print a patch that adds storebench monitor to the pods of a
 nats-server StatefulSet. Applying it causes a rolling restart. Flags after --
-are then passed to storebench monitor.`,
-		Example: `  storebench k8s manifests --storage-class gp3,premium --size 20Gi --image storebench:1.0 | kubectl apply -f -
+are then passed to storebench monitor.
+
+Guide: docs/ci.md`,
+		Example: `  # Check two storage classes and rank them
+  storebench k8s manifests --storage-class gp3,premium --size 20Gi --image storebench:1.0 | kubectl apply -f -
   kubectl get jobs -l app.kubernetes.io/name=storebench --watch
   mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   kubectl delete job -l app.kubernetes.io/name=storebench
 
+  # Test whether two nodes share a storage backend
   storebench k8s manifests --together --storage-class gp3 --node worker-1,worker-2 --image storebench:1.0 | kubectl apply -f -
   kubectl wait --for=condition=complete --timeout=1h job -l app.kubernetes.io/component=together
   mkdir -p alone together
@@ -59,6 +63,7 @@ are then passed to storebench monitor.`,
   kubectl logs --tail=-1 --prefix -c together -l app.kubernetes.io/component=together | storebench k8s collect --dir together
   storebench compare --interference alone -- together
 
+  # Add the monitoring sidecar
   storebench k8s manifests --watch --statefulset nats --volume nats-js --image storebench:1.0 >sidecar.yaml
   kubectl patch statefulset nats --patch-file sidecar.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -145,13 +150,13 @@ func (f *jobFlags) addTo(flags *pflag.FlagSet) {
 func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 	switch {
 	case f.Image == "":
-		return usagef("--image is missing: name a storebench image that the nodes can pull; deploy/Containerfile builds one")
+		return usagef("--image is missing: pass a storebench image that the nodes can pull; deploy/Containerfile builds one")
 	case !slices.Contains(profiles.Names(), f.Profile):
 		return usagef("--profile %q: the image has only the built-in profiles: %s", f.Profile, strings.Join(profiles.Names(), ", "))
 	case cmd.Flags().Changed("start-at") && !f.together:
 		return usagef("--start-at requires --together")
 	case cmd.Flags().Changed("node") && len(f.Nodes) == 0, cmd.Flags().Changed("zone") && len(f.Zones) == 0:
-		return usagef("--node or --zone is empty: name at least one, or omit the flag")
+		return usagef("--node or --zone is empty: pass at least one, or omit the flag")
 	case f.overrides == "":
 		return rejectEmpty(cmd, "overrides")
 	}
@@ -159,8 +164,8 @@ func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// maxOverrides exceeds the size of any object that Kubernetes stores.
-const maxOverrides = 2 << 20
+// maxOverridesSize is the size limit of an --overrides file in bytes. No Kubernetes object is larger.
+const maxOverridesSize = 2 << 20
 
 // readOverrides returns value if it is an inline object, and otherwise the file that it names.
 func readOverrides(ctx context.Context, value string) ([]byte, error) {
@@ -172,8 +177,8 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxOverrides+1))
-	if len(data) > maxOverrides {
+	data, err := io.ReadAll(io.LimitReader(file, maxOverridesSize+1))
+	if len(data) > maxOverridesSize {
 		return nil, usagef("--overrides %s: the file is too large", value)
 	}
 	return data, err
@@ -184,11 +189,13 @@ var localCheckFlags = []string{
 	"output", "json", "target", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "powercut", "workload-from", "creds",
 }
 
-// timedCheckFlags are the flags of check that conflict with a job's deadline or exit code.
-var timedCheckFlags = []string{"start-at", "fail-on", "precondition"}
+// conflictingCheckFlags are the flags of check that a job rejects because they conflict with
+// its deadline or exit code.
+var conflictingCheckFlags = []string{"start-at", "fail-on", "precondition"}
 
-// turnMargin is added to a check's budget for container startup and preflight.
-const turnMargin = 30 * time.Second
+// jobStartupMargin is the time that a job gets for container startup and preflight, on top of the
+// check's maximum duration.
+const jobStartupMargin = 30 * time.Second
 
 // parseCheckArgs validates the flags after "--" as check does in the pod, and sets the request and
 // the schedule. It also rejects the flags named in reserved.
@@ -204,7 +211,7 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 		return usagef("after --: unexpected argument %q; the pod checks its own volume", args[0])
 	}
 	if f.together {
-		reserved = timedCheckFlags
+		reserved = conflictingCheckFlags
 	}
 	for _, name := range slices.Concat(localCheckFlags, reserved, []string{"profile"}) {
 		switch {
@@ -229,7 +236,7 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 		return usagef("after --: %w", err)
 	}
 	profile := f.request.Profile
-	f.Turn = cmp.Or(f.request.Budget, time.Duration(profile.MaxDuration)) + turnMargin
+	f.Turn = cmp.Or(f.request.Budget, time.Duration(profile.MaxDuration)) + jobStartupMargin
 	if !f.together {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
+// manifests runs k8s manifests with a fixed image and returns its stdout.
 func manifests(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	return executeRoot(t, append([]string{"k8s", "manifests", "--image", "storebench:1.0"}, args...)...)
@@ -23,7 +24,7 @@ func TestManifestArguments(t *testing.T) {
 	}{
 		{"--storage-class gp3 --node a -- --server-version 2.12.4", "check", 1},
 		{"--storage-class gp3 --node a,b --together -- --duration 20s", "check", 2},
-		{"--watch -- --every 5s", "monitor", 1},
+		{"--watch -- --interval 5s", "monitor", 1},
 	}
 	for _, test := range tests {
 		out, err := manifests(t, strings.Fields(test.args)...)
@@ -50,7 +51,7 @@ func TestManifestArguments(t *testing.T) {
 	}
 }
 
-// A refusal must name the smallest claim and memory limit that are accepted.
+// The error for a check that does not fit must give the smallest accepted claim and memory limit.
 func TestManifestFit(t *testing.T) {
 	suggestion := regexp.MustCompile(`(?s)--size (\w+).* at least (\w+) with --overrides`)
 	for _, args := range []string{"--profile quick", "--profile raft", "--profile incident-catchup", "-- --stored 100GB", "-- --min-free 50%", "-- --min-free 10GiB"} {
@@ -76,7 +77,7 @@ func TestManifestFit(t *testing.T) {
 
 func TestManifestInvalidCheckFlags(t *testing.T) {
 	for args, want := range map[string]string{
-		"--budgt 20s":               "unknown flag: --budgt",
+		"--duraton 20s":             "unknown flag: --duraton",
 		"--probe fsinc":             "fsinc",
 		"--threshold fsync.p99":     "fsync.p99",
 		"--set fsync.nothing=1":     "nothing",

@@ -54,7 +54,9 @@ storebench is killed, Kubernetes deletes them an hour after they finish.
 
 Exit codes: 0 every class passes (warnings included), 1 tool, kubectl or cluster
 error, 2 usage, 3 a class fails, 4 a class is inconclusive or has no result,
-130 interrupted.`,
+130 interrupted.
+
+Guide: docs/ci.md`,
 		Example: `  storebench k8s check
   storebench k8s check --storage-class gp3,premium --size 20Gi --image registry.example.com/storebench:1.0
   storebench k8s check --storage-class all --fail-on warn -o classes.xml -o classes.json
@@ -63,7 +65,7 @@ error, 2 usage, 3 a class fails, 4 a class is inconclusive or has no result,
   storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return usagef("unexpected argument %q: name storage classes with --storage-class, and put flags of storebench check after --", args[0])
+				return usagef("unexpected argument %q: select storage classes with --storage-class, and put flags of storebench check after --", args[0])
 			}
 			f.Args = args
 			return f.run(cmd)
@@ -76,7 +78,7 @@ error, 2 usage, 3 a class fails, 4 a class is inconclusive or has no result,
 	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: that of kubectl)")
 	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "maximum `TIME` that a pod may wait for a node, its volume and the image")
 	flags.IntVar(&f.parallel, "parallel", 1, "run up to `N` jobs at once, one per --node; volumes on a shared backend slow each other down")
-	flags.StringVar(&f.dir, "dir", "", "save the runs in `DIR` (default: in the state directory)")
+	flags.StringVar(&f.dir, "dir", "", "save the result files in `DIR` (default: under ~/.local/state/storebench/runs)")
 	f.out.addTo(cmd, render.ComparisonNames())
 	f.out.addFailOn(cmd)
 	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print no progress")
@@ -119,21 +121,21 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n", html.Visible(run), html.Visible(client.DeleteCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
-		Cluster: client, Jobs: jobs, Classes: classes, Tool: tool(), Parallel: f.parallel, Together: f.together,
+		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel, Together: f.together,
 		StartTimeout: f.wait, Dir: f.dir, Save: saveInDir, ErrorText: errorText,
 	})
 }
 
 // prepare validates the flags without contacting the cluster.
 func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
-	if err := f.out.check(cmd.Context()); err != nil {
+	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
 	if len(f.Classes) == 0 {
 		// An unset variable in a pipeline must not turn the gate into a listing that exits 0.
 		isJUnit := func(o output) bool { return o.format.Name == "junit" }
 		if slices.ContainsFunc([]string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}, cmd.Flags().Changed) || len(f.Args) > 0 || slices.ContainsFunc(f.out.parsed, isJUnit) {
-			return usagef("--storage-class is missing or empty: name at least one class, or all")
+			return usagef("--storage-class is missing or empty: pass at least one class, or all")
 		}
 		return nil
 	}
@@ -149,14 +151,14 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 		return err
 	}
 	f.Run, f.TTL, f.Deadline = fmt.Sprintf("%08x", rand.Uint32()), abandonedJobTTL, f.wait
-	if err := f.parseCheckArgs(cmd.Context(), timedCheckFlags); err != nil {
+	if err := f.parseCheckArgs(cmd.Context(), conflictingCheckFlags); err != nil {
 		return err
 	}
 	if !f.together {
 		f.Deadline += f.Turn
 	}
-	if f.out.failOn == failWarn { // it also selects thresholds
-		f.Args = append(f.Args, "--fail-on", failWarn)
+	if f.out.failOn == failOnWarn { // it also selects thresholds
+		f.Args = append(f.Args, "--fail-on", failOnWarn)
 	}
 	if f.dir == "" {
 		if f.dir, err = runsDir(); err != nil {
@@ -164,7 +166,7 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 		}
 		f.dir = filepath.Join(f.dir, "k8s-"+f.Run)
 	}
-	// A closed pipe must not kill the program, which would leave its jobs in the cluster.
+	// A closed pipe must not kill the process, which would leave its jobs in the cluster.
 	signal.Ignore(syscall.SIGPIPE)
 	return nil
 }
@@ -194,11 +196,11 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 		}
 		return finalError(check.CleanupErr(), codeError(exitInterrupted))
 	}
-	writeErr := f.out.write(ctx, cmd.OutOrStdout(), f.out.comparison(c))
+	writeErr := f.out.write(ctx, cmd.OutOrStdout(), f.out.comparisonRenderer(c))
 	if ctx.Err() != nil {
 		return finalError(writeErr, codeError(exitInterrupted))
 	}
-	return finalError(writeErr, statusExitError(*c.Status, f.out.failOn == failWarn))
+	return finalError(writeErr, statusExitError(*c.Status, f.out.failOn == failOnWarn))
 }
 
 // kubectl returns a client with the user's connection flags.
@@ -227,7 +229,7 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
 			near := profiles.Nearest(name, names)
-			return nil, usagef("the cluster has no storage class %q%s: it has %s", name, page.If(near != "", " (did you mean %q?)", near), page.Names(names))
+			return nil, usagef("the cluster has no storage class %q%s; available: %s", name, page.If(near != "", " (did you mean %q?)", near), page.Names(names))
 		}
 	}
 	return requested, nil

@@ -81,6 +81,7 @@ func tempFile(t *testing.T, name, text string) string {
 	return path
 }
 
+// fileText returns the content of a file.
 func fileText(t *testing.T, path string) string {
 	t.Helper()
 	data, err := os.ReadFile(path)

@@ -17,26 +17,30 @@ const (
 )
 
 func newMonitor() *cobra.Command {
-	size, reserve := measure.Size(4<<10), measure.Size(64<<20)
+	size, minFree := measure.Size(4<<10), measure.Size(64<<20)
 	o, server := exporter.Options{}, ""
 	cmd := &cobra.Command{
 		Use:   "monitor DIR",
-		Short: "Keep watch on a volume: a small write a second, as metrics for Prometheus",
-		Long: `Write a few KiB durably at a fixed rate, beside a live store or not, and serve how long
-that took as metrics, with what the machine saw meanwhile: free space, the device, pressure
-(PSI), CPU throttling and, of the nats-server on the volume, what it logs (--log) and how long
-it waits for I/O slots (--monitor). It runs until Ctrl-C or SIGTERM, and removes its scratch
-directory then.
+		Short: "Export a volume's fsync latency and health as Prometheus metrics",
+		Long: `Write and fsync a small canary file in DIR at a fixed interval, and serve its
+latency on /metrics, with free space, device statistics, pressure (PSI) and CPU
+throttling. --log and --monitor add the log events and I/O semaphore waits of
+the nats-server on the volume. DIR may be on a volume with a live store.
 
-While the volume hangs the metrics are served all the same: storebench_canary_age_seconds
-grows. /healthz answers 200 while durable writes end, and 503 with the reason when none did
-for 10 s. deploy/ has alert rules and a Grafana dashboard.
+Metrics are still served while the volume hangs: storebench_canary_age_seconds
+then grows. /healthz returns 200 while canary writes complete, and 503 with the
+reason after 10 seconds without one. deploy/ has alert rules and a Grafana
+dashboard.
 
-Exit codes: 0 ended by the user, 1 the scratch directory could not be removed or the tool
-failed, 2 usage.`,
+It runs until Ctrl-C or SIGTERM, then removes its scratch directory.
+
+Exit codes: 0 stopped by a signal, 1 tool error or the scratch directory could
+not be removed, 2 usage.
+
+Guide: docs/troubleshooting.md`,
 		Example: `  storebench monitor /var/lib/nats
   storebench monitor /var/lib/nats --log /var/log/nats/nats.log --monitor http://127.0.0.1:8222
-  storebench monitor /data --listen :9420 --every 5s
+  storebench monitor /data --listen :9420 --interval 5s
   curl -s http://127.0.0.1:9420/metrics | grep storebench_canary`,
 		SuggestFor: []string{"exporter", "serve"},
 		Args:       cobra.ExactArgs(1),
@@ -44,13 +48,13 @@ failed, 2 usage.`,
 			c := &o.Canary
 			switch {
 			case c.Interval < minCanaryInterval:
-				return usagef("--every %v: the shortest is %v, more often would be a load", c.Interval, minCanaryInterval)
+				return usagef("--interval %v: expected at least %v", c.Interval, minCanaryInterval)
 			case size <= 0 || size > maxCanarySize:
-				return usagef("--size %s: it takes up to %s, more would be a load", size.Human(), maxCanarySize.Human())
-			case reserve < 0:
-				return usagef("--min-free %s: it takes a size such as 64MiB", reserve.Human())
+				return usagef("--size %s: expected a size above zero, up to %s", size.Human(), maxCanarySize.Human())
+			case minFree < 0:
+				return usagef("--min-free %s: expected a size such as 64MiB", minFree.Human())
 			}
-			c.Dir, c.Size, c.Reserve, c.Version = args[0], int64(size), int64(reserve), tool().Version
+			c.Dir, c.Size, c.Reserve, c.Version = args[0], int64(size), int64(minFree), toolInfo().Version
 			o.Stderr = cmd.ErrOrStderr()
 			if server != "" {
 				var err error
@@ -62,11 +66,11 @@ failed, 2 usage.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Listen, "listen", "127.0.0.1:9420", "where to serve the metrics; :9420 for other machines too")
-	flags.DurationVar(&o.Canary.Interval, "every", time.Second, "how often to write")
-	flags.TextVar(&size, "size", size, "how much to write each time, into the same file")
-	flags.TextVar(&reserve, "min-free", reserve, "write nothing while the volume has less room than that")
-	flags.StringVar(&o.Log, "log", "", "the file that the nats-server on the volume logs to: its lines are counted by kind")
-	flags.StringVar(&server, "monitor", "", "the monitoring port of the nats-server on the volume, such as http://127.0.0.1:8222: its waits for I/O slots are metrics then")
+	flags.StringVar(&o.Listen, "listen", "127.0.0.1:9420", "serve the metrics on `ADDRESS`; use :9420 for all interfaces")
+	flags.DurationVar(&o.Canary.Interval, "interval", time.Second, "`TIME` between canary writes, at least 100ms")
+	flags.TextVar(&size, "size", size, "`SIZE` of each canary write, at most 1MiB; the file does not grow")
+	flags.TextVar(&minFree, "min-free", minFree, "pause writing while free space is below `SIZE`")
+	flags.StringVar(&o.Log, "log", "", "follow the nats-server log `FILE` and count its lines by kind")
+	flags.StringVar(&server, "monitor", "", "export I/O semaphore waits from the nats-server monitoring `URL`, such as http://127.0.0.1:8222")
 	return cmd
 }

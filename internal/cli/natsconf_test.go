@@ -19,9 +19,9 @@ import (
 	"storebench/results/system"
 )
 
-// TestPlanIsNATSConf parses the settings that a plan recommends with nats-server's own parser.
-func TestPlanIsNATSConf(t *testing.T) {
-	limits, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", "store_rate.rate>0"},
+// TestPlanSettingsParse parses the settings that a plan recommends with nats-server's own parser.
+func TestPlanSettingsParse(t *testing.T) {
+	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", "store_rate.rate>0"},
 		[]results.Step{{Probe: "write-iops"}, {Probe: "fsync"}, {Probe: "block-write", Parameters: map[string]string{"mode": "closed"}}})
 	if err != nil {
 		t.Fatal(err)
@@ -30,27 +30,28 @@ func TestPlanIsNATSConf(t *testing.T) {
 		return []measure.Measurement{{Metric: metric, Unit: unit, Rounds: runtest.Values(1e6, 1e6)}}
 	}
 	run := &results.Run{
-		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Rate: 1, Streams: 1, Sync: "default"}, Thresholds: limits},
+		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Rate: 1, Streams: 1, Sync: "default"}, Thresholds: thresholds},
 		Volume: system.Volume{SizeBytes: 200 << 30, AvailableBytes: 100 << 30}, Semaphore: results.Semaphore{Evaluated: []int{64}},
 		Steps: []results.Step{
 			{Name: "iops", Probe: "write-iops", Measurements: value("iops", measure.PerSecond)},
 			{Name: "sequential", Probe: "fsync", Measurements: value("throughput", measure.BytesPerSecond)},
-			{Name: "write", Probe: "block-write", Parameters: map[string]string{"mode": "closed"}, Measurements: measured("store", 1)},
+			{Name: "write", Probe: "block-write", Parameters: map[string]string{"mode": "closed"}, Measurements: oneSecondOps("store", 1)},
 		},
 		Plan: &results.Plan{Reserve: 5 << 30},
 	}
-	conf := pasted(t, run)
+	conf := parseRecommendedConfig(t, run)
 	if conf.JetStreamConcurrentIOs != 64 || conf.SyncInterval != 2*time.Minute || conf.SyncAlways || conf.JetStreamMaxStore != 95<<30 {
-		t.Errorf("nats-server reads %d slots, sync_interval %v (always %v), max_file_store %d", conf.JetStreamConcurrentIOs, conf.SyncInterval, conf.SyncAlways, conf.JetStreamMaxStore)
+		t.Errorf("parsed max_concurrent_io %d, sync_interval %v (always %v), max_file_store %d", conf.JetStreamConcurrentIOs, conf.SyncInterval, conf.SyncAlways, conf.JetStreamMaxStore)
 	}
 	run.Profile.Workload.Sync = "always"
-	if conf := pasted(t, run); !conf.SyncAlways {
-		t.Error("nats-server does not read sync_interval: always")
+	if conf := parseRecommendedConfig(t, run); !conf.SyncAlways {
+		t.Error("SyncAlways = false, want true")
 	}
 }
 
-// measured are three rounds with an operation of a second, at a rate a second.
-func measured(metric string, rate float64) []measure.Measurement {
+// oneSecondOps returns a measurement of three rounds, each with one operation that took a second,
+// at about rate ops/s.
+func oneSecondOps(metric string, rate float64) []measure.Measurement {
 	m := measure.Measurement{Metric: metric, Unit: measure.Seconds}
 	for _, noise := range []float64{1, 1.01, .99} {
 		recorder := measure.NewRecorder(1, time.Second)
@@ -60,8 +61,9 @@ func measured(metric string, rate float64) []measure.Measurement {
 	return []measure.Measurement{m}
 }
 
-// pasted is what nats-server reads of the lines for nats.conf in a text report.
-func pasted(t *testing.T, run *results.Run) *server.Options {
+// parseRecommendedConfig parses the jetstream block in the text report of run with nats-server's
+// parser.
+func parseRecommendedConfig(t *testing.T, run *results.Run) *server.Options {
 	t.Helper()
 	text, err := render.Find("text")
 	if err != nil {
@@ -74,7 +76,7 @@ func pasted(t *testing.T, run *results.Run) *server.Options {
 	_, after, found := strings.Cut(out.String(), "    jetstream {\n")
 	lines, _, closed := strings.Cut(after, "\n    }\n")
 	if !found || !closed {
-		t.Fatalf("no lines for nats.conf in\n%s", out.String())
+		t.Fatalf("no jetstream block in\n%s", out.String())
 	}
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	if err := os.WriteFile(file, []byte("jetstream {\n"+lines+"\n}\n"), 0o600); err != nil {

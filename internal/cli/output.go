@@ -25,18 +25,18 @@ import (
 // outputs holds the output flags of a command, chiefly the repeatable -o FORMAT[=FILE].
 type outputs struct {
 	histogram      bool
-	names          []string // of the supported formats
-	specs          []string
+	formats        []string // supported format names
+	specs          []string // values of -o
 	quiet, verbose bool
 	summary        bool // --json
 	failOn         string
 	failOnLevels   []string          // valid values of --fail-on; nil without that flag
 	activity       string            // text of the spinner
 	private        bool              // new files get privateMode, since they may name accounts and streams
-	flags          *pflag.FlagSet    // of the command
+	flags          *pflag.FlagSet    // all flags of the command
 	baseline       *compare.Baseline // may be nil
-	found          []string          // input files found through directories and patterns
-	parsed         []output
+	inputs         []string          // input files found through directories and patterns
+	parsed         []output          // set by prepare
 }
 
 // output is one format and where it goes.
@@ -58,11 +58,11 @@ func pageRenderer(d page.Document) renderer {
 
 // addTo adds the flags that select among the named formats.
 func (o *outputs) addTo(cmd *cobra.Command, names []string) {
-	o.names = names
+	o.formats = names
 	flags := cmd.Flags()
 	o.flags = flags
 	flags.StringArrayVarP(&o.specs, "output", "o", nil,
-		fmt.Sprintf("write a `FILE` in the format of its extension (%s; add .zst to compress), or FORMAT[=FILE] (%s); repeatable", strings.Join(o.extensions(), ", "), strings.Join(names, ", ")))
+		fmt.Sprintf("also write a report to `FILE`, in the format of its extension (%s; add .zst to compress). FORMAT=FILE sets the format, and FORMAT alone replaces the text on stdout (%s). Repeatable", strings.Join(o.extensions(), ", "), strings.Join(names, ", ")))
 	if slices.Contains(names, summaryFormat) {
 		flags.BoolVar(&o.summary, "json", false, "print a JSON summary instead of the text report (-o FILE.json saves the full result file)")
 	}
@@ -73,27 +73,27 @@ const summaryFormat = "summary"
 
 // formatByExtension selects the format of -o FILE.
 var formatByExtension = map[string]string{
-	".html": "html", ".json": "json", ".md": "markdown", ".txt": "text", ".xml": "junit", ".prom": "prometheus", ".csv": "csv",
+	".html": "html", ".json": "json", ".md": "markdown", ".txt": "text", ".xml": "junit", ".prom": "prometheus",
 }
 
 // extensions returns the file extensions that the command can write, sorted.
 func (o *outputs) extensions() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(formatByExtension)), func(ext string) bool { return !slices.Contains(o.names, formatByExtension[ext]) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(formatByExtension)), func(ext string) bool { return !slices.Contains(o.formats, formatByExtension[ext]) })
 }
 
-// split returns the format and the file of a value of -o. The file is empty for stdout.
-func (o *outputs) split(spec string) (format, file string, err error) {
+// parseSpec returns the format and the file of a value of -o. The file is empty for stdout.
+func (o *outputs) parseSpec(spec string) (format, file string, err error) {
 	format, file, toFile := strings.Cut(spec, "=")
 	ext := strings.ToLower(filepath.Ext(strings.TrimSuffix(spec, ".zst")))
 	switch {
-	case slices.Contains(o.names, format) && toFile && file == "":
-		return "", "", usagef("-o %s: a file name is missing after the equals sign", spec)
-	case slices.Contains(o.names, format):
+	case slices.Contains(o.formats, format) && toFile && file == "":
+		return "", "", usagef("-o %s: missing file name after =", spec)
+	case slices.Contains(o.formats, format):
 		return format, file, nil
 	case slices.Contains(o.extensions(), ext) && (!toFile || strings.ContainsAny(format, `/\.`)): // not a mistyped format
 		return formatByExtension[ext], spec, nil
 	}
-	return "", "", usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s", spec, strings.Join(o.extensions(), ", "), strings.Join(o.names, ", "))
+	return "", "", usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s", spec, strings.Join(o.extensions(), ", "), strings.Join(o.formats, ", "))
 }
 
 func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
@@ -103,30 +103,31 @@ func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
 
 // Values of --fail-on.
 const (
-	failFail  = "fail"
-	failWarn  = "warn"
-	failNever = "never"
+	failOnFail  = "fail"
+	failOnWarn  = "warn"
+	failOnNever = "never"
 )
 
 // addFailOn adds --fail-on to a diagnostic command.
 func (o *outputs) addFailOn(cmd *cobra.Command) {
-	o.failOnLevels = []string{failFail, failWarn}
-	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "what makes the exit code 3: fail, or warn")
+	o.failOnLevels = []string{failOnFail, failOnWarn}
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failOnFail, "lowest `LEVEL` that exits 3: fail or warn")
 }
 
+// checkFailOn returns a usage error if --fail-on has an invalid value.
 func (o *outputs) checkFailOn() error {
 	if o.failOnLevels != nil && !slices.Contains(o.failOnLevels, o.failOn) {
-		return usagef("--fail-on %q: it takes %s", o.failOn, strings.Join(o.failOnLevels, " or "))
+		return usagef("--fail-on %q: expected %s", o.failOn, strings.Join(o.failOnLevels, " or "))
 	}
 	return nil
 }
 
-// check validates the flags and resolves the destinations before anything is measured. Text goes
+// prepare validates the flags and resolves the destinations before anything is measured. Text goes
 // to stdout unless another format does.
-func (o *outputs) check(ctx context.Context) error {
+func (o *outputs) prepare(ctx context.Context) error {
 	statusLine.begin(os.Stderr, cmp.Or(o.activity, "reading"))
 	if o.quiet && o.verbose {
-		return usagef("--quiet and --verbose are opposites: give one")
+		return usagef("--quiet cannot be used with --verbose")
 	}
 	if err := o.checkFailOn(); err != nil {
 		return err
@@ -138,12 +139,12 @@ func (o *outputs) check(ctx context.Context) error {
 		specs = append(slices.Clip(specs), summaryFormat)
 	}
 	for _, spec := range specs {
-		name, named, err := o.split(spec)
+		name, named, err := o.parseSpec(spec)
 		if err != nil {
 			return err
 		}
 		format, err := render.Find(name)
-		if err != nil { // a format of another kind of document
+		if err != nil { // not a format of runs; a page.Document needs only the name
 			format = render.Format{Name: name}
 		}
 		to, err := findDestination(ctx, named)
@@ -155,7 +156,7 @@ func (o *outputs) check(ctx context.Context) error {
 			return usagef("-o %s: two outputs go to %s", spec, out.destination)
 		}
 		if o.isInput(out.file, named, "output") {
-			return usagef("-o %s: it would replace what this command reads: name another file", spec)
+			return usagef("-o %s: would overwrite an input file; choose another name", spec)
 		}
 		used[out.file] = true
 		o.parsed = append(o.parsed, out)
@@ -174,7 +175,7 @@ func (o *outputs) check(ctx context.Context) error {
 // the given one. named is the path as given, and file has its symbolic links resolved.
 func (o *outputs) isInput(file, named, flag string) bool {
 	named, _ = filepath.Abs(named) // on error it matches nothing
-	given := slices.Concat(o.flags.Args(), o.found)
+	given := slices.Concat(o.flags.Args(), o.inputs)
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
@@ -196,14 +197,14 @@ func (o *outputs) savesResult() bool {
 	return slices.ContainsFunc(o.parsed, func(out output) bool { return out.format.Name == "json" && out.file != "" && out.open == nil })
 }
 
-// diagnose writes a diagnosis; its error is the exit code of the status.
-func (o *outputs) diagnose(cmd *cobra.Command, d page.Document, status results.Status) error {
-	return finalError(o.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(d)), statusExitError(status, o.failOn == failWarn))
+// writeDiagnosis writes d to every output, and returns the exit error of status.
+func (o *outputs) writeDiagnosis(cmd *cobra.Command, d page.Document, status results.Status) error {
+	return finalError(o.write(cmd.Context(), cmd.OutOrStdout(), pageRenderer(d)), statusExitError(status, o.failOn == failOnWarn))
 }
 
-// report returns the renderer of a run's report.
-func (o *outputs) report(r render.Report) renderer {
-	r.WarningsFail = o.failOn == failWarn
+// reportRenderer returns the renderer of a run's report.
+func (o *outputs) reportRenderer(r render.Report) renderer {
+	r.WarningsFail = o.failOn == failOnWarn
 	r.Histogram = o.histogram
 	if o.baseline != nil && !r.Run.Interrupted {
 		r.Baseline, _ = o.baseline.Compare(r.Run) // an error is already an incident of the run
@@ -217,9 +218,9 @@ func (o *outputs) report(r render.Report) renderer {
 	return func(f render.Format, w io.Writer) error { return f.Render(w, r) }
 }
 
-// comparison returns the renderer of a comparison.
-func (o *outputs) comparison(c *compare.Comparison) renderer {
-	view := render.Comparison{Comparison: c, WarningsFail: o.failOn == failWarn}
+// comparisonRenderer returns the renderer of a comparison.
+func (o *outputs) comparisonRenderer(c *compare.Comparison) renderer {
+	view := render.Comparison{Comparison: c, WarningsFail: o.failOn == failOnWarn}
 	if o.verbose {
 		view.Detail = render.Full
 	}
@@ -264,7 +265,7 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, renderTo renderer
 func (o *outputs) annotate(renderTo renderer) error {
 	const name = "github"
 	isGitHub := func(out output) bool { return out.format.Name == name }
-	if os.Getenv("GITHUB_ACTIONS") != "true" || !slices.Contains(o.names, name) || slices.ContainsFunc(o.parsed, isGitHub) {
+	if os.Getenv("GITHUB_ACTIONS") != "true" || !slices.Contains(o.formats, name) || slices.ContainsFunc(o.parsed, isGitHub) {
 		return nil
 	}
 	format, err := render.Find(name)
@@ -276,7 +277,7 @@ func (o *outputs) annotate(renderTo renderer) error {
 
 // addVerdictFlags adds --threshold and --fail-on.
 func (o *outputs) addVerdictFlags(cmd *cobra.Command, thresholds *[]string) {
-	o.failOnLevels = []string{failFail, failWarn, failNever}
-	cmd.Flags().StringArrayVar(thresholds, "threshold", nil, "add or replace a threshold; `EXPR` is such as 'fsync.p99<10ms' or 'write_throughput>100MB/s' (repeatable)")
-	cmd.Flags().StringVar(&o.failOn, "fail-on", failFail, "`LEVEL` that exits 3: fail, warn or never")
+	o.failOnLevels = []string{failOnFail, failOnWarn, failOnNever}
+	cmd.Flags().StringArrayVar(thresholds, "threshold", nil, "add or replace a threshold with a quoted `EXPR`, such as 'fsync.p99<10ms', 'block_write.max<1s' or 'write_throughput>100MB/s' (repeatable)")
+	cmd.Flags().StringVar(&o.failOn, "fail-on", failOnFail, "lowest `LEVEL` that exits 3: fail or warn; with never, every verdict exits 0")
 }

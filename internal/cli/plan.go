@@ -21,29 +21,41 @@ func newPlan() *cobra.Command {
 	f := &planFlags{}
 	cmd := &cobra.Command{
 		Use:   "plan [DIR]",
-		Short: "Report the load that a volume sustains, or the disk that a workload needs",
-		Long: `Write a capacity report for the volume of DIR: the message rate that it sustains,
-the recommended operating point and the bottleneck; latency by message rate; limits
-for consumers, Raft groups and stored bytes; and recovery times. It runs the steps
-of check, and takes about two minutes. -o FILE.html prints on two pages.
+		Short: "Report the capacity of a volume, or the disk that a workload needs",
+		Long: `Write a capacity report for the volume of DIR: the message rate that it
+sustains, the recommended operating point and the bottleneck; latency by message
+rate; limits for consumers, Raft groups and stored bytes; and recovery times.
+
+DIR is an existing, writable directory on a volume without live JetStream data.
+The workload flags describe what you plan to run; the default is 1,000 msg/s of
+1 KiB, 4 streams (R3) and 43 consumers. A run takes about two minutes.
 
 With --requirements and no DIR, print the IOPS, throughput and space that the
-workload needs, and the cloud volume types that provide them. Nothing is measured.
+workload needs, and the cloud volume types that provide them. Nothing is
+measured.
 
 Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
-2 usage, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.`,
-		Example: `  storebench plan /mnt/new -o capacity.html
-  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GB
+2 usage, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.
+
+Guide: docs/capacity-planning.md`,
+		Example: `  # A capacity report, also saved as a self-contained HTML page
+  storebench plan /mnt/new -o capacity.html
+
+  # The same for your workload
+  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GB -o capacity.html
+
+  # The disk that a workload needs
   storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GB`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       f.run,
 	}
 	f.addSharedFlags(cmd)
-	rejectFlags(cmd, "plan takes no baseline; use it with storebench check", "baseline", "fail-on-regression")
+	rejectFlags(cmd, "not supported by plan; use storebench check", "baseline", "fail-on-regression")
 	flags := cmd.Flags()
 	f.profile, flags.Lookup("profile").DefValue = "", "" // selects profiles.ForPlan
-	flags.BoolVar(&f.requirements, "requirements", false, "print the workload's demand and matching cloud volume types, without a volume")
+	flags.Lookup("profile").Usage += " (default: the steps and workload of raft, extended for planning)"
+	flags.BoolVar(&f.requirements, "requirements", false, "print the IOPS, throughput and space that the workload needs, without measuring a volume")
 	return cmd
 }
 
@@ -55,7 +67,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if len(args) == 0 && f.natsConfig == "" {
-		return usagef("name a directory on the volume, or use --requirements for the disk that the workload needs")
+		return usagef("missing DIR: pass a directory on the volume, or use --requirements for the disk that the workload needs")
 	}
 	req, err := f.request(cmd, args)
 	if err != nil {
@@ -65,6 +77,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	return runAndReport(cmd, *req, &f.out)
 }
 
+// printRequirements implements --requirements: it prints the disk that the workload needs.
 func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	for _, name := range []string{"probe", "skip", "set", "concurrency", "threshold", "duration"} {
 		if cmd.Flags().Changed(name) {
@@ -84,10 +97,10 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if err := profile.Validate(); err != nil {
 		return asUsage(err)
 	}
-	if f.out.names = pageFormats; f.out.summary {
+	if f.out.formats = pageFormats; f.out.summary {
 		f.out.summary, f.out.specs = false, append(f.out.specs, "json")
 	}
-	if err := f.out.check(cmd.Context()); err != nil {
+	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
 	return f.out.write(cmd.Context(), cmd.OutOrStdout(), func(format render.Format, w io.Writer) error {

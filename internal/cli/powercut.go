@@ -27,9 +27,12 @@ import (
 )
 
 func newPowercut() *cobra.Command {
-	cmd := newParent("powercut", "Test whether a volume keeps through a power cut what it acknowledged (Linux)", newPowercutWrite(), newPowercutVerify())
-	cmd.Long = `Only a power cut shows whether a volume keeps what it acknowledged. Write to it, with the log on
-another machine; cut the power; start the machine again, and verify.`
+	cmd := newParent("powercut", "Test whether acknowledged writes survive a power loss (Linux)", newPowercutWrite(), newPowercutVerify())
+	cmd.Long = `Test whether a volume keeps acknowledged writes through a power loss. Run
+powercut write with its log sent to another machine, cut the power, boot the
+machine, and run powercut verify.
+
+Guide: docs/fault-testing.md`
 	cmd.Example = `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'
   ssh other cat acknowledged.log | storebench powercut verify /data -`
 	return cmd
@@ -39,7 +42,7 @@ another machine; cut the power; start the machine again, and verify.`
 // test.
 func requireLinux() error {
 	if runtime.GOOS != "linux" {
-		return errors.New("a power cut can only be tested on Linux")
+		return errors.New("the power loss test requires Linux")
 	}
 	return nil
 }
@@ -48,19 +51,21 @@ func newPowercutWrite() *cobra.Command {
 	interval := powercut.DefaultSyncInterval
 	cmd := &cobra.Command{
 		Use:   "write DIR",
-		Short: "Write to a volume until its power is cut, and print what it acknowledged",
-		Long: `Do durable operations on the volume of DIR until the power of this machine is cut, and print each
-one after the volume has acknowledged it: appends, overwrites, new files and renames, and what
-nats-server stores (messages, plain and encrypted, with sync_interval always and by default; terms
-and votes).
+		Short: "Write until the power is cut, and log each acknowledged write",
+		Long: `Write durably to the volume of DIR until this machine loses power, and print
+each operation once the volume has acknowledged it. The operations are appends,
+overwrites, file creations, renames, and nats-server's own writes: messages
+(plain and encrypted, with default sync and sync always), terms and votes.
 
-THE TEST ENDS WITH A POWER CUT. EVERYTHING ON THIS MACHINE GOES THROUGH IT.
+THIS TEST ENDS WITH A POWER LOSS THAT AFFECTS EVERYTHING ON THIS MACHINE.
 
-What is printed has to reach another machine; this one never waits for it. Only what arrived
-counts. Let it write for 10 s or more, and then take the power away: pull the plug, or switch the
-outlet off. A shutdown, a reset, and the end of a virtual machine test something else.
+Pipe the output to another machine. Writes do not wait for the log, and only
+the lines that arrive are verified. After at least 10 seconds, pull the plug or
+switch off the outlet. A shutdown, a reset or stopping a virtual machine is not
+a power loss.
 
-It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume with JetStream data.`,
+It writes up to 192 MiB to a directory in DIR, which is kept for verification.
+It refuses a volume with JetStream data.`,
 		Example: `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,16 +73,16 @@ It writes up to 192 MiB to a directory in DIR, which stays. It refuses a volume 
 				return err
 			}
 			if interval < time.Second {
-				return usagef("--sync-interval %v: it takes at least 1s", interval)
+				return usagef("--sync-interval %v: expected at least 1s", interval)
 			}
 			if err := checkLogOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			task := powercut.Task{Dir: args[0], Version: tool().Version, SyncInterval: interval}
-			return writeUntilCut(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			task := powercut.Task{Dir: args[0], Version: toolInfo().Version, SyncInterval: interval}
+			return writeUntilPowerLoss(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
-	cmd.Flags().DurationVar(&interval, "sync-interval", interval, "how often streams in default mode are synced, as sync_interval in your nats.conf")
+	cmd.Flags().DurationVar(&interval, "sync-interval", interval, "`TIME` between syncs of streams with default sync, as sync_interval in nats.conf")
 	return cmd
 }
 
@@ -92,22 +97,22 @@ func checkLogOutput(stdout, stderr io.Writer) error {
 	case err != nil:
 		return err
 	case info.Mode()&os.ModeCharDevice != 0:
-		return usagef("the log has to be kept on another machine: storebench powercut write DIR | ssh other 'cat >>acknowledged.log'")
+		return usagef("pipe the log to another machine: storebench powercut write DIR | ssh other 'cat >>acknowledged.log'")
 	case info.Mode().IsRegular():
-		fmt.Fprintln(stderr, "warning: the log is a file of this machine, and its end goes with the power: only the volume itself may lose it")
+		fmt.Fprintln(stderr, "warning: the log is a local file and will lose its last lines if this machine loses power; cut the power to the volume only")
 	}
 	return nil
 }
 
-// powercutWrite is the name of the worker handler.
+// powercutWrite names the worker handler sendPowercut.
 const powercutWrite = "powercut-write"
 
 // logTimeout bounds the write of one log line. It is long because ssh may prompt for a password.
 const logTimeout = time.Minute
 
-// writeUntilCut runs the writes in a worker and copies its acknowledgements to log.
-func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
-	fmt.Fprintln(stderr, "this test ends with a power cut; everything on this machine goes through it")
+// writeUntilPowerLoss runs the writes in a worker and copies its acknowledgements to log.
+func writeUntilPowerLoss(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
+	fmt.Fprintln(stderr, "this test ends with a power loss that affects everything on this machine")
 	signal.Ignore(syscall.SIGPIPE) // a broken log pipe is reported as an error
 	p, err := worker.Start[powercut.Line]("the volume of "+t.Dir, powercutWrite, t)
 	if err != nil {
@@ -118,14 +123,14 @@ func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) 
 	var last powercut.Line
 	err = p.Await(writing, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[powercut.Line]) {
 		if last = m.Event; last.Begin != nil {
-			printBegin(stderr, t.Dir, last)
+			printTestStart(stderr, t.Dir, last)
 		}
 		if err := writeLogLine(log, last); err != nil {
 			stop(err)
 		}
 	})
 	p.Stop(0)
-	if last.Test == "" { // it never began
+	if last.Test == "" { // the test did not start
 		return worker.CommandError(ctx, err)
 	}
 	if broken := (logError{}); !errors.As(err, &broken) {
@@ -136,16 +141,17 @@ func writeUntilCut(ctx context.Context, t powercut.Task, log, stderr io.Writer) 
 		}
 		_ = writeLogLine(log, powercut.Line{Test: last.Test, At: last.At, End: end}) // the log may be gone
 	}
-	fmt.Fprintln(stderr, "the test has ended before the power was cut; what the log has can be verified all the same once it was")
+	fmt.Fprintln(stderr, "the test stopped before the power was cut; the log can still be verified after a power loss")
 	return err
 }
 
-func printBegin(stderr io.Writer, dir string, l powercut.Line) {
+// printTestStart prints the warnings in the first log line of a test, and what the user does next.
+func printTestStart(stderr io.Writer, dir string, l powercut.Line) {
 	for _, where := range l.Begin.Unsearched {
-		fmt.Fprintf(stderr, "warning: JetStream data may lie on this volume: %s\n", html.Visible(where))
+		fmt.Fprintf(stderr, "warning: this volume may contain JetStream data: %s\n", html.Visible(where))
 	}
-	fmt.Fprintf(stderr, `writing to %s, which stays
-cut the power after 10 s or more; then start the machine, and: storebench powercut verify %s LOG
+	fmt.Fprintf(stderr, `writing to %s, which is kept for verification
+cut the power after at least 10s, boot the machine, and run: storebench powercut verify %s LOG
 `, html.Visible(filepath.Join(dir, volume.ScratchName(l.Test))), html.Visible(dir))
 }
 
@@ -166,10 +172,10 @@ func writeLogLine(log io.Writer, l powercut.Line) error {
 	select {
 	case err = <-written:
 	case <-time.After(logTimeout):
-		err = fmt.Errorf("its reader has taken nothing for %v", logTimeout)
+		err = fmt.Errorf("timed out after %v", logTimeout)
 	}
 	if err != nil {
-		return logError{fmt.Errorf("the log is not kept any more: %w", err)}
+		return logError{fmt.Errorf("cannot write the log: %w", err)}
 	}
 	return nil
 }
@@ -187,20 +193,23 @@ func newPowercutVerify() *cobra.Command {
 	out := outputs{private: true}
 	cmd := &cobra.Command{
 		Use:   "verify DIR LOG...",
-		Short: "Look on a volume for all that it acknowledged before its power was cut",
-		Long: `Look on the volume of DIR for all that the log has of storebench powercut write, and say what is
-missing, damaged or out of order. LOG is a file, or - for stdin. The cuts of one or several logs are
-added up: one that lost something is proof, and those that lost nothing are evidence.
+		Short: "Verify the acknowledged writes after a power loss",
+		Long: `Compare the volume of DIR with the log of storebench powercut write, and report
+acknowledged writes that are missing, corrupt or out of order. LOG is a file, or
+- for stdin. The results of all tests in the logs are combined. One test that
+lost data proves the volume unsafe; tests that lost none are only evidence.
 
-Run it before anything else is started on the volume. It changes nothing but a copy of its own.
+Run it before anything else uses the volume. It modifies only its own copy of
+the test data.
 
-Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the tool failed, 2 usage.`,
+Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
+4 nothing was tested.`,
 		Example: `  ssh other cat acknowledged.log | storebench powercut verify /data -
   storebench powercut verify /data acknowledged.log -o json=powercut.json
   storebench check /data --powercut powercut.json`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(requireLinux(), out.check(cmd.Context())); err != nil {
+			if err := cmp.Or(requireLinux(), out.prepare(cmd.Context())); err != nil {
 				return err
 			}
 			log, err := readPowercutLogs(cmd.Context(), cmd.InOrStdin(), args[1:])
@@ -212,13 +221,14 @@ Exit codes: 0 nothing was lost, 3 something was, 4 nothing was tested; 1 the too
 				return err
 			}
 			v := report.Verification{Result: r, Dir: args[0]}
-			return out.diagnose(cmd, v, v.Verdict())
+			return out.writeDiagnosis(cmd, v, v.Verdict())
 		},
 	}
 	out.addTo(cmd, pageFormats)
 	return cmd
 }
 
+// readPowercutLogs merges the named logs of powercut write. It fails if they contain no test.
 func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
 	for _, name := range names {
 		if err := readPowercutLog(ctx, input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}, &log); err != nil {
@@ -226,11 +236,12 @@ func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log
 		}
 	}
 	if len(log.Tests) == 0 {
-		return log, usagef("%s: no line is from storebench powercut write", names[0])
+		return log, usagef("%s is not a log of storebench powercut write", names[0])
 	}
 	return log, nil
 }
 
+// readPowercutLog adds the tests in file, which may be compressed, to log.
 func readPowercutLog(ctx context.Context, file input.Log, log *powercut.Log) error {
 	f, err := file.Open(ctx)
 	if err != nil {
@@ -247,9 +258,10 @@ func readPowercutLog(ctx context.Context, file input.Log, log *powercut.Log) err
 	return nil
 }
 
-// powercutVerify is the name of the worker handler.
+// powercutVerify names the worker handler sendVerification.
 const powercutVerify = "powercut-verify"
 
+// verifyTask asks a worker to verify the volume of Dir against a powercut log.
 type verifyTask struct {
 	Dir string       `json:"dir"`
 	Log powercut.Log `json:"log"`
@@ -258,7 +270,7 @@ type verifyTask struct {
 // sendVerification runs in a worker and verifies the volume against the log.
 func sendVerification(ctx context.Context, t verifyTask, out *worker.Encoder) error {
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
-		return usagef("%s is no directory: name the one that the test was made in", t.Dir)
+		return usagef("%s is not a directory: pass the DIR of storebench powercut write", t.Dir)
 	}
 	r, err := powercut.Verify(ctx, t.Dir, t.Log)
 	if err == nil {
@@ -267,15 +279,15 @@ func sendVerification(ctx context.Context, t verifyTask, out *worker.Encoder) er
 	return err
 }
 
-// The names of the worker handlers of addPowerCuts.
+// Names of the worker handlers that addPowerLossTest calls.
 const (
 	readPowercut    = "read-powercut"
 	findFingerprint = "find-fingerprint"
 )
 
-// addPowerCuts adds the power loss test in file to req, or a note on why it does not apply to the
+// addPowerLossTest adds the power loss test in file to req, or a note on why it does not apply to the
 // volume. A hung volume is not an error here: the run reports it.
-func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
+func addPowerLossTest(ctx context.Context, file string, req *engine.Request) error {
 	if file == "" {
 		return nil
 	}
@@ -284,15 +296,15 @@ func addPowerCuts(ctx context.Context, file string, req *engine.Request) error {
 		return err
 	}
 	fingerprint, err := worker.Call[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
-	var persistence system.Durability
+	var durability system.Durability
 	if err == nil {
-		persistence, err = r.Durability(fingerprint)
+		durability, err = r.Durability(fingerprint)
 	}
 	if err != nil {
-		req.Notes = append(req.Notes, fmt.Sprintf("the power cuts of %s do not count here: %v", file, err))
+		req.Notes = append(req.Notes, fmt.Sprintf("the power loss test in %s does not apply to this volume: %v", file, err))
 		return nil
 	}
-	req.PowerCuts = &persistence
+	req.PowerCuts = &durability
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 func newProbes() *cobra.Command {
-	cmd := newParent("probes", "List and explain the probes",
+	cmd := newParent("probes", "List the probes, or show their metrics and parameters",
 		&cobra.Command{
 			Use: "list", Short: "List the probes", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return listProbes(cmd.OutOrStdout()) },
@@ -49,11 +49,11 @@ func listProbes(w io.Writer) error {
 
 func showProbe(w io.Writer, p probes.Probe) error {
 	info := p.Info()
-	metrics := page.Part{Title: "Metrics (a limit without a metric means the first)", Columns: []string{"metric", "unit", "what it is"}}
+	metrics := page.Part{Title: "Metrics (a threshold without a metric uses the first)", Columns: []string{"metric", "unit", "description"}}
 	for _, m := range info.Metrics {
 		metrics.Rows = append(metrics.Rows, []string{m.Name, string(m.Unit), m.Help})
 	}
-	parameters := page.Part{Title: "Parameters (--set " + info.Name + ".PARAMETER=VALUE)", Columns: []string{"parameter", "default", "what it is"}}
+	parameters := page.Part{Title: "Parameters (--set " + info.Name + ".PARAMETER=VALUE)", Columns: []string{"parameter", "default", "description"}}
 	for _, parameter := range probes.Parameters(p) {
 		unexplained := slices.ContainsFunc(parameter.Choices, func(choice string) bool { return !strings.Contains(parameter.Help, choice+": ") })
 		choices := page.If(unexplained, ": %s", strings.Join(parameter.Choices, ", "))

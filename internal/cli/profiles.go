@@ -24,7 +24,7 @@ func newProfiles() *cobra.Command {
 		},
 		newShowProfile(),
 		&cobra.Command{
-			Use: "validate FILE...", Short: "Check profiles without running them", Args: cobra.MinimumNArgs(1),
+			Use: "validate FILE...", Short: "Validate profiles without running them", Args: cobra.MinimumNArgs(1),
 			Example: "  storebench profiles validate mine.yaml",
 			RunE: func(cmd *cobra.Command, args []string) error {
 				for _, name := range args {
@@ -35,7 +35,7 @@ func newProfiles() *cobra.Command {
 					if err := engine.Validate(p); err != nil {
 						return fmt.Errorf("%s: %w", name, err)
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d limits\n", name, len(p.Steps), len(p.Thresholds))
+					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d thresholds\n", name, len(p.Steps), len(p.Thresholds))
 				}
 				return nil
 			},
@@ -49,10 +49,12 @@ func newShowProfile() *cobra.Command {
 	f := &checkFlags{}
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
-		Long: `Print a complete profile, including what it inherits. Workload and server flags
-replace its workload. Save the output,
-edit it, and pass the file to --profile. For a few changes, write a file with
-"extends: raft" and only the keys that differ.`,
+		Long: `Print a complete profile as YAML, including what it inherits. Workload and
+server flags replace its workload. Save the output, edit it, and pass the file
+to --profile. For a few changes, write a file with "extends: raft" and only the
+keys that differ.
+
+Guide: docs/configuration.md`,
 		Example: `  storebench profiles show raft > mine.yaml
   storebench profiles show raft --rate 5000 --size 2KiB --streams 20 --consumers 100 > mine.yaml
   storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
@@ -80,28 +82,28 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	written, req := *p, &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
+	original, req := *p, &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
 	if err := f.applyWorkload(cmd, req); err != nil {
 		return nil, err
 	}
 	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultConcurrentIO) {
 		if p.Workload.Semaphore, err = strconv.Atoi(req.Semaphores[0]); err != nil {
-			return nil, usagef("--io-semaphore %s: a profile has one number", f.semaphores)
+			return nil, usagef("--io-semaphore %s: a profile takes a single numeric size", f.semaphores)
 		}
 	}
-	if p.Workload == written.Workload {
+	if p.Workload == original.Workload {
 		return source.Standalone()
 	}
-	if slices.Contains(profiles.Names(), p.Name) { // its version is known for another workload
-		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("What %s asks, for another workload.", written.ID())
+	if slices.Contains(profiles.Names(), p.Name) { // a built-in name and version identify the original workload
+		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original.ID())
 	}
 	return p.YAML()
 }
 
-// readProfile names the worker task that reads a profile.
+// readProfile names the worker handler that reads a profile.
 const readProfile = "read-profile"
 
-// readSource is profiles.Read, through a worker unless the profile is built in.
+// readSource returns the unparsed text of a built-in profile or a file. A worker reads the file.
 func readSource(ctx context.Context, name string) (profiles.Source, error) {
 	if slices.Contains(profiles.Names(), name) {
 		return profiles.Read(name)
@@ -118,6 +120,7 @@ func (f *checkFlags) loadProfile(cmd *cobra.Command) (*profiles.Profile, error) 
 	return loadProfile(cmd.Context(), f.profile)
 }
 
+// loadProfile parses a built-in profile or a profile file. An invalid one is a usage error.
 func loadProfile(ctx context.Context, name string) (*profiles.Profile, error) {
 	source, err := readSource(ctx, name)
 	if err != nil {

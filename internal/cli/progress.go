@@ -86,7 +86,8 @@ var workerIdle = make(chan struct{})
 
 var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 
-// printWaiting prints what a worker is waiting for, unless a progress bar is shown.
+// printWaiting reports that a worker is blocked on the named file or volume, unless a progress
+// bar is shown.
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !barShown.Load() {
@@ -98,6 +99,7 @@ func printWaiting(name string) {
 // barShown is set while a progress bar is on the terminal.
 var barShown atomic.Bool
 
+// observe displays a progress event of the runner: a note, a status or a new time estimate.
 func (v *progressView) observe(p runner.Progress) {
 	p.Step, p.Note = html.Visible(p.Step), html.Visible(p.Note) // they may quote file names and errors
 	switch {
@@ -122,6 +124,7 @@ func (v *progressView) observe(p runner.Progress) {
 	}
 }
 
+// setEstimate records the current step and the estimated end of the run.
 func (v *progressView) setEstimate(p runner.Progress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -12,10 +12,10 @@ import (
 	"storebench/internal/testutil/scripttest"
 )
 
-// TestProgressEnds: once progress has ended nothing is drawn, whatever was shown before.
+// TestProgressEnds checks that nothing is drawn after end.
 func TestProgressEnds(t *testing.T) {
 	for name, events := range map[string][]runner.Progress{
-		"at once":        nil,
+		"no events":      nil,
 		"after a note":   {{Step: "fsync", Round: 1, Rounds: 3}, {Note: "a note"}},
 		"after a step":   {{Step: "fsync", Round: 1, Rounds: 3}, {Step: "fsync", Round: 3, Rounds: 3, Done: true}},
 		"with time left": {{Step: "rate", Round: 1, Rounds: 3, Remaining: time.Minute}},
@@ -23,12 +23,12 @@ func TestProgressEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			term := scripttest.OpenTerminal(t)
 			synctest.Test(t, func(t *testing.T) {
-				show := newProgress(term.TTY, false, "looking")
+				view := newProgress(term.TTY, false, "starting")
 				for _, event := range events {
-					show.observe(event)
+					view.observe(event)
 					time.Sleep(3 * time.Second)
 				}
-				show.end()
+				view.end()
 				fmt.Fprintln(term.TTY, "the report")
 				time.Sleep(time.Minute)
 			})
@@ -49,10 +49,10 @@ func TestProgressEnds(t *testing.T) {
 func TestProgressBarFollowsTime(t *testing.T) {
 	term := scripttest.OpenTerminal(t)
 	synctest.Test(t, func(t *testing.T) {
-		show := newProgress(term.TTY, false, "looking")
-		show.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Remaining: 4 * time.Second})
+		view := newProgress(term.TTY, false, "starting")
+		view.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Remaining: 4 * time.Second})
 		time.Sleep(2500 * time.Millisecond)
-		show.end()
+		view.end()
 	})
 	shown := term.Close()
 	for _, want := range []string{"about 4s left: mixed", "about 2s left: mixed", " 50%"} {
@@ -70,15 +70,15 @@ func TestProgressLines(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Test(t, func(*testing.T) {
-			show := newProgress(out, false, "looking")
+			view := newProgress(out, false, "starting")
 			for round := 1; round <= 3600; round++ {
-				show.observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Remaining: time.Duration(3601-round) * time.Second})
+				view.observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Remaining: time.Duration(3601-round) * time.Second})
 				if round%incidentEvery == 0 {
-					show.observe(runner.Progress{Note: "I/O error", Incident: true})
+					view.observe(runner.Progress{Note: "I/O error", Incident: true})
 				}
 				time.Sleep(time.Second)
 			}
-			show.end()
+			view.end()
 		})
 		out.Close()
 		printed, err := os.ReadFile(out.Name())
@@ -88,22 +88,22 @@ func TestProgressLines(t *testing.T) {
 	}
 }
 
-// TestAtWork: a command that takes long says so, one that does not is silent, and nothing is left on the line.
-func TestAtWork(t *testing.T) {
-	for took, told := range map[time.Duration]bool{time.Second: false, 5 * time.Second: true} {
+// TestSpinner checks that the spinner appears only for a slow command, and is erased at the end.
+func TestSpinner(t *testing.T) {
+	for elapsed, visible := range map[time.Duration]bool{time.Second: false, 5 * time.Second: true} {
 		term := scripttest.OpenTerminal(t)
 		synctest.Test(t, func(t *testing.T) {
 			var line spinner
 			line.begin(term.TTY, "reading")
-			time.Sleep(took)
+			time.Sleep(elapsed)
 			line.end()
 			line.end()
 			fmt.Fprintln(term.TTY, "the report")
 			time.Sleep(time.Minute)
 		})
 		shown := term.Close()
-		if strings.Contains(shown, "reading, 4s") != told || !told && shown != "the report\r\n" || !strings.HasSuffix(shown, "\r\x1b[Kthe report\r\n") && told {
-			t.Errorf("in %v: %q", took, shown)
+		if strings.Contains(shown, "reading, 4s") != visible || !visible && shown != "the report\r\n" || !strings.HasSuffix(shown, "\r\x1b[Kthe report\r\n") && visible {
+			t.Errorf("after %v: output = %q, want spinner visible = %v and erased", elapsed, shown, visible)
 		}
 	}
 }

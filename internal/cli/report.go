@@ -11,12 +11,18 @@ func newReport() *cobra.Command {
 	var out outputs
 	var thresholds []string
 	cmd := &cobra.Command{
-		Use:   "report [RUN]",
-		Short: "Judge and show a saved run again, on any machine",
-		Long: `Judge and show a saved run again. Nothing is measured and no volume is needed:
-everything comes from the run document. Without RUN it takes the newest saved run.`,
-		Example: `  storebench report run.json
-  storebench report run.json.zst -o json=again.json
+		Use:   "report [FILE]",
+		Short: "Evaluate and print a saved run, in any format",
+		Long: `Evaluate a result file of check, bench or plan, and print its report. Nothing is
+measured, so this works on any machine. Without FILE, use the newest run in
+$XDG_STATE_HOME/storebench/runs (default ~/.local/state/storebench/runs), where
+runs are saved unless -o FILE.json is given.
+
+The exit codes are those of the command that produced the result file.
+
+Output formats and threshold syntax: docs/configuration.md`,
+		Example: `  storebench report -v
+  storebench report run.json -o report.html
   storebench report run.json --threshold 'block_write.p99.9<50ms'`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
@@ -36,11 +42,11 @@ everything comes from the run document. Without RUN it takes the newest saved ru
 				return err
 			}
 			run.Profile.Changed = run.Profile.Changed || len(thresholds) > 0
-			if err := out.check(cmd.Context()); err != nil {
+			if err := out.prepare(cmd.Context()); err != nil {
 				return err
 			}
 			report := render.NewReport(run)
-			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
+			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.reportRenderer(report))
 			return finalError(writeErr, verdictExitError(run, report.Verdict, out.failOn))
 		},
 	}

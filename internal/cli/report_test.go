@@ -7,12 +7,12 @@ import (
 	"github.com/jstemmer/go-junit-report/v2/junit"
 )
 
-// TestJUnitAgrees: a job that ends with exit code 3 shows a failed test, and one that ends with
-// 0 shows none, whatever --fail-on says is a failure.
-func TestJUnitAgrees(t *testing.T) {
+// For each --fail-on level, the JUnit report has a failure exactly if the exit code is 3, and no
+// failure or error exactly if it is 0.
+func TestJUnitMatchesExitCode(t *testing.T) {
 	codes := map[int]int{}
 	for _, run := range []string{"pass", "warn", "fail", "incomplete"} {
-		for _, failOn := range []string{failFail, failWarn} {
+		for _, failOn := range []string{failOnFail, failOnWarn} {
 			out, err := executeRoot(t, "report", "testdata/runs/"+run+".json.zst", "--fail-on", failOn, "-o", "junit")
 			code := exitCode(err)
 			var suites junit.Testsuites

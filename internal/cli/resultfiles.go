@@ -22,30 +22,30 @@ import (
 
 // Result files are read in batches, because starting a worker takes longer than reading a file.
 
-// documentsTask requests the content of several files, in order.
-type documentsTask struct {
+// readFilesTask requests the content of several files, in order.
+type readFilesTask struct {
 	Names []string `json:"names"`
 }
 
-// documentEvent marks the start or the end of a file; its content is sent in between.
-type documentEvent struct {
+// fileEvent marks the start or the end of a file; its content is sent in between.
+type fileEvent struct {
 	End    bool   `json:"end,omitempty"`
 	Failed string `json:"failed,omitempty"` // the read error, if any
 }
 
-// readDocuments names the worker handler sendDocuments.
-const readDocuments = "read-documents"
+// readResultFiles names the worker handler sendResultFiles.
+const readResultFiles = "read-result-files"
 
-// sendDocuments runs in a worker and streams each file.
-func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) error {
+// sendResultFiles runs in a worker and streams each file.
+func sendResultFiles(_ context.Context, t readFilesTask, out *worker.Encoder) error {
 	for _, name := range t.Names {
-		out.Send(documentEvent{})
-		f, err := input.File{Name: name, Kind: "run document"}.OpenDirect(func() { out.Send(nil) })
+		out.Send(fileEvent{})
+		f, err := input.File{Name: name, Kind: "result file"}.OpenDirect(func() { out.Send(nil) })
 		if err == nil {
 			_, err = io.Copy(out, io.LimitReader(f, results.MaxDocument+1)) // the reader rejects a larger file
 			err = errors.Join(err, f.Close())
 		}
-		end := documentEvent{End: true}
+		end := fileEvent{End: true}
 		if err != nil {
 			end.Failed = err.Error()
 		}
@@ -57,14 +57,14 @@ func sendDocuments(_ context.Context, t documentsTask, out *worker.Encoder) erro
 // readRuns reads result files. For each path it returns either a run or an error.
 func readRuns(ctx context.Context, paths []string) ([]*results.Run, []error) {
 	statusLine.begin(os.Stderr, "reading and evaluating "+measure.Plural(len(paths), "run"))
-	read := documents{paths, make([]*results.Run, len(paths)), make([]error, len(paths))}
+	read := resultReader{paths, make([]*results.Run, len(paths)), make([]error, len(paths))}
 	batches := make([][]int, min(len(paths), runtime.GOMAXPROCS(0)))
 	for i, path := range paths {
 		if _, open := userfile.Descriptor(path); !open {
 			batches[i%len(batches)] = append(batches[i%len(batches)], i)
 			continue
 		}
-		f, err := input.Open(ctx, path, "run document")
+		f, err := input.Open(ctx, path, "result file")
 		if read.errs[i] = err; err == nil {
 			read.decode(i, f)
 			_ = f.Close()
@@ -80,25 +80,26 @@ func readRuns(ctx context.Context, paths []string) ([]*results.Run, []error) {
 	return read.runs, read.errs
 }
 
-// documents collects the results of concurrent reads by index.
-type documents struct {
+// resultReader holds the outcome of reading several result files: runs[i] or errs[i] for paths[i].
+type resultReader struct {
 	paths []string
 	runs  []*results.Run
 	errs  []error
 }
 
-func (d documents) decode(i int, in io.Reader) {
+// decode parses the content of paths[i] into runs[i] or errs[i].
+func (r resultReader) decode(i int, in io.Reader) {
 	var err error
-	if d.runs[i], err = results.Read(d.paths[i], in); err != nil {
-		d.errs[i] = asUsage(err)
+	if r.runs[i], err = results.Read(r.paths[i], in); err != nil {
+		r.errs[i] = asUsage(err)
 	}
 }
 
 // readBatch reads the files with the given indexes through one worker.
-func (d documents) readBatch(ctx context.Context, batch []int) {
+func (r resultReader) readBatch(ctx context.Context, batch []int) {
 	var names []string
 	for _, i := range batch {
-		names = append(names, d.paths[i])
+		names = append(names, r.paths[i])
 	}
 	var data *io.PipeWriter // content of batch[0] while it is being read
 	read := make(chan struct{})
@@ -107,7 +108,7 @@ func (d documents) readBatch(ctx context.Context, batch []int) {
 		in, data = io.Pipe()
 		i := batch[0]
 		go func() {
-			d.decode(i, in)
+			r.decode(i, in)
 			_ = in.Close() // the decoder may stop before the end
 			read <- struct{}{}
 		}()
@@ -118,13 +119,13 @@ func (d documents) readBatch(ctx context.Context, batch []int) {
 			<-read
 		}
 		if err != nil {
-			d.runs[batch[0]], d.errs[batch[0]] = nil, err
+			r.runs[batch[0]], r.errs[batch[0]] = nil, err
 		}
 		data, batch = nil, batch[1:]
 	}
-	p, err := worker.Start[*documentEvent](filepath.Dir(names[0]), readDocuments, documentsTask{names})
+	p, err := worker.Start[*fileEvent](filepath.Dir(names[0]), readResultFiles, readFilesTask{names})
 	if err == nil {
-		err = p.Await(ctx, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[*documentEvent]) {
+		err = p.Await(ctx, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[*fileEvent]) {
 			switch {
 			case m.Data != nil:
 				_, _ = data.Write(m.Data)
@@ -141,7 +142,7 @@ func (d documents) readBatch(ctx context.Context, batch []int) {
 		err = worker.CommandError(ctx, err)
 	}
 	for err != nil && len(batch) > 0 {
-		end(fmt.Errorf("%s: %w", d.paths[batch[0]], err))
+		end(fmt.Errorf("%s: %w", r.paths[batch[0]], err))
 	}
 }
 
@@ -151,17 +152,18 @@ func readRun(ctx context.Context, path string) (*results.Run, error) {
 	return runs[0], errs[0]
 }
 
-// findDocuments names the worker handler sendFiles.
-const findDocuments = "find-documents"
+// findResultFiles names the worker handler sendResultPaths.
+const findResultFiles = "find-result-files"
 
-// sendFiles runs in a worker for findRuns.
-func sendFiles(_ context.Context, args []string, out *worker.Encoder) error {
-	paths, err := runFiles(args)
+// sendResultPaths runs in a worker and sends the result of expandResultPaths.
+func sendResultPaths(_ context.Context, args []string, out *worker.Encoder) error {
+	paths, err := expandResultPaths(args)
 	out.Send(paths)
 	return err
 }
 
-// findRuns runs runFiles in a worker, so that a dead volume cannot block it.
+// findRuns expands files, directories and globs to the paths of result files. It uses a worker,
+// so that a hung volume cannot block it.
 func findRuns(ctx context.Context, args []string) (paths []string, err error) {
 	var open, named []string
 	for _, arg := range args {
@@ -174,18 +176,18 @@ func findRuns(ctx context.Context, args []string) (paths []string, err error) {
 	if named == nil {
 		return open, nil
 	}
-	paths, err = worker.Call[[]string](ctx, named[0], findDocuments, named)
+	paths, err = worker.Call[[]string](ctx, named[0], findResultFiles, named)
 	return append(open, paths...), err
 }
 
 // resultExtensions are the file extensions of result files.
 var resultExtensions = []string{".json", ".json.zst"}
 
-// runFiles expands arguments to files: a file stands for itself, a directory for the result
-// files below it, and a pattern for its matches.
-func runFiles(args []string) (paths []string, _ error) {
+// expandResultPaths expands arguments to files: a directory to the result files below it, and a
+// glob to its matches. The paths are sorted and unique.
+func expandResultPaths(args []string) (paths []string, _ error) {
 	for _, arg := range args {
-		found, err := filesOf(arg)
+		found, err := expandResultPath(arg)
 		if err != nil {
 			return nil, err
 		}
@@ -198,7 +200,8 @@ func runFiles(args []string) (paths []string, _ error) {
 	return slices.Compact(paths), nil
 }
 
-func filesOf(arg string) ([]string, error) {
+// expandResultPath is expandResultPaths for one argument.
+func expandResultPath(arg string) ([]string, error) {
 	info, err := os.Stat(arg)
 	switch {
 	case err == nil && !info.IsDir():

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A limit of the process is a usage error before anything is measured, and no verdict on the volume.
+// A low resource limit is a usage error before anything is measured, not a verdict on the volume.
 func TestResourceLimits(t *testing.T) {
 	for name, test := range map[string]struct {
 		resource int

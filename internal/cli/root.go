@@ -21,7 +21,7 @@ import (
 	"storebench/profiles"
 )
 
-// newRoot builds the command line.
+// newRoot returns the storebench command with all subcommands.
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "storebench",
@@ -29,9 +29,16 @@ func newRoot() *cobra.Command {
 		Long: `storebench runs nats-server's own filestore and Raft code against a volume. It
 reports the latency distributions of fsync, block writes, lastChecksum and
 WriteFullState, and whether the volume can sustain your JetStream workload.`,
-		Example: `  storebench check /var/lib/nats
-  storebench check /mnt/new --rate 5k --size 2KiB --streams 20
-  storebench plan /mnt/new
+		Example: `  # Can this volume sustain a JetStream workload? The exit code is a CI gate.
+  storebench check /var/lib/nats
+
+  # Latency by concurrency and I/O semaphore size
+  storebench bench /mnt/new --concurrency 1,8,64 --io-semaphore 4,16,4096
+
+  # A capacity report
+  storebench plan /mnt/new -o capacity.html
+
+  # Is storage the cause of an incident?
   storebench doctor nats-0:8222`,
 		Version:       versionText(),
 		SilenceUsage:  true,
@@ -47,9 +54,9 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
 	addGroup(root, "Diagnose and monitor:", newDoctor(), newMonitor())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
-	addGroup(root, "For experts:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
-	root.SetHelpCommandGroupID("For experts:")
-	root.SetCompletionCommandGroupID("For experts:")
+	addGroup(root, "Other commands:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
+	root.SetHelpCommandGroupID("Other commands:")
+	root.SetCompletionCommandGroupID("Other commands:")
 	root.AddCommand(newWorker(), newRaftServer())
 	wrapArgErrors(root)
 	normalizeDurations(root)
@@ -113,10 +120,10 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 // handlers are the worker handlers of this package, by name.
 var handlers = map[string]worker.Handler{
 	task.HandlerName:  task.Serve,
-	findDocuments:     worker.Handle(sendFiles),
-	readDocuments:     worker.Handle(sendDocuments),
+	findResultFiles:   worker.Handle(sendResultPaths),
+	readResultFiles:   worker.Handle(sendResultFiles),
 	findNewestRun:     worker.Handle(sendNewestRun),
-	findDirectory:     worker.Handle(sendDirectory),
+	statDirectory:     worker.Handle(checkDirectory),
 	readProfile:       worker.FileHandler(profiles.Read),
 	readConfig:        worker.FileHandler(config.Read),
 	readServerVersion: worker.Handle(sendVersion),
@@ -134,7 +141,7 @@ func newWorker() *cobra.Command {
 	maps.Copy(all, doctor.Handlers)
 	maps.Copy(all, workload.Handlers)
 	return &cobra.Command{
-		Use:       worker.Command + " WORK",
+		Use:       worker.Command + " HANDLER",
 		Hidden:    true,
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: slices.Collect(maps.Keys(all)),

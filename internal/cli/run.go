@@ -21,16 +21,16 @@ import (
 
 // runFlags are the flags that check, plan and bench share.
 type runFlags struct {
-	reserve string
+	minFree string
 	labels  []string
 	seed    uint64
-	raft    raftFlags
+	cluster clusterFlags
 }
 
 func (f *runFlags) addRunFlags(cmd *cobra.Command) {
-	f.raft.addTo(cmd)
+	f.cluster.addTo(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.reserve, "min-free", "5%", "free space to leave on the volume: a `SIZE` or a percentage")
+	flags.StringVar(&f.minFree, "min-free", "5%", "free space to leave on the volume: a `SIZE` or a percentage")
 	flags.StringArrayVar(&f.labels, "label", nil, "label the run with `KEY=VALUE` (repeatable)")
 	flags.Uint64Var(&f.seed, "seed", 0, "random seed `N` (default: a new one, recorded in the result file)")
 }
@@ -38,7 +38,7 @@ func (f *runFlags) addRunFlags(cmd *cobra.Command) {
 // applyRunFlags sets the seed, the reserve and the labels of req.
 func (f *runFlags) applyRunFlags(req *engine.Request) (err error) {
 	req.Seed = cmp.Or(f.seed, rand.Uint64())
-	if req.Reserve, err = parseReserve(f.reserve); err != nil {
+	if req.Reserve, err = parseReserve(f.minFree); err != nil {
 		return err
 	}
 	req.Labels, err = parseLabels(f.labels)
@@ -48,13 +48,13 @@ func (f *runFlags) applyRunFlags(req *engine.Request) (err error) {
 // runAndReport runs req, writes the report and saves the result. Its error carries the
 // verdict's exit code.
 func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
-	if err := out.check(cmd.Context()); err != nil {
+	if err := out.prepare(cmd.Context()); err != nil {
 		return err
 	}
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	progress := newProgress(os.Stderr, out.quiet, "looking at the volume")
+	progress := newProgress(os.Stderr, out.quiet, "inspecting the volume")
 	req.Observe = progress.observe
 	run, err := engine.Run(cmd.Context(), req)
 	progress.end()
@@ -65,7 +65,7 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 		return err
 	}
 	report := render.NewReport(run)
-	writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.report(report))
+	writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.reportRenderer(report))
 	if writeErr != nil || !out.savesResult() {
 		saveByDefault(cmd.Context(), report.Document)
 	}
@@ -77,16 +77,16 @@ func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
 func saveByDefault(ctx context.Context, d results.Document) {
 	path, err := saveInStateDir(ctx, d)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "storebench: the result is not saved: %s\n", errorText(err))
+		fmt.Fprintf(os.Stderr, "storebench: cannot save the result: %s\n", errorText(err))
 		return
 	}
 	fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
 }
 
-// parseReserve parses a size or a percentage of the volume.
+// parseReserve parses --min-free: a size, or a percentage of the volume.
 func parseReserve(text string) (runner.Reserve, error) {
-	if share, isShare := strings.CutSuffix(text, "%"); isShare {
-		x, err := strconv.ParseFloat(share, 64)
+	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
+		x, err := strconv.ParseFloat(number, 64)
 		if err != nil || !(x > 0 && x < 100) {
 			return runner.Reserve{}, usagef("--min-free %q: expected a percentage between 0%% and 100%%", text)
 		}
@@ -99,15 +99,16 @@ func parseReserve(text string) (runner.Reserve, error) {
 	return runner.Reserve{Bytes: int64(size)}, nil
 }
 
+// parseLabels parses the KEY=VALUE values of --label.
 func parseLabels(texts []string) (map[string]string, error) {
 	labels := map[string]string{}
 	for _, text := range texts {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok || key == "" {
-			return nil, usagef("--label %q: write KEY=VALUE", text)
+			return nil, usagef("--label %q: expected KEY=VALUE", text)
 		}
-		if _, twice := labels[key]; twice {
-			return nil, usagef("--label %q: %s is given twice", text, key)
+		if _, dup := labels[key]; dup {
+			return nil, usagef("--label %q: duplicate key %s", text, key)
 		}
 		labels[key] = value
 	}

@@ -12,13 +12,12 @@ import (
 	"runtime"
 	"slices"
 
-	"storebench/internal/worker"
-
 	"storebench/internal/engine/outfile"
+	"storebench/internal/worker"
 	"storebench/results"
 )
 
-// The modes of new files, less the umask.
+// Permissions of new files, before the umask.
 const (
 	publicMode  fs.FileMode = 0o666
 	privateMode fs.FileMode = 0o600
@@ -89,10 +88,10 @@ func resolveRunPath(ctx context.Context, args []string) (string, error) {
 	return worker.Call[string](ctx, dir, findNewestRun, dir)
 }
 
-// findNewestRun is the name of the worker handler.
+// findNewestRun names the worker handler sendNewestRun.
 const findNewestRun = "find-newest-run"
 
-// sendNewestRun runs in a worker for resolveRunPath.
+// sendNewestRun runs in a worker and sends the path of the newest result file in dir.
 func sendNewestRun(_ context.Context, dir string, out *worker.Encoder) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -105,7 +104,7 @@ func sendNewestRun(_ context.Context, dir string, out *worker.Encoder) error {
 		}
 	}
 	if len(names) == 0 {
-		return usagef("no run is saved in %s: name a run document, or run storebench check DIR first", dir)
+		return usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
 	}
 	out.Send(filepath.Join(dir, slices.Max(names))) // names begin with the time
 	return nil

@@ -29,23 +29,29 @@ func newSimulate() *cobra.Command {
 	interval := time.Second
 	cmd := &cobra.Command{
 		Use:   "simulate MOUNTPOINT",
-		Short: "Mount a volume with known faults, to rehearse a slow disk (Linux, root)",
-		Long: `Mount a real file system on a memory-backed disk with known faults, until Ctrl-C.
-Its reads, writes and flushes are shown on stderr. You can change the faults while it
-is mounted: each line on stdin replaces all of them (separate several with semicolons;
-an empty line removes them). The line "powercut" cuts the disk's power: kill your servers
-first (kill -9), as the cut would. MOUNTPOINT is an empty directory.
+		Short: "Mount a volume with injected faults (Linux, root)",
+		Long: `Mount a real file system on a memory-backed disk with injected faults, to see
+how a slow disk affects your NATS servers and alerts. MOUNTPOINT is an empty
+directory. I/O counts are printed to stderr. Ctrl-C unmounts the volume and
+discards its data.
 
-Use it to see what a slow disk does to your NATS servers and your alerts. Its data is
-lost when the command ends. What is written takes memory, twice until it is flushed, and
-deleting frees none. The disk has one queue: during a slow flush, reads and writes wait.
+Each line on stdin replaces all faults: separate several with semicolons, or
+send an empty line to remove them. The line "powercut" simulates a power loss;
+kill -9 the servers that use the volume first.
 
---model gives the disk what a vendor publishes for a type of volume: operations and bytes a
-second, and the burst credit. They follow from --volume-size, the size that you would buy;
---size stays that of the disk in memory. The faults that it uses are printed. Types:
+Written data takes memory, twice its size until it is flushed, and deleting
+files frees none. The disk has a single queue, so reads and writes wait during
+a slow cache flush.
+
+--model applies the IOPS, throughput and burst credit that a vendor publishes
+for a volume type of --volume-size, and prints the resulting faults. It does not
+model latency, for which vendors publish only bounds: a workload that exceeds
+the limits here does so on the real volume, but a pass does not carry over.
+
+Guide: docs/fault-testing.md
+
+Models:
   ` + strings.Join(volumetype.ModelNames(), ", ") + `
-Latency is not in the model, since vendors publish no more than a bound. So what has too few
-operations or bytes a second here has too few on the real volume; a pass does not promise one there.
 
 Faults:
   ` + strings.Join(faultfs.BlockForms(), "\n  "),
@@ -73,28 +79,28 @@ Faults:
 				return asUsage(err)
 			}
 			if interval <= 0 {
-				return usagef("--every %v: it takes a duration above zero", interval)
+				return usagef("--interval %v: expected a positive duration", interval)
 			}
 			if err := faultfs.CanBlock(fs); err != nil {
-				return fmt.Errorf("a volume with faults cannot be made here: %w", err)
+				return fmt.Errorf("cannot create a simulated volume: %w", err)
 			}
 			fmt.Fprint(cmd.ErrOrStderr(), description)
 			return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), interval, config)
 		},
 	}
-	cmd.Flags().StringArrayVar(&faults, "fault", nil, "a fault of the disk (repeatable); the list is above")
+	cmd.Flags().StringArrayVar(&faults, "fault", nil, "inject a `FAULT` from the list above (repeatable)")
 	model.addTo(cmd)
-	cmd.Flags().StringVar(&fs, "fs", "ext4", "file system: ext4, xfs or btrfs")
-	cmd.Flags().TextVar(&size, "size", size, "size of the disk (xfs from 300MiB, btrfs from 110MiB); only what is written takes memory, twice until it is flushed")
-	cmd.Flags().DurationVar(&interval, "every", interval, "how often to show reads, writes and flushes")
+	cmd.Flags().StringVar(&fs, "fs", "ext4", "file system `TYPE`: ext4, xfs or btrfs")
+	cmd.Flags().TextVar(&size, "size", size, "`SIZE` of the disk, at least 300MiB for xfs and 110MiB for btrfs; only written data takes memory")
+	cmd.Flags().DurationVar(&interval, "interval", interval, "`TIME` between lines of I/O counts")
 	return cmd
 }
 
-// removeAbandoned unmounts and lists the volumes left by killed processes.
+// removeAbandoned unmounts the simulated volumes of killed processes, and lists them on out.
 func removeAbandoned(out io.Writer) (removed bool, err error) {
 	dirs, err := faultfs.TakeDownKilled()
 	for _, dir := range dirs {
-		fmt.Fprintf(out, "took down the simulated volume on %s, whose processes were killed\n", html.Visible(dir))
+		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", html.Visible(dir))
 	}
 	return len(dirs) > 0, err
 }
@@ -108,24 +114,25 @@ func enterMountPoint(dir string) error {
 		entries, err = os.ReadDir(".")
 	}
 	if err != nil {
-		return fmt.Errorf("mount point: %w (name an empty directory)", err)
+		return fmt.Errorf("mount point: %w (expected an empty directory)", err)
 	}
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" {
-			return fmt.Errorf("mount point %s is not empty, it holds %s: name an empty directory", dir, entry.Name())
+			return fmt.Errorf("mount point %s is not empty (it contains %s): use an empty directory", dir, entry.Name())
 		}
 	}
 	return nil
 }
 
-// simulate keeps a volume mounted until ctx ends.
+// simulate mounts a volume with faults until ctx is done. It reads commands from in, and prints
+// I/O counts to out at each interval.
 func simulate(ctx context.Context, in io.Reader, out io.Writer, interval time.Duration, config faultfs.BlockConfig) (err error) {
 	volume, err := faultfs.NewBlock(ctx, config)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, volume.Close()) }()
-	fmt.Fprintf(out, "%s is mounted on %s (%s); Ctrl-C ends it\n", volume.Device(), volume.Path(), faultText(config.Faults))
+	fmt.Fprintf(out, "%s is mounted on %s (%s); press Ctrl-C to unmount\n", volume.Device(), volume.Path(), faultText(config.Faults))
 	lines := make(chan string)
 	signal.Ignore(sigTTIN)
 	go func() {
@@ -185,11 +192,11 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	err := volume.PowerCut(ctx)
 	switch {
 	case errors.Is(err, syscall.EBUSY):
-		fmt.Fprintf(out, "not cut: %s is in use; end what uses it as the cut would, with kill -9 (fuser -vm %[1]s shows it)\n", html.Visible(volume.Path()))
+		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n", html.Visible(volume.Path()))
 	case err != nil:
-		return fmt.Errorf("the volume did not survive the power cut: %w", err)
+		return fmt.Errorf("recover the volume after the power loss: %w", err)
 	default:
-		fmt.Fprintln(out, "the power was cut, and is back: what had not been flushed is gone")
+		fmt.Fprintln(out, "power loss simulated: unflushed data was discarded and the volume is mounted again")
 	}
 	return nil
 }
@@ -207,12 +214,13 @@ func setFaults(volume *faultfs.Block, out io.Writer, line string) {
 		err = volume.SetFaults(faults...)
 	}
 	if err != nil {
-		fmt.Fprintf(out, "unchanged: %v\n", err)
+		fmt.Fprintf(out, "faults unchanged: %v\n", err)
 		return
 	}
-	fmt.Fprintf(out, "now %s\n", faultText(faults))
+	fmt.Fprintf(out, "applied: %s\n", faultText(faults))
 }
 
+// faultText formats faults as a semicolon-separated list.
 func faultText(faults []faultfs.Fault) string {
 	if len(faults) == 0 {
 		return "no faults"
@@ -242,9 +250,9 @@ type modelFlags struct {
 
 func (m *modelFlags) addTo(cmd *cobra.Command) {
 	m.size, m.balance = 100<<30, 100
-	cmd.Flags().StringVar(&m.name, "model", "", "the limits that a vendor publishes for a type of volume, such as gp2")
-	cmd.Flags().TextVar(&m.size, "volume-size", m.size, "with --model: the size that is bought, from which the limits follow")
-	cmd.Flags().IntVar(&m.balance, "burst-balance", m.balance, "with --model: how full the burst credit is at first, in per cent; 0 is the day on which it has run out")
+	cmd.Flags().StringVar(&m.name, "model", "", "apply the published limits of a cloud volume `TYPE`, such as gp2")
+	cmd.Flags().TextVar(&m.size, "volume-size", m.size, "with --model: provisioned `SIZE`, which determines the limits; independent of --size")
+	cmd.Flags().IntVar(&m.balance, "burst-balance", m.balance, "with --model: initial burst credit in `PERCENT`; 0 is exhausted")
 }
 
 // faults returns the faults that implement --model, and a description of their source.
@@ -252,13 +260,13 @@ func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, description str
 	if !cmd.Flags().Changed("model") {
 		for _, name := range []string{"volume-size", "burst-balance"} {
 			if cmd.Flags().Changed(name) {
-				return nil, "", fmt.Errorf("--%s belongs to --model, such as --model gp2", name)
+				return nil, "", fmt.Errorf("--%s requires --model, such as --model gp2", name)
 			}
 		}
 		return nil, "", nil
 	}
 	if m.balance < 0 || m.balance > 100 {
-		return nil, "", fmt.Errorf("--burst-balance %d: it takes per cent, from 0 to 100", m.balance)
+		return nil, "", fmt.Errorf("--burst-balance %d: expected a percentage from 0 to 100", m.balance)
 	}
 	kind, err := volumetype.Find(m.name)
 	if err != nil {
@@ -281,9 +289,9 @@ func (m *modelFlags) describe(kind volumetype.Type, l volumetype.Limits) string 
 		name += " " + l.Name
 	}
 	source := kind.Sources[0]
-	text := fmt.Sprintf("%s, bought with %v: operations and bytes a second as published (%s, %s)\n", name, m.size, source.URL, source.Dated)
+	text := fmt.Sprintf("%s, %v provisioned: published IOPS and throughput (%s, %s)\n", name, m.size, source.URL, source.Dated)
 	if kind.Note != "" {
 		text += strings.TrimSuffix(kind.Note, ".") + "\n"
 	}
-	return text + "Not in the model: latency, of which vendors publish no more than a bound. Add one, such as --fault \"write 1ms\"\n"
+	return text + "Latency is not modeled, because vendors publish only bounds. Add it with, for example, --fault \"write 1ms\"\n"
 }

@@ -1,14 +1,12 @@
 package cli
 
-import (
-	"time"
-)
+import "time"
 
 // maxStartDelay bounds --start-at; a later time is probably a mistake.
 const maxStartDelay = 24 * time.Hour
 
-// parseStart parses a duration from now or an RFC 3339 time. The zone is required, because the
-// machines may be in different ones.
+// parseStart parses --start-at: a duration from now or an RFC 3339 time. The zone is required,
+// because the machines may be in different ones.
 func parseStart(text string, now time.Time) (time.Time, error) {
 	at, err := time.Parse(time.RFC3339, text)
 	if after, durationErr := time.ParseDuration(text); durationErr == nil {
@@ -17,11 +15,11 @@ func parseStart(text string, now time.Time) (time.Time, error) {
 	ahead := at.Sub(now).Round(time.Second / 10)
 	switch {
 	case err != nil:
-		return at, usagef("--start-at %q: write a duration from now such as +30s, or a time with its zone such as %s", text, now.Add(time.Minute).UTC().Format(time.RFC3339))
+		return at, usagef("--start-at %q: expected a duration from now such as +30s, or a time with its zone such as %s", text, now.Add(time.Minute).UTC().Format(time.RFC3339))
 	case ahead <= 0:
-		return at, usagef("--start-at %s: this moment was %v ago by this machine's clock: name one ahead, such as +30s", text, -ahead)
+		return at, usagef("--start-at %s: that was %v ago by this machine's clock; use a future time, such as +30s", text, -ahead)
 	case ahead > maxStartDelay:
-		return at, usagef("--start-at %s: that is %v ahead, and a run waits for %v at most", text, ahead, maxStartDelay)
+		return at, usagef("--start-at %s: that is %v ahead, and the maximum is %v", text, ahead, maxStartDelay)
 	}
 	return at.Round(0), nil // strips the monotonic reading: machines share only the wall clock
 }

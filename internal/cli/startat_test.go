@@ -15,20 +15,20 @@ func TestParseStart(t *testing.T) {
 		"2026-03-01T14:00:00+01:00": now.Add(time.Hour),
 	} {
 		if got, err := parseStart(text, now); err != nil || !got.Equal(want) {
-			t.Errorf("%s: %v, %v; want %v", text, got, err, want)
+			t.Errorf("parseStart(%q) = %v, %v, want %v", text, got, err, want)
 		}
 	}
 	for text, want := range map[string]string{
-		"":                     "write a duration from now",
-		"soon":                 "write a duration from now",
-		"12:30":                "write a duration from now",
+		"":                     "expected a duration from now",
+		"soon":                 "expected a duration from now",
+		"12:30":                "expected a duration from now",
 		"2026-03-01T11:59:48Z": "was 12s ago",
 		"-5s":                  "was 5s ago",
-		"0s":                   "name one ahead",
+		"0s":                   "use a future time",
 		"2026-03-03T12:00:00Z": "that is 48h0m0s ahead",
 	} {
 		if _, err := parseStart(text, now); err == nil || !strings.Contains(err.Error(), want) || exitCode(err) != exitUsage {
-			t.Errorf("%q: %v; want %q in it", text, err, want)
+			t.Errorf("parseStart(%q) = %v, want a usage error containing %q", text, err, want)
 		}
 	}
 }

@@ -15,15 +15,15 @@ import (
 // version is set by the linker in builds without git history, as in deploy/Containerfile.
 var version string
 
-// tool returns the name and versions of this program.
-func tool() results.Tool {
+// toolInfo returns the name and versions of this program.
+func toolInfo() results.Tool {
 	info, _ := debug.ReadBuildInfo()
-	return results.Tool{Name: "storebench", Version: release(version, info), NATSServer: natsfs.TestedVersion, Go: runtime.Version()}
+	return results.Tool{Name: "storebench", Version: buildVersion(version, info), NATSServer: natsfs.TestedVersion, Go: runtime.Version()}
 }
 
-// release returns the version of the build. Go derives it from the git tag or the module version,
-// or else makes a pseudo-version from the commit.
-func release(linkerVersion string, info *debug.BuildInfo) string {
+// buildVersion returns the version set by the linker, or else the one that Go derived from the
+// git tag, module version or commit, or else "devel".
+func buildVersion(linkerVersion string, info *debug.BuildInfo) string {
 	switch {
 	case linkerVersion != "":
 		return linkerVersion
@@ -35,7 +35,7 @@ func release(linkerVersion string, info *debug.BuildInfo) string {
 
 // versionText returns the output of --version.
 func versionText() string {
-	t := tool()
+	t := toolInfo()
 	return fmt.Sprintf("storebench %s (nats-server %s, %s)\n", t.Version, t.NATSServer, t.Go)
 }
 
@@ -43,16 +43,16 @@ func newVersion() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Show the versions of storebench and of the nats-server code in it",
+		Short: "Print the versions of storebench and its nats-server code",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(tool())
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(toolInfo())
 			}
 			_, err := fmt.Fprint(cmd.OutOrStdout(), versionText())
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "as JSON")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }

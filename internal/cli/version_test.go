@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRelease(t *testing.T) {
+func TestBuildVersion(t *testing.T) {
 	built := func(version string) *debug.BuildInfo {
 		return &debug.BuildInfo{Main: debug.Module{Path: "storebench", Version: version}}
 	}
@@ -14,15 +14,15 @@ func TestRelease(t *testing.T) {
 		info   *debug.BuildInfo
 		want   string
 	}{
-		"a tag, or go install":  {"", built("v1.2.3"), "v1.2.3"},
-		"with changes":          {"", built("v1.2.3+dirty"), "v1.2.3+dirty"},
-		"go run":                {"", built("(devel)"), "devel"},
-		"a test":                {"", built(""), "devel"},
-		"nothing is known":      {"", nil, "devel"},
-		"the linker knows more": {"v1.2.3", built("(devel)"), "v1.2.3"},
+		"tag or go install": {"", built("v1.2.3"), "v1.2.3"},
+		"dirty tree":        {"", built("v1.2.3+dirty"), "v1.2.3+dirty"},
+		"go run":            {"", built("(devel)"), "devel"},
+		"go test":           {"", built(""), "devel"},
+		"no build info":     {"", nil, "devel"},
+		"linker version":    {"v1.2.3", built("(devel)"), "v1.2.3"},
 	} {
-		if got := release(test.linked, test.info); got != test.want {
-			t.Errorf("%s: %q, want %q", name, got, test.want)
+		if got := buildVersion(test.linked, test.info); got != test.want {
+			t.Errorf("%s: buildVersion() = %q, want %q", name, got, test.want)
 		}
 	}
 }

@@ -23,12 +23,12 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 		return nil, err
 	}
 	if f.from.Creds != "" && !strings.Contains(f.from.Location, "://") {
-		return nil, usagef("--creds goes with --workload-from nats://HOST")
+		return nil, usagef("--creds requires --workload-from nats://HOST")
 	}
 	if f.from.Location == "" {
 		return nil, nil
 	}
-	progress := newProgress(os.Stderr, f.out.quiet, "looking at "+html.Visible(f.from.Name()))
+	progress := newProgress(os.Stderr, f.out.quiet, "reading the workload from "+html.Visible(f.from.Name()))
 	var found workload.Found
 	err = cmderr.Interruptible(cmd.Context(), func() (err error) {
 		found, err = f.from.Find(cmd.Context(), progress.setStatus)
@@ -43,7 +43,7 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 	for _, line := range append(notes, f.asFlags()) {
 		fmt.Fprintln(cmd.ErrOrStderr(), html.Visible(line))
 	}
-	return []string{"the workload is that of a cluster: " + strings.Join(notes, "; ")}, f.checkWorkloadComplete()
+	return []string{"workload discovered from a cluster: " + strings.Join(notes, "; ")}, f.checkWorkloadComplete()
 }
 
 // applyWorkload applies the workload and server flags to the profile of req, for a command that
@@ -71,7 +71,7 @@ func (f *checkFlags) applyDiscovered(found workload.Found) {
 	if f.natsConfig == "" {
 		f.sync, f.cipher = cmp.Or(f.sync, found.Sync), cmp.Or(f.cipher, found.Cipher)
 	}
-	if f.serverVersion != "" || f.semaphores != "" || f.raft.natsServer != "" {
+	if f.serverVersion != "" || f.semaphores != "" || f.cluster.natsServer != "" {
 		return
 	}
 	f.serverVersion = found.Version
@@ -106,7 +106,7 @@ func (f *checkFlags) checkWorkloadComplete() error {
 		{f.workload["size"] != "", "--size (message size)"},
 		{f.sync+f.natsConfig != "", "--sync default or always (sync_interval)"},
 		{f.cipher+f.natsConfig != "", "--cipher none, chacha or aes (encryption at rest)"},
-		{f.serverVersion+f.semaphores+f.raft.natsServer != "", "--server-version, such as " + natsfs.TestedVersion},
+		{f.serverVersion+f.semaphores+f.cluster.natsServer != "", "--server-version, such as " + natsfs.TestedVersion},
 	} {
 		if !part.known {
 			missing = append(missing, part.flag)
@@ -115,5 +115,5 @@ func (f *checkFlags) checkWorkloadComplete() error {
 	if missing == nil {
 		return nil
 	}
-	return usagef("%s does not tell everything; add %s", f.from.Name(), strings.Join(missing, ", and "))
+	return usagef("%s does not report all settings; add %s", f.from.Name(), strings.Join(missing, ", and "))
 }

@@ -17,9 +17,9 @@ import (
 	"storebench/internal/workload"
 )
 
-// busy is a server with two streams of 30 messages of 500 bytes each, and three consumers. Its own word for everything
-// secret is the canary.
-func busy(t *testing.T) (s *testServer, store string) {
+// startServerWithStreams starts a server named busy with three consumers and two streams of 30
+// messages of 500 bytes. Its passwords and messages contain the canary.
+func startServerWithStreams(t *testing.T) (s *testServer, store string) {
 	t.Helper()
 	store = t.TempDir()
 	s = startServer(t, fmt.Sprintf(`server_name: busy
@@ -59,27 +59,27 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB }
 	return s, store
 }
 
-// refusing stands before a server's monitoring port and lets only some endpoints through.
-func refusing(t *testing.T, s *testServer, endpoint string) string {
+// blockingProxy returns the URL of a proxy for the monitoring port of s that denies one endpoint.
+func blockingProxy(t *testing.T, s *testServer, endpoint string) string {
 	t.Helper()
-	to := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Monitor})
+	backend := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Monitor})
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/"+endpoint) {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
-		to.ServeHTTP(w, r)
+		backend.ServeHTTP(w, r)
 	}))
 	t.Cleanup(proxy.Close)
 	return proxy.URL
 }
 
-// TestWorkloadFrom checks that each source provides what it knows of the workload, that check
-// asks for the rest, and that flags take precedence. No password is printed.
+// TestWorkloadFrom checks which settings each source provides, that check reports the missing
+// ones, and that flags take precedence. No password is printed.
 func TestWorkloadFrom(t *testing.T) {
 	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
 	workload.SampleInterval = 10 * time.Millisecond
-	plain, store := busy(t)
+	plain, store := startServerWithStreams(t)
 	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Client) }
 	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
 	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Client, canary))
@@ -91,23 +91,23 @@ func TestWorkloadFrom(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"a port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version 2.15.3"}},
-		{"a port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
-		{"the cipher is asked for", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
-		{"the version is asked for", []string{refusing(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
-		{"jsz is refused", []string{refusing(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied (403 Forbidden)"}},
-		{"the system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
-		{"an account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
-		{"an account does not tell how the server is set up", []string{login("app")}, exitUsage, []string{"the cluster does not tell everything; add --sync default or always (sync_interval), and --cipher"}},
-		{"a context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
+		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version 2.15.3"}},
+		{"monitoring port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
+		{"missing cipher", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
+		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
+		{"jsz denied", []string{blockingProxy(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied (403 Forbidden)"}},
+		{"system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
+		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
+		{"user account without server settings", []string{login("app")}, exitUsage, []string{"the cluster does not report all settings; add --sync default or always (sync_interval), and --cipher"}},
+		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
 		{"flags override a store", []string{store, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
-		{"a store has the message size", []string{store, "--sync", "default", "--io-semaphore", "64"}, exitPass, []string{"--size 505B" + counts}},
-		{"an account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
-		{"an unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port, or ./nats-0 for a directory)"}},
-		{"a wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
+		{"message size from a store", []string{store, "--sync", "default", "--io-semaphore", "64"}, exitPass, []string{"--size 505B" + counts}},
+		{"account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
+		{"unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port, or ./nats-0 for a directory)"}},
+		{"wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
 		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
-		{"a port for clients", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
-		{"creds alone", []string{port, "--creds", "x"}, exitUsage, []string{"--creds goes with --workload-from nats://HOST"}},
+		{"client port", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
+		{"creds without a client URL", []string{port, "--creds", "x"}, exitUsage, []string{"--creds requires --workload-from nats://HOST"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var printed strings.Builder
@@ -128,9 +128,9 @@ func TestWorkloadFrom(t *testing.T) {
 	}
 }
 
-// TestWorkloadFromSilent: a server that gives no answer is named, with what to do.
-func TestWorkloadFromSilent(t *testing.T) {
-	err := workload.Source{Location: "nats-0:8222"}.Explain(fmt.Errorf("ask for jsz: %w", context.DeadlineExceeded))
+// The error for a timeout names the server and suggests a fix.
+func TestWorkloadFromTimeout(t *testing.T) {
+	err := workload.Source{Location: "nats-0:8222"}.Explain(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
 	if !strings.Contains(err.Error(), "nats-0:8222 timed out: try another server") {
 		t.Error(err)
 	}

@@ -14,9 +14,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+// workflowStep is a step in action.yml.
 type workflowStep struct{ Name, Uses, Run, If string }
 
-// TestAction runs the steps of the GitHub action without a release, and with a program that prints
+// TestAction runs the steps of the GitHub action without a release, and with a fake binary that prints
 // its arguments.
 func TestAction(t *testing.T) {
 	t.Parallel()
@@ -46,23 +47,23 @@ func TestAction(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || string(output) != "source=true\n" {
-		t.Errorf("without a release the outputs are %q, %v", output, err)
+		t.Errorf("outputs without a release = %q, %v, want source=true", output, err)
 	}
 	write("storebench/storebench", "#!/bin/sh\nfor a; do echo \"<$a>\"; case $a in *=*/*) touch \"${a#*=}\";; esac; done\nexit 3\n")
 	out, err := run("check the volume", "DIRECTORY=/mnt/my data", "PROFILE=quick", "FAIL_ON=warn", "BASELINE=old.json", "FAIL_ON_REGRESSION=20%", "ARGS=--label=class=gp3\n\n--duration=20s")
 	var code *exec.ExitError
 	if !errors.As(err, &code) || code.ExitCode() != 3 {
-		t.Errorf("the step ends with %v, want exit code 3", err)
+		t.Errorf("step error = %v, want exit code 3", err)
 	}
 	want := "<check>\n<--profile>\n<quick>\n<--fail-on>\n<warn>\n<--baseline>\n<old.json>\n<--fail-on-regression>\n<20%>\n<--label=class=gp3>\n<--duration=20s>\n"
 	if !strings.HasPrefix(out, want) {
-		t.Errorf("it runs\n%s\nwant\n%s", out, want)
+		t.Errorf("arguments:\n%s\nwant prefix:\n%s", out, want)
 	}
 	if !strings.HasSuffix(out, "<-->\n</mnt/my data>\n") {
-		t.Errorf("it runs\n%s\nwhere the directory may be taken for a flag", out)
+		t.Errorf("arguments:\n%s\nwant the directory last, after --", out)
 	}
 	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || !strings.Contains(string(output), "run.json.zst\njunit=") {
-		t.Errorf("the outputs are %q, %v", output, err)
+		t.Errorf("outputs = %q, %v, want run and junit", output, err)
 	}
 }
 

@@ -20,10 +20,10 @@ import (
 	"storebench/internal/testutil/clitest"
 )
 
-// Any user can start a process named nats-server whose arguments name what doctor, running as
-// root, reads. These tests are not parallel, because doctor finds every such process.
+// Any user can start a process named nats-server whose arguments choose the files that doctor
+// reads as root. These tests are not parallel, because doctor finds every such process.
 
-// fakeServer starts such a process.
+// fakeServer starts an idle process named nats-server with the given arguments.
 func fakeServer(t *testing.T, args ...string) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "nats-server")
@@ -31,7 +31,7 @@ func fakeServer(t *testing.T, args ...string) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(program, args...)
-	if _, err := cmd.StdinPipe(); err != nil { // its end ends the process
+	if _, err := cmd.StdinPipe(); err != nil { // the process exits when the pipe closes
 		t.Fatal(err)
 	}
 	if err := cmd.Start(); err != nil {
@@ -40,8 +40,8 @@ func fakeServer(t *testing.T, args ...string) {
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 }
 
-// sparse creates a sparse file of 15 TiB that ends with end.
-func sparse(t *testing.T, name, end string) string {
+// sparseFile creates a sparse file of 15 TiB that ends with end.
+func sparseFile(t *testing.T, name, end string) string {
 	t.Helper()
 	const size = 15 << 40
 	file, err := os.Create(name)
@@ -83,43 +83,43 @@ func TestDiscoveredLogs(t *testing.T) {
 	if !strings.Contains(o.Stdout+o.Stderr, volume.ErrNotRegular.Error()) {
 		t.Errorf("no reason:\n%s%s", o.Stdout, o.Stderr)
 	}
-	if err := pipe.SetReadDeadline(time.Now().Add(hangGuard)); err != nil {
+	if err := pipe.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	left := make([]byte, 2*len(slowLine))
 	if n, err := pipe.Read(left); string(left[:n]) != slowLine {
-		t.Errorf("the pipe has %q, %v: somebody else read it", left[:n], err)
+		t.Errorf("pipe content = %q, %v, want it unread", left[:n], err)
 	}
 }
 
 // TestDiscoveredConfigurations: a blocking kernel file as configuration does not hide another server.
 func TestDiscoveredConfigurations(t *testing.T) {
-	honest := startServer(t, "honest")
-	config := tempFile(t, "nats.conf", fmt.Sprintf("http: %q", honest))
+	genuine := startServer(t, "genuine")
+	config := tempFile(t, "nats.conf", fmt.Sprintf("http: %q", genuine))
 	for range 4 {
 		fakeServer(t, "-c", "/proc/kmsg")
 	}
 	fakeServer(t, "-c", config)
 	o := clitest.Run(t, "doctor", "--interval", "0s", "-o", "json")
-	if !strings.Contains(o.Stdout, "monitoring (honest") {
-		t.Errorf("it does not find the server:\n%s%s", o.Stderr, o.Stdout)
+	if !strings.Contains(o.Stdout, "monitoring (genuine") {
+		t.Errorf("the real server was not found:\n%s%s", o.Stderr, o.Stdout)
 	}
 }
 
 // TestDiscoveredLargeLog: only the end of a discovered log is read.
 func TestDiscoveredLargeLog(t *testing.T) {
 	line := time.Now().UTC().Format("[7] 2006/01/02 15:04:05.000000") + " [ERR] JetStream failed to store a msg on stream 'APP > ORDERS': no space left on device\n"
-	fakeServer(t, "-l", sparse(t, filepath.Join(t.TempDir(), "large.log"), "\n"+line))
+	fakeServer(t, "-l", sparseFile(t, filepath.Join(t.TempDir(), "large.log"), "\n"+line))
 	fakeServer(t, "-l", "/etc/hostname")
 	o := clitest.Run(t, "doctor", "--interval", "0s", "-o", "json")
 	if !strings.Contains(o.Stdout, "no space left") || !strings.Contains(o.Stdout, "large.log: only its last 64 MiB") {
-		t.Errorf("%s%s", o.Stderr, o.Stdout)
+		t.Errorf("want the last line and a truncation note:\n%s%s", o.Stderr, o.Stdout)
 	}
 }
 
 // TestDiscoveredMonitors: endless responses stay within the memory limit and do not hide another server.
 func TestDiscoveredMonitors(t *testing.T) {
-	for _, answer := range []struct{ head, more string }{
+	for _, response := range []struct{ prefix, repeated string }{
 		{`{"server_name":"`, strings.Repeat("x", 1<<16)},
 		{`{"server_id":"x","account_details":[{}`, strings.Repeat(`,{"name":"x","stream_detail":[{"name":"ORDERS","cluster":{"leader":"n1"}}]}`, 1<<10)},
 		{`{"x":{"x":{}`, strings.Repeat(`,"x":{"id":"x","peers":{"a":{}}}`, 1<<10)},
@@ -129,18 +129,18 @@ func TestDiscoveredMonitors(t *testing.T) {
 			if r.URL.Path == "/healthz" {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
-			for _, err := fmt.Fprint(w, answer.head); err == nil; {
-				_, err = fmt.Fprint(w, answer.more)
+			for _, err := fmt.Fprint(w, response.prefix); err == nil; {
+				_, err = fmt.Fprint(w, response.repeated)
 			}
 		}))
 		t.Cleanup(endless.Close)
 		fakeServer(t, "-m", endless.URL[strings.LastIndex(endless.URL, ":")+1:])
 	}
-	honest := startServer(t, "honest")
-	fakeServer(t, "-m", strings.TrimPrefix(honest, "127.0.0.1:"))
+	genuine := startServer(t, "genuine")
+	fakeServer(t, "-m", strings.TrimPrefix(genuine, "127.0.0.1:"))
 	used := runLimited(t, "doctor", "--interval", "0s")
 	t.Logf("%d MB, %v: %.2000s", used.memory>>20, used.cpu, used.output)
-	if used.memory > maxMemory || !strings.Contains(used.output, "honest") {
+	if used.memory > maxMemory || !strings.Contains(used.output, "genuine") {
 		t.Errorf("used %d MB, or did not report the real server", used.memory>>20)
 	}
 }

@@ -26,7 +26,7 @@ func TestHungVolume(t *testing.T) {
 	monitor := "http://" + startServer(t, "alpha")
 	for _, tt := range []struct {
 		args []string
-		path string // that the report must name
+		path string // must appear in the report
 		code int
 	}{
 		{[]string{v.Path()}, v.Path(), exitFail},

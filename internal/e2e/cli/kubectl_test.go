@@ -27,9 +27,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// kubectl is a fake in the scripts' PATH. It accepts only the commands that storebench needs,
-// responds with Kubernetes API types, and runs a pod's command as a process. The cluster's state
-// is in the directory given as --kubeconfig:
+// kubectl is a fake kubectl in the scripts' PATH. It accepts only the commands that storebench
+// needs, responds with Kubernetes API types, and runs a pod's command as a process. The
+// cluster's state is in the directory given as --kubeconfig:
 //
 //	data/CLASS    the volume of a storage class
 //	jobs/NAME/    job.json, and the pod's log, termination message and exit code
@@ -38,7 +38,7 @@ import (
 type kubectl struct{ dir string }
 
 // testClasses are the cluster's storage classes. The last three are named after their faults.
-var testClasses = []string{"gp3", "premium", "quota", "nobody", "cut"}
+var testClasses = []string{"gp3", "premium", "quota", "unbound", "rotated"}
 
 // runPod is the hidden verb of the process that acts as the kubelet.
 const runPod = "run-pod"
@@ -46,6 +46,7 @@ const runPod = "run-pod"
 // testImage is the only image that can be pulled.
 const testImage = "registry.example.com/storebench:1.0"
 
+// kubectlMain is the main function of the fake kubectl.
 func kubectlMain() {
 	var k kubectl
 	args := slices.DeleteFunc(os.Args[1:], func(arg string) bool {
@@ -61,6 +62,7 @@ func kubectlMain() {
 	}
 }
 
+// do executes one kubectl command line.
 func (k kubectl) do(args []string) error {
 	if info, err := os.Stat(k.dir); err != nil || !info.IsDir() {
 		return errors.New("E0301 12:00:00.000000 1 memcache.go:265] dial tcp\nThe connection to the server localhost:8080 was refused - did you specify the right host or port?")
@@ -100,6 +102,7 @@ func (k kubectl) do(args []string) error {
 	return fmt.Errorf("error: unexpected kubectl %q", args)
 }
 
+// allowed implements kubectl auth can-i.
 func (k kubectl) allowed(permission string) error {
 	forbidden, err := os.ReadFile(filepath.Join(k.dir, "forbidden"))
 	if err == nil && slices.Contains(strings.Split(string(forbidden), "\n"), permission) {
@@ -119,6 +122,7 @@ func printList[T any](items []T) error {
 	return json.NewEncoder(os.Stdout).Encode(map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
 }
 
+// classes implements kubectl get storageclasses.
 func (k kubectl) classes() error {
 	var all []storage.StorageClass
 	for _, name := range testClasses {
@@ -178,7 +182,7 @@ func classOf(job batch.Job) string {
 
 // staysPending reports whether a job's pod never starts.
 func staysPending(job batch.Job) bool {
-	return job.Spec.Template.Spec.Containers[0].Image != testImage || slices.Contains([]string{"quota", "nobody"}, classOf(job))
+	return job.Spec.Template.Spec.Containers[0].Image != testImage || slices.Contains([]string{"quota", "unbound"}, classOf(job))
 }
 
 // runPod runs a job's command on its volume, and saves the log and the exit code.
@@ -210,6 +214,7 @@ func (k kubectl) runPod(name string) error {
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "code"), []byte(strconv.Itoa(code)), 0o644))
 }
 
+// job loads the named job from the state directory.
 func (k kubectl) job(name string) (job batch.Job, err error) {
 	data, err := os.ReadFile(filepath.Join(k.dir, "jobs", name, "job.json"))
 	if err != nil {
@@ -291,11 +296,12 @@ func (k kubectl) status(job batch.Job) core.PodStatus {
 	return core.PodStatus{Phase: phase, ContainerStatuses: []core.ContainerStatus{container}}
 }
 
+// events prints the events of the object with the given UID.
 func (k kubectl) events(uid string) error {
 	var all []core.Event
 	for class, message := range map[string]string{
-		"quota":  `persistentvolumeclaims "x" is forbidden: exceeded quota: small, requested: requests.storage=20Gi, used: requests.storage=0, limited: requests.storage=1Gi`,
-		"nobody": "Waiting for a volume to be created either by the external provisioner 'disks.example.com' or manually by the system administrator.",
+		"quota":   `persistentvolumeclaims "x" is forbidden: exceeded quota: small, requested: requests.storage=20Gi, used: requests.storage=0, limited: requests.storage=1Gi`,
+		"unbound": "Waiting for a volume to be created either by the external provisioner 'disks.example.com' or manually by the system administrator.",
 	} {
 		if strings.Contains(uid, class) {
 			all = append(all, core.Event{Reason: "FailedBinding", Message: message, LastTimestamp: meta.Time{Time: time.Now()}})
@@ -304,14 +310,14 @@ func (k kubectl) events(uid string) error {
 	return printList(all)
 }
 
-// log prints a pod's log. For the class "cut" it prints only the end, as after a rotation.
+// log prints a pod's log. For the class "rotated" it prints only the end, as after a rotation.
 func (k kubectl) log(pod string) error {
 	job, err := k.job(strings.TrimSuffix(pod, "-x1y2z"))
 	if err != nil {
 		return err
 	}
 	text, err := os.ReadFile(filepath.Join(k.dir, "jobs", job.Name, "log"))
-	if classOf(job) == "cut" {
+	if classOf(job) == "rotated" {
 		text = text[bytes.LastIndexByte(text[:len(text)-200], '\n')+1:]
 	}
 	_, _ = os.Stdout.Write(text)
@@ -330,7 +336,7 @@ func (k kubectl) remove(name string) error {
 		if text, readErr := os.ReadFile(filepath.Join(dir, "pid")); readErr == nil && !exists(filepath.Join(dir, "code")) {
 			pid, _ := strconv.Atoi(string(text))
 			process, _ := os.FindProcess(pid)
-			_ = process.Signal(syscall.SIGTERM) // it may have ended by now
+			_ = process.Signal(syscall.SIGTERM) // it may have exited
 		}
 	}
 	return err

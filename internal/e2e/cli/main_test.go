@@ -40,8 +40,8 @@ const repositoryRoot = "../../.."
 // shortProfile measures for half a second. Scripts have it as $PROFILE.
 const shortProfile = "testdata/short.yaml"
 
-// hangGuard limits every wait for another process. It is not a measure of speed.
-const hangGuard = 2 * time.Minute
+// waitTimeout is the timeout of every wait for another process. It detects hangs, not slowness.
+const waitTimeout = 2 * time.Minute
 
 // slowLine is a log line of nats-server that reports slow storage.
 const slowLine = "[7] 2026/11/22 06:31:00.123456 [WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)\n"
@@ -52,13 +52,13 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "12"); err != nil {
 		panic(err)
 	}
-	testscript.Main(withProgram{m}, map[string]func(){"kubectl": kubectlMain})
+	testscript.Main(withBinary{m}, map[string]func(){"kubectl": kubectlMain})
 }
 
-// withProgram runs the tests with the storebench binary in PATH.
-type withProgram struct{ m *testing.M }
+// withBinary runs the tests with the storebench binary in PATH.
+type withBinary struct{ m *testing.M }
 
-func (w withProgram) Run() int {
+func (w withBinary) Run() int {
 	return clitest.Main(func() int {
 		if err := os.Setenv("PATH", filepath.Dir(clitest.Path)+":"+os.Getenv("PATH")); err != nil {
 			panic(err)
@@ -89,6 +89,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, params)
 }
 
+// cmdTmpfs implements the script command tmpfs; see TestScripts.
 func cmdTmpfs(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: tmpfs DIR BYTES")
@@ -100,6 +101,7 @@ func cmdTmpfs(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Defer(func() { ts.Check(mounted.Close()) })
 }
 
+// cmdInterrupt implements the script command interrupt; see TestScripts.
 func cmdInterrupt(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: interrupt DIR PROGRAM [ARG...]")
@@ -121,14 +123,14 @@ func cmdInterrupt(ts *testscript.TestScript, neg bool, args []string) {
 
 // waitForRound waits until a round has created a file in a scratch directory in dir.
 func waitForRound(dir string, ended <-chan error) error {
-	timeout := time.After(hangGuard)
+	timeout := time.After(waitTimeout)
 	for {
 		select {
 		case <-time.After(5 * time.Millisecond):
 		case err := <-ended:
 			return fmt.Errorf("exited before the first round: %w", err)
 		case <-timeout:
-			return fmt.Errorf("no round began within %v", hangGuard)
+			return fmt.Errorf("no round started within %v", waitTimeout)
 		}
 		if found, err := filepath.Glob(filepath.Join(dir, "storebench-*", "*", "*")); err != nil || len(found) > 0 {
 			return err
@@ -168,7 +170,7 @@ func startServer(t *testing.T, name string) string {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(hangGuard) {
+	if !s.ReadyForConnections(waitTimeout) {
 		t.Fatal("the server did not start")
 	}
 	return s.MonitorAddr().String()

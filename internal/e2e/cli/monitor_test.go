@@ -33,9 +33,10 @@ type monitorProcess struct {
 	stderr chan string
 }
 
+// startMonitor starts storebench monitor for dir on a free port.
 func startMonitor(t *testing.T, dir string, args ...string) *monitorProcess {
 	t.Helper()
-	cmd := clitest.Command(t, "storebench", append([]string{"monitor", dir, "--listen", "127.0.0.1:0", "--every", "100ms", "--min-free", "1MiB"}, args...)...)
+	cmd := clitest.Command(t, "storebench", append([]string{"monitor", dir, "--listen", "127.0.0.1:0", "--interval", "100ms", "--min-free", "1MiB"}, args...)...)
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -48,11 +49,11 @@ func startMonitor(t *testing.T, dir string, args ...string) *monitorProcess {
 	first, err := in.ReadString('\n')
 	_, at, found := strings.Cut(strings.TrimSpace(first), "metrics on ")
 	if err != nil || !found {
-		t.Fatalf("%q, %v", first, err)
+		t.Fatalf("first line = %q, %v, want the metrics URL", first, err)
 	}
 	w.url = strings.TrimSuffix(at, "/metrics")
 	go func() {
-		rest, _ := io.ReadAll(in) // it ends with the program
+		rest, _ := io.ReadAll(in) // EOF when the process exits
 		w.stderr <- first + string(rest)
 	}()
 	return w
@@ -62,13 +63,13 @@ func startMonitor(t *testing.T, dir string, args ...string) *monitorProcess {
 // is empty. For a histogram it returns the sum.
 func (w *monitorProcess) value(t *testing.T, name, label string) float64 {
 	t.Helper()
-	answer, err := (&http.Client{Timeout: hangGuard}).Get(w.url + "/metrics")
+	resp, err := (&http.Client{Timeout: waitTimeout}).Get(w.url + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
-	families, err := parser.TextToMetricFamilies(answer.Body)
+	families, err := parser.TextToMetricFamilies(resp.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,23 +83,23 @@ func (w *monitorProcess) value(t *testing.T, name, label string) float64 {
 	return 0
 }
 
-// waitForValue waits until a metric has grown to a value.
+// waitForValue waits until a metric reaches minimum.
 func (w *monitorProcess) waitForValue(t *testing.T, name, label string, minimum float64) {
 	t.Helper()
-	clitest.WaitFor(t, name, hangGuard, func() bool { return w.value(t, name, label) >= minimum })
+	clitest.WaitFor(t, name, waitTimeout, func() bool { return w.value(t, name, label) >= minimum })
 }
 
 // waitHealthy waits until the canary writes.
 func (w *monitorProcess) waitHealthy(t *testing.T) {
 	t.Helper()
-	clitest.WaitFor(t, "a durable write", hangGuard, func() bool {
-		answer, err := http.Get(w.url + "/healthz")
-		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+	clitest.WaitFor(t, "a durable write", waitTimeout, func() bool {
+		resp, err := http.Get(w.url + "/healthz")
+		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})
 }
 
-// end sends a signal and returns the exit code and stderr.
-func (w *monitorProcess) end(t *testing.T, signal os.Signal) (code int, stderr string) {
+// stop sends a signal and returns the exit code and stderr.
+func (w *monitorProcess) stop(t *testing.T, signal os.Signal) (code int, stderr string) {
 	t.Helper()
 	if err := w.cmd.Process.Signal(signal); err != nil {
 		t.Fatal(err)
@@ -140,7 +141,7 @@ func TestMonitorMetrics(t *testing.T) {
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
-	clitest.WaitFor(t, "a write after the hang", hangGuard, func() bool { return w.value(t, "storebench_canary_age_seconds", "") < 1 })
+	clitest.WaitFor(t, "a write after the hang", waitTimeout, func() bool { return w.value(t, "storebench_canary_age_seconds", "") < 1 })
 
 	faults("error EIO on fsync")
 	w.waitForValue(t, "storebench_canary_errors_total", "io", 1)
@@ -151,7 +152,7 @@ func TestMonitorMetrics(t *testing.T) {
 		t.Fatalf("files %q, %v", files, err)
 	}
 	if info, err := os.Stat(files[0]); err != nil || info.Size() > 4<<10 {
-		t.Errorf("the file has %v, %v", info, err)
+		t.Errorf("Stat(canary) = %v, %v, want at most 4 KiB", info, err)
 	}
 
 	file, err := os.OpenFile(log, os.O_APPEND|os.O_WRONLY, 0)
@@ -164,15 +165,15 @@ func TestMonitorMetrics(t *testing.T) {
 	}
 	w.waitForValue(t, "storebench_log_lines_total", "state-write-slow", 1)
 	if n := w.value(t, "storebench_log_lines_total", "state-write-slow"); n != 1 {
-		t.Errorf("%v lines, want the one that was written since", n)
+		t.Errorf("%v lines, want 1, written after the start", n)
 	}
-	if code, stderr := w.end(t, os.Interrupt); code != exitPass {
+	if code, stderr := w.stop(t, os.Interrupt); code != exitPass {
 		t.Errorf("exit code %d after Ctrl-C\n%s", code, stderr)
 	}
 	clitest.RequireEmpty(t, volume.Path())
 }
 
-// TestMonitorExitsOnHungVolume: SIGTERM ends the program although the volume hangs, and the
+// TestMonitorExitsOnHungVolume: SIGTERM stops the process although the volume hangs, and the
 // scratch directory is removed when the volume recovers.
 func TestMonitorExitsOnHungVolume(t *testing.T) {
 	t.Parallel()
@@ -183,7 +184,7 @@ func TestMonitorExitsOnHungVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.waitForValue(t, "storebench_canary_age_seconds", "", 1)
-	code, stderr := w.end(t, syscall.SIGTERM)
+	code, stderr := w.stop(t, syscall.SIGTERM)
 	if err := volume.Continue(); err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +200,7 @@ func TestMonitorKilled(t *testing.T) {
 	dir := t.TempDir()
 	w := startMonitor(t, dir)
 	w.waitHealthy(t)
-	w.end(t, os.Kill)
+	w.stop(t, os.Kill)
 	waitEmpty(t, dir)
 }
 
@@ -222,7 +223,7 @@ func TestCanaryKilled(t *testing.T) {
 		}
 	}
 	w.waitForValue(t, "storebench_canary_errors_total", "other", 1)
-	w.end(t, os.Interrupt)
+	w.stop(t, os.Interrupt)
 	clitest.RequireEmpty(t, dir)
 }
 
@@ -243,22 +244,22 @@ func TestMonitorRemovesLeftovers(t *testing.T) {
 	}
 	w := startMonitor(t, dir)
 	w.waitHealthy(t)
-	code, stderr := w.end(t, os.Interrupt)
+	code, stderr := w.stop(t, os.Interrupt)
 	if code != exitPass || !strings.Contains(stderr, "removed "+left.Path+", left behind by run other-run") {
-		t.Errorf("exit code %d, and it does not name what it removed:\n%s", code, stderr)
+		t.Errorf("exit code %d, want 0 and the removed directory in:\n%s", code, stderr)
 	}
 	if _, err := os.Stat(left.Path); !os.IsNotExist(err) {
-		t.Errorf("what a dead run left is still there: %v", err)
+		t.Errorf("the leftover directory still exists: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(copied, volume.MarkerName)); err != nil {
-		t.Errorf("somebody's directory is gone: %v", err)
+		t.Errorf("the user's copy was removed: %v", err)
 	}
 }
 
 // waitEmpty waits until dir is empty.
 func waitEmpty(t *testing.T, dir string) {
 	t.Helper()
-	clitest.WaitFor(t, "the removal of the scratch directory", hangGuard, func() bool {
+	clitest.WaitFor(t, "the removal of the scratch directory", waitTimeout, func() bool {
 		left, err := os.ReadDir(dir)
 		return err == nil && len(left) == 0
 	})

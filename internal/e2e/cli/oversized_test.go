@@ -26,12 +26,12 @@ const (
 	fileSize = 64 << 20
 	// maxMemory is the memory limit for reading one.
 	maxMemory = 1 << 30
-	// maxCPUTime is CPU time. Rejecting a file takes seconds; quadratic behavior takes hours.
+	// maxCPUTime is the CPU time limit. Rejecting a file takes seconds; quadratic behavior takes hours.
 	maxCPUTime = time.Minute
 )
 
-// resources is the outcome and resource usage of a command.
-type resources struct {
+// commandUsage is the output, exit code and resource usage of a command.
+type commandUsage struct {
 	memory int64         // peak RSS in bytes; at least that of this process at the fork
 	cpu    time.Duration // user and system
 	output string
@@ -39,7 +39,7 @@ type resources struct {
 }
 
 // runLimited runs storebench and kills it if it exceeds the memory limit.
-func runLimited(t *testing.T, args ...string) resources {
+func runLimited(t *testing.T, args ...string) commandUsage {
 	t.Helper()
 	var output strings.Builder
 	cmd := clitest.Command(t, "storebench", args...)
@@ -56,7 +56,7 @@ func runLimited(t *testing.T, args ...string) resources {
 		t.Fatal(err)
 	}
 	usage := cmd.ProcessState.SysUsage().(*syscall.Rusage)
-	return resources{usage.Maxrss << 10, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), output.String(), cmd.ProcessState.ExitCode()}
+	return commandUsage{usage.Maxrss << 10, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), output.String(), cmd.ProcessState.ExitCode()}
 }
 
 // killOverLimit kills p once it is well over the memory limit.
@@ -79,8 +79,8 @@ func killOverLimit(p *os.Process, ended <-chan struct{}) {
 // filler marks where the repeated items go.
 const filler = "@many@"
 
-// fill writes text to a file of the given size, with repeated items in place of filler.
-func fill(t *testing.T, text, item string, size int) string {
+// writeFilled writes text to a file of the given size, with repeated items in place of filler.
+func writeFilled(t *testing.T, text, item string, size int) string {
 	t.Helper()
 	before, after, _ := strings.Cut(text, `"`+filler+`"`)
 	path := filepath.Join(t.TempDir(), "file")
@@ -127,11 +127,11 @@ func TestOversizedFiles(t *testing.T) {
 		want string
 	}{
 		{"rounds", run, header + `"steps":[{"measurements":[{"rounds":["` + filler + `"]}]}]}`, round, ""},
-		{"a series", run, header + `"steps":[{"measurements":[{"rounds":[{"series":{"values":["` + filler + `"]}}]}]}]}`, `1`, "series.values they"},
+		{"a series", run, header + `"steps":[{"measurements":[{"rounds":[{"series":{"values":["` + filler + `"]}}]}]}]}`, `1`, "series.values\n"},
 		{"incidents", run, header + `"incidents":["` + filler + `"]}`, `{"kind":"error","step":"fsync","detail":"sync: input/output error"}`, "too many incidents: "},
-		{"labels", run, header + `"labels":{"` + filler + `"}}`, `"%d":""`, "in labels they"},
-		{"servers", bundle, `{"servers":["` + filler + `"]}`, `{"before":{},"after":{}}`, "in servers they"},
-		{"streams", bundle, `{"servers":[{"before":{"jsz":{"account_details":[{"stream_detail":["` + filler + `"]}]}},"after":{}}]}`, `{}`, "stream_detail they"},
+		{"labels", run, header + `"labels":{"` + filler + `"}}`, `"%d":""`, "elements in labels\n"},
+		{"servers", bundle, `{"servers":["` + filler + `"]}`, `{"before":{},"after":{}}`, "elements in servers\n"},
+		{"streams", bundle, `{"servers":[{"before":{"jsz":{"account_details":[{"stream_detail":["` + filler + `"]}]}},"after":{}}]}`, `{}`, "stream_detail\n"},
 		{"steps of a profile", profile, `{"name":"x","steps":["` + filler + `"]}`, `{}`, "over 1048576 bytes"},
 		{"settings", config, `a: ["` + filler + `"]`, `1`, "over 8 MB"},
 		{"records of a log", log, `"` + filler + `"`, "{\"pod\":\"p%[1]d\",\"log\":\"[7] 2026/11/22 06:31:08.123456 [WRN] RAFT [abc%[1]d - _meta_] Falling behind\"}\n", ""},
@@ -140,7 +140,7 @@ func TestOversizedFiles(t *testing.T) {
 			t.Parallel()
 			running <- struct{}{}
 			defer func() { <-running }()
-			path := fill(t, tt.text, tt.item, fileSize)
+			path := writeFilled(t, tt.text, tt.item, fileSize)
 			if slices.Equal(tt.args, bundle) {
 				path = toBundle(t, path)
 			}

@@ -42,7 +42,7 @@ func startWriter(t *testing.T, dir string, lines int) (*exec.Cmd, io.ReadCloser,
 	return cmd, log, logged
 }
 
-// TestPowercut runs write, verify, check and clean around power cuts of a simulated disk.
+// TestPowercut runs write, verify, check and clean around power losses of a simulated disk.
 func TestPowercut(t *testing.T) {
 	t.Parallel()
 	disk := volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30})
@@ -80,7 +80,7 @@ func TestPowercut(t *testing.T) {
 	readOnly(0)
 	checks := []string{"check", dir, "--profile", shortProfile, "--powercut", result, "--verbose", "--fail-on", "never"}
 	expect(0, "tested: 2 power loss tests passed, last on ", checks...)
-	expect(0, "do not count here", append([]string{"check", clitest.NewVolume(t)}, checks[2:]...)...)
+	expect(0, "does not apply to this volume", append([]string{"check", clitest.NewVolume(t)}, checks[2:]...)...)
 
 	if err := disk.SetFaults(volumetest.Faults(t, "drop-flushes")...); err != nil {
 		t.Fatal(err)
@@ -94,7 +94,7 @@ func TestPowercut(t *testing.T) {
 
 	kept, err := filepath.Glob(filepath.Join(dir, "storebench-*"))
 	if err != nil || len(kept) != 2 {
-		t.Fatalf("left are %v, %v", kept, err)
+		t.Fatalf("scratch directories = %v, %v, want 2", kept, err)
 	}
 	expect(0, "it is marked to be kept; remove it with: storebench clean "+kept[0], "clean", dir)
 	for _, path := range kept {
@@ -111,7 +111,7 @@ func TestPowercutLogBreaks(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := cmd.Wait()
-	if stderr := cmd.Stderr.(*bytes.Buffer).String(); cmd.ProcessState.ExitCode() != exitTool || !strings.Contains(stderr, "the log is not kept any more") {
+	if stderr := cmd.Stderr.(*bytes.Buffer).String(); cmd.ProcessState.ExitCode() != exitTool || !strings.Contains(stderr, "cannot write the log") {
 		t.Errorf("%v: %s", err, stderr)
 	}
 }

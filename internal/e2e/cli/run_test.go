@@ -106,7 +106,7 @@ func TestSoakInterrupted(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	clitest.WaitFor(t, "the third round", hangGuard, func() bool {
+	clitest.WaitFor(t, "the third round", waitTimeout, func() bool {
 		rounds, _ := filepath.Glob(filepath.Join(dir, "storebench-*", "fsync-*[3-9]"))
 		return len(rounds) > 0
 	})
@@ -122,7 +122,7 @@ func TestSoakInterrupted(t *testing.T) {
 	clitest.RequireEmpty(t, dir)
 }
 
-// TestLocalServer runs beside a real nats-server process. It is not parallel, because doctor and
+// TestLocalServer runs alongside a real nats-server process. It is not parallel, because doctor and
 // check find every server on the machine.
 func TestLocalServer(t *testing.T) {
 	volume := clitest.NewVolume(t)
@@ -146,7 +146,7 @@ func TestLocalServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.WaitFor(t, "a stream", hangGuard, func() bool {
+	clitest.WaitFor(t, "a stream", waitTimeout, func() bool {
 		_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S"})
 		return err == nil
 	})
@@ -154,7 +154,7 @@ func TestLocalServer(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// --workload-from completes the monitoring port's answer from the process and its store. Then
+	// --workload-from supplements the monitoring data from the process and its store. Then
 	// check refuses the volume: the store is too deep for the directory search, but it is open.
 	o := clitest.Run(t, "check", dir, "--workload-from", monitor, "--rate", "77", "--size", "500")
 	clitest.RequireCode(t, o, exitTool)

@@ -29,9 +29,9 @@ func TestSimulate(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmd := clitest.Command(t, "storebench", "simulate", dir, "--model", "gp2", "--volume-size", "16GiB", "--fault", "flush 1ms", "--every", "1h")
+	cmd := clitest.Command(t, "storebench", "simulate", dir, "--model", "gp2", "--volume-size", "16GiB", "--fault", "flush 1ms", "--interval", "1h")
 	cmd.Env = append(cmd.Env, "TMPDIR="+temp)
-	typed, err := cmd.StdinPipe()
+	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,45 +54,45 @@ func TestSimulate(t *testing.T) {
 	}
 	send := func(line string) {
 		t.Helper()
-		if _, err := fmt.Fprintln(typed, line); err != nil {
+		if _, err := fmt.Fprintln(stdin, line); err != nil {
 			t.Fatal(err)
 		}
 	}
-	expect("AWS EBS gp2, bought with 16GiB: ")
+	expect("AWS EBS gp2, 16GiB provisioned: ")
 	expect("is mounted on " + dir + " (iops 3000 per 256KiB after 3000; iops 100 per 256KiB after 5400000; " +
 		"bandwidth 128MiB/s after 128MiB; bandwidth 25MiB/s after 1350000MiB; flush 1ms)")
 	send("flush 20ms")
-	expect("now flush 20ms")
-	for _, mistake := range []string{"flsuh 1ms", "flush 1ms; readonly"} {
-		send(mistake)
-		expect("unchanged: ")
+	expect("applied: flush 20ms")
+	for _, invalid := range []string{"flsuh 1ms", "flush 1ms; readonly"} {
+		send(invalid)
+		expect("faults unchanged: ")
 	}
 	began := time.Now()
 	if err := writeSync(filepath.Join(dir, "file")); err != nil {
 		t.Error(err)
 	}
 	if took := time.Since(began); took < 20*time.Millisecond {
-		t.Errorf("a write with fsync took %v: the faults are gone", took)
+		t.Errorf("a write with fsync took %v, want at least 20ms", took)
 	}
 	send("")
-	expect("now no faults")
+	expect("applied: no faults")
 
 	file, err := os.Open(filepath.Join(dir, "file"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	send("powercut")
-	expect("not cut: " + dir + " is in use")
+	expect("powercut refused: " + dir + " is in use")
 	if err := errors.Join(file.Close(), os.WriteFile(filepath.Join(dir, "unsynced"), []byte("a message"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	send("powercut")
-	expect("the power was cut, and is back")
+	expect("power loss simulated")
 	if _, err := os.Stat(filepath.Join(dir, "file")); err != nil {
-		t.Errorf("what was synced: %v", err)
+		t.Errorf("the synced file was lost: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "unsynced")); err == nil {
-		t.Error("what was never synced is there")
+		t.Error("the unsynced file survived the power loss")
 	}
 
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
@@ -126,13 +126,13 @@ func TestSimulateSymlinkAttack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const point, above = "mv u/slow u/s && ln -s $PWD/victim/slow u/slow", "mv u w && ln -s victim u"
-	for _, tc := range []struct{ name, before, meanwhile, mounted string }{
-		{"link from the start", point, "", ""},
-		{"link above from the start", above, "", ""},
-		{"mount point while the disk is made", "", point, ""},
-		{"directory above while the disk is made", "", above, ""},
-		{"directory above of a mounted volume", "", "", above + " && mount -t tmpfs theirs victim/slow"},
+	const swapMountPoint, swapParent = "mv u/slow u/s && ln -s $PWD/victim/slow u/slow", "mv u w && ln -s victim u"
+	for _, tc := range []struct{ name, before, duringMkfs, mounted string }{
+		{"mount point is a symlink", swapMountPoint, "", ""},
+		{"parent is a symlink", swapParent, "", ""},
+		{"mount point swapped during mkfs", "", swapMountPoint, ""},
+		{"parent swapped during mkfs", "", swapParent, ""},
+		{"parent swapped after the mount", "", "", swapParent + " && mount -t tmpfs victim victim/slow"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			temp := t.TempDir()
@@ -152,7 +152,7 @@ func TestSimulateSymlinkAttack(t *testing.T) {
 			do(tc.before)
 			cmd := clitest.Command(t, "storebench", "simulate", filepath.Join(temp, "u/slow"), "--size", "64MiB")
 			cmd.Env = append(cmd.Env, "TMPDIR="+filepath.Join(temp, "u/tmp"), "PATH="+filepath.Join(temp, "bin")+":"+os.Getenv("PATH"),
-				"MKFS="+mkfs, "SWAP=cd "+temp+"; "+cmp.Or(tc.meanwhile, ":"))
+				"MKFS="+mkfs, "SWAP=cd "+temp+"; "+cmp.Or(tc.duringMkfs, ":"))
 			stderr, err := cmd.StderrPipe()
 			if err != nil {
 				t.Fatal(err)
@@ -162,16 +162,16 @@ func TestSimulateSymlinkAttack(t *testing.T) {
 			}
 			first, _ := bufio.NewReader(stderr).ReadString('\n')
 			if mounted := strings.Contains(first, "is mounted on"); mounted != (tc.before == "") {
-				t.Errorf("it says %q", first)
+				t.Errorf("unexpected first line %q", first)
 			}
 			if err := volumetest.Leftovers(filepath.Join(temp, "victim")); err != nil {
-				t.Errorf("in a directory that was not named: %v", err)
+				t.Errorf("mounted in the victim's directory: %v", err)
 			}
 			do(tc.mounted)
-			_ = cmd.Process.Signal(os.Interrupt) // it may have ended
+			_ = cmd.Process.Signal(os.Interrupt) // it may have exited
 			_ = cmd.Wait()
 			if tc.mounted != "" {
-				do("umount victim/slow") // theirs is still there
+				do("umount victim/slow") // the victim's mount must still exist
 			}
 			if err := volumetest.Leftovers(temp); err != nil {
 				t.Errorf("left behind: %v", err)
@@ -180,6 +180,7 @@ func TestSimulateSymlinkAttack(t *testing.T) {
 	}
 }
 
+// writeSync creates a small file and fsyncs it.
 func writeSync(path string) error {
 	f, err := os.Create(path)
 	if err != nil {

@@ -17,7 +17,7 @@ func TestSidecarGolden(t *testing.T) {
 	for name, s := range map[string]Sidecar{
 		"sidecar": sidecarWith(func(*Sidecar) {}),
 		"sidecar-ready": sidecarWith(func(s *Sidecar) {
-			s.Ready, s.User, s.Namespace, s.Args = true, 1000, "queues", []string{"--every", "5s"}
+			s.Ready, s.User, s.Namespace, s.Args = true, 1000, "queues", []string{"--interval", "5s"}
 			s.Overrides = []byte(`spec: {containers: [{name: storebench, resources: {limits: {memory: 256Mi}}}]}`)
 		}),
 	} {

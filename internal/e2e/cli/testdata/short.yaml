@@ -1,5 +1,5 @@
 name: short
-description: One round of fsync. The budget is long, so that no timeout is short on a busy machine.
+description: One round of fsync. A long max-duration avoids timeouts on a busy machine.
 workload: {messages-per-second: 1000, message-size: 1KiB, streams: 4, consumers: 4, replicas: 3, sync: default, cipher: none, compression: none}
 max-duration: 10m
 rounds: 1

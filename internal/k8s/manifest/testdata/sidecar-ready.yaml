@@ -17,7 +17,7 @@ spec:
         - /data
         - --listen
         - :9420
-        - --every
+        - --interval
         - 5s
         image: storebench:1.0
         name: storebench
