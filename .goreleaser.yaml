@@ -2,6 +2,10 @@
 version: 2
 project_name: storebench
 
+before:
+  hooks:
+    - make licenses
+
 builds:
   - main: ./cmd/storebench
     env: [CGO_ENABLED=0]
@@ -20,6 +24,9 @@ archives:
         formats: [zip]
     files:
       - src: LICENSE
+        info:
+          mtime: "{{ .CommitDate }}"
+      - src: THIRD_PARTY_LICENSES
         info:
           mtime: "{{ .CommitDate }}"
 

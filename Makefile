@@ -40,3 +40,16 @@ validate:
 # Builds the release archives into dist/ without publishing them.
 release:
 	$(GORELEASER) release --snapshot --clean
+
+# Collects the licenses of everything in a release binary: Go, the modules and the embedded uPlot.
+# It fails if one of them has no license file.
+.PHONY: licenses
+licenses:
+	@set -e; modules=$$(for os in linux darwin windows; do \
+		GOOS=$$os go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/storebench || exit; \
+	done); \
+	printf '%s\n' "Go $$(go env GOROOT)" "uPlot internal/page/html/uplot" "$$modules" | sort -u | while read -r name dir; do \
+		printf '\n==== %s ====\n\n' "$$name"; \
+		find "$$dir/" -maxdepth 1 -type f | grep -iE '/(licen[cs]e|copying|notice)[^/]*$$' | sort | tr '\n' '\0' | xargs -0 cat | grep '' || \
+			{ echo "$$name has no license file" >&2; exit 1; }; \
+	done >THIRD_PARTY_LICENSES

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,7 +23,7 @@ func docPages(t *testing.T) map[string]string {
 	}
 	pages := map[string]string{}
 	for _, name := range append(names, "README.md", "CONTRIBUTING.md") {
-		pages[name] = fileText(t, name)
+		pages[filepath.ToSlash(name)] = fileText(t, name)
 	}
 	return pages
 }
@@ -60,16 +62,25 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// TestDocumentedOutput runs the command at the top of each text block, which reads recorded data.
-// Every other line of the block must be in its output; … stands for omitted lines.
+// outputBlock matches a text block with an optional comment before it and an optional command as
+// its first line.
+var outputBlock = regexp.MustCompile("(?s)(?:<!-- storebench ([^\n]*) -->\n)?```text\n(?:\\$ storebench ([^\n]*)\n)?(.*?)\n```")
+
+// TestDocumentedOutput checks that each line of a text block is in the output of its command; "…"
+// stands for omitted lines. If that command needs a volume, a comment names another that replays
+// the saved run.
 func TestDocumentedOutput(t *testing.T) {
 	t.Setenv("COLUMNS", "")
+	count := 0
 	for name, text := range docPages(t) {
-		for _, block := range strings.Split(text, "```text\n$ storebench ")[1:] {
-			block, _, _ = strings.Cut(block, "\n```")
-			command, shown, _ := strings.Cut(block, "\n")
+		for _, block := range outputBlock.FindAllStringSubmatch(text, -1) {
+			command := cmp.Or(block[1], block[2])
+			if command == "" {
+				continue
+			}
+			count++
 			var args []string
-			for _, word := range strings.Fields(command) {
+			for word := range strings.FieldsSeq(command) {
 				if files, _ := filepath.Glob(word); len(files) > 0 {
 					args = append(args, files...)
 				} else {
@@ -78,12 +89,15 @@ func TestDocumentedOutput(t *testing.T) {
 			}
 			out, err := executeRoot(t, args...)
 			lines := strings.Split(out, "\n")
-			for line := range strings.SplitSeq(shown, "\n") {
+			for line := range strings.SplitSeq(block[3], "\n") {
 				if line != "…" && !slices.Contains(lines, line) {
 					t.Errorf("%s: storebench %s (%v) does not print %q", name, command, err, line)
 				}
 			}
 		}
+	}
+	if count < 10 {
+		t.Errorf("found only %d output blocks", count)
 	}
 }
 
@@ -104,15 +118,28 @@ func TestDocumentedProfiles(t *testing.T) {
 	}
 }
 
+// TestDocumentedLinks checks that every relative link leads to a file, and to a heading if it names one.
 func TestDocumentedLinks(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)#:]+)(?:#[^)]*)?\)`)
-	for name, text := range docPages(t) {
+	link, pages := regexp.MustCompile(`\]\(([^)#:]*)(?:#([^)]*))?\)`), docPages(t)
+	for name, text := range pages {
 		for _, found := range link.FindAllStringSubmatch(text, -1) {
-			if _, err := os.Stat(filepath.Join(filepath.Dir(name), found[1])); err != nil {
-				t.Errorf("%s links to %s: %v", name, found[1], err)
+			target, anchor := path.Join(path.Dir(name), cmp.Or(found[1], path.Base(name))), found[2]
+			if _, err := os.Stat(target); err != nil {
+				t.Errorf("%s links to %s: %v", name, target, err)
+			} else if anchor != "" && !slices.Contains(headingAnchors(pages[target]), anchor) {
+				t.Errorf("%s links to #%s, which %s does not have", name, anchor, target)
 			}
 		}
 	}
+}
+
+// headingAnchors returns the anchors that GitHub generates for the headings of a page.
+func headingAnchors(page string) (anchors []string) {
+	punctuation := regexp.MustCompile(`[^\w -]`)
+	for _, heading := range regexp.MustCompile(`(?m)^#+ (.*)`).FindAllStringSubmatch(page, -1) {
+		anchors = append(anchors, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(heading[1]), ""), " ", "-"))
+	}
+	return anchors
 }
 
 var (
@@ -124,12 +151,12 @@ var (
 func documentedCommands(page string) (all [][]string) {
 	unquote := strings.NewReplacer(`"`, "", "'", "")
 	fenced := false
-	for line := range strings.Lines(page) {
+	for line := range strings.Lines(strings.ReplaceAll(page, "\\\n", "")) {
 		if strings.HasPrefix(line, "```") {
 			fenced = !fenced && !strings.HasPrefix(line, "```text")
 			continue
 		}
-		if !fenced && !strings.HasPrefix(line, "    ") {
+		if !fenced && !strings.HasPrefix(line, "    ") && !strings.HasPrefix(line, "$ ") {
 			continue
 		}
 		for part := range strings.SplitSeq(strings.TrimPrefix(strings.TrimSpace(line), "$ "), "|") {
