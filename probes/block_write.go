@@ -31,7 +31,7 @@ func (p *BlockWrite) Info() Info {
 		{Name: "store", Unit: measure.Seconds, Help: "StoreMsg latency including queueing, from the scheduled start (closed loop: from the call)"},
 		{Name: "store_service", Unit: measure.Seconds, Help: "StoreMsg service time, without queueing (open loop)"},
 		{Name: "store_sched_delay", Unit: measure.Seconds, Help: "scheduling delay of the load generator, excluded from other metrics (open loop)", Kind: measure.Harness},
-		{Name: "entries", Unit: measure.PerSecond, Kind: measure.Unshared, Help: "Raft log appends per second, which is the message rate without batching (closed loop, fsyncs=shared)", Absent: !p.countsEntries()},
+		{Name: "entries", Unit: measure.PerSecond, Kind: measure.NoGroupCommit, Help: "Raft log appends per second, which is the message rate without batching (closed loop, fsyncs=shared)", Absent: !p.countsEntries()},
 		{Name: "remove", Unit: measure.Seconds, Help: "RemoveMsg latency in a work queue, from the scheduled ack (open loop)"},
 	}
 	return Info{

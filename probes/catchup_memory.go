@@ -160,8 +160,8 @@ func (s heapSample) parts(resident int64) []memoryPart {
 	for _, f := range s.profile.Factors {
 		all = append(all, memoryPart{f.Name, f.Title, f.Advice, f.Bytes})
 	}
-	if s.profile.Rest > 0 {
-		all = append(all, memoryPart{"unknown", "Unclassified heap allocations", "", s.profile.Rest})
+	if s.profile.UnknownBytes > 0 {
+		all = append(all, memoryPart{"unknown", "Unclassified heap allocations", "", s.profile.UnknownBytes})
 	}
 	for _, p := range s.profile.Resident(resident, s.stats)[1:] { // the first entry is the profile itself
 		part := nonHeapParts[p.Name]

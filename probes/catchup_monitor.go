@@ -131,7 +131,7 @@ func (mon *memoryMonitor) sample(ctx context.Context) {
 func (mon *memoryMonitor) routePending(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*monitorInterval)
 	defer cancel()
-	bytes, _ := mon.cluster.Node(witness).Pending(ctx, mon.cluster.Node(target))
+	bytes, _ := mon.cluster.Node(witness).PendingBytes(ctx, mon.cluster.Node(target))
 	return bytes
 }
 

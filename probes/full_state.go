@@ -295,7 +295,7 @@ func (w *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
 	locked := make(chan time.Duration, 1)
 	begin := w.clock.Now()
 	go func() {
-		store.AwaitReaders()
+		store.WaitReadLock()
 		locked <- w.clock.Now() - begin
 	}()
 	err := store.WriteFullState()

@@ -87,7 +87,7 @@ const votedPeer = "storebch"
 // candidate kept its previous vote, so it needed only one write if it had voted for itself.
 func (p *TermVote) votes() [][]byte {
 	const term = 7
-	voter := natsfs.Voter(term, votedPeer)
+	voter := natsfs.NewVoterTermVotes(term, votedPeer)
 	if p.Role == "candidate" {
 		return [][]byte{voter.Vote}
 	}

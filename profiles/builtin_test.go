@@ -122,7 +122,7 @@ func TestBuiltinThresholdTexts(t *testing.T) {
 	firstSentence := regexp.MustCompile(`^[A-Z].*?\.( |$)`)
 	for _, p := range embeddedProfiles(t) {
 		for _, th := range p.Thresholds {
-			if impact := firstSentence.FindString(th.Why); impact == "" || len(impact) > 130 {
+			if impact := firstSentence.FindString(th.Rationale); impact == "" || len(impact) > 130 {
 				t.Errorf("%s: %s: the first sentence must have 1 to 130 characters: %q", p.Name, th, impact)
 			}
 			if th.Title != "" {

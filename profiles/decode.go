@@ -51,8 +51,8 @@ func (f *profileFile) profile() (*Profile, []*FieldError) {
 	for i, text := range f.Thresholds {
 		at := fmt.Sprintf("thresholds[%d]", i)
 		t, err := ParseThreshold(text.Threshold)
-		t.Level, t.When, t.Title, t.Why = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Why)
-		v.require(t.Why != "", at+".rationale", "is missing; describe what breaks and the source of the value")
+		t.Level, t.When, t.Title, t.Rationale = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Rationale)
+		v.require(t.Rationale != "", at+".rationale", "is missing; describe what breaks and the source of the value")
 		v.require(text.Threshold != "", at+".threshold", "is missing; %s", thresholdExample)
 		v.require(text.Threshold == "" || err == nil, at+".threshold", "%v", err)
 		p.Thresholds = append(p.Thresholds, t)

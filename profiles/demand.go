@@ -123,9 +123,9 @@ func (w Workload) demandOf(t Threshold) (float64, measure.Unit, bool) {
 func (t *Threshold) resolveBound(w Workload) {
 	if demand, unit, ok := w.demandOf(*t); ok && t.Unit == demandUnit {
 		t.Unit = unit
-		t.Bound, _ = strconv.ParseFloat(strconv.FormatFloat(t.Bound*demand, 'g', 3, 64), 64) // cannot fail
+		t.Value, _ = strconv.ParseFloat(strconv.FormatFloat(t.Value*demand, 'g', 3, 64), 64) // cannot fail
 		if unit == measure.BytesPerSecond {
-			t.Bound = max(1, float64(int64(t.Bound)))
+			t.Value = max(1, float64(int64(t.Value)))
 		}
 		t.Text = t.String()
 	}

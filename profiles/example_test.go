@@ -10,7 +10,7 @@ import (
 func ExampleParseThreshold() {
 	threshold, err := profiles.ParseThreshold("block-write.store{ mode = open } p99<10ms")
 	fmt.Println(threshold, err)
-	fmt.Println(threshold.Probe, threshold.Metric, threshold.Stat, threshold.Op, threshold.Bound, threshold.Unit)
+	fmt.Println(threshold.Probe, threshold.Metric, threshold.Stat, threshold.Op, threshold.Value, threshold.Unit)
 	fmt.Println(threshold.Passes(.002))
 	_, err = profiles.ParseThreshold("block-write p99 = 10ms")
 	fmt.Println(err)

@@ -250,7 +250,7 @@ func replaceThresholds(thresholds, added []Threshold, overlap func(old Threshold
 			continue
 		}
 		for _, t := range added {
-			t.Title, t.Why = old.Title, old.Why
+			t.Title, t.Rationale = old.Title, old.Rationale
 			all = append(all, t)
 		}
 		all, added = append(all, rest...), nil

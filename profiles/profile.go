@@ -82,8 +82,8 @@ const (
 //
 // It passes if every matching measurement passes.
 type Threshold struct {
-	Level Level  `json:"level"`
-	Why   string `json:"rationale"` // what breaks in NATS, and the source of the number
+	Level     Level  `json:"level"`
+	Rationale string `json:"rationale"` // what breaks in NATS, and the source of the number
 	// When restricts the threshold to some runs; see Profile.Resolve.
 	When Condition `json:"when,omitempty"`
 	// Title, if set, replaces the text in reports. {name} expands to that parameter of the step.
@@ -93,7 +93,7 @@ type Threshold struct {
 	Labels map[string]string `json:"labels,omitempty"` // "step" matches the step's name
 	Stat   Stat              `json:"stat"`
 	Op     Op                `json:"op"`
-	Bound  float64           `json:"value"`          // base unit
+	Value  float64           `json:"value"`          // base unit
 	Unit   measure.Unit      `json:"unit,omitempty"` // of the bound as written; empty when it had none
 	Text   string            `json:"text"`           // canonical text form
 }

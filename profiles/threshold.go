@@ -19,7 +19,7 @@ const stepLabel = "step"
 // String returns the canonical text, which ParseThreshold accepts. It omits the level,
 // rationale and title.
 func (t Threshold) String() string {
-	return fmt.Sprintf("%s %s %s", t.selection(), t.Op, formatBound(t.Bound, t.Unit))
+	return fmt.Sprintf("%s %s %s", t.selection(), t.Op, formatBound(t.Value, t.Unit))
 }
 
 // selection returns the text before the operator.
@@ -44,13 +44,13 @@ func (t Threshold) selection() string {
 func (t Threshold) Passes(x float64) bool {
 	switch t.Op {
 	case Less:
-		return x < t.Bound
+		return x < t.Value
 	case LessEqual:
-		return x <= t.Bound
+		return x <= t.Value
 	case Greater:
-		return x > t.Bound
+		return x > t.Value
 	}
-	return x >= t.Bound
+	return x >= t.Value
 }
 
 // Subject identifies a measurement that thresholds can apply to.
@@ -149,7 +149,7 @@ func (t *Threshold) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return fmt.Errorf("threshold: %w", err)
 	}
-	parsed.Level, parsed.Why, parsed.Title, parsed.When = v.Level, v.Why, v.Title, v.When
+	parsed.Level, parsed.Rationale, parsed.Title, parsed.When = v.Level, v.Rationale, v.Title, v.When
 	v.Text = parsed.Text
 	if len(v.Labels) == 0 {
 		v.Labels = nil
@@ -167,10 +167,10 @@ type thresholdYAML struct {
 	When      Condition `yaml:"when,omitempty"`
 	Title     string    `yaml:"title,omitempty"`
 	Level     Level     `yaml:"level"`
-	Why       string    `yaml:"rationale"`
+	Rationale string    `yaml:"rationale"`
 }
 
 // MarshalYAML implements yaml.Marshaler.
 func (t Threshold) MarshalYAML() (any, error) {
-	return thresholdYAML{Threshold: t.String(), When: t.When, Title: t.Title, Level: t.Level, Why: t.Why}, nil
+	return thresholdYAML{Threshold: t.String(), When: t.When, Title: t.Title, Level: t.Level, Rationale: t.Rationale}, nil
 }

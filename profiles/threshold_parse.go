@@ -278,7 +278,7 @@ func (p *thresholdParser) bound() *ThresholdError {
 	if p.threshold.Stat.Name == StatRate && unit != "" && base != measure.PerSecond && base != demandUnit {
 		return p.errorAt(unitAt, "invalid unit for a rate", "expected operations per second, such as 1000/s")
 	}
-	p.threshold.Bound, p.threshold.Unit = value, base
+	p.threshold.Value, p.threshold.Unit = value, base
 	return nil
 }
 

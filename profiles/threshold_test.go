@@ -31,39 +31,39 @@ func TestParseThreshold(t *testing.T) {
 		want                  threshold
 	}{
 		{"milliseconds", "block-write p99 < 10ms", "",
-			threshold{Probe: "block-write", Stat: quantile(.99), Op: "<", Bound: .01, Unit: measure.Seconds}},
+			threshold{Probe: "block-write", Stat: quantile(.99), Op: "<", Value: .01, Unit: measure.Seconds}},
 		{"metric and label", "block-write.store{mode=open} p99 < 10ms", "",
-			threshold{Probe: "block-write", Metric: "store", Labels: labels{"mode": "open"}, Stat: quantile(.99), Op: "<", Bound: .01, Unit: measure.Seconds}},
+			threshold{Probe: "block-write", Metric: "store", Labels: labels{"mode": "open"}, Stat: quantile(.99), Op: "<", Value: .01, Unit: measure.Seconds}},
 		{"labels are sorted", " block-write{ step = block-write-max , mode=closed } rate>1000 /s ", "block-write{mode=closed,step=block-write-max} rate > 1000/s",
-			threshold{Probe: "block-write", Labels: labels{"step": "block-write-max", "mode": "closed"}, Stat: profiles.Stat{Name: "rate"}, Op: ">", Bound: 1000, Unit: measure.PerSecond}},
+			threshold{Probe: "block-write", Labels: labels{"step": "block-write-max", "mode": "closed"}, Stat: profiles.Stat{Name: "rate"}, Op: ">", Value: 1000, Unit: measure.PerSecond}},
 		{"bytes per second", "fsync.throughput value > 50MB/s", "",
-			threshold{Probe: "fsync", Metric: "throughput", Stat: profiles.Stat{Name: "value"}, Op: ">", Bound: 50e6, Unit: measure.BytesPerSecond}},
+			threshold{Probe: "fsync", Metric: "throughput", Stat: profiles.Stat{Name: "value"}, Op: ">", Value: 50e6, Unit: measure.BytesPerSecond}},
 		{"bytes", "catch-up.memory max <= 1.5gib", "catch-up.memory max <= 1.5GiB",
-			threshold{Probe: "catch-up", Metric: "memory", Stat: profiles.Stat{Name: "max"}, Op: "<=", Bound: 3 << 29, Unit: measure.Bytes}},
+			threshold{Probe: "catch-up", Metric: "memory", Stat: profiles.Stat{Name: "max"}, Op: "<=", Value: 3 << 29, Unit: measure.Bytes}},
 		{"count", "term-vote.groups_elected value >= 2000", "",
-			threshold{Probe: "term-vote", Metric: "groups_elected", Stat: profiles.Stat{Name: "value"}, Op: ">=", Bound: 2000}},
+			threshold{Probe: "term-vote", Metric: "groups_elected", Stat: profiles.Stat{Name: "value"}, Op: ">=", Value: 2000}},
 		{"percent", "cpu-steal mean < 1%", "cpu-steal mean < 0.01",
-			threshold{Probe: "cpu-steal", Stat: profiles.Stat{Name: "mean"}, Op: "<", Bound: .01}},
+			threshold{Probe: "cpu-steal", Stat: profiles.Stat{Name: "mean"}, Op: "<", Value: .01}},
 		{"microseconds in Latin-1", "a min<7µs", "a min < 7us",
-			threshold{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Bound: 7e-6, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Value: 7e-6, Unit: measure.Seconds}},
 		{"microseconds in Greek", "a min<7μs", "a min < 7us",
-			threshold{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Bound: 7e-6, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "min"}, Op: "<", Value: 7e-6, Unit: measure.Seconds}},
 		{"nanoseconds", "a p50 < 250ns", "",
-			threshold{Probe: "a", Stat: quantile(.5), Op: "<", Bound: 250e-9, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.5), Op: "<", Value: 250e-9, Unit: measure.Seconds}},
 		{"minutes", "a max < 1.5m", "a max < 90s",
-			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 90, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Value: 90, Unit: measure.Seconds}},
 		{"hours", "a max < 2h", "a max < 7200s",
-			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 7200, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<", Value: 7200, Unit: measure.Seconds}},
 		{"zero", "a max <= 0ms", "a max <= 0s",
 			threshold{Probe: "a", Stat: profiles.Stat{Name: "max"}, Op: "<=", Unit: measure.Seconds}},
 		{"quantile with a fraction", "a p99.99 < 1s", "",
-			threshold{Probe: "a", Stat: quantile(.9999), Op: "<", Bound: 1, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.9999), Op: "<", Value: 1, Unit: measure.Seconds}},
 		{"quantile with zeros", "a p099.90 < 1s", "a p99.9 < 1s",
-			threshold{Probe: "a", Stat: quantile(.999), Op: "<", Bound: 1, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.999), Op: "<", Value: 1, Unit: measure.Seconds}},
 		{"small quantile", "a p0.5 < 1s", "",
-			threshold{Probe: "a", Stat: quantile(.005), Op: "<", Bound: 1, Unit: measure.Seconds}},
+			threshold{Probe: "a", Stat: quantile(.005), Op: "<", Value: 1, Unit: measure.Seconds}},
 		{"wildcard", "term-vote.election{io-semaphore=40*,step=election-?torm} max < 4s", "",
-			threshold{Probe: "term-vote", Metric: "election", Labels: labels{"io-semaphore": "40*", "step": "election-?torm"}, Stat: profiles.Stat{Name: "max"}, Op: "<", Bound: 4, Unit: measure.Seconds}},
+			threshold{Probe: "term-vote", Metric: "election", Labels: labels{"io-semaphore": "40*", "step": "election-?torm"}, Stat: profiles.Stat{Name: "max"}, Op: "<", Value: 4, Unit: measure.Seconds}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			canonical := tc.canonical
@@ -346,7 +346,7 @@ func TestThresholdCheckUnit(t *testing.T) {
 
 func TestThresholdEncoding(t *testing.T) {
 	in := mustParse(t, "block-write.store{mode=open,step=b*} p99.9 <= 12.5ms")
-	in.Level, in.Why = profiles.LevelWarn, "because: it breaks\nand stalls"
+	in.Level, in.Rationale = profiles.LevelWarn, "because: it breaks\nand stalls"
 	for _, tc := range []struct {
 		name      string
 		marshal   func(any) ([]byte, error)

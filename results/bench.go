@@ -55,7 +55,7 @@ func NewAxis(parameter string, values []string) Axis {
 	axis := Axis{Parameter: parameter}
 	quantities := true
 	for _, value := range values {
-		_, ok := Quantity(value)
+		_, ok := ParseQuantity(value)
 		quantities = quantities && ok
 		if !slices.Contains(axis.Values, value) {
 			axis.Values = append(axis.Values, value)
@@ -77,9 +77,9 @@ func (o BenchOp) Values(parameter string) []string {
 	return nil
 }
 
-// Quantity parses a positive number, a size (as bytes) or a duration (as seconds). It returns false
+// ParseQuantity parses a positive number, a size (as bytes) or a duration (as seconds). It returns false
 // for anything else.
-func Quantity(value string) (float64, bool) {
+func ParseQuantity(value string) (float64, bool) {
 	x, err := strconv.ParseFloat(value, 64)
 	if err != nil {
 		var size measure.Size
@@ -96,8 +96,8 @@ func Quantity(value string) (float64, bool) {
 }
 
 func compareQuantities(a, b string) int {
-	x, _ := Quantity(a)
-	y, _ := Quantity(b)
+	x, _ := ParseQuantity(a)
+	y, _ := ParseQuantity(b)
 	return cmp.Compare(x, y)
 }
 

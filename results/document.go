@@ -22,9 +22,9 @@ import (
 // ToolName identifies a result file as storebench's.
 const ToolName = "storebench"
 
-// MaxDocument is the max size of a result file in bytes after decompression, far above any real
+// MaxFileSize is the max size of a result file in bytes after decompression, far above any real
 // run. It is just under a power of two, since the read buffer doubles.
-const MaxDocument = 240 << 20
+const MaxFileSize = 240 << 20
 
 // Document is a run with its evaluation: what is written to a result file and rendered. Read
 // returns only the run, and evaluate.Document recomputes the rest.
@@ -71,8 +71,8 @@ type nopCloser struct{ io.Writer }
 
 func (nopCloser) Close() error { return nil }
 
-// ErrDocument is wrapped by the error for a file that is not a readable result file.
-var ErrDocument = errors.New("invalid result file")
+// ErrInvalidFile is wrapped by the error for a file that is not a readable result file.
+var ErrInvalidFile = errors.New("invalid result file")
 
 // buffers pools read buffers, to reduce garbage when many files are read.
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
@@ -83,14 +83,14 @@ func Read(name string, in io.Reader) (*Run, error) {
 	defer buffers.Put(buffer)
 	run, err := read(in, buffer)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %w", name, ErrDocument, err)
+		return nil, fmt.Errorf("%s: %w: %w", name, ErrInvalidFile, err)
 	}
 	return run, nil
 }
 
 // read decodes in a single pass. encoding/json needs two before Go 1.27, and takes twice as long.
 func read(in io.Reader, buffer *bytes.Buffer) (*Run, error) {
-	data, err := decompress(in, MaxDocument, buffer)
+	data, err := decompress(in, MaxFileSize, buffer)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func getDecoder() (*zstd.Decoder, error) {
 	if dec, ok := decoders.Get().(*zstd.Decoder); ok {
 		return dec, nil
 	}
-	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxDocument))
+	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxFileSize))
 }
 
 // errNotStorebench is the error for valid JSON that storebench did not write.

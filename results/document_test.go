@@ -84,7 +84,7 @@ func TestReadTruncated(t *testing.T) {
 			data := bytes.TrimSpace(encode(t, name, fullRun(t)))
 			for n := len(data) - 1; n >= 4; n -= step {
 				_, err := results.Read(name, bytes.NewReader(data[:n]))
-				if !errors.Is(err, results.ErrDocument) || !strings.Contains(err.Error(), "truncated") {
+				if !errors.Is(err, results.ErrInvalidFile) || !strings.Contains(err.Error(), "truncated") {
 					t.Fatalf("the first %d of %d bytes: %v", n, len(data), err)
 				}
 			}
@@ -127,7 +127,7 @@ func TestReadRejects(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			run, err := results.Read("run.json", strings.NewReader(tt.text))
-			if !errors.Is(err, results.ErrDocument) || run != nil {
+			if !errors.Is(err, results.ErrInvalidFile) || run != nil {
 				t.Fatalf("Read() = %v, %v, want ErrDocument", run, err)
 			}
 			if !strings.HasPrefix(err.Error(), "run.json: ") || !strings.Contains(err.Error(), tt.want) {
@@ -182,7 +182,7 @@ func FuzzRead(f *testing.F) {
 		}
 		run, err := results.Read("fuzzed", bytes.NewReader(data))
 		if err != nil {
-			if !errors.Is(err, results.ErrDocument) {
+			if !errors.Is(err, results.ErrInvalidFile) {
 				t.Fatalf("error does not wrap ErrDocument: %v", err)
 			}
 			return
@@ -237,7 +237,7 @@ func checkPassHasEvidence(t *testing.T, run *results.Run, v results.Verdict) {
 // benchRun is a small benchmark with a knee.
 func benchRun() *results.Run {
 	return benchOf([]results.Axis{{Parameter: "concurrency", Values: []string{"1", "4", "16"}}}, func(at map[string]string) []float64 {
-		c, _ := results.Quantity(at["concurrency"])
+		c, _ := results.ParseQuantity(at["concurrency"])
 		rate := min(25*c, 100)
 		return []float64{rate, rate * 1.004, rate * .997}
 	})

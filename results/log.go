@@ -41,8 +41,8 @@ func (d Document) EncodeLog() ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// Collected is a run found in a log. Exactly one field is set.
-type Collected struct {
+// LogResult is a run found in a log. Exactly one field is set.
+type LogResult struct {
 	Run *Run
 	Err error
 }
@@ -50,7 +50,7 @@ type Collected struct {
 // FromLog returns every run in a log and ignores other lines. Lines may have the prefixes of
 // kubectl logs (--prefix, --timestamps), and with --prefix the lines of several pods may be
 // interleaved. A truncated or damaged run has its own error; the returned error is a read error.
-func FromLog(name string, in io.Reader) ([]Collected, error) {
+func FromLog(name string, in io.Reader) ([]LogResult, error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxLogLine)
 	open := map[string]*logBlock{}
@@ -75,10 +75,10 @@ func FromLog(name string, in io.Reader) ([]Collected, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	var all []Collected
+	var all []LogResult
 	for _, b := range found {
 		run, err := b.decode(fmt.Sprintf("%s, line %d", name, b.line))
-		all = append(all, Collected{run, err})
+		all = append(all, LogResult{run, err})
 	}
 	return all, nil
 }
@@ -99,11 +99,11 @@ var ErrTruncated = errors.New("missing end marker: fetch the whole log (kubectl 
 // decode returns the run in the block. name is used in errors.
 func (b *logBlock) decode(name string) (*Run, error) {
 	if !b.ended {
-		return nil, fmt.Errorf("%s: %w: %w", name, ErrDocument, ErrTruncated)
+		return nil, fmt.Errorf("%s: %w: %w", name, ErrInvalidFile, ErrTruncated)
 	}
 	compressed, err := base64.StdEncoding.DecodeString(b.text.String())
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: missing or corrupt line: %w", name, ErrDocument, err)
+		return nil, fmt.Errorf("%s: %w: missing or corrupt line: %w", name, ErrInvalidFile, err)
 	}
 	return Read(name, bytes.NewReader(compressed))
 }

@@ -48,7 +48,7 @@ func TestFromLog(t *testing.T) {
 			}
 			var ids []string
 			for _, c := range found {
-				if (c.Err == nil) != (c.Run != nil) || c.Err != nil && !errors.Is(c.Err, results.ErrDocument) {
+				if (c.Err == nil) != (c.Run != nil) || c.Err != nil && !errors.Is(c.Err, results.ErrInvalidFile) {
 					t.Errorf("run %v with error %v", c.Run, c.Err)
 				}
 				if c.Run == nil {

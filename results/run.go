@@ -341,8 +341,8 @@ func (s Step) Same(other Step) bool {
 	return s.Title() == other.Title() && s.Probe == other.Probe && maps.Equal(s.Labels, other.Labels)
 }
 
-// Fill replaces each {name} in title with the step's parameter of that name.
-func (s Step) Fill(title string) string {
+// ExpandTitle replaces each {name} in title with the step's parameter of that name.
+func (s Step) ExpandTitle(title string) string {
 	return profiles.ExpandTitle(title, func(name string) (string, bool) {
 		value, ok := s.Parameters[name]
 		return measure.FormatParameter(value), ok
@@ -376,12 +376,12 @@ func (run *Run) Window(from, to float64) *Run {
 
 // HasPressure reports whether PSI was available throughout the run.
 func (run *Run) HasPressure() bool {
-	return run.Observed(func(c measure.Context) bool { return c.Pressure != nil })
+	return run.AlwaysObserved(func(c measure.Context) bool { return c.Pressure != nil })
 }
 
-// Observed reports whether a system statistic was available throughout the run: whether has
+// AlwaysObserved reports whether a system statistic was available throughout the run: whether has
 // returns true for the context of every round with latencies.
-func (run *Run) Observed(has func(measure.Context) bool) bool {
+func (run *Run) AlwaysObserved(has func(measure.Context) bool) bool {
 	for _, m := range run.Measurements() {
 		for _, r := range m.Rounds {
 			if r.Distribution != nil && !has(r.Context) {

@@ -58,10 +58,10 @@ func Finite(x float64) *float64 {
 // Margin returns the factor between an observed value and its threshold; below 1 the
 // threshold is violated. It returns nil if that is unknown.
 func Margin(t *profiles.Threshold, observed *float64, atLeast bool) *float64 {
-	if observed == nil || *observed <= 0 || t.Bound <= 0 {
+	if observed == nil || *observed <= 0 || t.Value <= 0 {
 		return nil
 	}
-	ratio := t.Bound / *observed
+	ratio := t.Value / *observed
 	if t.Op.HigherIsBetter() {
 		ratio = 1 / ratio
 	}

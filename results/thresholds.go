@@ -68,9 +68,9 @@ func (v Verdict) Thresholds() []ThresholdResult {
 		t := ThresholdResult{Finding: slices.MinFunc(group, BySeverity)}
 		for _, f := range append(group, t.Finding) { // of several bounds at a level, the deciding one
 			if f.Threshold.Level == profiles.LevelWarn {
-				t.Warn = &f.Threshold.Bound
+				t.Warn = &f.Threshold.Value
 			} else {
-				t.Fail = &f.Threshold.Bound
+				t.Fail = &f.Threshold.Value
 			}
 		}
 		all = append(all, t)

@@ -66,7 +66,7 @@ type Finding struct {
 	Labels   map[string]string `json:"labels,omitempty"`
 	Load     string            `json:"load,omitempty"` // description of the load
 	Unit     measure.Unit      `json:"unit,omitempty"`
-	OfMemory bool              `json:"of_memory,omitempty"` // the metric is server memory, independent of the volume
+	IsMemory bool              `json:"of_memory,omitempty"` // the metric is server memory, independent of the volume
 	Observed *float64          `json:"observed,omitempty"`  // base unit
 	// AtLeast reports that Observed is a lower bound, because operations timed out.
 	AtLeast bool `json:"at_least,omitempty"`

@@ -144,7 +144,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	original := *profile
 	req := &engine.Request{Tool: toolInfo(), Host: sysinfo.Host()}
 	req.Original = &original
-	req.Profile, req.Only, req.Skip, req.Budget = profile, resolveProbes(f.probeGlobs), resolveProbes(f.skip), f.maxDuration
+	req.Profile, req.Only, req.Skip, req.MaxDuration = profile, resolveProbes(f.probeGlobs), resolveProbes(f.skip), f.maxDuration
 	req.FailFast = f.failFast
 	req.AllowLive, req.Precondition, req.CPUs = f.allowLive, f.precondition, runtime.NumCPU()
 	if f.startAt != "" {

@@ -37,19 +37,19 @@ simulate are always unmounted, wherever they are.`,
 			}
 			cleaned, err := leftover.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
 				if old.Foreign {
-					fmt.Fprintf(out, "removing %s, owned by user %d\n", html.Visible(old.Path), old.Owner)
+					fmt.Fprintf(out, "removing %s, owned by user %d\n", html.EscapeTerminal(old.Path), old.Owner)
 				}
 			})
 			for _, c := range cleaned {
-				ofRun := page.If(c.RunID != "", " of run %s", html.Visible(c.RunID))
+				ofRun := page.If(c.RunID != "", " of run %s", html.EscapeTerminal(c.RunID))
 				if c.Err != nil {
-					fmt.Fprintf(out, "kept     %s%s: %s\n", html.Visible(c.Path), ofRun, errorText(c.Err))
+					fmt.Fprintf(out, "kept     %s%s: %s\n", html.EscapeTerminal(c.Path), ofRun, errorText(c.Err))
 					continue
 				}
-				fmt.Fprintf(out, "removed  %s%s\n", html.Visible(c.Path), ofRun)
+				fmt.Fprintf(out, "removed  %s%s\n", html.EscapeTerminal(c.Path), ofRun)
 			}
 			if err == nil && len(cleaned) == 0 && !unmounted {
-				fmt.Fprintf(out, "nothing to clean in %s\n", html.Visible(args[0]))
+				fmt.Fprintf(out, "nothing to clean in %s\n", html.EscapeTerminal(args[0]))
 			}
 			if err != nil && cmd.Context().Err() != nil {
 				return codeError(exitInterrupted)

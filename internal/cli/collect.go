@@ -73,11 +73,11 @@ func checkDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
 }
 
 // collectFrom extracts the runs embedded in the log files, or in stdin if there are no paths.
-func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]results.Collected, error) {
+func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]results.LogResult, error) {
 	if len(paths) == 0 {
 		return results.FromLog("stdin", stdin)
 	}
-	var all []results.Collected
+	var all []results.LogResult
 	for _, path := range paths {
 		f, err := input.Open(ctx, path, "log")
 		if err != nil {
@@ -95,7 +95,7 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 
 // saveAndRank saves the intact runs in dir and prints their ranking. A corrupt run is listed as a
 // candidate without a result.
-func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.Collected) error {
+func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.LogResult) error {
 	var sources []compare.Source
 	var damaged []compare.Group
 	var errs []error
@@ -121,7 +121,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.C
 	c.RequireAll()
 	c.Warnings = warnings
 	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
-		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: html.Command("storebench", "compare", "-v", dir)}}
+		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: html.ShellJoin("storebench", "compare", "-v", dir)}}
 	}
 	if err := errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparisonRenderer(c)))...); err != nil {
 		return err

@@ -236,7 +236,7 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 		return usagef("after --: %w", err)
 	}
 	profile := f.request.Profile
-	f.Turn = cmp.Or(f.request.Budget, time.Duration(profile.MaxDuration)) + jobStartupMargin
+	f.Turn = cmp.Or(f.request.MaxDuration, time.Duration(profile.MaxDuration)) + jobStartupMargin
 	if !f.together {
 		return nil
 	}

@@ -118,7 +118,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 		return err
 	}
 	for _, run := range client.ListRuns(ctx) {
-		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n", html.Visible(run), html.Visible(client.DeleteCommand(run)))
+		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n", html.EscapeTerminal(run), html.EscapeTerminal(client.DeleteCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
 		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel, Together: f.together,
@@ -189,7 +189,7 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 	}
 	if c == nil { // there is no report to list what remains in the cluster
 		for _, hint := range check.RetainedVolumes() {
-			fmt.Fprintf(os.Stderr, "%s: %s\n", html.Visible(hint.Purpose), html.Visible(hint.Command))
+			fmt.Fprintf(os.Stderr, "%s: %s\n", html.EscapeTerminal(hint.Purpose), html.EscapeTerminal(hint.Command))
 		}
 		if err != nil {
 			return errors.Join(err, check.CleanupErr())
@@ -229,7 +229,7 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
 			near := profiles.Nearest(name, names)
-			return nil, usagef("the cluster has no storage class %q%s; available: %s", name, page.If(near != "", " (did you mean %q?)", near), page.Names(names))
+			return nil, usagef("the cluster has no storage class %q%s; available: %s", name, page.If(near != "", " (did you mean %q?)", near), page.JoinNames(names))
 		}
 	}
 	return requested, nil
@@ -254,7 +254,7 @@ func (l classList) Page() page.Page {
 		names = append(names, c.Metadata.Name)
 		part.Rows = append(part.Rows, []string{c.Metadata.Name + page.If(c.Default(), " (default)"), c.Provisioner, c.ReclaimPolicy, c.VolumeBindingMode})
 	}
-	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.Command(slices.Concat([]string{"storebench", "k8s", "check"}, l.flags, []string{"--storage-class", strings.Join(names, ","), "--size", "20Gi"})...) + "`"}}
+	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.ShellJoin(slices.Concat([]string{"storebench", "k8s", "check"}, l.flags, []string{"--storage-class", strings.Join(names, ","), "--size", "20Gi"})...) + "`"}}
 	p.Parts = []page.Part{part}
 	return p
 }

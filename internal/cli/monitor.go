@@ -58,7 +58,7 @@ Guide: docs/troubleshooting.md`,
 			o.Stderr = cmd.ErrOrStderr()
 			if server != "" {
 				var err error
-				if o.Server, err = monitor.At(server); err != nil {
+				if o.Server, err = monitor.NewServer(server); err != nil {
 					return usagef("--monitor: %w", err)
 				}
 			}

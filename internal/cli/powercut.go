@@ -148,11 +148,11 @@ func writeUntilPowerLoss(ctx context.Context, t powercut.Task, log, stderr io.Wr
 // printTestStart prints the warnings in the first log line of a test, and what the user does next.
 func printTestStart(stderr io.Writer, dir string, l powercut.Line) {
 	for _, where := range l.Begin.Unsearched {
-		fmt.Fprintf(stderr, "warning: this volume may contain JetStream data: %s\n", html.Visible(where))
+		fmt.Fprintf(stderr, "warning: this volume may contain JetStream data: %s\n", html.EscapeTerminal(where))
 	}
 	fmt.Fprintf(stderr, `writing to %s, which is kept for verification
 cut the power after at least 10s, boot the machine, and run: storebench powercut verify %s LOG
-`, html.Visible(filepath.Join(dir, volume.ScratchName(l.Test))), html.Visible(dir))
+`, html.EscapeTerminal(filepath.Join(dir, volume.ScratchName(l.Test))), html.EscapeTerminal(dir))
 }
 
 // logError is a failure to write the log.
@@ -304,7 +304,7 @@ func addPowerLossTest(ctx context.Context, file string, req *engine.Request) err
 		req.Notes = append(req.Notes, fmt.Sprintf("the power loss test in %s does not apply to this volume: %v", file, err))
 		return nil
 	}
-	req.PowerCuts = &durability
+	req.Durability = &durability
 	return nil
 }
 

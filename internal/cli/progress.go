@@ -92,7 +92,7 @@ func printWaiting(name string) {
 	markWorkerIdle()
 	if !barShown.Load() {
 		statusLine.end() // the message replaces the spinner
-		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.Visible(name))
+		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.EscapeTerminal(name))
 	}
 }
 
@@ -101,7 +101,7 @@ var barShown atomic.Bool
 
 // observe displays a progress event of the runner: a note, a status or a new time estimate.
 func (v *progressView) observe(p runner.Progress) {
-	p.Step, p.Note = html.Visible(p.Step), html.Visible(p.Note) // they may quote file names and errors
+	p.Step, p.Note = html.EscapeTerminal(p.Step), html.EscapeTerminal(p.Note) // they may quote file names and errors
 	switch {
 	case p.Note != "" && v.bar != nil:
 		v.log(p.Note)

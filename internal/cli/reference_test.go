@@ -148,7 +148,7 @@ func (m *markdown) addThresholds(t *testing.T) {
 	m.printf("\n## Thresholds\n\nA value such as `2x` is a multiple of the workload's demand.\n")
 	m.startTable("Threshold", "Level", "When", "Profiles", "Rationale")
 	for _, x := range thresholds {
-		m.addRow(codeSpans(x.Text), string(x.Level), codeSpans(string(x.When)), strings.Join(usedBy[key(x)], ", "), x.Why)
+		m.addRow(codeSpans(x.Text), string(x.Level), codeSpans(string(x.When)), strings.Join(usedBy[key(x)], ", "), x.Rationale)
 	}
 }
 

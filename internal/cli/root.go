@@ -109,7 +109,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 		return ""
 	}
 	if !cmd.HasParent() && strings.ContainsRune(args[0], filepath.Separator) {
-		return fmt.Sprintf(" (did you mean %q?)", html.Command("check", args[0]))
+		return fmt.Sprintf(" (did you mean %q?)", html.ShellJoin("check", args[0]))
 	}
 	if near := profiles.Nearest(args[0], names); near != "" {
 		return fmt.Sprintf(" (did you mean %q?)", near)

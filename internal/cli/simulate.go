@@ -98,9 +98,9 @@ Faults:
 
 // removeAbandoned unmounts the simulated volumes of killed processes, and lists them on out.
 func removeAbandoned(out io.Writer) (removed bool, err error) {
-	dirs, err := faultfs.TakeDownKilled()
+	dirs, err := faultfs.RemoveOrphans()
 	for _, dir := range dirs {
-		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", html.Visible(dir))
+		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", html.EscapeTerminal(dir))
 	}
 	return len(dirs) > 0, err
 }
@@ -192,7 +192,7 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	err := volume.PowerCut(ctx)
 	switch {
 	case errors.Is(err, syscall.EBUSY):
-		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n", html.Visible(volume.Path()))
+		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n", html.EscapeTerminal(volume.Path()))
 	case err != nil:
 		return fmt.Errorf("recover the volume after the power loss: %w", err)
 	default:
@@ -289,7 +289,7 @@ func (m *modelFlags) describe(kind volumetype.Type, l volumetype.Limits) string 
 		name += " " + l.Name
 	}
 	source := kind.Sources[0]
-	text := fmt.Sprintf("%s, %v provisioned: published IOPS and throughput (%s, %s)\n", name, m.size, source.URL, source.Dated)
+	text := fmt.Sprintf("%s, %v provisioned: published IOPS and throughput (%s, %s)\n", name, m.size, source.URL, source.Date)
 	if kind.Note != "" {
 		text += strings.TrimSuffix(kind.Note, ".") + "\n"
 	}

@@ -28,7 +28,7 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 	if f.from.Location == "" {
 		return nil, nil
 	}
-	progress := newProgress(os.Stderr, f.out.quiet, "reading the workload from "+html.Visible(f.from.Name()))
+	progress := newProgress(os.Stderr, f.out.quiet, "reading the workload from "+html.EscapeTerminal(f.from.Name()))
 	var found workload.Found
 	err = cmderr.Interruptible(cmd.Context(), func() (err error) {
 		found, err = f.from.Find(cmd.Context(), progress.setStatus)
@@ -36,12 +36,12 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 	})
 	progress.end()
 	if err != nil {
-		return nil, f.from.Explain(err)
+		return nil, f.from.WrapError(err)
 	}
 	f.applyDiscovered(found)
-	notes = found.Lines()
+	notes = found.Describe()
 	for _, line := range append(notes, f.asFlags()) {
-		fmt.Fprintln(cmd.ErrOrStderr(), html.Visible(line))
+		fmt.Fprintln(cmd.ErrOrStderr(), html.EscapeTerminal(line))
 	}
 	return []string{"workload discovered from a cluster: " + strings.Join(notes, "; ")}, f.checkWorkloadComplete()
 }

@@ -130,7 +130,7 @@ func TestWorkloadFrom(t *testing.T) {
 
 // The error for a timeout names the server and suggests a fix.
 func TestWorkloadFromTimeout(t *testing.T) {
-	err := workload.Source{Location: "nats-0:8222"}.Explain(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
+	err := workload.Source{Location: "nats-0:8222"}.WrapError(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
 	if !strings.Contains(err.Error(), "nats-0:8222 timed out: try another server") {
 		t.Error(err)
 	}

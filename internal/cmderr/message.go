@@ -52,7 +52,7 @@ func Message(err error) string {
 	text := actionsCommand.ReplaceAllString(redactCredentials(err.Error(), os.Args), `\n$1`)
 	lines := strings.Split(text, "\n") // errors.Join puts each error on its own line
 	for i := range lines {
-		lines[i] = html.Visible(lines[i]) // may contain text from a file or a server
+		lines[i] = html.EscapeTerminal(lines[i]) // may contain text from a file or a server
 	}
 	return strings.Join(lines, "\n")
 }

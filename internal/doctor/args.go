@@ -205,7 +205,7 @@ func (o *Options) addArchive(ctx context.Context, name string) error {
 	if err != nil {
 		return cmderr.Usagef("%s: %w", name, err)
 	}
-	servers, err := monitor.Archived(archive)
+	servers, err := monitor.ReadArchive(archive)
 	if err != nil {
 		return cmderr.Usagef("%s: %w", name, err)
 	}

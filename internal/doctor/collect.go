@@ -161,7 +161,7 @@ func (c *collector) gap(source diagnosis.Source, target string, err error, requi
 func (c *collector) findServers(ctx context.Context, e *Evidence) error {
 	c.targets = slices.Clone(c.archived)
 	for _, address := range c.Monitors {
-		s, err := monitor.At(address)
+		s, err := monitor.NewServer(address)
 		if err != nil {
 			return cmderr.Usagef("monitoring address: %w", err)
 		}

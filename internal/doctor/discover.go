@@ -27,9 +27,9 @@ func (c *collector) discover(ctx context.Context, e *Evidence) stage {
 	c.processes = facts.Servers
 	automatic := !c.hasSources()
 	if automatic || slices.ContainsFunc(c.Monitors, loopback.MatchString) {
-		for _, u := range facts.Unread {
-			if u.What == host.ItemProcesses { // as in a container
-				e.Gaps = append(e.Gaps, Gap{Source: diagnosis.Machine, Target: u.What, Reason: u.Why + "; " + u.Remedy})
+		for _, u := range facts.ReadFailures {
+			if u.Item == host.ItemProcesses { // as in a container
+				e.Gaps = append(e.Gaps, Gap{Source: diagnosis.Machine, Target: u.Item, Reason: u.Reason + "; " + u.Remedy})
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func (c *collector) discover(ctx context.Context, e *Evidence) stage {
 		for i, paths := range (pathsTask{c.Store, c.processes}).call(ctx) {
 			p := c.processes[i]
 			if automatic && len(c.processes) == 1 && p.StoreDir != "" {
-				c.storeDir, c.storeRoot, paths.UsesDir = paths.Store, p.Reach(""), true
+				c.storeDir, c.storeRoot, paths.UsesDir = paths.Store, p.HostPath(""), true
 			}
 			if paths.UsesDir {
 				c.storePID = p.PID
@@ -72,7 +72,7 @@ func (c *collector) selectProcess(e *Evidence, p host.Server, paths serverPaths)
 	if p.Log != "" && !slices.Contains(c.logs, paths.Log) {
 		c.logs = append(c.logs, paths.Log)
 	}
-	s, err := monitor.Found(p.Monitor)
+	s, err := monitor.NewDiscoveredServer(p.Monitor)
 	if p.Monitor == "" || err != nil {
 		e.Gaps = append(e.Gaps, Gap{
 			Source: diagnosis.Monitoring, Target: fmt.Sprintf("nats-server with PID %d", p.PID),
@@ -121,7 +121,7 @@ func sendPaths(_ context.Context, t pathsTask, out *worker.Encoder) error {
 // unresolved returns each server's paths below /proc/PID/root, without resolving symlinks.
 func (t pathsTask) unresolved() (all []serverPaths) {
 	for _, s := range t.Servers {
-		all = append(all, serverPaths{Store: s.Reach(s.StoreDir), Log: s.Reach(s.Log)})
+		all = append(all, serverPaths{Store: s.HostPath(s.StoreDir), Log: s.HostPath(s.Log)})
 	}
 	return all
 }
@@ -136,7 +136,7 @@ func (t pathsTask) resolve() []serverPaths {
 	all, results := t.unresolved(), make(chan result, len(t.Servers))
 	for i, s := range t.Servers {
 		go func() {
-			resolve := func(path string) string { return sysinfo.ResolveInRoot(s.Reach(""), path) }
+			resolve := func(path string) string { return sysinfo.ResolveInRoot(s.HostPath(""), path) }
 			paths := serverPaths{Store: resolve(s.StoreDir), Log: resolve(s.Log)}
 			if t.Dir != "" && s.StoreDir != "" {
 				accounts := resolve(s.StoreDir + "/jetstream")

@@ -30,7 +30,7 @@ func TestServerPaths(t *testing.T) {
 				t.Errorf("%s, server %d: %+v", store, i, paths)
 			}
 		}
-		if p := processes[1]; all[1].Store != p.Reach(dir+"/a") || all[1].Log != p.Reach(dir+"/copy/log") {
+		if p := processes[1]; all[1].Store != p.HostPath(dir+"/a") || all[1].Log != p.HostPath(dir+"/copy/log") {
 			t.Errorf("%s: links are not resolved in the server's root: %+v", store, all[1])
 		}
 	}
@@ -45,7 +45,7 @@ func TestServerUsing(t *testing.T) {
 	own := host.Server{PID: os.Getpid(), StoreDir: link + "/", User: root}
 	elsewhere := host.Server{PID: -1, StoreDir: data, User: new(uint32(8))} // in its root, this path is another directory
 	processes := []host.Server{{User: root}, {StoreDir: "/other", User: new(uint32(7))}, elsewhere, own}
-	for dir, want := range map[string]*uint32{data: root, link: root, other: root, data + "/jetstream/": root, own.Reach(data): root, data + "/copy": nil, "/jetstream": nil} {
+	for dir, want := range map[string]*uint32{data: root, link: root, other: root, data + "/jetstream/": root, own.HostPath(data): root, data + "/copy": nil, "/jetstream": nil} {
 		if got := serverUsing(dir, processes).User; got != want {
 			t.Errorf("serverUsing(%q).User = %v, want %v", dir, got, want)
 		}

@@ -102,7 +102,7 @@ func (c *collector) readDiscoveredLogs(ctx context.Context, e *Evidence, analyze
 func (c *collector) readLogTail(ctx context.Context, name string, idleTimeout time.Duration, analyzer *logs.Analyzer) (recent bool, _ error) {
 	var truncated bool
 	onEvent := func(e input.Event) { truncated = truncated || e == input.EventTruncated }
-	in, err := input.File{Name: name, Kind: "log", Last: discoveredLogTail}.Open(ctx, idleTimeout, onEvent)
+	in, err := input.File{Name: name, Kind: "log", TailBytes: discoveredLogTail}.Open(ctx, idleTimeout, onEvent)
 	if err != nil {
 		return false, err
 	}

@@ -332,11 +332,11 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 func (b *Bench) setDurations(p *plan, o *Options) error {
 	rounds := time.Duration(len(p.steps)) * time.Duration(b.Rounds)
 	each := min(max(defaultBenchTime/rounds, minDefaultRound), maxDefaultRound)
-	if o.Budget > 0 {
-		each = time.Duration(measuredFraction*float64(o.Budget-runner.CleanupTime))/rounds - runner.RoundOverhead
+	if o.MaxDuration > 0 {
+		each = time.Duration(measuredFraction*float64(o.MaxDuration-runner.CleanupTime))/rounds - runner.RoundOverhead
 		if each < minRound {
 			need := runner.CleanupTime + time.Duration(float64(rounds*(minRound+runner.RoundOverhead))/measuredFraction)
-			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: use at least %v", o.Budget, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
+			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: use at least %v", o.MaxDuration, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
 		}
 	}
 	deadline := runner.CleanupTime
@@ -344,8 +344,8 @@ func (b *Bench) setDurations(p *plan, o *Options) error {
 		s.Duration = each.Truncate(10 * time.Millisecond)
 		deadline += time.Duration(s.Rounds) * (s.Duration + s.Info().Overhead + roundAllowance)
 	}
-	o.Budget = cmp.Or(o.Budget, deadline)
-	o.Profile.MaxDuration = profiles.Duration(o.Budget)
+	o.MaxDuration = cmp.Or(o.MaxDuration, deadline)
+	o.Profile.MaxDuration = profiles.Duration(o.MaxDuration)
 	for _, s := range p.specs {
 		s.Duration = profiles.Duration(p.steps[0].Duration)
 		o.Profile.Steps = append(o.Profile.Steps, s.Step)
@@ -406,7 +406,7 @@ func (d benchDriver) Finish(run *results.Run) {
 			case !measured[metric.Name]:
 			case metric.Unit == measure.Seconds:
 				op.Metric = cmp.Or(op.Metric, metric.Name)
-			case metric.Kind != measure.Unshared && (metric.Unit == measure.PerSecond || metric.Unit == measure.BytesPerSecond):
+			case metric.Kind != measure.NoGroupCommit && (metric.Unit == measure.PerSecond || metric.Unit == measure.BytesPerSecond):
 				op.ThroughputMetric = cmp.Or(op.ThroughputMetric, metric.Name)
 			}
 		}

@@ -21,7 +21,7 @@ func parseOverrides(texts ...string) []Override {
 // planBench plans a benchmark over the test profile's workload, which is not encrypted.
 func planBench(b Bench, timeLimit time.Duration, semaphores ...string) (*plan, error) {
 	b.Rounds = 3
-	o := Options{Profile: testProfile(), Budget: timeLimit, CPUs: 6, Semaphores: semaphores}
+	o := Options{Profile: testProfile(), MaxDuration: timeLimit, CPUs: 6, Semaphores: semaphores}
 	o.Profile.Workload.Cipher = "none"
 	p, _, err := b.plan(&o)
 	return p, err

@@ -14,10 +14,10 @@ import (
 // Cluster steps are a large part of the planned time, so skipping them reduces it, but not below
 // the time that the selected steps measure.
 func (p *plan) durationFactor(o Options) float64 {
-	if o.Budget <= 0 {
+	if o.MaxDuration <= 0 {
 		return 1
 	}
-	ratio := float64(o.Budget) / float64(o.Profile.MaxDuration)
+	ratio := float64(o.MaxDuration) / float64(o.Profile.MaxDuration)
 	if o.Profile.Soak {
 		return ratio / roundsFactor(o)
 	}
@@ -34,7 +34,7 @@ func (p *plan) durationFactor(o Options) float64 {
 			planned -= rounds * (each + clusterOverhead)
 		}
 	}
-	return min(1, float64(o.Budget)/float64(max(planned, measured)))
+	return min(1, float64(o.MaxDuration)/float64(max(planned, measured)))
 }
 
 // clusterOverhead is the time to form a cluster and create its streams on a healthy volume.

@@ -61,11 +61,11 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	}
 	r := runner.New(runner.Config{
 		Dir: req.Dir, Targets: req.Targets, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
-		MaxDuration: cmp.Or(req.Budget, time.Duration(req.Profile.MaxDuration)), Reserve: req.Reserve,
-		AllowLive: req.AllowLive, Precondition: req.Precondition, Durability: req.PowerCuts, Observe: req.Observe,
+		MaxDuration: cmp.Or(req.MaxDuration, time.Duration(req.Profile.MaxDuration)), Reserve: req.Reserve,
+		AllowLive: req.AllowLive, Precondition: req.Precondition, Durability: req.Durability, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
 	if req.Baseline != nil {
-		if err := req.Baseline.Fits(j.result); err != nil {
+		if err := req.Baseline.CheckCompatible(j.result); err != nil {
 			return nil, nil, cmderr.AsUsage(err)
 		}
 	}

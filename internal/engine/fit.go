@@ -21,9 +21,9 @@ func (*profileDriver) shrinkToFit(r *runner.Runner, space runner.Space) {
 	}
 }
 
-// Minimum validates a check without running it, and returns the resources that it needs once its
+// MinimumNeeds validates a check without running it, and returns the resources that it needs once its
 // adaptive steps have shrunk as far as they can.
-func Minimum(req Request) (runner.Needs, error) {
+func MinimumNeeds(req Request) (runner.Needs, error) {
 	r, _, err := newRunner(req)
 	if err != nil {
 		return runner.Needs{}, err

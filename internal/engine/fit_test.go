@@ -12,7 +12,7 @@ import (
 func TestFit(t *testing.T) {
 	const usable = 1 << 30
 	for _, mode := range []Mode{Check{}, &Bench{Probes: []string{"catchup"}, Set: parseOverrides("stream-size=9GB"), Rounds: 1}} {
-		r, driver, err := newRunner(Request{Mode: mode, Options: Options{Profile: mustLoadProfile(t, "incident-catchup"), Only: []string{"catchup"}, CPUs: 2, Budget: time.Hour}})
+		r, driver, err := newRunner(Request{Mode: mode, Options: Options{Profile: mustLoadProfile(t, "incident-catchup"), Only: []string{"catchup"}, CPUs: 2, MaxDuration: time.Hour}})
 		must(t, err)
 		before := r.Space().Needed
 		if check, ok := driver.(*checkDriver); ok {

@@ -104,10 +104,10 @@ func TestPlanSelection(t *testing.T) {
 
 // A canary has no planned rounds and takes no time from the other steps.
 func TestPlanCanary(t *testing.T) {
-	without := mustPlan(t, Options{Budget: 5 * time.Second}).step(t, "floor").Duration
+	without := mustPlan(t, Options{MaxDuration: 5 * time.Second}).step(t, "floor").Duration
 	profile := testProfile()
 	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Background: true})
-	p := mustPlan(t, Options{Profile: profile, Budget: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms"}}})
+	p := mustPlan(t, Options{Profile: profile, MaxDuration: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms"}}})
 	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["interval"] != "10ms" {
 		t.Errorf("%d rounds, parameters %v; want a canary with no rounds, every 10ms", s.Rounds, s.Parameters)
 	}
@@ -228,7 +228,7 @@ func TestPlanDurations(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := mustPlan(t, Options{Budget: test.timeLimit})
+			p := mustPlan(t, Options{MaxDuration: test.timeLimit})
 			s := p.step(t, "write")
 			if s.Duration != test.duration || s.Warmup != test.warmup {
 				t.Errorf("duration %v, warm-up %v; want %v and %v", s.Duration, s.Warmup, test.duration, test.warmup)
@@ -256,7 +256,7 @@ func TestPlanDurationsWithoutRaft(t *testing.T) {
 		profile := testProfile()
 		profile.MaxDuration = profiles.Duration(test.planned)
 		profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(test.raft)})
-		p := mustPlan(t, Options{Profile: profile, Skip: []string{"raft"}, Budget: test.timeLimit})
+		p := mustPlan(t, Options{Profile: profile, Skip: []string{"raft"}, MaxDuration: test.timeLimit})
 		if got := p.step(t, "write").Duration; got != test.want {
 			t.Errorf("planned %v, Raft rounds of %v, time limit %v: round duration = %v, want %v", test.planned, test.raft, test.timeLimit, got, test.want)
 		}

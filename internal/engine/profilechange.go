@@ -14,7 +14,7 @@ func (o Options) changesProfile() bool {
 	if original == nil {
 		return false
 	}
-	shorter := o.Budget > 0 && o.Budget < original.PlannedTime()
+	shorter := o.MaxDuration > 0 && o.MaxDuration < original.PlannedTime()
 	return shorter || o.Profile.Workload != original.Workload ||
 		!slices.Equal(thresholdTexts(o.Profile.Thresholds), thresholdTexts(original.Thresholds)) ||
 		!slices.EqualFunc(o.evaluatedSteps(), Options{Profile: original, CPUs: o.CPUs}.evaluatedSteps(), maps.Equal)

@@ -13,8 +13,8 @@ func TestChangesProfile(t *testing.T) {
 		want bool
 	}{
 		{"no flag", func(*testing.T, *Options) {}, false},
-		{"--duration 5m", func(_ *testing.T, o *Options) { o.Budget = 5 * time.Minute }, false},
-		{"--duration 20s", func(_ *testing.T, o *Options) { o.Budget = 20 * time.Second }, true},
+		{"--duration 5m", func(_ *testing.T, o *Options) { o.MaxDuration = 5 * time.Minute }, false},
+		{"--duration 20s", func(_ *testing.T, o *Options) { o.MaxDuration = 20 * time.Second }, true},
 		{"--set to the current value", func(_ *testing.T, o *Options) { o.Set = []Override{{"block-sync", "cipher", "none"}} }, false},
 		{"--set", func(_ *testing.T, o *Options) { o.Set = []Override{{"term-vote", "groups", "500"}} }, true},
 		{"--sync default", func(_ *testing.T, o *Options) { o.Set = []Override{{"", "sync", "default"}} }, false},

@@ -24,8 +24,8 @@ type Request struct {
 	StartAt time.Time
 	// Baseline is an earlier run to compare a check with, or nil.
 	Baseline *compare.Baseline
-	// PowerCuts is the result of a power loss test of the volume, or nil.
-	PowerCuts *system.Durability
+	// Durability is the result of a power loss test of the volume, or nil.
+	Durability *system.Durability
 	// Observe receives progress events; it may be nil.
 	Observe func(runner.Progress)
 
@@ -51,8 +51,8 @@ type Options struct {
 	ServerVersion string
 	// Only and Skip select steps by globs on the step's or the probe's name.
 	Only, Skip []string
-	// Budget is the maximum duration of the run; 0 uses the profile's max-duration.
-	Budget time.Duration
+	// MaxDuration is the maximum duration of the run; 0 uses the profile's max-duration.
+	MaxDuration time.Duration
 	// AllowLive permits a volume with a live store, and selects only rate-limited steps.
 	AllowLive bool
 	// CPUs is the number of processors that nats-server would see here.

@@ -23,10 +23,10 @@ func soakPolicy(p runner.Policy) runner.Policy {
 // half, so that a short run can show a change, and at most 6, to bound the result file. Beyond
 // those limits the length of the rounds changes instead.
 func roundsFactor(o Options) float64 {
-	if !o.Profile.Soak || o.Budget <= 0 {
+	if !o.Profile.Soak || o.MaxDuration <= 0 {
 		return 1
 	}
-	return min(6, max(0.5, float64(o.Budget)/float64(o.Profile.MaxDuration)))
+	return min(6, max(0.5, float64(o.MaxDuration)/float64(o.Profile.MaxDuration)))
 }
 
 // soakDriver runs sets of rounds until the time limit, even if all thresholds are decided.

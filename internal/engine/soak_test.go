@@ -29,7 +29,7 @@ func TestSoakRounds(t *testing.T) {
 		{12 * time.Hour, 360, 100 * time.Second},
 		{6 * time.Minute, 30, 10 * time.Second},
 	} {
-		s := mustPlan(t, Options{Profile: soakProfile(), Budget: test.timeLimit}).steps[0]
+		s := mustPlan(t, Options{Profile: soakProfile(), MaxDuration: test.timeLimit}).steps[0]
 		if s.Rounds != test.rounds || s.Duration != test.each {
 			t.Errorf("time limit %v: %d rounds of %v, want %d of %v", test.timeLimit, s.Rounds, s.Duration, test.rounds, test.each)
 		}
@@ -38,7 +38,7 @@ func TestSoakRounds(t *testing.T) {
 
 // A benchmark takes the workload of a soak profile, but is not a soak.
 func TestBenchOfSoakProfile(t *testing.T) {
-	o := Options{Profile: soakProfile(), Budget: time.Minute, CPUs: 6}
+	o := Options{Profile: soakProfile(), MaxDuration: time.Minute, CPUs: 6}
 	b := &Bench{Probes: []string{"fsync"}, Vary: parseOverrides("concurrency=1,4"), Rounds: 3}
 	if _, _, err := b.plan(&o); err != nil {
 		t.Fatal(err)

@@ -80,7 +80,7 @@ func withThreshold(thresholds []profiles.Threshold, text string, steps []profile
 	if err != nil {
 		return nil, err
 	}
-	t.Threshold.Why = "set with --threshold"
+	t.Threshold.Rationale = "set with --threshold"
 	if t.Metric == "" { // the long form may omit the probe's metric
 		if t.Threshold, err = checkThreshold(t.Threshold); err != nil {
 			return nil, err
@@ -137,7 +137,7 @@ func (s Server) unsupportedReason(threshold profiles.Threshold) string {
 	switch {
 	case s.Program == "":
 		return ""
-	case threshold.Bound < probes.MinLoggedPause.Seconds() && usesMetric(threshold, func(i probes.Info) []string { return i.LogMetrics }):
+	case threshold.Value < probes.MinLoggedPause.Seconds() && usesMetric(threshold, func(i probes.Info) []string { return i.LogMetrics }):
 		return fmt.Sprintf("nats-server logs only pauses of %v or longer; shorter ones need the embedded server", probes.MinLoggedPause)
 	case s.PicksSuccessor && (threshold.Metric == probes.LeadersMoved || threshold.Metric == probes.SteppedDown):
 		return fmt.Sprintf("nats-server %s ignores the preferred leader, so leader transfer cannot be timed", s.Version)

@@ -104,14 +104,14 @@ func (c *canary) observe(e watch.Event) {
 	if e.Free.InodesKnown {
 		c.inodes.WithLabelValues().Set(float64(e.Free.Inodes))
 	}
-	c.full, c.writeErr = e.Wrote == nil, nil
+	c.full, c.writeErr = e.Latency == nil, nil
 	c.paused.WithLabelValues().Set(boolToFloat(c.full))
-	if e.Wrote != nil {
-		c.observeWrite(*e.Wrote)
+	if e.Latency != nil {
+		c.observeWrite(*e.Latency)
 	}
 }
 
-func (c *canary) observeWrite(w watch.Write) {
+func (c *canary) observeWrite(w watch.WriteLatency) {
 	c.lastWrite, c.wrote, c.lastLogged = time.Now(), true, ""
 	c.fsync.Observe(w.Fsync)
 	c.write.Observe(w.Total)

@@ -106,7 +106,7 @@ type logger struct {
 func (l *logger) printf(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fmt.Fprintf(l.out, "%s %s\n", time.Now().UTC().Format(time.RFC3339), html.Visible(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(l.out, "%s %s\n", time.Now().UTC().Format(time.RFC3339), html.EscapeTerminal(fmt.Sprintf(format, args...)))
 }
 
 // errorOnce logs err unless its text equals *last, and stores the text there.

@@ -52,7 +52,7 @@ func newFixture() *fixture {
 }
 
 var (
-	healthy = watch.Event{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Wrote: &watch.Write{Total: .002, Fsync: .001}}
+	healthy = watch.Event{Free: &system.Free{Bytes: 1 << 30, Size: 2 << 30, Inodes: 100, InodesKnown: true}, Latency: &watch.WriteLatency{Total: .002, Fsync: .001}}
 	full    = watch.Event{Free: &system.Free{Bytes: 1 << 20, Size: 2 << 30}}
 )
 
@@ -199,7 +199,7 @@ func TestMemory(t *testing.T) {
 	heap := func(writes int) uint64 {
 		for range writes {
 			event, seconds := healthy, random.ExpFloat64()*random.ExpFloat64()/10
-			event.Wrote = &watch.Write{Total: 2 * seconds, Fsync: seconds}
+			event.Latency = &watch.WriteLatency{Total: 2 * seconds, Fsync: seconds}
 			s.canary.observe(event)
 			s.events.count(map[string]int64{"other": 1})
 		}

@@ -15,7 +15,7 @@ func TestSemaphore(t *testing.T) {
 	varz := `{"server_id": "A", "disk_io_wait_stats": {"waits": 7, "wait_time": 1500000000}}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, varz) }))
 	defer server.Close()
-	endpoint, err := monitor.At(server.URL)
+	endpoint, err := monitor.NewServer(server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}

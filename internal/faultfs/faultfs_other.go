@@ -13,8 +13,8 @@ func CanBlock(string) error { return ErrUnsupported }
 // CanFile returns ErrUnsupported.
 func CanFile() error { return ErrUnsupported }
 
-// TakeDownKilled does nothing on this platform.
-func TakeDownKilled() ([]string, error) { return nil, nil }
+// RemoveOrphans does nothing on this platform.
+func RemoveOrphans() ([]string, error) { return nil, nil }
 
 // volume stubs the methods that Block and File share.
 type volume struct{}

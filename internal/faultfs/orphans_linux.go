@@ -19,9 +19,9 @@ const fsPrefix = "faultfs-"
 // a block volume's FUSE file system is mounted.
 const diskPrefix = "faultfs-disk-"
 
-// TakeDownKilled tears down volumes whose parent, supervisor and server were all killed, as when a
+// RemoveOrphans tears down volumes whose parent, supervisor and server were all killed, as when a
 // container is stopped. It returns their mount points.
-func TakeDownKilled() (removed []string, err error) {
+func RemoveOrphans() (removed []string, err error) {
 	if os.Geteuid() != 0 {
 		return nil, nil // only root can create volumes
 	}

@@ -374,7 +374,7 @@ func TestSupervisorKilled(t *testing.T) {
 				}
 				t.Setenv("TMPDIR", dir)
 				eventually(t, func() error { // their files may still be open
-					removed, err := faultfs.TakeDownKilled()
+					removed, err := faultfs.RemoveOrphans()
 					if err == nil && (len(removed) != 1 || !strings.HasPrefix(removed[0], dir)) {
 						err = fmt.Errorf("removed %v, want one volume", removed)
 					}

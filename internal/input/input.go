@@ -23,7 +23,7 @@ type File struct {
 	Name      string `json:"name"`
 	Kind      string `json:"kind"`                // describes the file in errors, such as "log"
 	Inherited bool   `json:"inherited,omitempty"` // the worker inherits Handle
-	Last      int64  `json:"last,omitempty"`      // if set, accept only a regular file and read its last Last bytes
+	TailBytes int64  `json:"last,omitempty"`      // if set, accept only a regular file and read its last Last bytes
 
 	Handle *os.File `json:"-"` // an open file to read instead of Name
 }
@@ -116,11 +116,11 @@ func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
 	defer f.Close()
 	out.Send(eventOpened)
 	var in io.Reader = f
-	if info, err := f.Stat(); err == nil && t.Last > 0 {
-		if info.Size() > t.Last {
+	if info, err := f.Stat(); err == nil && t.TailBytes > 0 {
+		if info.Size() > t.TailBytes {
 			out.Send(EventTruncated)
 		}
-		if in, err = lastLines(f, info.Size(), t.Last); err != nil {
+		if in, err = lastLines(f, info.Size(), t.TailBytes); err != nil {
 			return err
 		}
 	}
@@ -152,7 +152,7 @@ func (t File) OpenDirect(keepAlive func()) (*os.File, error) {
 	if t.Inherited {
 		return os.NewFile(worker.InheritedFD, t.Name), nil
 	}
-	if t.Last > 0 {
+	if t.TailBytes > 0 {
 		f, err := volume.OpenRegular(t.Name)
 		if err != nil {
 			return nil, fmt.Errorf("open the %s: %w", t.Kind, err)

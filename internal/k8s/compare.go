@@ -97,9 +97,9 @@ func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 func (c *Check) detailsCommand(files []string) string {
 	switch {
 	case len(files) == 1:
-		return html.Command("storebench", "report", files[0])
+		return html.ShellJoin("storebench", "report", files[0])
 	case c.Together:
-		return html.Command("storebench", "compare", "-v", "--interference", filepath.Join(c.Dir, manifest.AloneContainer), "--", filepath.Join(c.Dir, manifest.TogetherContainer))
+		return html.ShellJoin("storebench", "compare", "-v", "--interference", filepath.Join(c.Dir, manifest.AloneContainer), "--", filepath.Join(c.Dir, manifest.TogetherContainer))
 	}
-	return html.Command("storebench", "compare", "-v", c.Dir)
+	return html.ShellJoin("storebench", "compare", "-v", c.Dir)
 }

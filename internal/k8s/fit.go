@@ -22,7 +22,7 @@ const (
 // CheckFit returns an error if req is invalid, or if it does not fit the claim or the memory limit
 // of job. The error states the required sizes.
 func CheckFit(job manifest.Job, req engine.Request) error {
-	needs, err := engine.Minimum(req)
+	needs, err := engine.MinimumNeeds(req)
 	if err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}

@@ -20,8 +20,8 @@ func colorize(status, word string) string {
 	return statusColors[status] + word + "\x1b[0m"
 }
 
-// Painter returns a function that colors a word by its status if w is a terminal.
-func Painter(w io.Writer) func(status, word string) string {
+// Colorizer returns a function that colors a word by its status if w is a terminal.
+func Colorizer(w io.Writer) func(status, word string) string {
 	if useColor(w) {
 		return colorize
 	}

@@ -50,13 +50,13 @@ func If(condition bool, format string, args ...any) string {
 	return fmt.Sprintf(format, args...)
 }
 
-// List joins the texts that are not empty with commas.
-func List(texts ...string) string {
+// JoinNonEmpty joins the texts that are not empty with commas.
+func JoinNonEmpty(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ", ")
 }
 
-// Names joins names as "a, b and c", and abbreviates a long list.
-func Names(list []string) string {
+// JoinNames joins names as "a, b and c", and abbreviates a long list.
+func JoinNames(list []string) string {
 	const maxNames = 6
 	if more := len(list) - maxNames; more > 1 {
 		return strings.Join(list[:maxNames], ", ") + fmt.Sprintf(" and %d more", more)

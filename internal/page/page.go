@@ -79,8 +79,8 @@ type Part struct {
 // Step is an instruction with an optional command, which is printed on its own line, ready to copy.
 type Step struct{ Text, Command string }
 
-// Items returns a bullet list of the texts that are not empty.
-func Items(title string, texts ...string) Part {
+// BulletList returns a bullet list of the texts that are not empty.
+func BulletList(title string, texts ...string) Part {
 	p := Part{Title: title}
 	p.Lines.Add("", texts...)
 	return p

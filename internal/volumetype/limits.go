@@ -11,8 +11,8 @@ import (
 type Limits struct {
 	Name          string // the vendor's tier, such as P10, if any
 	Reads, Writes Rate   // IOPS; if equal, they are one shared limit
-	Bytes         Rate   // throughput of reads and writes, in bytes per second
-	OperationSize int64  // a larger request counts as several operations; 0 if not published
+	Throughput    Rate   // throughput of reads and writes, in bytes per second
+	IOSize        int64  // a larger request counts as several operations; 0 if not published
 }
 
 // Rate is a token bucket. The volume delivers Burst per second while it has credit. Use above Sustained
@@ -72,9 +72,9 @@ func (l Limits) shortfalls(need Need) []shortfall {
 	}
 	sustained, worst := need.Sustained, need.WorstMinute
 	add(shortfall{Limit: mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), Needed: sustained.Reads + sustained.Writes})
-	add(shortfall{Limit: l.Bytes.Sustained, Needed: sustained.Bytes, Bytes: true})
+	add(shortfall{Limit: l.Throughput.Sustained, Needed: sustained.Bytes, Bytes: true})
 	add(shortfall{Limit: mixedIOPS(worst, l.Reads.oneMinuteRate(), l.Writes.oneMinuteRate()), Needed: worst.Reads + worst.Writes, WorstMinute: true})
-	add(shortfall{Limit: l.Bytes.oneMinuteRate(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
+	add(shortfall{Limit: l.Throughput.oneMinuteRate(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
 	return short
 }
 

@@ -29,7 +29,7 @@ func ModelNames() (names []string) {
 // CheckModel returns an error if a simulated disk cannot imitate the type at these limits.
 func CheckModel(typ Type, l Limits) error {
 	iops := max(l.Reads.Sustained, l.Reads.Burst, l.Writes.Sustained, l.Writes.Burst)
-	bytes := max(l.Bytes.Sustained, l.Bytes.Burst)
+	bytes := max(l.Throughput.Sustained, l.Throughput.Burst)
 	switch {
 	case typ.CannotSimulate != "":
 		return fmt.Errorf("this type cannot be simulated: %s", typ.CannotSimulate)
@@ -48,8 +48,8 @@ func Faults(l Limits, balance int) []string {
 	count := func(n float64) string { return strconv.FormatFloat(math.Round(n), 'f', 0, 64) }
 	bytes := func(n float64) string { return measure.Size(math.Round(n)).String() }
 	per := ""
-	if l.OperationSize > 0 {
-		per = " per " + measure.Size(l.OperationSize).String()
+	if l.IOSize > 0 {
+		per = " per " + measure.Size(l.IOSize).String()
 	}
 	iopsFault := func(on string) func(float64) string {
 		return func(rate float64) string { return "iops " + count(rate) + on + per }
@@ -60,7 +60,7 @@ func Faults(l Limits, balance int) []string {
 	} else {
 		faults = append(rateFaults(l.Reads, balance, iopsFault(" on read"), count), rateFaults(l.Writes, balance, iopsFault(" on write"), count)...)
 	}
-	return append(faults, rateFaults(l.Bytes, balance, func(rate float64) string { return "bandwidth " + bytes(rate) + "/s" }, bytes)...)
+	return append(faults, rateFaults(l.Throughput, balance, func(rate float64) string { return "bandwidth " + bytes(rate) + "/s" }, bytes)...)
 }
 
 // rateFaults returns a fault for the peak rate and, if r has a burst credit, one for the sustained

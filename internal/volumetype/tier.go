@@ -71,7 +71,7 @@ func (t Tier) limits(size float64) Limits {
 		reads, writes = t.IOPS, t.IOPS
 	}
 	l := Limits{Name: t.Name, Reads: reads.rate(size, 0), Writes: writes.rate(size, 0)}
-	l.Bytes = t.Throughput.rate(size, l.Writes.Sustained)
+	l.Throughput = t.Throughput.rate(size, l.Writes.Sustained)
 	return l
 }
 

@@ -33,8 +33,8 @@ type Type struct {
 
 // Source is a vendor's document.
 type Source struct {
-	URL   string `yaml:"url"`
-	Dated string `yaml:"date"` // year, month or day of publication, or else of retrieval
+	URL  string `yaml:"url"`
+	Date string `yaml:"date"` // year, month or day of publication, or else of retrieval
 }
 
 //go:embed types.yaml
@@ -90,7 +90,7 @@ func (t Type) At(size int64) (Limits, error) {
 	}
 	at := slices.IndexFunc(t.Tiers, func(s Tier) bool { return size <= int64(s.MaxSize) })
 	limits := t.Tiers[at].limits(float64(size))
-	limits.OperationSize = int64(t.IOSize)
+	limits.IOSize = int64(t.IOSize)
 	return limits, nil
 }
 

@@ -35,8 +35,8 @@ func TestTable(t *testing.T) {
 			t.Errorf("%s lacks a title, min-size, tiers or a source", typ.Name)
 		}
 		for _, s := range typ.Sources {
-			if !strings.HasPrefix(s.URL, "https://") || !datePattern.MatchString(s.Dated) {
-				t.Errorf("%s: invalid source URL %q or date %q", typ.Name, s.URL, s.Dated)
+			if !strings.HasPrefix(s.URL, "https://") || !datePattern.MatchString(s.Date) {
+				t.Errorf("%s: invalid source URL %q or date %q", typ.Name, s.URL, s.Date)
 			}
 		}
 		last := typ.MinSize - 1
@@ -99,7 +99,7 @@ func TestAt(t *testing.T) {
 		for _, value := range []struct {
 			name      string
 			got, want float64
-		}{{"reads", l.Reads.Sustained, tc.reads}, {"writes", l.Writes.Sustained, tc.writes}, {"bytes", l.Bytes.Sustained, tc.bytes}} {
+		}{{"reads", l.Reads.Sustained, tc.reads}, {"writes", l.Writes.Sustained, tc.writes}, {"bytes", l.Throughput.Sustained, tc.bytes}} {
 			if math.Abs(value.got-value.want) > 1e-6*value.want {
 				t.Errorf("%s of %v: %s = %g/s, want the published %g", tc.name, measure.Size(tc.size), value.name, value.got, value.want)
 			}
@@ -147,7 +147,7 @@ func TestLimitsAreMonotonic(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, pair := range [][2]Rate{{last.Reads, l.Reads}, {last.Writes, l.Writes}, {last.Bytes, l.Bytes}} {
+			for _, pair := range [][2]Rate{{last.Reads, l.Reads}, {last.Writes, l.Writes}, {last.Throughput, l.Throughput}} {
 				before, now := pair[0], pair[1]
 				if now.Sustained <= 0 || now.Sustained < before.Sustained {
 					t.Errorf("%s of %v: got %+v, want at least the %+v of a smaller volume", typ.Name, measure.Size(size), now, before)

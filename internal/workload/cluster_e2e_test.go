@@ -98,7 +98,7 @@ func TestCluster(t *testing.T) {
 	}
 
 	for i, node := range c.Nodes() {
-		at, err := monitor.At(node.MonitorURL())
+		at, err := monitor.NewServer(node.MonitorURL())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -86,8 +86,8 @@ func (f Found) Compression() string {
 	return "none"
 }
 
-// Lines describes the workload and what could not be discovered.
-func (f Found) Lines() []string {
+// Describe describes the workload and what could not be discovered.
+func (f Found) Describe() []string {
 	lines := append([]string{f.describeAssets(), f.describeRates()}, f.Notes...)
 	if f.IOSemaphore == 0 && f.Version != "" {
 		lines = append(lines, "I/O semaphore: assuming the default of "+f.Version+", because the server does not report max_concurrent_io")

@@ -46,7 +46,7 @@ func (src Source) isMonitor() bool {
 
 // Name returns the source without credentials.
 func (src Source) Name() string {
-	switch server, err := monitor.At(src.Location); {
+	switch server, err := monitor.NewServer(src.Location); {
 	case src.isMonitor() && err == nil:
 		return server.Name
 	case src.isMonitor(), strings.Contains(src.Location, "://"):
@@ -62,7 +62,7 @@ func (src Source) Find(ctx context.Context, report func(string, ...any)) (found 
 		found, err = fromStore(ctx, src.Location, report)
 	case src.isMonitor():
 		var server *monitor.Server
-		if server, err = monitor.At(src.Location); err != nil {
+		if server, err = monitor.NewServer(src.Location); err != nil {
 			return found, cmderr.AsUsage(err)
 		}
 		found, err = fromServers(ctx, []*monitor.Server{server}, report)
@@ -88,7 +88,7 @@ func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(s
 	report("sampling streams for %v", SampleInterval)
 	servers, errs := make([]Server, len(endpoints)), make([]error, len(endpoints))
 	var wg sync.WaitGroup
-	for i, s := range monitor.Sharing(endpoints) {
+	for i, s := range monitor.WithSharedBudget(endpoints) {
 		wg.Go(func() { servers[i], errs[i] = fromServer(ctx, s) })
 	}
 	wg.Wait()
@@ -158,7 +158,7 @@ func fromAccount(ctx context.Context, login monitor.Login, report func(string, .
 }
 
 // fromStreams samples the streams of the client's account, which do not reveal server settings.
-func fromStreams(ctx context.Context, client *monitor.System, report func(string, ...any)) (found Found, err error) {
+func fromStreams(ctx context.Context, client *monitor.Conn, report func(string, ...any)) (found Found, err error) {
 	report("sampling streams for %v", SampleInterval)
 	streams := func(consumers bool) ([]monitor.AccountStream, []string, error) {
 		ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -176,7 +176,7 @@ func fromStreams(ctx context.Context, client *monitor.System, report func(string
 	if err != nil {
 		return found, err
 	}
-	name, version := client.Connected()
+	name, version := client.ConnectedServer()
 	found = chooseBusiest(accountServers(name, version, before, after, elapsed), time.Now())
 	if len(unreachable) > 0 {
 		found.Notes = append(found.Notes, "skipped, not responding: "+strings.Join(unreachable, ", "))
@@ -227,7 +227,7 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 		if p.StoreDir == "" || dir != found.StoreDir {
 			continue
 		}
-		server, err := monitor.Found(p.Monitor)
+		server, err := monitor.NewDiscoveredServer(p.Monitor)
 		switch readFromStore := found.Cipher != ""; {
 		case readFromStore && err == nil:
 			if live, err := fromServer(ctx, server); err == nil && len(live.Streams) > 0 {
@@ -238,13 +238,13 @@ func addLocalSettings(ctx context.Context, found *Found, report func(string, ...
 		case err != nil || !hasServerID(ctx, server, found.ID):
 			continue // a remote server has a store with the same path
 		default:
-			store, err := fromStore(ctx, p.Reach(dir), report)
+			store, err := fromStore(ctx, p.HostPath(dir), report)
 			if err != nil {
-				found.Notes = append(found.Notes, "cannot read the server's store: "+strings.ReplaceAll(cmderr.Message(err), p.Reach(""), ""))
+				found.Notes = append(found.Notes, "cannot read the server's store: "+strings.ReplaceAll(cmderr.Message(err), p.HostPath(""), ""))
 			}
 			found.Cipher = store.Cipher
 		}
-		found.IOSemaphore, found.Version = p.Slots, cmp.Or(found.Version, p.Version)
+		found.IOSemaphore, found.Version = p.IOSemaphore, cmp.Or(found.Version, p.Version)
 		return
 	}
 }
@@ -257,8 +257,8 @@ func hasServerID(ctx context.Context, s *monitor.Server, id string) bool {
 	return err == nil && varz.ID == id
 }
 
-// Explain adds advice to an error of Find.
-func (src Source) Explain(err error) error {
+// WrapError adds advice to an error of Find.
+func (src Source) WrapError(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%s timed out: try another server, diagnose this one with storebench doctor, or specify the workload with --rate, --size and --streams", src.Name())
 	}

@@ -64,7 +64,7 @@ func TestChooseBusiest(t *testing.T) {
 		t.Errorf("chooseBusiest() = %s of %d candidates, want n1 of 3", found.Name, found.Candidates)
 	}
 	const want = "n1 stores 3 streams (2 with 3 replicas, 1 with 1 replica), 2 consumers, 0 Raft groups (the busiest of 3 servers)"
-	if got := found.Lines()[0]; got != want {
+	if got := found.Describe()[0]; got != want {
 		t.Errorf("Lines()[0] = %q, want %q", got, want)
 	}
 	if got := chooseBusiest([]Server{{Name: "empty"}}, now); got.Streams != nil {

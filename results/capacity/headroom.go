@@ -45,9 +45,9 @@ func Headrooms(run *results.Run, findings []results.Finding) (all []results.Head
 			}
 			h.Measured, h.Unit, h.Status = min(h.Measured, *f.Observed), f.Unit, max(h.Status, f.Status)
 			if f.Threshold.Level == profiles.LevelFail {
-				h.FailBelow = roundFactor(f.Threshold.Bound / h.Required)
+				h.FailBelow = roundFactor(f.Threshold.Value / h.Required)
 			} else {
-				h.WarnBelow = roundFactor(f.Threshold.Bound / h.Required)
+				h.WarnBelow = roundFactor(f.Threshold.Value / h.Required)
 			}
 		}
 		if h.Ratio = h.Measured / h.Required; math.IsInf(h.Ratio, 0) {

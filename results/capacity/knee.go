@@ -41,8 +41,8 @@ func (g *grid) knees() (all []results.Knee) {
 func findKnee(parameter string, line []gridCell) results.Knee {
 	// gain is by how much a's throughput exceeds what scaling from b requires, as a logarithm.
 	gain := func(a, b gridCell) (mean, low float64) {
-		x, _ := results.Quantity(a.At[parameter])
-		y, _ := results.Quantity(b.At[parameter])
+		x, _ := results.ParseQuantity(a.At[parameter])
+		y, _ := results.ParseQuantity(b.At[parameter])
 		mean, interval := logRatio(a.rates, b.rates)
 		required := scalingExponent * math.Log(x/y)
 		return mean - required, interval.Low - required

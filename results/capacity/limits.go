@@ -71,7 +71,7 @@ func activeConsumers(w profiles.Workload, iops float64) float64 {
 func electableGroups(run *results.Run) (groups float64) {
 	largest := 0.0
 	for _, step := range run.Steps {
-		size, _ := results.Quantity(step.Parameters["groups"])
+		size, _ := results.ParseQuantity(step.Parameters["groups"])
 		estimates := results.FiniteStats(profiles.Stat{Name: profiles.StatValue}, step.RoundsOf("groups_elected"))
 		if len(estimates) > 0 && step.Note == "" && size > largest {
 			largest, groups = size, measure.Median(estimates)
@@ -116,8 +116,8 @@ func VolumeTypes(d profiles.Demand) (all []VolumeType) {
 	for _, t := range volumetype.All() {
 		v := VolumeType{Title: t.Title, Provisioned: t.Provisioned}
 		v.MinSize, v.Shortfall = t.Smallest(need, int64(d.Space))
-		if limits, err := t.At(v.MinSize); err == nil && limits.Bytes.Sustained > 0 {
-			v.CrashRecovery = d.RecoveryReads / limits.Bytes.Sustained
+		if limits, err := t.At(v.MinSize); err == nil && limits.Throughput.Sustained > 0 {
+			v.CrashRecovery = d.RecoveryReads / limits.Throughput.Sustained
 		}
 		all = append(all, v)
 	}

@@ -143,7 +143,7 @@ func logRatio(a, b []float64) (float64, measure.Interval) {
 func (g *grid) lines(parameter string) [][]gridCell {
 	var lines [][]gridCell
 	for _, c := range g.cells {
-		if _, ok := results.Quantity(c.At[parameter]); !ok {
+		if _, ok := results.ParseQuantity(c.At[parameter]); !ok {
 			return nil
 		}
 		if c.Latency.Count == 0 {

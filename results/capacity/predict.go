@@ -22,7 +22,7 @@ const (
 // varies parameter over at least three positive quantities, all smaller than value.
 func PredictionTarget(o results.BenchOp, parameter, value string) (*results.Target, error) {
 	values := o.Values(parameter)
-	target, ok := results.Quantity(value)
+	target, ok := results.ParseQuantity(value)
 	switch {
 	case values == nil:
 		return nil, fmt.Errorf("%s is not varied: use a parameter passed to --vary", parameter)
@@ -32,7 +32,7 @@ func PredictionTarget(o results.BenchOp, parameter, value string) (*results.Targ
 		return nil, fmt.Errorf("too few values to extrapolate from (%d): --vary %s needs at least %d", len(values), parameter, minValues)
 	}
 	for _, v := range values {
-		switch x, valid := results.Quantity(v); {
+		switch x, valid := results.ParseQuantity(v); {
 		case !valid:
 			return nil, fmt.Errorf("%s is not a positive number, size or duration: remove it from --vary", v)
 		case x >= target:
@@ -62,7 +62,7 @@ func (g *grid) predictions(run *results.Run) (all []results.Prediction) {
 	if want == nil {
 		return nil
 	}
-	target, _ := results.Quantity(want.Value)
+	target, _ := results.ParseQuantity(want.Value)
 	for _, line := range g.lines(want.Parameter) {
 		step := run.Step(line[0].Step)
 		hasParts := slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Kind == measure.Part })
@@ -98,7 +98,7 @@ func predict(samples []sample, complete bool, unit measure.Unit, target float64,
 func samplesOf(run *results.Run, line []gridCell, parameter string, like measure.Measurement) (samples []sample, complete bool) {
 	for _, cell := range line {
 		s := sample{at: cell.At[parameter]}
-		s.x, _ = results.Quantity(s.at)
+		s.x, _ = results.ParseQuantity(s.at)
 		for _, m := range run.Step(cell.Step).Measurements {
 			if m.Metric != like.Metric || !maps.Equal(m.Labels, like.Labels) {
 				continue

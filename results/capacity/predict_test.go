@@ -19,7 +19,7 @@ func sizeBench(sizes []string, memory func(x float64) float64, target string) *r
 	run := benchOf([]results.Axis{axis("size", sizes...)}, func(map[string]string) []float64 { return []float64{1} })
 	run.Bench.Target = &results.Target{Parameter: "size", Value: target}
 	for i := range run.Steps {
-		x, _ := results.Quantity(sizes[i])
+		x, _ := results.ParseQuantity(sizes[i])
 		y, seconds := memory(x), secondsFor(x)
 		run.Steps[i].Measurements = []measure.Measurement{
 			{Metric: "write", Unit: measure.Seconds, Rounds: values(seconds, seconds*1.02, seconds*.97)},

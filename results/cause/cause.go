@@ -35,9 +35,9 @@ type Cause struct {
 	Evidence []string `json:"evidence,omitempty"`
 }
 
-// OfHost reports whether the host lacked CPU or memory. That does not clear the volume; see
+// IsHostContention reports whether the host lacked CPU or memory. That does not clear the volume; see
 // DeviceEvidence.
-func (c Cause) OfHost() bool { return c.Name == CPU || c.Name == Memory }
+func (c Cause) IsHostContention() bool { return c.Name == CPU || c.Name == Memory }
 
 // Case is a violated threshold to be explained.
 type Case struct {

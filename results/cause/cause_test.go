@@ -275,7 +275,7 @@ func TestOfHost(t *testing.T) {
 	for name, want := range map[Name]bool{
 		Semaphore: false, Device: false, Throttle: false, CPU: true, Memory: true, FileSystem: false, Network: false, Unknown: false,
 	} {
-		if got := (Cause{Name: name}).OfHost(); got != want {
+		if got := (Cause{Name: name}).IsHostContention(); got != want {
 			t.Errorf("OfHost(%s) = %v, want %v", name, got, want)
 		}
 	}

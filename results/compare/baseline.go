@@ -17,9 +17,9 @@ type Baseline struct {
 	Threshold float64
 }
 
-// Fits returns an error unless the baseline is a completed check with the workload of run, made
+// CheckCompatible returns an error unless the baseline is a completed check with the workload of run, made
 // on the same kind of machine.
-func (b *Baseline) Fits(run *results.Run) error {
+func (b *Baseline) CheckCompatible(run *results.Run) error {
 	if b.Run.Kind() != results.Check || b.Run.Interrupted {
 		return errors.New("the baseline is not a completed check")
 	}

@@ -253,7 +253,7 @@ func TestBaselineFits(t *testing.T) {
 		"not a completed check": markInterrupted,
 	} {
 		baseline := &Baseline{Run: newRun(t, "a", nil, edit)}
-		if err := baseline.Fits(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {
+		if err := baseline.CheckCompatible(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

@@ -42,7 +42,7 @@ func canaryTail(o outcome) outcome {
 	}
 	threshold := *o.threshold
 	threshold.Level = profiles.LevelWarn
-	canary.threshold, canary.m.Rounds = &threshold, skipSlowStart(canary.m.Rounds, threshold.Bound)
+	canary.threshold, canary.m.Rounds = &threshold, skipSlowStart(canary.m.Rounds, threshold.Value)
 	if needsMoreWrites(canary, o.m.Rounds) {
 		o.canary = canary.step.Title()
 	}
@@ -119,7 +119,7 @@ func canaryMedian(o outcome) outcome {
 			return o.withReason("above the threshold, as are the canary's writes between steps")
 		}
 	case o.status == results.Pass && o.threshold.Level != profiles.LevelWarn:
-		canary.m.Rounds = skipSlowStart(canary.m.Rounds, o.threshold.Bound)
+		canary.m.Rounds = skipSlowStart(canary.m.Rounds, o.threshold.Value)
 		if result := decide(canary); result.status == results.Fail && mostlySlow(canary) {
 			o.status, o.undecided, o.cause = results.Inconclusive, true, new(findCause(result))
 			return o.withReason("the step's own fsyncs passed, but the canary's writes between steps failed")

@@ -23,15 +23,15 @@ func findCause(o outcome) cause.Cause {
 	c := causeCase(o.run, o.step, rounds)
 	c.Kind, c.Max, c.FailsWithoutCPUWait = o.m.Kind, o.threshold.Stat.Name == profiles.StatMax, o.ownEvidence().conclusive
 	if o.unit() == measure.Seconds && o.value != nil {
-		c.Seconds = max(*o.value, o.threshold.Bound)
+		c.Seconds = max(*o.value, o.threshold.Value)
 	}
 	if c.Max && o.m.Kind == measure.Batch {
-		c.Excess = projectedDuration(rounds) / o.threshold.Bound
+		c.Excess = projectedDuration(rounds) / o.threshold.Value
 	} else if !o.perRound() { // an average loss of CPU time cannot explain one operation
-		c.Excess = c.Seconds / o.threshold.Bound
+		c.Excess = c.Seconds / o.threshold.Value
 	}
 	found := cause.Find(c)
-	if found.OfHost() && o.beyondCPU() {
+	if found.IsHostContention() && o.beyondCPU() {
 		return cause.Cause{Name: cause.Unknown, Evidence: []string{"the shortfall is too large for CPU contention"}}
 	}
 	return found

@@ -28,7 +28,7 @@ func Caveats(run *results.Run) []string {
 	if run.Volume.Device.Name == "" {
 		caveats = append(caveats, "causes below the file system: this volume has no block device in /proc/diskstats")
 	}
-	if !run.Observed(func(c measure.Context) bool { return c.CPUWait != nil }) {
+	if !run.AlwaysObserved(func(c measure.Context) bool { return c.CPUWait != nil }) {
 		caveats = append(caveats, "CPU waits of this process: slow operations could not be matched to CPU contention")
 	}
 	if run.Raft != nil {

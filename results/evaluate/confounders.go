@@ -232,7 +232,7 @@ func shortTimeout(o outcome) outcome {
 	o.undecided = false
 	o = o.withReason("%s within the timeout of %s, which is shorter than the threshold", all.DescribeLost(), timeout)
 	if o.m.TimeoutParam != "" {
-		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.TimeoutParam, duration(o.threshold.Bound))
+		o = o.withNote("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.TimeoutParam, duration(o.threshold.Value))
 	}
 	return o
 }
@@ -243,7 +243,7 @@ func hostShortage(o outcome) outcome {
 	if o.status != results.Fail || o.beyondCPU() {
 		return o
 	}
-	if found := findCause(o); found.OfHost() {
+	if found := findCause(o); found.IsHostContention() {
 		return o.blameHost(found)
 	}
 	return o

@@ -54,7 +54,7 @@ func TestCorpus(t *testing.T) {
 			if v.Status != tt.want || found.Name != tt.cause {
 				t.Errorf("%v because of %v, want %v because of %q", v.Status, found, tt.want, tt.cause)
 			}
-			if tt.truth == fail && found.OfHost() && !strings.Contains(strings.Join(found.Evidence, "; "), "signs of a slow volume") {
+			if tt.truth == fail && found.IsHostContention() && !strings.Contains(strings.Join(found.Evidence, "; "), "signs of a slow volume") {
 				t.Errorf("no evidence against the volume in %q", found.Evidence)
 			}
 			sameStatus := func(a, b results.Finding) bool { return a.Status == b.Status }

@@ -29,7 +29,7 @@ func discountCPUWait(o outcome) outcome {
 		return o // the last two have no time slices to match with CPU waits
 	}
 	failed, timed := o.status == results.Fail, cpuWaitsTimed(rounds)
-	kept, excluded := excludeCPUWait(stat, o.threshold.Bound, rounds)
+	kept, excluded := excludeCPUWait(stat, o.threshold.Value, rounds)
 	if excluded.Operations == 0 && excluded.Slices == 0 {
 		o.evidence.conclusive = failed && timed && o.perRound() && o.failsAtBest(rounds, kept)
 		return o
@@ -70,7 +70,7 @@ func discountCPUWait(o outcome) outcome {
 // less than half of the threshold even in the time that the process had a CPU.
 func (o outcome) beyondCPU() bool {
 	available := 1 - measure.MeanCPULost(o.m.Rounds)
-	return o.status == results.Fail && o.threshold.Op.HigherIsBetter() && o.value != nil && 2**o.value < available*o.threshold.Bound
+	return o.status == results.Fail && o.threshold.Op.HigherIsBetter() && o.value != nil && 2**o.value < available*o.threshold.Value
 }
 
 // cpuWaitsTimed reports whether every round recorded when the process waited for a CPU.
@@ -115,7 +115,7 @@ func withSlowDevice(threshold *profiles.Threshold, rounds, kept []measure.Round)
 		return mapRounds(rounds, measure.Round.LowContentionOrDeviceBoundSlices)
 	}
 	return mapRounds(rounds, func(r measure.Round) measure.Round {
-		r.Distribution = r.UncontendedOrDeviceBound(threshold.Bound)
+		r.Distribution = r.UncontendedOrDeviceBound(threshold.Value)
 		return r
 	})
 }
@@ -126,7 +126,7 @@ func fairSample(o outcome, kept []measure.Round) []measure.Round {
 	if o.threshold.Stat.Name != profiles.StatQuantile {
 		return kept
 	}
-	return mapRounds(o.m.Rounds, func(r measure.Round) measure.Round { return r.LowContentionOps(max(o.threshold.Bound, *o.value)) })
+	return mapRounds(o.m.Rounds, func(r measure.Round) measure.Round { return r.LowContentionOps(max(o.threshold.Value, *o.value)) })
 }
 
 // failsAtBest reports whether the threshold fails on rounds after subtracting the longest
@@ -135,7 +135,7 @@ func (c check) failsAtBest(rounds, kept []measure.Round) bool {
 	best := kept
 	if !timeBased(c.threshold.Stat) {
 		queued := c.step.Loop == measure.OpenLoop && c.threshold.Stat.Name != profiles.StatMax // the slowest one heads its queue
-		best = mapRounds(rounds, func(r measure.Round) measure.Round { return r.WithoutCPUWait(c.threshold.Bound, queued) })
+		best = mapRounds(rounds, func(r measure.Round) measure.Round { return r.WithoutCPUWait(c.threshold.Value, queued) })
 	}
 	return c.compareOn(best).status == results.Fail
 }

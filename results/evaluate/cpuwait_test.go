@@ -273,7 +273,7 @@ func TestCaveatCPUWait(t *testing.T) {
 func TestNoCPUWait(t *testing.T) {
 	fast := latencies(ops(1000, ms))
 	fast.Context.CPUWait = &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}
-	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.OfHost() {
+	if f := Run(runOf(t, times(3, fast), "disk.write max < 1ms")).Findings[0]; f.Status != results.Fail || f.Cause.IsHostContention() {
 		t.Errorf("%s by %v", f.Status, f.Cause)
 	}
 }

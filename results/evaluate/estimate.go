@@ -74,7 +74,7 @@ func (c check) estimateQuantile(e estimate, rounds []measure.Round) estimate {
 	if c.m.Kind == measure.Canary {
 		shareOf = measure.FractionOfTime
 	}
-	e.shareInterval, e.effective, e.share = shareOf(ds, c.threshold.Bound, c.confidence)
+	e.shareInterval, e.effective, e.share = shareOf(ds, c.threshold.Value, c.confidence)
 	value, atLeast := measure.Merged(ds).QuantileOfAll(q)
 	e.value, e.atLeast = results.Finite(value), atLeast
 	if c.confidence == measure.Final { // only reports show this interval, and it is expensive
@@ -132,7 +132,7 @@ func (c check) compare(e estimate) results.Status {
 		allowed := 1 - c.threshold.Stat.Quantile
 		met, violated = e.shareInterval.High <= allowed, e.shareInterval.Low > allowed
 	case c.perRound():
-		violated = e.failed() || e.value != nil && (!c.threshold.Passes(*e.value) || e.censored() && *e.value >= c.threshold.Bound)
+		violated = e.failed() || e.value != nil && (!c.threshold.Passes(*e.value) || e.censored() && *e.value >= c.threshold.Value)
 		met = !violated && !e.censored()
 	default:
 		low, high := c.threshold.Passes(e.interval.Low), c.threshold.Passes(e.interval.High)

@@ -66,7 +66,7 @@ func EarlyFailure(run *results.Run, step results.Step) (failure *results.Finding
 // likelyFailure reports whether the observed value violates a fail-level threshold and the
 // host does not explain it.
 func likelyFailure(f results.Finding) bool {
-	return f.Threshold.Level == profiles.LevelFail && f.Observed != nil && !f.Threshold.Passes(*f.Observed) && (f.Cause == nil || !f.Cause.OfHost())
+	return f.Threshold.Level == profiles.LevelFail && f.Observed != nil && !f.Threshold.Passes(*f.Observed) && (f.Cause == nil || !f.Cause.IsHostContention())
 }
 
 // evaluator holds the two rule tables and the confidence level.

@@ -25,7 +25,7 @@ func explain(o outcome) results.Finding {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
 	}
 	f.Labels, f.Unit, f.MeasuredSeconds = o.step.LabelsOf(o.m), o.unit(), measure.Elapsed(o.m.Rounds)
-	f.OfMemory, f.FromCanary = o.m.Kind == measure.Memory, o.m.Kind == measure.Canary
+	f.IsMemory, f.FromCanary = o.m.Kind == measure.Memory, o.m.Kind == measure.Canary
 
 	f.Observed, f.Low, f.High = o.value, results.Finite(o.interval.Low), results.Finite(o.interval.High)
 	f.AtLeast, f.Excluded, f.EffectiveSamples, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
@@ -74,8 +74,8 @@ func newFinding(threshold *profiles.Threshold, step results.Step) results.Findin
 	}
 	return results.Finding{
 		ID: metric.ThresholdID(threshold.Stat), Metric: metric.ID,
-		Name: threshold.Text, Threshold: threshold, Title: step.Fill(cmp.Or(threshold.Title, title)), Topic: cmp.Or(step.Topic, threshold.Probe),
-		Step: step.Title(), Load: step.Load, Impact: threshold.Why,
+		Name: threshold.Text, Threshold: threshold, Title: step.ExpandTitle(cmp.Or(threshold.Title, title)), Topic: cmp.Or(step.Topic, threshold.Probe),
+		Step: step.Title(), Load: step.Load, Impact: threshold.Rationale,
 	}
 }
 
@@ -169,7 +169,7 @@ func withCause(o outcome) outcome {
 			o.cause = &cause.Cause{Name: cause.CPU, Evidence: []string{contention}}
 		}
 	}
-	if o.cause == nil || !o.cause.OfHost() {
+	if o.cause == nil || !o.cause.IsHostContention() {
 		return o
 	}
 	against := cause.DeviceEvidence(o.violatingRounds())

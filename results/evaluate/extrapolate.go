@@ -14,7 +14,7 @@ func scaledThreshold(t *profiles.Threshold, step results.Step) *profiles.Thresho
 		return t
 	}
 	scaled := *t
-	scaled.Bound /= step.Scale
+	scaled.Value /= step.Scale
 	return &scaled
 }
 

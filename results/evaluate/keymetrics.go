@@ -24,14 +24,14 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 			if !ok {
 				continue
 			}
-			f.Title, f.Unit = step.Fill(spec.Title), spec.Selector.Stat.Unit(m.Unit)
+			f.Title, f.Unit = step.ExpandTitle(spec.Title), spec.Selector.Stat.Unit(m.Unit)
 			if required, ok := run.Profile.Workload.Value(spec.Required); ok {
 				f.Required = &required
 			}
 			if finding := findingFor(findings, spec.Selector.Stat, step, m); finding != nil {
 				f.Value, f.AtLeast = *finding.Observed, finding.AtLeast
 				if f.Required == nil {
-					f.Required = &finding.Threshold.Bound
+					f.Required = &finding.Threshold.Value
 				}
 			}
 			all, titles, steps = append(all, f), append(titles, f.Title), append(steps, step.Title())

@@ -72,11 +72,11 @@ func TestVolumeDoesNotExplainMemory(t *testing.T) {
 	memory := measure.Measurement{Metric: "memory", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}
 	memory.Rounds[0].Context = measure.Context{Device: &measure.Device{Name: "sda", Busy: 1, Writes: 100, WriteSeconds: 1}, Pressure: &measure.Pressure{IO: 1, IOFull: 1}}
 	run.Steps[0].Measurements = []measure.Measurement{memory}
-	if f := Run(run).Findings[0]; f.Status != results.Fail || !f.OfMemory || f.Cause.Name != cause.Unknown {
-		t.Errorf("%s by %+v, of memory: %v", f.Status, f.Cause, f.OfMemory)
+	if f := Run(run).Findings[0]; f.Status != results.Fail || !f.IsMemory || f.Cause.Name != cause.Unknown {
+		t.Errorf("%s by %+v, of memory: %v", f.Status, f.Cause, f.IsMemory)
 	}
 	run.Steps[0].Measurements[0].Kind = measure.Latency
-	if f := Run(run).Findings[0]; f.OfMemory || f.Cause.Name == cause.Unknown {
+	if f := Run(run).Findings[0]; f.IsMemory || f.Cause.Name == cause.Unknown {
 		t.Errorf("control with a latency metric: cause = %+v, want a known cause", f.Cause)
 	}
 }

@@ -9,17 +9,17 @@ import (
 
 // Timeline is the key metrics of a soak run over time.
 type Timeline struct {
-	Figures   []results.KeyMetric // of the whole run
-	Intervals []Interval          // in order of time
+	KeyMetrics []results.KeyMetric // of the whole run
+	Intervals  []Interval          // in order of time
 	// Stalled is the share (0 to 1) of the measured time in which operations stalled.
 	Stalled float64
 }
 
 // Interval is one row of a Timeline.
 type Interval struct {
-	At      float64              // seconds since the start of the run
-	Figures []*results.KeyMetric // parallel to those of the Timeline; nil where nothing was measured
-	Stalled float64              // share of the interval's measured time, 0 to 1
+	At         float64              // seconds since the start of the run
+	KeyMetrics []*results.KeyMetric // parallel to those of the Timeline; nil where nothing was measured
+	Stalled    float64              // share of the interval's measured time, 0 to 1
 }
 
 // intervalWidths are the preferred widths of a timeline interval, in seconds.
@@ -31,8 +31,8 @@ func NewTimeline(run *results.Run, maxIntervals int) *Timeline {
 	if !run.Profile.Soak {
 		return nil
 	}
-	timeline := &Timeline{Figures: keyMetrics(run, nil)}
-	if len(timeline.Figures) == 0 {
+	timeline := &Timeline{KeyMetrics: keyMetrics(run, nil)}
+	if len(timeline.KeyMetrics) == 0 {
 		return nil
 	}
 	rounds, last := 0, 0.0 // when the last round began
@@ -49,10 +49,10 @@ func NewTimeline(run *results.Run, maxIntervals int) *Timeline {
 	timeline.Stalled = stalledShare(run)
 	for at := 0.0; at <= last; at += width {
 		part := run.Window(at, at+width)
-		s := Interval{At: at, Figures: make([]*results.KeyMetric, len(timeline.Figures))}
+		s := Interval{At: at, KeyMetrics: make([]*results.KeyMetric, len(timeline.KeyMetrics))}
 		for _, c := range keyMetrics(part, nil) {
-			if i := slices.IndexFunc(timeline.Figures, func(f results.KeyMetric) bool { return f.Title == c.Title }); i >= 0 {
-				s.Figures[i] = &c
+			if i := slices.IndexFunc(timeline.KeyMetrics, func(f results.KeyMetric) bool { return f.Title == c.Title }); i >= 0 {
+				s.KeyMetrics[i] = &c
 			}
 		}
 		s.Stalled = stalledShare(part)

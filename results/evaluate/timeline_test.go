@@ -44,7 +44,7 @@ func TestTimeline(t *testing.T) {
 				t.Fatalf("%d intervals, want %d", len(timeline.Intervals), tc.rows)
 			}
 			for i, s := range timeline.Intervals {
-				if s.At != float64(i)*tc.width || s.Figures[0] == nil {
+				if s.At != float64(i)*tc.width || s.KeyMetrics[0] == nil {
 					t.Errorf("interval %d: %+v", i, s)
 				}
 			}

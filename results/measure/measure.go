@@ -48,8 +48,8 @@ const (
 	Memory Kind = "memory"
 	// Canary is the latency of small durable writes, made one at a time throughout the run.
 	Canary Kind = "canary"
-	// Unshared is the step's rate if each message needs its own fsync.
-	Unshared Kind = "unshared"
+	// NoGroupCommit is the step's rate if each message needs its own fsync.
+	NoGroupCommit Kind = "unshared"
 	// Marker is an operation that slows others down, and is marked on their timeline.
 	Marker Kind = "marker"
 )

@@ -55,7 +55,7 @@ func benchPage(r Report, figures *chartSet) page.Page {
 	if r.Detail == Full {
 		p.Parts = append(p.Parts, roundsPart(run))
 	}
-	p.Parts = append(p.Parts, page.Items("Notes", benchNotes(r)...), page.Items("Results", append(conclusions, semaphoreConclusions(r.Matrices)...)...))
+	p.Parts = append(p.Parts, page.BulletList("Notes", benchNotes(r)...), page.BulletList("Results", append(conclusions, semaphoreConclusions(r.Matrices)...)...))
 	return p
 }
 
@@ -176,7 +176,7 @@ func benchConclusions(m results.Matrix) (sentences []string) {
 		case k.Saturated:
 			verb = "saturates near"
 		}
-		details := page.List(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputWithUnit(m, k.Cell), page.If(!k.Significant, "not significant"))
+		details := page.JoinNonEmpty(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputWithUnit(m, k.Cell), page.If(!k.Significant, "not significant"))
 		sentences = append(sentences, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
 	}
 	for _, p := range m.Predictions {
@@ -218,7 +218,7 @@ func semaphoreConclusions(matrices []results.Matrix) (sentences []string) {
 		}
 		sentences = append(sentences, text+".")
 	}
-	return append(sentences, page.If(len(neverWaited) > 0, "%s never waited for the I/O semaphore.", page.Names(neverWaited)),
+	return append(sentences, page.If(len(neverWaited) > 0, "%s never waited for the I/O semaphore.", page.JoinNames(neverWaited)),
 		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (nats-server 2.12.14, 2.14.4 and later).", recommended))
 }
 

@@ -63,7 +63,7 @@ func comparePage(c Comparison) page.Page {
 			problems = append(problems, candidate.Name+": "+problem)
 		}
 	}
-	p.Parts = []page.Part{candidateTable(c), page.Items("Problems", problems...), mainChanges(c), compareWarnings(c)}
+	p.Parts = []page.Part{candidateTable(c), page.BulletList("Problems", problems...), mainChanges(c), compareWarnings(c)}
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
@@ -90,18 +90,18 @@ func compareWarnings(c Comparison) page.Part {
 			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
 		if steps := candidate.UnmatchedSteps; len(steps) > 0 {
-			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s", c.Reference, candidate.Name, page.Names(steps)))
+			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s", c.Reference, candidate.Name, page.JoinNames(steps)))
 		}
 	}
 	for _, d := range c.Differences {
 		var values []string
 		for _, value := range slices.Sorted(maps.Keys(d.Values)) {
-			values = append(values, value+" for "+page.Names(d.Values[value]))
+			values = append(values, value+" for "+page.JoinNames(d.Values[value]))
 		}
 		warnings = append(warnings, d.Setting+" differs: "+strings.Join(values, "; "))
 	}
-	warnings = append(warnings, page.If(len(contended) > 0, "CPU contention may have slowed %s", page.Names(contended)))
-	return page.Items("Warnings", append(warnings, c.Warnings...)...)
+	warnings = append(warnings, page.If(len(contended) > 0, "CPU contention may have slowed %s", page.JoinNames(contended)))
+	return page.BulletList("Warnings", append(warnings, c.Warnings...)...)
 }
 
 // candidateTable returns a row per candidate, with a latency column for each metric that any of them
@@ -289,7 +289,7 @@ func rankingConclusion(c Comparison) string {
 	case len(c.Candidates) == 1:
 		return best.Name + " sustains the workload" + details
 	case tied != nil:
-		return fmt.Sprintf("%d of %d candidates sustain the workload, and %s tie for first place%s", qualified, len(c.Candidates), page.Names(tied), details)
+		return fmt.Sprintf("%d of %d candidates sustain the workload, and %s tie for first place%s", qualified, len(c.Candidates), page.JoinNames(tied), details)
 	case qualified == 1:
 		return fmt.Sprintf("Of %d candidates, only %s is known to sustain the workload%s", len(c.Candidates), best.Name, details)
 	}
@@ -309,7 +309,7 @@ func changeConclusion(c Comparison) string {
 		if count[compare.Worse]+count[compare.Better]+count[compare.Changed] > 0 {
 			summary = fmt.Sprintf("%d worse, %d better", count[compare.Worse], count[compare.Better]) + page.If(count[compare.Changed] > 0, ", %d changed", count[compare.Changed])
 		}
-		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Plural(len(c.Changes), "metric"), page.List(summary,
+		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Plural(len(c.Changes), "metric"), page.JoinNonEmpty(summary,
 			page.If(count[compare.Inconclusive] > 0, "%d inconclusive (see -v)", count[compare.Inconclusive])))
 	}
 	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
@@ -329,11 +329,11 @@ func changeConclusion(c Comparison) string {
 func interferenceConclusion(i *compare.Interference) string {
 	switch {
 	case i.Shared != nil && *i.Shared:
-		return "Shared bottleneck: " + page.Names(i.Slower) + " are slower under concurrent load"
+		return "Shared bottleneck: " + page.JoinNames(i.Slower) + " are slower under concurrent load"
 	case i.Shared != nil:
 		return "No interference was seen at this load"
 	case len(i.Inconclusive) > 0:
-		return "Interference is inconclusive: too few consistent rounds without CPU contention for " + page.Names(i.Inconclusive)
+		return "Interference is inconclusive: too few consistent rounds without CPU contention for " + page.JoinNames(i.Inconclusive)
 	}
 	return "Interference is inconclusive: only " + i.Slower[0] + " is slower under concurrent load"
 }

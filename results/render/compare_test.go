@@ -84,7 +84,7 @@ func TestComparisonGolden(t *testing.T) {
 					t.Errorf("%s does not escape a name", file)
 				}
 			case "json":
-				if _, err := results.Read(file, &out); !errors.Is(err, results.ErrDocument) {
+				if _, err := results.Read(file, &out); !errors.Is(err, results.ErrInvalidFile) {
 					t.Errorf("%s was read as a result file: error = %v, want ErrDocument", file, err)
 				}
 			case "text":

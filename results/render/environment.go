@@ -74,7 +74,7 @@ func describeVolume(v system.Volume) string {
 		return "unknown file system"
 	}
 	free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
-	return page.List(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes, "%s", free))
+	return page.JoinNonEmpty(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes, "%s", free))
 }
 
 // describeDurability returns the durability state with its reason and source.
@@ -88,7 +88,7 @@ func describeWriteback(settings map[string]int64) string {
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		all = append(all, page.If(settings[name] > 0, "vm.%s=%d", name, settings[name]))
 	}
-	return page.List(all...)
+	return page.JoinNonEmpty(all...)
 }
 
 // syncInterval returns the value of sync_interval in nats.conf.
@@ -101,7 +101,7 @@ func syncInterval(w profiles.Workload) string {
 
 func describeHost(run *results.Run) string {
 	h := run.Host
-	return page.List(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"),
+	return page.JoinNonEmpty(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"),
 		page.If(h.Memory > 0, "%s memory", formatBytes(int64(h.Memory))), "nats-server "+run.Tool.NATSServer)
 }
 
@@ -133,7 +133,7 @@ func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Devic
 
 func describeWorkload(w profiles.Workload) string {
 	kind := cmp.Or(map[string]string{profiles.KindWorkQueue: "work queue", profiles.KindKV: "KV bucket"}[w.Kind], "stream")
-	return page.List(formatCount(w.Rate)+" msg/s", formatExactSize(w.MessageSize),
+	return page.JoinNonEmpty(formatCount(w.Rate)+" msg/s", formatExactSize(w.MessageSize),
 		fmt.Sprintf("%s (R%d)", measure.Plural(w.Streams, kind), cmp.Or(w.Replicas, profiles.DefaultReplicas)),
 		measure.Plural(w.Consumers, "consumer")+page.If(w.Consumers > 0, " (fan-out %g)", w.EffectiveFanout()),
 		page.If(w.Groups != (profiles.Workload{Streams: w.Streams, Consumers: w.Consumers, Replicas: w.Replicas}).RaftGroups(), "%s", measure.Plural(w.Groups, "Raft group")),

@@ -47,9 +47,9 @@ func formatThreshold(f results.Finding) string {
 		return ""
 	}
 	if unit := cmp.Or(f.Unit, f.Threshold.Unit); unit != measure.BytesPerSecond {
-		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Bound, unit)
+		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Value, unit)
 	}
-	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Bound/1e6, measure.Count))
+	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Value/1e6, measure.Count))
 }
 
 // formatInterval formats the confidence interval of a finding, either end of which may be unknown.

@@ -355,7 +355,7 @@ func newThreshold(t testing.TB, text string, level profiles.Level, why string) p
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Level, l.Why = level, why
+	l.Level, l.Rationale = level, why
 	return l
 }
 

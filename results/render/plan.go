@@ -25,7 +25,7 @@ func planPage(r Report, figures *chartSet) page.Page {
 		return p
 	}
 	p.Parts = []page.Part{headroomPart(v), loadPart(r, figures), capacityLimitsPart(r), volumeTypesPart(capacity.VolumeTypes(run.Profile.Workload.Demand())),
-		{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)}, page.Items("Notes", runNotes(run)...)}
+		{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)}, page.BulletList("Notes", runNotes(run)...)}
 	p.Parts = append(p.Parts, markFolded(slices.Concat([]page.Part{demandPart(run.Profile.Workload.Demand())}, detailParts(r, figures)))...)
 	return p
 }
@@ -98,7 +98,7 @@ func loadPart(r Report, figures *chartSet) page.Part {
 	steps := slices.DeleteFunc(r.Run.Measured(), func(s results.Step) bool { return s.Name != results.LoadStep })
 	byRate := results.GroupBy(steps, func(s results.Step) string { return s.Parameters["rate"] })
 	for _, group := range byRate {
-		rate, _ := results.Quantity(group[0].Parameters["rate"])
+		rate, _ := results.ParseQuantity(group[0].Parameters["rate"])
 		c.Data[0] = append(c.Data[0], &rate)
 	}
 	for _, series := range loadSeries {

@@ -78,7 +78,7 @@ func (e *exposition) addFinding(f results.Finding) {
 		return
 	}
 	unit := unitSuffix[f.Unit]
-	e.addGauge("storebench_threshold"+unit, "Configured value of a threshold.", f.Threshold.Bound, labels...)
+	e.addGauge("storebench_threshold"+unit, "Configured value of a threshold.", f.Threshold.Value, labels...)
 	if f.Observed != nil {
 		e.addGauge("storebench_threshold_observed"+unit, "Value measured for a threshold; a lower bound if operations timed out.", *f.Observed, labels...)
 	}

@@ -188,7 +188,7 @@ func TestWriteError(t *testing.T) {
 
 // TestDescribeVerdictFail checks that the volume is not blamed if only server memory fails.
 func TestDescribeVerdictFail(t *testing.T) {
-	memory, fsync := results.Finding{Status: results.Fail, OfMemory: true}, results.Finding{Status: results.Fail}
+	memory, fsync := results.Finding{Status: results.Fail, IsMemory: true}, results.Finding{Status: results.Fail}
 	for want, findings := range map[string][]results.Finding{
 		"A server uses more memory than the threshold allows.": {memory, {Status: results.Warn}, memory},
 		"This volume cannot sustain the workload.":             {memory, fsync},

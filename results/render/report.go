@@ -49,9 +49,9 @@ func latencyPart(r Report) page.Part {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
 			sign, status = statusSymbol(*f), f.Status.String()
-			threshold = fmt.Sprintf("%s %s %s", f.Threshold.Stat, f.Threshold.Op, measure.FormatValue(f.Threshold.Bound, f.Threshold.Unit))
+			threshold = fmt.Sprintf("%s %s %s", f.Threshold.Stat, f.Threshold.Op, measure.FormatValue(f.Threshold.Value, f.Threshold.Unit))
 			if f.Threshold.Unit == measure.Seconds {
-				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Bound*1e3)
+				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Value*1e3)
 			}
 			threshold += page.If(f.Excluded, "*")
 			excluded = excluded || f.Excluded
@@ -110,15 +110,15 @@ func detailParts(r Report, figures *chartSet) (parts []page.Part) {
 	if run.Kind() == results.Check {
 		parts = append(parts, compositionParts(run)...)
 	}
-	parts = append(parts, page.Items("Notes", notes(r)...))
+	parts = append(parts, page.BulletList("Notes", notes(r)...))
 	expanded := parts
 	parts = problemParts(r.Verdict)
 	if run.Kind() != results.Benchmarking {
 		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{keyMetricsPart(r)})
 	}
 	parts = append(parts,
-		page.Items("Other servers and workloads", informativeLines(r, true)...), page.Items("Not tested", evaluate.Caveats(run)...),
-		page.Items("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Environment", Lines: environmentLines(run)},
+		page.BulletList("Other servers and workloads", informativeLines(r, true)...), page.BulletList("Not tested", evaluate.Caveats(run)...),
+		page.BulletList("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Environment", Lines: environmentLines(run)},
 		measurementsPart(run, figures), memoryPart(run))
 	if r.Detail == Full {
 		parts = append(parts, roundsPart(run))

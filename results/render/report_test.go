@@ -146,7 +146,7 @@ func TestPercentileCells(t *testing.T) {
 
 // TestExplanation checks which of several problems gives the cause and the fix.
 func TestExplanation(t *testing.T) {
-	threshold := &profiles.Threshold{Op: profiles.Less, Bound: 1, Unit: measure.Seconds}
+	threshold := &profiles.Threshold{Op: profiles.Less, Value: 1, Unit: measure.Seconds}
 	device := &cause.Cause{Name: cause.Device}
 	slow := results.Finding{Title: "slow", Threshold: threshold, Status: results.Fail, Cause: device, Margin: new(.5)}
 	warned := results.Finding{Title: "warned", Threshold: threshold, Status: results.Warn, Cause: device, Margin: new(.9)}

@@ -46,7 +46,7 @@ func (r requirementsPage) Page() page.Page {
 		formatAmount(results.WriteIOPS, d.WriteIOPS), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)),
 		page.If(d.RecoveryReads > 0, ", and reads at %s after a crash", formatValue(d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond))))
 	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+syncInterval(r.Workload))
-	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.Items("Notes", r.Notes...)}
+	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.BulletList("Notes", r.Notes...)}
 	return p
 }
 
@@ -92,7 +92,7 @@ func volumeTypesPart(types []capacity.VolumeType) page.Part {
 	p.Rest = page.If(insufficient != nil, "Insufficient at any size: %s. ", strings.Join(insufficient, "; ")) +
 		"Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits do not cover fsync latency: run storebench check on the volume."
 	if p.Rows == nil {
-		return page.Items(p.Title, "None, based on published limits.")
+		return page.BulletList(p.Title, "None, based on published limits.")
 	}
 	return p
 }

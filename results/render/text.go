@@ -41,7 +41,7 @@ func renderText(w io.Writer, r Report) error {
 		}
 		return p.Text(w)
 	}
-	lines := summaryLines(r, page.Painter(w))
+	lines := summaryLines(r, page.Colorizer(w))
 	if r.Detail == Full {
 		if err := (page.Page{Parts: detailParts(r, nil)}).Text(w); err != nil {
 			return err
@@ -141,7 +141,7 @@ func tableLines(p page.Part, paint func(status, word string) string) (lines []st
 		widths[0] -= widths[c] + 2
 	}
 	for i, row := range rows {
-		line := text.Pad(text.Snip(html.Visible(row[0]), widths[0], "…"), widths[0], ' ')
+		line := text.Pad(text.Snip(html.EscapeTerminal(row[0]), widths[0], "…"), widths[0], ' ')
 		if symbol, _, _ := strings.Cut(line, " "); i > 0 && symbol != "" {
 			line = paint(p.StatusOf(i-1), symbol) + line[len(symbol):]
 		}
@@ -157,7 +157,7 @@ func tableLines(p page.Part, paint func(status, word string) string) (lines []st
 func wrap(prefix, body string, limit int) []string {
 	width := screenColumns - len(prefix)
 	var lines []string
-	for word := range strings.FieldsSeq(html.Visible(body)) {
+	for word := range strings.FieldsSeq(html.EscapeTerminal(body)) {
 		if last := len(lines) - 1; last >= 0 && text.RuneWidthWithoutEscSequences(lines[last]+" "+word) <= width {
 			lines[last] += " " + word
 		} else {

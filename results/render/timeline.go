@@ -22,12 +22,12 @@ func timelinePart(r Report, timeline *evaluate.Timeline, figures *chartSet) page
 	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(toDuration(seconds)).UTC()) }
 	stalled := func(share float64) string { return page.If(share != 0, "%.2g%%", 100*share) }
 	p, total := page.Part{Title: "Results over time", Columns: []string{"start (UTC)"}}, []string{"overall"}
-	for _, f := range timeline.Figures {
+	for _, f := range timeline.KeyMetrics {
 		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatKeyMetric(f))
 	}
 	for _, interval := range timeline.Intervals {
 		row := []string{clock(interval.At)}
-		for _, f := range interval.Figures {
+		for _, f := range interval.KeyMetrics {
 			if f == nil {
 				row = append(row, "")
 				continue
@@ -58,15 +58,15 @@ func timelineChart(run *results.Run) chart {
 		c.Data[0] = append(c.Data[0], roundForJSON(s.At))
 		c.Rounds = append(c.Rounds, [2]float64{s.At, s.At})
 	}
-	for i, f := range timeline.Figures {
+	for i, f := range timeline.KeyMetrics {
 		if f.Unit != measure.Seconds {
 			continue
 		}
 		var column []*float64
 		for _, s := range timeline.Intervals {
 			var y *float64
-			if s.Figures[i] != nil {
-				y = logAxisValue(s.Figures[i].Value)
+			if s.KeyMetrics[i] != nil {
+				y = logAxisValue(s.KeyMetrics[i].Value)
 			}
 			column = append(column, y)
 		}

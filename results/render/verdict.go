@@ -53,7 +53,7 @@ func describeContention(v results.Verdict) string {
 
 // onlyMemoryFailed reports whether server memory is all that failed, which is not the volume's fault.
 func onlyMemoryFailed(v results.Verdict) bool {
-	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.OfMemory })
+	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.IsMemory })
 }
 
 // thresholdCounts counts the thresholds by outcome and gives the duration of the run.

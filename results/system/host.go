@@ -93,8 +93,8 @@ func (l IOLimit) String() string {
 // Clock describes the machine's time source.
 type Clock struct {
 	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
-	// Synchronised reports whether NTP or the like disciplines the clock; nil if unknown.
-	Synchronised *bool `json:"synchronized,omitempty"`
+	// Synchronized reports whether NTP or the like disciplines the clock; nil if unknown.
+	Synchronized *bool `json:"synchronized,omitempty"`
 	// MaxError is the kernel's estimate of the max error in seconds; 0 if not synchronized.
 	MaxError float64 `json:"max_error_seconds,omitempty"`
 }

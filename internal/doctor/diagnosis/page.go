@@ -29,7 +29,7 @@ func (r *Report) Page(verbose bool) page.Page {
 	for _, warning := range r.Urgent {
 		p.Parts = append(p.Parts, page.Part{Status: results.Fail.String(), Title: "URGENT", Text: warning})
 	}
-	p.Parts = append(p.Parts, page.Items("Evidence", r.Evidence...), r.stepsPart())
+	p.Parts = append(p.Parts, page.BulletList("Evidence", r.Evidence...), r.stepsPart())
 	for _, a := range r.analyses {
 		p.Parts = append(p.Parts, a.Overview...)
 	}
@@ -86,7 +86,7 @@ func (r *Report) otherFindingsPart(verbose bool) page.Part {
 	if hidden := len(items) - maxOtherFindings; hidden > 0 && !verbose {
 		items = append(items[:maxOtherFindings], fmt.Sprintf("%d more: use -v.", hidden))
 	}
-	return page.Items("Also found", items...)
+	return page.BulletList("Also found", items...)
 }
 
 // warningsPart lists the log messages that no finding accounts for.
@@ -97,7 +97,7 @@ func (r *Report) warningsPart(verbose bool) page.Part {
 			part.Lines.Add("", fmt.Sprintf("%s: use -v.", measure.Plural(len(r.Warnings)-i, "more pattern")))
 			break
 		}
-		part.Lines.Add(measure.Comma(g.Count)+"×", page.List(page.Names(g.Nodes), timeRange(g.First, g.Last)))
+		part.Lines.Add(measure.Comma(g.Count)+"×", page.JoinNonEmpty(page.JoinNames(g.Nodes), timeRange(g.First, g.Last)))
 		part.Lines.Add("", g.Example)
 	}
 	return part

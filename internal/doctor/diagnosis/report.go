@@ -291,7 +291,7 @@ func (r *Report) nodeCount(source Source) (n int) {
 func (r *Report) expandSteps(steps []Step, nodes []string) []Step {
 	expanded := []Step{}
 	for _, s := range steps {
-		s = Step{r.expand(s.Text, nodes), strings.ReplaceAll(s.Command, StoreDir, html.Command(r.storeDir(nodes)))}
+		s = Step{r.expand(s.Text, nodes), strings.ReplaceAll(s.Command, StoreDir, html.ShellJoin(r.storeDir(nodes)))}
 		repeated := slices.ContainsFunc(expanded, func(e Step) bool { return e == s || s.Command != "" && e.Command == s.Command })
 		if !repeated && len(expanded) < MaxSteps {
 			expanded = append(expanded, s)

@@ -111,7 +111,7 @@ func (s *Source) Add(e serverlog.Event) {
 
 // segmentOf returns the segment that e belongs to. Each start and each new PID begins a new one.
 func (s *Source) segmentOf(e *serverlog.Event) *segment {
-	w, starts := processKey{e.Source, e.Process}, e.Kind == serverlog.Starting
+	w, starts := processKey{e.Source, e.PID}, e.Kind == serverlog.Starting
 	if s.current != nil && w == s.process && !starts {
 		return s.current
 	}
@@ -196,7 +196,7 @@ func (a *Analyzer) Analyze() diagnosis.Analysis {
 	if a.selected == 0 {
 		return result
 	}
-	result.Checked = page.List(measure.Plural(len(nodes), "node"), measure.Plural(a.selected, "line"),
+	result.Checked = page.JoinNonEmpty(measure.Plural(len(nodes), "node"), measure.Plural(a.selected, "line"),
 		page.If(!first.IsZero(), "%s to %s", page.Time(first), page.Time(last)))
 	if a.foreign > 0 {
 		result.NotChecked = append(result.NotChecked, measure.Plural(a.foreign, "unrecognized log line"))

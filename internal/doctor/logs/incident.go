@@ -175,7 +175,7 @@ func (t *total) apply(f diagnosis.Finding, evidence ...string) diagnosis.Finding
 const maxEvidence = 4
 
 // formatNodes names the nodes of t.
-func (t *total) formatNodes() string { return page.Names(nodeNames(t.nodes)) }
+func (t *total) formatNodes() string { return page.JoinNames(nodeNames(t.nodes)) }
 
 // quote returns a sentence with the example line, or "" if there are no lines.
 func (t *total) quote() string {

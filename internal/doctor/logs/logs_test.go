@@ -275,7 +275,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	source := a.Source("n0")
 	for i := range 2 * maxBuckets {
 		at := epoch.Add(time.Duration(i) * time.Minute)
-		source.Add(serverlog.Event{At: at, Process: i / 10, Level: serverlog.Warning, Kind: serverlog.NoQuorum})
+		source.Add(serverlog.Event{At: at, PID: i / 10, Level: serverlog.Warning, Kind: serverlog.NoQuorum})
 		source.Add(serverlog.Event{At: at, Level: serverlog.Error, Kind: serverlog.Other, Text: fmt.Sprintf("%c%c", 'a'+i%26, 'a'+i/26%26)})
 	}
 	if len(a.buckets) > maxBuckets || len(a.segments) > maxSegments || len(source.segments) > 2*maxSegments || len(a.groups.byPattern) > maxGroups+1 {

@@ -115,13 +115,13 @@ func (in *incident) lostRoutes() []diagnosis.Finding {
 	case len(stalled.nodes) > 1 && len(stalled.subjects) > 0 && !slices.ContainsFunc(stalled.subjects, func(peer string) bool { return !hasStalled(peer) }) && in.count(allWaits...) == 0:
 		f.Cause, note = diagnosis.Network, "Routes stalled in both directions while no server reported slow processing, which suggests the network."
 	case len(in.nodes) == 1:
-		f.Steps = []diagnosis.Step{{Text: "Add the log of " + cmp.Or(page.Names(t.subjects), "each peer") + ": its disk may have stalled.", Command: diagnosis.ReadAllLogs.Command}}
+		f.Steps = []diagnosis.Step{{Text: "Add the log of " + cmp.Or(page.JoinNames(t.subjects), "each peer") + ": its disk may have stalled.", Command: diagnosis.ReadAllLogs.Command}}
 	}
 	if stalled.count > 0 {
 		t = stalled
 	}
 	return []diagnosis.Finding{t.apply(f, fmt.Sprintf("Routes from %s%s stalled or broke %s%s.", t.formatNodes(),
-		page.If(t.subjects != nil, " to %s", page.Names(t.subjects)), formatTimes(t.count), t.formatSpan()), note)}
+		page.If(t.subjects != nil, " to %s", page.JoinNames(t.subjects)), formatTimes(t.count), t.formatSpan()), note)}
 }
 
 func quoteLines(_ *incident, t *total) string { return t.quote() }
@@ -144,7 +144,7 @@ func describeWaits(in *incident, t *total) string {
 			parts = append(parts, fmt.Sprintf("%s took %s", w.name, sum.formatMax()))
 		}
 	}
-	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.formatNodes(), page.Names(parts), measure.Plural(t.count, "warning"))
+	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.formatNodes(), page.JoinNames(parts), measure.Plural(t.count, "warning"))
 }
 
 // describePending extrapolates when the fastest-growing Raft group reaches pendingLimit.

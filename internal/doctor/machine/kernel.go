@@ -90,8 +90,8 @@ func (a *analyzer) checkIOLimits(name string, l *system.Limits) {
 			limits = append(limits, limit.Name+strings.TrimPrefix(limit.String(), limit.Device))
 		}
 	}
-	limit := page.List(limits...)
-	a.detail("cgroup", "%s: %s", name, page.List(page.If(limit == "", "no I/O limit on this volume"), limit, page.If(l.IOWeight > 0, "I/O weight %d", l.IOWeight),
+	limit := page.JoinNonEmpty(limits...)
+	a.detail("cgroup", "%s: %s", name, page.JoinNonEmpty(page.If(limit == "", "no I/O limit on this volume"), limit, page.If(l.IOWeight > 0, "I/O weight %d", l.IOWeight),
 		page.If(l.CPUs > 0, "%.3g CPUs (throttled for %s)", l.CPUs, page.Seconds(l.ThrottledSeconds)), page.If(l.Memory > 0, "memory limit %s", page.Size(l.Memory))))
 	f, pressure, tasks := throttled, l.IOPressure, "its tasks"
 	if pressure == nil && a.Host.Pressure != nil { // cgroup v1

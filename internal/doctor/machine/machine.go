@@ -46,7 +46,7 @@ func Analyze(f *Facts) diagnosis.Analysis {
 	notChecked, reasons := a.gaps()
 	return diagnosis.Analysis{
 		Source: diagnosis.Machine, NotChecked: notChecked, Findings: a.findings,
-		Checked:  page.List(a.Volume.Path, page.If(len(a.Host.Servers) > 0, "%s", measure.Plural(len(a.Host.Servers), "nats-server"))),
+		Checked:  page.JoinNonEmpty(a.Volume.Path, page.If(len(a.Host.Servers) > 0, "%s", measure.Plural(len(a.Host.Servers), "nats-server"))),
 		Overview: []page.Part{{Lines: overview(a.Volume)}},
 		Details:  []page.Part{{Title: "Machine", Lines: a.details}, {Title: "Not readable on this machine", Lines: reasons}},
 	}
@@ -55,9 +55,9 @@ func Analyze(f *Facts) diagnosis.Analysis {
 // omitUnrelatedServers keeps the problems of other stores out of the diagnosis of a volume.
 func (a *analyzer) omitUnrelatedServers() {
 	v := a.Volume
-	a.Host.Unread = slices.Clone(a.Host.Unread)
+	a.Host.ReadFailures = slices.Clone(a.Host.ReadFailures)
 	a.Host.Servers = slices.DeleteFunc(slices.Clone(a.Host.Servers), func(s host.Server) bool {
-		if v.Path == "" || s.StoreDir == "" || isWithin(v.Path, s.StoreDir) || isWithin(v.Path, s.Reach(s.StoreDir)) {
+		if v.Path == "" || s.StoreDir == "" || isWithin(v.Path, s.StoreDir) || isWithin(v.Path, s.HostPath(s.StoreDir)) {
 			return false
 		}
 		// A container sees the same dedicated volume under another path.
@@ -65,7 +65,7 @@ func (a *analyzer) omitUnrelatedServers() {
 			return false
 		}
 		a.detail("other server", "%s stores in %s", serverName(s), s.StoreDir)
-		a.Host.Unread = slices.DeleteFunc(a.Host.Unread, func(u host.Unread) bool { return u.PID == s.PID })
+		a.Host.ReadFailures = slices.DeleteFunc(a.Host.ReadFailures, func(u host.ReadFailure) bool { return u.PID == s.PID })
 		return true
 	})
 }
@@ -85,8 +85,8 @@ func (a *analyzer) gaps() (phrases []string, reasons page.Lines) {
 	if len(a.Volume.Notes) > 0 {
 		add("some volume details", slices.Clone(a.Volume.Notes)...)
 	}
-	for _, u := range a.Host.Unread {
-		add(u.What, u.Why, u.Remedy)
+	for _, u := range a.Host.ReadFailures {
+		add(u.Item, u.Reason, u.Remedy)
 	}
 	return phrases, reasons
 }

@@ -37,9 +37,9 @@ func newFixture() fixture {
 			Disks: []host.Disk{{Name: "nvme0n1", Healthy: new(true)}},
 			Servers: []host.Server{{
 				PID: 7, Version: "2.15.3", StoreDir: "/data/js", Mount: &host.Mount{MountPoint: "/data", FileSystem: "xfs", Number: "259:1"},
-				MaxFileStore: 80 << 30, Slots: 4096, OpenFiles: 100, MaxFiles: 1e6, MemLimit: "3GiB",
+				MaxFileStore: 80 << 30, IOSemaphore: 4096, OpenFiles: 100, MaxFiles: 1e6, MemLimit: "3GiB",
 				Limits: &system.Limits{CPUs: 4, Periods: 1000, Memory: 4 << 30},
-				Store:  &host.Store{Used: 30 << 30, Available: 60 << 30, VolumeSize: 100 << 30, Promised: 70 << 30},
+				Store:  &host.Store{Used: 30 << 30, Available: 60 << 30, VolumeSize: 100 << 30, TotalMaxBytes: 70 << 30},
 			}},
 		},
 	}
@@ -89,16 +89,16 @@ func TestAnalyze(t *testing.T) {
 	}{
 		{"healthy", func(fixture) {}, "clear none", "60.0 GiB of 100 GiB available"},
 		{"no facts", func(f fixture) { *f.Facts = Facts{} }, "unknown unknown", "Nothing could be examined"},
-		{"no permission", func(f fixture) { f.Host.Unread = []host.Unread{{What: "kernel log", Remedy: "run as root"}} }, "clear none", "kernel log: run as root"},
+		{"no permission", func(f fixture) { f.Host.ReadFailures = []host.ReadFailure{{Item: "kernel log", Remedy: "run as root"}} }, "clear none", "kernel log: run as root"},
 		{"no direct read", func(f fixture) { f.v.ReadLatency = 0 }, "clear none", "whether the device responds"},
 		{"incomplete volume", func(f fixture) { f.v.Incomplete = true }, "unknown unknown incomplete", ""},
-		{"incomplete store", func(f fixture) { f.Host.Unread = []host.Unread{{What: "store", PID: 7, Incomplete: true}} }, "unknown unknown incomplete", ""},
+		{"incomplete store", func(f fixture) { f.Host.ReadFailures = []host.ReadFailure{{Item: "store", PID: 7, Incomplete: true}} }, "unknown unknown incomplete", ""},
 		{"incomplete and read-only", func(f fixture) { f.v.Incomplete, f.v.ReadOnly = true, true }, "failing yes io-error incomplete read-only", ""},
 
 		{"hung volume", func(f fixture) { f.v.Unresponsive = true }, "failing yes slow volume-hung", "/data/js"},
-		{"hung store", func(f fixture) { f.Host.Unread = []host.Unread{{What: "store", PID: 7, Hangs: true}} }, "failing yes slow volume-hung", ""},
+		{"hung store", func(f fixture) { f.Host.ReadFailures = []host.ReadFailure{{Item: "store", PID: 7, Hung: true}} }, "failing yes slow volume-hung", ""},
 		{"hung store on another volume", func(f fixture) {
-			f.s.StoreDir, f.s.Mount.Number, f.Host.Unread = "/other", "8:1", []host.Unread{{What: "store", PID: 7, Hangs: true}}
+			f.s.StoreDir, f.s.Mount.Number, f.Host.ReadFailures = "/other", "8:1", []host.ReadFailure{{Item: "store", PID: 7, Hung: true}}
 		}, "clear none", "stores in /other"},
 		{"frozen", func(f fixture) { f.s.Frozen = true }, "failing yes slow frozen", "fsfreeze --unfreeze /proc/7/root/data/js"},
 		{"frozen in a container", func(f fixture) { f.s.Frozen, f.s.StoreDir = true, "/store" }, "failing yes slow frozen", ""},
@@ -124,7 +124,7 @@ func TestAnalyze(t *testing.T) {
 		{"thin pool", func(f fixture) { f.v.AvailableBytes, f.v.Pool = 1<<30, system.ThinPool }, "warning yes full volume-nearly-full", "Enlarge the pool"},
 		{"full store", func(f fixture) { *f.v, f.s.Store.Used, f.s.Store.Available = system.Volume{}, 100<<30, 0 }, "failing yes full volume-full", ""},
 		{"max_file_store", func(f fixture) { f.s.MaxFileStore = 200 << 30 }, "warning yes full overcommitted", "full at 90.0 GiB"},
-		{"max_bytes", func(f fixture) { f.s.Store.Promised = 500 << 30 }, "warning yes full overcommitted", "500 GiB"},
+		{"max_bytes", func(f fixture) { f.s.Store.TotalMaxBytes = 500 << 30 }, "warning yes full overcommitted", "500 GiB"},
 		{"default limit", func(f fixture) { f.s.MaxFileStore, f.s.Store.Used = 0, 200<<30 }, "warning yes full limit-shrinks", ""},
 		{"default limit of older versions", func(f fixture) { f.s.MaxFileStore, f.s.Store.Used = 0, 50<<30 }, "clear none limit-shrinks", ""},
 
@@ -168,8 +168,8 @@ func TestAnalyze(t *testing.T) {
 		{"dirty limit", func(f fixture) { f.Host.Memory.Throttle = 13 << 30 }, "clear none dirty-limit", ""},
 		{"no GOMEMLIMIT", func(f fixture) { f.s.MemLimit = "" }, "clear none gomemlimit", "GOMEMLIMIT=3686MiB"},
 		{"high GOMEMLIMIT", func(f fixture) { f.s.MemLimit = "8GiB" }, "clear none gomemlimit", ""},
-		{"configured semaphore", func(f fixture) { f.s.Slots = 8 }, "clear none small-io-semaphore", "Remove max_concurrent_io"},
-		{"old semaphore", func(f fixture) { f.s.Slots, f.s.Version = 8, "2.12.4" }, "clear none small-io-semaphore", "2.12.14"},
+		{"configured semaphore", func(f fixture) { f.s.IOSemaphore = 8 }, "clear none small-io-semaphore", "Remove max_concurrent_io"},
+		{"old semaphore", func(f fixture) { f.s.IOSemaphore, f.s.Version = 8, "2.12.4" }, "clear none small-io-semaphore", "2.12.14"},
 		{"open files", func(f fixture) { f.s.OpenFiles = 900_000 }, "clear none open-files", ""},
 		{"two servers", func(f fixture) { f.Host.Servers = append(f.Host.Servers, *f.s); f.Host.Servers[1].PID++ }, "clear none shared-volume", "PID 8"},
 	} {

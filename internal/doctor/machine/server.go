@@ -33,7 +33,7 @@ func (a *analyzer) checkFrozen(s host.Server) {
 	}
 	f, dir := frozen, diagnosis.StoreDir
 	if s.StoreDir != "" {
-		dir = html.Command(s.Reach(s.StoreDir))
+		dir = html.ShellJoin(s.HostPath(s.StoreDir))
 	}
 	f.Steps = []diagnosis.Step{
 		{Text: "Check whether a snapshot is in progress or the device is suspended.", Command: "dmsetup info -c"},
@@ -45,17 +45,17 @@ func (a *analyzer) checkFrozen(s host.Server) {
 // checkServer evaluates the store location, I/O semaphore, open files and GOMEMLIMIT of a local server.
 func (a *analyzer) checkServer(s host.Server) {
 	name := serverName(s)
-	a.details.Add("server", page.List(name, page.If(s.StoreDir != "", "store %s", s.StoreDir), page.If(s.MaxFileStore > 0, "max_file_store %s", page.Size(s.MaxFileStore)),
-		page.If(s.Slots > 0, "I/O semaphore %d", s.Slots), page.If(s.MaxFiles > 0, "%d of %d files open", s.OpenFiles, s.MaxFiles), page.If(s.Resident > 0, "RSS %s", page.Size(s.Resident)),
+	a.details.Add("server", page.JoinNonEmpty(name, page.If(s.StoreDir != "", "store %s", s.StoreDir), page.If(s.MaxFileStore > 0, "max_file_store %s", page.Size(s.MaxFileStore)),
+		page.If(s.IOSemaphore > 0, "I/O semaphore %d", s.IOSemaphore), page.If(s.MaxFiles > 0, "%d of %d files open", s.OpenFiles, s.MaxFiles), page.If(s.Resident > 0, "RSS %s", page.Size(s.Resident)),
 		page.If(s.MemLimit != "", "GOMEMLIMIT=%s", s.MemLimit), page.If(s.MaxProcs != "", "GOMAXPROCS=%s", s.MaxProcs)))
 	a.checkStoreMount(s)
 	a.checkStoreLimits(s)
-	if s.Slots > 0 && s.Slots <= smallSemaphore {
+	if s.IOSemaphore > 0 && s.IOSemaphore <= smallSemaphore {
 		fix := "Remove max_concurrent_io from nats.conf."
 		if !natsfs.HasMaxConcurrentIO(s.Version) {
 			fix = "Versions 2.12.14, 2.14.4 and later allow 4,096."
 		}
-		a.report(semaphoreAdvisory, "%s allows %d concurrent disk operations, so Raft votes can time out. %s", name, s.Slots, fix)
+		a.report(semaphoreAdvisory, "%s allows %d concurrent disk operations, so Raft votes can time out. %s", name, s.IOSemaphore, fix)
 	}
 	if s.MaxFiles > 0 && float64(s.OpenFiles) >= openFilesFraction*float64(s.MaxFiles) {
 		a.report(advisory("open-files", "A server is near its limit of open files"), "%s has %s of %s files open. At the limit, writes fail: raise LimitNOFILE.", name, measure.Comma(s.OpenFiles), measure.Comma(s.MaxFiles))
@@ -90,12 +90,12 @@ func (a *analyzer) checkStoreLimits(s host.Server) {
 	}
 	name, used := serverName(s), s.Store.Used
 	capacity, defaultLimit := used+s.Store.Available, int64(defaultStoreFraction*float64(s.Store.Available))
-	a.detail("store", "%s used, %s available; max_bytes total %s, %s without max_bytes", page.Size(used), page.Size(s.Store.Available), page.Size(s.Store.Promised), measure.Plural(s.Store.Unbounded, "stream"))
+	a.detail("store", "%s used, %s available; max_bytes total %s, %s without max_bytes", page.Size(used), page.Size(s.Store.Available), page.Size(s.Store.TotalMaxBytes), measure.Plural(s.Store.UnboundedStreams, "stream"))
 	if s.MaxFileStore > capacity {
 		a.report(overcommitted, "%s has a max_file_store of %s, but the volume is full at %s.", name, page.Size(s.MaxFileStore), page.Size(capacity))
 	}
-	if s.Store.Promised > capacity {
-		a.report(overcommitted, "The streams of %s may grow to %s (max_bytes), but the volume is full at %s.", name, page.Size(s.Store.Promised), page.Size(capacity))
+	if s.Store.TotalMaxBytes > capacity {
+		a.report(overcommitted, "The streams of %s may grow to %s (max_bytes), but the volume is full at %s.", name, page.Size(s.Store.TotalMaxBytes), page.Size(capacity))
 	}
 	// 2.15.3 counts the store itself as free space (finalizeDynamicMaxStore); earlier releases may not.
 	if s.MaxFileStore == 0 && defaultLimit < used {

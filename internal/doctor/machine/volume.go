@@ -24,7 +24,7 @@ func overview(v system.Volume) (lines page.Lines) {
 	if v.Path == "" {
 		return nil
 	}
-	lines.Add("Volume", page.List(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only"), "durability: "+v.Durability.State.Label()))
+	lines.Add("Volume", page.JoinNonEmpty(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only"), "durability: "+v.Durability.State.Label()))
 	if all := devices(v); len(all) > 0 {
 		lines.Add("Device", deviceName(all[0])+page.If(v.ThinPool != nil, " in a thin pool")+page.If(len(all) > 1, " on %s", deviceName(all[len(all)-1])))
 	}
@@ -85,11 +85,11 @@ func (a *analyzer) checkResponse() {
 	if v.ReadOnly {
 		a.report(readOnly, "%s is mounted read-only, either on purpose or by the kernel after a disk error.", cmp.Or(v.MountPoint, v.Path))
 	}
-	for _, u := range a.Host.Unread {
-		if u.Hangs {
-			a.report(volumeHung, "Reading the %s timed out.", u.What)
+	for _, u := range a.Host.ReadFailures {
+		if u.Hung {
+			a.report(volumeHung, "Reading the %s timed out.", u.Item)
 		} else if u.Incomplete {
-			a.report(incomplete, "Reading the %s did not finish: %s.", u.What, u.Why)
+			a.report(incomplete, "Reading the %s did not finish: %s.", u.Item, u.Reason)
 		}
 	}
 }
@@ -139,7 +139,7 @@ var (
 func (a *analyzer) checkDevices() {
 	for _, d := range devices(a.Volume) {
 		name := deviceName(d)
-		a.details.Add("device", page.List(name, page.If(d.WriteCache != "", "%s cache", d.WriteCache), page.If(d.FUA != nil && *d.FUA, "FUA"),
+		a.details.Add("device", page.JoinNonEmpty(name, page.If(d.WriteCache != "", "%s cache", d.WriteCache), page.If(d.FUA != nil && *d.FUA, "FUA"),
 			page.If(d.Scheduler != "", "scheduler %s", d.Scheduler), page.If(d.QueueDepth > 0, "queue depth %d", d.QueueDepth),
 			page.If(d.LogicalBlock > 0, "block size %d/%d", d.LogicalBlock, d.PhysicalBlock)))
 		if d.MissingDisks > 0 {
@@ -160,7 +160,7 @@ func (a *analyzer) checkDevices() {
 		}
 	}
 	for _, d := range a.Host.Disks {
-		health := page.List(measure.Plural(d.Errors, "media error"), page.If(d.EnduranceUsed > 0, "%s of its rated endurance used", percent(d.EnduranceUsed)))
+		health := page.JoinNonEmpty(measure.Plural(d.Errors, "media error"), page.If(d.EnduranceUsed > 0, "%s of its rated endurance used", percent(d.EnduranceUsed)))
 		a.detail("SMART", "%s (%s): %s", d.Name, d.Model, health)
 		if d.Healthy != nil && !*d.Healthy {
 			a.report(diskFailing, "%s (%s) fails its SMART health check: %s.", d.Name, d.Model, health)
@@ -184,6 +184,6 @@ func devices(v system.Volume) (all []system.Device) {
 }
 
 func deviceName(d system.Device) string {
-	description := page.List(d.Kind, d.Model)
+	description := page.JoinNonEmpty(d.Kind, d.Model)
 	return d.Name + page.If(description != "", " (%s)", description)
 }

@@ -18,8 +18,8 @@ func (p *Profile) factorTable(title string, minFraction float64) page.Part {
 	for _, s := range p.Heap.Factors {
 		add(s.Title, s.Bytes)
 	}
-	add("Unclassified", p.Heap.Rest)
-	if f := p.Heap.Factors; minFraction > 0 && len(f) > 0 && f[0].Bytes >= p.Heap.Rest && f[0].Advice != "" {
+	add("Unclassified", p.Heap.UnknownBytes)
+	if f := p.Heap.Factors; minFraction > 0 && len(f) > 0 && f[0].Bytes >= p.Heap.UnknownBytes && f[0].Advice != "" {
 		t.Rest = "To reduce the largest: " + f[0].Advice + "."
 	}
 	return t

@@ -31,9 +31,9 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 	var remote, answered []string
 	for _, s := range all {
 		a.Nodes = append(a.Nodes, s.node())
-		if s.Answered() {
+		if s.Responded() {
 			answered = append(answered, s.label)
-			a.Checked = fmt.Sprintf("%s; 2 snapshots %s apart", page.Names(answered), page.Duration(s.elapsed()))
+			a.Checked = fmt.Sprintf("%s; 2 snapshots %s apart", page.JoinNames(answered), page.Duration(s.elapsed()))
 		}
 		if s.Process == nil {
 			remote = append(remote, s.label)
@@ -41,14 +41,14 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 	}
 	for _, c := range clusters {
 		if names := unsampledPeers(c.servers); names != nil {
-			a.NotChecked = append(a.NotChecked, "monitoring of "+page.Names(names))
+			a.NotChecked = append(a.NotChecked, "monitoring of "+page.JoinNames(names))
 		}
 	}
 	if slices.ContainsFunc(all, func(s *server) bool { return len(s.peers) > 0 && len(s.streams) > 0 && !s.spansInterval() }) {
 		a.NotChecked = append(a.NotChecked, fmt.Sprintf("replica consistency (needs timestamps at least %v apart)", minInterval))
 	}
 	if remote != nil {
-		a.NotChecked = append(a.NotChecked, "devices and cgroup limits of "+page.Names(remote))
+		a.NotChecked = append(a.NotChecked, "devices and cgroup limits of "+page.JoinNames(remote))
 	}
 	a.Details = []page.Part{serverTable(all), ioTable(all)}
 	return a

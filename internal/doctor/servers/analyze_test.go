@@ -183,7 +183,7 @@ func TestRules(t *testing.T) {
 	emptyStore := func(subdir string, age time.Duration) func([]Sample) {
 		return func(s []Sample) {
 			dir := strings.TrimSuffix(s[0].After.Varz.JetStream.Config.StoreDir, "/jetstream") + subdir
-			s[0].Process = &host.Server{StoreDir: dir, Store: &host.Store{Gone: true, Available: 1 << 30}}
+			s[0].Process = &host.Server{StoreDir: dir, Store: &host.Store{Empty: true, Available: 1 << 30}}
 			both(func(snap *monitor.Snapshot) {
 				for i := range snap.Jsz.Accounts[0].Streams {
 					snap.Jsz.Accounts[0].Streams[i].Created = s[0].Before.Jsz.Now.Add(-age)

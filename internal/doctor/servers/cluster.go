@@ -34,7 +34,7 @@ func (s *server) peer(name string) *server {
 
 // hasRoute reports whether s had a route to the other server in either snapshot.
 func (s *server) hasRoute(to *server) bool {
-	return s.Before.Routes.To(to.name) || s.After.Routes.To(to.name)
+	return s.Before.Routes.HasRoute(to.name) || s.After.Routes.HasRoute(to.name)
 }
 
 // groupByCluster returns the servers and their clusters. A server that was sampled at two
@@ -92,7 +92,7 @@ func clusterByRoutes(s *server, all []*server) *cluster {
 // nameUnresponsive identifies a server that never responded, if it is the only one and exactly one
 // route leads to a server that is not accounted for.
 func nameUnresponsive(all []*server) {
-	unresponsive := slices.DeleteFunc(slices.Clone(all), (*server).Answered)
+	unresponsive := slices.DeleteFunc(slices.Clone(all), (*server).Responded)
 	if names := unsampledPeers(all); len(unresponsive) == 1 && len(names) == 1 && unresponsive[0].name == unresponsive[0].After.Server {
 		unresponsive[0].name = names[0]
 	}

@@ -63,27 +63,27 @@ func Collect(ctx context.Context, targets []*monitor.Server, processes []host.Se
 	for i, p := range processes {
 		samplers[i] = measure.StartContext([]string{storeDevice(p)}, p.PID)
 	}
-	responses := monitor.Watch(ctx, targets, interval, endpointTimeout)
+	responses := monitor.TakeSamples(ctx, targets, interval, endpointTimeout)
 	systems := make([]measure.Context, len(samplers))
 	for i, sampler := range samplers {
 		c := sampler.Stop()
 		systems[i] = measure.Context{Device: c.Device, Pressure: c.Pressure, CPU: c.CPU}
 	}
-	anyAnswered := slices.ContainsFunc(responses, monitor.Sample.Answered)
+	anyAnswered := slices.ContainsFunc(responses, monitor.Sample.Responded)
 	for i, target := range targets {
 		s := Sample{Sample: responses[i]}
-		if s.Answered() {
+		if s.Responded() {
 			failures = append(failures, s.endpointFailures()...)
 		} else {
 			first := s.After.Timings[0]
 			reason := first.Error
 			if first.Hung {
 				reason = fmt.Sprintf("timed out after %v", endpointTimeout)
-			} else if target.Queued && reason == monitor.ErrNoEndpoint.Error() {
+			} else if target.Sequential && reason == monitor.ErrNoEndpoint.Error() {
 				reason = "no responder in the system account: the server has stopped, or its routes are down"
 			}
 			// A timeout is evidence about the server only if the network path is known to work.
-			isEvidence := first.Hung && (anyAnswered || target.Found)
+			isEvidence := first.Hung && (anyAnswered || target.Discovered)
 			failures = append(failures, Failure{target.Name, reason, !isEvidence})
 			if !isEvidence {
 				continue
@@ -100,7 +100,7 @@ func Collect(ctx context.Context, targets []*monitor.Server, processes []host.Se
 // endpointFailures returns the essential endpoints that failed on a responsive server, for
 // example because a proxy blocks them. Timeouts are evidence, not failures.
 func (s Sample) endpointFailures() (failures []Failure) {
-	if !s.After.Answered() && !s.After.Timings[0].Hung {
+	if !s.After.Responded() && !s.After.Timings[0].Hung {
 		return []Failure{{s.Name(), "it stopped or restarted between the two snapshots", true}}
 	}
 	for _, t := range slices.Concat(s.After.Timings, s.Before.Timings) {

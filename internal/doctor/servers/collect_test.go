@@ -36,10 +36,10 @@ func TestCollect(t *testing.T) {
 		failure  string
 		required bool
 	}{
-		"connection refused":         {t.Context(), monitor.Found, closed, 0, "connection refused", true},
-		"timeout of a remote server": {expired, monitor.At, closed, 0, "timed out after 4s", true},
-		"timeout of a local server":  {expired, monitor.Found, closed, 1, "timed out after 4s", false},
-		"blocked endpoint":           {t.Context(), monitor.At, proxy.URL, 1, "/jsz of n0: access denied", true},
+		"connection refused":         {t.Context(), monitor.NewDiscoveredServer, closed, 0, "connection refused", true},
+		"timeout of a remote server": {expired, monitor.NewServer, closed, 0, "timed out after 4s", true},
+		"timeout of a local server":  {expired, monitor.NewDiscoveredServer, closed, 1, "timed out after 4s", false},
+		"blocked endpoint":           {t.Context(), monitor.NewServer, proxy.URL, 1, "/jsz of n0: access denied", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			target, err := tt.connect(tt.address)

@@ -50,7 +50,7 @@ func (r redactor) snapshot(s *monitor.Snapshot) {
 	}
 	for i := range s.Timings {
 		t := &s.Timings[i]
-		t.Endpoint, t.Behind, t.Error = r.endpoint(t.Endpoint), r.endpoint(t.Behind), page.If(t.Error != "", "error")
+		t.Endpoint, t.BlockedBy, t.Error = r.endpoint(t.Endpoint), r.endpoint(t.BlockedBy), page.If(t.Error != "", "error")
 	}
 	if h := s.Health; h != nil {
 		h.Error = r.healthError(h.Error)

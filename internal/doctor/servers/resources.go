@@ -61,7 +61,7 @@ func cpuStarved(s *server) string {
 // slowResponses matches if even lock-free endpoints are slow in both snapshots.
 func slowResponses(s *server) string {
 	first, second := latencyOf(s.Before, lockFreeEndpoints), latencyOf(s.After, lockFreeEndpoints)
-	return page.If(s.Answered() && min(first.max, second.max) >= slowResponse, "On %s, %s without waiting for the disk (normal: a few ms).", s.label, second)
+	return page.If(s.Responded() && min(first.max, second.max) >= slowResponse, "On %s, %s without waiting for the disk (normal: a few ms).", s.label, second)
 }
 
 func nearMemoryLimit(s *server) string {

@@ -64,7 +64,7 @@ func count[T any](items []T, match func(T) bool) (n int) {
 // routeLoss detects that there is no route to peer, or that its data does not arrive. An idle route
 // proves nothing: two followers may exchange no data for 10 s, and replies may use a gateway or leaf node.
 func (s *server) routeLoss(peer *server) string {
-	if s.After.Routes != nil && !s.After.Routes.To(peer.name) {
+	if s.After.Routes != nil && !s.After.Routes.HasRoute(peer.name) {
 		return fmt.Sprintf("%s has no route to %s, although both are running.", s.label, peer.label)
 	}
 	local, remote := s.routesTo(peer.name), peer.routesTo(s.name)
@@ -90,7 +90,7 @@ func bytesMissing(local, remote []route) bool {
 // routeDown detects a broken route to a running peer that has no problem of its own.
 func routeDown(s *server) string {
 	for _, p := range s.peers {
-		if loss := s.routeLoss(p); loss != "" && !p.explained && p.After.Answered() {
+		if loss := s.routeLoss(p); loss != "" && !p.explained && p.After.Responded() {
 			return loss
 		}
 	}
@@ -100,7 +100,7 @@ func routeDown(s *server) string {
 // anyRouteDown is like routeDown, but also considers peers that have a problem of their own.
 func anyRouteDown(s *server) string {
 	for _, p := range s.peers {
-		if loss := s.routeLoss(p); loss != "" && p.Answered() {
+		if loss := s.routeLoss(p); loss != "" && p.Responded() {
 			return loss
 		}
 	}

@@ -52,7 +52,7 @@ type latency struct {
 // latencyOf summarizes the response times of the given endpoints in one snapshot.
 func latencyOf(snap *monitor.Snapshot, endpoints []string) (l latency) {
 	for _, t := range snap.Timings {
-		if t.Behind != "" || t.Error != "" && !t.Hung || !slices.Contains(endpoints, t.Endpoint) {
+		if t.BlockedBy != "" || t.Error != "" && !t.Hung || !slices.Contains(endpoints, t.Endpoint) {
 			continue
 		}
 		if l.max = max(l.max, t.Took); t.Took >= slowResponse {
@@ -63,7 +63,7 @@ func latencyOf(snap *monitor.Snapshot, endpoints []string) (l latency) {
 }
 
 func (l latency) String() string {
-	return fmt.Sprintf("%s %s %s", page.Names(l.slow), cmp.Or(page.If(l.hung, "timed out after"), "took"), page.Duration(l.max))
+	return fmt.Sprintf("%s %s %s", page.JoinNames(l.slow), cmp.Or(page.If(l.hung, "timed out after"), "took"), page.Duration(l.max))
 }
 
 // locksHeld detects that locking endpoints are slow while lock-free ones are fast. A single slow
@@ -273,7 +273,7 @@ func walErrors(s *server) string {
 // directory is read separately from the snapshots, so new streams do not count.
 func storeMissing(s *server) string {
 	p := s.Process
-	if p == nil || p.Store == nil || !p.Store.Gone || !s.usesStoreDir(p.StoreDir) {
+	if p == nil || p.Store == nil || !p.Store.Empty || !s.usesStoreDir(p.StoreDir) {
 		return ""
 	}
 	var stored uint64

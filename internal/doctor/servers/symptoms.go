@@ -26,10 +26,10 @@ const (
 
 // unresponsive matches if no monitoring endpoint responded in the second snapshot.
 func unresponsive(s *server) string {
-	if !s.Answered() {
+	if !s.Responded() {
 		return fmt.Sprintf("No endpoint of %s responded within %s, in two attempts.", s.label, page.Duration(s.After.Timing("routez").Took))
 	}
-	return page.If(!s.After.Answered(), "%s responded to the first snapshot, but not to the second.", s.label)
+	return page.If(!s.After.Responded(), "%s responded to the first snapshot, but not to the second.", s.label)
 }
 
 func endpointTimeouts(s *server) string {
@@ -39,7 +39,7 @@ func endpointTimeouts(s *server) string {
 			hung = append(hung, "/"+t.Endpoint)
 		}
 	}
-	return page.If(hung != nil, "On %s, %s timed out: a store's lock is held, or the response is very large.", s.label, page.Names(hung))
+	return page.If(hung != nil, "On %s, %s timed out: a store's lock is held, or the response is very large.", s.label, page.JoinNames(hung))
 }
 
 // healthError returns a check that quotes the first error of /healthz that matches pattern.

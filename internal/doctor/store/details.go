@@ -76,8 +76,8 @@ func overview(f *Facts, sum summary) []page.Part {
 	if f.Free != nil {
 		free = page.Size(f.Free.Bytes) + " " + f.Free.Available()
 	}
-	part.Lines.Add("Contents", page.List(measure.Plural(len(s.Streams), "stream"), measure.Plural(sum.consumers, "consumer"), measure.Plural(len(s.Groups), "Raft group")))
-	part.Lines.Add("Size", page.List(page.Size(s.Bytes), measure.Plural(sum.blocks, "block"), encryption, free))
+	part.Lines.Add("Contents", page.JoinNonEmpty(measure.Plural(len(s.Streams), "stream"), measure.Plural(sum.consumers, "consumer"), measure.Plural(len(s.Groups), "Raft group")))
+	part.Lines.Add("Size", page.JoinNonEmpty(page.Size(s.Bytes), measure.Plural(sum.blocks, "block"), encryption, free))
 	part.Lines.Add("Restart", fmt.Sprintf("after a kill, reads %s (%s) now, at worst all %s",
 		measure.Plural(sum.staleBlocks, "block"), page.Size(sum.staleBytes), page.Size(sum.blockBytes)))
 	return []page.Part{part}
@@ -125,7 +125,7 @@ func streamRow(s storedir.Stream) []string {
 	}
 	return []string{
 		s.Asset().String(), replicas, page.Size(s.Bytes), messages, measure.Comma(s.Log.Blocks), measure.Comma(int64(len(s.Consumers))),
-		cmp.Or(page.List(compression, string(s.Cipher)), "plain"), stateStatus(s.Log),
+		cmp.Or(page.JoinNonEmpty(compression, string(s.Cipher)), "plain"), stateStatus(s.Log),
 	}
 }
 

@@ -86,7 +86,7 @@ func TestChecks(t *testing.T) {
 		"no space":          {func(f *Facts, _ *stream) { f.Free.Bytes = 1 << 20 }, "failing yes full: store-volume-full"},
 		"no inodes":         {func(f *Facts, _ *stream) { f.Free.InodesKnown = true }, "failing yes full: store-volume-full"},
 		"slow reads": {func(f *Facts, _ *stream) {
-			f.Store.Deep = &storedir.Deep{SkippedBlocks: 3, Slowdown: &storedir.Slowdown{Initial: time.Millisecond, Final: time.Second}}
+			f.Store.Deep = &storedir.VerifyStats{SkippedBlocks: 3, Slowdown: &storedir.Slowdown{Initial: time.Millisecond, Final: time.Second}}
 		}, "unknown yes slow: store-reads-slow files-unreadable"},
 		"key rewritten":           {func(_ *Facts, s *stream) { s.KeyRewritten = true }, "failing likely damaged: key-rewritten"},
 		"looks compressed":        {func(_ *Facts, s *stream) { s.Log.AmbiguousBlocks = 1 }, "warning none: block-looks-compressed"},

@@ -68,7 +68,7 @@ func TestDoctorHidesProcessSecrets(t *testing.T) {
 		if file == jsonFile {
 			e := parseDoctorReport(t, string(data))
 			s := e.server(t, server)
-			if s.StoreDir != filepath.Join(dir, "store") || s.Slots != 8 || s.MaxFileStore != 900e12 || s.MemLimit != "1GiB" || s.GC != "" || s.OpenFiles == 0 || s.MaxFiles == 0 || s.Store == nil || s.Store.Available == 0 {
+			if s.StoreDir != filepath.Join(dir, "store") || s.IOSemaphore != 8 || s.MaxFileStore != 900e12 || s.MemLimit != "1GiB" || s.GC != "" || s.OpenFiles == 0 || s.MaxFiles == 0 || s.Store == nil || s.Store.Available == 0 {
 				t.Errorf("unexpected server facts: %+v", s)
 			}
 			if s := e.server(t, versioned); s.Version != natsfs.TestedVersion {

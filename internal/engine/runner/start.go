@@ -38,9 +38,9 @@ func (r *Runner) awaitStart(ctx context.Context) {
 func (r *Runner) checkClock() {
 	clock := r.result.Host.Clock
 	switch {
-	case clock == nil || clock.Synchronised == nil:
+	case clock == nil || clock.Synchronized == nil:
 		r.warn("cannot determine whether this machine's clock is synchronized: runs on other machines may start at a different time")
-	case !*clock.Synchronised:
+	case !*clock.Synchronized:
 		r.warn("this machine's clock is not synchronized: runs on other machines may start at a different time; use chrony or another NTP client")
 	case clock.MaxError >= lateStart.Seconds():
 		r.warn("this machine's clock may be off by up to %.1f s: runs on other machines may start that much earlier or later", clock.MaxError)

@@ -14,7 +14,7 @@ func TestAwaitStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTestRunner(Config{}, t.TempDir())
 		at := time.Now().Add(90*time.Second + 300*time.Millisecond)
-		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronised: new(true), MaxError: .01}
+		r.result.StartAt, r.result.Host.Clock = at, &system.Clock{Synchronized: new(true), MaxError: .01}
 		r.awaitStart(t.Context())
 		if now := time.Now(); !now.Equal(at) || !r.result.Started.Equal(at) || !r.Deadline.Equal(at.Add(time.Minute)) {
 			t.Errorf("returned at %v with start %v and deadline %v, want start %v", now, r.result.Started, r.Deadline, at)
@@ -27,7 +27,7 @@ func TestAwaitStart(t *testing.T) {
 		r.awaitStart(t.Context()) // as if preflight had taken that long
 		requireNote(t, r, "started 3s late")
 
-		r.result.Host.Clock.Synchronised = new(false)
+		r.result.Host.Clock.Synchronized = new(false)
 		ctx, stop := context.WithTimeout(t.Context(), time.Second/2)
 		defer stop()
 		r.result.StartAt = time.Now().Add(time.Hour)

@@ -40,7 +40,7 @@ func TestStoreGone(t *testing.T) {
 		}
 		var last *host.Store
 		err := storePath{Root: root, Dir: "/data"}.measure(t.Context(), func(s *host.Store) { last = s })
-		if err != nil || last.Gone != test.gone {
+		if err != nil || last.Empty != test.gone {
 			t.Errorf("%s: measure() = %+v, %v; want Gone = %v", test.files, last, err, test.gone)
 		}
 	}

@@ -70,7 +70,7 @@ func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (
 	}
 	machine, failed := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
 	if failed != nil && ctx.Err() == nil {
-		machine.Unread = append(machine.Unread, host.Unread{What: "machine's state", Why: failed.Error(), Incomplete: true})
+		machine.ReadFailures = append(machine.ReadFailures, host.ReadFailure{Item: "machine's state", Reason: failed.Error(), Incomplete: true})
 	}
 	return machine, func() (system.Volume, host.Facts, error) {
 		complete := machine
@@ -124,7 +124,7 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 		all.Go(func() error {
 			storeCtx, stop := context.WithTimeoutCause(ctx, timeout, errTooLarge)
 			defer stop()
-			s.Store, failed[i] = storeTask.Call(storeCtx, s.StoreDir, storePath{Root: s.Reach(""), Dir: s.StoreDir}, worker.Timeouts{Idle: storeIdleTimeout})
+			s.Store, failed[i] = storeTask.Call(storeCtx, s.StoreDir, storePath{Root: s.HostPath(""), Dir: s.StoreDir}, worker.Timeouts{Idle: storeIdleTimeout})
 			return nil
 		})
 	}
@@ -134,12 +134,12 @@ func measureStores(ctx context.Context, machine *host.Facts) {
 			continue
 		}
 		s := machine.Servers[i]
-		unread := host.Unread{PID: s.PID, What: fmt.Sprintf("store of nats-server %d", s.PID), Why: strings.ReplaceAll(err.Error(), s.Reach(""), "")}
-		unread.Hangs, unread.Incomplete = errors.Is(err, worker.ErrTimeout), errors.Is(err, errTooLarge)
-		if !unread.Hangs && !unread.Incomplete {
+		unread := host.ReadFailure{PID: s.PID, Item: fmt.Sprintf("store of nats-server %d", s.PID), Reason: strings.ReplaceAll(err.Error(), s.HostPath(""), "")}
+		unread.Hung, unread.Incomplete = errors.Is(err, worker.ErrTimeout), errors.Is(err, errTooLarge)
+		if !unread.Hung && !unread.Incomplete {
 			unread.Remedy = "run as root or as the server's user"
 		}
-		machine.Unread = append(machine.Unread, unread)
+		machine.ReadFailures = append(machine.ReadFailures, unread)
 	}
 }
 
@@ -219,7 +219,7 @@ func openAsServer(name string) (*os.File, error) {
 
 // setDefaultSemaphore fills in the I/O semaphore size that follows from a server's version and CPUs.
 func setDefaultSemaphore(s *host.Server) {
-	if s.Slots > 0 || s.Version == "" {
+	if s.IOSemaphore > 0 || s.Version == "" {
 		return
 	}
 	cores := runtime.NumCPU()
@@ -229,7 +229,7 @@ func setDefaultSemaphore(s *host.Server) {
 		cores = max(1, int(s.CPUs))
 	}
 	if size, _, err := natsfs.DefaultSemaphoreSize(s.Version, cores); err == nil {
-		s.Slots = size
+		s.IOSemaphore = size
 	}
 }
 
@@ -280,7 +280,7 @@ func (p storePath) measure(ctx context.Context, send func(*host.Store)) error {
 	dir, err := storedir.Find(p.Dir)
 	if _, none := errors.AsType[*storedir.NotStoreError](err); none || existing != p.Dir { // no stream yet, or one behind a link
 		_, err := os.Lstat(p.Dir + "/jetstream")
-		found.Gone = errors.Is(err, fs.ErrNotExist)
+		found.Empty = errors.Is(err, fs.ErrNotExist)
 		send(found)
 		return nil
 	} else if err != nil {
@@ -296,13 +296,13 @@ func (p storePath) measure(ctx context.Context, send func(*host.Store)) error {
 	if err != nil {
 		return err
 	}
-	found.Used, found.Gone = read.Bytes, read.Bytes == 0 && read.Complete()
+	found.Used, found.Empty = read.Bytes, read.Bytes == 0 && read.Complete()
 	for _, s := range read.Streams {
 		if s.Config == nil || s.Config.MaxBytes <= 0 {
-			found.Unbounded++
+			found.UnboundedStreams++
 			continue
 		}
-		found.Promised += s.Config.MaxBytes
+		found.TotalMaxBytes += s.Config.MaxBytes
 	}
 	send(found)
 	return nil

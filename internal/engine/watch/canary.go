@@ -33,12 +33,12 @@ type Event struct {
 	Free    *system.Free
 	// Err is why the canary failed. It is then restarted.
 	Err error `json:"-"`
-	// Wrote accompanies Free, unless there was too little free space to write.
-	Wrote *Write
+	// Latency accompanies Free, unless there was too little free space to write.
+	Latency *WriteLatency
 }
 
-// Write is the latency of a canary's write, in seconds.
-type Write struct {
+// WriteLatency is the latency of a canary's write, in seconds.
+type WriteLatency struct {
 	Total float64 // open, write and fsync
 	Fsync float64
 }
@@ -125,7 +125,7 @@ func runCanary(ctx context.Context, c Canary, out task.Out[Event]) (err error) {
 			if err != nil {
 				return err
 			}
-			event.Wrote = &Write{total.Seconds(), fsync.Seconds()}
+			event.Latency = &WriteLatency{total.Seconds(), fsync.Seconds()}
 		}
 		out.Send(event)
 		select {

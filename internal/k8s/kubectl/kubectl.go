@@ -42,7 +42,7 @@ const (
 
 // Command returns a kubectl command line for the same cluster and namespace.
 func (k Kubectl) Command(args ...string) string {
-	return html.Command(slices.Concat([]string{"kubectl"}, k.Flags, args)...)
+	return html.ShellJoin(slices.Concat([]string{"kubectl"}, k.Flags, args)...)
 }
 
 // ErrNoKubectl means that kubectl is not installed.

@@ -22,10 +22,10 @@ import (
 
 // Profile is the live heap by factor, the largest first.
 type Profile struct {
-	Bytes   int64   `json:"bytes"` // in use
-	Factors []Share `json:"factors"`
-	Unknown []Stack `json:"unknown,omitempty"` // the largest stacks that match no factor
-	Rest    int64   `json:"unknown_bytes"`     // bytes in all such stacks
+	Bytes        int64   `json:"bytes"` // in use
+	Factors      []Share `json:"factors"`
+	Unknown      []Stack `json:"unknown,omitempty"` // the largest stacks that match no factor
+	UnknownBytes int64   `json:"unknown_bytes"`     // bytes in all such stacks
 }
 
 // Share is the part of a profile that is attributed to one factor.
@@ -135,7 +135,7 @@ func classify(p *profile.Profile) (*Profile, error) {
 			shares[i].Bytes += bytes
 			continue
 		}
-		out.Rest += bytes
+		out.UnknownBytes += bytes
 		key := strings.Join(stack, "\n")
 		if unknown[key] == nil {
 			unknown[key] = &Stack{Functions: stack}

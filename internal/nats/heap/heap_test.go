@@ -43,7 +43,7 @@ func TestRecordedProfiles(t *testing.T) {
 	for name, want := range recorded {
 		t.Run(name, func(t *testing.T) {
 			p := readProfile(t, name)
-			sum := p.Rest
+			sum := p.UnknownBytes
 			for i, s := range p.Factors {
 				sum += s.Bytes
 				if i < len(want) && s.Name != want[i] {
@@ -53,8 +53,8 @@ func TestRecordedProfiles(t *testing.T) {
 			if sum != p.Bytes {
 				t.Errorf("factors and unknown stacks sum to %d bytes, want %d", sum, p.Bytes)
 			}
-			if p.Rest > p.Bytes/20 {
-				t.Errorf("%d of %d bytes are unattributed: %v", p.Rest, p.Bytes, p.Unknown)
+			if p.UnknownBytes > p.Bytes/20 {
+				t.Errorf("%d of %d bytes are unattributed: %v", p.UnknownBytes, p.Bytes, p.Unknown)
 			}
 		})
 	}
@@ -84,8 +84,8 @@ func TestUnknownStacks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Rest != 700 || len(got.Unknown) != 1 || got.Unknown[0].Functions[1] != "server.(*newThing).grow" {
-		t.Errorf("unknown stacks = %d bytes in %+v, want 700 in one", got.Rest, got.Unknown)
+	if got.UnknownBytes != 700 || len(got.Unknown) != 1 || got.Unknown[0].Functions[1] != "server.(*newThing).grow" {
+		t.Errorf("unknown stacks = %d bytes in %+v, want 700 in one", got.UnknownBytes, got.Unknown)
 	}
 	if len(got.Factors) != 2 || got.Factors[0].Name != "send-buffers" || got.Factors[1].Name != "stream-state" {
 		t.Errorf("factors = %+v, want send-buffers and stream-state", got.Factors)
@@ -172,7 +172,7 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		sum := p.Rest
+		sum := p.UnknownBytes
 		for _, s := range p.Factors {
 			sum += s.Bytes
 		}

@@ -24,14 +24,14 @@ type AccountStream struct {
 	Consumers []Consumer  `json:"-"`
 }
 
-// Connected returns the name and version of the connected server.
-func (s *System) Connected() (name, version string) {
+// ConnectedServer returns the name and version of the connected server.
+func (s *Conn) ConnectedServer() (name, version string) {
 	return s.nc.ConnectedServerName(), s.nc.ConnectedServerVersion()
 }
 
 // Streams returns the streams of the connected account, optionally with their consumers, and the
 // names of those that did not respond.
-func (s *System) Streams(ctx context.Context, consumers bool) (all []AccountStream, missing []string, err error) {
+func (s *Conn) Streams(ctx context.Context, consumers bool) (all []AccountStream, missing []string, err error) {
 	streams, err := s.list(ctx, "STREAM.LIST")
 	all, missing = streams.Streams, streams.Missing
 	for i := range all {
@@ -60,7 +60,7 @@ type listResponse struct {
 }
 
 // list requests all pages of a list and concatenates them.
-func (s *System) list(ctx context.Context, subject string) (all listResponse, err error) {
+func (s *Conn) list(ctx context.Context, subject string) (all listResponse, err error) {
 	memory := safejson.NewMemory(maxDecodedBytes)
 	for offset := 0; ; {
 		var page listResponse

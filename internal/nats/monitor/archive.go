@@ -28,8 +28,8 @@ const maxArchivedServers = 500
 // errNotGathered means that the archive has no response for an endpoint.
 var errNotGathered = errors.New("not in the archive")
 
-// Archived returns the servers in a `nats audit gather` archive. They replay the recorded responses.
-func Archived(archive *zip.Reader) (servers []*Server, err error) {
+// ReadArchive returns the servers in a `nats audit gather` archive. They replay the recorded responses.
+func ReadArchive(archive *zip.Reader) (servers []*Server, err error) {
 	pages := map[string]map[string][]*zip.File{} // by server directory and endpoint, in order
 	budget := uint64(maxResponseBytes)
 	for _, file := range archive.File {

@@ -34,7 +34,7 @@ func TestArchived(t *testing.T) {
 		}
 		return r
 	}
-	servers, err := Archived(archive(map[string]string{
+	servers, err := ReadArchive(archive(map[string]string{
 		"variables/0001":      `{"server":{"name":"nats-0"},"data":{"server_id":"A","server_name":"nats-0","version":"2.12.4"}}`,
 		"health/0001":         `{"status":"error","error":"JetStream stream 'A > ORDERS' could not be recovered"}`,
 		"jetstream_info/0001": `{"server":{},"data":{"now":"2026-05-02T03:00:00Z","account_details":[{"name":"A"}]}}`, "jetstream_info/0002": `{"server":{},"data":{"account_details":[{"name":"B"}]}}`,
@@ -42,7 +42,7 @@ func TestArchived(t *testing.T) {
 	if err != nil || len(servers) != 1 {
 		t.Fatalf("Archived = %v, %v; want one server", servers, err)
 	}
-	snapshot := Watch(t.Context(), servers, 0, time.Minute)[0].After
+	snapshot := TakeSamples(t.Context(), servers, 0, time.Minute)[0].After
 	if snapshot.Varz == nil || snapshot.Varz.Version != "2.12.4" || snapshot.Jsz == nil || len(snapshot.Jsz.Accounts) != 2 || snapshot.Health.Reasons() == nil || snapshot.Routes != nil {
 		t.Errorf("unexpected snapshot: %+v", snapshot)
 	}
@@ -50,21 +50,21 @@ func TestArchived(t *testing.T) {
 	for _, page := range bomb.File {
 		page.UncompressedSize64 = maxResponseBytes/2 + 1
 	}
-	if _, err := Archived(bomb); err == nil || !strings.Contains(err.Error(), "more than") {
+	if _, err := ReadArchive(bomb); err == nil || !strings.Contains(err.Error(), "more than") {
 		t.Errorf("oversized pages: %v", err)
 	}
-	servers, err = Archived(archive(map[string]string{"health/0001": `{"status":"ok"}`}))
+	servers, err = ReadArchive(archive(map[string]string{"health/0001": `{"status":"ok"}`}))
 	if err != nil || len(servers) != 1 {
 		t.Fatal("a server without varz is missing:", err)
 	}
 	if _, err := servers[0].Jsz(t.Context()); !errors.Is(err, errNotGathered) {
 		t.Errorf("missing artifact: %v", err)
 	}
-	servers, _ = Archived(archive(map[string]string{"variables/0001": `{"server_id":"A","now":"2026-05-02T03:00:00Z","jetstream":{}}`}))
+	servers, _ = ReadArchive(archive(map[string]string{"variables/0001": `{"server_id":"A","now":"2026-05-02T03:00:00Z","jetstream":{}}`}))
 	if j, err := servers[0].Jsz(t.Context()); err != nil || !j.Disabled {
 		t.Errorf("a server without JetStream: %+v, %v", j, err)
 	}
-	if _, err := Archived(archive(nil)); err == nil {
+	if _, err := ReadArchive(archive(nil)); err == nil {
 		t.Error("an unrelated archive was accepted")
 	}
 }

@@ -23,13 +23,13 @@ import (
 // DefaultPort is the conventional monitoring port.
 const DefaultPort = "8222"
 
-// At returns the server at a monitoring address such as http://127.0.0.1:8222. The scheme and port are
+// NewServer returns the server at a monitoring address such as http://127.0.0.1:8222. The scheme and port are
 // optional. A path is taken as http_base_path, without a trailing endpoint name.
-func At(address string) (*Server, error) { return newHTTPServer(defaultClient, address) }
+func NewServer(address string) (*Server, error) { return newHTTPServer(defaultClient, address) }
 
-// Found is like At for an address discovered from a local process. The address is
+// NewDiscoveredServer is like At for an address discovered from a local process. The address is
 // untrusted: requests fail unless it resolves to an IP of this machine.
-func Found(address string) (*Server, error) { return newHTTPServer(localClient, address) }
+func NewDiscoveredServer(address string) (*Server, error) { return newHTTPServer(localClient, address) }
 
 // newHTTPServer returns a Server that sends its requests to address with c.
 func newHTTPServer(c *http.Client, address string) (*Server, error) {
@@ -37,7 +37,7 @@ func newHTTPServer(c *http.Client, address string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Server{Name: displayURL(u), Found: c == localClient, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
+	return &Server{Name: displayURL(u), Discovered: c == localClient, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
 		to := u.JoinPath(req.endpoint)
 		to.RawQuery = req.query.Encode()
 		return fetch(ctx, c, to, req.endpoint == "healthz")

@@ -17,12 +17,12 @@ func TestFound(t *testing.T) {
 	port.StartTLS()
 	defer port.Close()
 	for _, path := range []string{"/biz", "/biz/jsz"} {
-		found, _ := Found(port.URL + path)
-		if _, err := found.Varz(t.Context()); err != nil || !found.Found {
+		found, _ := NewDiscoveredServer(port.URL + path)
+		if _, err := found.Varz(t.Context()); err != nil || !found.Discovered {
 			t.Errorf("%s: %v", path, err)
 		}
-		named, _ := At(port.URL + path)
-		if _, err := named.Varz(t.Context()); err == nil || named.Found {
+		named, _ := NewServer(port.URL + path)
+		if _, err := named.Varz(t.Context()); err == nil || named.Discovered {
 			t.Errorf("%s: an unknown certificate was accepted", path)
 		}
 	}

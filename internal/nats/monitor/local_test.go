@@ -19,7 +19,7 @@ func TestFoundRefusesOtherHosts(t *testing.T) {
 		"https://127.0.0.1:1@233.252.0.1/x",
 		"http://[::ffff:233.252.0.1]:8222",
 	} {
-		s, err := Found(address)
+		s, err := NewDiscoveredServer(address)
 		if err != nil {
 			t.Fatalf("Found(%q): %v", address, err)
 		}
@@ -35,7 +35,7 @@ func TestFoundResolvesNames(t *testing.T) {
 		_, _ = io.WriteString(w, `{"server_id":"N"}`)
 	}))
 	defer server.Close()
-	s, err := Found(strings.Replace(server.URL, "127.0.0.1", "localhost", 1))
+	s, err := NewDiscoveredServer(strings.Replace(server.URL, "127.0.0.1", "localhost", 1))
 	if err != nil {
 		t.Fatal(err)
 	}

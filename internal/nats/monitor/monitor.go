@@ -21,11 +21,11 @@ import (
 type Server struct {
 	// Name is the address without credentials, or the server name.
 	Name string
-	// Queued is set if the server handles requests sequentially, as it does for the system
+	// Sequential is set if the server handles requests sequentially, as it does for the system
 	// account. A hung request then blocks all later ones, including those of other clients.
-	Queued bool
-	// Found is set if the address was discovered, not given by the user, and is thus untrusted.
-	Found bool
+	Sequential bool
+	// Discovered is set if the address was discovered, not given by the user, and is thus untrusted.
+	Discovered bool
 
 	memory *safejson.Memory // budget for decoded responses; nil for maxDecodedBytes per response
 	send   func(context.Context, request) (io.ReadCloser, error)
@@ -64,14 +64,14 @@ const (
 	maxAccounts = 100_000
 )
 
-// Sharing returns copies of servers that share one memory budget for their responses. Each
+// WithSharedBudget returns copies of servers that share one memory budget for their responses. Each
 // discovered server gets its own fraction instead, so that it cannot starve the others.
-func Sharing(servers []*Server) []*Server {
+func WithSharedBudget(servers []*Server) []*Server {
 	shared := safejson.NewMemory(maxDecodedBytes)
 	copies := make([]*Server, len(servers))
 	for i, s := range servers {
 		c := *s
-		if c.memory = shared; s.Found {
+		if c.memory = shared; s.Discovered {
 			c.memory = safejson.NewMemory(maxDecodedBytes / int64(len(servers)))
 		}
 		copies[i] = &c

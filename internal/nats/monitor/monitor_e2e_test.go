@@ -15,7 +15,7 @@ func TestOversizedResponse(t *testing.T) {
 		fmt.Fprintf(w, `{"account_details":[{"stream_detail":[%s{}]}]}`, strings.Repeat("{},", 5_000_000))
 	}))
 	defer page.Close()
-	at, err := At(page.URL)
+	at, err := NewServer(page.URL)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -81,7 +81,7 @@ func TestTake(t *testing.T) {
 	if _, err := js.Publish(t.Context(), "orders", []byte(secret)); err != nil {
 		t.Fatal(err)
 	}
-	byHTTP, err := At(s.MonitorAddr().String())
+	byHTTP, err := NewServer(s.MonitorAddr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func TestTake(t *testing.T) {
 		t.Fatalf("Servers = %v, %v; want one server", all, err)
 	}
 	for _, target := range []*Server{byHTTP, all[0]} {
-		snap := Take(t.Context(), target, 10*time.Second)
+		snap := TakeSnapshot(t.Context(), target, 10*time.Second)
 		if snap.Varz == nil || snap.Jsz == nil || snap.Health == nil || snap.Timing("connz").Error != "" {
 			t.Fatalf("incomplete snapshot: %+v", snap)
 		}
@@ -105,7 +105,7 @@ func TestTake(t *testing.T) {
 		if a := snap.Jsz.Accounts; len(a) != 1 || len(a[0].Streams) != 1 || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.Storage != "file" {
 			t.Errorf("unexpected accounts: %+v", a)
 		}
-		if snap.Health.Status != "ok" || !snap.Answered() {
+		if snap.Health.Status != "ok" || !snap.Responded() {
 			t.Errorf("health = %+v, want ok", snap.Health)
 		}
 		stacks, err := target.Stacksz(t.Context())
@@ -149,7 +149,7 @@ func TestAddressErrors(t *testing.T) {
 		page.URL + "?token=" + secret: "not a nats-server monitoring port",
 		"http://" + s.MonitorAddr().String() + "/elsewhere": "check the port",
 	} {
-		server, err := At(address)
+		server, err := NewServer(address)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,7 +161,7 @@ func TestAddressErrors(t *testing.T) {
 		t.Error("a redirect was followed")
 	}
 	for _, address := range []string{"", "nats://127.0.0.1:4222", "http://", "::", "http://me:12/pw@127.0.0.1:8222"} {
-		if _, err := At(address); err == nil {
+		if _, err := NewServer(address); err == nil {
 			t.Errorf("%q was accepted", address)
 		}
 	}
@@ -198,11 +198,11 @@ func TestHungEndpoint(t *testing.T) {
 		return io.NopCloser(strings.NewReader(`{"server_id":"A"}`)), nil
 	}
 	for _, queued := range []bool{false, true} {
-		snap := Take(t.Context(), &Server{Name: "one", Queued: queued, send: responses}, timeout)
+		snap := TakeSnapshot(t.Context(), &Server{Name: "one", Sequential: queued, send: responses}, timeout)
 		if hung := snap.Timing("raftz"); !hung.Hung || hung.Took < timeout || snap.Varz == nil {
 			t.Errorf("timings = %+v, want raftz to time out and varz to succeed", snap.Timings)
 		}
-		if behind := snap.Timing("healthz"); (behind.Behind == "raftz") != queued || (snap.Health == nil) != queued {
+		if behind := snap.Timing("healthz"); (behind.BlockedBy == "raftz") != queued || (snap.Health == nil) != queued {
 			t.Errorf("queued %v: %+v", queued, snap.Timings)
 		}
 	}
@@ -222,7 +222,7 @@ func TestRecheckHealth(t *testing.T) {
 			n++
 			return io.NopCloser(strings.NewReader(texts[responses[n-1]])), nil
 		}
-		if h := Watch(t.Context(), []*Server{{Name: "one", send: send}}, 0, time.Minute)[0].After.Health; (h.Reasons() == nil) != healthy {
+		if h := TakeSamples(t.Context(), []*Server{{Name: "one", send: send}}, 0, time.Minute)[0].After.Health; (h.Reasons() == nil) != healthy {
 			t.Errorf("responses %q: health = %+v, want healthy = %v", responses, h, healthy)
 		}
 	}

@@ -185,8 +185,8 @@ type Routez struct {
 	Routes []Route `json:"routes"`
 }
 
-// To reports whether there is a route to the named server. r may be nil.
-func (r *Routez) To(name string) bool {
+// HasRoute reports whether there is a route to the named server. r may be nil.
+func (r *Routez) HasRoute(name string) bool {
 	return r != nil && slices.ContainsFunc(r.Routes, func(route Route) bool { return route.Remote == name })
 }
 

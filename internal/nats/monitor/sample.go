@@ -15,21 +15,21 @@ type Sample struct {
 	After  *Snapshot `json:"after"`
 }
 
-// Answered reports whether the server responded in either snapshot.
-func (s Sample) Answered() bool { return s.Before.Answered() || s.After.Answered() }
+// Responded reports whether the server responded in either snapshot.
+func (s Sample) Responded() bool { return s.Before.Responded() || s.After.Responded() }
 
 // minGoroutinesInIO is the number of goroutines in file I/O or waiting for the I/O semaphore at which
 // Watch takes a second stack dump: a single dump may coincide with a periodic fsync.
 const minGoroutinesInIO = 3
 
-// Watch takes two snapshots of each server, interval apart, with timeout for each request. All
+// TakeSamples takes two snapshots of each server, interval apart, with timeout for each request. All
 // first snapshots complete before any second one starts. The second has Stacks only if the
 // first shows file I/O or a write to the log.
-func Watch(ctx context.Context, servers []*Server, interval, timeout time.Duration) []Sample {
+func TakeSamples(ctx context.Context, servers []*Server, interval, timeout time.Duration) []Sample {
 	if len(servers) == 0 {
 		return nil
 	}
-	samples, servers := make([]Sample, len(servers)), Sharing(servers)
+	samples, servers := make([]Sample, len(servers)), WithSharedBudget(servers)
 	forEach := func(f func(*Sample, *Server)) {
 		var wg sync.WaitGroup
 		for i, server := range servers {
@@ -38,7 +38,7 @@ func Watch(ctx context.Context, servers []*Server, interval, timeout time.Durati
 		wg.Wait()
 	}
 	forEach(func(s *Sample, server *Server) {
-		if s.Before = Take(ctx, server, timeout); s.Before.Answered() {
+		if s.Before = TakeSnapshot(ctx, server, timeout); s.Before.Responded() {
 			s.Before.Stacks = getOrNil(ctx, timeout, server.Stacksz)
 		}
 	})
@@ -48,7 +48,7 @@ func Watch(ctx context.Context, servers []*Server, interval, timeout time.Durati
 		if first := s.Before.Stacks; first != nil && (first.Disk.Count()+first.Semaphore.Count() >= minGoroutinesInIO || first.Logging()) {
 			stacks = getOrNil(ctx, timeout, server.Stacksz)
 		}
-		s.After = Take(ctx, server, timeout)
+		s.After = TakeSnapshot(ctx, server, timeout)
 		s.After.Stacks = stacks
 	})
 	forEach(func(s *Sample, server *Server) { s.recheckHealth(ctx, server, interval/2, timeout) })

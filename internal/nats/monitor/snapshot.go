@@ -32,16 +32,16 @@ type Timing struct {
 	Took     time.Duration `json:"took_ns"`        // excludes connection setup if the request succeeded
 	Hung     bool          `json:"hung,omitempty"` // the request timed out
 	Error    string        `json:"error,omitempty"`
-	// Behind is set if the request was skipped, and names the hung endpoint that would have blocked it.
-	Behind string `json:"behind,omitempty"`
+	// BlockedBy is set if the request was skipped, and names the hung endpoint that would have blocked it.
+	BlockedBy string `json:"behind,omitempty"`
 }
 
 // maxRaftzAccounts limits the accounts whose Raft groups a snapshot includes.
 const maxRaftzAccounts = 8
 
-// Take queries all endpoints but stacksz concurrently, each with the given timeout. If s.Queued is
+// TakeSnapshot queries all endpoints but stacksz concurrently, each with the given timeout. If s.Queued is
 // set, it queries them sequentially, those that may hang last, and stops at the first that does.
-func Take(ctx context.Context, s *Server, timeout time.Duration) *Snapshot {
+func TakeSnapshot(ctx context.Context, s *Server, timeout time.Duration) *Snapshot {
 	snap := &Snapshot{Server: s.Name, At: time.Now()}
 	b := &batch{server: s, snapshot: snap, timeout: timeout}
 	b.start(ctx, "routez", assign(s.Routez, &snap.Routes))
@@ -94,14 +94,14 @@ func (b *batch) raftz(account string) fetcher {
 func (b *batch) start(ctx context.Context, endpoint string, f fetcher) {
 	b.mu.Lock()
 	timing, index := Timing{Endpoint: endpoint}, len(b.snapshot.Timings)
-	if i := slices.IndexFunc(b.snapshot.Timings, func(t Timing) bool { return t.Hung }); b.server.Queued && i >= 0 {
-		timing.Behind = b.snapshot.Timings[i].Endpoint
+	if i := slices.IndexFunc(b.snapshot.Timings, func(t Timing) bool { return t.Hung }); b.server.Sequential && i >= 0 {
+		timing.BlockedBy = b.snapshot.Timings[i].Endpoint
 	}
 	b.snapshot.Timings = append(b.snapshot.Timings, timing)
 	b.mu.Unlock()
 	switch {
-	case timing.Behind != "":
-	case b.server.Queued:
+	case timing.BlockedBy != "":
+	case b.server.Sequential:
 		b.run(ctx, index, f)
 	default:
 		b.wg.Go(func() { b.run(ctx, index, f) })
@@ -151,7 +151,7 @@ func (s *Snapshot) Timing(endpoint string) Timing {
 	return Timing{}
 }
 
-// Answered reports whether any request succeeded. It ignores healthz, whose response may come from a proxy.
-func (s *Snapshot) Answered() bool {
-	return slices.ContainsFunc(s.Timings, func(t Timing) bool { return t.Error == "" && t.Behind == "" && t.Endpoint != "healthz" })
+// Responded reports whether any request succeeded. It ignores healthz, whose response may come from a proxy.
+func (s *Snapshot) Responded() bool {
+	return slices.ContainsFunc(s.Timings, func(t Timing) bool { return t.Error == "" && t.BlockedBy == "" && t.Endpoint != "healthz" })
 }

@@ -26,9 +26,9 @@ type Login struct {
 	Creds   string // path of a credentials file
 }
 
-// System is a NATS connection. In the system account it can query all servers, and in any other
+// Conn is a NATS connection. In the system account it can query all servers, and in any other
 // account only the streams of that account.
-type System struct {
+type Conn struct {
 	nc  *nats.Conn
 	api string // subject prefix of the JetStream API
 }
@@ -40,7 +40,7 @@ var ErrRefused = errors.New("refused")
 const connectTimeout = 5 * time.Second
 
 // Connect opens a connection, which the caller must close. Errors contain no credentials.
-func Connect(login Login) (*System, error) {
+func Connect(login Login) (*Conn, error) {
 	ignoreErrors := func(*nats.Conn, *nats.Subscription, error) {} // requests report their own errors
 	options := []nats.Option{nats.Name("storebench"), nats.Timeout(connectTimeout), nats.NoReconnect(), nats.ErrorHandler(ignoreErrors)}
 	var nc *nats.Conn
@@ -64,7 +64,7 @@ func Connect(login Login) (*System, error) {
 	if err != nil {
 		return nil, explainConnectError(err)
 	}
-	return &System{nc, api}, nil
+	return &Conn{nc, api}, nil
 }
 
 // explainConnectError adds a remedy to a connection error, and removes text that may contain a password.
@@ -88,7 +88,7 @@ func explainConnectError(err error) error {
 }
 
 // Close closes the connection.
-func (s *System) Close() { s.nc.Close() }
+func (s *Conn) Close() { s.nc.Close() }
 
 // statszResponse is the subset of a STATSZ response that identifies the server.
 type statszResponse struct {
@@ -105,7 +105,7 @@ type statszResponse struct {
 const replyTimeout = time.Second
 
 // Servers returns the servers that respond to a ping, and those to which they have a route.
-func (s *System) Servers(ctx context.Context) ([]*Server, error) {
+func (s *Conn) Servers(ctx context.Context) ([]*Server, error) {
 	all, err := s.ping(ctx)
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (s *System) Servers(ctx context.Context) ([]*Server, error) {
 
 // ping returns the responsive servers by ID. STATSZ has its own queue in each server, so a hung
 // request does not block it.
-func (s *System) ping(ctx context.Context) (map[string]*Server, error) {
+func (s *Conn) ping(ctx context.Context) (map[string]*Server, error) {
 	replies := make(chan *nats.Msg, 1024)
 	inbox := s.nc.NewInbox()
 	sub, err := s.nc.ChanSubscribe(inbox, replies)
@@ -172,8 +172,8 @@ func (s *System) ping(ctx context.Context) (map[string]*Server, error) {
 }
 
 // server returns a Server that is queried through the system account by its server ID.
-func (s *System) server(name, id string) *Server {
-	return &Server{Name: name, Queued: true, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
+func (s *Conn) server(name, id string) *Server {
+	return &Server{Name: name, Sequential: true, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
 		endpoint := strings.ToUpper(req.endpoint)
 		if req.endpoint == "stacksz" {
 			endpoint = "PROFILEZ" // not queued behind other requests

@@ -150,8 +150,8 @@ func requireOthersRespond(t *testing.T, c *Cluster) {
 		if i == 0 {
 			timeout = 100 * time.Millisecond
 		}
-		snapshot := monitor.Take(t.Context(), one, timeout)
-		if one.Name != c.Node(i).Name || snapshot.Answered() != (i != 0) || snapshot.Timing("routez").Hung != (i == 0) {
+		snapshot := monitor.TakeSnapshot(t.Context(), one, timeout)
+		if one.Name != c.Node(i).Name || snapshot.Responded() != (i != 0) || snapshot.Timing("routez").Hung != (i == 0) {
 			t.Errorf("%s: %+v", one.Name, snapshot.Timings)
 		}
 	}

@@ -23,7 +23,7 @@ func (n *Node) MonitorURL() string {
 
 // query makes a monitoring request with requestTimeout.
 func query[T any](ctx context.Context, n *Node, request func(*monitor.Server, context.Context) (T, error)) (response T, err error) {
-	server, err := monitor.At(n.MonitorURL())
+	server, err := monitor.NewServer(n.MonitorURL())
 	if err != nil {
 		return response, err
 	}
@@ -93,8 +93,8 @@ func (n *Node) Stream(ctx context.Context, name string) (StreamState, error) {
 	return StreamState{}, nil
 }
 
-// Pending returns the bytes queued on all routes from n to another server.
-func (n *Node) Pending(ctx context.Context, to *Node) (bytes int64, err error) {
+// PendingBytes returns the bytes queued on all routes from n to another server.
+func (n *Node) PendingBytes(ctx context.Context, to *Node) (bytes int64, err error) {
 	routes, err := query(ctx, n, (*monitor.Server).Routez)
 	if err != nil {
 		return 0, err

@@ -225,13 +225,13 @@ func TestConsumerState(t *testing.T) {
 // AwaitReaders blocks only while the write lock is held.
 func TestAwaitReaders(t *testing.T) {
 	st := createStream(t, openServer(t, Options{}), StreamConfig{})
-	st.AwaitReaders()
+	st.WaitReadLock()
 	lock := st.layout.storeMutex(st.fs)
 	lock.Lock()
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		defer cancel()
-		st.AwaitReaders()
+		st.WaitReadLock()
 	}()
 	select {
 	case <-ctx.Done():

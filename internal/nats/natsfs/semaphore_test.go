@@ -33,7 +33,7 @@ func TestWriteTermVote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, v := t.TempDir(), Voter(7, "S1Nunr6R")
+	dir, v := t.TempDir(), NewVoterTermVotes(7, "S1Nunr6R")
 	for _, want := range [][]byte{v.NewTerm, v.Vote} {
 		if err := s.WriteTermVote(dir, want); err != nil {
 			t.Fatal(err)

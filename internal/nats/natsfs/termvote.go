@@ -42,8 +42,8 @@ type VoterTermVotes struct {
 	Vote    []byte
 }
 
-// Voter returns the two writes of a voter for candidate, a name of PeerIDLen
+// NewVoterTermVotes returns the two writes of a voter for candidate, a name of PeerIDLen
 // bytes, in term.
-func Voter(term uint64, candidate string) VoterTermVotes {
+func NewVoterTermVotes(term uint64, candidate string) VoterTermVotes {
 	return VoterTermVotes{NewTerm: TermVote(term, ""), Vote: TermVote(term, candidate)}
 }

@@ -52,7 +52,7 @@ func (p Parser) findQuoted(w wrappedLine) (Event, bool) {
 	}
 	if header, level, text := cutLevel(line); level == Fatal && !fromExporter(text) {
 		e := Event{Level: Fatal, Kind: Other, Text: text}
-		e.Source, e.At, e.Process = p.parseHeader(header)
+		e.Source, e.At, e.PID = p.parseHeader(header)
 		e.classify(text, true)
 		return e, true
 	}

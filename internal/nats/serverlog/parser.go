@@ -86,7 +86,7 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 		source = maskSecrets(printable(w.source, maxNameLen))
 	}
 
-	e = Event{Source: source, At: cmp.Or(at, w.at), Process: pid, Level: s.level, Kind: Other}
+	e = Event{Source: source, At: cmp.Or(at, w.at), PID: pid, Level: s.level, Kind: Other}
 	text, own := sanitize(s.text), s.own
 	known := e.classify(text, s.labeled || s.tagged && s.level >= Warning) ||
 		!s.labeled && (own && e.classifyStack(text) || !own && e.classifyManager(text))

@@ -124,8 +124,8 @@ func TestParseFormats(t *testing.T) {
 			if !isSlowWrite(e) {
 				t.Errorf("message not recognized: %+v", e)
 			}
-			want := Event{At: tt.at, Source: tt.source, Process: tt.pid, Level: tt.level, Text: text}
-			got := Event{At: e.At, Source: e.Source, Process: e.Process, Level: e.Level, Text: e.Text}
+			want := Event{At: tt.at, Source: tt.source, PID: tt.pid, Level: tt.level, Text: text}
+			got := Event{At: e.At, Source: e.Source, PID: e.PID, Level: e.Level, Text: e.Text}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}

@@ -21,8 +21,8 @@ type Event struct {
 	// At is the server's timestamp in UTC, or else the collector's, or else zero.
 	At time.Time
 	// Source is the collector's prefix, such as "pod/nats-0/nats", a container or a syslog host.
-	Source  string
-	Process int // PID, or 0
+	Source string
+	PID    int // PID, or 0
 	// Foreign marks a line that cannot be attributed to nats-server. Its text must not be shown.
 	Foreign bool
 	Level   Level

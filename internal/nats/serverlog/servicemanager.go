@@ -37,7 +37,7 @@ func (e *Event) classifyManager(text string) bool {
 		if m == nil {
 			continue
 		}
-		e.Kind, e.Process = r.kind, 0
+		e.Kind, e.PID = r.kind, 0
 		if r.kind == UnitRestarted {
 			e.Count = parseInt(m[1])
 		} else if e.Subject = systemdResults[strings.ToLower(m[1])]; e.Subject == "" {

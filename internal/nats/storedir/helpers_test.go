@@ -70,7 +70,7 @@ func openDir(t *testing.T, dir string) (*reader, directory) {
 	root, err := os.OpenRoot(dir)
 	must(t, err)
 	t.Cleanup(func() { root.Close() })
-	return &reader{ctx: t.Context(), store: &Store{Deep: &Deep{}}, assignments: newAssignments()}, directory{root: root}
+	return &reader{ctx: t.Context(), store: &Store{Deep: &VerifyStats{}}, assignments: newAssignments()}, directory{root: root}
 }
 
 // wantPaths checks that list has exactly the paths in want, in any order.

@@ -50,7 +50,7 @@ func Read(ctx context.Context, dir string, opts Options) (*Store, error) {
 	r := &reader{ctx: ctx, opts: opts, user: serverUser(root, opts.User), assignments: newAssignments()}
 	r.store = &Store{Dir: dir, ReadAt: time.Now(), UserKnown: opts.User != nil}
 	if opts.Deep {
-		r.store.Deep = &Deep{}
+		r.store.Deep = &VerifyStats{}
 	}
 	metaDirs, _ := fs.Glob(root.FS(), "*/_js_/"+MetaGroup) // fails only on a malformed pattern
 	r.standalone = metaDirs == nil

@@ -25,7 +25,7 @@ type Store struct {
 	Streams []Stream `json:"streams"`
 	Groups  []Group  `json:"groups"`
 	// Deep is nil unless Options.Deep was set.
-	Deep *Deep `json:"deep,omitempty"`
+	Deep *VerifyStats `json:"deep,omitempty"`
 
 	// Damaged lists corrupt or missing files that nats-server cannot rebuild, such as a stream's
 	// configuration, a key, a consumer's state or a Raft snapshot.

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Deep summarizes the verification of blocks.
-type Deep struct {
+// VerifyStats summarizes the verification of blocks.
+type VerifyStats struct {
 	Blocks  int64 `json:"blocks"`
 	Bytes   int64 `json:"bytes"`
 	Records int64 `json:"records"`

@@ -21,9 +21,9 @@ func Printable(r rune) rune {
 	return r
 }
 
-// Visible escapes text for one line of a terminal. Unprintable characters and invalid UTF-8 appear as
+// EscapeTerminal escapes text for one line of a terminal. Unprintable characters and invalid UTF-8 appear as
 // in a Go string, such as \x1b.
-func Visible(text string) string {
+func EscapeTerminal(text string) string {
 	var out strings.Builder
 	for i, r := range text {
 		switch {
@@ -45,16 +45,16 @@ var markdownEscaper = strings.NewReplacer(
 	"#", `\#`, "|", `\|`, "~", `\~`, "@", "@\u200b",
 )
 
-// Markdown escapes text for one line of Markdown.
-func Markdown(text string) string {
-	return markdownEscaper.Replace(Visible(strings.ReplaceAll(text, "\n", " ")))
+// EscapeMarkdown escapes text for one line of EscapeMarkdown.
+func EscapeMarkdown(text string) string {
+	return markdownEscaper.Replace(EscapeTerminal(strings.ReplaceAll(text, "\n", " ")))
 }
 
 // shellSafe matches an argument that needs no quoting.
 var shellSafe = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// Command joins args into a command line, quoted for a POSIX shell.
-func Command(args ...string) string {
+// ShellJoin joins args into a command line, quoted for a POSIX shell.
+func ShellJoin(args ...string) string {
 	words := slices.Clone(args)
 	for i, arg := range args {
 		if !shellSafe.MatchString(arg) {

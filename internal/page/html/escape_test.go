@@ -15,10 +15,10 @@ func TestEscape(t *testing.T) {
 		{"a\xff\ufffd", `a\xff` + "\ufffd", `a\\xff` + "\ufffd"},
 		{"ask @octocat <b>|`x`", "ask @octocat <b>|`x`", "ask @\u200boctocat &lt;b&gt;\\|\\`x\\`"},
 	} {
-		if got := html.Visible(tt.text); got != tt.visible {
+		if got := html.EscapeTerminal(tt.text); got != tt.visible {
 			t.Errorf("Visible(%q) = %q, want %q", tt.text, got, tt.visible)
 		}
-		if got := html.Markdown(tt.text); got != tt.markdown {
+		if got := html.EscapeMarkdown(tt.text); got != tt.markdown {
 			t.Errorf("Markdown(%q) = %q, want %q", tt.text, got, tt.markdown)
 		}
 	}
@@ -26,7 +26,7 @@ func TestEscape(t *testing.T) {
 
 func TestCommand(t *testing.T) {
 	args := []string{"kubectl", "--context=my cluster", "-p", `{"a":"it's"}`, "$(id)", ""}
-	if got, want := html.Command(args...), `kubectl '--context=my cluster' -p '{"a":"it'\''s"}' '$(id)' ''`; got != want {
+	if got, want := html.ShellJoin(args...), `kubectl '--context=my cluster' -p '{"a":"it'\''s"}' '$(id)' ''`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

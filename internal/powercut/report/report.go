@@ -40,10 +40,10 @@ func (v Verification) Page() page.Page {
 	for _, c := range v.Tests {
 		tests.Lines.Add("", fmt.Sprintf("%s, wrote for %s: %s", formatStart(c), formatSeconds(c.Seconds), c.Status)+page.If(c.Reason != "", ": %s", c.Reason))
 		if c.Kinds != nil {
-			clean = append(clean, "storebench clean "+html.Visible(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
+			clean = append(clean, "storebench clean "+html.EscapeTerminal(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
 		}
 	}
-	notes := page.Items("Notes", v.unsyncedNote(),
+	notes := page.BulletList("Notes", v.unsyncedNote(),
 		page.If(v.InvalidLines > 0, "Ignored %s of the log: truncated, corrupt or from another program.", measure.Plural(v.InvalidLines, "line")))
 	files := page.Part{Title: "To remove the test files", Code: strings.Join(clean, "\n")}
 	return page.Page{

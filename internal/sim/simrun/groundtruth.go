@@ -118,11 +118,11 @@ func thresholdTruths(v *sim.Volume, run *results.Run) (all []thresholdTruth) {
 			th := thresholdTruth{threshold: threshold, step: s.Title()}
 			switch threshold.Stat.Name {
 			case profiles.StatQuantile:
-				th.met, th.margin = truth.MeetsLatency(threshold.Bound, 1-threshold.Stat.Quantile)
+				th.met, th.margin = truth.MeetsLatency(threshold.Value, 1-threshold.Stat.Quantile)
 			case profiles.StatMax:
-				th.met, th.margin = truth.MeetsLatency(threshold.Bound, 0)
+				th.met, th.margin = truth.MeetsLatency(threshold.Value, 0)
 			default:
-				th.met, th.margin = truth.MeetsRate(threshold.Bound)
+				th.met, th.margin = truth.MeetsRate(threshold.Value)
 			}
 			all = append(all, th)
 		}

@@ -182,7 +182,7 @@ func TestInconclusiveStepIsExtended(t *testing.T) {
 	s := Healthy("raft")
 	s.Configure = func(req *engine.Request) {
 		req.Profile.Thresholds = append(req.Profile.Thresholds, threshold)
-		req.Only, req.Skip, req.Budget = []string{"fsync", "dir-sync"}, []string{"fsync-*"}, 16*time.Second
+		req.Only, req.Skip, req.MaxDuration = []string{"fsync", "dir-sync"}, []string{"fsync-*"}, 16*time.Second
 	}
 	run := s.Run(t)
 	if decided, inconclusive := run.Step("dir-sync").RoundsMeasured(), run.Step("fsync").RoundsMeasured(); decided != 3 || inconclusive <= 5 || len(run.Incidents) > 0 {

@@ -70,8 +70,8 @@ func Clock() *system.Clock {
 	c := &system.Clock{Source: linux.ReadString(filepath.Join(local.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
 	var state unix.Timex
 	if _, err := unix.Adjtimex(&state); err == nil {
-		c.Synchronised = new(state.Status&unix.STA_UNSYNC == 0)
-		if *c.Synchronised {
+		c.Synchronized = new(state.Status&unix.STA_UNSYNC == 0)
+		if *c.Synchronized {
 			c.MaxError = float64(state.Maxerror) / 1e6
 		}
 	}

@@ -36,26 +36,26 @@ type Settings struct {
 
 // Facts describe a machine. What could not be read is empty and listed in Unread.
 type Facts struct {
-	At       time.Time      `json:"at"`
-	Pressure *Pressure      `json:"pressure,omitempty"`
-	Memory   *Memory        `json:"memory,omitempty"`
-	Limits   *system.Limits `json:"limits,omitempty"`          // of this process
-	Messages []Message      `json:"kernel_messages,omitempty"` // oldest first
-	Disks    []Disk         `json:"disks,omitempty"`
-	Servers  []Server       `json:"nats_servers,omitempty"`
-	Unread   []Unread       `json:"read_failures,omitempty"`
+	At           time.Time      `json:"at"`
+	Pressure     *Pressure      `json:"pressure,omitempty"`
+	Memory       *Memory        `json:"memory,omitempty"`
+	Limits       *system.Limits `json:"limits,omitempty"`          // of this process
+	Messages     []Message      `json:"kernel_messages,omitempty"` // oldest first
+	Disks        []Disk         `json:"disks,omitempty"`
+	Servers      []Server       `json:"nats_servers,omitempty"`
+	ReadFailures []ReadFailure  `json:"read_failures,omitempty"`
 }
 
 // ItemProcesses is the Unread.What of a container that cannot see the host's processes.
 const ItemProcesses = "nats-server processes"
 
-// Unread describes an item that could not be read, and how to fix that.
-type Unread struct {
-	What       string `json:"item"` // a short noun phrase without an article
-	Why        string `json:"reason"`
+// ReadFailure describes an item that could not be read, and how to fix that.
+type ReadFailure struct {
+	Item       string `json:"item"` // a short noun phrase without an article
+	Reason     string `json:"reason"`
 	Remedy     string `json:"remedy,omitempty"`
 	PID        int    `json:"pid,omitempty"`        // of the server that it concerns, if any
-	Hangs      bool   `json:"hung,omitempty"`       // its volume did not respond
+	Hung       bool   `json:"hung,omitempty"`       // its volume did not respond
 	Incomplete bool   `json:"incomplete,omitempty"` // reading timed out, so a problem may have been missed
 }
 
@@ -126,7 +126,7 @@ type Server struct {
 	Monitor      string         `json:"monitor,omitempty"` // a URL on this machine
 	Log          string         `json:"log_file,omitempty"`
 	MaxFileStore int64          `json:"max_file_store,omitempty"`
-	Slots        int            `json:"max_concurrent_io,omitempty"` // the size of the I/O semaphore
+	IOSemaphore  int            `json:"max_concurrent_io,omitempty"` // the size of the I/O semaphore
 	OpenFiles    int64          `json:"open_files,omitempty"`
 	MaxFiles     int64          `json:"max_open_files,omitempty"`
 	Resident     int64          `json:"resident,omitempty"`
@@ -140,8 +140,8 @@ type Server struct {
 	Pod          *Pod           `json:"pod,omitempty"`
 }
 
-// Reach translates a path of the server, whose root directory may differ, into one of this process.
-func (s Server) Reach(path string) string { return fmt.Sprintf("/proc/%d/root%s", s.PID, path) }
+// HostPath translates a path of the server, whose root directory may differ, into one of this process.
+func (s Server) HostPath(path string) string { return fmt.Sprintf("/proc/%d/root%s", s.PID, path) }
 
 // Pod identifies a Kubernetes pod.
 type Pod struct {
@@ -158,13 +158,13 @@ type Mount struct {
 
 // Store is the size of a server's store and the free space of its volume (see system.Free), in bytes.
 type Store struct {
-	Used        int64  `json:"used"`
-	Gone        bool   `json:"empty,omitempty"` // the store is readable and has no files
-	Available   int64  `json:"available"`
-	VolumeSize  int64  `json:"volume_size"`
-	Inodes      int64  `json:"inodes"`
-	InodesKnown bool   `json:"inodes_known"`
-	Pool        string `json:"pool,omitempty"`
-	Promised    int64  `json:"total_max_bytes"`   // the sum of the streams' max_bytes
-	Unbounded   int    `json:"unbounded_streams"` // the number of streams without max_bytes
+	Used             int64  `json:"used"`
+	Empty            bool   `json:"empty,omitempty"` // the store is readable and has no files
+	Available        int64  `json:"available"`
+	VolumeSize       int64  `json:"volume_size"`
+	Inodes           int64  `json:"inodes"`
+	InodesKnown      bool   `json:"inodes_known"`
+	Pool             string `json:"pool,omitempty"`
+	TotalMaxBytes    int64  `json:"total_max_bytes"`   // the sum of the streams' max_bytes
+	UnboundedStreams int    `json:"unbounded_streams"` // the number of streams without max_bytes
 }

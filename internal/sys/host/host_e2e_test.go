@@ -25,10 +25,10 @@ func TestManyServers(t *testing.T) {
 	}
 	facts := m.inspect(t.Context(), Options{})
 	if len(facts.Servers) != maxServers || !slices.ContainsFunc(facts.Servers, func(s Server) bool { return s.PID == 9000 }) {
-		t.Errorf("got %d servers, want %d including PID 9000; unread: %+v", len(facts.Servers), maxServers, facts.Unread)
+		t.Errorf("got %d servers, want %d including PID 9000; unread: %+v", len(facts.Servers), maxServers, facts.ReadFailures)
 	}
-	if !slices.ContainsFunc(facts.Unread, func(u Unread) bool { return strings.HasPrefix(u.What, "1969 more") }) {
-		t.Errorf("the excess is not reported: %+v", facts.Unread)
+	if !slices.ContainsFunc(facts.ReadFailures, func(u ReadFailure) bool { return strings.HasPrefix(u.Item, "1969 more") }) {
+		t.Errorf("the excess is not reported: %+v", facts.ReadFailures)
 	}
 }
 

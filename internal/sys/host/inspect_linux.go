@@ -37,7 +37,7 @@ func (m machine) inspect(ctx context.Context, opts Options) Facts {
 			continue
 		}
 		all.Messages, all.Disks = append(all.Messages, f.Messages...), append(all.Disks, f.Disks...)
-		all.Servers, all.Unread = append(all.Servers, f.Servers...), append(all.Unread, f.Unread...)
+		all.Servers, all.ReadFailures = append(all.Servers, f.Servers...), append(all.ReadFailures, f.ReadFailures...)
 	}
 	return all
 }
@@ -64,5 +64,5 @@ func mapUntilDone[In, Out any](ctx context.Context, inputs []In, f func(In) Out)
 
 // addUnread records that item could not be read.
 func (f *Facts) addUnread(item, reason, remedy string) {
-	f.Unread = append(f.Unread, Unread{What: item, Why: reason, Remedy: remedy})
+	f.ReadFailures = append(f.ReadFailures, ReadFailure{Item: item, Reason: reason, Remedy: remedy})
 }

@@ -47,7 +47,7 @@ func onlyServer(t *testing.T, m machine, readConfig ConfigReader) Server {
 	t.Helper()
 	facts := m.inspect(t.Context(), Options{ReadConfig: readConfig})
 	if len(facts.Servers) != 1 {
-		t.Fatalf("found %d servers, want 1; unread: %+v", len(facts.Servers), facts.Unread)
+		t.Fatalf("found %d servers, want 1; unread: %+v", len(facts.Servers), facts.ReadFailures)
 	}
 	return facts.Servers[0]
 }
@@ -57,9 +57,9 @@ func TestContainerRemedies(t *testing.T) {
 	m.kmsg = "/dev/missing"
 	writeFiles(t, m.Proc, "1/comm", "storebench", "2/comm", "nats-server-con")
 	symlink(t, "pid:[4026532201]", m.Proc, "self/ns/pid")
-	unread := m.inspect(t.Context(), Options{}).Unread
+	unread := m.inspect(t.Context(), Options{}).ReadFailures
 	for what, remedy := range map[string]string{ItemProcesses: "shareProcessNamespace", "kernel log": "SYSLOG"} {
-		if !slices.ContainsFunc(unread, func(u Unread) bool { return u.What == what && strings.Contains(u.Remedy, remedy) }) {
+		if !slices.ContainsFunc(unread, func(u ReadFailure) bool { return u.Item == what && strings.Contains(u.Remedy, remedy) }) {
 			t.Errorf("no remedy %q for %s in %+v", remedy, what, unread)
 		}
 	}

@@ -9,5 +9,5 @@ import (
 
 // Inspect returns no facts: it is implemented only for Linux.
 func Inspect(context.Context, Options) Facts {
-	return Facts{At: time.Now().UTC(), Unread: []Unread{{What: "kernel and processes", Why: "supported only on Linux"}}}
+	return Facts{At: time.Now().UTC(), ReadFailures: []ReadFailure{{Item: "kernel and processes", Reason: "supported only on Linux"}}}
 }

@@ -42,7 +42,7 @@ type process struct {
 	dir      string // /proc/PID
 	suffixed bool   // its name only starts with nats-server
 	environ  func() ([]string, error)
-	unread   []Unread
+	unread   []ReadFailure
 }
 
 // noteUnread records a failure, but not the text of err, which may quote a configuration.
@@ -54,11 +54,11 @@ func (p *process) noteUnread(what string, err error, remedy string) {
 	if errors.Is(err, fs.ErrPermission) {
 		why, remedy = "permission denied", "run as root or as the server's user; a container needs the capability SYS_PTRACE"
 	}
-	if i := slices.IndexFunc(p.unread, func(u Unread) bool { return u.Why == why && u.Remedy == remedy }); i >= 0 {
-		p.unread[i].What = what + ", " + p.unread[i].What
+	if i := slices.IndexFunc(p.unread, func(u ReadFailure) bool { return u.Reason == why && u.Remedy == remedy }); i >= 0 {
+		p.unread[i].Item = what + ", " + p.unread[i].Item
 		return
 	}
-	p.unread = append(p.unread, Unread{What: fmt.Sprintf("%s of nats-server %d", what, p.PID), Why: why, Remedy: remedy, PID: p.PID})
+	p.unread = append(p.unread, ReadFailure{Item: fmt.Sprintf("%s of nats-server %d", what, p.PID), Reason: why, Remedy: remedy, PID: p.PID})
 }
 
 // readServers adds the visible nats-server processes to f, up to maxServers.
@@ -79,7 +79,7 @@ func (m machine) readServers(ctx context.Context, f *Facts, readConfig ConfigRea
 			f.Servers = append(f.Servers, Server{PID: p.PID})
 			f.addUnread(fmt.Sprintf("nats-server %d", p.PID), fmt.Sprintf("timed out after %v", serverTimeout), "")
 		} else if s.PID != 0 {
-			f.Servers, f.Unread = append(f.Servers, *s), append(f.Unread, p.unread...)
+			f.Servers, f.ReadFailures = append(f.Servers, *s), append(f.ReadFailures, p.unread...)
 		}
 	}
 	if len(f.Servers) == 0 && m.InContainer() {

@@ -42,7 +42,7 @@ func (p *process) readSettings(s *Server, readConfig ConfigReader, maxBytes int6
 		storeDir = filepath.Join(cmp.Or(tempDir, "/tmp"), "nats") // EnableJetStream in nats-server
 	}
 	s.StoreDir, s.Log = p.absolute(storeDir), p.absolute(cmp.Or(flags.LogFile, config.LogFile))
-	s.NameSum, s.MaxFileStore, s.Slots = NameSum(cmp.Or(flags.Name, config.Name)), config.MaxFileStore, config.MaxConcurrentIO
+	s.NameSum, s.MaxFileStore, s.IOSemaphore = NameSum(cmp.Or(flags.Name, config.Name)), config.MaxFileStore, config.MaxConcurrentIO
 	// In another network namespace, the same address belongs to another server or to none.
 	if own, err := os.Readlink(filepath.Join(p.machine.Proc, "self/ns/net")); err == nil && p.readlink("ns/net") == own {
 		s.Monitor = monitorURL(cmp.Or(flags.Monitor, config.Monitor), cmp.Or(flags.Host, config.Host), cmp.Or(flags.BasePath, config.BasePath))

@@ -27,7 +27,7 @@ func Threshold(t testing.TB, text string, level profiles.Level) profiles.Thresho
 	if err != nil {
 		t.Fatal(err)
 	}
-	threshold.Level, threshold.Why = level, "test rationale"
+	threshold.Level, threshold.Rationale = level, "test rationale"
 	return threshold
 }
 
