@@ -62,8 +62,8 @@ var doctorCases = []doctorCase{
 
 	{"slow-one", light, volumeFault(server0, "flush 300ms", "write 50ms"), 30 * time.Second, slowCause, server0},
 	{"slow-all", light, volumeFault(allServers, "flush 300ms", "write 50ms"), 30 * time.Second, slowCause, allServers},
-	{"flush-one-always", mediumAlways, volumeFault(server0, "flush 300ms"), time.Minute, slowCause, server0},
-	{"flush-all-always", mediumAlways, volumeFault(allServers, "flush 300ms"), time.Minute, slowCause, allServers},
+	{"fsync-one-always", mediumAlways, volumeFault(server0, "flush 300ms"), time.Minute, slowCause, server0},
+	{"fsync-all-always", mediumAlways, volumeFault(allServers, "flush 300ms"), time.Minute, slowCause, allServers},
 	{"stalls", mediumAlways, volumeFault(server0, "stall 3s every 10s"), time.Minute, slowCause, server0},
 	{"hang", light, volumeFault(server0, "hang after 0s for 60s"), 30 * time.Second, slowCause, server0},
 	// The hang covers a WriteFullState, which runs every 2 min and is logged if it takes 1 min.

@@ -13,7 +13,7 @@ import (
 
 const (
 	// operatingPoint is the recommended share of the sustainable rate, and the load at which
-	// docs/accuracy.md tests real clusters. The rest absorbs bursts and a replica's catch-up.
+	// docs/validation.md tests real clusters. The rest absorbs bursts and a replica's catch-up.
 	operatingPoint = 0.7
 	// exampleStored is the size that times are given for if the workload has none.
 	exampleStored = 100 << 30

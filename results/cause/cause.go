@@ -59,7 +59,7 @@ type Case struct {
 }
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
-// between slow volumes and busy machines, in which no rule applies (see docs/measuring.md).
+// between slow volumes and busy machines, in which no rule applies (see docs/methodology.md).
 // Those for CPU time are with measure.Context.CPULost.
 const (
 	MemoryPressure  = 0.2  // PSI memory some

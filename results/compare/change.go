@@ -15,7 +15,7 @@ import (
 )
 
 // The constants are chosen so that at most 1 in 20 pairs of runs on the same volume shows a
-// regression; docs/accuracy.md has the measured rate.
+// regression.
 const (
 	// MinRounds is the number of rounds that each side needs for the Mann–Whitney test. With 5
 	// the exact test can reach p = 0.008; with 3 it cannot go below 0.1.

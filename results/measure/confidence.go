@@ -45,7 +45,7 @@ func MinSamples(q float64) int {
 // threshold; the high end and observed count those that possibly do (all lost ones). Without
 // operations it returns the interval 0 to 1, size 0 and NaN.
 //
-// The interval cannot account for bursts so rare that no round saw one. docs/statistics.md
+// The interval cannot account for bursts so rare that no round saw one. docs/methodology.md
 // quantifies that.
 func FractionAbove(rounds []*Distribution, threshold float64, level Confidence) (fraction Interval, effective, observed float64) {
 	above, total := countAbove(rounds, threshold)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestCoverageAsDocumented checks the tables of docs/statistics.md: how often the rounds miss all
+// TestCoverageAsDocumented checks the rates behind docs/methodology.md: how often the rounds miss all
 // bursts, the upper end covers the true fraction, and a p99 threshold passes.
 func TestCoverageAsDocumented(t *testing.T) {
 	for _, tt := range []struct {

@@ -51,7 +51,7 @@ const (
 	// slice.
 	minCPUWait = 1e-3
 	// maxDelaysPerOp is how many times the monitor's max delay one operation can lose. Values from
-	// 3 to 10 give no wrong verdict on the recorded runs (docs/statistics.md).
+	// 3 to 10 give no wrong verdict on the recorded runs.
 	maxDelaysPerOp = 4
 	// requestsPerCommit is the minimum for a durable operation: a write, then a flush.
 	requestsPerCommit = 2
