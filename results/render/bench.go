@@ -204,8 +204,9 @@ func semaphoreConclusions(matrices []results.Matrix) (sentences []string) {
 			continue
 		}
 		c := e.Queued
-		text := fmt.Sprintf("%s queued behind a semaphore of %s%s: %s ms of its %s ms mean latency", benchTitle(m), c.At[results.SemaphoreAxis],
-			page.If(cellName(m, c, results.SemaphoreAxis) != "", " at %s", cellName(m, c, results.SemaphoreAxis)), formatOptionalMillis(c.SemaphoreWait), formatOptionalMillis(c.Mean))
+		text := fmt.Sprintf("%s queued behind a semaphore of %s%s: %s ms%s", benchTitle(m), c.At[results.SemaphoreAxis],
+			page.If(cellName(m, c, results.SemaphoreAxis) != "", " at %s", cellName(m, c, results.SemaphoreAxis)), formatOptionalMillis(c.SemaphoreWait),
+			cmp.Or(page.If(c.Mean != nil, " of its %s ms mean latency", formatOptionalMillis(c.Mean)), " on average, and timed out"))
 		switch {
 		case e.Limited:
 			size, _ := strconv.Atoi(e.Larger.At[results.SemaphoreAxis])

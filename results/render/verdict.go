@@ -48,7 +48,8 @@ func describeContention(v results.Verdict) string {
 	for _, f := range v.Findings {
 		titles = append(titles, page.If(f.Contended, "%s", f.ID))
 	}
-	return page.If(len(unique(titles)) > 0, "Inconclusive due to CPU contention: %s.", strings.Join(unique(titles), ", "))
+	// A failed run stops early, which is the likelier reason for an undecided threshold.
+	return page.If(len(unique(titles)) > 0 && v.Status != results.Fail, "Inconclusive due to CPU contention: %s.", strings.Join(unique(titles), ", "))
 }
 
 // onlyMemoryFailed reports whether server memory is all that failed, which is not the volume's fault.
