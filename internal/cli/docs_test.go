@@ -84,7 +84,7 @@ func TestDocumentedOutput(t *testing.T) {
 				if files, _ := filepath.Glob(word); len(files) > 0 {
 					args = append(args, files...)
 				} else {
-					args = append(args, word)
+					args = append(args, strings.Trim(word, "'"))
 				}
 			}
 			out, err := executeRoot(t, args...)
