@@ -150,13 +150,17 @@ var (
 // documentedCommands returns the arguments of each storebench command in the code of a page.
 func documentedCommands(page string) (all [][]string) {
 	unquote := strings.NewReplacer(`"`, "", "'", "")
-	fenced := false
+	fence := "" // the opening line of the current code block
 	for line := range strings.Lines(strings.ReplaceAll(page, "\\\n", "")) {
 		if strings.HasPrefix(line, "```") {
-			fenced = !fenced && !strings.HasPrefix(line, "```text")
+			if fence == "" {
+				fence = strings.TrimSpace(line)
+			} else {
+				fence = ""
+			}
 			continue
 		}
-		if !fenced && !strings.HasPrefix(line, "    ") && !strings.HasPrefix(line, "$ ") {
+		if indented := fence == "" && strings.HasPrefix(line, "    "); !indented && fence != "```sh" && !strings.HasPrefix(line, "$ ") {
 			continue
 		}
 		for part := range strings.SplitSeq(strings.TrimPrefix(strings.TrimSpace(line), "$ "), "|") {
