@@ -11,7 +11,7 @@ import (
 	"storebench/results/measure"
 )
 
-// Parameters that have the same meaning in every probe.
+// The probe parameters that bench varies by default: concurrent operations, and max_concurrent_io.
 const (
 	ConcurrencyAxis = "concurrency"
 	SemaphoreAxis   = "io-semaphore"

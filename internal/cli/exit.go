@@ -76,8 +76,10 @@ func verdictExitError(run *results.Run, v results.Verdict, failOn string) error 
 		return nil
 	case v.Status == results.Fail, failOn == failOnWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
 		return codeError(exitFail)
-	case v.Status == results.Inconclusive, v.Status == results.Incomplete,
-		failOn == failOnWarn && slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Warn }):
+	case v.Status == results.Inconclusive, v.Status == results.Incomplete:
+		return codeError(exitInconclusive)
+	case failOn == failOnWarn && slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Warn }):
+		fmt.Fprintln(os.Stderr, "storebench: exit code 4, because --fail-on warn is set and a warn-level threshold is inconclusive")
 		return codeError(exitInconclusive)
 	}
 	return nil

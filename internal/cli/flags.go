@@ -21,7 +21,7 @@ var workloadFlags = []workloadFlag{
 	{"size", "message `SIZE`, such as 512 or 2KiB (1K = 1kB = 1000)", messageSize},
 	{"streams", "`N` streams", count(1, math.MaxInt32)},
 	{"consumers", "`N` consumers in total", count(0, math.MaxInt32)},
-	{"fanout", "`N` consumers receive each message, on average (default 1)", positiveNumber},
+	{"fanout", "`N` consumers that receive each message, on average (default 1)", positiveNumber},
 	{"kind", "`KIND` of the streams: stream, workqueue or kv", oneOf(profiles.KindStream, profiles.KindWorkQueue, profiles.KindKV)},
 	{"keys", "`N` KV keys in total; implies --kind kv", count(1, math.MaxInt32)},
 	{"replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},

@@ -111,7 +111,7 @@ func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 
 // flagRow returns the synopsis and the description of f.
 func flagRow(f *pflag.Flag) [2]string {
-	value, usage := pflag.UnquoteUsage(f)
+	value, usage := flagUsage(f)
 	synopsis := "--" + f.Name
 	if f.Shorthand != "" {
 		synopsis = "-" + f.Shorthand + ", " + synopsis
@@ -123,6 +123,17 @@ func flagRow(f *pflag.Flag) [2]string {
 		usage += " (default " + f.DefValue + ")"
 	}
 	return [2]string{synopsis, usage}
+}
+
+// flagUsage returns the placeholder of f's value, such as LIST, and its description. A description
+// that begins with the placeholder spells it out, so that the help does not repeat it.
+func flagUsage(f *pflag.Flag) (placeholder, usage string) {
+	placeholder, usage = pflag.UnquoteUsage(f)
+	if rest, ok := strings.CutPrefix(usage, placeholder+" "); ok {
+		words := map[string]string{"N": "number of", "DIR": "directory"}
+		usage = cmp.Or(words[placeholder], strings.ToLower(placeholder)) + " " + rest
+	}
+	return placeholder, usage
 }
 
 // writeSection prints rows of a term and its description, which starts at the given column.

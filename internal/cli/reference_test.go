@@ -95,7 +95,7 @@ func (m *markdown) addCommands(parent *cobra.Command) {
 			m.startTable("Flag", "Default", "Description")
 		}
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			argument, usage := pflag.UnquoteUsage(f)
+			argument, usage := flagUsage(f)
 			value := f.DefValue
 			if slices.Contains([]string{"[]", "0", "0s", "false"}, value) {
 				value = ""

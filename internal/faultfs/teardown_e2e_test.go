@@ -343,7 +343,7 @@ func TestCPUQuota(t *testing.T) {
 }
 
 // If the supervisor is killed along with its parent, the server tears the volume down. If the
-// server is killed too, as when a container stops, TakeDownKilled does.
+// server is killed too, as when a container stops, RemoveOrphans does.
 func TestSupervisorKilled(t *testing.T) {
 	volumetest.Require(t, "loop", faultfs.CanBlock("ext4"))
 	for _, all := range []bool{false, true} {

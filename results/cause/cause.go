@@ -230,7 +230,7 @@ func allOf(fileSystems []string, match func(string) bool) bool {
 }
 
 // Caveat returns a note that CPU or memory contention makes the result ambiguous. It applies only
-// if OfHost is true.
+// if IsHostContention is true.
 func (c Cause) Caveat() string {
 	return "the cause may be " + string(c.Name) + " contention on the host, not the volume"
 }

@@ -113,7 +113,7 @@ func describeComparison(o outcome) string {
 	case o.compared != results.Inconclusive:
 		text = describeDecided(o.threshold, o.compared)
 	case o.threshold.Stat.Name == profiles.StatQuantile:
-		text = fmt.Sprintf("not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%), which allows %.2f%%; effective sample size %.0f",
+		text = fmt.Sprintf("not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%; %.2f%% allowed); effective sample size %.0f",
 			100*o.share, 100*o.shareInterval.Low, 100*o.shareInterval.High, 100*(1-o.threshold.Stat.Quantile), o.effective)
 	case o.perRound():
 		text = "the slowest operation did not finish"

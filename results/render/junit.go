@@ -10,6 +10,7 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
+	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
@@ -149,6 +150,9 @@ func stepSeconds(step results.Step) float64 {
 
 func junitCase(r Report, f results.Finding) junit.Testcase {
 	c := junit.Testcase{Name: sanitize(findingTitle(f)), Classname: junitClass(r, f.Step), Time: junitTime(f.MeasuredSeconds)}
+	if f.Threshold != nil && f.Threshold.Level == profiles.LevelWarn { // the fail level may have the same title
+		c.Name += " (warn level)"
+	}
 	outcome := &junit.Result{Message: sanitize(findingSummary(f)), Type: f.Status.String(), Data: sanitize(findingDetails(f))}
 	switch {
 	case f.Status == results.Fail, f.Warned() && r.WarningsFail:

@@ -40,7 +40,7 @@ var (
 	checkExitReason    = diagnosis.Step{Text: "On {node}, find out why the process ended.", Command: "kubectl describe pod POD; journalctl -u nats-server"}
 	// storageFaults are the signals that explain a failed write.
 	storageFaults = append(faults(serverlog.IOFailure, serverlog.ReadOnly, serverlog.NoSpace, serverlog.StoreLimit, serverlog.Permission,
-		serverlog.Missing, serverlog.Corrupt, serverlog.BadKey, serverlog.NoFiles), groupMissing)
+		serverlog.Missing, serverlog.Corrupt, serverlog.BadKey, serverlog.NoFiles), raftFileMissing)
 )
 
 // errorRules are ordered so that a cause precedes its effects.
@@ -70,7 +70,7 @@ var errorRules = []errorRule{
 			}
 			return true
 		}},
-	{append(faults(serverlog.Missing), groupMissing), storageFinding("files-missing", diagnosis.Yes, diagnosis.Damaged, "Files have disappeared from the store of {node}"), refineMissing},
+	{append(faults(serverlog.Missing), raftFileMissing), storageFinding("files-missing", diagnosis.Yes, diagnosis.Damaged, "Files have disappeared from the store of {node}"), refineMissing},
 	{faults(serverlog.Corrupt), storageFinding("corrupt", diagnosis.Yes, diagnosis.Damaged, "The store of {node} is damaged"), addLostMetaWarning},
 	{[]signal{messagesLost}, storageFinding("messages-lost", diagnosis.Likely, diagnosis.Damaged, "A stream on {node} has probably lost its newest messages",
 		"At startup a consumer was ahead of its stream, as after a power loss before fsync."), nil},
@@ -207,7 +207,7 @@ func refineFull(in *incident, t *total, f *diagnosis.Finding) bool {
 // refineMissing adjusts the files-missing finding for a temporary store, or when only one Raft group is
 // affected.
 func refineMissing(in *incident, t *total, f *diagnosis.Finding) bool {
-	oneGroup := t.count == in.count(groupMissing) && len(t.subjects) == 1
+	oneGroup := t.count == in.count(raftFileMissing) && len(t.subjects) == 1
 	switch {
 	case slices.ContainsFunc(t.nodes, func(n *node) bool { return n.temporary }):
 		f.Kind, f.Summary = diagnosis.NotPersistent, "Files have disappeared from the temporary store of {node}"

@@ -52,20 +52,20 @@ const (
 	slowClient   signal = "slow consumer"
 	slowStart    signal = "slow start"
 
-	writeFailed   signal = "write failed"
-	disabled      signal = "JetStream disabled"
-	groupMissing  signal = "Raft group file missing"
-	indexDamaged  signal = "index damaged"
-	indexOutdated signal = "index outdated"
-	messagesLost  signal = "messages lost"
-	notLoaded     signal = "not loaded"
-	notOpened     signal = "store not opened"
-	orphaned      signal = "orphan deleted"
-	crashed       signal = "crash"
-	crashedOnFile signal = "crash in recovery"
-	fatal         signal = "fatal error"
-	kernelError   signal = "kernel I/O error"
-	blockedInIO   signal = "blocked in I/O"
+	writeFailed     signal = "write failed"
+	disabled        signal = "JetStream disabled"
+	raftFileMissing signal = "Raft group file missing"
+	indexDamaged    signal = "index damaged"
+	indexOutdated   signal = "index outdated"
+	messagesLost    signal = "messages lost"
+	notLoaded       signal = "not loaded"
+	notOpened       signal = "store not opened"
+	orphaned        signal = "orphan deleted"
+	crashed         signal = "crash"
+	crashedOnFile   signal = "crash in recovery"
+	fatal           signal = "fatal error"
+	kernelError     signal = "kernel I/O error"
+	blockedInIO     signal = "blocked in I/O"
 )
 
 // faultSignal returns the signal of lines with the given fault.
@@ -185,7 +185,7 @@ func classifyFault(e *serverlog.Event) signal {
 	case e.Fault == serverlog.Missing:
 		if m := assetGroupFile.FindStringSubmatch(e.Text); m != nil && !diagnosis.IsTemporary(storeDirIn(e.Text)) {
 			e.Subject = m[1]
-			return groupMissing
+			return raftFileMissing
 		}
 	}
 	return faultSignal(e.Fault)

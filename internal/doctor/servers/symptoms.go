@@ -54,7 +54,7 @@ func healthError(pattern string) check {
 	}
 }
 
-// healthFailure matches any error of /healthz.
+// healthFailure is the check that reports any error of /healthz.
 var healthFailure = healthError("")
 
 // lastingHealthFailure matches if both health checks failed. An error about a consumer counts only if

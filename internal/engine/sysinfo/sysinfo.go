@@ -45,7 +45,7 @@ const (
 
 // Machine returns the machine's facts without waiting for volumes. rest waits for the volume of
 // dir and for the servers' stores; dir may be empty. If the volume hangs, its facts come from the
-// mount table and are marked Unresponsive. Other failures are in the machine's Unread.
+// mount table and are marked Unresponsive. Other failures are in the machine's ReadFailures.
 func Machine(ctx context.Context, dir string) (machine host.Facts, rest func() (system.Volume, host.Facts, error)) {
 	var vol system.Volume
 	var err error
@@ -259,7 +259,7 @@ func ResolveInRoot(root, path string) string {
 	return root + at
 }
 
-// storePath locates a server's store.
+// storePath is a server's store directory, and the root of the mount namespace in which it applies.
 type storePath struct {
 	Root string // the server's root directory, as seen by this process
 	Dir  string // as seen by the server

@@ -79,6 +79,7 @@ func ErrorLabel(err error) string {
 // spareInodes are left free; the canary uses three.
 const spareInodes = 16
 
+// canaryFile is the file in the scratch directory that each canary write overwrites.
 const canaryFile = "canary"
 
 var canaryTask = task.Define("canary", runCanary)

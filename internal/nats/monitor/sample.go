@@ -19,7 +19,7 @@ type Sample struct {
 func (s Sample) Responded() bool { return s.Before.Responded() || s.After.Responded() }
 
 // minGoroutinesInIO is the number of goroutines in file I/O or waiting for the I/O semaphore at which
-// Watch takes a second stack dump: a single dump may coincide with a periodic fsync.
+// TakeSamples takes a second stack dump: a single dump may coincide with a periodic fsync.
 const minGoroutinesInIO = 3
 
 // TakeSamples takes two snapshots of each server, interval apart, with timeout for each request. All

@@ -222,8 +222,8 @@ func TestConsumerState(t *testing.T) {
 	}
 }
 
-// AwaitReaders blocks only while the write lock is held.
-func TestAwaitReaders(t *testing.T) {
+// WaitReadLock blocks only while the write lock is held.
+func TestWaitReadLock(t *testing.T) {
 	st := createStream(t, openServer(t, Options{}), StreamConfig{})
 	st.WaitReadLock()
 	lock := st.layout.storeMutex(st.fs)

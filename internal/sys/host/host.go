@@ -34,7 +34,7 @@ type Settings struct {
 	Host, BasePath          string // the default host of Monitor, and http_base_path
 }
 
-// Facts describe a machine. What could not be read is empty and listed in Unread.
+// Facts describe a machine. What could not be read is empty and listed in ReadFailures.
 type Facts struct {
 	At           time.Time      `json:"at"`
 	Pressure     *Pressure      `json:"pressure,omitempty"`
@@ -46,7 +46,7 @@ type Facts struct {
 	ReadFailures []ReadFailure  `json:"read_failures,omitempty"`
 }
 
-// ItemProcesses is the Unread.What of a container that cannot see the host's processes.
+// ItemProcesses is the ReadFailure.Item of a container that cannot see the host's processes.
 const ItemProcesses = "nats-server processes"
 
 // ReadFailure describes an item that could not be read, and how to fix that.

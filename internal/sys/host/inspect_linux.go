@@ -17,7 +17,7 @@ type machine struct {
 // local is the machine on which this process runs.
 var local = machine{linux.Host, "/dev/kmsg"}
 
-// Inspect returns the facts of this machine. What has not been read when ctx ends is in Unread.
+// Inspect returns the facts of this machine. What has not been read when ctx ends is in ReadFailures.
 func Inspect(ctx context.Context, opts Options) Facts { return local.inspect(ctx, opts) }
 
 func (m machine) inspect(ctx context.Context, opts Options) Facts {

@@ -44,7 +44,7 @@ Impact: The workload requires this rate.
 Fix: use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it
 ]]></failure>
 		</testcase>
-		<testcase name="fsync p99" classname="storebench.small.fsync" time="3.000">
+		<testcase name="fsync p99 (warn level)" classname="storebench.small.fsync" time="3.000">
 			<system-out><![CDATA[WARN fsync p99
 Threshold: fsync.fdatasync p99 < 10ms
 Step: fsync: writes of 2,300 B, 1 writer

@@ -38,12 +38,12 @@ Impact: The workload requires this rate.
 Fix: rerun with a longer --duration on an idle machine
 ]]></error>
 		</testcase>
-		<testcase name="fsync p99" classname="storebench.small.fsync" time="1.000">
+		<testcase name="fsync p99 (warn level)" classname="storebench.small.fsync" time="1.000">
 			<system-out><![CDATA[WARN fsync p99
 Threshold: fsync.fdatasync p99 < 10ms
 Step: fsync: writes of 2,300 B, 1 writer
 Result: 726 µs (95% CI ≥ 500 µs), measured for 1 s
-Reason: not enough data: 0.00% of operations exceeded the threshold (95% CI 0.00 to 5.96%), which allows 1.00%; effective sample size 60; try a longer --duration; the first round was cold
+Reason: not enough data: 0.00% of operations exceeded the threshold (95% CI 0.00 to 5.96%; 1.00% allowed); effective sample size 60; try a longer --duration; the first round was cold
 Impact: A rule of thumb for any Raft log.
 Fix: rerun with a longer --duration on an idle machine
 ]]></system-out>

@@ -24,7 +24,7 @@
 		</properties>
 		<testcase name="Max fsync latency, concurrency 1" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync p99" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync p99 (warn level)" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 	<testsuite name="odd size=8KiB" tests="3" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
@@ -36,7 +36,7 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="odd lost" classname="storebench.small.odd.size=8KiB" time="1.000">
+		<testcase name="odd lost (warn level)" classname="storebench.small.odd.size=8KiB" time="1.000">
 			<system-out><![CDATA[WARN odd lost
 Threshold: odd.lost rate > 1/s
 Step: odd size=8KiB
@@ -46,7 +46,7 @@ Impact: No impact.
 Fix: rerun with a longer --duration on an idle machine
 ]]></system-out>
 		</testcase>
-		<testcase name="odd huge" classname="storebench.small.odd.size=8KiB" time="3.000">
+		<testcase name="odd huge (warn level)" classname="storebench.small.odd.size=8KiB" time="3.000">
 			<system-out><![CDATA[WARN odd huge
 Threshold: odd.huge value < 1KiB
 Step: odd size=8KiB

@@ -24,6 +24,6 @@
 		</properties>
 		<testcase name="Max fsync latency, concurrency 1" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync p99" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync p99 (warn level)" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 </testsuites>
