@@ -19,7 +19,7 @@ func TestOversizedResponse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := at.Jsz(t.Context()); err == nil || !strings.Contains(err.Error(), "in account_details.stream_detail they need more than") {
+	if _, err := at.Jsz(t.Context()); err == nil || !strings.Contains(err.Error(), "elements in account_details.stream_detail") {
 		t.Errorf("Jsz with 5,000,000 streams = %v, want a memory limit error", err)
 	}
 }
