@@ -74,7 +74,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, MaxConcurrentIO: p.Semaphore})
 	if err != nil {
-		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %r", err))
+		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
 	}
 	s := &streams{server: server, dir: env.Dir, startupWarnings: len(server.Warnings())}
 	if err := p.createStores(ctx, env, s); err != nil {
@@ -95,14 +95,14 @@ func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) e
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
 		if err := fillStore(ctx, s.server, dir, cfg, int64(p.BlockSize), message); err != nil {
-			return fmt.Errorf("create store %d: %r", i, err)
+			return fmt.Errorf("create store %d: %w", i, err)
 		}
 	}
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
 		store, err := s.server.OpenStore(dir, cfg)
 		if err != nil {
-			return fmt.Errorf("reopen store %d: %r", i, err)
+			return fmt.Errorf("reopen store %d: %w", i, err)
 		}
 		s.stores = append(s.stores, store)
 	}
