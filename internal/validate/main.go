@@ -54,8 +54,8 @@ func newRootCmd() *cobra.Command {
 	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
 	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
 
-	root.AddCommand(newFioCmd(r), newVerdictsCmd(r), newStacksCmd(r), newVirtualCmd(r), newClusterCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r), newImageCmd(r))
-	root.AddCommand(newVirtualWorkerCmd(), &cobra.Command{
+	root.AddCommand(newFioCmd(r), newVerdictsCmd(r), newStacksCmd(r), newClusterCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r), newImageCmd(r))
+	root.AddCommand(&cobra.Command{
 		Use:    natscluster.Command,
 		Hidden: true,
 		RunE: func(*cobra.Command, []string) error {
