@@ -66,7 +66,7 @@ func (w Workload) Demand() Demand {
 	d := Demand{StateWrites: float64(w.Consumers) * w.StateWriteRate()}
 
 	streamBytes, logBytes := w.Rate*(float64(w.MessageSize)+recordOverhead), 0.0
-	if w.Kind == KindWorkQueue || w.Kind == KindKV {
+	if w.Stream.Kind() != KindStream {
 		streamBytes *= 2 // a block is rewritten once half of it is removed
 	}
 	if w.Replicated() {

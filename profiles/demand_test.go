@@ -29,7 +29,7 @@ func TestDemand(t *testing.T) {
 		{"no consumers", with(func(w *Workload) { w.Consumers = 0 }).WriteIOPS, 1, 20},
 		{"sync always", with(func(w *Workload) { w.Sync = "always" }).WriteIOPS, 1400, 2200},
 		{"one replica", with(func(w *Workload) { w.Replicas = 1 }).Throughput / plain.Throughput, 0.45, 0.55},
-		{"work queue", with(func(w *Workload) { w.Kind = KindWorkQueue }).Throughput / plain.Throughput, 1.4, 1.6},
+		{"work queue", with(func(w *Workload) { w.Stream.Retention = RetentionWorkQueue }).Throughput / plain.Throughput, 1.4, 1.6},
 		{"a short sync interval has no burst", with(func(w *Workload) { w.SyncInterval = Duration(time.Second) }).Throughput, 2.2e6, 2.3e6},
 		{"space for 61 GiB", with(func(w *Workload) { w.Stored = 61 << 30 }).Space, 80 << 30, 85 << 30},
 		{"space for many small streams", with(func(w *Workload) { w.Streams, w.Stored = 33_931, 24<<30 }).Space, 32 << 30, 70 << 30},
@@ -42,7 +42,7 @@ func TestDemand(t *testing.T) {
 
 // Demand must be monotonic, because plan finds the sustainable rate by bisection.
 func TestDemandGrowsWithRate(t *testing.T) {
-	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Kind: KindKV}} {
+	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Stream: StreamConfig{MaxMsgsPerSubject: 1}}} {
 		w.MessageSize, w.Streams, w.Consumers = 1024, 500, 900
 		var before Demand
 		for w.Rate = 0.01; w.Rate < 1e7; w.Rate *= 1.5 {
@@ -62,7 +62,7 @@ func TestAssumptions(t *testing.T) {
 	}
 	w.Consumers, w.Rate, w.Compression, w.Replicas = 4000, 200, "s2", 5
 	notes := strings.Join(w.Assumptions(), "\n")
-	for _, want := range []string{"fan-out 1 is assumed", "--fanout 1000", "compression is not modeled", "5 replicas"} {
+	for _, want := range []string{"fan-out 1 is assumed", "--fanout 1000", "incompressible", "5 replicas"} {
 		if !strings.Contains(notes, want) {
 			t.Errorf("%q is not in:\n%s", want, notes)
 		}

@@ -117,7 +117,6 @@ func (v *validator) workload(w Workload) {
 	v.require(w.Fanout >= 0 && !math.IsInf(w.Fanout, 0), at+"fanout", "must be 0 or more")
 	v.require(w.Keys >= 0, at+"keys", "must be 0 or more")
 	v.require(w.SyncInterval >= 0, at+"sync-interval", "must be positive, such as 2m")
-	v.value(at+"kind", "kind", cmp.Or(w.Kind, KindStream))
 	v.require(w.Stored >= 0, at+"stored", "must be 0 or more")
 	v.value(at+"sync", "sync", w.Sync)
 	v.value(at+"cipher", "cipher", w.Cipher)
@@ -128,7 +127,6 @@ func (v *validator) workload(w Workload) {
 // parameterChecks validate the parameters that mean the same in the workload and in all probes.
 // Each returns why a value is invalid, or "". Probes validate their other parameters.
 var parameterChecks = map[string]func(string) string{
-	"kind":         oneOf(KindStream, KindWorkQueue, KindKV),
 	"sync":         oneOf("default", "always"),
 	"cipher":       oneOf("none", "chacha", "aes"),
 	"compression":  oneOf("none", "s2"),

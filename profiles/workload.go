@@ -2,7 +2,10 @@ package profiles
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"math"
+	"strings"
 	"time"
 
 	"storebench/results/measure"
@@ -15,9 +18,9 @@ type Workload struct {
 	Streams     int          `yaml:"streams" json:"streams"`                         // 4
 	Consumers   int          `yaml:"consumers" json:"consumers"`                     // over all streams: 43
 	// Fanout is the mean number of consumers that receive each message; 0 means 1.
-	Fanout     float64      `yaml:"fanout,omitempty" json:"fanout,omitempty"`
-	Kind       string       `yaml:"kind,omitempty" json:"kind,omitempty"`             // KindStream if empty
-	Keys       int          `yaml:"keys,omitempty" json:"keys,omitempty"`             // over all KV buckets; 0 means DefaultKeys
+	Fanout float64 `yaml:"fanout,omitempty" json:"fanout,omitempty"`
+	// Keys is the number of keys, or subjects, over all streams; see EffectiveKeys.
+	Keys       int          `yaml:"keys,omitempty" json:"keys,omitempty"`
 	Replicas   int          `yaml:"replicas,omitempty" json:"replicas,omitempty"`     // per stream and consumer; 0 means 3
 	Groups     int          `yaml:"raft-groups" json:"raft_groups"`                   // on this server; 0 derives it, see RaftGroups
 	Publishers int          `yaml:"publishers,omitempty" json:"publishers,omitempty"` // concurrent; 0 uses each probe's default
@@ -32,14 +35,85 @@ type Workload struct {
 	Compression     string `yaml:"compression" json:"compression"` // none or s2
 	// Semaphore is max_concurrent_io; 0 is the server's default.
 	Semaphore int `yaml:"io-semaphore" json:"max_concurrent_io"`
+
+	Stream   StreamConfig   `yaml:"stream,omitempty" json:"stream,omitzero"`
+	Consumer ConsumerConfig `yaml:"consumer,omitempty" json:"consumer,omitzero"`
+	// EraseRate is the messages per second that clients delete with erasure, at most Rate.
+	EraseRate float64 `yaml:"erases-per-second,omitempty" json:"erases_per_second,omitempty"`
+	// AtomicBatch is the number of messages per atomic batch; 0 means no batches.
+	AtomicBatch int `yaml:"atomic-batch,omitempty" json:"atomic_batch,omitempty"`
+	// Uncovered is the comma-separated form of NotCovered, which keeps a Workload comparable.
+	Uncovered string `yaml:"not-covered,omitempty" json:"not_covered,omitempty"`
 }
 
-// The kinds of workload.
+// StreamConfig has the settings of nats-server's StreamConfig that a run applies to each stream.
+// The zero value is the server's default, and a limit of 0 means unlimited.
+type StreamConfig struct {
+	Retention         string       `yaml:"retention,omitempty" json:"retention,omitempty"` // limits, interest or workqueue
+	MaxMsgsPerSubject int          `yaml:"max_msgs_per_subject,omitempty" json:"max_msgs_per_subject,omitempty"`
+	MaxBytes          measure.Size `yaml:"max_bytes,omitempty" json:"max_bytes,omitempty"`
+	MaxMsgs           int          `yaml:"max_msgs,omitempty" json:"max_msgs,omitempty"`
+	MaxAge            Duration     `yaml:"max_age,omitempty" json:"max_age,omitempty"`
+	PersistMode       string       `yaml:"persist_mode,omitempty" json:"persist_mode,omitempty"` // default or async
+}
+
+// ConsumerConfig has the settings of nats-server's ConsumerConfig that a run applies to each
+// consumer. The zero value is a durable consumer that acknowledges each message.
+type ConsumerConfig struct {
+	AckPolicy  string `yaml:"ack_policy,omitempty" json:"ack_policy,omitempty"` // explicit, all or none
+	MemStorage bool   `yaml:"mem_storage,omitempty" json:"mem_storage,omitempty"`
+	Replicas   int    `yaml:"num_replicas,omitempty" json:"num_replicas,omitempty"` // 0: as many as its stream
+}
+
+// Values of the stream and consumer settings. An empty setting means the first of its line.
+const (
+	RetentionLimits, RetentionInterest, RetentionWorkQueue = "limits", "interest", "workqueue"
+	PersistDefault, PersistAsync                           = "default", "async"
+	AckExplicit, AckAll, AckNone                           = "explicit", "all", "none"
+)
+
+// Watcher returns the settings of a KV watcher, which is an ordered consumer.
+func Watcher() ConsumerConfig {
+	return ConsumerConfig{AckPolicy: AckNone, MemStorage: true, Replicas: 1}
+}
+
+// The kinds of workload, which are shorthands for stream and consumer settings.
 const (
 	KindStream    = "stream"    // limits retention
 	KindWorkQueue = "workqueue" // an ack removes the message
-	KindKV        = "kv"        // a message replaces the previous value of its key
+	KindInterest  = "interest"  // the ack of the last consumer removes the message
+	KindKV        = "kv"        // a message replaces an earlier value of its key
 )
+
+// Kind returns the kind that describes c best.
+func (c StreamConfig) Kind() string {
+	switch {
+	case c.Retention == RetentionWorkQueue:
+		return KindWorkQueue
+	case c.Retention == RetentionInterest:
+		return KindInterest
+	case c.MaxMsgsPerSubject > 0:
+		return KindKV
+	}
+	return KindStream
+}
+
+// SetKind replaces the retention, the limit per subject and the consumer settings with those of a kind.
+func (w *Workload) SetKind(kind string) error {
+	if reason := oneOf(KindStream, KindWorkQueue, KindInterest, KindKV)(kind); reason != "" {
+		return errors.New(reason)
+	}
+	w.Stream.Retention, w.Stream.MaxMsgsPerSubject, w.Consumer = "", 0, ConsumerConfig{}
+	switch kind {
+	case KindWorkQueue:
+		w.Stream.Retention = RetentionWorkQueue
+	case KindInterest:
+		w.Stream.Retention = RetentionInterest
+	case KindKV:
+		w.Stream.MaxMsgsPerSubject, w.Consumer = 1, Watcher()
+	}
+	return nil
+}
 
 // Defaults of a Workload.
 const (
@@ -48,11 +122,34 @@ const (
 	DefaultSyncInterval = 2 * time.Minute // defaultSyncInterval in nats-server's filestore.go
 )
 
-// Replicated reports whether streams and consumers have replicas, and thus Raft groups.
+// Replicated reports whether streams have replicas, and thus Raft groups.
 func (w Workload) Replicated() bool { return w.Replicas != 1 }
 
-// SyncAlways reports whether an ack waits for an fsync.
-func (w Workload) SyncAlways() bool { return w.Sync == "always" }
+// ConsumersReplicated reports whether consumers have replicas, and thus Raft groups.
+func (w Workload) ConsumersReplicated() bool { return w.Replicated() && w.Consumer.Replicas != 1 }
+
+// Async reports whether streams acknowledge a message before they write it.
+func (w Workload) Async() bool { return w.Stream.PersistMode == PersistAsync }
+
+// SyncAlways reports whether an ack waits for an fsync. An async stream ignores sync_interval: always.
+func (w Workload) SyncAlways() bool { return w.Sync == "always" && !w.Async() }
+
+// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys.
+func (w Workload) EffectiveKeys() int {
+	if w.Stream.MaxMsgsPerSubject > 0 {
+		return cmp.Or(w.Keys, DefaultKeys)
+	}
+	return w.Keys
+}
+
+// NotCovered returns the names of the given settings that affect storage I/O but are not run,
+// such as "stream mirror".
+func (w Workload) NotCovered() []string {
+	if w.Uncovered == "" {
+		return nil
+	}
+	return strings.Split(w.Uncovered, ",")
+}
 
 // GroupCommit reports whether concurrent messages share an fsync of their Raft log.
 func (w Workload) GroupCommit() bool { return w.SyncAlways() && w.Replicated() && !w.FsyncPerMessage }
@@ -66,8 +163,11 @@ func (w Workload) SyncPeriod() time.Duration {
 // one per replicated stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go).
 // In a cluster of more than three servers, each has fewer.
 func (w Workload) RaftGroups() int {
-	if !w.Replicated() {
+	switch {
+	case !w.Replicated():
 		return cmp.Or(w.Groups, 1)
+	case !w.ConsumersReplicated():
+		return cmp.Or(w.Groups, 1+w.Streams)
 	}
 	return cmp.Or(w.Groups, 1+w.Streams+w.Consumers)
 }
@@ -77,26 +177,25 @@ func (w Workload) EffectiveFanout() float64 {
 	return min(cmp.Or(w.Fanout, 1), float64(w.Consumers))
 }
 
-// Assumptions lists the inputs that Demand defaults or does not model.
+// Assumptions lists the inputs that are defaulted, or that are not run as given.
 func (w Workload) Assumptions() (notes []string) {
+	perStream := float64(w.Consumers) / float64(max(1, w.Streams))
 	unfiltered := w
-	unfiltered.Fanout = max(1, float64(w.Consumers/w.Streams))
-	if iops := unfiltered.Demand().WriteIOPS; w.Fanout == 0 && w.Kind != KindWorkQueue && iops > 1.2*w.Demand().WriteIOPS {
-		notes = append(notes, fmt.Sprintf("fan-out 1 is assumed; if consumers are unfiltered (--fanout %.0f), the workload needs %s write IOPS",
+	unfiltered.Fanout = max(1, math.Floor(perStream))
+	assumesFanout := w.Fanout == 0 && w.Stream.Retention != RetentionWorkQueue
+	if iops := unfiltered.Demand().WriteIOPS; assumesFanout && iops > 1.2*w.Demand().WriteIOPS {
+		notes = append(notes, fmt.Sprintf("fan-out 1 is assumed; if consumers are unfiltered (--fanout %.0f), the workload needs about %s write IOPS",
 			unfiltered.Fanout, measure.FormatValue(iops, measure.Count)))
 	}
+	if most := math.Ceil(perStream); w.Consumers > 0 && w.Fanout > most {
+		notes = append(notes, fmt.Sprintf("--fanout %g exceeds the %s of one stream: a run delivers each message to at most that many",
+			w.Fanout, measure.Plural(int(most), "consumer")))
+	}
 	if w.Compression == "s2" {
-		notes = append(notes, "compression is not modeled: the demand is that of incompressible messages")
+		notes = append(notes, "messages are assumed to be incompressible, so compression saves no I/O or space")
 	}
 	if w.Replicas > DefaultReplicas || w.Replicas == 2 {
 		notes = append(notes, fmt.Sprintf("%d replicas are modeled and tested as 3: this server stores one of each stream", w.Replicas))
-	}
-	if w.SyncInterval > 0 {
-		notes = append(notes, "the sync interval affects the demand, but not the probes, which trigger their own syncs")
-	}
-	if w.Kind == KindKV {
-		notes = append(notes, fmt.Sprintf("the %s keys (--keys) do not affect the demand, and probes keep at most 32 MiB of them; --stored gives the size of the buckets",
-			measure.Comma(int64(cmp.Or(w.Keys, DefaultKeys)))))
 	}
 	return notes
 }

@@ -26,7 +26,7 @@ type workloadFlag struct {
 func workloadFlags(w *profiles.Workload) []workloadFlag {
 	return []workloadFlag{
 		{"rate", &w.Rate}, {"size", &w.MessageSize}, {"streams", &w.Streams}, {"consumers", &w.Consumers}, {"fanout", &w.Fanout},
-		{"kind", &w.Kind}, {"keys", &w.Keys}, {"publishers", &w.Publishers}, {"stored", &w.Stored}, {"replicas", &w.Replicas}, {"raft-groups", &w.Groups},
+		{"keys", &w.Keys}, {"publishers", &w.Publishers}, {"stored", &w.Stored}, {"replicas", &w.Replicas}, {"raft-groups", &w.Groups},
 	}
 }
 
@@ -58,8 +58,10 @@ func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
 			return cmderr.Usagef("--%s: %w", f.name, err)
 		}
 	}
-	if w.Keys > 0 {
-		w.Kind = cmp.Or(w.Kind, profiles.KindKV)
+	if kind, ok := values["kind"]; ok {
+		if err := w.SetKind(kind); err != nil {
+			return cmderr.Usagef("--kind: %w", err)
+		}
 	}
 	switch {
 	case values["raft-groups"] != "" && w.Replicated() && w.Groups < w.Streams:
@@ -68,10 +70,8 @@ func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
 		return cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored, w.MessageSize)
 	case values["fanout"] != "" && w.Fanout > float64(w.Consumers):
 		return cmderr.Usagef("--fanout %v: expected at most the number of consumers, %d", w.Fanout, w.Consumers)
-	case w.Fanout > 1 && w.Kind == profiles.KindWorkQueue:
+	case w.Fanout > 1 && w.Stream.Kind() == profiles.KindWorkQueue:
 		return cmderr.Usagef("--fanout %v: a work queue delivers each message to one consumer", w.Fanout)
-	case w.Keys > 0 && w.Kind != profiles.KindKV:
-		return cmderr.Usagef("--keys needs --kind %s", profiles.KindKV)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 		set[publishersParameter] = strconv.Itoa(w.Publishers)
 	}
 	retained := max(1, maxRetainedBytes/int(w.MessageSize+1<<10)/w.Streams) // messages per stream
-	switch w.Kind {
+	switch w.Stream.Kind() {
 	case profiles.KindWorkQueue:
 		set["work-queue"] = strconv.Itoa(min(workQueueDepth, retained))
 	case profiles.KindKV:

@@ -132,7 +132,7 @@ func serverVersion(run *results.Run) string {
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
 func describeWorkload(w profiles.Workload) string {
-	kind := cmp.Or(map[string]string{profiles.KindWorkQueue: "work queue", profiles.KindKV: "KV bucket"}[w.Kind], "stream")
+	kind := cmp.Or(map[string]string{profiles.KindWorkQueue: "work queue", profiles.KindKV: "KV bucket"}[w.Stream.Kind()], "stream")
 	return page.JoinNonEmpty(formatCount(w.Rate)+" msg/s", formatExactSize(w.MessageSize),
 		fmt.Sprintf("%s (R%d)", measure.Plural(w.Streams, kind), cmp.Or(w.Replicas, profiles.DefaultReplicas)),
 		measure.Plural(w.Consumers, "consumer")+page.If(w.Consumers > 0, " (fan-out %g)", w.EffectiveFanout()),
