@@ -274,7 +274,7 @@ func (h *CanaryHandle) maybeWrite() (latency time.Duration, wrote bool, err erro
 		threshold := idleThreshold
 		if now.requests != h.lastProgress.requests || noDevice && (!step.NeedsCanary || now.stepOps != h.lastProgress.stepOps) {
 			h.lastProgress = now
-		} else if now.inFlight && !step.SmallSyncs {
+		} else if step.MeasuresDemand || now.inFlight && !step.SmallSyncs {
 			threshold = stallThreshold
 		}
 		if now.at.Sub(h.lastProgress.at) < threshold {

@@ -18,12 +18,11 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"message-size", "", "%s messages", ""},
 	{"streams", "1 stream", "%s streams", ""},
 	{"replicas", "1 replica", "%s replicas", "3"},
-	{"fsyncs", "", "%s fsyncs", "own"},
-	{"work-queue", "work queues of 1 message", "work queues of %s messages", "0"},
-	{"keys", "KV buckets of 1 key", "KV buckets of %s keys", "0"},
-	{"history", "", "history %s", "1"},
-	{"ttl", "", "TTL %s", "0s"},
-	{"purge-every", "a purge after every message", "a purge every %s messages", "0"},
+	{"stream-retention", "", "%s retention", "limits"},
+	{"stream-persist-mode", "", "persist mode %s", "default"},
+	{"keys", "1 key", "%s keys", "0"},
+	{"erase-rate", "1 erase/s", "%s erases/s", "0"},
+	{"atomic-batch", "", "atomic batches of %s", "0"},
 	{"blocks", "1 block each", "%s blocks each", ""},
 	{"block-size", "", "%s blocks", ""},
 	{"subjects", "1 subject each", "%s subjects each", ""},
@@ -31,16 +30,15 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"stored", "", "%s each", ""},
 	{"stream-size", "", "%s stream", ""},
 	{"consumers", "1 consumer", "%s consumers", "0"},
-	{"pending", "1 message pending each", "%s messages pending each", "100"},
+	{"consumer-storage", "", "consumer state in %s", "file"},
 	{"delivery", "", "%s consumers", "pull"},
 	{"pull-batch", "", "pull batch %s", "100"},
 	{"ack-policy", "", "ack policy %s", "explicit"},
-	{"updates-per-second", "1 state write/s each", "%s state writes/s each", ""},
 	{"state", "", "state %s", ""},
 	{"cache", "", "page cache %s", ""},
 	{"concurrency", "1 writer", "%s writers", ""},
 	{"queue-depth", "", "queue depth %s", ""},
-	{"writes-per-second", "1 write/s", "%s writes/s", "0"},
+	{"writes-per-second", "at most 1 write/s", "at most %s writes/s", "0"},
 	{"sync", "", "sync %s", "default"},
 	{"cipher", "", "cipher %s", "none"},
 	{"compression", "", "compression %s", "none"},
@@ -79,9 +77,6 @@ func LoopOf(p Probe) measure.Loop {
 	if _, ok := value("rate"); ok {
 		return measure.OpenLoop
 	}
-	if rate, ok := value("writes-per-second"); ok && rate != "0" {
-		return measure.OpenLoop
-	}
 	return closed
 }
 
@@ -96,7 +91,7 @@ func describeParams(parameters map[string]string) string {
 		case phrase.parameter == "rate" && mode == "closed":
 			words = append(words, "as fast as possible")
 		case (phrase.parameter == "groups" || phrase.parameter == "role") && mode == "write":
-		case (phrase.parameter == "rate" || phrase.parameter == "concurrency") && mode == "alone": // no writers
+		case phrase.parameter == "concurrency" && (mode == "alone" || mode == "sync"): // no writers
 		case phrase.parameter == "block-size" && parameters["scope"] == "server": // the server chooses it
 		case phrase.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // readers, not writers
 			words = append(words, "concurrency "+measure.FormatParameter(value))

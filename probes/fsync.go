@@ -21,7 +21,7 @@ type Fsync struct {
 	Size        measure.Size `param:"size" min:"1" max:"1073741824" help:"size of each write"`
 	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"concurrent writers, one file each"`
 	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: fdatasync after each write; sequential: fdatasync every 4 MiB"`
-	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"total write rate (open loop); 0: as fast as possible"`
+	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"limit on the total write rate; 0: as fast as possible"`
 	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"file size at which a writer wraps around"`
 	Wrap        string       `param:"wrap" choices:"truncate,overwrite" help:"at max-bytes, truncate: empty the file; overwrite: reuse its blocks"`
 }
@@ -80,11 +80,13 @@ func (p *Fsync) fit(limits Limits) string {
 
 // fsyncWriter is the private state of one writer.
 type fsyncWriter struct {
-	file        *os.File
-	offset      int64
-	dirty       int64
-	syncLatency time.Duration // of the last write; 0 if it was not synced
-	shard       *measure.Shard
+	file           *os.File
+	offset         int64
+	dirty          int64
+	syncLatency    time.Duration // of the last write; 0 if it was not synced
+	began          time.Time     // of the last write
+	latency        time.Duration // of the last write with its sync
+	shard, appends *measure.Shard
 
 	written   int64         // bytes since the warm-up
 	synced    int64         // bytes of written that are synced
@@ -99,6 +101,7 @@ func (w *fsyncWriter) observe(end time.Duration, size int, midpoint time.Duratio
 		return
 	}
 	w.shard.Record(end, w.syncLatency)
+	w.appends.Record(end, w.latency)
 	if w.synced = w.written; end <= midpoint {
 		w.midTime, w.midSynced = end, w.written
 	}
@@ -115,22 +118,27 @@ func (w *fsyncWriter) sustainedRate(elapsed time.Duration) float64 {
 // Run implements Probe.
 func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
 	data := newPayload(env.Rand, int(p.Size))
-	syncs := measure.NewRecorder(p.Concurrency, env.Duration)
+	syncs, appends := measure.NewRecorder(p.Concurrency, env.Duration), measure.NewRecorder(p.Concurrency, env.Duration)
 	writers := make([]*fsyncWriter, p.Concurrency)
 	for i := range writers {
 		file, err := os.OpenFile(filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return nil, err
 		}
-		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i)}
+		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i), appends: appends.Shard(i)}
 	}
 	sampler, start := env.StartSampler(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
-		Workers: p.Concurrency, Pacer: p.pacer(), Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
+		Workers: p.Concurrency, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 		Observe: func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) },
 	}, func(worker int, _ int64) error {
 		defer env.Canary.NoteProgress()
-		return p.write(writers[worker], data)
+		w := writers[worker]
+		time.Sleep(time.Until(w.began.Add(p.interval())))
+		w.began = time.Now()
+		err := p.write(w, data)
+		w.latency = time.Since(w.began)
+		return err
 	})
 	stats := sampler.Stop()
 	start = start.Add(env.Warmup)
@@ -140,19 +148,20 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err
 			err = errors.Join(err, w.file.Close())
 		}
 	}
-	return p.measurements(start, out, stats, syncs.Distribution(), writers), joinErrors(runErr, outErr, err)
+	return p.measurements(start, out, stats, syncs.Distribution(), appends.Distribution(), writers), joinErrors(runErr, outErr, err)
 }
 
 // measurements returns the metrics of a round. Failed and unfinished operations count against the
 // sync too, because it is unknown whether the write or the sync was slow.
-func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Context, syncs *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
+func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Context, syncs, appends *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
 	syncs.AddLost(out.Response)
 	if out.Unfinished > 0 {
 		syncs.Stalls = out.Response.Stalls
 	}
 	all := []measure.Measurement{latencyMetric("fdatasync", start, out.Elapsed, stats, syncs)}
 	if p.Pattern == "append" {
-		return append(all, latencyMetric("append", start, out.Elapsed, stats, out.Response))
+		appends.AddLost(out.Response)
+		return append(all, latencyMetric("append", start, out.Elapsed, stats, appends))
 	}
 	rate := 0.0
 	for _, w := range writers {
@@ -161,12 +170,13 @@ func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Co
 	return append(all, valueMetric("throughput", measure.BytesPerSecond, start, out.Elapsed, stats, rate))
 }
 
-// pacer returns an open loop at Rate, or a closed loop if Rate is 0.
-func (p *Fsync) pacer() load.Pacer {
-	if p.Rate > 0 {
-		return load.Open{Rate: p.Rate}
+// interval returns the shortest time between the starts of two writes of one writer. A writer that
+// was delayed does not catch up, so a slow period keeps its share of the samples.
+func (p *Fsync) interval() time.Duration {
+	if p.Rate == 0 {
+		return 0
 	}
-	return load.Closed{}
+	return time.Duration(float64(p.Concurrency) / p.Rate * float64(time.Second))
 }
 
 // write writes data and syncs it as the pattern requires. By default it truncates the file at

@@ -15,23 +15,22 @@ import (
 )
 
 // FullState writes the streams' index.db files, as nats-server does every 2 to 2.5 minutes. It runs
-// either alone or while the periodic sync and writers hold the locks that it needs.
+// either alone or while the periodic sync holds the locks that it needs.
 type FullState struct {
-	Mode      string       `param:"mode" choices:"sync,alone" help:"sync: during a periodic sync, with writers; alone: with no other load"`
+	Mode      string       `param:"mode" choices:"sync,alone" help:"sync: during a periodic sync; alone: with no other load"`
 	Blocks    int          `param:"blocks" min:"1" max:"100000" help:"minimum blocks per stream, a few dozen bytes of state each"`
 	BlockSize measure.Size `param:"block-size" min:"4096" max:"8388608" help:"block size; nats-server uses 8 or 4 MB, 4 MB for Raft logs, and 2 MB for encrypted streams without limits"`
 	Subjects  int          `param:"subjects" min:"0" max:"1000000" help:"subjects per stream; 0: none, as in a Raft log"`
 	Deletes   int          `param:"deletes" min:"0" max:"10000000" help:"interior deletes per stream; over 1000000 requires mode=alone"`
-	Rate      float64      `param:"rate" min:"0.1" max:"10000000" help:"total msg/s (mode=sync)"`
 	Dirty     measure.Size `param:"dirty" min:"0" max:"1073741824" help:"dirty bytes per stream when its sync starts (mode=sync); 0 with sync=always"`
 	Syncs     int          `param:"syncs" min:"1" max:"64" help:"streams synced per round, one at a time (mode=sync)"`
-	streamParams
+	writerParams
 }
 
 var _ = register(func() Probe {
 	return &FullState{
-		Mode: "sync", Blocks: 1, BlockSize: 4 << 20, Subjects: 100, Rate: 1000, Dirty: 8 << 20, Syncs: 2,
-		streamParams: defaultStreams(),
+		Mode: "sync", Blocks: 1, BlockSize: 4 << 20, Subjects: 100, Dirty: 8 << 20, Syncs: 2,
+		writerParams: defaultWriters(),
 	}
 })
 
@@ -53,7 +52,7 @@ func (p *FullState) Info() Info {
 		},
 		InvalidReason: p.invalidReason(),
 		Footprint:     p.footprint(),
-		Overhead:      syncGrace + closeTimeout + p.retainedFillTime() + prefillTime(int64(p.Streams)*p.prefillBytes()) + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
+		Overhead:      syncGrace + closeTimeout + prefillTime(int64(p.Streams)*p.prefillBytes()) + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
 
 		SmallSyncs:  p.Mode == "alone" && p.Streams <= maxCanaryQueueOps && p.Streams*(p.Subjects+p.Deletes) <= smallStateEntries,
 		NeedsCanary: p.Sync != "always" && p.Streams <= maxCanaryQueueOps && int64(p.Syncs)*int64(p.Dirty) <= maxCanaryQueueBytes,
@@ -69,9 +68,6 @@ const maxOnlineDeletes = 1_000_000
 
 // invalidReason returns why no round can run with these parameters, or "".
 func (p *FullState) invalidReason() string {
-	if p.Keys > 0 {
-		return "keys is not supported; set subjects and deletes to model the state of a KV bucket"
-	}
 	if p.Mode == "sync" && p.Deletes > maxOnlineDeletes {
 		return fmt.Sprintf("with over %d interior deletes, nats-server writes a stream's state only at shutdown, never during a sync; set mode=alone", maxOnlineDeletes)
 	}
@@ -80,14 +76,11 @@ func (p *FullState) invalidReason() string {
 
 // adjust clears Dirty if every message is synced, and grows the streams to hold the prefill.
 func (p *FullState) adjust() {
-	p.streamParams.adjust()
-	p.Dirty = p.periodicSync().dirtyBytes()
+	p.writerParams.adjust()
+	if p.Sync == "always" {
+		p.Dirty = 0
+	}
 	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.prefillBytes()))
-}
-
-// periodicSync returns the probe that runs the concurrent syncs.
-func (p *FullState) periodicSync() *BlockSync {
-	return &BlockSync{Rate: p.Rate, extraDirty: p.Dirty, Syncs: p.Syncs, streamParams: p.streamParams}
 }
 
 // recordOverhead is an upper bound on a record's size without its payload: 30 bytes plus the
@@ -101,7 +94,7 @@ func (p *FullState) minMessages() int { return max(1, p.Subjects, 2*p.Deletes+1)
 func (p *FullState) prefillBytes() int64 {
 	record := int64(p.MessageSize) + recordOverhead
 	blocks := int64(p.Blocks) * max(int64(p.BlockSize), record)
-	return max(blocks, int64(p.minMessages())*record) + int64(p.Deletes)*recordOverhead + int64(p.Dirty) + p.retainedBytes()
+	return max(blocks, int64(p.minMessages())*record) + int64(p.Deletes)*recordOverhead + int64(p.Dirty)
 }
 
 // footprint returns the space for the streams, allowing for many small blocks with a key file each.
@@ -185,7 +178,7 @@ func (p *FullState) prefill(ctx context.Context, s *streams) error {
 			return err
 		}
 	}
-	return s.fillRetained(ctx, p.streamParams)
+	return nil
 }
 
 // reopen closes, syncs and reopens the stores, so that the round's syncs do not include the
@@ -212,29 +205,57 @@ func reopen(s *streams, syncAlways bool) error {
 	return nil
 }
 
-// runDuringSyncs writes state files during periodic syncs.
+// runDuringSyncs syncs one stream after another, and writes its state file meanwhile.
 func (p *FullState) runDuringSyncs(ctx context.Context, env *Env, s *streams) ([]measure.Measurement, error) {
-	periodic := p.periodicSync()
-	if err := periodic.fill(s, min(p.Syncs, len(s.stores))); err != nil {
-		return nil, err
-	}
-	round := periodic.newRound(s, env)
-	writer := &stateWriter{streams: s, clock: round.clock, origin: round.clock.Now() + env.Warmup, inFlight: map[int]time.Duration{}}
-	round.duringSync = writer.writeDuringSync
-	synced, err := round.run(ctx, env)
-	if len(synced) == 0 {
-		return nil, err
-	}
-	measured := writer.measurements(synced[0].Rounds[0])
-	for _, m := range synced {
-		if m.Metric == "sync" {
-			measured = append(measured, m)
+	stores := s.stores[:min(p.Syncs, len(s.stores))]
+	for i := range stores {
+		if err := p.dirty(s, i); err != nil {
+			return nil, fmt.Errorf("fill stream %d: %w", i, err)
 		}
 	}
-	if !errors.Is(err, ErrAborted) {
-		measured = append(measured, stateSize(s, synced[0].Rounds[0]))
+	writer := &stateWriter{streams: s, clock: load.NewClock(), inFlight: map[int]time.Duration{}}
+	syncs := newSharedRecorder(1, env.Duration)
+	sampler, start := env.StartSampler(), time.Now()
+	writer.origin = writer.clock.Now()
+
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, env.Duration+syncGrace, ErrAborted)
+	defer cancel()
+	err := await(timeoutCtx, func() error {
+		for i, store := range stores {
+			var calls sync.WaitGroup
+			done, begin := make(chan struct{}), time.Now()
+			calls.Go(func() { writer.writeDuringSync(i, done) })
+			err := store.SyncBlocks()
+			syncs.record(0, time.Since(start), time.Since(begin))
+			close(done)
+			calls.Wait()
+			if err != nil {
+				return fmt.Errorf("sync stream %d: %w", i, err)
+			}
+		}
+		return nil
+	})
+	stats := sampler.Stop()
+	stats.Semaphore = toSemaphoreWaits(s.server.SemaphoreStats())
+
+	synced := latencyMetric("sync", start, time.Since(start), stats, syncs.distribution())
+	measured := append(writer.measurements(synced.Rounds[0]), synced)
+	if err == nil {
+		measured = append(measured, stateSize(s, synced.Rounds[0]))
 	}
 	return measured, joinErrors(err, writer.firstError())
+}
+
+// dirty gives a stream Dirty bytes to sync, and at least one message. It writes the state file, which
+// the sync also covers.
+func (p *FullState) dirty(s *streams, stream int) error {
+	store := s.writer(stream)
+	for n := range max(1, int64(p.Dirty/p.MessageSize)) {
+		if err := store(0, n); err != nil {
+			return err
+		}
+	}
+	return s.stores[stream].ForceWriteFullState()
 }
 
 // statePause separates the state writes, so that they do not monopolize the store's lock.
@@ -298,6 +319,7 @@ func (w *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
 		store.WaitReadLock()
 		locked <- w.clock.Now() - begin
 	}()
+	store.MarkDirty() // as a new message would; a clean state is not written
 	err := store.WriteFullState()
 	end := w.clock.Now()
 	return stateCall{end: end - w.origin, latency: end - begin, lockWait: min(<-locked, end-begin)}, err

@@ -61,6 +61,9 @@ type Info struct {
 	// delay the canary for long, and it calls CanaryHandle.NoteProgress for any fsync that a threshold
 	// applies to.
 	NeedsCanary bool
+	// MeasuresDemand is set if the round counts the device's requests. The canary then adds at most
+	// one write per second.
+	MeasuresDemand bool
 	// SmallSyncs is set if each fsync covers at most 5 MB, or 0.2 s at 25 MB/s. A device that
 	// completes nothing for that long is then stalled.
 	SmallSyncs bool

@@ -24,10 +24,11 @@ type Recovery struct {
 	BlockSize measure.Size  `param:"block-size" min:"4096" max:"8388608" help:"block size (scope=stores); nats-server uses 8 or 4 MB, and 2 MB for encrypted streams without limits"`
 	Consumers int           `param:"consumers" min:"0" max:"10000" help:"total consumers, each with its own files and Raft group (scope=server)"`
 	Timeout   time.Duration `param:"timeout" min:"10ms" max:"10m" help:"restart timeout"`
-	StoreSize measure.Size  `param:"store-size" min:"0" help:"total stream bytes to extrapolate the restart time to; 0: no estimate"`
 	Replicas  int           `param:"replicas" min:"1" max:"5" help:"replicas per stream and consumer; 1: no Raft groups"`
 	Streams   int           `param:"streams" min:"1" max:"10000" help:"number of streams"`
 	storeParams
+
+	localConsumers bool // the consumers have no Raft groups; set by Failover
 }
 
 // lostQuorum is lostQuorumInterval in nats-server's raft.go: how long a leader may go without
@@ -55,7 +56,6 @@ func (p *Recovery) Info() Info {
 			{Name: "restart", Unit: measure.Seconds, Help: "time until all streams are recovered, and with scope=server also consumers and Raft groups", TimeoutParam: "timeout"},
 			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "recovery read throughput"},
 			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages missing after the restart", Kind: measure.Integrity},
-			{Name: "restart_of_store", Unit: measure.Seconds, Help: "restart time extrapolated to store-size"},
 		},
 		Footprint: p.footprint(),
 		Overhead:  p.Timeout + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,
@@ -76,6 +76,9 @@ func (p *Recovery) adjust() {
 func (p *Recovery) groups() int {
 	if p.Scope == "stores" || p.Replicas == 1 {
 		return 0
+	}
+	if p.localConsumers {
+		return p.Streams
 	}
 	return p.Streams + p.Consumers
 }
@@ -155,9 +158,6 @@ func (p *Recovery) measurements(n *recoveryNode, r restartStats) []measure.Measu
 	measured = append(measured,
 		valueMetric("throughput", measure.BytesPerSecond, r.start, r.elapsed, readStats, float64(n.bytesToRead)/mean.Seconds()),
 		valueMetric("lost_messages", measure.Count, r.start, r.elapsed, r.stats, float64(r.lost)))
-	if p.StoreSize > 0 {
-		measured = append(measured, valueMetric("restart_of_store", measure.Seconds, r.start, r.elapsed, readStats, n.extrapolate(mean).Seconds()))
-	}
 	return measured
 }
 
@@ -199,14 +199,4 @@ func blockIndex(path string) (int, bool) {
 	name, ext := filepath.Base(path), filepath.Ext(path)
 	number, err := strconv.Atoi(strings.TrimSuffix(name, ext))
 	return number, err == nil && (ext == ".blk" || ext == ".key")
-}
-
-// extrapolate scales a restart's latency to StoreSize. After a clean stop only one block per stream
-// is read, so the size does not matter.
-func (n *recoveryNode) extrapolate(latency time.Duration) time.Duration {
-	if n.probe.State == "clean" {
-		return latency
-	}
-	scale := float64(n.probe.StoreSize) / float64(int64(n.probe.Streams)*int64(n.probe.Stored))
-	return n.emptyRestart + time.Duration(scale*float64(max(0, latency-n.emptyRestart)))
 }

@@ -17,15 +17,14 @@ import (
 
 // recoveryNode is a server, or a set of stores, that is restarted repeatedly on one directory.
 type recoveryNode struct {
-	probe        *Recovery
-	dir          string
-	key          natsfs.Key
-	server       *natsfs.Server  // nil while stopped
-	stores       []*natsfs.Store // by stream; nil if it was not recovered
-	baselineLog  []string        // warnings logged on an empty directory
-	acked        []uint64        // message count, by stream
-	bytesToRead  int64           // by one recovery
-	emptyRestart time.Duration   // restart time without messages
+	probe       *Recovery
+	dir         string
+	key         natsfs.Key
+	server      *natsfs.Server  // nil while stopped
+	stores      []*natsfs.Store // by stream; nil if it was not recovered
+	baselineLog []string        // warnings logged on an empty directory
+	acked       []uint64        // message count, by stream
+	bytesToRead int64           // by one recovery
 }
 
 // storesOnly reports whether only the stores are restarted. The server then keeps running to
@@ -49,11 +48,6 @@ func (n *recoveryNode) build(ctx context.Context, env *Env) error {
 	n.baselineLog = serverWarnings(n.server, 0, n.dir)
 	if err := n.createStreams(ctx); err != nil {
 		return err
-	}
-	if p.StoreSize > 0 && p.State == "killed" {
-		if err := n.timeEmptyRestart(ctx); err != nil {
-			return err
-		}
 	}
 	if err := n.fill(ctx, newPayload(env.Rand, int(p.MessageSize))); err != nil {
 		return err
@@ -96,10 +90,9 @@ func (n *recoveryNode) eachGroup(ctx context.Context, limit int, fn func(name st
 // forEach calls fn(0) to fn(n-1), at most limit at a time. If ctx is canceled, it returns without
 // waiting for the calls in progress, which may be blocked on the disk.
 func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
-	var group errgroup.Group
-	group.SetLimit(limit)
-	done := make(chan error, 1)
-	go func() {
+	return await(ctx, func() error {
+		var group errgroup.Group
+		group.SetLimit(limit)
 		for i := range n {
 			group.Go(func() error {
 				if ctx.Err() != nil {
@@ -108,14 +101,8 @@ func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 				return fn(i)
 			})
 		}
-		done <- group.Wait()
-	}()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+		return group.Wait()
+	})
 }
 
 // streamConfig sizes stream i to hold its messages, and leaves the block size to the server. The
@@ -126,22 +113,6 @@ func (p *Recovery) streamConfig(i int) natsfs.StreamConfig {
 		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: 2 * int64(p.Stored),
 		Compression: natsfs.Compression(p.Compression), Duplicates: 100 * time.Millisecond,
 	}
-}
-
-// timeEmptyRestart measures the fixed cost of a restart.
-func (n *recoveryNode) timeEmptyRestart(ctx context.Context) error {
-	if err := n.stop(ctx); err != nil {
-		return err
-	}
-	if n.probe.Cache == "cold" {
-		if _, err := dropPageCache(n.dataDir()); err != nil {
-			return err
-		}
-	}
-	begin := time.Now()
-	err := n.start(ctx)
-	n.emptyRestart = time.Since(begin)
-	return err
 }
 
 // fill stores the messages. With state=killed, it writes the state file halfway through, so that it

@@ -238,9 +238,9 @@ var functionProbes = map[string]string{
 	"last_checksum":    "last-checksum",
 	"writefullstate":   "full-state",
 	"write_full_state": "full-state",
-	"syncblocks":       "block-sync",
+	"syncblocks":       "workload",
 	"writetermvote":    "term-vote",
-	"writestate":       "consumer-state",
+	"writestate":       "workload",
 	"recoverfullstate": "recovery",
 }
 

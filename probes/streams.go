@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -46,35 +44,16 @@ func defaultWriters() writerParams {
 	return writerParams{storeParams: defaultStores(), Streams: 4, Concurrency: 4, Sync: "default", MaxBytes: 24 << 20}
 }
 
-// streamParams are the parameters of probes that write to the streams of an embedded
-// server.
-type streamParams struct {
-	writerParams
-	retentionParams
-}
-
-func defaultStreams() streamParams {
-	return streamParams{writerParams: defaultWriters(), retentionParams: retentionParams{History: 1}}
-}
-
 // streamsFootprint returns the space for each stream's MaxBytes, a quarter more for the block being
 // discarded, and one block being written or compressed.
-func (p streamParams) streamsFootprint() Footprint {
-	p.adjust()
-	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + p.removedBytes()
+func (p writerParams) streamsFootprint() Footprint {
+	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20
 	return Footprint{Bytes: int64(p.Streams) * perStream, Files: int64(p.Streams)*64 + 64}
 }
 
 // adjust ensures one writer per stream. Fewer is not an error, because --concurrency applies to all
 // probes.
 func (p *writerParams) adjust() { p.Concurrency = max(p.Concurrency, p.Streams) }
-
-// adjust also grows the streams so that they never discard retained messages.
-func (p *streamParams) adjust() {
-	p.writerParams.adjust()
-	p.retentionParams.adjust()
-	p.MaxBytes = max(p.MaxBytes, measure.Size(2*p.retainedBytes()))
-}
 
 // writers returns the number of writers of one stream. The first streams get the remainder.
 func (p writerParams) writers(stream int) int {
@@ -89,10 +68,6 @@ func (p writerParams) writers(stream int) int {
 // Few volumes sustain much more, and an open loop that falls behind writes as fast as a closed one.
 const maxLiveRate = 10_000
 
-// rateLimited reports whether this rate is safe on a volume with live data. The prefill of retained
-// messages is not rate limited.
-func (p streamParams) rateLimited(rate float64) bool { return rate <= maxLiveRate && p.retained() == 0 }
-
 // streams is an embedded server with its stores.
 type streams struct {
 	server          *natsfs.Server
@@ -100,65 +75,24 @@ type streams struct {
 	subjects        []string
 	payload         []byte
 	dir             string
-	startupWarnings int            // number of lines logged before the streams existed
-	queues          []*workQueue   // nil unless the streams are work queues
-	buckets         []*bucket      // nil unless the streams are KV buckets
-	logs            []raftLog      // nil unless messages go through Raft logs
-	entries         atomic.Int64   // appended to logs
-	r1Rand          *rand.Rand     // set if messages go through newR1Model
-	removals        []load.Outcome // by work queue, from the last run
+	startupWarnings int // number of lines logged before the streams existed
 }
 
 // closeTimeout limits the shutdown of a server. After it, the server is left to exit with the
 // worker.
 const closeTimeout = 3 * time.Second
 
-// open starts a server in the round's directory, creates the streams, and stores their retained
-// messages.
-func (p streamParams) open(ctx context.Context, env *Env) (*streams, error) {
-	p.adjust()
-	first, key := p, natsfs.NewKey()
-	if p.retained() > 0 {
-		first.Sync = "default" // avoid an fsync per message in the prefill
-	}
-	s, err := first.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
-		return server.CreateStream(ctx, p.streamConfig(i))
+// open starts a server in the round's directory and creates the streams.
+func (p writerParams) open(ctx context.Context, env *Env) (*streams, error) {
+	return p.openWith(ctx, env, natsfs.NewKey(), func(server *natsfs.Server, i int) (*natsfs.Store, error) {
+		return server.CreateStream(ctx, natsfs.StreamConfig{
+			Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: int64(p.MaxBytes), Compression: natsfs.Compression(p.Compression),
+		})
 	})
-	if err != nil {
-		return nil, err
-	}
-	if err := s.fillRetained(ctx, p); err != nil {
-		return nil, joinErrors(err, s.close(ctx))
-	}
-	if first.Sync == p.Sync {
-		return s, nil
-	}
-	if err := errors.Join(s.close(ctx), Syncfs(env.Dir)); err != nil {
-		return nil, err
-	}
-	reopened, err := p.openWith(ctx, env, key, func(server *natsfs.Server, i int) (*natsfs.Store, error) {
-		return server.Stream(p.streamConfig(i))
-	})
-	if err != nil {
-		return nil, err
-	}
-	reopened.queues = s.queues
-	return reopened, nil
-}
-
-func (p streamParams) streamConfig(i int) natsfs.StreamConfig {
-	subject := streamSubject(i)
-	if p.Keys > 0 {
-		subject += ".*"
-	}
-	return natsfs.StreamConfig{
-		Name: streamName(i), Subjects: []string{subject}, WorkQueue: p.WorkQueue > 0,
-		MaxBytes: int64(p.MaxBytes), MaxAge: p.TTL, PerSubject: p.perSubject(), Compression: natsfs.Compression(p.Compression),
-	}
 }
 
 // openWith starts a server and calls makeStore for each stream.
-func (p streamParams) openWith(ctx context.Context, env *Env, key natsfs.Key, makeStore func(server *natsfs.Server, i int) (*natsfs.Store, error)) (*streams, error) {
+func (p writerParams) openWith(ctx context.Context, env *Env, key natsfs.Key, makeStore func(server *natsfs.Server, i int) (*natsfs.Store, error)) (*streams, error) {
 	options := p.serverOptions(env.Dir)
 	options.Key, options.SyncAlways = key, p.Sync == "always"
 	server, err := natsfs.Open(ctx, options)
@@ -172,12 +106,6 @@ func (p streamParams) openWith(ctx context.Context, env *Env, key natsfs.Key, ma
 			return nil, joinErrors(withVolumeError(ctx, env.Dir, err), s.close(ctx))
 		}
 		s.stores, s.subjects = append(s.stores, store), append(s.subjects, streamSubject(i))
-		if p.WorkQueue > 0 {
-			s.queues = append(s.queues, newWorkQueue(env.Rand))
-		}
-		if p.Keys > 0 {
-			s.buckets = append(s.buckets, p.newBucket(i, env.Rand))
-		}
 	}
 	s.startupWarnings = len(server.Warnings())
 	return s, nil
@@ -214,28 +142,12 @@ func (s *streams) close(ctx context.Context) error {
 	}
 }
 
-// closeStores closes the stores and Raft logs that the server does not own.
+// closeStores closes the stores that the server does not own.
 func (s *streams) closeStores() (err error) {
-	all := s.stores
-	for _, log := range s.logs {
-		all = append(slices.Clip(all), log.store)
-	}
-	for _, store := range all {
+	for _, store := range s.stores {
 		if store.Standalone() {
 			err = errors.Join(err, store.Close())
 		}
-	}
-	return err
-}
-
-// store stores one message.
-func (s *streams) store(stream int) error {
-	if s.buckets != nil {
-		return s.buckets[stream].put(s.stores[stream], s.payload)
-	}
-	seq, err := s.stores[stream].StoreMsg(s.subjects[stream], nil, s.payload)
-	if err == nil && s.queues != nil {
-		s.queues[stream].add(seq)
 	}
 	return err
 }
@@ -262,53 +174,21 @@ func toSemaphoreWaits(w natsfs.SemaphoreStats) *measure.SemaphoreWaits {
 }
 
 // run drives each stream independently, as a server does, so a stall of one does not stop the
-// others. Work queue messages are removed at the rate at which they are stored: by a separate
-// worker in open loop, and by the writers in closed loop.
+// others.
 func (s *streams) run(ctx context.Context, config func(stream int) load.Config) ([]load.Outcome, error) {
 	outcomes := make([]load.Outcome, len(s.stores))
-	s.removals = make([]load.Outcome, len(s.queues))
 	var group errgroup.Group
 	for i := range s.stores {
-		c, op := config(i), s.storeAndAck
-		if _, closed := c.Pacer.(load.Closed); !closed && s.queues != nil {
-			op = s.store
-			group.Go(func() (err error) {
-				s.removals[i], err = s.runAcks(ctx, i, c)
-				return err
-			})
-		}
-		write := s.writer(i, c.Workers, op)
 		group.Go(func() (err error) {
-			outcomes[i], err = load.Run(ctx, c, write)
+			outcomes[i], err = load.Run(ctx, config(i), s.writer(i))
 			return err
 		})
 	}
 	return outcomes, group.Wait()
 }
 
-// writer returns the operation of a stream's writers. For a plain stream it calls StoreMsg
-// directly, because each return after a system call is mispredicted and costs 20 to 40 ns.
-func (s *streams) writer(stream, writers int, op func(stream int) error) func(int, int64) error {
-	if s.logs != nil {
-		return func(writer int, _ int64) error {
-			if err := s.logs[stream].Publish(writer); err != nil {
-				return err
-			}
-			return op(stream)
-		}
-	}
-	if s.r1Rand != nil {
-		log := newR1Model(writers, s.r1Rand, func(messages int) (err error) {
-			for range messages {
-				err = errors.Join(err, op(stream))
-			}
-			return err
-		})
-		return func(writer int, _ int64) error { return log.Publish(writer) }
-	}
-	if s.buckets != nil || s.queues != nil {
-		return func(int, int64) error { return op(stream) }
-	}
+// writer returns the operation of a stream's writers.
+func (s *streams) writer(stream int) func(int, int64) error {
 	store, subject := s.stores[stream], s.subjects[stream]
 	return func(int, int64) error {
 		_, err := store.StoreMsg(subject, nil, s.payload)

@@ -28,6 +28,10 @@ const (
 	directOffsets  = directFileSize / (2 * directBlock)
 )
 
+// generatorBusy is the CPU utilization from which the result is only a lower bound. Each write in
+// flight needs a thread, so on a fast device the CPUs cannot keep the queue full.
+const generatorBusy = 0.5
+
 // Info implements Probe.
 func (p *WriteIOPS) Info() Info {
 	return Info{
@@ -89,6 +93,7 @@ func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 		return nil, joinErrors(runErr, outErr)
 	}
 	iops := valueMetric("iops", measure.PerSecond, start, out.Elapsed, stats, out.Response.Rate(out.Elapsed.Seconds()))
+	iops.Rounds[0].AtLeast = stats.CPU != nil && stats.CPU.Busy >= generatorBusy
 	if !direct {
 		iops.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, and the volume may deliver more IOPS"}
 	}

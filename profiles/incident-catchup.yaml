@@ -1,6 +1,6 @@
 # Reproduces the catch-up of an outage.
 name: incident-catchup
-version: 1
+version: 2
 description: >-
   Measures the time and memory that a new server needs to catch up. In one outage, a 9 GB
   stream with 41 consumers took 77 GB of memory. The stream is as large as the machine,
@@ -9,55 +9,30 @@ extends: quick
 workload:
   streams: 1
   consumers: 41
-expected-duration: 345s
-max-duration: 375s
-rounds: 3
+expected-duration: 360s
+max-duration: 390s
 remove:
   steps:
-    - '*'
+    - dir-sync
+    - write-iops
+    - fsync-sequential
+    - failover
+    - cluster
   thresholds:
-    - term-vote.election max
-    - block-sync.*
-    - canary.write max
-    - fsync.fdatasync{step=fsync} p50
-    - fsync.throughput value
-    - write-iops value
-    - recovery.*
-    - block-write{step=block-write-max} rate
-    - fsync.fdatasync{step=fsync} p99
-    - block-write.store{mode=open} p99
-    - block-write{step=block-write-alone} rate
+    - write-iops*
+    - fsync.throughput*
+    - failover.*
+    - cluster.*
   key-metrics:
     - '*'
 steps:
-  # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync.
-  - name: fsync
-    probe: fsync
-    set: {size: 2300B, concurrency: 1, pattern: append}
-    duration: 900ms
-    warmup: 100ms
-  # Block write latency at the workload rate (open loop).
-  - name: block-write
-    probe: block-write
-    set: {mode: open}
-    duration: 1.2s
-    warmup: 100ms
-  # lastChecksum of an encrypted block, which reads and decrypts the whole block.
-  - name: last-checksum
-    probe: last-checksum
-    set: {cipher: chacha, block-size: 2MiB, concurrency: 1}
-    duration: 1s
-  # WriteFullState of one stream with no other load.
-  - name: full-state-alone
-    probe: full-state
-    set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
-    duration: 300ms
   # A server rejoins with an empty store while the others serve clients.
   - name: catchup
     probe: catchup
     set: {cause: wipe, stream-size: 9GB, scale: fit}
     duration: 3s
     warmup: 500ms
+    rounds: 3
 thresholds:
   - threshold: catchup.missing value <= 0
     level: fail
@@ -77,10 +52,6 @@ thresholds:
       The stream has no spare replica during a long catch-up, so a second failure loses
       quorum. 2 minutes is the probe's timeout; a stream of this size should
       need far less.
-  - threshold: block-write.store{mode=open} max < 2s # inherited; sets the order
-    level: fail
-  - threshold: fsync.fdatasync{pattern=append} max < 2s # inherited; sets the order
-    level: fail
   - threshold: catchup.ack max < 2s
     level: warn
     rationale: >-
@@ -92,16 +63,6 @@ thresholds:
     rationale: >-
       A stalled or aborted catch-up starts over and sends its data again. nats-server logs
       each occurrence.
-  - threshold: fsync.fdatasync{step=fsync} p99 < 10ms
-    level: warn
-    rationale: >-
-      Elections, snapshots and periodic syncs are slow, especially with a small
-      max_concurrent_io. etcd recommends fdatasync under 10 ms at p99 for a Raft log. It
-      only warns, because messages wait for fsync only with sync_interval: always.
-  - threshold: last-checksum.cold{step=last-checksum} p50 < 100ms # inherited; sets the order
-    level: warn
-  - threshold: full-state.alone{step=full-state-alone} p50 < 100ms # inherited; sets the order
-    level: warn
 key-metrics:
   - metric: catchup.speed value
     title: Catch-up throughput

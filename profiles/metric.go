@@ -32,52 +32,53 @@ const (
 const (
 	WriteIOPS       = "write_iops"
 	WriteThroughput = "write_throughput"
-	StoreRate       = "store_rate"
+	PublishRate     = "publish_rate"
 )
 
-// IOStall is the ID of the canary's write latency.
-const IOStall = "io_stall"
+// IDs of other metrics that evaluation or reports refer to.
+const (
+	IOStall       = "io_stall" // the canary's write latency
+	Backlog       = "backlog"
+	CrashRecovery = "crash_recovery"
+)
 
 // metrics is in report order. A measurement takes the first entry that selects it.
 var metrics = []Metric{
 	metric(Fsync, "fsync", "fsync.fdatasync{step=fsync}"),
-	metric(BlockWrite, "block write", "block-write.store{step=block-write}"),
+	metric(BlockWrite, "block write", "workload.store"),
 	metric(LastChecksum, "lastChecksum", "last-checksum.cold{step=last-checksum}"),
 	metric(WriteFullState, "WriteFullState", "full-state.alone{step=full-state-alone}"),
-	metric(WriteFullStateSync, "WriteFullState in sync", "full-state.during{step=full-state}"),
-	metric(PublishAck, "publish ack", "raft-propose.ack{step=raft-propose}"),
+	metric(WriteFullStateSync, "WriteFullState in sync", "workload.full_state"),
+	metric(PublishAck, "publish ack", "cluster.ack"),
 
+	metric(Backlog, "workload backlog", "workload.backlog"),
 	metric(WriteIOPS, "write IOPS", "write-iops.iops"),
 	metric(WriteThroughput, "write throughput", "fsync.throughput"),
-	metric("election", "election, {groups} Raft groups", "term-vote.election"),
-	metric("restart", "server restart", "recovery.restart"),
-	metric("leader_transfer", "leader transfer", "raft-propose.leaders_moved"),
-	metric("leaders_lost", "leaders lost under load", "raft-propose.leaders_lost"),
-	metric("crash_recovery", "crash recovery of {store-size}, extrapolated", "recovery.restart_of_store"),
-	metric("consumer_state", "consumer state write", "consumer-state.write"),
+	metric(PublishRate, "max publish rate", "cluster.max_rate"),
+	metric("election", "election under load, {groups} Raft groups", "failover.election"),
+	metric("restart", "server restart under load", "failover.restart"),
+	metric(CrashRecovery, "crash recovery of {store-size}, extrapolated", "failover.crash_recovery"),
 	metric(IOStall, "I/O stall", "canary.write"),
+	metric("failed_publishes", "failed publishes", "cluster.failed"),
+	metric("leaders_lost", "leaders lost under load", "cluster.leaders_lost"),
+	metric("cluster_startup", "cluster startup", "cluster.cluster_formed"),
+	metric("leader_transfer", "leader transfer", "cluster.leaders_moved"),
 
+	metric("periodic_sync", "periodic sync of a stream", "workload.sync"),
+	metric("readloop_pause", "readloop pause", "cluster.readloop"),
+	metric("replica_lag", "replica lag in entries", "cluster.lag"),
+	metric("pending_entries", "pending append entries", "cluster.pending"),
+	metric("meta_snapshot", "meta snapshot", "cluster.meta_snapshot"),
 	metric("fsync_parallel", "fsync at concurrency {concurrency}", "fsync.fdatasync"),
-	metric("store_rate_unbatched", "store rate, one fsync per message", "block-write.store{step=block-write-alone}"),
-	metric(StoreRate, "store rate", "block-write.store{mode=closed}"),
-	metric("sync_stall", "write stall during periodic sync", "block-sync.stall"),
-	metric("write_between_syncs", "block write between syncs", "block-sync.store_outside_sync"),
-	metric("write_with_consumers", "block write with {consumers} consumers", "consumer-state.store"),
-	metric("write_mixed", "block write under mixed load", "mixed.store"),
-	metric("write_full_state_mixed", "WriteFullState under mixed load", "mixed.state"),
+	metric("store_rate", "store rate", "block-write.store{mode=closed}"),
 	metric("write_full_state_sync_small", "WriteFullState in sync, one block", "full-state.during{step=full-state-outage}"),
+	metric("write_full_state_sync_blocks", "WriteFullState in sync, {blocks} blocks", "full-state.during"),
 	metric("last_checksum_disk", "lastChecksum disk time, {block-size}", "last-checksum.disk"),
+	metric("recovery", "recovery, state {state}", "recovery.restart"),
 	metric("restart_lost_messages", "messages lost in a restart", "recovery.lost_messages"),
-	metric("cluster_startup", "cluster startup", "raft-propose.cluster_formed"),
-	metric("publish_rate", "publish rate", "raft-propose.ack{mode=closed}"),
-	metric("publish_pause", "publish pause during syncs and snapshots", "raft-stall.pause"),
-	metric("readloop_pause", "readloop pause", "raft-stall.readloop"),
-	metric("leaders_lost_sync", "leaders lost during syncs and snapshots", "raft-stall.leaders_lost"),
 	metric("leaders_lost_election", "leaders lost during other elections", "raft-election.leaders_lost"),
 	metric("failover", "failover after a leader is killed", "raft-election.killed"),
 	metric("stepdown", "failover after a leader steps down", "raft-election.stepped_down"),
-	metric("replica_lag", "replica lag in entries", "raft-lag.lag"),
-	metric("meta_snapshot", "meta snapshot", "meta-snapshot.total"),
 	metric("catchup_time", "catch-up from an empty store", "catchup.current"),
 	metric("catchup_memory", "peak server memory during catch-up", "catchup.peak"),
 	metric("catchup_missing", "messages missing after catch-up", "catchup.missing"),
@@ -118,8 +119,8 @@ func (m Metric) ThresholdID(stat Stat) string {
 
 // singleValues are the IDs of the metrics that are one number and not a distribution.
 var singleValues = []string{
-	"leaders_lost", WriteIOPS, WriteThroughput, "crash_recovery", "restart_lost_messages", "readloop_pause", "leaders_lost_sync",
-	"leaders_lost_election", "replica_lag", "catchup_memory", "catchup_missing", "catchup_errors",
+	Backlog, WriteIOPS, WriteThroughput, PublishRate, CrashRecovery, "failed_publishes", "leaders_lost", "readloop_pause", "replica_lag",
+	"pending_entries", "restart_lost_messages", "leaders_lost_election", "catchup_memory", "catchup_missing", "catchup_errors",
 }
 
 // Override is a threshold that a user adds to a profile.

@@ -1,65 +1,74 @@
 package natsfs
 
 import (
+	"encoding/binary"
 	"fmt"
-	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Consumer is the file store of a consumer's state. It is not safe for concurrent use, because
-// nats-server drops a write while another is in progress.
+const (
+	// StateWriteInterval is the shortest time between two writes of a consumer's state.
+	StateWriteInterval = 100 * time.Millisecond
+	// MaxAckPending is the default limit on a consumer's unacknowledged messages.
+	MaxAckPending = server.JsDefaultMaxAckPending
+)
+
+// Consumer is the file store of a consumer's state. After each change, nats-server's flush loop
+// writes the state to a temporary file and renames it, at most once per StateWriteInterval. It is
+// safe for concurrent use.
 type Consumer struct {
 	store server.ConsumerStore
-	file  unsafe.Pointer // the same store as *consumerFileStore
 }
 
-// OpenConsumer opens or creates the state of a durable consumer with explicit acks. It is closed
-// with the store.
-func (s *Store) OpenConsumer(name string) (*Consumer, error) {
-	cfg := &server.ConsumerConfig{Durable: name, AckPolicy: server.AckExplicit}
+// OpenConsumer opens or creates the state of a durable consumer, whose ack policy is explicit if
+// acks is set and otherwise none. It is closed with the store.
+func (s *Store) OpenConsumer(name string, acks bool) (*Consumer, error) {
+	cfg := &server.ConsumerConfig{Durable: name, AckPolicy: server.AckNone}
+	if acks {
+		cfg.AckPolicy = server.AckExplicit
+	}
 	store, err := s.ss.ConsumerStore(name, time.Now().UTC(), cfg)
 	if err != nil {
 		return nil, fmt.Errorf("open consumer %q of stream %q: %w", name, s.cfg.Name, err)
 	}
-	v := reflect.ValueOf(store)
-	if got := v.Type().String(); got != "*server.consumerFileStore" {
-		return nil, fmt.Errorf("open consumer %q of stream %q: unexpected store type %s", name, s.cfg.Name, got)
-	}
-	return &Consumer{store: store, file: v.UnsafePointer()}, nil
+	return &Consumer{store}, nil
 }
 
-// SetPending writes a state with n delivered but unacknowledged messages, each of which adds a few
-// bytes.
-func (c *Consumer) SetPending(n int) error {
-	now := time.Now().UnixNano()
-	delivered := uint64(n) + 1 // plus one acknowledged message
-	state := server.ConsumerState{
-		Delivered: server.SequencePair{Consumer: delivered, Stream: delivered},
-		AckFloor:  server.SequencePair{Consumer: 1, Stream: 1},
-		Pending:   make(map[uint64]*server.Pending, n),
-	}
-	for seq := uint64(2); seq <= delivered; seq++ {
-		state.Pending[seq] = &server.Pending{Sequence: seq, Timestamp: now}
-	}
-	if err := c.store.ForceUpdate(&state); err != nil {
-		return fmt.Errorf("write consumer state: %w", err)
-	}
-	return nil
+// Delivery is the first delivery of a message to a consumer.
+type Delivery struct {
+	ConsumerSeq, StreamSeq uint64
+	Stored                 time.Time // when the stream stored the message
 }
 
-// WriteState encodes the state, writes it to a temporary file and renames that, holding the I/O
-// semaphore. nats-server does this at most every 100 ms for an active consumer. The write is
-// durable only with SyncAlways.
-func (c *Consumer) WriteState() error {
-	state, err := c.store.EncodedState()
-	if err == nil {
-		err = consumerWriteState(c.file, state)
-	}
-	if err != nil {
-		return fmt.Errorf("write consumer state: %w", err)
-	}
-	return nil
+// Deliver records a delivery.
+func (c *Consumer) Deliver(d Delivery) error {
+	return c.store.UpdateDelivered(d.ConsumerSeq, d.StreamSeq, 1, d.Stored.UnixNano())
+}
+
+// Ack records the acknowledgement of a delivery.
+func (c *Consumer) Ack(d Delivery) error { return c.store.UpdateAcks(d.ConsumerSeq, d.StreamSeq) }
+
+// Snapshot returns the state as a Raft snapshot holds it.
+func (c *Consumer) Snapshot() ([]byte, error) { return c.store.EncodedState() }
+
+// The operations of a consumer's Raft log.
+const (
+	updateDeliveredOp = 7
+	updateAcksOp      = 8
+)
+
+// DeliveryEntry returns the Raft entry of a delivery (updateDelivered in nats-server's consumer.go).
+func DeliveryEntry(d Delivery) []byte {
+	entry := binary.AppendUvarint(sequencesEntry(updateDeliveredOp, d), 1)
+	return binary.AppendVarint(entry, d.Stored.UnixNano())
+}
+
+// AckEntry returns the Raft entry of an acknowledgement (updateAcks in nats-server's consumer.go).
+func AckEntry(d Delivery) []byte { return sequencesEntry(updateAcksOp, d) }
+
+func sequencesEntry(op byte, d Delivery) []byte {
+	entry := append(make([]byte, 0, 32), op)
+	return binary.AppendUvarint(binary.AppendUvarint(entry, d.ConsumerSeq), d.StreamSeq)
 }

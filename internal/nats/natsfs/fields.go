@@ -14,6 +14,8 @@ type layout struct {
 	storeLock, storeErr, storeLast, storeDirty uintptr
 	blockLock, blockFile                       uintptr
 	configServer                               uintptr
+	serverLock, serverRoutes                   uintptr
+	queueReady, queueEntries                   uintptr
 }
 
 // fieldSpec describes one of those fields.
@@ -34,6 +36,10 @@ func (l *layout) fields() []fieldSpec {
 		{"msgBlock", "mu", "sync.RWMutex", &l.blockLock},
 		{"msgBlock", "mfn", "string", &l.blockFile},
 		{"FileStoreConfig", "srv", "*server.Server", &l.configServer},
+		{"Server", "mu", "sync.RWMutex", &l.serverLock},
+		{"Server", "routes", "map[string][]*server.client", &l.serverRoutes},
+		{"ipQueue", "ch", "chan struct {}", &l.queueReady},
+		{"ipQueue", "elts", "[]*server.CommittedEntry", &l.queueEntries},
 	}
 }
 
@@ -46,7 +52,8 @@ var loadLayout = sync.OnceValues(func() (layout, error) {
 // findLayout looks up the fields. It fails if one is missing or has a different type.
 func findLayout(store reflect.Type) (layout, error) {
 	config := reflect.TypeFor[server.FileStoreConfig]()
-	owners := map[string]reflect.Type{store.Name(): store, config.Name(): config}
+	owners := map[string]reflect.Type{store.Name(): store, config.Name(): config, "Server": reflect.TypeFor[server.Server]()}
+	owners["ipQueue"] = reflect.TypeOf(server.RaftNode.ApplyQ).Out(0).Elem()
 	if last, ok := store.FieldByName("lmb"); ok && last.Type.Kind() == reflect.Pointer {
 		owners[last.Type.Elem().Name()] = last.Type.Elem()
 	}
@@ -91,6 +98,28 @@ func fileStorePointer(fs unsafe.Pointer) reflect.Value {
 // setServer attaches the store created from cfg to s.
 func (l layout) setServer(cfg *server.FileStoreConfig, s *server.Server) {
 	*(**server.Server)(unsafe.Add(unsafe.Pointer(cfg), l.configServer)) = s
+}
+
+// addEmptyRoute adds a route without connections to s.
+func (l layout) addEmptyRoute(s *server.Server) {
+	lock := (*sync.RWMutex)(unsafe.Add(unsafe.Pointer(s), l.serverLock))
+	lock.Lock()
+	defer lock.Unlock()
+	routes := *(*map[string][]unsafe.Pointer)(unsafe.Add(unsafe.Pointer(s), l.serverRoutes))
+	routes["none"] = nil
+}
+
+// applyQueue returns the channel that signals committed entries of a Raft node, and a function that
+// removes and returns them. The queue's own methods are generic, and cannot be linked.
+func (l layout) applyQueue(node server.RaftNode) (ready <-chan struct{}, pop func() []*server.CommittedEntry) {
+	queue := node.ApplyQ()
+	entries := (*[]*server.CommittedEntry)(unsafe.Add(unsafe.Pointer(queue), l.queueEntries))
+	return *(*chan struct{})(unsafe.Add(unsafe.Pointer(queue), l.queueReady)), func() (all []*server.CommittedEntry) {
+		queue.Lock()
+		defer queue.Unlock()
+		all, *entries = *entries, nil
+		return all
+	}
 }
 
 // The accessors below take a *fileStore or *msgBlock. Callers must hold the same locks as nats-server.

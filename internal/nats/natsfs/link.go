@@ -64,9 +64,33 @@ func storeNumMsgBlocks(fs unsafe.Pointer) int
 //go:linkname blockLastChecksum github.com/nats-io/nats-server/v2/server.(*msgBlock).lastChecksum
 func blockLastChecksum(mb unsafe.Pointer) []byte
 
-//nats:func (o *consumerFileStore) writeState(buf []byte) error
-//go:linkname consumerWriteState github.com/nats-io/nats-server/v2/server.(*consumerFileStore).writeState
-func consumerWriteState(o unsafe.Pointer, buf []byte) error
+//nats:func (fs *fileStore) updateDurabilitySettingsLocked(syncOnFlush bool)
+//go:linkname storeUpdateDurability github.com/nats-io/nats-server/v2/server.(*fileStore).updateDurabilitySettingsLocked
+func storeUpdateDurability(fs unsafe.Pointer, syncOnFlush bool)
+
+//nats:func dynBlkSize(retention RetentionPolicy, maxBytes int64, encrypted bool) uint64
+//go:linkname dynBlkSize github.com/nats-io/nats-server/v2/server.dynBlkSize
+func dynBlkSize(retention server.RetentionPolicy, maxBytes int64, encrypted bool) uint64
+
+//nats:func encodeStreamMsgAllowCompress(subject, reply string, hdr, msg []byte, lseq uint64, ts int64, sourced bool) []byte
+//go:linkname encodeStreamMsg github.com/nats-io/nats-server/v2/server.encodeStreamMsgAllowCompress
+func encodeStreamMsg(subject, reply string, hdr, msg []byte, lseq uint64, ts int64, sourced bool) []byte
+
+//nats:func encodeMsgDelete(md *streamMsgDelete) []byte
+//go:linkname encodeMsgDelete github.com/nats-io/nats-server/v2/server.encodeMsgDelete
+func encodeMsgDelete(md unsafe.Pointer) []byte
+
+// streamMsgDelete mirrors nats-server's, field by field.
+//
+//nats:struct server.streamMsgDelete
+type streamMsgDelete struct {
+	Client  *server.ClientInfo
+	Stream  string
+	Seq     uint64
+	NoErase bool
+	Subject string
+	Reply   string
+}
 
 //nats:func newDiskIOSemaphore(n int) *diskIOSemaphore
 //go:linkname newDiskIOSemaphore github.com/nats-io/nats-server/v2/server.newDiskIOSemaphore

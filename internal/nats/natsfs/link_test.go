@@ -377,7 +377,8 @@ func underlying(e ast.Expr) string {
 // with nats-server's source.
 func checkFields(nats source) error {
 	for _, w := range new(layout).fields() {
-		want := w.name + " " + strings.Replace(w.typ, "*server.", "*", 1)
+		// The apply queue is generic in its entries.
+		want := w.name + " " + strings.NewReplacer("*server.CommittedEntry", "T", "*server.", "*", "struct {}", "struct{}").Replace(w.typ)
 		if !slices.Contains(structFields(nats.typeExpr("server", w.owner)), want) {
 			return fmt.Errorf("nats-server's %s has no field %q", w.owner, want)
 		}
@@ -411,6 +412,9 @@ func checkAll(nats, own source) error {
 	if err := checkFields(nats); err != nil {
 		return err
 	}
+	if err := checkConstants(nats); err != nil {
+		return err
+	}
 	return checkMirrors(nats, own)
 }
 
@@ -436,6 +440,11 @@ func TestLinkedSymbols(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	t.Run("constants", func(t *testing.T) {
+		if err := checkConstants(nats); err != nil {
+			t.Error(err)
+		}
+	})
 	t.Run("mirrors", func(t *testing.T) {
 		if err := checkMirrors(nats, own); err != nil {
 			t.Error(err)
@@ -457,6 +466,10 @@ func TestLinkedSymbolsChange(t *testing.T) {
 		{"field type", "server/filestore.go", "	werr        error\n	sips", "	werr        atomic.Value\n	sips"},
 		{"field renamed", "server/filestore.go", "	lmb         *msgBlock", "	last        *msgBlock"},
 		{"lock type", "server/filestore.go", "	mu          sync.RWMutex\n	fs          *fileStore", "	mu          sync.Mutex\n	fs          *fileStore"},
+		{"generic field", "server/ipqueue.go", "elts []T\n\tpos", "elts []*T\n\tpos"},
+		{"local constant", "server/jetstream_cluster.go", "compactNumMin      = 1024", "compactNumMin      = 2048"},
+		{"derived constant", "server/filestore.go", "defaultKVBlockSize = defaultMediumBlockSize", "defaultKVBlockSize = defaultLargeBlockSize"},
+		{"operation inserted", "server/jetstream_cluster.go", "\tupdateAcksOp\n", "\tnewOp\n\tupdateAcksOp\n"},
 		{"type renamed", "server/filestore.go", "type fileStore struct", "type filesStore struct"},
 		{"variable's value", "server/client.go", "var readLoopReportThreshold = readLoopReport", "var readLoopReportThreshold = int64(readLoopReport)"},
 		{"variable's unit", "server/client.go", "	readLoopReport  = 2 * time.Second", "	readLoopReport  = 2000"},

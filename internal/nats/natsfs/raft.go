@@ -40,7 +40,7 @@ func (s *Server) CreateGroup(name string) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("create Raft group %q: %w", name, err), log.Close())
 	}
-	n, err := s.startGroup(name, log)
+	n, err := s.startGroup(name, log, true)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (s *Server) StartGroup(name string) error {
 	if _, err := readPeerState(s.semaphore.sem, log.dir); err != nil {
 		return errors.Join(fmt.Errorf("start Raft group %q: %w", name, err), log.Close())
 	}
-	_, err = s.startGroup(name, log)
+	_, err = s.startGroup(name, log, true)
 	return err
 }
 
@@ -75,13 +75,13 @@ func (s *Server) openLog(name string) (*Store, error) {
 	return s.OpenStore(dir, StoreConfig{Name: name, BlockSize: groupBlockSize, Cipher: s.opts.Cipher, Key: s.key, SyncAlways: s.opts.SyncAlways})
 }
 
-// startGroup starts a Raft node with log as its WAL.
-func (s *Server) startGroup(name string, log *Store) (server.RaftNode, error) {
+// startGroup starts a Raft node with log as its WAL. recovering is set after a restart.
+func (s *Server) startGroup(name string, log *Store, recovering bool) (server.RaftNode, error) {
 	wal, ok := log.ss.(server.WAL)
 	if !ok {
 		return nil, errors.New("nats-server's file store does not implement WAL")
 	}
-	cfg := &server.RaftConfig{Name: name, Store: log.dir, Log: wal, Track: true, Managed: true, Recovering: true}
+	cfg := &server.RaftConfig{Name: name, Store: log.dir, Log: wal, Track: true, Managed: true, Recovering: recovering}
 	n, err := serverStartRaftNode(s.ns, globalAccount, cfg, map[string]string{})
 	if err != nil {
 		return nil, fmt.Errorf("start Raft group %q: %w", name, err)

@@ -2,6 +2,7 @@ package natsfs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -181,44 +182,49 @@ func TestSmallStateFileSize(t *testing.T) {
 	}
 }
 
-// TestConsumerState writes states and reads them back with the store.
+// A reader finds the messages of its filter, and a consumer's state survives a restart.
 func TestConsumerState(t *testing.T) {
-	for _, m := range modes {
-		t.Run(m.name, func(t *testing.T) {
-			s := openServer(t, m.opts)
-			st := createStream(t, s, m.stream)
-			storeMessages(t, st, 10)
-			c, err := st.OpenConsumer("c")
-			if err != nil {
+	cfg := StoreConfig{Name: "s", Subjects: []string{"s.*"}}
+	dir := t.TempDir()
+	st, err := OpenStore(dir, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader := st.NewReader("s.a")
+	c, err := st.OpenConsumer("c", true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, subject := range []string{"s.a", "s.b", "s.a"} {
+		if _, err := st.StoreMsg(subject, nil, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, want := range []uint64{1, 3, 0} {
+		seq, stored, err := reader.Next()
+		if err != nil || seq != want {
+			t.Fatalf("message %d: sequence %d, %v; want %d", i, seq, err, want)
+		}
+		if seq > 0 {
+			if err := c.Deliver(Delivery{ConsumerSeq: uint64(i + 1), StreamSeq: seq, Stored: stored}); err != nil {
 				t.Fatal(err)
 			}
-			if err := c.SetPending(5); err != nil {
-				t.Fatal(err)
-			}
-			file := filepath.Join(st.Dir(), "obs", "c", "o.dat")
-			last, err := os.Stat(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for i := range 3 {
-				if err := c.WriteState(); err != nil {
-					t.Fatal(err)
-				}
-				now, err := os.Stat(file)
-				if err != nil || now.Size() == 0 || os.SameFile(now, last) {
-					t.Errorf("write %d: %v, %+v; want a new file", i, err, now)
-				}
-				last = now
-			}
-			reopened, err := st.OpenConsumer("c")
-			if err != nil {
-				t.Fatal(err)
-			}
-			state, err := reopened.store.State()
-			if err != nil || state.Delivered.Consumer != 6 || len(state.Pending) != 5 {
-				t.Errorf("read back %+v, %v; want 6 delivered, 5 of them pending", state, err)
-			}
-		})
+		}
+	}
+	if err := errors.Join(c.Ack(Delivery{ConsumerSeq: 1, StreamSeq: 1}), st.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	if st, err = OpenStore(dir, cfg); err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close()
+	if c, err = st.OpenConsumer("c", true); err != nil {
+		t.Fatal(err)
+	}
+	state, err := c.store.State()
+	if err != nil || state.Delivered.Stream != 3 || state.AckFloor.Consumer != 1 || len(state.Pending) != 1 {
+		t.Errorf("read back %+v, %v; want 2 delivered, 1 of them pending", state, err)
 	}
 }
 

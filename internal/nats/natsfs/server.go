@@ -163,6 +163,9 @@ func (s *Server) connect() error {
 // such as "[WRN] ".
 func (s *Server) Warnings() []string { return s.log.all() }
 
+// Semaphore returns the server's I/O semaphore.
+func (s *Server) Semaphore() *Semaphore { return s.semaphore }
+
 // SemaphoreStats returns the wait statistics of the server's I/O semaphore.
 func (s *Server) SemaphoreStats() SemaphoreStats { return s.semaphore.Stats() }
 
@@ -191,14 +194,8 @@ func (s *Server) Close(ctx context.Context) error {
 type StreamConfig struct {
 	Name     string
 	Subjects []string
-	// WorkQueue removes messages when they are acknowledged.
-	WorkQueue bool
 	// MaxBytes limits the stream's size; 0 means unlimited.
-	MaxBytes int64
-	// MaxAge limits the age of messages. It is at least 100 ms, or 0 for unlimited.
-	MaxAge time.Duration
-	// PerSubject limits the messages per subject; 0 means unlimited.
-	PerSubject  int
+	MaxBytes    int64
 	Compression Compression
 	// Duplicates is the deduplication window: at least 100 ms, or 0 for the default of 2 minutes. A
 	// server rereads all messages in the window at startup.
@@ -253,22 +250,15 @@ func (c StreamConfig) clientConfig() jetstream.StreamConfig {
 	if c.Compression == CompressionS2 {
 		compression = jetstream.S2Compression
 	}
-	retention := jetstream.LimitsPolicy
-	if c.WorkQueue {
-		retention = jetstream.WorkQueuePolicy
-	}
 	return jetstream.StreamConfig{
-		Name:              c.Name,
-		Retention:         retention,
-		Subjects:          c.Subjects,
-		MaxBytes:          cmp.Or(c.MaxBytes, -1),
-		MaxAge:            c.MaxAge,
-		MaxMsgsPerSubject: int64(cmp.Or(c.PerSubject, -1)),
-		Discard:           jetstream.DiscardOld,
-		Storage:           jetstream.FileStorage,
-		Compression:       compression,
-		Duplicates:        c.Duplicates,
-		Replicas:          1,
+		Name:        c.Name,
+		Subjects:    c.Subjects,
+		MaxBytes:    cmp.Or(c.MaxBytes, -1),
+		Discard:     jetstream.DiscardOld,
+		Storage:     jetstream.FileStorage,
+		Compression: compression,
+		Duplicates:  c.Duplicates,
+		Replicas:    1,
 	}
 }
 
@@ -283,8 +273,6 @@ func (s *Server) storeConfig(cfg StreamConfig) StoreConfig {
 		Name:        cfg.Name,
 		Subjects:    cfg.Subjects,
 		MaxBytes:    cfg.MaxBytes,
-		MaxAge:      cfg.MaxAge,
-		PerSubject:  cfg.PerSubject,
 		Compression: cfg.Compression,
 		Cipher:      s.opts.Cipher,
 		Key:         s.key,

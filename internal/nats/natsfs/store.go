@@ -30,10 +30,13 @@ type StoreConfig struct {
 	Subjects []string
 	// MaxBytes limits the store's size; 0 means unlimited.
 	MaxBytes int64
+	// MaxMsgs limits the number of messages; 0 means unlimited.
+	MaxMsgs int64
 	// MaxAge limits the age of messages; 0 means unlimited.
 	MaxAge time.Duration
 	// PerSubject limits the messages per subject; 0 means unlimited.
 	PerSubject  int
+	Retention   Retention
 	Compression Compression
 	Cipher      Cipher
 	Key         Key // needed with a cipher
@@ -43,6 +46,11 @@ type StoreConfig struct {
 	BlockSize uint64
 	// AsyncFlush leaves writes to the flush loop, as replicated streams do.
 	AsyncFlush bool
+	// LogBacked marks the store of a replicated stream. With SyncAlways, only its Raft log is synced
+	// on each write, and the store itself before each snapshot.
+	LogBacked bool
+
+	syncOnFlush bool // as for the staging store of an atomic batch
 }
 
 // OpenStore opens and recovers, or creates, a store in dir without a server. The store has a
@@ -109,6 +117,7 @@ func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
 		BlockSize:    c.BlockSize,
 		SyncInterval: noBackgroundSync,
 		SyncAlways:   c.SyncAlways,
+		SyncOnFlush:  c.syncOnFlush || c.SyncAlways && c.LogBacked,
 		AsyncFlush:   c.AsyncFlush && !c.SyncAlways,
 		Cipher:       storeCipher(c.Cipher),
 		Compression:  compression,
@@ -116,6 +125,10 @@ func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
 }
 
 func (c StoreConfig) streamConfig() server.StreamConfig {
+	replicas := 1
+	if c.LogBacked {
+		replicas = 3
+	}
 	return server.StreamConfig{
 		Name:        c.Name,
 		Subjects:    c.Subjects,
@@ -124,7 +137,9 @@ func (c StoreConfig) streamConfig() server.StreamConfig {
 		MaxMsgsPer:  int64(c.PerSubject),
 		Discard:     server.DiscardOld,
 		Storage:     server.FileStorage,
-		Replicas:    1,
+		Replicas:    replicas,
+		MaxMsgs:     c.MaxMsgs,
+		Retention:   c.Retention.policy(),
 		Compression: c.fileStoreConfig("").Compression,
 	}
 }
@@ -177,19 +192,10 @@ func (s *Store) LoadMsg(seq uint64) ([]byte, error) {
 // message's block.
 func (s *Store) RemoveMsg(seq uint64) (bool, error) {
 	removed, err := s.ss.RemoveMsg(seq)
-	if err != nil {
+	if err != nil && !errors.Is(err, server.ErrStoreMsgNotFound) {
 		return removed, fmt.Errorf("remove message %d of stream %q: %w", seq, s.cfg.Name, err)
 	}
 	return removed, nil
-}
-
-// PurgeSubject deletes all but the last keep messages of a subject, as purging a KV key does. It
-// reads every block that contains the subject.
-func (s *Store) PurgeSubject(subject string, keep uint64) error {
-	if _, err := s.ss.PurgeEx(subject, 0, keep); err != nil {
-		return fmt.Errorf("purge %s of stream %q: %w", subject, s.cfg.Name, err)
-	}
-	return nil
 }
 
 // SyncBlocks runs nats-server's periodic sync (sync_interval, 2 minutes by default). It fsyncs each

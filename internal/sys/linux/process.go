@@ -102,3 +102,7 @@ func (k Kernel) InContainer() bool {
 	name, err := os.Readlink(k.procPath("self", "ns/pid"))
 	return err != nil || name != initialPIDNamespace
 }
+
+// WrittenBytes returns the bytes that this process has passed to write system calls, or 0 if that is
+// unknown.
+func (k Kernel) WrittenBytes() int64 { return ReadFields(k.procPath("self", "io"))["wchar:"] }

@@ -1,0 +1,281 @@
+package probes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"time"
+
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
+)
+
+// Failover measures what a server must do after it or a peer has failed. The election storm and the
+// restart run while a replay of the workload loads the volume; the round's duration is the time for
+// which that load runs first.
+type Failover struct {
+	Groups    int          `param:"groups" min:"1" max:"100000000" help:"Raft groups in the election storm"`
+	StoreSize measure.Size `param:"store-size" min:"0" help:"total stream bytes, to which crash recovery and space are scaled; 0: neither is measured"`
+	replayParams
+}
+
+var _ = register(func() Probe { return &Failover{Groups: 48, replayParams: defaultReplay()} })
+
+// The most that an election storm and a restart cover. Their times are proportional to the number of
+// streams and consumers, and are scaled up to the workload.
+const (
+	maxStormGroups      = 8000
+	maxRestartStreams   = 128
+	maxRestartConsumers = 200
+	maxRestartBytes     = 16 * FullBlock
+)
+
+// crashSampleBytes is the size to which a stream is filled before its crash recovery is timed, so that
+// the fixed costs hardly count. crashTimeout limits each of the two.
+const (
+	crashSampleBytes = 64 << 20
+	crashTimeout     = 30 * time.Second
+)
+
+// Info implements Probe.
+func (p *Failover) Info() Info {
+	storm, restart := p.storm().Info(), p.restart().Info()
+	info := Info{
+		Name:    "failover",
+		Topic:   "elections",
+		Summary: "an election storm and a server restart under the workload's I/O, and crash recovery",
+		Why:     "After a server fails, every Raft group that it led needs durable votes, and its restart needs reads and a durable write per group. Both queue behind the workload, so a volume that is short of IOPS survives the steady load and then misses the failover.",
+		Metrics: []Metric{
+			{Name: "election", Unit: measure.Seconds, Kind: measure.Batch, Help: "per group, time from the start of the storm until its term and vote are durable"},
+			{Name: "restart", Unit: measure.Seconds, Help: "time until a server has recovered its streams, consumers and Raft groups, with a cold page cache"},
+			{Name: "crash_recovery", Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
+			{Name: measure.DemandSpace, Unit: measure.Bytes, Kind: measure.Demand, Absent: p.StoreSize == 0, Help: "size of the workload's files, scaled to store-size"},
+		},
+		Footprint:  Footprint{Bytes: storm.Footprint.Bytes + restart.Footprint.Bytes, Files: storm.Footprint.Files + restart.Footprint.Files},
+		Overhead:   storm.Overhead + restart.Overhead,
+		ParallelIO: storm.ParallelIO,
+	}
+	if p.StoreSize > 0 {
+		info.Footprint.Bytes += crashSampleBytes + crashSampleBytes/2
+		info.Overhead += 2 * crashTimeout
+	}
+	return p.replayInfo(info)
+}
+
+// storm returns the part of the election storm that runs.
+func (p *Failover) storm() *TermVote {
+	return &TermVote{Mode: "storm", Groups: min(p.Groups, maxStormGroups), Role: "voter", Semaphore: p.Semaphore, Timeout: minElectionTimeout}
+}
+
+// restart returns the part of the server that is restarted. It keeps the ratio of streams to consumers.
+func (p *Failover) restart() *Recovery {
+	streamLimit := maxRestartStreams
+	if p.Cipher != "none" { // the whole last block of each stream is read, so it must have its real size
+		streamLimit = maxRestartBytes / FullBlock
+	}
+	shrink := max(1, float64(p.Streams)/float64(streamLimit), float64(p.durableConsumers())/maxRestartConsumers)
+	r := &Recovery{
+		Scope: "server", State: "clean", Cache: "cold", Timeout: lostQuorum, Replicas: p.Replicas, storeParams: p.storeParams,
+		Streams: int(math.Ceil(float64(p.Streams) / shrink)), Consumers: int(float64(p.durableConsumers()) / shrink),
+	}
+	r.Stored = min(FullBlock, maxRestartBytes/measure.Size(r.Streams))
+	if p.StoreSize > 0 {
+		r.Stored = min(r.Stored, max(4<<10, p.StoreSize/measure.Size(p.Streams)))
+	}
+	r.localConsumers = !p.consumersReplicated()
+	r.adjust()
+	return r
+}
+
+// Run implements Probe.
+func (p *Failover) Run(ctx context.Context, env *Env) (measured []measure.Measurement, err error) {
+	// Everything is created before the load starts, and outside of its directory.
+	groupDirs, node, cache, err := p.prepare(ctx, env)
+	if err != nil {
+		return nil, withVolumeError(ctx, env.Dir, err)
+	}
+	r, err := p.openReplay(ctx, env, filepath.Join(env.Dir, "workload"))
+	if err != nil {
+		return nil, err
+	}
+	r.startLoad(ctx)
+	if err := sleep(ctx, env.Warmup+env.Duration); err != nil {
+		return nil, joinErrors(err, r.close(ctx))
+	}
+
+	election, err := p.measureElection(ctx, env, r, groupDirs)
+	measured = append(measured, election)
+	if err == nil {
+		var restart []measure.Measurement
+		restart, err = p.measureRestart(ctx, env, node, cache)
+		measured = append(measured, restart...)
+	}
+	err = joinErrors(err, r.err(), r.close(ctx))
+	if !errors.Is(err, ErrAborted) {
+		err = joinErrors(err, node.close(ctx))
+	}
+	if err != nil || p.StoreSize == 0 {
+		return measured, err
+	}
+	stored, err := p.measureStore(ctx, env, r)
+	return append(measured, stored...), err
+}
+
+// prepare creates the Raft groups of the storm and the stopped server, and evicts the server's files
+// from the page cache.
+func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, node *recoveryNode, cache *measure.Cache, err error) {
+	node = &recoveryNode{probe: p.restart(), dir: env.Dir, key: natsfs.NewKey()}
+	if err := node.build(ctx, env); err != nil {
+		return nil, nil, nil, joinErrors(err, node.close(ctx))
+	}
+	dir := filepath.Join(env.Dir, "storm")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, nil, nil, err
+	}
+	if groupDirs, err = prepareGroups(ctx, dir, p.storm().Groups); err != nil {
+		return nil, nil, nil, err
+	}
+	cache, err = dropPageCache(node.dataDir())
+	return groupDirs, node, cache, err
+}
+
+// measureElection runs the storm behind the replay's I/O semaphore.
+func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dirs []string) (measure.Measurement, error) {
+	storm := p.storm()
+	sampler, before, start := env.StartSampler(), r.server.SemaphoreStats(), time.Now()
+	s := runStorm(ctx, r.server.Semaphore(), dirs, storm.votes(), storm.Timeout)
+	stats := sampler.Stop()
+	stats.Semaphore = toSemaphoreWaits(r.server.SemaphoreStats().Sub(before))
+
+	scale := float64(p.Groups) / float64(storm.Groups)
+	for i, latency := range s.latencies {
+		s.latencies[i] = scaleTime(latency, scale)
+	}
+	m := latencyMetric("election", start, s.elapsed, stats, s.distribution())
+	m.Rounds[0].Progress = s.progress
+	if scale > 1 {
+		m.Warnings = append(m.Warnings, fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups", measure.Number(scale), measure.Comma(int64(storm.Groups))))
+	}
+	return m, s.err(ctx)
+}
+
+// measureRestart starts the stopped server, and leaves it running.
+func (p *Failover) measureRestart(ctx context.Context, env *Env, node *recoveryNode, cache *measure.Cache) ([]measure.Measurement, error) {
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, node.probe.Timeout, ErrAborted)
+	defer cancel()
+	sampler, start := env.StartSampler(), time.Now()
+	err := node.start(timeoutCtx)
+	elapsed, stats := time.Since(start), sampler.Stop()
+	stats.Cache = cache
+	timedOut := err != nil && errors.Is(context.Cause(timeoutCtx), ErrAborted)
+	if err != nil && !timedOut {
+		return nil, withVolumeError(ctx, env.Dir, err)
+	}
+
+	restarted := node.probe.Streams + node.probe.Consumers
+	scale := float64(p.assets()) / float64(restarted)
+	m := latencyMetric("restart", start, elapsed, stats, singleOp(scaleTime(elapsed, scale), !timedOut))
+	if scale > 1 {
+		m.Warnings = append(m.Warnings, fmt.Sprintf("the restart time is extrapolated %s× from %s streams and consumers", measure.Number(scale), measure.Comma(int64(restarted))))
+	}
+	if timedOut {
+		return []measure.Measurement{m}, ErrAborted
+	}
+	return []measure.Measurement{m}, nil
+}
+
+// maxScaledTime keeps an extrapolated time within the range of a histogram.
+const maxScaledTime = 59 * time.Minute
+
+func scaleTime(d time.Duration, scale float64) time.Duration {
+	return time.Duration(min(float64(d)*scale, float64(maxScaledTime)))
+}
+
+// measureStore fills the first stream of a closed replay, and returns the space and the crash recovery
+// time that this implies for StoreSize.
+func (p *Failover) measureStore(ctx context.Context, env *Env, r *replay) ([]measure.Measurement, error) {
+	s := r.streams[0]
+	dir, cfg := s.store.Dir(), s.storeConfig()
+	cfg.MaxBytes, cfg.MaxMsgs, cfg.MaxAge, cfg.PerSubject = 0, 0, 0, 0
+	cfg.SyncAlways, cfg.AsyncFlush = false, true
+
+	var stored int64
+	var cache *measure.Cache
+	fillCtx, cancel := context.WithTimeoutCause(ctx, crashTimeout, ErrAborted)
+	defer cancel()
+	err := await(fillCtx, func() (err error) {
+		if stored, err = s.fillAndKill(fillCtx, dir, cfg, min(int64(p.StoreSize), crashSampleBytes)); err == nil {
+			cache, err = dropPageCache(dir)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	space, err := p.scaleSpace(r, dir, stored)
+	if err != nil {
+		return nil, err
+	}
+
+	recoverCtx, cancel := context.WithTimeoutCause(ctx, crashTimeout, ErrAborted)
+	defer cancel()
+	sampler, start := env.StartSampler(), time.Now()
+	err = await(recoverCtx, func() error {
+		store, err := natsfs.OpenStore(dir, cfg)
+		if err != nil {
+			return err
+		}
+		return store.Abandon()
+	})
+	elapsed, stats := time.Since(start), sampler.Stop()
+	stats.Cache = cache
+	// After a timeout the time is a lower bound, and ErrAborted prevents a pass.
+	return []measure.Measurement{
+		valueMetric("crash_recovery", measure.Seconds, start, elapsed, stats, elapsed.Seconds()*float64(p.StoreSize)/float64(stored)),
+		valueMetric(measure.DemandSpace, measure.Bytes, start, elapsed, measure.Context{}, space),
+	}, err
+}
+
+// fillAndKill reopens the stream and adds messages until it has at least the given bytes. It leaves
+// the state file outdated, as a kill does, and returns the stream's size.
+func (s *replayStream) fillAndKill(ctx context.Context, dir string, cfg natsfs.StoreConfig, bytes int64) (int64, error) {
+	store, err := natsfs.OpenStore(dir, cfg)
+	if err != nil {
+		return 0, err
+	}
+	missing := max(2, (bytes-int64(store.State().Bytes))/s.params.recordSize())
+	for n := int64(0); n < missing && err == nil; n++ {
+		subject, _ := s.message(n)
+		_, err = store.StoreMsg(subject, nil, s.payload.message(n))
+		if n == 0 && err == nil {
+			err = store.ForceWriteFullState()
+		}
+		err = errors.Join(err, context.Cause(ctx))
+	}
+	stored := int64(store.State().Bytes)
+	return stored, errors.Join(err, store.Abandon())
+}
+
+// scaleSpace returns the bytes that the workload's files take once its streams hold StoreSize. The
+// stream in dir holds stored bytes.
+func (p *Failover) scaleSpace(r *replay, dir string, stored int64) (float64, error) {
+	var blocks, smallFiles int64
+	err := eachFile(r.dir, func(path string, size int64) {
+		_, isBlock := blockIndex(path)
+		switch {
+		case !isBlock:
+			smallFiles += 2*smallWriteBytes + size // with a share of the directories
+		case filepath.Dir(filepath.Dir(path)) == dir:
+			blocks += max(size, smallWriteBytes)
+		}
+	})
+	// The user's messages may not compress at all.
+	space := float64(p.StoreSize)*max(1, float64(blocks)/float64(stored)) + float64(smallFiles)/p.Fraction
+	if p.replicated() { // the round is too short for the Raft logs to reach their size
+		space += min(float64(p.Streams)*2*float64(natsfs.StreamSnapshots.Bytes), float64(p.StoreSize))
+	}
+	return space, err
+}
