@@ -21,12 +21,14 @@ type Profile struct {
 	Changed     bool     `yaml:"-" json:"changed,omitempty"`
 	Description string   `yaml:"description" json:"description"`
 	Workload    Workload `yaml:"workload" json:"workload"`
-	// MaxDuration is the time limit of the whole run.
+	// MaxDuration is the deadline of the whole run, unless --duration sets one. It grows with the
+	// variants that flags add to the steps.
 	MaxDuration Duration `yaml:"max-duration" json:"max_duration"`
 	// Planned is how long the planned rounds take on a healthy volume; 0 is MaxDuration. The rest
-	// of MaxDuration is for extra rounds of inconclusive steps.
+	// of MaxDuration is a margin for slow volumes. A shorter --duration shrinks the rounds, and a
+	// longer one lengthens them.
 	Planned Duration `yaml:"expected-duration,omitempty" json:"expected_duration,omitempty"`
-	// Soak runs the steps in turn until MaxDuration, even if all thresholds are decided.
+	// Soak runs the steps in turn until MaxDuration.
 	Soak bool `yaml:"soak,omitempty" json:"soak,omitempty"`
 	// Rounds is the default number of rounds per step.
 	Rounds     int         `yaml:"rounds" json:"rounds"`
@@ -46,7 +48,7 @@ type Step struct {
 	// Set holds the probe's parameters by name. A value with commas makes one
 	// variant of the step for each.
 	Set map[string]string `yaml:"set,omitempty" json:"set,omitempty"`
-	// Duration is how long one round measures, unless the run overrides MaxDuration.
+	// Duration is how long one round measures, unless --duration scales it.
 	Duration Duration `yaml:"duration" json:"duration"`
 	// Warmup precedes each round and is not measured.
 	Warmup Duration `yaml:"warmup,omitempty" json:"warmup,omitempty"`

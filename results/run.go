@@ -51,6 +51,9 @@ type Run struct {
 	Incidents     []Incident `json:"incidents,omitempty"`
 	Notes         []string   `json:"notes,omitempty"` // caveats of the whole run
 	Interrupted   bool       `json:"interrupted,omitempty"`
+	// LiveData is set if the volume may already hold a JetStream store: one was found, or the run
+	// had --allow-live.
+	LiveData bool `json:"live_data,omitempty"`
 	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not
 	// visible.
 	Traffic []Traffic `json:"traffic,omitempty"`
@@ -142,11 +145,10 @@ type Step struct {
 	Informative bool              `json:"informative,omitempty"`  // it does not affect the verdict
 	Background  bool              `json:"background,omitempty"`   // it ran concurrently with all other steps
 	Note        string            `json:"note,omitempty"`         // which servers have this semaphore size
-	Rounds      int               `json:"rounds"`                 // as planned; an extension may double them
+	Rounds      int               `json:"rounds"`                 // as planned
 	// Scale is the factor from the durations that the step measured to those of the whole workload,
 	// if it ran only a part; otherwise 0.
 	Scale    float64       `json:"scale,omitempty"`
-	Extended bool          `json:"extended,omitempty"` // it got extra rounds to decide a threshold
 	Duration time.Duration `json:"duration_ns"`
 	Warmup   time.Duration `json:"warmup_ns,omitempty"`
 	// PeakMemory is the peak RSS of this step's workers, in bytes.
@@ -274,7 +276,7 @@ type IncidentKind string
 
 // The kinds of incidents.
 const (
-	Stalled              IncidentKind = "stalled"               // the volume did not respond by a round's deadline
+	Stalled              IncidentKind = "stalled"               // the volume hung: it completed no I/O for the stall timeout
 	VolumeError          IncidentKind = "error"                 // the volume returned an I/O error, or crashed a server
 	ToolError            IncidentKind = "tool-error"            // another error, not caused by the volume
 	Full                 IncidentKind = "full"                  // free space fell to the reserve, or ran out

@@ -56,7 +56,6 @@ func (d *capacityDriver) Schedule(ctx context.Context, r *runner.Runner) {
 			}
 		}
 	}
-	d.runExtra(ctx, r)
 }
 
 // maxCurveRate, in msg/s, keeps the latency curve below the rate at which a small machine is CPU-bound.

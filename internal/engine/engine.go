@@ -4,22 +4,20 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/task"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/system"
 )
 
 // Mode is a kind of run: Check, Capacity or *Bench.
 type Mode interface {
-	// newJob validates and plans a run. It may change req, but not what req points to.
+	// newJob validates and plans a run. It may change req, but not what req points to, and
+	// leaves the time limit in req.MaxDuration.
 	newJob(req *Request) (*job, error)
 }
 
@@ -40,16 +38,6 @@ func Run(ctx context.Context, req Request) (*results.Run, error) {
 	return r.Run(ctx, driver)
 }
 
-// Simulate schedules a request as Run does, but calls perform for each round. It starts no
-// process and touches no volume.
-func Simulate(ctx context.Context, req Request, facts system.Volume, perform func(context.Context, runner.SimulatedRound) error) (*results.Run, error) {
-	r, driver, err := newRunner(req)
-	if err != nil {
-		return nil, err
-	}
-	return r.Simulate(ctx, driver, facts, perform), nil
-}
-
 // newRunner validates and plans req, and returns the runner and the driver that execute it.
 func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	if req.Mode == nil {
@@ -61,7 +49,7 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	}
 	r := runner.New(runner.Config{
 		Dir: req.Dir, Targets: req.Targets, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
-		MaxDuration: cmp.Or(req.MaxDuration, time.Duration(req.Profile.MaxDuration)), Reserve: req.Reserve,
+		MaxDuration: req.MaxDuration, Reserve: req.Reserve,
 		AllowLive: req.AllowLive, Precondition: req.Precondition, Durability: req.Durability, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
 	if req.Baseline != nil {
@@ -78,8 +66,8 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 	return &job{
 		steps: p.steps,
 		policy: runner.Policy{
-			StallTimeout: task.StallTimeout,
-			Hints:        runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkloadHint},
+			MaxOverrun: task.StallTimeout,
+			Hints:      runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkloadHint},
 		},
 		result: &results.Run{
 			Tool: req.Tool, Host: req.Host, StartAt: req.StartAt, Seed: req.Seed, Labels: req.Labels, Profile: profile,
@@ -108,13 +96,4 @@ func canonicalProfile(o Options) (p profiles.Profile, err error) {
 	}
 	p.KeyMetrics, err = checkKeyMetrics(p.KeyMetrics)
 	return p, err
-}
-
-// runRound runs a round of s, and marks s as extended if that exceeds its planned rounds.
-func runRound(ctx context.Context, r *runner.Runner, s *runner.Step) bool {
-	ran := r.Round(ctx, s)
-	if ran {
-		s.Extended = s.Done > s.Rounds
-	}
-	return ran
 }

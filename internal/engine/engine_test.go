@@ -8,26 +8,33 @@ import (
 	"time"
 
 	"storebench/internal/engine/runner"
+	"storebench/probes"
 	"storebench/results"
-	"storebench/results/system"
 )
 
-// simulate returns the result of a run in virtual time, and the titles of its rounds. Each round
-// takes its planned time, measures nothing, and is aborted if abort is set.
-func simulate(t *testing.T, req Request, abort bool) (run *results.Run, rounds []string) {
+// schedule returns the result of a run in virtual time, and the titles of its rounds. Each round
+// takes its planned time, measures nothing, and ends with outcome.
+func schedule(t *testing.T, req Request, outcome error) (run *results.Run, rounds []string) {
+	t.Helper()
+	return scheduleWith(t, req, func(runner.Driver) {}, func(*runner.Step) error { return outcome })
+}
+
+// scheduleWith is like schedule, but lets the test adjust the driver and decide how each round ends.
+func scheduleWith(t *testing.T, req Request, adjust func(runner.Driver), end func(*runner.Step) error) (run *results.Run, rounds []string) {
 	t.Helper()
 	req.CPUs = 2
 	synctest.Test(t, func(t *testing.T) {
-		var err error
-		run, err = Simulate(t.Context(), req, system.Volume{}, func(_ context.Context, round runner.SimulatedRound) error {
-			rounds = append(rounds, round.Step.Title())
-			time.Sleep(round.Step.Duration)
-			if abort {
-				round.Abort()
-			}
-			return nil
-		})
+		r, driver, err := newRunner(req)
 		must(t, err)
+		r.Execute = func(_ context.Context, s *runner.Step) error {
+			rounds = append(rounds, s.Title())
+			time.Sleep(s.Warmup + s.Duration + runner.RoundOverhead)
+			return end(s)
+		}
+		adjust(driver)
+		driver.Schedule(t.Context(), r)
+		run = r.Result()
+		driver.Finish(run)
 	})
 	return run, rounds
 }
@@ -35,7 +42,7 @@ func simulate(t *testing.T, req Request, abort bool) (run *results.Run, rounds [
 // A benchmark visits every cell once before it repeats any.
 func TestBenchDriver(t *testing.T) {
 	bench := &Bench{Probes: []string{"fsync"}, Vary: parseOverrides("concurrency=1,2,4"), Rounds: 2}
-	run, rounds := simulate(t, Request{Mode: bench, Options: Options{Profile: testProfile()}}, false)
+	run, rounds := schedule(t, Request{Mode: bench, Options: Options{Profile: testProfile()}}, nil)
 	if len(rounds) != 6 || run.Bench == nil || run.Bench.Operations[0].Metric != "fdatasync" {
 		t.Fatalf("rounds %q, matrix %+v", rounds, run.Bench)
 	}
@@ -50,11 +57,11 @@ func TestBenchDriver(t *testing.T) {
 func TestAbortedRounds(t *testing.T) {
 	soak, check := soakProfile(), soakProfile()
 	check.Soak = false
-	run, rounds := simulate(t, Request{Options: Options{Profile: soak}}, true)
-	if len(rounds) != 71 || len(run.Incidents) > 0 || run.Steps[0].Extended { // 71 rounds of 50 s fit into an hour with its cleanup
-		t.Errorf("soak: %d rounds, incidents %+v, extended %v", len(rounds), run.Incidents, run.Steps[0].Extended)
+	run, rounds := schedule(t, Request{Options: Options{Profile: soak}}, probes.ErrAborted)
+	if len(rounds) != 71 || len(run.Incidents) > 0 { // 71 rounds of 50 s fit into an hour with its cleanup
+		t.Errorf("soak: %d rounds, incidents %+v", len(rounds), run.Incidents)
 	}
-	run, rounds = simulate(t, Request{Options: Options{Profile: check}}, true)
+	run, rounds = schedule(t, Request{Options: Options{Profile: check}}, probes.ErrAborted)
 	if len(rounds) != 1 || len(run.Incidents) != 1 || run.Incidents[0].Kind != results.Aborted {
 		t.Errorf("check: %d rounds, incidents %+v", len(rounds), run.Incidents)
 	}

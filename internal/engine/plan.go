@@ -38,6 +38,15 @@ func newStepSpec(step profiles.Step) (stepSpec, error) {
 // newPlan expands a profile's steps into variants and checks every name and
 // value, so that a typo is found before anything is written.
 func newPlan(o Options) (*plan, error) {
+	p, err := newScaledPlan(o, 1)
+	if err != nil || o.MaxDuration <= 0 {
+		return p, err
+	}
+	return newScaledPlan(o, p.durationFactor(o))
+}
+
+// newScaledPlan is newPlan with the length of the rounds multiplied by scale.
+func newScaledPlan(o Options, scale float64) (*plan, error) {
 	p := &plan{}
 	for _, step := range o.Profile.Steps {
 		spec, err := newStepSpec(step)
@@ -49,7 +58,6 @@ func newPlan(o Options) (*plan, error) {
 		}
 		p.specs = append(p.specs, spec)
 	}
-	scale := p.durationFactor(o)
 	for _, step := range p.specs {
 		if !isSelected(o, step.Step) {
 			p.skipped = append(p.skipped, step.Name)

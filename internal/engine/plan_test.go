@@ -223,8 +223,10 @@ func TestPlanDurations(t *testing.T) {
 		duration, warmup time.Duration
 	}{
 		{"default", 0, time.Second, 200 * time.Millisecond},
-		{"half", 10 * time.Second, 500 * time.Millisecond, 100 * time.Millisecond},
-		{"ten times, same warm-up", 200 * time.Second, 10 * time.Second, 200 * time.Millisecond},
+		{"planned time", 20 * time.Second, time.Second, 200 * time.Millisecond},
+		{"shorter, with the same 4 s for setup", 12 * time.Second, 500 * time.Millisecond, 100 * time.Millisecond},
+		{"too short for the setup", 4 * time.Second, 100 * time.Millisecond, 20 * time.Millisecond},
+		{"longer, same warm-up", 200 * time.Second, 10 * time.Second, 200 * time.Millisecond},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -237,29 +239,6 @@ func TestPlanDurations(t *testing.T) {
 				t.Errorf("rounds %d and %d, want 5 and 3", s.Rounds, p.step(t, "storm").Rounds)
 			}
 		})
-	}
-}
-
-// Skipping cluster steps reduces the planned time, but not below what the other steps measure.
-func TestPlanDurationsWithoutRaft(t *testing.T) {
-	for _, test := range []struct {
-		planned, raft time.Duration // of the profile, and of a Raft round
-		timeLimit     time.Duration
-		want          time.Duration // of the step write
-	}{
-		{60 * time.Second, 2 * time.Second, 37500 * time.Millisecond, time.Second}, // 5 rounds of 4.5 s are subtracted
-		{60 * time.Second, 2 * time.Second, 18750 * time.Millisecond, 500 * time.Millisecond},
-		{20 * time.Second, 1400 * time.Millisecond, 9125 * time.Millisecond, 500 * time.Millisecond}, // 19.5 s of 20 s
-		{20 * time.Second, 2 * time.Second, 9125 * time.Millisecond, 500 * time.Millisecond},         // more than the planned time
-		{20 * time.Second, 2 * time.Second, 20 * time.Second, time.Second},
-	} {
-		profile := testProfile()
-		profile.MaxDuration = profiles.Duration(test.planned)
-		profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(test.raft)})
-		p := mustPlan(t, Options{Profile: profile, Skip: []string{"raft"}, MaxDuration: test.timeLimit})
-		if got := p.step(t, "write").Duration; got != test.want {
-			t.Errorf("planned %v, Raft rounds of %v, time limit %v: round duration = %v, want %v", test.planned, test.raft, test.timeLimit, got, test.want)
-		}
 	}
 }
 

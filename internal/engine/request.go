@@ -51,7 +51,8 @@ type Options struct {
 	ServerVersion string
 	// Only and Skip select steps by globs on the step's or the probe's name.
 	Only, Skip []string
-	// MaxDuration is the maximum duration of the run; 0 uses the profile's max-duration.
+	// MaxDuration is the time limit of the run, to which the rounds are scaled. With 0 they keep
+	// their length, and the profile's max-duration is the deadline.
 	MaxDuration time.Duration
 	// AllowLive permits a volume with a live store, and selects only rate-limited steps.
 	AllowLive bool

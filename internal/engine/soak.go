@@ -12,7 +12,7 @@ import (
 // soakPolicy adapts a check's policy to a run of hours, which must continue after a slow period:
 // a storm on a volume without burst credit leaves thousands of writes in flight.
 func soakPolicy(p runner.Policy) runner.Policy {
-	p.StallTimeout = runner.MaxStallTimeout
+	p.MaxOverrun = runner.MaxStallTimeout
 	p.ContinueAfterAbort = true // the thresholds count the abandoned operations
 	p.OpenEnded, p.OneRoundSuffices = true, true
 	p.MaxSlices = 36000 // as many as a one-hour run has; this bounds the size of the result file
@@ -29,7 +29,7 @@ func roundsFactor(o Options) float64 {
 	return min(6, max(0.5, float64(o.MaxDuration)/float64(o.Profile.MaxDuration)))
 }
 
-// soakDriver runs sets of rounds until the time limit, even if all thresholds are decided.
+// soakDriver runs sets of rounds until the time limit.
 type soakDriver struct{ profileDriver }
 
 // Schedule implements runner.Driver.

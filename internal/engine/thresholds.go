@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
@@ -109,13 +108,6 @@ func checkThresholds(thresholds []profiles.Threshold) ([]profiles.Threshold, err
 		checked = append(checked, full)
 	}
 	return checked, nil
-}
-
-// hasThreshold reports whether a threshold that satisfies match may apply to s.
-func hasThreshold(s *runner.Step, thresholds []profiles.Threshold, match func(profiles.Threshold) bool) bool {
-	return !s.Informative && slices.ContainsFunc(thresholds, func(t profiles.Threshold) bool {
-		return match(t) && t.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
-	})
 }
 
 // supportedThresholds drops the thresholds that cannot be evaluated with server, with a note for each.

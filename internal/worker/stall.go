@@ -49,3 +49,37 @@ func (p *Process[E]) WatchStalls(progress func() uint64) (stop func() (longest, 
 	}()
 	return func() (_, _ time.Duration) { <-stopped; return longest, now }
 }
+
+// WaitSampler follows the I/O waits of processes and their children from one sample to the next.
+// The zero value is ready to use.
+type WaitSampler struct {
+	seen map[string]int // the number of samples in which each current wait was seen
+}
+
+// Sample reports whether a thread has been in one wait since the previous sample, and whether a
+// wait that had lasted that long has ended.
+func (s *WaitSampler) Sample(pids ...int) (blocked, unblocked bool) {
+	var waits []string
+	for _, pid := range pids {
+		for _, process := range append(children(pid), pid) {
+			waits = append(waits, kernelWaits(process)...)
+		}
+	}
+	return s.update(waits)
+}
+
+// update implements Sample for the given current waits.
+func (s *WaitSampler) update(waits []string) (blocked, unblocked bool) {
+	current := map[string]int{}
+	for _, wait := range waits {
+		current[wait] = s.seen[wait] + 1
+		blocked = blocked || current[wait] > 1
+	}
+	for wait, samples := range s.seen {
+		if samples > 1 && current[wait] == 0 {
+			unblocked = true
+		}
+	}
+	s.seen = current
+	return blocked, unblocked
+}

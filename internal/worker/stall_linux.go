@@ -4,32 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
-
-const (
-	// stuckThreshold is how long a thread of a killed process must stay in one kernel wait before
-	// the volume is blamed rather than CPU contention.
-	stuckThreshold = time.Second
-	// stuckTimeout is how long Stuck watches for such a wait.
-	stuckTimeout = 3 * time.Second
-)
-
-// Stuck reports whether a killed process has been in the same uninterruptible wait for
-// stuckThreshold. CPU contention cannot cause that: a thread leaves the state when its wait ends.
-func (p *Process[E]) Stuck() bool {
-	var seen waitTracker
-	for end := time.Now().Add(stuckTimeout); time.Now().Before(end) && !p.waitExit(PollInterval); {
-		if seen.poll(p.PID(), 0) >= stuckThreshold {
-			return true
-		}
-	}
-	return false
-}
 
 // wasStopped reports whether a signal has ever stopped the child process.
 func wasStopped(pid int) bool {
@@ -51,6 +32,20 @@ func kernelWaits(pid int) (all []string) {
 	for _, thread := range threads {
 		if wait := threadWait(thread); wait != "" {
 			all = append(all, thread+wait)
+		}
+	}
+	return all
+}
+
+// children returns the child processes of pid, if the kernel lists them (CONFIG_PROC_CHILDREN).
+func children(pid int) (all []int) {
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is valid
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) // the thread may be gone
+		for field := range strings.FieldsSeq(string(text)) {
+			if child, err := strconv.Atoi(field); err == nil {
+				all = append(all, child)
+			}
 		}
 	}
 	return all

@@ -4,8 +4,8 @@ package worker
 
 import "time"
 
-// Stuck assumes that a process that survives a kill is waiting for the volume.
-func (p *Process[E]) Stuck() bool { return true }
+// children is not available on this platform.
+func children(int) []int { return nil }
 
 // wasStopped is not available on this platform.
 func wasStopped(int) bool { return false }

@@ -122,7 +122,6 @@ func warnRun(t testing.TB) *results.Run {
 // inconclusiveRun has too few samples, CPU contention and an interruption.
 func inconclusiveRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Steps[0].Extended = true
 	fsyncs, elections := &run.Steps[0].Measurements[0], &run.Steps[1].Measurements[0]
 	fsyncs.Rounds = []measure.Round{round(0, 500*time.Microsecond, 800*time.Microsecond, 60)}
 	fsyncs.Warnings = []string{"the first round was cold"}

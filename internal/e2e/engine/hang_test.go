@@ -38,6 +38,50 @@ func TestHangDuringRound(t *testing.T) {
 	waitForCleanup(t, v.Path())
 }
 
+// A hang early in a long round ends the run without waiting for the round: wait would time out.
+func TestHangInLongRound(t *testing.T) {
+	t.Parallel()
+	type volume interface {
+		Path() string
+		Stop() error
+		Continue() error
+	}
+	for name, mount := range map[string]func(*testing.T) volume{
+		"block device": func(t *testing.T) volume {
+			return volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
+		},
+		"no device": func(t *testing.T) volume { return newFUSEVolume(t) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			v := mount(t)
+			run := startCheck(t, v.Path(), "--profile", writeProfile(t, "probe: fsync, duration: 200s, set: {max-bytes: 1MiB, writes-per-second: 10}"))
+			clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
+			must(t, v.Stop())
+			t.Cleanup(func() { _ = v.Continue() }) // it may be running already
+			expect(t, run.wait().Outcome, 3)
+			run.incident(results.Stalled)
+			must(t, v.Continue())
+			waitForCleanup(t, v.Path())
+		})
+	}
+}
+
+// A volume that needs long to drain an aborted storm is slow, not hung, and the run continues.
+func TestSlowIsNotHung(t *testing.T) {
+	t.Parallel()
+	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir(), Faults: volumetest.Faults(t, "flush 300ms")})
+	const storm = "probe: term-vote, duration: 1s, set: {mode: storm, groups: 2000, io-semaphore: 4096, timeout: 2s}"
+	run := runCheck(t, v.Path(), "--profile", writeProfile(t, storm, shortFsync))
+	must(t, v.SetFaults())
+	run.requireCompleted()
+	run.incident(results.Aborted)
+	if result := run.result(); len(result.Step("step1").Measurements) == 0 {
+		t.Error("the step after the storm was not measured")
+	}
+	waitForCleanup(t, v.Path())
+}
+
 func TestHungAtStart(t *testing.T) {
 	t.Parallel()
 	v := newFUSEVolume(t)

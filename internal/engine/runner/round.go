@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,20 +9,17 @@ import (
 
 	"storebench/internal/engine/task"
 	"storebench/internal/worker"
+	"storebench/probes"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// ErrStopped is the cause with which a driver cancels the context of its rounds to end the run
-// early. It is neither an incident nor an interruption.
-var ErrStopped = errors.New("stopped by the driver")
-
 var (
 	errFull       = errors.New("out of free space")
 	errLiveImpact = errors.New("fsync latency rose on a volume with live data")
-	// errTimeLimit ends a round that overran the time limit while the volume was responsive. With
-	// more time it might have finished, so it is not a stall.
-	errTimeLimit = errors.New("the round did not finish within the time limit")
+	// errTimeLimit ends a round that overran its timeout while the volume still completed requests.
+	// With more time it might have finished, so it is not a stall.
+	errTimeLimit = errors.New("the round did not finish in time")
 	// errFormationTimeLimit is errTimeLimit for a round in which even a healthy cluster might not have formed.
 	errFormationTimeLimit = errors.New("too little time was left to form the cluster")
 )
@@ -62,51 +60,90 @@ func (r *Runner) Round(ctx context.Context, s *Step) bool {
 	p := Progress{Step: s.Title(), Round: s.Done, Rounds: max(s.Done, s.Rounds)}
 	r.progress(p)
 	start := time.Now()
-	if s.Done == 1 {
-		s.Started = start
-	}
-	err := r.execute(ctx, s)
+	err := r.Execute(ctx, s)
 	s.MaxRoundTime = max(s.MaxRoundTime, time.Since(start))
 	r.rounds++
 	p.Done = true
 	r.progress(p)
 	if err != nil {
 		r.recordFailure(ctx, s, err)
-		r.notifyUpdate(s)
 	}
 	return true
 }
 
-// runWorker executes one round in a new worker process.
+// runWorker executes one round in a new worker process, and watches its volumes for a hang until
+// that has exited. It returns probes.ErrAborted if the round ended with writes in flight.
 func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	in := r.roundInput(s)
 	p, err := roundTask.Start(s.Name, in)
 	if err != nil {
 		return err
 	}
+	volumes := r.volumesOf(s)
+	watched, endWatch := watchForHang(ctx, volumes, p.PID())
+	err = r.awaitRound(watched, p, s)
+	if !r.drain(watched, p, err) {
+		r.warn("process %d of %s is still blocked in the kernel and was abandoned", p.PID(), s.Title())
+		err = cmp.Or(err, context.Cause(watched), probes.ErrAborted)
+	}
+	hang := endWatch()
+	if hang == nil && err != nil {
+		hang = checkForHang(ctx, volumes)
+	}
 	s.abortedDir = ""
+	if err != nil {
+		s.abortedDir = in.Name
+	}
+	return cmp.Or(hang, err)
+}
+
+// awaitRound records the measurements of a round's worker, and returns how the round ended.
+func (r *Runner) awaitRound(ctx context.Context, p *worker.Process[roundEvent], s *Step) error {
 	sampler := measure.StartContext(nil, p.PID())
-	full := s.Warmup + s.Duration + s.Info().Overhead + r.StallTimeout
-	timeout := r.capToDeadline(full)
-	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
+	timeout := r.capToDeadline(s.Warmup + s.Duration + s.Info().Overhead + r.MaxOverrun)
+	aborted := false
+	err := p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
 		r.record(s, m.Event.Measurements)
 		r.record(CanaryOf(r.Steps), m.Event.Canary)
 		s.PeakMemory = max(s.PeakMemory, m.Event.PeakMemory)
-		if m.Event.Aborted {
-			s.abortedDir = in.Name
-			r.recordAbort(s)
-		}
+		aborted = aborted || m.Event.Aborted
 	})
-	cpuLost := sampler.Stop().CPULost()
-	err = discountCPUWait(errors.Join(err, r.reap(p, s, err, cpuLost)), cpuLost)
-	if isStall(err) && timeout < full && !errors.Is(err, worker.ErrBlocked) && r.responsive(ctx, s) {
-		cause := errTimeLimit
-		if s.Raft && timeout < s.Warmup+s.Duration+formationTimeout {
-			cause = errFormationTimeLimit
-		}
-		return fmt.Errorf("%w: stopped after %v", cause, timeout.Round(time.Millisecond))
+	err = discountCPUWait(err, sampler.Stop().CPULost())
+	if err == nil && aborted {
+		return probes.ErrAborted
 	}
-	return err
+	overran := isStall(err) && ctx.Err() == nil && !errors.Is(err, worker.ErrFrozen)
+	if !overran {
+		return err
+	}
+	cause := errTimeLimit
+	pastDeadline := !time.Now().Before(r.Deadline)
+	if s.Raft && pastDeadline && timeout < s.Warmup+s.Duration+formationTimeout {
+		cause = errFormationTimeLimit
+	}
+	return fmt.Errorf("%w: stopped after %v", cause, timeout.Round(time.Millisecond))
+}
+
+// finishedExitGrace is how long a worker that has finished its round gets to exit by itself.
+const finishedExitGrace = 2 * time.Second
+
+// drain ends a round's worker and reports whether it exited. A process cannot exit before its
+// writes in flight have completed, so drain waits for them until the deadline or the end of ctx.
+func (r *Runner) drain(ctx context.Context, p *worker.Process[roundEvent], outcome error) (exited bool) {
+	grace := task.ExitGrace
+	if outcome == nil {
+		grace = finishedExitGrace
+	}
+	if p.Stop(grace) {
+		return true
+	}
+	select {
+	case <-p.Exited:
+		return true
+	case <-ctx.Done():
+	case <-time.After(time.Until(r.Deadline) - CleanupTime):
+	}
+	return false
 }
 
 // roundInput returns the worker's input for the current round of s.
@@ -120,7 +157,7 @@ func (r *Runner) roundInput(s *Step) roundInput {
 		in.Servers.Processes = append(in.Servers.Processes, t.Servers.Processes...)
 		in.Servers.Threads = append(in.Servers.Threads, t.Servers.Threads...)
 	}
-	if canary := CanaryOf(r.Steps); canary != nil && canary != s {
+	if canary := CanaryOf(r.Steps); canary != nil {
 		in.Canary = canary.Parameters
 	}
 	if r.MaxSlices > 0 {
@@ -152,14 +189,7 @@ func (r *Runner) clusterInput(s *Step) *clusterInput {
 // record adds measurements to s, which may be nil.
 func (r *Runner) record(s *Step, measured []measure.Measurement) {
 	if s != nil && len(measured) > 0 {
-		s.merge(dedupCPUWait(measured))
-		r.notifyUpdate(s)
-	}
-}
-
-func (r *Runner) notifyUpdate(s *Step) {
-	if r.OnUpdate != nil {
-		r.OnUpdate(s)
+		s.merge(measured)
 	}
 }
 
@@ -171,15 +201,15 @@ func (r *Runner) stopOutOfTime(s *Step) {
 	}
 }
 
-// recordAbort stops a step whose round ended with writes in flight. An informative step does not
+// recordAbort stops a step whose round was aborted on a slow volume. An informative step does not
 // affect the verdict, so it gets no incident.
-func (r *Runner) recordAbort(s *Step) {
+func (r *Runner) recordAbort(s *Step, cause error) {
 	if r.ContinueAfterAbort {
 		return
 	}
 	s.Stopped = true
 	if !s.Informative {
-		r.addIncident(results.Aborted, s.Title(), s.Done, errors.New("writes were still in flight at the end of the round, so the step's remaining rounds were skipped"))
+		r.addIncident(results.Aborted, s.Title(), s.Done, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
 	}
 }
 
@@ -193,7 +223,9 @@ func (r *Runner) recordFailure(ctx context.Context, s *Step, err error) {
 		s.Done--
 		r.stopOutOfTime(s)
 	case errors.Is(err, errTimeLimit):
-		r.recordAbort(s)
+		r.recordAbort(s, err)
+	case errors.Is(err, probes.ErrAborted):
+		r.recordAbort(s, errors.New("writes were still in flight at the end of the round"))
 	case ctx.Err() != nil:
 		r.halt(s.Title(), s.Done, context.Cause(ctx))
 	case fromWorker && we.Kind == task.KindVolume:
@@ -213,8 +245,6 @@ func (r *Runner) halt(step string, round int, cause error) {
 	we, fromWorker := errors.AsType[*worker.Error](cause)
 	var kind results.IncidentKind
 	switch {
-	case errors.Is(cause, ErrStopped):
-		return
 	case errors.Is(cause, errCPUContention):
 		kind = results.ToolError
 	case errors.Is(cause, worker.ErrTimeout):

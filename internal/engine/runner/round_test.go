@@ -20,7 +20,6 @@ import (
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
-	"storebench/results/system"
 )
 
 // The reserve is enforced on every target.
@@ -155,32 +154,6 @@ func TestRaftSeconds(t *testing.T) {
 	}
 }
 
-// The metrics of a round share one CPU wait record, but different records stay separate.
-func TestDedupCPUWait(t *testing.T) {
-	round := func(late float64) measure.Measurement {
-		w := measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Delay: late}}}
-		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{CPUWait: &w}}}}
-	}
-	all := dedupCPUWait([]measure.Measurement{round(0.01), round(0.01), round(0.02), {Rounds: make([]measure.Round, 1)}})
-	wait := func(i int) *measure.CPUWait { return all[i].Rounds[0].Context.CPUWait }
-	if wait(0) != wait(1) || wait(1) == wait(2) || wait(2).Slices[0].Delay != 0.02 || wait(3) != nil {
-		t.Errorf("records %p %p %p %p, want only the first two shared and the last nil", wait(0), wait(1), wait(2), wait(3))
-	}
-}
-
-// sequentialDriver is a minimal Driver: it runs the planned rounds of each step in turn.
-type sequentialDriver struct{}
-
-func (sequentialDriver) Prepare(*Runner)     {}
-func (sequentialDriver) Finish(*results.Run) {}
-func (sequentialDriver) Schedule(ctx context.Context, r *Runner) {
-	for _, s := range r.Steps {
-		for range s.Rounds {
-			r.Round(ctx, s)
-		}
-	}
-}
-
 // A round that ends in an error is recorded with its cause, and no run without data passes.
 func TestRoundErrors(t *testing.T) {
 	for _, test := range []struct {
@@ -196,27 +169,34 @@ func TestRoundErrors(t *testing.T) {
 		{"I/O error", &worker.Error{Kind: task.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
 		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
+		{"writes in flight", probes.ErrAborted, results.Aborted, results.Inconclusive, false},
 		{"time limit during the round", errTimeLimit, results.Aborted, results.Inconclusive, false},
 		{"time limit before the cluster formed", errFormationTimeLimit, results.OutOfTime, results.Inconclusive, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			profile, err := profiles.Load("quick")
+			threshold, err := profiles.ParseThreshold("fsync.fdatasync max < 1s")
 			must(t, err)
-			profile.Resolve(false)
+			threshold.Level = profiles.LevelFail
+			profile := profiles.Profile{Name: "test", Thresholds: []profiles.Threshold{threshold}}
+			var steps []*Step
+			for _, name := range []string{"first", "second"} {
+				profile.Steps = append(profile.Steps, profiles.Step{Name: name, Probe: "fsync"})
+				steps = append(steps, &Step{Step: results.Step{Name: name, Probe: "fsync", Rounds: 3}, Instance: &fakeProbe{}})
+			}
 			synctest.Test(t, func(t *testing.T) {
 				rounds := 0
-				var steps []*Step
-				for _, s := range profile.Steps {
-					if !s.Background {
-						steps = append(steps, &Step{Step: results.Step{Name: s.Name, Probe: s.Probe, Rounds: 3}, Instance: &fakeProbe{}})
-					}
-				}
-				r := New(Config{MaxDuration: time.Minute}, Policy{}, steps, &results.Run{Profile: *profile})
-				run := r.Simulate(t.Context(), sequentialDriver{}, system.Volume{}, func(context.Context, SimulatedRound) error {
+				r := New(Config{MaxDuration: time.Minute}, Policy{}, steps, &results.Run{Profile: profile})
+				r.Execute = func(context.Context, *Step) error {
 					rounds++
 					time.Sleep(time.Second)
 					return test.err
-				})
+				}
+				for _, s := range steps {
+					for range s.Rounds {
+						r.Round(t.Context(), s)
+					}
+				}
+				run := r.Result()
 				if len(run.Incidents) == 0 || run.Incidents[0].Kind != test.incident {
 					t.Errorf("incidents %+v, want %s", run.Incidents, test.incident)
 				}

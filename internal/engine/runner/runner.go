@@ -29,8 +29,7 @@ const (
 	// MaxStallTimeout is the longest wait for a volume that is slow but still makes progress.
 	MaxStallTimeout = 2 * time.Minute
 
-	// gracePeriod is how long a round may overrun the time limit, so that a hang near the end can
-	// be distinguished from slowness.
+	// gracePeriod is how long a round may overrun the time limit before it is aborted.
 	gracePeriod = 2 * time.Second
 	// minTimeout is the shortest timeout, which applies when time has run out.
 	minTimeout = 300 * time.Millisecond
@@ -72,9 +71,9 @@ type Config struct {
 
 // Policy is a driver's input to a Runner.
 type Policy struct {
-	// StallTimeout is how long a round may overrun, and then how long its writes in flight and
-	// the cleanup may take, before the volume counts as stalled.
-	StallTimeout time.Duration
+	// MaxOverrun is how long a round may overrun before it is aborted, and how long the cleanup
+	// may take.
+	MaxOverrun time.Duration
 	// ReportWaits records an incident for a long wait outside the rounds, where no probe measures it.
 	ReportWaits bool
 	// FinalSync syncs the volume after the last round, to detect failed background writes.
@@ -129,16 +128,14 @@ type Runner struct {
 	Steps []*Step
 	// Deadline is when the time limit expires.
 	Deadline time.Time
-	// OnUpdate, if set, is called when a step gets measurements or fails, possibly in mid-round.
-	OnUpdate func(*Step)
+	// Execute runs one round of a step, in a worker process. Tests of scheduling replace it.
+	Execute func(context.Context, *Step) error
 
 	result  *results.Run
 	targets []*target // the primary first
 	rand    *rand.Rand
 	rounds  int   // completed so far
 	halted  error // why no more rounds may start
-	// execute runs one round: in a worker, or in a simulation.
-	execute func(context.Context, *Step) error
 }
 
 // New returns a Runner that fills in result. It reads the seed, the start time and the
@@ -158,20 +155,21 @@ func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 		r.targets = append(r.targets, &target{role: roleMemory, dir: c.MemoryDir})
 	}
 	r.updateNeeds()
-	r.execute = r.runWorker
+	r.Execute = r.runWorker
 	return r
 }
 
 // Run performs the run. An error means that there is no result, for example because preflight
 // failed or ctx ended before the first round; later failures are incidents in the result. Run
-// removes what it wrote even if ctx ends, and returns within a few seconds of the deadline
-// whatever the volume does.
+// removes what it wrote even if ctx ends, and returns soon after the deadline whatever the
+// volume does: at the latest when a volume that completes no I/O has been found to be hung.
 func (r *Runner) Run(ctx context.Context, d Driver) (*results.Run, error) {
 	err := r.open(ctx, d)
 	switch {
 	case err == nil:
 		r.measure(ctx, d)
 		r.finalSync(ctx)
+		r.finalHangCheck(ctx)
 		if r.rounds == 0 {
 			err = context.Cause(ctx)
 		}
@@ -265,7 +263,7 @@ func (r *Runner) progress(p Progress) {
 const setupFactor = 1.25
 
 // timeLeft estimates how long the run will take from now: the time of the planned rounds that
-// remain, or the time until the deadline if the run has no fixed number of rounds or has exceeded it.
+// remain, or the time until the deadline if the run has no fixed number of rounds.
 func (r *Runner) timeLeft() time.Duration {
 	remaining := max(0, time.Until(r.Deadline))
 	if r.OpenEnded {
@@ -275,8 +273,6 @@ func (r *Runner) timeLeft() time.Duration {
 	for _, s := range r.Steps {
 		switch {
 		case s.Background || s.Stopped:
-		case s.Done > s.Rounds:
-			return remaining
 		case s.Done == 0 || s.MaxRoundTime == 0:
 			left += time.Duration(float64(s.Rounds) * float64(s.Duration+s.Warmup) * setupFactor)
 		default:

@@ -1,13 +1,11 @@
 package runner
 
-// This file decides whether a timeout or a long wait is the volume's fault.
+// This file decides whether a timeout or a long wait outside the rounds is the volume's fault.
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"storebench/internal/engine/task"
@@ -19,10 +17,6 @@ import (
 
 // process is a worker.Process with any type of event.
 type process interface {
-	PID() int
-	Stop(grace time.Duration) (exited bool)
-	Stuck() bool
-	Blocked() error
 	WatchStalls(progress func() uint64) (stop func() (longest, now time.Duration))
 }
 
@@ -41,47 +35,6 @@ func discountCPUWait(err error, cpuLost float64) error {
 // isStall reports whether err is a timeout that CPU contention does not explain.
 func isStall(err error) bool {
 	return errors.Is(err, worker.ErrTimeout) && !errors.Is(err, errCPUContention)
-}
-
-// reap waits for a round's worker to exit, and kills it if necessary. After a successful round,
-// writes in flight get the stall timeout to complete. Under CPU contention a killed worker may be
-// slow to exit without being blocked.
-func (r *Runner) reap(p process, s *Step, outcome error, cpuLost float64) error {
-	grace := task.ExitGrace
-	if outcome == nil {
-		grace = r.capToDeadline(r.StallTimeout)
-	}
-	pid := p.PID()
-	switch {
-	case p.Stop(grace):
-		return nil
-	case outcome != nil && !errors.Is(outcome, worker.ErrTimeout):
-		r.warn("process %d of %s is still blocked in the kernel and was abandoned", pid, s.Title())
-		return nil // not a stall: it did not get the stall timeout
-	case cpuLost >= measure.CPUContentionHigh && !p.Stuck():
-		return fmt.Errorf("%w waiting for process %d, which was killed", worker.ErrTimeout, pid)
-	}
-	return fmt.Errorf("%w waiting for process %d, which is %w and was abandoned", worker.ErrTimeout, pid, p.Blocked())
-}
-
-// responseTimeout bounds the test write with which responsive checks a volume.
-const responseTimeout = time.Second
-
-// responsive reports whether every volume of s completes a small write and fsync. It tests them
-// in parallel, since time has run out.
-func (r *Runner) responsive(ctx context.Context, s *Step) bool {
-	var wg sync.WaitGroup
-	var failed atomic.Bool
-	for _, t := range r.volumesOf(s) {
-		wg.Go(func() {
-			in := fillInput{Scratch: t.scratch, Bytes: probes.CanaryBytes}
-			if _, err := fillTask.Call(ctx, "touch", in, worker.Timeouts{Total: responseTimeout}); err != nil {
-				failed.Store(true)
-			}
-		})
-	}
-	wg.Wait()
-	return !failed.Load()
 }
 
 // longWait is the shortest wait outside the rounds that is an incident: the 2 s at which
@@ -131,7 +84,7 @@ func (r *Runner) finalSync(ctx context.Context) {
 	}
 	defer p.Stop(task.ExitGrace)
 	defer r.watchWaits(r.primary(), p, true)("during the final sync")
-	timeout := max(r.capToDeadline(task.StallTimeout), longWait+responseTimeout)
+	timeout := max(r.capToDeadline(task.StallTimeout), longWait+time.Second)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[task.None]) {})
 	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == task.KindVolume {
 		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a background write failed: %w", we))

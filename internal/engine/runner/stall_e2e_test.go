@@ -135,17 +135,19 @@ func TestStallBetweenRounds(t *testing.T) {
 	}
 }
 
-// A worker that is blocked in the kernel is a hang, however much CPU time was lost.
-func TestBlockedWorkerUnderCPUContention(t *testing.T) {
+// A volume that hangs after the last round is reported as hung. A test write that is blocked in the
+// kernel is a hang however much CPU time was lost.
+func TestHungAfterLastRound(t *testing.T) {
 	t.Parallel()
-	const lost = 0.98
-	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir(), Faults: volumetest.Faults(t, "hang after 0s")})
-	r := &Runner{Deadline: time.Now()}
-	p, err := inspectTask.Start("inspect", inspectInput{Dir: v.Path()})
-	must(t, err)
-	err = p.Await(t.Context(), worker.Timeouts{Total: stallTime}, func(worker.Message[*inspection]) {})
-	if err = discountCPUWait(errors.Join(err, r.reap(p, &Step{}, err, lost)), lost); !errors.Is(err, worker.ErrBlocked) || errors.Is(err, errCPUContention) {
-		t.Errorf("got %v, want a worker blocked in the kernel", err)
+	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
+	r := mustOpen(t, newTestRunner(Config{}, v.Path()))
+	if r.finalHangCheck(t.Context()); r.halted != nil {
+		t.Fatalf("halted before the hang: %v", r.halted)
+	}
+	stall(t, v, time.Hour)
+	r.finalHangCheck(t.Context())
+	if !errors.Is(r.halted, worker.ErrBlocked) || !isStall(r.halted) {
+		t.Errorf("halted by %v, want a worker blocked in the kernel", r.halted)
 	}
 }
 

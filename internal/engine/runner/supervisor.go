@@ -28,9 +28,9 @@ const (
 	// livePollInterval, and times an fsync at each poll.
 	pollInterval     = 200 * time.Millisecond
 	livePollInterval = 50 * time.Millisecond
-	// interruptCleanupTimeout bounds cleanup after Ctrl-C.
-	interruptCleanupTimeout = 2 * time.Second
-	// minCleanupTimeout bounds cleanup on a hung volume when time has run out.
+	// shortCleanupTimeout bounds cleanup after Ctrl-C or a hang.
+	shortCleanupTimeout = 2 * time.Second
+	// minCleanupTimeout bounds cleanup if the scratch directory could not be created.
 	minCleanupTimeout = 700 * time.Millisecond
 )
 
@@ -151,12 +151,10 @@ func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baselines chan
 func (r *Runner) close(interrupted bool) {
 	timeout := task.StallTimeout
 	switch {
-	case interrupted:
-		timeout = interruptCleanupTimeout
+	case interrupted, isStall(r.halted):
+		timeout = shortCleanupTimeout
 	case r.halted == nil:
-		timeout = r.StallTimeout
-	case isStall(r.halted), errors.Is(r.halted, ErrStopped):
-		timeout = max(minCleanupTimeout, min(task.StallTimeout, time.Until(r.Deadline)))
+		timeout = r.MaxOverrun
 	}
 	var wg sync.WaitGroup
 	errs := make([]error, len(r.targets))
@@ -177,8 +175,11 @@ func (r *Runner) close(interrupted bool) {
 	wg.Wait()
 	for i, err := range errs {
 		t, timedOut := r.targets[i], errors.Is(err, worker.ErrTimeout)
-		if t.stillBlocked() && timedOut && r.halted == nil && !interrupted {
-			r.addIncident(results.Stalled, "", 0, t.annotate(fmt.Errorf("removing the scratch directory: %w", err)))
+		mayBeHung := t.stillBlocked() && timedOut
+		if mayBeHung && r.halted == nil && !interrupted {
+			if hang := awaitWorker(context.Background(), t, t.supervisor); isStall(hang) {
+				r.addIncident(results.Stalled, "", 0, fmt.Errorf("removing the scratch directory: %w", hang))
+			}
 		}
 		switch {
 		case timedOut:

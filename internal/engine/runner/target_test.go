@@ -69,7 +69,7 @@ func emptyDir(t *testing.T) string {
 // newTestRunner returns a Runner that has done nothing yet.
 func newTestRunner(c Config, dir string, steps ...*Step) *Runner {
 	c.Dir, c.MaxDuration = dir, time.Minute
-	policy := Policy{StallTimeout: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
+	policy := Policy{MaxOverrun: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
 	return New(c, policy, steps, &results.Run{Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}})
 }
 

@@ -1,0 +1,195 @@
+package runner
+
+// This file distinguishes a hung volume from a slow one. A volume is hung if it completes nothing
+// for task.StallTimeout while a small synced test write, or a request in its device, is pending.
+// One that completes anything is slow, however long its queue is.
+//
+// The test write is made only if a volume seems stalled, or a round has failed, or the rounds are
+// over, so it does not add to the I/O that a round measures on a healthy volume.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"storebench/internal/engine/task"
+	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results/measure"
+)
+
+const (
+	// sampleInterval is how often a volume's activity is sampled. Time is counted in samples, so
+	// that it does not advance while this process is suspended.
+	sampleInterval = time.Second
+	// stalledSamples is the number of consecutive stalled samples that lead to a test write.
+	stalledSamples = 2
+	// unblockedSamples is the number of samples in which long waits must end to show that a volume
+	// completes requests. One is not enough, because the exit of a process also ends its waits.
+	unblockedSamples = 2
+)
+
+// activity is what a volume has done since the previous sample.
+type activity struct {
+	completed bool // its device completed a request; the other fields are then not set
+	inFlight  bool // its device has requests in flight
+	blocked   bool // a worker's thread has been in one I/O wait all the time
+	unblocked bool // such a wait has ended
+}
+
+// sampleActivity returns a function that samples t's device, if it has one, and the given workers.
+func sampleActivity(t *target, pids ...int) func() activity {
+	completions := measure.Completions(t.Facts.Device.Name)
+	last, _ := completions()
+	var waits worker.WaitSampler
+	return func() activity {
+		requests, inFlight := completions()
+		if requests != last {
+			last = requests
+			return activity{completed: true}
+		}
+		blocked, unblocked := waits.Sample(pids...)
+		return activity{inFlight: inFlight, blocked: blocked, unblocked: unblocked}
+	}
+}
+
+// awaitStall returns true once I/O is pending and none completes, and false when ctx ends. An idle
+// volume is not stalled.
+func awaitStall(ctx context.Context, sample func() activity) bool {
+	for stalled := 0; stalled < stalledSamples; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(sampleInterval):
+		}
+		if a := sample(); a.inFlight || a.blocked {
+			stalled++
+		} else {
+			stalled = 0
+		}
+	}
+	return true
+}
+
+// awaitProgress waits until the volume completes a request or ctx ends. done is closed when a
+// pending operation has finished. If the volume is hung, it also returns the last sample.
+func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() activity) (last activity, hung bool) {
+	finished, unblocked := false, 0
+	for waited := time.Duration(0); waited < task.StallTimeout; {
+		select {
+		case <-ctx.Done():
+			return activity{}, false
+		case <-done:
+			finished, done = true, nil
+		case <-time.After(sampleInterval):
+			waited += sampleInterval
+		}
+		last = sample()
+		if last.unblocked {
+			unblocked++
+		}
+		answered := finished && !last.inFlight // otherwise only a cache has answered
+		if last.completed || answered || unblocked >= unblockedSamples {
+			return activity{}, false
+		}
+	}
+	return last, true
+}
+
+// awaitWorker waits until t completes a request of p or of anyone else. It returns an error that
+// matches worker.ErrTimeout if t is hung. others are further workers that use t.
+func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
+	cpu := measure.StartContext(nil)
+	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
+	cpuLost := cpu.Stop().CPULost()
+	if !hung {
+		return nil
+	}
+	err := fmt.Errorf("%w: %s completed no I/O for %v", worker.ErrTimeout, t, task.StallTimeout)
+	if last.blocked || last.inFlight {
+		err = fmt.Errorf("%w, and writes are %w", err, p.Blocked())
+	}
+	return t.annotate(discountCPUWait(err, cpuLost))
+}
+
+// testWrite returns an error if t is hung. A write that fails is a response, and so is not an error.
+func testWrite(ctx context.Context, t *target, workers ...int) error {
+	if ctx.Err() != nil {
+		return nil
+	}
+	p, err := testWriteTask.Start("test write", t.scratch)
+	if errors.Is(err, worker.ErrTimeout) {
+		return err
+	}
+	if err != nil {
+		return nil //nolint:nilerr // that no process can be started says nothing about the volume
+	}
+	defer p.Stop(task.ExitGrace)
+	return awaitWorker(ctx, t, p, workers...)
+}
+
+// testWriteTask makes a small synced write in a scratch directory.
+var testWriteTask = task.Define("test-write", func(ctx context.Context, dir volume.DirRef, _ task.Out[task.None]) error {
+	scratch, err := volume.Join(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer scratch.Release()
+	if err := scratch.Chdir(); err != nil {
+		return err
+	}
+	_, _, err = probes.WriteDurably("test-write", probes.CanaryBytes)
+	return err
+})
+
+// watchForHang watches volumes while the worker pid uses them, and cancels watched if one hangs. end
+// ends the watch, waits for the outcome of a pending test write, and returns the hang or nil.
+func watchForHang(ctx context.Context, volumes []*target, pid int) (watched context.Context, end func() error) {
+	watched, cancel := context.WithCancelCause(ctx)
+	hangs := make([]error, len(volumes))
+	var wg sync.WaitGroup
+	for i, t := range volumes {
+		wg.Go(func() {
+			sample := sampleActivity(t, pid)
+			for awaitStall(watched, sample) {
+				if hangs[i] = testWrite(ctx, t, pid); hangs[i] != nil {
+					cancel(hangs[i])
+					return
+				}
+			}
+		})
+	}
+	return watched, func() error {
+		cancel(nil)
+		wg.Wait()
+		return cmp.Or(hangs...)
+	}
+}
+
+// checkForHang tests volumes in parallel, and returns an error if one is hung.
+func checkForHang(ctx context.Context, volumes []*target) error {
+	hangs := make([]error, len(volumes))
+	var wg sync.WaitGroup
+	for i, t := range volumes {
+		wg.Go(func() { hangs[i] = testWrite(ctx, t) })
+	}
+	wg.Wait()
+	return cmp.Or(hangs...)
+}
+
+// finalHangCheck records a volume that is hung when the rounds are over. Otherwise a hang that
+// began in one of the last rounds would look like poor performance.
+func (r *Runner) finalHangCheck(ctx context.Context) {
+	if isStall(r.halted) {
+		return
+	}
+	volumes := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return t.role == roleMemory })
+	if hang := checkForHang(ctx, volumes); hang != nil {
+		r.halt("", 0, hang)
+	}
+}
