@@ -361,3 +361,14 @@ func TestTargetIsNamedOnce(t *testing.T) {
 		}
 	}
 }
+
+// The result records that the volume may already hold a store.
+func TestLiveData(t *testing.T) {
+	for _, allowLive := range []bool{false, true} {
+		r := newTestRunner(Config{AllowLive: allowLive}, emptyDir(t))
+		r.describeTargets()
+		if r.result.LiveData != allowLive {
+			t.Errorf("LiveData = %v with AllowLive = %v", r.result.LiveData, allowLive)
+		}
+	}
+}
