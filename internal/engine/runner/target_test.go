@@ -69,7 +69,7 @@ func emptyDir(t *testing.T) string {
 // newTestRunner returns a Runner that has done nothing yet.
 func newTestRunner(c Config, dir string, steps ...*Step) *Runner {
 	c.Dir, c.MaxDuration = dir, time.Minute
-	policy := Policy{StallTimeout: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
+	policy := Policy{MaxOverrun: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
 	return New(c, policy, steps, &results.Run{Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}})
 }
 
@@ -358,6 +358,17 @@ func TestTargetIsNamedOnce(t *testing.T) {
 	for _, text := range []string{"input/output error", "the target /mnt/b: input/output error"} {
 		if got := (targetError{errors.New(text), "/mnt/b"}).Error(); got != "the target /mnt/b: input/output error" {
 			t.Errorf("targetError(%q) = %q, want the target named once", text, got)
+		}
+	}
+}
+
+// The result records that the volume may already hold a store.
+func TestLiveData(t *testing.T) {
+	for _, allowLive := range []bool{false, true} {
+		r := newTestRunner(Config{AllowLive: allowLive}, emptyDir(t))
+		r.describeTargets()
+		if r.result.LiveData != allowLive {
+			t.Errorf("LiveData = %v with AllowLive = %v", r.result.LiveData, allowLive)
 		}
 	}
 }
