@@ -114,7 +114,6 @@ func canonicalProfile(o Options) (p profiles.Profile, err error) {
 func runRound(ctx context.Context, r *runner.Runner, s *runner.Step) bool {
 	ran := r.Round(ctx, s)
 	if ran {
-		s.Extended = s.Done > s.Rounds
 	}
 	return ran
 }

@@ -51,8 +51,8 @@ func TestAbortedRounds(t *testing.T) {
 	soak, check := soakProfile(), soakProfile()
 	check.Soak = false
 	run, rounds := simulate(t, Request{Options: Options{Profile: soak}}, true)
-	if len(rounds) != 71 || len(run.Incidents) > 0 || run.Steps[0].Extended { // 71 rounds of 50 s fit into an hour with its cleanup
-		t.Errorf("soak: %d rounds, incidents %+v, extended %v", len(rounds), run.Incidents, run.Steps[0].Extended)
+	if len(rounds) != 71 || len(run.Incidents) > 0 { // 71 rounds of 50 s fit into an hour with its cleanup
+		t.Errorf("soak: %d rounds, incidents %+v", len(rounds), run.Incidents)
 	}
 	run, rounds = simulate(t, Request{Options: Options{Profile: check}}, true)
 	if len(rounds) != 1 || len(run.Incidents) != 1 || run.Incidents[0].Kind != results.Aborted {

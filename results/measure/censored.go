@@ -36,18 +36,6 @@ func (d *Distribution) AddLost(other *Distribution) {
 	d.Censored = mergeCensored(slices.Concat(d.Censored, other.Censored))
 }
 
-// LostIn returns the failed, missed, unfinished and clamped operations of rounds.
-func LostIn(rounds []Round) *Distribution {
-	lost := &Distribution{}
-	for _, r := range rounds {
-		if d := r.Distribution; d != nil {
-			lost.AddLost(d)
-			lost.Clamped += d.Clamped
-		}
-	}
-	return lost
-}
-
 // mergeCensored sorts in place, shortest first, and merges equal durations.
 func mergeCensored(all []Censored) []Censored {
 	slices.SortFunc(all, func(a, b Censored) int { return cmp.Compare(a.Seconds, b.Seconds) })
@@ -66,10 +54,10 @@ func mergeCensored(all []Censored) []Censored {
 	return merged
 }
 
-// certainlyAbove returns how many operations are known to have taken longer than threshold seconds.
+// CertainlyAbove returns how many operations are known to have taken longer than threshold seconds.
 // Failed and missed operations exceed every threshold. One that was abandoned before the threshold
 // might still have met it.
-func (d *Distribution) certainlyAbove(threshold float64) int64 {
+func (d *Distribution) CertainlyAbove(threshold float64) int64 {
 	n := d.CountAbove(threshold) + d.Failed + d.Missed
 	for _, c := range d.Censored {
 		if c.Seconds >= threshold {

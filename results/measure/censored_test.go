@@ -23,8 +23,8 @@ func TestCountAboveWithLostOperations(t *testing.T) {
 		threshold         float64
 		certain, possible int64
 	}{{0.0015, 16, 17}, {1, 15, 16}, {2, 13, 16}, {4, 12, 15}, {5, 2, 15}} {
-		possible, _ := countAbove([]*Distribution{d}, tt.threshold)
-		if certain := d.certainlyAbove(tt.threshold); certain != tt.certain || int64(possible) != tt.possible {
+		possible := d.CountAbove(tt.threshold) + d.Lost()
+		if certain := d.CertainlyAbove(tt.threshold); certain != tt.certain || possible != tt.possible {
 			t.Errorf("%v s: %d to %v operations above, want %d to %d", tt.threshold, certain, possible, tt.certain, tt.possible)
 		}
 	}
@@ -42,7 +42,7 @@ func TestCensoredIsBoundedAndRoundTrips(t *testing.T) {
 	if len(d.Censored) != maxCensored || d.Censored[maxCensored-1].Seconds != 2*maxCensored-1 {
 		t.Fatalf("%d censored entries: %v", len(d.Censored), d.Censored)
 	}
-	if n := d.certainlyAbove(0); n != 3*maxCensored {
+	if n := d.CertainlyAbove(0); n != 3*maxCensored {
 		t.Errorf("%d of %d are counted", n, 3*maxCensored)
 	}
 	text, err := json.Marshal(d)

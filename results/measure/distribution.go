@@ -328,17 +328,6 @@ func joinBuckets(a, b []bucket) []bucket {
 	return append(append(joined, a...), b...)
 }
 
-// above returns the number of operations in bucket edge or higher.
-func (s slice) above(edge int) int64 {
-	var n int64
-	for _, b := range s.buckets {
-		if b.index >= edge {
-			n += b.count
-		}
-	}
-	return n
-}
-
 // median returns the lower edge of the median's bucket, in nanoseconds.
 func (s slice) median() int64 {
 	var n int64

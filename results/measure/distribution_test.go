@@ -284,8 +284,7 @@ func FuzzDistributionJSON(f *testing.F) {
 			t.Fatalf("%s does not round trip: %v", again, err)
 		}
 		rounds := []*Distribution{d, back}
-		FractionAbove(rounds, 0.01, Final)
-		QuantileInterval(rounds, 0.99)
+		Merged(rounds).FractionAbove(0.01)
 	})
 }
 

@@ -20,8 +20,7 @@ func TestDownsample(t *testing.T) {
 		recorder.Shard(0).Record(time.Duration(i)*time.Millisecond, took)
 	}
 	fine, coarse := recorder.Distribution(), recorder.Distribution()
-	cpuWait := &CPUWait{Width: 0.1, Slices: []CPUWaitSlice{{Index: 3, Delay: 0.01}, {Index: 4, Delay: 0.03, VolumeShare: 1, MaxDelay: 0.02}, {Index: 40, Steal: 0.1}}}
-	all := []Measurement{{Rounds: []Round{{Distribution: coarse, Context: Context{CPUWait: cpuWait}}, {}}}}
+	all := []Measurement{{Rounds: []Round{{Distribution: coarse}, {}}}}
 	Downsample(all, 750*time.Millisecond)
 
 	if coarse.Count() != fine.Count() || coarse.Min() != fine.Min() || coarse.Max() != fine.Max() || coarse.Mean() != fine.Mean() {
@@ -45,10 +44,6 @@ func TestDownsample(t *testing.T) {
 	}
 	if before, _ := json.Marshal(fine); 3*len(text) > len(before) {
 		t.Errorf("%d bytes of %d are left", len(text), len(before))
-	}
-	wide := all[0].Rounds[0].Context.CPUWait
-	if len(wide.Slices) != 2 || wide.Slices[0].Delay != 0.04 || wide.Slices[0].VolumeShare != 0.75 || wide.Slices[0].MaxDelay != 0.02 || wide.Slices[1].Index != 5 {
-		t.Errorf("CPU wait: %+v", wide)
 	}
 	one := NewRecorder(1, time.Second)
 	one.Shard(0).Record(0, 12345)

@@ -35,6 +35,8 @@ const (
 	Batch     Kind = "batch"
 	Event     Kind = "event"     // a count of unwanted events
 	Integrity Kind = "integrity" // a count of acknowledged data that was lost
+	// Backlog is how far an open-loop load fell behind its schedule: a single value in seconds.
+	Backlog Kind = "backlog"
 	// Harness is the load generator's own lag, not a property of the volume.
 	Harness Kind = "harness"
 	// FileSync is the fsync of one file, and DirSync a rename with the fsync of its directory. Both
@@ -114,6 +116,8 @@ type Round struct {
 	Context      Context       `json:"context"`
 	Distribution *Distribution `json:"distribution,omitempty"`
 	Value        *float64      `json:"value,omitempty"`
+	// AtLeast reports that the load generator, not the volume, limited the round's rate.
+	AtLeast bool `json:"at_least,omitempty"`
 	// Series holds the samples of which Value is the maximum, if any.
 	Series *Series `json:"series,omitempty"`
 	// Progress is the share of its work (0 to 1) that an aborted round completed. It is 0 if the
@@ -134,8 +138,6 @@ type Context struct {
 	// writes and flushes on any disk, and network packets sent. It is set for a volume without a
 	// device whose server process is visible (FUSE).
 	DownstreamRequests *uint64 `json:"downstream_requests,omitempty"`
-	// CPUWait records when the round's threads waited for a CPU.
-	CPUWait *CPUWait `json:"cpu_wait,omitempty"`
 	// Log holds up to MaxLogLines storage-related log lines of external nats-server processes, the most
 	// severe first.
 	Log []LogLine `json:"server_log,omitempty"`
@@ -226,16 +228,10 @@ type GC struct {
 const (
 	// CPUContentionLow is the share of lost CPU time below which no threshold is affected.
 	CPUContentionLow = 0.05
-	// CPUContentionHigh is the share from which contention is the default cause of a high latency.
+	// CPUContentionHigh is the share from which a step is short of CPU.
 	CPUContentionHigh = 0.2
-	// contentionShare is the CPU wait that invalidates a sample, as a share of an operation's
-	// latency or threshold (whichever is longer), or of a time slice for a rate.
-	contentionShare = 0.2
-	// Without PSI, tasks are taken to wait if CPU utilization reaches cpuSaturated and our threads
-	// waited for frequentWaitShare of the time. Values of 0.4 to 0.7 and 0.1 give no wrong verdict
-	// on the recorded runs. Higher values attribute less to contention.
-	frequentWaitShare = 0.1
-	cpuSaturated      = 0.7
+	// cpuCrowded is the CPU utilization from which tasks are taken to wait if PSI is unavailable.
+	cpuCrowded = 0.7
 )
 
 // CPULost returns the share of the round (0 to 1) in which CPU time was unavailable: stolen by the
@@ -250,7 +246,7 @@ func (c Context) CPULost() float64 {
 	switch {
 	case c.Pressure != nil:
 		lost = max(lost, c.Pressure.CPU*others)
-	case c.CPU.Busy >= cpuSaturated && c.CPUWait.frequent():
+	case c.CPU.Busy >= cpuCrowded:
 		lost = max(lost, others)
 	}
 	return min(1, lost)

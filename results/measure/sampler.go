@@ -77,7 +77,6 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 		CPU:                cpuBetween(start.cpu, end.cpu, elapsed),
 		GC:                 gcBetween(&start.gc, &end.gc),
 		DownstreamRequests: downstreamBetween(start.downstream, end.downstream),
-		CPUWait:            cpuWaitBetween(start.at, end.at),
 	}, took
 }
 

@@ -20,8 +20,6 @@ type machine struct {
 	linux.Kernel
 	// quotas are this process's cgroup and its ancestors, any of which can throttle it.
 	quotas []linux.Cgroup
-	// devices are those that the jitter monitor samples.
-	devices []string
 }
 
 func localMachine() machine { return machineAt(linux.Host) }
@@ -98,30 +96,6 @@ func (m machine) downstream(servers *volumeCPU) *uint64 {
 		requests += interfaces.Total().TxPackets - interfaces["lo"].TxPackets
 	}
 	return &requests
-}
-
-// hasSoftwareDevice reports whether any device is implemented in software on this machine, such as
-// a loop or dm-crypt device.
-func (m machine) hasSoftwareDevice() bool { return slices.ContainsFunc(m.devices, m.isSoftwareDevice) }
-
-func (m machine) isSoftwareDevice(name string) bool {
-	dir, err := filepath.EvalSymlinks(filepath.Join(m.Sys, "class", "block", name))
-	if err != nil {
-		return true // unknown
-	}
-	_, diskErr := os.Stat(filepath.Join(dir, "device"))
-	_, parentErr := os.Stat(filepath.Join(filepath.Dir(dir), "device")) // for a partition
-	if diskErr == nil || parentErr == nil {
-		return false
-	}
-	// Linear LVM and multipath only forward requests, but a thin pool has to map them.
-	uuid, _ := os.ReadFile(filepath.Join(dir, "dm", "uuid"))
-	id := strings.TrimSpace(string(uuid))
-	if !strings.HasPrefix(id, "LVM-") && !strings.HasPrefix(id, "mpath-") || strings.HasSuffix(id, "-tpool") {
-		return true
-	}
-	slaves, _ := os.ReadDir(filepath.Join(dir, "slaves"))
-	return len(slaves) == 0 || slices.ContainsFunc(slaves, func(entry os.DirEntry) bool { return m.isSoftwareDevice(entry.Name()) })
 }
 
 // Completions returns a function that reports how many requests a write may have queued behind, as

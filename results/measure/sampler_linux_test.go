@@ -140,42 +140,6 @@ func TestContextOfThisMachine(t *testing.T) {
 	}
 }
 
-// A disk is hardware, even below a linear logical volume.
-func TestSoftwareDevice(t *testing.T) {
-	kernel := fakeMachine(t, map[string]string{
-		"sys/devices/sda/device/model":      "disk",
-		"sys/devices/sda/sda1/partition":    "1",
-		"sys/devices/loop0/size":            "1",
-		"sys/devices/dm-0/dm/uuid":          "LVM-abc\n",
-		"sys/devices/dm-0/slaves/sda1/x":    "",
-		"sys/devices/dm-1/dm/uuid":          "CRYPT-LUKS2-abc\n",
-		"sys/devices/dm-1/slaves/sda1/x":    "",
-		"sys/devices/dm-2/dm/uuid":          "LVM-def\n",
-		"sys/devices/dm-2/slaves/dm-1/x":    "",
-		"sys/devices/dm-3/dm/uuid":          "LVM-abc-tpool\n",
-		"sys/devices/dm-3/slaves/sda1/x":    "",
-		"sys/devices/dm-4/dm/uuid":          "mpath-3600\n",
-		"sys/devices/dm-4/slaves/sda/x":     "",
-		"sys/class/block/dummy/placeholder": "",
-	})
-	for name, dir := range map[string]string{
-		"sda": "sda", "sda1": "sda/sda1", "loop0": "loop0", "dm-0": "dm-0", "dm-1": "dm-1", "dm-2": "dm-2", "dm-3": "dm-3", "dm-4": "dm-4",
-	} {
-		if err := os.Symlink(filepath.Join(kernel.Sys, "devices", dir), filepath.Join(kernel.Sys, "class", "block", name)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for device, want := range map[string]bool{
-		"sda": false, "sda1": false, "dm-0": false, "dm-4": false, "loop0": true, "dm-1": true, "dm-2": true, "dm-3": true, "gone": true,
-	} {
-		m := machineAt(kernel)
-		m.devices = []string{device}
-		if got := m.hasSoftwareDevice(); got != want {
-			t.Errorf("%s: %v, want %v", device, got, want)
-		}
-	}
-}
-
 // Loopback traffic does not count, and a sandbox without disks yields nil.
 func TestDownstreamRequests(t *testing.T) {
 	const network = "header 1\nheader 2\n lo: 0 0 0 0 0 0 0 0 0 9000 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 7 0 0 0 0 0 0\n"

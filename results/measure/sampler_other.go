@@ -6,11 +6,9 @@ import "time"
 
 // machine is a stub: only Linux exposes these statistics without privileges, so a Context holds
 // only GC.
-type machine struct{ devices []string }
+type machine struct{}
 
 func localMachine() machine { return machine{} }
-
-func (machine) hasSoftwareDevice() bool { return true }
 
 func (machine) cpuSecondsOf([]int) float64 { return 0 }
 
@@ -24,9 +22,7 @@ func Completions(string) func() (uint64, bool) { return func() (uint64, bool) { 
 // ThreadCPUWait returns 0: only Linux reports run-queue delay.
 func ThreadCPUWait() time.Duration { return 0 }
 
-func (machine) readWaits() waitCounters { return waitCounters{steal: -1, quota: -1} }
-
-func nanosleep(d time.Duration) { time.Sleep(d) }
+func (machine) readScheduler() schedulerSample { return schedulerSample{at: time.Now()} }
 
 type volumeCPU struct{}
 

@@ -10,7 +10,7 @@ import (
 
 // The CPU time of a volume's server appears in CPU.Volume.
 func TestVolumeServerCPU(t *testing.T) {
-	stop := StartJitterMonitor(VolumeServers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}}, nil)
+	stop := StartMonitor(VolumeServers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}})
 	defer stop()
 	c := StartContext(nil)
 	used := ownCPUSeconds()

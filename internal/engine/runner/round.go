@@ -152,7 +152,7 @@ func (r *Runner) clusterInput(s *Step) *clusterInput {
 // record adds measurements to s, which may be nil.
 func (r *Runner) record(s *Step, measured []measure.Measurement) {
 	if s != nil && len(measured) > 0 {
-		s.merge(dedupCPUWait(measured))
+		s.merge(measured)
 		r.notifyUpdate(s)
 	}
 }

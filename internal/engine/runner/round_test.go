@@ -155,19 +155,6 @@ func TestRaftSeconds(t *testing.T) {
 	}
 }
 
-// The metrics of a round share one CPU wait record, but different records stay separate.
-func TestDedupCPUWait(t *testing.T) {
-	round := func(late float64) measure.Measurement {
-		w := measure.CPUWait{Width: 0.1, Slices: []measure.CPUWaitSlice{{Delay: late}}}
-		return measure.Measurement{Rounds: []measure.Round{{Context: measure.Context{CPUWait: &w}}}}
-	}
-	all := dedupCPUWait([]measure.Measurement{round(0.01), round(0.01), round(0.02), {Rounds: make([]measure.Round, 1)}})
-	wait := func(i int) *measure.CPUWait { return all[i].Rounds[0].Context.CPUWait }
-	if wait(0) != wait(1) || wait(1) == wait(2) || wait(2).Slices[0].Delay != 0.02 || wait(3) != nil {
-		t.Errorf("records %p %p %p %p, want only the first two shared and the last nil", wait(0), wait(1), wait(2), wait(3))
-	}
-}
-
 // sequentialDriver is a minimal Driver: it runs the planned rounds of each step in turn.
 type sequentialDriver struct{}
 

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 	"time"
 
@@ -74,20 +73,4 @@ func (s *Step) merge(measured []measure.Measurement) {
 			}
 		}
 	}
-}
-
-// dedupCPUWait makes the metrics of a round share one CPU wait record. Each arrives from the
-// worker with a copy, which adds up over hours.
-func dedupCPUWait(measured []measure.Measurement) []measure.Measurement {
-	var last *measure.CPUWait
-	for _, m := range measured {
-		for i := range m.Rounds {
-			c := &m.Rounds[i].Context
-			if reflect.DeepEqual(c.CPUWait, last) {
-				c.CPUWait = last
-			}
-			last = c.CPUWait
-		}
-	}
-	return measured
 }

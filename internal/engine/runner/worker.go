@@ -51,7 +51,7 @@ type roundEvent struct {
 
 // roundTask runs one round of a probe in a worker.
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
-	defer measure.StartJitterMonitor(in.Servers, in.Devices)()
+	defer measure.StartMonitor(in.Servers)()
 	probe, err := probes.NewWith(in.Probe, in.Parameters)
 	if err != nil {
 		return err

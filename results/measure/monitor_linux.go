@@ -6,54 +6,15 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // maxThreads bounds the cost of reading schedstat. With more threads, the process causes its own
 // run-queue delay anyway.
 const maxThreads = 256
 
-// nanosleep sleeps in the kernel, because Go's timers are too coarse.
-func nanosleep(d time.Duration) {
-	span := unix.NsecToTimespec(int64(d))
-	_ = unix.Nanosleep(&span, nil)
-}
-
-// readWaits samples the kernel counters that the jitter monitor uses.
-func (m machine) readWaits() waitCounters {
-	w := waitCounters{at: time.Now(), own: m.cpuSecondsOf([]int{os.Getpid()}), quota: m.throttled(), threads: m.runQueueDelays(), devices: m.readDevices(m.devices)}
-	w.steal, w.busy = m.readSteal()
-	return w
-}
-
-// readSteal returns the mean steal time per CPU and the total busy time, in seconds, or -1.
-func (m machine) readSteal() (steal, busy float64) {
-	text, err := os.ReadFile(filepath.Join(m.Proc, "stat"))
-	if err != nil {
-		return -1, -1
-	}
-	const ticks = 100.0 // USER_HZ
-	const idleField, iowaitField, stealField = 4, 5, 8
-	first, _, _ := bytes.Cut(text, []byte("\n"))
-	fields := bytes.Fields(first)
-	if len(fields) <= stealField || string(fields[0]) != "cpu" {
-		return -1, -1
-	}
-	for i, field := range fields[:stealField+1] {
-		n, err := strconv.ParseUint(string(field), 10, 64)
-		switch {
-		case i == 0, i == idleField, i == iowaitField:
-		case err != nil:
-			return -1, -1
-		case i == stealField:
-			steal = float64(n) / ticks
-		default:
-			busy += float64(n) / ticks
-		}
-	}
-	processors := bytes.Count(text, []byte("\ncpu"))
-	return steal / float64(max(1, processors)), busy
+// readScheduler samples the CPU time and run-queue delays of this process.
+func (m machine) readScheduler() schedulerSample {
+	return schedulerSample{at: time.Now(), cpu: ownCPUSeconds(), waits: m.runQueueDelays()}
 }
 
 // runQueueDelays returns the cumulative run-queue delay of each thread of this process, in seconds.
