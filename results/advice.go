@@ -1,10 +1,6 @@
 package results
 
-import (
-	"storebench/profiles"
-	"storebench/results/cause"
-	"storebench/results/measure"
-)
+import "storebench/results/cause"
 
 // FixFor returns the usual fix for a cause.
 func FixFor(name cause.Name) string { return fixes[name] }
@@ -30,10 +26,6 @@ func (f Finding) Advice() string {
 		return ""
 	case f.Fix != "":
 		return f.Fix
-	case f.Cause != nil && f.Cause.Name == cause.Device && f.Unit == measure.BytesPerSecond:
-		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), or lower the message rate or size"
-	case f.Cause != nil && f.Cause.Name == cause.Device && f.Metric == profiles.WriteIOPS:
-		return "use a volume with more provisioned IOPS, or put fewer active consumers on it"
 	case f.Cause != nil:
 		return fixes[f.Cause.Name]
 	case f.Undecided:

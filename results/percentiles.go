@@ -1,10 +1,6 @@
 package results
 
-import (
-	"math"
-
-	"storebench/results/measure"
-)
+import "storebench/results/measure"
 
 // Percentiles summarizes a latency distribution, in seconds.
 //
@@ -27,7 +23,7 @@ func PercentilesOf(rounds []measure.Round) Percentiles {
 	d := measure.MergedRounds(rounds)
 	p := Percentiles{Count: d.Count() + d.Lost(), Incomplete: d.Lost()}
 	at := func(q float64) *float64 {
-		if float64(p.Count) < math.Round(1/(1-q)) {
+		if p.Count < measure.MinSamples(q) {
 			return nil
 		}
 		value, _ := d.QuantileOfAll(q)

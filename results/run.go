@@ -20,7 +20,7 @@ const Schema = 2
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 12
+const Rules = 13
 
 // Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
 // them. evaluate.Run derives the verdict from it.
@@ -142,11 +142,10 @@ type Step struct {
 	Informative bool              `json:"informative,omitempty"`  // it does not affect the verdict
 	Background  bool              `json:"background,omitempty"`   // it ran concurrently with all other steps
 	Note        string            `json:"note,omitempty"`         // which servers have this semaphore size
-	Rounds      int               `json:"rounds"`                 // as planned; an extension may double them
+	Rounds      int               `json:"rounds"`                 // as planned
 	// Scale is the factor from the durations that the step measured to those of the whole workload,
 	// if it ran only a part; otherwise 0.
 	Scale    float64       `json:"scale,omitempty"`
-	Extended bool          `json:"extended,omitempty"` // it got extra rounds to decide a threshold
 	Duration time.Duration `json:"duration_ns"`
 	Warmup   time.Duration `json:"warmup_ns,omitempty"`
 	// PeakMemory is the peak RSS of this step's workers, in bytes.
@@ -374,22 +373,9 @@ func (run *Run) Window(from, to float64) *Run {
 	return &part
 }
 
-// HasPressure reports whether PSI was available throughout the run.
+// HasPressure reports whether PSI was available in every round with latencies.
 func (run *Run) HasPressure() bool {
-	return run.AlwaysObserved(func(c measure.Context) bool { return c.Pressure != nil })
-}
-
-// AlwaysObserved reports whether a system statistic was available throughout the run: whether has
-// returns true for the context of every round with latencies.
-func (run *Run) AlwaysObserved(has func(measure.Context) bool) bool {
-	for _, m := range run.Measurements() {
-		for _, r := range m.Rounds {
-			if r.Distribution != nil && !has(r.Context) {
-				return false
-			}
-		}
-	}
-	return true
+	return !slices.ContainsFunc(run.Rounds(), func(r measure.Round) bool { return r.Distribution != nil && r.Context.Pressure == nil })
 }
 
 // LabelPairs returns labels as name=value, sorted by name.

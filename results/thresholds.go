@@ -11,8 +11,8 @@ import (
 
 // BySeverity orders findings with the most important first: by status, then durability, then rules
 // about the run (a hang explains every slow operation), then a shortage of capacity (which explains
-// high latencies), then decided before inconclusive, then by margin. A durability warning precedes
-// everything inconclusive, since no repeated run can remove it.
+// a backlog and high latencies), then decided before inconclusive, then by margin. A durability
+// warning precedes everything inconclusive, since no repeated run can remove it.
 func BySeverity(a, b Finding) int {
 	status := func(f Finding) Status {
 		if f.AboutDurability() {
@@ -30,7 +30,7 @@ func BySeverity(a, b Finding) int {
 			return 4
 		case f.Status == Warn && f.Undecided:
 			return 3
-		case f.Threshold != nil && f.Threshold.Op.HigherIsBetter() && f.Margin != nil && *f.Margin < 1:
+		case f.isShortfall():
 			return 1
 		}
 		return 2
@@ -42,6 +42,14 @@ func BySeverity(a, b Finding) int {
 		return *f.Margin
 	}
 	return cmp.Or(cmp.Compare(status(b), status(a)), cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Status, a.Status), cmp.Compare(margin(a), margin(b)))
+}
+
+// isShortfall reports whether a measured capacity is below its threshold.
+func (f Finding) isShortfall() bool {
+	if f.Threshold == nil || f.Observed == nil {
+		return false
+	}
+	return f.Threshold.Op.HigherIsBetter() && !f.Threshold.Passes(*f.Observed)
 }
 
 // Problems returns the findings that did not pass, the most important first.

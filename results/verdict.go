@@ -43,6 +43,28 @@ func (s *Status) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// ReasonCode classifies why a threshold has its status.
+type ReasonCode string
+
+// The reasons of a pass and of a miss.
+const (
+	WithinBound ReasonCode = "within-bound"
+	BeyondBound ReasonCode = "beyond-bound"
+	RateDropped ReasonCode = "rate-dropped" // the median round passed, and the last one was far slower
+)
+
+// The reasons of an inconclusive threshold.
+const (
+	NotMeasured      ReasonCode = "no-data"
+	TooFewSamples    ReasonCode = "too-few-samples"   // for a percentile
+	Unfinished       ReasonCode = "unfinished"        // operations timed out before they reached the bound
+	CPUContention    ReasonCode = "cpu-contention"    // a miss while the step was short of CPU and the device was not slow
+	GeneratorLimited ReasonCode = "generator-limited" // the load generator did not reach the required rate
+	WarmCache        ReasonCode = "warm-cache"        // reads that had to be cold may have been cached
+	MissingRounds    ReasonCode = "missing-rounds"    // some rounds did not measure the metric
+	Hung             ReasonCode = "hung"              // the canary did not record the write that hung
+)
+
 // Finding is the outcome of a threshold on one measurement, or of a rule about the run.
 type Finding struct {
 	// ID is the stable ID of the threshold, such as fsync.p99, and Metric that of the metric
@@ -54,8 +76,10 @@ type Finding struct {
 	Topic     string              `json:"topic,omitempty"` // the server feature that it concerns, such as elections
 	Threshold *profiles.Threshold `json:"threshold,omitempty"`
 	Status    Status              `json:"status"`
-	// Undecided reports that there was too little valid data, so that more rounds might decide. An
-	// undecided threshold at level warn has status Warn, its worst possible outcome.
+	// Code classifies the deciding reason of a threshold's status.
+	Code ReasonCode `json:"reason_code,omitempty"`
+	// Undecided reports that a longer run or an idle machine might decide the threshold. An
+	// inconclusive threshold at level warn is undecided and has status Warn, its worst outcome.
 	Undecided bool `json:"undecided,omitempty"`
 	// Contended marks a warn-level threshold that only CPU contention left undecided. It is no
 	// evidence against the volume, and does not affect the verdict.
@@ -68,24 +92,14 @@ type Finding struct {
 	Unit     measure.Unit      `json:"unit,omitempty"`
 	IsMemory bool              `json:"of_memory,omitempty"` // the metric is server memory, independent of the volume
 	Observed *float64          `json:"observed,omitempty"`  // base unit
-	// AtLeast reports that Observed is a lower bound, because operations timed out.
+	// AtLeast reports that Observed is a lower bound, because operations timed out or the load
+	// generator limited a rate.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Excluded reports that samples taken under CPU contention were left out of Observed.
-	Excluded bool `json:"excluded,omitempty"`
-	// Low and High are the 95% confidence interval of Observed.
-	Low  *float64 `json:"low,omitempty"`
-	High *float64 `json:"high,omitempty"`
 	// Margin is the factor between Observed and the threshold; below 1 the threshold is violated.
 	Margin *float64 `json:"margin,omitempty"`
 	// MeasuredSeconds is the total duration of the measured rounds.
-	MeasuredSeconds float64 `json:"measured_seconds,omitempty"`
-	// FromCanary reports that the canary's samples, which cover the whole run, were used.
-	FromCanary bool `json:"from_canary,omitempty"`
-	// EffectiveSamples is the effective sample size; 0 for statistics over rounds.
-	EffectiveSamples float64      `json:"effective_samples,omitempty"`
-	Cause            *cause.Cause `json:"cause,omitempty"`
-	// Confounders names the rules that changed the result of the comparison, in order.
-	Confounders []string `json:"confounders,omitempty"`
+	MeasuredSeconds float64      `json:"measured_seconds,omitempty"`
+	Cause           *cause.Cause `json:"cause,omitempty"`
 	// Fix is a fix specific to this finding. See Advice.
 	Fix string `json:"fix,omitempty"`
 	// Log holds nats-server log lines from the same time, the most severe first.
@@ -201,9 +215,6 @@ const (
 	RuleBaseline    = "no regression from baseline"
 	RuleInterrupted = "run not interrupted"
 )
-
-// GrowingBacklog is the confounder of a threshold that passed while the backlog grew.
-const GrowingBacklog = "growing backlog"
 
 // AboutDurability reports whether the finding concerns data safety and not performance.
 func (f Finding) AboutDurability() bool {

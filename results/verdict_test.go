@@ -35,7 +35,6 @@ func TestAdvice(t *testing.T) {
 		want    string // substring
 	}{
 		{"slow fsync", results.Finding{Status: results.Fail, Unit: measure.Seconds, Cause: device}, "lower fsync latency"},
-		{"low throughput", results.Finding{Status: results.Fail, Unit: measure.BytesPerSecond, Cause: device}, "more throughput"},
 		{"a specific fix", results.Finding{Status: results.Fail, Fix: "custom fix", Cause: device}, "custom fix"},
 		{"small semaphore", results.Finding{Status: results.Fail, Cause: &cause.Cause{Name: cause.Semaphore}}, "max_concurrent_io"},
 		{"undecided", results.Finding{Undecided: true}, "longer --duration"},

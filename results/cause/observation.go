@@ -14,14 +14,13 @@ type observation struct {
 	device             string  // the busiest one; empty if none was observed
 	busy               float64 // utilization
 	flush, write, read float64 // mean request latency, seconds
-	worstRequest       float64 // the same in the worst time slice
+	iops, throughput   float64 // writes and written bytes per second
 	hidden             bool    // the device of another volume was not observed
 	stopped            bool    // operations stopped completing in every round
 	pressure           bool    // PSI is available
 	io, memory         float64 // PSI some
+	cpuBusy            float64 // utilization of all CPUs
 	lost, steal, quota float64 // shares of the CPU time
-	cpuWaitsTimed      bool    // in every round
-	softwareDevice     bool    // a local process serves the device, and waits for CPUs itself
 
 	// Waits for the I/O semaphore. total is the latency of all operations, in seconds like the waits.
 	semaphoreSize          int
@@ -31,21 +30,18 @@ type observation struct {
 
 // observe aggregates the system statistics of rounds.
 func observe(rounds []measure.Round) observation {
-	s := observation{stopped: len(rounds) > 0, lost: measure.MeanCPULost(rounds), cpuWaitsTimed: true}
+	s := observation{stopped: len(rounds) > 0, lost: measure.MeanCPULost(rounds)}
 	devices, pressures, cpus, busiest := 0.0, 0.0, 0.0, -1.0
 	for _, r := range rounds {
 		s.stopped = s.stopped && endsInStall(r)
 		s.addSemaphoreWaits(r)
-		s.cpuWaitsTimed = s.cpuWaitsTimed && r.Context.CPUWait != nil
-		s.softwareDevice = s.softwareDevice || r.Context.CPUWait != nil && r.Context.CPUWait.SoftwareDevice
-		if w := r.Context.CPUWait; w != nil {
-			for _, slice := range w.Slices {
-				s.worstRequest = max(s.worstRequest, slice.DeviceLatency)
-			}
-		}
 		if d := r.Context.Device; d != nil {
 			devices++
 			s.busy, s.flush, s.write, s.read = s.busy+d.Busy, s.flush+d.FlushSeconds, s.write+d.WriteSeconds, s.read+d.ReadSeconds
+			if r.Elapsed > 0 {
+				s.iops += float64(d.Writes) / r.Elapsed
+				s.throughput += float64(d.WrittenBytes) / r.Elapsed
+			}
 			s.hidden = s.hidden || d.Hidden
 			if d.Busy > busiest {
 				s.device, busiest = d.Name, d.Busy
@@ -57,13 +53,15 @@ func observe(rounds []measure.Round) observation {
 		}
 		if c := r.Context.CPU; c != nil {
 			cpus++
+			s.cpuBusy += c.Busy
 			s.steal, s.quota = s.steal+c.Steal, s.quota+c.Throttled
 		}
 	}
 	devices, pressures, cpus = max(1, devices), max(1, pressures), max(1, cpus)
 	s.busy, s.flush, s.write, s.read = s.busy/devices, s.flush/devices, s.write/devices, s.read/devices
 	s.io, s.memory = s.io/pressures, s.memory/pressures
-	s.steal, s.quota = s.steal/cpus, s.quota/cpus
+	s.iops, s.throughput = s.iops/devices, s.throughput/devices
+	s.cpuBusy, s.steal, s.quota = s.cpuBusy/cpus, s.steal/cpus, s.quota/cpus
 	return s
 }
 
@@ -97,45 +95,94 @@ func endsInStall(r measure.Round) bool {
 // requestLatency returns the mean device latency of the slowest kind of request, in seconds.
 func (s observation) requestLatency() float64 { return max(s.flush, s.write, s.read) }
 
-// cause returns the named cause with its evidence. For Unknown that is everything observed.
-func (s observation) cause(name Name, c Case) Cause {
-	found := Cause{Name: name}
-	add := func(applies bool, format string, args ...any) {
-		if applies {
-			found.Evidence = append(found.Evidence, fmt.Sprintf(format, args...))
+// evidence describes the observations that support a cause. For Unknown that is all of them.
+func (s observation) evidence(name Name, c Case) []string {
+	if c.Kind == measure.Integrity {
+		return []string{"acknowledged messages were missing when the store was reopened"}
+	}
+	var all []string
+	switch name {
+	case Semaphore:
+		all = s.semaphoreEvidence()
+	case Memory:
+		all = []string{fmt.Sprintf("tasks waited for memory %.0f%% of the time (PSI)", 100*s.memory)}
+	case CPU:
+		all = slices.Concat(s.cpuEvidence(), limitEvidence(c))
+	case Device:
+		all = s.deviceEvidence(c)
+	case Throttle, Blocked:
+		all = slices.Concat(limitEvidence(c), s.ioEvidence(), s.deviceEvidence(c))
+	case Network, FileSystem:
+		all = slices.Concat([]string{"the file system is " + strings.Join(c.FileSystems, " and ")}, s.ioEvidence())
+	default:
+		all = slices.Concat(s.cpuEvidence(), s.ioEvidence(), s.deviceEvidence(c))
+	}
+	if len(all) == 0 {
+		return []string{"neither PSI nor block device statistics are available"}
+	}
+	return all
+}
+
+func (s observation) semaphoreEvidence() []string {
+	all := []string{fmt.Sprintf("%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s",
+		100*min(1, s.waited/s.total), s.semaphoreSize, formatSeconds(s.maxWait))}
+	if s.pendingWaits > 0 {
+		all = append(all, fmt.Sprintf("%d operations were still waiting for the semaphore when the round timed out", s.pendingWaits))
+	}
+	return all
+}
+
+func (s observation) cpuEvidence() (all []string) {
+	for _, share := range []struct {
+		value, from float64
+		format      string
+	}{
+		{s.lost, measure.CPUContentionLow, "tasks waited for a CPU %.0f%% of the time"},
+		{s.quota, measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time"},
+		{s.steal, measure.CPUContentionLow, "CPU steal time was %.0f%%"},
+		{s.cpuBusy, cpuSaturated, "the CPUs were %.0f%% busy"},
+	} {
+		if share.value >= share.from {
+			all = append(all, fmt.Sprintf(share.format, 100*share.value))
 		}
 	}
-	unknown, above := name == Unknown, name == Throttle || name == Blocked
-	add(c.Kind == measure.Integrity, "acknowledged messages were missing when the store was reopened")
-	add(name == Throttle && c.IOLimit != "", "%s", c.IOLimit)
-	if name == Semaphore {
-		add(true, "%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s", 100*min(1, s.waited/s.total), s.semaphoreSize, formatSeconds(s.maxWait))
-		add(s.pendingWaits > 0, "%d operations were still waiting for the semaphore when the round timed out", s.pendingWaits)
+	return all
+}
+
+func limitEvidence(c Case) []string {
+	if c.IOLimit == "" {
+		return nil
 	}
-	add(name == Memory, "tasks waited for memory %.0f%% of the time (PSI)", 100*s.memory)
-	if name == CPU || unknown && s.lost >= measure.CPUContentionLow {
-		add(true, "tasks waited for a CPU %.0f%% of the time", 100*s.lost)
-		add(s.quota >= measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time", 100*s.quota)
-		add(s.steal >= measure.CPUContentionLow, "CPU steal time was %.0f%%", 100*s.steal)
+	return []string{c.IOLimit}
+}
+
+func (s observation) ioEvidence() []string {
+	if !s.pressure {
+		return nil
 	}
-	remote := name == Network || name == FileSystem && c.Kind != measure.Integrity
-	add(remote || unknown && len(c.FileSystems) > 1, "the file system is %s", strings.Join(c.FileSystems, " and "))
-	add(s.pressure && (remote || above || unknown), "tasks waited for I/O %.0f%% of the time (PSI)", 100*s.io)
-	add(s.pressure && s.io < ioIdle && (remote || unknown), "the wait is not in a block device")
-	if s.device != "" && (name == Device || above || unknown) {
-		add(true, "%s was at %.0f%% utilization", s.device, 100*s.busy)
-		add(s.slowPeriodLatency(c) > 0 && !s.deviceSlow(c), "device latency was %s during the slow operations", formatSeconds(s.slowPeriodLatency(c)))
-		add(s.deviceStalled(c) && !s.deviceSlow(c) && c.Seconds > 0, "device latency peaked at %s", formatSeconds(s.worstRequest))
-		latency := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
-		requests := []string{"flush", "write", "read"} // sorted slowest first, since a short report shows only one
-		slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(latency[b], latency[a]) })
-		for _, request := range requests {
-			add(latency[request] > 0, "mean device %s latency %s", request, formatSeconds(latency[request]))
+	return []string{fmt.Sprintf("tasks waited for I/O %.0f%% of the time (PSI)", 100*s.io)}
+}
+
+func (s observation) deviceEvidence(c Case) []string {
+	if s.device == "" {
+		return nil
+	}
+	all := []string{fmt.Sprintf("%s was at %.0f%% utilization", s.device, 100*s.busy)}
+	latency := map[string]float64{"flush": s.flush, "write": s.write, "read": s.read}
+	requests := []string{"flush", "write", "read"} // sorted slowest first, since a short report shows only one
+	slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(latency[b], latency[a]) })
+	for _, request := range requests {
+		if latency[request] > 0 {
+			all = append(all, fmt.Sprintf("mean device %s latency %s", request, formatSeconds(latency[request])))
 		}
-		add(s.stopped, "operations stopped completing")
 	}
-	add(len(found.Evidence) == 0, "neither PSI nor block device statistics are available")
-	return found
+	if c.Shortfall && s.iops > 0 {
+		all = append(all, fmt.Sprintf("%s write IOPS at %s", measure.Number(s.iops), measure.FormatValue(s.throughput, measure.BytesPerSecond)))
+	}
+	if s.stopped {
+		all = append(all, "operations stopped completing")
+	}
+	return all
 }
 
 // formatSeconds formats a duration for display.

@@ -44,23 +44,10 @@ func (b *Baseline) input(run *results.Run) ([]Group, Options) {
 // Compare returns the comparison of run with the baseline.
 func (b *Baseline) Compare(run *results.Run) (*Comparison, error) { return New(b.input(run)) }
 
-// test is Compare without the verdicts, which are too slow to compute between rounds.
+// test is Compare without the verdicts, which the gate does not need.
 func (b *Baseline) test(run *results.Run) (*Comparison, error) {
 	c := newComparison(b.input(run))
 	return c, c.testAgainstReference()
-}
-
-// Undecided returns the titles of the steps in which more rounds could confirm or rule out a
-// regression at the given confidence.
-func (b *Baseline) Undecided(run *results.Run, confidence measure.Confidence) map[string]bool {
-	undecided := map[string]bool{}
-	c, _ := b.test(run) // after an error there are no changes, and Apply reports it
-	for _, x := range c.Changes {
-		if x.PossibleRegression || x.Regression && x.P != nil && *x.P > 2*(1-float64(confidence)) {
-			undecided[x.Step] = true
-		}
-	}
-	return undecided
 }
 
 // Apply records the outcome of the regression gate in run. Anything but a pass becomes an

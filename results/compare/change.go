@@ -82,13 +82,13 @@ const (
 
 // changesBetween returns a change for each series that both sides have. The outcomes are not yet
 // corrected for the number of tests.
-func changesBetween(candidate string, base, changed []Source, quietOnly bool) (changes []Change) {
+func changesBetween(candidate string, base, changed []Source) (changes []Change) {
 	others, uses := map[string]*series{}, map[string]int{}
-	for _, s := range seriesOf(changed, quietOnly) {
+	for _, s := range seriesOf(changed) {
 		others[s.key] = s
 		uses[s.id]++
 	}
-	for _, s := range seriesOf(base, quietOnly) {
+	for _, s := range seriesOf(base) {
 		if other := others[s.key]; other != nil {
 			c := newChange(s, other)
 			c.Candidate = candidate
@@ -159,8 +159,8 @@ func farApart(low, high *series) bool {
 	if low.unit != measure.Seconds || slices.Min(high.values) <= gap {
 		return false
 	}
-	below, _, _ := measure.FractionAbove(measure.Distributions(low.rounds), gap, measure.Final)
-	above, _, _ := measure.FractionAbove(measure.Distributions(high.rounds), gap, measure.Final)
+	below := measure.MergedRounds(low.rounds).FractionAbove(gap)
+	above := measure.MergedRounds(high.rounds).FractionAbove(gap)
 	return above.Low > below.High
 }
 

@@ -165,7 +165,7 @@ func (c *Comparison) testAgainstReference() error {
 
 	mayPass := true
 	for _, candidate := range c.Candidates[1:] {
-		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs, false)...)
+		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs)...)
 		if len(candidate.Runs) > 0 {
 			candidate.UnmatchedSteps = unmatchedSteps(runsOf(reference.Runs), runsOf(candidate.Runs))
 		}

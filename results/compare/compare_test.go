@@ -223,21 +223,16 @@ func TestDifferences(t *testing.T) {
 func TestBaseline(t *testing.T) {
 	baseline := &Baseline{Run: newRun(t, "a", latencies(5, 10)), Threshold: .2}
 	for _, test := range []struct {
-		name       string
-		run        *results.Run
-		want       results.Status
-		moreRounds bool
+		name string
+		run  *results.Run
+		want results.Status
 	}{
-		{"as fast", newRun(t, "b", latencies(5, 10)), results.Pass, false},
-		{"slower, with p too high to stop early", newRun(t, "b", latencies(5, 20)), results.Fail, true},
-		{"slower", newRun(t, "b", latencies(15, 20)), results.Fail, false},
-		{"slower in too few rounds", newRun(t, "b", latencies(2, 20)), results.Inconclusive, true},
-		{"a step without a baseline", newRun(t, "b", latencies(5, 10), addExtraStep), results.Inconclusive, false},
-		{"no data", newRun(t, "b", nil), results.Inconclusive, false},
+		{"as fast", newRun(t, "b", latencies(5, 10)), results.Pass},
+		{"slower", newRun(t, "b", latencies(15, 20)), results.Fail},
+		{"slower in too few rounds", newRun(t, "b", latencies(2, 20)), results.Inconclusive},
+		{"a step without a baseline", newRun(t, "b", latencies(5, 10), addExtraStep), results.Inconclusive},
+		{"no data", newRun(t, "b", nil), results.Inconclusive},
 	} {
-		if more := baseline.Undecided(test.run, measure.Early)["fsync"]; more != test.moreRounds {
-			t.Errorf("%s: more rounds %v, want %v", test.name, more, test.moreRounds)
-		}
 		baseline.Apply(test.run)
 		if v := evaluate.Run(test.run); v.Status != test.want || (len(test.run.Incidents) == 0) != (test.want == results.Pass) {
 			t.Errorf("%s: verdict %s, want %s; incidents %v", test.name, v.Status, test.want, test.run.Incidents)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"storebench/results"
+	"storebench/results/measure"
 
 	"gonum.org/v1/gonum/stat/distuv"
 )
@@ -26,15 +27,17 @@ type Interference struct {
 const minSlowdown = 1.2
 
 // testInterference tests each candidate's concurrent runs against its runs alone, on the
-// statistics that have a threshold. Time with CPU contention is left out on both sides.
+// statistics that have a threshold. CPU contention on either side makes a change inconclusive.
 func (c *Comparison) testInterference() error {
 	if err := checkOverlap(c.Candidates); err != nil {
 		return err
 	}
 	for _, candidate := range c.Candidates {
-		for _, change := range changesBetween(candidate.Name, candidate.Runs, candidate.Concurrent, true) {
-			if min(change.Base.Rounds, change.New.Rounds) < MinRounds { // what remains of the rounds may be unrepresentative
+		for _, change := range changesBetween(candidate.Name, candidate.Runs, candidate.Concurrent) {
+			if min(change.Base.Rounds, change.New.Rounds) < MinRounds {
 				change.markTooFewRounds()
+			} else if max(change.Base.CPUContention, change.New.CPUContention) >= measure.CPUContentionHigh {
+				change.P, change.Outcome, change.Reason = nil, Inconclusive, "CPU contention"
 			}
 			if change.base.statGated {
 				c.Changes = append(c.Changes, change)

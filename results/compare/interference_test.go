@@ -30,12 +30,8 @@ func TestInterference(t *testing.T) {
 	usual, slow := latencies(6, 10), latencies(6, 20)
 	noisy := slices.Concat(latencies(3, 3), latencies(3, 30))
 	stolen := func(run *results.Run) {
-		for i, r := range run.Steps[0].Measurements[0].Rounds {
-			w := &measure.CPUWait{Start: r.Start, Width: .1, Sources: []string{"steal"}}
-			for index := range 11 {
-				w.Slices = append(w.Slices, measure.CPUWaitSlice{Index: index, Steal: .05})
-			}
-			run.Steps[0].Measurements[0].Rounds[i].Context.CPUWait = w
+		for i := range run.Steps[0].Measurements[0].Rounds {
+			run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Steal: .5}
 		}
 	}
 	both := []string{"a", "b"}

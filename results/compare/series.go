@@ -8,7 +8,6 @@ import (
 
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
@@ -40,20 +39,15 @@ func (s *series) summary() Sample {
 	return Sample{Rounds: n, Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, CPUContention: measure.MeanCPULost(s.rounds)}
 }
 
-// seriesOf returns the series of some runs. If quietOnly is set, it leaves out the time in which
-// there was CPU contention.
-func seriesOf(sources []Source, quietOnly bool) (all []*series) {
+// seriesOf returns the series of some runs.
+func seriesOf(sources []Source) (all []*series) {
 	byKey := map[string]*series{}
 	for _, run := range runsOf(sources) {
 		for step, m := range run.Measurements() {
 			subject := step.Subject(m)
 			thresholds := slices.DeleteFunc(slices.Clone(run.Profile.Thresholds), func(l profiles.Threshold) bool { return !l.Matches(subject) })
 			for _, stat := range statsOf(m, thresholds) {
-				rounds := m.Rounds
-				if quietOnly {
-					rounds = evaluate.WithoutCPUWait(stat, rounds)
-				}
-				values := results.FiniteStats(stat, rounds)
+				values := results.FiniteStats(stat, m.Rounds)
 				if len(values) == 0 {
 					continue
 				}
@@ -63,7 +57,7 @@ func seriesOf(sources []Source, quietOnly bool) (all []*series) {
 					s = newSeries(step, m, stat, thresholds)
 					s.key, byKey[key], all = key, s, append(all, s)
 				}
-				s.values, s.rounds, s.runs = append(s.values, values...), append(s.rounds, rounds...), s.runs+1
+				s.values, s.rounds, s.runs = append(s.values, values...), append(s.rounds, m.Rounds...), s.runs+1
 			}
 		}
 	}

@@ -9,77 +9,129 @@ import (
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
-// findCause returns the most likely cause of a violated threshold.
+// findCause returns the most likely cause of a missed threshold.
 func findCause(o outcome) cause.Cause {
+	found := cause.Cause{Name: cause.Unknown}
+	if o.m.Kind != measure.Memory { // neither the volume nor the CPUs explain memory use
+		found = cause.Find(o.causeCase(o.roundsToExplain()))
+	}
+	if found.Name == cause.CPU {
+		return found
+	}
 	if parts := o.step.PartsOf(o.m); len(parts) > 0 {
 		return largestPart(parts)
 	}
-	if o.m.Kind == measure.Memory { // the rules of package cause are about latency
-		return cause.Cause{Name: cause.Unknown}
-	}
-	rounds := o.violatingRounds()
-	c := causeCase(o.run, o.step, rounds)
-	c.Kind, c.Max, c.FailsWithoutCPUWait = o.m.Kind, o.threshold.Stat.Name == profiles.StatMax, o.ownEvidence().conclusive
-	if o.unit() == measure.Seconds && o.value != nil {
-		c.Seconds = max(*o.value, o.threshold.Value)
-	}
-	if c.Max && o.m.Kind == measure.Batch {
-		c.Excess = projectedDuration(rounds) / o.threshold.Value
-	} else if !o.perRound() { // an average loss of CPU time cannot explain one operation
-		c.Excess = c.Seconds / o.threshold.Value
-	}
-	found := cause.Find(c)
-	if found.IsHostContention() && o.beyondCPU() {
-		return cause.Cause{Name: cause.Unknown, Evidence: []string{"the shortfall is too large for CPU contention"}}
+	if o.fsyncBound() {
+		found.Evidence = slices.Insert(found.Evidence, 0, "the fsync rate is below the message rate")
 	}
 	return found
 }
 
+// roundsToExplain returns the violating rounds. If one round is enough for a miss, CPU contention
+// must explain each of them, so it prefers a round that it does not explain.
+func (o outcome) roundsToExplain() []measure.Round {
+	rounds := o.violatingRounds()
+	contended := func(rounds ...measure.Round) bool { return cause.Find(o.causeCase(rounds)).Name == cause.CPU }
+	if !worstRoundDecides(o.threshold, o.unit()) || !contended(rounds...) {
+		return rounds
+	}
+	for _, r := range rounds {
+		if !contended(r) {
+			return []measure.Round{r}
+		}
+	}
+	return rounds
+}
+
+// causeCase returns the input of cause.Find for some rounds of o's measurement.
+func (o outcome) causeCase(rounds []measure.Round) cause.Case {
+	c := causeCase(o.run, o.step, rounds)
+	c.Kind, c.Max, c.Shortfall = o.m.Kind, o.threshold.Stat.Name == profiles.StatMax, o.isCapacity()
+	if o.unit() == measure.Seconds && !c.Shortfall {
+		c.Bound, c.Seconds = o.threshold.Value, o.threshold.Value
+		if o.value != nil {
+			c.Seconds = max(*o.value, c.Bound)
+		}
+	}
+	return c
+}
+
+// isCapacity reports whether a miss means that the volume does not sustain a rate.
+func (c check) isCapacity() bool {
+	return c.threshold.Op.HigherIsBetter() || c.m.Kind == measure.Backlog
+}
+
+// measuresIOPS reports whether the metric is the volume's write IOPS.
+func (c check) measuresIOPS() bool {
+	return profiles.MetricOf(c.step.Subject(c.m)).ID == profiles.WriteIOPS
+}
+
+// fsyncBound reports whether the threshold is on the message rate or backlog of a step in which
+// messages wait for an fsync.
+func (c check) fsyncBound() bool {
+	messageRate := c.isCapacity() && c.unit() == measure.PerSecond && !c.measuresIOPS()
+	return c.step.Parameters["sync"] == "always" && (messageRate || c.m.Kind == measure.Backlog)
+}
+
+// findFix returns a fix that is more specific than the usual one for o's cause, or "".
+func findFix(o outcome) string {
+	if o.cause == nil {
+		return ""
+	}
+	switch o.cause.Name {
+	case cause.Part:
+		return partsFix(o.step.PartsOf(o.m))
+	case cause.CPU:
+		if cpusNeeded(o.run, o.m.Rounds) > 0 {
+			return quotaFix(o.run)
+		}
+	case cause.Device, cause.Network, cause.FileSystem:
+		if o.isCapacity() {
+			return capacityFix(o.check)
+		}
+	}
+	return ""
+}
+
+// The fixes for a volume that does not sustain a rate.
+const (
+	fsyncFix       = "use a volume with lower fsync latency, or lower the message rate (more IOPS do not help)"
+	groupCommitFix = "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
+	throughputFix  = "use a volume with more throughput (more provisioned MB/s, or a local SSD), or lower the message rate or size"
+	iopsFix        = "use a volume with more provisioned IOPS, or put fewer active consumers on it"
+	backlogFix     = "use a volume with more IOPS or throughput, or lower the message rate"
+)
+
+// capacityFix returns the fix for the resource that is short.
+func capacityFix(c check) string {
+	w := c.run.Profile.Workload
+	switch {
+	case c.fsyncBound() && w.FsyncPerMessage && w.Replicated():
+		return fsyncFix + groupCommitFix
+	case c.fsyncBound():
+		return fsyncFix
+	case c.unit() == measure.BytesPerSecond:
+		return throughputFix
+	case c.measuresIOPS():
+		return iopsFix
+	}
+	return backlogFix
+}
+
 // causeCase returns the input of cause.Find for some rounds of a step.
 func causeCase(run *results.Run, step results.Step, rounds []measure.Round) cause.Case {
-	c := cause.Case{FileSystems: results.FileSystems(run.Volumes(step)), Rounds: rounds}
+	volumes := run.Volumes(step)
+	c := cause.Case{FileSystems: results.FileSystems(volumes), BlockDevice: hasBlockDevice(volumes), Rounds: rounds}
 	c.IOLimit, c.IOLimitBelow = reachedIOLimit(run, rounds)
 	return c
 }
 
-// ownEvidence returns the signs of a slow disk found under CPU contention. It returns none for a
-// Raft step, because the CPU waits of its servers are unknown.
-func (o outcome) ownEvidence() diskEvidence {
-	if o.step.Raft {
-		return diskEvidence{}
-	}
-	return o.evidence
-}
-
-// violatingRounds returns the rounds that violate the threshold on their own, or all if none does.
-func (c check) violatingRounds() []measure.Round {
-	var violating []measure.Round
-	for _, r := range c.m.Rounds {
-		x, ok := results.StatOf(c.threshold.Stat, r)
-		if d := r.Distribution; ok && (!c.threshold.Passes(x) || d != nil && d.Lost() > 0) {
-			violating = append(violating, r)
-		}
-	}
-	if len(violating) == 0 {
-		return c.m.Rounds
-	}
-	return violating
-}
-
-// projectedDuration returns how many seconds the slowest election storm would have taken without
-// its timeout, or infinity if it made no progress. It prefers progress in writes, since most
-// groups finish near the end.
-func projectedDuration(rounds []measure.Round) (worst float64) {
-	for _, r := range rounds {
-		done := r.Progress
-		if d := r.Distribution; done == 0 && d != nil {
-			done = float64(d.Count()) / float64(d.Count()+d.Lost())
-		}
-		worst = max(worst, r.Elapsed/done)
-	}
-	return worst
+// hasBlockDevice reports whether the block device of any volume is known.
+func hasBlockDevice(volumes []system.Volume) bool {
+	return slices.ContainsFunc(volumes, func(v system.Volume) bool { return v.Device.Name != "" })
 }
 
 // largestPart names the largest parts of a value that is too large.

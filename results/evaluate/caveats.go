@@ -28,9 +28,6 @@ func Caveats(run *results.Run) []string {
 	if run.Volume.Device.Name == "" {
 		caveats = append(caveats, "causes below the file system: this volume has no block device in /proc/diskstats")
 	}
-	if !run.AlwaysObserved(func(c measure.Context) bool { return c.CPUWait != nil }) {
-		caveats = append(caveats, "CPU waits of this process: slow operations could not be matched to CPU contention")
-	}
 	if run.Raft != nil {
 		return append(caveats, "the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
 	}

@@ -19,34 +19,12 @@ func TestCPUQuota(t *testing.T) {
 	run.Steps[0].Raft = true
 	v := Run(run)
 	f := v.Findings[0]
-	if f.Status != results.Inconclusive || !strings.Contains(f.Reason(), "needs at least 1.2 CPUs") || f.Advice() != "give this run at least 1.2 CPUs; its CPU quota is 0.5" {
+	if f.Status != results.Inconclusive || f.Advice() != "give this run at least 1.2 CPUs; its CPU quota is 0.5" {
 		t.Errorf("%s: %s; advice: %s", f.Status, f.Reason(), f.Advice())
 	}
 	run.Steps[0].Measurements[0].Rounds[0].Context.CPU.Throttled = .01 // all three share it
-	if f := Run(run).Findings[0]; strings.Contains(f.Reason(), "needs at least") {
+	if f := Run(run).Findings[0]; f.Status != results.Fail || f.Fix != "" {
 		t.Errorf("without a quota: %s", f.Reason())
-	}
-}
-
-// An average loss of CPU time can explain a quantile, but not a single value.
-func TestAverageCPULoss(t *testing.T) {
-	stats := measure.Context{CPU: &measure.CPU{Steal: .3}, Device: &measure.Device{Name: "vdb", Busy: .6, Flushes: 9, FlushSeconds: .05}}
-	many, longest := latencies(ops(1000, 15*ms)), .15
-	many.Context = stats
-	one := measure.Round{Elapsed: 1, Value: &longest, Context: stats}
-	for _, tt := range []struct {
-		round     measure.Round
-		threshold string
-		want      results.Status
-		cause     cause.Name
-	}{
-		{many, "disk.write p99 < 10ms", results.Inconclusive, cause.CPU},
-		{one, "disk.write value < 100ms", results.Fail, cause.Device},
-	} {
-		f := Run(runOf(t, []measure.Round{tt.round, tt.round, tt.round}, tt.threshold)).Findings[0]
-		if f.Status != tt.want || f.Cause == nil || f.Cause.Name != tt.cause {
-			t.Errorf("%s: %s because of %v, want %s because of %s", tt.threshold, f.Status, f.Cause, tt.want, tt.cause)
-		}
 	}
 }
 
@@ -74,7 +52,7 @@ func TestIOLimit(t *testing.T) {
 	slow.Elapsed = 1
 	slow.Context.Device = &measure.Device{Name: "vda1", Busy: .12, Writes: 50, WrittenBytes: 1 << 20, WriteSeconds: .02}
 	slow.Context.Pressure = &measure.Pressure{IO: .5}
-	slow.Context.CPU = &measure.CPU{Steal: .3} // does not explain waits at an I/O limit
+	slow.Context.CPU = &measure.CPU{Steal: .3} // does not explain a slow device
 	for _, tt := range []struct {
 		name     string
 		limit    system.IOLimit
@@ -83,14 +61,14 @@ func TestIOLimit(t *testing.T) {
 	}{
 		{"throughput limit", system.IOLimit{Name: "vda", WriteBytes: 1 << 20}, cause.Throttle, "1.0 MiB/s write"},
 		{"IOPS limit", system.IOLimit{Name: "vda", Writes: 50}, cause.Throttle, "50 write IOPS"},
-		{"limit not reached", system.IOLimit{Name: "vda", Writes: 5000}, cause.CPU, ""},
-		{"limit on another device", system.IOLimit{Name: "vdb", Writes: 50}, cause.CPU, ""},
+		{"limit not reached", system.IOLimit{Name: "vda", Writes: 5000}, cause.Device, ""},
+		{"limit on another device", system.IOLimit{Name: "vdb", Writes: 50}, cause.Device, ""},
 	} {
 		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
 		run.Volume.FileSystem, run.Volume.Device.Name = "ext4", "vda1"
 		run.Host.Limits = &system.Limits{IO: []system.IOLimit{tt.limit}}
 		f := Run(run).Findings[0]
-		if (f.Status == results.Fail) != (tt.want == cause.Throttle) || f.Cause.Name != tt.want || !strings.Contains(strings.Join(f.Cause.Evidence, "; "), tt.evidence) {
+		if f.Status != results.Fail || f.Cause.Name != tt.want || !strings.Contains(strings.Join(f.Cause.Evidence, "; "), tt.evidence) {
 			t.Errorf("%s: %s because of %v, want %s with %q", tt.name, f.Status, f.Cause, tt.want, tt.evidence)
 		}
 		if tt.want != cause.Throttle {

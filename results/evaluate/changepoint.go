@@ -37,18 +37,16 @@ func changePoint(run *results.Run) []results.Finding {
 		return nil
 	}
 	step := run.Step(s.Step)
+	after := causeCase(run, step, s.slow)
+	after.CPURuledOut = true // by detectSlowdown
 	f := results.Finding{
 		Name: "no sustained slowdown", Title: "Sustained slowdown", Status: results.Warn,
 		Step: s.Step, Load: step.Load, Unit: measure.Seconds, Observed: results.Finite(s.After),
-		Cause:  new(cause.Find(causeCase(run, step, s.slow))),
+		Cause:  new(cause.Find(after)),
 		Impact: "this is typical of exhausted burst credits; a long-running server sees the lower performance",
 		Fix:    "use a volume whose baseline performance is sufficient without burst credits",
 	}
 	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds))
-	if s.recurring {
-		f.Reasons = []string{fmt.Sprintf("%s, %.1f s into each round", rose, s.At)}
-		return []results.Finding{f}
-	}
 	f.Reasons = []string{fmt.Sprintf("%s at %s, %s into the run, and did not recover",
 		rose, run.Started.Add(duration(s.At)).UTC().Format("15:04:05 UTC"), duration(s.At).Truncate(time.Second))}
 	if s.Traffic != nil {
@@ -56,10 +54,10 @@ func changePoint(run *results.Run) []results.Finding {
 			measure.Size(s.Traffic.Bytes).Human(), measure.Comma(int64(s.Traffic.Operations))))
 	}
 	var failed []string
-	later := evaluator{confounders: confounders, confidence: measure.Final}.evaluateThresholds(run.Window(s.At, math.Inf(1)))
-	for _, after := range later.findings {
-		if after.Status == results.Fail {
-			failed, f.Status, f.Cause = append(failed, after.Title), results.Fail, after.Cause
+	later := evaluateThresholds(run.Window(s.At, math.Inf(1)))
+	for _, g := range later.findings {
+		if g.Status == results.Fail {
+			failed, f.Status, f.Cause = append(failed, g.Title), results.Fail, g.Cause
 		}
 	}
 	if len(failed) > 0 {
@@ -71,51 +69,37 @@ func changePoint(run *results.Run) []results.Finding {
 // slowdown is a lasting rise in the latency of one measurement.
 type slowdown struct {
 	results.ChangePoint
-	lastFast  float64         // when the last fast slice ended; At is when the first slow one began
-	slow      []measure.Round // the rounds with slices after the change
-	rounds    int             // of the measurement
-	recurring bool            // each round starts fast and ends slow; times are relative to the round
+	lastFast float64         // when the last fast slice ended; At is when the first slow one began
+	slow     []measure.Round // the rounds with slices after the change
+	rounds   int             // of the measurement
 }
 
-// findSlowdown returns the largest slowdown of a run, preferring one that lasts across rounds.
+// findSlowdown returns the largest slowdown of a run.
 func findSlowdown(run *results.Run) (slowdown, bool) {
-	var lasting, recurring []slowdown
+	var lasting []slowdown
 	for step, m := range run.Measurements() {
 		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
 		closedLoop := step.Loop != measure.OpenLoop && !step.Background
-		if m.Unit != measure.Seconds || m.Kind == measure.Harness || step.Informative || !closedLoop && !run.Profile.Soak {
+		volumeLatency := m.Unit == measure.Seconds && m.Kind != measure.Harness && !step.Informative
+		if !volumeLatency || !closedLoop && !run.Profile.Soak {
 			continue
 		}
-		if s, ok := detectSlowdown(step, m, func(r measure.Round) float64 { return r.Start.Sub(run.Started).Seconds() }); ok {
+		if s, ok := detectSlowdown(step, m, run.Started); ok {
 			lasting = append(lasting, s)
-		} else if !closedLoop || measuresThroughput(step) { // which fills the cache in each round on purpose
-			continue
-		} else if s, ok := detectSlowdown(step, m, func(measure.Round) float64 { return 0 }); ok {
-			s.recurring = true
-			recurring = append(recurring, s)
 		}
 	}
-	byRatio := func(a, b slowdown) int { return cmp.Compare(a.After/a.Before, b.After/b.Before) }
-	if lasting = significantSlowdowns(lasting); len(lasting) > 0 {
-		largest := slices.MaxFunc(lasting, byRatio)
-		for _, s := range lasting { // steps take turns, so another one may have seen it first
-			if s.At >= largest.lastFast {
-				largest.At = min(largest.At, s.At)
-			}
+	if lasting = significantSlowdowns(lasting); len(lasting) == 0 {
+		return slowdown{}, false
+	}
+	largest := slices.MaxFunc(lasting, func(a, b slowdown) int { return cmp.Compare(a.After/a.Before, b.After/b.Before) })
+	for _, s := range lasting { // steps take turns, so another one may have seen it first
+		if s.At >= largest.lastFast {
+			largest.At = min(largest.At, s.At)
 		}
-		largest.At = (largest.lastFast + largest.At) / 2
-		largest.Traffic = trafficAt(run, largest.At)
-		return largest, true
 	}
-	if len(recurring) > 0 {
-		return slices.MaxFunc(recurring, byRatio), true
-	}
-	return slowdown{}, false
-}
-
-// measuresThroughput reports whether a step has a metric in bytes per second.
-func measuresThroughput(step results.Step) bool {
-	return slices.ContainsFunc(step.Measurements, func(m measure.Measurement) bool { return m.Unit == measure.BytesPerSecond })
+	largest.At = (largest.lastFast + largest.At) / 2
+	largest.Traffic = trafficAt(run, largest.At)
+	return largest, true
 }
 
 // significantSlowdowns drops the slowdowns that may be a bad period at the end of the run. Of n rounds,
@@ -139,8 +123,8 @@ type sliceLatency struct {
 	round      int
 }
 
-// detectSlowdown looks for a change point in the slices of m. origin returns the time at which a round starts.
-func detectSlowdown(step results.Step, m measure.Measurement, origin func(measure.Round) float64) (s slowdown, ok bool) {
+// detectSlowdown looks for a change point in the slices of m. Times count from origin.
+func detectSlowdown(step results.Step, m measure.Measurement, origin time.Time) (s slowdown, ok bool) {
 	samples := sliceLatencies(m.Rounds, origin)
 	latencies := make([]float64, len(samples))
 	for i, x := range samples {
@@ -172,13 +156,13 @@ func contentionExplains(lostBefore, lostAfter, ratio float64) bool {
 
 // sliceLatencies returns the slices of rounds in order of time. It skips the last partial slice of
 // each round, which holds mostly slow operations.
-func sliceLatencies(rounds []measure.Round, origin func(measure.Round) float64) (all []sliceLatency) {
+func sliceLatencies(rounds []measure.Round, origin time.Time) (all []sliceLatency) {
 	for i, r := range rounds {
 		if r.Distribution == nil {
 			continue
 		}
 		for _, s := range r.Distribution.Slices() {
-			if start := origin(r) + s.Start; s.Start+s.Width <= r.Elapsed {
+			if start := r.Start.Sub(origin).Seconds() + s.Start; s.Start+s.Width <= r.Elapsed {
 				all = append(all, sliceLatency{start, start + s.Width, s.Median, i})
 			}
 		}

@@ -97,7 +97,7 @@ func TestChangePointInShortRun(t *testing.T) {
 	}{
 		{"between rounds", slowBetween(15, never), nil, "15s into the run"},
 		{"within a round", slowBetween(20.5, never), nil, "at 03:04:20 UTC"},
-		{"the credit refills between rounds", inRound(.4), nil, "0.4 s into each round"},
+		{"the credit refills between rounds", inRound(.4), nil, ""},
 		{"the credit partly refills", func(run, round float64) time.Duration {
 			return min(slowBetween(15, never)(run, 0), inRound(.2)(0, round))
 		}, nil, "did not recover"},
@@ -112,7 +112,6 @@ func TestChangePointInShortRun(t *testing.T) {
 		{"slow at first", slowBetween(0, 15), nil, ""},
 		{"only twice as slow", func(run, _ float64) time.Duration { return slowDuring(4*ms, 15, never)(run) }, nil, ""},
 		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, ""},
-		{"only at the end of each round", inRound(.9), nil, ""},
 		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), ""},
 		{"available CPU dropped tenfold", slowBetween(15, never), steal(.6, .6, .96, .96, .96), ""},
 		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.OpenLoop }, ""},
@@ -175,7 +174,7 @@ func TestChangePointFalseAlarms(t *testing.T) {
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := closedLoopRun(t, 5, slowBetween(25, never))
 	run.Profile.Thresholds = runOf(t, nil, "disk.write p50 < 10ms").Profile.Thresholds
-	if failure, _ := EarlyFailure(run, run.Steps[0]); failure != nil || Run(run).Status != results.Fail {
+	if failure := CertainFailure(run); failure != nil || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
 	}
 }

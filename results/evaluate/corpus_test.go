@@ -2,42 +2,36 @@ package evaluate
 
 import (
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/cause"
-	"storebench/results/measure"
 )
 
 // TestCorpus evaluates the recorded runs. See results/testdata/corpus/README.md.
 func TestCorpus(t *testing.T) {
 	const dir = "../testdata/corpus"
-	const pass, warn, inconclusive, fail = results.Pass, results.Warn, results.Inconclusive, results.Fail
 	tests := []struct {
 		file        string
 		truth, want results.Status // of the volume, and of this run
 		cause       cause.Name     // of the most important problem
-		rule        string         // disabling it must change a finding
 	}{
-		{"healthy", pass, pass, "", ""},
-		{"cpu-contention", pass, pass, "", ""},
-		{"cpu-contention-throttled", fail, inconclusive, cause.CPU, "host shortage"},
-		{"fsync-15ms", warn, warn, cause.Device, ""},
-		{"fsync-300ms", fail, fail, cause.Device, ""},
-		{"iops-50", fail, fail, cause.Device, ""},
-		{"stall-5s", fail, fail, cause.Device, ""},
-		{"hang", fail, fail, cause.Device, "incidents"},
-		{"io-error", fail, fail, cause.Device, "incidents"},
-		{"noop-fsync", fail, inconclusive, "", "no-op fsync"},
-		{"tmpfs", fail, fail, cause.FileSystem, "durability"},
-		{"burst-credit", warn, warn, cause.Device, "change point"},
-		{"soak-burst-credit", warn, warn, cause.Device, "change point"},
-		{"virtual-cpu-quota", pass, pass, "", "CPU contention"},
-		{"virtual-short-stalls", warn, warn, cause.Device, "canary tail"},
-		{"virtual-sync-always-300ms", fail, fail, cause.Device, "canary median"},
+		{"healthy", pass, pass, ""},
+		{"cpu-contention", pass, pass, ""},
+		{"cpu-contention-throttled", fail, inconclusive, cause.CPU},
+		{"fsync-15ms", warn, warn, cause.Device},
+		{"fsync-300ms", fail, fail, cause.Device},
+		{"iops-50", fail, fail, cause.Device},
+		{"stall-5s", fail, fail, cause.Device},
+		{"hang", fail, fail, cause.Device},
+		{"io-error", fail, fail, cause.Device},
+		{"noop-fsync", fail, inconclusive, ""},
+		{"tmpfs", fail, fail, cause.FileSystem},
+		{"burst-credit", warn, warn, cause.Device},
+		{"soak-burst-credit", warn, warn, cause.Device},
+		{"virtual-cpu-quota", pass, pass, ""},
+		{"virtual-sync-always-300ms", fail, fail, cause.Device},
 	}
 	if files, _ := filepath.Glob(dir + "/*.zst"); len(files) != len(tests) {
 		t.Errorf("%d files for %d tests", len(files), len(tests))
@@ -54,28 +48,15 @@ func TestCorpus(t *testing.T) {
 			if v.Status != tt.want || found.Name != tt.cause {
 				t.Errorf("%v because of %v, want %v because of %q", v.Status, found, tt.want, tt.cause)
 			}
-			if tt.truth == fail && found.IsHostContention() && !strings.Contains(strings.Join(found.Evidence, "; "), "signs of a slow volume") {
-				t.Errorf("no evidence against the volume in %q", found.Evidence)
-			}
-			sameStatus := func(a, b results.Finding) bool { return a.Status == b.Status }
-			if tt.rule != "" && slices.EqualFunc(v.Findings, withoutRule(tt.rule).run(run).Findings, sameStatus) {
-				t.Errorf("the rule %q has no effect", tt.rule)
-			}
 
 			// A kernel that exposes less may make the verdict inconclusive, but must not make it wrong.
-			for _, hide := range []func(*measure.Context){
-				func(c *measure.Context) { c.CPUWait = nil },
-				func(c *measure.Context) { c.Pressure = nil },
-			} {
-				for _, m := range run.Measurements() {
-					for i := range m.Rounds {
-						hide(&m.Rounds[i].Context)
-					}
+			for _, m := range run.Measurements() {
+				for i := range m.Rounds {
+					m.Rounds[i].Context.Pressure = nil
 				}
-				got := Run(run).Status
-				if got != tt.truth && got != inconclusive && (tt.truth != pass || got != warn) {
-					t.Errorf("%v with fewer kernel statistics, want %v or inconclusive", got, tt.truth)
-				}
+			}
+			if got := Run(run).Status; got != tt.truth && got != inconclusive {
+				t.Errorf("%v without PSI, want %v or inconclusive", got, tt.truth)
 			}
 		})
 	}

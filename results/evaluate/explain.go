@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/profiles"
 	"storebench/results"
@@ -16,50 +18,33 @@ import (
 // maxListed is how many stalls, parts or log lines a finding lists.
 const maxListed = 3
 
-// explain is stage 4: it turns an outcome into a finding, with reasons, cause and fix.
+// explain turns an outcome into a finding, with reasons, cause and fix.
 func explain(o outcome) results.Finding {
 	f := newFinding(o.threshold, o.step)
-	if o.origin != nil { // few writes make this "percentile" their maximum, so it is not called fsync latency
-		f.ID, f.Title = profiles.IOStall+".recurring", "recurring stalls between steps"
-	} else if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
+	if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
 	}
 	f.Labels, f.Unit, f.MeasuredSeconds = o.step.LabelsOf(o.m), o.unit(), measure.Elapsed(o.m.Rounds)
-	f.IsMemory, f.FromCanary = o.m.Kind == measure.Memory, o.m.Kind == measure.Canary
+	f.IsMemory = o.m.Kind == measure.Memory
 
-	f.Observed, f.Low, f.High = o.value, results.Finite(o.interval.Low), results.Finite(o.interval.High)
-	f.AtLeast, f.Excluded, f.EffectiveSamples, f.NoData = o.atLeast, o.excluded, o.effective, o.rounds == 0
-	f.Margin = results.Margin(o.threshold, o.value, o.atLeast)
+	f.Observed, f.AtLeast = o.value, o.atLeast
+	f.Margin = results.Margin(o.threshold, o.value, o.atLeast && !o.threshold.Op.HigherIsBetter())
+	f.Status, f.Code, f.NoData = o.status, o.code, o.code == results.NotMeasured
+	f.Undecided = o.code == results.TooFewSamples || o.code == results.CPUContention
+	if o.threshold.Level == profiles.LevelWarn && o.status != results.Pass && !f.NoData {
+		f.Status, f.Undecided = results.Warn, o.status == results.Inconclusive
+		f.Contended = o.cause != nil && o.cause.Name == cause.CPU
+	}
 
-	f.Status, f.Undecided = o.reported()
-	f.Confounders = o.changedBy
-	if o.compared == results.Fail {
-		f.Log, f.Fix = measure.TopLogLines(o.violatingRounds(), maxListed), partsFix(o.step.PartsOf(o.m))
+	f.Cause, f.Fix, f.Reasons = o.cause, findFix(o), o.reasons()
+	if o.missed() {
+		f.Log = measure.TopLogLines(o.violatingRounds(), maxListed)
 	}
-	o = withCause(o)
-	if o.cause != nil && o.cause.Name == cause.CPU {
-		if needed := cpusNeeded(o.run, o.m.Rounds); needed > 0 {
-			o, f.Fix = o.withNote("a CPU quota throttled this step, which needs at least %.1f CPUs", needed), quotaFix(o.run)
-		}
-	}
-	f.Cause, f.Reasons, f.Contended = o.cause, o.reasons(), o.onlyContended()
 	return f
 }
 
-// onlyContended reports whether a warn-level threshold is undecided because of CPU contention,
-// without any evidence against the volume.
-func (o outcome) onlyContended() bool {
-	if o.threshold.Level != profiles.LevelWarn || o.status != results.Inconclusive || o.value == nil || o.compared == results.Pass {
-		return false
-	}
-	// The servers and clients of a Raft step always compete for CPUs, and their waits are not recorded.
-	contended := o.step.Raft || measure.MeanCPULost(o.m.Rounds) >= measure.CPUContentionLow
-	if o.compared == results.Fail || o.violates() && !o.step.Raft {
-		contended = o.cause != nil && o.cause.Name == cause.CPU
-	}
-	againstVolume := o.violates() && (o.ownEvidence().text != "" || cause.DeviceEvidence(o.violatingRounds()) != nil)
-	return contended && !o.atLeast && !againstVolume
-}
+// missed reports whether the value is beyond the bound, whatever the cause.
+func (o outcome) missed() bool { return o.status == results.Fail || o.code == results.CPUContention }
 
 // newFinding returns the parts of a finding that do not depend on a measurement.
 func newFinding(threshold *profiles.Threshold, step results.Step) results.Finding {
@@ -82,59 +67,79 @@ func newFinding(threshold *profiles.Threshold, step results.Step) results.Findin
 // noData returns the finding of a threshold without a measurement.
 func noData(threshold *profiles.Threshold, step results.Step, reason string) results.Finding {
 	f := newFinding(threshold, step)
-	f.Status, f.NoData, f.Reasons = results.Inconclusive, true, []string{"no data: " + reason}
+	f.Status, f.Code, f.NoData = results.Inconclusive, results.NotMeasured, true
+	f.Reasons = []string{"no data: " + reason}
 	return f
 }
 
 // reasons returns the deciding reason, followed by details.
 func (o outcome) reasons() []string {
-	if o.reason != "" {
-		return slices.Concat([]string{o.reason}, o.notes, o.m.Warnings)
+	var all []string
+	switch o.code {
+	case results.NotMeasured:
+		all = []string{"no data: no round measured this metric"}
+	case results.TooFewSamples:
+		all = []string{"not enough data: " + o.detail, "try a longer --duration"}
+	case results.Unfinished:
+		all = o.describeTimeout()
+	case results.GeneratorLimited:
+		all = []string{"the load generator, not the volume, limited the rate to less than the threshold"}
+	case results.WarmCache, results.MissingRounds, results.Hung:
+		all = []string{"within the threshold, but " + o.detail}
+	default:
+		all = o.describeComparison()
 	}
-	all := []string{describeComparison(o)}
-	if o.beforeDrop > 0 {
-		all = append(all, fmt.Sprintf("it was %s until a cache filled or a burst credit ran out; only the later rounds count", o.format(o.beforeDrop)))
+	if o.code == results.CPUContention {
+		all = append(all, "the cause may be CPU contention on the host, not the volume: rerun on an idle machine")
 	}
-	if lost := o.lost.DescribeLost(); lost != "" {
+	return append(all, o.m.Warnings...)
+}
+
+// describeComparison describes a pass or a miss.
+func (o outcome) describeComparison() []string {
+	text := "within the threshold"
+	if o.missed() && o.threshold.Op.HigherIsBetter() {
+		text = "below the threshold"
+	} else if o.missed() {
+		text = "above the threshold"
+	}
+	if rounds, _ := o.measuredRounds(); len(rounds) > 1 && worstRoundDecides(o.threshold, o.unit()) {
+		text += " in the worst of " + measure.Plural(len(rounds), "round")
+	}
+	all := []string{text}
+	if o.detail != "" {
+		all = append(all, o.detail)
+	}
+	if timeBased(o.threshold.Stat) { // a rate counts completed operations only
+		return all
+	}
+	if lost := measure.MergedRounds(o.m.Rounds).DescribeLost(); lost != "" {
 		all = append(all, lost+", which counts against the threshold")
 	}
-	if o.compared != results.Pass && o.threshold.Stat.Name == profiles.StatMax {
+	if o.missed() && o.threshold.Stat.Name == profiles.StatMax {
 		all = append(all, describeStalls(o.m.Rounds)...)
 	}
-	return slices.Concat(all, o.notes, o.m.Warnings)
+	return all
 }
 
-// describeComparison describes the comparison with the threshold, before any confounder.
-func describeComparison(o outcome) string {
-	var text string
-	switch rounds := measure.Plural(o.rounds, "round"); {
-	case o.rounds == 0:
-		return "no data: no round measured this metric"
-	case o.compared != results.Inconclusive:
-		text = describeDecided(o.threshold, o.compared)
-	case o.threshold.Stat.Name == profiles.StatQuantile:
-		text = fmt.Sprintf("not enough data: %.2f%% of operations exceeded the threshold (95%% CI %.2f to %.2f%%; %.2f%% allowed); effective sample size %.0f",
-			100*o.share, 100*o.shareInterval.Low, 100*o.shareInterval.High, 100*(1-o.threshold.Stat.Quantile), o.effective)
-	case o.perRound():
-		text = "the slowest operation did not finish"
-	default:
-		text = "not enough data: the threshold is inside the 95% CI over " + rounds
+// describeTimeout describes operations that were abandoned before they reached the bound, and how
+// to let them run longer.
+func (o outcome) describeTimeout() []string {
+	pooled := measure.MergedRounds(o.m.Rounds)
+	text := pooled.DescribeLost()
+	if n := len(pooled.Censored); n > 0 && pooled.Censored[n-1].Seconds < o.threshold.Value {
+		timeout := duration(pooled.Censored[n-1].Seconds).Round(100 * time.Millisecond)
+		text += fmt.Sprintf(" within the timeout of %s, which is shorter than the threshold", timeout)
 	}
-	if o.perRound() {
-		text += " in the worst of " + measure.Plural(o.rounds, "round")
+	if o.m.TimeoutParam == "" {
+		return []string{text}
 	}
-	return text
+	return []string{text, fmt.Sprintf("check --set %s.%s=%v raises the timeout", o.step.Probe, o.m.TimeoutParam, duration(o.threshold.Value))}
 }
 
-// describeDecided returns the reason for a clear pass or failure.
-func describeDecided(threshold *profiles.Threshold, status results.Status) string {
-	switch {
-	case status == results.Pass:
-		return "within the threshold"
-	case threshold.Op.HigherIsBetter():
-		return "below the threshold"
-	}
-	return "above the threshold"
+// duration converts seconds to a time.Duration.
+func duration(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds * float64(time.Second)))
 }
 
 // describeStalls returns the longest stalls and their share of the time, or nil if there are none.
@@ -151,35 +156,6 @@ func describeStalls(rounds []measure.Round) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("stalled %.0f%% of the time: %s", 100*min(1, stalled/measure.Elapsed(rounds)), strings.Join(longest, ", "))}
-}
-
-// withCause returns o with the cause of a failure, or with what could decide an undecided
-// threshold. If the host is the cause, it adds any evidence against the volume.
-func withCause(o outcome) outcome {
-	switch lost := measure.MeanCPULost(o.m.Rounds); {
-	case o.cause != nil:
-	case o.status == results.Fail:
-		o.cause = new(findCause(o))
-	case o.undecided && lost < measure.CPUContentionLow:
-		o = o.withNote("try a longer --duration")
-	case o.undecided:
-		contention := fmt.Sprintf("CPU contention %.0f%% of the time", 100*lost)
-		o = o.withNote("try a longer --duration or an idle machine (%s)", contention)
-		if lost >= measure.CPUContentionHigh { // CPU waits come in clusters, which shrinks the effective sample size
-			o.cause = &cause.Cause{Name: cause.CPU, Evidence: []string{contention}}
-		}
-	}
-	if o.cause == nil || !o.cause.IsHostContention() {
-		return o
-	}
-	against := cause.DeviceEvidence(o.violatingRounds())
-	if text := o.ownEvidence().text; o.cause.Name == cause.CPU && text != "" {
-		against = slices.Insert(against, 0, text)
-	}
-	if len(against) > 0 {
-		o.cause = &cause.Cause{Name: o.cause.Name, Evidence: append(slices.Clip(o.cause.Evidence), "signs of a slow volume: "+strings.Join(against, ", "))}
-	}
-	return o
 }
 
 // repeatsMetric reports whether a step has several measurements of a metric, with different labels.

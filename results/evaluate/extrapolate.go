@@ -24,10 +24,8 @@ func extrapolate(f results.Finding, t *profiles.Threshold, step results.Step) re
 		return f
 	}
 	f.Threshold, f.Title = t, fmt.Sprintf("%s, extrapolated %s×", f.Title, measure.Number(step.Scale))
-	for _, x := range []**float64{&f.Observed, &f.Low, &f.High} {
-		if *x != nil {
-			*x = new(**x * step.Scale)
-		}
+	if f.Observed != nil {
+		f.Observed = new(*f.Observed * step.Scale)
 	}
 	return f
 }

@@ -58,27 +58,6 @@ func TestKeyMetrics(t *testing.T) {
 	}
 }
 
-// A key metric excludes the same samples as the threshold on it.
-func TestKeyMetricMatchesFinding(t *testing.T) {
-	var rounds []measure.Round
-	for range 3 {
-		rounds = append(rounds, contendedRound(5, 10, 20*ms, 0, 0))
-	}
-	run := runOf(t, rounds, "disk.write p99 < 10ms")
-	for _, text := range []string{"disk.write p99", "disk.write p98"} {
-		metric, err := profiles.ParseKeyMetric(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		metric.Title = text
-		run.Profile.KeyMetrics = append(run.Profile.KeyMetrics, metric)
-	}
-	v := Run(run)
-	if evaluated, all := v.KeyMetrics[0].Value, v.KeyMetrics[1].Value; evaluated != *v.Findings[0].Observed || evaluated >= 2e-3 || all < 15e-3 {
-		t.Errorf("key metric p99 = %v s, finding p99 = %v s, p98 (no threshold) = %v s", evaluated, *v.Findings[0].Observed, all)
-	}
-}
-
 func TestDisambiguate(t *testing.T) {
 	got := disambiguate(
 		[]string{"fsync", "fsync", "storm", "storm", "one", "one", "alone"},

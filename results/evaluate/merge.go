@@ -46,12 +46,11 @@ func appendRounds(all, more []measure.Measurement) []measure.Measurement {
 // Merged evaluates several runs of one volume as one. Thresholds use the rounds of all runs.
 // Run rules apply to each run, and an inconclusive one counts only if every run has it.
 func Merged(runs []*results.Run) (*results.Run, results.Verdict) {
-	e := newEvaluator(measure.Final)
 	var rules []results.Finding
 	runsWith := map[string]int{} // runs that have a finding of that name
 	for _, run := range runs {
 		names := map[string]bool{}
-		for _, f := range e.runFindings(run) {
+		for _, f := range runFindings(run) {
 			rules, names[f.Name] = append(rules, f), true
 		}
 		for name := range names {
@@ -60,5 +59,5 @@ func Merged(runs []*results.Run) (*results.Run, results.Verdict) {
 	}
 	rules = slices.DeleteFunc(rules, func(f results.Finding) bool { return f.Status == results.Inconclusive && runsWith[f.Name] < len(runs) })
 	merged := mergeRounds(runs)
-	return merged, e.verdict(merged, rules)
+	return merged, verdict(merged, rules)
 }

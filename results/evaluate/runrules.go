@@ -3,6 +3,7 @@ package evaluate
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/results"
@@ -13,28 +14,29 @@ import (
 
 // runRules are the rules about a run as a whole. No profile changes them.
 //
-// To add one, add an entry here, and its scenario to TestRules. Raise results.Rules if a
-// verdict can change.
+// Increment results.Rules if a change can alter a verdict.
 var runRules = []runRule{
-	{name: "durability", find: durabilityFindings},
-	{name: "incidents", find: incidents, benchmarks: true},
-	{name: "no-op fsync", find: noopSync},
-	{name: "change point", find: changePoint, finalOnly: true},
-	{name: "space", find: spaceFindings},
+	{find: durabilityFindings},
+	{find: incidents, benchmarks: true},
+	{find: noopSync},
+	{find: changePoint, finalOnly: true},
+	{find: spaceFindings},
 }
 
-// runRule is a named rule that returns zero or more findings.
+// runRule is a rule that returns zero or more findings.
 type runRule struct {
-	name       string
 	find       func(*results.Run) []results.Finding
 	benchmarks bool // it also applies to benchmarks, which do not qualify a volume
 	finalOnly  bool // later rounds can reverse it, so it must not steer a run in progress
 }
 
+// appliesTo reports whether the rule applies to the kind of run.
+func (r runRule) appliesTo(run *results.Run) bool { return r.benchmarks || run.Bench == nil }
+
 // runFindings applies the rules about the run as a whole.
-func (e evaluator) runFindings(run *results.Run) (all []results.Finding) {
-	for _, rule := range e.runRules {
-		if rule.benchmarks || run.Bench == nil {
+func runFindings(run *results.Run) (all []results.Finding) {
+	for _, rule := range runRules {
+		if rule.appliesTo(run) {
 			all = append(all, rule.find(run)...)
 		}
 	}
@@ -144,7 +146,11 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	if in.Kind == results.Aborted {
 		verb = "stopped"
 	}
-	f.Step, f.Reasons = in.Step, []string{fmt.Sprintf("%s after %s: %s", verb, max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond), in.Detail)}
+	when := fmt.Sprintf("%s after %s", verb, max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond))
+	f.Step, f.Reasons = in.Step, []string{when + ": " + in.Detail}
+	if in.Kind == results.Stalled { // its cause has the detail
+		f.Reasons, in.Detail = []string{when}, firstTimeout(in.Detail)
+	}
 	switch in.Kind {
 	case results.Regressed, results.BaselineInconclusive: // these have no time
 		f.Reasons = []string{in.Detail}
@@ -157,8 +163,16 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	return f
 }
 
-// incidentCause names the layer that hung or returned an error: the network, a throttle that
-// earlier rounds show, the block device if there is one, or else the file system.
+// firstTimeout cuts the detail of a hang before its second timeout: after a round has timed out, so
+// does the wait for its worker.
+func firstTimeout(detail string) string {
+	if first, _, found := strings.Cut(detail, "; timed out"); found && strings.Contains(first, "timed out") {
+		return first
+	}
+	return detail
+}
+
+// incidentCause returns the cause of a hang or an I/O error.
 func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 	if in.Frozen {
 		return &cause.Cause{Name: cause.Blocked, Evidence: []string{in.Detail}}
@@ -167,18 +181,12 @@ func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 	if i := slices.IndexFunc(targets, func(v system.Volume) bool { return in.Target != "" && v.Path == in.Target }); i >= 0 {
 		volumes = targets[i : i+1]
 	}
-	c := cause.Case{FileSystems: results.FileSystems(volumes)}
+	c := cause.Case{FileSystems: results.FileSystems(volumes), BlockDevice: hasBlockDevice(volumes)}
 	if in.Kind == results.Stalled {
 		c.Rounds = run.Rounds()
 		c.IOLimit, _ = reachedIOLimit(run, c.Rounds) // without IOLimitBelow: a hung device is busy too
 	}
-	found := cause.Find(c)
-	if found.Name != cause.Network && found.Name != cause.Throttle {
-		found = cause.Cause{Name: cause.FileSystem}
-		if slices.ContainsFunc(volumes, func(v system.Volume) bool { return v.Device.Name != "" }) {
-			found.Name = cause.Device
-		}
-	}
+	found := cause.OfIncident(c)
 	found.Evidence = slices.Insert(found.Evidence, 0, in.Detail)
 	return &found
 }

@@ -25,7 +25,11 @@ func blameThinPool(pool *system.ThinPoolInfo, findings []results.Finding) []resu
 	findings = slices.Clone(findings)
 	for i, f := range findings {
 		if slices.Contains(symptoms, f.Name) || f.Metric == profiles.IOStall && f.Status == results.Fail {
-			findings[i].Cause = &cause.Cause{Name: cause.ThinPool, Evidence: append([]string{evidence}, f.Reasons[0])}
+			symptom := f.Reasons[0]
+			if f.Threshold == nil && f.Cause != nil { // the incident's detail
+				symptom = f.Cause.Evidence[0]
+			}
+			findings[i].Cause = &cause.Cause{Name: cause.ThinPool, Evidence: []string{evidence, symptom}}
 			findings[i].Fix = results.FixFor(cause.ThinPool)
 		}
 	}

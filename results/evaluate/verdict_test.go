@@ -16,10 +16,7 @@ import (
 
 // TestRun modifies a passing run and checks the verdict.
 func TestRun(t *testing.T) {
-	contended := measure.Context{CPU: &measure.CPU{Steal: .7}, CPUWait: &measure.CPUWait{Start: started, Width: .1, Sources: []string{"steal"}}}
-	for index := range 10 {
-		contended.CPUWait.Slices = append(contended.CPUWait.Slices, measure.CPUWaitSlice{Index: index, Steal: .07})
-	}
+	contended := measure.Context{CPU: &measure.CPU{Steal: .7}}
 	slow := times(3, latencies(ops(1000, 50*ms)))
 	incident := func(kind results.IncidentKind) func(*testing.T, *results.Run) {
 		return func(_ *testing.T, run *results.Run) {
@@ -36,7 +33,7 @@ func TestRun(t *testing.T) {
 		reason  string   // substring of the first finding's reason
 	}{
 		{"unchanged", func(*testing.T, *results.Run) {}, results.Pass, false, nil, "within the threshold"},
-		{"stalled", incident(results.Stalled), results.Fail, false, []string{"no I/O hang"}, "stalled after 1s: test detail"},
+		{"stalled", incident(results.Stalled), results.Fail, false, []string{"no I/O hang"}, "stalled after 1s"},
 		{"an I/O error", incident(results.VolumeError), results.Fail, false, []string{"no I/O errors"}, "test detail"},
 		{"tool error", incident(results.ToolError), results.Inconclusive, false, []string{"no step errors"}, "test detail"},
 		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space above reserve"}, "test detail"},
@@ -52,7 +49,7 @@ func TestRun(t *testing.T) {
 		}, results.Inconclusive, false, nil, "no data"},
 		{"out of time with too little data", func(t *testing.T, run *results.Run) {
 			incident(results.OutOfTime)(t, run)
-			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(100, ms)))
+			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(20, ms)))
 		}, results.Inconclusive, false, nil, "not enough data"},
 		{"volume not durable", func(_ *testing.T, run *results.Run) {
 			run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}
@@ -74,7 +71,7 @@ func TestRun(t *testing.T) {
 		{"a warning", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, results.Warn, false, nil, "above the threshold"},
 		{"a warning that stays undecided", func(_ *testing.T, run *results.Run) {
 			warn(run)
-			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops(100, ms)))
+			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops(20, ms)))
 		}, results.Warn, false, nil, "not enough data"},
 		{"a warning without data", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements = nil }, results.Inconclusive, false, nil, "no data"},
 		{"warning caused by CPU contention", func(t *testing.T, run *results.Run) {
@@ -82,25 +79,10 @@ func TestRun(t *testing.T) {
 			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk.write max < 2s", profiles.LevelFail))
 			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
 		}, results.Pass, false, nil, "may be CPU contention on the host"},
-		{"rate shortfall explained by CPU contention", func(t *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.write rate > 3000/s", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
-		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
-		{"rate shortfall too large for CPU contention", func(t *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.write rate > 10000/s", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
-		}, results.Fail, false, nil, "below the threshold"},
 		{"only threshold undecided due to CPU contention", func(_ *testing.T, run *results.Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
 		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
-		{"failure caused by CPU contention", func(_ *testing.T, run *results.Run) {
-			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
-		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
-		{"failure in the only round without CPU contention", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.write max < 10ms", profiles.LevelFail)
-			run.Steps[0].Measurements[0].Rounds = append(times(3, withContext(latencies(ops(1000, ms)), contended)), slow[0])
-		}, results.Fail, false, nil, "above the threshold"},
 
 		{"the worst finding wins: fail over inconclusive", func(t *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Rounds = slow
@@ -191,7 +173,7 @@ func TestInformative(t *testing.T) {
 		older.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(1000, took)))}}
 		run.Steps = append(run.Steps, older)
 		v := Run(run)
-		if v.Status != results.Pass || len(v.Findings) != 1 || len(v.Informative) != 1 || len(UndecidedSteps(run, measure.Final)) != 0 {
+		if v.Status != results.Pass || len(v.Findings) != 1 || len(v.Informative) != 1 {
 			t.Fatalf("%s with %d findings, %d informative", v.Status, len(v.Findings), len(v.Informative))
 		}
 		if failed := v.Informative[0].Status == results.Fail; failed != (took > 10*ms) {
@@ -212,14 +194,11 @@ func TestEveryMeasurement(t *testing.T) {
 	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
 	other := run.Steps[0]
 	other.Variant, other.Labels = "size=8KiB", map[string]string{"size": "8KiB"}
-	other.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(100, 1*ms)))}}
+	other.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(20, ms)))}}
 	run.Steps = append(run.Steps, other)
 	v := Run(run)
 	if v.Status != results.Inconclusive || len(v.Findings) != 2 {
 		t.Fatalf("%s with %d findings", v.Status, len(v.Findings))
-	}
-	if diff := cmp.Diff(map[string]bool{"disk size=8KiB": true}, UndecidedSteps(run, measure.Final)); diff != "" {
-		t.Errorf("undecided steps (-want +got):\n%s", diff)
 	}
 }
 
@@ -249,6 +228,15 @@ func TestStalledCause(t *testing.T) {
 	}
 }
 
+func TestHangReportsOneTimeout(t *testing.T) {
+	run := runOf(t, nil)
+	run.Incidents = []results.Incident{{Kind: results.Stalled, At: started, Detail: "disk: timed out after 8s; timed out waiting for process 7"}}
+	f := Run(run).Findings[0]
+	if text := f.Reason() + strings.Join(f.Cause.Evidence, " "); strings.Count(text, "timed out") != 1 {
+		t.Errorf("reason and cause: %q", text)
+	}
+}
+
 // Additional targets can explain only a Raft step.
 func TestStepVolumes(t *testing.T) {
 	volume := func(path, fileSystem, device string) system.Volume {
@@ -258,7 +246,7 @@ func TestStepVolumes(t *testing.T) {
 		Volume: volume("/a", "ext4", "sda"),
 		Raft:   &results.Raft{Targets: []system.Volume{volume("/b", "xfs", "sdb"), volume("/c", "nfs4", "")}},
 	}
-	single, group := results.Step{Name: "fsync"}, results.Step{Name: "raft-stall", Raft: true}
+	single, group := results.Step{Name: "fsync"}, results.Step{Name: "cluster", Raft: true}
 	for _, tt := range []struct {
 		step                 results.Step
 		devices, fileSystems string
@@ -275,7 +263,7 @@ func TestStepVolumes(t *testing.T) {
 	for _, tt := range []struct {
 		step, target string
 		want         cause.Name
-	}{{"fsync", "", cause.Device}, {"raft-stall", "", cause.Device}, {"", "/b", cause.Device}, {"fsync", "/c", cause.Network}} {
+	}{{"fsync", "", cause.Device}, {"cluster", "", cause.Device}, {"", "/b", cause.Device}, {"fsync", "/c", cause.Network}} {
 		if got := incidentCause(run, results.Incident{Kind: results.Stalled, Step: tt.step, Target: tt.target, Detail: "timed out"}); got.Name != tt.want {
 			t.Errorf("hang in step %q on target %q: cause = %s, want %s", tt.step, tt.target, got.Name, tt.want)
 		}
@@ -295,30 +283,27 @@ func TestOverlappingStalls(t *testing.T) {
 	}
 }
 
-// More rounds can reverse a quantile of one round, but not a maximum.
-func TestEarlyFailure(t *testing.T) {
-	slow, fast := latencies(ops(1000, 50*ms)), latencies(ops(1000, ms))
-	for _, tt := range []struct {
-		name, threshold  string
-		rounds           []measure.Round
-		failure, suspect bool
-	}{
-		{"a maximum", "disk.write max < 10ms", times(1, slow), true, false},
-		{"a maximum that passes", "disk.write max < 10ms", times(2, fast), false, false},
-		{"a quantile of one round", "disk.write p99 < 10ms", times(1, slow), false, true},
-		{"a quantile that passes", "disk.write p99 < 10ms", times(1, fast), false, false},
-		{"a quantile", "disk.write p99 < 10ms", times(2, slow), true, false},
-		{"a quantile that needs more rounds", "disk.write p99 < 10ms", times(2, latencies(ops(987, ms), ops(13, 50*ms))), false, true},
-		{"a rate of two rounds", "disk.write rate > 2000/s", times(2, slow), true, false},
-	} {
-		run := runOf(t, tt.rounds, tt.threshold)
-		if got, suspect := EarlyFailure(run, run.Steps[0]); (got != nil) != tt.failure || suspect != tt.suspect {
-			t.Errorf("%s: EarlyFailure() = %v, %v; want failure %v, suspect %v", tt.name, got, suspect, tt.failure, tt.suspect)
-		}
+// A variant without measurements prevents a pass, however well the other variants did.
+func TestUnmeasuredVariant(t *testing.T) {
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+	variant := run.Steps[0]
+	variant.Variant, variant.Labels, variant.Measurements = "size=1GiB", map[string]string{"size": "1GiB"}, nil
+	run.Steps = append(run.Steps, variant)
+	v := Run(run)
+	if v.Status != results.Inconclusive || len(v.Findings) != 2 {
+		t.Errorf("%s with %d findings, want inconclusive with one finding per variant", v.Status, len(v.Findings))
 	}
-	run := runOf(t, nil)
-	run.Volume.Durability.State = system.NotDurable
-	if f, _ := EarlyFailure(run, run.Steps[0]); f == nil {
-		t.Error("no early failure for a volume that is not durable")
+	run.Steps[1].Informative = true
+	if v := Run(run); v.Status != results.Pass {
+		t.Errorf("%s, want pass: an informative variant changes nothing", v.Status)
+	}
+}
+
+// A threshold can select by any step parameter, not only by labels.
+func TestByParameter(t *testing.T) {
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write{cipher=none} p99 < 10ms")
+	run.Steps[0].Parameters = map[string]string{"cipher": "none"}
+	if v := Run(run); v.Status != results.Pass {
+		t.Errorf("%s (%s), want pass", v.Status, v.Findings[0].Reason())
 	}
 }

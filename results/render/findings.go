@@ -18,7 +18,7 @@ func findingLines(f results.Finding) (lines page.Lines) {
 	lines.Add("Threshold", page.If(f.Threshold != nil, "%s", f.Name))
 	lines.Add("Step", findingStep(f))
 	if f.Observed != nil {
-		lines.Add("Result", formatObserved(f)+page.If(formatInterval(f) != "", " (95%% CI %s)", formatInterval(f))+page.If(f.MeasuredSeconds > 0, ", measured for %.3g s", f.MeasuredSeconds))
+		lines.Add("Result", formatObserved(f)+page.If(f.MeasuredSeconds > 0, ", measured for %.3g s", f.MeasuredSeconds))
 	}
 	lines.Add("Reason", f.Reason())
 	lines.Add("Cause", describeCause(f, math.MaxInt))
@@ -50,20 +50,4 @@ func formatThreshold(f results.Finding) string {
 		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Value, unit)
 	}
 	return fmt.Sprintf("%s %s MB/s", f.Threshold.Op, measure.FormatValue(f.Threshold.Value/1e6, measure.Count))
-}
-
-// formatInterval formats the confidence interval of a finding, either end of which may be unknown.
-func formatInterval(f results.Finding) string {
-	low, high := formatOptional(f.Low, f.Unit), formatOptional(f.High, f.Unit)
-	switch {
-	case high == missing && (low == missing || low == "0"):
-		return ""
-	case high == missing:
-		return "≥ " + low
-	case low == missing:
-		return "≤ " + high
-	case low == high:
-		return low
-	}
-	return low + " to " + high
 }

@@ -122,15 +122,15 @@ func warnRun(t testing.TB) *results.Run {
 // inconclusiveRun has too few samples, CPU contention and an interruption.
 func inconclusiveRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Steps[0].Extended = true
 	fsyncs, elections := &run.Steps[0].Measurements[0], &run.Steps[1].Measurements[0]
 	fsyncs.Rounds = []measure.Round{round(0, 500*time.Microsecond, 800*time.Microsecond, 60)}
+	fsyncs.Rounds[0].Elapsed = .1
 	fsyncs.Warnings = []string{"the first round was cold"}
 	elections.Kind = measure.Batch
 	for i := range elections.Rounds {
 		r := &elections.Rounds[i]
 		*r = round(i, 3*time.Second, 5*time.Second, 2000)
-		r.Context.CPU = &measure.CPU{Busy: .99, Steal: .4}
+		r.Context.CPU, r.Context.Device = &measure.CPU{Busy: .99, Steal: .4}, nil
 	}
 	for _, step := range []string{"fsync", "election-storm"} {
 		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step, Round: 2, At: started.Add(12 * time.Second), Detail: "1 of 3 rounds completed within the time limit of 15s"})

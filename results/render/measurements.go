@@ -48,9 +48,6 @@ func memoryPart(run *results.Run) page.Part {
 // describeStep returns the load and round count of a step that has measurements.
 func describeStep(s results.Step) string {
 	line := strings.TrimPrefix(s.Load+", ", ", ") + measure.Plural(len(s.Measurements[0].Rounds), "round")
-	if s.Extended {
-		line += " (extended for an inconclusive threshold)"
-	}
 	if s.Informative {
 		line += " (informational)"
 	}

@@ -44,7 +44,7 @@ func statusSymbol(f results.Finding) string {
 // latencyPart returns the latency table: one row per operation, in milliseconds.
 func latencyPart(r Report) page.Part {
 	p := page.Part{Columns: []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"}, KeepTogether: true}
-	var excluded, variants, acks bool
+	var variants, acks bool
 	for _, op := range r.Operations() {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
@@ -53,14 +53,12 @@ func latencyPart(r Report) page.Part {
 			if f.Threshold.Unit == measure.Seconds {
 				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Value*1e3)
 			}
-			threshold += page.If(f.Excluded, "*")
-			excluded = excluded || f.Excluded
 		}
 		variants, acks = variants || op.Variants > 1, acks || op.ID == profiles.PublishAck
 		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + operationTitle(op)}, percentileCells(op.Percentiles), []string{threshold}))
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = strings.TrimSpace(page.If(acks, "Publish ack excludes consumers. ") + page.If(excluded, "* Excludes samples under CPU contention. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
+	p.Rest = strings.TrimSpace(page.If(acks, "Publish ack excludes consumers. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
 	return p
 }
 
@@ -93,7 +91,7 @@ func otherThresholdsPart(r Report) page.Part {
 	for _, t := range thresholds {
 		if !shown[t.Metric] {
 			shown[t.Metric] = true
-			p.Rows = append(p.Rows, []string{statusSymbol(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding) + page.If(t.Excluded, "*")})
+			p.Rows = append(p.Rows, []string{statusSymbol(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding)})
 			p.RowStatus = append(p.RowStatus, t.Status.String())
 		}
 	}
@@ -146,13 +144,13 @@ func problemParts(v results.Verdict) (parts []page.Part) {
 
 // thresholdParts returns a table of every threshold at every step, and their rationale.
 func thresholdParts(v results.Verdict) []page.Part {
-	table := page.Part{Title: "All thresholds", Columns: []string{"metric", "status", "#result", "#95% CI", "#threshold", "#ID"}}
+	table := page.Part{Title: "All thresholds", Columns: []string{"metric", "status", "#result", "#threshold", "#ID"}}
 	rationale := page.Part{Title: "Rationale"}
 	for _, f := range v.Findings {
 		if f.Threshold == nil {
 			continue
 		}
-		table.Rows = append(table.Rows, []string{findingTitle(f), f.StatusText(), formatObserved(f), formatInterval(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
+		table.Rows = append(table.Rows, []string{findingTitle(f), f.StatusText(), formatObserved(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
 		table.RowStatus = append(table.RowStatus, f.Status.String())
 		if line := (page.Line{Name: f.ID + " " + formatThreshold(f), Value: f.Impact}); !slices.Contains(rationale.Lines, line) {
 			rationale.Lines.Add(line.Name, line.Value)

@@ -118,7 +118,7 @@ func TestSummaryJSON(t *testing.T) {
 			t.Errorf("threshold %s appears twice", threshold.ID)
 		}
 		seen[threshold.ID] = true
-		if threshold.ID == "fsync.p99" && (threshold.Status != "warn" || *threshold.Warn != .01 || *threshold.Value != *fsync.P99) {
+		if threshold.ID == "fsync.p99" && (threshold.Status != "pass" || *threshold.Warn != .01 || *threshold.Value != *fsync.P99) {
 			t.Errorf("fsync.p99 is %s at %g s, threshold %g s; the metric has %g s", threshold.Status, *threshold.Value, *threshold.Warn, *fsync.P99)
 		}
 	}
