@@ -104,8 +104,8 @@ func decode(file string, data []byte) (*profileFile, *yaml.Node, error) {
 // checkSizes reports an invalid size with its line, which the decoder omits from the errors of
 // an encoding.TextUnmarshaler.
 func checkSizes(file string, root *yaml.Node) error {
-	for _, key := range []string{"message-size", "stored"} {
-		n := child(child(root, "workload"), key)
+	workload := child(root, "workload")
+	for _, n := range []*yaml.Node{child(workload, "message-size"), child(workload, "stored"), child(child(workload, "stream"), "max_bytes")} {
 		if n == nil || n.Kind != yaml.ScalarNode {
 			continue
 		}
@@ -131,6 +131,8 @@ func checkIntegers(file string, root *yaml.Node) error {
 	}
 	check(root, reflect.TypeFor[profileFile]())
 	check(child(root, "workload"), reflect.TypeFor[Workload]())
+	check(child(child(root, "workload"), "stream"), reflect.TypeFor[StreamConfig]())
+	check(child(child(root, "workload"), "consumer"), reflect.TypeFor[ConsumerConfig]())
 	if steps := child(root, "steps"); steps != nil {
 		for _, step := range steps.Content {
 			check(step, reflect.TypeFor[Step]())
@@ -262,7 +264,7 @@ func describeType(name string) string {
 
 // keysOf returns the sorted YAML keys of the named struct type.
 func keysOf(name string) (keys []string) {
-	for _, section := range []any{profileFile{}, Workload{}, Step{}, thresholdYAML{}, keyMetricText{}, removals{}} {
+	for _, section := range []any{profileFile{}, Workload{}, StreamConfig{}, ConsumerConfig{}, Step{}, thresholdYAML{}, keyMetricText{}, removals{}} {
 		if t := reflect.TypeOf(section); t.String() == name {
 			for field := range t.Fields() {
 				key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")

@@ -46,6 +46,15 @@ const (
 	// A journal commit takes commitWrites writes. Concurrent fsyncs share one, and so do the messages
 	// of one Raft log with group commit; the model allows 5 ms per commit and 10 ms per batch.
 	commitWrites, maxCommitRate, maxBatchRate = 2, 200, 100
+	// An erase rewrites its block to a new file, with an fsync (msgBlock.eraseMsg in filestore.go).
+	// eraseMetadata is what that costs besides its writes: 170 erases per second of messages
+	// that were alone in their blocks wrote 6.27 MB/s.
+	eraseMetadata = 24 << 10
+	// The largest blocks of a stream with limits retention, and of the other kinds (autoTuneFileStorageBlockSize in stream.go).
+	largeBlock, mediumBlock = 8_000_000, 4_000_000
+	// An R1 stream stages each atomic batch in a temporary store, which syncs its files in every
+	// sync mode (newBatchStore in jetstream_batching.go). 200 batches made 600 fsyncs and 400 O_SYNC writes.
+	stagingFsyncs = 5
 	// A group's term and vote take electionWrites, within minElectionTimeout of raft.go.
 	electionWrites, electionTimeout = 2.2, 4.0
 	// A stream needs up to streamSlack for its Raft log and for blocks that are being written or
@@ -57,7 +66,73 @@ const (
 
 // StateWriteRate returns the state writes per second of one consumer.
 func (w Workload) StateWriteRate() float64 {
-	return min(MaxStateWriteRate, 2*w.Rate*w.EffectiveFanout()/float64(max(1, w.Consumers)))
+	if w.Consumer.MemStorage {
+		return 0
+	}
+	updates := 2.0 // per message: its delivery and its ack
+	if w.Consumer.AckPolicy == AckNone {
+		updates = 1
+	}
+	return min(MaxStateWriteRate, updates*w.Rate*w.EffectiveFanout()/float64(max(1, w.Consumers)))
+}
+
+// recordSize returns the bytes that a message takes in a stream.
+func (w Workload) recordSize() float64 { return float64(w.MessageSize) + recordOverhead }
+
+// ackRemovals returns the messages per second that acks remove.
+func (w Workload) ackRemovals() float64 {
+	if w.Stream.RemovesOnAck() && w.Consumers > 0 {
+		return w.Rate
+	}
+	return 0
+}
+
+// erasedBlockSize returns the mean size of the block that an erase rewrites. A block is deleted
+// with its last message, so it stays small if every message is removed at once. Otherwise it is
+// half full on average.
+func (w Workload) erasedBlockSize() float64 {
+	if w.EraseRate >= w.Rate || w.ackRemovals() > 0 {
+		return w.recordSize()
+	}
+	full := float64(mediumBlock)
+	if w.Stream.Kind() == KindStream {
+		full = largeBlock
+	}
+	if limit := float64(w.Stream.MaxBytes); limit > 0 {
+		full = min(full, limit)
+	}
+	return max(w.recordSize(), full/2)
+}
+
+// commitRate returns the appends per second that need an fsync with sync always, before group
+// commit. The messages of an atomic batch share one since nats-server 2.15.
+func (w Workload) commitRate() float64 {
+	if w.AtomicBatch > 0 && !w.FsyncPerMessage {
+		return w.Rate / float64(w.AtomicBatch)
+	}
+	return w.Rate
+}
+
+// stagedBatches returns the atomic batches per second that are staged on the volume. A replicated
+// stream stages them in memory.
+func (w Workload) stagedBatches() float64 {
+	if w.AtomicBatch == 0 || w.Replicated() {
+		return 0
+	}
+	return w.Rate / float64(w.AtomicBatch)
+}
+
+// MaxFsyncLatency returns the fsync latency in seconds above which the streams fall behind
+// because each waits for one fsync at a time. It returns 0 if there is no such limit.
+func (w Workload) MaxFsyncLatency() float64 {
+	serial := w.EraseRate + w.stagedBatches()*stagingFsyncs
+	if w.SyncAlways() && !w.GroupCommit() {
+		serial += w.commitRate() + w.ackRemovals()
+	}
+	if serial == 0 {
+		return 0
+	}
+	return float64(w.Streams) / serial
 }
 
 // Demand returns the I/O and space that w requires. No rate decreases as w.Rate grows.
@@ -65,7 +140,7 @@ func (w Workload) Demand() Demand {
 	streams, period := float64(w.Streams), w.SyncPeriod().Seconds()
 	d := Demand{StateWrites: float64(w.Consumers) * w.StateWriteRate()}
 
-	streamBytes, logBytes := w.Rate*(float64(w.MessageSize)+recordOverhead), 0.0
+	streamBytes, logBytes := w.Rate*w.recordSize(), 0.0
 	if w.Stream.Kind() != KindStream {
 		streamBytes *= 2 // a block is rewritten once half of it is removed
 	}
@@ -77,23 +152,35 @@ func (w Workload) Demand() Demand {
 	smallWrites, buffered := d.StateWrites+maintenance*maintenanceWrites, streamBytes+logBytes
 	d.Fsyncs = maintenance * maintenanceFsyncs
 
+	// Erases and staged batches are synced in every mode. Each of synced is a write and an fsync.
+	synced := w.EraseRate + w.stagedBatches()*stagingFsyncs
+	erasedBytes := w.EraseRate * (w.erasedBlockSize() + eraseMetadata)
+	stagedBytes := w.stagedBatches() * float64(w.AtomicBatch) * w.recordSize()
+	dataBytes := streamBytes + logBytes + erasedBytes + stagedBytes
+
 	if w.SyncAlways() {
-		appends := w.Rate // each is a write and an fsync
 		switch {
 		case w.GroupCommit():
-			appends, buffered = min(w.Rate, streams*maxBatchRate)+d.StateWrites, streamBytes
-		case w.Replicated():
-			appends, buffered = 2*w.Rate+d.StateWrites, 0
+			synced, buffered = synced+min(w.commitRate(), streams*maxBatchRate), streamBytes
+		case w.Replicated(): // the Raft log, then the stream
+			synced, buffered = synced+2*w.commitRate()+w.ackRemovals(), 0
 		default:
-			buffered = 0
+			synced, buffered = synced+w.commitRate()+w.ackRemovals(), 0
+		}
+		if w.ConsumersReplicated() {
+			synced += d.StateWrites // their Raft logs
 		}
 		d.SyncedMessages = w.Rate
-		d.Fsyncs += appends + 2*d.StateWrites // a state's file and its directory
-		smallWrites += appends + d.StateWrites + commitWrites*min(d.Fsyncs, maxCommitRate)
+		d.Fsyncs += 2 * d.StateWrites // a state's file and its directory
+		smallWrites += d.StateWrites
 	}
-	d.WriteIOPS = smallWrites + (streamBytes+logBytes)/requestSize
-	d.MeanThroughput = streamBytes + logBytes + smallWrites*blockSize
-	d.Throughput = max(streamBytes+logBytes, buffered*min(dirtyAge, period)/burstTime)
+	if synced > 0 {
+		d.Fsyncs += synced
+		smallWrites += synced + commitWrites*min(d.Fsyncs, maxCommitRate)
+	}
+	d.WriteIOPS = smallWrites + dataBytes/requestSize
+	d.MeanThroughput = dataBytes + smallWrites*blockSize
+	d.Throughput = max(dataBytes, buffered*min(dirtyAge, period)/burstTime)
 
 	if stored := float64(w.Stored); stored > 0 {
 		d.RecoveryReads = stored

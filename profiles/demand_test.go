@@ -15,6 +15,16 @@ func TestDemand(t *testing.T) {
 		return w.Demand()
 	}
 	filtered := func(w *Workload) { w.Streams, w.Consumers, w.Rate, w.MessageSize = 3, 4150, 200, 650 }
+	watched := with(func(w *Workload) {
+		w.Streams, w.Consumers, w.Fanout, w.Rate = 1, 587, 587, 10
+		w.Stream.MaxMsgsPerSubject, w.Consumer = 1, Watcher()
+	})
+	// single returns the demand of one R1 stream without consumers.
+	single := func(w Workload) Demand {
+		w.Streams, w.Replicas, w.MessageSize = 1, 1, 200
+		return w.Demand()
+	}
+	erasing := single(Workload{Rate: 170, EraseRate: 170})
 	plain := base.Demand()
 	for _, tt := range []struct {
 		name           string
@@ -30,6 +40,16 @@ func TestDemand(t *testing.T) {
 		{"sync always", with(func(w *Workload) { w.Sync = "always" }).WriteIOPS, 1400, 2200},
 		{"one replica", with(func(w *Workload) { w.Replicas = 1 }).Throughput / plain.Throughput, 0.45, 0.55},
 		{"work queue", with(func(w *Workload) { w.Stream.Retention = RetentionWorkQueue }).Throughput / plain.Throughput, 1.4, 1.6},
+		{"interest", with(func(w *Workload) { w.Stream.Retention = RetentionInterest }).Throughput / plain.Throughput, 1.4, 1.6},
+		{"watcher IOPS", watched.WriteIOPS, 0, 5},
+		{"watcher election IOPS", watched.ElectionIOPS, 1, 2},
+		{"async", single(Workload{Rate: 2000, Sync: "always", Stream: StreamConfig{PersistMode: PersistAsync}}).WriteIOPS, 1, 10},
+		{"erase fsyncs", erasing.Fsyncs, 165, 175},
+		{"erase throughput", erasing.MeanThroughput, 5.9e6, 6.7e6},
+		{"synced removals", single(Workload{Rate: 100, Consumers: 1, Sync: "always", Stream: StreamConfig{Retention: RetentionWorkQueue}}).Fsyncs, 200, 230},
+		{"200 staged batches", single(Workload{Rate: 2000, AtomicBatch: 10}).Fsyncs, 990, 1010},
+		{"200 synced batches", single(Workload{Rate: 2000, AtomicBatch: 10, Sync: "always"}).Fsyncs, 1190, 1210},
+		{"fsync latency", Workload{Rate: 2324, Streams: 1, Replicas: 1, Sync: "always"}.MaxFsyncLatency(), 0.42e-3, 0.44e-3},
 		{"a short sync interval has no burst", with(func(w *Workload) { w.SyncInterval = Duration(time.Second) }).Throughput, 2.2e6, 2.3e6},
 		{"space for 61 GiB", with(func(w *Workload) { w.Stored = 61 << 30 }).Space, 80 << 30, 85 << 30},
 		{"space for many small streams", with(func(w *Workload) { w.Streams, w.Stored = 33_931, 24<<30 }).Space, 32 << 30, 70 << 30},
@@ -42,7 +62,7 @@ func TestDemand(t *testing.T) {
 
 // Demand must be monotonic, because plan finds the sustainable rate by bisection.
 func TestDemandGrowsWithRate(t *testing.T) {
-	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Stream: StreamConfig{MaxMsgsPerSubject: 1}}} {
+	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Stream: StreamConfig{MaxMsgsPerSubject: 1}}, {Replicas: 1, AtomicBatch: 10}} {
 		w.MessageSize, w.Streams, w.Consumers = 1024, 500, 900
 		var before Demand
 		for w.Rate = 0.01; w.Rate < 1e7; w.Rate *= 1.5 {
@@ -60,6 +80,15 @@ func TestAssumptions(t *testing.T) {
 	if notes := w.Assumptions(); notes != nil {
 		t.Errorf("the default workload has notes: %q", notes)
 	}
+	w.Fanout = 12
+	if notes := w.Assumptions(); len(notes) != 1 {
+		t.Errorf("a fan-out above the consumers of a stream has the notes %q, want one", notes)
+	}
+	w.Fanout, w.Consumers, w.Consumer = 0, 4000, Watcher()
+	if notes := w.Assumptions(); notes != nil {
+		t.Errorf("watchers have notes: %q", notes)
+	}
+	w.Consumer = ConsumerConfig{}
 	w.Consumers, w.Rate, w.Compression, w.Replicas = 4000, 200, "s2", 5
 	notes := strings.Join(w.Assumptions(), "\n")
 	for _, want := range []string{"fan-out 1 is assumed", "--fanout 1000", "incompressible", "5 replicas"} {

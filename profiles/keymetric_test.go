@@ -91,6 +91,16 @@ func builtinProfile(t *testing.T, name string) *Profile {
 	return p
 }
 
+func TestExpandTitleSingular(t *testing.T) {
+	for title, want := range map[string]string{
+		"election, {n} Raft groups": "election, 1 Raft group", "{n} consumers each": "1 consumer each", "{n} ms": "1 ms", "{n} process": "1 process",
+	} {
+		if got := ExpandTitle(title, func(string) (string, bool) { return "1", true }); got != want {
+			t.Errorf("ExpandTitle(%q) = %q, want %q", title, got, want)
+		}
+	}
+}
+
 func TestExpandTitle(t *testing.T) {
 	value := func(name string) (string, bool) { return "2,000", name == "groups" }
 	if got, want := ExpandTitle("{groups} groups of {what}", value), "2,000 groups of {what}"; got != want {

@@ -29,6 +29,10 @@ const (
 	maxReplicas  = 5    // StreamMaxReplicas in stream.go
 	minSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
 	maxSemaphore = 8192 // and maxConcurrentIOs
+	// minMaxAge is the shortest max_age (checkStreamCfg in stream.go).
+	minMaxAge = Duration(100 * time.Millisecond)
+	// MaxAtomicBatch is in messages (streamDefaultMaxAtomicBatchSize in stream.go).
+	MaxAtomicBatch = 1000
 	// MaxMessageSize is the largest max_payload that a server accepts with the default
 	// max_pending (MAX_PENDING_SIZE in const.go).
 	MaxMessageSize measure.Size = 64 << 20
@@ -122,6 +126,58 @@ func (v *validator) workload(w Workload) {
 	v.value(at+"cipher", "cipher", w.Cipher)
 	v.value(at+"compression", "compression", w.Compression)
 	v.value(at+"io-semaphore", "io-semaphore", strconv.Itoa(w.Semaphore))
+	v.require(w.EraseRate >= 0, at+"erases-per-second", "must be 0 or more")
+	v.require(w.AtomicBatch >= 0 && w.AtomicBatch <= MaxAtomicBatch, at+"atomic-batch", "must be 0 to %d", MaxAtomicBatch)
+	v.streamConfig(at+"stream.", w.Stream)
+	v.choice(at+"consumer.ack_policy", w.Consumer.AckPolicy, AckExplicit, AckAll, AckNone)
+	v.require(w.Consumer.Replicas >= 0, at+"consumer.num_replicas", "must be 0 (as many as the stream) or more")
+	err := w.CheckCombination()
+	v.require(err == nil, "workload", "%v", err)
+}
+
+// streamConfig records an error for each invalid field of c. at is the prefix of their paths.
+func (v *validator) streamConfig(at string, c StreamConfig) {
+	const nonNegative = "must be 0 (unlimited) or more"
+	v.choice(at+"retention", c.Retention, RetentionLimits, RetentionInterest, RetentionWorkQueue)
+	v.choice(at+"persist_mode", c.PersistMode, PersistDefault, PersistAsync)
+	v.require(c.MaxMsgsPerSubject >= 0, at+"max_msgs_per_subject", nonNegative)
+	v.require(c.MaxMsgs >= 0, at+"max_msgs", nonNegative)
+	v.require(c.MaxBytes >= 0, at+"max_bytes", nonNegative)
+	v.require(validMaxAge(c.MaxAge), at+"max_age", "must be at least %v, or omitted", minMaxAge)
+}
+
+func validMaxAge(age Duration) bool { return age == 0 || age >= minMaxAge }
+
+// choice records an error unless value is empty or one of the known values.
+func (v *validator) choice(field, value string, known ...string) {
+	reason := oneOf(known...)(value)
+	v.require(value == "" || reason == "", field, "%s", reason)
+}
+
+// CheckCombination returns an error if settings of w contradict each other, or if nats-server
+// rejects them together.
+func (w Workload) CheckCombination() error {
+	replicas := cmp.Or(w.Replicas, DefaultReplicas)
+	workQueue := w.Stream.Retention == RetentionWorkQueue
+	acksEach := cmp.Or(w.Consumer.AckPolicy, AckExplicit) == AckExplicit
+	fewerConsumerReplicas := w.Consumer.Replicas > 0 && w.Consumer.Replicas < replicas
+	switch {
+	case w.Async() && w.Replicated():
+		return fmt.Errorf("persist_mode async needs 1 replica, not %d: use --replicas 1", replicas)
+	case w.Async() && w.AtomicBatch > 0:
+		return errors.New("a stream with persist_mode async does not accept atomic batches")
+	case workQueue && w.Fanout > 1:
+		return fmt.Errorf("fan-out %v: a work queue delivers each message to one consumer", w.Fanout)
+	case workQueue && w.Consumers > 0 && !acksEach:
+		return errors.New("the consumers of a work queue need ack_policy explicit")
+	case w.Consumer.Replicas > replicas:
+		return fmt.Errorf("consumers cannot have more replicas (%d) than their stream (%d)", w.Consumer.Replicas, replicas)
+	case w.Stream.RemovesOnAck() && w.Consumers > 0 && fewerConsumerReplicas:
+		return fmt.Errorf("with retention %s, consumers need as many replicas as their stream (%d)", w.Stream.Retention, replicas)
+	case w.EraseRate > max(0, w.Rate):
+		return fmt.Errorf("the erase rate, %v/s, exceeds the message rate, %v/s", w.EraseRate, w.Rate)
+	}
+	return nil
 }
 
 // parameterChecks validate the parameters that mean the same in the workload and in all probes.

@@ -85,6 +85,11 @@ const (
 	KindKV        = "kv"        // a message replaces an earlier value of its key
 )
 
+// RemovesOnAck reports whether acks remove messages from the stream.
+func (c StreamConfig) RemovesOnAck() bool {
+	return c.Retention == RetentionWorkQueue || c.Retention == RetentionInterest
+}
+
 // Kind returns the kind that describes c best.
 func (c StreamConfig) Kind() string {
 	switch {
@@ -145,6 +150,9 @@ func (w Workload) EffectiveKeys() int {
 // NotCovered returns the names of the given settings that affect storage I/O but are not run,
 // such as "stream mirror".
 func (w Workload) NotCovered() []string {
+	if w.AtomicBatch > 0 {
+		w.setNotCovered("stream allow_atomic", false)
+	}
 	if w.Uncovered == "" {
 		return nil
 	}

@@ -112,6 +112,8 @@ type Semaphore struct {
 	Source    string `json:"source"` // where the values come from
 	// Version is the nats-server version that the user specified; empty for the linked one.
 	Version string `json:"nats_server,omitempty"`
+	// Fixed is set if that version lacks max_concurrent_io.
+	Fixed bool `json:"fixed,omitempty"`
 }
 
 // Raft describes the servers of a run's Raft groups and their volumes.

@@ -28,15 +28,14 @@ var benchRejectedFlags = [][2]string{
 	{"baseline", "bench gives no verdict; use storebench compare"},
 	{"fail-on-regression", "bench gives no verdict; use storebench compare"},
 	{"skip", "select probes with --probe"},
-	{"fanout", "bench does not run reading consumers; use storebench check"},
-	{"kind", "use --set block-write.work-queue=N or block-write.keys=N"},
-	{"keys", "use --set block-write.keys=N"},
-	{"stored", "bench does not fill the volume; use storebench check"},
 }
 
-// benchParameters maps flags to the probe parameters that they set.
+// benchParameters maps flags to the probe parameters that they set. A flag that sets several has
+// one of them, by which bench detects that it has no effect on the selected probes.
 var benchParameters = map[string]string{
 	"rate": "rate", "size": "message-size", "streams": "streams", "consumers": "consumers", "replicas": "replicas", "raft-groups": "groups",
+	"fanout": "fanout", "keys": "keys", "erase-rate": "erase-rate", "atomic-batch": "atomic-batch", "publishers": "publishers", "stored": "store-size",
+	"kind": "stream-retention", "stream-config": "stream-persist-mode", "consumer-config": "consumer-ack-policy",
 	"sync": "sync", "cipher": "cipher", "compression": "compression", "io-semaphore": "io-semaphore",
 }
 
@@ -70,7 +69,10 @@ Guide: docs/benchmark.md`,
   storebench bench /mnt/new --probe fsync,lastChecksum --histogram
 
   # Another probe parameter
-  storebench bench /mnt/new --probe block-write --vary sync=default,always`,
+  storebench bench /mnt/new --probe block-write --vary sync=default,always
+
+  # A whole workload, by I/O semaphore size
+  storebench bench /mnt/new --probe workload --kind workqueue --rate 5k --io-semaphore 4,4096`,
 		SuggestFor: []string{"benchmark"},
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       f.run,
@@ -88,7 +90,7 @@ Guide: docs/benchmark.md`,
 	flags.StringVar(&f.metric, "metric", "", "`NAME` of the latency metric to report; requires a single --probe")
 	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
 	f.out.addHistogram(cmd)
-	markRare(cmd, "predict", "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from")
+	markRare(cmd, "predict", "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from", "fanout", "kind", "stream-config", "stored")
 	for _, rejected := range benchRejectedFlags {
 		flags.Lookup(rejected[0]).Hidden = true
 	}
@@ -108,7 +110,7 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if f.from.Location != "" {
+	if f.from.Location != "" && !slices.Equal(bench.Probes, []string{"workload"}) {
 		req.Notes = append(req.Notes, "--workload-from does not set the message rate or stream count of bench: use --rate and --streams")
 	}
 	req.Mode = bench
@@ -128,7 +130,7 @@ func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
 			b.Workload[parameter] = flag
 		}
 	}
-	if cmd.Flags().Changed("publishers") {
+	if cmd.Flags().Changed("publishers") && len(b.Probes) == 0 {
 		return nil, usagef("--publishers: use --concurrency with bench")
 	}
 	if b.Vary, err = parseOverrides("vary", "cipher=none,aes", f.vary); err != nil {

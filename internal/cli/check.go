@@ -177,7 +177,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if err := f.cluster.apply(cmd, &req.Options); err != nil {
 		return nil, err
 	}
-	found, err := f.discoverWorkload(cmd)
+	found, err := f.resolveWorkload(cmd)
 	if err != nil {
 		return nil, err
 	}

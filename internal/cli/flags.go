@@ -22,8 +22,21 @@ var workloadFlags = []workloadFlag{
 	{"streams", "`N` streams", count(1, math.MaxInt32)},
 	{"consumers", "`N` consumers in total", count(0, math.MaxInt32)},
 	{"fanout", "`N` consumers that receive each message, on average (default 1)", positiveNumber},
-	{"kind", "`KIND` of the streams: stream, workqueue or kv", oneOf(profiles.KindStream, profiles.KindWorkQueue, profiles.KindKV)},
-	{"keys", "`N` KV keys in total; implies --kind kv", count(1, math.MaxInt32)},
+	{
+		"kind", "`KIND` of the streams: stream, workqueue, interest or kv; the consumers of kv are watchers, which write nothing",
+		oneOf(profiles.KindStream, profiles.KindWorkQueue, profiles.KindInterest, profiles.KindKV),
+	},
+	{"keys", "`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise (default for kv: 10,000)", count(1, math.MaxInt32)},
+	{
+		"stream-config", "nats-server's stream `SETTINGS`, such as max_age=1h,persist_mode=async, or a file from nats stream info --json",
+		settingsOrFile(profiles.StreamSchema),
+	},
+	{
+		"consumer-config", "nats-server's consumer `SETTINGS`, such as ack_policy=all,mem_storage=true, or a file from nats consumer info --json",
+		settingsOrFile(profiles.ConsumerSchema),
+	},
+	{"erase-rate", "total rate of deletes that erase a message in `MSG/S`, at most --rate", messageRate},
+	{"atomic-batch", "publish in atomic batches of `N` messages", count(1, profiles.MaxAtomicBatch)},
 	{"replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},
 	{"raft-groups", "`N` Raft groups on the server (default: one per replicated stream and consumer, plus one)", count(1, math.MaxInt32)},
 	{"stored", "total `SIZE` of all streams, such as 200GB", byteSize},
@@ -55,7 +68,7 @@ func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
 	f.out.addVerbosityFlags(cmd)
 
 	addHelpAll(cmd)
-	markRare(cmd, "publishers", "keys", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
+	markRare(cmd, "publishers", "keys", "consumer-config", "erase-rate", "atomic-batch", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
 }
 
 // addWorkloadFlags adds the flags that change the profile's workload.
@@ -82,7 +95,7 @@ func (f *checkFlags) addServerFlags(cmd *cobra.Command) {
 	flags.StringVar(&f.sync, "sync", "", "sync_interval `MODE`: default (2m), always, or a duration")
 	normalizeFlag(cmd, "sync", syncMode)
 	flags.StringVar(&f.cipher, "cipher", "", "`CIPHER` for encryption at rest: none, chacha or aes")
-	normalizeFlag(cmd, "cipher", oneOf("none", "chacha", "aes"))
+	normalizeFlag(cmd, "cipher", cipherName)
 	flags.StringVar(&f.compression, "compression", "", "stream compression `MODE`: none or s2")
 	normalizeFlag(cmd, "compression", oneOf("none", "s2"))
 	flags.StringVar(&f.semaphores, "io-semaphore", "", "`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096 (default: 4096, or that of the profile or server)")

@@ -149,16 +149,49 @@ func positiveNumber(text string) (string, error) {
 	return strconv.FormatFloat(x, 'f', -1, 64), nil
 }
 
-// syncMode accepts a value of sync_interval, or default.
+// syncMode accepts a value of sync_interval, or default. As in nats.conf, a bare number is seconds.
 func syncMode(text string) (string, error) {
-	if interval, err := time.ParseDuration(text); err == nil && interval >= time.Second {
-		return text, nil
+	if normalized, err := duration(text); err == nil {
+		if interval, _ := time.ParseDuration(normalized); interval > 0 {
+			return normalized, nil
+		}
 	}
 	mode, err := oneOf("default", "always")(text)
 	if err != nil {
-		return "", errors.New("expected default, always, or a duration of at least 1s, such as 10s")
+		return "", errors.New("expected default, always, or a duration above zero, such as 10s")
 	}
 	return mode, nil
+}
+
+// cipherName accepts none, or a value of cipher in nats.conf.
+func cipherName(text string) (string, error) {
+	if strings.EqualFold(text, "chachapoly") {
+		return "chacha", nil
+	}
+	return oneOf("none", "chacha", "aes")(text)
+}
+
+// inlineSettings matches the start of KEY=VALUE,...
+var inlineSettings = regexp.MustCompile(`^[\w-]+ *=`)
+
+// isSettingsFile reports whether a value of --stream-config or --consumer-config is a path.
+func isSettingsFile(text string) bool { return text != "" && !inlineSettings.MatchString(text) }
+
+// settingsOrFile returns a normalizer that accepts the settings of a schema, or a path.
+func settingsOrFile(schema profiles.Schema) normalizer {
+	return func(text string) (string, error) {
+		if text == "" {
+			return "", errors.New("expected KEY=VALUE or a JSON file")
+		}
+		if isSettingsFile(text) {
+			return text, nil
+		}
+		settings, err := profiles.ParseSettings(text)
+		if err != nil {
+			return "", err
+		}
+		return settings.String(), schema.Apply(&profiles.Workload{}, settings)
+	}
 }
 
 // duration is the normalizer of a duration, such as "5 min". A bare number is seconds.

@@ -31,7 +31,10 @@ const runGroup = "Run"
 
 // flagGroups are the help sections of the commands that have --help-all.
 var flagGroups = []flagGroup{
-	{"Workload", []string{"profile", "rate", "size", "streams", "consumers", "fanout", "kind", "keys", "replicas", "raft-groups", "stored", "publishers", "workload-from", "creds"}},
+	{"Workload", []string{
+		"profile", "rate", "size", "streams", "consumers", "fanout", "kind", "keys", "stream-config", "consumer-config",
+		"erase-rate", "atomic-batch", "replicas", "raft-groups", "stored", "publishers", "workload-from", "creds",
+	}},
 	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "compression", "io-semaphore", "nats-server"}},
 	{runGroup, []string{"probe", "skip", "concurrency", "duration"}},
 	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast", "memory-limit", "powercut"}},

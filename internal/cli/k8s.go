@@ -224,6 +224,11 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 			return usagef("--%s is not supported after --", name)
 		}
 	}
+	for _, flag := range settingsFlags {
+		if isSettingsFile(flags.workload[flag.name]) {
+			return usagef("--%s FILE is not supported after --: pass the settings as KEY=VALUE", flag.name)
+		}
+	}
 	for _, label := range flags.labels {
 		if key, _, _ := strings.Cut(label, "="); key == "storage-class" || key == "node" && f.Nodes != nil || key == "zone" && f.Zones != nil {
 			return usagef("after --: the label %q is set by storebench", key)

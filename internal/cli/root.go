@@ -119,14 +119,16 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 
 // handlers are the worker handlers of this package, by name.
 var handlers = map[string]worker.Handler{
-	task.HandlerName:  task.Serve,
-	findResultFiles:   worker.Handle(sendResultPaths),
-	readResultFiles:   worker.Handle(sendResultFiles),
-	findNewestRun:     worker.Handle(sendNewestRun),
-	statDirectory:     worker.Handle(checkDirectory),
-	readProfile:       worker.FileHandler(profiles.Read),
-	readConfig:        worker.FileHandler(config.Read),
-	readServerVersion: worker.Handle(sendVersion),
+	task.HandlerName:   task.Serve,
+	findResultFiles:    worker.Handle(sendResultPaths),
+	readResultFiles:    worker.Handle(sendResultFiles),
+	findNewestRun:      worker.Handle(sendNewestRun),
+	statDirectory:      worker.Handle(checkDirectory),
+	readProfile:        worker.FileHandler(profiles.Read),
+	readStreamConfig:   worker.FileHandler(profiles.StreamSchema.ReadFile),
+	readConsumerConfig: worker.FileHandler(profiles.ConsumerSchema.ReadFile),
+	readConfig:         worker.FileHandler(config.Read),
+	readServerVersion:  worker.Handle(sendVersion),
 
 	powercutWrite:   worker.Handle(sendPowercut),
 	powercutVerify:  worker.Handle(sendVerification),

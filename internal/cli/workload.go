@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"strconv"
@@ -13,12 +14,56 @@ import (
 	"storebench/internal/engine"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/page/html"
+	"storebench/internal/worker"
 	"storebench/internal/workload"
+	"storebench/profiles"
 )
 
-// discoverWorkload sets the flags that the user omitted from --workload-from, prints them, and
-// fails if some are still unknown. The notes go into the result file.
-func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err error) {
+// The worker handlers that read the files of --stream-config and --consumer-config.
+const (
+	readStreamConfig   = "read-stream-config"
+	readConsumerConfig = "read-consumer-config"
+)
+
+// settingsFlags are the flags that take KEY=VALUE,... or a JSON file.
+var settingsFlags = []struct {
+	name, handler string
+	schema        profiles.Schema
+}{
+	{"stream-config", readStreamConfig, profiles.StreamSchema},
+	{"consumer-config", readConsumerConfig, profiles.ConsumerSchema},
+}
+
+// readSettingsFiles replaces the paths in settingsFlags with the settings of those files, which a
+// worker reads. It drops a stream's compression if --compression is given.
+func (f *checkFlags) readSettingsFiles(ctx context.Context) error {
+	for _, flag := range settingsFlags {
+		text, given := f.workload[flag.name]
+		if !given {
+			continue
+		}
+		settings, err := profiles.ParseSettings(text)
+		if isSettingsFile(text) {
+			settings, err = worker.CallOnFile(ctx, text, flag.handler, flag.schema.ReadFile)
+		}
+		if err != nil {
+			return fmt.Errorf("--%s: %w", flag.name, err)
+		}
+		if f.compression != "" {
+			delete(settings, "compression")
+		}
+		f.workload[flag.name] = settings.String()
+	}
+	return nil
+}
+
+// resolveWorkload reads the files that the workload flags name. It then sets the flags that the
+// user omitted from --workload-from, prints them, and fails if some are still unknown. The notes go
+// into the result file.
+func (f *checkFlags) resolveWorkload(cmd *cobra.Command) (notes []string, err error) {
+	if err := f.readSettingsFiles(cmd.Context()); err != nil {
+		return nil, err
+	}
 	if err := rejectEmpty(cmd, "workload-from", "creds"); err != nil {
 		return nil, err
 	}
@@ -49,7 +94,7 @@ func (f *checkFlags) discoverWorkload(cmd *cobra.Command) (notes []string, err e
 // applyWorkload applies the workload and server flags to the profile of req, for a command that
 // measures nothing.
 func (f *checkFlags) applyWorkload(cmd *cobra.Command, req *engine.Request) error {
-	if _, err := f.discoverWorkload(cmd); err != nil {
+	if _, err := f.resolveWorkload(cmd); err != nil {
 		return err
 	}
 	config, err := f.readConfig(cmd.Context())
@@ -65,7 +110,8 @@ func (f *checkFlags) applyWorkload(cmd *cobra.Command, req *engine.Request) erro
 // applyDiscovered sets the flags that the user omitted. A nats.conf also takes precedence.
 func (f *checkFlags) applyDiscovered(found workload.Found) {
 	f.workload = workload.Merge(found.Settings(), f.workload)
-	if f.compression == "" && found.Compression() != "none" {
+	stream, _ := profiles.ParseSettings(f.workload["stream-config"]) // Merge formatted it
+	if f.compression+stream["compression"] == "" && found.Compression() != "none" {
 		f.compression = found.Compression()
 	}
 	if f.natsConfig == "" {

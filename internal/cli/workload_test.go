@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/workload"
+	"storebench/profiles"
 )
 
 // startServerWithStreams starts a server named busy with three consumers and two streams of 30
@@ -125,6 +126,67 @@ func TestWorkloadFrom(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The printed flags reproduce a KV bucket with a watcher, as a real server reports it.
+func TestWorkloadFromKV(t *testing.T) {
+	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
+	workload.SampleInterval = 10 * time.Millisecond
+	s := startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir()))
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	nc, err := nats.Connect(s.Client)
+	check(err)
+	defer nc.Close()
+	js, err := jetstream.New(nc)
+	check(err)
+	bucket, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "B", History: 5, LimitMarkerTTL: time.Minute})
+	check(err)
+	for _, key := range []string{"a", "b", "c"} {
+		_, err = bucket.PutString(t.Context(), key, "value")
+		check(err)
+	}
+	_, err = bucket.WatchAll(t.Context())
+	check(err)
+
+	var printed strings.Builder
+	found, err := parseCheck(t, &printed, "--workload-from", s.Monitor, "--cipher", "none")
+	check(err)
+	w := found.Profile.Workload
+	if w.Stream.MaxMsgsPerSubject != 5 || w.Keys != 3 || w.Consumers != 1 || w.Consumer != profiles.Watcher() || len(w.NotCovered()) != 2 {
+		t.Errorf("found %+v", w)
+	}
+	_, flags, _ := strings.Cut(printed.String(), "\n--")
+	again, err := parseCheck(t, &strings.Builder{}, strings.Fields("--"+flags)...)
+	check(err)
+	if again.Profile.Workload != w {
+		t.Errorf("--%s gives %+v, want %+v", flags, again.Profile.Workload, w)
+	}
+}
+
+func TestStreamConfigFile(t *testing.T) {
+	file := tempFile(t, "stream.json", `{"config": {"retention": "interest", "num_replicas": 1, "compression": "s2", "mirror": {"name": "`+canary+`"}}}`)
+	for flags, want := range map[string]profiles.Workload{
+		"":                                {Replicas: 1, Compression: "s2"},
+		"--replicas 3 --compression none": {Replicas: 3, Compression: "none"},
+	} {
+		req, err := parseCheck(t, &strings.Builder{}, append(strings.Fields(flags), "--stream-config", file)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := req.Profile.Workload
+		if w.Replicas != want.Replicas || w.Compression != want.Compression || w.Stream.Kind() != profiles.KindInterest || w.Uncovered != "stream mirror" {
+			t.Errorf("%q: got %+v", flags, w)
+		}
+	}
+	_, err := parseCheck(t, &strings.Builder{}, "--stream-config", tempFile(t, "other.json", `{"retention": "`+canary+`"}`))
+	if exitCode(err) != exitUsage || strings.Contains(errorText(err), canary) {
+		t.Errorf("got %v, want a usage error without the content of the file", err)
 	}
 }
 

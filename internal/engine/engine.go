@@ -83,7 +83,7 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 		},
 		result: &results.Run{
 			Tool: req.Tool, Host: req.Host, StartAt: req.StartAt, Seed: req.Seed, Labels: req.Labels, Profile: profile,
-			Semaphore: results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion},
+			Semaphore: results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion, Fixed: req.hasFixedSemaphore()},
 			Skipped:   p.skipped, NotApplicable: p.notApplicable, Notes: slices.Concat(req.Notes, p.notes),
 		},
 	}

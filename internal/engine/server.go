@@ -72,12 +72,17 @@ func (req *Request) ApplyServer(s ServerSettings) error {
 	override("sync", s.Sync, &w.Sync)
 	req.ServerVersion = cmp.Or(s.Version, req.Server.Version)
 	if req.ServerVersion != "" {
-		w.FsyncPerMessage = w.SyncAlways() && !natsfs.BatchesFsyncs(req.ServerVersion)
+		w.FsyncPerMessage = w.Sync == "always" && !natsfs.BatchesFsyncs(req.ServerVersion)
 	}
 	if w.SyncPeriod() == profiles.DefaultSyncInterval {
 		w.SyncInterval = 0
 	}
 	return req.chooseSemaphores(s)
+}
+
+// hasFixedSemaphore reports whether the user's version of nats-server lacks max_concurrent_io.
+func (req *Request) hasFixedSemaphore() bool {
+	return req.ServerVersion != "" && !natsfs.HasMaxConcurrentIO(req.ServerVersion)
 }
 
 // chooseSemaphores takes the I/O semaphore sizes from the most specific source.
@@ -86,7 +91,7 @@ func (req *Request) chooseSemaphores(s ServerSettings) error {
 	switch {
 	case s.Semaphores != "":
 		req.Semaphores, req.SemaphoreSource = strings.Split(s.Semaphores, ","), "--io-semaphore"
-	case configured && req.ServerVersion != "" && !natsfs.HasMaxConcurrentIO(req.ServerVersion):
+	case configured && req.hasFixedSemaphore():
 		return cmderr.Usagef("%s sets max_concurrent_io, which nats-server %s does not support: specify the version that uses this file (2.12.14, 2.14.4, 2.15 or newer), or omit the file", s.ConfigFile, req.ServerVersion)
 	case configured:
 		req.Semaphores, req.SemaphoreSource = []string{strconv.Itoa(s.Config.MaxConcurrentIO)}, "max_concurrent_io of "+s.ConfigFile

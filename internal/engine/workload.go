@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
@@ -19,14 +20,15 @@ import (
 // workloadFlag is a command-line flag that sets a field of the workload.
 type workloadFlag struct {
 	name  string
-	field any // a pointer
+	field any // a pointer; nil for the flags that applySettings reads
 }
 
 // workloadFlags returns the workload flags, bound to the fields of w.
 func workloadFlags(w *profiles.Workload) []workloadFlag {
 	return []workloadFlag{
 		{"rate", &w.Rate}, {"size", &w.MessageSize}, {"streams", &w.Streams}, {"consumers", &w.Consumers}, {"fanout", &w.Fanout},
-		{"keys", &w.Keys}, {"publishers", &w.Publishers}, {"stored", &w.Stored}, {"replicas", &w.Replicas}, {"raft-groups", &w.Groups},
+		{"kind", nil}, {"keys", &w.Keys}, {"stream-config", nil}, {"consumer-config", nil}, {"erase-rate", &w.EraseRate}, {"atomic-batch", &w.AtomicBatch},
+		{"publishers", &w.Publishers}, {"stored", &w.Stored}, {"replicas", &w.Replicas}, {"raft-groups", &w.Groups},
 	}
 }
 
@@ -44,9 +46,12 @@ func WorkloadFlags(values map[string]string) string {
 // ApplyWorkload sets fields of w by flag name, such as rate to 5000 and size to 2KiB. It returns
 // a usage error for values that contradict each other.
 func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
+	if err := applySettings(w, values); err != nil {
+		return err
+	}
 	for _, f := range workloadFlags(w) {
 		value, ok := values[f.name]
-		if !ok {
+		if !ok || f.field == nil {
 			continue
 		}
 		if size, isSize := f.field.(*measure.Size); isSize {
@@ -58,22 +63,48 @@ func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
 			return cmderr.Usagef("--%s: %w", f.name, err)
 		}
 	}
-	if kind, ok := values["kind"]; ok {
-		if err := w.SetKind(kind); err != nil {
-			return cmderr.Usagef("--kind: %w", err)
-		}
+	if err := w.CheckCombination(); err != nil {
+		return cmderr.AsUsage(err)
 	}
 	switch {
 	case values["raft-groups"] != "" && w.Replicated() && w.Groups < w.Streams:
 		return cmderr.Usagef("--raft-groups %d: expected at least %d, one per replicated stream", w.Groups, w.Streams)
 	case values["stored"] != "" && w.Stored < w.MessageSize:
-		return cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored, w.MessageSize)
+		return cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored.Human(), w.MessageSize.Human())
 	case values["fanout"] != "" && w.Fanout > float64(w.Consumers):
 		return cmderr.Usagef("--fanout %v: expected at most the number of consumers, %d", w.Fanout, w.Consumers)
-	case w.Fanout > 1 && w.Stream.Kind() == profiles.KindWorkQueue:
-		return cmderr.Usagef("--fanout %v: a work queue delivers each message to one consumer", w.Fanout)
 	}
 	return nil
+}
+
+// applySettings applies --kind, and then the KEY=VALUE lists of --stream-config and --consumer-config.
+func applySettings(w *profiles.Workload, values map[string]string) error {
+	kind, hasKind := values["kind"]
+	if hasKind {
+		if err := w.SetKind(kind); err != nil {
+			return cmderr.Usagef("--kind: %w", err)
+		}
+	}
+	apply := func(flag string, schema profiles.Schema) (profiles.Settings, error) {
+		settings, err := profiles.ParseSettings(values[flag])
+		if err == nil {
+			err = schema.Apply(w, settings)
+		}
+		if err != nil {
+			return nil, cmderr.Usagef("--%s: %w", flag, err)
+		}
+		return settings, nil
+	}
+	stream, err := apply("stream-config", profiles.StreamSchema)
+	if err != nil {
+		return err
+	}
+	kindUnspecified := !hasKind && stream["max_msgs_per_subject"] == "" && w.Stream.Kind() == profiles.KindStream
+	if values["keys"] != "" && kindUnspecified {
+		w.Stream.MaxMsgsPerSubject = 1
+	}
+	_, err = apply("consumer-config", profiles.ConsumerSchema)
+	return err
 }
 
 // The largest load that a workload gives a probe, so that a round fits into seconds and a few
@@ -85,8 +116,6 @@ const (
 	maxRestartStreams                  = 128 // without encryption; enough that the fixed cost of a start hardly counts
 	maxProbeConsumers                  = 200
 	maxStormGroups                     = 8_000
-	maxRetainedBytes                   = 32 << 20 // in all work queues or KV buckets
-	workQueueDepth                     = 1_000    // messages per stream
 )
 
 // probeWorkload returns the part of w that a probe runs. If the probe's duration is proportional
@@ -132,26 +161,44 @@ func restartStreamSize(w profiles.Workload) measure.Size {
 // publishers in a probe with streams.
 const publishersParameter = "concurrency"
 
-// groupCommitPublishers is the default for a workload whose messages share fsyncs, as in
-// raft-propose. With fewer, there is little to batch.
-const groupCommitPublishers = 64
-
 // workloadParameters returns the parameters that a workload gives a probe. Some may not be the probe's.
 func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]string {
 	w, _ := probeWorkload(whole, probe)
+	number := func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 	set := map[string]string{
-		"rate":               strconv.FormatFloat(max(0.1, w.Rate), 'f', -1, 64),
-		"message-size":       w.MessageSize.String(),
-		"streams":            strconv.Itoa(w.Streams),
-		"consumers":          strconv.Itoa(w.Consumers),
-		"updates-per-second": strconv.FormatFloat(min(profiles.MaxStateWriteRate, max(0.01, whole.Demand().StateWrites/float64(max(1, w.Consumers)))), 'g', 3, 64),
-		"replicas":           strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
-		"fsyncs":             "own",
-		"groups":             strconv.Itoa(w.Groups),
-		"store-size":         w.Stored.String(),
-		"sync":               w.Sync,
-		"cipher":             w.Cipher,
-		"compression":        w.Compression,
+		"rate":              number(max(0.1, w.Rate)),
+		"message-size":      w.MessageSize.String(),
+		"streams":           strconv.Itoa(w.Streams),
+		"consumers":         strconv.Itoa(w.Consumers),
+		"fanout":            number(w.EffectiveFanout()),
+		"keys":              strconv.Itoa(w.EffectiveKeys()),
+		"erase-rate":        number(min(w.Rate, whole.EraseRate*(w.Rate/whole.Rate))), // the same share of the messages
+		"atomic-batch":      strconv.Itoa(w.AtomicBatch),
+		"replicas":          strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
+		"groups":            strconv.Itoa(w.Groups),
+		"store-size":        w.Stored.String(),
+		"sync":              w.Sync,
+		"sync-interval":     max(time.Millisecond, w.SyncPeriod()).String(),
+		"fsync-per-message": "no",
+		"cipher":            w.Cipher,
+		"compression":       w.Compression,
+
+		"stream-retention":            cmp.Or(w.Stream.Retention, profiles.RetentionLimits),
+		"stream-max-msgs-per-subject": strconv.Itoa(w.Stream.MaxMsgsPerSubject),
+		"stream-max-bytes":            w.Stream.MaxBytes.String(),
+		"stream-max-msgs":             strconv.Itoa(w.Stream.MaxMsgs),
+		"stream-max-age":              w.Stream.MaxAge.String(),
+		"stream-persist-mode":         cmp.Or(w.Stream.PersistMode, profiles.PersistDefault),
+
+		"consumer-ack-policy": cmp.Or(w.Consumer.AckPolicy, profiles.AckExplicit),
+		"consumer-storage":    "file",
+		"consumer-replicas":   strconv.Itoa(w.Consumer.Replicas),
+	}
+	if w.FsyncPerMessage {
+		set["fsync-per-message"] = "yes"
+	}
+	if w.Consumer.MemStorage {
+		set["consumer-storage"] = "memory"
 	}
 	if _, restarts := probe.(*probes.Recovery); restarts {
 		set["stored"] = restartStreamSize(whole).String()
@@ -159,18 +206,8 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 	if w.Semaphore > 0 {
 		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
 	}
-	if w.GroupCommit() {
-		set["fsyncs"], w.Publishers = "shared", cmp.Or(w.Publishers, groupCommitPublishers)
-	}
 	if _, hasStreams := probes.Value(probe, "streams"); hasStreams && w.Publishers > 0 {
-		set[publishersParameter] = strconv.Itoa(w.Publishers)
-	}
-	retained := max(1, maxRetainedBytes/int(w.MessageSize+1<<10)/w.Streams) // messages per stream
-	switch w.Stream.Kind() {
-	case profiles.KindWorkQueue:
-		set["work-queue"] = strconv.Itoa(min(workQueueDepth, retained))
-	case profiles.KindKV:
-		set["keys"] = strconv.Itoa(min(max(1, cmp.Or(w.Keys, profiles.DefaultKeys)/whole.Streams), retained))
+		set[publishersParameter], set["publishers"] = strconv.Itoa(w.Publishers), strconv.Itoa(w.Publishers)
 	}
 	return set
 }

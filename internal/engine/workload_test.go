@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"storebench/internal/engine/runner"
+	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results/measure"
 )
@@ -105,23 +106,37 @@ func TestLargeWorkloads(t *testing.T) {
 }
 
 func TestWorkloadParameters(t *testing.T) {
-	always := ServerSettings{Sync: "always"}
 	for _, tt := range []struct {
 		workload        string
 		server          ServerSettings
 		parameter, want string
 	}{
-		{"kind=workqueue", ServerSettings{}, "work-queue", "1000"},
-		{"keys=8000", ServerSettings{}, "keys", "2000"},
-		{"rate=1000000", ServerSettings{}, "rate", "50000"},
-		{"", ServerSettings{Sync: "10s"}, "sync", "default"},
+		{"kind=workqueue", ServerSettings{}, "stream-retention", "workqueue"},
+		{"kind=interest", ServerSettings{}, "stream-retention", "interest"},
+		{"kind=kv", ServerSettings{}, "keys", "10000"},
+		{"kind=kv", ServerSettings{}, "consumer-storage", "memory"},
+		{"kind=kv,consumer-config=mem_storage=false", ServerSettings{}, "consumer-storage", "file"},
+		{"kind=kv,stream-config=max_msgs_per_subject=5", ServerSettings{}, "stream-max-msgs-per-subject", "5"},
+		{"keys=8000", ServerSettings{}, "stream-max-msgs-per-subject", "1"},
+		{"keys=8000", ServerSettings{}, "consumer-storage", "file"},
+		{"keys=8000,kind=stream", ServerSettings{}, "stream-max-msgs-per-subject", "0"},
+		{"stream-config=num_replicas=1", ServerSettings{}, "replicas", "1"},
+		{"stream-config=num_replicas=1,replicas=5", ServerSettings{}, "replicas", "5"},
+		{"stream-config=persist_mode=async,replicas=1", ServerSettings{Sync: "always"}, "sync", "always"},
+		{"erase-rate=170", ServerSettings{}, "erase-rate", "170"},
+		{"publishers=8", ServerSettings{}, "publishers", "8"},
+		{"", ServerSettings{Sync: "200ms"}, "sync", "default"},
+		{"", ServerSettings{Sync: "200ms"}, "sync-interval", "200ms"},
 		// Messages of replicated streams share fsyncs since nats-server 2.15.0.
-		{"", always, "fsyncs", "shared"},
-		{"", always, "concurrency", "64"},
-		{"", ServerSettings{Sync: "always", Version: "2.14.10"}, "fsyncs", "own"},
-		{"replicas=1", always, "fsyncs", "own"},
+		{"", ServerSettings{Sync: "always"}, "fsync-per-message", "no"},
+		{"", ServerSettings{Sync: "always", Version: "2.14.10"}, "fsync-per-message", "yes"},
 	} {
-		if got := mustPlanCheck(t, "quick", tt.workload, tt.server).step(t, "block-write").Parameters[tt.parameter]; got != tt.want {
+		req := &Request{Options: Options{Profile: mustLoadProfile(t, "quick"), CPUs: 2}}
+		must(t, req.ApplyServer(tt.server))
+		must(t, ApplyWorkload(&req.Profile.Workload, flagValues(tt.workload)))
+		probe, err := probes.New("block-write")
+		must(t, err)
+		if got := workloadParameters(req.Profile.Workload, probe)[tt.parameter]; got != tt.want {
 			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)
 		}
 	}
@@ -129,13 +144,28 @@ func TestWorkloadParameters(t *testing.T) {
 
 func TestApplyWorkloadErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"streams=20,raft-groups=4": "--raft-groups 4: expected at least 20",
-		"fanout=44":                "at most the number of consumers, 43",
-		"fanout=2,kind=workqueue":  "one consumer",
-		"keys=5,kind=stream":       "--keys needs --kind kv",
+		"streams=20,raft-groups=4":         "--raft-groups 4: expected at least 20",
+		"fanout=44":                        "at most the number of consumers, 43",
+		"fanout=2,kind=workqueue":          "one consumer",
+		"erase-rate=1001":                  "exceeds the message rate",
+		"stream-config=storage=memory":     "--stream-config: storage",
+		"stream-config=max_ages=1h":        "did you mean max_age?",
+		"stream-config=persist_mode=async": "--replicas 1",
+		"stream-config=persist_mode=async,replicas=1,atomic-batch=5": "atomic batches",
+		"kind=workqueue,consumer-config=ack_policy=none":             "ack_policy explicit",
+		"kind=interest,consumer-config=num_replicas=1":               "as many replicas",
+		"consumer-config=num_replicas=5":                             "more replicas",
 	} {
 		if err := ApplyWorkload(&mustLoadProfile(t, "quick").Workload, flagValues(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestFixedSemaphore(t *testing.T) {
+	for version, want := range map[string]bool{"": false, "2.12.4": true, "2.12.14": false} {
+		if got := mustPlanCheck(t, "quick", "", ServerSettings{Version: version}).result.Semaphore.Fixed; got != want {
+			t.Errorf("version %q: Fixed is %t, want %t", version, got, want)
 		}
 	}
 }

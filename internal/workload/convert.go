@@ -2,12 +2,14 @@ package workload
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/storedir"
+	"storebench/profiles"
 )
 
 // fromMonitoring converts a server's varz and two samples of its jsz.
@@ -19,14 +21,17 @@ func fromMonitoring(v *monitor.Varz, before, after *monitor.Jsz) Server {
 	if size, _, err := natsfs.DefaultSemaphoreSize(v.Version, max(1, v.Processors)); err == nil && !natsfs.HasMaxConcurrentIO(v.Version) {
 		s.IOSemaphore = size
 	}
-	previous, messages := fileStreams(before), uint64(0)
-	for id, stream := range fileStreams(after) {
-		s.Streams = append(s.Streams, stream)
-		messages += stream.messagesSince(previous[id])
+	elapsed := after.Now.Sub(before.Now).Seconds()
+	if elapsed > 0 {
+		s.CurrentRate = new(float64)
 	}
-	if elapsed := after.Now.Sub(before.Now).Seconds(); elapsed > 0 {
-		rate := float64(messages) / elapsed
-		s.CurrentRate = &rate
+	previous := fileStreams(before)
+	for id, stream := range fileStreams(after) {
+		if elapsed > 0 {
+			stream.CurrentRate = float64(stream.messagesSince(previous[id])) / elapsed
+			*s.CurrentRate += stream.CurrentRate
+		}
+		s.Streams = append(s.Streams, stream)
 	}
 	return s
 }
@@ -40,7 +45,10 @@ func fileStreams(j *monitor.Jsz) map[[2]string]Stream {
 				continue
 			}
 			stream := newStream(*s.Config, s.State, s.Created)
-			stream.Name, stream.Consumers = s.Name, len(s.Consumers)
+			stream.Name = s.Name
+			for _, c := range s.Consumers {
+				stream.Consumers = append(stream.Consumers, consumerConfig(c))
+			}
 			streams[[2]string{account.Name, s.Name}] = stream
 		}
 	}
@@ -52,7 +60,9 @@ func newStream(c monitor.StreamConfig, state monitor.StreamState, created time.T
 	if c.Compression == "s2" {
 		compression = "s2"
 	}
-	return Stream{Replicas: max(1, c.Replicas), Compression: compression, Created: created, LimitsRetention: c.Retention == "limits", State: state}
+	s := Stream{Replicas: max(1, c.Replicas), Compression: compression, Created: created, State: state}
+	s.readConfig(c)
+	return s
 }
 
 // messagesSince returns the number of messages stored since an earlier sample, which is zero for a new
@@ -71,6 +81,7 @@ func accountServers(connected, version string, before, after []monitor.AccountSt
 	for _, s := range after {
 		stream := newStream(s.Config.StreamConfig, s.State, s.Created)
 		stream.Name = s.Config.Name
+		stream.CurrentRate = float64(stream.messagesSince(previous[stream.Name])) / elapsed.Seconds()
 		for _, name := range peerNames(s.Cluster, connected) {
 			if servers[name] == nil {
 				servers[name] = &Server{Name: name, Version: version, Groups: 1, CurrentRate: new(float64)}
@@ -78,7 +89,7 @@ func accountServers(connected, version string, before, after []monitor.AccountSt
 			server, replica := servers[name], stream
 			for _, c := range s.Consumers {
 				if peers := peerNames(c.Cluster, connected); slices.Contains(peers, name) {
-					replica.Consumers++
+					replica.Consumers = append(replica.Consumers, consumerConfig(c))
 					server.Groups += min(1, len(peers)-1)
 				}
 			}
@@ -87,7 +98,7 @@ func accountServers(connected, version string, before, after []monitor.AccountSt
 				continue
 			}
 			server.Streams = append(server.Streams, replica)
-			*server.CurrentRate += float64(stream.messagesSince(previous[stream.Name])) / elapsed.Seconds()
+			*server.CurrentRate += stream.CurrentRate
 		}
 	}
 	var all []Server
@@ -147,9 +158,11 @@ func storeServer(store *storedir.Store) Server {
 		peers[g.Name] = g.Peers
 	}
 	for _, stored := range store.Streams {
-		stream := Stream{Name: stored.Name, Replicas: max(1, peers[stored.Group]), Consumers: len(stored.Consumers)}
+		stream := Stream{Name: stored.Name, Replicas: max(1, peers[stored.Group]), UnknownConfig: true}
+		stream.Consumers = make([]profiles.ConsumerConfig, len(stored.Consumers)) // a store has only durable ones
 		if stored.Config != nil {
-			stream.Replicas, stream.Compression, stream.LimitsRetention = max(1, stored.Config.Replicas), stored.Config.Compression, stored.Config.Retention == "limits"
+			stream.Replicas, stream.Compression = max(1, stored.Config.Replicas), stored.Config.Compression
+			stream.readConfig(stored.Config)
 		}
 		if stored.Cipher != storedir.Plain {
 			s.Cipher = string(stored.Cipher)
@@ -159,6 +172,7 @@ func storeServer(store *storedir.Store) Server {
 		}
 		if state := stored.Log.State; state != nil {
 			stream.State.FirstTime, stream.State.LastTime = state.FirstTime, state.LastTime
+			stream.State.Subjects = int(min(state.Subjects, math.MaxInt32))
 		}
 		s.Streams = append(s.Streams, stream)
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -43,7 +44,9 @@ func (f Found) Settings() (all []Setting) {
 	if size > 0 {
 		all = append(all, Setting{"size", measure.Size(roundSignificant(max(1, size))).String()})
 	}
-	w := profiles.Workload{Streams: len(f.Streams), Consumers: f.consumers(), Replicas: f.replicas(f.At)}
+	durable, watchers := f.consumers()
+	w := profiles.Workload{Streams: len(f.Streams), Consumers: cmp.Or(durable, watchers), Replicas: f.replicas(f.At)}
+	w.Consumer = f.mainConsumerConfig(f.mainStreams())
 	all = append(all, Setting{"streams", strconv.Itoa(w.Streams)}, Setting{"consumers", strconv.Itoa(w.Consumers)}, Setting{"replicas", strconv.Itoa(w.Replicas)})
 	groups := max(1, f.Groups)
 	if w.Replicated() {
@@ -52,7 +55,7 @@ func (f Found) Settings() (all []Setting) {
 	if f.Groups > 0 && groups != w.RaftGroups() {
 		all = append(all, Setting{"raft-groups", strconv.Itoa(groups)})
 	}
-	return all
+	return append(all, f.configSettings()...)
 }
 
 // load returns the message rate and the mean message size; 0 means unknown. The rate is the
@@ -88,7 +91,7 @@ func (f Found) Compression() string {
 
 // Describe describes the workload and what could not be discovered.
 func (f Found) Describe() []string {
-	lines := append([]string{f.describeAssets(), f.describeRates()}, f.Notes...)
+	lines := slices.Concat([]string{f.describeAssets(), f.describeRates()}, f.describeOmissions(), f.Notes)
 	if f.IOSemaphore == 0 && f.Version != "" {
 		lines = append(lines, "I/O semaphore: assuming the default of "+f.Version+", because the server does not report max_concurrent_io")
 	}
@@ -97,7 +100,8 @@ func (f Found) Describe() []string {
 
 // describeAssets counts the server's streams, consumers and Raft groups.
 func (f Found) describeAssets() string {
-	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.describeStreams(), measure.Plural(f.consumers(), "consumer"), measure.Plural(f.Groups, "Raft group"))
+	durable, watchers := f.consumers()
+	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.describeStreams(), measure.Plural(durable+watchers, "consumer"), measure.Plural(f.Groups, "Raft group"))
 	if f.Candidates > 1 {
 		text += fmt.Sprintf(" (the busiest of %d servers)", f.Candidates)
 	}
@@ -144,16 +148,41 @@ func formatRate(x float64) string {
 	return measure.Comma(int64(roundSignificant(x))) + "/s"
 }
 
-// Merge returns the workload that was found, overridden by the user's values. The Raft group
-// count that was found applies only to the streams, consumers and replicas that were found.
+// Merge returns the workload that was found, overridden by the user's values. Stream and consumer
+// settings are merged by key. The Raft group count that was found applies only to the streams,
+// consumers and replicas that were found, and the settings of a kind only to that kind.
 func Merge(found []Setting, overrides map[string]string) map[string]string {
 	merged := map[string]string{}
 	for _, setting := range found {
 		merged[setting.Name] = setting.Value
 	}
-	if overrides["streams"]+overrides["consumers"]+overrides["replicas"] != "" {
+	stream, consumer := parseValid(merged["stream-config"]), parseValid(merged["consumer-config"])
+	userStream, userConsumer := parseValid(overrides["stream-config"]), parseValid(overrides["consumer-config"])
+	if kind := overrides["kind"]; kind != "" && kind != cmp.Or(merged["kind"], profiles.KindStream) {
+		delete(merged, "keys")
+		delete(merged, "raft-groups")
+		delete(stream, "max_msgs_per_subject")
+		clear(consumer)
+	}
+	if userStream["num_replicas"] != "" {
+		delete(merged, "replicas")
+	}
+	if overrides["streams"]+overrides["consumers"]+overrides["replicas"]+userStream["num_replicas"]+userConsumer["num_replicas"] != "" {
 		delete(merged, "raft-groups")
 	}
 	maps.Copy(merged, overrides)
+	maps.Copy(stream, userStream)
+	maps.Copy(consumer, userConsumer)
+	merged["stream-config"], merged["consumer-config"] = stream.String(), consumer.String()
+	maps.DeleteFunc(merged, func(_, value string) bool { return value == "" })
 	return merged
+}
+
+// parseValid parses settings that were validated before.
+func parseValid(text string) profiles.Settings {
+	settings, err := profiles.ParseSettings(text)
+	if err != nil {
+		return profiles.Settings{}
+	}
+	return settings
 }

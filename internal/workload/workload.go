@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/monitor"
+	"storebench/profiles"
 )
 
 // Server is a nats-server and its streams with file storage. Zero values are unknown.
@@ -29,13 +30,19 @@ type Server struct {
 
 // Stream is one server's replica of a stream.
 type Stream struct {
-	Name            string
-	Replicas        int
-	Consumers       int // on this server
-	Compression     string
-	Created         time.Time
-	LimitsRetention bool // messages are removed oldest first
-	State           monitor.StreamState
+	Name        string
+	Replicas    int
+	Consumers   []profiles.ConsumerConfig // on this server
+	Compression string
+	Created     time.Time
+	State       monitor.StreamState
+	CurrentRate float64 // msg/s between two samples
+
+	Config profiles.StreamConfig
+	// NotCovered has the keys of the stream's settings that no run uses.
+	NotCovered []string
+	// UnknownConfig is set if the settings could not be read, as in an encrypted store.
+	UnknownConfig bool
 }
 
 // recordOverhead is the size of a stored message without its subject, headers and payload
@@ -54,7 +61,7 @@ func (s Stream) meanSize() float64 {
 // and otherwise since the stream was created.
 func (s Stream) meanRate(until time.Time) float64 {
 	first, from := s.State.First, s.State.FirstTime
-	if !s.LimitsRetention || s.State.Messages < 2 {
+	if s.UnknownConfig || s.Config.RemovesOnAck() || s.State.Messages < 2 {
 		first, from = 1, s.Created
 	}
 	if from.IsZero() || s.State.Last < first || !until.After(from) {
@@ -100,12 +107,19 @@ func (s Server) replicas(until time.Time) int {
 	return best
 }
 
-// consumers returns the number of consumers on the server, across all streams.
-func (s Server) consumers() (n int) {
+// consumers counts the consumers of all streams: those with their state on the volume, and those
+// with their state in memory.
+func (s Server) consumers() (durable, watchers int) {
 	for _, stream := range s.Streams {
-		n += stream.Consumers
+		for _, c := range stream.Consumers {
+			if c.MemStorage {
+				watchers++
+			} else {
+				durable++
+			}
+		}
 	}
-	return n
+	return durable, watchers
 }
 
 // busiestServer returns the server that writes the most: the volume must sustain any of them.

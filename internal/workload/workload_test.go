@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/monitor"
+	"storebench/profiles"
 )
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -17,7 +18,7 @@ func streams(n, replicas, consumers int, rate float64) (all []Stream) {
 	for i := range n {
 		messages := uint64(rate * 3600)
 		all = append(all, Stream{
-			Name: fmt.Sprintf("R%d-%d", replicas, i), Replicas: replicas, Consumers: consumers, Compression: "none", LimitsRetention: true, Created: now.Add(-time.Hour),
+			Name: fmt.Sprintf("R%d-%d", replicas, i), Replicas: replicas, Consumers: make([]profiles.ConsumerConfig, consumers), Compression: "none", Created: now.Add(-time.Hour),
 			State: monitor.StreamState{Messages: messages, Bytes: messages * (500 + recordOverhead), First: 1, Last: messages, FirstTime: now.Add(-time.Hour), LastTime: now},
 		})
 	}

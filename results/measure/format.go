@@ -110,7 +110,8 @@ func Comma(n int64) string {
 }
 
 // FormatParameter formats a parameter value for display: 2000, 4s and 1KiB become 2,000, 4 s and 1
-// KiB. Anything but an integer, a size or a single-unit duration is returned unchanged.
+// KiB. A size with more than four digits is rounded. Anything but an integer, a size or a single-unit
+// duration is returned unchanged.
 func FormatParameter(value string) string {
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 		return Comma(n)
@@ -126,6 +127,9 @@ func FormatParameter(value string) string {
 		return value
 	}
 	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
+		if n > 9999 {
+			return FormatValue(float64(size), Bytes)
+		}
 		digits = Comma(n)
 	}
 	return digits + " " + strings.TrimLeft(value, "0123456789.")

@@ -37,6 +37,7 @@ func TestFormatValue(t *testing.T) {
 func TestFormatParameter(t *testing.T) {
 	for value, want := range map[string]string{
 		"2000": "2,000", "-1234567": "-1,234,567", "1KiB": "1 KiB", "2300B": "2,300 B", "1.5GiB": "1.5 GiB",
+		"3972844749B": "3.7 GiB", "144000KiB": "141 MiB",
 		"4s": "4 s", "150ms": "150 ms", "1m30s": "1m30s", "open": "open", "1,4": "1,4", "": "",
 	} {
 		if got := FormatParameter(value); got != want {

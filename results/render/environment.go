@@ -93,7 +93,7 @@ func describeWriteback(settings map[string]int64) string {
 
 // syncInterval returns the value of sync_interval in nats.conf.
 func syncInterval(w profiles.Workload) string {
-	if w.SyncAlways() {
+	if w.Sync == "always" {
 		return w.Sync
 	}
 	return profiles.Duration(w.SyncPeriod()).String()
@@ -131,12 +131,63 @@ func serverVersion(run *results.Run) string {
 
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
+// streamNouns name a stream of each kind.
+var streamNouns = map[string]string{
+	profiles.KindStream: "stream", profiles.KindWorkQueue: "work queue", profiles.KindInterest: "interest stream", profiles.KindKV: "KV bucket",
+}
+
+// describeWorkload returns the workload in one line, without the settings that have their defaults.
 func describeWorkload(w profiles.Workload) string {
-	kind := cmp.Or(map[string]string{profiles.KindWorkQueue: "work queue", profiles.KindKV: "KV bucket"}[w.Stream.Kind()], "stream")
-	return page.JoinNonEmpty(formatCount(w.Rate)+" msg/s", formatExactSize(w.MessageSize),
-		fmt.Sprintf("%s (R%d)", measure.Plural(w.Streams, kind), cmp.Or(w.Replicas, profiles.DefaultReplicas)),
-		measure.Plural(w.Consumers, "consumer")+page.If(w.Consumers > 0, " (fan-out %g)", w.EffectiveFanout()),
-		page.If(w.Groups != (profiles.Workload{Streams: w.Streams, Consumers: w.Consumers, Replicas: w.Replicas}).RaftGroups(), "%s", measure.Plural(w.Groups, "Raft group")),
-		page.If(w.Keys > 0, "%s", measure.Plural(w.Keys, "key")), page.If(w.Publishers > 0, "%s", measure.Plural(w.Publishers, "publisher")),
-		page.If(w.Stored > 0, "%s stored", formatBytes(int64(w.Stored))))
+	parts := []string{formatCount(w.Rate) + " msg/s", measure.FormatParameter(w.MessageSize.String()), describeStreams(w), describeConsumers(w)}
+	derived := w
+	derived.Groups = 0
+	if w.RaftGroups() != derived.RaftGroups() {
+		parts = append(parts, measure.Plural(w.Groups, "Raft group"))
+	}
+	if keys := w.EffectiveKeys(); keys > 0 {
+		parts = append(parts, measure.Plural(keys, "key"))
+	}
+	if w.EraseRate > 0 {
+		parts = append(parts, formatCount(w.EraseRate)+" erases/s")
+	}
+	if w.AtomicBatch > 0 {
+		parts = append(parts, "atomic batches of "+measure.Comma(int64(w.AtomicBatch)))
+	}
+	if w.Publishers > 0 {
+		parts = append(parts, measure.Plural(w.Publishers, "publisher"))
+	}
+	if w.Stored > 0 {
+		parts = append(parts, formatBytes(int64(w.Stored))+" stored")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// describeStreams returns a text such as "4 work queues (R1, async)".
+func describeStreams(w profiles.Workload) string {
+	details := fmt.Sprintf("R%d", cmp.Or(w.Replicas, profiles.DefaultReplicas))
+	if w.Async() {
+		details += ", async"
+	}
+	return fmt.Sprintf("%s (%s)", measure.Plural(w.Streams, streamNouns[w.Stream.Kind()]), details)
+}
+
+// describeConsumers returns a text such as "43 consumers (fan-out 1, ack all)".
+func describeConsumers(w profiles.Workload) string {
+	details := fmt.Sprintf("fan-out %g", w.EffectiveFanout())
+	switch {
+	case w.Consumers == 0:
+		return "0 consumers"
+	case w.Consumer == profiles.Watcher():
+		return fmt.Sprintf("%s (%s)", measure.Plural(w.Consumers, "watcher"), details)
+	}
+	if w.Replicated() && w.Consumer.Replicas > 0 {
+		details += fmt.Sprintf(", R%d", w.Consumer.Replicas)
+	}
+	if w.Consumer.MemStorage {
+		details += ", in memory"
+	}
+	if policy := cmp.Or(w.Consumer.AckPolicy, profiles.AckExplicit); policy != profiles.AckExplicit {
+		details += ", ack " + policy
+	}
+	return fmt.Sprintf("%s (%s)", measure.Plural(w.Consumers, "consumer"), details)
 }

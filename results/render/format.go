@@ -72,13 +72,6 @@ func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
 func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
 
-// formatExactSize formats a size without rounding, such as "1 KiB" or "2300 B".
-func formatExactSize(size measure.Size) string {
-	text := size.String()
-	digits := strings.TrimRight(text, "KMGTiB")
-	return digits + " " + text[len(digits):]
-}
-
 // metricName returns the metric of m with its labels in parentheses.
 func metricName(m measure.Measurement) string {
 	return m.Metric + page.If(len(m.Labels) > 0, " (%s)", joinLabels(m.Labels))

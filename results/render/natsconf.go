@@ -32,9 +32,11 @@ func recommendedSettings(d results.Document) (settings []setting) {
 	sync := setting{fmt.Sprintf("sync_interval: %q", syncInterval(w)), "On power loss, a server can lose the writes of this interval."}
 	if w.SyncAlways() {
 		sync.comment = "Every ack waits for an fsync."
+	} else if w.Sync == "always" {
+		sync.comment = "Streams with persist_mode async ignore this, and can lose acknowledged messages."
 	}
 	settings = append(settings, sync)
-	if sizes := d.Semaphore.Evaluated; len(sizes) == 1 {
+	if sizes := d.Semaphore.Evaluated; len(sizes) == 1 && !d.Semaphore.Fixed {
 		settings = append(settings, setting{fmt.Sprintf("max_concurrent_io: %d", sizes[0]), "As measured. Requires nats-server 2.12.14, 2.14.4 or later."})
 	}
 	// A limit below the stored bytes would make the server reject messages.

@@ -27,6 +27,13 @@ func NewRequirements(w profiles.Workload) Requirements {
 	if w.Publishers > 0 || w.Semaphore > 0 || w.Cipher != "" && w.Cipher != "none" {
 		notes = append(notes, "publishers, encryption and the I/O semaphore do not affect the demand; storebench check measures their effect")
 	}
+	if names := w.NotCovered(); names != nil {
+		notes = append(notes, "settings that the demand does not cover: "+strings.Join(names, ", "))
+	}
+	if latency := w.MaxFsyncLatency(); latency > 0 {
+		notes = append(notes, "an fsync must take less than "+formatValue(latency, measure.Seconds)+", because each stream waits for one at a time; more IOPS do not help")
+	}
+	notes = append(notes, "the instance type also limits IOPS and throughput, often below the volume's limits")
 	return Requirements{w, w.Demand(), capacity.VolumeTypes(w.Demand()), notes}
 }
 
@@ -43,7 +50,7 @@ func (r requirementsPage) Page() page.Page {
 	d := r.Demand
 	p := page.Page{Command: "plan"}
 	p.Lines.Add("REQUIRED", fmt.Sprintf("This workload needs %s and %s on each server%s.",
-		formatAmount(results.WriteIOPS, d.WriteIOPS), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)),
+		formatAmount(results.WriteIOPS, max(d.WriteIOPS, d.ElectionIOPS)), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)),
 		page.If(d.RecoveryReads > 0, ", and reads at %s after a crash", formatValue(d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond))))
 	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+syncInterval(r.Workload))
 	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.BulletList("Notes", r.Notes...)}

@@ -105,6 +105,23 @@ type StreamConfig struct {
 	MaxAge      time.Duration `json:"max_age,omitempty"`
 	Retention   string        `json:"retention,omitempty"`
 	Compression string        `json:"compression,omitempty"`
+	PersistMode string        `json:"persist_mode,omitempty"`
+
+	MaxMsgsPerSubject int64 `json:"max_msgs_per_subject,omitempty"`
+	MaxMsgs           int64 `json:"max_msgs,omitempty"`
+	MaxBytes          int64 `json:"max_bytes,omitempty"`
+
+	// Only the presence of these matters. Their content can name other accounts.
+	Mirror    *struct{}   `json:"mirror,omitempty"`
+	Sources   *[]struct{} `json:"sources,omitempty"`
+	Republish *struct{}   `json:"republish,omitempty"`
+
+	AllowMsgTTL       bool          `json:"allow_msg_ttl,omitempty"`
+	DeleteMarkerTTL   time.Duration `json:"subject_delete_marker_ttl,omitempty"`
+	AllowMsgCounter   bool          `json:"allow_msg_counter,omitempty"`
+	AllowMsgSchedules bool          `json:"allow_msg_schedules,omitempty"`
+	AllowAtomic       bool          `json:"allow_atomic,omitempty"`
+	AllowBatched      bool          `json:"allow_batched,omitempty"`
 }
 
 // StreamState describes the messages in one replica of a stream.
@@ -116,6 +133,7 @@ type StreamState struct {
 	FirstTime time.Time `json:"first_ts,omitzero"`
 	LastTime  time.Time `json:"last_ts,omitzero"`
 	Consumers int       `json:"consumer_count,omitempty"` // on all servers, if the leader reports it
+	Subjects  int       `json:"num_subjects,omitempty"`
 }
 
 // Consumer is one replica of a consumer.
@@ -126,6 +144,11 @@ type Consumer struct {
 		Count    uint64 `json:"consumer_seq"`
 		Sequence uint64 `json:"stream_seq"`
 	} `json:"delivered,omitzero"`
+	Config struct {
+		AckPolicy  string `json:"ack_policy,omitempty"`
+		MemStorage bool   `json:"mem_storage,omitempty"`
+		Replicas   int    `json:"num_replicas,omitempty"`
+	} `json:"config,omitzero"`
 }
 
 // Group is one server's view of a Raft group: a subset of nats-server's RaftzGroup.

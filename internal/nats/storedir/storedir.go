@@ -152,6 +152,18 @@ type Config struct {
 	Discard           string        `json:"discard"`
 	AllowRollup       bool          `json:"allow_rollup_hdrs,omitempty"`
 	PersistMode       string        `json:"persist_mode,omitempty"`
+
+	// Only the presence of these matters. Their content can name other accounts.
+	Mirror    *struct{}   `json:"mirror,omitempty"`
+	Sources   *[]struct{} `json:"sources,omitempty"`
+	Republish *struct{}   `json:"republish,omitempty"`
+
+	AllowMsgTTL       bool          `json:"allow_msg_ttl,omitempty"`
+	DeleteMarkerTTL   time.Duration `json:"subject_delete_marker_ttl,omitempty"`
+	AllowMsgCounter   bool          `json:"allow_msg_counter,omitempty"`
+	AllowMsgSchedules bool          `json:"allow_msg_schedules,omitempty"`
+	AllowAtomic       bool          `json:"allow_atomic,omitempty"`
+	AllowBatched      bool          `json:"allow_batched,omitempty"`
 }
 
 // Log describes the message blocks and the state file of a stream or a Raft group.
