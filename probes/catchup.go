@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"storebench/internal/nats/natscluster"
 	"storebench/results/measure"
 )
@@ -39,10 +41,10 @@ type Catchup struct {
 }
 
 var _ = register(func() Probe {
-	d := defaultRaft()
+	d := defaultWorkload()
 	return &Catchup{
 		Cause: "lag", StreamSize: 256 << 20, Scale: "exact", Consumers: 41, Delivery: "pull", PullBatch: 100, AckPolicy: "explicit", Rate: d.Rate, MessageSize: d.MessageSize, GOGC: 100, MaxOutstanding: 64 << 20,
-		Cipher: d.Cipher, Compression: d.Compression, Semaphore: d.Semaphore, Timeout: 2 * time.Minute, StartupTimeout: d.StartupTimeout,
+		Cipher: d.Cipher, Compression: d.Compression, Semaphore: d.Semaphore, Timeout: 2 * time.Minute, StartupTimeout: defaultStartupTimeout,
 	}
 })
 
@@ -81,23 +83,36 @@ func (p *Catchup) fillTimeout() time.Duration {
 	return requestTimeout + time.Duration(p.StreamSize/minFillRate)*time.Second
 }
 
-// clusterParams describes one stream that another server leads, large enough never to discard a
+// clusterSpec describes one stream that another server leads, large enough never to discard a
 // message.
-func (p *Catchup) clusterParams() raftParams {
-	params := defaultRaft()
-	params.Placement, params.Rate, params.StartupTimeout = "follower", p.Rate, p.StartupTimeout
-	params.MessageSize, params.Streams, params.Cipher, params.Compression, params.Semaphore = p.MessageSize, 1, p.Cipher, p.Compression, p.Semaphore
-	params.Concurrency = maxInFlight
-	params.MaxBytes = p.StreamSize + p.StreamSize/8 + measure.Size(min(p.Rate*float64(p.recordSize())*(p.Timeout+requestTimeout).Seconds(), 1<<40))
-	return params
+func (p *Catchup) clusterSpec() clusterSpec {
+	writers := defaultWriters()
+	writers.Streams = 1
+	writers.storeParams = storeParams{MessageSize: p.MessageSize, Cipher: p.Cipher, Compression: p.Compression, Semaphore: p.Semaphore}
+	published := min(p.Rate*float64(p.recordSize())*(p.Timeout+requestTimeout).Seconds(), 1<<40)
+	writers.MaxBytes = p.StreamSize + p.StreamSize/8 + measure.Size(published)
+	return plainStreams(placementParams{Placement: "follower", StartupTimeout: p.StartupTimeout}, p.Rate, writers)
 }
 
-// recordSize returns the bytes that one message takes in a block.
-func (p *Catchup) recordSize() int64 { return recordBytes(streamSubject(0), p.MessageSize) }
+// consumerConfig describes consumers that each read the whole stream.
+func (p *Catchup) consumerConfig() consumerConfig {
+	messagesPerAck := map[string]int{"explicit": 1, "all": 100, "none": 0}
+	cfg := consumerConfig{
+		count: p.Consumers, connections: 64, servers: []int{witness, survivor},
+		settings: jetstream.ConsumerConfig{AckPolicy: ackPolicies[p.AckPolicy]}, ackEvery: messagesPerAck[p.AckPolicy],
+	}
+	if p.Delivery == "pull" {
+		cfg.pullBatch = p.PullBatch
+	}
+	return cfg
+}
+
+// recordSize returns the bytes that one message takes in a block. The stream has one partition.
+func (p *Catchup) recordSize() int64 { return recordBytes(streamSubject(0)+".0", p.MessageSize) }
 
 // Info implements Probe.
 func (p *Catchup) Info() Info {
-	return p.clusterParams().info(Info{
+	return p.clusterSpec().info(Info{
 		Name:    "catchup",
 		Topic:   "catch-up",
 		Summary: "time and memory for a lagging server to catch up",
@@ -142,7 +157,7 @@ func (p *Catchup) Run(ctx context.Context, env *Env) (measured []measure.Measure
 			o.Route = link.Route
 		}
 	}
-	return p.clusterParams().withRaft(ctx, env, witness, configure, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+	return p.clusterSpec().withRaft(ctx, env, witness, configure, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		c := &catchupRound{Catchup: p, raftCluster: rc, link: link, monitor: startMemoryMonitor(ctx, rc.cluster, env.FreeMemory, cancel)}

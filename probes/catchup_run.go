@@ -2,7 +2,6 @@ package probes
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -54,9 +53,7 @@ func (c *catchupRound) run(ctx context.Context) error {
 	if err := c.compactLogs(ctx); err != nil {
 		return err
 	}
-	clients, err := c.consume(ctx, consumerConfig{
-		count: c.Consumers, servers: []int{witness, survivor}, ackPolicy: ackPolicies[c.AckPolicy], push: c.Delivery == "push", pullBatch: c.PullBatch,
-	})
+	clients, err := c.consume(ctx, c.consumerConfig())
 	if err != nil {
 		return err
 	}
@@ -88,7 +85,7 @@ func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
 	go func() { failed <- c.awaitAcks(ctx, acks) }()
 	for range max(1, bytes/c.recordSize()) {
 		var ack jetstream.PubAckFuture
-		if ack, err = js.PublishAsync(c.subjects[0], c.payload, jetstream.WithStallWait(c.fillTimeout())); err != nil {
+		if ack, err = js.PublishAsync(c.subject(0, 0), c.payload, jetstream.WithStallWait(c.fillTimeout())); err != nil {
 			break
 		}
 		select {
@@ -191,7 +188,7 @@ func (c *catchupRound) measureBefore(ctx context.Context, clients *consumerClien
 
 // loadConfig returns the open-loop publish load.
 func (c *catchupRound) loadConfig(warmup, duration time.Duration) load.Config {
-	return load.Config{Workers: c.params.Concurrency, Pacer: c.openLoop(), Warmup: warmup, Duration: duration, Grace: grace, Clock: load.NewTimerClock()}
+	return load.Config{Workers: maxInFlight, Pacer: c.openLoop(), Warmup: warmup, Duration: duration, Grace: grace, Clock: newPublishClock()}
 }
 
 // publishOne publishes a message and records its sequence.
@@ -200,13 +197,11 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 	if err != nil {
 		return err
 	}
-	var ack struct {
-		Sequence uint64 `json:"seq"`
+	sequence, err := ackSequence(reply)
+	if err != nil {
+		return err
 	}
-	if err := json.Unmarshal(reply, &ack); err != nil {
-		return fmt.Errorf("parse publish ack: %w", err)
-	}
-	c.recordAck(ack.Sequence)
+	c.recordAck(sequence)
 	return nil
 }
 

@@ -350,7 +350,7 @@ func TestAdjust(t *testing.T) {
 		{"block-write", map[string]string{"mode": "closed", "burst": "10"}, "burst", "1"},
 		{"block-write", map[string]string{"fsyncs": "shared"}, "fsyncs", "own"},
 		{"block-write", map[string]string{"fsyncs": "shared", "sync": "always"}, "fsyncs", "shared"},
-		{"raft-propose", map[string]string{"replicas": "5"}, "replicas", "3"},
+		{"cluster", map[string]string{"replicas": "5"}, "replicas", "3"},
 	}
 	for _, tt := range tests {
 		p := newProbe(t, tt.probe)
@@ -370,7 +370,7 @@ func TestErrorWrapsErrno(t *testing.T) {
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"block-write", "block-sync", "full-state", "recovery", "last-checksum", "mixed", "consumer-state", "raft-propose", "meta-snapshot"} {
+	for _, name := range []string{"block-write", "block-sync", "full-state", "recovery", "last-checksum", "mixed", "consumer-state", "cluster"} {
 		p := newProbe(t, name)
 		_, err := p.Run(t.Context(), newEnv(t, p, dir, time.Second))
 		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrAborted) {
@@ -413,7 +413,7 @@ func TestRun(t *testing.T) {
 func shouldRun(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
-		return variant == "defaults" || info.Name == "raft-propose" && slices.Contains([]string{"mode=closed", "placement=follower", "replicas=1"}, variant)
+		return variant == "defaults" || info.Name == "cluster" && slices.Contains([]string{"sync=always", "placement=follower", "replicas=1"}, variant)
 	case variant == "cipher=aes", variant == "compression=s2":
 		return info.Name == "block-write"
 	case variant == "cipher=chacha":
@@ -424,9 +424,7 @@ func shouldRun(info probes.Info, variant string) bool {
 
 // timingDependent are the metrics that a short round reports only if the operation happens in
 // time.
-var timingDependent = map[string][]string{"raft-stall": {
-	"full_state", "stream_snapshot", "meta_snapshot", "raftz", "pause_sync", "pause_full_state", "pause_stream_snapshot", "pause_meta_snapshot",
-}}
+var timingDependent = map[string][]string{"cluster": {"meta_snapshot"}}
 
 // runOnce runs one round and returns the metrics that it measured.
 func runOnce(t *testing.T, p probes.Probe) []string {
@@ -502,7 +500,7 @@ func TestCancel(t *testing.T) {
 		for variant, p := range variants(t, name) {
 			// Only a mode has a loop of its own. A storm ends by its timeout.
 			ownLoop := variant == "defaults" || strings.HasPrefix(variant, "mode=") && variant != "mode=storm" && variant != "mode=capacity"
-			if !ownLoop || p.Info().Raft && (variant != "defaults" || name != "raft-propose" && name != "catchup") {
+			if !ownLoop || p.Info().Raft && (variant != "defaults" || name != "cluster" && name != "catchup") {
 				continue
 			}
 			t.Run(variant, func(t *testing.T) {

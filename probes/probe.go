@@ -38,8 +38,6 @@ type Info struct {
 	// PeerFootprint is the footprint of each server that does not store on the volume; zero if there is
 	// none.
 	PeerFootprint Footprint
-	// NeedsEmbeddedServer is set if the probe needs the embedded nats-server rather than an external binary.
-	NeedsEmbeddedServer bool
 	// InvalidReason is set if no round can run with these parameters.
 	InvalidReason string
 	// NotApplicable is set if the workload does so little of what the probe measures that a verdict
@@ -152,6 +150,7 @@ type RaftEnv struct {
 type Limits struct {
 	Volume          int64         // bytes on the volume
 	Memory          int64         // bytes of available memory; 0 if unknown
+	CPUs            float64       // available to the run, quota included; 0 if unknown
 	ServersInMemory int           // number of servers that store in memory
 	Time            time.Duration // time limit
 	Thin            bool          // the volume is on a thin pool, so blocks should be reused

@@ -308,8 +308,6 @@ func newCell(o Options, s stepSpec, values, given map[string]string, named map[s
 	switch {
 	case info.InvalidReason != "":
 		return nil, fmt.Errorf("%s", info.InvalidReason)
-	case info.NeedsEmbeddedServer && o.Server.Program != "":
-		return nil, fmt.Errorf("--nats-server is not supported: the probe needs the embedded server")
 	case info.Raft && o.Server.FixedSemaphore > 0 && given[semaphoreParameter] != "":
 		return nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
 	case ran["mode"] == "alone" && ran[concurrency] != ran["streams"]:

@@ -88,16 +88,11 @@ func (p *plan) filterRunnable(o Options, step string, variants []*runner.Step) [
 	}
 	reason := ""
 	variants = slices.DeleteFunc(variants, func(s *runner.Step) bool {
-		info := s.Info()
-		switch {
-		case info.InvalidReason != "":
-			reason = info.InvalidReason
-		case info.NeedsEmbeddedServer && o.Server.Program != "":
-			reason = "it needs the embedded nats-server, and --nats-server is set"
-		default:
-			return false
+		invalid := s.Info().InvalidReason
+		if invalid != "" {
+			reason = invalid
 		}
-		return true
+		return invalid != ""
 	})
 	switch {
 	case reason == "":

@@ -255,7 +255,7 @@ func TestPlanDurationsWithoutRaft(t *testing.T) {
 	} {
 		profile := testProfile()
 		profile.MaxDuration = profiles.Duration(test.planned)
-		profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(test.raft)})
+		profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "cluster", Duration: profiles.Duration(test.raft)})
 		p := mustPlan(t, Options{Profile: profile, Skip: []string{"raft"}, MaxDuration: test.timeLimit})
 		if got := p.step(t, "write").Duration; got != test.want {
 			t.Errorf("planned %v, Raft rounds of %v, time limit %v: round duration = %v, want %v", test.planned, test.raft, test.timeLimit, got, test.want)
@@ -385,7 +385,7 @@ func TestPlanUnused(t *testing.T) {
 // A server without max_concurrent_io keeps its fixed semaphore size, whatever the other steps use.
 func TestPlanFixedSemaphore(t *testing.T) {
 	profile := testProfile()
-	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(time.Second)})
+	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "cluster", Duration: profiles.Duration(time.Second)})
 	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
 	older := Server{Program: "/bin/server", Version: "2.12.4", FixedSemaphore: 6}
 	sizes := []string{"4", "4096"}
@@ -402,7 +402,7 @@ func TestPlanFixedSemaphore(t *testing.T) {
 		{"server without max_concurrent_io", Options{Semaphores: sizes, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
 		{"fixed size requested", Options{Semaphores: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
 		{"no size requested", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},
-		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"raft-propose", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
+		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"cluster", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -424,34 +424,15 @@ func TestPlanFixedSemaphore(t *testing.T) {
 	}
 }
 
-// Steps that need the embedded nats-server are skipped with --nats-server.
-func TestPlanEmbeddedServer(t *testing.T) {
-	variants := func() []*runner.Step {
-		embedded := raftStep("raft", "leader")
-		embedded.Instance.(*fakeProbe).info.NeedsEmbeddedServer = true
-		return []*runner.Step{embedded, raftStep("raft", "follower")}
-	}
+// Variants with invalid parameters are skipped.
+func TestPlanSkipsInvalidVariants(t *testing.T) {
 	p := &plan{}
-	if kept := p.filterRunnable(Options{}, "raft", variants()); len(kept) != 2 || len(p.notes) != 0 {
-		t.Errorf("%d variants kept, notes %q", len(kept), p.notes)
-	}
-	installed := Options{Server: Server{Program: "/bin/server", Version: "2.12.4"}}
-	if kept := p.filterRunnable(installed, "raft", variants()); len(kept) != 1 || kept[0].Parameters["placement"] != "follower" {
-		t.Errorf("%d variants kept", len(kept))
-	}
-	if len(p.notes) != 1 || !strings.Contains(p.notes[0], "step raft was partly skipped") {
-		t.Errorf("notes %q", p.notes)
-	}
-	invalid := variants()
+	invalid := []*runner.Step{raftStep("raft", "leader"), raftStep("raft", "follower")}
 	invalid[1].Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
 	if kept := p.filterRunnable(Options{}, "raft", invalid); len(kept) != 1 || kept[0].Parameters["placement"] != "leader" {
 		t.Errorf("%d variants kept", len(kept))
 	}
 	if last := p.notes[len(p.notes)-1]; last != "step raft was partly skipped: a follower has nothing to do" {
 		t.Errorf("note %q", last)
-	}
-	installed.Profile = testProfile()
-	if err := p.check(installed); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--nats-server") {
-		t.Errorf("empty plan: %v, want a usage error that names --nats-server", err)
 	}
 }

@@ -61,7 +61,7 @@ const hangTimeout = time.Minute
 const (
 	shortFsync    = "probe: fsync, duration: 300ms, set: {max-bytes: 1MiB}"
 	repeatedFsync = shortFsync + ", rounds: 200"
-	raftGroup     = "probe: raft-propose, duration: 1s"
+	raftGroup     = "probe: cluster, duration: 1s"
 )
 
 // writeProfile writes a writeProfile and returns its path. Its steps have one round by default, and its

@@ -54,6 +54,9 @@ func newProbe(t *testing.T, name string, parameters ...string) probes.Probe {
 	if p.Info().Raft {
 		parameters = append([]string{"startup-timeout=90s"}, parameters...)
 	}
+	if name == "cluster" { // the tests share the CPUs
+		parameters = append([]string{"rate=200", "consumers=4"}, parameters...)
+	}
 	for _, parameter := range parameters {
 		name, value, _ := strings.Cut(parameter, "=")
 		if err := probes.Set(p, name, value); err != nil {

@@ -47,7 +47,7 @@ func TestServerOnVolumeNeverStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
 	injectFault(t, env, "/server-0", "exec sleep 1000")
-	r := metric(t, run(t, newProbe(t, "raft-propose", "startup-timeout=15s"), env), "cluster_formed")
+	r := metric(t, run(t, newProbe(t, "cluster", "startup-timeout=15s"), env), "cluster_formed")
 	if d := r.Distribution; d.Unfinished != 1 || d.Count() != 0 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
@@ -61,7 +61,7 @@ func TestNoServerStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
 	injectFault(t, env, ".", "exec sleep 1000")
-	_, err := newProbe(t, "raft-propose", "startup-timeout=2s").Run(t.Context(), env)
+	_, err := newProbe(t, "cluster", "startup-timeout=2s").Run(t.Context(), env)
 	if _, ok := errors.AsType[*natscluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
 		t.Errorf("got %v, want a FormationError with the server's log", err)
 	}
@@ -74,7 +74,7 @@ func TestServerCrashes(t *testing.T) {
 		t.Run(pattern, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
 			injectFault(t, env, pattern, "exit 2")
-			measured, err := newProbe(t, "raft-propose").Run(t.Context(), env)
+			measured, err := newProbe(t, "cluster").Run(t.Context(), env)
 			if _, ok := errors.AsType[*natscluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
 				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
 			}
@@ -92,7 +92,7 @@ func TestServerSignaled(t *testing.T) {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
 			env := newEnv(t, t.TempDir(), 3*time.Second)
-			wait := start(t, newProbe(t, "raft-propose"), env)
+			wait := start(t, newProbe(t, "cluster"), env)
 			pids := serversUsing(env.Dir)
 			if len(pids) != 1 {
 				t.Fatalf("servers on the volume: %v, want one", pids)
@@ -139,7 +139,7 @@ func TestLoggedPause(t *testing.T) {
 		t.Run(server, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), 2*time.Second)
 			injectFault(t, env, server, repeatLine(slowLine))
-			log := metric(t, run(t, newProbe(t, "raft-stall", "rate=100"), env), "pause").Context.Log
+			log := metric(t, run(t, newProbe(t, "cluster", "rate=100"), env), "ack").Context.Log
 			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Seconds == 2.5 }); got != want {
 				t.Errorf("log %+v, want the pause: %v", log, want)
 			}
@@ -152,7 +152,7 @@ func TestServerResourceLimit(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), 500*time.Millisecond)
 	injectFault(t, env, "/server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
-	if _, err := newProbe(t, "raft-propose").Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
+	if _, err := newProbe(t, "cluster").Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
 		t.Errorf("got %v, want EFBIG", err)
 	}
 }
@@ -203,17 +203,6 @@ func checkParts(t *testing.T, measured []measure.Measurement) {
 	for server, bytes := range peaks {
 		if math.Abs(parts[server]-bytes) > 1 {
 			t.Errorf("%s: parts sum to %.0f bytes, want the peak of %.0f", server, parts[server], bytes)
-		}
-	}
-}
-
-// The probe triggers state writes and snapshots on the embedded server while it publishes.
-func TestRaftStallMaintenance(t *testing.T) {
-	t.Parallel()
-	measured := run(t, newProbe(t, "raft-stall", "rate=50"), newEnv(t, t.TempDir(), 12*time.Second))
-	for _, name := range []string{"full_state", "stream_snapshot", "meta_snapshot", "raftz"} {
-		if !hasMetric(measured, name) {
-			t.Errorf("%s was not measured", name)
 		}
 	}
 }

@@ -22,11 +22,10 @@ func TestHungVolume(t *testing.T) {
 		metric     string
 		parameters []string
 	}{
-		"block-write":  {"store", nil},
-		"block-sync":   {"stall", nil},
-		"full-state":   {"during", []string{"subjects=1"}},
-		"raft-propose": {"ack", nil},
-		"raft-lag":     {"lag", nil},
+		"block-write": {"store", nil},
+		"block-sync":  {"stall", nil},
+		"full-state":  {"during", []string{"subjects=1"}},
+		"cluster":     {"ack", nil},
 	} {
 		t.Run(probe, func(t *testing.T) {
 			t.Parallel()
@@ -49,11 +48,30 @@ func TestHungVolume(t *testing.T) {
 	}
 }
 
+// A volume that slows down under a cluster yields measurements of the outage.
+func TestClusterOnSlowVolume(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t)
+	wait := start(t, newProbe(t, "cluster", "sync=always", "rate=400"), newEnv(t, volume.Path(), 4*time.Second))
+	setFaults(t, volume, "flush 1s")
+	measured, err := wait()
+	setFaults(t, volume)
+	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
+		t.Fatal(err)
+	}
+	if ack := metric(t, measured, "ack").Distribution; ack.Max() < 1 && ack.Lost() == 0 {
+		t.Errorf("max ack latency is %v s and no publish failed, want at least 1 s or a failure", ack.Max())
+	}
+	if lag := *metric(t, measured, "lag").Value; lag < 50 {
+		t.Errorf("lag is %v, want at least 50", lag)
+	}
+}
+
 // An I/O error under a follower fails the round, although the other servers carry on.
 func TestFollowerIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newProbe(t, "raft-propose", "placement=follower", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
+	wait := start(t, newProbe(t, "cluster", "placement=follower", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
 	setFaults(t, volume, "error EIO on flush")
 	_, err := wait()
 	if !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) || !strings.Contains(err.Error(), "nats-server 0: [error] ") {
@@ -66,7 +84,7 @@ func TestSlowVotes(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, newVolume(t, "flush 1500ms").Path(), time.Second)
 	env.Raft.Memory = ""
-	measured, err := newProbe(t, "raft-propose", "startup-timeout=1s", "placement=all").Run(t.Context(), env)
+	measured, err := newProbe(t, "cluster", "startup-timeout=1s", "placement=all").Run(t.Context(), env)
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}

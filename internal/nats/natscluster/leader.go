@@ -36,8 +36,17 @@ func (c *Cluster) SetMetaLeader(ctx context.Context, node int) (time.Duration, e
 
 // SetStreamLeader is like SetMetaLeader for a stream's Raft group. nc is a client of Account.
 func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream string, node int) (time.Duration, error) {
+	// A request that arrives between two leaders is never answered, so the timeout starts short. It
+	// grows for a leader that is merely slow.
+	timeout := firstInfoTimeout
 	return c.transferLeader(ctx, nc, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, node, func() (clusterInfo, error) {
-		return streamClusterInfo(ctx, nc, stream)
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		info, err := streamClusterInfo(ctx, nc, stream)
+		if errors.Is(err, context.DeadlineExceeded) {
+			timeout = min(2*timeout, requestTimeout)
+		}
+		return info, err
 	})
 }
 
@@ -72,6 +81,8 @@ const (
 	// transferTimeout limits the wait for a server to become current, and for a new leader after a
 	// stepdown.
 	transferTimeout = 2 * time.Second
+	// firstInfoTimeout limits the first request for a stream's leader during a transfer.
+	firstInfoTimeout = 100 * time.Millisecond
 	// stepDownTimeout limits a stepdown request, which is not answered if there is no leader.
 	stepDownTimeout = time.Second
 )

@@ -129,18 +129,6 @@ type storeMsg struct {
 //go:linkname fileStoreType type:*github.com/nats-io/nats-server/v2/server.fileStore
 var fileStoreType byte
 
-//nats:func (s *Server) getJetStream() *jetStream
-//go:linkname serverJetStream github.com/nats-io/nats-server/v2/server.(*Server).getJetStream
-func serverJetStream(s *server.Server) unsafe.Pointer
-
-//nats:func (js *jetStream) getMetaGroup() RaftNode
-//go:linkname jetStreamMetaGroup github.com/nats-io/nats-server/v2/server.(*jetStream).getMetaGroup
-func jetStreamMetaGroup(js unsafe.Pointer) server.RaftNode
-
-//nats:func (js *jetStream) metaSnapshot() ([]byte, int, int, error)
-//go:linkname jetStreamMetaSnapshot github.com/nats-io/nats-server/v2/server.(*jetStream).metaSnapshot
-func jetStreamMetaSnapshot(js unsafe.Pointer) ([]byte, int, int, error)
-
 // readLoopReport is the threshold above which nats-server logs slow read loops and internal
 // subscriptions.
 //

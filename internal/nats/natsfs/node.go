@@ -3,7 +3,6 @@ package natsfs
 import (
 	"bufio"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -24,23 +23,15 @@ const (
 	CommandMetaSnapshot   = "meta-snapshot"   // the node must be the meta leader
 	CommandStreamSnapshot = "stream-snapshot" // of a stream's Raft group
 	CommandFullState      = "full-state"      // ForceWriteFullState of a stream
-	CommandSync           = "sync"            // the periodic sync of a stream's blocks
 )
 
 // NodeReply is the reply to a NodeCommand.
 type NodeReply struct {
 	Begin time.Time `json:"begin"`
 	End   time.Time `json:"end"`
-	// Generate is the time to build a meta snapshot (CPU and locks), and Install the time to write
-	// it (disk), in seconds.
-	Generate float64 `json:"generate_seconds,omitempty"`
-	Install  float64 `json:"install_seconds,omitempty"`
-	Bytes    int     `json:"bytes,omitempty"`
 	// Skipped is true if there was no work to do or nats-server declined to take a snapshot.
 	Skipped bool   `json:"skipped,omitempty"`
 	Error   string `json:"error,omitempty"`
-	// NotLeader is true if the command failed because the node is not the meta leader.
-	NotLeader bool `json:"not_leader,omitempty"`
 }
 
 // ServeNode runs a nats-server in this process with the given configuration text, logging to
@@ -90,14 +81,14 @@ func (n *node) serveCommands(commands io.Reader, replies io.Writer) error {
 // do executes and times a command, and records any error in the reply.
 func (n *node) do(c NodeCommand) NodeReply {
 	reply := NodeReply{Begin: time.Now()}
-	err := n.execute(c, &reply)
+	err := n.execute(c)
 	reply.End = time.Now()
 	switch {
 	case err == nil:
 	case slices.Contains(noopErrors, err.Error()):
 		reply.Skipped = true
 	default:
-		reply.Error, reply.NotLeader = err.Error(), errors.Is(err, errNotLeader)
+		reply.Error = err.Error()
 	}
 	return reply
 }
@@ -110,38 +101,16 @@ var noopErrors = []string{
 	"raft: snapshot can not be installed while catchups running",
 }
 
-var errNotLeader = errors.New("this server is not the meta leader")
-
-func (n *node) execute(c NodeCommand, reply *NodeReply) error {
+func (n *node) execute(c NodeCommand) error {
 	switch c.Op {
 	case CommandMetaSnapshot:
-		return n.metaSnapshot(reply)
+		return n.ns.JetStreamSnapshotMeta()
 	case CommandStreamSnapshot:
 		return n.ns.JetStreamSnapshotStream(c.Account, c.Stream)
 	case CommandFullState:
 		return n.withStore(c, (*Store).ForceWriteFullState)
-	case CommandSync:
-		return n.withStore(c, (*Store).SyncBlocks)
 	}
 	return fmt.Errorf("unknown command %q", c.Op)
-}
-
-// metaSnapshot is equivalent to JetStreamSnapshotMeta, but times its two phases.
-func (n *node) metaSnapshot(reply *NodeReply) error {
-	if !n.ns.JetStreamIsLeader() {
-		return errNotLeader
-	}
-	js := serverJetStream(n.ns)
-	begin := time.Now()
-	snapshot, _, _, err := jetStreamMetaSnapshot(js)
-	generated := time.Now()
-	if err != nil {
-		return err
-	}
-	err = jetStreamMetaGroup(js).InstallSnapshot(snapshot, false)
-	reply.Generate, reply.Install = generated.Sub(begin).Seconds(), time.Since(generated).Seconds()
-	reply.Bytes = len(snapshot)
-	return err
 }
 
 // withStore calls do with the file store of the command's stream.

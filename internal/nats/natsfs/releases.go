@@ -157,6 +157,12 @@ func HasPreferredLeader(version string) bool { return atLeast(version, 11, 0) }
 // whose first record length merely starts with the same three bytes.
 func ValidatesCompressionHeader(version string) bool { return atLeast(version, 14, 7) }
 
+// HasPersistMode reports whether streams have the persist_mode setting.
+func HasPersistMode(version string) bool { return atLeast(version, 12, 0) }
+
+// HasAtomicBatches reports whether streams accept atomic batches.
+func HasAtomicBatches(version string) bool { return atLeast(version, 12, 0) }
+
 // HasRaftz reports whether version has the /raftz endpoint.
 func HasRaftz(version string) bool { return atLeast(version, 10, 18) }
 

@@ -14,9 +14,21 @@ import (
 )
 
 // RaftElection measures how long a real cluster takes to replace a leader.
-type RaftElection struct{ raftParams }
+type RaftElection struct {
+	placementParams
+	Rate float64 `param:"rate" min:"0.1" max:"1000000" help:"total msg/s"`
+	writerParams
+}
 
-var _ = register(func() Probe { return &RaftElection{defaultRaft()} })
+var _ = register(func() Probe {
+	p := &RaftElection{placementParams: defaultPlacement(), Rate: 1000, writerParams: defaultWriters()}
+	p.Concurrency, p.MaxBytes = 64, 8<<20
+	return p
+})
+
+func (p *RaftElection) spec() clusterSpec {
+	return plainStreams(p.placementParams, p.Rate, p.writerParams)
+}
 
 const (
 	// electionTimeout is how long a round waits for a leader: three times maxElectionTimeout.
@@ -30,7 +42,7 @@ const SteppedDown = "stepped_down"
 
 // Info implements Probe.
 func (p *RaftElection) Info() Info {
-	return p.info(Info{
+	return p.spec().info(Info{
 		Name:    "raft-election",
 		Topic:   "elections",
 		Summary: "failover time after a leader steps down or is killed, in a 3-node cluster",
@@ -48,7 +60,7 @@ func (p *RaftElection) Info() Info {
 // the server on the volume vote. Messages are published throughout, and the elections start after
 // the warm-up and duration.
 func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	return p.withRaft(ctx, env, witness, nil, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+	return p.spec().withRaft(ctx, env, witness, nil, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
 		if err := rc.connectToSurvivor(); err != nil {
 			return nil, err
 		}
@@ -56,7 +68,9 @@ func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement
 		loadCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var publishers errgroup.Group
-		publishers.Go(func() error { return rc.publishUntil(loadCtx, env.Warmup+env.Duration+p.Info().Overhead) })
+		publishers.Go(func() error {
+			return rc.publishUntil(loadCtx, p.Concurrency, env.Warmup+env.Duration+p.Info().Overhead)
+		})
 		err := e.run(ctx, env.Warmup+env.Duration)
 		stop()
 		err = errors.Join(err, publishers.Wait())
@@ -81,8 +95,8 @@ func (rc *raftCluster) connectToSurvivor() error {
 
 // publishUntil publishes until ctx is done or limit has passed. It ignores publish errors, which
 // are expected while there is no leader.
-func (rc *raftCluster) publishUntil(ctx context.Context, limit time.Duration) error {
-	_, err := load.Run(ctx, load.Config{Workers: rc.params.Concurrency, Pacer: rc.openLoop(), Duration: limit, Clock: load.NewTimerClock()}, func(_ int, n int64) error {
+func (rc *raftCluster) publishUntil(ctx context.Context, publishers int, limit time.Duration) error {
+	_, err := load.Run(ctx, load.Config{Workers: publishers, Pacer: rc.openLoop(), Duration: limit, Clock: newPublishClock()}, func(_ int, n int64) error {
 		_, _ = rc.publish(n)
 		return nil
 	})
@@ -133,7 +147,7 @@ func (e *electionRound) killAndRestart(ctx context.Context) error {
 	}
 	e.sampler.AddProcess(rc.pids()[witness])
 	begin = time.Now()
-	timeoutCtx, cancel := context.WithTimeout(ctx, rc.params.StartupTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.StartupTimeout)
 	defer cancel()
 	_, err = rc.cluster.WaitFormed(timeoutCtx)
 	if err != nil && ctx.Err() == nil && !errors.Is(timeoutCtx.Err(), context.DeadlineExceeded) {
@@ -195,7 +209,7 @@ func (rc *raftCluster) publishUntilAcked(ctx context.Context, i int) error {
 	defer func() { _ = sub.Unsubscribe() }() // the connection is closed after the round
 	for {
 		attemptCtx, cancel := context.WithTimeout(timeoutCtx, 500*time.Millisecond)
-		err := rc.nc.PublishRequest(rc.subjects[i], sub.Subject, rc.payload)
+		err := rc.nc.PublishRequest(rc.subject(i, 0), sub.Subject, rc.payload)
 		var reply *nats.Msg
 		if err == nil {
 			reply, err = sub.NextMsgWithContext(attemptCtx)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,7 +16,8 @@ import (
 	"storebench/results/measure"
 )
 
-var errRequestTimeout = fmt.Errorf("timed out after %v", requestTimeout)
+// errRequestTimeout is wrapped in the error for requests that a cluster did not answer in time.
+var errRequestTimeout = errors.New("timed out")
 
 // withRequestTimeout calls fn with a deadline, and wraps errRequestTimeout if it expires.
 func withRequestTimeout(ctx context.Context, fn func(context.Context) error) error {
@@ -25,12 +25,13 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 	defer cancel()
 	err := fn(timeoutCtx)
 	if err != nil && ctx.Err() == nil && errors.Is(timeoutCtx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %w", errRequestTimeout, err)
+		return fmt.Errorf("%w after %v: %w", errRequestTimeout, requestTimeout, err)
 	}
 	return err
 }
 
-// setupStreams creates the streams, moves the leaders into place, and returns the time of the move.
+// setupStreams creates the streams and consumers, moves the leaders into place, and returns the time
+// of the move.
 func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, error) {
 	var err error
 	if rc.nc, err = rc.cluster.Connect(witness, false); err != nil {
@@ -39,13 +40,17 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, e
 	if rc.js, err = jetstream.New(rc.nc, jetstream.WithDefaultTimeout(requestTimeout)); err != nil {
 		return measure.Measurement{}, err
 	}
-	for i := range rc.params.Streams {
-		rc.names, rc.subjects = append(rc.names, streamName(i)), append(rc.subjects, streamSubject(i))
+	for i := range rc.spec.Streams {
+		rc.names, rc.routes = append(rc.names, streamName(i)), append(rc.routes, rc.spec.routing(i))
 	}
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	err = withRequestTimeout(ctx, rc.createStreams)
-	took := time.Since(start)
 	if err == nil {
+		rc.consumers, err = rc.consume(ctx, rc.workloadConsumers())
+	}
+	var took time.Duration
+	if err == nil {
+		sampler.Stop()
 		sampler, start = rc.env.StartSampler(rc.pids()...), time.Now()
 		err = withRequestTimeout(ctx, func(ctx context.Context) (err error) {
 			took, err = rc.moveLeaders(ctx)
@@ -58,7 +63,7 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, e
 	m := latencyMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), singleOp(took, err == nil))
 	switch {
 	case err == nil:
-		rc.initialTerms, err = rc.terms(ctx)
+		rc.initialTerms, _ = rc.terms(ctx) // without them, leaders_lost is not measured
 	case errors.Is(err, errRequestTimeout):
 		warning, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
 		m.Warnings, err = append(m.Warnings, warning), nil
@@ -78,7 +83,7 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 			return err
 		})
 		if err != nil {
-			return fmt.Errorf("create a stream with %d replicas: %w", natscluster.Size, err)
+			return fmt.Errorf("create a stream with %d replicas: %w", rc.spec.Replicas, err)
 		}
 		return nil
 	})
@@ -88,7 +93,7 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 // time of the slowest stream's transfer plus that of the meta group's.
 func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
 	streams := make([]time.Duration, len(rc.names))
-	if !rc.params.r1 {
+	if rc.spec.replicated() {
 		err := rc.eachStream(func(i int) (err error) {
 			streams[i], err = rc.cluster.SetStreamLeader(ctx, rc.nc, rc.names[i], rc.leader)
 			return err
@@ -101,41 +106,65 @@ func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
 	return slices.Max(streams) + meta, err
 }
 
-// eachStream calls fn for all streams concurrently.
+// eachStream calls fn for all streams, up to 64 at a time.
 func (rc *raftCluster) eachStream(fn func(i int) error) error {
 	var all errgroup.Group
+	all.SetLimit(64)
 	for i := range rc.names {
 		all.Go(func() error { return fn(i) })
 	}
 	return all.Wait()
 }
 
-// retryUntilLeader repeats a request to the meta group while that has no leader, or its leader does
-// not know all servers yet, until ctx is done.
+// retryUntilLeader repeats a request to the meta group while that has no leader, or its leader
+// cannot reach all servers, until ctx is done.
 func retryUntilLeader(ctx context.Context, request func() error) error {
 	for {
 		err := request()
-		var apiErr *jetstream.APIError
-		if err == nil || ctx.Err() != nil || errors.As(err, &apiErr) && apiErr.Code != http.StatusServiceUnavailable && apiErr.ErrorCode != errCodeNoPeers {
+		if err == nil || ctx.Err() != nil || isRejection(err) {
 			return err
 		}
 		_ = sleep(ctx, 100*time.Millisecond) // the next request reports cancellation
 	}
 }
 
-// errCodeNoPeers is JSClusterNoPeersErrF in nats-server's errors.json.
-const errCodeNoPeers jetstream.ErrorCode = 10005
+// transientCodes are JSClusterNoPeersErrF, JSStreamOfflineErr and JSConsumerOfflineErr in
+// nats-server's errors.json.
+var transientCodes = []jetstream.ErrorCode{10005, 10118, 10119}
+
+// isRejection reports whether err is a response of the JetStream API that a retry would not change.
+func isRejection(err error) bool {
+	apiErr, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && apiErr.Code != http.StatusServiceUnavailable && !slices.Contains(transientCodes, apiErr.ErrorCode)
+}
+
+// streamLeader returns the server that leads the streams. R1 streams are always on the volume.
+func (rc *raftCluster) streamLeader() int {
+	if rc.spec.replicated() {
+		return rc.leader
+	}
+	return target
+}
+
+var retentionPolicies = map[string]jetstream.RetentionPolicy{
+	"limits": jetstream.LimitsPolicy, "interest": jetstream.InterestPolicy, "workqueue": jetstream.WorkQueuePolicy,
+}
 
 func (rc *raftCluster) streamConfig(i int) jetstream.StreamConfig {
+	s := rc.spec
 	config := jetstream.StreamConfig{
-		Name: rc.names[i], Subjects: []string{rc.subjects[i]}, Replicas: natscluster.Size, Storage: jetstream.FileStorage,
-		MaxBytes: int64(rc.params.MaxBytes), Discard: jetstream.DiscardOld,
+		Name: rc.names[i], Subjects: []string{rc.routes[i].wildcard()}, Replicas: s.Replicas, Storage: jetstream.FileStorage,
+		Retention: retentionPolicies[s.Retention], Discard: jetstream.DiscardOld, AllowAtomicPublish: s.AtomicBatch > 0,
+		MaxBytes: int64(s.MaxBytes), MaxMsgs: int64(s.MaxMsgs), MaxAge: s.MaxAge, MaxMsgsPerSubject: int64(s.PerSubject),
 	}
-	if rc.params.r1 {
-		config.Replicas, config.Placement = 1, &jetstream.Placement{Tags: []string{rc.cluster.Node(rc.leader).Name}}
+	if !s.replicated() {
+		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(rc.streamLeader()).Name}}
 	}
-	if rc.params.Compression == "s2" {
+	if s.Compression == "s2" {
 		config.Compression = jetstream.S2Compression
+	}
+	if s.PersistMode == "async" {
+		config.PersistMode = jetstream.AsyncPersistMode
 	}
 	return config
 }
@@ -185,7 +214,7 @@ func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 // servers do not answer.
 func (rc *raftCluster) leaderLosses(ctx context.Context, start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
 	now, err := rc.terms(ctx)
-	if err != nil {
+	if err != nil || rc.initialTerms == nil {
 		return nil
 	}
 	lost := 0.0
@@ -200,21 +229,4 @@ func (rc *raftCluster) leaderLosses(ctx context.Context, start time.Time, elapse
 		}
 	}
 	return []measure.Measurement{valueMetric("leaders_lost", measure.Count, start, elapsed, stats, lost)}
-}
-
-// streamUpdater creates a stream or changes its description, so that the meta group has something
-// to snapshot.
-type streamUpdater struct {
-	js     jetstream.JetStream
-	config jetstream.StreamConfig
-	count  int
-}
-
-func (u *streamUpdater) update(ctx context.Context) error {
-	u.count++
-	u.config.Description = strconv.Itoa(u.count)
-	if _, err := u.js.CreateOrUpdateStream(ctx, u.config); err != nil {
-		return fmt.Errorf("update a stream before the meta snapshot: %w", err)
-	}
-	return nil
 }

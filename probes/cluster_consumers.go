@@ -16,27 +16,38 @@ import (
 // consumerClients read from consumers. They run in this process, so their memory is not counted as
 // a server's.
 type consumerClients struct {
-	policy      jetstream.AckPolicy
+	ackEvery    int
 	messages    atomic.Int64
 	cancel      context.CancelFunc
 	wg          sync.WaitGroup
 	connections []*nats.Conn
 }
 
-const (
-	// ackEvery is the number of messages per acknowledgement with ack-policy=all.
-	ackEvery                             = 100
-	maxConnections, maxConcurrentCreates = 64, 8
-)
+const maxConcurrentCreates = 8
 
 // consumerConfig describes the consumers that consume creates.
 type consumerConfig struct {
-	count         int
-	servers       []int // the clients connect to these in turn
-	ackPolicy     jetstream.AckPolicy
-	deliverPolicy jetstream.DeliverPolicy
-	push          bool
-	pullBatch     int
+	count       int
+	settings    jetstream.ConsumerConfig // without name, filter and delivery subject
+	filtered    bool                     // each consumer reads its partition of the stream's routing
+	connections int                      // at most
+	servers     []int                    // the clients connect to these in turn
+	ackEvery    int                      // messages per acknowledgement; 0: none
+	pullBatch   int                      // messages per pull request; 0: push consumers
+}
+
+// workloadConsumers describes the consumers of the cluster's workload. Push consumers need the least
+// CPU.
+func (rc *raftCluster) workloadConsumers() consumerConfig {
+	s := rc.spec
+	cfg := consumerConfig{
+		count: s.Consumers, filtered: true, connections: 1, servers: []int{witness},
+		settings: jetstream.ConsumerConfig{AckPolicy: ackPolicies[s.AckPolicy], MemoryStorage: s.ConsumerStorage == "memory", Replicas: s.ConsumerReplicas},
+	}
+	if s.AckPolicy != "none" {
+		cfg.ackEvery = 1
+	}
+	return cfg
 }
 
 var ackPolicies = map[string]jetstream.AckPolicy{
@@ -51,8 +62,8 @@ func consumeTimeout(n int) time.Duration {
 // consume creates consumers, spread over the streams, and starts reading from them.
 func (rc *raftCluster) consume(ctx context.Context, cfg consumerConfig) (*consumerClients, error) {
 	readCtx, cancel := context.WithCancel(ctx)
-	c := &consumerClients{policy: cfg.ackPolicy, cancel: cancel}
-	for i := range min(cfg.count, maxConnections) {
+	c := &consumerClients{ackEvery: cfg.ackEvery, cancel: cancel}
+	for i := range min(cfg.count, cfg.connections) {
 		nc, err := rc.cluster.Connect(cfg.servers[i%len(cfg.servers)], false)
 		if err != nil {
 			c.stop()
@@ -61,20 +72,25 @@ func (rc *raftCluster) consume(ctx context.Context, cfg consumerConfig) (*consum
 		c.connections = append(c.connections, nc)
 	}
 	timeout := consumeTimeout(cfg.count)
-	ctx, done := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("creating %d consumers timed out after %v; reduce consumers", cfg.count, timeout))
+	ctx, done := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %v", errRequestTimeout, timeout))
 	defer done()
 	loops := make([]func(context.Context), cfg.count)
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentCreates)
 	for i := range loops {
 		group.Go(func() (err error) {
-			loops[i], err = c.createConsumer(ctx, cfg, rc.names[i%len(rc.names)], i)
+			stream, config := i%len(rc.names), cfg.settings
+			config.Durable = consumerName(i)
+			if cfg.filtered {
+				config.FilterSubject, _ = rc.routes[stream].filter(i / len(rc.names))
+			}
+			loops[i], err = c.createConsumer(ctx, c.connections[i%len(c.connections)], rc.names[stream], config, cfg.pullBatch)
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
 		c.stop()
-		return nil, fmt.Errorf("create a consumer: %w", cmp.Or(context.Cause(ctx), err))
+		return nil, fmt.Errorf("create %d consumers: %w", cfg.count, cmp.Or(context.Cause(ctx), err))
 	}
 	for _, loop := range loops {
 		c.wg.Go(func() { loop(readCtx) })
@@ -82,24 +98,24 @@ func (rc *raftCluster) consume(ctx context.Context, cfg consumerConfig) (*consum
 	return c, nil
 }
 
-// createConsumer creates consumer i and returns its read loop.
-func (c *consumerClients) createConsumer(ctx context.Context, cfg consumerConfig, stream string, i int) (loop func(context.Context), err error) {
-	js, err := jetstream.New(c.connections[i%len(c.connections)], jetstream.WithDefaultTimeout(requestTimeout))
+// createConsumer creates a consumer and returns its read loop. It is a push consumer if pullBatch
+// is 0.
+func (c *consumerClients) createConsumer(ctx context.Context, nc *nats.Conn, stream string, config jetstream.ConsumerConfig, pullBatch int) (loop func(context.Context), err error) {
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(requestTimeout))
 	if err != nil {
 		return nil, err
 	}
-	config := jetstream.ConsumerConfig{Durable: consumerName(i), AckPolicy: cfg.ackPolicy, DeliverPolicy: cfg.deliverPolicy}
-	if cfg.push {
+	if pullBatch == 0 {
 		config.DeliverSubject, config.FlowControl, config.IdleHeartbeat = nats.NewInbox(), true, 5*time.Second
 	}
 	err = retryUntilLeader(ctx, func() error {
-		if cfg.push {
+		if pullBatch == 0 {
 			consumer, err := js.CreateOrUpdatePushConsumer(ctx, stream, config)
 			loop = func(ctx context.Context) { c.push(ctx, consumer) }
 			return err
 		}
 		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
-		loop = func(ctx context.Context) { c.pull(ctx, consumer, cfg.pullBatch) }
+		loop = func(ctx context.Context) { c.pull(ctx, consumer, pullBatch) }
 		return err
 	})
 	return loop, err
@@ -138,7 +154,7 @@ func (c *consumerClients) push(ctx context.Context, consumer jetstream.PushConsu
 // ack counts a consumer's message, numbered from 1, and acknowledges it as the policy requires. A
 // failed acknowledgement only causes a redelivery.
 func (c *consumerClients) ack(m jetstream.Msg, number int) {
-	if c.policy == jetstream.AckExplicitPolicy || c.policy == jetstream.AckAllPolicy && number%ackEvery == 0 {
+	if c.ackEvery > 0 && number%c.ackEvery == 0 {
 		_ = m.Ack()
 	}
 	c.messages.Add(1)

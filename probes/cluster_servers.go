@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,19 +19,29 @@ import (
 	"storebench/results/measure"
 )
 
-// raftParams are the parameters of probes that run a real cluster of three servers.
-type raftParams struct {
+// placementParams are the parameters of probes that let the user place the servers of a cluster.
+type placementParams struct {
 	Placement      string        `param:"placement" choices:"leader,follower,all" help:"leader: the server on the volume leads the streams; follower: it follows; all: all three servers store on the volume"`
-	Rate           float64       `param:"rate" min:"0.1" max:"1000000" help:"total msg/s"`
 	StartupTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
-	writerParams
-	r1 bool // the streams have one replica, on the leader
 }
 
-func defaultRaft() raftParams {
-	p := raftParams{Placement: "leader", Rate: 1000, StartupTimeout: defaultStartupTimeout, writerParams: defaultWriters()}
-	p.Concurrency, p.MaxBytes = 64, 8<<20
-	return p
+func defaultPlacement() placementParams {
+	return placementParams{Placement: "leader", StartupTimeout: defaultStartupTimeout}
+}
+
+// clusterSpec describes a real cluster of three servers with its streams and consumers. Replicas is
+// 1 or 3, and MaxBytes is set.
+type clusterSpec struct {
+	workloadParams
+	placementParams
+}
+
+// plainStreams returns the spec of replicated streams that have only a size limit, and no consumers.
+func plainStreams(placement placementParams, rate float64, writers writerParams) clusterSpec {
+	w := defaultWorkload()
+	w.Rate, w.Consumers = rate, 0
+	w.Streams, w.Sync, w.MaxBytes, w.storeParams = writers.Streams, writers.Sync, writers.MaxBytes, writers.storeParams
+	return clusterSpec{workloadParams: w, placementParams: placement}
 }
 
 // defaultStartupTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
@@ -45,26 +56,36 @@ const target, witness = 0, 1
 const requestTimeout = 15 * time.Second
 
 // serverFootprint returns the space of one server: each stream, its Raft log up to compaction
-// (8 MB), and an open block in both.
-func (p raftParams) serverFootprint() Footprint {
-	perStream := int64(p.MaxBytes) + int64(p.MaxBytes)/4 + 8<<20 + 16<<20
-	return Footprint{Bytes: int64(p.Streams)*perStream + 8<<20, Files: int64(p.Streams)*96 + 256}
+// (8 MB), an open block in both, and each consumer's state and Raft log (compacted at 64 kB).
+func (s clusterSpec) serverFootprint() Footprint {
+	const (
+		streamBlock  = 8 << 20
+		logBlock     = 4 << 20
+		compactedLog = 8 << 20
+		perConsumer  = 256 << 10
+	)
+	perStream := int64(s.MaxBytes) + int64(s.MaxBytes)/4 + streamBlock
+	if s.replicated() {
+		perStream += compactedLog + logBlock
+	}
+	return Footprint{
+		Bytes: int64(s.Streams)*perStream + int64(s.Consumers)*perConsumer + compactedLog,
+		Files: int64(s.Streams)*96 + int64(s.Consumers)*24 + 256,
+	}
 }
 
-// info adds what all cluster probes share to i. On input, i.Footprint is what each server needs in
-// addition to its streams.
-func (p raftParams) info(i Info) Info {
-	one := p.serverFootprint()
-	one.Bytes, one.Files = one.Bytes+i.Footprint.Bytes, one.Files+i.Footprint.Files
+// info adds what all cluster probes share to i.
+func (s clusterSpec) info(i Info) Info {
+	one := s.serverFootprint()
 	i.Raft, i.Footprint, i.PeerFootprint = true, one, one
-	if p.Placement == "all" {
+	if s.Placement == "all" {
 		i.Footprint, i.PeerFootprint = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
 	}
-	i.Overhead += p.StartupTimeout + 3*requestTimeout + grace + closeTimeout
+	i.Overhead += s.StartupTimeout + 3*requestTimeout + grace + closeTimeout
 	i.Metrics = append(i.Metrics,
 		Metric{Name: "cluster_formed", Unit: measure.Seconds, Help: "cluster startup time, until there is a meta leader and all servers are current"},
-		Metric{Name: LeadersMoved, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower and in raft-election); also unfinished if stream creation times out"},
-		Metric{Name: "leaders_lost", Unit: measure.Count, Help: "unprovoked stream and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
+		Metric{Name: LeadersMoved, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower and in raft-election); also unfinished if the creation of streams or consumers times out"},
+		Metric{Name: "leaders_lost", Unit: measure.Count, Help: "unprovoked stream, consumer and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
 		Metric{Name: "memory", Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
 		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "sum of the peak resident memory of the three servers"},
 	)
@@ -76,8 +97,8 @@ const LeadersMoved = "leaders_moved"
 
 // raftCluster is a running cluster with its streams.
 type raftCluster struct {
-	params       raftParams
-	leader       int // the server that leads all streams and the meta group
+	spec         clusterSpec
+	leader       int // the server that leads all replicated streams and the meta group
 	env          *Env
 	opts         natscluster.Options
 	cluster      *natscluster.Cluster
@@ -85,10 +106,14 @@ type raftCluster struct {
 	js           jetstream.JetStream // uses the initial nc
 	payload      []byte
 	names        []string
-	subjects     []string
+	routes       []routing               // by stream
+	consumers    *consumerClients        // of spec; nil until the streams exist
 	inFlight     []atomic.Int64          // unacknowledged publishes, by stream
 	initialTerms map[string]term         // by Raft group, once the leaders were in place
 	savedPeaks   [natscluster.Size]int64 // peak memory, saved before a server is killed
+	failedErases atomic.Int64
+	batchMu      sync.Mutex // held while an atomic batch is sent
+	batches      int64      // atomic batches sent; guarded by batchMu
 }
 
 // term is the leader and term number of a Raft group.
@@ -98,19 +123,19 @@ type term struct {
 }
 
 // leader returns the server that should lead, according to Placement.
-func (p raftParams) leader() int {
+func (p placementParams) leader() int {
 	if p.Placement == "follower" {
 		return witness
 	}
 	return target
 }
 
-// withRaft forms a cluster, creates its streams, moves their leaders to one server, and calls fn.
+// withRaft forms a cluster, creates its streams and consumers, moves the leaders to one server, and calls fn.
 // It adds the metrics that all cluster probes share. If the volume keeps the cluster from forming
 // in time, that is a measurement, not an error.
-func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+func (s clusterSpec) withRaft(ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
 	start := time.Now() // precedes the first log line
-	rc, err := p.start(ctx, env, configure)
+	rc, err := s.start(ctx, env, configure)
 	if err != nil {
 		return nil, err
 	}
@@ -133,20 +158,20 @@ func (p raftParams) withRaft(ctx context.Context, env *Env, leader int, configur
 }
 
 // start launches the three servers without waiting for them to form a cluster. configure may be nil.
-func (p raftParams) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
-	rc := &raftCluster{params: p, env: env, payload: newPayload(env.Rand, int(p.MessageSize)), inFlight: make([]atomic.Int64, p.Streams)}
+func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
+	rc := &raftCluster{spec: s, env: env, payload: newPayload(env.Rand, int(s.MessageSize)), inFlight: make([]atomic.Int64, s.Streams)}
 	opts := natscluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
-		MaxConcurrentIO: p.semaphoreFor(env.Raft.Version), SyncAlways: p.Sync == "always",
+		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Sync == "always",
 	}
-	if p.Cipher != "none" {
-		opts.Cipher = p.Cipher
+	if s.Cipher != "none" {
+		opts.Cipher = s.Cipher
 	}
 	if configure != nil {
 		configure(&opts)
 	}
 	var err error
-	if opts.Stores, err = p.makeStoreDirs(env); err != nil {
+	if opts.Stores, err = s.makeStoreDirs(env); err != nil {
 		return nil, err
 	}
 	rc.opts = opts
@@ -158,20 +183,20 @@ func (p raftParams) start(ctx context.Context, env *Env, configure func(*natsclu
 }
 
 // semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
-func (p raftParams) semaphoreFor(version string) int {
+func (s clusterSpec) semaphoreFor(version string) int {
 	if version != "" && !natsfs.HasMaxConcurrentIO(version) {
 		return 0
 	}
-	return p.Semaphore
+	return s.Semaphore
 }
 
 // makeStoreDirs creates each server's directory: the first on the volume, the others on additional
 // targets or in memory.
-func (p raftParams) makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
+func (s clusterSpec) makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
 	for i := range dirs {
 		base := env.Dir
 		switch {
-		case i == target || p.Placement == "all":
+		case i == target || s.Placement == "all":
 		case i <= len(env.Raft.Targets):
 			base = env.Raft.Targets[i-1]
 		case env.Raft.Memory != "":
@@ -261,6 +286,9 @@ func (rc *raftCluster) peakMemory() (all [natscluster.Size]int64) {
 // close kills the servers. It returns ErrAborted if one on a volume does not exit, since it has
 // writes in flight. A server in memory that does not exit only lacks CPU.
 func (rc *raftCluster) close(ctx context.Context) error {
+	if rc.consumers != nil {
+		rc.consumers.stop()
+	}
 	if rc.nc != nil {
 		rc.nc.Close()
 	}

@@ -19,7 +19,7 @@ import (
 // awaitFormation waits for the cluster to form. If the volume prevents that, it returns an
 // unfinished measurement and no error.
 func (rc *raftCluster) awaitFormation(ctx context.Context, start time.Time, sampler *measure.ContextSampler) ([]measure.Measurement, error) {
-	timeoutCtx, cancel := context.WithTimeout(ctx, rc.params.StartupTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.StartupTimeout)
 	defer cancel()
 	took, err := rc.cluster.WaitFormed(timeoutCtx)
 	stats := sampler.Stop()
@@ -125,7 +125,7 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	timeoutCtx, cancel := context.WithTimeout(ctx, rc.params.StartupTimeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.StartupTimeout)
 	defer cancel()
 	_, err = cluster.WaitFormed(timeoutCtx)
 	return errors.Join(err, closeCluster(ctx, cluster)) == nil
@@ -133,12 +133,12 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 
 // followersInMemory reports whether a quorum needs no volume but the leader's.
 func (rc *raftCluster) followersInMemory() bool {
-	return !rc.params.r1 && !rc.onVolume(witness)
+	return rc.spec.replicated() && !rc.onVolume(witness)
 }
 
 // onVolume reports whether a server stores on the volume or on an additional target.
 func (rc *raftCluster) onVolume(server int) bool {
-	return server == target || rc.params.Placement == "all" || server <= len(rc.env.Raft.Targets)
+	return server == target || rc.spec.Placement == "all" || server <= len(rc.env.Raft.Targets)
 }
 
 // ErrVolume is wrapped in the error for a server crash that only the volume can explain.
