@@ -59,6 +59,7 @@ func (p *Cluster) Info() Info {
 			{Name: "meta_snapshot", Unit: measure.Seconds, Help: "meta snapshot latency; embedded server only", Absent: noMaintenance || p.leader() != target},
 			{Name: "full_state", Unit: measure.Seconds, Help: "WriteFullState latency; embedded server only", Absent: noMaintenance},
 		},
+		RunsWorkload:  true,
 		InvalidReason: p.invalidReason(),
 		NeedsCanary:   !p.syncAlways(),
 		LogMetrics:    []string{"readloop"},

@@ -155,7 +155,6 @@ func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dir
 		s.latencies[i] = scaleTime(latency, scale)
 	}
 	m := latencyMetric("election", start, s.elapsed, stats, s.distribution())
-	m.Rounds[0].Progress = s.progress
 	if scale > 1 {
 		m.Warnings = append(m.Warnings, fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups", measure.Number(scale), measure.Comma(int64(storm.Groups))))
 	}

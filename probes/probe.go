@@ -59,6 +59,8 @@ type Info struct {
 	// delay the canary for long, and it calls CanaryHandle.NoteProgress for any fsync that a threshold
 	// applies to.
 	NeedsCanary bool
+	// RunsWorkload is set if the probe takes a workload of any size, and Fit reduces it if necessary.
+	RunsWorkload bool
 	// MeasuresDemand is set if the round counts the device's requests. The canary then adds at most
 	// one write per second.
 	MeasuresDemand bool

@@ -121,7 +121,7 @@ func (p replayParams) replayInfo(i Info) Info {
 	i.ParallelIO += part.assets()
 	i.Overhead += part.setupTimeout() + part.closeTimeout()
 	i.InvalidReason = p.invalidReason()
-	i.NeedsCanary = true
+	i.RunsWorkload, i.NeedsCanary = true, true
 	return i
 }
 
@@ -129,7 +129,7 @@ func (p replayParams) replayInfo(i Info) Info {
 func (p workloadParams) shortage(limits Limits) string {
 	const otherSteps = 3 // the run needs space for the other steps too
 	switch {
-	case p.replayCPUs() > cpuBudget*cmp.Or(limits.CPUs, defaultCPUs):
+	case p.replayCPUs() > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
 		return "CPUs"
 	case limits.Memory > 0 && p.replayMemory() > limits.Memory*3/4:
 		return "memory"
@@ -140,9 +140,6 @@ func (p workloadParams) shortage(limits Limits) string {
 	}
 	return ""
 }
-
-// defaultCPUs is assumed if Limits has no CPUs.
-const defaultCPUs = 2
 
 // fit lowers Fraction until the replay is within limits. It returns a note only if there are too many
 // keys, because reports state the fraction with the demand.

@@ -141,7 +141,6 @@ func (p *TermVote) runSingleStorm(ctx context.Context, env *Env) ([]measure.Meas
 	}
 	labels := map[string]string{"io-semaphore": strconv.Itoa(p.Semaphore)}
 	measured := []measure.Measurement{latencyMetric("election", s.start, s.elapsed, s.stats, s.distribution())}
-	measured[0].Rounds[0].Progress = s.progress
 	elected := valueMetric("groups_elected", measure.Count, s.start, s.elapsed, s.stats, float64(s.finished))
 	if s.drained() {
 		measured = append(measured, valueMetric("drain", measure.Seconds, s.start, s.elapsed, s.stats, s.elapsed.Seconds()))
@@ -207,7 +206,6 @@ type stormResult struct {
 	start     time.Time
 	elapsed   time.Duration
 	stats     measure.Context
-	progress  float64 // fraction of the writes done, if the storm timed out
 }
 
 // drained reports whether every group has finished or failed.
@@ -243,7 +241,7 @@ func (s stormResult) distribution() *measure.Distribution {
 // timeout expires or ctx is done.
 func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, votes [][]byte, timeout time.Duration) stormResult {
 	latencies := make([]atomic.Int64, len(dirs))
-	var written, failed atomic.Int64
+	var failed atomic.Int64
 	var first atomic.Pointer[error]
 	var all sync.WaitGroup
 	begin := make(chan struct{})
@@ -257,7 +255,6 @@ func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, votes [
 					failed.Add(1)
 					return
 				}
-				written.Add(1)
 			}
 			latencies[i].Store(int64(max(1, time.Since(start))))
 		})
@@ -278,9 +275,6 @@ func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, votes [
 		}
 	}
 	s.finished = len(s.latencies)
-	if !s.drained() {
-		s.progress = float64(written.Load()) / float64(len(dirs)*len(votes))
-	}
 	if s.failed > 0 {
 		s.firstErr = *first.Load()
 	}

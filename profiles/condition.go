@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"slices"
+	"storebench/results/measure"
 	"strings"
 )
 
@@ -13,20 +14,16 @@ type Condition string
 const (
 	WhenSyncDefault Condition = "sync=default"
 	WhenSyncAlways  Condition = "sync=always"
-	WhenFailOnFail  Condition = "fail-on=fail" // warnings do not fail the run
-	WhenFailOnWarn  Condition = "fail-on=warn"
 	WhenStored      Condition = "stored>0" // the workload specifies the stored bytes
 )
 
 // holds reports whether c applies to a run with the given settings.
-func (c Condition) holds(w Workload, failOnWarn bool) bool {
+func (c Condition) holds(w Workload) bool {
 	switch c {
 	case WhenSyncDefault, WhenSyncAlways:
 		return w.SyncAlways() == (c == WhenSyncAlways)
 	case WhenStored:
 		return w.Stored > 0
-	case WhenFailOnFail, WhenFailOnWarn:
-		return failOnWarn == (c == WhenFailOnWarn)
 	}
 	return true
 }
@@ -37,22 +34,29 @@ func (c Condition) overlaps(other Condition) bool {
 	return c == other || !strings.HasPrefix(string(other), setting+"=")
 }
 
-// Resolve removes the steps and thresholds whose condition does not hold, and clears the
-// conditions of the rest. It makes bounds that are relative to the demand absolute. Call it once
-// the workload is final; further calls have no effect. It does not modify the slices that p shares with a copy.
+// Resolve removes the steps and thresholds whose condition does not hold, with the thresholds and key
+// metrics of those steps, and clears the conditions of the rest. It makes bounds that are relative to
+// the message rate absolute. Call it once the workload is final; further calls have no effect. It does
+// not modify the slices that p shares with a copy.
 //
 // Planned and MaxDuration are written for a run with default settings. If the remaining steps
 // take longer, Planned grows by the difference and MaxDuration by twice the difference.
-func (p *Profile) Resolve(failOnWarn bool) {
-	before := p.MeasuringTime()
-	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(p.Workload, failOnWarn) })
-	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return !t.When.holds(p.Workload, failOnWarn) })
+func (p *Profile) Resolve() {
+	before, allSteps := p.MeasuringTime(), p.Steps
+	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(p.Workload) })
+	lostItsStep := func(t Threshold) bool {
+		return slices.ContainsFunc(allSteps, t.MayMatch) && !slices.ContainsFunc(p.Steps, t.MayMatch)
+	}
+	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return !t.When.holds(p.Workload) || lostItsStep(t) })
+	p.KeyMetrics = slices.DeleteFunc(slices.Clone(p.KeyMetrics), func(m KeyMetric) bool { return lostItsStep(m.Selector) })
 	for i := range p.Steps {
 		p.Steps[i].When = ""
 	}
 	for i := range p.Thresholds {
 		p.Thresholds[i].When = ""
-		p.Thresholds[i].resolveBound(p.Workload)
+		if t := p.Thresholds[i]; t.isMessageRate() {
+			p.Thresholds[i] = t.absolute(p.Workload.Rate, measure.PerSecond)
+		}
 	}
 	if extra := Duration(p.MeasuringTime() - before); extra > 0 && !p.Soak {
 		p.MaxDuration += 2 * extra
@@ -67,6 +71,6 @@ func (v *validator) condition(field string, c Condition) {
 	if c == "" {
 		return
 	}
-	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways), string(WhenFailOnFail), string(WhenFailOnWarn), string(WhenStored))(string(c))
+	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways), string(WhenStored))(string(c))
 	v.require(reason == "", field, "%s", reason)
 }

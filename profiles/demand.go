@@ -1,11 +1,5 @@
 package profiles
 
-import (
-	"strconv"
-
-	"storebench/results/measure"
-)
-
 // Demand is what a workload requires of the volume of one server, on ext4. Rates are per second
 // and sizes in bytes.
 type Demand struct {
@@ -180,7 +174,7 @@ func (w Workload) Demand() Demand {
 	}
 	d.WriteIOPS = smallWrites + dataBytes/requestSize
 	d.MeanThroughput = dataBytes + smallWrites*blockSize
-	d.Throughput = max(dataBytes, buffered*min(dirtyAge, period)/burstTime)
+	d.Throughput = max(dataBytes, buffered*w.WritebackFactor())
 
 	if stored := float64(w.Stored); stored > 0 {
 		d.RecoveryReads = stored
@@ -189,31 +183,8 @@ func (w Workload) Demand() Demand {
 	return d
 }
 
-// demandUnit is the unit of a bound that is a multiple of the workload's demand, as in
-// "write-iops value > 0.5x". Profile.Resolve replaces it with an absolute bound.
-const demandUnit measure.Unit = "x"
-
-// demandOf returns what w requires of the quantity that t measures, and whether the model has it.
-func (w Workload) demandOf(t Threshold) (float64, measure.Unit, bool) {
-	switch {
-	case t.Stat.Name == StatRate:
-		return w.Rate, measure.PerSecond, true
-	case t.Probe == "write-iops" && t.Stat.Name == StatValue:
-		return w.Demand().WriteIOPS, measure.PerSecond, true
-	case t.Probe == "fsync" && t.Metric == "throughput":
-		return w.Demand().Throughput, measure.BytesPerSecond, true
-	}
-	return 0, "", false
-}
-
-// resolveBound makes a bound that is relative to the demand absolute, rounded to three digits.
-func (t *Threshold) resolveBound(w Workload) {
-	if demand, unit, ok := w.demandOf(*t); ok && t.Unit == demandUnit {
-		t.Unit = unit
-		t.Value, _ = strconv.ParseFloat(strconv.FormatFloat(t.Value*demand, 'g', 3, 64), 64) // cannot fail
-		if unit == measure.BytesPerSecond {
-			t.Value = max(1, float64(int64(t.Value)))
-		}
-		t.Text = t.String()
-	}
+// WritebackFactor returns the throughput that a volume needs, as a multiple of the mean rate of buffered
+// writes. It is 4.5, or less with a sync interval below 30 s.
+func (w Workload) WritebackFactor() float64 {
+	return min(dirtyAge, w.SyncPeriod().Seconds()) / burstTime
 }

@@ -108,7 +108,8 @@ func matchValue(pattern, value string) bool {
 // A bound without a unit is a count, a ratio or a rate.
 func (t Threshold) CheckUnit(metric measure.Unit) error {
 	want := t.Stat.Unit(metric)
-	if _, _, modeled := (Workload{}).demandOf(t); t.Unit == want || t.Unit == demandUnit && modeled || t.Unit == "" && (want == measure.Count || want == measure.PerSecond) {
+	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
+	if t.Unit == want || plainNumber || t.Relative() && t.hasDemand() {
 		return nil
 	}
 	return fmt.Errorf("expected a value with a unit, such as %s", unitExample(want))

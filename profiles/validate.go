@@ -56,7 +56,7 @@ func (p *Profile) Validate() error {
 func (p *Profile) MeasuringTime() time.Duration {
 	var total float64
 	for _, s := range p.Steps {
-		if !s.When.holds(Workload{}, false) {
+		if !s.When.holds(Workload{}) {
 			continue
 		}
 		rounds := float64(s.RoundsOf(p)) * float64(s.variantCount())

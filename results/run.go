@@ -143,16 +143,12 @@ type Step struct {
 	Loop        measure.Loop      `json:"loop,omitempty"`
 	Semaphore   int               `json:"io_semaphore,omitempty"` // max_concurrent_io; 0 if it has no such parameter
 	Writers     int               `json:"writers,omitempty"`      // concurrency; 0 if it has no such parameter
-	GroupCommit bool              `json:"group_commit,omitempty"` // concurrent messages share an fsync
 	Informative bool              `json:"informative,omitempty"`  // it does not affect the verdict
 	Background  bool              `json:"background,omitempty"`   // it ran concurrently with all other steps
 	Note        string            `json:"note,omitempty"`         // which servers have this semaphore size
 	Rounds      int               `json:"rounds"`                 // as planned
-	// Scale is the factor from the durations that the step measured to those of the whole workload,
-	// if it ran only a part; otherwise 0.
-	Scale    float64       `json:"scale,omitempty"`
-	Duration time.Duration `json:"duration_ns"`
-	Warmup   time.Duration `json:"warmup_ns,omitempty"`
+	Duration    time.Duration     `json:"duration_ns"`
+	Warmup      time.Duration     `json:"warmup_ns,omitempty"`
 	// PeakMemory is the peak RSS of this step's workers, in bytes.
 	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
 	// Measurements are in the order in which the probe first reported them.
@@ -406,4 +402,9 @@ func FormatIOLimit(l system.IOLimit) string {
 		}
 	}
 	return strings.Join(parts, ", ")
+}
+
+// Hung reports whether a volume stopped responding during the run.
+func (run *Run) Hung() bool {
+	return slices.ContainsFunc(run.Incidents, func(in Incident) bool { return in.Kind == Stalled })
 }

@@ -132,6 +132,8 @@ type Verdict struct {
 	Durability system.Durability `json:"durability"`
 	// NoopSyncTested reports that fsyncs could be compared with the I/O requests that they caused.
 	NoopSyncTested bool `json:"noop_fsync_tested"`
+	// Demand is nil if no step ran the workload, or the volume hung.
+	Demand *Demand `json:"demand,omitempty"`
 	// Headroom is that of the scarcest resource. It is nil if a resource was not measured, unless
 	// another is already short. Resources has all that were measured, the scarcest first.
 	Headroom  *Headroom  `json:"headroom,omitempty"`
@@ -212,6 +214,7 @@ const (
 	RuleDurable     = "volume is durable"
 	RuleSupported   = "file system is supported"
 	RuleNoopSync    = "fsync reaches storage"
+	RuleSpace       = "enough space for the workload"
 	RuleBaseline    = "no regression from baseline"
 	RuleInterrupted = "run not interrupted"
 )

@@ -186,7 +186,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		return nil, err
 	}
 	return req, req.ApplyCriteria(engine.Criteria{
-		Workload: f.workload, Thresholds: f.thresholds, MemoryLimit: f.memoryLimit, FailOnWarn: f.out.failOn == failOnWarn,
+		Workload: f.workload, Thresholds: f.thresholds, MemoryLimit: f.memoryLimit,
 	})
 }
 

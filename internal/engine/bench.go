@@ -404,7 +404,7 @@ func (d benchDriver) Finish(run *results.Run) {
 			case !measured[metric.Name]:
 			case metric.Unit == measure.Seconds:
 				op.Metric = cmp.Or(op.Metric, metric.Name)
-			case metric.Kind != measure.NoGroupCommit && (metric.Unit == measure.PerSecond || metric.Unit == measure.BytesPerSecond):
+			case metric.Kind != measure.Demand && (metric.Unit == measure.PerSecond || metric.Unit == measure.BytesPerSecond):
 				op.ThroughputMetric = cmp.Or(op.ThroughputMetric, metric.Name)
 			}
 		}

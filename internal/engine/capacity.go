@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -44,14 +43,10 @@ type capacityDriver struct {
 func (d *capacityDriver) Schedule(ctx context.Context, r *runner.Runner) {
 	d.plan.Reserve = r.Space().Reserve
 	d.runPlanned(ctx, r)
-	writes := "consumer-state"
-	if d.profile.Workload.Consumers == 0 {
-		writes = "block-write"
-	}
 	if c := evaluate.Run(r.Result()).Capacity; c != nil && c.Rate > 0 {
 		for _, fraction := range loadFractions {
 			rate, _ := strconv.ParseFloat(strconv.FormatFloat(fraction*min(c.Rate, maxCurveRate), 'g', 3, 64), 64) // cannot fail
-			if err := errors.Join(d.measureLoad(ctx, r, writes, rate), d.measureLoad(ctx, r, "block-sync", rate)); err != nil {
+			if err := d.measureLoad(ctx, r, rate); err != nil {
 				r.Note("latency at %v msg/s was not measured: %v", rate, err)
 			}
 		}
@@ -61,26 +56,27 @@ func (d *capacityDriver) Schedule(ctx context.Context, r *runner.Runner) {
 // maxCurveRate, in msg/s, keeps the latency curve below the rate at which a small machine is CPU-bound.
 const maxCurveRate = 20_000
 
-// measureLoad runs one round of a probe with the workload at another message rate.
-func (d *capacityDriver) measureLoad(ctx context.Context, r *runner.Runner, probe string, rate float64) error {
+// measureLoad runs one round of the workload at another message rate.
+func (d *capacityDriver) measureLoad(ctx context.Context, r *runner.Runner, rate float64) error {
 	o, profile := d.req.Options, d.profile
+	profile.Workload.EraseRate *= rate / profile.Workload.Rate
 	profile.Workload.Rate, o.Profile = rate, &profile
 	spec, err := newStepSpec(profiles.Step{
-		Name: results.LoadStep, Probe: probe, Rounds: 1, Informative: true,
-		Duration: profiles.Duration(2 * time.Second), Warmup: profiles.Duration(500 * time.Millisecond),
+		Name: results.LoadStep, Probe: profiles.WorkloadProbe, Rounds: 1, Informative: true,
+		Duration: profiles.Duration(3 * time.Second),
 	})
 	if err != nil {
 		return err
-	}
-	if spec.hasParameter("parts") {
-		spec.Set = map[string]string{"parts": "together"}
 	}
 	variants, err := expand(o, spec, 1)
 	if err != nil {
 		return err
 	}
 	s := variants[0]
-	s.Variant = fmt.Sprintf("%s rate=%v", probe, rate)
+	s.Variant = fmt.Sprintf("rate=%v", rate)
+	if shrinkToFit(r, variants[:1], r.Space()); s.Parameters["fraction"] != "1" {
+		return fmt.Errorf("it is beyond this machine (%s)", s.Parameters["limited-by"])
+	}
 	if err := r.CheckStep(s); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (Check) newJob(req *Request) (*job, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.notes = append(p.notes, p.workloadNotes(profile.Workload)...)
+	p.notes = append(p.notes, profile.Workload.Assumptions()...)
 	j := baseJob(req, profile, p)
 	j.result.Semaphore.Evaluated = p.evaluatedSemaphores(req.Options)
 	j.policy.FinalSync, j.policy.ReportWaits = true, true

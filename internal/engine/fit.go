@@ -5,20 +5,32 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/probes"
+	"storebench/results"
 )
 
 // Prepare implements runner.Driver.
-func (d *profileDriver) Prepare(r *runner.Runner) { d.shrinkToFit(r, r.Space()) }
+func (*profileDriver) Prepare(r *runner.Runner) { shrinkToFit(r, r.Steps, r.Space()) }
 
-// shrinkToFit shrinks the steps that adapt to the available space, memory and time, and notes how.
-func (*profileDriver) shrinkToFit(r *runner.Runner, space runner.Space) {
-	limits := probes.Limits{Volume: space.Usable, Memory: runner.FreeMemory(), Time: timePerClusterRound(r), ServersInMemory: space.ServersInMemory, Thin: space.Thin}
-	for _, s := range r.Steps {
+// shrinkToFit shrinks the steps that adapt to the available space, memory, CPUs and time, and notes how.
+func shrinkToFit(r *runner.Runner, steps []*runner.Step, space runner.Space) {
+	limits := probes.Limits{
+		Volume: space.Usable, Memory: runner.FreeMemory(), CPUs: availableCPUs(r.Result().Host), Time: timePerClusterRound(r),
+		ServersInMemory: space.ServersInMemory, Thin: space.Thin,
+	}
+	for _, s := range steps {
 		if change := probes.Fit(s.Instance, limits); change != "" {
 			r.Note("%s: %s", s.Title(), change)
-			syncParameters(s)
 		}
+		syncParameters(s)
 	}
+}
+
+// availableCPUs returns the number of CPUs that the run may use, which a quota can make fractional.
+func availableCPUs(host results.Host) float64 {
+	if host.Limits != nil && host.Limits.CPUs > 0 {
+		return min(host.Limits.CPUs, float64(host.CPUs))
+	}
+	return float64(host.CPUs)
 }
 
 // MinimumNeeds validates a check without running it, and returns the resources that it needs once its

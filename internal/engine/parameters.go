@@ -42,7 +42,7 @@ func (p *plan) checkOverrides(o Options) error {
 	return nil
 }
 
-// hasParameter reports whether the step's probe hasParameter a parameter.
+// hasParameter reports whether the step's probe has a parameter.
 func (s stepSpec) hasParameter(parameter string) bool {
 	_, has := probes.Value(s.probe, parameter)
 	return has
@@ -91,7 +91,6 @@ func expand(o Options, s stepSpec, scale float64) ([]*runner.Step, error) {
 		if slices.ContainsFunc(variants, func(other *runner.Step) bool { return maps.Equal(other.Parameters, variant.Parameters) }) {
 			continue // two spellings of one value
 		}
-		variant.Scale = stepScale(o.Profile.Workload, variant)
 		variants = append(variants, variant)
 	}
 	nameVariants(variants, slices.Sorted(maps.Keys(set)))
@@ -201,7 +200,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 	return &runner.Step{Instance: probe, Step: results.Step{
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
 		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
-		Writers: writers, GroupCommit: parameters["fsyncs"] == "shared",
+		Writers:     writers,
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
 		Rounds: rounds, Duration: duration, Warmup: scaleDuration(s.Warmup, min(scale, 1)),
 	}}, nil

@@ -17,7 +17,6 @@ type Criteria struct {
 	Workload    map[string]string // values by flag name; see ApplyWorkload
 	Thresholds  []string          // values of --threshold
 	MemoryLimit string            // a size, for the peak memory of a catch-up
-	FailOnWarn  bool
 }
 
 // ApplyCriteria resolves the profile's conditions, adapts its thresholds to the server and the
@@ -27,9 +26,9 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	if err := ApplyWorkload(&profile.Workload, c.Workload); err != nil {
 		return err
 	}
-	profile.Resolve(c.FailOnWarn)
+	profile.Resolve()
 	if req.Original != nil { // a condition alone is not a change
-		req.Original.Resolve(c.FailOnWarn)
+		req.Original.Resolve()
 	}
 	supported, notes := supportedThresholds(profile.Thresholds, req.Server)
 	req.Notes = append(req.Notes, notes...)
@@ -49,7 +48,7 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 		added = append(slices.Clone(added), "catchup.peak value < "+c.MemoryLimit)
 	}
 	profile.Thresholds, err = WithThresholds(profile.Thresholds, added, steps)
-	profile.Resolve(c.FailOnWarn) // for thresholds that are relative to the demand
+	profile.Resolve() // for thresholds that are relative to the demand
 	return err
 }
 

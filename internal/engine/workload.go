@@ -3,15 +3,11 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results/measure"
@@ -107,54 +103,23 @@ func applySettings(w *profiles.Workload, values map[string]string) error {
 	return err
 }
 
-// The largest load that a workload gives a probe, so that a round fits into seconds and a few
-// CPUs. The demand covers the whole workload, and --set overrides these limits.
+// The largest load that a workload gives a probe of a single operation, so that a round fits into
+// seconds and a few CPUs. --set overrides these limits.
 const (
-	maxProbeRate, maxClusterRate       = 50_000, 5_000 // msg/s
-	maxProbeStreams, maxClusterStreams = 16, 8
-	maxSyncedStreams                   = 64  // with sync always, where more streams share more journal commits
-	maxRestartStreams                  = 128 // without encryption; enough that the fixed cost of a start hardly counts
-	maxProbeConsumers                  = 200
-	maxStormGroups                     = 8_000
+	maxProbeRate      = 50_000 // msg/s
+	maxProbeStreams   = 16
+	maxProbeConsumers = 200
+	maxProbeGroups    = 8_000
 )
 
-// probeWorkload returns the part of w that a probe runs. If the probe's duration is proportional
-// to that part, scale is the factor to the whole; otherwise it is 1.
-func probeWorkload(w profiles.Workload, probe probes.Probe) (part profiles.Workload, scale float64) {
-	part, part.Groups = w, min(w.RaftGroups(), maxStormGroups)
-	switch probe.(type) {
-	case *probes.TermVote:
-		return part, float64(w.RaftGroups()) / float64(part.Groups)
-	case *probes.Recovery: // keeps the ratio of streams to consumers
-		streams := float64(maxRestartStreams)
-		if isEncrypted(w) {
-			streams = maxProbeStreams
-		}
-		shrink := max(1, float64(w.Streams)/streams, float64(w.Consumers)/maxProbeConsumers)
-		part.Streams, part.Consumers = int(math.Ceil(float64(w.Streams)/shrink)), int(float64(w.Consumers)/shrink)
-		return part, float64(w.Streams+w.Consumers) / float64(part.Streams+part.Consumers)
+// probeWorkload returns the part of w that a probe is given.
+func probeWorkload(w profiles.Workload, probe probes.Probe) profiles.Workload {
+	w.Groups = w.RaftGroups()
+	if !probe.Info().RunsWorkload {
+		w.Rate, w.Groups = min(w.Rate, maxProbeRate), min(w.Groups, maxProbeGroups)
+		w.Streams, w.Consumers = min(w.Streams, maxProbeStreams), min(w.Consumers, maxProbeConsumers)
 	}
-	rate, streams := float64(maxProbeRate), maxProbeStreams
-	if probe.Info().Raft {
-		rate, streams = maxClusterRate, maxClusterStreams
-	} else if w.SyncAlways() {
-		streams = maxSyncedStreams
-	}
-	part.Rate, part.Streams, part.Consumers = min(w.Rate, rate), min(w.Streams, streams), min(w.Consumers, maxProbeConsumers)
-	return part, 1
-}
-
-func isEncrypted(w profiles.Workload) bool { return w.Cipher != "" && w.Cipher != "none" }
-
-// restartStreamSize returns the bytes per stream for a restart, which reads the last block of each
-// encrypted stream. Profiles encrypt these streams to test reads, so without encryption in the
-// workload, the total is capped at that of maxProbeStreams full blocks.
-func restartStreamSize(w profiles.Workload) measure.Size {
-	total := measure.Size(maxProbeStreams * probes.FullBlock)
-	if isEncrypted(w) {
-		total = cmp.Or(w.Stored, math.MaxInt64)
-	}
-	return min(probes.FullBlock, max(4<<10, total/measure.Size(w.Streams)))
+	return w
 }
 
 // publishersParameter names the probe parameter for the number of concurrent writers, which are
@@ -162,8 +127,8 @@ func restartStreamSize(w profiles.Workload) measure.Size {
 const publishersParameter = "concurrency"
 
 // workloadParameters returns the parameters that a workload gives a probe. Some may not be the probe's.
-func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]string {
-	w, _ := probeWorkload(whole, probe)
+func workloadParameters(w profiles.Workload, probe probes.Probe) map[string]string {
+	w = probeWorkload(w, probe)
 	number := func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 	set := map[string]string{
 		"rate":              number(max(0.1, w.Rate)),
@@ -172,7 +137,7 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 		"consumers":         strconv.Itoa(w.Consumers),
 		"fanout":            number(w.EffectiveFanout()),
 		"keys":              strconv.Itoa(w.EffectiveKeys()),
-		"erase-rate":        number(min(w.Rate, whole.EraseRate*(w.Rate/whole.Rate))), // the same share of the messages
+		"erase-rate":        number(w.EraseRate),
 		"atomic-batch":      strconv.Itoa(w.AtomicBatch),
 		"replicas":          strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
 		"groups":            strconv.Itoa(w.Groups),
@@ -200,9 +165,6 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 	if w.Consumer.MemStorage {
 		set["consumer-storage"] = "memory"
 	}
-	if _, restarts := probe.(*probes.Recovery); restarts {
-		set["stored"] = restartStreamSize(whole).String()
-	}
 	if w.Semaphore > 0 {
 		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
 	}
@@ -210,50 +172,4 @@ func workloadParameters(whole profiles.Workload, probe probes.Probe) map[string]
 		set[publishersParameter], set["publishers"] = strconv.Itoa(w.Publishers), strconv.Itoa(w.Publishers)
 	}
 	return set
-}
-
-// stepScale returns the factor from the duration that s measures to that of the whole workload,
-// or 0 if s runs the whole workload or the user chose its size.
-func stepScale(w profiles.Workload, s *runner.Step) float64 {
-	_, scale := probeWorkload(w, s.Instance)
-	if scale <= 1 || s.Labels["groups"]+s.Labels["streams"]+s.Labels["consumers"] != "" || s.Parameters["mode"] == "write" || s.Parameters["scope"] == "stores" {
-		return 0
-	}
-	return scale
-}
-
-// workloadNotes names the parts of the workload that the model or the steps do not cover.
-func (p *plan) workloadNotes(w profiles.Workload) []string {
-	notes, largest := w.Assumptions(), map[string]float64{}
-	for _, s := range p.steps {
-		for name, value := range s.Parameters {
-			if x, err := strconv.ParseFloat(value, 64); err == nil {
-				largest[name] = max(largest[name], x)
-			}
-		}
-	}
-	var capped []string
-	whole := map[string]float64{"rate": w.Rate, "streams": float64(w.Streams), "consumers": float64(w.Consumers), "groups": float64(w.RaftGroups())}
-	for _, name := range slices.Sorted(maps.Keys(whole)) {
-		if used := largest[name]; used > 0 && used < whole[name] {
-			capped = append(capped, measure.Number(used)+" "+cmp.Or(map[string]string{"rate": "msg/s", "groups": "Raft groups"}[name], name))
-		}
-	}
-	if runner.UsesCluster(p.steps) && w.Rate > maxClusterRate {
-		capped = append(capped, measure.Comma(maxClusterRate)+" msg/s in the cluster")
-	}
-	if runner.UsesCluster(p.steps) && w.Streams > maxClusterStreams {
-		capped = append(capped, measure.Comma(maxClusterStreams)+" streams in the cluster")
-	}
-	if capped != nil {
-		notes = append(notes, "probes ran with at most "+strings.Join(capped, ", ")+"; the headroom is for the whole workload")
-	}
-	if isEncrypted(w) && w.Stored == 0 && w.Streams > maxProbeStreams {
-		notes = append(notes, "the restart time assumes a full 4 MiB block in every encrypted stream; use --stored if they are smaller")
-	}
-	crashes := func(s *runner.Step) bool { return s.Parameters["state"] == "killed" }
-	if w.Stored > 0 && !slices.ContainsFunc(p.steps, crashes) {
-		notes = append(notes, "no step in this run measures crash recovery, so --stored is only checked against free space")
-	}
-	return notes
 }

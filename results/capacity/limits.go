@@ -22,18 +22,21 @@ const (
 )
 
 // Limits returns how far the run's workload can grow before check warns. headrooms must be complete.
-func Limits(run *results.Run, headrooms []results.Headroom) *results.Capacity {
+func Limits(run *results.Run, demand results.Demand, headrooms []results.Headroom) *results.Capacity {
 	w, c := run.Profile.Workload, &results.Capacity{}
-	sustainable, bottleneck := MaxRate(w, headrooms, func(h results.Headroom) float64 { return max(1, h.FailBelow, h.WarnBelow) })
+	growth, bottleneck := maxGrowth(headrooms)
+	sustainable := growth * w.Rate
 	c.Rate, c.RecommendedRate, c.Bottleneck = roundDown(sustainable), roundDown(operatingPoint*sustainable), bottleneck
 	c.RaftGroups, c.StoredBasis = roundDown(electableGroups(run)), cmp.Or(float64(w.Stored), exampleStored)
 
 	for _, h := range headrooms {
 		switch h.Resource {
 		case results.WriteIOPS:
-			c.Consumers = roundDown(activeConsumers(w, h.Measured))
+			if !w.Consumer.MemStorage {
+				c.Consumers = roundDown(h.Ratio * float64(w.Consumers))
+			}
 		case results.Throughput:
-			if spare := h.Measured - w.Demand().MeanThroughput; spare > 0 {
+			if spare := h.Measured - demand.MeanThroughput; spare > 0 {
 				c.Catchup = c.StoredBasis / spare
 			}
 		}
@@ -48,32 +51,32 @@ func Limits(run *results.Run, headrooms []results.Headroom) *results.Capacity {
 	return c
 }
 
+// maxGrowth returns the factor by which the whole workload can grow before a resource other than space
+// falls below its threshold, and that resource.
+func maxGrowth(headrooms []results.Headroom) (factor float64, bottleneck results.Resource) {
+	factor = math.Inf(1)
+	for _, h := range headrooms {
+		if growth := h.Ratio / max(1, h.FailBelow, h.WarnBelow); h.Resource != results.Space && growth < factor {
+			factor, bottleneck = growth, h.Resource
+		}
+	}
+	return factor, bottleneck
+}
+
 // roundDown rounds x down to two significant digits, or to a whole number below 10.
 func roundDown(x float64) float64 {
 	unit := max(1, math.Pow(10, math.Floor(math.Log10(x))-1))
 	return math.Floor(x/unit) * unit
 }
 
-// activeConsumers returns how many consumers can write their state at the maximum rate.
-func activeConsumers(w profiles.Workload, iops float64) float64 {
-	iopsFor := func(consumers int) float64 {
-		w.Consumers, w.Fanout = consumers, float64(consumers)
-		w.Rate = max(w.Rate, profiles.MaxStateWriteRate)
-		return w.Demand().WriteIOPS
-	}
-	const many = 10_000 // so that the journal's writes are constant
-	perConsumer := (iopsFor(2*many) - iopsFor(many)) / many
-	return max(0, (iops-(iopsFor(many)-many*perConsumer))/perConsumer)
-}
-
 // electableGroups returns how many Raft groups can vote within an election timeout, as estimated
-// by the largest election storm. It ignores steps at other server versions' I/O semaphore sizes.
+// by the largest election storm.
 func electableGroups(run *results.Run) (groups float64) {
 	largest := 0.0
 	for _, step := range run.Steps {
 		size, _ := results.ParseQuantity(step.Parameters["groups"])
 		estimates := results.FiniteStats(profiles.Stat{Name: profiles.StatValue}, step.RoundsOf("groups_elected"))
-		if len(estimates) > 0 && step.Note == "" && size > largest {
+		if len(estimates) > 0 && size > largest {
 			largest, groups = size, measure.Median(estimates)
 		}
 	}
@@ -84,11 +87,13 @@ func electableGroups(run *results.Run) (groups float64) {
 // run extrapolated to its workload, the speed is consistent with that.
 func recoverySpeed(run *results.Run) float64 {
 	value := profiles.Stat{Name: profiles.StatValue}
-	step := run.Step("crash-recovery")
-	if times := results.FiniteStats(value, step.RoundsOf("restart_of_store")); len(times) > 0 {
-		return float64(run.Profile.Workload.Stored) / slices.Max(times)
+	for step, m := range run.Measurements() {
+		times := results.FiniteStats(value, m.Rounds)
+		if profiles.MetricOf(step.Subject(m)).ID == profiles.CrashRecovery && len(times) > 0 {
+			return float64(run.Profile.Workload.Stored) / slices.Max(times)
+		}
 	}
-	if speeds := results.FiniteStats(value, step.RoundsOf("throughput")); len(speeds) > 0 {
+	if speeds := results.FiniteStats(value, run.Step("crash-recovery").RoundsOf("throughput")); len(speeds) > 0 {
 		return slices.Min(speeds)
 	}
 	return 0

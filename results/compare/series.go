@@ -67,8 +67,8 @@ func seriesOf(sources []Source) (all []*series) {
 // statsOf returns the statistics of m that are compared: the median and p99 of a distribution,
 // and any other that has a threshold.
 func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.Stat {
-	// Harness delays are not the volume's, parts are covered by their whole, and the canary has no planned rounds.
-	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Canary || len(m.Rounds) == 0 {
+	// Harness delays and demand are not the volume's, parts are covered by their whole, and the canary has no planned rounds.
+	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Canary || m.Kind == measure.Demand || len(m.Rounds) == 0 {
 		return nil
 	}
 	if m.Rounds[0].Distribution == nil {

@@ -70,13 +70,8 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 		Findings: blameThinPool(run.Volume.ThinPool, slices.Concat(findings, t.findings)), Informative: t.informative, Skipped: t.skipped,
 		Durability: durabilityOf(run.Volume, findings), NoopSyncTested: noopSyncTested(run), FirstTouch: firstTouches(run),
 	}
-	var complete bool
-	v.Resources, complete = capacity.Headrooms(run, v.Findings)
-	if len(v.Resources) > 0 && (complete || v.Resources[0].Ratio < 1) {
-		v.Headroom = &v.Resources[0]
-	}
-	if run.Plan != nil && complete {
-		v.Capacity = capacity.Limits(run, v.Resources)
+	if !run.Hung() { // what was measured before or during a hang is not the volume's capacity
+		addCapacity(&v, run)
 	}
 	v.KeyMetrics = keyMetrics(run, v.Findings)
 	v.Findings = withDistinctTitles(v.Findings)
@@ -85,6 +80,19 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 		v.Status = max(v.Status, results.Incomplete)
 	}
 	return v
+}
+
+// addCapacity sets the demand, the headroom and, for a plan, the limits of v.
+func addCapacity(v *results.Verdict, run *results.Run) {
+	var complete bool
+	v.Demand = capacity.Demand(run)
+	v.Resources, complete = capacity.Headrooms(run, v.Demand, v.Findings)
+	if len(v.Resources) > 0 && (complete || v.Resources[0].Ratio < 1) {
+		v.Headroom = &v.Resources[0]
+	}
+	if run.Plan != nil && complete {
+		v.Capacity = capacity.Limits(run, *v.Demand, v.Resources)
+	}
 }
 
 // benchFindings returns the findings of a benchmark, and nil for other runs.
@@ -103,12 +111,34 @@ type thresholdResults struct {
 
 // evaluateThresholds evaluates all thresholds of the run's profile.
 func evaluateThresholds(run *results.Run) (all thresholdResults) {
-	for i := range run.Profile.Thresholds {
-		t := evaluateThreshold(run, &run.Profile.Thresholds[i])
+	demand := capacity.Demand(run)
+	for _, threshold := range run.Profile.Thresholds {
+		if demand != nil {
+			threshold = threshold.WithDemand(demand.WriteIOPS, demand.Throughput)
+		}
+		var t thresholdResults
+		if threshold.Relative() {
+			t = withoutDemand(run, &threshold)
+		} else {
+			t = evaluateThreshold(run, &threshold)
+		}
 		all.findings, all.informative = append(all.findings, t.findings...), append(all.informative, t.informative...)
 		all.skipped = append(all.skipped, t.skipped...)
 	}
 	return all
+}
+
+// withoutDemand returns the result of a threshold that is relative to a demand that was not measured.
+func withoutDemand(run *results.Run, threshold *profiles.Threshold) thresholdResults {
+	measuresDemand := &profiles.Threshold{Probe: profiles.WorkloadProbe}
+	if wouldMeasure(run, measuresDemand, run.Skipped) || wouldMeasure(run, threshold, run.Skipped) {
+		return thresholdResults{skipped: []string{threshold.Text}}
+	}
+	var step results.Step
+	if i := slices.IndexFunc(run.Steps, func(s results.Step) bool { return s.MayMeasure(threshold) }); i >= 0 {
+		step = run.Steps[i]
+	}
+	return thresholdResults{findings: []results.Finding{noData(threshold, step, "the workload did not run, so its demand is unknown")}}
 }
 
 // evaluateThreshold evaluates one threshold on every measurement that it matches. Unless its steps
@@ -120,8 +150,7 @@ func evaluateThreshold(run *results.Run, threshold *profiles.Threshold) (t thres
 			if !threshold.Matches(step.Subject(m)) {
 				continue
 			}
-			o := decide(check{run: run, step: step, m: m, threshold: scaledThreshold(threshold, step)})
-			if f := extrapolate(explain(o), threshold, step); step.Informative {
+			if f := explain(decide(check{run: run, step: step, m: m, threshold: threshold})); step.Informative {
 				t.informative = append(t.informative, f)
 			} else {
 				t.findings = append(t.findings, f)

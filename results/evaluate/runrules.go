@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/results"
+	"storebench/results/capacity"
 	"storebench/results/cause"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -43,20 +44,21 @@ func runFindings(run *results.Run) (all []results.Finding) {
 	return all
 }
 
-// spaceFindings fails a volume that is too small for the stored bytes. Too little free space only warns,
-// because the volume may already hold the store.
+// spaceFindings fails a volume that has too little free space for the stored bytes.
 func spaceFindings(run *results.Run) []results.Finding {
-	need, size, free := measure.Size(run.Profile.Workload.Demand().Space), measure.Size(run.Volume.SizeBytes), measure.Size(run.Volume.AvailableBytes)
-	f := results.Finding{Name: "enough space for the workload", Impact: "JetStream rejects messages at max_file_store, which is 75% of the free space by default"}
-	switch {
-	case size > 0 && need > size:
-		f.Status, f.Title, f.Fix = results.Fail, "The volume is too small", "use a volume of at least "+need.Human()
-		f.Reasons = []string{fmt.Sprintf("it has %s, and the workload needs %s", size.Human(), need.Human())}
-	case size > 0 && need > free:
-		f.Status, f.Title, f.Fix = results.Warn, "The volume has too little free space", "free up space, unless the volume already holds this store"
-		f.Reasons = []string{fmt.Sprintf("%s is free, and the workload needs %s", free.Human(), need.Human())}
-	default:
+	required, available := capacity.Space(run)
+	if run.Volume.SizeBytes == 0 || required <= available {
 		return nil
+	}
+	need := measure.Size(required).Human()
+	f := results.Finding{
+		Name: results.RuleSpace, Title: "The volume has too little free space", Status: results.Fail,
+		Reasons: []string{fmt.Sprintf("%s is available, and the workload needs %s", measure.Size(available).Human(), need)},
+		Impact:  "JetStream rejects messages at max_file_store, which is 75% of the free space by default",
+		Fix:     "free up space, or use a volume with " + need + " free",
+	}
+	if required > float64(run.Volume.SizeBytes) {
+		f.Title, f.Fix = "The volume is too small", "use a volume with "+need+" free"
 	}
 	return []results.Finding{f}
 }

@@ -207,8 +207,7 @@ func (c check) missingEvidence() (code results.ReasonCode, detail string) {
 	if rounds, _ := c.measuredRounds(); len(rounds) < c.step.RoundsMeasured() {
 		return results.MissingRounds, fmt.Sprintf("measured in only %d of %d rounds", len(rounds), c.step.RoundsMeasured())
 	}
-	hung := slices.ContainsFunc(c.run.Incidents, func(in results.Incident) bool { return in.Kind == results.Stalled })
-	if hung && c.m.Kind == measure.Canary && c.threshold.Stat.Name == profiles.StatMax { // the write that hung was never recorded
+	if c.run.Hung() && c.m.Kind == measure.Canary && c.threshold.Stat.Name == profiles.StatMax { // the write that hung was never recorded
 		return results.Hung, "the volume hung for longer than any completed write shows"
 	}
 	return "", ""

@@ -1,4 +1,3 @@
-
 package measure
 
 // Demand is the Kind of a metric that describes what the workload needs, not what the volume delivers.

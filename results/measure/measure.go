@@ -27,9 +27,6 @@ type Kind string
 // The kinds of metric.
 const (
 	Latency Kind = "" // latency of successive operations, or a plain value
-	// Service is the time from the actual start of an operation, for writers that have one in
-	// flight at a time and so a bounded queue.
-	Service Kind = "service"
 	// Batch is a batch whose operations all start together. Its maximum is the result, not an
 	// outlier.
 	Batch     Kind = "batch"
@@ -50,8 +47,6 @@ const (
 	Memory Kind = "memory"
 	// Canary is the latency of small durable writes, made one at a time throughout the run.
 	Canary Kind = "canary"
-	// NoGroupCommit is the step's rate if each message needs its own fsync.
-	NoGroupCommit Kind = "unshared"
 	// Marker is an operation that slows others down, and is marked on their timeline.
 	Marker Kind = "marker"
 )
@@ -120,9 +115,6 @@ type Round struct {
 	AtLeast bool `json:"at_least,omitempty"`
 	// Series holds the samples of which Value is the maximum, if any.
 	Series *Series `json:"series,omitempty"`
-	// Progress is the share of its work (0 to 1) that an aborted round completed. It is 0 if the
-	// round was not aborted, or if it is unknown.
-	Progress float64 `json:"progress,omitempty"`
 }
 
 // Context holds the system statistics of a round. A nil field was not observable (another operating

@@ -111,7 +111,9 @@ func headerLines(r Report) page.Lines {
 	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), syncInterval(w)) +
 		page.If(len(run.Semaphore.Evaluated) > 0, ", I/O semaphore %s", joinInts(run.Semaphore.Evaluated)) +
 		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
-	return page.Lines{{Name: "Volume", Value: volumeLine(run.Volume, r.Verdict.Durability.State)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
+	lines := page.Lines{{Name: "Volume", Value: volumeLine(run.Volume, r.Verdict.Durability.State)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
+	lines.Add("Demand", describeDemand(r.Verdict.Demand))
+	return lines
 }
 
 // volumeLine returns the path, file system, device, free space and durability. A long path is truncated.

@@ -33,14 +33,39 @@ func describeHeadroom(h *results.Headroom) string {
 	if h == nil {
 		return ""
 	}
-	supply := "delivers " + formatCount(h.Measured)
+	verb, supply := "delivers", formatCount(h.Measured)
 	switch h.Resource {
 	case results.Throughput:
-		supply = "delivers " + formatAmount(h.Resource, h.Measured)
+		supply = formatAmount(h.Resource, h.Measured)
 	case results.Space:
-		supply = "has " + formatAmount(h.Resource, h.Measured)
+		verb, supply = "has", formatAmount(h.Resource, h.Measured)+" free"
 	}
-	return fmt.Sprintf("%s headroom: needs %s, volume %s", formatFactor(h.Ratio), formatAmount(h.Resource, h.Required), supply)
+	if h.AtLeast {
+		supply = "at least " + supply
+	}
+	return fmt.Sprintf("%s headroom: needs %s, volume %s %s", formatFactor(h.Ratio), formatAmount(h.Resource, h.Required), verb, supply)
+}
+
+// describeDemand returns a text such as "438 write IOPS, 3.6 MB/s, 8 fsync/s (device counters)", or ""
+// if d is nil.
+func describeDemand(d *results.Demand) string {
+	if d == nil {
+		return ""
+	}
+	source := "device counters"
+	if d.Source == measure.SourceProcess {
+		source = "process counts"
+	}
+	text := fmt.Sprintf("%s write IOPS, %s, %s fsync/s (%s)", formatCount(d.WriteIOPS), formatValue(d.MeanThroughput, measure.BytesPerSecond), formatCount(d.Fsyncs), source)
+	if d.Fraction < 1 {
+		text += fmt.Sprintf(", scaled up from %.2g%% of the workload, limited by %s", 100*d.Fraction, limitNames[d.LimitedBy])
+	}
+	return text
+}
+
+// limitNames has the display name of each resource that can limit the share of a workload that runs.
+var limitNames = map[string]string{
+	"CPUs": "this machine's CPUs", "memory": "this machine's memory", "space": "free space", "setup-time": "the setup time", "none": "--set",
 }
 
 // headroomPart compares demand and capacity for each resource.
@@ -54,7 +79,11 @@ func headroomPart(v results.Verdict) page.Part {
 			}
 			return formatAmount(h.Resource, x)
 		}
-		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], amount(h.Required), amount(h.Measured), formatFactor(h.Ratio), factor(h.WarnBelow), factor(h.FailBelow)})
+		measured := amount(h.Measured)
+		if h.AtLeast {
+			measured = "at least " + measured
+		}
+		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], amount(h.Required), measured, formatFactor(h.Ratio), factor(h.WarnBelow), factor(h.FailBelow)})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
 	return p

@@ -26,7 +26,7 @@ func planPage(r Report, figures *chartSet) page.Page {
 	}
 	p.Parts = []page.Part{headroomPart(v), loadPart(r, figures), capacityLimitsPart(r), volumeTypesPart(capacity.VolumeTypes(run.Profile.Workload.Demand())),
 		{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)}, page.BulletList("Notes", runNotes(run)...)}
-	p.Parts = append(p.Parts, markFolded(slices.Concat([]page.Part{demandPart(run.Profile.Workload.Demand())}, detailParts(r, figures)))...)
+	p.Parts = append(p.Parts, markFolded(detailParts(r, figures))...)
 	return p
 }
 
@@ -35,8 +35,8 @@ func disqualifyingFailure(v results.Verdict) *results.Finding {
 	overloaded := v.Headroom != nil && v.Headroom.Status == results.Fail
 	for _, f := range v.Problems() {
 		switch {
-		case f.Status != results.Fail, slices.Contains([]string{profiles.WriteIOPS, profiles.WriteThroughput, profiles.StoreRate}, f.Metric):
-		case !overloaded, f.Threshold == nil, slices.Contains([]string{"fsync", "term-vote", "recovery"}, f.Threshold.Probe):
+		case f.Status != results.Fail, slices.Contains([]string{profiles.WriteIOPS, profiles.WriteThroughput, profiles.PublishRate}, f.Metric):
+		case !overloaded, f.Threshold == nil, slices.Contains([]string{"fsync", "failover"}, f.Threshold.Probe):
 			return &f
 		}
 	}
@@ -55,22 +55,23 @@ func describeCapacity(r Report) string {
 	if v.Durability.State.Risk() > 0 {
 		return fmt.Sprintf("No load is recommended for this volume, because its durability is %s. It is fast enough for %s msg/s.", v.Durability.State.Label(), formatCount(c.Rate))
 	}
-	consumers := r.Run.Profile.Workload.Consumers
-	return fmt.Sprintf("This volume sustains up to %s msg/s%s, limited by %s; plan for at most %s msg/s.", formatCount(c.Rate),
-		page.If(c.Bottleneck == results.WriteIOPS && consumers > 1, " with %s consumers", formatCount(float64(consumers))), resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
+	return fmt.Sprintf("This volume sustains up to %s msg/s, limited by %s; plan for at most %s msg/s.", formatCount(c.Rate),
+		resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
 		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed: some thresholds were inconclusive or skipped.")
 }
 
-// capacityLimitsPart lists how far each dimension of the workload can grow with the others held constant.
+// capacityLimitsPart lists how far each dimension of the workload can grow.
 func capacityLimitsPart(r Report) page.Part {
 	c, w := r.Verdict.Capacity, r.Run.Profile.Workload
 	if c == nil {
 		return page.Part{}
 	}
-	p := page.Part{Title: "Limits (each with the others held constant)", Columns: []string{"dimension", "#workload", "#limit", "limited by"}, KeepTogether: true}
+	p := page.Part{Title: "Limits", Columns: []string{"dimension", "#workload", "#limit", "limited by"}, KeepTogether: true}
 	p.Rows = [][]string{
 		{"msg/s", formatCount(w.Rate), formatCount(c.Rate), resourceNames[c.Bottleneck]},
-		{"active consumers", formatCount(float64(w.Consumers)), formatCount(c.Consumers), "write IOPS, at 10 writes/s each"},
+	}
+	if c.Consumers > 0 {
+		p.Rows = append(p.Rows, []string{"active consumers", formatCount(float64(w.Consumers)), formatCount(c.Consumers), "write IOPS"})
 	}
 	if c.RaftGroups > 0 {
 		p.Rows = append(p.Rows, []string{"Raft groups", formatCount(float64(w.RaftGroups())), formatCount(c.RaftGroups), "elections within 4 s"})
@@ -82,7 +83,7 @@ func capacityLimitsPart(r Report) page.Part {
 	p.Rows = append(p.Rows, []string{"stored bytes", page.If(w.Stored > 0, "%s", formatBytes(int64(w.Stored))), formatBytes(int64(c.Stored)), storedBy})
 	p.Rest = page.If(c.CrashRecovery > 0, "Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery)) +
 		page.If(c.Catchup > 0, "A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis))) +
-		"storebench check warns above the msg/s limit. All values are extrapolated from the measured capacity; CPU, memory and the network may limit a server first."
+		"The msg/s limit is for the whole workload grown in proportion. All values are extrapolated from the measured demand and capacity; CPU, memory and the network may limit a server first."
 	return p
 }
 
@@ -90,7 +91,7 @@ func capacityLimitsPart(r Report) page.Part {
 var loadSeries = []struct {
 	metric, title string
 	quantile      float64
-}{{"store", "block write p99", 0.99}, {"write", "consumer state write p99", 0.99}, {"stall", "max stall in a periodic sync", 1}}
+}{{"store", "block write p99", 0.99}, {"sync", "max periodic sync", 1}}
 
 // loadPart shows latency against the message rate: as a chart if the format has them, or else as a table.
 func loadPart(r Report, figures *chartSet) page.Part {

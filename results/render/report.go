@@ -29,7 +29,7 @@ func reportPage(r Report, figures *chartSet) page.Page {
 	latency, thresholds := latencyPart(r), otherThresholdsPart(r)
 	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", figures.add(operationCharts(r)...)
 	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r)
-	p.Parts = append([]page.Part{latency, headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
+	p.Parts = append([]page.Part{latency, workloadPart(r, figures), headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, detailParts(r, figures)...)
 	}

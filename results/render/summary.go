@@ -32,7 +32,7 @@ type summaryJSON struct {
 	// Headroom is the lowest of Resources. Only a plan has Capacity and VolumeTypes.
 	Headroom    *results.Headroom     `json:"headroom"`
 	Resources   []results.Headroom    `json:"resources"`
-	Demand      profiles.Demand       `json:"demand"`
+	Demand      *results.Demand       `json:"demand"`
 	Capacity    *results.Capacity     `json:"capacity,omitempty"`
 	VolumeTypes []capacity.VolumeType `json:"volume_types,omitempty"`
 	Notes       []string              `json:"notes"`
@@ -81,7 +81,7 @@ func renderSummary(w io.Writer, r Report) error {
 		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Semaphore.Evaluated},
 		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, r.Verdict.Durability.State, r.Verdict.Durability.Reason, r.Verdict.NoopSyncTested},
 		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
-		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: run.Profile.Workload.Demand(),
+		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: r.Verdict.Demand,
 		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,
 	}
 	s.Workload.Fanout = s.Workload.EffectiveFanout()

@@ -20,7 +20,7 @@
     }
     return +b.toPrecision(3) + " B";
   };
-  const formatters = { seconds: formatSeconds, bytes: formatBytes };
+  const formatters = { seconds: formatSeconds, bytes: formatBytes, bytes_per_second: (x) => +(x / 1e6).toPrecision(3) + " MB/s" };
   const tickIncrements = { bytes: Array.from({ length: 60 }, (_, i) => 2 ** i) }; // by unit; the default is decimal
 
   // formatPercentile formats x = 1/(1-q) as the percentile q.
