@@ -197,7 +197,7 @@ func TestParseErrors(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
 		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
 		{"unknown key without a suggestion", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (expected one of description, expected-duration, extends, key-metrics, max-duration, name, remove, rounds, soak, steps, thresholds, version, workload)`},
-		{"unknown key of the workload", "streams: 1", "stream: 1", `m.yaml:6: unknown key "stream" (did you mean "streams"?)`},
+		{"unknown key of the workload", "streams: 1", "streamss: 1", `m.yaml:6: unknown key "streamss" (did you mean "streams"?)`},
 		{"unknown key of a threshold", "rationale: it breaks", "rationale: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
 		{"duplicate key", "rounds: 2", "rounds: 2\nmax-duration: 11s", `m.yaml:15: duplicate key, first defined on line 13`},
 		{"duplicate parameter", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: duplicate key`},
@@ -211,7 +211,7 @@ func TestParseErrors(t *testing.T) {
 		{"list for a string", "name: mine", "name: [a]", `m.yaml:1: expected a single value`},
 		{"duration without a unit", "max-duration: 10s", "max-duration: 10", `m.yaml:13: duration "10" has no unit; use "10s" for seconds`},
 		{"negative size", "message-size: 1KiB", "message-size: -1KiB", `m.yaml:5: size "-1KiB": is negative`},
-		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected a mapping with keys such as cipher`},
+		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected a mapping with keys such as atomic-batch`},
 		{"steps is not a list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
 		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: expected a single value`},
 		{"invalid boolean", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},

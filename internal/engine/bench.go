@@ -336,7 +336,8 @@ func (b *Bench) setDurations(p *plan, o *Options) error {
 		each = time.Duration(measuredFraction*float64(o.MaxDuration-runner.CleanupTime))/rounds - runner.RoundOverhead
 		if each < minRound {
 			need := runner.CleanupTime + time.Duration(float64(rounds*(minRound+runner.RoundOverhead))/measuredFraction)
-			return fmt.Errorf("--duration %v is too short for %d cells of %d rounds: use at least %v", o.MaxDuration, len(p.steps), b.Rounds, need.Truncate(time.Second)+time.Second)
+			return fmt.Errorf("--duration %v is too short for %s of %s: use at least %v",
+				o.MaxDuration, measure.Plural(len(p.steps), "cell"), measure.Plural(b.Rounds, "round"), need.Truncate(time.Second)+time.Second)
 		}
 	}
 	deadline := runner.CleanupTime
