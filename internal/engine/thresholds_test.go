@@ -130,9 +130,9 @@ func TestBuiltinThresholdsHaveMetrics(t *testing.T) {
 // or anything that needs /raftz before 2.10.18. Each dropped threshold gets a note.
 func TestSupportedThresholds(t *testing.T) {
 	thresholds, err := checkThresholds([]profiles.Threshold{
-		mustParseThreshold(t, "raft-stall.readloop value < 100ms"), mustParseThreshold(t, "raft-stall.leaders_moved max < 10s"), mustParseThreshold(t, "raft-stall.readloop value < 2s"),
-		mustParseThreshold(t, "raft-stall.raftz max < 100ms"), mustParseThreshold(t, "block-write p99 < 10ms"), mustParseThreshold(t, "raft-election.stepped_down max < 4s"),
-		mustParseThreshold(t, "raft-lag.lag value < 100"),
+		mustParseThreshold(t, "cluster.readloop value < 100ms"), mustParseThreshold(t, "cluster.leaders_moved max < 10s"), mustParseThreshold(t, "cluster.readloop value < 2s"),
+		mustParseThreshold(t, "cluster.pending value < 100"), mustParseThreshold(t, "block-write p99 < 10ms"), mustParseThreshold(t, "raft-election.stepped_down max < 4s"),
+		mustParseThreshold(t, "cluster.lag value < 100"),
 	})
 	must(t, err)
 	if kept, notes := supportedThresholds(thresholds, Server{}); len(kept) != len(thresholds) || notes != nil {
@@ -142,17 +142,17 @@ func TestSupportedThresholds(t *testing.T) {
 	if diff := cmp.Diff(thresholds[1:], kept); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if len(notes) != 1 || !strings.Contains(notes[0], "raft-stall.readloop value < 100ms") {
+	if len(notes) != 1 || !strings.Contains(notes[0], "cluster.readloop value < 100ms") {
 		t.Errorf("notes %q", notes)
 	}
-	if kept, notes := supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true}); len(kept) != len(thresholds)-3 || len(notes) != 3 || !strings.Contains(notes[1], "raft-stall.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
+	if kept, notes := supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true}); len(kept) != len(thresholds)-3 || len(notes) != 3 || !strings.Contains(notes[1], "cluster.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
 		t.Errorf("before 2.11: %v, notes %q", kept, notes)
 	}
 	kept, notes = supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.17", NoRaftz: true})
 	if diff := cmp.Diff([]profiles.Threshold{thresholds[1], thresholds[2], thresholds[4], thresholds[5]}, kept); diff != "" {
 		t.Errorf("without /raftz (-want +got):\n%s", diff)
 	}
-	if len(notes) != 3 || !strings.Contains(notes[2], "raft-lag.lag value < 100") {
+	if len(notes) != 3 || !strings.Contains(notes[2], "cluster.lag value < 100") {
 		t.Errorf("without /raftz: notes %q", notes)
 	}
 }

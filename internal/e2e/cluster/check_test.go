@@ -5,7 +5,6 @@ package cluster
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -41,13 +40,13 @@ func ackLatencies(t *testing.T, result clitest.ResultFile, title string) *measur
 func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t, "flush 30ms")
-	profile := writeProfile(t, proposeStep("2s"), "raft-propose.ack p50 < 15ms")
+	profile := writeProfile(t, clusterStep("2s"), "cluster.ack p50 < 15ms")
 	// Under CPU contention the threshold stays inconclusive and gets more rounds until --duration.
 	o, result := run(t, tgt.check(profile, "--sync", "always", "--duration", "60s")...)
 	if status := result.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
 		t.Errorf("verdict %s with exit code %d, want FAIL, or INCONCLUSIVE under CPU contention", status, o.Code)
 	}
-	if p50 := ackLatencies(t, result, "raft-propose").Quantile(0.5); p50 < 0.030 {
+	if p50 := ackLatencies(t, result, "cluster").Quantile(0.5); p50 < 0.030 {
 		t.Errorf("ack p50 = %v s, want at least one fsync (30ms)", p50)
 	}
 }
@@ -55,16 +54,16 @@ func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 func TestRoles(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
-	o, result := run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--role", "leader,follower", "--verbose")...)
+	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--role", "leader,follower", "--verbose")...)
 	if r := result.Raft; r == nil || !r.Linked || r.Server != result.Tool.NATSServer || r.Peers == nil || r.Peers.Path != tgt.memory || len(r.Targets) > 0 {
 		t.Errorf("Raft = %+v, want the linked version with its peers in %s", result.Raft, tgt.memory)
 	}
-	ackLatencies(t, result, "raft-propose placement=leader")
-	ackLatencies(t, result, "raft-propose placement=follower")
+	ackLatencies(t, result, "cluster placement=leader")
+	ackLatencies(t, result, "cluster placement=follower")
 	requireContains(t, o.Stdout, "the result does not apply once this server becomes the leader")
 }
 
-// An installed nats-server cannot run the meta-snapshot step, so the run cannot pass.
+// An installed nats-server cannot be made to take a meta snapshot, so a threshold on it cannot pass.
 func TestInstalledServerOnThreeTargets(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
@@ -79,21 +78,16 @@ func TestInstalledServerOnThreeTargets(t *testing.T) {
 			}
 		})
 	}
-	const snapshotThreshold = "meta-snapshot.total max < 2s"
-	profile := writeProfile(t, proposeStep("1s")+`
-  - name: meta-snapshot
-    probe: meta-snapshot
-    set: {placement: leader}
-    duration: 1s`, ackThreshold, snapshotThreshold)
+	profile := writeProfile(t, clusterStep("1s"), ackThreshold, "cluster.meta_snapshot max < 2s")
 	o, result := run(t, "check", tgt.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
 	if r := result.Raft; r == nil || r.Linked || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
 		t.Errorf("Raft = %+v, want an installed one on each target", result.Raft)
 	}
-	if o.Code == 0 || !slices.Equal(result.Verdict.Skipped, []string{snapshotThreshold}) {
-		t.Errorf("exit code %d with %q skipped, want non-zero with %q", o.Code, result.Verdict.Skipped, snapshotThreshold)
+	if o.Code == 0 {
+		t.Error("exit code 0 without a meta snapshot")
 	}
-	ackLatencies(t, result, "raft-propose")
-	requireContains(t, o.Stdout, "step meta-snapshot was skipped", "are on the same file system")
+	ackLatencies(t, result, "cluster")
+	requireContains(t, o.Stdout, "are on the same file system")
 }
 
 // fakeServer returns a script that prints version for --version and otherwise runs body.
@@ -112,7 +106,7 @@ const supportedVersion = "nats-server: v2.12.4"
 func TestServerCrashIsToolError(t *testing.T) {
 	tgt := newTarget(t)
 	server := fakeServer(t, supportedVersion, `echo "panic: a broken build" >&2; exit 2`)
-	o, result := run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", server)...)
+	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--nats-server", server)...)
 	clitest.RequireCode(t, o, 4)
 	if len(result.Incidents) != 1 || result.Incidents[0].Kind != results.ToolError {
 		t.Fatalf("incidents = %+v, want one tool error", result.Incidents)
@@ -124,7 +118,7 @@ func TestServerCrashIsToolError(t *testing.T) {
 func TestTruncatedRoundIsInconclusive(t *testing.T) {
 	tgt := newTarget(t)
 	server := fakeServer(t, supportedVersion, "exec sleep 60")
-	o, result := run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", server, "--duration", "5s")...)
+	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--nats-server", server, "--duration", "5s")...)
 	clitest.RequireCode(t, o, 4)
 	if result.Verdict.Status != results.Inconclusive || strings.Contains(o.Stdout, "I/O hang") {
 		t.Errorf("verdict %s, want INCONCLUSIVE without a hang", result.Verdict.Status)
@@ -137,7 +131,7 @@ func TestUnusableServerIsRejected(t *testing.T) {
 		"some other tool":      "is not a nats-server",
 		"nats-server: v2.9.25": "the Raft probes need 2.10 or newer",
 	} {
-		o := clitest.Run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold), "--nats-server", fakeServer(t, version, ""))...)
+		o := clitest.Run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--nats-server", fakeServer(t, version, ""))...)
 		clitest.RequireCode(t, o, 2)
 		requireContains(t, o.Stderr, want)
 	}
@@ -153,7 +147,7 @@ func TestSmallMemoryDirIsRejected(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	o := clitest.Run(t, tgt.check(writeProfile(t, proposeStep("1s"), ackThreshold))...)
+	o := clitest.Run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold))...)
 	clitest.RequireCode(t, o, 2)
 	requireContains(t, o.Stderr, measure.Size(size).Human()+" available", "--memory-dir")
 	clitest.RequireEmpty(t, tgt.memory)

@@ -29,14 +29,14 @@ func TestMain(m *testing.M) { os.Exit(clitest.Main(m.Run)) }
 const hangTimeout = 2 * time.Minute
 
 // ackThreshold is the threshold of the tests that are not about a verdict.
-const ackThreshold = "raft-propose.ack max < 2s"
+const ackThreshold = "cluster.ack max < 2s"
 
-// proposeStep returns a profile step that publishes to a cluster for the given time.
-func proposeStep(duration string) string {
+// clusterStep returns a profile step that publishes to a cluster for the given time.
+func clusterStep(duration string) string {
 	return `
-  - name: raft-propose
-    probe: raft-propose
-    set: {mode: open, placement: leader}
+  - name: cluster
+    probe: cluster
+    set: {placement: leader}
     warmup: 200ms
     duration: ` + duration
 }
