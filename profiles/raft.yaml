@@ -4,7 +4,7 @@ version: 2
 description: >-
   Runs 4 replicated streams at 1,000 msg/s with 43 consumers for 40 s, then an election
   storm and a restart under that load, and a real three-server cluster. It fails on what
-  breaks nats-server and warns where a healthy volume does better. About 90 s.
+  breaks nats-server and warns where a healthy volume does better. About 80 s.
 workload:
   messages-per-second: 1000
   message-size: 1KiB
@@ -15,7 +15,7 @@ workload:
   cipher: none
   compression: none
   io-semaphore: 0 # nats-server's current default, 4096
-expected-duration: 90s
+expected-duration: 78s
 max-duration: 5m
 rounds: 1
 steps:
@@ -152,28 +152,13 @@ thresholds:
       Real servers cannot sustain the message rate, so queues fill and publishers get
       errors. Publishers wait at first; then nats-server drops messages from its ingest
       queue (at 100,000 messages or 128 MB). The threshold is the workload's message rate.
-  - threshold: cluster.cluster_formed max < 20s
-    level: fail
-    rationale: >-
-      The meta group cannot elect a leader in time, so JetStream is unavailable after a
-      cluster start. Every vote is a durable write. Three servers on healthy disks take
-      0.1 to 8 s. After 20 s at least two elections have failed (maxElectionTimeout in
-      raft.go is 9 s).
-  - threshold: cluster.leaders_moved max < 15s
-    level: fail
-    rationale: >-
-      During a rolling restart, streams reject messages while leadership moves to this
-      server. Each Raft group needs an election and its durable writes. After 15 s the
-      step gives up.
-  - threshold: cluster.failed value <= 0
-    level: fail
-    rationale: >-
-      Publishes to real servers were rejected or timed out. Most clients time out after 5 s.
   - threshold: cluster.ack max < 2s
     level: fail
     rationale: >-
-      Publishes stall for seconds and risk client timeouts. nats-server itself logs a
-      warning at 2 s (readLoopReport in client.go).
+      Publishes to real servers fail, or stall for seconds and risk client timeouts. A
+      rejected or unanswered publish exceeds the threshold, and so does a cluster that cannot
+      elect its leaders. nats-server itself logs a warning at 2 s (readLoopReport in
+      client.go).
   - threshold: cluster.leaders_lost value <= 0
     level: fail
     rationale: >-

@@ -62,8 +62,8 @@ func (c *collector) runProbe(ctx context.Context) (*results.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	profile.Resolve(false)
-	profile.Thresholds = nil // an inconclusive one would add rounds
+	profile.Resolve()
+	profile.Thresholds = nil
 	profile.MaxDuration = profiles.Duration(c.Probe + probeOverhead)
 	for i := range profile.Steps {
 		if s := &profile.Steps[i]; s.Name == step {

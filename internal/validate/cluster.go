@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -20,9 +21,7 @@ import (
 	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/natscluster"
 	"storebench/probes"
-	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/capacity"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
@@ -34,8 +33,8 @@ type clusterCase struct {
 	faults     []string
 	workload   workload
 	syncAlways bool
-	// nominal is the capacity that the faults suggest, in the resource's unit. It selects the rate of the check.
-	nominal float64
+	// rate is the msg/s of the check, from whose headroom the two loads are scaled. It is near the limit.
+	rate int
 }
 
 // drawClusterCases returns n random cases that are limited by IOPS, throughput and fsync in turn.
@@ -49,15 +48,15 @@ func drawClusterCases(seed uint64, n int) (cells []clusterCase) {
 		case 0: // enough consumers for their state writes to follow the rate
 			iops := 10 * between(10, 20)
 			w.consumers = iops * between(35, 50) / 100
-			cells = append(cells, clusterCase{results.WriteIOPS, []string{fmt.Sprintf("iops %d", iops)}, w, false, float64(iops)})
+			cells = append(cells, clusterCase{results.WriteIOPS, []string{fmt.Sprintf("iops %d", iops)}, w, false, iops / 3})
 		case 1:
 			megabytes := between(4, 10)
 			w.consumers, w.size = w.streams, 4<<10<<between(0, 2)
-			cells = append(cells, clusterCase{results.Throughput, []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, w, false, 1e6 * float64(megabytes)})
+			cells = append(cells, clusterCase{results.Throughput, []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, w, false, max(1, megabytes*30_000/w.size)})
 		default: // few publishers, since group commit lets many exceed the CPUs
 			micros := 500 * between(3, 6)
 			w.consumers, w.publishers = w.streams, w.streams*between(1, 2)
-			cells = append(cells, clusterCase{results.SyncedMessages, []string{fmt.Sprintf("flush %dus", micros)}, w, true, float64(w.publishers) * 1e5 / float64(micros)})
+			cells = append(cells, clusterCase{results.SyncedMessages, []string{fmt.Sprintf("flush %dus", micros)}, w, true, w.publishers * 35_000 / micros})
 		}
 	}
 	return cells
@@ -112,13 +111,10 @@ func newClusterCmd(r *runner) *cobra.Command {
 func (c clusterCase) run(ctx context.Context, r *runner, t trial, duration time.Duration) (observation, error) {
 	w := c.workload
 	args := []string{"--streams", strconv.Itoa(w.streams), "--consumers", strconv.Itoa(w.consumers), "--size", strconv.Itoa(w.size), "--fail-fast=false"}
-	model := profiles.Workload{MessageSize: measure.Size(w.size), Streams: w.streams, Consumers: w.consumers}
 	if c.syncAlways {
-		args, model.Sync = append(args, "--sync", "always", "--publishers", strconv.Itoa(w.publishers)), "always"
+		args = append(args, "--sync", "always", "--publishers", strconv.Itoa(w.publishers))
 	}
-	nominalLine := map[results.Resource]float64{results.WriteIOPS: 1, results.Throughput: 3.5, results.SyncedMessages: 2}[c.bottleneck]
-	nominal, _ := capacity.MaxRate(model, []results.Headroom{{Resource: c.bottleneck, Measured: c.nominal}}, func(results.Headroom) float64 { return nominalLine })
-	run, err := r.check(ctx, t, faulty(c.faults...), append(args, "--rate", fmt.Sprintf("%.0f", max(1, lowLoad*nominal)))...)
+	run, err := r.check(ctx, t, faulty(c.faults...), append(args, "--rate", strconv.Itoa(c.rate))...)
 	if err != nil {
 		return observation{}, err
 	}
@@ -126,8 +122,15 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, duration time.
 	if v.Headroom == nil {
 		return observation{}, fmt.Errorf("check measured no headroom: %s", describeVerdict(v.Status, v.Findings))
 	}
-	warnRate, _ := capacity.MaxRate(run.Profile.Workload, v.Resources, func(h results.Headroom) float64 { return h.WarnBelow })
-	failRate, bottleneck := capacity.MaxRate(run.Profile.Workload, v.Resources, func(h results.Headroom) float64 { return h.FailBelow })
+	warnRate, failRate := math.Inf(1), math.Inf(1)
+	var bottleneck results.Resource
+	for _, h := range v.Resources { // each demand of these workloads is proportional to the rate
+		saturation := float64(c.rate) * h.Ratio
+		warnRate = min(warnRate, saturation/max(h.WarnBelow, h.FailBelow))
+		if rate := saturation / h.FailBelow; rate < failRate {
+			failRate, bottleneck = rate, h.Resource
+		}
+	}
 	low, high := clusterSpec{workload: w, syncAlways: c.syncAlways}, clusterSpec{workload: w, syncAlways: c.syncAlways}
 	low.workload.rate, high.workload.rate = max(1, int(lowLoad*warnRate)), int(highLoad*failRate)
 	seen, err := r.observeClusters(ctx, t, c.faults, duration, low, high)

@@ -28,7 +28,7 @@ func reportPage(r Report, figures *chartSet) page.Page {
 	p.Lines = slices.Concat(p.Lines, explanation(r), headerLines(r))
 	latency, thresholds := latencyPart(r), otherThresholdsPart(r)
 	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", figures.add(operationCharts(r)...)
-	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Raft and throughput", "metric", "Not tested: "+notTested(r)
+	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Capacity and failover", "metric", "Not tested: "+notTested(r)
 	p.Parts = append([]page.Part{latency, workloadPart(r, figures), headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, detailParts(r, figures)...)
@@ -44,7 +44,8 @@ func statusSymbol(f results.Finding) string {
 // latencyPart returns the latency table: one row per operation, in milliseconds.
 func latencyPart(r Report) page.Part {
 	p := page.Part{Columns: []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"}, KeepTogether: true}
-	var variants, acks bool
+	var variants, underLoad bool
+	var cluster string
 	for _, op := range r.Operations() {
 		sign, status, threshold := " ", "", ""
 		if f := op.Finding; f != nil {
@@ -54,19 +55,44 @@ func latencyPart(r Report) page.Part {
 				threshold = fmt.Sprintf("%s %s %.6g", f.Threshold.Stat, f.Threshold.Op, f.Threshold.Value*1e3)
 			}
 		}
-		variants, acks = variants || op.Variants > 1, acks || op.ID == profiles.PublishAck
-		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + operationTitle(op)}, percentileCells(op.Percentiles), []string{threshold}))
+		title := operationTitle(op)
+		if op.Step.Probe == profiles.WorkloadProbe {
+			title, underLoad = title+"*", true
+		}
+		if op.ID == profiles.PublishAck {
+			cluster = describeClusterLoad(op.Step)
+		}
+		variants = variants || op.Variants > 1
+		p.Rows = append(p.Rows, slices.Concat([]string{sign + " " + title}, percentileCells(op.Percentiles), []string{threshold}))
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = strings.TrimSpace(page.If(acks, "Publish ack excludes consumers. ") + page.If(variants, "Rows show the worst setting (all: -v)."))
+	var footnotes []string
+	if underLoad {
+		footnotes = append(footnotes, "* Under the workload.")
+	}
+	if cluster != "" {
+		footnotes = append(footnotes, cluster)
+	}
+	if variants {
+		footnotes = append(footnotes, "Rows show the worst setting (all: -v).")
+	}
+	p.Rest = strings.Join(footnotes, " ")
 	return p
+}
+
+// describeClusterLoad states the load under which a step measured publish acks, which may be less than
+// the workload.
+func describeClusterLoad(step results.Step) string {
+	rate, _ := results.ParseQuantity(step.Parameters["rate"])
+	consumers, _ := results.ParseQuantity(step.Parameters["consumers"])
+	return fmt.Sprintf("Publish ack: 3 servers, %s msg/s, %s.", formatCount(rate), measure.Plural(int(consumers), "consumer"))
 }
 
 // operationTitle names an operation with the settings that it ran with.
 func operationTitle(op results.Operation) string {
 	switch cipher := op.Step.Parameters["cipher"]; {
 	case op.ID == profiles.PublishAck:
-		return op.Title + " (R3)" // the test cluster has three servers
+		return op.Title + " (R" + op.Step.Parameters["replicas"] + ")"
 	case op.ID != profiles.LastChecksum || cipher == "":
 		return op.Title
 	case cipher == "none":
@@ -87,7 +113,7 @@ func otherThresholdsPart(r Report) page.Part {
 		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, outcomeLabel(t.Finding))
 	}
 	slices.SortStableFunc(thresholds, func(a, b results.ThresholdResult) int { return rank(a) - rank(b) })
-	p := page.Part{Columns: []string{"RAFT AND THROUGHPUT", "#result", "threshold"}, KeepTogether: true}
+	p := page.Part{Columns: []string{"CAPACITY AND FAILOVER", "#result", "threshold"}, KeepTogether: true}
 	for _, t := range thresholds {
 		if !shown[t.Metric] {
 			shown[t.Metric] = true

@@ -86,7 +86,7 @@ func renderSummary(w io.Writer, r Report) error {
 	}
 	s.Workload.Fanout = s.Workload.EffectiveFanout()
 	if run.Plan != nil {
-		s.VolumeTypes = capacity.VolumeTypes(s.Demand)
+		s.VolumeTypes = capacity.VolumeTypes(run.Profile.Workload.Demand())
 	}
 	for _, line := range explanation(r) {
 		*map[string]*string{"Cause": &s.Cause, "Impact": &s.Impact, "Fix": &s.Fix}[line.Name] = line.Value

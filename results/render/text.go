@@ -79,7 +79,7 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 	indent := strings.Repeat(" ", len(word)+2)
 	verdict = slices.Concat(verdict, wrap(indent, withPeriod(describeHeadroom(r.Verdict.Headroom)), 2), wrap(indent, thresholdCounts(r), 2), wrap(indent, describeContention(r.Verdict), 2))
 	for _, line := range explanation(r) {
-		verdict = append(verdict, wrap(fmt.Sprintf("%-8s", line.Name), line.Value, limit(map[string]int{"Cause": 4, "Impact": 2, "Fix": 3}[line.Name]))...)
+		verdict = append(verdict, wrap(fmt.Sprintf("%-8s", line.Name), line.Value, limit(map[string]int{"Cause": 4, "Impact": 2, "Fix": 3, "Also": 3}[line.Name]))...)
 	}
 	if r.Detail == Brief {
 		return verdict

@@ -109,12 +109,31 @@ func explanation(r Report) (lines page.Lines) {
 		lines.Add("Cause", withPeriod(joinCause(f, why)))
 		lines.Add("Impact", withPeriod(capitalize(impact)))
 		lines.Add("Fix", withPeriod(capitalize(f.Advice())))
+		lines.Add("Also", describeOtherFaults(r.Run, problems))
 	case r.Verdict.Status == results.Inconclusive:
 		lines.Add("Cause", "No threshold was evaluated.")
 		lines.Add("Impact", "Nothing is known about this volume.")
 		lines.Add("Fix", "Use a profile with thresholds, or add one with --threshold.")
 	}
 	return lines
+}
+
+// describeOtherFaults lists the failures and warnings after the first problem, one per metric. A hang
+// explains all of them.
+func describeOtherFaults(run *results.Run, problems []results.Finding) string {
+	if run.Hung() {
+		return ""
+	}
+	var faults []string
+	listed := map[string]bool{cmp.Or(problems[0].Metric, problems[0].Name): true}
+	for _, f := range problems[1:] {
+		key := cmp.Or(f.Metric, f.Name)
+		if isFault := f.Status == results.Fail || f.Warned(); isFault && !listed[key] {
+			listed[key] = true
+			faults = append(faults, strings.TrimSuffix(findingTitle(f)+": "+formatObserved(f), ": "))
+		}
+	}
+	return withPeriod(strings.Join(faults, "; "))
 }
 
 // joinCause joins a finding and its explanation. A durability reason may begin with the name
@@ -171,5 +190,6 @@ func notTested(r Report) string {
 	} else {
 		items = append(items, "network")
 	}
+	items = append(items, run.Profile.Workload.NotCovered()...)
 	return strings.Join(items, ", ") + "."
 }
