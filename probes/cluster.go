@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,6 +36,8 @@ func defaultCluster() *Cluster {
 const (
 	// maxRateDuration limits the closed-loop phase, which otherwise takes a third of the duration.
 	maxRateDuration = 20 * time.Second
+	// saturatedCPUs is the CPU utilization from which max_rate is only a lower bound.
+	saturatedCPUs = 0.85
 	// minMaxAge is the lowest max_age that nats-server accepts.
 	minMaxAge = 100 * time.Millisecond
 )
@@ -180,10 +183,25 @@ func (p *Cluster) withCluster(ctx context.Context, env *Env, fn func(context.Con
 		o.SlowLogThreshold = embeddedMinLoggedPause
 	}
 	measured, err := spec.withRaft(ctx, env, p.leader(), configure, fn)
+	measured = withUnansweredPublish(measured)
 	if len(measured) > 0 {
 		measured[0].Warnings = append(measured[0].Warnings, warnings...)
 	}
 	return measured, err
+}
+
+// withUnansweredPublish adds an unfinished ack if the setup timed out: a cluster that cannot elect its
+// leaders acknowledges nothing.
+func withUnansweredPublish(measured []measure.Measurement) []measure.Measurement {
+	for _, m := range measured {
+		isSetup := m.Metric == "cluster_formed" || m.Metric == LeadersMoved
+		if isSetup && m.Rounds[0].Distribution.Unfinished > 0 {
+			ack := measure.Measurement{Metric: "ack", Unit: measure.Seconds, Rounds: slices.Clone(m.Rounds)}
+			ack.Warnings = append([]string{"the cluster did not elect its leaders in time, so nothing could be published"}, m.Warnings...)
+			return append([]measure.Measurement{ack}, measured...)
+		}
+	}
+	return measured
 }
 
 // dropUnsupported resets the settings that a nats-server version lacks, and returns a warning for
@@ -283,6 +301,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 	rate := float64(out.Done*rc.spec.batchSize()) / out.Elapsed.Seconds()
 	m := valueMetric("max_rate", measure.PerSecond, start, out.Elapsed, stats, rate)
 	m.Warnings = rc.publishWarnings(out)
+	m.Rounds[0].AtLeast = stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
 	return m, nil
 }
 

@@ -30,10 +30,10 @@ var (
 
 // smallParams make rounds fast on any disk, and small enough to reach max-bytes.
 var smallParams = map[string]string{
-	"max-bytes": "1MiB", "groups": "8", "storm-timeout": "50ms", "dirty": "256KiB", "dirty-for": "1s", "concurrency": "4",
+	"max-bytes": "1MiB", "groups": "8", "storm-timeout": "50ms", "dirty": "256KiB", "concurrency": "4",
 	"blocks": "3", "block-size": "64KiB", "subjects": "10", "deletes": "5",
-	"stored": "256KiB", "consumers": "3", "store-size": "1GiB", "stream-size": "4MiB", "settle-time": "50ms",
-	"startup-timeout": "5m", "history": "2", "ttl": "300ms", "purge-every": "7",
+	"stored": "256KiB", "consumers": "3", "store-size": "1MiB", "stream-size": "4MiB", "settle-time": "50ms",
+	"startup-timeout": "5m",
 }
 
 func forEachProbe(t *testing.T, test func(t *testing.T, name string)) {
@@ -64,10 +64,7 @@ func set(t *testing.T, p probes.Probe, name, value string) {
 }
 
 // variantValues select another code path of a probe, although the parameter is not an enumeration.
-var variantValues = map[string]string{"work-queue": "20", "keys": "20", "burst": "10", "replicas": "1"}
-
-// variantRequires lists the settings without which a parameter has no effect.
-var variantRequires = map[string]map[string]string{"fsyncs": {"sync": "always"}}
+var variantValues = map[string]string{"keys": "20", "burst": "10", "replicas": "1"}
 
 // variants returns small instances of a probe: its defaults, each choice of each parameter, and the
 // variantValues.
@@ -83,10 +80,6 @@ func variants(t *testing.T, name string) map[string]probes.Probe {
 		return p
 	}
 	all := map[string]probes.Probe{"defaults": tiny()}
-	if p, ok := tiny().(*probes.BlockWrite); ok { // the entries metric needs three parameters
-		p.Mode, p.Sync, p.Fsyncs = "closed", "always", "shared"
-		all["closed loop with shared fsyncs"] = p
-	}
 	for _, parameter := range probes.Parameters(all["defaults"]) {
 		choices := parameter.Choices
 		if value, ok := variantValues[parameter.Name]; ok {
@@ -96,9 +89,6 @@ func variants(t *testing.T, name string) map[string]probes.Probe {
 			if choice != parameter.Value {
 				p := tiny()
 				set(t, p, parameter.Name, choice)
-				for other, value := range variantRequires[parameter.Name] {
-					set(t, p, other, value)
-				}
 				if p.Info().InvalidReason == "" {
 					all[parameter.Name+"="+choice] = p
 				}
@@ -305,12 +295,10 @@ func TestRateLimited(t *testing.T) {
 		{"block-write", "rate", "10001", false},
 		{"block-write", "mode", "closed", false},
 		{"block-write", "burst", "11", false},
-		{"block-write", "keys", "1", false},
-		{"block-sync", "work-queue", "1", false},
-		{"consumer-state", "pending", "5000000", false},
-		{"block-sync", "dirty-for", "0s", true},
-		{"block-sync", "dirty-for", "1s", false},
-		{"block-sync", "rate", "10001", false},
+		{"workload", "rate", "10000", true},
+		{"workload", "rate", "10001", false},
+		{"workload", "keys", "1000000", false},
+		{"failover", "rate", "1", false},
 	}
 	for _, tt := range tests {
 		p := newProbe(t, tt.probe)
@@ -332,24 +320,13 @@ func TestAdjust(t *testing.T) {
 	}{
 		{"block-write", map[string]string{"streams": "4", "concurrency": "1"}, "concurrency", "4"},
 		{"block-write", map[string]string{"streams": "4", "concurrency": "7"}, "concurrency", "7"},
-		{"block-sync", map[string]string{"streams": "8", "concurrency": "7"}, "concurrency", "8"},
-		{"block-sync", map[string]string{"sync": "always"}, "dirty-for", "0s"},
-		{"block-sync", map[string]string{"sync": "always", "fsyncs": "shared"}, "dirty-for", "30s"},
-		{"block-sync", map[string]string{"dirty-for": "5m"}, "max-bytes", "150000KiB"},
 		{"fsync", map[string]string{"concurrency": "1"}, "concurrency", "1"},
 		{"full-state", map[string]string{"sync": "always"}, "dirty", "0B"},
 		{"full-state", map[string]string{"blocks": "10", "block-size": "4MiB", "dirty": "0"}, "max-bytes", "80MiB"},
 		{"recovery", map[string]string{"scope": "stores"}, "consumers", "0"},
 		{"recovery", map[string]string{"scope": "server"}, "consumers", "43"},
 		{"recovery", map[string]string{"deletes": "10000"}, "stored", "21321066B"},
-		{"block-write", map[string]string{"work-queue": "100000"}, "max-bytes", "225000KiB"},
-		{"block-write", map[string]string{"keys": "1000", "history": "64"}, "max-bytes", "144000KiB"},
-		{"block-write", map[string]string{"work-queue": "10", "keys": "10"}, "keys", "0"},
-		{"block-write", map[string]string{"history": "10"}, "history", "1"},
-		{"block-write", map[string]string{"keys": "10", "ttl": "1ms"}, "ttl", "100ms"},
 		{"block-write", map[string]string{"mode": "closed", "burst": "10"}, "burst", "1"},
-		{"block-write", map[string]string{"fsyncs": "shared"}, "fsyncs", "own"},
-		{"block-write", map[string]string{"fsyncs": "shared", "sync": "always"}, "fsyncs", "shared"},
 		{"cluster", map[string]string{"replicas": "5"}, "replicas", "3"},
 	}
 	for _, tt := range tests {
@@ -370,7 +347,7 @@ func TestErrorWrapsErrno(t *testing.T) {
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"block-write", "block-sync", "full-state", "recovery", "last-checksum", "mixed", "consumer-state", "cluster"} {
+	for _, name := range []string{"block-write", "workload", "failover", "full-state", "recovery", "last-checksum", "cluster"} {
 		p := newProbe(t, name)
 		_, err := p.Run(t.Context(), newEnv(t, p, dir, time.Second))
 		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrAborted) {
@@ -388,7 +365,6 @@ func TestRun(t *testing.T) {
 		var measured sync.Map
 		t.Cleanup(func() { // runs after the parallel variants
 			for _, m := range newProbe(t, name).Info().Metrics {
-				// Demand needs a block device; the end-to-end tests cover it.
 				if _, ok := measured.Load(m.Name); !ok && !slices.Contains(timingDependent[name], m.Name) {
 					t.Errorf("no variant measures %s", m.Name)
 				}
@@ -414,6 +390,8 @@ func shouldRun(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
 		return variant == "defaults" || info.Name == "cluster" && slices.Contains([]string{"sync=always", "placement=follower", "replicas=1"}, variant)
+	case info.RunsWorkload: // TestReplayKinds covers the others
+		return variant == "defaults" || variant == "replicas=1"
 	case variant == "cipher=aes", variant == "compression=s2":
 		return info.Name == "block-write"
 	case variant == "cipher=chacha":

@@ -20,7 +20,7 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 		"cache fills":       {[]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond}, size / .8},
 		"cache always full": {[]time.Duration{2 * time.Second}, size / 2},
 	} {
-		w, end := fsyncWriter{shard: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
+		w, end := fsyncWriter{shard: measure.NewRecorder(1, time.Second).Shard(0), appends: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
 		for _, latency := range tt.latencies {
 			end += latency
 			w.syncLatency = latency

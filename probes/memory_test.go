@@ -10,38 +10,16 @@ import (
 	"storebench/results/measure"
 )
 
-// Info.Memory is an upper bound, and within a factor of ten.
+// Info.Memory is an upper bound for the keys of a KV bucket, and within a factor of ten.
 func TestDeclaredMemory(t *testing.T) {
-	states := func(pending int) Probe {
-		p := &ConsumerState{Rate: 100, Parts: "together", consumerParams: consumerParams{Consumers: 2, Updates: 2, Pending: pending}, streamParams: defaultStreams()}
-		p.Streams, p.Concurrency = 1, 1
+	bucket := func(keys int) Probe {
+		p := &Workload{defaultReplay()}
+		p.Rate, p.Streams, p.Consumers, p.MessageSize, p.Keys, p.PerSubject = 100, 1, 0, 16, keys, 1
 		return p
 	}
-	keys := func(keys int) Probe {
-		p := &BlockWrite{Mode: "open", Rate: 100, Burst: 1, streamParams: defaultStreams()}
-		p.Streams, p.Concurrency, p.MessageSize, p.Keys = 1, 1, 16, keys
-		return p
-	}
-	for what, p := range map[string][2]Probe{
-		"pending messages": {states(0), states(100_000)},
-		"KV keys":          {keys(0), keys(25_000)},
-	} {
-		base, peak := peakHeap(t, p[0]), peakHeap(t, p[1])
-		if used, declared := peak-base, p[1].Info().Memory; used > declared || used < declared/10 {
-			t.Errorf("%s used %d bytes of memory, declared %d", what, used, declared)
-		}
-	}
-}
-
-// Each write contains the consumer's whole state.
-func TestConsumerStateSize(t *testing.T) {
-	t.Parallel()
-	p := &ConsumerState{Rate: 100, Parts: "together", consumerParams: consumerParams{Consumers: 1, Updates: 10, Pending: 10_000}, streamParams: defaultStreams()}
-	measured := runBriefly(t, p)
-	writes, written := measured[0].Rounds[0], measured[len(measured)-1].Rounds[0]
-	each := *written.Value * writes.Elapsed / float64(writes.Distribution.Count()) / 10_000
-	if each < 4 || each > 20 {
-		t.Errorf("state size = %v bytes per pending message, want 4 to 20", each)
+	base, large := peakHeap(t, bucket(1)), bucket(50_000)
+	if used, declared := peakHeap(t, large)-base, large.Info().Memory; used > declared || used < declared/10 {
+		t.Errorf("used %d bytes of memory, declared %d", used, declared)
 	}
 }
 

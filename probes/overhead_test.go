@@ -62,7 +62,7 @@ func harnessStream(b *testing.B) *streams {
 	if facts, err := volume.Inspect(dir); err != nil || facts.FileSystem != "tmpfs" {
 		b.Skipf("needs a tmpfs at /dev/shm, which is %q (%v)", facts.FileSystem, err)
 	}
-	params := defaultStreams()
+	params := defaultWriters()
 	params.Streams, params.Concurrency = 1, 1
 	s, err := params.open(b.Context(), &Env{Dir: dir, Rand: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {

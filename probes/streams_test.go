@@ -1,23 +1,16 @@
 package probes
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
-	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"storebench/internal/load"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
@@ -31,60 +24,8 @@ func TestWritersAreSpread(t *testing.T) {
 	}
 }
 
-// With sync=always, a prefill would need an fsync per message.
-func TestSyncAlwaysHasNoFill(t *testing.T) {
-	p := &BlockSync{Rate: 1, extraDirty: 8 << 20, Syncs: 1, streamParams: defaultStreams()}
-	p.Sync = "always"
-	s := openStreams(t, p.streamParams)
-	if err := p.fill(s, len(s.stores)); err != nil {
-		t.Fatal(err)
-	}
-	for i, store := range s.stores {
-		if got := store.State().Msgs; got != 1 {
-			t.Errorf("stream %d has %d messages, want 1", i, got)
-		}
-	}
-}
-
-// The dirty Raft logs hold the streams' messages, not just zeros.
-func TestLogsAreFilled(t *testing.T) {
-	p := &BlockSync{Rate: 4000, DirtyFor: 3 * time.Second, Syncs: 1, streamParams: defaultStreams()}
-	s := openStreams(t, p.streamParams)
-	if err := p.fillLogs(s); err != nil {
-		t.Fatal(err)
-	}
-	for i := range p.Streams {
-		log, err := os.ReadFile(filepath.Join(s.dir, fmt.Sprintf("log-%d", i)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if want := 3000 << 10; len(log) != want {
-			t.Errorf("log %d has %d bytes, want %d", i, len(log), want)
-		}
-		if !bytes.Contains(log, s.payload) || bytes.Count(s.payload, []byte{0}) == len(s.payload) {
-			t.Errorf("log %d does not hold the streams' messages", i)
-		}
-	}
-}
-
-func TestStoppablePacer(t *testing.T) {
-	var end atomic.Int64
-	end.Store(math.MaxInt64)
-	u := stoppablePacer{Open: load.Open{Rate: 10}, end: &end}
-	if at, ok := u.Due(100); !ok || at != 10*time.Second {
-		t.Errorf("Due(100) without an end = %v, %v, want 10s, true", at, ok)
-	}
-	end.Store(int64(2 * time.Second))
-	if _, ok := u.Due(20); !ok {
-		t.Error("Due(20) = false at the end, want true")
-	}
-	if _, ok := u.Due(21); ok {
-		t.Error("Due(21) = true after the end, want false")
-	}
-}
-
 func TestServerWarnings(t *testing.T) {
-	p := defaultStreams()
+	p := defaultWriters()
 	p.Streams, p.Concurrency = 1, 1
 	s := openStreams(t, p)
 	healthy := s.attachWarnings([]measure.Measurement{{Metric: "store"}})
@@ -163,7 +104,7 @@ func TestStormErrors(t *testing.T) {
 }
 
 // openStreams opens streams in a temporary directory.
-func openStreams(t *testing.T, p streamParams) *streams {
+func openStreams(t *testing.T, p writerParams) *streams {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "storebench-streams-")
 	if err != nil {
@@ -176,36 +117,4 @@ func openStreams(t *testing.T, p streamParams) *streams {
 	}
 	t.Cleanup(func() { _ = s.close(context.Background()) })
 	return s
-}
-
-// Publishers to an R1 stream must not compete for the store's lock, which is unfair.
-func TestR1SerializesStores(t *testing.T) {
-	const writers, each = 8, 200
-	p := &BlockWrite{Mode: "closed", Replicas: 1, Logs: "all", streamParams: defaultStreams()}
-	s, err := p.openStreams(t.Context(), &Env{Dir: t.TempDir(), Rand: rand.New(rand.NewPCG(1, 2))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.close(t.Context())
-	var inside, stored atomic.Int64
-	write := s.writer(0, writers, func(int) error {
-		if inside.Add(1) > 1 {
-			t.Error("two messages were stored concurrently")
-		}
-		runtime.Gosched()
-		inside.Add(-1)
-		stored.Add(1)
-		return nil
-	})
-	var all sync.WaitGroup
-	for i := range writers {
-		all.Go(func() {
-			for n := range int64(each) {
-				_ = write(i, n) // never fails
-			}
-		})
-	}
-	if all.Wait(); stored.Load() != writers*each {
-		t.Errorf("stored %d messages, want %d", stored.Load(), writers*each)
-	}
 }

@@ -42,13 +42,20 @@ var (
 	neverFail  = []results.Status{results.Pass, results.Warn, results.Inconclusive}
 )
 
-// The Raft steps are skipped: the cluster experiment covers them.
+// The cluster step is skipped, except with sync always, where it decides the rate.
 var (
-	standard   = []string{"--skip", "raft-*"}
+	standard   = []string{"--skip", "cluster"}
 	quick      = []string{"--profile", "quick"}
-	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "raft-*,recovery,full-state,last-checksum"}
-	manyGroups = []string{"--skip", "raft-*", "--set", "term-vote.groups=2000"}
+	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,full-state,last-checksum"}
+	manyGroups = []string{"--skip", "cluster", "--raft-groups", "2000"}
 )
+
+// oneQueue is a single stream whose messages each wait for an fsync.
+var oneQueue = []string{"--profile", "quick", "--sync", "always", "--replicas", "1", "--kind", "workqueue", "--streams", "1", "--consumers", "1", "--rate", "250"}
+
+// erasing is a stream whose messages are all deleted with erasure, of which a real server on the volume
+// of its case reached 55%.
+var erasing = []string{"--profile", "quick", "--rate", "170", "--erase-rate", "170", "--size", "200", "--streams", "1", "--consumers", "0", "--replicas", "1"}
 
 // gp3 is the baseline performance of an AWS gp3 volume.
 var gp3 = []string{"iops 3000", "flush 1ms", "bandwidth 125MB/s"}
@@ -94,6 +101,9 @@ var verdictCases = []verdictCase{
 	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: fail, metric: "restart", cause: cause.Device},
 	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
 
+	{name: "flush 1 ms, one work queue, sync always, quick", volume: faulty("flush 1ms"), args: oneQueue, want: fail, metric: "backlog", cause: cause.Device},
+	{name: "flush 2 ms, erasing deletes, quick", volume: faulty("flush 2ms", "iops 3000 per 256KiB", "bandwidth 125MiB/s"), args: erasing, want: fail, metric: "backlog", cause: cause.Device},
+
 	{name: "EIO on flush", volume: faulty("error EIO on flush 40+"), args: standard, want: fail},
 	{name: "read-only after 10 s", volume: volumeSpec{fs: fuseFS, faults: []string{"readonly after 10s"}}, args: standard, want: fail},
 	{name: "hang after 10 s", volume: faulty("hang after 10s for 60s"), args: standard, want: fail},
@@ -107,6 +117,7 @@ var verdictCases = []verdictCase{
 
 	// CPU contention must neither fail a healthy volume nor hide a slow one.
 	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: neverFail},
+	{name: "100 IOPS, 2 CPU burners, quick", volume: volumeSpec{faults: []string{"iops 100"}, burners: 2}, args: quick, want: neverPass},
 	{name: "healthy, quota of 0.5 CPU, sync always", volume: volumeSpec{cpuQuota: 0.5}, args: syncAlways, want: neverFail},
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
 		args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
@@ -117,16 +128,20 @@ var verdictCases = []verdictCase{
 }
 
 func newVerdictsCmd(r *runner) *cobra.Command {
+	return verdictsCommand(r, "verdicts", "Run check on simulated volumes with known faults (root; 1 min per case)", verdictCases)
+}
+
+// verdictsCommand returns an experiment that runs check on the volume of each case.
+func verdictsCommand(r *runner, name, short string, all []verdictCase) *cobra.Command {
 	var saveDir string
-	cmd := r.command("verdicts", "Run check on simulated volumes with known faults (root; 1 to 2 min per case)",
-		func(context.Context) (cases []testCase, _ error) {
-			for _, c := range verdictCases {
-				cases = append(cases, testCase{c.name, c.expected(), func(ctx context.Context, t trial) (observation, error) {
-					return c.run(ctx, r, t, saveDir)
-				}})
-			}
-			return cases, nil
-		})
+	cmd := r.command(name, short, func(context.Context) (cases []testCase, _ error) {
+		for _, c := range all {
+			cases = append(cases, testCase{c.name, c.expected(), func(ctx context.Context, t trial) (observation, error) {
+				return c.run(ctx, r, t, saveDir)
+			}})
+		}
+		return cases, nil
+	})
 	cmd.Flags().StringVar(&saveDir, "save", "", "save each result file in `DIR`")
 	return cmd
 }

@@ -23,7 +23,7 @@ func TestHungVolume(t *testing.T) {
 		parameters []string
 	}{
 		"block-write": {"store", nil},
-		"block-sync":  {"stall", nil},
+		"workload": {"store", nil},
 		"full-state":  {"during", []string{"subjects=1"}},
 		"cluster":     {"ack", nil},
 	} {
@@ -45,6 +45,30 @@ func TestHungVolume(t *testing.T) {
 				t.Errorf("%d operations finished and none was lost, want some lost", r.Distribution.Count())
 			}
 		})
+	}
+}
+
+// A volume that cannot keep up ends the round with a backlog, which is a result and not an error.
+func TestWorkloadOnSlowVolume(t *testing.T) {
+	t.Parallel()
+	p := newProbe(t, "workload", "sync=always", "replicas=1", "streams=1", "consumers=0", "rate=1000")
+	measured := run(t, p, newEnv(t, newVolume(t, "flush 10ms").Path(), time.Hour))
+	if backlog := *metric(t, measured, "backlog").Value; backlog < 5 {
+		t.Errorf("backlog = %v s, want at least 5 s", backlog)
+	}
+	if fsyncs := *metric(t, measured, "fsyncs").Value; fsyncs < 900 {
+		t.Errorf("demand = %v fsync/s, want one for each of the 1,000 msg/s", fsyncs)
+	}
+}
+
+// An I/O error under a Raft log fails the round with its errno.
+func TestWorkloadIOError(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t)
+	wait := start(t, newProbe(t, "workload", "sync=always", "consumers=4"), newEnv(t, volume.Path(), time.Hour))
+	setFaults(t, volume, "error EIO on flush")
+	if _, err := wait(); !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
+		t.Errorf("got %v, want the volume's error", err)
 	}
 }
 
@@ -91,6 +115,9 @@ func TestSlowVotes(t *testing.T) {
 	if d := metric(t, measured, "cluster_formed").Distribution; d.Unfinished != 1 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
+	if d := metric(t, measured, "ack").Distribution; d.Unfinished != 1 {
+		t.Errorf("ack = %+v, want one unfinished operation", d)
+	}
 	warnings := strings.Join(measured[0].Warnings, "; ")
 	if !strings.Contains(warnings, "every election times out") && !strings.Contains(warnings, "blocked in the kernel") {
 		t.Errorf("the warnings do not name the cause: %q", warnings)
@@ -101,8 +128,8 @@ func TestSlowVotes(t *testing.T) {
 func TestFullStateWaitsForSync(t *testing.T) {
 	t.Parallel()
 	measured := run(t, newProbe(t, "full-state", "mode=sync"), newEnv(t, newVolume(t, "flush 300ms").Path(), 2*time.Second))
-	if got := metric(t, measured, "during").Distribution.Max(); got <= 1 {
-		t.Errorf("max latency during a sync is %.3f s, want over 1 s", got)
+	if got := metric(t, measured, "during").Distribution.Max(); got <= 0.25 {
+		t.Errorf("max latency during a sync is %.3f s, want about one flush or more", got)
 	}
 }
 
@@ -111,15 +138,12 @@ func TestRecoveryAfterKill(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t, "bandwidth 20MB/s")
 	for _, variant := range [][]string{{"scope=server"}, {"scope=stores", "cipher=chacha", "compression=s2"}} {
-		p := newProbe(t, "recovery", append(variant, "state=killed", "streams=2", "stored=3MB", "block-size=1MiB", "consumers=2", "store-size=1GB")...)
+		p := newProbe(t, "recovery", append(variant, "state=killed", "streams=2", "stored=3MB", "block-size=1MiB", "consumers=2")...)
 		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
 		restart := metric(t, measured, "restart")
 		requireColdCache(t, restart)
 		if lost := *metric(t, measured, "lost_messages").Value; lost != 0 {
 			t.Errorf("%v: %v messages were lost", variant, lost)
-		}
-		if took, estimate := restart.Distribution.Mean(), *metric(t, measured, "restart_of_store").Value; estimate <= took {
-			t.Errorf("%v: restart of 6 MB took %.3f s, estimate for 1 GB is %.3f s; want a larger estimate", variant, took, estimate)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestGroup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := s.startGroup("C-R3F-0", log)
+	n, err := s.startGroup("C-R3F-0", log, true)
 	if err != nil {
 		t.Fatal(err)
 	}

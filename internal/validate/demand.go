@@ -1,0 +1,137 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/results/capacity"
+	"storebench/results/measure"
+)
+
+// demandCases are one workload of each kind, light enough for three traced servers on two CPUs.
+var demandCases = []struct{ name, flags string }{
+	{"streams", "--rate 300 --streams 2 --consumers 12"},
+	{"work queue", "--kind workqueue --rate 300 --streams 2 --consumers 4"},
+	{"interest", "--kind interest --rate 200 --streams 2 --consumers 8 --fanout 2"},
+	{"KV with watchers", "--kind kv --rate 100 --streams 1 --keys 200 --consumers 20 --fanout 20"},
+	{"async, sync always", "--stream-config persist_mode=async --sync always --replicas 1 --rate 1000 --streams 1 --consumers 0"},
+	{"erasing deletes", "--rate 100 --erase-rate 100 --size 200 --replicas 1 --streams 1 --consumers 0"},
+	{"atomic batches, R1", "--atomic-batch 10 --rate 200 --replicas 1 --streams 1 --consumers 1"},
+	{"atomic batches, sync always", "--atomic-batch 10 --sync always --rate 200 --streams 1 --consumers 0"},
+	{"streams, sync always", "--sync always --rate 50 --streams 1 --consumers 1"},
+	{"work queue, R1, sync always", "--kind workqueue --sync always --replicas 1 --rate 50 --streams 1 --consumers 1"},
+}
+
+// Two rates agree within demandTolerance, or within minOperations small writes per second.
+const (
+	demandTolerance = 0.15
+	minOperations   = 5
+	smallWriteBytes = 4096
+)
+
+// ioRates are per second.
+type ioRates struct{ writes, bytes, fsyncs float64 }
+
+func (r ioRates) String() string {
+	return fmt.Sprintf("%.1f IOPS, %.2f MB/s, %.1f fsync/s", r.writes, r.bytes/1e6, r.fsyncs)
+}
+
+// agreesWith reports whether each rate is close to that of a real server.
+func (r ioRates) agreesWith(server ioRates) bool {
+	near := func(got, want, slack float64) bool { return math.Abs(got-want) <= max(demandTolerance*want, slack) }
+	return near(r.writes, server.writes, minOperations) &&
+		near(r.bytes, server.bytes, minOperations*smallWriteBytes) &&
+		near(r.fsyncs, server.fsyncs, minOperations)
+}
+
+func newDemandCmd(r *runner) *cobra.Command {
+	var duration, syncInterval time.Duration
+	cmd := r.command("demand", "Compare the measured demand with the I/O of a real server (root; needs strace; 40 s per case)",
+		func(context.Context) (cases []testCase, _ error) {
+			for _, c := range demandCases {
+				args := append(strings.Fields(c.flags), "--rounds", "1", "--duration", duration.String(), "--set", "sync-interval="+syncInterval.String())
+				cases = append(cases, testCase{c.name, "within 15% or 5 operations/s", func(ctx context.Context, t trial) (observation, error) {
+					return r.compareDemand(ctx, t, args)
+				}})
+			}
+			return cases, nil
+		})
+	cmd.Flags().DurationVar(&duration, "time", 22*time.Second, "`TIME` for each of the two runs of a case")
+	cmd.Flags().DurationVar(&syncInterval, "sync-interval", 2*time.Second, "`TIME` between periodic syncs; short, so that little data is unwritten at the end")
+	return cmd
+}
+
+// compareDemand runs a workload on the workload probe and on real servers, on one simulated volume.
+func (r *runner) compareDemand(ctx context.Context, t trial, args []string) (_ observation, err error) {
+	v, err := volumeSpec{}.mount(ctx)
+	if err != nil {
+		return observation{}, err
+	}
+	defer closeInto(&err, v)
+
+	run, err := r.measure(ctx, t, nil, slices.Concat([]string{"bench", v.dir, "--probe", "workload"}, args)...)
+	if err != nil {
+		return observation{}, err
+	}
+	demand := capacity.Demand(run)
+	if demand == nil {
+		return observation{}, errors.New("the workload probe measured no demand")
+	}
+	measured := ioRates{demand.WriteIOPS, demand.MeanThroughput, demand.Fsyncs}
+	server, err := r.measureServerIO(ctx, t, v.dir, args)
+	return observation{fmt.Sprintf("measured %v (%s); real %v", measured, demand.Source, server), measured.agreesWith(server)}, err
+}
+
+// measureServerIO returns the I/O of a real server in dir: its writes from the device's counters, and
+// its fsyncs from strace.
+func (r *runner) measureServerIO(ctx context.Context, t trial, dir string, args []string) (ioRates, error) {
+	trace := filepath.Join(t.dir, "trace")
+	strace := []string{"strace", "-f", "--seccomp-bpf", "-ttt", "-y", "-z", "-e", "trace=fsync,fdatasync,openat", "-o", trace}
+	bench := []string{"bench", dir, "--probe", "cluster", "--set", "maintenance-interval=0s", "--set", "max-stored=256MiB"}
+	run, err := r.measure(ctx, t, strace, slices.Concat(bench, args)...)
+	if err != nil {
+		return ioRates{}, err
+	}
+	rounds := run.Steps[0].RoundsOf("ack")
+	if len(rounds) == 0 || rounds[0].Context.Device == nil {
+		return ioRates{}, errors.New("the cluster probe measured no device I/O")
+	}
+	round := rounds[0]
+	text, err := os.ReadFile(trace)
+	return ioRates{
+		writes: float64(round.Context.Device.Writes) / round.Elapsed,
+		bytes:  float64(round.Context.Device.WrittenBytes) / round.Elapsed,
+		fsyncs: float64(countSyncs(string(text), dir, round)) / round.Elapsed,
+	}, err
+}
+
+// countSyncs counts the fsyncs and O_SYNC files under dir during a round, in the output of strace.
+func countSyncs(trace, dir string, round measure.Round) (n int) {
+	start := float64(round.Start.UnixMicro()) / 1e6
+	for line := range strings.Lines(trace) {
+		fields := strings.Fields(line)
+		if len(fields) < 3 {
+			continue
+		}
+		at, _ := strconv.ParseFloat(fields[1], 64) // 0 is outside the round
+		file := line[strings.LastIndex(line, "<")+1:]
+		isSync := strings.Contains(fields[2], "sync(") || strings.Contains(line, "O_SYNC")
+		inRound := at >= start && at < start+round.Elapsed
+		if isSync && inRound && strings.HasPrefix(file, dir) {
+			n++
+		}
+	}
+	return n
+}
