@@ -87,7 +87,9 @@ func mirrorCandidates(own source) []string {
 		for t != nil {
 			switch u := t.Underlying().(type) {
 			case *types.Struct:
-				names[types.TypeString(t, types.RelativeTo(pkg))] = true
+				if u.NumFields() > 0 { // struct{} has no layout
+					names[types.TypeString(t, types.RelativeTo(pkg))] = true
+				}
 				return
 			case interface{ Elem() types.Type }: // pointer, array or slice
 				t = u.Elem()
