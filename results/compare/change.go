@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/aclements/go-moremath/mathx"
 	"golang.org/x/perf/benchmath"
-	"gonum.org/v1/gonum/stat/combin"
 
 	"storebench/profiles"
 	"storebench/results"
@@ -144,7 +144,7 @@ func (c *Change) markTooFewRounds() {
 // enoughRounds reports whether the test can reach as low a p-value as with MinRounds on each
 // side. More rounds on one side make up for fewer on the other.
 func enoughRounds(base, changed int) bool {
-	orderings := func(a, b int) float64 { return combin.GeneralizedBinomial(float64(a+b), float64(a)) }
+	orderings := func(a, b int) float64 { return mathx.Choose(a+b, a) }
 	return orderings(base, changed) >= orderings(MinRounds, MinRounds)-.5 // allow for rounding
 }
 

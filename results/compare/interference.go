@@ -9,7 +9,7 @@ import (
 	"storebench/results"
 	"storebench/results/measure"
 
-	"gonum.org/v1/gonum/stat/distuv"
+	moremath "github.com/aclements/go-moremath/stats"
 )
 
 // Interference reports whether the candidates slow each other down, as volumes on a shared backend do.
@@ -118,6 +118,6 @@ func rulesOutDoubling(c Change) bool {
 	}
 	slices.Sort(ratios)
 	n, m := float64(c.Base.Rounds), float64(c.New.Rounds)
-	rank := int(n*m/2 - distuv.UnitNormal.Quantile(.975)*math.Sqrt(n*m*(n+m+1)/12))
+	rank := int(n*m/2 - moremath.StdNormal.InvCDF(.975)*math.Sqrt(n*m*(n+m+1)/12))
 	return rank >= 1 && ratios[rank-1] > .5 && ratios[len(ratios)-rank] < 2
 }

@@ -3,8 +3,9 @@ package measure
 import (
 	"math"
 
+	"github.com/aclements/go-moremath/mathx"
+	moremath "github.com/aclements/go-moremath/stats"
 	"github.com/montanaflynn/stats"
-	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // Confidence is the one-sided confidence level of an interval, 0 to 1.
@@ -38,12 +39,31 @@ func (d *Distribution) FractionAbove(threshold float64) Interval {
 func binomialInterval(k, n int64) Interval {
 	i := Interval{0, 1}
 	if k > 0 {
-		i.Low = distuv.Beta{Alpha: float64(k), Beta: float64(n - k + 1)}.Quantile(1 - float64(Final))
+		i.Low = beta{float64(k), float64(n - k + 1)}.quantile(1 - float64(Final))
 	}
 	if k < n {
-		i.High = distuv.Beta{Alpha: float64(k + 1), Beta: float64(n - k)}.Quantile(float64(Final))
+		i.High = beta{float64(k + 1), float64(n - k)}.quantile(float64(Final))
 	}
 	return i
+}
+
+// beta is the beta distribution with the shape parameters a and b.
+type beta struct{ a, b float64 }
+
+func (beta) Bounds() (low, high float64) { return 0, 1 }
+
+func (d beta) CDF(x float64) float64 { return mathx.BetaInc(x, d.a, d.b) }
+
+// maxExactShape is the shape above which a beta distribution is treated as normal, because
+// mathx.BetaInc panics if both shapes are large. The error is about one sample.
+const maxExactShape = 10_000
+
+func (d beta) quantile(p float64) float64 {
+	if min(d.a, d.b) <= maxExactShape {
+		return moremath.InvCDF(d)(p)
+	}
+	mean := d.a / (d.a + d.b)
+	return moremath.NormalDist{Mu: mean, Sigma: math.Sqrt(mean * (1 - mean) / (d.a + d.b + 1))}.InvCDF(p)
 }
 
 // MeanInterval returns Student's t interval for the mean of per-round values. It is unbounded for
@@ -73,5 +93,5 @@ func PredictionInterval(values []float64) Interval {
 
 // studentT returns the critical value of Student's t distribution with df degrees of freedom.
 func studentT(df float64, level Confidence) float64 {
-	return distuv.StudentsT{Mu: 0, Sigma: 1, Nu: df}.Quantile(float64(level))
+	return moremath.InvCDF(moremath.TDist{V: df})(float64(level))
 }

@@ -1,10 +1,6 @@
 package measure
 
-import (
-	"math"
-
-	"gonum.org/v1/gonum/stat"
-)
+import "math"
 
 // Line is a weighted least-squares fit to points whose error is proportional to y.
 type Line struct {
@@ -20,13 +16,24 @@ type Line struct {
 func FitLine(x, y []float64) Line {
 	l := Line{points: float64(len(x)), relativeError: math.Inf(1)}
 	weights := weightsOf(x, y)
-	l.intercept, l.slope = stat.LinearRegression(x, y, weights, false)
-	l.meanX = stat.Mean(x, weights)
+	var sumX, sumY float64
+	for i, w := range weights {
+		l.weight += w
+		sumX += w * x[i]
+		sumY += w * y[i]
+	}
+	l.meanX = sumX / l.weight
+	meanY := sumY / l.weight
+	sumProducts := 0.0
+	for i, w := range weights {
+		l.sumSquaresX += w * (x[i] - l.meanX) * (x[i] - l.meanX)
+		sumProducts += w * (x[i] - l.meanX) * (y[i] - meanY)
+	}
+	l.slope = sumProducts / l.sumSquaresX
+	l.intercept = meanY - l.slope*l.meanX
 	squares := 0.0
 	for i, w := range weights {
 		residual := y[i] - l.intercept - l.slope*x[i]
-		l.weight += w
-		l.sumSquaresX += w * (x[i] - l.meanX) * (x[i] - l.meanX)
 		squares += w * residual * residual
 	}
 	if l.points > 2 { // two points leave no residual
@@ -43,7 +50,7 @@ func weightsOf(x, y []float64) []float64 {
 	}
 	weights := make([]float64, len(x))
 	for i := range x {
-		weights[i] = math.Pow(stat.Mean(at[x[i]], nil), -2)
+		weights[i] = math.Pow(Mean(at[x[i]]), -2)
 	}
 	return weights
 }
