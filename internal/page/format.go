@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/duration"
-
 	"storebench/results/measure"
 )
 
@@ -27,13 +25,25 @@ func Clock(at time.Time) string {
 	return at.Format("15:04:05")
 }
 
-// Duration formats d with three significant digits, or like kubectl from two minutes up: 2m12s, 26h,
-// 9d.
+// Duration formats d with three significant digits, or in whole units from two minutes up: 2m12s,
+// 26h, 9d.
 func Duration(d time.Duration) string {
-	if d < 2*time.Minute {
+	const day = 24 * time.Hour
+	switch {
+	case d < 2*time.Minute:
 		return measure.FormatValue(d.Seconds(), measure.Seconds)
+	case d < 10*time.Minute && d%time.Minute >= time.Second:
+		return fmt.Sprintf("%dm%ds", d/time.Minute, d%time.Minute/time.Second)
+	case d < 3*time.Hour:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	case d < 8*time.Hour && d%time.Hour >= time.Minute:
+		return fmt.Sprintf("%dh%dm", d/time.Hour, d%time.Hour/time.Minute)
+	case d < 2*day:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d < 8*day && d%day >= time.Hour:
+		return fmt.Sprintf("%dd%dh", d/day, d%day/time.Hour)
 	}
-	return duration.HumanDuration(d)
+	return fmt.Sprintf("%dd", d/day)
 }
 
 // Seconds is Duration for a number of seconds.
