@@ -230,7 +230,10 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 		}
 	}
 	for _, label := range flags.labels {
-		if key, _, _ := strings.Cut(label, "="); key == "storage-class" || key == "node" && f.Nodes != nil || key == "zone" && f.Zones != nil {
+		key, _, _ := strings.Cut(label, "=")
+		setsNode := key == "node" && f.Nodes != nil
+		setsZone := key == "zone" && f.Zones != nil
+		if key == "storage-class" || setsNode || setsZone {
 			return usagef("after --: the label %q is set by storebench", key)
 		}
 	}

@@ -228,8 +228,11 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 	}
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
-			near := profiles.Nearest(name, names)
-			return nil, usagef("the cluster has no storage class %q%s; available: %s", name, page.If(near != "", " (did you mean %q?)", near), page.JoinNames(names))
+			hint := ""
+			if near := profiles.Nearest(name, names); near != "" {
+				hint = fmt.Sprintf(" (did you mean %q?)", near)
+			}
+			return nil, usagef("the cluster has no storage class %q%s; available: %s", name, hint, page.JoinNames(names))
 		}
 	}
 	return requested, nil
@@ -252,7 +255,11 @@ func (l classList) Page() page.Page {
 	part := page.Part{Title: "Storage classes", Columns: []string{"name", "provisioner", "reclaim policy", "volume binding"}}
 	for _, c := range l.Classes {
 		names = append(names, c.Metadata.Name)
-		part.Rows = append(part.Rows, []string{c.Metadata.Name + page.If(c.Default(), " (default)"), c.Provisioner, c.ReclaimPolicy, c.VolumeBindingMode})
+		name := c.Metadata.Name
+		if c.Default() {
+			name += " (default)"
+		}
+		part.Rows = append(part.Rows, []string{name, c.Provisioner, c.ReclaimPolicy, c.VolumeBindingMode})
 	}
 	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.ShellJoin(slices.Concat([]string{"storebench", "k8s", "check"}, l.flags, []string{"--storage-class", strings.Join(names, ","), "--size", "20Gi"})...) + "`"}}
 	p.Parts = []page.Part{part}

@@ -16,7 +16,6 @@ import (
 
 	"storebench/internal/k8s/kubectl"
 	"storebench/internal/k8s/manifest"
-	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/compare"
 )
@@ -147,7 +146,11 @@ func (c *Check) runJob(ctx context.Context, v *jobState) {
 	if ctx.Err() != nil && v.failure.Message != "" {
 		v.failure = problemInterrupted
 	}
-	c.progress(v, cmp.Or(page.If(v.failure.Message != "", "no result: %s", v.failure.Message), "done"))
+	if v.failure.Message != "" {
+		c.progress(v, "no result: "+v.failure.Message)
+	} else {
+		c.progress(v, "done")
+	}
 
 	ctx = context.WithoutCancel(ctx)
 	if v.status.Volume == "" { // one that was bound since the last poll may be retained
@@ -170,7 +173,7 @@ func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
 		}
 		switch s := v.status; {
 		case err != nil && time.Since(lastResponse) > apiTimeout:
-			return kubectl.Problem{Message: "the cluster stopped fakeKubectl: " + c.ErrorText(err)}
+			return kubectl.Problem{Message: "the cluster stopped responding: " + c.ErrorText(err)}
 		case err != nil:
 		case s.State == kubectl.Ended:
 			fetches++
@@ -180,10 +183,16 @@ func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
 		case s.State == kubectl.Pending && s.Problem.Permanent:
 			return s.Problem
 		case s.State == kubectl.Pending && time.Since(created) > c.StartTimeout:
-			s.Problem.Message = fmt.Sprintf("the pod did not start within %v", c.StartTimeout) + page.If(s.Problem.Message != "", ": %s", s.Problem.Message)
+			message := fmt.Sprintf("the pod did not start within %v", c.StartTimeout)
+			if s.Problem.Message != "" {
+				message += ": " + s.Problem.Message
+			}
+			s.Problem.Message = message
 			return s.Problem
+		case s.State == kubectl.Pending && s.Problem.Fix != "":
+			c.progress(v, "pending: "+s.Problem.Message)
 		case s.State == kubectl.Pending:
-			c.progress(v, "pending"+page.If(s.Problem.Fix != "", ": %s", s.Problem.Message))
+			c.progress(v, "pending")
 		case time.Since(created) > deadline+deadlineGrace:
 			return kubectl.Problem{Message: fmt.Sprintf("the pod did not finish within %v", deadline), Fix: "check whether the volume hangs or node " + s.Node + " is down"}
 		default:
@@ -270,15 +279,18 @@ const (
 // explainMissingRun returns why a finished pod left no run. err is the error of lastRun.
 func (c *Check) explainMissingRun(s kubectl.Status, err error) kubectl.Problem {
 	message := summarizeTermination(s.Message)
-	hadVerdict := message != "" && (s.ExitCode == exitPass || s.ExitCode == exitFail || s.ExitCode == exitInconclusive)
+	verdictExit := s.ExitCode == exitPass || s.ExitCode == exitFail || s.ExitCode == exitInconclusive
+	hadVerdict := verdictExit && message != ""
 	switch {
 	case s.Problem.Message != "":
 		return s.Problem
 	case hadVerdict && (errors.Is(err, errNoRun) || errors.Is(err, results.ErrTruncated)):
 		return kubectl.Problem{Message: "the pod's log was truncated (termination message: " + message + ")",
 			Fix: "check this class again; if it recurs, raise the kubelet's containerLogMaxSize"}
-	case !errors.Is(err, errNoRun) || message == "":
-		return kubectl.Problem{Message: c.ErrorText(err) + page.If(message != "", " (termination message: %s)", message)}
+	case message == "":
+		return kubectl.Problem{Message: c.ErrorText(err)}
+	case !errors.Is(err, errNoRun):
+		return kubectl.Problem{Message: c.ErrorText(err) + " (termination message: " + message + ")"}
 	case strings.Contains(message, "permission denied"):
 		return kubectl.Problem{Message: message, Fix: "this class may ignore fsGroup: set spec.securityContext.runAsUser to the volume's owner with --overrides"}
 	case s.ExitCode == exitUsage:

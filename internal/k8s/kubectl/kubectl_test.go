@@ -164,7 +164,9 @@ func TestDelete(t *testing.T) {
 					return []byte(list()), nil
 				}}
 				err := k.Delete(t.Context(), testJob(t))
-				if strings.Contains(fmt.Sprint(err), k.DeleteCommand("abc")) != test.wantErr || !test.wantErr && (err != nil || test.claims > 0) {
+				hasHint := strings.Contains(fmt.Sprint(err), k.DeleteCommand("abc"))
+				deleted := err == nil && test.claims <= 0
+				if hasHint != test.wantErr || !test.wantErr && !deleted {
 					t.Errorf("Delete() = %v with %d polls left, want error: %v", err, test.claims, test.wantErr)
 				}
 			})

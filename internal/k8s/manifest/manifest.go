@@ -288,12 +288,7 @@ const maxName = 63
 // objectName joins parts into a valid name. If it must be changed or truncated, a hash keeps it unique.
 func objectName(parts ...string) string {
 	full := strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "-")
-	name := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' {
-			return r
-		}
-		return '-'
-	}, strings.ToLower(full))
+	name := notInName.ReplaceAllString(strings.ToLower(full), "-")
 	if name == full && len(name) <= maxName {
 		return name
 	}
@@ -306,6 +301,7 @@ func objectName(parts ...string) string {
 var (
 	subdomain  = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$`)
 	labelValue = regexp.MustCompile(`^[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$`)
+	notInName  = regexp.MustCompile(`[^a-z0-9-]`)
 	quantity   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?(k|M|G|T|P|Ki|Mi|Gi|Ti|Pi)?$`)
 	imageName  = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9._/:@]*$`)
 	// urlCredentials matches a URL with a user, password or token.

@@ -197,7 +197,8 @@ func TestObjectName(t *testing.T) {
 	names := map[string]bool{}
 	for _, class := range []string{"gp3", "a.b", "a-b", "A-B", long, long + "b"} {
 		name := objectName("storebench", class, "")
-		if len(name) > maxName || !subdomain.MatchString(name) || strings.Contains(name, ".") || names[name] {
+		valid := len(name) <= maxName && subdomain.MatchString(name) && !strings.Contains(name, ".")
+		if !valid || names[name] {
 			t.Errorf("class %s: name %s is invalid or not unique", class, name)
 		}
 		names[name] = true
