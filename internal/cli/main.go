@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/worker"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/exporter"
+	"storebench/internal/monitor/exporter"
 	"storebench/internal/nats/monitor"
 	"storebench/results/measure"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/page/html"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/sys/userfile"
 	"storebench/internal/volumetype"
 	"storebench/results/measure"

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 )
 
 // The causes that doctor must distinguish.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/simulate/faultfs"
 )
 
 func main() {

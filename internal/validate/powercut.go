@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/powercut"
+	"storebench/internal/simulate/faultfs"
 )
 
 // powercutCase cuts the power of a real kernel in QEMU, which then has to recover its file

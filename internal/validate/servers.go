@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/simulate/faultfs"
 )
 
 // allServers are the indexes of a cluster's servers.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"

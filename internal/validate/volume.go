@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 )
 
 // volumeSize is the default size of a simulated volume in bytes.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/results/measure"
 )
 

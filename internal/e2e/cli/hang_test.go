@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 )

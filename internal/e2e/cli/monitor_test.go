@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/scripttest"

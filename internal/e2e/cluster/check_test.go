@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/testutil/volumetest"

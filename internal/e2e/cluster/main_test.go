@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 )

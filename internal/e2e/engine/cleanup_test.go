@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"

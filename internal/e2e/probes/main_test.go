@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 	"storebench/probes"
 	"storebench/results/measure"

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/engine/task"
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 	"storebench/internal/worker"
 	"storebench/probes"

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/faultfs"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/scripttest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 )
 
 const runPrefix = "volumetest-" // of the directory of a run

@@ -5,7 +5,7 @@ package volumetest
 import (
 	"testing"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 )
 
 // Block creates a block volume, by default of 512 MiB, and closes it when the test ends.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 )
 

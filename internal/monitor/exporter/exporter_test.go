@@ -22,7 +22,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 
-	"storebench/internal/engine/watch"
+	"storebench/internal/monitor/watch"
 	"storebench/internal/nats/monitor"
 	"storebench/results/measure"
 	"storebench/results/system"

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 )
 

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/watch"
+	"storebench/internal/monitor/watch"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page/html"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"storebench/internal/engine/watch"
+	"storebench/internal/monitor/watch"
 	"storebench/results/measure"
 )
 
