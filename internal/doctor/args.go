@@ -121,7 +121,11 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 // httpURL parses arg and reports whether it is an HTTP or HTTPS URL.
 func httpURL(arg string) (*url.URL, bool) {
 	u, err := url.Parse(arg)
-	return u, err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if err != nil {
+		return u, false
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	return u, isHTTP && u.Host != ""
 }
 
 // configMapKind matches a ConfigMap as kubectl prints it.

@@ -67,7 +67,8 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if !o.hasSources() && len(e.Servers) == 0 && e.Store == nil && e.Logs == nil && len(c.processes) > 0 {
+	noServerEvidence := len(e.Servers) == 0 && e.Store == nil && e.Logs == nil
+	if !o.hasSources() && noServerEvidence && len(c.processes) > 0 {
 		for i := range e.Gaps { // the machine's facts alone do not clear a server
 			e.Gaps[i].Required = true
 		}
@@ -137,7 +138,9 @@ func (c *collector) correlate(e *Evidence) {
 // checkNotEmpty returns an error if e holds nothing to diagnose.
 func (c *collector) checkNotEmpty(e *Evidence) error {
 	hung := slices.ContainsFunc(e.Gaps, func(g Gap) bool { return g.Hung })
-	if hung || len(e.Servers)+len(e.Heaps)+len(e.Configs) > 0 || e.Logs != nil || e.Store != nil || e.Machine != nil || e.Probe != nil {
+	fromServers := len(e.Servers)+len(e.Heaps)+len(e.Configs) > 0 || e.Logs != nil
+	fromVolume := e.Store != nil || e.Machine != nil || e.Probe != nil
+	if hung || fromServers || fromVolume {
 		return nil
 	}
 	if len(e.Gaps) == 0 {

@@ -53,7 +53,8 @@ func (c *collector) discover(ctx context.Context, e *Evidence) stage {
 		for _, s := range facts.Servers {
 			c.storeUsage[s.PID] = s.Store
 		}
-		if err != nil || c.Store == "" && (!automatic || len(c.processes) == 0) {
+		nothingToDiscover := c.Store == "" && (!automatic || len(c.processes) == 0)
+		if err != nil || nothingToDiscover {
 			return err
 		}
 		if c.Store == "" && c.storeDir != "" {

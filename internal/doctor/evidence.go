@@ -120,7 +120,9 @@ func downgradePast(findings, live []diagnosis.Finding, now time.Time) []diagnosi
 		f := &findings[i]
 		lostData := f.Kind == diagnosis.Damaged || f.Kind == diagnosis.NotPersistent
 		lastingError := f.Kind == diagnosis.Full || f.Kind == diagnosis.IOError || f.Kind == diagnosis.Permission
-		if f.Until.IsZero() || now.Sub(f.Until) < pastAfter || lostData || lastingError && degraded {
+		recent := f.Until.IsZero() || now.Sub(f.Until) < pastAfter
+		persists := lostData || lastingError && degraded
+		if recent || persists {
 			continue
 		}
 		if f.Severity = min(f.Severity, diagnosis.Warning); degraded || f.Storage == diagnosis.Unknown {

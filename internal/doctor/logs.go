@@ -111,7 +111,8 @@ func (c *collector) readLogTail(ctx context.Context, name string, idleTimeout ti
 	source := analyzer.Source(logLabels([]string{name})[0])
 	err = serverlog.Parser{Now: c.now}.Read(in, func(e serverlog.Event) {
 		first = cmp.Or(first, e.At)
-		recent = recent || !e.Foreign && (e.At.IsZero() || !e.At.Before(analyzer.Since))
+		inWindow := e.At.IsZero() || !e.At.Before(analyzer.Since)
+		recent = recent || !e.Foreign && inWindow
 		source.Add(e)
 	})
 	switch {

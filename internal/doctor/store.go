@@ -48,7 +48,8 @@ func (c *collector) readStore(ctx context.Context, e *Evidence) error {
 		return err
 	case err != nil:
 		// A volume need not hold a store, unless the user asks to verify one.
-		required := c.Store != "" && (!c.volumeOnly || c.Deep || !cmderr.IsUsage(err))
+		optional := c.volumeOnly && !c.Deep && cmderr.IsUsage(err)
+		required := c.Store != "" && !optional
 		e.Gaps = append(e.Gaps, c.gap(diagnosis.Store, c.storeDir, err, required))
 	default:
 		facts.Store.Dir = strings.TrimPrefix(facts.Store.Dir, c.storeRoot)

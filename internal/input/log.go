@@ -93,7 +93,8 @@ func (l Log) Open(ctx context.Context) (io.ReadCloser, error) {
 		return t.Open(ctx, l.IdleTimeout, onEvent)
 	}
 	f, isFile := l.Stdin.(*os.File)
-	if number == 0 && isFile && isRegular(f) && runtime.GOOS != "windows" {
+	redirected := number == 0 && isFile && isRegular(f)
+	if redirected && runtime.GOOS != "windows" {
 		t.Name, t.Handle = "stdin", f
 		return t.Open(ctx, l.IdleTimeout, onEvent)
 	}

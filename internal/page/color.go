@@ -38,5 +38,6 @@ func useColor(w io.Writer) bool {
 // /dev/null, which is harmless.
 func IsTerminal(f *os.File) bool {
 	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0 && os.Getenv("TERM") != "dumb" && text.ANSICodesSupported
+	isTerminal := err == nil && info.Mode()&os.ModeCharDevice != 0
+	return isTerminal && os.Getenv("TERM") != "dumb" && text.ANSICodesSupported
 }

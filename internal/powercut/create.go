@@ -70,7 +70,9 @@ func (r *createReader) check(n uint64) opState {
 	if errors.Is(err, fs.ErrNotExist) {
 		return opMissing
 	}
-	if got, ok := r.tag.parse(data); err == nil && ok && got == n && len(data) == fileSize {
+	got, ok := r.tag.parse(data)
+	matches := ok && got == n && len(data) == fileSize
+	if err == nil && matches {
 		return opIntact
 	}
 	return opCorrupt

@@ -117,7 +117,9 @@ func (r streamReader) check(n uint64) opState {
 	if err == nil && data == nil {
 		return opMissing
 	}
-	if got, ok := r.tag.parse(data); err == nil && ok && got == n && len(data) == messageSize {
+	got, ok := r.tag.parse(data)
+	matches := ok && got == n && len(data) == messageSize
+	if err == nil && matches {
 		return opIntact
 	}
 	return opCorrupt

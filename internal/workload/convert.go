@@ -136,7 +136,8 @@ func readStore(ctx context.Context, dir string, progress func(files, bytes int64
 	uncounted, bytes := false, int64(0)
 	for _, s := range store.Streams {
 		totals := s.Log.Totals()
-		uncounted = uncounted || s.Log.BlockBytes > 0 && (totals == nil || totals.Msgs == 0)
+		noCount := totals == nil || totals.Msgs == 0
+		uncounted = uncounted || s.Log.BlockBytes > 0 && noCount
 		bytes += s.Log.BlockBytes
 	}
 	for _, g := range store.Groups {

@@ -34,14 +34,18 @@ type Source struct{ Location, Creds string }
 // isDirectory reports whether the location is written like a path.
 func (src Source) isDirectory() bool {
 	host, _, _ := strings.Cut(src.Location, "/")
-	path := filepath.IsAbs(src.Location) || strings.HasPrefix(src.Location, ".") || filepath.Base(src.Location) != src.Location && !strings.Contains(host, ":")
+	relativePath := filepath.Base(src.Location) != src.Location && !strings.Contains(host, ":")
+	explicitPath := filepath.IsAbs(src.Location) || strings.HasPrefix(src.Location, ".")
+	path := explicitPath || relativePath
 	return path && filepath.Ext(src.Location) != ".json" // a context file
 }
 
 // isMonitor reports whether the location is an HTTP URL or a host:port monitoring address.
 func (src Source) isMonitor() bool {
 	scheme, _, isURL := strings.Cut(src.Location, "://")
-	return !src.isDirectory() && (isURL && strings.HasPrefix(scheme, "http") || !isURL && strings.Contains(src.Location, ":"))
+	httpURL := isURL && strings.HasPrefix(scheme, "http")
+	hostAndPort := !isURL && strings.Contains(src.Location, ":")
+	return !src.isDirectory() && (httpURL || hostAndPort)
 }
 
 // Name returns the source without credentials.

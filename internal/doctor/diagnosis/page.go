@@ -71,7 +71,11 @@ func (r *Report) otherFindingsPart(verbose bool) page.Part {
 		case verbose && (i >= r.related || len(evidence) > 0):
 			for _, s := range f.Steps {
 				if !slices.Contains(r.Steps, s) {
-					evidence = append(evidence, s.Text+page.If(s.Command != "", " `%s`", s.Command))
+					text := s.Text
+					if s.Command != "" {
+						text += " `" + s.Command + "`"
+					}
+					evidence = append(evidence, text)
 				}
 			}
 		case i < r.related:

@@ -102,8 +102,11 @@ func (r *Report) rank() {
 	primary := r.Findings[0]
 	var related, others []Finding
 	for _, f := range r.Findings[1:] {
-		sameFault := f.Severity > Clear && f.Kind == primary.Kind && f.Cause == primary.Cause && (f.Kind != "" || f.Cause != "")
-		if sameFault || f.isSymptom() && (primary.explainsSymptoms() || primary.isSymptom()) {
+		classified := f.Kind != "" || f.Cause != ""
+		sameClass := f.Kind == primary.Kind && f.Cause == primary.Cause
+		sameFault := f.Severity > Clear && sameClass && classified
+		relatedSymptom := f.isSymptom() && (primary.explainsSymptoms() || primary.isSymptom())
+		if sameFault || relatedSymptom {
 			related = append(related, f)
 		} else {
 			others = append(others, f)
@@ -134,7 +137,8 @@ func (r *Report) summarizeFindings() {
 	primary := r.Findings[0]
 	r.Storage, r.Kind, r.Cause, r.Since = primary.Storage, primary.Kind, primary.Cause, primary.Since
 	for _, f := range r.Findings[:r.related] {
-		if f.Storage == primary.Storage && f.Severity == primary.Severity && (f.Kind != "" || f.ID == primary.ID) {
+		sameVerdict := f.Storage == primary.Storage && f.Severity == primary.Severity
+		if sameVerdict && (f.Kind != "" || f.ID == primary.ID) {
 			r.Nodes = append(r.Nodes, f.Nodes...)
 		}
 	}

@@ -89,7 +89,8 @@ func (s *Source) Add(e serverlog.Event) {
 	s.last = e.At
 	seg := s.segmentOf(&e)
 	seg.recordServerInfo(&e)
-	if !e.At.IsZero() && (e.At.Before(a.Since) || !a.Until.IsZero() && e.At.After(a.Until)) {
+	outsideWindow := e.At.Before(a.Since) || !a.Until.IsZero() && e.At.After(a.Until)
+	if !e.At.IsZero() && outsideWindow {
 		return
 	}
 	a.selected++
@@ -196,8 +197,10 @@ func (a *Analyzer) Analyze() diagnosis.Analysis {
 	if a.selected == 0 {
 		return result
 	}
-	result.Checked = page.JoinNonEmpty(measure.Plural(len(nodes), "node"), measure.Plural(a.selected, "line"),
-		page.If(!first.IsZero(), "%s to %s", page.Time(first), page.Time(last)))
+	result.Checked = page.JoinNonEmpty(measure.Plural(len(nodes), "node"), measure.Plural(a.selected, "line"))
+	if !first.IsZero() {
+		result.Checked += fmt.Sprintf(", %s to %s", page.Time(first), page.Time(last))
+	}
 	if a.foreign > 0 {
 		result.NotChecked = append(result.NotChecked, measure.Plural(a.foreign, "unrecognized log line"))
 	}

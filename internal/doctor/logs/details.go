@@ -28,7 +28,10 @@ func details(observations []observation, step time.Duration) []page.Part {
 	table := page.Part{Title: "Log signals", Columns: []string{"signal", "#lines", "#max", "first", "last", "nodes"}}
 	for _, sig := range signals {
 		t := totals[sig]
-		worst := page.If(t.peak > 0, "%s", measure.Comma(t.peak))
+		var worst string
+		if t.peak > 0 {
+			worst = measure.Comma(t.peak)
+		}
 		if t.took > 0 {
 			worst = page.Duration(t.took)
 		}

@@ -6,7 +6,6 @@ import (
 
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/serverlog"
-	"storebench/internal/page"
 )
 
 // storageFinding returns a Failing finding that is attributed to storage.
@@ -184,7 +183,8 @@ func (t *total) mayDeleteMeta() bool {
 	return slices.ContainsFunc(t.nodes, func(n *node) bool {
 		r := n.runs[len(n.runs)-1]
 		standalone := r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready] && !r.clustered()
-		return !standalone && (n.version == "" || n.versionBefore(12, 9) || n.version == "2.14.0")
+		affectedVersion := n.version == "" || n.versionBefore(12, 9) || n.version == "2.14.0"
+		return !standalone && affectedVersion
 	})
 }
 
@@ -228,7 +228,10 @@ func refineWriteFailure(in *incident, t *total, f *diagnosis.Finding) bool {
 	if containsAny(t.example, "invalid argument", "not supported", "not implemented", "bad file descriptor", "short write", "timed out", "ncorrect") {
 		f.Storage, f.Kind, f.Summary, f.Steps = diagnosis.Likely, diagnosis.IOError, "The file system of {node} rejects writes", nil
 	}
-	f.Evidence = []string{page.If(f.Kind == "", "The line names no operating system error, so the cause may be the volume or the server.")}
+	f.Evidence = nil
+	if f.Kind == "" {
+		f.Evidence = []string{"The line names no operating system error, so the cause may be the volume or the server."}
+	}
 	return unlessExplained(in, t, f)
 }
 

@@ -69,16 +69,23 @@ func (n *node) isStartupNoise(i int, t *tally, unhealthy map[*run]bool) bool {
 		return true
 	}
 	repeats := func(i int) bool {
-		return i > 0 && i+1 < len(n.runs) && unhealthy[n.runs[i]] && unhealthy[n.runs[i+1]] && n.runs[i].end.Sub(n.runs[i].start) < probeWindow
+		if i <= 0 || i+1 >= len(n.runs) {
+			return false
+		}
+		this, next := n.runs[i], n.runs[i+1]
+		return unhealthy[this] && unhealthy[next] && this.end.Sub(this.start) < probeWindow
 	}
 	outlived := cmp.Or(r.end, n.last).Sub(t.last) > startupGrace
-	return !repeats(i) && !repeats(i-1) && (r.seen[serverlog.MetaLeader] || outlived && !r.clustered())
+	recovered := r.seen[serverlog.MetaLeader] || outlived && !r.clustered()
+	return !repeats(i) && !repeats(i-1) && recovered
 }
 
 // startedOrStoppedNear reports whether the node started or began an orderly shutdown around that time.
 func (n *node) startedOrStoppedNear(at time.Time) bool {
 	return slices.ContainsFunc(n.runs, func(r *run) bool {
-		return r.segment != nil && at.Sub(r.start).Abs() <= startupGrace || r.stopped() && at.Sub(r.end).Abs() <= startupGrace
+		nearStart := r.segment != nil && at.Sub(r.start).Abs() <= startupGrace
+		nearStop := r.stopped() && at.Sub(r.end).Abs() <= startupGrace
+		return nearStart || nearStop
 	})
 }
 
@@ -95,7 +102,10 @@ func (n *node) derivedObservations() (all []observation) {
 				add(leaderless, from, to, "JetStream cluster no metadata leader")
 			}
 		}
-		if until := cmp.Or(r.ready, r.end, n.last); r.segment != nil && !r.start.IsZero() && until.Sub(r.start) >= longOperation && (!r.replaced || !r.ready.IsZero()) {
+		until := cmp.Or(r.ready, r.end, n.last)
+		startKnown := r.segment != nil && !r.start.IsZero()
+		endKnown := !r.replaced || !r.ready.IsZero()
+		if startKnown && endKnown && until.Sub(r.start) >= longOperation {
 			add(slowStart, r.start, until, "Starting nats-server")
 		}
 	}
@@ -182,7 +192,10 @@ func (t *total) quote() string {
 	if t.count > 1 {
 		return fmt.Sprintf("%s logged %s such as: %s", t.formatNodes(), measure.Plural(t.count, "line"), t.example)
 	}
-	return page.If(t.count == 1, "%s logged: %s", t.formatNodes(), t.example)
+	if t.count == 1 {
+		return fmt.Sprintf("%s logged: %s", t.formatNodes(), t.example)
+	}
+	return ""
 }
 
 // formatMax formats the maximum duration of t, which is unknown if the lines were truncated.
@@ -190,7 +203,10 @@ func (t *total) formatMax() string {
 	if t.took == 0 {
 		return "too long"
 	}
-	return page.If(t.count > 1, "up to ") + page.Duration(t.took)
+	if t.count > 1 {
+		return "up to " + page.Duration(t.took)
+	}
+	return page.Duration(t.took)
 }
 
 // incidentFindings applies the rules to each incident, newest first. It omits a finding if a newer
@@ -201,7 +217,8 @@ func incidentFindings(nodes []*node, observations []observation) (findings []dia
 		for _, f := range slices.Concat(in.errorFindings(), in.slowStorage(), in.symptoms()) {
 			sameID := func(newer diagnosis.Finding) bool { return newer.ID == f.ID && newer.Severity >= f.Severity }
 			sameNodes := func(newer diagnosis.Finding) bool { return sameID(newer) && slices.Equal(newer.Nodes, f.Nodes) }
-			if !slices.ContainsFunc(findings, sameID) || f.Kind != "" && len(findings) < maxFindings && !slices.ContainsFunc(findings, sameNodes) {
+			faultOnOtherNodes := f.Kind != "" && len(findings) < maxFindings && !slices.ContainsFunc(findings, sameNodes)
+			if !slices.ContainsFunc(findings, sameID) || faultOnOtherNodes {
 				findings = append(findings, f)
 			}
 		}

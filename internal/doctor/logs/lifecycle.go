@@ -33,7 +33,20 @@ func lifecycleFindings(nodes []*node, observations []observation) (findings []di
 }
 
 // formatAt formats a time for a sentence, or returns "" if it is unknown.
-func formatAt(t time.Time) string { return page.If(!t.IsZero(), " at %s", page.Time(t)) }
+func formatAt(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return " at " + page.Time(t)
+}
+
+// formatLast formats the time of the last of several events for a sentence, or returns "" if it is unknown.
+func formatLast(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return ", last" + formatAt(t)
+}
 
 // lostState detects the latest start at which the node lacked data that it had before. The server
 // does not warn of that.
@@ -43,6 +56,8 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 	for i, r := range n.runs {
 		var f diagnosis.Finding
 		fresh, restored := r.seen[serverlog.Bootstrapping], r.seen[serverlog.StreamRestored]
+		hadStreams := i > 0 && n.runs[i-1].seen[serverlog.StreamRestored]
+		readyStandalone := !r.clustered() && r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready]
 		switch {
 		case fresh && restored:
 			f = storageFinding("meta-lost", diagnosis.Likely, diagnosis.Damaged, "{node} started with its streams but without cluster metadata",
@@ -60,7 +75,7 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 			f = storageFinding("store-empty", diagnosis.Likely, diagnosis.NotPersistent, "{node} joined with an empty store",
 				fmt.Sprintf("%s found no JetStream state%s, while other servers had theirs. This is normal only for a new server.", n.name, formatAt(r.start)))
 			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
-		case i > 0 && n.runs[i-1].seen[serverlog.StreamRestored] && !restored && !r.clustered() && r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready]:
+		case hadStreams && !restored && readyStandalone:
 			f = storageFinding("streams-gone", diagnosis.Likely, diagnosis.NotPersistent, "{node} restarted without its streams",
 				fmt.Sprintf("%s restored no stream%s, although it did at the previous start. This is normal only if all were deleted.", n.name, formatAt(r.start)))
 			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
@@ -90,16 +105,20 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 	var kills []*run
 	var catchup *observation
 	for _, r := range n.runs {
-		if !r.killed() || catchup == nil && r.segment == nil && !r.replaced && !r.oom {
+		certainKill := r.segment != nil || r.replaced || r.oom
+		if !r.killed() || catchup == nil && !certainKill {
 			continue
 		}
-		if len(kills) > 0 && r.end.Sub(kills[len(kills)-1].end) > loopWindow && len(kills) == 1 && !kills[0].oom {
+		singleKill := len(kills) == 1 && !kills[0].oom
+		if singleKill && r.end.Sub(kills[0].end) > loopWindow {
 			kills, catchup = nil, nil
 		}
 		for i := 0; catchup == nil && i < len(observations); i++ {
 			o := &observations[i]
-			backlog := o.signal == catchupLong || o.signal == catchupFail || o.node == n && (o.signal == pending || o.signal == overrun)
-			if backlog && !o.first.After(r.end) && !o.last.Before(r.start) && r.end.Sub(o.last) <= loopWindow {
+			ownBacklog := o.node == n && (o.signal == pending || o.signal == overrun)
+			backlog := o.signal == catchupLong || o.signal == catchupFail || ownBacklog
+			duringRun := !o.first.After(r.end) && !o.last.Before(r.start)
+			if backlog && duringRun && r.end.Sub(o.last) <= loopWindow {
 				catchup = o
 			}
 		}
@@ -110,8 +129,12 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 		return nil
 	}
 	last := kills[len(kills)-1].end
+	var killer string
+	if oom {
+		killer = " by the OOM killer"
+	}
 	f := storageFinding("catchup-kills", diagnosis.Likely, diagnosis.CatchupMemory, "{node} probably runs out of memory while catching up",
-		fmt.Sprintf("%s was killed %s%s%s.", n.name, formatTimes(int64(len(kills))), page.If(oom, " by the OOM killer"), page.If(!last.IsZero(), ", last%s", formatAt(last))),
+		fmt.Sprintf("%s was killed %s%s%s.", n.name, formatTimes(int64(len(kills))), killer, formatLast(last)),
 		fmt.Sprintf("Before that, %s logged: %s", catchup.node.name, catchup.example),
 		"A replica holds new Raft entries in memory until it has caught up, so a slow disk increases its memory use.")
 	f.Since, f.Until = catchup.first, last
@@ -129,7 +152,9 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 		if len(chain) > 0 && r.end.Sub(chain[len(chain)-1].end) > loopWindow {
 			chain = nil
 		}
-		if chain = append(chain, r); len(chain) >= minOrderlyLoop || len(chain) > 1 && r.failed() && chain[len(chain)-2].failed() {
+		chain = append(chain, r)
+		failedTwice := len(chain) > 1 && r.failed() && chain[len(chain)-2].failed()
+		if len(chain) >= minOrderlyLoop || failedTwice {
 			loop = chain
 		}
 		if r.killed() && !r.oom && !r.seen[serverlog.UnitFailed] {
@@ -141,7 +166,7 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	case loop != nil:
 		f = nonStorageFinding("restart-loop", "{node} is in a restart loop", checkExitReason)
 		f.Since, f.Until = loop[0].end, loop[len(loop)-1].end
-		f.Evidence = []string{fmt.Sprintf("%s crashed, was killed or was stopped soon after its start %s%s.", n.name, formatTimes(int64(len(loop))), page.If(!f.Until.IsZero(), ", last%s", formatAt(f.Until)))}
+		f.Evidence = []string{fmt.Sprintf("%s crashed, was killed or was stopped soon after its start %s%s.", n.name, formatTimes(int64(len(loop))), formatLast(f.Until))}
 		if slices.ContainsFunc(loop, (*run).interruptedRecovery) {
 			f.Storage = diagnosis.Unknown
 			f.Evidence = append(f.Evidence, "It was stopped before it had recovered its streams, as happens when a slow volume exceeds a startup probe.")
@@ -168,14 +193,16 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 // nor crashed.
 func (r *run) interruptedRecovery() bool {
 	recovering := r.seen[serverlog.RestoreStarting] || r.seen[serverlog.StreamRestored] || r.seen[serverlog.Recovering]
-	return recovering && !r.seen[serverlog.Ready] && !r.seen[serverlog.Died] && !r.seen[serverlog.Panic]
+	return recovering && !r.seen[serverlog.Ready] && !r.crashed()
 }
 
 // incompleteStart reports a log that ends during startup.
 func (n *node) incompleteStart() *diagnosis.Finding {
 	r := n.runs[len(n.runs)-1]
 	starting := r.segment != nil && !r.segment.warned || r.interruptedRecovery()
-	if !starting || r.seen[serverlog.Ready] || r.seen[serverlog.MetaLeader] || r.stopped() || r.failed() {
+	started := r.seen[serverlog.Ready] || r.seen[serverlog.MetaLeader]
+	ended := r.stopped() || r.failed()
+	if !starting || started || ended {
 		return nil
 	}
 	f := symptom("start-incomplete", "{node} has not finished starting")

@@ -57,7 +57,8 @@ func (s *segment) addTransition(e *serverlog.Event) bool {
 		s.stopped = e.At
 	}
 	t := transition{e.At, e.Kind, e.Subject == "oom-kill" || e.Fault == serverlog.NoMemory, s}
-	if n := len(s.transitions); n > 0 && (e.Kind == serverlog.RestoreStarting || e.Kind == serverlog.StreamRestored) && s.transitions[n-1].kind == serverlog.StreamRestored {
+	restoring := e.Kind == serverlog.RestoreStarting || e.Kind == serverlog.StreamRestored
+	if n := len(s.transitions); n > 0 && restoring && s.transitions[n-1].kind == serverlog.StreamRestored {
 		return false
 	}
 	s.transitions = append(s.transitions, t)
@@ -122,13 +123,20 @@ func (r *run) stopped() bool { return r.seen[serverlog.ShuttingDown] }
 
 // killed reports whether the process ended without a shutdown or an error of its own.
 func (r *run) killed() bool {
-	ended := r.stopped() || r.seen[serverlog.Died] || r.seen[serverlog.Panic]
-	return r.oom || !ended && (r.replaced || r.seen[serverlog.UnitFailed])
+	ended := r.stopped() || r.crashed()
+	vanished := !ended && (r.replaced || r.seen[serverlog.UnitFailed])
+	return r.oom || vanished
 }
 
 // failed reports whether the process ended abnormally, or was stopped before it was ready.
 func (r *run) failed() bool {
-	return r.killed() || r.seen[serverlog.Died] || r.seen[serverlog.Panic] || r.replaced && r.segment != nil && !r.seen[serverlog.Ready]
+	neverReady := r.replaced && r.segment != nil && !r.seen[serverlog.Ready]
+	return r.killed() || r.crashed() || neverReady
+}
+
+// crashed reports whether the run logged a fatal error or a panic.
+func (r *run) crashed() bool {
+	return r.seen[serverlog.Died] || r.seen[serverlog.Panic]
 }
 
 // shortLived reports whether the process was replaced within the time in which a failing probe restarts a pod.

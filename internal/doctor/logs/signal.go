@@ -87,7 +87,11 @@ var kindSignals = map[serverlog.Kind]signal{
 
 // handledByRules reports whether lines with this signal are left to the rules instead of being listed as warnings.
 func (s signal) handledByRules() bool {
-	return s != noSignal && s != slowClient && s != raftRetry && s != routeReset && s != indexOutdated
+	switch s {
+	case noSignal, slowClient, raftRetry, routeReset, indexOutdated:
+		return false
+	}
+	return true
 }
 
 // Thresholds for single lines.
@@ -202,8 +206,9 @@ func classifySnapshot(e *serverlog.Event) signal {
 		compress, _ := time.ParseDuration(m[2])
 		work = marshal + compress
 	}
+	mostlyWaited := m != nil && work < e.Took/2
 	switch {
-	case m != nil && work < e.Took/2 && !strings.Contains(e.Text, " generation ") && e.Count < manyAssets:
+	case mostlyWaited && !strings.Contains(e.Text, " generation ") && e.Count < manyAssets:
 		return metaLockWait
 	case e.Count >= manyAssets || m != nil && e.Bytes >= smallSnapshot:
 		return metaOversized
@@ -230,7 +235,8 @@ func classifySubscription(subject string) signal {
 
 // isMessageSubject reports whether subject is an application's, including those of KV and object stores.
 func isMessageSubject(subject string) bool {
-	return subject != "" && subject[0] != '$' && subject[0] != '_' || strings.HasPrefix(subject, "$KV.") || strings.HasPrefix(subject, "$O.")
+	userSubject := subject != "" && subject[0] != '$' && subject[0] != '_'
+	return userSubject || strings.HasPrefix(subject, "$KV.") || strings.HasPrefix(subject, "$O.")
 }
 
 // classifyClosedRoute returns the signal for the reason a route was closed. It sets e.Subject to the
@@ -272,7 +278,8 @@ func (t *tally) add(e *serverlog.Event) {
 		line.example = redact(e.Text)
 	}
 	t.merge(&line)
-	if e.Subject != "" && e.Kind != serverlog.SubscriptionSlow && len(t.subjects) < maxSubjects && !slices.Contains(t.subjects, e.Subject) {
+	hasSubject := e.Subject != "" && e.Kind != serverlog.SubscriptionSlow
+	if hasSubject && len(t.subjects) < maxSubjects && !slices.Contains(t.subjects, e.Subject) {
 		t.subjects = append(t.subjects, truncate(e.Subject))
 	}
 }

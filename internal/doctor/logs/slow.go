@@ -36,14 +36,17 @@ var (
 // cpuStarved reports whether the slow lines have the pattern of CPU contention or a paused process.
 func (in *incident) cpuStarved() bool {
 	cpu, disk := in.count(cpuWaits...), in.count(usageWait, createWait, raftWait)
-	return (cpu >= minWaits && cpu > 2*disk || in.count(metaEncode) > 0 && disk == 0) && !in.blockedByClients()
+	mostlyCPU := cpu >= minWaits && cpu > 2*disk
+	onlyEncoding := in.count(metaEncode) > 0 && disk == 0
+	return (mostlyCPU || onlyEncoding) && !in.blockedByClients()
 }
 
 // blockedByClients reports whether all slow lines are read loops that waited for a slow client
 // until write_deadline (flushClients in nats-server).
 func (in *incident) blockedByClients() bool {
 	deadline, loops := in.sum(slowClient).took, in.sum(clientLoop, routeLoop)
-	return deadline > 0 && loops.count == in.count(allWaits...) && loops.took >= deadline && loops.took <= deadline+deadline/5
+	matchesDeadline := loops.took >= deadline && loops.took <= deadline+deadline/5
+	return deadline > 0 && loops.count == in.count(allWaits...) && matchesDeadline
 }
 
 // lockContended reports whether the JetStream lock was repeatedly held for seconds. A slow create request
@@ -72,14 +75,19 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 	if starved && (snapshot.took < longSnapshot || snapshot.took <= in.sum(cpuWaits...).took) {
 		snapshot = &total{} // a snapshot is also slow under CPU contention, but no slower than everything else
 	}
-	slowSnapshots := snapshot.count > 1 || snapshot.took >= longSnapshot || snapshot.count > 0 && in.count(metaLockWait, raftWait, usageWait) > 0
-	if state.count+lock.count+stuck.count == 0 && !slowSnapshots && !contended || in.sumOn(stuck.nodes, storageFaults...).count > 0 && state.count == 0 {
+	snapshotWithWaits := snapshot.count > 0 && in.count(metaLockWait, raftWait, usageWait) > 0
+	slowSnapshots := snapshot.count > 1 || snapshot.took >= longSnapshot || snapshotWithWaits
+	noEvidence := state.count+lock.count+stuck.count == 0 && !slowSnapshots && !contended
+	explainedByFault := in.sumOn(stuck.nodes, storageFaults...).count > 0 && state.count == 0
+	if noEvidence || explainedByFault {
 		return nil
 	}
 
 	f := storageFinding("slow-storage", diagnosis.Likely, diagnosis.Slow, "Storage is probably too slow on {node}")
 	effects := in.count(allWaits...) + in.count(streamLag, pending, acksAhead, noQuorum, overrun)
-	if state.count > 0 && (state.bytes < smallState || effects > 0) || snapshot.took >= longSnapshot && (contended || in.count(raftWait) > 0) {
+	slowStateWrite := state.count > 0 && (state.bytes < smallState || effects > 0)
+	blockingSnapshot := snapshot.took >= longSnapshot && (contended || in.count(raftWait) > 0)
+	if slowStateWrite || blockingSnapshot {
 		f.Storage, f.Summary = diagnosis.Yes, "Storage is too slow on {node}"
 	}
 	// A node that waits for its own lock, or keeps losing quorum, has a problem of its own.
@@ -98,17 +106,38 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 
 	held := in.sum(diskWaits...)
 	oldSemaphore := slices.ContainsFunc(suspects, func(n *node) bool { return n.version != "" && !natsfs.HasMaxConcurrentIO(n.version) })
-	return []diagnosis.Finding{t.apply(f,
-		page.If(state.count > 0, "WriteFullState took %s%s on %s (expected: under 100 ms).", state.formatMax(), page.If(state.bytes > 0, " for %s", page.Size(state.bytes)), state.formatNodes()),
-		page.If(state.bytes >= smallState, "A stream with millions of subjects or deleted messages also has a slow index."),
-		page.If(lock.count > 0, "Applying a stream's limits took %s on %s; a very large stream can also cause this.", lock.formatMax(), lock.formatNodes()),
-		page.If(snapshot.count > 0, "A metadata snapshot took %s%s on %s (expected: under 1 s).", snapshot.formatMax(), formatAssetCounts(snapshot), snapshot.formatNodes()),
-		page.If(stuck.count > 0, "For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.formatNodes(), measure.Plural(stuck.peak, "message")),
-		page.If(contended, "%s on %s waited %s for the JetStream lock, which is held during writes; CPU contention would delay clients first.",
-			measure.Plural(held.count, "request"), held.formatNodes(), held.formatMax()),
-		page.If(oldSemaphore, "This nats-server version allows only 4 to 16 concurrent disk operations (4,096 since 2.12.14 and 2.14.4)."),
-		page.If(len(suspects) > 1, "%d nodes are affected, which suggests shared storage or the load.", len(suspects)),
-	)}
+	var evidence []string
+	add := func(format string, args ...any) { evidence = append(evidence, fmt.Sprintf(format, args...)) }
+	if state.count > 0 {
+		took := state.formatMax()
+		if state.bytes > 0 {
+			took += " for " + page.Size(state.bytes)
+		}
+		add("WriteFullState took %s on %s (expected: under 100 ms).", took, state.formatNodes())
+	}
+	if state.bytes >= smallState {
+		add("A stream with millions of subjects or deleted messages also has a slow index.")
+	}
+	if lock.count > 0 {
+		add("Applying a stream's limits took %s on %s; a very large stream can also cause this.", lock.formatMax(), lock.formatNodes())
+	}
+	if snapshot.count > 0 {
+		add("A metadata snapshot took %s%s on %s (expected: under 1 s).", snapshot.formatMax(), formatAssetCounts(snapshot), snapshot.formatNodes())
+	}
+	if stuck.count > 0 {
+		add("For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.formatNodes(), measure.Plural(stuck.peak, "message"))
+	}
+	if contended {
+		add("%s on %s waited %s for the JetStream lock, which is held during writes; CPU contention would delay clients first.",
+			measure.Plural(held.count, "request"), held.formatNodes(), held.formatMax())
+	}
+	if oldSemaphore {
+		add("This nats-server version allows only 4 to 16 concurrent disk operations (4,096 since 2.12.14 and 2.14.4).")
+	}
+	if len(suspects) > 1 {
+		add("%d nodes are affected, which suggests shared storage or the load.", len(suspects))
+	}
+	return []diagnosis.Finding{t.apply(f, evidence...)}
 }
 
 var assetCounts = regexp.MustCompile(`streams: (\d+), consumers: (\d+)`)

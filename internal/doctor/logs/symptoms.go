@@ -44,24 +44,36 @@ var symptomRules = []struct {
 		return fmt.Sprintf("%s reported no quorum %s%s%s.", t.formatNodes(), formatTimes(t.count), t.formatSpan(), t.formatSubject())
 	}},
 	{"no-meta-leader", "{node} had no metadata leader", []signal{leaderless}, true, func(_ *incident, t *total) string {
-		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.formatNodes(),
-			cmp.Or(page.If(t.took > electionTime, "for %s", t.formatMax()), "at the end of the log"))
+		when := "at the end of the log"
+		if t.took > electionTime {
+			when = "for " + t.formatMax()
+		}
+		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.formatNodes(), when)
 	}},
 	{"meta-leader-awaited", "{node} could not reach a metadata leader", []signal{metaAwaited}, true, quoteLines},
 	{"unhealthy", "Health checks failed on {node}", []signal{healthFailed}, true, quoteLines},
 	{"backlog", "{node} could not keep up", []signal{overrun, apiBacklog}, false, quoteLines},
 	{"catchup-failed", "Replicas failed to catch up on {node}", []signal{catchupFail, replicaReset, raftRetry}, false, func(in *incident, t *total) string {
-		return page.If(t.count > in.count(raftRetry) || t.span() >= longRebuild, "%s", t.quote())
+		if t.count > in.count(raftRetry) || t.span() >= longRebuild {
+			return t.quote()
+		}
+		return ""
 	}},
 	{"replica-behind", "Replicas were behind on {node}", []signal{notCurrent, acksAhead}, false, func(in *incident, t *total) string {
-		return page.If(len(in.stuckReplicas()) == 0, "%s", t.quote()) // otherwise slowStorage reports it
+		if len(in.stuckReplicas()) > 0 {
+			return "" // slowStorage reports it
+		}
+		return t.quote()
 	}},
 	{"slow-start", "Startup was slow on {node}", []signal{slowStart}, false, func(_ *incident, t *total) string {
 		return fmt.Sprintf("Startup took %s on %s%s.", t.formatMax(), t.formatNodes(), t.formatSubject())
 	}},
 	{"slow-rebuild", "Store recovery was slow on {node}", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
 		t := in.sumOn(in.nodesWhere(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated)
-		return page.If(t.count > 0, "%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.formatNodes(), page.Duration(t.span()))
+		if t.count > 0 {
+			return fmt.Sprintf("%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.formatNodes(), page.Duration(t.span()))
+		}
+		return ""
 	}},
 }
 
@@ -76,7 +88,8 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 		}
 		if evidence := rule.evidence(in, t); evidence != "" {
 			f := t.apply(symptom(rule.id, rule.summary), evidence)
-			if rule.lasting && (t.took >= lastingOutage || t.count >= minWaits && t.span() >= lastingOutage) {
+			longOutage := t.took >= lastingOutage || t.count >= minWaits && t.span() >= lastingOutage
+			if rule.lasting && longOutage {
 				f.Severity, worst = diagnosis.Failing, diagnosis.Failing
 			}
 			findings = append(findings, f)
@@ -111,8 +124,9 @@ func (in *incident) lostRoutes() []diagnosis.Finding {
 	f := symptom("routes-lost", "{node} lost routes to other servers")
 	hasStalled := func(name string) bool { return slices.Contains(nodeNames(stalled.nodes), name) }
 	note := "A peer that hangs on its disk, is paused or was killed looks the same as a network fault."
+	allPeersStalled := len(stalled.subjects) > 0 && !slices.ContainsFunc(stalled.subjects, func(peer string) bool { return !hasStalled(peer) })
 	switch {
-	case len(stalled.nodes) > 1 && len(stalled.subjects) > 0 && !slices.ContainsFunc(stalled.subjects, func(peer string) bool { return !hasStalled(peer) }) && in.count(allWaits...) == 0:
+	case len(stalled.nodes) > 1 && allPeersStalled && in.count(allWaits...) == 0:
 		f.Cause, note = diagnosis.Network, "Routes stalled in both directions while no server reported slow processing, which suggests the network."
 	case len(in.nodes) == 1:
 		f.Steps = []diagnosis.Step{{Text: "Add the log of " + cmp.Or(page.JoinNames(t.subjects), "each peer") + ": its disk may have stalled.", Command: diagnosis.ReadAllLogs.Command}}
@@ -120,8 +134,11 @@ func (in *incident) lostRoutes() []diagnosis.Finding {
 	if stalled.count > 0 {
 		t = stalled
 	}
-	return []diagnosis.Finding{t.apply(f, fmt.Sprintf("Routes from %s%s stalled or broke %s%s.", t.formatNodes(),
-		page.If(t.subjects != nil, " to %s", page.JoinNames(t.subjects)), formatTimes(t.count), t.formatSpan()), note)}
+	routes := t.formatNodes()
+	if t.subjects != nil {
+		routes += " to " + page.JoinNames(t.subjects)
+	}
+	return []diagnosis.Finding{t.apply(f, fmt.Sprintf("Routes from %s stalled or broke %s%s.", routes, formatTimes(t.count), t.formatSpan()), note)}
 }
 
 func quoteLines(_ *incident, t *total) string { return t.quote() }
@@ -149,7 +166,10 @@ func describeWaits(in *incident, t *total) string {
 
 // describePending extrapolates when the fastest-growing Raft group reaches pendingLimit.
 func describePending(in *incident, t *total) string {
-	outlook := page.If(t.peak >= pendingLimit, " The cache limit of 20,000 is reached.")
+	var outlook string
+	if t.peak >= pendingLimit {
+		outlook = " The cache limit of 20,000 is reached."
+	}
 	var fastest float64
 	for _, n := range t.nodes {
 		own := in.tallies[n][pending]
@@ -172,7 +192,10 @@ func formatTimes(n int64) string {
 
 // formatSpan returns " in DURATION" for the period of t, or "" if it is under a second.
 func (t *total) formatSpan() string {
-	return page.If(t.span() >= time.Second, " in %s", page.Duration(t.span()))
+	if t.span() >= time.Second {
+		return fmt.Sprintf(" in %s", page.Duration(t.span()))
+	}
+	return ""
 }
 
 // formatSubject returns " for NAME" with the first stream, consumer or peer of t, or "".
@@ -180,5 +203,8 @@ func (t *total) formatSubject() string {
 	if len(t.subjects) == 0 {
 		return ""
 	}
-	return " for " + t.subjects[0] + page.If(len(t.subjects) > 1, " and others")
+	if len(t.subjects) > 1 {
+		return " for " + t.subjects[0] + " and others"
+	}
+	return " for " + t.subjects[0]
 }

@@ -61,7 +61,8 @@ func (g *warningGroups) add(seg *segment, e *serverlog.Event) {
 		}
 	}
 	starting := !seg.started.IsZero() && e.At.Sub(seg.started) < startupGrace
-	if starting && e.Kind != serverlog.RouteDialFailed && (notice || containsAny(e.Text, routineWarnings...)) {
+	isRoutine := func() bool { return notice || containsAny(e.Text, routineWarnings...) }
+	if starting && e.Kind != serverlog.RouteDialFailed && isRoutine() {
 		return
 	}
 	if g.byPattern == nil {
@@ -84,7 +85,8 @@ func (g *warningGroups) add(seg *segment, e *serverlog.Event) {
 	entry.First, entry.Last = earliest(entry.First, e.At), latest(entry.Last, e.At)
 	if entry.Notice {
 		stopping := !seg.stopped.IsZero() && e.At.Sub(seg.stopped) > -time.Second
-		entry.Notice = notice || stopping || seg.active && containsAny(e.Text, routineWarnings...)
+		routine := seg.active && containsAny(e.Text, routineWarnings...)
+		entry.Notice = notice || stopping || routine
 	}
 	seg.warned = seg.warned || !entry.Notice
 	if len(entry.segments) < maxGroupSegments && !slices.Contains(entry.segments, seg) {
@@ -101,6 +103,7 @@ func appendPattern(key []byte, text string) []byte {
 		if i < len(text) {
 			c = text[i]
 		}
+		opensQuote := c == '"' || c == '\'' || c == '['
 		switch {
 		case c == ' ':
 			if variable {
@@ -111,7 +114,7 @@ func appendPattern(key []byte, text string) []byte {
 			word, variable = len(key), false
 		case c >= '0' && c <= '9':
 			variable = true
-		case len(key) == word && (c == '"' || c == '\'' || c == '['):
+		case len(key) == word && opensQuote:
 			if c == '[' {
 				c = ']'
 			}
@@ -160,7 +163,8 @@ func redact(text string) string {
 	if strings.Contains(text, `"`) {
 		text = quotedSubject.ReplaceAllStringFunc(text, func(match string) string {
 			m := quotedSubject.FindStringSubmatch(match)
-			if subject := m[2] + m[4]; m[3] == `host "` || subject[0] == '$' && !isMessageSubject(subject) && !strings.HasPrefix(subject, "$MQTT") {
+			subject := m[2] + m[4]
+			if m[3] == `host "` || isSystemSubject(subject) {
 				return match
 			}
 			return m[1] + m[3] + placeholder
@@ -178,4 +182,9 @@ func truncate(text string) string {
 		return strings.Clone(text)
 	}
 	return strings.ToValidUTF8(text[:maxExample*2/3]+"…"+text[len(text)-maxExample/4:], string(utf8.RuneError))
+}
+
+// isSystemSubject reports whether subject, which is not empty, belongs to the server and not to an application.
+func isSystemSubject(subject string) bool {
+	return subject[0] == '$' && !isMessageSubject(subject) && !strings.HasPrefix(subject, "$MQTT")
 }

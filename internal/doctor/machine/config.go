@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"fmt"
 	"path/filepath"
 
 	"storebench/internal/doctor/diagnosis"
@@ -38,8 +39,12 @@ func AnalyzeConfig(name string, c config.Config) diagnosis.Analysis {
 		a.findings[i].Nodes = []string{node.Name}
 	}
 	a.details.Add("store_dir", c.StoreDir)
-	a.details.Add("max_file_store", page.If(c.MaxFileStore > 0, "%s", page.Size(c.MaxFileStore)))
-	a.details.Add("max_concurrent_io", page.If(c.MaxConcurrentIO > 0, "%d", c.MaxConcurrentIO))
+	if c.MaxFileStore > 0 {
+		a.details.Add("max_file_store", page.Size(c.MaxFileStore))
+	}
+	if c.MaxConcurrentIO > 0 {
+		a.details.Add("max_concurrent_io", fmt.Sprintf("%d", c.MaxConcurrentIO))
+	}
 	a.details.Add("cipher", string(c.Cipher))
 	a.details.Add("note", c.Notes...)
 	result.Checked, result.Findings, result.Details = file, a.findings, []page.Part{{Title: "Configuration " + file, Lines: a.details}}

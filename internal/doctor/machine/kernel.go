@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,8 +24,15 @@ const (
 
 func (a *analyzer) checkKernelLog() {
 	for _, m := range slices.Backward(a.Host.Messages) {
-		text := page.Time(m.Last) + page.If(m.Count > 1, " (%s times)", measure.Comma(int64(m.Count))) + ": " + strings.TrimSuffix(m.Text, ".")
-		a.detail("kernel log", "%s%s", text, page.If(m.BeforeMount, " (before this volume was mounted)"))
+		text := page.Time(m.Last)
+		if m.Count > 1 {
+			text += fmt.Sprintf(" (%s times)", measure.Comma(int64(m.Count)))
+		}
+		text += ": " + strings.TrimSuffix(m.Text, ".")
+		if m.BeforeMount {
+			text += " (before this volume was mounted)"
+		}
+		a.detail("kernel log", "%s", text)
 		f, ok := a.classify(m)
 		age := a.Host.At.Sub(m.Last)
 		switch {
@@ -91,8 +99,17 @@ func (a *analyzer) checkIOLimits(name string, l *system.Limits) {
 		}
 	}
 	limit := page.JoinNonEmpty(limits...)
-	a.detail("cgroup", "%s: %s", name, page.JoinNonEmpty(page.If(limit == "", "no I/O limit on this volume"), limit, page.If(l.IOWeight > 0, "I/O weight %d", l.IOWeight),
-		page.If(l.CPUs > 0, "%.3g CPUs (throttled for %s)", l.CPUs, page.Seconds(l.ThrottledSeconds)), page.If(l.Memory > 0, "memory limit %s", page.Size(l.Memory))))
+	settings := []string{cmp.Or(limit, "no I/O limit on this volume")}
+	if l.IOWeight > 0 {
+		settings = append(settings, fmt.Sprintf("I/O weight %d", l.IOWeight))
+	}
+	if l.CPUs > 0 {
+		settings = append(settings, fmt.Sprintf("%.3g CPUs (throttled for %s)", l.CPUs, page.Seconds(l.ThrottledSeconds)))
+	}
+	if l.Memory > 0 {
+		settings = append(settings, "memory limit "+page.Size(l.Memory))
+	}
+	a.detail("cgroup", "%s: %s", name, strings.Join(settings, ", "))
 	f, pressure, tasks := throttled, l.IOPressure, "its tasks"
 	if pressure == nil && a.Host.Pressure != nil { // cgroup v1
 		f, pressure, tasks = likely(throttled), &a.Host.Pressure.IO, "tasks on this machine"

@@ -46,7 +46,7 @@ func Analyze(f *Facts) diagnosis.Analysis {
 	notChecked, reasons := a.gaps()
 	return diagnosis.Analysis{
 		Source: diagnosis.Machine, NotChecked: notChecked, Findings: a.findings,
-		Checked:  page.JoinNonEmpty(a.Volume.Path, page.If(len(a.Host.Servers) > 0, "%s", measure.Plural(len(a.Host.Servers), "nats-server"))),
+		Checked:  a.checked(),
 		Overview: []page.Part{{Lines: overview(a.Volume)}},
 		Details:  []page.Part{{Title: "Machine", Lines: a.details}, {Title: "Not readable on this machine", Lines: reasons}},
 	}
@@ -57,11 +57,13 @@ func (a *analyzer) omitUnrelatedServers() {
 	v := a.Volume
 	a.Host.ReadFailures = slices.Clone(a.Host.ReadFailures)
 	a.Host.Servers = slices.DeleteFunc(slices.Clone(a.Host.Servers), func(s host.Server) bool {
-		if v.Path == "" || s.StoreDir == "" || isWithin(v.Path, s.StoreDir) || isWithin(v.Path, s.HostPath(s.StoreDir)) {
+		unknown := v.Path == "" || s.StoreDir == ""
+		if unknown || isWithin(v.Path, s.StoreDir) || isWithin(v.Path, s.HostPath(s.StoreDir)) {
 			return false
 		}
 		// A container sees the same dedicated volume under another path.
-		if s.Mount != nil && s.Mount.Number == v.Number && (v.MountPoint != "/" || isWithin(s.StoreDir, v.Path)) {
+		sameDevice := s.Mount != nil && s.Mount.Number == v.Number
+		if sameDevice && (v.MountPoint != "/" || isWithin(s.StoreDir, v.Path)) {
 			return false
 		}
 		a.detail("other server", "%s stores in %s", serverName(s), s.StoreDir)
@@ -76,10 +78,13 @@ func (a *analyzer) gaps() (phrases []string, reasons page.Lines) {
 		phrases = append(phrases, what)
 		reasons.Add("", what+": "+strings.Join(slices.DeleteFunc(why, func(s string) bool { return s == "" }), "; "))
 	}
-	switch v := a.Volume; {
+	v := a.Volume
+	readUntested := v.ReadLatency == 0 && v.ReadError == ""
+	inspected := !v.Unresponsive && !v.Incomplete
+	switch {
 	case v.Path == "":
 		add("file system and devices", "specify a directory on the volume")
-	case v.ReadLatency == 0 && v.ReadError == "" && !v.InMemory() && !v.Unresponsive && !v.Incomplete:
+	case readUntested && inspected && !v.InMemory():
 		add("whether the device responds", "nothing on the volume can be read with direct I/O", "--probe 5s tests it with writes")
 	}
 	if len(a.Volume.Notes) > 0 {
@@ -111,4 +116,12 @@ func (a *analyzer) detail(name, format string, args ...any) {
 // isWithin reports whether path is dir or is inside it.
 func isWithin(path, dir string) bool {
 	return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
+}
+
+// checked names the volume and counts the servers that were analyzed.
+func (a *analyzer) checked() string {
+	if len(a.Host.Servers) == 0 {
+		return a.Volume.Path
+	}
+	return page.JoinNonEmpty(a.Volume.Path, measure.Plural(len(a.Host.Servers), "nats-server"))
 }

@@ -45,9 +45,7 @@ func (a *analyzer) checkFrozen(s host.Server) {
 // checkServer evaluates the store location, I/O semaphore, open files and GOMEMLIMIT of a local server.
 func (a *analyzer) checkServer(s host.Server) {
 	name := serverName(s)
-	a.details.Add("server", page.JoinNonEmpty(name, page.If(s.StoreDir != "", "store %s", s.StoreDir), page.If(s.MaxFileStore > 0, "max_file_store %s", page.Size(s.MaxFileStore)),
-		page.If(s.IOSemaphore > 0, "I/O semaphore %d", s.IOSemaphore), page.If(s.MaxFiles > 0, "%d of %d files open", s.OpenFiles, s.MaxFiles), page.If(s.Resident > 0, "RSS %s", page.Size(s.Resident)),
-		page.If(s.MemLimit != "", "GOMEMLIMIT=%s", s.MemLimit), page.If(s.MaxProcs != "", "GOMAXPROCS=%s", s.MaxProcs)))
+	a.details.Add("server", describeServer(s))
 	a.checkStoreMount(s)
 	a.checkStoreLimits(s)
 	if s.IOSemaphore > 0 && s.IOSemaphore <= smallSemaphore {
@@ -60,7 +58,9 @@ func (a *analyzer) checkServer(s host.Server) {
 	if s.MaxFiles > 0 && float64(s.OpenFiles) >= openFilesFraction*float64(s.MaxFiles) {
 		a.report(advisory("open-files", "A server is near its limit of open files"), "%s has %s of %s files open. At the limit, writes fail: raise LimitNOFILE.", name, measure.Comma(s.OpenFiles), measure.Comma(s.MaxFiles))
 	}
-	if l, set := s.Limits, parseMemLimit(s.MemLimit); l != nil && l.Memory > 0 && (set == 0 || set > l.Memory) {
+	l, set := s.Limits, parseMemLimit(s.MemLimit)
+	limited := l != nil && l.Memory > 0
+	if limited && (set == 0 || set > l.Memory) {
 		a.report(advisory("gomemlimit", "GOMEMLIMIT is not set below the memory limit"), "%s is killed at %s. Set GOMEMLIMIT=%dMiB.", name, page.Size(l.Memory), l.Memory*9/10>>20)
 	}
 }
@@ -78,7 +78,8 @@ func (a *analyzer) checkStoreMount(s host.Server) {
 	case m != nil && m.FileSystem == "overlay" && !inspected:
 		a.report(containerLayer, "%s stores in %s, in its container's writable layer.", name, s.StoreDir)
 	}
-	if m != nil && slices.ContainsFunc(a.Host.Servers, func(o host.Server) bool { return o.PID != s.PID && o.Mount != nil && o.Mount.Number == m.Number }) {
+	sharesVolume := func(o host.Server) bool { return o.PID != s.PID && o.Mount != nil && o.Mount.Number == m.Number }
+	if m != nil && slices.ContainsFunc(a.Host.Servers, sharesVolume) {
 		a.report(advisory("shared-volume", "Several servers share one volume"), "%s stores in %s.", name, s.StoreDir)
 	}
 }
@@ -112,4 +113,31 @@ func parseMemLimit(text string) int64 {
 	digits := strings.TrimRight(text, "KMGTiB")
 	n, _ := strconv.ParseInt(digits, 10, 64)
 	return n << map[string]int{"KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40}[text[len(digits):]]
+}
+
+// describeServer lists the known settings and resource usage of s.
+func describeServer(s host.Server) string {
+	parts := []string{serverName(s)}
+	if s.StoreDir != "" {
+		parts = append(parts, "store "+s.StoreDir)
+	}
+	if s.MaxFileStore > 0 {
+		parts = append(parts, "max_file_store "+page.Size(s.MaxFileStore))
+	}
+	if s.IOSemaphore > 0 {
+		parts = append(parts, fmt.Sprintf("I/O semaphore %d", s.IOSemaphore))
+	}
+	if s.MaxFiles > 0 {
+		parts = append(parts, fmt.Sprintf("%d of %d files open", s.OpenFiles, s.MaxFiles))
+	}
+	if s.Resident > 0 {
+		parts = append(parts, "RSS "+page.Size(s.Resident))
+	}
+	if s.MemLimit != "" {
+		parts = append(parts, "GOMEMLIMIT="+s.MemLimit)
+	}
+	if s.MaxProcs != "" {
+		parts = append(parts, "GOMAXPROCS="+s.MaxProcs)
+	}
+	return page.JoinNonEmpty(parts...)
 }

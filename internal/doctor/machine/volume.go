@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,18 +25,39 @@ func overview(v system.Volume) (lines page.Lines) {
 	if v.Path == "" {
 		return nil
 	}
-	lines.Add("Volume", page.JoinNonEmpty(v.FileSystem, page.If(v.MountPoint != "", "mounted at %s", v.MountPoint), page.If(v.ReadOnly, "read-only"), "durability: "+v.Durability.State.Label()))
-	if all := devices(v); len(all) > 0 {
-		lines.Add("Device", deviceName(all[0])+page.If(v.ThinPool != nil, " in a thin pool")+page.If(len(all) > 1, " on %s", deviceName(all[len(all)-1])))
+	mount := []string{v.FileSystem}
+	if v.MountPoint != "" {
+		mount = append(mount, "mounted at "+v.MountPoint)
 	}
-	lines.Add("Space", page.If(v.SizeBytes > 0 && v.AvailableBytes < system.UnlimitedBytes, "%s of %s %s", page.Size(v.AvailableBytes), page.Size(v.SizeBytes), v.FreeSpace().Available()))
+	if v.ReadOnly {
+		mount = append(mount, "read-only")
+	}
+	mount = append(mount, "durability: "+v.Durability.State.Label())
+	lines.Add("Volume", page.JoinNonEmpty(mount...))
+	if all := devices(v); len(all) > 0 {
+		device := deviceName(all[0])
+		if v.ThinPool != nil {
+			device += " in a thin pool"
+		}
+		if len(all) > 1 {
+			device += " on " + deviceName(all[len(all)-1])
+		}
+		lines.Add("Device", device)
+	}
+	if v.SizeBytes > 0 && v.AvailableBytes < system.UnlimitedBytes {
+		lines.Add("Space", fmt.Sprintf("%s of %s %s", page.Size(v.AvailableBytes), page.Size(v.SizeBytes), v.FreeSpace().Available()))
+	}
 	return lines
 }
 
 func (a *analyzer) checkSpace() {
 	v := a.Volume
-	a.details.Add("inodes", page.If(v.Inodes > 0, "%s of %s free", measure.Comma(v.InodesFree), measure.Comma(v.Inodes)))
-	a.details.Add("reserved", page.If(v.FreeBytes > v.AvailableBytes, "%s are free but not available to users", page.Size(v.FreeBytes-v.AvailableBytes)))
+	if v.Inodes > 0 {
+		a.details.Add("inodes", fmt.Sprintf("%s of %s free", measure.Comma(v.InodesFree), measure.Comma(v.Inodes)))
+	}
+	if v.FreeBytes > v.AvailableBytes {
+		a.details.Add("reserved", fmt.Sprintf("%s are free but not available to users", page.Size(v.FreeBytes-v.AvailableBytes)))
+	}
 	if !v.ReadOnly {
 		a.checkFreeSpace(v.Path, v.FreeSpace())
 	}
@@ -74,7 +96,11 @@ func (a *analyzer) checkResponse() {
 	}
 	switch {
 	case v.Unresponsive:
-		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).%s", v.Path, v.FileSystem, page.If(v.ThinPool != nil, " Its thin pool may be full: check lvs."))
+		var hint string
+		if v.ThinPool != nil {
+			hint = " Its thin pool may be full: check lvs."
+		}
+		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).%s", v.Path, v.FileSystem, hint)
 	case v.ReadError != "":
 		a.report(readFailed, "A direct read failed: %s.", v.ReadError)
 	case v.Incomplete:
@@ -96,7 +122,9 @@ func (a *analyzer) checkResponse() {
 
 func (a *analyzer) checkDurability() {
 	v := a.Volume
-	a.details.Add("durability", page.If(v.Durability.Reason != "", "%s: %s", v.Durability.State.Label(), v.Durability.Reason))
+	if v.Durability.Reason != "" {
+		a.details.Add("durability", fmt.Sprintf("%s: %s", v.Durability.State.Label(), v.Durability.Reason))
+	}
 	if v.Durability.State == system.NotDurable {
 		f, event := notPersistent, "reboot"
 		if !v.InMemory() && system.ClassifyMount(v.FileSystem, nil).State.Risk() == 0 && system.ClassifyMount(v.FileSystem, v.MountOptions).State == system.NotDurable {
@@ -118,7 +146,9 @@ func (a *analyzer) checkFileSystem() {
 	v := a.Volume
 	a.details.Add("mount options", strings.Join(v.MountOptions, ","))
 	for _, l := range v.Below {
-		a.details.Add("backed by", page.If(l.FileSystem != "", "%s (%s)", l.FileSystem, l.Via))
+		if l.FileSystem != "" {
+			a.details.Add("backed by", fmt.Sprintf("%s (%s)", l.FileSystem, l.Via))
+		}
 	}
 	if fs := v.FileSystem; fs == "btrfs" || fs == "zfs" || fs == "bcachefs" {
 		a.report(advisory("copy-on-write", "Copy-on-write file systems have a slower fsync"), "%s also writes its metadata trees or intent log on each fsync.", fs)
@@ -139,15 +169,14 @@ var (
 func (a *analyzer) checkDevices() {
 	for _, d := range devices(a.Volume) {
 		name := deviceName(d)
-		a.details.Add("device", page.JoinNonEmpty(name, page.If(d.WriteCache != "", "%s cache", d.WriteCache), page.If(d.FUA != nil && *d.FUA, "FUA"),
-			page.If(d.Scheduler != "", "scheduler %s", d.Scheduler), page.If(d.QueueDepth > 0, "queue depth %d", d.QueueDepth),
-			page.If(d.LogicalBlock > 0, "block size %d/%d", d.LogicalBlock, d.PhysicalBlock)))
+		a.details.Add("device", describeDevice(d))
 		if d.MissingDisks > 0 {
 			a.report(raidDegraded, "%s is missing %s.", name, measure.Plural(d.MissingDisks, "disk"))
 		}
 		if d.Syncing != "" {
 			a.report(advisory("raid-syncing", "A RAID check or rebuild competes for the disks"), "%s is running a %s. dev.raid.speed_limit_max limits its rate.", name, d.Syncing)
 		}
+		rotational := d.Rotational != nil && *d.Rotational
 		switch {
 		case networkDevice.MatchString(d.Kind):
 			a.report(advisory("network-device", "The device is attached over a network"), "Each fsync on %s includes a network round trip.", name)
@@ -155,12 +184,15 @@ func (a *analyzer) checkDevices() {
 			a.report(advisory("loop-device", "The volume is on a loop device"), "Each fsync on %s passes through two file systems.", name)
 		case ephemeralDisk.MatchString(d.Model):
 			a.report(advisory("ephemeral-disk", "The disk is erased when the instance stops"), "%s is instance storage. Keep replicas in other zones.", name)
-		case d.Rotational != nil && *d.Rotational && physicalDisk.MatchString(d.Kind) && !virtualDisk.MatchString(d.Model):
+		case rotational && physicalDisk.MatchString(d.Kind) && !virtualDisk.MatchString(d.Model):
 			a.report(advisory("hard-disk", "The device is an HDD"), "An fsync on %s takes about 10 ms. Use an SSD.", name)
 		}
 	}
 	for _, d := range a.Host.Disks {
-		health := page.JoinNonEmpty(measure.Plural(d.Errors, "media error"), page.If(d.EnduranceUsed > 0, "%s of its rated endurance used", percent(d.EnduranceUsed)))
+		health := measure.Plural(d.Errors, "media error")
+		if d.EnduranceUsed > 0 {
+			health += fmt.Sprintf(", %s of its rated endurance used", percent(d.EnduranceUsed))
+		}
 		a.detail("SMART", "%s (%s): %s", d.Name, d.Model, health)
 		if d.Healthy != nil && !*d.Healthy {
 			a.report(diskFailing, "%s (%s) fails its SMART health check: %s.", d.Name, d.Model, health)
@@ -185,5 +217,29 @@ func devices(v system.Volume) (all []system.Device) {
 
 func deviceName(d system.Device) string {
 	description := page.JoinNonEmpty(d.Kind, d.Model)
-	return d.Name + page.If(description != "", " (%s)", description)
+	if description == "" {
+		return d.Name
+	}
+	return fmt.Sprintf("%s (%s)", d.Name, description)
+}
+
+// describeDevice lists the known settings of d.
+func describeDevice(d system.Device) string {
+	parts := []string{deviceName(d)}
+	if d.WriteCache != "" {
+		parts = append(parts, d.WriteCache+" cache")
+	}
+	if d.FUA != nil && *d.FUA {
+		parts = append(parts, "FUA")
+	}
+	if d.Scheduler != "" {
+		parts = append(parts, "scheduler "+d.Scheduler)
+	}
+	if d.QueueDepth > 0 {
+		parts = append(parts, fmt.Sprintf("queue depth %d", d.QueueDepth))
+	}
+	if d.LogicalBlock > 0 {
+		parts = append(parts, fmt.Sprintf("block size %d/%d", d.LogicalBlock, d.PhysicalBlock))
+	}
+	return page.JoinNonEmpty(parts...)
 }

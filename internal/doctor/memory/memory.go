@@ -87,7 +87,10 @@ func Analyze(p *Profile) diagnosis.Analysis {
 		a.NotChecked = []string{"the heap profile " + p.Name + ", which has no samples"}
 		return a
 	}
-	a.Checked = page.Size(p.Heap.Bytes) + " in use" + page.If(p.Resident > 0, ", %s resident", page.Size(p.Resident))
+	a.Checked = page.Size(p.Heap.Bytes) + " in use"
+	if p.Resident > 0 {
+		a.Checked += fmt.Sprintf(", %s resident", page.Size(p.Resident))
+	}
 	a.Overview = []page.Part{p.factorTable("Heap by purpose", minOverviewFraction)}
 	a.Details = []page.Part{p.factorTable("Heap by purpose (all)", 0), p.residentTable(), p.unknownTable()}
 	if f, ok := p.finding(); ok {

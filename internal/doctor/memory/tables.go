@@ -19,7 +19,9 @@ func (p *Profile) factorTable(title string, minFraction float64) page.Part {
 		add(s.Title, s.Bytes)
 	}
 	add("Unclassified", p.Heap.UnknownBytes)
-	if f := p.Heap.Factors; minFraction > 0 && len(f) > 0 && f[0].Bytes >= p.Heap.UnknownBytes && f[0].Advice != "" {
+	f := p.Heap.Factors
+	largestIsKnown := len(f) > 0 && f[0].Bytes >= p.Heap.UnknownBytes
+	if minFraction > 0 && largestIsKnown && f[0].Advice != "" {
 		t.Rest = "To reduce the largest: " + f[0].Advice + "."
 	}
 	return t

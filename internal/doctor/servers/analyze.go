@@ -115,7 +115,11 @@ func serverTable(all []*server) page.Part {
 				slowest = timing
 			}
 		}
-		row := []string{s.label, unknownCell, unknownCell, unknownCell, unknownCell, slowest.Endpoint + " " + page.Duration(slowest.Took) + page.If(slowest.Hung, " (timeout)"), unknownCell}
+		response := slowest.Endpoint + " " + page.Duration(slowest.Took)
+		if slowest.Hung {
+			response += " (timeout)"
+		}
+		row := []string{s.label, unknownCell, unknownCell, unknownCell, unknownCell, response, unknownCell}
 		if v := s.varz(); v != nil {
 			row[1], row[2], row[3], row[4] = v.Version, page.Duration(v.Now.Sub(v.Start).Round(time.Second)), percent(v.CPU/100), page.Size(v.Memory)
 		}

@@ -82,7 +82,11 @@ func groupByCluster(samples []Sample) (all []*server, clusters []*cluster) {
 func clusterByRoutes(s *server, all []*server) *cluster {
 	for _, o := range all {
 		nameTaken := func(p *server) bool { return p.cluster == o.cluster && p.name == s.name }
-		if o.cluster != nil && (s.hasRoute(o) || o.hasRoute(s)) && !slices.ContainsFunc(all, nameTaken) {
+		if o.cluster == nil {
+			continue
+		}
+		routed := s.hasRoute(o) || o.hasRoute(s)
+		if routed && !slices.ContainsFunc(all, nameTaken) {
 			return o.cluster
 		}
 	}

@@ -107,7 +107,8 @@ func (s Sample) endpointFailures() (failures []Failure) {
 		endpoint, _, _ := strings.Cut(t.Endpoint, " ") // without the account
 		// raftz does not exist before 2.10.18, or without Raft groups.
 		essential := slices.Contains([]string{"varz", "jsz", "healthz"}, endpoint) || endpoint == "raftz" && t.Error != monitor.ErrNoEndpoint.Error()
-		if f := (Failure{"/" + endpoint + " of " + s.Name(), t.Error, true}); essential && t.Error != "" && !t.Hung && !slices.Contains(failures, f) {
+		failed := t.Error != "" && !t.Hung
+		if f := (Failure{"/" + endpoint + " of " + s.Name(), t.Error, true}); essential && failed && !slices.Contains(failures, f) {
 			failures = append(failures, f)
 		}
 	}

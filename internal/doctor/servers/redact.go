@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"storebench/internal/nats/monitor"
-	"storebench/internal/page"
 )
 
 // Redact replaces the names of accounts, streams and consumers in samples with consistent
@@ -50,7 +49,10 @@ func (r redactor) snapshot(s *monitor.Snapshot) {
 	}
 	for i := range s.Timings {
 		t := &s.Timings[i]
-		t.Endpoint, t.BlockedBy, t.Error = r.endpoint(t.Endpoint), r.endpoint(t.BlockedBy), page.If(t.Error != "", "error")
+		t.Endpoint, t.BlockedBy = r.endpoint(t.Endpoint), r.endpoint(t.BlockedBy)
+		if t.Error != "" {
+			t.Error = "error"
+		}
 	}
 	if h := s.Health; h != nil {
 		h.Error = r.healthError(h.Error)

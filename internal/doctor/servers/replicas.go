@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"storebench/internal/nats/monitor"
-	"storebench/internal/page"
 	"storebench/results/measure"
 )
 
@@ -60,7 +59,10 @@ func eachStream(f func(s *server, name string, r replica) string) check {
 		if found == nil {
 			return ""
 		}
-		return found[0] + page.If(len(found) > 1, " This also affects %s.", measure.Plural(len(found)-1, "other stream"))
+		if len(found) == 1 {
+			return found[0]
+		}
+		return fmt.Sprintf("%s This also affects %s.", found[0], measure.Plural(len(found)-1, "other stream"))
 	}
 }
 
@@ -74,14 +76,21 @@ func missingMessages(s *server, name string, r replica) string {
 	for _, peer := range s.peers {
 		other, ok := peer.streams[name]
 		// Only the leader knows the sequence of an empty mirror.
-		if !ok || other.State.Messages == 0 || !s.spansInterval() || !peer.spansInterval() || s.isApplying(r) {
+		if !ok || other.State.Messages == 0 {
+			continue
+		}
+		if !s.spansInterval() || !peer.spansInterval() || s.isApplying(r) {
 			continue
 		}
 		fewer := r.hasFewer(other, s.After.Jsz.Now)
 		justFilled := r.before.State.Messages == 0 && other.before.State.Messages > 0
 		stable := (deletedCount(r.Stream) == deletedCount(r.before) || justFilled) && deletedCount(other.Stream) == deletedCount(other.before)
 		alreadyFewer := deletedCount(r.before) > deletedCount(other.Stream)
-		if r.endsEarlier(other) || fewer && stable || (fewer && alreadyFewer || r.hasStableGap(other)) && peer.keptUp(other, s, r) {
+		lostTail := r.endsEarlier(other)
+		settledShort := fewer && stable
+		lastingGap := fewer && alreadyFewer || r.hasStableGap(other)
+		behindCurrentPeer := lastingGap && peer.keptUp(other, s, r)
+		if lostTail || settledShort || behindCurrentPeer {
 			return fmt.Sprintf("Stream %s has %s on %s (sequences %d to %d), but %s on %s (%d to %d).", name, measure.Plural(int64(r.State.Messages), "message"),
 				s.label, r.State.First, r.State.Last, measure.Comma(int64(other.State.Messages)), peer.label, other.State.First, other.State.Last)
 		}
@@ -99,7 +108,8 @@ func interiorDeletes(s *monitor.Stream) uint64 {
 
 // hasFewer reports whether r has deleted more messages than other, apart from those that expire about now.
 func (r replica) hasFewer(other replica, now time.Time) bool {
-	expiring := r.Config != nil && r.Config.MaxAge > 0 && now.Sub(other.State.FirstTime) > r.Config.MaxAge-maxClockSkew && r.State.First > other.State.First
+	nearMaxAge := r.Config != nil && r.Config.MaxAge > 0 && now.Sub(other.State.FirstTime) > r.Config.MaxAge-maxClockSkew
+	expiring := nearMaxAge && r.State.First > other.State.First
 	return deletedCount(r.Stream) > deletedCount(other.Stream) && r.State.Messages < other.State.Messages && !expiring
 }
 
@@ -108,19 +118,23 @@ func (r replica) hasFewer(other replica, now time.Time) bool {
 func (r replica) hasStableGap(other replica) bool {
 	n := interiorDeletes(r.Stream)
 	stable := n == interiorDeletes(r.before) && max(r.State.First, other.State.First) <= r.before.State.First+r.before.State.Messages/2
-	return stable && n > 0 && interiorDeletes(other.Stream)+interiorDeletes(other.before) == 0 && (n > maxTransientGaps || r.Config != nil && r.Config.Retention == "limits")
+	onlyHere := n > 0 && interiorDeletes(other.Stream)+interiorDeletes(other.before) == 0
+	unexpected := n > maxTransientGaps || r.Config != nil && r.Config.Retention == "limits"
+	return stable && onlyHere && unexpected
 }
 
 // endsEarlier reports whether r ends before other while both are idle. Without a leader, a replica
 // does not learn what was committed.
 func (r replica) endsEarlier(other replica) bool {
 	idle := r.State.Last == r.before.State.Last && other.State.Last == other.before.State.Last
-	return idle && r.State.Last < other.State.Last && !r.leaderless() && !other.leaderless()
+	bothHaveLeader := !r.leaderless() && !other.leaderless()
+	return idle && bothHaveLeader && r.State.Last < other.State.Last
 }
 
 // leaderless reports whether the stream had no leader in either snapshot.
 func (r replica) leaderless() bool {
-	return r.Cluster != nil && r.before.Cluster != nil && r.Cluster.Leader == "" && r.before.Cluster.Leader == ""
+	clustered := r.Cluster != nil && r.before.Cluster != nil
+	return clustered && r.Cluster.Leader == "" && r.before.Cluster.Leader == ""
 }
 
 // keptUp reports whether s's replica r had applied, by the second snapshot, all that peer's replica
@@ -130,24 +144,33 @@ func (s *server) keptUp(r replica, peer *server, peerReplica replica) bool {
 		g, ok := s.After.Groups[group]
 		return ok && g.Applied < peer.Before.Groups[group].Applied
 	}
-	return !s.explained && r.State.Last >= peerReplica.before.State.Last && !s.isApplying(r) && !behind(peerReplica.Group) &&
-		!slices.ContainsFunc(peerReplica.Consumers, func(c monitor.Consumer) bool { return c.Cluster != nil && behind(c.Cluster.Group) })
+	if s.explained || r.State.Last < peerReplica.before.State.Last || s.isApplying(r) {
+		return false
+	}
+	consumerBehind := func(c monitor.Consumer) bool { return c.Cluster != nil && behind(c.Cluster.Group) }
+	return !behind(peerReplica.Group) && !slices.ContainsFunc(peerReplica.Consumers, consumerBehind)
 }
 
 // isApplying reports whether r is catching up, or still applying entries committed before the first snapshot.
 func (s *server) isApplying(r replica) bool {
 	g, ok := s.After.Groups[r.Group]
 	before := s.Before.Groups[r.Group]
-	return g.CatchingUp || g.Paused || before.Applied < g.Applied && g.Applied < before.Committed || !ok && catchingUp(s) != ""
+	applyingBacklog := before.Applied < g.Applied && g.Applied < before.Committed
+	recovering := g.CatchingUp || g.Paused
+	mayBeCatchingUp := !ok && catchingUp(s) != ""
+	return recovering || applyingBacklog || mayBeCatchingUp
 }
 
 // consumerAhead detects a consumer that had delivered, by the first snapshot, a sequence that the
 // stream's leader lacks in the second.
 func consumerAhead(s *server, name string, r replica) string {
-	leads := r.Cluster == nil || r.before.Cluster == nil || r.Cluster.Leader == s.name && r.before.Cluster.Leader == s.name
+	unreplicated := r.Cluster == nil || r.before.Cluster == nil
+	leads := unreplicated || r.Cluster.Leader == s.name && r.before.Cluster.Leader == s.name
 	for _, c := range r.before.Consumers {
 		// One that has delivered nothing may be waiting for a future start sequence.
-		if d := c.Delivered; leads && d.Count > 0 && d.Sequence > r.State.Last && s.spansInterval() && !s.isApplying(r) {
+		d := c.Delivered
+		ahead := leads && d.Count > 0 && d.Sequence > r.State.Last
+		if ahead && s.spansInterval() && !s.isApplying(r) {
 			return fmt.Sprintf("On %s, consumer %s has delivered sequence %d, but stream %s ends at %d.", s.label, c.Name, d.Sequence, name, r.State.Last)
 		}
 	}

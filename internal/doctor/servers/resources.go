@@ -36,13 +36,18 @@ func cpuQuotaExhausted(s *server) string {
 		return ""
 	}
 	l := s.Process.Limits
-	return page.If(l.Periods > 0 && float64(l.Throttled) >= throttledFraction*float64(l.Periods),
-		"%s is limited to %.3g CPUs, and was throttled in %s of %s periods.", s.label, l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods))
+	if l.Periods > 0 && float64(l.Throttled) >= throttledFraction*float64(l.Periods) {
+		return fmt.Sprintf("%s is limited to %.3g CPUs, and was throttled in %s of %s periods.", s.label, l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods))
+	}
+	return ""
 }
 
 // throttledWithIdleDevice matches if goroutines that seem to be in I/O are waiting for the CPU quota.
 func throttledWithIdleDevice(s *server) string {
-	return page.If(idleDevice(s) != "", "%s", cpuQuotaExhausted(s))
+	if idleDevice(s) != "" {
+		return cpuQuotaExhausted(s)
+	}
+	return ""
 }
 
 // cpuContended reports whether other processes or the hypervisor took much of the machine's CPU time.
@@ -61,7 +66,10 @@ func cpuStarved(s *server) string {
 // slowResponses matches if even lock-free endpoints are slow in both snapshots.
 func slowResponses(s *server) string {
 	first, second := latencyOf(s.Before, lockFreeEndpoints), latencyOf(s.After, lockFreeEndpoints)
-	return page.If(s.Responded() && min(first.max, second.max) >= slowResponse, "On %s, %s without waiting for the disk (normal: a few ms).", s.label, second)
+	if s.Responded() && min(first.max, second.max) >= slowResponse {
+		return fmt.Sprintf("On %s, %s without waiting for the disk (normal: a few ms).", s.label, second)
+	}
+	return ""
 }
 
 func nearMemoryLimit(s *server) string {
@@ -74,5 +82,8 @@ func nearMemoryLimit(s *server) string {
 
 // memoryDuringCatchup detects memory usage near GOMEMLIMIT while a replica catches up.
 func memoryDuringCatchup(s *server) string {
-	return page.If(catchingUp(s) != "", "%s", nearMemoryLimit(s))
+	if catchingUp(s) != "" {
+		return nearMemoryLimit(s)
+	}
+	return ""
 }

@@ -72,8 +72,11 @@ func (s *server) routeLoss(peer *server) string {
 		return ""
 	}
 	receiving, sending := len(local)-count(local, route.receivedNothing), count(remote, route.sent)
-	return page.If(receiving < sending && (receiving == 0 && slices.ContainsFunc(local, route.sent) || bytesMissing(local, remote)),
-		"Within %s, %s sent data to %s on %s, but %s received data on %d.", page.Duration(s.elapsed()), peer.label, s.label, measure.Plural(sending, "route"), s.label, receiving)
+	nothingReceived := receiving == 0 && slices.ContainsFunc(local, route.sent)
+	if receiving < sending && (nothingReceived || bytesMissing(local, remote)) {
+		return fmt.Sprintf("Within %s, %s sent data to %s on %s, but %s received data on %d.", page.Duration(s.elapsed()), peer.label, s.label, measure.Plural(sending, "route"), s.label, receiving)
+	}
+	return ""
 }
 
 // bytesMissing reports whether an idle local route lacks bytes that were sent before the first
@@ -117,9 +120,10 @@ func slowRoute(s *server) string {
 	for _, r := range s.routesTo("") {
 		name := r.after.Remote
 		peer := s.peer(name)
+		slowPing := rtt(r) >= slowRTT && (rtt(r) >= contendedRTT || !s.cpuContended())
 		switch {
 		case peer != nil && peer.explained:
-		case rtt(r) >= slowRTT && (rtt(r) >= contendedRTT || !s.cpuContended()) && !s.isolatedSlowPing(name):
+		case slowPing && !s.isolatedSlowPing(name):
 			return fmt.Sprintf("A ping from %s to %s took %s (normal: under 10 ms).", s.label, name, page.Duration(rtt(r)))
 		case r.backlogged():
 			return fmt.Sprintf("%s has %s waiting to be sent to %s.", s.label, page.Size(r.after.Pending), name)

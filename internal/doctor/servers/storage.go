@@ -52,7 +52,8 @@ type latency struct {
 // latencyOf summarizes the response times of the given endpoints in one snapshot.
 func latencyOf(snap *monitor.Snapshot, endpoints []string) (l latency) {
 	for _, t := range snap.Timings {
-		if t.BlockedBy != "" || t.Error != "" && !t.Hung || !slices.Contains(endpoints, t.Endpoint) {
+		failed := t.Error != "" && !t.Hung
+		if t.BlockedBy != "" || failed || !slices.Contains(endpoints, t.Endpoint) {
 			continue
 		}
 		if l.max = max(l.max, t.Took); t.Took >= slowResponse {
@@ -63,7 +64,11 @@ func latencyOf(snap *monitor.Snapshot, endpoints []string) (l latency) {
 }
 
 func (l latency) String() string {
-	return fmt.Sprintf("%s %s %s", page.JoinNames(l.slow), cmp.Or(page.If(l.hung, "timed out after"), "took"), page.Duration(l.max))
+	verb := "took"
+	if l.hung {
+		verb = "timed out after"
+	}
+	return fmt.Sprintf("%s %s %s", page.JoinNames(l.slow), verb, page.Duration(l.max))
 }
 
 // locksHeld detects that locking endpoints are slow while lock-free ones are fast. A single slow
@@ -75,7 +80,8 @@ func locksHeld(s *server) string {
 	slow := len(latencyOf(s.Before, lockingEndpoints).slow) + len(latencyOf(s.After, lockingEndpoints).slow)
 	for _, snap := range []*monitor.Snapshot{s.After, s.Before} {
 		locking, free := latencyOf(snap, lockingEndpoints), latencyOf(snap, lockFreeEndpoints)
-		if locking.slow != nil && (locking.hung || slow > 1) && free.max > 0 && locking.max >= lockLatencyRatio*free.max {
+		lockingSlow := locking.slow != nil && (locking.hung || slow > 1)
+		if lockingSlow && free.max > 0 && locking.max >= lockLatencyRatio*free.max {
 			return fmt.Sprintf("On %s, %s, waiting for locks that are held during disk writes; lock-free endpoints took %s.", s.label, locking, page.Duration(free.max))
 		}
 	}
@@ -100,12 +106,18 @@ func noIOWait(s *server) string {
 		return ""
 	}
 	n := stacks.Disk.Count() + stacks.Semaphore.Count()
-	return page.If(n < manyInIO, "On %s, %d of %d goroutines were in file I/O or waiting for it.", s.label, n, stacks.Goroutines)
+	if n < manyInIO {
+		return fmt.Sprintf("On %s, %d of %d goroutines were in file I/O or waiting for it.", s.label, n, stacks.Goroutines)
+	}
+	return ""
 }
 
 // ioUnobserved matches if neither stacks nor device statistics could have shown a slow disk.
 func ioUnobserved(s *server) string {
-	return page.If(s.Before.Stacks == nil && s.device().Name == "", "The I/O of %s could not be observed.", s.label)
+	if s.Before.Stacks == nil && s.device().Name == "" {
+		return fmt.Sprintf("The I/O of %s could not be observed.", s.label)
+	}
+	return ""
 }
 
 // slowOperations derives a lower bound for the latency of a file operation when a small semaphore
@@ -131,7 +143,9 @@ func slowOperations(s *server) string {
 // stacks.
 func semaphoreWaits(s *server) string {
 	var first, second int
-	if a, b := s.Before.Varz, s.After.Varz; a != nil && b != nil && a.DiskWait != nil && b.DiskWait != nil {
+	a, b := s.Before.Varz, s.After.Varz
+	hasDiskWait := func(v *monitor.Varz) bool { return v != nil && v.DiskWait != nil }
+	if hasDiskWait(a) && hasDiskWait(b) {
 		if waited := b.DiskWait.Time - a.DiskWait.Time; s.elapsed() > 0 && waited.Seconds() >= semaphoreWaitRate*s.elapsed().Seconds() {
 			return fmt.Sprintf("On %s, %s waited a total of %s for the I/O semaphore within %s (normal: no waiting).",
 				s.label, measure.Plural(int64(b.DiskWait.Waits-a.DiskWait.Waits), "file operation"), page.Duration(waited), page.Duration(s.elapsed()))
@@ -141,7 +155,10 @@ func semaphoreWaits(s *server) string {
 	if a, b := s.Before.Stacks, s.After.Stacks; a != nil && b != nil && min(first, second) < manyAtSemaphore {
 		first, second = a.Semaphore.Count(), b.Semaphore.Count()
 	}
-	return page.If(min(first, second) >= manyAtSemaphore, "On %s, %d and then %d file operations were waiting for the I/O semaphore (normal: none).", s.label, first, second)
+	if min(first, second) >= manyAtSemaphore {
+		return fmt.Sprintf("On %s, %d and then %d file operations were waiting for the I/O semaphore (normal: none).", s.label, first, second)
+	}
+	return ""
 }
 
 // blockedOnLog detects a server that is blocked writing its log. It requires an idle CPU, which excludes a
@@ -166,14 +183,24 @@ func (s *server) device() measure.Device {
 // deviceLoad matches if the device reaches both a utilization and a mean latency in seconds.
 func deviceLoad(s *server, utilization, seconds float64) string {
 	d := s.device()
-	return page.If(d.Busy >= utilization && max(d.FlushSeconds, d.WriteSeconds, d.ReadSeconds) >= seconds,
-		"Device %s of %s was at %s utilization; a write took %s and a cache flush %s%s (normal: under %s).", d.Name, s.label, percent(d.Busy),
-		page.Seconds(d.WriteSeconds), page.Seconds(d.FlushSeconds), page.If(d.ReadSeconds >= seconds, ", a read %s", page.Seconds(d.ReadSeconds)), page.Seconds(cause.DeviceSlow))
+	loaded := d.Busy >= utilization && max(d.FlushSeconds, d.WriteSeconds, d.ReadSeconds) >= seconds
+	if !loaded {
+		return ""
+	}
+	var read string
+	if d.ReadSeconds >= seconds {
+		read = ", a read " + page.Seconds(d.ReadSeconds)
+	}
+	return fmt.Sprintf("Device %s of %s was at %s utilization; a write took %s and a cache flush %s%s (normal: under %s).", d.Name, s.label, percent(d.Busy),
+		page.Seconds(d.WriteSeconds), page.Seconds(d.FlushSeconds), read, page.Seconds(cause.DeviceSlow))
 }
 
 // busyDevice matches if the device is slow, but short of saturatedDevice.
 func busyDevice(s *server) string {
-	return page.If(saturatedDevice(s) == "", "%s", deviceLoad(s, cause.DeviceBusy, cause.DeviceSlow))
+	if saturatedDevice(s) == "" {
+		return deviceLoad(s, cause.DeviceBusy, cause.DeviceSlow)
+	}
+	return ""
 }
 
 // saturatedDevice matches if the store's device is fully utilized and has a high latency.
@@ -184,25 +211,39 @@ func saturatedDevice(s *server) string {
 // hungDevice matches if the store's device is fully utilized but completes no request.
 func hungDevice(s *server) string {
 	d := s.device()
-	return page.If(d.Busy >= cause.DeviceSaturated && d.Reads+d.Writes+d.Flushes == 0, "Device %s of %s was at %s utilization and completed no request.", d.Name, s.label, percent(d.Busy))
+	if d.Busy >= cause.DeviceSaturated && d.Reads+d.Writes+d.Flushes == 0 {
+		return fmt.Sprintf("Device %s of %s was at %s utilization and completed no request.", d.Name, s.label, percent(d.Busy))
+	}
+	return ""
 }
 
 // idleDevice matches if the store's device has a low utilization, which is evidence against a storage
 // problem.
 func idleDevice(s *server) string {
 	d := s.device()
-	return page.If(d.Name != "" && d.Busy < cause.DeviceBusy, "Device %s of %s was at only %s utilization.", d.Name, s.label, percent(d.Busy))
+	if d.Name != "" && d.Busy < cause.DeviceBusy {
+		return fmt.Sprintf("Device %s of %s was at only %s utilization.", d.Name, s.label, percent(d.Busy))
+	}
+	return ""
 }
 
 // frozen matches if the server is blocked on a frozen file system.
 func frozen(s *server) string {
-	return page.If(s.Process != nil && s.Process.Frozen, "The kernel reports that a thread of %s is waiting for a frozen file system.", s.label)
+	if s.Process != nil && s.Process.Frozen {
+		return fmt.Sprintf("The kernel reports that a thread of %s is waiting for a frozen file system.", s.label)
+	}
+	return ""
 }
 
 // ioThrottled detects slow I/O on a device that has spare capacity and a cgroup limit.
 func ioThrottled(s *server) string {
 	d := s.device()
-	if s.Process == nil || d.Name == "" || busyDevice(s)+saturatedDevice(s)+hungDevice(s) != "" || goroutinesInIO(s)+locksHeld(s) == "" {
+	if s.Process == nil || d.Name == "" {
+		return ""
+	}
+	deviceLoaded := busyDevice(s)+saturatedDevice(s)+hungDevice(s) != ""
+	waitsForIO := goroutinesInIO(s)+locksHeld(s) != ""
+	if deviceLoaded || !waitsForIO {
 		return ""
 	}
 	limit := s.Process.Limits.IOLimitOn(d.Name)
@@ -221,7 +262,10 @@ func lowFreeSpace(s *server) string {
 		return fmt.Sprintf("The volume of %s has %s.", s.label, measure.Plural(store.Inodes, "free inode"))
 	}
 	size := cmp.Or(store.VolumeSize, store.Used+store.Available)
-	return page.If(float64(store.Available) < minFreeFraction*float64(size), "The volume of %s has %s free of %s.", s.label, page.Size(store.Available), page.Size(size))
+	if float64(store.Available) < minFreeFraction*float64(size) {
+		return fmt.Sprintf("The volume of %s has %s free of %s.", s.label, page.Size(store.Available), page.Size(size))
+	}
+	return ""
 }
 
 // noFreeSpace matches if free space is exhausted, or low while writes have failed.
@@ -231,14 +275,19 @@ func noFreeSpace(s *server) string {
 		return ""
 	}
 	store := s.Process.Store
-	return page.If(store.Available < minFreeBytes || store.InodesKnown && store.Inodes == 0 || jetStreamDisabled(s)+walErrors(s) != "", "%s", low)
+	exhausted := store.Available < minFreeBytes || store.InodesKnown && store.Inodes == 0
+	if exhausted || jetStreamDisabled(s)+walErrors(s) != "" {
+		return low
+	}
+	return ""
 }
 
 // storeLimit returns a check that matches if at least fraction of max_file_store is used.
 func storeLimit(fraction float64) check {
 	return func(s *server) string {
 		j := s.After.Jsz
-		if j == nil || j.Disabled || j.Config.MaxStore <= 0 || float64(j.Store) < fraction*float64(j.Config.MaxStore) {
+		limited := j != nil && !j.Disabled && j.Config.MaxStore > 0
+		if !limited || float64(j.Store) < fraction*float64(j.Config.MaxStore) {
 			return ""
 		}
 		return fmt.Sprintf("%s stores %s, and rejects messages at its max_file_store of %s.", s.label, page.Size(int64(j.Store)), page.Size(j.Config.MaxStore))
@@ -254,8 +303,11 @@ func jetStreamDisabled(s *server) string {
 	_, lag := s.lag()
 	unexpected := slices.ContainsFunc(s.After.Health.Reasons(), func(r string) bool { return strings.Contains(r, "JetStream not enabled") })
 	removed := lag.groups == 0 && len(s.cluster.lagAfter) > 0 // leaders list other followers only
-	return page.If(unexpected && !removed || s.After.Health == nil && lag.groups > 0,
-		"JetStream is configured on %s but disabled. nats-server does this when its volume is full or not writable.", s.label)
+	expectedByPeers := s.After.Health == nil && lag.groups > 0
+	if unexpected && !removed || expectedByPeers {
+		return fmt.Sprintf("JetStream is configured on %s but disabled. nats-server does this when its volume is full or not writable.", s.label)
+	}
+	return ""
 }
 
 // walErrors detects Raft groups that stopped after a write error.
@@ -266,14 +318,18 @@ func walErrors(s *server) string {
 			n++
 		}
 	}
-	return page.If(n > 0, "On %s, %s stopped after a write error (wal_error in /raftz).", s.label, measure.Plural(n, "Raft group"))
+	if n > 0 {
+		return fmt.Sprintf("On %s, %s stopped after a write error (wal_error in /raftz).", s.label, measure.Plural(n, "Raft group"))
+	}
+	return ""
 }
 
 // storeMissing detects streams that hold data although the store directory has no files. The
 // directory is read separately from the snapshots, so new streams do not count.
 func storeMissing(s *server) string {
 	p := s.Process
-	if p == nil || p.Store == nil || !p.Store.Empty || !s.usesStoreDir(p.StoreDir) {
+	storeEmpty := p != nil && p.Store != nil && p.Store.Empty
+	if !storeEmpty || !s.usesStoreDir(p.StoreDir) {
 		return ""
 	}
 	var stored uint64
@@ -282,12 +338,18 @@ func storeMissing(s *server) string {
 			stored += r.State.Bytes
 		}
 	}
-	return page.If(stored > 0, "%s reports %s in file streams, but %s has no files.", s.label, page.Size(int64(stored)), p.StoreDir)
+	if stored > 0 {
+		return fmt.Sprintf("%s reports %s in file streams, but %s has no files.", s.label, page.Size(int64(stored)), p.StoreDir)
+	}
+	return ""
 }
 
 // temporaryStore detects a store in a temporary directory, unless a volume is mounted there.
 func temporaryStore(s *server) string {
 	dir := s.node().StoreDir
 	mounted := s.Process != nil && s.Process.Mount != nil && diagnosis.IsTemporary(s.Process.Mount.MountPoint)
-	return page.If(diagnosis.IsTemporary(dir+"/") && !mounted, "%s stores its data in %s, which a reboot or a periodic cleanup erases.", s.label, dir)
+	if diagnosis.IsTemporary(dir+"/") && !mounted {
+		return fmt.Sprintf("%s stores its data in %s, which a reboot or a periodic cleanup erases.", s.label, dir)
+	}
+	return ""
 }

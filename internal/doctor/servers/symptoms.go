@@ -29,7 +29,10 @@ func unresponsive(s *server) string {
 	if !s.Responded() {
 		return fmt.Sprintf("No endpoint of %s responded within %s, in two attempts.", s.label, page.Duration(s.After.Timing("routez").Took))
 	}
-	return page.If(!s.After.Responded(), "%s responded to the first snapshot, but not to the second.", s.label)
+	if !s.After.Responded() {
+		return fmt.Sprintf("%s responded to the first snapshot, but not to the second.", s.label)
+	}
+	return ""
 }
 
 func endpointTimeouts(s *server) string {
@@ -39,7 +42,10 @@ func endpointTimeouts(s *server) string {
 			hung = append(hung, "/"+t.Endpoint)
 		}
 	}
-	return page.If(hung != nil, "On %s, %s timed out: a store's lock is held, or the response is very large.", s.label, page.JoinNames(hung))
+	if hung != nil {
+		return fmt.Sprintf("On %s, %s timed out: a store's lock is held, or the response is very large.", s.label, page.JoinNames(hung))
+	}
+	return ""
 }
 
 // healthError returns a check that quotes the first error of /healthz that matches pattern.
@@ -50,7 +56,11 @@ func healthError(pattern string) check {
 		if len(reasons) == 0 {
 			return ""
 		}
-		return fmt.Sprintf("/healthz on %s reports %.240q%s.", s.label, reasons[0], page.If(len(reasons) > 1, " and %s", measure.Plural(len(reasons)-1, "more error")))
+		var more string
+		if len(reasons) > 1 {
+			more = " and " + measure.Plural(len(reasons)-1, "more error")
+		}
+		return fmt.Sprintf("/healthz on %s reports %.240q%s.", s.label, reasons[0], more)
 	}
 }
 
@@ -65,16 +75,25 @@ func lastingHealthFailure(s *server) string {
 		_, repeated := slices.BinarySearch(after, r)
 		return repeated || !strings.Contains(r, "JetStream consumer ")
 	})
-	return page.If(lasting && after != nil && s.elapsed() >= time.Second, "The health check of %s also failed %s earlier.", s.label, page.Duration(s.elapsed()))
+	if lasting && after != nil && s.elapsed() >= time.Second {
+		return fmt.Sprintf("The health check of %s also failed %s earlier.", s.label, page.Duration(s.elapsed()))
+	}
+	return ""
 }
 
 func noMetaLeader(s *server) string {
 	leaderless := func(j *monitor.Jsz) bool { return j != nil && j.Meta != nil && j.Meta.Leader == "" }
-	return page.If(leaderless(s.Before.Jsz) && leaderless(s.After.Jsz), "%s had no meta leader in either snapshot.", s.label)
+	if leaderless(s.Before.Jsz) && leaderless(s.After.Jsz) {
+		return fmt.Sprintf("%s had no meta leader in either snapshot.", s.label)
+	}
+	return ""
 }
 
 func noStreamLeader(s *server, name string, r replica) string {
-	return page.If(r.leaderless(), "On %s, stream %s had no leader in either snapshot.", s.label, name)
+	if r.leaderless() {
+		return fmt.Sprintf("On %s, stream %s had no leader in either snapshot.", s.label, name)
+	}
+	return ""
 }
 
 // metaBacklog detects a long queue of JetStream API requests for the meta group.
@@ -103,7 +122,10 @@ func longestQueue(snap *monitor.Snapshot, kind string) (stream string, length in
 func ingestBacklog(s *server) string {
 	_, before := longestQueue(s.Before, "messages")
 	stream, after := longestQueue(s.After, "messages")
-	return page.If(min(before, after) >= longIngestQueue, "On %s, %s messages are waiting to be stored in stream %s.", s.label, measure.Comma(after), stream)
+	if min(before, after) >= longIngestQueue {
+		return fmt.Sprintf("On %s, %s messages are waiting to be stored in stream %s.", s.label, measure.Comma(after), stream)
+	}
+	return ""
 }
 
 // catchingUp matches if a stream or Raft group on the server is catching up.
@@ -117,7 +139,10 @@ func catchingUp(s *server) string {
 			n++
 		}
 	}
-	return page.If(n > 0, "%s is catching up in %s.", s.label, measure.Plural(n, "Raft group"))
+	if n > 0 {
+		return fmt.Sprintf("%s is catching up in %s.", s.label, measure.Plural(n, "Raft group"))
+	}
+	return ""
 }
 
 // pendingEntries reports the Raft group with the most unapplied entries, and when it will reach the
@@ -127,7 +152,9 @@ func pendingEntries(s *server) string {
 	var group string
 	var n int64
 	for name, g := range s.After.Groups {
-		if p := pending(g); !g.CatchingUp && !g.Paused && (p > n || p == n && name < group) {
+		p := pending(g)
+		longest := p > n || p == n && name < group
+		if longest && !g.CatchingUp && !g.Paused {
 			group, n = name, p
 		}
 	}
@@ -160,9 +187,17 @@ func (l *lag) add(r monitor.Replica) {
 
 // describe returns evidence if the named server is behind both in l and in the earlier snapshot.
 func (l lag) describe(name string, earlier lag) string {
-	return page.If(l.behind > 0 && earlier.behind > 0, "%s is behind in %d of %s%s%s.", name, l.behind, measure.Plural(l.groups, "Raft group"),
-		page.If(l.entries > 0, ", by up to %s entries", measure.Comma(int64(l.entries))),
-		page.If(l.inactive >= maxInactive, ", and has been inactive for up to %s", page.Duration(l.inactive)))
+	if l.behind == 0 || earlier.behind == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%s is behind in %d of %s", name, l.behind, measure.Plural(l.groups, "Raft group"))
+	if l.entries > 0 {
+		text += fmt.Sprintf(", by up to %s entries", measure.Comma(int64(l.entries)))
+	}
+	if l.inactive >= maxInactive {
+		text += ", and has been inactive for up to " + page.Duration(l.inactive)
+	}
+	return text + "."
 }
 
 // followerLag returns, for both snapshots, the lag of each follower in the meta group and the

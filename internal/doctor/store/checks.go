@@ -101,7 +101,10 @@ var checks = []check{{
 	id: "key-rewritten", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
 	summary: "A stream's encryption key was probably overwritten on {node}",
 	evidence: eachStream(func(_ *Facts, s storedir.Stream) string {
-		return page.If(s.KeyRewritten, "has a meta.key that is newer than the meta.inf it must decrypt")
+		if s.KeyRewritten {
+			return "has a meta.key that is newer than the meta.inf it must decrypt"
+		}
+		return ""
 	}),
 	note: "This is a bug of nats-server before 2.11.12 and 2.12.4 (pull request 7678), not a disk fault: the next " +
 		"restart cannot open the stream. A copy that did not preserve file times looks the same.",
@@ -162,7 +165,10 @@ var checks = []check{{
 	summary: "A nats-server bug endangers messages on {node}",
 	evidence: eachStream(func(f *Facts, s storedir.Stream) string {
 		n := s.Log.AmbiguousBlocks
-		return page.If(n > 0 && !natsfs.ValidatesCompressionHeader(f.ServerVersion), "has %s whose first record is 7,368,035 bytes long", measure.Plural(n, "intact block"))
+		if n > 0 && !natsfs.ValidatesCompressionHeader(f.ServerVersion) {
+			return fmt.Sprintf("has %s whose first record is 7,368,035 bytes long", measure.Plural(n, "intact block"))
+		}
+		return ""
 	}),
 	note:  "At startup, nats-server before 2.14.7 mistakes such a block for a corrupt compressed one and skips its messages.",
 	steps: []diagnosis.Step{diagnosis.CopyStore, {Text: "Use nats-server 2.14.7 or later for the next start."}},
@@ -265,10 +271,13 @@ func lostMessages(f *Facts, s storedir.Stream) string {
 // lastSequence returns the last sequence of s, if known. The blocks alone show it only with limits
 // retention: acknowledgments can remove the last message.
 func lastSequence(store *storedir.Store, s storedir.Stream) (last uint64, known bool) {
-	switch l := s.Log; {
+	l := s.Log
+	hasMessages := l.Counted != nil && l.Counted.Msgs > 0
+	limitsRetention := s.Config != nil && s.Config.Retention == "limits"
+	switch {
 	case l.Purging:
 		return 0, false
-	case l.Current(), l.Counted != nil && l.Counted.Msgs > 0 && s.Config != nil && s.Config.Retention == "limits":
+	case l.Current(), hasMessages && limitsRetention:
 		return l.Totals().Last, true
 	default:
 		return 0, l.Blocks == 0 && l.State == nil && store.Complete()
@@ -284,15 +293,21 @@ func absentMessages(f *Facts, s storedir.Stream) string {
 	if l.State != nil && l.State.AbsentBlocks > 0 {
 		return fmt.Sprintf("lacks %s that its state file lists", measure.Plural(l.State.AbsentBlocks, "block"))
 	}
-	removesInOrder := c != nil && c.Retention == "limits" && c.MaxMsgsPerSubject <= 0 && !c.AllowRollup && !l.HasTimers
-	explained := l.State != nil && (!l.State.Decoded || l.State.Deleted() > 0 || l.Current() && uint64(l.Blocks) >= l.State.Blocks)
+	limitsRetention := c != nil && c.Retention == "limits"
+	removesBySubject := c != nil && (c.MaxMsgsPerSubject > 0 || c.AllowRollup)
+	removesInOrder := limitsRetention && !removesBySubject && !l.HasTimers
+	hasAllBlocks := l.State != nil && l.Current() && uint64(l.Blocks) >= l.State.Blocks
+	mayHaveDeletes := l.State != nil && (!l.State.Decoded || l.State.Deleted() > 0)
+	explained := hasAllBlocks || mayHaveDeletes
 	if l.Gaps() > 0 && removesInOrder && !explained {
 		return fmt.Sprintf("lacks %s between %d.blk and %d.blk", measure.Plural(l.Gaps(), "block"), l.FirstBlock, l.LastBlock)
 	}
 	last, known := lastSequence(f.Store, s)
 	for i := 0; known && s.Group != "" && i < len(f.Store.Groups); i++ {
 		g := &f.Store.Groups[i]
-		if snap := g.Snapshot; g.Name == s.Group && snap != nil && snap.Stream != nil && snap.Stream.Last > last && snap.Written.Before(f.Store.ReadAt) {
+		snap := g.Snapshot
+		hasSnapshot := g.Name == s.Group && snap != nil && snap.Stream != nil
+		if hasSnapshot && snap.Stream.Last > last && snap.Written.Before(f.Store.ReadAt) {
 			return fmt.Sprintf("ends at sequence %s, but its Raft snapshot at %s", comma(last), comma(snap.Stream.Last))
 		}
 	}
@@ -305,7 +320,8 @@ func absentMetaSnapshot(f *Facts) []string {
 	absent := slices.ContainsFunc(s.Groups, func(g storedir.Group) bool {
 		return g.Name == storedir.MetaGroup && g.Snapshot == nil && g.Log.EncryptedBlocks > 0
 	})
-	return sentenceIf(absent && len(s.Streams) > 0 && s.Complete() && s.LostMeta.Count == 0,
+	otherwiseIntact := s.Complete() && s.LostMeta.Count == 0
+	return sentenceIf(absent && len(s.Streams) > 0 && otherwiseIntact,
 		"The meta group has no snapshot, and its encrypted log does not show whether it had one.")
 }
 
@@ -344,10 +360,16 @@ func lowSpace(f *Facts) []string {
 func staleState(f *Facts, s storedir.Stream) string {
 	l := s.Log
 	if l.State == nil {
-		return page.If(l.BlockBytes > 0 && f.Store.ReadAt.Sub(l.LastWrite) >= maxStateLag, "has no usable state file for its %s", page.Size(l.BlockBytes))
+		if l.BlockBytes > 0 && f.Store.ReadAt.Sub(l.LastWrite) >= maxStateLag {
+			return fmt.Sprintf("has no usable state file for its %s", page.Size(l.BlockBytes))
+		}
+		return ""
 	}
 	lag := l.LastWrite.Sub(l.State.Written)
-	return page.If(l.State.Stale && lag >= maxStateLag, "has a state file that is %s behind its %s of blocks", page.Duration(lag), page.Size(l.BlockBytes))
+	if l.State.Stale && lag >= maxStateLag {
+		return fmt.Sprintf("has a state file that is %s behind its %s of blocks", page.Duration(lag), page.Size(l.BlockBytes))
+	}
+	return ""
 }
 
 // highCardinality describes a stream with more than maxCardinality subjects or interior deletes, or
@@ -357,7 +379,10 @@ func highCardinality(_ *Facts, s storedir.Stream) string {
 	if subjects > maxCardinality {
 		return "has " + comma(subjects) + " subjects"
 	}
-	return page.If(deleted > maxCardinality, "has %s interior deletes", comma(deleted))
+	if deleted > maxCardinality {
+		return fmt.Sprintf("has %s interior deletes", comma(deleted))
+	}
+	return ""
 }
 
 func smallBlocks(_ *Facts, s storedir.Stream) string {
@@ -373,5 +398,8 @@ func largeConsumer(_ *Facts, s storedir.Stream) string {
 		return ""
 	}
 	c := slices.MaxFunc(s.Consumers, func(a, b storedir.Consumer) int { return cmp.Compare(a.StateBytes, b.StateBytes) })
-	return page.If(c.StateBytes >= maxConsumerState, "has a consumer, %s, with %s of state", c.Name, page.Size(c.StateBytes))
+	if c.StateBytes >= maxConsumerState {
+		return fmt.Sprintf("has a consumer, %s, with %s of state", c.Name, page.Size(c.StateBytes))
+	}
+	return ""
 }

@@ -70,7 +70,9 @@ func overview(f *Facts, sum summary) []page.Part {
 		encryption = "encrypted"
 	}
 	for _, c := range slices.Sorted(maps.Keys(sum.ciphers)) {
-		encryption += page.If(c != storedir.Unknown, " (%s)", c)
+		if c != storedir.Unknown {
+			encryption += fmt.Sprintf(" (%s)", c)
+		}
 	}
 	var free string
 	if f.Free != nil {
@@ -107,7 +109,9 @@ func table[T any](title string, items []T, limit int, row func(T) []string, colu
 	for _, item := range items[:min(len(items), limit)] {
 		part.Rows = append(part.Rows, row(item))
 	}
-	part.Rest = page.If(len(items) > limit, "… and %s more", measure.Comma(int64(len(items)-limit)))
+	if len(items) > limit {
+		part.Rest = fmt.Sprintf("… and %s more", measure.Comma(int64(len(items)-limit)))
+	}
 	return part
 }
 

@@ -39,7 +39,9 @@ func Redact(f *Facts) {
 type redactor map[[2]string]string
 
 func (r redactor) name(kind, name string) string {
-	if name == "" || kind == "group" && name == storedir.MetaGroup || kind == "file" && serverFile.MatchString(name) {
+	metaGroup := kind == "group" && name == storedir.MetaGroup
+	namedByServer := kind == "file" && serverFile.MatchString(name)
+	if name == "" || metaGroup || namedByServer {
 		return name
 	}
 	key := [2]string{kind, name}

@@ -56,7 +56,8 @@ func parseAddress(address string) (*url.URL, error) {
 	if strings.Contains(address, "@") && (err != nil || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")) {
 		return nil, errInvalidAddress // part of the password would be parsed as the host
 	}
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Hostname() == "" {
 		return nil, errors.New("expected the URL of a monitoring port (http_port in nats.conf), such as http://127.0.0.1:8222")
 	}
 	if u.Port() == "" && u.Scheme == "http" {

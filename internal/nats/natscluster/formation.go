@@ -91,7 +91,8 @@ func (c *Cluster) missingNodes(ctx context.Context) (missing []int) {
 		return slices.ContainsFunc(infos[:], func(m clusterInfo) bool { return m.Leader == n.Name })
 	})
 	for i, n := range c.nodes {
-		if leader < 0 || infos[i].Leader != c.nodes[leader].Name || i != leader && !infos[leader].isCurrent(n.Name) {
+		knowsLeader := leader >= 0 && infos[i].Leader == c.nodes[leader].Name
+		if !knowsLeader || i != leader && !infos[leader].isCurrent(n.Name) {
 			missing = append(missing, i)
 		}
 	}

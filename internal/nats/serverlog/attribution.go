@@ -50,10 +50,13 @@ func (p programs) learn(w wrappedLine, header string, e *Event, known bool) {
 	if e.Foreign && strings.Contains(w.line, "/nats-server/") {
 		header, _, framed = cutBefore(w.line, serverFrame)
 	}
-	if !framed && (e.Foreign || e.Kind == Panic || e.Kind == Died) || p.has(w, header) {
+	anyProgram := e.Foreign || e.Kind == Panic || e.Kind == Died
+	if !framed && anyProgram || p.has(w, header) {
 		return
 	}
-	if framed || known || connectionPrefix.MatchString(e.Text) || strings.HasPrefix(e.Text, "STREAM: ") { // NATS Streaming embeds the server
+	streaming := strings.HasPrefix(e.Text, "STREAM: ") // NATS Streaming embeds the server
+	identified := framed || known || streaming
+	if identified || connectionPrefix.MatchString(e.Text) {
 		p[string(w.programKey(nil, header))] = true
 	}
 }
@@ -85,7 +88,8 @@ type attributor struct {
 
 // mayQuote reports whether foreign lines should be searched for quoted messages.
 func (a *attributor) mayQuote() bool {
-	return !a.parser.Server && (len(a.parser.programs) == 0 || !a.logged && a.lines <= maxExcerptLines)
+	shortExcerpt := !a.logged && a.lines <= maxExcerptLines
+	return !a.parser.Server && (len(a.parser.programs) == 0 || shortExcerpt)
 }
 
 // add parses a line and delivers or delays it. It also delivers the pending lines that it attributes.
@@ -98,9 +102,11 @@ func (a *attributor) add(w wrappedLine) {
 	w.file = a.file
 	before := len(a.parser.programs)
 	e, undecided := a.parser.parseWrapped(w)
-	a.logged = a.logged || !e.Foreign && (e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack)
-	undecided = undecided || e.Foreign && a.mayQuote() &&
-		(a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT ["))
+	logFormat := e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack
+	a.logged = a.logged || !e.Foreign && logFormat
+	if !undecided && e.Foreign && a.mayQuote() {
+		undecided = a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT [")
+	}
 	if undecided && len(a.pending) < maxPrograms && len(w.line) <= maxMessageLen {
 		a.pending = append(a.pending, w)
 	} else {

@@ -38,7 +38,8 @@ const slowSnapshot = 2 * time.Second
 // nats-server. If logged is true, the server's logger wrote the line.
 func (e *Event) classify(text string, logged bool) (known bool) {
 	comp, name, message := cutComponent(text)
-	if message == "" || e.Level == Trace || e.Level == Debug && comp != raft {
+	verbose := e.Level == Trace || e.Level == Debug && comp != raft
+	if message == "" || verbose {
 		return false // these levels contain client payloads
 	}
 	r, known := matchRule(rulesByInitial[message[0]], message)
@@ -60,19 +61,31 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 			e.Fault = MemoryLimit
 		}
 	}
+	writeFailed := e.Kind == WriteError || e.Kind == SnapshotFailed
+	connectionProblem := comp == connection && e.Kind == Other && e.Level != Info
 	switch {
 	case e.Level == Fatal && e.Kind == Other:
 		e.Kind = Died
 	case e.Kind == MetaSnapshotSlow && e.Took > 0 && e.Took <= slowSnapshot,
-		(e.Kind == WriteError || e.Kind == SnapshotFailed) && e.Fault == "" && closedError.MatchString(message):
+		writeFailed && e.Fault == "" && closedError.MatchString(message):
 		e.Kind = Other
-	case comp == connection && e.Kind == Other && e.Level != Info && containsAny(message, "JetStream system temporarily unavailable", "equest type "):
+	case connectionProblem && containsAny(message, "JetStream system temporarily unavailable", "equest type "):
 		e.Kind = APIUnavailable // as reported for MQTT clients
 	case e.Fault != "" && e.Subject == "":
 		e.Subject = printable(name, maxNameLen)
 	}
-	return known || e.Fault != "" && apiError.MatchString(message) || comp == store || comp == raft || comp == connection && e.Level != Unknown ||
-		logged && e.Level != Info && (e.Fault != "" || hasServerWords(message)) || e.Level == Unknown && strings.HasPrefix(message, "JetStream ")
+	switch {
+	case known, comp == store, comp == raft:
+		return true
+	case comp == connection && e.Level != Unknown:
+		return true
+	case e.Fault != "" && apiError.MatchString(message):
+		return true
+	case e.Level == Unknown && strings.HasPrefix(message, "JetStream "):
+		return true
+	}
+	loggedProblem := logged && e.Level != Info
+	return loggedProblem && (e.Fault != "" || hasServerWords(message))
 }
 
 // matchRule returns the first of candidates that matches message.

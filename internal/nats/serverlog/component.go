@@ -79,7 +79,7 @@ func cutConnection(text string) (name, line string) {
 // connectionIDLen returns the length of a leading connection ID such as "lid_ws:3", or 0.
 func connectionIDLen(text string) int {
 	i := 0
-	for i < len(text) && (text[i] >= 'a' && text[i] <= 'z' || text[i] == '_') {
+	for i < len(text) && isLowerOrUnderscore(text[i]) {
 		i++
 	}
 	if i == 0 || i == len(text) || text[i] != ':' {
@@ -93,4 +93,8 @@ func connectionIDLen(text string) int {
 		return digits + n
 	}
 	return 0
+}
+
+func isLowerOrUnderscore(c byte) bool {
+	return c >= 'a' && c <= 'z' || c == '_'
 }

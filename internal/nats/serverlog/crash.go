@@ -32,7 +32,8 @@ func (p Parser) cutCrash(w wrappedLine, line string) (header, text string, ok bo
 		if header, text, found := cutBefore(line, crashPattern); found {
 			reason, _, _ := strings.Cut(crashRepair.Replace(text), " goroutine ") // if the lines were joined
 			otherFile := filePanic.MatchString(reason) && findFault(reason, server, false) == ""
-			return header, reason, !otherFile && (p.isServer(w, header) || serverFrame.MatchString(text) || serverPanic.MatchString(reason))
+			fromServer := p.isServer(w, header) || serverFrame.MatchString(text) || serverPanic.MatchString(reason)
+			return header, reason, !otherFile && fromServer
 		}
 	}
 	if at := strings.Index(line, "nats-server: "); at >= 0 && (containerPrefix.MatchString(line[:at]) || configError.MatchString(line[at:])) {

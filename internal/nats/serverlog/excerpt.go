@@ -32,7 +32,7 @@ func (p Parser) findQuoted(w wrappedLine) (Event, bool) {
 		return e, known
 	}
 	for at := range len(line) {
-		if c := line[at]; c < '1' || c > 'z' || at > 0 && !strings.Contains(" \"'`(*_>\x9c\x98", line[at-1:at]) { // the last two end “ and ‘
+		if c := line[at]; c < '1' || c > 'z' || !startsWord(line, at) {
 			continue
 		}
 		comp, _, message := cutComponent(line[at:])
@@ -60,7 +60,8 @@ func (p Parser) findQuoted(w wrappedLine) (Event, bool) {
 		return e, true
 	}
 	for _, f := range faultTexts {
-		if f.scope == always && f.fault != NoFiles && f.fault != NoMemory && strings.Contains(line, f.text) {
+		storageFault := f.scope == always && f.fault != NoFiles && f.fault != NoMemory
+		if storageFault && strings.Contains(line, f.text) {
 			return Event{At: w.at, Level: Error, Kind: Other, Fault: f.fault, Text: f.text}, true
 		}
 	}
@@ -86,8 +87,10 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		length = min(length+len(raw)+1, len(ahead))
 		next := strings.TrimSpace(strings.TrimPrefix(string(raw[:min(len(raw), MaxText)]), comment))
 		_, level, _ := cutLevel(stripEscapes(next))
-		if next == "" || level != Unknown || datePattern.MatchString(next) || crashPattern.MatchString(next) || stackPattern.MatchString(next) ||
-			best.Text != "" && !Parse(next).Foreign {
+		if next == "" || level != Unknown || startsEntry(next) {
+			break
+		}
+		if best.Text != "" && !Parse(next).Foreign {
 			break
 		}
 		lastWord := spaced[strings.LastIndexByte(spaced, ' ')+1:]
@@ -99,7 +102,10 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		}
 		spaced, unspaced = spaced+" "+next, unspaced+next // a page wraps between words, a terminal anywhere
 		for _, joined := range []string{spaced, unspaced} {
-			if e := Parse(joined); best.Kind == Other && e.Kind != Other || best.Fault == "" && e.Fault != "" || best.Text == "" {
+			e := Parse(joined)
+			addsKind := best.Kind == Other && e.Kind != Other
+			addsFault := best.Fault == "" && e.Fault != ""
+			if addsKind || addsFault || best.Text == "" {
 				best, line, consumed = e, joined, length
 			}
 		}
@@ -109,4 +115,14 @@ func joinWrapped(line string, in *bufio.Reader) string {
 	}
 	_, _ = in.Discard(consumed) // cannot fail for buffered bytes
 	return line
+}
+
+// startsWord reports whether line[at] starts the line or follows a space, a quote or markup.
+func startsWord(line string, at int) bool {
+	return at == 0 || strings.Contains(" \"'`(*_>\x9c\x98", line[at-1:at]) // the last two end “ and ‘
+}
+
+// startsEntry reports whether line has a date or belongs to a crash, and so does not continue the line before it.
+func startsEntry(line string) bool {
+	return datePattern.MatchString(line) || crashPattern.MatchString(line) || stackPattern.MatchString(line)
 }

@@ -76,7 +76,8 @@ type headerCache struct {
 func (p Parser) parseHeader(header string) (source string, at time.Time, pid int) {
 	header = strings.TrimSuffix(header, " ")
 	day := strings.LastIndexByte(header, ' ') + 1 - len("2006/01/02 ")
-	if day >= 0 && (day == 0 || header[day-1] == ' ') && header[day+4] == '/' && header[day+7] == '/' {
+	startsField := day >= 0 && (day == 0 || header[day-1] == ' ')
+	if startsField && header[day+4] == '/' && header[day+7] == '/' {
 		header, at = header[:day], p.parseServerTime(header[day:])
 	}
 	prefix, pid := cutPID(header)
@@ -108,7 +109,8 @@ func (p Parser) parseServerTime(text string) time.Time {
 func cutPID(header string) (rest string, pid int) {
 	trimmed := strings.TrimSuffix(header, " ")
 	open := strings.LastIndexByte(trimmed, '[')
-	if open < 0 || !strings.HasSuffix(trimmed, "]") || open > 0 && trimmed[open-1] != ' ' {
+	startsField := open == 0 || open > 0 && trimmed[open-1] == ' '
+	if !startsField || !strings.HasSuffix(trimmed, "]") {
 		return header, 0
 	}
 	n, err := strconv.ParseUint(trimmed[open+1:len(trimmed)-1], 10, 31)
@@ -194,7 +196,9 @@ func cutLineNumber(line string) string {
 		rest = strings.TrimLeft(rest[5:], " \t")
 	}
 	n := scanDigits(rest)
-	if rest = strings.TrimLeft(rest[n:], " \t"); n > 0 && rest != "" && (rest[0] == ':' || rest[0] == '|') {
+	rest = strings.TrimLeft(rest[n:], " \t")
+	hasSeparator := rest != "" && (rest[0] == ':' || rest[0] == '|')
+	if n > 0 && hasSeparator {
 		return rest[1:]
 	}
 	return line

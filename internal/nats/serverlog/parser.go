@@ -88,16 +88,31 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 
 	e = Event{Source: source, At: cmp.Or(at, w.at), PID: pid, Level: s.level, Kind: Other}
 	text, own := sanitize(s.text), s.own
-	known := e.classify(text, s.labeled || s.tagged && s.level >= Warning) ||
-		!s.labeled && (own && e.classifyStack(text) || !own && e.classifyManager(text))
-	own = own && (e.Kind != Died || known || p.isServer(w, s.header))
-	if (own || known) && e.Kind == Other && e.Level == Unknown && failureWords.MatchString(text) {
+	known := e.classify(text, s.labeled || s.tagged && s.level >= Warning)
+	if !known && !s.labeled {
+		if own {
+			known = e.classifyStack(text)
+		} else {
+			known = e.classifyManager(text)
+		}
+	}
+	if own && e.Kind == Died && !known {
+		own = p.isServer(w, s.header)
+	}
+	unclassified := e.Kind == Other && e.Level == Unknown
+	recognized := own || known
+	if recognized && unclassified && failureWords.MatchString(text) {
 		e.Level = Error
 	}
 	// Other NATS programs use the same format, so an unrecognized warning counts only if its source is a known server.
-	unattributed := own && !known && e.Level >= Warning && p.programs != nil && !p.programs.has(w, s.header)
-	own = own && (!unattributed || len(p.programs) == 0) && (known || !fromExporter(text))
-	if !own && (!known || e.Kind == Panic || e.Kind == Stack) {
+	unknownWarning := own && !known && e.Level >= Warning
+	unattributed := unknownWarning && p.programs != nil && !p.programs.has(w, s.header)
+	otherProgram := unattributed && len(p.programs) > 0
+	if own && !known {
+		own = !otherProgram && !fromExporter(text)
+	}
+	crashOutput := e.Kind == Panic || e.Kind == Stack
+	if !own && (!known || crashOutput) {
 		e.Foreign, e.Kind, e.Fault, e.Subject, e.Level = true, Other, "", "", min(e.Level, Error)
 	}
 	e.Text = truncate(text, MaxText)
@@ -107,7 +122,10 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 	if unattributed || !e.Foreign {
 		return e, unattributed
 	}
-	return e, s.labeled && s.level == Fatal || crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text)
+	if s.labeled && s.level == Fatal {
+		return e, true
+	}
+	return e, crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text)
 }
 
 // unsafeText detects in one pass a possible secret or a non-printable byte.

@@ -58,7 +58,9 @@ func stripMarkup(line string) string {
 	if framed {
 		line = strings.TrimLeft(line, borders)
 	}
-	if end := strings.TrimRight(line, " "); framed || strings.HasSuffix(end, "│") || strings.HasSuffix(end, "┃") || strings.HasSuffix(end, " |") {
+	end := strings.TrimRight(line, " ")
+	endsInBorder := strings.HasSuffix(end, "│") || strings.HasSuffix(end, "┃") || strings.HasSuffix(end, " |")
+	if framed || endsInBorder {
 		line = strings.TrimRight(end, borders)
 	}
 	return line

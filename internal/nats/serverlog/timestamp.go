@@ -133,7 +133,9 @@ func parseMonth(name string) int {
 
 // parseFraction parses an optional fraction of a second, such as ".123456".
 func parseFraction(text string) (d time.Duration, ok bool) {
-	if text != "" && (text[0] != '.' || len(text) < 2 || len(text) > 10 || scanDigits(text[1:]) < len(text)-1) {
+	validLength := len(text) >= 2 && len(text) <= 10
+	valid := validLength && text[0] == '.' && scanDigits(text[1:]) == len(text)-1
+	if text != "" && !valid {
 		return 0, false
 	}
 	for i := 1; i <= 9; i++ {

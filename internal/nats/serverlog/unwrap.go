@@ -92,7 +92,10 @@ func joinedLineBounds(line string) (ends []int) {
 		return nil
 	}
 	header, level, text := cutLevel(line)
-	if level <= Trace || !crash && (!strings.Contains(text, "] ") || !containsAny(text, labels...)) {
+	if level <= Trace {
+		return nil
+	}
+	if !crash && (!strings.Contains(text, "] ") || !containsAny(text, labels...)) {
 		return nil
 	}
 	offset := len(line) - len(text)
@@ -224,7 +227,9 @@ func fieldText(field any) string {
 
 // parseLogfmt returns the key=value pairs of a line, or nil if it is not logfmt with a message.
 func parseLogfmt(line string) map[string]any {
-	if key, _, ok := strings.Cut(line, "="); !ok || key == "" || strings.Contains(key, " ") || !containsAny(line, "msg=", "message=", "log=") {
+	key, _, ok := strings.Cut(line, "=")
+	startsWithKey := ok && key != "" && !strings.Contains(key, " ")
+	if !startsWithKey || !containsAny(line, "msg=", "message=", "log=") {
 		return nil
 	}
 	fields := map[string]any{}

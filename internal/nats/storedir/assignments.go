@@ -95,7 +95,8 @@ func (r *reader) matchGroups(top directory) {
 		}
 		groupOf[g.Asset] = g.Name
 		onDisk := g.Log.Blocks > 0 // false for a memory stream
-		if complete && isAssigned && onDisk && top.missing(g.Asset.streamPath()) && !top.missing(path.Join(g.Account, "_js_", g.Name, "meta.inf")) {
+		expected := complete && isAssigned && onDisk
+		if expected && top.missing(g.Asset.streamPath()) && !top.missing(path.Join(g.Account, "_js_", g.Name, "meta.inf")) {
 			store.Damaged.add(g.Asset.streamPath(), "missing, although its Raft group exists")
 		}
 	}
@@ -103,12 +104,15 @@ func (r *reader) matchGroups(top directory) {
 		s := &store.Streams[i]
 		s.Group = groupOf[s.Asset()]
 		assigned, dir := r.assignments.configs[s.Asset()], s.Asset().streamPath()
-		replicated := s.Config != nil && s.Config.Replicas > 1 || s.Cipher != Plain && len(store.Groups) > 0
+		mayBeReplicated := s.Cipher != Plain && len(store.Groups) > 0
+		replicated := s.Config != nil && s.Config.Replicas > 1 || mayBeReplicated
+		assignedReplicas := assigned != nil && assigned.Replicas > 1
+		hasNoGroup := s.Group == "" && s.Cipher == Plain
 		switch {
 		case !complete || !replicated:
 		case r.standalone:
 			store.LostMeta.add(dir, "belongs to a cluster, but the store has no _meta_ directory")
-		case s.Group == "" && s.Cipher == Plain && assigned != nil && assigned.Replicas > 1 && !top.missing(dir+"/meta.inf"):
+		case hasNoGroup && assignedReplicas && !top.missing(dir+"/meta.inf"):
 			store.Damaged.add(dir, "replicated, but its Raft group is missing")
 		}
 		if s.Config == nil && s.Cipher != Plain {

@@ -68,7 +68,9 @@ func scanBlock(in io.Reader, size int64, key string, yield func(record) bool) (o
 
 // classifyReadError converts S2 errors and EOF to damage, and returns other errors unchanged.
 func classifyReadError(err error) error {
-	if errors.Is(err, s2.ErrCorrupt) || errors.Is(err, s2.ErrCRC) || errors.Is(err, s2.ErrUnsupported) || errors.Is(err, s2.ErrTooLarge) {
+	corrupt := errors.Is(err, s2.ErrCorrupt) || errors.Is(err, s2.ErrCRC)
+	undecodable := errors.Is(err, s2.ErrUnsupported) || errors.Is(err, s2.ErrTooLarge)
+	if corrupt || undecodable {
 		return damageError("corrupt compressed data")
 	}
 	return eofAsTruncated(err)

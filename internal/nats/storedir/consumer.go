@@ -55,7 +55,8 @@ func (r *reader) readConsumer(d directory, s *Stream, name string) Consumer {
 		}
 	})
 	// An unreplicated consumer writes o.dat right after meta.inf (selectStartingSeqNo in consumer.go).
-	if established && (r.standalone || s.Config != nil && s.Config.Replicas == 1) {
+	unreplicated := r.standalone || s.Config != nil && s.Config.Replicas == 1
+	if established && unreplicated {
 		r.reportTo(&r.store.Incomplete, d.join("o.dat"), r.requireFile(d, "o.dat", "meta.inf"))
 	}
 	r.readMeta(d, "o.dat", func(data []byte) error {

@@ -94,7 +94,11 @@ func (c *msgCounter) fitsStream(m record) bool {
 	c.msgs++
 	c.bytes += m.length
 	l := &c.limits
-	c.full = c.full || l.MaxMsgs > 0 && c.msgs > l.MaxMsgs || l.MaxBytes > 0 && c.bytes > l.MaxBytes || l.MaxAge > 0 && m.timestamp <= c.cutoff
+	tooMany := l.MaxMsgs > 0 && c.msgs > l.MaxMsgs
+	tooLarge := l.MaxBytes > 0 && c.bytes > l.MaxBytes
+	tooOld := l.MaxAge > 0 && m.timestamp <= c.cutoff
+	exceedsLimit := tooMany || tooLarge || tooOld
+	c.full = c.full || exceedsLimit
 	return !c.full
 }
 

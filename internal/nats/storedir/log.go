@@ -49,7 +49,8 @@ func (r *reader) readLog(d directory, l *Log, owner logOwner) {
 		blocks := r.listBlocks(d, l, owner)
 		owner.encrypted = owner.encrypted || l.EncryptedBlocks > 0
 		r.readState(d, l, owner)
-		if !owner.encrypted && owner.config != nil && owner.config.Compression != "none" && !l.Current() {
+		compressed := owner.config != nil && owner.config.Compression != "none"
+		if !owner.encrypted && compressed && !l.Current() {
 			for i := max(l.FirstBlock+compressedBlocksChecked, l.LastBlock) - compressedBlocksChecked; i < l.LastBlock; i++ {
 				if r.isTruncated(d, blockEntry{index: i}) {
 					l.EmptyBlocks++
@@ -172,20 +173,27 @@ func (r *reader) readState(d directory, l *Log, owner logOwner) {
 // mustKeep reports whether the server can remove block b only by appending tombstones to the last
 // block. It writes none for expired messages, new limits, or the only message of a block.
 func (o logOwner) mustKeep(b blockEntry, l *Log, stateTime time.Time) bool {
-	return o.config != nil && b.msgs > 1 && o.configTime.Sub(stateTime) < copySkew && !o.mayExpire(b, l)
+	configUnchanged := o.config != nil && o.configTime.Sub(stateTime) < copySkew
+	return configUnchanged && b.msgs > 1 && !o.mayExpire(b, l)
 }
 
 // mayExpire reports whether messages of b may have expired. If all have, a restart begins again at 1.blk.
 func (o logOwner) mayExpire(b blockEntry, l *Log) bool {
-	return l.HasTimers || o.config != nil && o.config.MaxAge > 0 && time.Since(b.firstTime) >= o.config.MaxAge
+	pastMaxAge := o.config != nil && o.config.MaxAge > 0 && time.Since(b.firstTime) >= o.config.MaxAge
+	return l.HasTimers || pastMaxAge
 }
 
 // mayRemoveSilently reports whether the server may have removed blocks without changing the last
 // one. Since 2.12, replicated and async streams buffer their tombstones; and limits that the state
 // exceeds were lowered after it was written.
 func (c *Config) mayRemoveSilently(s *State) bool {
-	return c != nil && (c.Replicas > 1 || c.PersistMode == "async" ||
-		c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs) || c.MaxBytes > 0 && s.Bytes > uint64(c.MaxBytes))
+	if c == nil {
+		return false
+	}
+	overMaxMsgs := c.MaxMsgs > 0 && s.Msgs > uint64(c.MaxMsgs)
+	overMaxBytes := c.MaxBytes > 0 && s.Bytes > uint64(c.MaxBytes)
+	overLimit := overMaxMsgs || overMaxBytes
+	return c.Replicas > 1 || c.PersistMode == "async" || overLimit
 }
 
 // isMissingOrTruncated reports whether a block listed in the state file is gone or has lost data.

@@ -90,10 +90,13 @@ func (r *reader) checkRaftLog(d directory, g Group, owner logOwner) {
 	}
 	// A reset restarts the log at entry 1, and leaves the old state file.
 	reset := first.seq == 1 && time.Unix(0, first.timestamp).After(s.LastTime)
-	if l.EmptyBlocks > 0 || s.LostBlocks > 0 && !reset && !l.Purging {
+	lostBlocks := s.LostBlocks > 0 && !reset && !l.Purging
+	if l.EmptyBlocks > 0 || lostBlocks {
 		r.store.Damaged.add(d.join("msgs"), "Raft log blocks are missing or truncated")
 	}
-	compacted := l.FirstBlock > 1 || first.seq&^sequenceFlags > 1 || s.First > 1 && (l.Current() || first.seq > 0 && !reset)
+	stateApplies := l.Current() || first.seq > 0 && !reset
+	startsLater := l.FirstBlock > 1 || first.seq&^sequenceFlags > 1
+	compacted := startsLater || s.First > 1 && stateApplies
 	if compacted && g.Snapshot == nil {
 		r.reportTo(r.snapshotList(g), d.join("snapshots"), r.retry(func() error {
 			if names, _ := fs.Glob(d.root.FS(), "snapshots/snap.*[0-9]"); names == nil && r.store.Complete() && !d.missing("meta.inf") {

@@ -40,7 +40,8 @@ func (r *reader) verifyBlocks(d directory, l *Log, blocks []blockFile, owner log
 		case isDamage(err):
 			list := &r.store.DamagedBlocks
 			// A kill during a write truncates the last record, unless the state file covers it.
-			if errors.Is(err, errTruncated) && b.index == l.LastBlock && (!l.Current() || offset >= b.size) {
+			truncatedTail := errors.Is(err, errTruncated) && b.index == l.LastBlock
+			if truncatedTail && (!l.Current() || offset >= b.size) {
 				list = &r.store.Incomplete
 			}
 			list.add(path, fmt.Sprintf("%v at offset %d", err, offset))

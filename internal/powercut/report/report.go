@@ -38,13 +38,19 @@ func (v Verification) Page() page.Page {
 	tests := page.Part{Title: "Power loss tests"}
 	var clean []string
 	for _, c := range v.Tests {
-		tests.Lines.Add("", fmt.Sprintf("%s, wrote for %s: %s", formatStart(c), formatSeconds(c.Seconds), c.Status)+page.If(c.Reason != "", ": %s", c.Reason))
+		line := fmt.Sprintf("%s, wrote for %s: %s", formatStart(c), formatSeconds(c.Seconds), c.Status)
+		if c.Reason != "" {
+			line += ": " + c.Reason
+		}
+		tests.Lines.Add("", line)
 		if c.Kinds != nil {
 			clean = append(clean, "storebench clean "+html.EscapeTerminal(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
 		}
 	}
-	notes := page.BulletList("Notes", v.unsyncedNote(),
-		page.If(v.InvalidLines > 0, "Ignored %s of the log: truncated, corrupt or from another program.", measure.Plural(v.InvalidLines, "line")))
+	notes := page.BulletList("Notes", v.unsyncedNote())
+	if v.InvalidLines > 0 {
+		notes.Lines.Add("", fmt.Sprintf("Ignored %s of the log: truncated, corrupt or from another program.", measure.Plural(v.InvalidLines, "line")))
+	}
 	files := page.Part{Title: "To remove the test files", Code: strings.Join(clean, "\n")}
 	return page.Page{
 		Command: "powercut verify", Status: v.Verdict().String(), Lines: v.summary(),
@@ -59,7 +65,9 @@ func (v Verification) summary() (lines page.Lines) {
 	case results.Fail:
 		lines.Add("FAIL", fmt.Sprintf("acknowledged data was lost in %d of %s", lost, measure.Plural(lost+passed, "power loss test")))
 		lines.Add("fix", "A single loss is conclusive: do not store JetStream data on this volume as configured.")
-		lines.Add("note", page.If(v.onlyServerDataLost(), "All plain files survived. Only data written by nats-server's code was lost, so the cause may be in nats-server."))
+		if v.onlyServerDataLost() {
+			lines.Add("note", "All plain files survived. Only data written by nats-server's code was lost, so the cause may be in nats-server.")
+		}
 	case results.Pass:
 		lines.Add("PASS", "no acknowledged data was lost in "+measure.Plural(passed, "power loss test"))
 		lines.Add("note", fmt.Sprintf("This is evidence, not proof: the probability of data loss per power loss is below %.0f%% (95%% confidence). "+
@@ -69,8 +77,10 @@ func (v Verification) summary() (lines page.Lines) {
 		lines.Add("INCONCLUSIVE", "no power loss test was conclusive")
 	}
 	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powercut.Intact), func(c powercut.TestResult) bool { return c.Cache != "retained" }))
-	lines.Add("cache", page.If(cacheRetained > 0, "The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
-		"(a reset or a killed virtual machine), has a battery, or had already written them back.", measure.Plural(cacheRetained, "test")))
+	if cacheRetained > 0 {
+		lines.Add("cache", fmt.Sprintf("The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
+			"(a reset or a killed virtual machine), has a battery, or had already written them back.", measure.Plural(cacheRetained, "test")))
+	}
 	return lines
 }
 
@@ -110,9 +120,12 @@ func (v Verification) lossParts() (parts []page.Part) {
 	for _, c := range v.WithStatus(powercut.Lost) {
 		p := page.Part{Title: "Data lost in the test started " + formatStart(c)}
 		for _, o := range c.Kinds {
-			p.Lines.Add("",
-				page.If(o.Lost() > 0, "acknowledged %s to %s before the end of the log: %s × %s", formatSeconds(o.First), formatSeconds(o.Last), formatCount(o.Lost()), o.Title),
-				page.If(o.Error != "", "%s cannot be read: %s", o.Title, o.Error))
+			if o.Lost() > 0 {
+				p.Lines.Add("", fmt.Sprintf("acknowledged %s to %s before the end of the log: %s × %s", formatSeconds(o.First), formatSeconds(o.Last), formatCount(o.Lost()), o.Title))
+			}
+			if o.Error != "" {
+				p.Lines.Add("", fmt.Sprintf("%s cannot be read: %s", o.Title, o.Error))
+			}
 		}
 		parts = append(parts, p)
 	}
@@ -129,7 +142,10 @@ func (v Verification) unsyncedNote() string {
 			}
 		}
 	}
-	return page.If(maxSeconds > 0, "By default, nats-server acknowledges messages before syncing them. Those of the last %s were lost, which is not a fault of the volume.", formatSeconds(maxSeconds))
+	if maxSeconds > 0 {
+		return fmt.Sprintf("By default, nats-server acknowledges messages before syncing them. Those of the last %s were lost, which is not a fault of the volume.", formatSeconds(maxSeconds))
+	}
+	return ""
 }
 
 // onlyServerDataLost reports whether all lost data was written by nats-server's code.

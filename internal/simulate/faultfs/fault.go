@@ -57,7 +57,8 @@ var (
 
 // matches reports whether a fault on o affects the operation got.
 func (o op) matches(got op) bool {
-	return o == got || o == opFlush && (got == opFsync || got == opFsyncDir)
+	isFsync := got == opFsync || got == opFsyncDir
+	return o == got || o == opFlush && isFsync
 }
 
 func (o op) appliesTo(k kind) bool {

@@ -45,7 +45,10 @@ func RemoveOrphans() (removed []string, err error) {
 func isOrphaned(m *mountinfo.Info) bool {
 	number, ours := strings.CutPrefix(m.Source, fsPrefix)
 	pid, err := strconv.Atoi(number)
-	if !ours || err != nil || m.FSType != "fuse.faultfs" || !mountedByRoot(m) || hasProcessName(pid, supervisorName) {
+	if !ours || err != nil || m.FSType != "fuse.faultfs" {
+		return false
+	}
+	if !mountedByRoot(m) || hasProcessName(pid, supervisorName) {
 		return false
 	}
 	return errors.Is(unix.Statfs(m.Mountpoint, &unix.Statfs_t{}), unix.ENOTCONN)

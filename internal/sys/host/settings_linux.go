@@ -103,7 +103,9 @@ func monitorURL(address, defaultHost, basePath string) string {
 		host = "127.0.0.1"
 	}
 	basePath = strings.TrimSuffix(filepath.Join("/", basePath), "/")
-	if splitErr != nil || portErr != nil || port < 1 || port > 65535 || !isLocalHost(host) || !plainPath.MatchString(basePath) {
+	validPort := portErr == nil && port >= 1 && port <= 65535
+	localAddress := splitErr == nil && validPort && isLocalHost(host)
+	if !localAddress || !plainPath.MatchString(basePath) {
 		return ""
 	}
 	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(port)) + basePath

@@ -14,7 +14,11 @@ import (
 // equal to UID) is assumed to have no other members.
 func writableByOthers(dir fs.FileInfo) bool {
 	mode, uid, gid := dir.Mode().Perm(), sysStat(dir).Uid, sysStat(dir).Gid
-	return !trustedUser(uid) || mode&0o002 != 0 || mode&0o020 != 0 && (hasACL() || gid != uid)
+	if !trustedUser(uid) || mode&0o002 != 0 {
+		return true
+	}
+	groupWritable := mode&0o020 != 0
+	return groupWritable && (hasACL() || gid != uid)
 }
 
 // trustedFile reports whether only a trusted user can have created this directory entry. Others
@@ -27,7 +31,9 @@ func trustedFile(file fs.FileInfo) bool {
 // container, root's files may have another UID, so the owner of / is trusted too.
 func trustedUser(uid uint32) bool {
 	root, err := os.Stat("/")
-	return uid == 0 || int(uid) == os.Geteuid() || isSudoUser(uid) || err == nil && uid == sysStat(root).Uid
+	ownsRoot := err == nil && uid == sysStat(root).Uid
+	currentUser := int(uid) == os.Geteuid() || isSudoUser(uid)
+	return uid == 0 || currentUser || ownsRoot
 }
 
 func isSudoUser(uid uint32) bool {
@@ -38,7 +44,10 @@ func isSudoUser(uid uint32) bool {
 // /tmp, only root and the owners of the file and the directory may.
 func replaceable(dir, file fs.FileInfo) bool {
 	uid := os.Geteuid()
-	return dir.Mode()&fs.ModeSticky == 0 || uid == 0 || uid == int(sysStat(file).Uid) || uid == int(sysStat(dir).Uid)
+	if dir.Mode()&fs.ModeSticky == 0 {
+		return true
+	}
+	return uid == 0 || uid == int(sysStat(file).Uid) || uid == int(sysStat(dir).Uid)
 }
 
 // sameOwner reports whether file has the same owner as f, which this process created. That may

@@ -81,7 +81,8 @@ func (w *walker) enter(name string, existing fs.FileInfo) (err error) {
 	if err = os.Chdir(name); err == nil {
 		w.dir, err = os.Stat(".")
 	}
-	if err == nil && existing != nil && runtime.GOOS != "windows" && !os.SameFile(existing, w.dir) { // Windows has junctions
+	replaced := err == nil && existing != nil && !os.SameFile(existing, w.dir)
+	if replaced && runtime.GOOS != "windows" { // Windows has junctions
 		err = errReplaced
 	}
 	if err != nil {
@@ -112,7 +113,8 @@ func (w *walker) step() (*resolvedPath, error) {
 	}
 	w.remaining = w.remaining[1:]
 	noRename := w.dir.Mode()&fs.ModeSticky != 0 || w.dir.Mode()&0o002 == 0 // group members are trusted not to rename the user's symlinks
-	secure := !writableByOthers(w.dir) || noRename && trustedFile(w.dir) && trustedFile(p.existing)
+	protected := noRename && trustedFile(w.dir) && trustedFile(p.existing)
+	secure := !writableByOthers(w.dir) || protected
 	p.secure = w.secure && secure
 	switch link := p.existing.Mode()&fs.ModeSymlink != 0; {
 	case link && !secure:

@@ -191,7 +191,8 @@ func removeStale(f *os.File) {
 			continue
 		}
 		info, err := os.Lstat(name)
-		if err == nil && info.Mode().IsRegular() && sameOwner(f, info) && time.Since(info.ModTime()) > staleAge {
+		ownFile := err == nil && info.Mode().IsRegular() && sameOwner(f, info)
+		if ownFile && time.Since(info.ModTime()) > staleAge {
 			_ = os.Remove(name)
 		}
 	}

@@ -96,7 +96,8 @@ func (s *blockSearch) search(dir string) (time.Duration, error) {
 
 // usable reports whether a file has at least one allocated block on the volume.
 func (s *blockSearch) usable(st unix.Stat_t) bool {
-	return st.Mode&unix.S_IFMT == unix.S_IFREG && st.Dev == s.device && st.Size >= 4096 && st.Blocks >= 4096/512
+	hasBlock := st.Size >= 4096 && st.Blocks >= 4096/512
+	return st.Mode&unix.S_IFMT == unix.S_IFREG && st.Dev == s.device && hasBlock
 }
 
 // readBlock times a direct read of the start of path. It returns ErrNotSupported if the file is not

@@ -141,7 +141,8 @@ func (d *dirHandle) leftoverMarker() (Marker, error) {
 		return m, err
 	}
 	names, readErr := listNames(d.root)
-	if readErr != nil || len(names) > 1 || len(names) == 1 && names[0] != MarkerName {
+	hasOtherFiles := len(names) > 1 || len(names) == 1 && names[0] != MarkerName
+	if readErr != nil || hasOtherFiles {
 		return m, err
 	}
 	if info, readErr := d.root.Lstat(MarkerName); readErr == nil && (!info.Mode().IsRegular() || info.Size() > 0) {

@@ -31,7 +31,8 @@ type Leftover struct {
 
 // Removable reports whether the directory may be removed without an explicit request.
 func (l Leftover) Removable() bool {
-	return !l.Locked && !l.Foreign && !l.Marker.Keep && (!l.Lockless || l.Dead)
+	abandoned := !l.Locked && (!l.Lockless || l.Dead)
+	return abandoned && !l.Foreign && !l.Marker.Keep
 }
 
 // Leftovers lists the valid scratch directories in dir, including those of active runs. It waits
@@ -109,8 +110,10 @@ func (d *dirHandle) state(m Marker, uid uint32) (Leftover, error) {
 	l := Leftover{Path: d.path(), Marker: m, Locked: held, Foreign: id.Owner != uid, Owner: id.Owner}
 	l.Lockless = noLocks || (sharedVolume(d.file) && !m.sameMachine())
 	// Scan processes only if the lock is inconclusive, because anybody can create many directories.
-	l.Dead = m.dead() && (held || !l.Lockless || !hasOpenFiles(l.Path))
-	if noLocks && m.sameMachine() && m.PIDNamespace == pidNamespace() && !l.Dead {
+	lockConclusive := held || !l.Lockless
+	l.Dead = m.dead() && (lockConclusive || !hasOpenFiles(l.Path))
+	running := m.sameMachine() && m.PIDNamespace == pidNamespace() && !l.Dead
+	if noLocks && running {
 		l.Locked = true
 	}
 	return l, nil

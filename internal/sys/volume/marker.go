@@ -104,7 +104,8 @@ func (m Marker) sameMachine() bool {
 
 // dead reports whether the run's process is known to have exited.
 func (m Marker) dead() bool {
-	return m.sameMachine() && m.PIDNamespace != "" && m.PIDNamespace == pidNamespace() && !processExists(m.PID)
+	sameNamespace := m.PIDNamespace != "" && m.PIDNamespace == pidNamespace()
+	return m.sameMachine() && sameNamespace && !processExists(m.PID)
 }
 
 func parseMarker(data []byte) (Marker, error) {

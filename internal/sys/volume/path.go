@@ -36,5 +36,8 @@ func resolve(dir string) (string, error) {
 // isWithin reports whether path is dir or is inside it. Both must be clean and absolute.
 func isWithin(path, dir string) bool {
 	rest, ok := strings.CutPrefix(path, dir)
-	return ok && (rest == "" || rest[0] == filepath.Separator || dir[len(dir)-1] == filepath.Separator)
+	if !ok {
+		return false
+	}
+	return rest == "" || rest[0] == filepath.Separator || dir[len(dir)-1] == filepath.Separator
 }

@@ -69,7 +69,8 @@ const writeTestPrefix = ".storebench-writable-"
 // minute ago.
 func removeStaleWriteTest(dir *os.Root, name string, uid uint32) {
 	info, err := dir.Lstat(name)
-	if err == nil && info.Mode().IsRegular() && info.Size() == 0 && ownerOf(info) == uid && time.Since(info.ModTime()) > time.Minute {
+	emptyFile := err == nil && info.Mode().IsRegular() && info.Size() == 0
+	if emptyFile && ownerOf(info) == uid && time.Since(info.ModTime()) > time.Minute {
 		_ = dir.Remove(name) // the next listing retries
 	}
 }
