@@ -16,14 +16,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine"
 	"storebench/internal/input"
 	"storebench/internal/page/html"
 	"storebench/internal/powercut"
 	"storebench/internal/powercut/report"
+	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
-	"storebench/results/system"
 )
 
 func newPowercut() *cobra.Command {
@@ -216,7 +215,7 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 			if err != nil {
 				return err
 			}
-			r, err := worker.Call[*powercut.Result](cmd.Context(), "the volume of "+args[0], powercutVerify, verifyTask{args[0], log})
+			r, err := worker.Call[*powerloss.Result](cmd.Context(), "the volume of "+args[0], powercutVerify, verifyTask{args[0], log})
 			if err != nil {
 				return err
 			}
@@ -276,41 +275,5 @@ func sendVerification(ctx context.Context, t verifyTask, out *worker.Encoder) er
 	if err == nil {
 		out.Send(r)
 	}
-	return err
-}
-
-// Names of the worker handlers that addPowerLossTest calls.
-const (
-	readPowercut    = "read-powercut"
-	findFingerprint = "find-fingerprint"
-)
-
-// addPowerLossTest adds the power loss test in file to req, or a note on why it does not apply to the
-// volume. A hung volume is not an error here: the run reports it.
-func addPowerLossTest(ctx context.Context, file string, req *engine.Request) error {
-	if file == "" {
-		return nil
-	}
-	r, err := worker.CallOnFile(ctx, file, readPowercut, powercut.ReadResult)
-	if err != nil {
-		return err
-	}
-	fingerprint, err := worker.Call[volume.Fingerprint](ctx, "the volume of "+req.Dir, findFingerprint, req.Dir)
-	var durability system.Durability
-	if err == nil {
-		durability, err = r.Durability(fingerprint)
-	}
-	if err != nil {
-		req.Notes = append(req.Notes, fmt.Sprintf("the power loss test in %s does not apply to this volume: %v", file, err))
-		return nil
-	}
-	req.Durability = &durability
-	return nil
-}
-
-// sendFingerprint runs in a worker and identifies the volume of dir.
-func sendFingerprint(_ context.Context, dir string, out *worker.Encoder) error {
-	found, err := volume.FingerprintOf(dir)
-	out.Send(found)
 	return err
 }

@@ -15,7 +15,7 @@ import (
 	"storebench/internal/input"
 	"storebench/internal/nats/config"
 	"storebench/internal/page/html"
-	"storebench/internal/powercut"
+	"storebench/internal/powerloss"
 	"storebench/internal/worker"
 	"storebench/internal/workload"
 	"storebench/profiles"
@@ -132,7 +132,7 @@ var handlers = map[string]worker.Handler{
 
 	powercutWrite:   worker.Handle(sendPowercut),
 	powercutVerify:  worker.Handle(sendVerification),
-	readPowercut:    worker.FileHandler(powercut.ReadResult),
+	readPowercut:    worker.FileHandler(powerloss.ReadResult),
 	findFingerprint: worker.Handle(sendFingerprint),
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"storebench/internal/powerloss"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -22,7 +24,7 @@ func writeRange(t *testing.T, w writer, from, to uint64) {
 }
 
 // verifyKind verifies a kind in dir against a log with the given number of acknowledged operations.
-func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (Outcome, evidence) {
+func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (powerloss.Outcome, evidence) {
 	t.Helper()
 	test := &Test{ID: "test", Durable: map[string]History{}, Written: map[string]History{}, Last: 9}
 	histories := test.Durable
@@ -30,13 +32,13 @@ func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (Outcome,
 		histories = test.Written
 	}
 	histories[k.name] = History{{1, 1}, {8, acknowledged}}
-	var c TestResult
+	var c powerloss.TestResult
 	var seen evidence
 	if err := k.verify(dir, test, &c, &seen); err != nil {
 		t.Fatal(err)
 	}
 	if k.isControl() {
-		return Outcome{}, seen
+		return powerloss.Outcome{}, seen
 	}
 	return c.Kinds[0], seen
 }
@@ -89,7 +91,7 @@ func TestKinds(t *testing.T) {
 				{"directory missing", filepath.Join(parent, "none"), all},
 			} {
 				got, _ := verifyKind(t, k, tt.dir, all)
-				want := Outcome{Kind: k.name, Title: k.title, Acknowledged: all, Checked: all, Missing: tt.missing, Error: got.Error}
+				want := powerloss.Outcome{Kind: k.name, Title: k.title, Acknowledged: all, Checked: all, Missing: tt.missing, Error: got.Error}
 				if tt.missing > 0 {
 					want.First, want.Last = 1, 1
 				}
@@ -157,11 +159,11 @@ func TestUnsynced(t *testing.T) {
 		ID: "test", Last: 10, Durable: map[string]History{"stream-default": {{2, 40}}},
 		Written: map[string]History{"stream-default": {{1, 40}, {3, 60}, {9, 90}}},
 	}
-	var c TestResult
+	var c powerloss.TestResult
 	if err := kinds[i].verify(dir, test, &c, &evidence{}); err != nil {
 		t.Fatal(err)
 	}
-	want := &Unsynced{Written: 50, Lost: 40, Seconds: 7}
+	want := &powerloss.Unsynced{Written: 50, Lost: 40, Seconds: 7}
 	if diff := cmp.Diff(want, c.Kinds[0].Unsynced); diff != "" || c.Kinds[0].Lost() != 0 {
 		t.Errorf("outcome = %+v (-want +got):\n%s", c.Kinds[0], diff)
 	}
@@ -196,9 +198,9 @@ func TestRing(t *testing.T) {
 			if r.newest() != n-1 {
 				t.Errorf("after operation %d: newest() = %d", n-1, r.newest())
 			}
-			var o Outcome
+			var o powerloss.Outcome
 			o.Acknowledged = arrived
-			o.checkDurable(r, k.oldestRetained(r, History{{1, arrived}}, nil), nil, 0)
+			checkDurable(&o, r, k.oldestRetained(r, History{{1, arrived}}, nil), nil, 0)
 			if o.Lost() > 0 {
 				t.Errorf("after operation %d with %d logged: outcome = %+v, want no loss", n-1, arrived, o)
 			}

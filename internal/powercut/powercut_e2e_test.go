@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"storebench/internal/powerloss"
 	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 )
@@ -98,7 +99,7 @@ func (l *writerOutput) Write(p []byte) (int, error) {
 }
 
 // verify verifies the disk against log, or fails the test.
-func (d disk) verify(t *testing.T, log []byte) *Result {
+func (d disk) verify(t *testing.T, log []byte) *powerloss.Result {
 	t.Helper()
 	r, err := Verify(t.Context(), d.block.Path(), readLog(t, log))
 	if err != nil {
@@ -111,13 +112,13 @@ func (d disk) verify(t *testing.T, log []byte) *Result {
 type diskCase struct {
 	name                    string
 	blockFaults, fileFaults string
-	want                    Status
+	want                    powerloss.Status
 }
 
 var disks = []diskCase{
-	{"healthy", "", "", Intact},
-	{"drops flushes", "drop-flushes", "", Lost},
-	{"no-op directory fsync", "", "fsyncdir nothing", Lost},
+	{"healthy", "", "", powerloss.Intact},
+	{"drops flushes", "drop-flushes", "", powerloss.Lost},
+	{"no-op directory fsync", "", "fsyncdir nothing", powerloss.Lost},
 }
 
 // maxCuts is the maximum number of power losses per disk.
@@ -145,8 +146,8 @@ func (kind diskCase) cutUntilLoss(t *testing.T, limit int) cutTally {
 			return tally
 		}
 		r := d.verify(t, log.Bytes())
-		tally.Lost = len(r.WithStatus(Lost)) > 0
-		tally.Inconclusive = len(r.WithStatus(Inconclusive))
+		tally.Lost = len(r.WithStatus(powerloss.Lost)) > 0
+		tally.Inconclusive = len(r.WithStatus(powerloss.Inconclusive))
 	}
 	return tally
 }
@@ -164,10 +165,10 @@ func TestPowerCut(t *testing.T) {
 		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
 			limit := maxCuts
-			if kind.want == Intact {
+			if kind.want == powerloss.Intact {
 				limit = 1
 			}
-			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == Lost) || tally.Inconclusive > 0 {
+			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == powerloss.Lost) || tally.Inconclusive > 0 {
 				t.Errorf("got %+v, want %s", tally, kind.want)
 			}
 		})

@@ -11,12 +11,13 @@ import (
 	"syscall"
 	"time"
 
+	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 )
 
 // Verify checks the operations in log against the volume of dir. It writes only a temporary copy of
 // each stream.
-func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
+func Verify(ctx context.Context, dir string, log Log) (*powerloss.Result, error) {
 	info, err := os.Stat(dir) // before anything here can change it
 	if err != nil {
 		return nil, err
@@ -30,7 +31,7 @@ func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return nil, err
 	}
-	r := &Result{Format: formatVersion, Verified: v.now.UTC(), Volume: v.volume, InvalidLines: log.InvalidLines}
+	r := &powerloss.Result{Format: powerloss.FormatVersion, Verified: v.now.UTC(), Volume: v.volume, InvalidLines: log.InvalidLines}
 	for _, t := range log.Tests {
 		cut, err := v.verify(ctx, t)
 		if err != nil {
@@ -53,30 +54,30 @@ type verifier struct {
 
 // verify checks one test. Data loss is reported in the result; an error means that the test could
 // not be checked.
-func (v verifier) verify(ctx context.Context, t *Test) (TestResult, error) {
-	c := TestResult{Test: t.ID, Seconds: t.Last, End: t.End}
+func (v verifier) verify(ctx context.Context, t *Test) (powerloss.TestResult, error) {
+	c := powerloss.TestResult{Test: t.ID, Seconds: t.Last, End: t.End}
 	if t.Begin != nil {
 		c.Started = t.Begin.Started
 		if same, known := t.Begin.Volume.Same(v.volume); known && !same {
-			return c.inconclusive("%s is not on the tested volume (was %v, now %v): it was reformatted, or another volume is mounted there. If the tested volume no longer mounts, it has lost acknowledged data",
+			return markInconclusive(c, "%s is not on the tested volume (was %v, now %v): it was reformatted, or another volume is mounted there. If the tested volume no longer mounts, it has lost acknowledged data",
 				v.dir, t.Begin.Volume, v.volume), nil
 		}
 	}
 	if len(t.Durable) == 0 {
-		return c.inconclusive("the log has no acknowledged operations for this test"), nil
+		return markInconclusive(c, "the log has no acknowledged operations for this test"), nil
 	}
 	scratch, err := volume.Reopen(filepath.Join(v.dir, volume.ScratchName(t.ID)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return v.missingScratch(c, t), nil
 	case errors.Is(err, volume.ErrLocked):
-		return c.inconclusive("the writer is still running: cut the power first"), nil
+		return markInconclusive(c, "the writer is still running: cut the power first"), nil
 	case errors.Is(err, volume.ErrUnmarked):
-		return c.lost("the test directory's marker file is missing, although it was synced first"), nil
+		return markLost(c, "the test directory's marker file is missing, although it was synced first"), nil
 	case errors.Is(err, volume.ErrNotScratch), isLocalError(err):
 		return c, err
 	case err != nil:
-		return c.lost("cannot open the test directory: %v", err), nil
+		return markLost(c, "cannot open the test directory: %v", err), nil
 	}
 	defer scratch.Release()
 	seen := evidence{sameBoot: v.boot != "" && v.boot == scratch.Marker.BootID}
@@ -88,27 +89,27 @@ func (v verifier) verify(ctx context.Context, t *Test) (TestResult, error) {
 			return c, err
 		}
 	}
-	return c.evaluate(seen, t), nil
+	return evaluate(c, seen, t), nil
 }
 
 // missingScratch classifies a test whose scratch directory does not exist.
-func (v verifier) missingScratch(c TestResult, t *Test) TestResult {
+func (v verifier) missingScratch(c powerloss.TestResult, t *Test) powerloss.TestResult {
 	switch {
 	case t.Begin == nil:
-		return c.inconclusive("the test directory is not in %s, and the start of the log is missing: specify the directory that was tested", v.dir)
+		return markInconclusive(c, "the test directory is not in %s, and the start of the log is missing: specify the directory that was tested", v.dir)
 	case v.inode != t.Begin.Inode:
-		return c.inconclusive("the test ran in %s, not in %s: specify that directory", t.Begin.Dir, v.dir)
+		return markInconclusive(c, "the test ran in %s, not in %s: specify that directory", t.Begin.Dir, v.dir)
 	case v.modTime.After(t.Begin.ModTime):
-		return c.inconclusive("the test directory is not in %s, which was modified after the test began (%s), so it may have been deleted: repeat the test, and verify before starting anything else",
+		return markInconclusive(c, "the test directory is not in %s, which was modified after the test began (%s), so it may have been deleted: repeat the test, and verify before starting anything else",
 			v.dir, v.modTime.UTC().Format(time.DateTime))
 	case v.now.Before(t.Begin.ModTime):
-		return c.inconclusive("the test directory is not in %s, and the system clock is earlier than the test: set the clock, and repeat the test", v.dir)
+		return markInconclusive(c, "the test directory is not in %s, and the system clock is earlier than the test: set the clock, and repeat the test", v.dir)
 	}
-	return c.lost("the test directory is missing, although it was synced first and %s has not been modified since", v.dir)
+	return markLost(c, "the test directory is missing, although it was synced first and %s has not been modified since", v.dir)
 }
 
 // verify adds the outcome of the kind to c, or for a control to seen.
-func (k kind) verify(dir string, t *Test, c *TestResult, seen *evidence) error {
+func (k kind) verify(dir string, t *Test, c *powerloss.TestResult, seen *evidence) error {
 	durable, written := t.Durable[k.name], t.Written[k.name]
 	if len(durable) == 0 && len(written) == 0 {
 		return nil
@@ -125,13 +126,13 @@ func (k kind) verify(dir string, t *Test, c *TestResult, seen *evidence) error {
 		seen.addControl(k.name, r.check(written.newest().N) == opIntact, t)
 		return nil
 	}
-	o := Outcome{Kind: k.name, Title: k.title, Acknowledged: durable.newest().N}
+	o := powerloss.Outcome{Kind: k.name, Title: k.title, Acknowledged: durable.newest().N}
 	if err != nil {
 		o.Error = err.Error()
 	}
 	from := k.oldestRetained(r, durable, written)
-	o.checkDurable(r, from, durable, t.Last)
-	o.checkUnsynced(r, max(from, o.Acknowledged+1), written, t.Last)
+	checkDurable(&o, r, from, durable, t.Last)
+	checkUnsynced(&o, r, max(from, o.Acknowledged+1), written, t.Last)
 	c.Kinds = append(c.Kinds, o)
 	return nil
 }
@@ -148,7 +149,7 @@ func isLocalError(err error) bool {
 }
 
 // checkDurable counts the acknowledged operations, starting at from, that are not intact.
-func (o *Outcome) checkDurable(r reader, from uint64, durable History, end float64) {
+func checkDurable(o *powerloss.Outcome, r reader, from uint64, durable History, end float64) {
 	var first, last uint64
 	for n := from; n <= o.Acknowledged; n++ {
 		o.Checked++
@@ -175,11 +176,11 @@ func (o *Outcome) checkDurable(r reader, from uint64, durable History, end float
 }
 
 // checkUnsynced counts the operations after the last sync, which may be lost legitimately.
-func (o *Outcome) checkUnsynced(r reader, from uint64, written History, end float64) {
+func checkUnsynced(o *powerloss.Outcome, r reader, from uint64, written History, end float64) {
 	if len(written) == 0 {
 		return
 	}
-	o.Unsynced = &Unsynced{}
+	o.Unsynced = &powerloss.Unsynced{}
 	for n := from; n <= written.newest().N; n++ {
 		o.Unsynced.Written++
 		if r.check(n) == opIntact {
@@ -219,7 +220,7 @@ type controlState string
 const (
 	controlUnknown  controlState = ""
 	controlLost     controlState = "lost"
-	controlRetained controlState = "retained"
+	controlRetained controlState = powerloss.CacheRetained
 )
 
 // addControl records whether the last write of the named control survived.
@@ -243,7 +244,7 @@ func (e *evidence) addControl(name string, retained bool, t *Test) {
 }
 
 // evaluate sets the status from the lost operations and the evidence of a power loss.
-func (c TestResult) evaluate(seen evidence, t *Test) TestResult {
+func evaluate(c powerloss.TestResult, seen evidence, t *Test) powerloss.TestResult {
 	c.Cache = string(seen.device)
 	var lost, checked uint64
 	for _, o := range c.Kinds {
@@ -253,30 +254,30 @@ func (c TestResult) evaluate(seen evidence, t *Test) TestResult {
 	cut := seen.page == controlLost
 	switch {
 	case lost > 0 && (cut || !seen.sameBoot):
-		return c.lost("")
+		return markLost(c, "")
 	case lost > 0:
-		return c.inconclusive("test files were modified or deleted by another process: the power was not cut, since unsynced data survived and the machine has not restarted")
+		return markInconclusive(c, "test files were modified or deleted by another process: the power was not cut, since unsynced data survived and the machine has not restarted")
 	case !cut && seen.sameBoot:
-		return c.inconclusive("the power was not cut: the machine has not restarted, and unsynced data survived")
+		return markInconclusive(c, "the power was not cut: the machine has not restarted, and unsynced data survived")
 	case !cut && t.End != "":
-		return c.inconclusive("the writer exited before the power loss (%s), and the kernel wrote back its data", t.End)
+		return markInconclusive(c, "the writer exited before the power loss (%s), and the kernel wrote back its data", t.End)
 	case !cut:
-		return c.inconclusive("unsynced data survived: the machine was shut down cleanly, or the log ends 30 s or more before the power loss")
+		return markInconclusive(c, "unsynced data survived: the machine was shut down cleanly, or the log ends 30 s or more before the power loss")
 	case checked == 0:
-		return c.inconclusive("the log ends so long before the power loss that all logged operations were overwritten")
+		return markInconclusive(c, "the log ends so long before the power loss that all logged operations were overwritten")
 	}
-	c.Status = Intact
+	c.Status = powerloss.Intact
 	return c
 }
 
-// inconclusive returns c with the status Inconclusive and a formatted reason.
-func (c TestResult) inconclusive(format string, args ...any) TestResult {
-	c.Status, c.Reason = Inconclusive, fmt.Sprintf(format, args...)
+// markInconclusive returns c with the status Inconclusive and a formatted reason.
+func markInconclusive(c powerloss.TestResult, format string, args ...any) powerloss.TestResult {
+	c.Status, c.Reason = powerloss.Inconclusive, fmt.Sprintf(format, args...)
 	return c
 }
 
-// lost returns c with the status Lost and a formatted reason.
-func (c TestResult) lost(format string, args ...any) TestResult {
-	c.Status, c.Reason = Lost, fmt.Sprintf(format, args...)
+// markLost returns c with the status Lost and a formatted reason.
+func markLost(c powerloss.TestResult, format string, args ...any) powerloss.TestResult {
+	c.Status, c.Reason = powerloss.Lost, fmt.Sprintf(format, args...)
 	return c
 }

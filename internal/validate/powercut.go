@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/powercut"
+	"storebench/internal/powerloss"
 	"storebench/internal/simulate/faultfs"
 )
 
@@ -26,12 +27,12 @@ import (
 type powercutCase struct {
 	name  string
 	cache string // QEMU's cache mode
-	want  powercut.Status
+	want  powerloss.Status
 }
 
 var powercutCases = []powercutCase{
-	{name: "write-through cache", cache: "writethrough", want: powercut.Intact},
-	{name: "QEMU ignores flushes", cache: "unsafe", want: powercut.Lost},
+	{name: "write-through cache", cache: "writethrough", want: powerloss.Intact},
+	{name: "QEMU ignores flushes", cache: "unsafe", want: powerloss.Lost},
 }
 
 func newPowercutCmd(r *runner) *cobra.Command {
@@ -153,14 +154,14 @@ func (m machine) write(ctx context.Context) ([]byte, error) {
 }
 
 // verify boots the machine again and returns what it finds of the operations in log.
-func (m machine) verify(ctx context.Context, log []byte) (powercut.TestResult, error) {
-	var result powercut.Result
+func (m machine) verify(ctx context.Context, log []byte) (powerloss.TestResult, error) {
+	var result powerloss.Result
 	_, err := m.boot(ctx, "verify", log, func(line []byte) bool {
 		start := bytes.Index(line, []byte(`{"powercut":`))
 		return start >= 0 && json.Unmarshal(line[start:], &result) == nil && len(result.Tests) > 0
 	})
 	if err != nil {
-		return powercut.TestResult{}, err
+		return powerloss.TestResult{}, err
 	}
 	return result.Tests[0], nil
 }

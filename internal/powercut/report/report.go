@@ -9,7 +9,7 @@ import (
 
 	"storebench/internal/page"
 	"storebench/internal/page/html"
-	"storebench/internal/powercut"
+	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/measure"
@@ -17,7 +17,7 @@ import (
 
 // Verification is the result of the power loss tests on the volume of Dir.
 type Verification struct {
-	*powercut.Result
+	*powerloss.Result
 	Dir string
 }
 
@@ -25,9 +25,9 @@ type Verification struct {
 // Pass.
 func (v Verification) Verdict() results.Status {
 	switch {
-	case len(v.WithStatus(powercut.Lost)) > 0:
+	case len(v.WithStatus(powerloss.Lost)) > 0:
 		return results.Fail
-	case len(v.WithStatus(powercut.Intact)) == 0:
+	case len(v.WithStatus(powerloss.Intact)) == 0:
 		return results.Inconclusive
 	}
 	return results.Pass
@@ -60,7 +60,7 @@ func (v Verification) Page() page.Page {
 
 // summary states the verdict and the limits of its evidence.
 func (v Verification) summary() (lines page.Lines) {
-	lost, passed := len(v.WithStatus(powercut.Lost)), len(v.WithStatus(powercut.Intact))
+	lost, passed := len(v.WithStatus(powerloss.Lost)), len(v.WithStatus(powerloss.Intact))
 	switch v.Verdict() {
 	case results.Fail:
 		lines.Add("FAIL", fmt.Sprintf("acknowledged data was lost in %d of %s", lost, measure.Plural(lost+passed, "power loss test")))
@@ -72,11 +72,11 @@ func (v Verification) summary() (lines page.Lines) {
 		lines.Add("PASS", "no acknowledged data was lost in "+measure.Plural(passed, "power loss test"))
 		lines.Add("note", fmt.Sprintf("This is evidence, not proof: the probability of data loss per power loss is below %.0f%% (95%% confidence). "+
 			"Detecting a disk that drops 1%% of flushes takes %d tests. A battery can mask a volatile cache, "+
-			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*powercut.MaxLossProbability(passed), powercut.TestsToDetect(0.01)))
+			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*powerloss.MaxLossProbability(passed), powerloss.TestsToDetect(0.01)))
 	default:
 		lines.Add("INCONCLUSIVE", "no power loss test was conclusive")
 	}
-	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powercut.Intact), func(c powercut.TestResult) bool { return c.Cache != "retained" }))
+	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powerloss.Intact), func(c powerloss.TestResult) bool { return c.Cache != powerloss.CacheRetained }))
 	if cacheRetained > 0 {
 		lines.Add("cache", fmt.Sprintf("The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
 			"(a reset or a killed virtual machine), has a battery, or had already written them back.", measure.Plural(cacheRetained, "test")))
@@ -85,7 +85,7 @@ func (v Verification) summary() (lines page.Lines) {
 }
 
 // formatStart formats the start time of a test in UTC.
-func formatStart(c powercut.TestResult) string { return page.Time(c.Started.UTC()) }
+func formatStart(c powerloss.TestResult) string { return page.Time(c.Started.UTC()) }
 
 func formatCount(n uint64) string { return measure.Comma(int64(n)) }
 
@@ -93,12 +93,12 @@ func formatSeconds(s float64) string { return measure.FormatFixed(s, measure.Sec
 
 // operationsPart sums the outcomes of all tests by kind.
 func (v Verification) operationsPart() page.Part {
-	var totals []powercut.Outcome
+	var totals []powerloss.Outcome
 	for _, c := range v.Tests {
 		for _, o := range c.Kinds {
-			i := slices.IndexFunc(totals, func(total powercut.Outcome) bool { return total.Kind == o.Kind })
+			i := slices.IndexFunc(totals, func(total powerloss.Outcome) bool { return total.Kind == o.Kind })
 			if i < 0 {
-				i, totals = len(totals), append(totals, powercut.Outcome{Kind: o.Kind, Title: o.Title})
+				i, totals = len(totals), append(totals, powerloss.Outcome{Kind: o.Kind, Title: o.Title})
 			}
 			totals[i].Checked += o.Checked
 			totals[i].Missing += o.Missing
@@ -117,7 +117,7 @@ func (v Verification) operationsPart() page.Part {
 
 // lossParts lists when the lost operations were acknowledged.
 func (v Verification) lossParts() (parts []page.Part) {
-	for _, c := range v.WithStatus(powercut.Lost) {
+	for _, c := range v.WithStatus(powerloss.Lost) {
 		p := page.Part{Title: "Data lost in the test started " + formatStart(c)}
 		for _, o := range c.Kinds {
 			if o.Lost() > 0 {
@@ -151,7 +151,7 @@ func (v Verification) unsyncedNote() string {
 // onlyServerDataLost reports whether all lost data was written by nats-server's code.
 func (v Verification) onlyServerDataLost() bool {
 	lost := false
-	for _, c := range v.WithStatus(powercut.Lost) {
+	for _, c := range v.WithStatus(powerloss.Lost) {
 		for _, o := range c.Kinds {
 			server := strings.HasPrefix(o.Kind, "stream-") || o.Kind == "term-vote"
 			if o.Lost() > 0 && !server {

@@ -1,4 +1,6 @@
-package powercut
+// Package powerloss defines the result of power loss tests, which the powercut command writes and
+// check reads.
+package powerloss
 
 import (
 	"encoding/json"
@@ -15,8 +17,8 @@ import (
 	"storebench/results/system"
 )
 
-// formatVersion is the version of the result's JSON format.
-const formatVersion = 1
+// FormatVersion is the version of the result's JSON format.
+const FormatVersion = 1
 
 // Result is the outcome of verifying all tests in a log.
 type Result struct {
@@ -39,6 +41,9 @@ type TestResult struct {
 	// Cache is "lost" or "retained" for the device's cache, or empty if a later flush makes that unknown.
 	Cache string `json:"device_cache,omitempty"`
 }
+
+// CacheRetained is the value of TestResult.Cache if unflushed writes survived.
+const CacheRetained = "retained"
 
 // Status is the outcome of one power loss test.
 type Status string
@@ -92,7 +97,7 @@ func ReadResult(name string) (*Result, error) {
 	defer f.Close()
 	var r Result
 	err = json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r)
-	if err != nil || r.Format != formatVersion {
+	if err != nil || r.Format != FormatVersion {
 		return nil, errors.Join(fmt.Errorf("%s is not a result of storebench powercut verify -o json", name), err)
 	}
 	return &r, nil
@@ -126,7 +131,7 @@ func (r *Result) Durability(fingerprint volume.Fingerprint) (system.Durability, 
 	}
 	cacheRetained := 0 // such as after a reset
 	for _, c := range passed {
-		if c.Cache == string(controlRetained) {
+		if c.Cache == CacheRetained {
 			cacheRetained++
 		}
 	}

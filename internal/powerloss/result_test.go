@@ -1,4 +1,4 @@
-package powercut
+package powerloss
 
 import (
 	"encoding/json"
@@ -53,7 +53,7 @@ func TestReadResult(t *testing.T) {
 		}
 		return path
 	}
-	text, err := json.Marshal(Result{Format: formatVersion, Tests: []TestResult{{Status: Intact}}})
+	text, err := json.Marshal(Result{Format: FormatVersion, Tests: []TestResult{{Status: Intact}}})
 	if err != nil {
 		t.Fatal(err)
 	}
