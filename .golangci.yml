@@ -25,6 +25,22 @@ linters:
           files: [$all, "!**/cmd/storebench/*.go"]
           deny:
             - { pkg: storebench/internal/cli, desc: only main imports the command line }
+        # The core (check, bench and plan) and the shared packages import no add-on. In internal/cli,
+        # only the add-ons' own commands and the files that register them do.
+        add-ons:
+          files:
+            - $all
+            - "!$test"
+            - "!**/internal/{doctor,k8s,monitor,powercut,simulate}/**"
+            - "!**/internal/{testutil,validate}/**"
+            - "!**/internal/cli/{doctor,k8s,k8scheck,monitor,powercut,simulate}.go"
+            - "!**/internal/cli/{main,root}.go"
+          deny:
+            - { pkg: storebench/internal/doctor, desc: the core does not depend on add-ons }
+            - { pkg: storebench/internal/k8s, desc: the core does not depend on add-ons }
+            - { pkg: storebench/internal/monitor, desc: the core does not depend on add-ons }
+            - { pkg: storebench/internal/powercut, desc: the core does not depend on add-ons }
+            - { pkg: storebench/internal/simulate, desc: the core does not depend on add-ons }
         sys:
           list-mode: lax
           files: ["**/internal/sys/**", "!$test"]
