@@ -137,7 +137,8 @@ func TestMissedOperations(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Grace: 2050 * ms}
 		out := mustRun(t, t.Context(), cfg, sleepOp(100*ms))
 		time.Sleep(time.Second) // let the abandoned operation return
-		if out.Done != 30 || out.Unfinished != 1 || out.Missed != 69 || out.Response.Missed != 69 || out.Service.Missed != 0 {
+		wrongMissed := out.Missed != 69 || out.Response.Missed != 69 || out.Service.Missed != 0
+		if out.Done != 30 || out.Unfinished != 1 || wrongMissed {
 			t.Errorf("done %d, missed %d (response %d, service %d); want 30, 69, 69, 0 and one unfinished",
 				out.Done, out.Missed, out.Response.Missed, out.Service.Missed)
 		}
@@ -271,7 +272,8 @@ func TestHangDuringWarmup(t *testing.T) {
 				})
 				close(hung)
 				time.Sleep(time.Second) // let it return after the run
-				if out.Done != c.done || out.Unfinished != 1 || out.Missed != c.missed || out.Elapsed != 2*time.Second {
+				wrongCounts := out.Done != c.done || out.Unfinished != 1 || out.Missed != c.missed
+				if wrongCounts || out.Elapsed != 2*time.Second {
 					t.Errorf("done %d, unfinished %d, missed %d in %v; want %d, 1, %d in 2s",
 						out.Done, out.Unfinished, out.Missed, out.Elapsed, c.done, c.missed)
 				}
@@ -288,7 +290,8 @@ func TestCancelDuringWarmup(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 105*ms)
 		defer cancel()
 		out, err := Run(ctx, Config{Workers: 2, Duration: time.Second, Warmup: time.Minute, Clock: NewTimerClock()}, sleepOp(10*ms))
-		if err == nil || out.Done != 0 || out.Unfinished != 0 || out.Elapsed != 0 {
+		measured := out.Done != 0 || out.Unfinished != 0 || out.Elapsed != 0
+		if err == nil || measured {
 			t.Errorf("done %d, unfinished %d in %v, error %v", out.Done, out.Unfinished, out.Elapsed, err)
 		}
 	})

@@ -139,8 +139,11 @@ func TestEscaping(t *testing.T) {
 		if format == "markdown" { // code spans need no escaping
 			got = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`").ReplaceAllString(got, "")
 		}
-		if !strings.Contains(got, "red") || strings.ContainsAny(got, "\x1b\x07") || format != "json" && strings.Contains(got, "\u202e") ||
-			format == "markdown" && (strings.Contains(got, "<b>") || strings.Contains(got, "@octocat")) || format == "html" && (strings.Contains(got, "<b>") || strings.Contains(got, "<i>")) {
+		rawControl := strings.ContainsAny(got, "\x1b\x07") || format != "json" && strings.Contains(got, "\u202e")
+		rawMarkdown := format == "markdown" && (strings.Contains(got, "<b>") || strings.Contains(got, "@octocat"))
+		rawHTML := format == "html" && (strings.Contains(got, "<b>") || strings.Contains(got, "<i>"))
+		unescaped := rawControl || rawMarkdown || rawHTML
+		if unescaped || !strings.Contains(got, "red") {
 			t.Errorf("%s output is not escaped: %q", format, got)
 		}
 	}

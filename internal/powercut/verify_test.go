@@ -106,7 +106,8 @@ func TestVerify(t *testing.T) {
 			v, test := newVerifyFixture(t)
 			tt.change(t, &v, test)
 			c, err := v.verify(t.Context(), test)
-			if err != nil || c.Status != tt.want || !strings.Contains(c.Reason, tt.reason) || tt.reason == "" && c.Reason != "" {
+			wrongReason := !strings.Contains(c.Reason, tt.reason) || tt.reason == "" && c.Reason != ""
+			if err != nil || c.Status != tt.want || wrongReason {
 				t.Errorf("verify() = %s, %q, %v; want %s with %q", c.Status, c.Reason, err, tt.want, tt.reason)
 			}
 		})

@@ -31,7 +31,8 @@ func TestTable(t *testing.T) {
 		if i > 0 && all[i-1].Name >= typ.Name {
 			t.Errorf("%s is duplicated or out of order", typ.Name)
 		}
-		if typ.Title == "" || typ.MinSize <= 0 || len(typ.Tiers) == 0 || len(typ.Sources) == 0 {
+		noLimits := typ.MinSize <= 0 || len(typ.Tiers) == 0
+		if typ.Title == "" || noLimits || len(typ.Sources) == 0 {
 			t.Errorf("%s lacks a title, min-size, tiers or a source", typ.Name)
 		}
 		for _, s := range typ.Sources {

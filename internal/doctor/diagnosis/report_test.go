@@ -64,11 +64,13 @@ func TestAnswer(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := report(tt.findings...)
-			if r.Severity != tt.severity || r.Storage != tt.storage || r.Kind != tt.kind || r.Headline != tt.headline {
+			wrongVerdict := r.Severity != tt.severity || r.Storage != tt.storage || r.Kind != tt.kind
+			if wrongVerdict || r.Headline != tt.headline {
 				t.Errorf("got %v, %s, %q: %s", r.Severity, r.Storage, r.Kind, r.Headline)
 			}
 			suggestsDoctor := slices.ContainsFunc(r.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "storebench doctor") })
-			if len(r.Steps) == 0 || len(r.Steps) > MaxSteps || r.Storage == Unknown && !suggestsDoctor {
+			deadEnd := r.Storage == Unknown && !suggestsDoctor
+			if len(r.Steps) == 0 || len(r.Steps) > MaxSteps || deadEnd {
 				t.Errorf("steps: %q", r.Steps)
 			}
 		})

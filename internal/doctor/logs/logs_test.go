@@ -244,7 +244,8 @@ func TestWarningGroups(t *testing.T) {
 	}
 	log += logAt(90, "[INF] 10.0.0.9:5100 - cid:7 - Slow Consumer Detected: MaxPending of 1024 Exceeded", "[WRN] Plaintext passwords detected, use nkeys or bcrypt")
 	got := diagnose(t, log).Warnings
-	if len(got) != 3 || got[0].Count != 3 || got[0].Example != `[ERR] 10.0.0.0:5100 - cid:0 - authentication error - User "a"` || got[1].Notice || !got[2].Notice {
+	wrongGroups := len(got) != 3 || got[0].Count != 3 || got[0].Example != `[ERR] 10.0.0.0:5100 - cid:0 - authentication error - User "a"`
+	if wrongGroups || got[1].Notice || !got[2].Notice {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -278,7 +279,8 @@ func TestMemoryIsBounded(t *testing.T) {
 		source.Add(serverlog.Event{At: at, PID: i / 10, Level: serverlog.Warning, Kind: serverlog.NoQuorum})
 		source.Add(serverlog.Event{At: at, Level: serverlog.Error, Kind: serverlog.Other, Text: fmt.Sprintf("%c%c", 'a'+i%26, 'a'+i/26%26)})
 	}
-	if len(a.buckets) > maxBuckets || len(a.segments) > maxSegments || len(source.segments) > 2*maxSegments || len(a.groups.byPattern) > maxGroups+1 {
+	tooManySegments := len(a.segments) > maxSegments || len(source.segments) > 2*maxSegments
+	if len(a.buckets) > maxBuckets || tooManySegments || len(a.groups.byPattern) > maxGroups+1 {
 		t.Errorf("%d buckets, %d segments, %d groups", len(a.buckets), len(a.segments), len(a.groups.byPattern))
 	}
 	if got := verdict(report(t, &a)); got != "failing unknown" {

@@ -68,13 +68,15 @@ func TestRecorded(t *testing.T) {
 		switch {
 		case !ok:
 		case fault.kind == "":
-			ok = r.Kind == "" && r.Cause == fault.wantCause && (name != "healthy" || r.Severity == diagnosis.Clear)
+			clearIfHealthy := name != "healthy" || r.Severity == diagnosis.Clear
+			ok = r.Kind == "" && r.Cause == fault.wantCause && clearIfHealthy
 		case fault.kind == diagnosis.Slow:
 			ok = r.Kind == diagnosis.Slow || r.Storage == diagnosis.Unknown && r.Cause == ""
 		default:
 			ok = r.Kind == fault.kind && r.Storage == diagnosis.Yes
 		}
-		if !ok || fault.kind != "" && !fault.allNodes && !slices.Equal(r.Nodes, []string{"nats-0"}) {
+		wrongNodes := fault.kind != "" && !fault.allNodes && !slices.Equal(r.Nodes, []string{"nats-0"})
+		if !ok || wrongNodes {
 			t.Errorf("%s: got %s on %v, want %+v", name, verdict(r), r.Nodes, fault)
 		}
 		if r.Kind == diagnosis.Slow {

@@ -92,7 +92,12 @@ func TestFetch(t *testing.T) {
 	}))
 	defer server.Close()
 	u := &url.URL{Scheme: "http", User: url.UserPassword("me", "secret"), Host: server.Listener.Addr().String(), RawQuery: "debug=1"}
-	if p, err := Fetch(t.Context(), u); err != nil || p.Name != u.Host || p.Heap.Bytes == 0 || p.Stats == nil || p.Stats.HeapAlloc != 42 {
+	p, err := Fetch(t.Context(), u)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hasStats := p.Stats != nil && p.Stats.HeapAlloc == 42
+	if p.Name != u.Host || p.Heap.Bytes == 0 || !hasStats {
 		t.Errorf("got %+v, %v", p, err)
 	}
 	u.Path = "/page"

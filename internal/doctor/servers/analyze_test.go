@@ -111,7 +111,9 @@ func TestBundles(t *testing.T) {
 			}
 			t.Log("\n" + text.String())
 			for _, f := range r.Findings {
-				if f.Kind != "" && f.Kind != r.Kind || f.ID == "unhealthy" && f.Storage != diagnosis.Unknown {
+				otherKind := f.Kind != "" && f.Kind != r.Kind
+				blamesStorage := f.ID == "unhealthy" && f.Storage != diagnosis.Unknown
+				if otherKind || blamesStorage {
 					t.Errorf("unexpected finding %+v", f)
 				}
 			}

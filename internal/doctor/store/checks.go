@@ -188,14 +188,19 @@ var checks = []check{{
 	id: "encrypted-blocks", summary: "Many encrypted blocks slow down restarts",
 	evidence: func(f *Facts) []string {
 		n := summarize(f.Store).keys
-		return sentenceIf(n >= maxEncryptedBlocks, "A restart after a kill reads and decrypts up to %s blocks, each with its own key file.", measure.Comma(n))
+		if n < maxEncryptedBlocks {
+			return nil
+		}
+		return []string{fmt.Sprintf("A restart after a kill reads and decrypts up to %s blocks, each with its own key file.", measure.Comma(n))}
 	},
 }, {
 	id: "many-raft-groups", summary: "Many Raft groups can saturate the I/O semaphore in an election",
 	evidence: func(f *Facts) []string {
 		n := int64(len(f.Store.Groups))
-		return sentenceIf(n > maxGroups && !natsfs.HasMaxConcurrentIO(f.ServerVersion),
-			"An election of all %s groups needs %s fsyncs within 4 s.", measure.Comma(n), measure.Comma(2*n))
+		if n <= maxGroups || natsfs.HasMaxConcurrentIO(f.ServerVersion) {
+			return nil
+		}
+		return []string{fmt.Sprintf("An election of all %s groups needs %s fsyncs within 4 s.", measure.Comma(n), measure.Comma(2*n))}
 	},
 	note: "nats-server before 2.12.14 and 2.14.4 typically allows only 4 to 16 concurrent I/O operations.",
 }, {
@@ -208,14 +213,6 @@ var checks = []check{{
 	note:     "Keep them: they may hold data that the next start moves into place.",
 }}
 
-// sentenceIf returns the formatted sentence if condition is true, and nil otherwise.
-func sentenceIf(condition bool, format string, args ...any) []string {
-	if !condition {
-		return nil
-	}
-	return []string{fmt.Sprintf(format, args...)}
-}
-
 // describe returns at most maxExamples sentences about the files of l.
 func describe(l storedir.List) (sentences []string) {
 	shown := l.Items[:min(len(l.Items), maxExamples)]
@@ -226,7 +223,10 @@ func describe(l storedir.List) (sentences []string) {
 		sentences = append(sentences, item.Path+": "+item.Reason+".")
 	}
 	rest := l.Count - int64(len(shown))
-	return append(sentences, sentenceIf(rest > 0, "%s more files are affected.", measure.Comma(rest))...)
+	if rest > 0 {
+		sentences = append(sentences, measure.Comma(rest)+" more files are affected.")
+	}
+	return sentences
 }
 
 // eachStream returns an evidence function with one sentence for each stream for which predicate
@@ -321,8 +321,10 @@ func absentMetaSnapshot(f *Facts) []string {
 		return g.Name == storedir.MetaGroup && g.Snapshot == nil && g.Log.EncryptedBlocks > 0
 	})
 	otherwiseIntact := s.Complete() && s.LostMeta.Count == 0
-	return sentenceIf(absent && len(s.Streams) > 0 && otherwiseIntact,
-		"The meta group has no snapshot, and its encrypted log does not show whether it had one.")
+	if absent && len(s.Streams) > 0 && otherwiseIntact {
+		return []string{"The meta group has no snapshot, and its encrypted log does not show whether it had one."}
+	}
+	return nil
 }
 
 // unreadFiles returns evidence about the files that were unreadable or skipped.
@@ -349,10 +351,15 @@ func lowSpace(f *Facts) []string {
 	if f.Free == nil {
 		return nil
 	}
-	return slices.Concat(
-		sentenceIf(float64(f.Free.Bytes) < minFreeFraction*float64(f.Free.Size), "Only %s of %s is %s; the store uses %s.",
-			page.Size(f.Free.Bytes), page.Size(f.Free.Size), f.Free.Available(), page.Size(f.Store.Bytes)),
-		sentenceIf(lowInodes(f), "The volume has only %s.", measure.Plural(f.Free.Inodes, "free inode")))
+	var evidence []string
+	if float64(f.Free.Bytes) < minFreeFraction*float64(f.Free.Size) {
+		evidence = append(evidence, fmt.Sprintf("Only %s of %s is %s; the store uses %s.",
+			page.Size(f.Free.Bytes), page.Size(f.Free.Size), f.Free.Available(), page.Size(f.Store.Bytes)))
+	}
+	if lowInodes(f) {
+		evidence = append(evidence, fmt.Sprintf("The volume has only %s.", measure.Plural(f.Free.Inodes, "free inode")))
+	}
+	return evidence
 }
 
 // staleState describes a state file (index.db) that is missing or at least maxStateLag behind the blocks,

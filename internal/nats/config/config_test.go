@@ -272,7 +272,8 @@ func TestReadReturnsPartialConfig(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "max_concurrent_io is required") {
 		t.Errorf("error = %v, want one about max_concurrent_io", err)
 	}
-	if got.Monitor != ":8222" || got.LogFile != "/l" || got.StoreDir != "/d" || got.MaxFileStore != 1e9 || !got.JetStream {
+	wrongJetStream := got.StoreDir != "/d" || got.MaxFileStore != 1e9 || !got.JetStream
+	if got.Monitor != ":8222" || got.LogFile != "/l" || wrongJetStream {
 		t.Errorf("Read = %+v, want the valid settings", got)
 	}
 }

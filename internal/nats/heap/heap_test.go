@@ -133,7 +133,8 @@ func TestResident(t *testing.T) {
 	const text = "heap profile: 1: 2 [3: 4] @ heap/1048576\n\n# runtime.MemStats\n# HeapAlloc = 474736504\n# HeapIdle = 82984960\n# HeapInuse = 481280000\n# HeapReleased = 671744\n" +
 		"# Stack = 1966080 / 1966080\n# MSpan = 3390720 / 4896000\n# MCache = 4592 / 16072\n# BuckHashSys = 1482952\n# GCSys = 6346096\n# OtherSys = 901000\n# PauseNs = [1 2]\n# MaxRSS = 562565120\n"
 	stats, found := ReadStats(strings.NewReader(text))
-	if !found || stats.HeapInuse != 481_280_000 || stats.Stack != 1_966_080 || stats.Runtime != 3390720+4592+1482952+6346096+901000 {
+	wrongSizes := stats.HeapInuse != 481_280_000 || stats.Stack != 1_966_080 || stats.Runtime != 3390720+4592+1482952+6346096+901000
+	if !found || wrongSizes {
 		t.Fatalf("ReadStats = %+v, %v", stats, found)
 	}
 	p := readProfile(t, "receiver-2.15.3")

@@ -43,7 +43,10 @@ func TestArchived(t *testing.T) {
 		t.Fatalf("Archived = %v, %v; want one server", servers, err)
 	}
 	snapshot := TakeSamples(t.Context(), servers, 0, time.Minute)[0].After
-	if snapshot.Varz == nil || snapshot.Varz.Version != "2.12.4" || snapshot.Jsz == nil || len(snapshot.Jsz.Accounts) != 2 || snapshot.Health.Reasons() == nil || snapshot.Routes != nil {
+	wrongVarz := snapshot.Varz == nil || snapshot.Varz.Version != "2.12.4"
+	wrongJsz := snapshot.Jsz == nil || len(snapshot.Jsz.Accounts) != 2
+	wrongOthers := snapshot.Health.Reasons() == nil || snapshot.Routes != nil
+	if wrongVarz || wrongJsz || wrongOthers {
 		t.Errorf("unexpected snapshot: %+v", snapshot)
 	}
 	bomb := archive(map[string]string{"jetstream_info/0001": "{}", "jetstream_info/0002": "{}"})

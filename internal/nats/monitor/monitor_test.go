@@ -96,13 +96,18 @@ func TestTake(t *testing.T) {
 	}
 	for _, target := range []*Server{byHTTP, all[0]} {
 		snap := TakeSnapshot(t.Context(), target, 10*time.Second)
-		if snap.Varz == nil || snap.Jsz == nil || snap.Health == nil || snap.Timing("connz").Error != "" {
+		missingResponse := snap.Varz == nil || snap.Jsz == nil || snap.Health == nil
+		if missingResponse || snap.Timing("connz").Error != "" {
 			t.Fatalf("incomplete snapshot: %+v", snap)
 		}
-		if v := snap.Varz; v.Name != "one" || v.JetStream.Config.MaxStore != 1<<30 || v.DiskWait == nil || v.MemoryLimit != nil || v.Memory <= 0 {
+		v := snap.Varz
+		wrongConfig := v.Name != "one" || v.JetStream.Config.MaxStore != 1<<30 || v.MemoryLimit != nil
+		if wrongConfig || v.DiskWait == nil || v.Memory <= 0 {
 			t.Errorf("unexpected varz: %+v", v)
 		}
-		if a := snap.Jsz.Accounts; len(a) != 1 || len(a[0].Streams) != 1 || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.Storage != "file" {
+		a := snap.Jsz.Accounts
+		oneStream := len(a) == 1 && len(a[0].Streams) == 1
+		if !oneStream || a[0].Streams[0].State.Last != 1 || a[0].Streams[0].Config.Storage != "file" {
 			t.Errorf("unexpected accounts: %+v", a)
 		}
 		if snap.Health.Status != "ok" || !snap.Responded() {
@@ -173,7 +178,8 @@ func TestLoginErrors(t *testing.T) {
 	for url, want := range map[string]error{wrong: ErrRefused, "nats://me:" + secret + "@127.0.0.1:1": ErrUnreachable, "nats://me:" + secret + "@[::1": errInvalidAddress,
 		"me:" + secret + "#1@127.0.0.1:1": errInvalidAddress} {
 		_, err := Connect(Login{URL: url})
-		if err == nil || want != nil && !errors.Is(err, want) || strings.Contains(err.Error(), secret) {
+		wrongError := err == nil || want != nil && !errors.Is(err, want)
+		if wrongError || strings.Contains(err.Error(), secret) {
 			t.Errorf("Connect = %v, want %v without the password", err, want)
 		}
 	}

@@ -91,7 +91,8 @@ func processes(t *testing.T) (pids []int) {
 	for _, path := range found {
 		variables, err := os.ReadFile(path)
 		pid, parseErr := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-		if err == nil && parseErr == nil && pid != os.Getpid() && slices.ContainsFunc(bytes.Split(variables, []byte{0}), func(v []byte) bool { return bytes.Equal(v, marker) }) {
+		otherProcess := err == nil && parseErr == nil && pid != os.Getpid()
+		if otherProcess && slices.ContainsFunc(bytes.Split(variables, []byte{0}), func(v []byte) bool { return bytes.Equal(v, marker) }) {
 			pids = append(pids, pid)
 		}
 	}
@@ -233,7 +234,8 @@ func requireLeader(t *testing.T, c *Cluster, js jetstream.JetStream, node int) {
 			t.Errorf("%s: %d groups, %v; want one", what, len(groups), err)
 		}
 		for name, g := range groups {
-			if g.State != "LEADER" || g.Leader == "" || g.Term == 0 || g.Applied > g.Committed || g.Committed > g.PIndex {
+			notLeader := g.State != "LEADER" || g.Leader == "" || g.Term == 0
+			if notLeader || g.Applied > g.Committed || g.Committed > g.PIndex {
 				t.Errorf("%s group %s: %+v, want a leader", what, name, g)
 			}
 		}
@@ -299,7 +301,8 @@ func TestLogIsBounded(t *testing.T) {
 	n := c.Node(0)
 	waitFor(t, "the server to exit", func() bool { return n.Err() != nil })
 	kept := n.Log(time.Time{})
-	if len(kept) != maxEvents || !kept[maxEvents-2].Severe() || !kept[maxEvents-1].Severe() || kept[maxEvents-3].Severe() {
+	endsInTwoSevere := len(kept) == maxEvents && kept[maxEvents-2].Severe() && kept[maxEvents-1].Severe()
+	if !endsInTwoSevere || kept[maxEvents-3].Severe() {
 		t.Errorf("got %d events ending in %+v, want %d ending in two severe ones", len(kept), kept[max(0, len(kept)-3):], maxEvents)
 	}
 	if later := n.Log(time.Now()); len(later) > 0 {

@@ -132,7 +132,8 @@ func TestExcerpts(t *testing.T) {
 				got = append(got, e)
 			}
 		})
-		if err != nil || len(got) != 1 || got[0].Kind != tt.kind || got[0].Fault != tt.fault || strings.Contains(got[0].Text, "4111") {
+		wrongEvent := len(got) != 1 || got[0].Kind != tt.kind || got[0].Fault != tt.fault
+		if err != nil || wrongEvent || strings.Contains(got[0].Text, "4111") {
 			t.Errorf("%s: got %+v, %v", tt.name, got, err)
 		}
 	}

@@ -91,7 +91,11 @@ func TestCrashAttribution(t *testing.T) {
 		{"configuration file", []string{ready, "panic: open /etc/nats-config/nats.conf: no such file or directory"}, false},
 	} {
 		crashed, lines := false, 0
-		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) { crashed = crashed || e.Kind == Panic || e.Kind == Died; lines++ }); err != nil || crashed != tt.ours || lines != len(tt.log) {
+		err := Parser{}.Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) {
+			crashed = crashed || e.Kind == Panic || e.Kind == Died
+			lines++
+		})
+		if err != nil || crashed != tt.ours || lines != len(tt.log) {
 			t.Errorf("%s: attributed to nats-server = %v, want %v; %d lines, error %v", tt.name, crashed, tt.ours, lines, err)
 		}
 	}
@@ -113,7 +117,8 @@ func TestWarningAttribution(t *testing.T) {
 	} {
 		ours := false
 		if err := (Parser{}).Read(strings.NewReader(strings.Join(tt.log, "\n")), func(e Event) {
-			ours = ours || e.Level == Warning && !e.Foreign && e.Kind == Other
+			ownWarning := e.Level == Warning && !e.Foreign && e.Kind == Other
+			ours = ours || ownWarning
 		}); err != nil || ours != tt.ours {
 			t.Errorf("%s: attributed to nats-server = %v, want %v; error %v", tt.name, ours, tt.ours, err)
 		}

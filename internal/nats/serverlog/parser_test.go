@@ -151,7 +151,8 @@ func TestParseConsoleFormats(t *testing.T) {
 		"\x1b[33mWARN\x1b[0m[0000] " + text + "  \x1b[33mservice\x1b[0m=nats":                                                                            {},
 	} {
 		e := Parse(line)
-		if !isSlowWrite(e) || e.Level != Warning || e.Text != text || e.Source != "" || e.At.Sub(at).Abs() > time.Microsecond {
+		wrongMessage := !isSlowWrite(e) || e.Level != Warning || e.Text != text
+		if wrongMessage || e.Source != "" || e.At.Sub(at).Abs() > time.Microsecond {
 			t.Errorf("Parse(%q) = %+v", line, e)
 		}
 	}
@@ -241,7 +242,8 @@ func TestParseServiceManager(t *testing.T) {
 		"systemd[1]: nats-server.service: Consumed 3min 12.291s CPU time.":                                             {Kind: Other},
 	} {
 		e := Parser{Now: time.Date(2026, 5, 3, 0, 0, 0, 0, time.UTC)}.Parse(head + line)
-		if e.Kind != want.Kind || e.Subject != want.Subject || e.Count != want.Count || e.Foreign != (want.Kind == Other) || e.At.IsZero() {
+		wrongEvent := e.Kind != want.Kind || e.Subject != want.Subject || e.Count != want.Count
+		if wrongEvent || e.Foreign != (want.Kind == Other) || e.At.IsZero() {
 			t.Errorf("%q: %+v", line, e)
 		}
 	}

@@ -70,14 +70,17 @@ func TestServer(t *testing.T) {
 		Version: natsserver.VERSION, ServerName: "nats-0", StoreDirectory: filepath.Join(store, "jetstream"), StreamRestored: "$G > ORDERS",
 	} {
 		same := func(e Event) bool {
-			return e.Kind == kind && e.Subject == want && (kind != StreamRestored || e.Count == 3)
+			countMatches := kind != StreamRestored || e.Count == 3
+			return e.Kind == kind && e.Subject == want && countMatches
 		}
 		if !slices.ContainsFunc(second, same) {
 			t.Errorf("no %s of %q in %+v", kind, want, second)
 		}
 	}
 	for _, e := range slices.Concat(first, second) {
-		if e.Level < Info || e.Level > Warning || e.At.Before(start) || e.At.After(time.Now()) || e.Storage() {
+		wrongLevel := e.Level < Info || e.Level > Warning
+		wrongTime := e.At.Before(start) || e.At.After(time.Now())
+		if wrongLevel || wrongTime || e.Storage() {
 			t.Errorf("unexpected event: %+v", e)
 		}
 	}

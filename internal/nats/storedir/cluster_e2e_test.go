@@ -133,7 +133,9 @@ func checkGroups(t *testing.T, store *Store, terms map[string]uint64, encrypted 
 		}
 		switch g.Name[0] {
 		case 'S':
-			if g.Snapshot == nil || g.Snapshot.Stream == nil || g.Snapshot.Stream.Last != 200 || named && (s.Group != g.Name || s.Config.Replicas != 3) {
+			wrongSnapshot := g.Snapshot == nil || g.Snapshot.Stream == nil || g.Snapshot.Stream.Last != 200
+			wrongStream := named && (s.Group != g.Name || s.Config.Replicas != 3)
+			if wrongSnapshot || wrongStream {
 				t.Errorf("got group %+v for stream %+v", g, s)
 			}
 		case 'C':

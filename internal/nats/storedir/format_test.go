@@ -51,7 +51,9 @@ func TestStateVersions(t *testing.T) {
 		data := stateFile(version)
 		s, err := decodeStateBytes(data)
 		must(t, err)
-		if s.Totals != (Totals{2, 90, 1, 3}) || s.Deleted() != 1 || s.Subjects != 1 || s.Blocks != 1 || s.lastBlock != 1 || string(s.lastChecksum[:]) != "checksum" {
+		wrongCounts := s.Totals != (Totals{2, 90, 1, 3}) || s.Deleted() != 1 || s.Subjects != 1
+		wrongBlocks := s.Blocks != 1 || s.lastBlock != 1 || string(s.lastChecksum[:]) != "checksum"
+		if wrongCounts || wrongBlocks {
 			t.Errorf("version %d: got %+v", version, s)
 		}
 		for size := range data {
@@ -143,7 +145,8 @@ func FuzzBlock(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var contents blockContents
 		offset, err := scanBlock(bytes.NewReader(data), int64(len(data)), "S-1", contents.add)
-		if err != nil && !isDamage(err) || err == nil && offset != int64(len(data)) && !bytes.HasPrefix(data, []byte(compressedMagic)) {
+		stoppedEarly := err == nil && offset != int64(len(data)) && !bytes.HasPrefix(data, []byte(compressedMagic))
+		if err != nil && !isDamage(err) || stoppedEarly {
 			t.Errorf("got offset %d, %v for %d bytes", offset, err, len(data))
 		}
 		c := newMsgCounter(nil, time.Time{})

@@ -152,7 +152,8 @@ func TestReadMatchesServer(t *testing.T) {
 			got, blocks := map[string]streamInfo{}, int64(0)
 			for _, s := range store.Streams {
 				l := s.Log
-				if s.Account != "$G" || s.Cipher != cipher || len(s.Consumers) != 1 || l.State == nil || l.State.Stale {
+				wrongStream := s.Account != "$G" || s.Cipher != cipher || len(s.Consumers) != 1
+				if wrongStream || l.State == nil || l.State.Stale {
 					t.Fatalf("got %+v, want one consumer and a current state", s)
 				}
 				blocks += l.Blocks

@@ -65,7 +65,8 @@ func TestLimitsOfRealCgroup(t *testing.T) {
 		t.Fatalf("the process did not join its cgroup: %v", err)
 	}
 	got, err := local.limits(strconv.Itoa(busy.Process.Pid))
-	if err != nil || got.CPUs != .5 || got.Throttled == 0 || got.ThrottledSeconds == 0 {
+	unthrottled := got.Throttled == 0 || got.ThrottledSeconds == 0
+	if err != nil || got.CPUs != .5 || unthrottled {
 		t.Errorf("limits() = %+v, %v; want half a CPU and throttled time", got, err)
 	}
 	if err := in.Close(); err != nil {

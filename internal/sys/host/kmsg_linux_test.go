@@ -36,7 +36,8 @@ func TestKernelMessageKinds(t *testing.T) {
 		if want == "" && got == nil {
 			continue
 		}
-		if len(got) != 1 || got[0].Kind != want || !got[0].First.Equal(boot.Add(time.Second)) || strings.Contains(got[0].Text, "example.com") {
+		wrongMessage := len(got) != 1 || got[0].Kind != want || !got[0].First.Equal(boot.Add(time.Second))
+		if wrongMessage || strings.Contains(got[0].Text, "example.com") {
 			t.Errorf("%s: got %+v, want %q", record, got, want)
 		}
 	}

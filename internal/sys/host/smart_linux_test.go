@@ -23,7 +23,8 @@ func TestParseSMART(t *testing.T) {
 		"not JSON": {`smartctl 7.3`, Disk{}, "parse smartctl output"},
 	} {
 		got, err := parseSMART("x", []byte(test.output))
-		if diff := cmp.Diff(test.want, got); diff != "" || (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
+		wrongError := (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err)
+		if diff := cmp.Diff(test.want, got); diff != "" || wrongError {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)
 		}
 	}

@@ -127,7 +127,8 @@ func TestThinPool(t *testing.T) {
 		f := system.Volume{ThinPool: b.thinPool, SizeBytes: 4 << 30, AvailableBytes: tt.available}
 		addPools(&f, b.pools)
 		notes := strings.Join(f.Notes, "")
-		if f.AvailableBytes != tt.want || (f.Pool == system.ThinPool) != (tt.want < tt.available) || !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "") {
+		wrongNotes := !strings.Contains(notes, tt.note) || (notes == "") != (tt.note == "")
+		if f.AvailableBytes != tt.want || (f.Pool == system.ThinPool) != (tt.want < tt.available) || wrongNotes {
 			t.Errorf("%s: %d bytes %s, %q; want %d, %q", tt.name, f.AvailableBytes, f.FreeSpace().Available(), notes, tt.want, tt.note)
 		}
 	}

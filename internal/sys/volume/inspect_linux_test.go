@@ -138,7 +138,8 @@ func requireCheckTarget(t *testing.T, target, want string) {
 	t.Helper()
 	before, _ := os.ReadDir(target)
 	err := CheckTarget(target)
-	if (err == nil) != (want == "") || err != nil && (!errors.Is(err, ErrUnusable) || !strings.Contains(err.Error(), want)) {
+	wrongError := err != nil && (!errors.Is(err, ErrUnusable) || !strings.Contains(err.Error(), want))
+	if (err == nil) != (want == "") || wrongError {
 		t.Errorf("%q: error %v, want one with %q", target, err, want)
 	}
 	if after, _ := os.ReadDir(target); target != "/proc" && len(after) != len(before) {

@@ -23,7 +23,9 @@ func TestActiveRunBlocksAnother(t *testing.T) {
 		t.Errorf("Clear() of an active run: got %v, want ErrLocked", err)
 	}
 	first.kill()
-	if found, err := Leftovers(testContext(t), dir); err != nil || len(found) != 1 || found[0].Path != first.path || !found[0].Removable() {
+	found, err := Leftovers(testContext(t), dir)
+	onlyFirst := len(found) == 1 && found[0].Path == first.path
+	if err != nil || !onlyFirst || !found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v; want %s", found, err, first.path)
 	}
 	createScratch(t, dir, "second")
@@ -38,7 +40,8 @@ func TestWorkerKeepsLockAfterRunIsKilled(t *testing.T) {
 	worker := startChild(t, "join", owner.path)
 	owner.kill()
 	found, err := Leftovers(testContext(t), dir)
-	if err != nil || len(found) != 1 || !found[0].Locked || found[0].Removable() {
+	notOneLocked := len(found) != 1 || !found[0].Locked
+	if err != nil || notOneLocked || found[0].Removable() {
 		t.Fatalf("leftovers %+v, %v; want one that is locked", found, err)
 	}
 	if err := Clear(canceledContext(), owner.path, ClearOptions{}); !errors.Is(err, ErrLocked) {
@@ -125,7 +128,8 @@ func TestWithoutLocks(t *testing.T) {
 				t.Errorf("state %+v, %v; want lockless, locked: %t", state, err, test.locked)
 			}
 			err = clearLeftover(testContext(t), d, ClearOptions{})
-			if (err == nil) != test.cleared || err != nil && !errors.Is(err, ErrLocked) || exists(s.Path) == test.cleared {
+			wrongError := (err == nil) != test.cleared || err != nil && !errors.Is(err, ErrLocked)
+			if wrongError || exists(s.Path) == test.cleared {
 				t.Errorf("clear: %v, exists: %t", err, exists(s.Path))
 			}
 		})
@@ -188,7 +192,8 @@ func FuzzParseMarker(f *testing.F) {
 	f.Add([]byte(``))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := parseMarker(data)
-		if err == nil && m.Magic != markerMagic || err != nil && !errors.Is(err, ErrNotScratch) {
+		wrongError := err != nil && !errors.Is(err, ErrNotScratch)
+		if err == nil && m.Magic != markerMagic || wrongError {
 			t.Errorf("marker %+v, error %v", m, err)
 		}
 	})

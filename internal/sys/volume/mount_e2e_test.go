@@ -30,15 +30,17 @@ func TestInspectExt4OnLoop(t *testing.T) {
 		t.Fatal(err)
 	}
 	info := inspect(t, link)
-	if info.Path != inner || info.MountPoint != dir || info.FileSystem != "ext4" || info.ReadOnly {
+	wrongMount := info.MountPoint != dir || info.FileSystem != "ext4" || info.ReadOnly
+	if info.Path != inner || wrongMount {
 		t.Errorf("path %q on %q, %s, read-only %t", info.Path, info.MountPoint, info.FileSystem, info.ReadOnly)
 	}
 	if diff := cmp.Diff([]string{"rw", "noatime", "commit=7"}, info.MountOptions); diff != "" {
 		t.Errorf("mount options (-want +got):\n%s", diff)
 	}
 	checkLoopDevice(t, info)
-	if info.SizeBytes <= 0 || info.SizeBytes > 16<<20 || info.AvailableBytes > info.FreeBytes ||
-		info.Inodes <= 0 || info.InodesFree >= info.Inodes || info.BlockSizeBytes < 1024 {
+	wrongSize := info.SizeBytes <= 0 || info.SizeBytes > 16<<20 || info.AvailableBytes > info.FreeBytes
+	wrongInodes := info.Inodes <= 0 || info.InodesFree >= info.Inodes
+	if wrongSize || wrongInodes || info.BlockSizeBytes < 1024 {
 		t.Errorf("sizes: %+v", info)
 	}
 }
@@ -53,7 +55,8 @@ func checkLoopDevice(t *testing.T, info system.Volume) {
 	if err != nil || !strings.Contains(string(stats), " "+d.Name+" ") {
 		t.Errorf("%s is not in /proc/diskstats (%v)", d.Name, err)
 	}
-	if d.Rotational == nil || d.WriteCache == "" || d.Scheduler == "" || strings.Contains(d.Scheduler, "[") {
+	wrongScheduler := d.Scheduler == "" || strings.Contains(d.Scheduler, "[")
+	if d.Rotational == nil || d.WriteCache == "" || wrongScheduler {
 		t.Errorf("missing queue settings: %+v", d)
 	}
 	if len(info.Below) == 0 || info.Below[0].Via != "backing file of "+d.Name {
@@ -72,7 +75,10 @@ func TestSparseLoopFile(t *testing.T) {
 		t.Helper()
 		for i, gauge := range gauges {
 			free, err := gauge()
-			if info := inspect(t, dirs[i]); err != nil || free.Pool != pool || free.Bytes < minBytes || free.Bytes > maxBytes || info.Pool != pool || info.AvailableBytes > maxBytes {
+			info := inspect(t, dirs[i])
+			wrongGauge := free.Pool != pool || free.Bytes < minBytes || free.Bytes > maxBytes
+			wrongInfo := info.Pool != pool || info.AvailableBytes > maxBytes
+			if err != nil || wrongGauge || wrongInfo {
 				t.Errorf("%s, %s: %+v, %v; Inspect reports %d bytes %s", when, info.FileSystem, free, err, info.AvailableBytes, info.FreeSpace().Available())
 			}
 		}

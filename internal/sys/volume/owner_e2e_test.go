@@ -100,7 +100,8 @@ func TestOtherUsersCannotBlockRun(t *testing.T) {
 	}
 	s := createScratch(t, dir, "run")
 	found, err := Leftovers(testContext(t), dir)
-	if err != nil || len(found) != 2 || !found[0].Foreign && !found[1].Foreign {
+	foundForeign := len(found) == 2 && (found[0].Foreign || found[1].Foreign)
+	if err != nil || !foundForeign {
 		t.Errorf("found %+v, %v; want another user's active run and our own", found, err)
 	}
 	if err := s.Remove(testContext(t)); err != nil {
