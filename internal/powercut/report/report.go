@@ -9,7 +9,7 @@ import (
 
 	"storebench/internal/page"
 	"storebench/internal/page/html"
-	"storebench/internal/powercut"
+	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 	"storebench/results"
 	"storebench/results/measure"
@@ -17,7 +17,7 @@ import (
 
 // Verification is the result of the power loss tests on the volume of Dir.
 type Verification struct {
-	*powercut.Result
+	*powerloss.Result
 	Dir string
 }
 
@@ -25,9 +25,9 @@ type Verification struct {
 // Pass.
 func (v Verification) Verdict() results.Status {
 	switch {
-	case len(v.WithStatus(powercut.Lost)) > 0:
+	case len(v.WithStatus(powerloss.Lost)) > 0:
 		return results.Fail
-	case len(v.WithStatus(powercut.Intact)) == 0:
+	case len(v.WithStatus(powerloss.Intact)) == 0:
 		return results.Inconclusive
 	}
 	return results.Pass
@@ -38,13 +38,19 @@ func (v Verification) Page() page.Page {
 	tests := page.Part{Title: "Power loss tests"}
 	var clean []string
 	for _, c := range v.Tests {
-		tests.Lines.Add("", fmt.Sprintf("%s, wrote for %s: %s", formatStart(c), formatSeconds(c.Seconds), c.Status)+page.If(c.Reason != "", ": %s", c.Reason))
+		line := fmt.Sprintf("%s, wrote for %s: %s", formatStart(c), formatSeconds(c.Seconds), c.Status)
+		if c.Reason != "" {
+			line += ": " + c.Reason
+		}
+		tests.Lines.Add("", line)
 		if c.Kinds != nil {
 			clean = append(clean, "storebench clean "+html.EscapeTerminal(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
 		}
 	}
-	notes := page.BulletList("Notes", v.unsyncedNote(),
-		page.If(v.InvalidLines > 0, "Ignored %s of the log: truncated, corrupt or from another program.", measure.Plural(v.InvalidLines, "line")))
+	notes := page.BulletList("Notes", v.unsyncedNote())
+	if v.InvalidLines > 0 {
+		notes.Lines.Add("", fmt.Sprintf("Ignored %s of the log: truncated, corrupt or from another program.", measure.Plural(v.InvalidLines, "line")))
+	}
 	files := page.Part{Title: "To remove the test files", Code: strings.Join(clean, "\n")}
 	return page.Page{
 		Command: "powercut verify", Status: v.Verdict().String(), Lines: v.summary(),
@@ -54,28 +60,32 @@ func (v Verification) Page() page.Page {
 
 // summary states the verdict and the limits of its evidence.
 func (v Verification) summary() (lines page.Lines) {
-	lost, passed := len(v.WithStatus(powercut.Lost)), len(v.WithStatus(powercut.Intact))
+	lost, passed := len(v.WithStatus(powerloss.Lost)), len(v.WithStatus(powerloss.Intact))
 	switch v.Verdict() {
 	case results.Fail:
 		lines.Add("FAIL", fmt.Sprintf("acknowledged data was lost in %d of %s", lost, measure.Plural(lost+passed, "power loss test")))
 		lines.Add("fix", "A single loss is conclusive: do not store JetStream data on this volume as configured.")
-		lines.Add("note", page.If(v.onlyServerDataLost(), "All plain files survived. Only data written by nats-server's code was lost, so the cause may be in nats-server."))
+		if v.onlyServerDataLost() {
+			lines.Add("note", "All plain files survived. Only data written by nats-server's code was lost, so the cause may be in nats-server.")
+		}
 	case results.Pass:
 		lines.Add("PASS", "no acknowledged data was lost in "+measure.Plural(passed, "power loss test"))
 		lines.Add("note", fmt.Sprintf("This is evidence, not proof: the probability of data loss per power loss is below %.0f%% (95%% confidence). "+
 			"Detecting a disk that drops 1%% of flushes takes %d tests. A battery can mask a volatile cache, "+
-			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*powercut.MaxLossProbability(passed), powercut.TestsToDetect(0.01)))
+			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*powerloss.MaxLossProbability(passed), powerloss.TestsToDetect(0.01)))
 	default:
 		lines.Add("INCONCLUSIVE", "no power loss test was conclusive")
 	}
-	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powercut.Intact), func(c powercut.TestResult) bool { return c.Cache != "retained" }))
-	lines.Add("cache", page.If(cacheRetained > 0, "The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
-		"(a reset or a killed virtual machine), has a battery, or had already written them back.", measure.Plural(cacheRetained, "test")))
+	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powerloss.Intact), func(c powerloss.TestResult) bool { return c.Cache != powerloss.CacheRetained }))
+	if cacheRetained > 0 {
+		lines.Add("cache", fmt.Sprintf("The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
+			"(a reset or a killed virtual machine), has a battery, or had already written them back.", measure.Plural(cacheRetained, "test")))
+	}
 	return lines
 }
 
 // formatStart formats the start time of a test in UTC.
-func formatStart(c powercut.TestResult) string { return page.Time(c.Started.UTC()) }
+func formatStart(c powerloss.TestResult) string { return page.Time(c.Started.UTC()) }
 
 func formatCount(n uint64) string { return measure.Comma(int64(n)) }
 
@@ -83,12 +93,12 @@ func formatSeconds(s float64) string { return measure.FormatFixed(s, measure.Sec
 
 // operationsPart sums the outcomes of all tests by kind.
 func (v Verification) operationsPart() page.Part {
-	var totals []powercut.Outcome
+	var totals []powerloss.Outcome
 	for _, c := range v.Tests {
 		for _, o := range c.Kinds {
-			i := slices.IndexFunc(totals, func(total powercut.Outcome) bool { return total.Kind == o.Kind })
+			i := slices.IndexFunc(totals, func(total powerloss.Outcome) bool { return total.Kind == o.Kind })
 			if i < 0 {
-				i, totals = len(totals), append(totals, powercut.Outcome{Kind: o.Kind, Title: o.Title})
+				i, totals = len(totals), append(totals, powerloss.Outcome{Kind: o.Kind, Title: o.Title})
 			}
 			totals[i].Checked += o.Checked
 			totals[i].Missing += o.Missing
@@ -107,12 +117,15 @@ func (v Verification) operationsPart() page.Part {
 
 // lossParts lists when the lost operations were acknowledged.
 func (v Verification) lossParts() (parts []page.Part) {
-	for _, c := range v.WithStatus(powercut.Lost) {
+	for _, c := range v.WithStatus(powerloss.Lost) {
 		p := page.Part{Title: "Data lost in the test started " + formatStart(c)}
 		for _, o := range c.Kinds {
-			p.Lines.Add("",
-				page.If(o.Lost() > 0, "acknowledged %s to %s before the end of the log: %s × %s", formatSeconds(o.First), formatSeconds(o.Last), formatCount(o.Lost()), o.Title),
-				page.If(o.Error != "", "%s cannot be read: %s", o.Title, o.Error))
+			if o.Lost() > 0 {
+				p.Lines.Add("", fmt.Sprintf("acknowledged %s to %s before the end of the log: %s × %s", formatSeconds(o.First), formatSeconds(o.Last), formatCount(o.Lost()), o.Title))
+			}
+			if o.Error != "" {
+				p.Lines.Add("", fmt.Sprintf("%s cannot be read: %s", o.Title, o.Error))
+			}
 		}
 		parts = append(parts, p)
 	}
@@ -129,13 +142,16 @@ func (v Verification) unsyncedNote() string {
 			}
 		}
 	}
-	return page.If(maxSeconds > 0, "By default, nats-server acknowledges messages before syncing them. Those of the last %s were lost, which is not a fault of the volume.", formatSeconds(maxSeconds))
+	if maxSeconds > 0 {
+		return fmt.Sprintf("By default, nats-server acknowledges messages before syncing them. Those of the last %s were lost, which is not a fault of the volume.", formatSeconds(maxSeconds))
+	}
+	return ""
 }
 
 // onlyServerDataLost reports whether all lost data was written by nats-server's code.
 func (v Verification) onlyServerDataLost() bool {
 	lost := false
-	for _, c := range v.WithStatus(powercut.Lost) {
+	for _, c := range v.WithStatus(powerloss.Lost) {
 		for _, o := range c.Kinds {
 			server := strings.HasPrefix(o.Kind, "stream-") || o.Kind == "term-vote"
 			if o.Lost() > 0 && !server {
