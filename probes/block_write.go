@@ -20,6 +20,33 @@ var _ = register(func() Probe {
 	return &BlockWrite{Mode: "open", Rate: 1000, Burst: 1, writerParams: defaultWriters()}
 })
 
+func (p *BlockWrite) takeLoad(l Load) {
+	p.writerParams.takeLoad(l)
+	p.Rate = l.capped().Rate
+}
+
+func (p *BlockWrite) traits() Traits {
+	if p.Mode == "closed" {
+		return p.writerTraits(measure.ClosedLoop)
+	}
+	return p.writerTraits(measure.OpenLoop)
+}
+
+// prepareBench writes as fast as possible unless the user chose a rate.
+func (p *BlockWrite) prepareBench(c *Cell) error {
+	if !c.chosen("max-bytes") {
+		p.MaxBytes = 8 << 20
+	}
+	if !c.chosen("mode") && !c.chosen("rate") {
+		p.Mode = "closed"
+	}
+	c.Metric, c.Paced = "store", p.Mode == "open"
+	if !c.Paced {
+		delete(c.Used, "rate")
+	}
+	return p.writerParams.prepareBench(c)
+}
+
 // Info implements Probe.
 func (p *BlockWrite) Info() Info {
 	metrics := []Metric{

@@ -110,6 +110,16 @@ func (p *Catchup) consumerConfig() consumerConfig {
 // recordSize returns the bytes that one message takes in a block. The stream has one partition.
 func (p *Catchup) recordSize() int64 { return recordBytes(streamSubject(0)+".0", p.MessageSize) }
 
+func (p *Catchup) takeLoad(l Load) {
+	l = l.capped()
+	p.Rate, p.MessageSize, p.Consumers = l.Rate, l.MessageSize, l.Consumers
+	p.Cipher, p.Compression, p.Semaphore = l.Cipher, l.Compression, cmp.Or(l.Semaphore, p.Semaphore)
+}
+
+func (p *Catchup) traits() Traits {
+	return Traits{Loop: measure.OpenLoop, Semaphore: p.Semaphore, ServerMemory: p.serverMemory()}
+}
+
 // Info implements Probe.
 func (p *Catchup) Info() Info {
 	return p.clusterSpec().info(Info{
@@ -212,15 +222,15 @@ func (p *Catchup) fit(limits Limits) string {
 		p.StreamSize.Human(), requested.Human())
 }
 
-// ServerMemory estimates the peak memory of the three servers together, in bytes.
-func (p *Catchup) ServerMemory() int64 {
+// serverMemory estimates the peak memory of the three servers together, in bytes.
+func (p *Catchup) serverMemory() int64 {
 	return natscluster.Size * (int64(p.StreamSize) + fitServerMemory)
 }
 
 // fits reports whether the estimated space, memory and time of a round are within limits.
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
-	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + p.ServerMemory()
+	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + p.serverMemory()
 	speed := measure.Size(fitSpeed)
 	if p.Bandwidth > 0 {
 		speed = min(speed, measure.Size(p.Bandwidth))

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,11 @@ const (
 	minMaxAge = 100 * time.Millisecond
 )
 
+func (p *Cluster) takeLoad(l Load) {
+	p.workloadParams.takeLoad(l)
+	p.Publishers = cmp.Or(l.Publishers, p.Publishers)
+}
+
 // Info implements Probe.
 func (p *Cluster) Info() Info {
 	noMaintenance := p.MaintenanceInterval == 0
@@ -59,7 +65,6 @@ func (p *Cluster) Info() Info {
 			{Name: "meta_snapshot", Unit: measure.Seconds, Help: "meta snapshot latency; embedded server only", Absent: noMaintenance || p.leader() != target},
 			{Name: "full_state", Unit: measure.Seconds, Help: "WriteFullState latency; embedded server only", Absent: noMaintenance},
 		},
-		RunsWorkload:  true,
 		InvalidReason: p.invalidReason(),
 		NeedsCanary:   !p.syncAlways(),
 		LogMetrics:    []string{"readloop"},

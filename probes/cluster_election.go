@@ -40,6 +40,13 @@ const (
 // SteppedDown is the metric for a leader transfer to the server on the volume.
 const SteppedDown = "stepped_down"
 
+func (p *RaftElection) takeLoad(l Load) {
+	p.writerParams.takeLoad(l)
+	p.Rate = l.capped().Rate
+}
+
+func (p *RaftElection) traits() Traits { return p.writerTraits(measure.OpenLoop) }
+
 // Info implements Probe.
 func (p *RaftElection) Info() Info {
 	return p.spec().info(Info{

@@ -56,30 +56,6 @@ func DescribeLoad(p Probe) string {
 	return describeParams(parameters)
 }
 
-// LoopOf returns how p schedules its operations: back to back (measure.ClosedLoop), once per round
-// (measure.Once), or at a rate or all at once (measure.OpenLoop).
-func LoopOf(p Probe) measure.Loop {
-	value := func(name string) (string, bool) { return Value(p, name) }
-	_, writers := value("concurrency")
-	closed := measure.Once
-	if writers {
-		closed = measure.ClosedLoop
-	}
-	if _, ok := value("queue-depth"); ok {
-		return measure.ClosedLoop
-	}
-	if mode, ok := value("mode"); ok {
-		if mode == "closed" || mode == "write" {
-			return closed
-		}
-		return measure.OpenLoop
-	}
-	if _, ok := value("rate"); ok {
-		return measure.OpenLoop
-	}
-	return closed
-}
-
 // describeParams joins the loadPhrases of the given parameters, as in "1,000 msg/s, 4 streams".
 func describeParams(parameters map[string]string) string {
 	var words []string

@@ -34,7 +34,7 @@ func TestDescribeParams(t *testing.T) {
 	}
 }
 
-func TestLoopOf(t *testing.T) {
+func TestLoop(t *testing.T) {
 	for _, tt := range []struct {
 		probe string
 		set   map[string]string
@@ -42,9 +42,9 @@ func TestLoopOf(t *testing.T) {
 	}{
 		{"block-write", map[string]string{"mode": "open"}, measure.OpenLoop},
 		{"block-write", map[string]string{"mode": "closed"}, measure.ClosedLoop},
-		{"block-sync", nil, measure.OpenLoop},
+		{"workload", nil, measure.OpenLoop},
 		{"fsync", nil, measure.ClosedLoop},
-		{"fsync", map[string]string{"writes-per-second": "100"}, measure.OpenLoop},
+		{"fsync", map[string]string{"writes-per-second": "100"}, measure.ClosedLoop},
 		{"term-vote", map[string]string{"mode": "storm"}, measure.OpenLoop},
 		{"recovery", nil, measure.Once},
 	} {
@@ -52,8 +52,8 @@ func TestLoopOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := LoopOf(p); got != tt.want {
-			t.Errorf("LoopOf(%s %v) = %q, want %q", tt.probe, tt.set, got, tt.want)
+		if got := TraitsOf(p).Loop; got != tt.want {
+			t.Errorf("loop of %s %v = %q, want %q", tt.probe, tt.set, got, tt.want)
 		}
 	}
 }

@@ -22,6 +22,8 @@ type DirSync struct {
 
 var _ = register(func() Probe { return &DirSync{Concurrency: 1} })
 
+func (p *DirSync) traits() Traits { return Traits{Loop: measure.ClosedLoop, Writers: p.Concurrency} }
+
 // Info implements Probe.
 func (p *DirSync) Info() Info {
 	info := Info{

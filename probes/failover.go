@@ -40,6 +40,11 @@ const (
 	crashTimeout     = 30 * time.Second
 )
 
+func (p *Failover) takeLoad(l Load) {
+	p.replayParams.takeLoad(l)
+	p.Groups, p.StoreSize = l.Groups, l.Stored
+}
+
 // Info implements Probe.
 func (p *Failover) Info() Info {
 	storm, restart := p.storm().Info(), p.restart().Info()

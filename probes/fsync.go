@@ -39,6 +39,26 @@ const maxSmallWrite = 16 << 10
 // measures the disk rather than the page cache.
 const sequentialSyncBytes = 4 << 20
 
+func (p *Fsync) traits() Traits { return Traits{Loop: measure.ClosedLoop, Writers: p.Concurrency} }
+
+func (p *Fsync) limitRate() {
+	if p.Pattern == "append" {
+		p.Rate = 100
+	}
+}
+
+// prepareBench writes messages of the workload's size if the user chose one.
+func (p *Fsync) prepareBench(c *Cell) error {
+	c.Metric = "fdatasync"
+	if !c.chosen("max-bytes") {
+		p.MaxBytes = 8 << 20
+	}
+	if c.Flags["message-size"] && !c.chosen("size") {
+		p.Size, c.Used["message-size"] = c.Load.MessageSize, true
+	}
+	return nil
+}
+
 // Info implements Probe.
 func (p *Fsync) Info() Info {
 	small := p.Pattern == "append" && p.Size <= maxSmallWrite
@@ -61,9 +81,6 @@ func (p *Fsync) Info() Info {
 	}
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync
-	}
-	if p.Pattern == "append" {
-		info.RateLimitParams = map[string]string{"writes-per-second": "100"}
 	}
 	return info
 }

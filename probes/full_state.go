@@ -34,6 +34,34 @@ var _ = register(func() Probe {
 	}
 })
 
+func (p *FullState) traits() Traits { return p.writerTraits(measure.OpenLoop) }
+
+// prepareBench defaults to mode alone, in which each store has one caller that never pauses.
+func (p *FullState) prepareBench(c *Cell) error {
+	if !c.chosen("max-bytes") {
+		p.MaxBytes = 1 << 20
+	}
+	if !c.chosen("mode") {
+		p.Mode = "alone"
+	}
+	if p.Mode != "alone" {
+		return p.writerParams.prepareBench(c)
+	}
+	c.Paced = false
+	if !c.chosen("dirty") {
+		p.Dirty = 0
+	}
+	if !c.Set["concurrency"] {
+		p.Concurrency = p.Streams
+		return nil
+	}
+	delete(c.Used, "streams")
+	if c.Set["streams"] && p.Concurrency != p.Streams {
+		return fmt.Errorf("concurrency %d needs as many streams, not %d", p.Concurrency, p.Streams)
+	}
+	return p.writerParams.prepareBench(c)
+}
+
 // Info implements Probe.
 func (p *FullState) Info() Info {
 	return Info{

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -24,6 +25,23 @@ type LastChecksum struct {
 var _ = register(func() Probe {
 	return &LastChecksum{BlockSize: 2 << 20, Concurrency: 4, Cipher: "chacha", Semaphore: natsfs.DefaultConcurrentIO}
 })
+
+func (p *LastChecksum) takeLoad(l Load) {
+	p.Cipher, p.Semaphore = l.Cipher, cmp.Or(l.Semaphore, p.Semaphore)
+}
+
+func (p *LastChecksum) traits() Traits {
+	return Traits{Loop: measure.ClosedLoop, Semaphore: p.Semaphore, Writers: p.Concurrency}
+}
+
+// prepareBench encrypts the blocks unless the user chose otherwise: only then is a whole block read.
+func (p *LastChecksum) prepareBench(c *Cell) error {
+	c.Metric, c.BatchMetric = "cold", "drain" // a round also drops the page cache and reads warm
+	if !c.chosen("cipher") && p.Cipher == "none" {
+		p.Cipher = "chacha"
+	}
+	return nil
+}
 
 // Info implements Probe.
 func (p *LastChecksum) Info() Info {

@@ -59,8 +59,6 @@ type Info struct {
 	// delay the canary for long, and it calls CanaryHandle.NoteProgress for any fsync that a threshold
 	// applies to.
 	NeedsCanary bool
-	// RunsWorkload is set if the probe takes a workload of any size, and Fit reduces it if necessary.
-	RunsWorkload bool
 	// MeasuresDemand is set if the round counts the device's requests. The canary then adds at most
 	// one write per second.
 	MeasuresDemand bool
@@ -68,9 +66,44 @@ type Info struct {
 	// completes nothing for that long is then stalled.
 	SmallSyncs bool
 	// RateLimited is set if the load is light enough to run on a volume with live data.
-	// RateLimitParams are the parameters that make it so.
-	RateLimited     bool
-	RateLimitParams map[string]string
+	// See LimitRate.
+	RateLimited bool
+}
+
+// Traits describe the load of a probe with its current parameters.
+type Traits struct {
+	// Loop is how it schedules operations: back to back (measure.ClosedLoop), once per round
+	// (measure.Once), or at a rate or all at once (measure.OpenLoop).
+	Loop      measure.Loop
+	Semaphore int // I/O semaphore size; 0 if it runs no nats-server code
+	Writers   int // concurrent writers; 0 if their number is not a parameter
+	// ServerMemory is the peak memory of its cluster's servers together, in bytes; 0 if it is small.
+	ServerMemory int64
+	// Fraction is the share of the workload that runs, and LimitedBy the resource that is too small
+	// for more. Both are zero if all of it runs.
+	Fraction  float64
+	LimitedBy string
+}
+
+// TraitsOf returns the traits of p.
+func TraitsOf(p Probe) Traits {
+	if t, ok := p.(interface{ traits() Traits }); ok {
+		return t.traits()
+	}
+	return Traits{Loop: measure.Once}
+}
+
+// LimitRate makes the load of p light enough for a volume with live data, if p has such a variant.
+func LimitRate(p Probe) {
+	if l, ok := p.(interface{ limitRate() }); ok {
+		l.limitRate()
+	}
+}
+
+// Watcher is a probe that can run in the background of the rounds of others. See Canary.
+type Watcher interface {
+	TimeSetup(prepare func() error, devices []string, report func(measure.Round)) error
+	Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle
 }
 
 // ErrAborted is returned with the measurements of a round that ended with writes in flight. The

@@ -45,6 +45,14 @@ var _ = register(func() Probe {
 	}
 })
 
+func (p *Recovery) takeLoad(l Load) {
+	l = l.capped()
+	p.storeParams.takeLoad(l)
+	p.Streams, p.Consumers, p.Replicas = l.Streams, l.Consumers, l.Replicas
+}
+
+func (p *Recovery) traits() Traits { return Traits{Loop: measure.Once, Semaphore: p.Semaphore} }
+
 // Info implements Probe.
 func (p *Recovery) Info() Info {
 	return Info{

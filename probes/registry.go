@@ -3,6 +3,7 @@ package probes
 import (
 	"cmp"
 	"encoding"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -42,12 +43,52 @@ func NewWith(name string, set map[string]string) (Probe, error) {
 	if err != nil {
 		return nil, err
 	}
-	for name, value := range set {
-		if err := Set(p, name, value); err != nil {
-			return nil, err
+	return p, setAll(p, set)
+}
+
+// setAll parses the values in set into the parameters of p.
+func setAll(p Probe, set map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if err := Set(p, name, set[name]); err != nil {
+			return err
 		}
 	}
-	return p, nil
+	return nil
+}
+
+// validate returns an error if a parameter of p has a value that Set would reject.
+func validate(p Probe) error {
+	for _, f := range fields(p) {
+		if err := f.set(f.text()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Portable is a probe that can be sent to another process as JSON: its name and its exported fields.
+type Portable struct{ Probe }
+
+type portableJSON[T any] struct {
+	Name   string
+	Fields T
+}
+
+// MarshalJSON implements json.Marshaler.
+func (p Portable) MarshalJSON() ([]byte, error) {
+	return json.Marshal(portableJSON[Probe]{p.Info().Name, p.Probe})
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (p *Portable) UnmarshalJSON(data []byte) (err error) {
+	var encoded portableJSON[json.RawMessage]
+	if err := json.Unmarshal(data, &encoded); err != nil {
+		return err
+	}
+	if p.Probe, err = New(encoded.Name); err != nil {
+		return err
+	}
+	return json.Unmarshal(encoded.Fields, p.Probe)
 }
 
 // Names returns the sorted names of all probes.
@@ -98,6 +139,12 @@ func Value(p Probe, name string) (string, bool) {
 		return "", false
 	}
 	return f.text(), true
+}
+
+// Has reports whether p has a parameter.
+func Has(p Probe, name string) bool {
+	_, err := findField(p, name)
+	return err == nil
 }
 
 // adjuster is a probe with parameters that depend on each other.

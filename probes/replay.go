@@ -32,6 +32,21 @@ func defaultReplay() replayParams {
 	return replayParams{workloadParams: defaultWorkload(), FsyncPerMessage: "no", Fraction: 1, LimitedBy: "none"}
 }
 
+func (p *replayParams) takeLoad(l Load) {
+	p.workloadParams.takeLoad(l)
+	if l.FsyncPerMessage {
+		p.FsyncPerMessage = "yes"
+	}
+}
+
+func (p replayParams) traits() Traits {
+	t := p.workloadParams.traits()
+	if p.Fraction < 1 {
+		t.Fraction, t.LimitedBy = p.Fraction, p.LimitedBy
+	}
+	return t
+}
+
 // replay is a running replay.
 type replay struct {
 	params  replayParams // of the part that runs

@@ -121,7 +121,7 @@ func (p replayParams) replayInfo(i Info) Info {
 	i.ParallelIO += part.assets()
 	i.Overhead += part.setupTimeout() + part.closeTimeout()
 	i.InvalidReason = p.invalidReason()
-	i.RunsWorkload, i.NeedsCanary = true, true
+	i.NeedsCanary = true
 	return i
 }
 

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,11 @@ func defaultStores() storeParams {
 	return storeParams{MessageSize: 1 << 10, Cipher: "none", Compression: "none", Semaphore: natsfs.DefaultConcurrentIO}
 }
 
+func (p *storeParams) takeLoad(l Load) {
+	p.MessageSize, p.Cipher, p.Compression = l.MessageSize, l.Cipher, l.Compression
+	p.Semaphore = cmp.Or(l.Semaphore, p.Semaphore)
+}
+
 func (p storeParams) serverOptions(dir string) natsfs.Options {
 	return natsfs.Options{StoreDir: dir, MaxConcurrentIO: p.Semaphore, Cipher: natsfs.Cipher(p.Cipher)}
 }
@@ -42,6 +48,35 @@ type writerParams struct {
 
 func defaultWriters() writerParams {
 	return writerParams{storeParams: defaultStores(), Streams: 4, Concurrency: 4, Sync: "default", MaxBytes: 24 << 20}
+}
+
+func (p *writerParams) takeLoad(l Load) {
+	p.storeParams.takeLoad(l)
+	p.Streams, p.Sync, p.Concurrency = l.capped().Streams, l.Sync, cmp.Or(l.Publishers, p.Concurrency)
+}
+
+func (p writerParams) writerTraits(loop measure.Loop) Traits {
+	return Traits{Loop: loop, Semaphore: p.Semaphore, Writers: p.Concurrency}
+}
+
+// prepareBench gives each writer its own stream, unless the user chose both numbers.
+func (p *writerParams) prepareBench(c *Cell) error {
+	const maxStreams = 64 // as in the tag of Streams
+	writersChosen, streamsChosen := c.chosen("concurrency"), c.chosen("streams")
+	switch {
+	case writersChosen && streamsChosen:
+		if p.Concurrency < p.Streams {
+			return fmt.Errorf("concurrency %d cannot drive %d streams: use --concurrency values of at least %[2]d", p.Concurrency, p.Streams)
+		}
+	case writersChosen:
+		if p.Concurrency > maxStreams {
+			return fmt.Errorf("concurrency %d needs one stream per writer, and there are at most %d: set --streams", p.Concurrency, maxStreams)
+		}
+		p.Streams = p.Concurrency
+	case streamsChosen:
+		p.Concurrency = p.Streams
+	}
+	return nil
 }
 
 // streamsFootprint returns the space for each stream's MaxBytes, a quarter more for the block being

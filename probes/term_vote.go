@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/bits"
@@ -36,6 +37,24 @@ const maxGroups = 32000
 var _ = register(func() Probe {
 	return &TermVote{Mode: "write", Groups: 48, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: minElectionTimeout}
 })
+
+func (p *TermVote) takeLoad(l Load) {
+	p.Groups, p.Semaphore = l.capped().Groups, cmp.Or(l.Semaphore, p.Semaphore)
+}
+
+func (p *TermVote) traits() Traits {
+	if p.Mode == "write" {
+		return Traits{Loop: measure.Once, Semaphore: p.Semaphore}
+	}
+	return Traits{Loop: measure.OpenLoop, Semaphore: p.Semaphore}
+}
+
+func (p *TermVote) prepareBench(c *Cell) error {
+	if p.Mode == "storm" { // all groups start at once
+		c.Paced = false
+	}
+	return nil
+}
 
 // Info implements Probe.
 func (p *TermVote) Info() Info {

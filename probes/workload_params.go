@@ -46,6 +46,27 @@ func defaultWorkload() workloadParams {
 	}
 }
 
+// takeLoad takes a workload of any size. Fit reduces it if the machine is too small.
+func (p *workloadParams) takeLoad(l Load) {
+	p.storeParams.takeLoad(l)
+	p.Rate, p.EraseRate, p.AtomicBatch = l.Rate, l.EraseRate, l.AtomicBatch
+	p.Streams, p.Replicas, p.Keys = l.Streams, l.Replicas, l.Keys
+	p.Sync, p.SyncInterval = l.Sync, l.SyncInterval
+
+	p.Retention, p.PersistMode, p.PerSubject = l.Retention, l.PersistMode, l.MaxMsgsPerSubject
+	p.MaxBytes, p.MaxMsgs, p.MaxAge = l.MaxBytes, l.MaxMsgs, l.MaxAge
+
+	p.Consumers, p.Fanout = l.Consumers, l.Fanout
+	p.AckPolicy, p.ConsumerReplicas = l.AckPolicy, l.ConsumerReplicas
+	if l.MemoryConsumers {
+		p.ConsumerStorage = "memory"
+	}
+}
+
+func (p workloadParams) traits() Traits {
+	return Traits{Loop: measure.OpenLoop, Semaphore: p.Semaphore}
+}
+
 // invalidReason returns why nats-server would reject the workload, or "".
 func (p workloadParams) invalidReason() string {
 	switch {

@@ -32,6 +32,8 @@ const (
 // flight needs a thread, so on a fast device the CPUs cannot keep the queue full.
 const generatorBusy = 0.5
 
+func (p *WriteIOPS) traits() Traits { return Traits{Loop: measure.ClosedLoop} }
+
 // Info implements Probe.
 func (p *WriteIOPS) Info() Info {
 	return Info{

@@ -53,7 +53,9 @@ DIR is an existing, writable directory on a volume without live JetStream data.
 Concurrency N is N concurrent operations, each on its own stream or file unless
 --streams is given. They run as fast as possible; --rate paces block writes.
 The I/O semaphore is nats-server's limit on concurrent disk I/O; it does not
-apply to the fsync probe. Each round measures all cells in random order.
+apply to the fsync probe. The workload and cluster probes run the workload of
+the workload flags, and have no concurrency.
+Each round measures all cells in random order.
 
 There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
 2 usage, 3 the volume hung or returned an error, 130 interrupted.

@@ -46,9 +46,10 @@ func (f *checkFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check DIR",
 		Short: "Check whether a volume can sustain a JetStream workload",
-		Long: `Run nats-server's own filestore and Raft code on the volume of DIR, print the
-latency of fsync, block writes, lastChecksum and WriteFullState, and evaluate
-the results against thresholds. The report ends with the verdict.
+		Long: `Run a JetStream workload on the volume of DIR with nats-server's own filestore
+and Raft code, then a failover under that load and a real cluster. Print the
+I/O that the workload needs, what the volume provides, and the latency of fsync,
+block writes, lastChecksum and WriteFullState. Thresholds decide the verdict.
 
 DIR is an existing, writable directory on a volume without live JetStream data,
 such as the future store_dir. Root is not needed. storebench writes only to
@@ -56,8 +57,8 @@ scratch directories and removes them: one in DIR, and one in memory for the
 other two servers of its 3-node test cluster.
 
 The default workload is 1,000 msg/s of 1 KiB, 4 streams (R3) and 43 consumers;
-the workload flags change it. A check takes about a minute, or 20 seconds with
---profile quick.
+the workload flags change it. A check takes about 80 seconds, or 30 with
+--profile quick. --duration makes every round longer or shorter.
 
 Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
 2 usage, 3 fail, 4 inconclusive or incomplete (steps were skipped),
@@ -83,7 +84,7 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	}
 	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("duration").Usage += " (default: set by the profile)"
+	flags.Lookup("duration").Usage = "total run `TIME`, such as 5m, to which the rounds are scaled (default: set by the profile)"
 	flags.StringArrayVar(&f.targets, "target", nil, "`DIR` on another volume, for another server of the test cluster (repeatable; at most three volumes)")
 	flags.StringVar(&f.role, "role", "", "`LIST` of Raft roles to test for the server on this volume: leader, follower or all")
 	normalizeFlag(cmd, "role", listOf(oneOf("leader", "follower", "all"), "leader,follower"))
@@ -253,7 +254,7 @@ func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) e
 		name, value, ok := strings.Cut(set, "=")
 		probe, parameter, dotted := strings.Cut(name, ".")
 		if !ok || !dotted || probe == "" || parameter == "" || value == "" {
-			return usagef("--set %q: expected PROBE.PARAMETER=VALUE, such as term-vote.groups=500", set)
+			return usagef("--set %q: expected PROBE.PARAMETER=VALUE, such as failover.groups=500", set)
 		}
 		req.Set = append(req.Set, engine.Override{Probe: probes.Resolve(probe), Parameter: parameter, Value: value})
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"os"
@@ -41,7 +40,7 @@ storebench k8s collect.
 
 With --together, each job checks its volume twice: alone, and then concurrently
 with all others. storebench compare --interference tests these runs for a
-shared backend.
+shared backend, using the steps with five rounds (fsync and write-iops).
 
 With --watch, print a patch that adds storebench monitor to the pods of a
 nats-server StatefulSet. Applying it causes a rolling restart. Flags after --
@@ -240,13 +239,16 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 	if f.request, err = flags.request(check, []string{manifest.DataDir}); err != nil {
 		return usagef("after --: %w", err)
 	}
-	profile := f.request.Profile
-	f.Turn = cmp.Or(f.request.MaxDuration, time.Duration(profile.MaxDuration)) + jobStartupMargin
+	outline, err := engine.OutlineOf(*f.request)
+	if err != nil {
+		return asUsage(err)
+	}
+	f.Turn = outline.TimeLimit + jobStartupMargin
 	if !f.together {
 		return nil
 	}
-	if profile.Rounds < compare.MinRounds {
-		return usagef("--together needs %d rounds, and --profile %s has %d: for a short check use raft with -- --probe fsync,block-write --duration 30s", compare.MinRounds, f.Profile, profile.Rounds)
+	if outline.MaxRounds < compare.MinRounds {
+		return usagef("--together needs %d rounds of a step, and this check has at most %d: for a short check use --profile raft with -- --probe fsync,write-iops", compare.MinRounds, outline.MaxRounds)
 	}
 	if f.Start, err = parseStart(f.startAt, time.Now()); err != nil {
 		return err

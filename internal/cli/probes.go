@@ -20,7 +20,7 @@ func newProbes() *cobra.Command {
 		},
 		&cobra.Command{
 			Use: "show PROBE", Short: "Show a probe's metrics and parameters", Args: cobra.ExactArgs(1),
-			Example: "  storebench probes show term-vote\n  storebench probes show WriteFullState",
+			Example: "  storebench probes show workload\n  storebench probes show WriteFullState",
 			RunE: func(cmd *cobra.Command, args []string) error {
 				p, err := probes.New(probes.Resolve(args[0]))
 				if err != nil {

@@ -36,18 +36,6 @@ type Bench struct {
 	Predict *Override
 }
 
-// benchDefaults are the default operations, in report order. Their sizes are small
-// because each of up to 64 writers has its own file or store.
-var benchDefaults = []struct {
-	probe, metric string
-	set           map[string]string
-}{
-	{"fsync", "fdatasync", map[string]string{"max-bytes": "8MiB"}},
-	{"block-write", "store", map[string]string{"max-bytes": "8MiB"}},
-	{"last-checksum", "cold", nil},
-	{"full-state", "", map[string]string{"mode": "alone", "max-bytes": "1MiB"}},
-}
-
 const (
 	defaultConcurrency = "1,8,64"
 	maxCells           = 64 // per probe
@@ -102,9 +90,7 @@ func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
 func (b *Bench) addSteps(p *plan, matrix *results.Bench, o *Options) error {
 	names := b.Probes
 	if len(names) == 0 {
-		for _, d := range benchDefaults {
-			names = append(names, d.probe)
-		}
+		names = probes.BenchDefaults()
 	}
 	for _, name := range names {
 		probe, err := probes.New(name)
@@ -152,6 +138,8 @@ func (b *Bench) check(steps []stepSpec) error {
 			given[key] = true
 		case ov.Probe != "" && !slices.ContainsFunc(steps, func(s stepSpec) bool { return s.Probe == ov.Probe }):
 			return fmt.Errorf("%s.%s: probe %s is not selected by --probe", ov.Probe, ov.Parameter, ov.Probe)
+		case ov.Parameter == results.ConcurrencyAxis:
+			return fmt.Errorf("--concurrency has no effect on %s: the workload flags or --vary set its load (see storebench probes show %[1]s)", cmp.Or(ov.Probe, steps[0].Probe))
 		case len(steps) == 1:
 			return probes.Set(steps[0].probe, ov.Parameter, ov.Value)
 		default:
@@ -168,113 +156,48 @@ func (b *Bench) check(steps []stepSpec) error {
 	return err
 }
 
-// appliesTo reports whether ov sets a parameter of s's probe.
-func (ov Override) appliesTo(s stepSpec) bool {
-	return (ov.Probe == "" || ov.Probe == s.Probe) && s.hasParameter(ov.Parameter)
-}
-
-// parameters returns a probe's parameters. The user chose those in given, so they must
-// run unchanged. It deletes the workload parameters that the probe uses from unused.
-func (b *Bench) parameters(o Options, s stepSpec, unused map[string]string) (set, given map[string]string, err error) {
-	o.Set = nil
-	if set, _, err = s.parameters(o); err != nil {
-		return nil, nil, err
-	}
-	for _, d := range benchDefaults {
-		if d.probe == s.Probe {
-			maps.Copy(set, d.set)
-		}
-	}
-	given = map[string]string{}
-	for name := range b.Workload {
-		if value, has := set[name]; has {
-			given[name] = value
-		}
-	}
-	if s.Probe == "last-checksum" && given["cipher"] == "" && set["cipher"] == "none" {
-		delete(set, "cipher") // the probe's default is encrypted
-	}
-	if s.Probe == "fsync" && b.Workload["message-size"] != "" {
-		given["size"] = o.Profile.Workload.MessageSize.String()
-		delete(unused, "message-size")
-	}
-	if len(b.Vary) == 0 && s.hasParameter(results.ConcurrencyAxis) {
-		given[results.ConcurrencyAxis] = defaultConcurrency
-	}
-	for _, ov := range slices.Concat(b.Set, b.Vary) {
-		if ov.appliesTo(s) {
-			given[ov.Parameter] = ov.Value
-		}
-	}
-	if value, has := given[semaphoreParameter]; has {
-		if given[semaphoreParameter], err = resolveSemaphores(value, o.CPUs); err != nil {
-			return nil, nil, err
-		}
-	}
-	if _, err := probes.Canonical(s.probe, "mode", "closed"); err == nil && given["rate"] == "" {
-		set["mode"] = "closed"
-	}
-	switch mode := cmp.Or(given["mode"], set["mode"]); mode {
-	case "alone": // one caller per store, without pause
-		delete(given, "rate")
-		if b.Workload["streams"] != "" {
-			delete(given, "streams")
-		}
-		set["dirty"] = "0"
-	case "closed":
-		delete(given, "rate")
-	}
-	for name := range given {
-		delete(unused, name)
-	}
-	maps.Copy(set, given)
-	return set, given, nil
-}
-
-// cells returns a probe's operation, and a step for each combination of its values.
+// cells returns a probe's operation, and a step for each combination of its values. It deletes the
+// workload parameters that the probe uses from unused.
 func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.BenchOp, []*runner.Step, error) {
-	op := results.BenchOp{Probe: s.Probe, Metric: b.Metric}
-	set, given, err := b.parameters(o, s, unused)
-	if err != nil {
-		return op, nil, err
+	op := results.BenchOp{Probe: s.Probe}
+	overrides := slices.Concat(b.Set, b.Vary)
+	if len(b.Vary) == 0 {
+		overrides = slices.Insert(overrides, 0, Override{Parameter: results.ConcurrencyAxis, Value: defaultConcurrency})
 	}
-	axes, named := []string{results.ConcurrencyAxis}, map[string]bool{}
-	for _, ov := range b.Vary {
-		if ov.appliesTo(s) && !slices.Contains(axes, ov.Parameter) && ov.Parameter != semaphoreParameter {
-			axes = append(axes, ov.Parameter)
-		}
-	}
-	axes = slices.DeleteFunc(append(axes, semaphoreParameter), func(name string) bool {
-		derived := name == results.ConcurrencyAxis && given[name] == "" && given["streams"] != ""
-		return derived || !s.hasParameter(name)
-	})
-	for _, name := range slices.Concat(axes, slices.Collect(maps.Keys(given))) {
-		named[name] = true
-	}
+	settings := s.settings(o, overrides)
 	combinations := 1
-	for _, values := range set {
-		if combinations *= strings.Count(values, ",") + 1; combinations > maxCells {
+	for _, list := range settings {
+		if combinations *= strings.Count(list, ",") + 1; combinations > maxCells {
 			return op, nil, fmt.Errorf("more than %d cells: specify fewer values", maxCells)
 		}
 	}
+	fixedSemaphore := o.Server.FixedSemaphore > 0 && s.probe.Info().Raft
+	if fixedSemaphore && b.choseSemaphore(s) {
+		return op, nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
+	}
+	all, err := s.parse(o, settings)
+	if err != nil {
+		return op, nil, err
+	}
+	axes := b.axes(s, settings)
 	var cells []*runner.Step
-	for _, values := range (profiles.Step{Set: set}).Variants() {
-		cell, err := newCell(o, s, values, given, named)
-		if err != nil {
+	for _, probe := range all {
+		cell := probes.Cell{Load: probeLoad(o.Profile.Workload), Flags: keySet(b.Workload), Set: keySet(settings)}
+		if err := cell.Prepare(probe); err != nil {
 			return op, nil, err
 		}
-		if !slices.ContainsFunc(cells, func(other *runner.Step) bool { return maps.Equal(other.Parameters, cell.Parameters) }) {
-			cells = append(cells, cell)
+		op.Metric, op.BatchMetric = cmp.Or(b.Metric, cell.Metric), cell.BatchMetric
+		op.OpenLoop = op.OpenLoop || cell.Paced
+		labels := slices.AppendSeq(slices.Clone(axes), maps.Keys(settings))
+		for name := range cell.Used {
+			delete(unused, name)
+			if probes.Has(probe, name) {
+				labels = append(labels, name)
+			}
 		}
+		cells = addVariant(cells, newStep(o, s, 1, probe, labels))
 	}
 	nameVariants(cells, axes)
-	op.OpenLoop = slices.ContainsFunc(cells, func(cell *runner.Step) bool {
-		mode := cell.Parameters["mode"]
-		return cell.Loop == measure.OpenLoop && mode != "alone" && mode != "storm"
-	})
-	if s.Probe == "last-checksum" {
-		op.BatchMetric = "drain" // a round also drops the page cache and reads warm
-	}
 	for _, name := range axes {
 		var values []string
 		for _, cell := range cells {
@@ -285,44 +208,33 @@ func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.
 	return op, cells, nil
 }
 
-// newCell returns the step for one combination of values. It fails if a given value
-// would not run as given.
-func newCell(o Options, s stepSpec, values, given map[string]string, named map[string]bool) (*runner.Step, error) {
-	const concurrency = results.ConcurrencyAxis
-	if n := values[concurrency]; n != "" && s.hasParameter("streams") && given["streams"] == "" {
-		if _, err := probes.Canonical(s.probe, concurrency, n); err != nil {
-			return nil, err
-		}
-		if _, err := probes.Canonical(s.probe, "streams", n); err != nil {
-			return nil, fmt.Errorf("concurrency %s needs one stream per writer: %w", n, err)
-		}
-		values["streams"] = n
-	} else if n == "" && s.hasParameter(concurrency) && s.hasParameter("streams") && (given["streams"] != "" || values["mode"] == "alone") {
-		values[concurrency] = values["streams"]
+// choseSemaphore reports whether the user gave I/O semaphore sizes for s.
+func (b *Bench) choseSemaphore(s stepSpec) bool {
+	sets := func(ov Override) bool { return ov.Parameter == semaphoreParameter && ov.appliesTo(s) }
+	return b.Workload[semaphoreParameter] != "" || slices.ContainsFunc(slices.Concat(b.Set, b.Vary), sets)
+}
+
+// axes returns the parameters that identify the cells of s: concurrency, those that are varied, and
+// the I/O semaphore size. A concurrency that only follows the number of streams is not an axis.
+func (b *Bench) axes(s stepSpec, settings map[string]string) (axes []string) {
+	streamsChosen := probes.Has(s.probe, "streams") && cmp.Or(settings["streams"], b.Workload["streams"]) != ""
+	if settings[results.ConcurrencyAxis] != "" || !streamsChosen {
+		axes = append(axes, results.ConcurrencyAxis)
 	}
-	cell, err := newStep(o, s, 1, values, named)
-	if err != nil {
-		return nil, err
-	}
-	ran, info := cell.Parameters, cell.Info()
-	switch {
-	case info.InvalidReason != "":
-		return nil, fmt.Errorf("%s", info.InvalidReason)
-	case info.Raft && o.Server.FixedSemaphore > 0 && given[semaphoreParameter] != "":
-		return nil, fmt.Errorf("--io-semaphore: nats-server %s has no max_concurrent_io (it needs 2.12.14, 2.14.4 or later)", o.Server.Version)
-	case ran["mode"] == "alone" && ran[concurrency] != ran["streams"]:
-		return nil, fmt.Errorf("concurrency %s needs as many streams, not %s", ran[concurrency], ran["streams"])
-	}
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		switch want, _ := probes.Canonical(s.probe, name, values[name]); {
-		case want == ran[name]:
-		case name == concurrency:
-			return nil, fmt.Errorf("concurrency %s cannot drive %s streams: use --concurrency values of at least %[2]s", want, ran[name])
-		default:
-			return nil, fmt.Errorf("%s=%s would run as %s with the other parameters (see storebench probes show %s)", name, want, ran[name], s.Probe)
+	for _, ov := range b.Vary {
+		if ov.appliesTo(s) && !slices.Contains(axes, ov.Parameter) && ov.Parameter != semaphoreParameter {
+			axes = append(axes, ov.Parameter)
 		}
 	}
-	return cell, nil
+	return slices.DeleteFunc(append(axes, semaphoreParameter), func(name string) bool { return !probes.Has(s.probe, name) })
+}
+
+func keySet(m map[string]string) map[string]bool {
+	set := map[string]bool{}
+	for key := range m {
+		set[key] = true
+	}
+	return set
 }
 
 // setDurations sets the duration of the rounds, and o's time limit if it has none. Rounds have
@@ -386,7 +298,7 @@ func (d benchDriver) Schedule(ctx context.Context, r *runner.Runner) {
 	}
 }
 
-// Finish chooses the metrics of each operation. Unless the user or benchDefaults names one,
+// Finish chooses the metrics of each operation. Unless the user or the probe names one,
 // the latency is the probe's first that was measured.
 func (d benchDriver) Finish(run *results.Run) {
 	for i := range run.Bench.Operations {
@@ -394,11 +306,6 @@ func (d benchDriver) Finish(run *results.Run) {
 		measured := map[string]bool{}
 		for step, m := range run.Measurements() {
 			measured[m.Metric] = measured[m.Metric] || step.Probe == op.Probe
-		}
-		for _, def := range benchDefaults {
-			if def.probe == op.Probe {
-				op.Metric = cmp.Or(op.Metric, def.metric)
-			}
 		}
 		for _, metric := range d.specs[i].probe.Info().Metrics {
 			switch {

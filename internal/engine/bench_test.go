@@ -52,6 +52,8 @@ func TestBenchParameters(t *testing.T) {
 		{Bench{Workload: given("streams"), Vary: parseOverrides("concurrency=4,8")}, "block-write concurrency=8 io-semaphore=4", "streams=3"},
 		{Bench{Workload: given("streams"), Vary: parseOverrides("concurrency=4,8")}, "full-state concurrency=8 io-semaphore=4", "streams=8"},
 		{Bench{Vary: parseOverrides("cipher=none,aes")}, "last-checksum cipher=aes io-semaphore=4", "cipher=aes"},
+		{Bench{Probes: []string{"workload"}, Workload: given("rate", "streams")}, "workload io-semaphore=6", "rate=500 streams=3"},
+		{Bench{Probes: []string{"cluster"}, Vary: parseOverrides("rate=100,200")}, "cluster rate=200 io-semaphore=4", "rate=200 message-size=2KiB"},
 	} {
 		p, err := planBench(test.bench, 0, "4", "2.12.12")
 		if err != nil {
@@ -81,6 +83,7 @@ func TestBenchErrors(t *testing.T) {
 		`did you mean "fsync"`:                           {Probes: []string{"fsnc"}},
 		`unknown parameter "depth"`:                      {Probes: fsync, Vary: parseOverrides("depth=1,2")},
 		"no selected probe has":                          {Vary: parseOverrides("depth=1,2")},
+		"--concurrency has no effect on workload":        {Probes: []string{"workload"}, Vary: parseOverrides("concurrency=1,8")},
 		"given twice":                                    {Vary: parseOverrides("cipher=none,aes"), Set: parseOverrides("cipher=aes")},
 		"use --vary":                                     {Set: parseOverrides("cipher=none,aes")},
 		"--rate has no effect on fsync":                  {Probes: fsync, Workload: map[string]string{"rate": "rate"}},

@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -74,8 +75,9 @@ func (d *capacityDriver) measureLoad(ctx context.Context, r *runner.Runner, rate
 	}
 	s := variants[0]
 	s.Variant = fmt.Sprintf("rate=%v", rate)
-	if shrinkToFit(r, variants[:1], r.Space()); s.Parameters["fraction"] != "1" {
-		return fmt.Errorf("it is beyond this machine (%s)", s.Parameters["limited-by"])
+	shrinkToFit(r, variants[:1], r.Space())
+	if limitedBy := probes.TraitsOf(s.Instance).LimitedBy; limitedBy != "" {
+		return fmt.Errorf("it is beyond this machine (%s)", limitedBy)
 	}
 	if err := r.CheckStep(s); err != nil {
 		return err

@@ -6,6 +6,7 @@ package engine
 import (
 	"context"
 	"slices"
+	"time"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
@@ -36,6 +37,21 @@ func Run(ctx context.Context, req Request) (*results.Run, error) {
 		return nil, err
 	}
 	return r.Run(ctx, driver)
+}
+
+// Outline summarizes the schedule of a run.
+type Outline struct {
+	TimeLimit time.Duration
+	MaxRounds int // of any step
+}
+
+// OutlineOf validates and plans req without running it.
+func OutlineOf(req Request) (Outline, error) {
+	r, _, err := newRunner(req)
+	if err != nil {
+		return Outline{}, err
+	}
+	return Outline{TimeLimit: r.MaxDuration, MaxRounds: countSets(r.Steps)}, nil
 }
 
 // newRunner validates and plans req, and returns the runner and the driver that execute it.

@@ -21,7 +21,7 @@ func shrinkToFit(r *runner.Runner, steps []*runner.Step, space runner.Space) {
 		if change := probes.Fit(s.Instance, limits); change != "" {
 			r.Note("%s: %s", s.Title(), change)
 		}
-		syncParameters(s)
+		s.Describe()
 	}
 }
 
@@ -58,15 +58,4 @@ func timePerClusterRound(r *runner.Runner) time.Duration {
 		}
 	}
 	return left / time.Duration(max(1, rounds))
-}
-
-// syncParameters updates the description of s after its probe has changed.
-func syncParameters(s *runner.Step) {
-	for _, parameter := range probes.Parameters(s.Instance) {
-		s.Parameters[parameter.Name] = parameter.Value
-		if _, labeled := s.Labels[parameter.Name]; labeled {
-			s.Labels[parameter.Name] = parameter.Value
-		}
-	}
-	s.Load = probes.DescribeLoad(s.Instance)
 }

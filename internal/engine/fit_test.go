@@ -15,8 +15,8 @@ func TestFit(t *testing.T) {
 		r, driver, err := newRunner(Request{Mode: mode, Options: Options{Profile: mustLoadProfile(t, "incident-catchup"), Only: []string{"catchup"}, CPUs: 2, MaxDuration: time.Hour}})
 		must(t, err)
 		before := r.Space().Needed
-		if check, ok := driver.(*checkDriver); ok {
-			check.shrinkToFit(r, runner.Space{Usable: usable, Needed: before})
+		if _, ok := driver.(*checkDriver); ok {
+			shrinkToFit(r, r.Steps, runner.Space{Usable: usable, Needed: before})
 		} else {
 			driver.Prepare(r) // on a volume without free space
 			if after := r.Space().Needed; after != before {

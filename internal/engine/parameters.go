@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +30,7 @@ func (p *plan) checkOverrides(o Options) error {
 			if ov.Probe != "" && ov.Probe != s.Probe {
 				continue
 			}
-			if s.hasParameter(ov.Parameter) {
+			if probes.Has(s.probe, ov.Parameter) {
 				matched = true
 			} else if ov.Probe != "" {
 				return cmderr.AsUsage(probes.Set(s.probe, ov.Parameter, ov.Value))
@@ -42,10 +43,9 @@ func (p *plan) checkOverrides(o Options) error {
 	return nil
 }
 
-// hasParameter reports whether the step's probe has a parameter.
-func (s stepSpec) hasParameter(parameter string) bool {
-	_, has := probes.Value(s.probe, parameter)
-	return has
+// appliesTo reports whether ov sets a parameter of s's probe.
+func (ov Override) appliesTo(s stepSpec) bool {
+	return (ov.Probe == "" || ov.Probe == s.Probe) && probes.Has(s.probe, ov.Parameter)
 }
 
 // probeText names the probe that o applies to, for error messages.
@@ -78,23 +78,35 @@ func (p *plan) ignoresSemaphores(o Options) bool {
 
 // expand returns a step for each combination of the spec's parameter values.
 func expand(o Options, s stepSpec, scale float64) ([]*runner.Step, error) {
-	set, named, err := s.parameters(o)
+	settings := s.settings(o, o.Set)
+	all, err := s.parse(o, settings)
 	if err != nil {
 		return nil, err
 	}
+	names := slices.Sorted(maps.Keys(settings))
 	var variants []*runner.Step
-	for _, values := range (profiles.Step{Set: set}).Variants() {
-		variant, err := newStep(o, s, scale, values, named)
-		if err != nil {
-			return nil, cmderr.AsUsage(err)
+	for _, probe := range all {
+		if o.AllowLive {
+			probes.LimitRate(probe)
 		}
-		if slices.ContainsFunc(variants, func(other *runner.Step) bool { return maps.Equal(other.Parameters, variant.Parameters) }) {
-			continue // two spellings of one value
-		}
-		variants = append(variants, variant)
+		probes.Adjust(probe)
+		variants = addVariant(variants, newStep(o, s, scale, probe, names))
 	}
-	nameVariants(variants, slices.Sorted(maps.Keys(set)))
+	nameVariants(variants, names)
 	return variants, nil
+}
+
+// addVariant appends s unless its probe is already there, as with two spellings of one value.
+func addVariant(variants []*runner.Step, s *runner.Step) []*runner.Step {
+	if slices.ContainsFunc(variants, func(other *runner.Step) bool { return sameStep(s, other) }) {
+		return variants
+	}
+	return append(variants, s)
+}
+
+// sameStep reports whether a and b have the same name, probe and parameters.
+func sameStep(a, b *runner.Step) bool {
+	return a.Name == b.Name && reflect.DeepEqual(a.Instance, b.Instance)
 }
 
 // notApplicable reports whether the workload hardly uses the operation that a step measures.
@@ -121,41 +133,43 @@ func nameVariants(variants []*runner.Step, names []string) {
 	}
 }
 
-// parameters merges, in increasing priority, the values of the workload, the step, the user and
-// the server. Those in named become labels; the workload's do not, since all steps share them.
-func (s stepSpec) parameters(o Options) (set map[string]string, named map[string]bool, err error) {
-	set, named = map[string]string{}, map[string]bool{}
-	for name, value := range workloadParameters(o.Profile.Workload, s.probe) {
-		if s.hasParameter(name) {
-			set[name] = value
-		}
+// settings returns the parameters that the step, --io-semaphore and the overrides set, in increasing
+// priority. Each value is a comma-separated list.
+func (s stepSpec) settings(o Options, overrides []Override) map[string]string {
+	settings := map[string]string{}
+	maps.Copy(settings, s.Set)
+	if len(o.Semaphores) > 0 && probes.Has(s.probe, semaphoreParameter) {
+		settings[semaphoreParameter] = strings.Join(o.Semaphores, ",")
 	}
-	assign := func(name, value string) { set[name], named[name] = value, true }
-	for name, value := range s.Set {
-		assign(name, value)
-	}
-	if len(o.Semaphores) > 0 && s.hasParameter(semaphoreParameter) {
-		assign(semaphoreParameter, strings.Join(o.Semaphores, ","))
-	}
-	for _, ov := range o.Set {
+	for _, ov := range overrides {
 		if ov.appliesTo(s) {
-			assign(ov.Parameter, ov.Value)
+			settings[ov.Parameter] = ov.Value
 		}
 	}
-	if o.AllowLive {
-		for name, value := range s.probe.Info().RateLimitParams {
-			assign(name, value)
-		}
-	}
+	return settings
+}
+
+// parse returns a probe for each combination of the values in settings, with its other parameters from
+// the workload. From here on, parameters are typed; their text is only displayed.
+func (s stepSpec) parse(o Options, settings map[string]string) (all []probes.Probe, err error) {
+	load, settings := probeLoad(o.Profile.Workload), maps.Clone(settings)
 	if o.Server.FixedSemaphore > 0 && s.probe.Info().Raft {
-		set[semaphoreParameter] = strconv.Itoa(o.Server.FixedSemaphore)
+		load.Semaphore = o.Server.FixedSemaphore
+		delete(settings, semaphoreParameter)
 	}
-	if value, has := set[semaphoreParameter]; has {
-		if set[semaphoreParameter], err = resolveSemaphores(value, o.CPUs); err != nil {
-			return nil, nil, err
+	if list, has := settings[semaphoreParameter]; has {
+		if settings[semaphoreParameter], err = resolveSemaphores(list, o.CPUs); err != nil {
+			return nil, err
 		}
 	}
-	return set, named, nil
+	for _, values := range (profiles.Step{Set: settings}).Variants() {
+		probe, err := probes.ForLoad(s.Probe, load, values)
+		if err != nil {
+			return nil, cmderr.AsUsage(err)
+		}
+		all = append(all, probe)
+	}
+	return all, nil
 }
 
 // resolveSemaphores replaces the nats-server versions in a list of semaphore sizes with their defaults.
@@ -175,35 +189,23 @@ func resolveSemaphores(list string, cpus int) (string, error) {
 // while the canary's thresholds are undecided.
 const canaryRound = time.Second
 
-// newStep returns a step with a new probe, which validates the values.
-func newStep(o Options, s stepSpec, scale float64, values map[string]string, named map[string]bool) (*runner.Step, error) {
-	probe, err := probes.NewWith(s.Probe, values)
-	if err != nil {
-		return nil, err
-	}
-	probes.Adjust(probe)
-	labels, parameters := map[string]string{}, map[string]string{}
-	for _, parameter := range probes.Parameters(probe) { // in canonical form
-		parameters[parameter.Name] = parameter.Value
-		if named[parameter.Name] {
-			labels[parameter.Name] = parameter.Value
-		}
-	}
-	semaphore, _ := strconv.Atoi(parameters[semaphoreParameter]) // 0 if it has none
-	writers, _ := strconv.Atoi(parameters[publishersParameter])
-	info := probe.Info()
-	duration := scaleDuration(s.Duration, scale)
-	rounds := max(1, int(math.Round(float64(s.RoundsOf(o.Profile))*roundsFactor(o))))
-	if s.Background {
-		duration, rounds = canaryRound, 0
-	}
-	return &runner.Step{Instance: probe, Step: results.Step{
-		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
-		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
-		Writers:     writers,
+// newStep returns the step that runs probe. The parameters in labels are those that the profile or
+// the user set; the workload's are not, since all steps share them.
+func newStep(o Options, s stepSpec, scale float64, probe probes.Probe, labels []string) *runner.Step {
+	step := &runner.Step{Instance: probe, Step: results.Step{
+		Name: s.Name, Probe: s.Probe, Labels: map[string]string{},
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
-		Rounds: rounds, Duration: duration, Warmup: scaleDuration(s.Warmup, min(scale, 1)),
-	}}, nil
+		Rounds:   max(1, int(math.Round(float64(s.RoundsOf(o.Profile))*roundsFactor(o)))),
+		Duration: scaleDuration(s.Duration, scale), Warmup: scaleDuration(s.Warmup, min(scale, 1)),
+	}}
+	if s.Background {
+		step.Duration, step.Rounds = canaryRound, 0
+	}
+	for _, name := range labels {
+		step.Labels[name] = ""
+	}
+	step.Describe()
+	return step
 }
 
 // semaphoreNote explains the semaphore size of a step that gives it as a server version.

@@ -53,8 +53,8 @@ func newScaledPlan(o Options, scale float64) (*plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, isCanary := spec.probe.(*probes.Canary); step.Background && !isCanary {
-			return nil, cmderr.Usagef("step %s: only the canary probe can run in the background", step.Name)
+		if _, watches := spec.probe.(probes.Watcher); step.Background && !watches {
+			return nil, cmderr.Usagef("step %s: probe %s cannot run in the background", step.Name, step.Probe)
 		}
 		p.specs = append(p.specs, spec)
 	}
@@ -117,17 +117,16 @@ func (p *plan) filterRunnable(o Options, step string, variants []*runner.Step) [
 func (p *plan) evaluatedSemaphores(o Options) []int {
 	var all []int
 	for _, s := range p.steps {
-		value := s.Parameters[semaphoreParameter]
-		if o.Server.FixedSemaphore > 0 && s.Raft && !slices.Contains(o.Semaphores, value) {
+		imposed := o.Server.FixedSemaphore > 0 && s.Raft
+		if imposed && !slices.Contains(o.Semaphores, strconv.Itoa(s.Semaphore)) {
 			continue
 		}
-		n, err := strconv.Atoi(value)
-		if err == nil && !s.Informative && !slices.Contains(all, n) {
-			all = append(all, n)
+		if s.Semaphore > 0 && !s.Informative {
+			all = append(all, s.Semaphore)
 		}
 	}
 	slices.Sort(all)
-	return all
+	return slices.Compact(all)
 }
 
 // check rejects an empty plan, and overrides and globs that match no step, since those are typos.

@@ -67,7 +67,7 @@ func (p *plan) step(t *testing.T, title string) *runner.Step {
 
 func TestPlanSelection(t *testing.T) {
 	queues := testProfile() // with an informative step that does not set the semaphore
-	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"work-queue": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
+	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"burst": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
 	tests := []struct {
 		name    string
 		options Options
@@ -166,7 +166,7 @@ func TestPlanParameters(t *testing.T) {
 		{"canonical form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
 			map[string]string{"message-size": "4KiB"}, map[string]string{"mode": "open", "message-size": "4KiB"}},
 		{"rate limit with --allow-live", "floor", Options{AllowLive: true},
-			map[string]string{"writes-per-second": "100"}, map[string]string{"concurrency": "1", "writes-per-second": "100"}},
+			map[string]string{"writes-per-second": "100"}, map[string]string{"concurrency": "1"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -249,7 +249,7 @@ func TestBuiltinPlansFit(t *testing.T) {
 			profile, err := profiles.Load(name)
 			must(t, err)
 			profile.Workload.Sync = sync
-			profile.Resolve(false)
+			profile.Resolve()
 			p := mustPlan(t, Options{Profile: profile})
 			need := runner.New(runner.Config{}, runner.Policy{}, p.steps, &results.Run{}).Space().Needed
 			if limit, has := maxBytes[name]; has && sync == "default" && need > limit {
@@ -281,7 +281,7 @@ func TestPlanErrors(t *testing.T) {
 		{"all steps skipped", Options{Skip: []string{"*"}}, "no steps to run"},
 		{"no rate-limited step", Options{Only: []string{"storm"}, AllowLive: true}, "no steps to run"},
 		{"misspelled probe", set("term-vot", "groups", "9"), `"term-vot"`},
-		{"probe not in the profile", set("block-sync", "dirty-for", "1s"), `"block-sync"`},
+		{"probe not in the profile", set("recovery", "state", "killed"), `"recovery"`},
 		{"misspelled parameter", set("term-vote", "group", "9"), "available: mode, groups"},
 		{"unknown parameter", set("", "frobs", "9"), `no step of any probe with parameter "frobs"`},
 		{"target without a cluster", Options{Targets: []string{"b"}}, "no selected step runs a cluster"},
@@ -364,7 +364,7 @@ func TestPlanUnused(t *testing.T) {
 // A server without max_concurrent_io keeps its fixed semaphore size, whatever the other steps use.
 func TestPlanFixedSemaphore(t *testing.T) {
 	profile := testProfile()
-	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "raft-propose", Duration: profiles.Duration(time.Second)})
+	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "cluster", Duration: profiles.Duration(time.Second)})
 	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
 	older := Server{Program: "/bin/server", Version: "2.12.4", FixedSemaphore: 6}
 	sizes := []string{"4", "4096"}
@@ -381,7 +381,7 @@ func TestPlanFixedSemaphore(t *testing.T) {
 		{"server without max_concurrent_io", Options{Semaphores: sizes, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
 		{"fixed size requested", Options{Semaphores: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
 		{"no size requested", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},
-		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"raft-propose", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
+		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"cluster", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -403,34 +403,15 @@ func TestPlanFixedSemaphore(t *testing.T) {
 	}
 }
 
-// Steps that need the embedded nats-server are skipped with --nats-server.
-func TestPlanEmbeddedServer(t *testing.T) {
-	variants := func() []*runner.Step {
-		embedded := raftStep("raft", "leader")
-		embedded.Instance.(*fakeProbe).info.NeedsEmbeddedServer = true
-		return []*runner.Step{embedded, raftStep("raft", "follower")}
-	}
+// A variant that cannot run is dropped with a note.
+func TestPlanInvalidVariant(t *testing.T) {
+	leader, follower := raftStep("raft", "leader"), raftStep("raft", "follower")
+	follower.Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
 	p := &plan{}
-	if kept := p.filterRunnable(Options{}, "raft", variants()); len(kept) != 2 || len(p.notes) != 0 {
-		t.Errorf("%d variants kept, notes %q", len(kept), p.notes)
+	if kept := p.filterRunnable(Options{}, "raft", []*runner.Step{leader, follower}); len(kept) != 1 || kept[0] != leader {
+		t.Errorf("%d variants kept, want only the leader", len(kept))
 	}
-	installed := Options{Server: Server{Program: "/bin/server", Version: "2.12.4"}}
-	if kept := p.filterRunnable(installed, "raft", variants()); len(kept) != 1 || kept[0].Parameters["placement"] != "follower" {
-		t.Errorf("%d variants kept", len(kept))
-	}
-	if len(p.notes) != 1 || !strings.Contains(p.notes[0], "step raft was partly skipped") {
-		t.Errorf("notes %q", p.notes)
-	}
-	invalid := variants()
-	invalid[1].Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
-	if kept := p.filterRunnable(Options{}, "raft", invalid); len(kept) != 1 || kept[0].Parameters["placement"] != "leader" {
-		t.Errorf("%d variants kept", len(kept))
-	}
-	if last := p.notes[len(p.notes)-1]; last != "step raft was partly skipped: a follower has nothing to do" {
-		t.Errorf("note %q", last)
-	}
-	installed.Profile = testProfile()
-	if err := p.check(installed); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--nats-server") {
-		t.Errorf("empty plan: %v, want a usage error that names --nats-server", err)
+	if len(p.notes) != 1 {
+		t.Errorf("notes %q, want one", p.notes)
 	}
 }

@@ -1,9 +1,9 @@
 package engine
 
 import (
-	"maps"
 	"slices"
 
+	"storebench/internal/engine/runner"
 	"storebench/profiles"
 )
 
@@ -17,7 +17,7 @@ func (o Options) changesProfile() bool {
 	shorter := o.MaxDuration > 0 && o.MaxDuration < original.PlannedTime()
 	return shorter || o.Profile.Workload != original.Workload ||
 		!slices.Equal(thresholdTexts(o.Profile.Thresholds), thresholdTexts(original.Thresholds)) ||
-		!slices.EqualFunc(o.evaluatedSteps(), Options{Profile: original, CPUs: o.CPUs}.evaluatedSteps(), maps.Equal)
+		!slices.EqualFunc(o.evaluatedSteps(), Options{Profile: original, CPUs: o.CPUs}.evaluatedSteps(), sameStep)
 }
 
 // thresholdTexts returns the level and canonical text of each threshold.
@@ -29,19 +29,11 @@ func thresholdTexts(thresholds []profiles.Threshold) (texts []string) {
 	return texts
 }
 
-// evaluatedSteps returns the name and parameters of each step that affects the verdict.
-func (o Options) evaluatedSteps() (all []map[string]string) {
+// evaluatedSteps returns the steps that affect the verdict.
+func (o Options) evaluatedSteps() []*runner.Step {
 	p, err := newPlan(o)
 	if err != nil { // planning the run reports it
 		return nil
 	}
-	for _, s := range p.steps {
-		if s.Informative {
-			continue
-		}
-		step := maps.Clone(s.Parameters)
-		step["step"] = s.Name
-		all = append(all, step)
-	}
-	return all
+	return slices.DeleteFunc(p.steps, func(s *runner.Step) bool { return s.Informative })
 }

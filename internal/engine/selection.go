@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"storebench/internal/cmderr"
+	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 )
@@ -78,29 +78,27 @@ func allSteps(o Options) ([]results.Step, error) {
 // checkConcurrency rejects a --concurrency that a selected step would raise in order to have
 // a writer for each stream.
 func checkConcurrency(o Options) error {
-	if !slices.ContainsFunc(o.Set, func(ov Override) bool { return ov.Probe == "" && ov.Parameter == publishersParameter }) {
+	isFlag := func(ov Override) bool { return ov.Probe == "" && ov.Parameter == results.ConcurrencyAxis }
+	if !slices.ContainsFunc(o.Set, isFlag) {
 		return nil
 	}
 	for _, step := range o.Profile.Steps {
+		if !isSelected(o, step) {
+			continue
+		}
 		s, err := newStepSpec(step)
 		if err != nil {
 			return err
 		}
-		if !isSelected(o, step) || !s.hasParameter(publishersParameter) {
-			continue
-		}
-		set, _, err := s.parameters(o)
+		all, err := s.parse(o, s.settings(o, o.Set))
 		if err != nil {
-			return err
+			return fmt.Errorf("step %s: %w", step.Name, err)
 		}
-		for _, values := range (profiles.Step{Set: set}).Variants() {
-			given := values[publishersParameter]
-			planned, err := newStep(o, s, 1, values, nil)
-			if err != nil {
-				return cmderr.Usagef("step %s: %w", step.Name, err)
-			}
-			if n, err := strconv.Atoi(given); err == nil && planned.Writers > n {
-				return cmderr.Usagef("--concurrency %d: %s needs at least %d, one writer per stream; lower --streams or select --probe fsync", n, step.Probe, planned.Writers)
+		for _, probe := range all {
+			given := probes.TraitsOf(probe).Writers
+			probes.Adjust(probe)
+			if needed := probes.TraitsOf(probe).Writers; needed > given {
+				return cmderr.Usagef("--concurrency %d: %s needs at least %d, one writer per stream; lower --streams or select --probe fsync", given, step.Probe, needed)
 			}
 		}
 	}

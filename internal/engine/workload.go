@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -103,73 +102,22 @@ func applySettings(w *profiles.Workload, values map[string]string) error {
 	return err
 }
 
-// The largest load that a workload gives a probe of a single operation, so that a round fits into
-// seconds and a few CPUs. --set overrides these limits.
-const (
-	maxProbeRate      = 50_000 // msg/s
-	maxProbeStreams   = 16
-	maxProbeConsumers = 200
-	maxProbeGroups    = 8_000
-)
+// probeLoad returns w with its defaults filled in.
+func probeLoad(w profiles.Workload) probes.Load {
+	return probes.Load{
+		Rate: max(0.1, w.Rate), MessageSize: w.MessageSize, EraseRate: w.EraseRate, AtomicBatch: w.AtomicBatch,
+		Streams: w.Streams, Consumers: w.Consumers, Fanout: w.EffectiveFanout(), Keys: w.EffectiveKeys(),
+		Replicas: cmp.Or(w.Replicas, profiles.DefaultReplicas), Groups: w.RaftGroups(), Publishers: w.Publishers, Stored: w.Stored,
 
-// probeWorkload returns the part of w that a probe is given.
-func probeWorkload(w profiles.Workload, probe probes.Probe) profiles.Workload {
-	w.Groups = w.RaftGroups()
-	if !probe.Info().RunsWorkload {
-		w.Rate, w.Groups = min(w.Rate, maxProbeRate), min(w.Groups, maxProbeGroups)
-		w.Streams, w.Consumers = min(w.Streams, maxProbeStreams), min(w.Consumers, maxProbeConsumers)
-	}
-	return w
-}
+		Sync: w.Sync, SyncInterval: max(time.Millisecond, w.SyncPeriod()), FsyncPerMessage: w.FsyncPerMessage,
+		Cipher: w.Cipher, Compression: w.Compression, Semaphore: w.Semaphore,
 
-// publishersParameter names the probe parameter for the number of concurrent writers, which are
-// publishers in a probe with streams.
-const publishersParameter = "concurrency"
+		Retention:   cmp.Or(w.Stream.Retention, profiles.RetentionLimits),
+		PersistMode: cmp.Or(w.Stream.PersistMode, profiles.PersistDefault),
+		MaxBytes:    w.Stream.MaxBytes, MaxMsgs: w.Stream.MaxMsgs, MaxAge: time.Duration(w.Stream.MaxAge),
+		MaxMsgsPerSubject: w.Stream.MaxMsgsPerSubject,
 
-// workloadParameters returns the parameters that a workload gives a probe. Some may not be the probe's.
-func workloadParameters(w profiles.Workload, probe probes.Probe) map[string]string {
-	w = probeWorkload(w, probe)
-	number := func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
-	set := map[string]string{
-		"rate":              number(max(0.1, w.Rate)),
-		"message-size":      w.MessageSize.String(),
-		"streams":           strconv.Itoa(w.Streams),
-		"consumers":         strconv.Itoa(w.Consumers),
-		"fanout":            number(w.EffectiveFanout()),
-		"keys":              strconv.Itoa(w.EffectiveKeys()),
-		"erase-rate":        number(w.EraseRate),
-		"atomic-batch":      strconv.Itoa(w.AtomicBatch),
-		"replicas":          strconv.Itoa(cmp.Or(w.Replicas, profiles.DefaultReplicas)),
-		"groups":            strconv.Itoa(w.Groups),
-		"store-size":        w.Stored.String(),
-		"sync":              w.Sync,
-		"sync-interval":     max(time.Millisecond, w.SyncPeriod()).String(),
-		"fsync-per-message": "no",
-		"cipher":            w.Cipher,
-		"compression":       w.Compression,
-
-		"stream-retention":            cmp.Or(w.Stream.Retention, profiles.RetentionLimits),
-		"stream-max-msgs-per-subject": strconv.Itoa(w.Stream.MaxMsgsPerSubject),
-		"stream-max-bytes":            w.Stream.MaxBytes.String(),
-		"stream-max-msgs":             strconv.Itoa(w.Stream.MaxMsgs),
-		"stream-max-age":              w.Stream.MaxAge.String(),
-		"stream-persist-mode":         cmp.Or(w.Stream.PersistMode, profiles.PersistDefault),
-
-		"consumer-ack-policy": cmp.Or(w.Consumer.AckPolicy, profiles.AckExplicit),
-		"consumer-storage":    "file",
-		"consumer-replicas":   strconv.Itoa(w.Consumer.Replicas),
+		AckPolicy:       cmp.Or(w.Consumer.AckPolicy, profiles.AckExplicit),
+		MemoryConsumers: w.Consumer.MemStorage, ConsumerReplicas: w.Consumer.Replicas,
 	}
-	if w.FsyncPerMessage {
-		set["fsync-per-message"] = "yes"
-	}
-	if w.Consumer.MemStorage {
-		set["consumer-storage"] = "memory"
-	}
-	if w.Semaphore > 0 {
-		set[semaphoreParameter] = strconv.Itoa(w.Semaphore)
-	}
-	if _, hasStreams := probes.Value(probe, "streams"); hasStreams && w.Publishers > 0 {
-		set[publishersParameter], set["publishers"] = strconv.Itoa(w.Publishers), strconv.Itoa(w.Publishers)
-	}
-	return set
 }

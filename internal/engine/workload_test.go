@@ -8,7 +8,6 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
-	"storebench/results/measure"
 )
 
 func mustLoadProfile(t *testing.T, name string) *profiles.Profile {
@@ -18,7 +17,7 @@ func mustLoadProfile(t *testing.T, name string) *profiles.Profile {
 		p, err = profiles.ForPlan()
 	}
 	must(t, err)
-	p.Resolve(false)
+	p.Resolve()
 	return p
 }
 
@@ -54,31 +53,33 @@ func (j *job) step(t *testing.T, name string) *runner.Step {
 	return j.steps[i]
 }
 
-// Only a workload with encryption makes a restart read a block of every stream.
-func TestRestartStreamSize(t *testing.T) {
-	for _, test := range []struct {
-		workload profiles.Workload
-		want     measure.Size
+// A skipped step makes the verdict INCOMPLETE, so every kind of workload must be able to run them all.
+func TestNoStepIsSkipped(t *testing.T) {
+	kinds := []struct {
+		name, workload string
+		server         ServerSettings
 	}{
-		{profiles.Workload{Streams: 4, Cipher: "none"}, 3900 << 10},
-		{profiles.Workload{Streams: 1600, Cipher: "none"}, 39 << 10},
-		{profiles.Workload{Streams: 1600, Cipher: "aes"}, 3900 << 10},
-		{profiles.Workload{Streams: 1024, Cipher: "aes", Stored: 1 << 30}, 1 << 20},
-	} {
-		if got := restartStreamSize(test.workload); got != test.want {
-			t.Errorf("%+v: %v, want %v", test.workload, got, test.want)
-		}
+		{name: "stream", workload: "kind=stream"},
+		{name: "workqueue", workload: "kind=workqueue"},
+		{name: "interest", workload: "kind=interest"},
+		{name: "kv", workload: "kind=kv"},
+		{name: "kv with watchers", workload: "kind=kv,streams=1,consumers=587,fanout=587,rate=10"},
+		{name: "async R1", workload: "stream-config=persist_mode=async,replicas=1"},
+		{name: "erase", workload: "erase-rate=10"},
+		{name: "atomic batch", workload: "atomic-batch=10"},
+		{name: "R1", workload: "replicas=1"},
+		{name: "sync always", server: ServerSettings{Sync: "always"}},
+		{name: "cipher", server: ServerSettings{Cipher: "aes"}},
+		{name: "compression", server: ServerSettings{Compression: "s2"}},
 	}
-}
-
-func TestThresholdsFollowDemand(t *testing.T) {
-	var texts []string
-	for _, l := range mustPlanCheck(t, "raft", "rate=5000,consumers=150", ServerSettings{}).result.Profile.Thresholds {
-		texts = append(texts, l.Text)
-	}
-	for _, want := range []string{"write-iops.iops value > 772/s", "fsync.throughput value > 50.4MB/s", "term-vote.election max < 4s"} {
-		if !slices.Contains(texts, want) {
-			t.Errorf("no threshold %q in\n%s", want, strings.Join(texts, "\n"))
+	for _, profile := range profiles.Names() {
+		for _, kind := range kinds {
+			t.Run(profile+"/"+kind.name, func(t *testing.T) {
+				run := mustPlanCheck(t, profile, kind.workload, kind.server).result
+				if len(run.Skipped) > 0 {
+					t.Errorf("skipped %q; notes: %q", run.Skipped, run.Notes)
+				}
+			})
 		}
 	}
 }
@@ -91,17 +92,17 @@ func TestLargeWorkloads(t *testing.T) {
 		}
 	}
 	j := mustPlanCheck(t, "raft", "streams=33931,consumers=35443,replicas=1,stored=24GiB", ServerSettings{})
-	if s := j.step(t, "recovery"); s.Parameters["streams"] != "128" || s.Scale < 260 || s.Scale > 270 {
-		t.Errorf("the restart has %s streams and a scale of %g", s.Parameters["streams"], s.Scale)
+	if got := j.step(t, "workload").Instance.(*probes.Workload).Streams; got != 33931 {
+		t.Errorf("the workload has %d streams, want all", got)
 	}
-	if s := j.step(t, "crash-recovery"); s.Parameters["store-size"] != "24GiB" || s.Scale != 0 {
-		t.Errorf("the crash recovery is for %s, with a scale of %g", s.Parameters["store-size"], s.Scale)
+	if got := j.step(t, "failover").Instance.(*probes.Failover).StoreSize; got != 24<<30 {
+		t.Errorf("the crash recovery is for %v, want 24GiB", got)
 	}
-	if notes := strings.Join(j.result.Notes, "\n"); !strings.Contains(notes, "128 streams") {
-		t.Errorf("the notes do not mention the cap: %s", notes)
-	}
-	if notes := strings.Join(mustPlanCheck(t, "soak", "stored=1GB", ServerSettings{}).result.Notes, "\n"); !strings.Contains(notes, "crash recovery") {
-		t.Errorf("the notes do not mention the untested stored bytes: %s", notes)
+	j = mustPlanCheck(t, "full", "streams=33931,rate=77000", ServerSettings{})
+	for _, s := range j.steps {
+		if p, ok := s.Instance.(*probes.BlockWrite); ok && (p.Streams != 16 || p.Rate != 50_000) {
+			t.Errorf("%s has %d streams and %v msg/s, want them capped", s.Title(), p.Streams, p.Rate)
+		}
 	}
 }
 
@@ -134,9 +135,13 @@ func TestWorkloadParameters(t *testing.T) {
 		req := &Request{Options: Options{Profile: mustLoadProfile(t, "quick"), CPUs: 2}}
 		must(t, req.ApplyServer(tt.server))
 		must(t, ApplyWorkload(&req.Profile.Workload, flagValues(tt.workload)))
-		probe, err := probes.New("block-write")
+		name := "workload"
+		if tt.parameter == "publishers" {
+			name = "cluster"
+		}
+		probe, err := probes.ForLoad(name, probeLoad(req.Profile.Workload), nil)
 		must(t, err)
-		if got := workloadParameters(req.Profile.Workload, probe)[tt.parameter]; got != tt.want {
+		if got, _ := probes.Value(probe, tt.parameter); got != tt.want {
 			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)
 		}
 	}

@@ -36,7 +36,7 @@ func TestQuickStart(t *testing.T) {
 		t.Fatal("the README has no go run command")
 	}
 	dir := volumetest.Block(t, faultfs.BlockConfig{Size: 3 << 30}).Path()
-	cmd := clitest.Command(t, words[0], append(words[1:len(words)-1], dir, "--duration", "5s")...)
+	cmd := clitest.Command(t, words[0], append(words[1:len(words)-1], dir, "--duration", "30s")...)
 	cmd.Dir = repositoryRoot
 	o := clitest.Finish(t, cmd)
 	// go run exits with 1 for every failure and prints the program's exit code.
@@ -51,7 +51,7 @@ func TestQuickStart(t *testing.T) {
 func TestPlanGrowingQueue(t *testing.T) {
 	t.Parallel()
 	dir := volumetest.File(t, faultfs.FileConfig{Faults: volumetest.Faults(t, "flush 20ms")}).Path()
-	o := clitest.Run(t, "plan", dir, "--probe", "block-write", "--skip", "*-max",
+	o := clitest.Run(t, "plan", dir, "--probe", "workload", "--duration", "15s",
 		"--sync", "always", "--rate", "80", "--streams", "1", "--replicas", "1", "--consumers", "0")
 	if o.Code != exitFail && o.Code != exitInconclusive {
 		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)

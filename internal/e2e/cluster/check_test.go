@@ -41,8 +41,7 @@ func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t, "flush 30ms")
 	profile := writeProfile(t, clusterStep("2s"), "cluster.ack p50 < 15ms")
-	// Under CPU contention the threshold stays inconclusive and gets more rounds until --duration.
-	o, result := run(t, tgt.check(profile, "--sync", "always", "--duration", "60s")...)
+	o, result := run(t, tgt.check(profile, "--sync", "always")...)
 	if status := result.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
 		t.Errorf("verdict %s with exit code %d, want FAIL, or INCONCLUSIVE under CPU contention", status, o.Code)
 	}

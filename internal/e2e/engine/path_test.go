@@ -20,7 +20,7 @@ import (
 
 // probeShards is the number of profiles over which the probes are spread. The Raft probes are spread
 // separately: they take longest, and each profile needs one, because only they write to all volumes.
-const probeShards = 4
+const probeShards = 3
 
 // shardProfile returns a profile with a short round of each probe in a part.
 func shardProfile(t *testing.T, part int) string {
@@ -102,7 +102,7 @@ func testProbesUseNoPaths(t *testing.T) {
 func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
 		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
-		"plan":    `"$0" plan "$1" --profile quick --duration 15s`,
+		"plan":    `"$0" plan "$1" --profile quick --probe fsync,write-iops --duration 15s`,
 		"monitor": `"$0" monitor "$1" --listen 127.0.0.1:0 & until [ -e "$1"/storebench-*/canary ]; do sleep 0.1; done; kill $!; wait`,
 		"doctor":  `"$0" doctor --store "$1" --probe 3s`,
 		"clean":   `"$0" clean "$1"`,

@@ -85,7 +85,7 @@ func TestBlockWriteSyscalls(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			file := filepath.Join(t.TempDir(), "run.json")
-			step := "probe: block-write, duration: 500ms, set: {mode: open, fsyncs: own, sync: " + mode + "}"
+			step := "probe: block-write, duration: 500ms, set: {mode: open, sync: " + mode + "}"
 			lines := trace(t, "pwrite64,write,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step), "-o", "json="+file)
 			writes := countMatches(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := countMatches(lines, `fsync\(\d+<[^>]*\.blk>`)

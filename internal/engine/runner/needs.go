@@ -1,6 +1,10 @@
 package runner
 
-import "storebench/probes"
+import (
+	"cmp"
+
+	"storebench/probes"
+)
 
 // Needs are the resources that a run requires.
 type Needs struct {
@@ -21,10 +25,8 @@ func (r *Runner) Needs() Needs {
 	var round int64
 	for _, s := range r.Steps {
 		memory := s.Info().Memory
-		if catchup, ok := s.Instance.(*probes.Catchup); ok {
-			memory += catchup.ServerMemory()
-		} else if s.Raft {
-			memory += ClusterSize * serverMemory
+		if s.Raft {
+			memory += cmp.Or(probes.TraitsOf(s.Instance).ServerMemory, ClusterSize*serverMemory)
 		}
 		round = max(round, memory)
 	}

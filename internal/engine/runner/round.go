@@ -150,7 +150,7 @@ func (r *Runner) drain(ctx context.Context, p *worker.Process[roundEvent], outco
 func (r *Runner) roundInput(s *Step) roundInput {
 	in := roundInput{
 		Scratch: r.primary().scratch, Name: fmt.Sprintf("%s-%d-%d", s.Name, r.rounds, s.Done), AbortedDir: s.abortedDir,
-		Probe: s.Probe, Parameters: s.Parameters, Duration: s.Duration, Warmup: s.Warmup,
+		Probe: probes.Portable{Probe: s.Instance}, Duration: s.Duration, Warmup: s.Warmup,
 		Devices: results.Devices(r.result.Volumes(s.Step)), Seed: r.rand.Uint64(), Cluster: r.clusterInput(s),
 	}
 	for _, t := range r.volumesOf(s) {
@@ -158,7 +158,7 @@ func (r *Runner) roundInput(s *Step) roundInput {
 		in.Servers.Threads = append(in.Servers.Threads, t.Servers.Threads...)
 	}
 	if canary := CanaryOf(r.Steps); canary != nil {
-		in.Canary = canary.Parameters
+		in.Canary = &probes.Portable{Probe: canary.Instance}
 	}
 	if r.MaxSlices > 0 {
 		in.MinSlice = max(time.Nanosecond, r.Deadline.Sub(r.result.Started)/time.Duration(r.MaxSlices))

@@ -26,6 +26,20 @@ type Step struct {
 // Info describes the step's probe.
 func (s *Step) Info() probes.Info { return s.Instance.Info() }
 
+// Describe updates what the result file records about the step's probe. Call it whenever that changes.
+func (s *Step) Describe() {
+	s.Parameters = map[string]string{}
+	for _, parameter := range probes.Parameters(s.Instance) {
+		s.Parameters[parameter.Name] = parameter.Value
+	}
+	for name := range s.Labels {
+		s.Labels[name] = s.Parameters[name]
+	}
+	info, traits := s.Info(), probes.TraitsOf(s.Instance)
+	s.Topic, s.Raft, s.Load = info.Topic, info.Raft, probes.DescribeLoad(s.Instance)
+	s.Loop, s.Semaphore, s.Writers = traits.Loop, traits.Semaphore, traits.Writers
+}
+
 // HasPeers reports whether the step runs cluster servers outside the primary volume.
 func (s *Step) HasPeers() bool { return s.Info().PeerFootprint != probes.Footprint{} }
 

@@ -22,8 +22,7 @@ type roundInput struct {
 	Scratch    volume.DirRef // on the primary target
 	Name       string        // of the round's directory in each scratch directory
 	AbortedDir string        // directory of an aborted round, to remove first
-	Probe      string
-	Parameters map[string]string
+	Probe      probes.Portable
 	Duration   time.Duration
 	Warmup     time.Duration
 	MinSlice   time.Duration // downsample to slices of this length; 0 keeps all
@@ -31,7 +30,7 @@ type roundInput struct {
 	Seed       uint64
 	Servers    measure.VolumeServers // of the volumes that the round writes to
 	Cluster    *clusterInput         // nil for a step without a cluster
-	Canary     map[string]string     // parameters of the concurrent canary, or nil
+	Canary     *probes.Portable      // the probes.Watcher that runs concurrently, or nil
 }
 
 // clusterInput is a cluster's nats-server and its scratch directories outside the primary target.
@@ -52,11 +51,7 @@ type roundEvent struct {
 // roundTask runs one round of a probe in a worker.
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
 	defer measure.StartMonitor(in.Servers)()
-	probe, err := probes.NewWith(in.Probe, in.Parameters)
-	if err != nil {
-		return err
-	}
-	return runProbe(ctx, in, probe, out.Send)
+	return runProbe(ctx, in, in.Probe.Probe, out.Send)
 })
 
 // runProbe runs a probe in new directories and removes them.
@@ -116,11 +111,11 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 	if in.Canary == nil {
 		return nil, setup()
 	}
-	probe, err := probes.NewWith("canary", in.Canary)
-	if err != nil {
-		return nil, err
+	canary, ok := in.Canary.Probe.(probes.Watcher)
+	if !ok {
+		return nil, fmt.Errorf("probe %s cannot run in the background", in.Canary.Info().Name)
 	}
-	canary, report := probe.(*probes.Canary), func(r measure.Round) {
+	report := func(r measure.Round) {
 		if checkSuspended() == nil {
 			send(roundEvent{Canary: probes.CanaryMeasurements(r)})
 		}

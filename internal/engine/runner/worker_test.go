@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,8 +38,30 @@ func TestSuspendedRound(t *testing.T) {
 	probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrAborted }}
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
-	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: map[string]string{"interval": "10s"}}, probe, send)
+	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: &probes.Portable{Probe: &probes.Canary{Size: probes.CanaryBytes, Interval: 10 * time.Second}}}, probe, send)
 	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "suspended for 5.0 s") || strings.Contains(sent.String(), "metric") {
 		t.Errorf("runProbe() = %v and sent %s, want a tool error and no measurements", err, &sent)
+	}
+}
+
+// A worker runs the probe that was planned, including the parameters of embedded structs.
+func TestProbeReachesWorker(t *testing.T) {
+	for _, name := range probes.Names() {
+		probe, err := probes.New(name)
+		must(t, err)
+		for _, parameter := range probes.Parameters(probe) {
+			for _, value := range append(parameter.Choices, "0.5", "3", "7", "1234567", "17000001", "1.5s") {
+				if probes.Set(probe, parameter.Name, value) != nil {
+					continue
+				}
+				data, err := json.Marshal(roundInput{Probe: probes.Portable{Probe: probe}})
+				must(t, err)
+				var in roundInput
+				must(t, json.Unmarshal(data, &in))
+				if !reflect.DeepEqual(in.Probe.Probe, probe) {
+					t.Fatalf("%s: sent %+v, received %+v", name, probe, in.Probe.Probe)
+				}
+			}
+		}
 	}
 }
