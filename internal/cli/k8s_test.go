@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"storebench/profiles"
 
 	batch "k8s.io/api/batch/v1"
 	"sigs.k8s.io/yaml"
@@ -94,5 +97,23 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
 			t.Errorf("%s: error %v, want a usage error with %q", args, err, want)
 		}
+	}
+}
+
+// A turn lasts as long as its check may, and variants add to that.
+func TestTurnCoversVariants(t *testing.T) {
+	turn := func(args ...string) time.Duration {
+		f := jobFlags{}
+		f.Profile, f.Args = profiles.Default, args
+		if err := f.parseCheckArgs(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+		return f.Turn
+	}
+	if one, three := turn(), turn("--io-semaphore", "4,16,4096"); three < 2*one {
+		t.Errorf("a turn with three semaphore sizes lasts %v, and %v with one", three, one)
+	}
+	if got, want := turn("--duration", "2m"), 2*time.Minute+jobStartupMargin; got != want {
+		t.Errorf("a turn with --duration 2m lasts %v, want %v", got, want)
 	}
 }

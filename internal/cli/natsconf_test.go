@@ -21,8 +21,7 @@ import (
 
 // TestPlanSettingsParse parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanSettingsParse(t *testing.T) {
-	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", "store_rate.rate>0"},
-		[]results.Step{{Probe: "write-iops"}, {Probe: "fsync"}, {Probe: "block-write", Parameters: map[string]string{"mode": "closed"}}})
+	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s"}, []results.Step{{Probe: "write-iops"}, {Probe: "fsync"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +34,10 @@ func TestPlanSettingsParse(t *testing.T) {
 		Steps: []results.Step{
 			{Name: "iops", Probe: "write-iops", Measurements: value("iops", measure.PerSecond)},
 			{Name: "sequential", Probe: "fsync", Measurements: value("throughput", measure.BytesPerSecond)},
-			{Name: "write", Probe: "block-write", Parameters: map[string]string{"mode": "closed"}, Measurements: oneSecondOps("store", 1)},
+			{Name: "workload", Probe: "workload", Measurements: []measure.Measurement{
+				{Metric: measure.DemandIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(100)},
+				{Metric: measure.DemandWritten, Unit: measure.BytesPerSecond, Rounds: runtest.Values(1000)},
+			}},
 		},
 		Plan: &results.Plan{Reserve: 5 << 30},
 	}
@@ -47,18 +49,6 @@ func TestPlanSettingsParse(t *testing.T) {
 	if conf := parseRecommendedConfig(t, run); !conf.SyncAlways {
 		t.Error("SyncAlways = false, want true")
 	}
-}
-
-// oneSecondOps returns a measurement of three rounds, each with one operation that took a second,
-// at about rate ops/s.
-func oneSecondOps(metric string, rate float64) []measure.Measurement {
-	m := measure.Measurement{Metric: metric, Unit: measure.Seconds}
-	for _, noise := range []float64{1, 1.01, .99} {
-		recorder := measure.NewRecorder(1, time.Second)
-		recorder.Shard(0).Record(time.Second, time.Second)
-		m.Rounds = append(m.Rounds, measure.Round{Elapsed: noise / rate, Distribution: recorder.Distribution()})
-	}
-	return []measure.Measurement{m}
 }
 
 // parseRecommendedConfig parses the jetstream block in the text report of run with nats-server's

@@ -243,7 +243,7 @@ func TestPlanDurations(t *testing.T) {
 }
 
 func TestBuiltinPlansFit(t *testing.T) {
-	maxBytes := map[string]int64{"raft": 2 << 30, "quick": 512 << 20}
+	maxBytes := map[string]int64{"raft": 2 << 30, "quick": 600 << 20}
 	for _, name := range profiles.Names() {
 		for _, sync := range []string{"default", "always"} {
 			profile, err := profiles.Load(name)

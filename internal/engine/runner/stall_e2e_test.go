@@ -129,7 +129,7 @@ func TestStallBetweenRounds(t *testing.T) {
 		}
 	}
 	idle := &fakeProbe{run: func(*probes.Env) error { return nil }}
-	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.DirRef, Name: "round", Canary: map[string]string{"interval": "20ms"}}, idle, send))
+	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.DirRef, Name: "round", Canary: &probes.Portable{Probe: &probes.Canary{Size: probes.CanaryBytes, Interval: 20 * time.Millisecond}}}, idle, send))
 	if longest < duration.Seconds()/2 {
 		t.Errorf("the canary measured %.3fs of a stall of %v", longest, duration)
 	}
