@@ -21,7 +21,8 @@ import (
 
 // TestPlanSettingsParse parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanSettingsParse(t *testing.T) {
-	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s"}, []results.Step{{Probe: "write-iops"}, {Probe: "fsync"}})
+	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", profiles.PublishRate + ">1"},
+		[]results.Step{{Probe: "write-iops"}, {Probe: "fsync"}, {Probe: "cluster"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,6 +35,7 @@ func TestPlanSettingsParse(t *testing.T) {
 		Steps: []results.Step{
 			{Name: "iops", Probe: "write-iops", Measurements: value("iops", measure.PerSecond)},
 			{Name: "sequential", Probe: "fsync", Measurements: value("throughput", measure.BytesPerSecond)},
+			{Name: "cluster", Probe: "cluster", Measurements: value("max_rate", measure.PerSecond)},
 			{Name: "workload", Probe: "workload", Measurements: []measure.Measurement{
 				{Metric: measure.DemandIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(100)},
 				{Metric: measure.DemandWritten, Unit: measure.BytesPerSecond, Rounds: runtest.Values(1000)},
