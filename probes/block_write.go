@@ -27,7 +27,11 @@ func (p *BlockWrite) Info() Info {
 		{Name: "store_service", Unit: measure.Seconds, Help: "StoreMsg service time, without queueing (open loop)"},
 		{Name: "store_sched_delay", Unit: measure.Seconds, Help: "scheduling delay of the load generator, excluded from other metrics (open loop)", Kind: measure.Harness},
 	}
+	if p.Mode == "closed" {
+		metrics[0].ID, metrics[0].Title = "store_rate", "store rate"
+	}
 	return Info{
+		Operation:   measure.BlockWrite,
 		Name:        "block-write",
 		Topic:       "message writes",
 		Summary:     "block write latency and message rate (StoreMsg)",

@@ -56,7 +56,7 @@ func (p *Canary) Info() Info {
 		Summary: "I/O stalls, detected by small durable writes in the background",
 		Why:     "A volume that stalls for seconds blocks its streams and loses their leaders, however fast it is otherwise. No other probe detects a stall between measurements.",
 		Metrics: []Metric{
-			{Name: "write", Unit: measure.Seconds, Kind: measure.Canary, Help: "durable write latency, excluding time in which the device completed other requests; samples are weighted by duration"},
+			{Name: "write", ID: measure.IOStall, Title: "I/O stall", Unit: measure.Seconds, Kind: measure.Canary, Help: "durable write latency, excluding time in which the device completed other requests; samples are weighted by duration"},
 		},
 		Footprint: Footprint{Bytes: int64(p.Size) + 4096, Files: 1},
 	}
@@ -76,7 +76,9 @@ func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
 	if len(rounds) == 0 {
 		return nil
 	}
-	return []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Kind: measure.Canary, Rounds: rounds}}
+	measured := []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
+	new(Canary).Info().Annotate(measured)
+	return measured
 }
 
 // CanaryTarget is the canary's interface to a volume, which may be simulated.

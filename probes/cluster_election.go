@@ -48,8 +48,8 @@ func (p *RaftElection) Info() Info {
 		Summary: "failover time after a leader steps down or is killed, in a 3-node cluster",
 		Why:     "A stream without a leader rejects publishes. Followers detect a dead leader after 4 to 9 s, and each vote is a durable write. With one server down, every election needs the vote of the server on this volume.",
 		Metrics: []Metric{
-			{Name: SteppedDown, Unit: measure.Seconds, Help: "per stream, time from a leader transfer request until the server on the volume acknowledges a publish"},
-			{Name: "killed", Unit: measure.Seconds, Help: "time from killing the leader until every stream acknowledges a publish, including 4 to 9 s of failure detection"},
+			{Name: SteppedDown, ID: "stepdown", Title: "failover after a leader steps down", Unit: measure.Seconds, Help: "per stream, time from a leader transfer request until the server on the volume acknowledges a publish"},
+			{Name: "killed", ID: "failover", Title: "failover after a leader is killed", Unit: measure.Seconds, Help: "time from killing the leader until every stream acknowledges a publish, including 4 to 9 s of failure detection"},
 			{Name: "rejoined", Unit: measure.Seconds, Help: "time from the restart of the killed server until it is current"},
 		},
 		Overhead: 2*electionTimeout + p.StartupTimeout + requestTimeout,

@@ -49,9 +49,9 @@ func (p *Failover) Info() Info {
 		Summary: "an election storm and a server restart under the workload's I/O, and crash recovery",
 		Why:     "After a server fails, every Raft group that it led needs durable votes, and its restart needs reads and a durable write per group. Both queue behind the workload, so a volume that is short of IOPS survives the steady load and then misses the failover.",
 		Metrics: []Metric{
-			{Name: "election", Unit: measure.Seconds, Kind: measure.Batch, Help: "per group, time from the start of the storm until its term and vote are durable"},
-			{Name: "restart", Unit: measure.Seconds, Help: "time until a server has recovered its streams, consumers and Raft groups, with a cold page cache"},
-			{Name: "crash_recovery", Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
+			{Name: "election", ID: measure.Election, Title: "election under load, " + measure.Plural(p.Groups, "Raft group"), Unit: measure.Seconds, Kind: measure.Batch, Help: "per group, time from the start of the storm until its term and vote are durable"},
+			{Name: "restart", ID: measure.Restart, Title: "server restart under load", Unit: measure.Seconds, Help: "time until a server has recovered its streams, consumers and Raft groups, with a cold page cache"},
+			{Name: "crash_recovery", ID: measure.CrashRecovery, Title: "crash recovery of " + measure.FormatParameter(p.StoreSize.String()) + ", extrapolated", Scalar: true, Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
 			{Name: measure.DemandSpace, Unit: measure.Bytes, Kind: measure.Demand, Absent: p.StoreSize == 0, Help: "size of the workload's files, scaled to store-size"},
 		},
 		Footprint:  Footprint{Bytes: storm.Footprint.Bytes + restart.Footprint.Bytes, Files: storm.Footprint.Files + restart.Footprint.Files},

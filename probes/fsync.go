@@ -43,10 +43,11 @@ const sequentialSyncBytes = 4 << 20
 func (p *Fsync) Info() Info {
 	small := p.Pattern == "append" && p.Size <= maxSmallWrite
 	info := Info{
-		Name:    "fsync",
-		Topic:   "device",
-		Summary: "fsync latency and write throughput of plain files, without NATS code",
-		Why:     "Every durable Raft write ends in an fsync. Its latency is a lower bound for terms, votes and snapshots, and for messages with sync_interval: always.",
+		Name:      "fsync",
+		Operation: measure.Fsync,
+		Topic:     "device",
+		Summary:   "fsync latency and write throughput of plain files, without NATS code",
+		Why:       "Every durable Raft write ends in an fsync. Its latency is a lower bound for terms, votes and snapshots, and for messages with sync_interval: always.",
 		Metrics: []Metric{
 			{Name: "fdatasync", Unit: measure.Seconds, Help: "fdatasync latency (fsync on systems without it)"},
 			{Name: "append", Unit: measure.Seconds, Help: "latency of a write plus its fdatasync"},
@@ -59,8 +60,14 @@ func (p *Fsync) Info() Info {
 		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
 		NeedsCanary: small && p.Concurrency <= maxCanaryQueueOps || p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes,
 	}
-	if p.Pattern == "append" && p.Concurrency == 1 {
-		info.Metrics[0].Kind = measure.FileSync
+	latency, throughput := &info.Metrics[0], &info.Metrics[2]
+	switch {
+	case p.Pattern == "sequential":
+		throughput.ID, throughput.Title = measure.WriteThroughput, "write throughput"
+	case p.Concurrency == 1:
+		latency.ID, latency.Title, latency.Kind = measure.Fsync, "fsync", measure.FileSync
+	default:
+		latency.ID, latency.Title = "fsync_parallel", "fsync at concurrency "+measure.Comma(int64(p.Concurrency))
 	}
 	if p.Pattern == "append" {
 		info.RateLimitParams = map[string]string{"writes-per-second": "100"}

@@ -36,18 +36,29 @@ var _ = register(func() Probe {
 
 // Info implements Probe.
 func (p *FullState) Info() Info {
+	var during, alone Metric // their IDs and titles
+	switch {
+	case p.Mode == "alone" && p.Blocks == 1:
+		alone = Metric{ID: measure.WriteFullState, Title: "WriteFullState"}
+	case p.Mode == "alone":
+	case p.Blocks == 1:
+		during = Metric{ID: "write_full_state_sync_small", Title: "WriteFullState in sync, one block"}
+	default:
+		during = Metric{ID: "write_full_state_sync_blocks", Title: "WriteFullState in sync, " + measure.Plural(p.Blocks, "block")}
+	}
 	return Info{
-		Name:    "full-state",
-		Topic:   "syncs and state files",
-		Summary: "stream state file writes, alone or during a periodic sync (WriteFullState)",
-		Why:     "nats-server writes each stream's state every 2 to 2.5 minutes and after each compaction, holding the store and block locks. During a sync the call waits for the disk, and the stream's writers wait for the call. In one outage, 73 bytes took 66 s.",
+		Name:      "full-state",
+		Operation: measure.WriteFullState,
+		Topic:     "syncs and state files",
+		Summary:   "stream state file writes, alone or during a periodic sync (WriteFullState)",
+		Why:       "nats-server writes each stream's state every 2 to 2.5 minutes and after each compaction, holding the store and block locks. During a sync the call waits for the disk, and the stream's writers wait for the call. In one outage, 73 bytes took 66 s.",
 		Metrics: []Metric{
-			{Name: "during", Unit: measure.Seconds, Help: "max WriteFullState latency during a sync, one sample per sync"},
+			{Name: "during", ID: during.ID, Title: during.Title, Unit: measure.Seconds, Help: "max WriteFullState latency during a sync, one sample per sync"},
 			{Name: "call", Unit: measure.Seconds, Help: "latency of every WriteFullState call during a sync"},
 			{Name: "lock_wait", Unit: measure.Seconds, Help: "store lock wait of a reader that arrived with the slowest call, one sample per sync"},
 			{Name: "sync", Unit: measure.Seconds, Help: "duration of one stream's sync during these calls", Kind: measure.Marker},
-			{Name: "alone", Unit: measure.Seconds, Help: "WriteFullState latency with no other load (mode=alone)"},
-			{Name: "semaphore_wait", Unit: measure.Seconds, Help: "mean I/O semaphore wait per call, from the server's counter (mode=alone)"},
+			{Name: "alone", ID: alone.ID, Title: alone.Title, Unit: measure.Seconds, Help: "WriteFullState latency with no other load (mode=alone)"},
+			{Name: "semaphore_wait", Scalar: true, Unit: measure.Seconds, Help: "mean I/O semaphore wait per call, from the server's counter (mode=alone)"},
 			{Name: "state_size", Unit: measure.Bytes, Help: "size of the largest state file (index.db)"},
 		},
 		InvalidReason: p.invalidReason(),

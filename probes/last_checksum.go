@@ -27,17 +27,26 @@ var _ = register(func() Probe {
 
 // Info implements Probe.
 func (p *LastChecksum) Info() Info {
+	cold, disk := Metric{}, Metric{ID: "last_checksum_disk_other"}
+	if p.BlockSize <= 2<<20 { // nats-server's largest encrypted block (maximumEncryptedBlockSize in filestore.go)
+		cold = Metric{ID: measure.LastChecksum, Title: "lastChecksum"}
+		concurrentWithoutQueue := p.Concurrency > 1 && p.Concurrency <= p.Semaphore
+		if p.Cipher != "none" && concurrentWithoutQueue {
+			disk = Metric{ID: "last_checksum_disk", Title: "lastChecksum disk time, " + measure.FormatParameter(p.BlockSize.String())}
+		}
+	}
 	stored := int64(p.Concurrency) * int64(p.BlockSize)
 	return Info{
-		Name:    "last-checksum",
-		Topic:   "restart",
-		Summary: "concurrent block checksum reads with a cold and a warm page cache (lastChecksum)",
-		Why:     "At startup, each stream and Raft log reads the checksum of its last message. For those 8 bytes, nats-server reads and decrypts a whole encrypted block while holding the I/O semaphore. With thousands of groups and a small semaphore, the reads queue up.",
+		Name:      "last-checksum",
+		Operation: measure.LastChecksum,
+		Topic:     "restart",
+		Summary:   "concurrent block checksum reads with a cold and a warm page cache (lastChecksum)",
+		Why:       "At startup, each stream and Raft log reads the checksum of its last message. For those 8 bytes, nats-server reads and decrypts a whole encrypted block while holding the I/O semaphore. With thousands of groups and a small semaphore, the reads queue up.",
 		Metrics: []Metric{
-			{Name: "disk", Unit: measure.Seconds, Help: "disk time of a read: cold minus warm latency"},
-			{Name: "cold", Unit: measure.Seconds, Help: "lastChecksum latency with a cold page cache, from the start of all reads"},
+			{Name: "disk", ID: disk.ID, Title: disk.Title, Unit: measure.Seconds, Help: "disk time of a read: cold minus warm latency"},
+			{Name: "cold", ID: cold.ID, Title: cold.Title, Unit: measure.Seconds, Help: "lastChecksum latency with a cold page cache, from the start of all reads"},
 			{Name: "warm", Unit: measure.Seconds, Help: "lastChecksum latency with a warm page cache"},
-			{Name: "drain", Unit: measure.Seconds, Help: "mean time until all cold reads finish"},
+			{Name: "drain", Scalar: true, Unit: measure.Seconds, Help: "mean time until all cold reads finish"},
 		},
 		Footprint: Footprint{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
 		Overhead:  2*grace + closeTimeout + prefillTime(stored),

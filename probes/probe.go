@@ -4,10 +4,13 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"storebench/results/measure"
@@ -25,11 +28,13 @@ type Probe interface {
 
 // Info describes a probe with its current parameters.
 type Info struct {
-	Name      string    // kebab-case
-	Topic     string    // reports group probes by topic
-	Summary   string    // one line: what it does
-	Why       string    // what breaks in NATS when this is slow
-	Metrics   []Metric  // the first is the default of a threshold that names no metric
+	Name string // kebab-case
+	// Operation is the metric ID of the filestore operation that a benchmark of the probe times, if any.
+	Operation string
+	Topic     string // reports group probes by topic
+	Summary   string // one line: what it does
+	Why       string // what breaks in NATS when this is slow
+	Metrics   []Metric
 	Footprint Footprint // on the volume
 	// Memory is the most memory that a round needs, in bytes, beyond the 200 MB allowed to every
 	// round.
@@ -79,27 +84,51 @@ var ErrAborted = errors.New("aborted with writes in flight")
 
 // Metric declares one thing that a probe measures.
 type Metric struct {
-	Name string       // snake_case
-	Unit measure.Unit // the base unit, such as measure.Seconds
-	Help string       // one line for "storebench probes show"
+	Name string // snake_case
+	// ID is the stable name that thresholds and reports use; the default is probe_metric, such as
+	// dir_sync_rename. It may depend on the parameters, and several probes may share one.
+	ID string
+	// Title is the label in reports. Only the details show a metric without one.
+	Title string
+	Unit  measure.Unit // the base unit, such as measure.Seconds
+	Help  string       // one line for "storebench probes show"
 	// Kind classifies the values. The zero value is a latency or a plain value.
 	Kind measure.Kind
 	// Parent is the metric that this one breaks down, if Kind is measure.Part.
 	Parent string
 	// TimeoutParam names the parameter that holds the timeout of the operations, if there is one.
 	TimeoutParam string
+	// Scalar is set for a time that is a single value per round. Other units always are.
+	Scalar bool
 	// Absent is set if the metric is not measured with the current parameters.
 	Absent bool
+}
+
+// MetricID returns the stable ID of one of the probe's metrics.
+func (i Info) MetricID(m Metric) string {
+	return cmp.Or(m.ID, strings.ReplaceAll(i.Name, "-", "_")+"_"+m.Name)
+}
+
+// Expected returns the metrics that a round measures with the current parameters.
+func (i Info) Expected() (all []measure.Metric) {
+	for _, m := range i.Metrics {
+		if !m.Absent {
+			all = append(all, measure.Metric{ID: i.MetricID(m), Title: m.Title, Unit: m.Unit, Scalar: m.Scalar || m.Unit != measure.Seconds})
+		}
+	}
+	return all
 }
 
 // Annotate copies the declarations of the probe's metrics into measured.
 func (i Info) Annotate(measured []measure.Measurement) {
 	for n := range measured {
-		for _, m := range i.Metrics {
-			if m.Name == measured[n].Metric {
-				measured[n].Kind, measured[n].TimeoutParam, measured[n].PartOf = m.Kind, m.TimeoutParam, m.Parent
-			}
+		m := &measured[n]
+		declared := Metric{Name: m.Metric}
+		if at := slices.IndexFunc(i.Metrics, func(d Metric) bool { return d.Name == m.Metric }); at >= 0 {
+			declared = i.Metrics[at]
+			m.Kind, m.TimeoutParam, m.PartOf = declared.Kind, declared.TimeoutParam, declared.Parent
 		}
+		m.ID, m.Title = i.MetricID(declared), declared.Title
 	}
 }
 

@@ -47,15 +47,20 @@ var _ = register(func() Probe {
 
 // Info implements Probe.
 func (p *Recovery) Info() Info {
+	var throughputID string
+	readsOneStore := p.Scope == "stores" && p.Streams == 1 && p.Deletes == 0
+	if readsOneStore && p.State == "killed" {
+		throughputID = measure.CrashRecoverySpeed
+	}
 	return Info{
 		Name:    "recovery",
 		Topic:   "restart",
 		Summary: "restart time of a server or its stores after a clean shutdown or a kill",
 		Why:     "A restarting server reads the state and last block of each stream, or every block after a kill. It then starts its Raft groups in sequence, each with reads and a durable write. Until it is done, a second server failure loses quorum.",
 		Metrics: []Metric{
-			{Name: "restart", Unit: measure.Seconds, Help: "time until all streams are recovered, and with scope=server also consumers and Raft groups", TimeoutParam: "timeout"},
-			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "recovery read throughput"},
-			{Name: "lost_messages", Unit: measure.Count, Help: "acknowledged messages missing after the restart", Kind: measure.Integrity},
+			{Name: "restart", ID: "recovery", Title: "recovery, state " + p.State, Unit: measure.Seconds, Help: "time until all streams are recovered, and with scope=server also consumers and Raft groups", TimeoutParam: "timeout"},
+			{Name: "throughput", ID: throughputID, Unit: measure.BytesPerSecond, Help: "recovery read throughput"},
+			{Name: "lost_messages", ID: "restart_lost_messages", Title: "messages lost in a restart", Unit: measure.Count, Help: "acknowledged messages missing after the restart", Kind: measure.Integrity},
 		},
 		Footprint: p.footprint(),
 		Overhead:  p.Timeout + 2*closeTimeout + prefillTime(int64(p.Streams)*int64(p.Stored)) + time.Duration(p.Streams+p.Consumers+p.groups())*groupSetupTime + time.Duration(p.Streams*p.Deletes)*deleteSetupTime,

@@ -55,8 +55,8 @@ func (p *TermVote) Info() Info {
 		Metrics: []Metric{
 			{Name: "election", Unit: measure.Seconds, Help: "per group, time from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "storm-timeout"},
 			{Name: "write", Unit: measure.Seconds, Help: "latency of one term and vote write (mode=write)"},
-			{Name: "drain", Unit: measure.Seconds, Help: "time until the last group finishes; absent after a timeout"},
-			{Name: "groups_elected", Unit: measure.Count, Help: "groups that can persist term and vote within storm-timeout"},
+			{Name: "drain", Scalar: true, Unit: measure.Seconds, Help: "time until the last group finishes; absent after a timeout"},
+			{Name: "groups_elected", ID: measure.ElectableGroups, Unit: measure.Count, Help: "groups that can persist term and vote within storm-timeout"},
 		},
 		// Each group has a directory, a file and a temporary file, of one block each.
 		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},

@@ -40,7 +40,7 @@ func (p *WriteIOPS) Info() Info {
 		Summary: "max write IOPS with 4 KiB direct I/O, without NATS code",
 		Why:     "Each active consumer writes its state up to ten times per second. When these writes exceed the volume's IOPS, every fsync queues behind them.",
 		Metrics: []Metric{
-			{Name: "iops", Unit: measure.PerSecond, Help: "write IOPS"},
+			{Name: "iops", ID: measure.WriteIOPS, Title: "write IOPS", Unit: measure.PerSecond, Help: "write IOPS"},
 			{Name: "write", Unit: measure.Seconds, Help: "write latency, including queueing"},
 		},
 		Footprint:  Footprint{Bytes: directFileSize, Files: 1},

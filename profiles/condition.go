@@ -2,8 +2,8 @@ package profiles
 
 import (
 	"slices"
+
 	"storebench/results/measure"
-	"strings"
 )
 
 // Condition restricts a step or a threshold to runs with one setting. The empty Condition
@@ -14,41 +14,28 @@ type Condition string
 const (
 	WhenSyncDefault Condition = "sync=default"
 	WhenSyncAlways  Condition = "sync=always"
-	WhenStored      Condition = "stored>0" // the workload specifies the stored bytes
 )
 
-// holds reports whether c applies to a run with the given settings.
-func (c Condition) holds(w Workload) bool {
-	switch c {
-	case WhenSyncDefault, WhenSyncAlways:
-		return w.SyncAlways() == (c == WhenSyncAlways)
-	case WhenStored:
-		return w.Stored > 0
-	}
-	return true
+// Holds reports whether c applies to a run of the given workload.
+func (c Condition) Holds(w Workload) bool {
+	return c == "" || w.SyncAlways() == (c == WhenSyncAlways)
 }
 
 // overlaps reports whether c and other can both hold in one run.
 func (c Condition) overlaps(other Condition) bool {
-	setting, _, _ := strings.Cut(string(c), "=")
-	return c == other || !strings.HasPrefix(string(other), setting+"=")
+	return c == other || c == "" || other == ""
 }
 
-// Resolve removes the steps and thresholds whose condition does not hold, with the thresholds and key
-// metrics of those steps, and clears the conditions of the rest. It makes bounds that are relative to
-// the message rate absolute. Call it once the workload is final; further calls have no effect. It does
-// not modify the slices that p shares with a copy.
+// Resolve removes the steps and thresholds whose condition does not hold, and clears the conditions
+// of the rest. It makes bounds that are relative to the message rate absolute. Call it once the
+// workload is final; further calls have no effect. It does not modify the slices that p shares with a copy.
 //
 // Planned and MaxDuration are written for a run with default settings. If the remaining steps
 // take longer, Planned grows by the difference and MaxDuration by twice the difference.
 func (p *Profile) Resolve() {
-	before, allSteps := p.MeasuringTime(), p.Steps
-	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.holds(p.Workload) })
-	lostItsStep := func(t Threshold) bool {
-		return slices.ContainsFunc(allSteps, t.MayMatch) && !slices.ContainsFunc(p.Steps, t.MayMatch)
-	}
-	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return !t.When.holds(p.Workload) || lostItsStep(t) })
-	p.KeyMetrics = slices.DeleteFunc(slices.Clone(p.KeyMetrics), func(m KeyMetric) bool { return lostItsStep(m.Selector) })
+	before := p.MeasuringTime()
+	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.Holds(p.Workload) })
+	p.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return !t.When.Holds(p.Workload) })
 	for i := range p.Steps {
 		p.Steps[i].When = ""
 	}
@@ -71,6 +58,6 @@ func (v *validator) condition(field string, c Condition) {
 	if c == "" {
 		return
 	}
-	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways), string(WhenStored))(string(c))
+	reason := oneOf(string(WhenSyncDefault), string(WhenSyncAlways))(string(c))
 	v.require(reason == "", field, "%s", reason)
 }

@@ -18,13 +18,12 @@ import (
 	"storebench/results/measure"
 )
 
-// profileFile is the YAML form of a profile, with thresholds and key metrics still as text.
+// profileFile is the YAML form of a profile, with thresholds still as text.
 type profileFile struct {
 	Name        string          `yaml:"name"`
 	Version     int             `yaml:"version"`
 	Description string          `yaml:"description"`
 	Extends     string          `yaml:"extends"`
-	Remove      removals        `yaml:"remove"`
 	Workload    Workload        `yaml:"workload"`
 	MaxDuration Duration        `yaml:"max-duration"`
 	Planned     Duration        `yaml:"expected-duration"`
@@ -32,14 +31,20 @@ type profileFile struct {
 	Rounds      int             `yaml:"rounds"`
 	Steps       []Step          `yaml:"steps"`
 	Thresholds  []thresholdYAML `yaml:"thresholds"`
-	KeyMetrics  []keyMetricText `yaml:"key-metrics"`
 }
 
-// profile parses the thresholds and key metrics of f.
-func (f *profileFile) profile() (*Profile, []*FieldError) {
+// decodeOver decodes a file whose omitted keys take the values of base.
+func decodeOver(base *Profile, root *yaml.Node) (*Profile, []*FieldError, error) {
+	f := profileFile{
+		Workload: base.Workload, MaxDuration: base.MaxDuration, Planned: base.Planned,
+		Soak: base.Soak, Rounds: base.Rounds, Steps: base.Steps,
+	}
+	if err := root.Decode(&f); err != nil {
+		return nil, nil, err
+	}
 	p := &Profile{
-		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Workload: f.Workload,
-		MaxDuration: f.MaxDuration, Planned: f.Planned, Soak: f.Soak, Rounds: f.Rounds,
+		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Extends: f.Extends,
+		Workload: f.Workload, MaxDuration: f.MaxDuration, Planned: f.Planned, Soak: f.Soak, Rounds: f.Rounds,
 	}
 	for _, s := range f.Steps {
 		if len(s.Set) == 0 {
@@ -48,25 +53,8 @@ func (f *profileFile) profile() (*Profile, []*FieldError) {
 		p.Steps = append(p.Steps, s)
 	}
 	var v validator
-	for i, text := range f.Thresholds {
-		at := fmt.Sprintf("thresholds[%d]", i)
-		t, err := ParseThreshold(text.Threshold)
-		t.Level, t.When, t.Title, t.Rationale = text.Level, text.When, strings.TrimSpace(text.Title), strings.TrimSpace(text.Rationale)
-		v.require(t.Rationale != "", at+".rationale", "is missing; describe what breaks and the source of the value")
-		v.require(text.Threshold != "", at+".threshold", "is missing; %s", thresholdExample)
-		v.require(text.Threshold == "" || err == nil, at+".threshold", "%v", err)
-		p.Thresholds = append(p.Thresholds, t)
-	}
-	for i, text := range f.KeyMetrics {
-		at := fmt.Sprintf("key-metrics[%d]", i)
-		text.Title = strings.TrimSpace(text.Title)
-		var keyMetric KeyMetric
-		err := keyMetric.read(text)
-		v.require(text.Title != "", at+".title", "is missing; set the label to show in reports")
-		v.require(err == nil, at+".metric", "%v", err)
-		p.KeyMetrics = append(p.KeyMetrics, keyMetric)
-	}
-	return p, v.found
+	p.Thresholds = mergeThresholds(base.Thresholds, v.parseThresholds(f.Thresholds))
+	return p, v.found, nil
 }
 
 // decode reads the only YAML document in data and rejects unknown keys and values of the wrong
@@ -264,7 +252,7 @@ func describeType(name string) string {
 
 // keysOf returns the sorted YAML keys of the named struct type.
 func keysOf(name string) (keys []string) {
-	for _, section := range []any{profileFile{}, Workload{}, StreamConfig{}, ConsumerConfig{}, Step{}, thresholdYAML{}, keyMetricText{}, removals{}} {
+	for _, section := range []any{profileFile{}, Workload{}, StreamConfig{}, ConsumerConfig{}, Step{}, thresholdYAML{}} {
 		if t := reflect.TypeOf(section); t.String() == name {
 			for field := range t.Fields() {
 				key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")

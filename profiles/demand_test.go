@@ -100,17 +100,19 @@ func TestAssumptions(t *testing.T) {
 
 func TestRelativeBounds(t *testing.T) {
 	for text, want := range map[string]string{
-		"write-iops value > 0.5x":     "write-iops value > 220/s",
-		"fsync.throughput value > 2x": "fsync.throughput value > 20.1MB/s",
-		"block-write rate > 2x":       "block-write rate > 2000/s",
+		"write_iops > 0.5x":     "write_iops > 220/s",
+		"write_throughput > 2x": "write_throughput > 20.2MB/s",
+		"publish_rate > 2x":     "publish_rate > 2000/s",
+		"store_rate.rate > 2x":  "store_rate.rate > 2000/s",
 	} {
 		threshold, err := ParseThreshold(text)
-		p := Profile{Workload: builtinProfile(t, Default).Workload, Thresholds: []Threshold{threshold}}
-		if p.Resolve(false); err != nil || p.Thresholds[0].Text != want {
-			t.Errorf("%s: got %q, %v, want %q", text, p.Thresholds[0].Text, err, want)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if latency, _ := ParseThreshold("fsync p99 < 2x"); latency.CheckUnit("seconds") == nil {
-		t.Error("CheckUnit accepted a multiple of the demand for a latency")
+		p := Profile{Workload: Workload{Rate: 1000}, Thresholds: []Threshold{threshold}}
+		p.Resolve()
+		if got := p.Thresholds[0].WithDemand(440, 10.08e6).Text; got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
 	}
 }

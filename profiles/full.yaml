@@ -9,140 +9,97 @@ extends: raft
 expected-duration: 6m
 max-duration: 12m
 steps:
-  - {name: workload, duration: 2m}
-  - {name: cluster, duration: 20s}
+  - {name: canary, probe: canary, background: true}
+  - {name: fsync, probe: fsync, duration: 1.6s, warmup: 50ms, rounds: 5,
+     set: {concurrency: 1, pattern: append, size: 2300B, writes-per-second: 200}}
+  - {name: dir-sync, probe: dir-sync, duration: 200ms}
+  - {name: write-iops, probe: write-iops, duration: 400ms, warmup: 150ms, rounds: 5}
+  - {name: fsync-sequential, probe: fsync, duration: 1s, rounds: 5,
+     set: {pattern: sequential, size: 1MiB}}
+  - {name: last-checksum, probe: last-checksum, duration: 3s,
+     set: {block-size: 2MiB, cipher: chacha, concurrency: 1}}
+  - {name: full-state-alone, probe: full-state, duration: 400ms,
+     set: {concurrency: 1, dirty: 0B, max-bytes: 8MiB, message-size: 1KiB, mode: alone, streams: 1}}
+  - {name: workload, probe: workload, duration: 2m}
+  - {name: failover, probe: failover, duration: 1s}
+  - {name: cluster, probe: cluster, duration: 20s, warmup: 300ms,
+     set: {placement: leader}}
   # Shows whether concurrent fsyncs share a journal commit.
-  - name: fsync-parallel
-    probe: fsync
-    set: {size: 4KiB, concurrency: 4, pattern: append}
-    duration: 400ms
-    rounds: 3
+  - {name: fsync-parallel, probe: fsync, duration: 400ms, rounds: 3,
+     set: {concurrency: 4, pattern: append, size: 4KiB}}
   # Maximum store rate (closed loop).
-  - name: block-write-max
-    probe: block-write
-    set: {mode: closed}
-    duration: 400ms
-    warmup: 100ms
-    rounds: 3
+  - {name: block-write-max, probe: block-write, duration: 400ms, warmup: 100ms, rounds: 3,
+     set: {mode: closed}}
   # Messages of nats-server's default max_payload.
-  - name: block-write-large
-    probe: block-write
-    set: {mode: closed, message-size: 1MiB}
-    duration: 400ms
-    warmup: 50ms
-    rounds: 2
-    informative: true
+  - {name: block-write-large, probe: block-write, duration: 400ms, warmup: 50ms, rounds: 2, informative: true,
+     set: {message-size: 1MiB, mode: closed}}
   # WriteFullState with many blocks, subjects and interior deletes.
-  - name: full-state-large
-    probe: full-state
-    set: {mode: alone, blocks: 64, block-size: 64KiB, subjects: 5000, deletes: 1000}
-    duration: 300ms
-    rounds: 3
+  - {name: full-state-large, probe: full-state, duration: 300ms, rounds: 3,
+     set: {block-size: 64KiB, blocks: 64, deletes: 1000, mode: alone, subjects: 5000}}
   # The state file of the outage, where 71 to 73 bytes took a minute: one block, no
   # subjects.
-  - name: full-state-outage
-    probe: full-state
-    set: {mode: sync, blocks: 1, subjects: 0, dirty: 1MiB, cipher: none}
-    duration: 700ms
-    rounds: 3
+  - {name: full-state-outage, probe: full-state, duration: 700ms, rounds: 3,
+     set: {blocks: 1, cipher: none, dirty: 1MiB, mode: sync, subjects: 0}}
   # lastChecksum by block size and cipher. Without encryption it reads only 8 bytes.
-  - name: last-checksum-variants
-    probe: last-checksum
-    set: {block-size: "2MiB,4MiB,8MiB", cipher: "none,chacha", concurrency: 4}
-    duration: 300ms
-    rounds: 3
+  - {name: last-checksum-variants, probe: last-checksum, duration: 300ms, rounds: 3,
+     set: {block-size: "2MiB,4MiB,8MiB", cipher: "none,chacha", concurrency: 4}}
   # Recovery of the stream stores alone, after a clean shutdown and after a kill.
-  - name: recovery-stores
-    probe: recovery
-    set: {scope: stores, state: "clean,killed", cache: cold, cipher: "none,chacha"}
-    duration: 100ms
-    rounds: 3
+  - {name: recovery-stores, probe: recovery, duration: 100ms, rounds: 3,
+     set: {cache: cold, cipher: "none,chacha", scope: stores, state: "clean,killed"}}
   # After a kill the server reads every block. Compressed blocks are smaller.
-  - name: recovery-killed
-    probe: recovery
-    set: {state: killed, cache: cold, stored: 10MiB, cipher: "none,chacha", compression: "none,s2"}
-    duration: 100ms
-    rounds: 3
+  - {name: recovery-killed, probe: recovery, duration: 100ms, rounds: 3,
+     set: {cache: cold, cipher: "none,chacha", compression: "none,s2", state: killed, stored: 10MiB}}
   # Recovery of a stream with many interior deletes, such as an old work queue.
-  - name: recovery-deletes
-    probe: recovery
-    set: {scope: stores, state: "clean,killed", cache: cold, streams: 1, message-size: 64B, deletes: 100000}
-    duration: 100ms
-    rounds: 2
-    informative: true
+  - {name: recovery-deletes, probe: recovery, duration: 100ms, rounds: 2, informative: true,
+     set: {cache: cold, deletes: 100000, message-size: 64B, scope: stores, state: "clean,killed", streams: 1}}
   # Failover after a leader steps down or is killed.
-  - name: raft-election
-    probe: raft-election
-    set: {placement: leader}
-    duration: 1s
-    rounds: 2
+  - {name: raft-election, probe: raft-election, duration: 1s, rounds: 2,
+     set: {placement: leader}}
   # Sequential durable writes of Raft term and vote.
-  - name: term-vote
-    probe: term-vote
-    set: {mode: write}
-    duration: 300ms
-    rounds: 3
+  - {name: term-vote, probe: term-vote, duration: 300ms, rounds: 3,
+     set: {mode: write}}
 thresholds:
-  - threshold: recovery.restart max < 10s
-    level: fail
-    rationale: >-
+  - fail: recovery.max < 10s
+    why: >-
       Restarts after a kill leave streams without a spare replica for so long that a second
       failure stops them. A Raft leader considers its quorum lost after 10 s
       (lostQuorumInterval in raft.go).
-  - threshold: recovery.lost_messages value <= 0
-    level: fail
-    rationale: >-
-      Acknowledged messages are lost in a restart. The volume returned different data than
-      was written, and replication cannot repair that if all replicas use such volumes.
-      Killing a server leaves the page cache intact, so even unsynced messages must
-      survive.
-  - threshold: cluster.meta_snapshot max < 2s
-    level: fail
-    rationale: >-
-      Streams and consumers cannot be created, moved or deleted during a slow meta
-      snapshot. At 2 s nats-server itself logs "Metalayer async snapshot took"
-      (jetstream_cluster.go).
-  - threshold: raft-election.leaders_lost value <= 0
-    level: fail
-    rationale: >-
+  - fail: restart_lost_messages <= 0
+    why: >-
+      Acknowledged messages are lost in a restart. Killing a server leaves the page cache
+      intact, so the volume returned different data than was written.
+  - fail: meta_snapshot.max < 2s
+    why: >-
+      Streams and consumers cannot be created, moved or deleted during a slow meta snapshot.
+      nats-server warns at 2 s (jetstream_cluster.go).
+  - fail: leaders_lost_election <= 0
+    why: >-
       Streams lose their leader without a server failure and reject publishes until a new
       one is elected. No server had been killed yet, so the volume caused each election.
-  - threshold: raft-election.killed max < 27s
-    level: fail
-    rationale: >-
-      After a server fails, elections time out repeatedly and streams have no leader. With
-      one server down, every election needs the vote of the server on this volume.
-      Followers detect the failure in 4 to 9 s (maxElectionTimeout in raft.go); after
-      three times 9 s, two elections have failed.
-  - threshold: cluster.readloop value < 100ms
-    level: warn
-    rationale: >-
-      A blocked readloop delays every client and Raft group on that connection. On a
-      healthy server nothing blocks a readloop for more than 100 ms. nats-server itself
-      logs a warning at 2 s (readLoopReport in client.go).
-  - threshold: cluster.lag value < 100
-    level: warn
-    rationale: >-
-      The replica on this volume falls behind the leader. A healthy three-node cluster
-      lags by fewer than 100 entries. That is 10 ms at 10,000 msg/s, so the threshold
-      applies up to that rate.
-  - threshold: raft-election.stepped_down max < 4s
-    level: warn
-    rationale: >-
-      A leader step-down falls back to a full election, leaving the stream without a
-      leader for seconds. A transfer normally takes a few hundred milliseconds. 4 s is the
-      shortest election timeout (minElectionTimeout in raft.go).
-  - threshold: full-state.during max < 200ms
-    level: warn
-    rationale: >-
+  - fail: failover.max < 27s
+    why: >-
+      After a server fails, elections time out repeatedly and streams have no leader.
+      Followers detect the failure in 4 to 9 s (maxElectionTimeout in raft.go); after three
+      times 9 s, two elections have failed.
+  - warn: readloop_pause < 100ms
+    why: >-
+      A blocked readloop delays every client and Raft group on that connection. On a healthy
+      server nothing blocks one for more than 100 ms.
+  - warn: replica_lag < 100
+    why: >-
+      The replica on this volume falls behind the leader. A healthy cluster lags by fewer
+      than 100 entries at up to 10,000 msg/s.
+  - warn: stepdown.max < 4s
+    why: >-
+      A leader step-down falls back to a full election, leaving the stream without a leader
+      for seconds. 4 s is the shortest election timeout (minElectionTimeout in raft.go).
+  - warn: write_full_state_sync_small.max < 200ms
+    why: >-
       Stream writes stall while WriteFullState waits for the locks that a periodic sync
-      holds. nats-server writes the state of each stream every 2 to 2.5 minutes. On a
-      healthy server the call takes under 100 ms; here it also waits for the sync. In one
-      outage it took 66 s for 73 bytes.
-  - threshold: last-checksum.disk{block-size=2MiB,cipher=chacha,step=last-checksum-variants} p90 < 100ms
-    level: warn
-    rationale: >-
-      Slow block reads delay restarts and WriteFullState for encrypted streams.
-      nats-server reads a whole encrypted block to get its last checksum. On a healthy
-      server the whole WriteFullState call takes under 100 ms, so the disk time of this
-      read (cold minus warm page cache) must be lower.
+      holds. On a healthy server the call alone takes under 100 ms. In one outage it took 66
+      s for 73 bytes.
+  - warn: last_checksum_disk.p90 < 100ms
+    why: >-
+      Slow block reads delay restarts and WriteFullState for encrypted streams. On a healthy
+      server the whole WriteFullState call takes under 100 ms, so the disk time of this read
+      must be lower.

@@ -11,64 +11,36 @@ workload:
   consumers: 41
 expected-duration: 360s
 max-duration: 390s
-remove:
-  steps:
-    - dir-sync
-    - write-iops
-    - fsync-sequential
-    - failover
-    - cluster
-  thresholds:
-    - write-iops*
-    - fsync.throughput*
-    - failover.*
-    - cluster.*
-  key-metrics:
-    - '*'
 steps:
+  - {name: canary, probe: canary, background: true}
+  - {name: fsync, probe: fsync, duration: 700ms, warmup: 50ms, rounds: 3,
+     set: {concurrency: 1, pattern: append, size: 2300B, writes-per-second: 200}}
+  - {name: last-checksum, probe: last-checksum, duration: 3s,
+     set: {block-size: 2MiB, cipher: chacha, concurrency: 1}}
+  - {name: full-state-alone, probe: full-state, duration: 200ms,
+     set: {concurrency: 1, dirty: 0B, max-bytes: 8MiB, message-size: 1KiB, mode: alone, streams: 1}}
+  - {name: workload, probe: workload, duration: 8s}
   # A server rejoins with an empty store while the others serve clients.
-  - name: catchup
-    probe: catchup
-    set: {cause: wipe, stream-size: 9GB, scale: fit}
-    duration: 3s
-    warmup: 500ms
-    rounds: 3
+  - {name: catchup, probe: catchup, duration: 3s, warmup: 500ms, rounds: 3,
+     set: {cause: wipe, scale: fit, stream-size: 9GB}}
 thresholds:
-  - threshold: catchup.missing value <= 0
-    level: fail
-    rationale: >-
+  - fail: catchup_missing <= 0
+    why: >-
       A server lacks acknowledged messages after catching up, and they are lost when its
-      peers are replaced. An acknowledged message must be on a majority of servers, and on
-      all of them after a catch-up.
-  - threshold: catchup.peak value < 8GiB
-    level: fail
-    rationale: >-
+      peers are replaced.
+  - fail: catchup_memory < 8GiB
+    why: >-
       A server that exceeds its memory limit is killed and restarts the catch-up, possibly
-      forever. 8 GiB is the starting size that the NATS documentation recommends for
-      JetStream; set yours with --memory-limit.
-  - threshold: catchup.current max < 2m
-    level: fail
-    rationale: >-
+      forever. The NATS documentation recommends 8 GiB to start with; set yours with
+      --memory-limit.
+  - fail: catchup_time.max < 2m
+    why: >-
       The stream has no spare replica during a long catch-up, so a second failure loses
-      quorum. 2 minutes is the probe's timeout; a stream of this size should
-      need far less.
-  - threshold: catchup.ack max < 2s
-    level: warn
-    rationale: >-
-      Publishes stall for seconds while a server catches up. nats-server itself logs a
-      warning at 2 s (readLoopReport in client.go). It only warns, because three servers
-      and all consumers share the CPUs in this test.
-  - threshold: catchup.errors value <= 0
-    level: warn
-    rationale: >-
-      A stalled or aborted catch-up starts over and sends its data again. nats-server logs
-      each occurrence.
-key-metrics:
-  - metric: catchup.speed value
-    title: Catch-up throughput
-  - metric: catchup.consumed value
-    title: Delivery rate during catch-up
-  - metric: catchup.consumed_before value
-    title: Delivery rate before catch-up
-  - metric: catchup.read_amplification value
-    title: Read amplification on the leader
+      quorum. 2 minutes is the probe's timeout; a stream of this size should need far less.
+  - warn: catchup_publish_ack.max < 2s
+    why: >-
+      Publishes stall for seconds while a server catches up. It only warns, because three
+      servers and all consumers share the CPUs in this test.
+  - warn: catchup_errors <= 0
+    why: >-
+      A stalled or aborted catch-up starts over and sends its data again.

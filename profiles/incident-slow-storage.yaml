@@ -12,31 +12,38 @@ workload:
   io-semaphore: 6 # that server's default, from its CPU count
 expected-duration: 200s
 max-duration: 10m
-remove:
-  steps:
-    - fsync-parallel
-    - block-write*
-    - full-state-large
-    - last-checksum-variants
-    - recovery-stores
-    - recovery-deletes
-    - term-vote
-  thresholds:
-    - last-checksum.disk*
 steps:
+  - {name: canary, probe: canary, background: true}
+  - {name: fsync, probe: fsync, duration: 1.6s, warmup: 50ms, rounds: 5,
+     set: {concurrency: 1, pattern: append, size: 2300B, writes-per-second: 200}}
+  - {name: dir-sync, probe: dir-sync, duration: 200ms}
+  - {name: write-iops, probe: write-iops, duration: 400ms, warmup: 150ms, rounds: 5}
+  - {name: fsync-sequential, probe: fsync, duration: 1s, rounds: 5,
+     set: {pattern: sequential, size: 1MiB}}
   # lastChecksum of 32 encrypted blocks at once, behind a small I/O semaphore.
-  - name: last-checksum
-    set: {concurrency: 32, io-semaphore: "4,16"}
-  - {name: workload, duration: 40s}
+  - {name: last-checksum, probe: last-checksum, duration: 3s,
+     set: {block-size: 2MiB, cipher: chacha, concurrency: 32, io-semaphore: "4,16"}}
+  - {name: full-state-alone, probe: full-state, duration: 400ms,
+     set: {concurrency: 1, dirty: 0B, max-bytes: 8MiB, message-size: 1KiB, mode: alone, streams: 1}}
+  - {name: workload, probe: workload, duration: 40s}
   # All Raft groups vote at once behind a small I/O semaphore. A size of 16 ended the
   # outage.
-  - name: failover
-    set: {io-semaphore: "4,6,16"}
+  - {name: failover, probe: failover, duration: 1s,
+     set: {io-semaphore: "4,6,16"}}
   # WriteFullState of streams with many blocks, during a periodic sync.
-  - name: full-state
-    probe: full-state
-    set: {mode: sync, blocks: 200, block-size: 64KiB, dirty: 256KiB, subjects: 1000, deletes: 500}
-    duration: 1s
-    rounds: 3
-  - name: recovery-killed
-    set: {cipher: null, compression: null}
+  - {name: full-state, probe: full-state, duration: 1s, rounds: 3,
+     set: {block-size: 64KiB, blocks: 200, deletes: 500, dirty: 256KiB, mode: sync, subjects: 1000}}
+  - {name: cluster, probe: cluster, duration: 20s, warmup: 300ms,
+     set: {placement: leader}}
+  - {name: full-state-outage, probe: full-state, duration: 700ms, rounds: 3,
+     set: {blocks: 1, cipher: none, dirty: 1MiB, mode: sync, subjects: 0}}
+  - {name: recovery-killed, probe: recovery, duration: 100ms, rounds: 3,
+     set: {cache: cold, state: killed, stored: 10MiB}}
+  - {name: raft-election, probe: raft-election, duration: 1s, rounds: 2,
+     set: {placement: leader}}
+thresholds:
+  - warn: write_full_state_sync_blocks.max < 200ms
+    why: >-
+      Stream writes stall while WriteFullState waits for the locks that a periodic sync
+      holds. On a healthy server the call alone takes under 100 ms. In the outage it took 66
+      s.

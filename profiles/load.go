@@ -98,25 +98,14 @@ type Source struct {
 // Parse parses and validates the source.
 func (s Source) Parse() (*Profile, error) { return Parse(s.File, s.Text) }
 
-// Standalone returns a text of the profile that depends on no other: the source with its
-// comments or, if it extends another profile, the merged result.
-func (s Source) Standalone() ([]byte, error) {
-	if f, _, err := decode(s.File, s.Text); err == nil && f.Extends == "" {
-		return s.Text, nil
-	}
-	p, err := s.Parse()
-	if err != nil {
-		return nil, err
-	}
-	return p.YAML()
-}
-
-// YAML returns the complete profile in the form that Parse reads.
+// YAML returns the profile in the form that Parse reads. It omits inherited thresholds.
 func (p *Profile) YAML() ([]byte, error) {
+	own := *p
+	own.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return t.Inherited })
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
-	if err := errors.Join(encoder.Encode(p), encoder.Close()); err != nil {
+	if err := errors.Join(encoder.Encode(own), encoder.Close()); err != nil {
 		return nil, fmt.Errorf("write profile %s: %w", p.Name, err)
 	}
 	return out.Bytes(), nil
@@ -167,11 +156,18 @@ func readFile(path string) (data []byte, err error) {
 // then the values as Validate does, then that the steps fit into the expected duration. It returns
 // all errors of the first stage that fails, each with its file and line.
 func Parse(file string, data []byte) (*Profile, error) {
-	f, root, err := resolve(Source{file, data}, readEmbedded, nil)
+	f, root, err := decode(file, data)
 	if err != nil {
 		return nil, err
 	}
-	p, fieldErrors := f.profile()
+	inherited, invalid := base(f.Extends)
+	if invalid != nil {
+		return nil, locate(file, root, []*FieldError{invalid})
+	}
+	p, fieldErrors, err := decodeOver(inherited, root)
+	if err != nil {
+		return nil, yamlError(file, err)
+	}
 	if len(fieldErrors) == 0 {
 		fieldErrors = p.fieldErrors()
 	}

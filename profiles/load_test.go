@@ -33,8 +33,7 @@ func TestBuiltinProfiles(t *testing.T) {
 			if p.Name != name || p.Description == "" || len(p.Thresholds) == 0 {
 				t.Errorf("name %q, description %q, %d thresholds", p.Name, p.Description, len(p.Thresholds))
 			}
-			// The remaining time is for starting workers and for extra rounds, which a soak
-			// profile does not run.
+			// The remaining time is for starting workers and preparing stores.
 			limit := time.Duration(p.MaxDuration) * 3 / 4
 			if p.Soak {
 				limit = time.Duration(p.MaxDuration) * 19 / 20
@@ -61,7 +60,7 @@ rounds: 2
 steps:
   - {name: one, probe: fsync, set: {size: "1KiB,2300B", concurrency: 4, checked: true}, duration: 1s, warmup: 10ms, rounds: 3, informative: true}
 thresholds:
-  - {threshold: 'fsync{size=1*} p99 < 10ms', level: warn, rationale: "needs: quotes # in YAML"}
+  - {warn: 'fsync.p99 < 10ms', why: "needs: quotes # in YAML"}
 `
 	tests := map[string]*profiles.Profile{"every field": parse(t, full)}
 	for _, name := range profiles.Names() {
@@ -87,6 +86,10 @@ thresholds:
 			back := &profiles.Profile{}
 			if err := json.Unmarshal(data, back); err != nil {
 				t.Fatal(err)
+			}
+			p.Extends = "" // a result file has the merged profile
+			for i := range p.Thresholds {
+				p.Thresholds[i].Inherited = false
 			}
 			if diff := cmp.Diff(p, back); diff != "" {
 				t.Errorf("json: %s", diff)
@@ -188,17 +191,15 @@ steps:
     probe: term-vote
     duration: 500ms
 thresholds:
-  - threshold: block-write p99 < 10ms
-    level: fail
-    rationale: it breaks
+  - fail: block_write.p99 < 10ms
+    why: it breaks
 `
 
 func TestParseErrors(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
 		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
-		{"unknown key without a suggestion", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (expected one of description, expected-duration, extends, key-metrics, max-duration, name, remove, rounds, soak, steps, thresholds, version, workload)`},
+		{"unknown key without a suggestion", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (expected one of description, expected-duration, extends, max-duration, name, rounds, soak, steps, thresholds, version, workload)`},
 		{"unknown key of the workload", "streams: 1", "streamss: 1", `m.yaml:6: unknown key "streamss" (did you mean "streams"?)`},
-		{"unknown key of a threshold", "rationale: it breaks", "rationale: it breaks\n    levl: warn", `m.yaml:27: unknown key "levl" (did you mean "level"?)`},
 		{"duplicate key", "rounds: 2", "rounds: 2\nmax-duration: 11s", `m.yaml:15: duplicate key, first defined on line 13`},
 		{"duplicate parameter", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: duplicate key`},
 		{"key that is a list", "rounds: 2", "rounds: 2\n[a]: 1", `m.yaml:15: expected a single value`},
@@ -215,9 +216,6 @@ func TestParseErrors(t *testing.T) {
 		{"steps is not a list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
 		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: expected a single value`},
 		{"invalid boolean", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},
-		{"threshold with a typo", "block-write p99 < 10ms", "block-write p99 < 10mz", "m.yaml:24: thresholds[0].threshold: unknown unit \"mz\" (did you mean ms?)\n  block-write p99 < 10mz\n                      ^"},
-		{"threshold without a rationale", "    rationale: it breaks\n", "", `m.yaml:24: thresholds[0].rationale: is missing; describe what breaks`},
-		{"threshold without a text", "threshold: block-write p99 < 10ms\n    level", "level", `m.yaml:24: thresholds[0].threshold: is missing; expected a threshold such as`},
 
 		{"name with a space", "name: mine", "name: my own", `m.yaml:1: name: must be lower-case words with dashes, such as block-write, not "my own"`},
 		{"no name", "name: mine\n", "", `m.yaml:1: name: must be lower-case words`},
@@ -246,17 +244,18 @@ func TestParseErrors(t *testing.T) {
 		{"parameter with an underscore", "{mode: open}", `{message_size: 1KiB}`, `m.yaml:18: steps[0].set.message_size: must be lower-case words with dashes`},
 		{"duplicate step name", "name: storm", "name: write", `m.yaml:20: steps[1].name: "write" is already the name of steps[0]`},
 		{"duplicate step name under overlapping conditions", "name: storm", "name: write\n    when: sync=always", `m.yaml:20: steps[1].name: "write" is already the name of steps[0]`},
-		{"unknown condition of a step", "name: storm", "name: storm\n    when: sync=never", `m.yaml:21: steps[1].when: must be sync=default or sync=always or fail-on=fail or fail-on=warn`},
-		{"unknown condition of a threshold", "level: fail", "when: always\n    level: fail", `m.yaml:25: thresholds[0].when: must be sync=default or`},
+		{"unknown condition of a step", "name: storm", "name: storm\n    when: sync=never", `m.yaml:21: steps[1].when: must be sync=default or sync=always`},
 		{"no duration", "    duration: 1s", "    duration: 0s", `m.yaml:19: steps[0].duration: must be positive, such as 1.5s`},
 		{"negative warmup", "    duration: 1s", "    duration: 1s\n    warmup: -1s", `m.yaml:20: steps[0].warmup: must be 0 or more`},
 		{"negative rounds", "    duration: 1s", "    duration: 1s\n    rounds: -1", `m.yaml:20: steps[0].rounds: must be 0 (the profile's) or more`},
-		{"unknown level", "level: fail", "level: error", `m.yaml:25: thresholds[0].level: must be fail or warn, not "error"`},
-		{"no level", "    level: fail\n", "", `m.yaml:24: thresholds[0].level: must be fail or warn, not ""`},
-		{"threshold matches no probe", "threshold: block-write p99", "threshold: block-wrte p99", `m.yaml:24: thresholds[0].threshold: no step runs the probe "block-wrte" (did you mean block-write?)`},
-		{"threshold matches no step", "threshold: block-write p99", "threshold: block-write{step=wrote} p99", `m.yaml:24: thresholds[0].threshold: "block-write{step=wrote} p99 < 10ms" matches none of the steps write`},
-		{"threshold matches no label value", "threshold: block-write p99", "threshold: block-write{mode=closed} p99", `m.yaml:24: thresholds[0].threshold: "block-write{mode=closed} p99 < 10ms" matches none of the steps write`},
-		{"duplicate threshold", "    rationale: it breaks\n", "    rationale: it breaks\n  - {threshold: block-write p99<10ms, level: warn, rationale: again}\n", `m.yaml:27: thresholds[1].threshold: "block-write p99 < 10ms" duplicates thresholds[0]`},
+		{"unknown key of a threshold", "why: it breaks", "why: it breaks\n    whn: sync=always", `m.yaml:26: unknown key "whn" (did you mean`},
+		{"unknown condition of a threshold", "why:", "when: always\n    why:", `m.yaml:25: thresholds[0].when: must be sync=default or`},
+		{"threshold with a typo", "< 10ms", "< 10mz", `m.yaml:24: thresholds[0].fail: unknown unit "mz"; did you mean ms?`},
+		{"threshold without a reason", "    why: it breaks\n", "", `m.yaml:24: thresholds[0].why: is missing`},
+		{"no level", "fail: block_write.p99 < 10ms\n    why", "why", `m.yaml:24: thresholds[0]: needs either fail or warn`},
+		{"two levels", "why:", "warn: fsync.p99 < 1s\n    why:", `m.yaml:24: thresholds[0]: needs either fail or warn`},
+		{"duplicate threshold", "it breaks\n", "it breaks\n  - {fail: block_write.p99<1s, why: again}\n", `m.yaml:26: thresholds[1].fail: block_write.p99 duplicates thresholds[0]`},
+		{"unknown base", "rounds: 2", "rounds: 2\nextends: rafd", `m.yaml:15: extends: "rafd" is not a built-in profile (did you mean raft?`},
 		{"no steps", validProfile[strings.Index(validProfile, "steps:"):], "", `m.yaml:1: steps: must have at least one step`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -272,11 +271,11 @@ func TestParseErrors(t *testing.T) {
 }
 
 func TestParseJoinsErrors(t *testing.T) {
-	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "level: fail", "levle: fail").Replace(validProfile)
+	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "fail:", "fial:").Replace(validProfile)
 	_, err := profiles.Parse("m.yaml", []byte(data))
 	want := `m.yaml:14: expected an integer
 m.yaml:19: unknown key "dureation" (did you mean "duration"?)
-m.yaml:25: unknown key "levle" (did you mean "level"?)`
+m.yaml:24: unknown key "fial" (did you mean "fail"?)`
 	if err == nil || err.Error() != want {
 		t.Errorf("error is\n%v\nwant\n%s", err, want)
 	}

@@ -18,24 +18,26 @@ type Profile struct {
 	Hash string `yaml:"-" json:"hash,omitempty"`
 	// Changed is set if flags changed the requirements, or if they differ from the published
 	// version that the file names.
-	Changed     bool     `yaml:"-" json:"changed,omitempty"`
-	Description string   `yaml:"description" json:"description"`
-	Workload    Workload `yaml:"workload" json:"workload"`
+	Changed     bool   `yaml:"-" json:"changed,omitempty"`
+	Description string `yaml:"description" json:"description"`
+	// Extends names the built-in profile that supplies what the file omits. The file's values and
+	// workload fields override its, the file's steps replace all of its steps, and thresholds are
+	// merged by ID, level and condition.
+	Extends  string   `yaml:"extends,omitempty" json:"-"`
+	Workload Workload `yaml:"workload" json:"workload"`
 	// MaxDuration is the deadline of the whole run, unless --duration sets one. It grows with the
 	// variants that flags add to the steps.
 	MaxDuration Duration `yaml:"max-duration" json:"max_duration"`
 	// Planned is how long the planned rounds take on a healthy volume; 0 is MaxDuration. The rest
 	// of MaxDuration is a margin for slow volumes. A shorter --duration shrinks the rounds, and a
 	// longer one lengthens them.
-	Planned Duration `yaml:"expected-duration,omitempty" json:"expected_duration,omitempty"`
+	Planned Duration `yaml:"expected-duration" json:"expected_duration,omitempty"`
 	// Soak runs the steps in turn until MaxDuration.
-	Soak bool `yaml:"soak,omitempty" json:"soak,omitempty"`
+	Soak bool `yaml:"soak" json:"soak,omitempty"`
 	// Rounds is the default number of rounds per step.
 	Rounds     int         `yaml:"rounds" json:"rounds"`
 	Steps      []Step      `yaml:"steps" json:"steps"`
 	Thresholds []Threshold `yaml:"thresholds" json:"thresholds"`
-	// KeyMetrics are the values that summarize the volume in reports.
-	KeyMetrics []KeyMetric `yaml:"key-metrics,omitempty" json:"key_metrics,omitempty"`
 }
 
 // Step is a probe with its parameters, as a profile runs it.
@@ -78,26 +80,22 @@ const (
 	LevelWarn Level = "warn"
 )
 
-// Threshold is a bound on a statistic of a metric:
-//
-//	probe ["." metric] ["{" label "=" value, … "}"] stat op bound
-//
-// It passes if every matching measurement passes.
+// Threshold is a bound on a statistic of a metric; see ParseThreshold. It passes if every measurement
+// of the metric passes, other than those of informative steps.
 type Threshold struct {
 	Level     Level  `json:"level"`
 	Rationale string `json:"rationale"` // what breaks in NATS, and the source of the number
 	// When restricts the threshold to some runs; see Profile.Resolve.
 	When Condition `json:"when,omitempty"`
-	// Title, if set, replaces the text in reports. {name} expands to that parameter of the step.
-	Title  string            `json:"title,omitempty"`
-	Probe  string            `json:"probe"`
-	Metric string            `json:"metric,omitempty"` // empty: the probe's first
-	Labels map[string]string `json:"labels,omitempty"` // "step" matches the step's name
-	Stat   Stat              `json:"stat"`
-	Op     Op                `json:"op"`
-	Value  float64           `json:"value"`          // base unit
-	Unit   measure.Unit      `json:"unit,omitempty"` // of the bound as written; empty when it had none
-	Text   string            `json:"text"`           // canonical text form
+	// Inherited is set if it comes from the profile that is extended. It applies only if a step
+	// measures its metric.
+	Inherited bool         `json:"-"`
+	Metric    string       `json:"metric"` // its ID
+	Stat      Stat         `json:"stat"`
+	Op        Op           `json:"op"`
+	Value     float64      `json:"value"`          // base unit
+	Unit      measure.Unit `json:"unit,omitempty"` // of the bound as written; empty when it had none
+	Text      string       `json:"text"`           // canonical text form
 }
 
 // Op compares an observed value with a bound.

@@ -7,22 +7,20 @@ description: >-
 extends: raft
 expected-duration: 28s
 max-duration: 3m
-remove:
-  steps:
-    - cluster
 steps:
-  - {name: fsync, duration: 700ms, rounds: 3}
-  - {name: dir-sync, duration: 100ms}
-  - {name: write-iops, rounds: 3}
-  - {name: fsync-sequential, duration: 500ms, rounds: 3}
-  - {name: last-checksum}
-  - {name: full-state-alone, duration: 200ms}
-  - {name: workload, duration: 8s}
-  - {name: failover}
+  - {name: canary, probe: canary, background: true}
+  - {name: fsync, probe: fsync, duration: 700ms, warmup: 50ms, rounds: 3,
+     set: {concurrency: 1, pattern: append, size: 2300B, writes-per-second: 200}}
+  - {name: dir-sync, probe: dir-sync, duration: 100ms}
+  - {name: write-iops, probe: write-iops, duration: 400ms, warmup: 150ms, rounds: 3}
+  - {name: fsync-sequential, probe: fsync, duration: 500ms, rounds: 3,
+     set: {pattern: sequential, size: 1MiB}}
+  - {name: last-checksum, probe: last-checksum, duration: 3s,
+     set: {block-size: 2MiB, cipher: chacha, concurrency: 1}}
+  - {name: full-state-alone, probe: full-state, duration: 200ms,
+     set: {concurrency: 1, dirty: 0B, max-bytes: 8MiB, message-size: 1KiB, mode: alone, streams: 1}}
+  - {name: workload, probe: workload, duration: 8s}
+  - {name: failover, probe: failover, duration: 1s}
   # With sync always, real servers decide the message rate.
-  - name: cluster
-    when: sync=always
-    probe: cluster
-    set: {placement: leader}
-    duration: 3s
-    warmup: 300ms
+  - {name: cluster, probe: cluster, when: sync=always, duration: 3s, warmup: 300ms,
+     set: {placement: leader}}

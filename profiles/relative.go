@@ -6,39 +6,31 @@ import (
 	"storebench/results/measure"
 )
 
-// WorkloadProbe is the probe that runs the workload and measures its demand.
-const WorkloadProbe = "workload"
-
 // demandUnit is the unit of a bound that is a multiple of what the workload needs, as in
-// "write-iops value > 1x". For a message rate, Profile.Resolve makes it absolute. For IOPS and
+// "write_iops > 1x". For a message rate, Profile.Resolve makes it absolute. For IOPS and
 // throughput, evaluation does so with the measured demand.
 const demandUnit measure.Unit = "x"
 
 // Relative reports whether the bound is a multiple of the workload's demand.
 func (t Threshold) Relative() bool { return t.Unit == demandUnit }
 
-// metricID returns the ID of the metric that t selects.
-func (t Threshold) metricID() string {
-	return MetricOf(Subject{Step: t.Labels[stepLabel], Probe: t.Probe, Metric: t.Metric, Labels: t.Labels}).ID
-}
-
 // isMessageRate reports whether t bounds a number of messages per second.
 func (t Threshold) isMessageRate() bool {
-	return t.Stat.Name == StatRate || t.metricID() == PublishRate
+	return t.Stat.Name == StatRate || t.Metric == measure.PublishRate
 }
 
 // hasDemand reports whether the bound of t may be relative.
 func (t Threshold) hasDemand() bool {
-	return t.isMessageRate() || t.metricID() == WriteIOPS || t.metricID() == WriteThroughput
+	return t.isMessageRate() || t.Metric == measure.WriteIOPS || t.Metric == measure.WriteThroughput
 }
 
 // WithDemand returns t with an absolute bound, if it was relative to the write IOPS or to the
 // throughput, in bytes per second.
 func (t Threshold) WithDemand(iops, throughput float64) Threshold {
-	switch t.metricID() {
-	case WriteIOPS:
+	switch t.Metric {
+	case measure.WriteIOPS:
 		return t.absolute(iops, measure.PerSecond)
-	case WriteThroughput:
+	case measure.WriteThroughput:
 		return t.absolute(throughput, measure.BytesPerSecond)
 	}
 	return t

@@ -7,35 +7,18 @@ description: >-
   failover every ten minutes, and reports what changed and when. Ctrl-C ends it with the
   verdict so far.
 extends: raft
-expected-duration: null
+expected-duration: 0s
 max-duration: 1h
 soak: true # one round of the steps per minute until max-duration
 rounds: 60
-remove:
-  steps:
-    - dir-sync
-    - write-iops
-    - fsync-sequential
-    - cluster
-  thresholds:
-    - write-iops*
-    - fsync.throughput*
-    - cluster.*
-  key-metrics:
-    - '*'
 steps:
+  - {name: canary, probe: canary, background: true}
   # At the rate of a live server's own fsyncs.
-  - {name: fsync, set: {writes-per-second: 20}, duration: 10s, rounds: 60}
-  - {name: last-checksum, duration: 1s, rounds: 6}
-  - {name: full-state-alone, rounds: 6}
-  - {name: workload, duration: 45s}
-  - {name: failover, rounds: 6}
-key-metrics:
-  - metric: workload.store p99
-    title: Block write p99
-  - metric: workload.store max
-    title: Block write max
-  - metric: fsync.fdatasync{step=fsync} p99
-    title: fsync p99
-  - metric: failover.election max
-    title: Election
+  - {name: fsync, probe: fsync, duration: 10s, warmup: 50ms, rounds: 60,
+     set: {concurrency: 1, pattern: append, size: 2300B, writes-per-second: 20}}
+  - {name: last-checksum, probe: last-checksum, duration: 1s, rounds: 6,
+     set: {block-size: 2MiB, cipher: chacha, concurrency: 1}}
+  - {name: full-state-alone, probe: full-state, duration: 400ms, rounds: 6,
+     set: {concurrency: 1, dirty: 0B, max-bytes: 8MiB, message-size: 1KiB, mode: alone, streams: 1}}
+  - {name: workload, probe: workload, duration: 45s}
+  - {name: failover, probe: failover, duration: 1s, rounds: 6}

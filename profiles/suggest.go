@@ -54,11 +54,3 @@ func editDistance(a, b []rune) int {
 	}
 	return d[len(a)][len(b)]
 }
-
-// didYouMean returns a hint for an unknown word: the nearest known one, or all of them.
-func didYouMean(word string, known []string) string {
-	if near := Nearest(word, known); near != "" {
-		return "did you mean " + near + "?"
-	}
-	return "expected one of " + strings.Join(known, ", ")
-}

@@ -1,43 +1,86 @@
 package profiles
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"maps"
-	"path"
-	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
 	"storebench/results/measure"
 )
 
-// stepLabel is the label that matches a step's name.
-const stepLabel = "step"
+// thresholdSyntax matches ID[.STAT] OP NUMBER[UNIT]. It accepts any operator and number, so that
+// an error can name the part that is wrong.
+var thresholdSyntax = regexp.MustCompile(`^\s*([a-z]\w*)(?:\.([\w.]+))?\s*([<>=!≤≥~]+)\s*([0-9.]*)\s*(\S*)\s*$`)
 
-// String returns the canonical text, which ParseThreshold accepts. It omits the level,
-// rationale and title.
-func (t Threshold) String() string {
-	return fmt.Sprintf("%s %s %s", t.selection(), t.Op, formatBound(t.Value, t.Unit))
+// thresholdExample is the hint when there is no more specific one.
+const thresholdExample = "expected METRIC.STAT<VALUE, such as fsync.p99<10ms"
+
+// ParseThreshold parses ID[.STAT] OP VALUE, such as fsync.p99 < 10ms.
+//
+// STAT is min, mean, max, rate or a percentile such as p99.9, and is omitted for a metric that is a
+// single value. OP is one of < <= > >=. VALUE is a number that is not negative: a duration (ns, us,
+// ms, s, m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, a multiple of the
+// workload's demand (2x), or plain. The result has level fail. See Check for whether the metric exists.
+func ParseThreshold(text string) (Threshold, error) {
+	parts := thresholdSyntax.FindStringSubmatch(text)
+	if parts == nil {
+		return Threshold{}, errors.New(thresholdExample)
+	}
+	stat, number, unit := cmp.Or(parts[2], StatValue), parts[4], parts[5]
+	t := Threshold{Level: LevelFail, Metric: parts[1], Op: Op(parts[3])}
+	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") { // as --json writes p99.9
+		stat = "p99." + strings.TrimPrefix(stat, "p99")
+	}
+	if err := t.Stat.UnmarshalText([]byte(stat)); err != nil {
+		return Threshold{}, err
+	}
+	if err := t.checkOp(); err != nil {
+		return Threshold{}, err
+	}
+	if !isDecimal(number) {
+		return Threshold{}, errors.New("invalid value; expected 0 or more with a unit, such as 10ms, 64MiB, 1000/s or 1%")
+	}
+	var invalid *boundError
+	if t.Value, t.Unit, invalid = parseBound(number, unit); invalid != nil {
+		return Threshold{}, fmt.Errorf("%s; %s", invalid.reason, invalid.hint)
+	}
+	t.Text = t.String()
+	return t, nil
 }
 
-// selection returns the text before the operator.
-func (t Threshold) selection() string {
-	var b strings.Builder
-	b.WriteString(t.Probe)
-	if t.Metric != "" {
-		b.WriteString("." + t.Metric)
+// checkOp rejects an unknown operator, a lower bound on a latency and an upper bound on a rate.
+func (t Threshold) checkOp() error {
+	switch {
+	case !slices.Contains([]Op{Less, LessEqual, Greater, GreaterEqual}, t.Op):
+		return fmt.Errorf("unknown operator %q; expected <, <=, > or >=", t.Op)
+	case t.Stat.Name == StatValue:
+	case t.Stat.Name == StatRate && !t.Op.HigherIsBetter():
+		return errors.New("a rate threshold must be a minimum; use > or >=")
+	case t.Stat.Name != StatRate && t.Op.HigherIsBetter():
+		return errors.New("a latency threshold must be a maximum; use < or <=")
 	}
-	if len(t.Labels) > 0 {
-		pairs := make([]string, 0, len(t.Labels))
-		for _, name := range slices.Sorted(maps.Keys(t.Labels)) {
-			pairs = append(pairs, name+"="+t.Labels[name])
-		}
-		b.WriteString("{" + strings.Join(pairs, ",") + "}")
+	return nil
+}
+
+// StatID returns the stable ID of a statistic of a metric: fsync.p99, or write_throughput for a
+// metric that is a single value.
+func StatID(metric string, stat Stat) string {
+	if stat.Name == StatValue {
+		return metric
 	}
-	fmt.Fprintf(&b, " %s", t.Stat)
-	return b.String()
+	return metric + "." + stat.String()
+}
+
+// ID returns the ID of the statistic that t bounds.
+func (t Threshold) ID() string { return StatID(t.Metric, t.Stat) }
+
+// String returns the canonical text, which ParseThreshold accepts.
+func (t Threshold) String() string {
+	return fmt.Sprintf("%s %s %s", t.ID(), t.Op, formatBound(t.Value, t.Unit))
 }
 
 // Passes reports whether x, in base units, satisfies the threshold.
@@ -53,63 +96,48 @@ func (t Threshold) Passes(x float64) bool {
 	return x >= t.Value
 }
 
-// Subject identifies a measurement that thresholds can apply to.
-type Subject struct {
-	Step, Probe, Metric string
-	Labels              map[string]string
+// Check returns an error unless the metric of t is among measured, and has its statistic and unit.
+func (t Threshold) Check(measured []measure.Metric) error {
+	i := slices.IndexFunc(measured, func(m measure.Metric) bool { return m.ID == t.Metric })
+	if i < 0 {
+		return notMeasured(t.Metric, measured)
+	}
+	switch m := measured[i]; {
+	case m.Scalar && t.Stat.Name != StatValue:
+		return fmt.Errorf("%s is a single value; remove .%s", m.ID, t.Stat)
+	case !m.Scalar && t.Stat.Name == StatValue:
+		return fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", m.ID)
+	}
+	return t.checkUnit(measured[i].Unit)
 }
 
-// Matches reports whether the probe, the metric and all labels of t match s. Label values are
-// path.Match patterns, and the label "step" matches the step's name.
-func (t Threshold) Matches(s Subject) bool {
-	if s.Probe != t.Probe || s.Metric != t.Metric {
-		return false
-	}
-	for name, pattern := range t.Labels {
-		value, ok := s.Labels[name]
-		if name == stepLabel {
-			value, ok = s.Step, true
-		}
-		if !ok || !matchValue(pattern, value) {
-			return false
+// notMeasured returns an error that suggests the nearest ID and lists those that reports show.
+func notMeasured(id string, measured []measure.Metric) error {
+	var all, titled []string
+	for _, m := range measured {
+		all = append(all, m.ID)
+		if m.Title != "" && !slices.Contains(titled, m.ID) {
+			titled = append(titled, m.ID)
 		}
 	}
-	return true
+	if len(titled) == 0 {
+		titled = all
+	}
+	if near := Nearest(id, all); near != "" {
+		id = fmt.Sprintf("%s is not measured (did you mean %s?)", id, near)
+	} else {
+		id += " is not measured"
+	}
+	return fmt.Errorf("%s; expected one of %s", id, strings.Join(titled, ", "))
 }
 
-// MayMatch reports whether a variant of s could produce a matching measurement. It ignores labels
-// that s does not set, since the probe may add them.
-func (t Threshold) MayMatch(s Step) bool {
-	if s.Probe != t.Probe {
-		return false
-	}
-	for name, pattern := range t.Labels {
-		text, fixed := s.Set[name]
-		if name == stepLabel {
-			text, fixed = s.Name, true
-		}
-		if fixed && !slices.ContainsFunc(splitValues(text), func(v string) bool { return matchValue(pattern, v) }) {
-			return false
-		}
-	}
-	return true
-}
-
-// matchValue compares a label's value with a pattern that ParseThreshold accepted.
-func matchValue(pattern, value string) bool {
-	if pattern == value {
-		return true
-	}
-	ok, err := path.Match(pattern, value)
-	return err == nil && ok
-}
-
-// CheckUnit returns an error if the bound is not comparable with a metric in the given unit.
+// checkUnit returns an error if the bound is not comparable with a metric in the given unit.
 // A bound without a unit is a count, a ratio or a rate.
-func (t Threshold) CheckUnit(metric measure.Unit) error {
+func (t Threshold) checkUnit(metric measure.Unit) error {
 	want := t.Stat.Unit(metric)
 	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
-	if t.Unit == want || plainNumber || t.Relative() && t.hasDemand() {
+	ofDemand := t.Relative() && t.hasDemand()
+	if t.Unit == want || plainNumber || ofDemand {
 		return nil
 	}
 	return fmt.Errorf("expected a value with a unit, such as %s", unitExample(want))
@@ -131,18 +159,29 @@ func unitExample(u measure.Unit) string {
 	}
 }
 
+// Override returns thresholds with t in place of those that bound the same statistic in the same
+// direction, at any level. t takes the position and the rationale of the first.
+func Override(thresholds []Threshold, t Threshold) []Threshold {
+	overridden := func(old Threshold) bool {
+		return old.ID() == t.ID() && old.Op.HigherIsBetter() == t.Op.HigherIsBetter()
+	}
+	at := slices.IndexFunc(thresholds, overridden)
+	if at < 0 {
+		return append(slices.Clone(thresholds), t)
+	}
+	t.Rationale = thresholds[at].Rationale
+	return slices.Insert(slices.DeleteFunc(slices.Clone(thresholds), overridden), at, t)
+}
+
 // UnmarshalJSON rejects a threshold whose text and fields differ, so that a result file cannot
 // show one threshold and apply another.
 func (t *Threshold) UnmarshalJSON(data []byte) error {
-	if bytes.Equal(data, []byte("null")) {
-		return nil
-	}
 	type plain Threshold // without this method
 	var v plain
 	if err := json.Unmarshal(data, &v); err != nil {
 		return fmt.Errorf("threshold: %w", err)
 	}
-	if reflect.ValueOf(v).IsZero() {
+	if v == (plain{}) {
 		*t = Threshold{}
 		return nil
 	}
@@ -150,28 +189,51 @@ func (t *Threshold) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return fmt.Errorf("threshold: %w", err)
 	}
-	parsed.Level, parsed.Rationale, parsed.Title, parsed.When = v.Level, v.Rationale, v.Title, v.When
+	parsed.Level, parsed.Rationale, parsed.When = v.Level, v.Rationale, v.When
 	v.Text = parsed.Text
-	if len(v.Labels) == 0 {
-		v.Labels = nil
-	}
-	if !reflect.DeepEqual(Threshold(v), parsed) {
+	if Threshold(v) != parsed {
 		return fmt.Errorf("threshold %q: fields do not match the text; the result file was modified", v.Text)
 	}
 	*t = parsed
 	return nil
 }
 
-// thresholdYAML is the form of a threshold in a profile.
+// thresholdYAML is the form of a threshold in a profile. It has either Fail or Warn.
 type thresholdYAML struct {
-	Threshold string    `yaml:"threshold"`
-	When      Condition `yaml:"when,omitempty"`
-	Title     string    `yaml:"title,omitempty"`
-	Level     Level     `yaml:"level"`
-	Rationale string    `yaml:"rationale"`
+	Fail string    `yaml:"fail,omitempty"`
+	Warn string    `yaml:"warn,omitempty"`
+	When Condition `yaml:"when,omitempty"`
+	Why  string    `yaml:"why"`
 }
 
 // MarshalYAML implements yaml.Marshaler.
 func (t Threshold) MarshalYAML() (any, error) {
-	return thresholdYAML{Threshold: t.String(), When: t.When, Title: t.Title, Level: t.Level, Rationale: t.Rationale}, nil
+	if t.Level == LevelWarn {
+		return thresholdYAML{Warn: t.String(), When: t.When, Why: t.Rationale}, nil
+	}
+	return thresholdYAML{Fail: t.String(), When: t.When, Why: t.Rationale}, nil
+}
+
+// parseThresholds returns the thresholds of a file, and records an error for each one that is invalid
+// or a duplicate.
+func (v *validator) parseThresholds(entries []thresholdYAML) (all []Threshold) {
+	for i, entry := range entries {
+		at := fmt.Sprintf("thresholds[%d]", i)
+		level := LevelFail
+		if entry.Warn != "" {
+			level = LevelWarn
+		}
+		t, err := ParseThreshold(cmp.Or(entry.Warn, entry.Fail))
+		t.Level, t.When, t.Rationale = level, entry.When, strings.TrimSpace(entry.Why)
+		v.condition(at+".when", t.When)
+		v.require(t.Rationale != "", at+".why", "is missing; describe what breaks and the source of the value")
+		hasOneLevel := (entry.Fail == "") != (entry.Warn == "")
+		if v.require(hasOneLevel, at, "needs either fail or warn, such as fail: fsync.p99 < 10ms") {
+			earlier := slices.IndexFunc(all, t.replaces)
+			v.require(err == nil, at+"."+string(level), "%v", err)
+			v.require(err != nil || earlier < 0, at+"."+string(level), "%s duplicates thresholds[%d]", t.ID(), earlier)
+		}
+		all = append(all, t)
+	}
+	return all
 }

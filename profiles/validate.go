@@ -41,8 +41,8 @@ const (
 // maxVariants is the most parameter combinations that one step may expand to.
 const maxVariants = 64
 
-// Validate returns a joined *FieldError for each invalid value, and for each threshold that
-// matches no step. It checks neither the probes' own parameters and metrics nor the total duration.
+// Validate returns a joined *FieldError for each invalid value. It checks neither the probes' own
+// parameters, nor the thresholds (see Threshold.Check), nor the total duration.
 func (p *Profile) Validate() error {
 	var errs []error
 	for _, f := range p.fieldErrors() {
@@ -56,7 +56,7 @@ func (p *Profile) Validate() error {
 func (p *Profile) MeasuringTime() time.Duration {
 	var total float64
 	for _, s := range p.Steps {
-		if !s.When.holds(Workload{}) {
+		if !s.When.Holds(Workload{}) {
 			continue
 		}
 		rounds := float64(s.RoundsOf(p)) * float64(s.variantCount())
@@ -95,8 +95,6 @@ func (p *Profile) fieldErrors() []*FieldError {
 	v.workload(p.Workload)
 	v.require(len(p.Steps) > 0, "steps", "must have at least one step")
 	v.steps(p.Steps)
-	v.thresholds(p)
-	v.keyMetrics(p)
 	return v.found
 }
 
@@ -322,45 +320,4 @@ func (s Step) Variants() []map[string]string {
 		variants = next
 	}
 	return variants
-}
-
-// thresholds records an error for each threshold that is invalid, duplicated or matches no step.
-func (v *validator) thresholds(p *Profile) {
-	texts := make([]string, len(p.Thresholds))
-	for i, t := range p.Thresholds {
-		at := fmt.Sprintf("thresholds[%d]", i)
-		v.require(t.Level == LevelFail || t.Level == LevelWarn, at+".level", "must be fail or warn, not %q", string(t.Level))
-		v.title(at+".title", t.Title)
-		v.condition(at+".when", t.When)
-		if !v.require(t.Probe != "", at+".threshold", "is missing; "+thresholdExample) {
-			continue
-		}
-		texts[i] = t.String()
-		for earlier, o := range p.Thresholds[:i] {
-			if !v.require(texts[earlier] != texts[i] || !o.When.overlaps(t.When), at+".threshold", "%q duplicates thresholds[%d]", texts[i], earlier) {
-				break
-			}
-		}
-		reason := t.checkMatchesStep(slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return !s.When.overlaps(t.When) }))
-		v.require(reason == "", at+".threshold", "%s", reason)
-	}
-}
-
-// checkMatchesStep returns why t matches none of the steps, or "".
-func (t Threshold) checkMatchesStep(steps []Step) string {
-	var probes, names []string
-	for _, s := range steps {
-		probes = append(probes, s.Probe)
-		if s.Probe != t.Probe {
-			continue
-		}
-		names = append(names, s.Name)
-		if t.MayMatch(s) {
-			return ""
-		}
-	}
-	if len(names) == 0 {
-		return fmt.Sprintf("no step runs the probe %q (%s)", t.Probe, didYouMean(t.Probe, probes))
-	}
-	return fmt.Sprintf("%q matches none of the steps %s; check its labels", t.String(), strings.Join(names, ", "))
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A published version such as raft/1 never changes.
+// A published version such as raft/2 never changes.
 func TestPublishedVersions(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
 		name := p.Name
@@ -25,11 +25,11 @@ func TestPublishedVersions(t *testing.T) {
 
 // Load accepts the ID that a report prints.
 func TestLoadVersion(t *testing.T) {
-	if p, err := Load("raft/1"); err != nil || p.ID() != "raft/1" {
-		t.Errorf("Load(raft/1) = %v, %v, want ID raft/1", p, err)
+	if p, err := Load("raft/2"); err != nil || p.ID() != "raft/2" {
+		t.Errorf("Load(raft/2) = %v, %v, want ID raft/2", p, err)
 	}
-	if _, err := Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/1") {
-		t.Errorf("Load(raft/999) = %v, want an error that names raft/1", err)
+	if _, err := Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/2") {
+		t.Errorf("Load(raft/999) = %v, want an error that names raft/2", err)
 	}
 	if _, err := Load("raft/mine.yaml"); err == nil || !strings.Contains(err.Error(), "neither built in nor a file") {
 		t.Errorf("Load(raft/mine.yaml) = %v, want a not-found error", err)
@@ -49,8 +49,8 @@ steps:
   - {name: one, probe: fsync, set: {size: 1KiB, concurrency: 4}, duration: 1s}
   - {name: two, probe: block-write, duration: 1s}
 thresholds:
-  - {threshold: fsync p99 < 10ms, level: fail, title: An fsync, rationale: too slow}
-  - {threshold: block-write p99 < 10ms, level: warn, rationale: too slow}
+  - {fail: fsync.p99 < 10ms, why: too slow}
+  - {warn: block_write.p99 < 10ms, why: too slow}
 `
 	before := mustParseProfile(t, written)
 	for _, tc := range []struct {
@@ -60,17 +60,16 @@ thresholds:
 		{"a comment", "max-duration: 1m", "max-duration: 1m # enough", true},
 		{"the description", "Original.", "Changed.", true},
 		{"the name and the version", "name: mine\nversion: 3", "name: other", true},
-		{"a title", "title: An fsync", "title: A write", true},
-		{"a rationale", "rationale: too slow", "rationale: it stalls", true},
+		{"a rationale", "why: too slow", "why: it stalls", true},
 		{"the order of keys", "size: 1KiB, concurrency: 4", "concurrency: 4, size: 1KiB", true},
-		{"threshold formatting", "fsync p99 < 10ms", "fsync   p99 < 0.01s", true},
+		{"threshold formatting", "fsync.p99 < 10ms", "fsync.p99<0.01s", true},
 		{"the workload", "streams: 1", "streams: 2", false},
 		{"a parameter", "concurrency: 4", "concurrency: 5", false},
 		{"the rounds", "rounds: 2", "rounds: 3", false},
 		{"a step's duration", "concurrency: 4}, duration: 1s", "concurrency: 4}, duration: 2s", false},
-		{"a threshold value", "fsync p99 < 10ms", "fsync p99 < 11ms", false},
-		{"a condition", "level: warn", "level: warn, when: sync=always", false},
-		{"a level", "level: warn", "level: fail", false},
+		{"a threshold value", "fsync.p99 < 10ms", "fsync.p99 < 11ms", false},
+		{"a condition", "{warn:", "{when: sync=always, warn:", false},
+		{"a level", "{warn:", "{fail:", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			after := strings.Replace(written, tc.old, tc.new, 1)
@@ -100,11 +99,11 @@ func TestCopiedProfile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct{ old, new, want string }{
-		"unchanged":             {"", "", "raft/1"},
-		"new description":       {"description: >-", "description: >-\n  Ours.", "raft/1"},
-		"new workload":          {"streams: 4", "streams: 5", "raft/1 with changes"},
-		"new name, unversioned": {"name: raft\nversion: 1", "name: ours", "ours"},
-		"new name, versioned":   {"name: raft", "name: ours", "ours/1"},
+		"unchanged":             {"", "", "raft/2"},
+		"new description":       {"description: >-", "description: >-\n  Ours.", "raft/2"},
+		"new workload":          {"streams: 4", "streams: 5", "raft/2 with changes"},
+		"new name, unversioned": {"name: raft\nversion: 2", "name: ours", "ours"},
+		"new name, versioned":   {"name: raft", "name: ours", "ours/2"},
 	} {
 		path := filepath.Join(t.TempDir(), "mine.yaml")
 		if err := os.WriteFile(path, []byte(strings.Replace(string(text), tc.old, tc.new, 1)), 0o600); err != nil {

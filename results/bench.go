@@ -29,7 +29,9 @@ type Bench struct {
 // BenchOp is one probe of a benchmark.
 type BenchOp struct {
 	Probe string `json:"probe"`
-	Axes  []Axis `json:"axes,omitempty"`
+	// ID is the metric ID of the filestore operation that the probe times, if any.
+	ID   string `json:"id,omitempty"`
+	Axes []Axis `json:"axes,omitempty"`
 	// Metric is the latency that is reported.
 	Metric string `json:"metric"`
 	// ThroughputMetric is the probe's own throughput metric. If it is empty, throughput

@@ -171,7 +171,7 @@ func FuzzRead(f *testing.F) {
 	full := encode(f, "run.json", fullRun(f))
 	f.Add(full)
 	f.Add(encode(f, "run.json.zst", fullRun(f)))
-	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops(100, ms))), "disk.write p99 < 10ms")))
+	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops(100, ms))), "disk_write.p99 < 10ms")))
 	f.Add(encode(f, "run.json", benchRun()))
 	f.Add(full[:len(full)/2])
 	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))

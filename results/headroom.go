@@ -54,9 +54,6 @@ type Plan struct {
 	Reserve int64 `json:"reserve_bytes,omitempty"`
 }
 
-// LoadStep is the name of the step that a plan runs at several message rates.
-const LoadStep = "load"
-
 // Capacity is how far a workload can grow on a volume. A limit is 0 if
 // the run lacks the measurement for it.
 type Capacity struct {

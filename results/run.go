@@ -16,7 +16,7 @@ import (
 )
 
 // Schema is the version of the result file. Read rejects any other.
-const Schema = 2
+const Schema = 3
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
@@ -41,6 +41,8 @@ type Run struct {
 	MaxDuration float64           `json:"max_duration_seconds"`
 	Steps       []Step            `json:"steps"`             // with their measurements
 	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
+	// SkippedMetrics are the IDs of the metrics that those steps would have measured for the verdict.
+	SkippedMetrics []string `json:"skipped_metrics,omitempty"`
 	// NotApplicable lists the steps that did not run because the workload hardly uses what they
 	// measure.
 	NotApplicable []string   `json:"not_applicable,omitempty"`
@@ -151,6 +153,8 @@ type Step struct {
 	Warmup      time.Duration     `json:"warmup_ns,omitempty"`
 	// PeakMemory is the peak RSS of this step's workers, in bytes.
 	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
+	// Metrics are what the step is expected to measure.
+	Metrics []measure.Metric `json:"metrics,omitempty"`
 	// Measurements are in the order in which the probe first reported them.
 	Measurements []measure.Measurement `json:"measurements,omitempty"`
 }
@@ -170,18 +174,6 @@ func (s Step) LabelsOf(m measure.Measurement) map[string]string {
 	maps.Copy(labels, s.Labels)
 	maps.Copy(labels, m.Labels)
 	return labels
-}
-
-// Subject returns what thresholds match against for one of the step's measurements, which includes
-// all parameters.
-func (s Step) Subject(m measure.Measurement) profiles.Subject {
-	labels := maps.Clone(s.Parameters) // much faster than maps.Copy; called for each threshold
-	if labels == nil {
-		labels = map[string]string{}
-	}
-	maps.Copy(labels, s.Labels)
-	maps.Copy(labels, m.Labels)
-	return profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: m.Metric, Labels: labels}
 }
 
 // RoundsMeasured returns the number of rounds that the step measured. A metric may be missing from
@@ -305,10 +297,20 @@ func (run *Run) SkippedSteps() []string {
 	})
 }
 
-// MayMeasure reports whether a threshold could apply to the step. None applies to an informative
-// step.
-func (s Step) MayMeasure(t *profiles.Threshold) bool {
-	return !s.Informative && t.MayMatch(profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+// Expects reports whether the step is expected to measure the metric with the given ID for the verdict.
+// An informative step never is.
+func (s Step) Expects(id string) bool {
+	return !s.Informative && slices.ContainsFunc(s.Metrics, func(m measure.Metric) bool { return m.ID == id })
+}
+
+// ByID returns the step's measurement of the metric with the given ID, which has no rounds if there is none.
+func (s Step) ByID(id string) measure.Measurement {
+	for _, m := range s.Measurements {
+		if m.ID == id {
+			return m
+		}
+	}
+	return measure.Measurement{}
 }
 
 // RaftInfo returns run.Raft, or the zero value if it is nil.
@@ -339,14 +341,6 @@ func (s Step) RoundsOf(metric string) []measure.Round {
 // Same reports whether two steps measured the same thing.
 func (s Step) Same(other Step) bool {
 	return s.Title() == other.Title() && s.Probe == other.Probe && maps.Equal(s.Labels, other.Labels)
-}
-
-// ExpandTitle replaces each {name} in title with the step's parameter of that name.
-func (s Step) ExpandTitle(title string) string {
-	return profiles.ExpandTitle(title, func(name string) (string, bool) {
-		value, ok := s.Parameters[name]
-		return measure.FormatParameter(value), ok
-	})
 }
 
 // Window returns a copy of the run with only the rounds that started in [from, to), in seconds

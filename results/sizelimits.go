@@ -34,7 +34,6 @@ func (run *Run) checkSize() error {
 		{"rounds", rounds, 500_000},
 		{"thresholds", len(run.Profile.Thresholds), 1000},
 		{"threshold evaluations", findings, 200_000},
-		{"key metrics", len(run.Profile.KeyMetrics), 1000},
 		{"incidents", len(run.Incidents), 10_000},
 		{"notes", len(run.Notes), 10_000},
 		{"benchmark cells", cells, maxCells},

@@ -67,8 +67,14 @@ type ThresholdResult struct {
 	Warn, Fail *float64
 }
 
-// Thresholds returns one entry for each threshold ID that was evaluated, in the order of
-// profiles.Metrics.
+// reportOrder is the order of the metrics in a report. Others follow in the order of the profile.
+var reportOrder = []string{
+	measure.Fsync, measure.BlockWrite, measure.LastChecksum, measure.WriteFullState, measure.WriteFullStateSync, measure.PublishAck,
+	measure.WorkloadBacklog, measure.WriteIOPS, measure.WriteThroughput, measure.PublishRate,
+	measure.Election, measure.Restart, measure.CrashRecovery, measure.IOStall,
+}
+
+// Thresholds returns one entry for each threshold ID that was evaluated, in report order.
 func (v Verdict) Thresholds() []ThresholdResult {
 	evaluated := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.ID == "" })
 	var all []ThresholdResult
@@ -83,9 +89,11 @@ func (v Verdict) Thresholds() []ThresholdResult {
 		}
 		all = append(all, t)
 	}
-	metrics := profiles.Metrics()
-	order := func(t ThresholdResult) uint { // unnamed metrics last
-		return uint(slices.IndexFunc(metrics, func(m profiles.Metric) bool { return m.ID == t.Metric }))
+	order := func(t ThresholdResult) int {
+		if i := slices.Index(reportOrder, t.Metric); i >= 0 {
+			return i
+		}
+		return len(reportOrder)
 	}
 	slices.SortStableFunc(all, func(a, b ThresholdResult) int { return cmp.Compare(order(a), order(b)) })
 	return all
@@ -93,7 +101,7 @@ func (v Verdict) Thresholds() []ThresholdResult {
 
 // Operation is the latency of one operation: a row of a report's latency table.
 type Operation struct {
-	profiles.Metric
+	ID, Title string
 	Percentiles
 	// Step and Measurement are the source of the row; both are zero if it was not measured.
 	// Of several variants of a step it is the one with the most severe finding.
@@ -104,31 +112,51 @@ type Operation struct {
 	Finding *Finding
 }
 
+// operations are the rows of the latency table.
+var operations = []struct {
+	id, title string
+	always    bool // it has a row even if it was not measured
+}{
+	{measure.Fsync, "fsync", true},
+	{measure.BlockWrite, "block write", true},
+	{measure.LastChecksum, "lastChecksum", true},
+	{measure.WriteFullState, "WriteFullState", true},
+	{measure.WriteFullStateSync, "WriteFullState in sync", false},
+	{measure.PublishAck, "publish ack", false},
+}
+
+// OperationTitle returns the title of a metric of the latency table, and "" for any other.
+func OperationTitle(id string) string {
+	for _, row := range operations {
+		if row.id == id {
+			return row.title
+		}
+	}
+	return ""
+}
+
+// IsOperation reports whether the metric with the given ID belongs in the latency table.
+func IsOperation(id string) bool { return OperationTitle(id) != "" }
+
 // Operations returns the four filestore operations, measured or not, and then WriteFullState
 // during a periodic sync and the publish ack if they were measured.
-func (d Document) Operations() []Operation {
-	required := []string{profiles.Fsync, profiles.BlockWrite, profiles.LastChecksum, profiles.WriteFullState}
-	var all []Operation
-	for _, metric := range profiles.Metrics() {
-		always := slices.Contains(required, metric.ID)
-		if !always && metric.ID != profiles.WriteFullStateSync && metric.ID != profiles.PublishAck {
-			continue
-		}
-		if op := d.operation(metric); always || op.Variants > 0 {
+func (d Document) Operations() (all []Operation) {
+	for _, row := range operations {
+		if op := d.operation(row.id); row.always || op.Variants > 0 {
 			all = append(all, op)
 		}
 	}
 	return all
 }
 
-func (d Document) operation(metric profiles.Metric) Operation {
-	op := Operation{Metric: metric}
-	findings := slices.DeleteFunc(slices.Clone(d.Verdict.Findings), func(f Finding) bool { return f.Metric != metric.ID })
+func (d Document) operation(id string) Operation {
+	op := Operation{ID: id, Title: OperationTitle(id)}
+	findings := slices.DeleteFunc(slices.Clone(d.Verdict.Findings), func(f Finding) bool { return f.Metric != id })
 	if len(findings) > 0 {
 		op.Finding = new(slices.MinFunc(findings, BySeverity))
 	}
 	for step, m := range d.Measurements() {
-		if step.Informative || profiles.MetricOf(step.Subject(m)).ID != metric.ID {
+		if step.Informative || m.ID != id {
 			continue
 		}
 		if op.Variants++; op.Variants == 1 || op.Finding != nil && op.Finding.Step == step.Title() {

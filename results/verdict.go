@@ -68,7 +68,7 @@ const (
 // Finding is the outcome of a threshold on one measurement, or of a rule about the run.
 type Finding struct {
 	// ID is the stable ID of the threshold, such as fsync.p99, and Metric that of the metric
-	// it was evaluated on (see profiles.Metrics). Both are empty for a rule about the run.
+	// it was evaluated on. Both are empty for a rule about the run.
 	ID        string              `json:"id,omitempty"`
 	Metric    string              `json:"metric,omitempty"`
 	Name      string              `json:"name"`            // the threshold's text, or the rule's name
@@ -144,8 +144,8 @@ type Verdict struct {
 	Informative []Finding `json:"informative,omitempty"`
 	// Skipped lists the thresholds that were not evaluated.
 	Skipped []string `json:"skipped,omitempty"`
-	// KeyMetrics are the profile's headline numbers.
-	KeyMetrics []KeyMetric `json:"key_metrics,omitempty"`
+	// OtherMetrics are the titled metrics without a threshold, other than those of the latency table.
+	OtherMetrics []MetricValue `json:"other_metrics,omitempty"`
 	// Capacity is set for a plan that measured every resource.
 	Capacity *Capacity `json:"capacity,omitempty"`
 	// FirstTouch lists the measurements whose first round was slower. It does not affect the
@@ -172,14 +172,14 @@ func (v Verdict) Measured() Status {
 	return status
 }
 
-// KeyMetric is a headline number about the volume.
-type KeyMetric struct {
+// MetricValue is a statistic of a metric over all its rounds.
+type MetricValue struct {
+	ID    string       `json:"id"` // as a threshold would have it, such as meta_snapshot.max
 	Title string       `json:"title"`
 	Value float64      `json:"value"` // base unit
 	Unit  measure.Unit `json:"unit"`
 	// AtLeast reports that Value is a lower bound, because operations timed out.
-	AtLeast  bool     `json:"at_least,omitempty"`
-	Required *float64 `json:"required,omitempty"` // by the workload or a threshold, if any
+	AtLeast bool `json:"at_least,omitempty"`
 }
 
 // ChangePoint is the time from which a volume stayed slower until the end of the run.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"storebench/internal/cmderr"
-	"storebench/profiles"
 	"storebench/results"
 )
 
@@ -40,7 +39,7 @@ func exitCode(err error) int {
 		return int(code)
 	case errors.Is(err, cmderr.ErrInterrupted):
 		return exitInterrupted
-	case cmderr.IsUsage(err), errors.As(err, new(*profiles.ThresholdError)):
+	case cmderr.IsUsage(err):
 		return exitUsage
 	}
 	return exitTool

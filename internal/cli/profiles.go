@@ -49,10 +49,9 @@ func newShowProfile() *cobra.Command {
 	f := &checkFlags{}
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
-		Long: `Print a complete profile as YAML, including what it inherits. Workload and
-server flags replace its workload. Save the output, edit it, and pass the file
-to --profile. For a few changes, write a file with "extends: raft" and only the
-keys that differ.
+		Long: `Print a profile as YAML. Workload and server flags replace its workload. Save
+the output, edit it, and pass the file to --profile. For a few changes, write a
+file with "extends: raft" and only the keys that differ.
 
 Guide: docs/configuration.md`,
 		Example: `  storebench profiles show raft > mine.yaml
@@ -92,7 +91,7 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 		}
 	}
 	if p.Workload == original.Workload {
-		return source.Standalone()
+		return source.Text, nil
 	}
 	if slices.Contains(profiles.Names(), p.Name) { // a built-in name and version identify the original workload
 		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original.ID())

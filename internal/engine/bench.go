@@ -83,7 +83,7 @@ func (b *Bench) newJob(req *Request) (*job, error) {
 // workload and a step for each probe.
 func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
 	profile := *o.Profile
-	profile.Name, profile.Description, profile.Thresholds, profile.KeyMetrics = "bench", "probes over a matrix of parameters", nil, nil
+	profile.Name, profile.Description, profile.Thresholds = "bench", "probes over a matrix of parameters", nil
 	profile.Version, profile.Hash, profile.Changed = 0, "", false
 	profile.Planned, profile.Soak, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
 	o.Profile = &profile
@@ -233,7 +233,7 @@ func (b *Bench) parameters(o Options, s stepSpec, unused map[string]string) (set
 
 // cells returns a probe's operation, and a step for each combination of its values.
 func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.BenchOp, []*runner.Step, error) {
-	op := results.BenchOp{Probe: s.Probe, Metric: b.Metric}
+	op := results.BenchOp{Probe: s.Probe, ID: s.probe.Info().Operation, Metric: b.Metric}
 	set, given, err := b.parameters(o, s, unused)
 	if err != nil {
 		return op, nil, err

@@ -62,7 +62,7 @@ func (d *capacityDriver) measureLoad(ctx context.Context, r *runner.Runner, rate
 	profile.Workload.EraseRate *= rate / profile.Workload.Rate
 	profile.Workload.Rate, o.Profile = rate, &profile
 	spec, err := newStepSpec(profiles.Step{
-		Name: results.LoadStep, Probe: profiles.WorkloadProbe, Rounds: 1, Informative: true,
+		Name: "load", Probe: "workload", Rounds: 1, Informative: true,
 		Duration: profiles.Duration(3 * time.Second),
 	})
 	if err != nil {

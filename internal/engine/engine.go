@@ -71,8 +71,9 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 		},
 		result: &results.Run{
 			Tool: req.Tool, Host: req.Host, StartAt: req.StartAt, Seed: req.Seed, Labels: req.Labels, Profile: profile,
-			Semaphore: results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion, Fixed: req.hasFixedSemaphore()},
-			Skipped:   p.skipped, NotApplicable: p.notApplicable, Notes: slices.Concat(req.Notes, p.notes),
+			Semaphore:      results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion, Fixed: req.hasFixedSemaphore()},
+			SkippedMetrics: skippedMetrics(req.Options, p.skipped),
+			Skipped:        p.skipped, NotApplicable: p.notApplicable, Notes: slices.Concat(req.Notes, p.notes),
 		},
 	}
 }
@@ -81,7 +82,7 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 const smallerWorkloadHint = "a smaller workload, --min-free"
 
 // canonicalProfile validates the profile of a run that has thresholds. It returns a copy whose
-// thresholds and key metrics are in canonical form.
+// thresholds all apply.
 func canonicalProfile(o Options) (p profiles.Profile, err error) {
 	if err := checkConcurrency(o); err != nil {
 		return p, err
@@ -91,9 +92,6 @@ func canonicalProfile(o Options) (p profiles.Profile, err error) {
 	}
 	p = *o.Profile
 	p.Changed = p.Changed || o.changesProfile()
-	if p.Thresholds, err = checkThresholds(p.Thresholds); err != nil {
-		return p, err
-	}
-	p.KeyMetrics, err = checkKeyMetrics(p.KeyMetrics)
+	p.Thresholds, err = applicableThresholds(o)
 	return p, err
 }

@@ -201,6 +201,7 @@ func newStep(o Options, s stepSpec, scale float64, values map[string]string, nam
 		Name: s.Name, Probe: s.Probe, Labels: labels, Parameters: parameters,
 		Topic: info.Topic, Load: probes.DescribeLoad(probe), Raft: info.Raft, Loop: probes.LoopOf(probe), Semaphore: semaphore,
 		Writers:     writers,
+		Metrics:     info.Expected(),
 		Informative: s.Informative, Background: s.Background, Note: semaphoreNote(s.Step, o.CPUs),
 		Rounds: rounds, Duration: duration, Warmup: scaleDuration(s.Warmup, min(scale, 1)),
 	}}, nil

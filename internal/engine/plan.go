@@ -194,14 +194,12 @@ func (p *plan) peerSteps() []string {
 	return names
 }
 
-// Validate returns a usage error if a profile has an invalid probe, parameter, threshold or key metric.
+// Validate returns a usage error if a profile has an invalid probe, parameter or threshold.
 func Validate(p *profiles.Profile) error {
-	if _, err := checkThresholds(p.Thresholds); err != nil {
+	o := Options{Profile: p, CPUs: 1}
+	if _, err := newPlan(o); err != nil {
 		return err
 	}
-	if _, err := checkKeyMetrics(p.KeyMetrics); err != nil {
-		return err
-	}
-	_, err := newPlan(Options{Profile: p, CPUs: 1})
+	_, err := applicableThresholds(o)
 	return err
 }

@@ -22,8 +22,7 @@ func (o Options) changesProfile() bool {
 
 // thresholdTexts returns the level and canonical text of each threshold.
 func thresholdTexts(thresholds []profiles.Threshold) (texts []string) {
-	checked, _ := checkThresholds(thresholds) // canonicalProfile reports the error
-	for _, t := range checked {
+	for _, t := range thresholds {
 		texts = append(texts, string(t.Level)+" "+t.Text)
 	}
 	return texts

@@ -26,7 +26,7 @@ func TestChangesProfile(t *testing.T) {
 		{"--skip", func(_ *testing.T, o *Options) { o.Skip = []string{"recovery"} }, true},
 		{"--allow-live", func(_ *testing.T, o *Options) { o.AllowLive = true }, true},
 		{"--threshold", func(t *testing.T, o *Options) {
-			o.Profile.Thresholds = append(o.Profile.Thresholds, mustParseThreshold(t, "block-write mean < 1ms"))
+			o.Profile.Thresholds = append(o.Profile.Thresholds, mustParseThreshold(t, "block_write.mean < 1ms"))
 		}, true},
 		{"threshold removed", func(_ *testing.T, o *Options) { o.Profile.Thresholds = o.Profile.Thresholds[1:] }, true},
 		{"--rate", func(t *testing.T, o *Options) {

@@ -9,7 +9,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/profiles"
-	"storebench/results"
 )
 
 // isSelected reports whether --probe and --skip include s.
@@ -50,29 +49,6 @@ func checkGlobs(o Options) error {
 		}
 	}
 	return nil
-}
-
-// allSteps returns the steps of the profile with their parameters, including those that --probe
-// and --skip exclude.
-func allSteps(o Options) ([]results.Step, error) {
-	var steps []results.Step
-	for _, step := range o.Profile.Steps {
-		s, err := newStepSpec(step)
-		if err != nil {
-			return nil, err
-		}
-		variants, err := expand(o, s, 1)
-		if err != nil {
-			return nil, fmt.Errorf("step %s: %w", step.Name, err)
-		}
-		if s.notApplicable(o, variants) {
-			continue
-		}
-		for _, v := range variants {
-			steps = append(steps, v.Step)
-		}
-	}
-	return steps, nil
 }
 
 // checkConcurrency rejects a --concurrency that a selected step would raise in order to have

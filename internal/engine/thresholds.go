@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Criteria are the user's changes to what a profile requires.
@@ -26,93 +26,160 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	if err := ApplyWorkload(&profile.Workload, c.Workload); err != nil {
 		return err
 	}
-	profile.Resolve()
-	if req.Original != nil { // a condition alone is not a change
-		req.Original.Resolve()
-	}
-	supported, notes := supportedThresholds(profile.Thresholds, req.Server)
-	req.Notes = append(req.Notes, notes...)
-	profile.Thresholds, err = checkThresholds(supported)
-	if err != nil || len(c.Thresholds) == 0 && c.MemoryLimit == "" {
+	if profile.Thresholds, err = applicableThresholds(req.Options); err != nil {
 		return err
 	}
-	steps, err := allSteps(req.Options)
+	profile.Resolve()
+	if original := req.Original; original != nil { // a condition alone is not a change
+		if original.Thresholds, err = applicableThresholds(Options{Profile: original, CPUs: req.CPUs}); err != nil {
+			return err
+		}
+		original.Resolve()
+	}
+	steps, err := evaluatedVariants(req.Options, profile.Steps)
 	if err != nil {
 		return err
 	}
-	added := c.Thresholds
+	supported, notes := supportedThresholds(profile.Thresholds, steps, req.Server)
+	req.Notes = append(req.Notes, notes...)
+
+	added, measured := c.Thresholds, expectedMetrics(steps)
 	if c.MemoryLimit != "" {
-		if !slices.ContainsFunc(steps, func(s results.Step) bool { return s.Probe == "catchup" }) {
+		if !hasMetric(measured, measure.CatchupMemory) {
 			return cmderr.Usagef("--memory-limit: expected a --profile with the catchup probe, such as incident-catchup")
 		}
-		added = append(slices.Clone(added), "catchup.peak value < "+c.MemoryLimit)
+		added = append(slices.Clone(added), measure.CatchupMemory+" < "+c.MemoryLimit)
 	}
-	profile.Thresholds, err = WithThresholds(profile.Thresholds, added, steps)
+	profile.Thresholds, err = overrideThresholds(supported, added, measured)
 	profile.Resolve() // for thresholds that are relative to the demand
 	return err
 }
 
 // WithThresholds applies the values of --threshold to the thresholds of a run with the given steps.
 func WithThresholds(thresholds []profiles.Threshold, overrides []string, steps []results.Step) ([]profiles.Threshold, error) {
-	thresholds, err := checkThresholds(thresholds)
-	if err != nil {
-		return nil, err
-	}
-	var evaluated []profiles.Step
+	var measured []measure.Metric
 	for _, s := range steps {
 		if !s.Informative {
-			evaluated = append(evaluated, profiles.Step{Name: s.Name, Probe: s.Probe, Set: s.Parameters})
+			measured = append(measured, s.Metrics...)
 		}
 	}
+	return overrideThresholds(thresholds, overrides, measured)
+}
+
+// overrideThresholds applies the values of --threshold, which replace or add to thresholds.
+func overrideThresholds(thresholds []profiles.Threshold, overrides []string, measured []measure.Metric) ([]profiles.Threshold, error) {
 	for _, text := range overrides {
-		if thresholds, err = withThreshold(thresholds, text, evaluated); err != nil {
+		t, err := profiles.ParseThreshold(text)
+		if err == nil {
+			err = t.Check(measured)
+		}
+		if err != nil {
 			return nil, cmderr.Usagef("--threshold %q: %w", text, err)
 		}
+		t.Rationale = "set with --threshold"
+		thresholds = profiles.Override(thresholds, t)
 	}
 	return thresholds, nil
 }
 
-// withThreshold applies one value of --threshold, which replaces or adds to thresholds.
-func withThreshold(thresholds []profiles.Threshold, text string, steps []profiles.Step) ([]profiles.Threshold, error) {
-	t, err := profiles.ParseOverride(text)
+// applicableThresholds returns the profile's thresholds without those that are inherited and not
+// measured, and those whose metric does not exist for this workload. Any other that is not measured is
+// an error. One that only a parameter flag keeps from being measured stays, so that the run cannot pass.
+func applicableThresholds(o Options) ([]profiles.Threshold, error) {
+	var active, inactive []profiles.Step
+	for _, s := range o.Profile.Steps {
+		if s.When.Holds(o.Profile.Workload) {
+			active = append(active, s)
+		} else {
+			inactive = append(inactive, s)
+		}
+	}
+	withFlags, err := evaluatedVariants(o, active)
 	if err != nil {
 		return nil, err
 	}
-	t.Threshold.Rationale = "set with --threshold"
-	if t.Metric == "" { // the long form may omit the probe's metric
-		if t.Threshold, err = checkThreshold(t.Threshold); err != nil {
-			return nil, err
+	// A step may be valid only with the flags, or only with the workload of its condition.
+	o.Set, o.Semaphores = nil, nil
+	asWritten, _ := evaluatedVariants(o, active)
+	otherWorkloads, _ := evaluatedVariants(o, inactive)
+
+	measured := expectedMetrics(slices.Concat(withFlags, asWritten))
+	declared := slices.Concat(withFlags, otherWorkloads)
+	kept := make([]profiles.Threshold, 0, len(o.Profile.Thresholds))
+	for _, t := range o.Profile.Thresholds {
+		_, _, isDeclared := findMetric(declared, t.Metric)
+		optional := t.Inherited || isDeclared
+		if optional && !hasMetric(measured, t.Metric) {
+			continue
 		}
-	}
-	if thresholds, err = t.Apply(thresholds, steps); err != nil {
-		return nil, err
-	}
-	for i := range thresholds {
-		if thresholds[i], err = checkThreshold(thresholds[i]); err != nil {
-			return nil, err
+		if err := t.Check(measured); err != nil {
+			return nil, cmderr.Usagef("threshold %q: %w", t, err)
 		}
+		kept = append(kept, t)
 	}
-	return thresholds, nil
+	return kept, nil
 }
 
-// checkThresholds rejects thresholds with an unknown probe, metric, label or unit. It returns them
-// with default metrics filled in and label values in canonical form.
-func checkThresholds(thresholds []profiles.Threshold) ([]profiles.Threshold, error) {
-	checked := make([]profiles.Threshold, 0, len(thresholds))
-	for _, threshold := range thresholds {
-		full, err := checkThreshold(threshold)
-		if err != nil {
-			return nil, cmderr.Usagef("threshold %q: %w", threshold, err)
+// evaluatedVariants describes each variant of those steps that are not informative, whether they are selected or not.
+func evaluatedVariants(o Options, steps []profiles.Step) (all []probes.Info, err error) {
+	for _, step := range steps {
+		if step.Informative {
+			continue
 		}
-		checked = append(checked, full)
+		spec, err := newStepSpec(step)
+		if err != nil {
+			return all, err
+		}
+		variants, err := expand(o, spec, 1)
+		if err != nil {
+			return all, fmt.Errorf("step %s: %w", step.Name, err)
+		}
+		for _, v := range variants {
+			all = append(all, v.Info())
+		}
 	}
-	return checked, nil
+	return all, nil
+}
+
+// skippedMetrics returns the IDs of the metrics that the named steps would have measured for the verdict.
+func skippedMetrics(o Options, names []string) (ids []string) {
+	skipped := slices.DeleteFunc(slices.Clone(o.Profile.Steps), func(s profiles.Step) bool { return !slices.Contains(names, s.Name) })
+	variants, _ := evaluatedVariants(o, skipped) // applicableThresholds reports the error
+	for _, m := range expectedMetrics(variants) {
+		ids = append(ids, m.ID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func expectedMetrics(steps []probes.Info) (all []measure.Metric) {
+	for _, info := range steps {
+		all = append(all, info.Expected()...)
+	}
+	return all
+}
+
+func hasMetric(metrics []measure.Metric, id string) bool {
+	return slices.ContainsFunc(metrics, func(m measure.Metric) bool { return m.ID == id })
+}
+
+// findMetric returns the first step that declares a metric with the given ID, absent or not, and
+// its name for it.
+func findMetric(steps []probes.Info, id string) (step probes.Info, name string, found bool) {
+	for _, info := range steps {
+		for _, m := range info.Metrics {
+			if info.MetricID(m) == id {
+				return info, m.Name, true
+			}
+		}
+	}
+	return probes.Info{}, "", false
 }
 
 // supportedThresholds drops the thresholds that cannot be evaluated with server, with a note for each.
-func supportedThresholds(thresholds []profiles.Threshold, server Server) (kept []profiles.Threshold, notes []string) {
+func supportedThresholds(thresholds []profiles.Threshold, steps []probes.Info, server Server) (kept []profiles.Threshold, notes []string) {
 	for _, threshold := range thresholds {
-		reason := server.unsupportedReason(threshold)
+		reason := server.unsupportedReason(threshold, steps)
 		if reason == "" {
 			kept = append(kept, threshold)
 			continue
@@ -124,69 +191,19 @@ func supportedThresholds(thresholds []profiles.Threshold, server Server) (kept [
 
 // unsupportedReason returns why a threshold cannot be evaluated with s, or "". For example, a quiet log
 // proves nothing about pauses shorter than those that the server logs.
-func (s Server) unsupportedReason(threshold profiles.Threshold) string {
+func (s Server) unsupportedReason(threshold profiles.Threshold, steps []probes.Info) string {
+	step, metric, _ := findMetric(steps, threshold.Metric)
 	switch {
 	case s.Program == "":
 		return ""
-	case threshold.Value < probes.MinLoggedPause.Seconds() && usesMetric(threshold, func(i probes.Info) []string { return i.LogMetrics }):
+	case threshold.Value < probes.MinLoggedPause.Seconds() && slices.Contains(step.LogMetrics, metric):
 		return fmt.Sprintf("nats-server logs only pauses of %v or longer; shorter ones need the embedded server", probes.MinLoggedPause)
-	case s.PicksSuccessor && (threshold.Metric == probes.LeadersMoved || threshold.Metric == probes.SteppedDown):
+	case s.PicksSuccessor && (metric == probes.LeadersMoved || metric == probes.SteppedDown):
 		return fmt.Sprintf("nats-server %s ignores the preferred leader, so leader transfer cannot be timed", s.Version)
-	case s.NoRaftz && usesMetric(threshold, func(i probes.Info) []string { return i.RaftzMetrics }):
+	case s.NoRaftz && slices.Contains(step.RaftzMetrics, metric):
 		return fmt.Sprintf("nats-server %s has no /raftz endpoint to report Raft progress", s.Version)
 	}
 	return ""
-}
-
-// usesMetric reports whether a threshold is on one of the metrics that the function selects.
-func usesMetric(threshold profiles.Threshold, metrics func(probes.Info) []string) bool {
-	probe, err := probes.New(threshold.Probe)
-	return err == nil && slices.Contains(metrics(probe.Info()), threshold.Metric)
-}
-
-// checkThreshold is checkThresholds for one threshold.
-func checkThreshold(threshold profiles.Threshold) (profiles.Threshold, error) {
-	threshold, metric, err := checkSelector(threshold, threshold.Title)
-	if err != nil {
-		return threshold, err
-	}
-	threshold.Text = threshold.String() // a result file is rejected if the text and the fields differ
-	return threshold, threshold.CheckUnit(metric.Unit)
-}
-
-// checkKeyMetrics validates and completes key metrics as checkThresholds does thresholds.
-func checkKeyMetrics(keyMetrics []profiles.KeyMetric) ([]profiles.KeyMetric, error) {
-	var checked []profiles.KeyMetric
-	for _, m := range keyMetrics {
-		selector, _, err := checkSelector(m.Selector, m.Title)
-		if err != nil {
-			return nil, cmderr.Usagef("key metric %q: %w", m.Title, err)
-		}
-		m.Selector = selector
-		checked = append(checked, m)
-	}
-	return checked, nil
-}
-
-// checkSelector validates the probe, metric and labels of a threshold or key metric, and the
-// placeholders in its title.
-func checkSelector(threshold profiles.Threshold, title string) (profiles.Threshold, probes.Metric, error) {
-	probe, err := probes.New(threshold.Probe)
-	if err != nil {
-		return threshold, probes.Metric{}, fmt.Errorf("%w%s", err, didYouMean(threshold.Probe, probes.Names()))
-	}
-	metric, err := lookupMetric(probe.Info(), threshold.Metric)
-	if err != nil {
-		return threshold, metric, err
-	}
-	threshold.Metric = metric.Name
-	for _, name := range profiles.Placeholders(title) {
-		if _, has := probes.Value(probe, name); !has {
-			return threshold, metric, fmt.Errorf("%w parameter %q of probe %s in the title %q", probes.ErrUnknown, name, threshold.Probe, title)
-		}
-	}
-	threshold.Labels, err = canonicalLabels(threshold.Labels, probe)
-	return threshold, metric, err
 }
 
 // lookupMetric returns the probe's metric with the given name, or its first if name is empty.
@@ -203,27 +220,4 @@ func lookupMetric(info probes.Info, name string) (probes.Metric, error) {
 	}
 	return probes.Metric{}, fmt.Errorf("%w metric %q of probe %s%s (available: %s)",
 		probes.ErrUnknown, name, info.Name, didYouMean(name, known), strings.Join(known, ", "))
-}
-
-// canonicalLabels normalizes label values, so that {size=2KiB} equals {size=2048B}.
-func canonicalLabels(labels map[string]string, probe probes.Probe) (map[string]string, error) {
-	canonical := maps.Clone(labels)
-	for name, value := range labels {
-		if name == "step" || strings.ContainsAny(value, "*?[") {
-			continue
-		}
-		if _, has := probes.Value(probe, name); !has {
-			var known []string
-			for _, p := range probes.Parameters(probe) {
-				known = append(known, p.Name)
-			}
-			return nil, fmt.Errorf("%w label %q of probe %s%s (available: step, %s)",
-				probes.ErrUnknown, name, probe.Info().Name, didYouMean(name, known), strings.Join(slices.Sorted(slices.Values(known)), ", "))
-		}
-		var err error
-		if canonical[name], err = probes.Canonical(probe, name, value); err != nil {
-			return nil, err
-		}
-	}
-	return canonical, nil
 }

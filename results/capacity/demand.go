@@ -48,7 +48,7 @@ func stepDemand(run *results.Run, step results.Step) results.Demand {
 // maxWriteIOPS returns the volume's write IOPS at saturation, or 0 if no step measured them.
 func maxWriteIOPS(run *results.Run) float64 {
 	for step, m := range run.Measurements() {
-		if profiles.MetricOf(step.Subject(m)).ID == profiles.WriteIOPS {
+		if m.ID == measure.WriteIOPS {
 			return medianValue(step, m.Metric)
 		}
 	}

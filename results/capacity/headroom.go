@@ -22,11 +22,11 @@ type rateResource struct {
 // rateResources returns the resources that limit a workload. With sync always, real servers decide the
 // rate instead of IOPS, because they share more fsyncs as the volume gets busier.
 func rateResources(w profiles.Workload, demand results.Demand) []rateResource {
-	throughput := rateResource{results.Throughput, profiles.WriteThroughput, demand.Throughput}
+	throughput := rateResource{results.Throughput, measure.WriteThroughput, demand.Throughput}
 	if w.SyncAlways() {
-		return []rateResource{throughput, {results.SyncedMessages, profiles.PublishRate, w.Rate}}
+		return []rateResource{throughput, {results.SyncedMessages, measure.PublishRate, w.Rate}}
 	}
-	return []rateResource{{results.WriteIOPS, profiles.WriteIOPS, demand.WriteIOPS}, throughput}
+	return []rateResource{{results.WriteIOPS, measure.WriteIOPS, demand.WriteIOPS}, throughput}
 }
 
 // Headrooms returns the headroom of each resource whose demand and capacity were measured, the scarcest

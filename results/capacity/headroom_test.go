@@ -13,6 +13,9 @@ import (
 	"storebench/results/measure"
 )
 
+// defaultDemand is about what the default workload needs: 440 IOPS, and 10 MB/s during writeback.
+var defaultDemand = runtest.Demand{IOPS: 440, RequestedIOPS: 440, Written: 2.24e6, Buffered: 2.24e6}
+
 // capacityRun returns a plan with the capacity thresholds of the default profile. A value of 0 was not measured.
 func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput, synced float64) *results.Run {
 	t.Helper()
@@ -21,27 +24,24 @@ func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput
 		t.Fatal(err)
 	}
 	change(&p.Workload)
+	p.Resolve()
 	run := &results.Run{Profile: profiles.Profile{Workload: p.Workload}, Plan: &results.Plan{}}
 	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<40, 1<<39
-	add := func(probe, metric string, unit measure.Unit, x float64, fail, warn string) {
+	runtest.AddDemand(run, defaultDemand)
+	add := func(id string, unit measure.Unit, x float64) {
 		if x == 0 {
 			return
 		}
-		m := measure.Measurement{Metric: metric, Unit: unit, Rounds: runtest.Values(x, 1.01*x, 0.99*x)}
-		if unit == measure.Seconds {
-			m.Rounds = runtest.Repeat(3, runtest.Latencies(runtest.Ops(int(x), ms)))
-			for i := range m.Rounds {
-				m.Rounds[i].Elapsed = 1
+		runtest.AddScalar(run, id, unit, x)
+		for _, threshold := range p.Thresholds {
+			if threshold.Metric == id {
+				run.Profile.Thresholds = append(run.Profile.Thresholds, threshold)
 			}
 		}
-		run.Steps = append(run.Steps, results.Step{Name: probe + "-max", Probe: probe, Parameters: map[string]string{"mode": "closed"}, Measurements: []measure.Measurement{m}})
-		run.Profile.Thresholds = append(run.Profile.Thresholds,
-			runtest.Threshold(t, probe+"."+metric+fail, profiles.LevelFail), runtest.Threshold(t, probe+"."+metric+warn, profiles.LevelWarn))
 	}
-	add("write-iops", "iops", measure.PerSecond, iops, " value > 0.5x", " value > 1x")
-	add("fsync", "throughput", measure.BytesPerSecond, throughput, " value > 1x", " value > 3.5x")
-	add("block-write", "store", measure.Seconds, synced, " rate > 1x", " rate > 2x")
-	run.Profile.Resolve(false)
+	add(measure.WriteIOPS, measure.PerSecond, iops)
+	add(measure.WriteThroughput, measure.BytesPerSecond, throughput)
+	add(measure.PublishRate, measure.PerSecond, synced)
 	return run
 }
 
@@ -49,12 +49,7 @@ func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput
 func unchanged(*profiles.Workload) {}
 
 func TestHeadroom(t *testing.T) {
-	consumers := func(n int) func(*profiles.Workload) { return func(w *profiles.Workload) { w.Consumers = n } }
-	synced := func(rate float64) func(*profiles.Workload) {
-		return func(w *profiles.Workload) {
-			w.Rate, w.Streams, w.Consumers, w.Replicas, w.Sync = rate, 1, 1, 1, "always"
-		}
-	}
+	synced := func(w *profiles.Workload) { w.Rate, w.Sync = 100, "always" }
 	for _, tt := range []struct {
 		name     string
 		run      *results.Run
@@ -64,18 +59,103 @@ func TestHeadroom(t *testing.T) {
 	}{
 		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, results.WriteIOPS, 6.8},
 		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, results.WriteIOPS, 1.14},
-		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, results.WriteIOPS, 0.68},
-		{"500 IOPS, 150 consumers", capacityRun(t, consumers(150), 500, 125e6, 0), results.Fail, results.WriteIOPS, 0.33},
-		{"500 IOPS, 300 consumers", capacityRun(t, consumers(300), 500, 125e6, 0), results.Fail, results.WriteIOPS, 0.25},
+		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Fail, results.WriteIOPS, 0.68},
 		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, results.Throughput, 1.19},
-		{"32 fsync/s for 100 msg/s", capacityRun(t, synced(100), 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.32},
-		{"32 fsync/s for 50 msg/s", capacityRun(t, synced(50), 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.64},
-		{"too full", capacityRun(t, func(w *profiles.Workload) { w.Stored = 1 << 39 }, 3000, 125e6, 0), results.Warn, results.Space, 1.5},
-		{"too small", capacityRun(t, func(w *profiles.Workload) { w.Stored = 1 << 40 }, 3000, 125e6, 0), results.Fail, results.Space, 0.75},
+		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.32},
+		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, results.SyncedMessages, 1.5},
 	} {
 		v := evaluate.Run(tt.run)
-		if h := v.Headroom; v.Status != tt.status || h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
-			t.Errorf("%s: %v with %+v, want %v with %g× %s", tt.name, v.Status, h, tt.status, tt.ratio, tt.resource)
+		if h := v.Headroom; h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
+			t.Errorf("%s: %+v, want %g× %s", tt.name, h, tt.ratio, tt.resource)
+		}
+		if v.Status != tt.status {
+			t.Errorf("%s: %v, want %v", tt.name, v.Status, tt.status)
+		}
+	}
+}
+
+func TestDemand(t *testing.T) {
+	const device, process = measure.SourceDevice, measure.SourceProcess
+	for _, tt := range []struct {
+		name, source, fraction string
+		delivered              float64 // write IOPS at saturation
+		want                   results.Demand
+	}{
+		{"device counters", device, "1", 3000, results.Demand{WriteIOPS: 400, Source: device, Fraction: 1}},
+		{"no visible device", process, "1", 3000, results.Demand{WriteIOPS: 400, Source: process, Fraction: 1}},
+		{"saturated", device, "1", 420, results.Demand{WriteIOPS: 900, Source: process, Fraction: 1}},
+		{"a fraction that does not saturate", device, "0.25", 420, results.Demand{WriteIOPS: 400, Source: device, Fraction: .25, LimitedBy: "cpu"}},
+		{"a fraction that saturates", device, "0.25", 110, results.Demand{WriteIOPS: 900, Source: process, Fraction: .25, LimitedBy: "cpu"}},
+	} {
+		run := &results.Run{}
+		step := runtest.AddDemand(run, runtest.Demand{IOPS: 400, RequestedIOPS: 900, Written: 2e6, Source: tt.source})
+		step.Parameters = map[string]string{"fraction": tt.fraction, "limited-by": "cpu"}
+		runtest.AddScalar(run, measure.WriteIOPS, measure.PerSecond, tt.delivered)
+		tt.want.MeanThroughput, tt.want.Throughput = 2e6, 2e6
+		if got := capacity.Demand(run); *got != tt.want {
+			t.Errorf("%s: %+v, want %+v", tt.name, *got, tt.want)
+		}
+	}
+}
+
+// The volume has 1 TiB, of which half is free.
+func TestStoredAgainstFreeSpace(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		stored   measure.Size
+		liveData bool
+		want     results.Status
+	}{
+		{"fits", 100 << 30, false, results.Pass},
+		{"above the free space", 600 << 30, false, results.Fail},
+		{"already on the volume", 600 << 30, true, results.Pass},
+		{"above the size of the volume", 2 << 40, true, results.Fail},
+	} {
+		run := capacityRun(t, func(w *profiles.Workload) { w.Stored = tt.stored }, 3000, 125e6, 0)
+		run.LiveData = tt.liveData
+		if got := evaluate.Run(run).Status; got != tt.want {
+			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+// What a volume delivered before it hung is not its capacity, and more IOPS would not help it.
+func TestHungRunHasNoHeadroom(t *testing.T) {
+	for _, hung := range []bool{false, true} {
+		run := capacityRun(t, unchanged, 100, 125e6, 0)
+		run.Volume.Device.Name = "vdb"
+		if hung {
+			run.Incidents = []results.Incident{{Kind: results.Stalled}}
+		}
+		v := evaluate.Run(run)
+		if v.Status != results.Fail {
+			t.Errorf("hung %v: %v, want fail", hung, v.Status)
+		}
+		if (v.Headroom == nil) != hung || (v.Demand == nil) != hung {
+			t.Errorf("hung %v: headroom %+v, demand %+v", hung, v.Headroom, v.Demand)
+		}
+		if fix := v.Problems()[0].Advice(); strings.Contains(fix, "IOPS") == hung {
+			t.Errorf("hung %v: fix %q", hung, fix)
+		}
+	}
+}
+
+func TestRelativeThresholdsNeedDemand(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*results.Run)
+	}{
+		{"no workload step", func(run *results.Run) { run.Steps = run.Steps[1:] }},
+		{"the step measured nothing", func(run *results.Run) { run.Steps[0].Measurements = nil }},
+		{"the step is informative", func(run *results.Run) { run.Steps[0].Informative = true }},
+		{"the step was skipped", func(run *results.Run) {
+			run.Steps, run.Skipped, run.SkippedMetrics = run.Steps[1:], []string{"workload"}, []string{measure.WorkloadIOPS}
+		}},
+	} {
+		run := capacityRun(t, unchanged, 1e6, 1e10, 0)
+		tt.change(run)
+		if v := evaluate.Run(run); v.Status != results.Inconclusive || v.Headroom != nil {
+			t.Errorf("%s: %v with headroom %+v, want inconclusive without", tt.name, v.Status, v.Headroom)
 		}
 	}
 }
@@ -98,8 +178,8 @@ func TestLimits(t *testing.T) {
 	}{
 		// At 3.5 times 10.08 kB/s per message, and with 43 consumers that cannot use more than 430 IOPS.
 		{"gp3", 3000, 125e6, results.Capacity{Rate: 3500, RecommendedRate: 2400, Bottleneck: results.Throughput, Consumers: 290}},
-		// Two state writes per message.
-		{"150 IOPS", 150, 125e6, results.Capacity{Rate: 74, RecommendedRate: 52, Bottleneck: results.WriteIOPS, Consumers: 14}},
+		// The whole workload shrinks in proportion.
+		{"150 IOPS", 150, 125e6, results.Capacity{Rate: 340, RecommendedRate: 230, Bottleneck: results.WriteIOPS, Consumers: 14}},
 	} {
 		c := evaluate.Run(capacityRun(t, unchanged, tt.iops, tt.throughput, 0)).Capacity
 		if got := (results.Capacity{Rate: c.Rate, RecommendedRate: c.RecommendedRate, Bottleneck: c.Bottleneck, Consumers: c.Consumers}); got != tt.want {

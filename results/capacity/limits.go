@@ -69,15 +69,13 @@ func roundDown(x float64) float64 {
 	return math.Floor(x/unit) * unit
 }
 
-// electableGroups returns how many Raft groups can vote within an election timeout, as estimated
-// by the largest election storm.
+// electableGroups returns how many Raft groups can vote within an election timeout, or 0 if no step
+// estimated that. Of several steps, the last counts.
 func electableGroups(run *results.Run) (groups float64) {
-	largest := 0.0
 	for _, step := range run.Steps {
-		size, _ := results.ParseQuantity(step.Parameters["groups"])
-		estimates := results.FiniteStats(profiles.Stat{Name: profiles.StatValue}, step.RoundsOf("groups_elected"))
-		if len(estimates) > 0 && size > largest {
-			largest, groups = size, measure.Median(estimates)
+		estimates := results.FiniteStats(profiles.Stat{Name: profiles.StatValue}, step.ByID(measure.ElectableGroups).Rounds)
+		if len(estimates) > 0 {
+			groups = measure.Median(estimates)
 		}
 	}
 	return groups
@@ -87,14 +85,16 @@ func electableGroups(run *results.Run) (groups float64) {
 // run extrapolated to its workload, the speed is consistent with that.
 func recoverySpeed(run *results.Run) float64 {
 	value := profiles.Stat{Name: profiles.StatValue}
-	for step, m := range run.Measurements() {
+	for _, m := range run.Measurements() {
 		times := results.FiniteStats(value, m.Rounds)
-		if profiles.MetricOf(step.Subject(m)).ID == profiles.CrashRecovery && len(times) > 0 {
+		if m.ID == measure.CrashRecovery && len(times) > 0 {
 			return float64(run.Profile.Workload.Stored) / slices.Max(times)
 		}
 	}
-	if speeds := results.FiniteStats(value, run.Step("crash-recovery").RoundsOf("throughput")); len(speeds) > 0 {
-		return slices.Min(speeds)
+	for _, step := range run.Steps {
+		if speeds := results.FiniteStats(value, step.ByID(measure.CrashRecoverySpeed).Rounds); len(speeds) > 0 {
+			return slices.Min(speeds)
+		}
 	}
 	return 0
 }

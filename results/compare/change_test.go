@@ -110,8 +110,8 @@ func TestDirection(t *testing.T) {
 		{measure.Seconds, nil, Worse},
 		{measure.BytesPerSecond, nil, Better},
 		{measure.Count, nil, Changed},
-		{measure.Count, []string{"disk.write value < 30"}, Worse},
-		{measure.Bytes, []string{"disk.write value > 3B"}, Better},
+		{measure.Count, []string{"disk_write < 30"}, Worse},
+		{measure.Bytes, []string{"disk_write > 3B"}, Better},
 	} {
 		side := func(id string, values ...float64) []Source {
 			run := runtest.New(t, runtest.Values(values...), test.thresholds...)
@@ -160,7 +160,7 @@ func TestFalseAlarms(t *testing.T) {
 			for k := range values {
 				values[k] = 1 + random.ExpFloat64()
 			}
-			run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: fmt.Sprint("m", i), Unit: measure.Seconds, Rounds: runtest.Values(values...)})
+			run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: fmt.Sprint("m", i), ID: fmt.Sprint("m", i), Unit: measure.Seconds, Rounds: runtest.Values(values...)})
 		}
 		return sources(run)
 	}

@@ -32,11 +32,12 @@ func newRun(t *testing.T, id string, latencies []time.Duration, edits ...func(*r
 	for _, d := range latencies {
 		rounds = append(rounds, runtest.Latencies(runtest.Ops(1000, d)))
 	}
-	run := runtest.New(t, rounds, "fsync.fdatasync p50 < 1s")
+	run := runtest.New(t, rounds, "fsync.p50 < 1s")
 	run.ID, run.Profile.Steps = id, []profiles.Step{{Name: "fsync", Probe: "fsync"}}
 	run.Steps[0].Name, run.Steps[0].Probe = "fsync", "fsync"
+	run.Steps[0].Metrics[0].ID = measure.Fsync
 	for i := range run.Steps[0].Measurements {
-		run.Steps[0].Measurements[i].Metric = "fdatasync"
+		run.Steps[0].Measurements[i].Metric, run.Steps[0].Measurements[i].ID = "fdatasync", measure.Fsync
 	}
 	for _, edit := range edits {
 		edit(run)
@@ -68,14 +69,12 @@ var workload = profiles.Workload{Rate: 1000, MessageSize: 1024, Streams: 4, Cons
 func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 	return func(run *results.Run) {
 		run.Profile.Workload = workload
-		add := func(probe, metric string, unit measure.Unit, x float64) {
-			m := measure.Measurement{Metric: metric, Unit: unit, Rounds: runtest.Values(x, x, x)}
-			run.Steps = append(run.Steps, results.Step{Name: metric, Probe: probe, Measurements: []measure.Measurement{m}})
-			run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, probe+"."+metric+"{step="+metric+"} value > 0.1x", profiles.LevelFail))
+		runtest.AddDemand(run, runtest.Demand{IOPS: 440, Written: 2e6})
+		runtest.AddScalar(run, measure.WriteIOPS, measure.PerSecond, iops)
+		runtest.AddScalar(run, measure.WriteThroughput, measure.BytesPerSecond, 1e12)
+		for _, text := range []string{"write_iops > 0.1x", "write_throughput > 0.1x"} {
+			run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 		}
-		add("write-iops", "iops", measure.PerSecond, iops)
-		add("fsync", "throughput", measure.BytesPerSecond, 1e12)
-		run.Profile.Resolve(false)
 	}
 }
 
@@ -86,7 +85,8 @@ func changeWorkload(run *results.Run) { run.Profile.Workload.Rate = 5000 }
 // addSkippedStep adds a step with a fail-level threshold and marks it as skipped.
 func addSkippedStep(run *results.Run) {
 	run.Skipped, run.Profile.Steps = []string{"tape"}, append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
-	threshold, _ := profiles.ParseThreshold("tape.write max < 1s")
+	run.SkippedMetrics = []string{"tape_write"}
+	threshold, _ := profiles.ParseThreshold("tape_write.max < 1s")
 	threshold.Level = profiles.LevelFail
 	run.Profile.Thresholds = append(run.Profile.Thresholds, threshold)
 }
@@ -102,7 +102,7 @@ func TestRanking(t *testing.T) {
 		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, withIOPS(t, 1e6/ms))...))}
 	}
 	warns := func(run *results.Run) {
-		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "fsync.fdatasync p50 < 1ms", profiles.LevelWarn))
+		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "fsync.p50 < 1ms", profiles.LevelWarn))
 	}
 	with := func(g, more Group) Group { return Group{Name: g.Name, Runs: slices.Concat(g.Runs, more.Runs)} }
 	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil, func(run *results.Run) { run.Profile.Workload = workload }))}
@@ -168,7 +168,7 @@ func TestCandidateOfSeveralRuns(t *testing.T) {
 	if got, want := *c.Candidates[0].Headroom, *evaluate.Run(average).Headroom; got != want {
 		t.Errorf("headroom %v, want %v as in the report of the average run", got, want)
 	}
-	if got := c.Candidates[0].Metrics[profiles.Fsync].Count; got != 15000 {
+	if got := c.Candidates[0].Metrics[measure.Fsync].Count; got != 15000 {
 		t.Errorf("%d fsyncs, want those of all runs", got)
 	}
 }

@@ -44,8 +44,7 @@ func seriesOf(sources []Source) (all []*series) {
 	byKey := map[string]*series{}
 	for _, run := range runsOf(sources) {
 		for step, m := range run.Measurements() {
-			subject := step.Subject(m)
-			thresholds := slices.DeleteFunc(slices.Clone(run.Profile.Thresholds), func(l profiles.Threshold) bool { return !l.Matches(subject) })
+			thresholds := slices.DeleteFunc(slices.Clone(run.Profile.Thresholds), func(t profiles.Threshold) bool { return t.Metric != m.ID })
 			for _, stat := range statsOf(m, thresholds) {
 				values := results.FiniteStats(stat, m.Rounds)
 				if len(values) == 0 {
@@ -71,7 +70,7 @@ func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.
 	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Canary || m.Kind == measure.Demand || len(m.Rounds) == 0 {
 		return nil
 	}
-	if m.Rounds[0].Distribution == nil {
+	if measure.IsScalar(m.Rounds) {
 		return []profiles.Stat{{Name: profiles.StatValue}}
 	}
 	stats := []profiles.Stat{{Name: profiles.StatQuantile, Quantile: .5}, {Name: profiles.StatQuantile, Quantile: .99}}
@@ -89,7 +88,7 @@ var directionByUnit = map[measure.Unit]int{measure.Seconds: -1, measure.Bytes: -
 // newSeries returns an empty series. thresholds are those that apply to m.
 func newSeries(step results.Step, m measure.Measurement, stat profiles.Stat, thresholds []profiles.Threshold) *series {
 	s := &series{
-		id: profiles.MetricOf(step.Subject(m)).ThresholdID(stat), step: step.Title(), labels: m.Labels,
+		id: profiles.StatID(m.ID, stat), step: step.Title(), labels: m.Labels,
 		stat: stat, unit: stat.Unit(m.Unit), metricGated: !step.Informative && len(thresholds) > 0,
 	}
 	s.direction = directionByUnit[s.unit]

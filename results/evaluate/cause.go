@@ -66,7 +66,7 @@ func (c check) isCapacity() bool {
 
 // measuresIOPS reports whether the metric is the volume's write IOPS.
 func (c check) measuresIOPS() bool {
-	return profiles.MetricOf(c.step.Subject(c.m)).ID == profiles.WriteIOPS
+	return c.m.ID == measure.WriteIOPS
 }
 
 // fsyncBound reports whether the threshold is on the message rate or backlog of a step in which

@@ -14,7 +14,7 @@ import (
 func TestCPUQuota(t *testing.T) {
 	slow := latencies(ops(1000, 20*ms))
 	slow.Context.CPU = &measure.CPU{Busy: .5, Own: .25, Throttled: .7}
-	run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+	run := runOf(t, []measure.Round{slow, slow, slow}, "disk_write.p99 < 10ms")
 	run.Host.CPUs, run.Host.Limits = 2, &system.Limits{CPUs: .5}
 	run.Steps[0].Raft = true
 	v := Run(run)
@@ -37,7 +37,7 @@ func TestIOLimitBelow(t *testing.T) {
 	for limit, want := range map[system.IOLimit]cause.Name{
 		{Name: "vda", Writes: 30}: cause.Throttle, {Name: "vda", Writes: 50}: cause.Device, {Name: "vdb", Writes: 30}: cause.Device,
 	} {
-		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+		run := runOf(t, []measure.Round{slow, slow, slow}, "disk_write.p99 < 10ms")
 		run.Volume.Device.Name, run.Volume.Below = "dm-0", []system.Layer{{Details: &system.Device{Name: "vda2", Disk: "vda"}}}
 		run.Host.Limits = &system.Limits{IO: []system.IOLimit{limit}}
 		if f := Run(run).Findings[0]; f.Cause.Name != want {
@@ -64,7 +64,7 @@ func TestIOLimit(t *testing.T) {
 		{"limit not reached", system.IOLimit{Name: "vda", Writes: 5000}, cause.Device, ""},
 		{"limit on another device", system.IOLimit{Name: "vdb", Writes: 50}, cause.Device, ""},
 	} {
-		run := runOf(t, []measure.Round{slow, slow, slow}, "disk.write p99 < 10ms")
+		run := runOf(t, []measure.Round{slow, slow, slow}, "disk_write.p99 < 10ms")
 		run.Volume.FileSystem, run.Volume.Device.Name = "ext4", "vda1"
 		run.Host.Limits = &system.Limits{IO: []system.IOLimit{tt.limit}}
 		f := Run(run).Findings[0]

@@ -30,7 +30,7 @@ func closedLoopRun(t *testing.T, rounds int, latency func(run, round float64) ti
 			Start: begin.Add(time.Duration(start) * time.Second), Elapsed: at.Seconds(), Distribution: recorder.Distribution(),
 		})
 	}
-	run := runOf(t, all, "disk.write p50 < 10s")
+	run := runOf(t, all, "disk_write.p50 < 10s")
 	run.Started = begin
 	return run
 }
@@ -54,7 +54,7 @@ func soakRun(t *testing.T, minutes int, seed uint64, latency func(minute float64
 		all = append(all, measure.Round{Start: begin.Add(time.Duration(i) * time.Minute), Elapsed: 10, Distribution: recorder.Distribution()})
 		traffic = append(traffic, results.Traffic{At: float64(60 * (i + 1)), Operations: uint64(1000 * (i + 1)), Bytes: uint64(i+1) << 20})
 	}
-	run := runOf(t, all, "disk.write p90 < 100ms")
+	run := runOf(t, all, "disk_write.p90 < 100ms")
 	run.Started, run.Ended, run.Traffic = begin, begin.Add(time.Duration(minutes)*time.Minute), traffic
 	run.Profile.Soak, run.Steps[0].Loop = true, measure.OpenLoop
 	return run
@@ -173,7 +173,7 @@ func TestChangePointFalseAlarms(t *testing.T) {
 // The volume may recover, so a change point must not end a run early.
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := closedLoopRun(t, 5, slowBetween(25, never))
-	run.Profile.Thresholds = runOf(t, nil, "disk.write p50 < 10ms").Profile.Thresholds
+	run.Profile.Thresholds = runOf(t, nil, "disk_write.p50 < 10ms").Profile.Thresholds
 	if failure := CertainFailure(run); failure != nil || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
 	}

@@ -31,7 +31,7 @@ func TestDurabilityLimitsVerdict(t *testing.T) {
 		{"network, power loss test passed", "cifs", "nostrictsync", system.DurabilityTested, enough, results.Warn, results.RuleSupported},
 		{"power loss test failed", "ext4", "", system.NotDurable, enough, results.Fail, results.RuleDurable},
 	} {
-		run := runtest.New(t, tt.rounds, "disk.write p99 < 10ms")
+		run := runtest.New(t, tt.rounds, "disk_write.p99 < 10ms")
 		run.Volume.FileSystem, run.Volume.MountOptions = tt.fsType, []string{tt.option}
 		run.Volume.Durability = system.ClassifyMount(tt.fsType, run.Volume.MountOptions)
 		if tt.powerCut != "" {
@@ -55,7 +55,7 @@ func TestNoopSyncMakesDurabilitySuspect(t *testing.T) {
 
 func TestIncidentOnThinVolumeNamesPool(t *testing.T) {
 	for _, kind := range []results.IncidentKind{results.Stalled, results.VolumeError, results.Full} {
-		run := runtest.New(t, times(5, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+		run := runtest.New(t, times(5, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 		run.Volume.ThinPool, run.Incidents = &system.ThinPoolInfo{}, []results.Incident{{Kind: kind}}
 		if f := Run(run).Problems()[0]; f.Cause == nil || f.Cause.Name != cause.ThinPool || !strings.Contains(f.Advice(), "lvs") {
 			t.Errorf("%s: cause %+v, fix %q", kind, f.Cause, f.Advice())

@@ -17,6 +17,7 @@ import (
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
+	"storebench/results/measure"
 )
 
 // Run returns the verdict of a run. For a benchmark it also reports whether every cell was measured.
@@ -73,7 +74,7 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 	if !run.Hung() { // what was measured before or during a hang is not the volume's capacity
 		addCapacity(&v, run)
 	}
-	v.KeyMetrics = keyMetrics(run, v.Findings)
+	v.OtherMetrics = otherMetrics(run)
 	v.Findings = withDistinctTitles(v.Findings)
 	v.Status = v.Measured()
 	if len(run.SkippedSteps()) > 0 {
@@ -130,24 +131,23 @@ func evaluateThresholds(run *results.Run) (all thresholdResults) {
 
 // withoutDemand returns the result of a threshold that is relative to a demand that was not measured.
 func withoutDemand(run *results.Run, threshold *profiles.Threshold) thresholdResults {
-	measuresDemand := &profiles.Threshold{Probe: profiles.WorkloadProbe}
-	if wouldMeasure(run, measuresDemand, run.Skipped) || wouldMeasure(run, threshold, run.Skipped) {
+	if slices.Contains(run.SkippedMetrics, measure.WorkloadIOPS) || slices.Contains(run.SkippedMetrics, threshold.Metric) {
 		return thresholdResults{skipped: []string{threshold.Text}}
 	}
 	var step results.Step
-	if i := slices.IndexFunc(run.Steps, func(s results.Step) bool { return s.MayMeasure(threshold) }); i >= 0 {
+	if i := slices.IndexFunc(run.Steps, func(s results.Step) bool { return s.Expects(threshold.Metric) }); i >= 0 {
 		step = run.Steps[i]
 	}
 	return thresholdResults{findings: []results.Finding{noData(threshold, step, "the workload did not run, so its demand is unknown")}}
 }
 
-// evaluateThreshold evaluates one threshold on every measurement that it matches. Unless its steps
+// evaluateThreshold evaluates one threshold on every measurement of its metric. Unless its steps
 // were skipped, a threshold without a measurement is inconclusive.
 func evaluateThreshold(run *results.Run, threshold *profiles.Threshold) (t thresholdResults) {
 	expected, reason := results.Step{}, "no step measured this metric"
 	for _, step := range run.Steps {
 		for _, m := range step.Measurements {
-			if !threshold.Matches(step.Subject(m)) {
+			if m.ID != threshold.Metric {
 				continue
 			}
 			if f := explain(decide(check{run: run, step: step, m: m, threshold: threshold})); step.Informative {
@@ -156,7 +156,7 @@ func evaluateThreshold(run *results.Run, threshold *profiles.Threshold) (t thres
 				t.findings = append(t.findings, f)
 			}
 		}
-		if step.MayMeasure(threshold) {
+		if step.Expects(threshold.Metric) {
 			expected, reason = step, "the step ended before measuring this metric"
 			if len(step.Measurements) == 0 {
 				t.findings = append(t.findings, noData(threshold, step, "the step completed no rounds"))
@@ -165,17 +165,10 @@ func evaluateThreshold(run *results.Run, threshold *profiles.Threshold) (t thres
 	}
 	switch {
 	case len(t.findings) > 0:
-	case wouldMeasure(run, threshold, run.Skipped):
+	case slices.Contains(run.SkippedMetrics, threshold.Metric):
 		t.skipped = []string{threshold.Text}
-	case !wouldMeasure(run, threshold, run.NotApplicable):
+	default:
 		t.findings = []results.Finding{noData(threshold, expected, reason)}
 	}
 	return t
-}
-
-// wouldMeasure reports whether one of the named steps of the profile could match threshold.
-func wouldMeasure(run *results.Run, threshold *profiles.Threshold, steps []string) bool {
-	return slices.ContainsFunc(run.Profile.Steps, func(s profiles.Step) bool {
-		return !s.Informative && slices.Contains(steps, s.Name) && threshold.MayMatch(s)
-	})
 }

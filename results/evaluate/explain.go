@@ -21,7 +21,10 @@ const maxListed = 3
 // explain turns an outcome into a finding, with reasons, cause and fix.
 func explain(o outcome) results.Finding {
 	f := newFinding(o.threshold, o.step)
-	if f.Title != "" && repeatsMetric(o.step, o.m.Metric) {
+	if o.m.Title != "" { // it has the parameters that the step ran with
+		f.Title = statTitle(o.m.Title, o.threshold.Stat)
+	}
+	if repeatsMetric(o.step, o.m.Metric) {
 		f.Title += " (" + strings.Join(slices.Sorted(maps.Values(o.m.Labels)), ", ") + ")"
 	}
 	f.Labels, f.Unit, f.MeasuredSeconds = o.step.LabelsOf(o.m), o.unit(), measure.Elapsed(o.m.Rounds)
@@ -48,18 +51,15 @@ func (o outcome) missed() bool { return o.status == results.Fail || o.code == re
 
 // newFinding returns the parts of a finding that do not depend on a measurement.
 func newFinding(threshold *profiles.Threshold, step results.Step) results.Finding {
-	subject := profiles.Subject{Step: threshold.Labels["step"], Probe: threshold.Probe, Metric: threshold.Metric, Labels: threshold.Labels}
-	if step.Name != "" {
-		subject = step.Subject(measure.Measurement{Metric: threshold.Metric})
-	}
-	metric := profiles.MetricOf(subject)
-	title := metric.Title
-	if !timeBased(threshold.Stat) {
-		title += ", " + threshold.Stat.String()
+	title := threshold.Metric
+	for _, m := range step.Metrics {
+		if m.ID == threshold.Metric {
+			title = cmp.Or(m.Title, title)
+		}
 	}
 	return results.Finding{
-		ID: metric.ThresholdID(threshold.Stat), Metric: metric.ID,
-		Name: threshold.Text, Threshold: threshold, Title: step.ExpandTitle(cmp.Or(threshold.Title, title)), Topic: cmp.Or(step.Topic, threshold.Probe),
+		ID: threshold.ID(), Metric: threshold.Metric,
+		Name: threshold.Text, Threshold: threshold, Title: statTitle(title, threshold.Stat), Topic: step.Topic,
 		Step: step.Title(), Load: step.Load, Impact: threshold.Rationale,
 	}
 }

@@ -31,7 +31,7 @@ func TestFirstTouch(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			run := runOf(t, tt.rounds, "disk.write max < 1h")
+			run := runOf(t, tt.rounds, "disk_write.max < 1h")
 			got := Run(run).FirstTouch
 			if (len(got) == 1) != tt.want || len(got) > 1 {
 				t.Fatalf("FirstTouch = %+v, want one: %v", got, tt.want)

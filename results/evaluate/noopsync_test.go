@@ -14,8 +14,8 @@ import (
 // syncRun returns a run with the given fdatasync and rename latencies.
 func syncRun(t *testing.T, fdatasync, rename time.Duration) *results.Run {
 	t.Helper()
-	run := runOf(t, times(3, latencies(ops(1000, fdatasync))), "fsync.fdatasync p99 < 10s")
-	syncs := measure.Measurement{Metric: "fdatasync", Unit: measure.Seconds, Kind: measure.FileSync, Rounds: run.Steps[0].Measurements[0].Rounds}
+	run := runOf(t, times(3, latencies(ops(1000, fdatasync))), "fsync.p99 < 10s")
+	syncs := measure.Measurement{Metric: "fdatasync", ID: measure.Fsync, Unit: measure.Seconds, Kind: measure.FileSync, Rounds: run.Steps[0].Measurements[0].Rounds}
 	renames := measure.Measurement{Metric: "rename", Unit: measure.Seconds, Kind: measure.DirSync, Rounds: times(3, latencies(ops(1000, rename)))}
 	run.Steps = []results.Step{
 		{Name: "fsync", Probe: "fsync", Rounds: 3, Parameters: map[string]string{"pattern": "append", "concurrency": "1"}, Measurements: []measure.Measurement{syncs}},

@@ -11,7 +11,7 @@ import (
 
 // withParts returns a server's memory measurement, followed by one for each of its parts.
 func withParts(server string, whole []float64, parts map[string][]float64) []measure.Measurement {
-	all := []measure.Measurement{{Metric: "memory", Unit: measure.Bytes, Labels: map[string]string{"server": server}, Rounds: values(whole...)}}
+	all := []measure.Measurement{{Metric: "memory", ID: "disk_memory", Unit: measure.Bytes, Labels: map[string]string{"server": server}, Rounds: values(whole...)}}
 	for name, perRound := range parts {
 		all = append(all, measure.Measurement{
 			Metric: "share", Unit: measure.Bytes, Kind: measure.Part, PartOf: "memory", Description: "description of " + name, Fix: "reduce " + name,
@@ -37,7 +37,7 @@ func TestPartsOf(t *testing.T) {
 
 // Titles distinguish the measurements of one metric by their labels.
 func TestTitlesHaveLabels(t *testing.T) {
-	run := runOf(t, values(10), "disk.memory value < 20B")
+	run := runOf(t, values(10), "disk_memory < 20B")
 	run.Profile.Thresholds[0].Title = "Memory"
 	run.Steps[0].Measurements = append(withParts("a", []float64{10}, nil), withParts("b", []float64{10}, nil)...)
 	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "Memory (a)" || all[1].Title != "Memory (b)" {
@@ -48,7 +48,7 @@ func TestTitlesHaveLabels(t *testing.T) {
 // A violated threshold names the largest part and its fix.
 func TestLargestPartIsTheCause(t *testing.T) {
 	for bound, want := range map[string]results.Status{"5B": results.Fail, "20B": results.Pass} {
-		run := runOf(t, values(10), "disk.memory value < "+bound)
+		run := runOf(t, values(10), "disk_memory < "+bound)
 		run.Steps[0].Measurements = withParts("a", []float64{10}, map[string][]float64{"cache": {8}, "index": {2}})
 		f := Run(run).Findings[0]
 		if f.Status != want {
@@ -68,8 +68,8 @@ func TestLargestPartIsTheCause(t *testing.T) {
 
 // A busy volume does not explain a server's memory use.
 func TestVolumeDoesNotExplainMemory(t *testing.T) {
-	run := runOf(t, values(10), "disk.memory value < 5B")
-	memory := measure.Measurement{Metric: "memory", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}
+	run := runOf(t, values(10), "disk_memory < 5B")
+	memory := measure.Measurement{Metric: "memory", ID: "disk_memory", Unit: measure.Bytes, Kind: measure.Memory, Rounds: values(10)}
 	memory.Rounds[0].Context = measure.Context{Device: &measure.Device{Name: "sda", Busy: 1, Writes: 100, WriteSeconds: 1}, Pressure: &measure.Pressure{IO: 1, IOFull: 1}}
 	run.Steps[0].Measurements = []measure.Measurement{memory}
 	if f := Run(run).Findings[0]; f.Status != results.Fail || !f.IsMemory || f.Cause.Name != cause.Unknown {

@@ -3,7 +3,6 @@ package evaluate
 import (
 	"slices"
 
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
@@ -24,7 +23,7 @@ func blameThinPool(pool *system.ThinPoolInfo, findings []results.Finding) []resu
 	symptoms := []string{incidentFindings[results.Stalled].Name, incidentFindings[results.VolumeError].Name, incidentFindings[results.Full].Name}
 	findings = slices.Clone(findings)
 	for i, f := range findings {
-		if slices.Contains(symptoms, f.Name) || f.Metric == profiles.IOStall && f.Status == results.Fail {
+		if slices.Contains(symptoms, f.Name) || f.Metric == measure.IOStall && f.Status == results.Fail {
 			symptom := f.Reasons[0]
 			if f.Threshold == nil && f.Cause != nil { // the incident's detail
 				symptom = f.Cause.Evidence[0]

@@ -19,9 +19,9 @@ const pass, warn, inconclusive, fail = results.Pass, results.Warn, results.Incon
 // one returns a single round.
 func one(r measure.Round) []measure.Round { return []measure.Round{r} }
 
-// diskRun returns a run with one threshold on the metric disk.write, in the unit of its bound.
+// diskRun returns a run with one threshold on the metric disk_write, in the unit of its bound.
 func diskRun(t *testing.T, threshold string, rounds []measure.Round) *results.Run {
-	run := runOf(t, rounds, "disk.write "+threshold)
+	run := runOf(t, rounds, "disk_write."+threshold)
 	if bound := run.Profile.Thresholds[0]; bound.Stat.Name == profiles.StatValue {
 		run.Steps[0].Measurements[0].Unit = bound.Unit
 	}
@@ -200,11 +200,11 @@ func TestShortfall(t *testing.T) {
 
 func TestShortfallRanksBeforeBacklog(t *testing.T) {
 	for _, iops := range []float64{0, 399} {
-		run := runOf(t, values(30), "disk.write value < 1s", "disk.iops value > 400/s")
+		run := runOf(t, values(30), "disk_write < 1s", "disk_iops > 400/s")
 		step := &run.Steps[0]
 		step.Measurements[0].Kind = measure.Backlog
-		step.Measurements = append(step.Measurements, measure.Measurement{Metric: "iops", Unit: measure.PerSecond, Rounds: values(iops)})
-		if first := Run(run).Problems()[0]; first.Threshold.Metric != "iops" {
+		step.Measurements = append(step.Measurements, measure.Measurement{Metric: "iops", ID: "disk_iops", Unit: measure.PerSecond, Rounds: values(iops)})
+		if first := Run(run).Problems()[0]; first.Metric != "disk_iops" {
 			t.Errorf("at %v IOPS the first problem is %s", iops, first.Name)
 		}
 	}

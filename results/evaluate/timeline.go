@@ -3,23 +3,57 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// Timeline is the key metrics of a soak run over time.
+// Timeline is the main latencies of a soak run over time.
 type Timeline struct {
-	KeyMetrics []results.KeyMetric // of the whole run
-	Intervals  []Interval          // in order of time
+	Metrics   []results.MetricValue // of the whole run
+	Intervals []Interval            // in order of time
 	// Stalled is the share (0 to 1) of the measured time in which operations stalled.
 	Stalled float64
 }
 
 // Interval is one row of a Timeline.
 type Interval struct {
-	At         float64              // seconds since the start of the run
-	KeyMetrics []*results.KeyMetric // parallel to those of the Timeline; nil where nothing was measured
-	Stalled    float64              // share of the interval's measured time, 0 to 1
+	At      float64                // seconds since the start of the run
+	Metrics []*results.MetricValue // parallel to those of the Timeline; nil where nothing was measured
+	Stalled float64                // share of the interval's measured time, 0 to 1
+}
+
+// timelineMetrics are the columns of a timeline.
+var timelineMetrics = []struct {
+	id, title string
+	stat      profiles.Stat
+}{
+	{measure.BlockWrite, "Block write p99", profiles.Stat{Name: profiles.StatQuantile, Quantile: .99}},
+	{measure.BlockWrite, "Block write max", profiles.Stat{Name: profiles.StatMax}},
+	{measure.Fsync, "fsync p99", profiles.Stat{Name: profiles.StatQuantile, Quantile: .99}},
+	{measure.Election, "Election", profiles.Stat{Name: profiles.StatMax}},
+}
+
+// timelineValues returns the values of those timelineMetrics that the run measured. Of several
+// steps, the slowest counts.
+func timelineValues(run *results.Run) (all []results.MetricValue) {
+	for _, column := range timelineMetrics {
+		var slowest *results.MetricValue
+		for _, step := range run.Steps {
+			value, ok := summarize(step.ByID(column.id), column.stat)
+			if !ok || step.Informative {
+				continue
+			}
+			if slowest == nil || value.Value > slowest.Value {
+				slowest = &value
+			}
+		}
+		if slowest != nil {
+			slowest.Title = column.title
+			all = append(all, *slowest)
+		}
+	}
+	return all
 }
 
 // intervalWidths are the preferred widths of a timeline interval, in seconds.
@@ -31,8 +65,8 @@ func NewTimeline(run *results.Run, maxIntervals int) *Timeline {
 	if !run.Profile.Soak {
 		return nil
 	}
-	timeline := &Timeline{KeyMetrics: keyMetrics(run, nil)}
-	if len(timeline.KeyMetrics) == 0 {
+	timeline := &Timeline{Metrics: timelineValues(run)}
+	if len(timeline.Metrics) == 0 {
 		return nil
 	}
 	rounds, last := 0, 0.0 // when the last round began
@@ -49,10 +83,10 @@ func NewTimeline(run *results.Run, maxIntervals int) *Timeline {
 	timeline.Stalled = stalledShare(run)
 	for at := 0.0; at <= last; at += width {
 		part := run.Window(at, at+width)
-		s := Interval{At: at, KeyMetrics: make([]*results.KeyMetric, len(timeline.KeyMetrics))}
-		for _, c := range keyMetrics(part, nil) {
-			if i := slices.IndexFunc(timeline.KeyMetrics, func(f results.KeyMetric) bool { return f.Title == c.Title }); i >= 0 {
-				s.KeyMetrics[i] = &c
+		s := Interval{At: at, Metrics: make([]*results.MetricValue, len(timeline.Metrics))}
+		for _, c := range timelineValues(part) {
+			if i := slices.IndexFunc(timeline.Metrics, func(f results.MetricValue) bool { return f.Title == c.Title }); i >= 0 {
+				s.Metrics[i] = &c
 			}
 		}
 		s.Stalled = stalledShare(part)

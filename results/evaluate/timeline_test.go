@@ -5,20 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
-// soakWithKeyMetric returns a soak run whose key metric is the median write latency.
-func soakWithKeyMetric(t *testing.T, minutes int, latency func(minute float64) time.Duration) *results.Run {
+// workloadSoak returns a soak run that measures the block write latency.
+func workloadSoak(t *testing.T, minutes int, latency func(minute float64) time.Duration) *results.Run {
 	t.Helper()
-	f, err := profiles.ParseKeyMetric("disk.write p50")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.Title = "Write, p50"
 	run := soakRun(t, minutes, 1, latency)
-	run.Profile.KeyMetrics = []profiles.KeyMetric{f}
+	run.Steps[0].Measurements[0].ID = measure.BlockWrite
 	return run
 }
 
@@ -37,20 +32,20 @@ func TestTimeline(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			run := soakWithKeyMetric(t, tc.minutes, slowDuring(0, 1e9, 1e9))
+			run := workloadSoak(t, tc.minutes, slowDuring(0, 1e9, 1e9))
 			run.Ended = run.Ended.Add(time.Second) // cleanup time, without measurements
 			timeline := NewTimeline(run, 30)
 			if len(timeline.Intervals) != tc.rows {
 				t.Fatalf("%d intervals, want %d", len(timeline.Intervals), tc.rows)
 			}
 			for i, s := range timeline.Intervals {
-				if s.At != float64(i)*tc.width || s.KeyMetrics[0] == nil {
+				if s.At != float64(i)*tc.width || s.Metrics[0] == nil {
 					t.Errorf("interval %d: %+v", i, s)
 				}
 			}
 		})
 	}
-	run := soakWithKeyMetric(t, 30, slowDuring(0, 1e9, 1e9))
+	run := workloadSoak(t, 30, slowDuring(0, 1e9, 1e9))
 	run.Profile.Soak = false
 	if timeline := NewTimeline(run, 30); timeline != nil {
 		t.Errorf("NewTimeline() = %+v for a run that is not a soak, want nil", timeline)
@@ -59,7 +54,7 @@ func TestTimeline(t *testing.T) {
 
 // One minute of 3 s writes in an hour is a stalled share of 1/60.
 func TestTimelineStalled(t *testing.T) {
-	timeline := NewTimeline(soakWithKeyMetric(t, 60, slowDuring(3*time.Second, 30, 31)), 60)
+	timeline := NewTimeline(workloadSoak(t, 60, slowDuring(3*time.Second, 30, 31)), 60)
 	stalled := 0
 	for _, s := range timeline.Intervals {
 		if s.Stalled > 0 {

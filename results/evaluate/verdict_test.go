@@ -76,7 +76,7 @@ func TestRun(t *testing.T) {
 		{"a warning without data", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements = nil }, results.Inconclusive, false, nil, "no data"},
 		{"warning caused by CPU contention", func(t *testing.T, run *results.Run) {
 			warn(run)
-			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk.write max < 2s", profiles.LevelFail))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk_write.max < 2s", profiles.LevelFail))
 			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
 		}, results.Pass, false, nil, "may be CPU contention on the host"},
 		{"only threshold undecided due to CPU contention", func(_ *testing.T, run *results.Run) {
@@ -95,44 +95,36 @@ func TestRun(t *testing.T) {
 		}, results.Inconclusive, false, []string{"no step errors"}, ""},
 
 		{"the step was skipped", func(_ *testing.T, run *results.Run) {
-			run.Skipped = []string{"disk"}
-			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "tape.write p99 < 10ms", profiles.LevelFail))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "tape_write.p99 < 10ms", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
-			run.Skipped = []string{"tape"}
+			run.Skipped, run.SkippedMetrics = []string{"tape"}, []string{"tape_write"}
 		}, results.Incomplete, true, nil, "within the threshold"},
 		{"all steps were skipped", func(_ *testing.T, run *results.Run) {
-			run.Skipped, run.Steps = []string{"disk"}, nil
+			run.Skipped, run.SkippedMetrics, run.Steps = []string{"disk"}, []string{"disk_write"}, nil
 		}, results.Inconclusive, true, nil, ""},
 		{"skipped, only an informative step ran", func(_ *testing.T, run *results.Run) {
-			run.Skipped = []string{"disk"}
+			run.Skipped, run.SkippedMetrics = []string{"disk"}, []string{"disk_write"}
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "older", Probe: "disk", Informative: true})
 			run.Steps[0].Name, run.Steps[0].Informative = "older", true
 		}, results.Inconclusive, true, nil, ""},
-		{"threshold matches no variant of the skipped step", func(_ *testing.T, run *results.Run) {
-			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 16KiB"}
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
-			run.Skipped, run.Steps = []string{"disk"}, nil
+		{"the skipped step measures another metric", func(_ *testing.T, run *results.Run) {
+			run.Skipped, run.SkippedMetrics, run.Steps = []string{"disk"}, []string{"disk_read"}, nil
 		}, results.Inconclusive, false, nil, "no data"},
-		{"threshold matches a variant of the skipped step", func(_ *testing.T, run *results.Run) {
-			run.Profile.Steps[0].Set = map[string]string{"size": "8KiB, 4KiB"}
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.write{size=4KiB} p99 < 10ms", profiles.LevelFail)
-			run.Skipped, run.Steps = []string{"disk"}, nil
-		}, results.Inconclusive, true, nil, ""},
 		{"skipped step does not hide a step without data", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.write{kind=own} p99 < 10ms", profiles.LevelFail)
+			run.SkippedMetrics = []string{"disk_write"}
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped, run.Steps[0].Measurements = []string{"other"}, nil
 		}, results.Inconclusive, false, nil, "no data"},
 
 		{"metric only in the skipped step of a probe", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk.drain value < 4s", profiles.LevelFail))
+			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk_drain < 4s", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
-			run.Skipped = []string{"other"}
+			run.Skipped, run.SkippedMetrics = []string{"other"}, []string{"disk_drain"}
 		}, results.Incomplete, true, nil, ""},
 		{"value missing from some rounds", func(_ *testing.T, run *results.Run) {
-			run.Profile.Thresholds[0] = newThreshold(t, "disk.drain value < 4s", profiles.LevelFail)
+			run.Profile.Thresholds[0] = newThreshold(t, "disk_drain < 4s", profiles.LevelFail)
 			drain := run.Steps[0].Measurements[0]
-			drain.Metric, drain.Rounds = "drain", values(1, 2)
+			drain.Metric, drain.ID, drain.Rounds = "drain", "disk_drain", values(1, 2)
 			run.Steps[0].Measurements = append(run.Steps[0].Measurements, drain)
 		}, results.Inconclusive, false, nil, "in only 2 of 3 rounds"},
 		{"measurement warning is reported", func(_ *testing.T, run *results.Run) {
@@ -142,7 +134,7 @@ func TestRun(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+			run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 			tt.change(t, run)
 			v := Run(run)
 			if v.Status != tt.want || tt.partial != (len(v.Skipped) > 0) {
@@ -167,10 +159,10 @@ func TestRun(t *testing.T) {
 // An informative step is evaluated, but does not affect the verdict.
 func TestInformative(t *testing.T) {
 	for _, took := range []time.Duration{ms, 50 * ms} {
-		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 		older := run.Steps[0]
 		older.Name, older.Informative = "older", true
-		older.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(1000, took)))}}
+		older.Measurements = []measure.Measurement{{Metric: "write", ID: "disk_write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(1000, took)))}}
 		run.Steps = append(run.Steps, older)
 		v := Run(run)
 		if v.Status != results.Pass || len(v.Findings) != 1 || len(v.Informative) != 1 {
@@ -181,7 +173,7 @@ func TestInformative(t *testing.T) {
 		}
 	}
 	t.Run("only informative steps", func(t *testing.T) {
-		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+		run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 		run.Steps[0].Informative = true
 		if v := Run(run); v.Status != results.Inconclusive {
 			t.Error(v.Status)
@@ -189,12 +181,12 @@ func TestInformative(t *testing.T) {
 	})
 }
 
-// A threshold must hold for every measurement that it matches.
+// A threshold must hold for every measurement of its metric.
 func TestEveryMeasurement(t *testing.T) {
-	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 	other := run.Steps[0]
 	other.Variant, other.Labels = "size=8KiB", map[string]string{"size": "8KiB"}
-	other.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(20, ms)))}}
+	other.Measurements = []measure.Measurement{{Metric: "write", ID: "disk_write", Unit: measure.Seconds, Rounds: times(3, latencies(ops(20, ms)))}}
 	run.Steps = append(run.Steps, other)
 	v := Run(run)
 	if v.Status != results.Inconclusive || len(v.Findings) != 2 {
@@ -276,7 +268,7 @@ func TestOverlappingStalls(t *testing.T) {
 		r.Distribution.Censor(s.at, s.took, 1)
 	}
 	r.Elapsed = 20
-	f := Run(runOf(t, []measure.Round{r}, "disk.write max < 2s")).Findings[0]
+	f := Run(runOf(t, []measure.Round{r}, "disk_write.max < 2s")).Findings[0]
 	const want = "stalled 20% of the time: 2.5 s at 12:00:01.0 UTC, 1.0 s at 12:00:09.0 UTC, 0.5 s at 12:00:00.0 UTC"
 	if !strings.Contains(f.Reason(), want) {
 		t.Errorf("reason %q, want it to contain %q", f.Reason(), want)
@@ -285,7 +277,7 @@ func TestOverlappingStalls(t *testing.T) {
 
 // A variant without measurements prevents a pass, however well the other variants did.
 func TestUnmeasuredVariant(t *testing.T) {
-	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write p99 < 10ms")
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 	variant := run.Steps[0]
 	variant.Variant, variant.Labels, variant.Measurements = "size=1GiB", map[string]string{"size": "1GiB"}, nil
 	run.Steps = append(run.Steps, variant)
@@ -296,14 +288,5 @@ func TestUnmeasuredVariant(t *testing.T) {
 	run.Steps[1].Informative = true
 	if v := Run(run); v.Status != results.Pass {
 		t.Errorf("%s, want pass: an informative variant changes nothing", v.Status)
-	}
-}
-
-// A threshold can select by any step parameter, not only by labels.
-func TestByParameter(t *testing.T) {
-	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk.write{cipher=none} p99 < 10ms")
-	run.Steps[0].Parameters = map[string]string{"cipher": "none"}
-	if v := Run(run); v.Status != results.Pass {
-		t.Errorf("%s (%s), want pass", v.Status, v.Findings[0].Reason())
 	}
 }

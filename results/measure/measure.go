@@ -67,9 +67,12 @@ const (
 // Measurement holds the rounds of one metric of a step. Metric and Labels identify it within the
 // step.
 type Measurement struct {
-	Metric string `json:"metric"`
-	Unit   Unit   `json:"unit"`
-	Kind   Kind   `json:"kind,omitempty"`
+	Metric string `json:"metric"` // the probe's name for it
+	// ID and Title are those of its Metric.
+	ID    string `json:"id"`
+	Title string `json:"title,omitempty"`
+	Unit  Unit   `json:"unit"`
+	Kind  Kind   `json:"kind,omitempty"`
 	// TimeoutParam names the step parameter that holds the operations' timeout, if any.
 	TimeoutParam string `json:"timeout_parameter,omitempty"`
 	// For a Part: PartOf is the metric of the whole, Description explains the part, and Fix is how

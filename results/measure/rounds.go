@@ -86,3 +86,6 @@ func TopLogLines(rounds []Round, limit int) (lines []string) {
 
 // Median returns the upper median of a non-empty slice.
 func Median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+// IsScalar reports whether rounds have single values and not distributions.
+func IsScalar(rounds []Round) bool { return len(rounds) > 0 && rounds[0].Distribution == nil }

@@ -10,20 +10,11 @@ import (
 	"strings"
 
 	"storebench/internal/page"
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// operations maps the probes of the four filestore operations to their metric ID and title.
-var operations = map[string]struct{ id, title string }{
-	"fsync":         {profiles.Fsync, "fsync"},
-	"block-write":   {profiles.BlockWrite, "block write"},
-	"last-checksum": {profiles.LastChecksum, "lastChecksum"},
-	"full-state":    {profiles.WriteFullState, "WriteFullState"},
-}
-
-func benchTitle(m results.Matrix) string { return cmp.Or(operations[m.Probe].title, m.Probe) }
+func benchTitle(m results.Matrix) string { return cmp.Or(results.OperationTitle(m.ID), m.Probe) }
 
 // benchPage lays out a benchmark: a table per operation, then the conclusions.
 func benchPage(r Report, figures *chartSet) page.Page {
@@ -128,7 +119,7 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 	}
 	add("size", "%s writes", true)
 	add("message-size", "%s messages", true)
-	add("block-size", "%s block", m.Probe == "last-checksum")
+	add("block-size", "%s block", m.ID == measure.LastChecksum)
 	add("cipher", "cipher %s", true)
 	add("sync", "sync %s", true)
 	add("rate", "%s msg/s", fixed["mode"] != "closed" && fixed["mode"] != "alone")
@@ -138,7 +129,7 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 		add(name, name+" %s", true)
 	}
 	switch {
-	case m.Probe == "last-checksum" && m.Metric == "cold":
+	case m.ID == measure.LastChecksum && m.Metric == "cold":
 		settings = append(settings, "cold cache")
 	case !slices.Contains([]string{"", "fdatasync", "store", "alone"}, m.Metric):
 		settings = append(settings, m.Metric)
@@ -339,7 +330,7 @@ func histograms(run *results.Run, m results.Matrix) string {
 func benchSummary(r Report) any {
 	metrics, sentences := map[string][]map[string]any{}, []string{}
 	for _, m := range r.Matrices {
-		id, rate := cmp.Or(operations[m.Probe].id, strings.ReplaceAll(m.Probe, "-", "_")), "ops_per_second"
+		id, rate := cmp.Or(m.ID, strings.ReplaceAll(m.Probe, "-", "_")), "ops_per_second"
 		if m.Unit == measure.BytesPerSecond {
 			rate = "bytes_per_second"
 		}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"storebench/internal/page"
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/measure"
@@ -21,11 +20,11 @@ const maxChangeRows = 8
 
 // metricColumns are the latency columns of the candidate table, with headers short enough for 80 columns.
 var metricColumns = []struct{ id, header, title string }{
-	{profiles.Fsync, "fsync", "fsync"},
-	{profiles.BlockWrite, "write", "block write"},
-	{profiles.LastChecksum, "checksum", "lastChecksum"},
-	{profiles.WriteFullState, "state", "WriteFullState"},
-	{profiles.PublishAck, "ack", "publish ack"},
+	{measure.Fsync, "fsync", "fsync"},
+	{measure.BlockWrite, "write", "block write"},
+	{measure.LastChecksum, "checksum", "lastChecksum"},
+	{measure.WriteFullState, "state", "WriteFullState"},
+	{measure.PublishAck, "ack", "publish ack"},
 }
 
 // compareText writes the conclusion last, next to the prompt.

@@ -16,7 +16,7 @@ import (
 // scaledRun returns a healthy run with five rounds of fsyncs whose latency is multiplied by factor.
 func scaledRun(t *testing.T, factor int) *results.Run {
 	run := passRun(t)
-	run.Steps, run.Profile.Thresholds, run.Profile.KeyMetrics = run.Steps[:1], run.Profile.Thresholds[1:], nil
+	run.Steps, run.Profile.Thresholds = run.Steps[:1], run.Profile.Thresholds[1:]
 	m := run.Steps[0].Measurements[0]
 	m.Rounds = nil
 	for i := range 5 {
@@ -122,7 +122,7 @@ func TestConclusion(t *testing.T) {
 func TestCandidateProblemNamesFailedRun(t *testing.T) {
 	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
 	for _, s := range g.Runs {
-		s.Run.Profile.Thresholds[0] = newThreshold(t, "fsync.fdatasync p50 < 2ms", profiles.LevelFail, "")
+		s.Run.Profile.Thresholds[0] = newThreshold(t, "fsync.p50 < 2ms", profiles.LevelFail, "")
 	}
 	c := newComparison(t, compare.Options{}, g)
 	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails when evaluated alone") {

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
 	"strings"
@@ -29,6 +30,7 @@ var fixtures = []struct {
 	{"inconclusive", results.Inconclusive, inconclusiveRun},
 	{"partial", results.Incomplete, partialRun},
 	{"cluster", results.Pass, clusterRun},
+	{"workload", results.Pass, workloadRun},
 	{"bench", results.Pass, matrixRun},
 	{"bench-interrupted", results.Inconclusive, interruptedBenchRun},
 	{"plan", results.Pass, planRun},
@@ -60,20 +62,33 @@ func passRun(t testing.TB) *results.Run {
 	}
 	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Load: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
 		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), scalar("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
-	addStep(run, electionStormStep("election-storm", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), scalar("drain", measure.Seconds, .41, .38, .402), scalar("groups_elected", measure.Count, 19000, 21000, 20000))
+	addStep(run, failoverStep("failover", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), scalar("crash_recovery", measure.Seconds, 41, 38, 40.2))
 	run.Profile.Thresholds = []profiles.Threshold{
-		newThreshold(t, "term-vote.election max < 4s", profiles.LevelFail, "An election that takes over 4 s times out and restarts."),
-		newThreshold(t, "fsync.fdatasync max < 2s", profiles.LevelFail, "A stalled fsync blocks every writer waiting for the lock."),
-		newThreshold(t, "fsync.fdatasync rate > 500/s", profiles.LevelFail, "The workload requires this rate."),
-		newThreshold(t, "fsync.fdatasync p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
+		newThreshold(t, "election.max < 4s", profiles.LevelFail, "An election that takes over 4 s times out and restarts."),
+		newThreshold(t, "fsync.max < 2s", profiles.LevelFail, "A stalled fsync blocks every writer waiting for the lock."),
+		newThreshold(t, "fsync.rate > 500/s", profiles.LevelFail, "The workload requires this rate."),
+		newThreshold(t, "fsync.p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
 	}
-	for i, title := range []string{"Election storm of {groups} Raft groups", "Max fsync latency, concurrency {concurrency}", "", "fsync p99"} {
-		run.Profile.Thresholds[i].Title = title // the third has no title
+	return run
+}
+
+// workloadRun also ran the workload, saturated the volume, and ran a cluster.
+func workloadRun(t testing.TB) *results.Run {
+	run := passRun(t)
+	run.Steps[0].Measurements = run.Steps[0].Measurements[:1]
+	addCapacity(t, run, 3000, 125e6)
+	workload := run.Steps[len(run.Steps)-1]
+	run.Steps = run.Steps[:len(run.Steps)-1]
+	store, backlog := latency("store", time.Millisecond, 9*time.Millisecond, 2000), scalar("backlog", measure.Seconds, .002)
+	store.Rounds, workload.Metrics = store.Rounds[:1], nil
+	measured := append(workload.Measurements, backlog)
+	for _, m := range measured {
+		x := *m.Rounds[0].Value
+		m.Rounds[0].Series = &measure.Series{Interval: .5, Values: []float64{x / 2, x}}
 	}
-	run.Profile.KeyMetrics = []profiles.KeyMetric{
-		newKeyMetric(t, "fsync.fdatasync rate", "fsync/s", ""),
-		newKeyMetric(t, "term-vote.groups_elected value", "Raft groups elected within {storm-timeout}", "raft-groups"),
-	}
+	addStep(run, workload, append(measured, store)...)
+	addStep(run, results.Step{Name: "cluster", Probe: "cluster", Parameters: map[string]string{}}, scalar("lag", measure.Count, 12))
+	run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "backlog < 250ms", profiles.LevelFail, "Queues grow."))
 	return run
 }
 
@@ -92,8 +107,9 @@ func failRun(t testing.TB) *results.Run {
 	aborted.Elapsed = 4
 	aborted.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
 	elections[0].Rounds = []measure.Round{aborted}
-	run.Steps[1] = electionStormStep("election-storm", "6")
-	run.Steps[1].Rounds, run.Steps[1].Measurements = 1, []measure.Measurement{elections[0], scalar("groups_elected", measure.Count, 700)}
+	run.Steps = run.Steps[:1]
+	addStep(run, failoverStep("failover", "6"), elections[0])
+	run.Steps[1].Rounds = 1
 	return run
 }
 
@@ -103,7 +119,7 @@ func hungRun(t testing.TB) *results.Run {
 	run.Steps[1].Measurements = nil
 	run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the mount option nobarrier disables cache flushes"}
 	run.Incidents = []results.Incident{{
-		Kind: results.Stalled, Step: "election-storm", Round: 1, At: started.Add(9 * time.Second),
+		Kind: results.Stalled, Step: "failover", Round: 1, At: started.Add(9 * time.Second),
 		Detail: "process 4711 timed out; it is blocked in the kernel and could not be killed",
 	}}
 	return run
@@ -132,7 +148,7 @@ func inconclusiveRun(t testing.TB) *results.Run {
 		*r = round(i, 3*time.Second, 5*time.Second, 2000)
 		r.Context.CPU, r.Context.Device = &measure.CPU{Busy: .99, Steal: .4}, nil
 	}
-	for _, step := range []string{"fsync", "election-storm"} {
+	for _, step := range []string{"fsync", "failover"} {
 		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step, Round: 2, At: started.Add(12 * time.Second), Detail: "1 of 3 rounds completed within the time limit of 15s"})
 	}
 	run.Incidents = append(run.Incidents, results.Incident{Kind: results.Interrupted, Step: "fsync", Round: 2, At: started.Add(12 * time.Second), Detail: "interrupted by the user"})
@@ -145,7 +161,6 @@ func soakRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Ended, run.MaxDuration = started.Add(30*time.Minute), 1800
 	run.Profile.Soak = true
-	run.Profile.KeyMetrics = []profiles.KeyMetric{newKeyMetric(t, "fsync.fdatasync p50", "fsync p50", ""), newKeyMetric(t, "fsync.fdatasync max", "fsync max", "")}
 	run.Profile.Thresholds = run.Profile.Thresholds[1:2]
 	run.Steps, run.Steps[0].Measurements = run.Steps[:1], run.Steps[0].Measurements[:1]
 	rounds := &run.Steps[0].Measurements[0].Rounds
@@ -165,8 +180,8 @@ func soakRun(t testing.TB) *results.Run {
 // partialRun skipped a step.
 func partialRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Profile.Steps = []profiles.Step{{Name: "fsync", Probe: "fsync"}, {Name: "election-storm", Probe: "term-vote", Set: map[string]string{"mode": "storm"}}}
-	run.Skipped = []string{"election-storm"}
+	run.Profile.Steps = []profiles.Step{{Name: "fsync", Probe: "fsync"}, {Name: "failover", Probe: "failover"}}
+	run.Skipped, run.SkippedMetrics = []string{"failover"}, []string{measure.Election}
 	run.Steps = run.Steps[:1]
 	return run
 }
@@ -182,7 +197,7 @@ func clusterRun(t testing.TB) *results.Run {
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
 		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs stores data in memory only"},
 	}}
-	older := electionStormStep("election-storm-older", "8")
+	older := failoverStep("failover-older", "8")
 	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16, depending on the CPU count"
 	addStep(run, older, latency("election", 3*time.Second, 6*time.Second, 2000))
 	return run
@@ -261,7 +276,6 @@ func atoi(t testing.TB, text string) int {
 func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
 	run := passRun(t)
 	run.Steps, run.Profile.Thresholds, run.Semaphore = nil, nil, results.Semaphore{}
-	run.Profile.KeyMetrics = nil
 	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "term-vote", Axes: axes, Metric: "election"}}}
 	set := map[string]string{}
 	for _, axis := range axes {
@@ -295,21 +309,42 @@ func malformedRun(t testing.TB) *results.Run {
 		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Value: new(3.)}, {Value: new(1200.)}, {Value: new(2.)}}},
 		scalar("huge", measure.Bytes, 1e300, 1e-300, 0))
 	run.Profile.Thresholds = append(run.Profile.Thresholds,
-		newThreshold(t, "odd.lost rate > 1/s", profiles.LevelWarn, "No impact."),
-		newThreshold(t, "odd.huge value < 1KiB", profiles.LevelWarn, "No impact."),
-		newThreshold(t, "odd.missing p99.9 < 1s", profiles.LevelFail, "No impact."))
+		newThreshold(t, "odd_lost.rate > 1/s", profiles.LevelWarn, "No impact."),
+		newThreshold(t, "odd_huge < 1KiB", profiles.LevelWarn, "No impact."),
+		newThreshold(t, "odd_missing.p99.9 < 1s", profiles.LevelFail, "No impact."))
 	return run
 }
 
-func electionStormStep(name, semaphore string) results.Step {
+func failoverStep(name, semaphore string) results.Step {
 	return results.Step{
-		Name: name, Probe: "term-vote", Labels: map[string]string{"io-semaphore": semaphore}, Semaphore: atoi(nil, semaphore),
+		Name: name, Probe: "failover", Labels: map[string]string{"io-semaphore": semaphore}, Semaphore: atoi(nil, semaphore),
 		Topic: "elections", Load: "2,000 Raft groups as voters, I/O semaphore " + measure.FormatParameter(semaphore),
-		Parameters: map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "storm-timeout": "4s", "io-semaphore": semaphore},
+		Parameters: map[string]string{"groups": "2000", "io-semaphore": semaphore},
 	}
 }
 
+// declarations has the ID and title of the fixtures' metrics by probe_metric, which is the ID of any other.
+var declarations = map[string]measure.Metric{
+	"fsync_fdatasync":         {ID: measure.Fsync, Title: "fsync"},
+	"fsync_throughput":        {ID: measure.WriteThroughput, Title: "write throughput"},
+	"write_iops_iops":         {ID: measure.WriteIOPS, Title: "write IOPS"},
+	"workload_store":          {ID: measure.BlockWrite, Title: "block write"},
+	"workload_backlog":        {ID: measure.WorkloadBacklog, Title: "workload backlog"},
+	"failover_election":       {ID: measure.Election, Title: "election under load, 2,000 Raft groups"},
+	"failover_crash_recovery": {ID: measure.CrashRecovery, Title: "crash recovery, extrapolated"},
+	"recovery_throughput":     {ID: measure.CrashRecoverySpeed},
+	"cluster_lag":             {ID: "replica_lag", Title: "replica lag in entries"},
+}
+
+// addStep adds a step with its measurements, which it declares as a probe would.
 func addStep(run *results.Run, s results.Step, measured ...measure.Measurement) {
+	for i, m := range measured {
+		name := strings.ReplaceAll(s.Probe, "-", "_") + "_" + m.Metric
+		declared := cmp.Or(declarations[name], measure.Metric{ID: name})
+		declared.Unit, declared.Scalar = m.Unit, measure.IsScalar(m.Rounds)
+		measured[i].ID, measured[i].Title = declared.ID, declared.Title
+		s.Metrics = append(s.Metrics, declared)
+	}
 	s.Rounds, s.Duration, s.Measurements = 3, time.Second, measured
 	run.Steps = append(run.Steps, s)
 }
@@ -357,14 +392,4 @@ func newThreshold(t testing.TB, text string, level profiles.Level, why string) p
 	}
 	l.Level, l.Rationale = level, why
 	return l
-}
-
-func newKeyMetric(t testing.TB, text, title, required string) profiles.KeyMetric {
-	t.Helper()
-	f, err := profiles.ParseKeyMetric(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.Title, f.Required = title, required
-	return f
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"storebench/internal/page"
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/measure"
@@ -30,13 +29,16 @@ func planPage(r Report, figures *chartSet) page.Page {
 	return p
 }
 
+// rateIndependent are the metrics whose failure disqualifies a volume even if it is overloaded.
+var rateIndependent = []string{measure.Fsync, measure.Election, measure.Restart, measure.CrashRecovery}
+
 // disqualifyingFailure returns a failure that a lower message rate would not fix, or nil.
 func disqualifyingFailure(v results.Verdict) *results.Finding {
 	overloaded := v.Headroom != nil && v.Headroom.Status == results.Fail
 	for _, f := range v.Problems() {
 		switch {
-		case f.Status != results.Fail, slices.Contains([]string{profiles.WriteIOPS, profiles.WriteThroughput, profiles.PublishRate}, f.Metric):
-		case !overloaded, f.Threshold == nil, slices.Contains([]string{"fsync", "failover"}, f.Threshold.Probe):
+		case f.Status != results.Fail, slices.Contains([]string{measure.WriteIOPS, measure.WriteThroughput, measure.PublishRate}, f.Metric):
+		case !overloaded, f.Threshold == nil, slices.Contains(rateIndependent, f.Metric):
 			return &f
 		}
 	}
@@ -91,12 +93,17 @@ func capacityLimitsPart(r Report) page.Part {
 var loadSeries = []struct {
 	metric, title string
 	quantile      float64
-}{{"store", "block write p99", 0.99}, {"sync", "max periodic sync", 1}}
+}{{measure.BlockWrite, "block write p99", 0.99}, {measure.PeriodicSync, "max periodic sync", 1}}
+
+// isLoadStep reports whether s ran the workload at one of a plan's additional message rates.
+func isLoadStep(s results.Step) bool {
+	return s.Informative && s.ByID(measure.BlockWrite).Rounds != nil
+}
 
 // loadPart shows latency against the message rate: as a chart if the format has them, or else as a table.
 func loadPart(r Report, figures *chartSet) page.Part {
 	c := chart{Kind: "load", Unit: measure.Seconds, caption: "Latency by message rate", xLabel: "msg/s", formatX: formatCount, Data: make([][]*float64, 1)}
-	steps := slices.DeleteFunc(r.Run.Measured(), func(s results.Step) bool { return s.Name != results.LoadStep })
+	steps := slices.DeleteFunc(r.Run.Measured(), func(s results.Step) bool { return !isLoadStep(s) })
 	byRate := results.GroupBy(steps, func(s results.Step) string { return s.Parameters["rate"] })
 	for _, group := range byRate {
 		rate, _ := results.ParseQuantity(group[0].Parameters["rate"])
@@ -106,7 +113,7 @@ func loadPart(r Report, figures *chartSet) page.Part {
 		column := make([]*float64, len(byRate))
 		for i, group := range byRate {
 			for _, s := range group {
-				if rounds := s.RoundsOf(series.metric); rounds != nil && column[i] == nil {
+				if rounds := s.ByID(series.metric).Rounds; rounds != nil && column[i] == nil {
 					latency, _ := measure.MergedRounds(rounds).QuantileOfAll(series.quantile)
 					column[i] = logAxisValue(latency)
 				}

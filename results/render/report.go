@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"storebench/internal/page"
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -56,10 +55,10 @@ func latencyPart(r Report) page.Part {
 			}
 		}
 		title := operationTitle(op)
-		if op.Step.Probe == profiles.WorkloadProbe {
+		if op.Step.Expects(measure.WorkloadIOPS) {
 			title, underLoad = title+"*", true
 		}
-		if op.ID == profiles.PublishAck {
+		if op.ID == measure.PublishAck {
 			cluster = describeClusterLoad(op.Step)
 		}
 		variants = variants || op.Variants > 1
@@ -91,9 +90,9 @@ func describeClusterLoad(step results.Step) string {
 // operationTitle names an operation with the settings that it ran with.
 func operationTitle(op results.Operation) string {
 	switch cipher := op.Step.Parameters["cipher"]; {
-	case op.ID == profiles.PublishAck:
+	case op.ID == measure.PublishAck:
 		return op.Title + " (R" + op.Step.Parameters["replicas"] + ")"
-	case op.ID != profiles.LastChecksum || cipher == "":
+	case op.ID != measure.LastChecksum || cipher == "":
 		return op.Title
 	case cipher == "none":
 		return op.Title + " (plaintext)"
@@ -138,7 +137,7 @@ func detailParts(r Report, figures *chartSet) (parts []page.Part) {
 	expanded := parts
 	parts = problemParts(r.Verdict)
 	if run.Kind() != results.Benchmarking {
-		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{keyMetricsPart(r)})
+		parts = slices.Concat(parts, thresholdParts(r.Verdict), []page.Part{otherMetricsPart(r)})
 	}
 	parts = append(parts,
 		page.BulletList("Other servers and workloads", informativeLines(r, true)...), page.BulletList("Not tested", evaluate.Caveats(run)...),
@@ -185,17 +184,20 @@ func thresholdParts(v results.Verdict) []page.Part {
 	return []page.Part{table, rationale}
 }
 
-// keyMetricsPart returns the profile's additional metrics.
-func keyMetricsPart(r Report) page.Part {
-	p := page.Part{Title: "Other metrics", Columns: []string{"metric", "#measured", "#required"}}
-	for _, c := range r.Verdict.KeyMetrics {
-		p.Rows = append(p.Rows, []string{c.Title, formatKeyMetric(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
+// otherMetricsPart returns the metrics that have no threshold.
+func otherMetricsPart(r Report) page.Part {
+	p := page.Part{Title: "Other metrics", Columns: []string{"metric", "#measured", "#ID"}}
+	for _, m := range r.Verdict.OtherMetrics {
+		p.Rows = append(p.Rows, []string{m.Title, formatMetricValue(m), m.ID})
 	}
 	return p
 }
 
-func formatKeyMetric(c results.KeyMetric) string {
-	return page.If(c.AtLeast, "> ") + formatValue(c.Value, c.Unit)
+func formatMetricValue(m results.MetricValue) string {
+	if m.AtLeast {
+		return "> " + formatValue(m.Value, m.Unit)
+	}
+	return formatValue(m.Value, m.Unit)
 }
 
 // informativeLines describes the thresholds of informative steps, such as an election with the I/O

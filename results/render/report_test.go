@@ -191,3 +191,32 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkloadReport(t *testing.T) {
+	unchanged := func(*results.Run) {}
+	for _, tt := range []struct {
+		name, format string
+		change       func(*results.Run)
+		want         []string // regular expressions
+	}{
+		{"second fault", "text", func(run *results.Run) {
+			run.Profile.Thresholds = append(run.Profile.Thresholds,
+				newThreshold(t, "fsync.p50 < 1us", profiles.LevelFail, "Slow."), newThreshold(t, "election.max < 100ms", profiles.LevelFail, "Slow."))
+		}, []string{`(?m)^Cause +fsync`, `(?m)^Also +election`}},
+		{"settings not covered", "text", func(run *results.Run) {
+			run.Profile.Workload.Uncovered = "mirror"
+		}, []string{`Not tested: [^.]*mirror`}},
+		{"workload charts", "html", unchanged, []string{"The workload over time", "Max block write latency", "Backlog", "Write IOPS", "Write throughput"}},
+		{"other metrics", "html", unchanged, []string{"Other metrics", "replica lag in entries"}},
+		{"other metrics", "summary", unchanged, []string{`"id": "replica_lag"`}},
+	} {
+		run := workloadRun(t)
+		tt.change(run)
+		got := renderRun(t, tt.format, run)
+		for _, want := range tt.want {
+			if !regexp.MustCompile(want).Match(got) {
+				t.Errorf("%s: the %s report does not match %s:\n%.3000s", tt.name, tt.format, want, got)
+			}
+		}
+	}
+}

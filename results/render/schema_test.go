@@ -47,7 +47,7 @@ func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
 	data := renderRun(t, "json", passRun(t))
 	for name, change := range map[string][2]string{
-		"wrong schema version":       {`"schema": 2`, `"schema": 1`},
+		"wrong schema version":       {`"schema": 3`, `"schema": 1`},
 		"unknown unit":               {`"unit": "seconds"`, `"unit": "milliseconds"`},
 		"unknown status":             {`"status": "pass"`, `"status": "good"`},
 		"number as string":           {`"seed": 42`, `"seed": "42"`},

@@ -39,6 +39,7 @@ type summaryJSON struct {
 	// Metrics has the rows of the latency table by metric ID.
 	Metrics      map[string]results.Percentiles `json:"metrics"`
 	Thresholds   []thresholdJSON                `json:"thresholds"`
+	OtherMetrics []results.MetricValue          `json:"other_metrics"` // those without a threshold
 	SkippedSteps []string                       `json:"skipped_steps"`
 	// Baseline has the shape of storebench compare -o json.
 	Baseline *compare.Comparison `json:"baseline,omitempty"`
@@ -84,6 +85,7 @@ func renderSummary(w io.Writer, r Report) error {
 		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: r.Verdict.Demand,
 		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,
 	}
+	s.OtherMetrics = append([]results.MetricValue{}, r.Verdict.OtherMetrics...)
 	s.Workload.Fanout = s.Workload.EffectiveFanout()
 	if run.Plan != nil {
 		s.VolumeTypes = capacity.VolumeTypes(run.Profile.Workload.Demand())

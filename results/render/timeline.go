@@ -22,17 +22,17 @@ func timelinePart(r Report, timeline *evaluate.Timeline, figures *chartSet) page
 	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(toDuration(seconds)).UTC()) }
 	stalled := func(share float64) string { return page.If(share != 0, "%.2g%%", 100*share) }
 	p, total := page.Part{Title: "Results over time", Columns: []string{"start (UTC)"}}, []string{"overall"}
-	for _, f := range timeline.KeyMetrics {
-		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatKeyMetric(f))
+	for _, f := range timeline.Metrics {
+		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatMetricValue(f))
 	}
 	for _, interval := range timeline.Intervals {
 		row := []string{clock(interval.At)}
-		for _, f := range interval.KeyMetrics {
+		for _, f := range interval.Metrics {
 			if f == nil {
 				row = append(row, "")
 				continue
 			}
-			row = append(row, formatKeyMetric(*f))
+			row = append(row, formatMetricValue(*f))
 		}
 		p.Rows = append(p.Rows, append(row, stalled(interval.Stalled)))
 	}
@@ -58,15 +58,15 @@ func timelineChart(run *results.Run) chart {
 		c.Data[0] = append(c.Data[0], roundForJSON(s.At))
 		c.Rounds = append(c.Rounds, [2]float64{s.At, s.At})
 	}
-	for i, f := range timeline.KeyMetrics {
+	for i, f := range timeline.Metrics {
 		if f.Unit != measure.Seconds {
 			continue
 		}
 		var column []*float64
 		for _, s := range timeline.Intervals {
 			var y *float64
-			if s.KeyMetrics[i] != nil {
-				y = logAxisValue(s.KeyMetrics[i].Value)
+			if s.Metrics[i] != nil {
+				y = logAxisValue(s.Metrics[i].Value)
 			}
 			column = append(column, y)
 		}

@@ -2,7 +2,6 @@ package render
 
 import (
 	"storebench/internal/page"
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -12,7 +11,7 @@ import (
 func workloadPart(r Report, figures *chartSet) page.Part {
 	var step results.Step
 	for _, op := range r.Operations() {
-		if op.ID == profiles.BlockWrite {
+		if op.ID == measure.BlockWrite {
 			step = op.Step
 		}
 	}

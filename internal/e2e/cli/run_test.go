@@ -68,8 +68,8 @@ steps:
   - {name: write-iops, probe: write-iops, duration: 500ms, warmup: 200ms}
   - {name: sequential, probe: fsync, set: {size: 1MiB, pattern: sequential}, duration: 300ms}
 thresholds:
-  - {threshold: write-iops value > 0.5x, level: fail, rationale: publishers time out}
-  - {threshold: fsync.throughput value > 0.01x, level: fail, rationale: publishers time out}
+  - {fail: write_iops > 0.5x, why: publishers time out}
+  - {fail: write_throughput > 0.01x, why: publishers time out}
 `
 
 // TestPlanOnThrottledVolume: 150 consumers need 1,500 IOPS. A busy machine can only lower the capacity.
@@ -95,7 +95,7 @@ rounds: 30
 steps:
   - {name: fsync, probe: fsync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
 thresholds:
-  - {threshold: fsync.fdatasync max < 10s, title: Max fsync latency, level: fail, rationale: every write waits}
+  - {fail: fsync.max < 10s, title: Max fsync latency, why: every write waits}
 `
 
 // TestSoakInterrupted: an interrupted soak evaluates the rounds that it completed.
@@ -116,7 +116,7 @@ func TestSoakInterrupted(t *testing.T) {
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
 		t.Errorf("%v, want exit code %d", err, exitInterrupted)
 	}
-	if f := clitest.ReadResult(t, doc).Finding(t, "fsync.fdatasync max", "fsync"); f.Observed == nil {
+	if f := clitest.ReadResult(t, doc).Finding(t, "fsync.max", "fsync"); f.Observed == nil {
 		t.Errorf("not evaluated: %+v", f)
 	}
 	clitest.RequireEmpty(t, dir)

@@ -40,7 +40,7 @@ func ackLatencies(t *testing.T, result clitest.ResultFile, title string) *measur
 func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t, "flush 30ms")
-	profile := writeProfile(t, clusterStep("2s"), "cluster.ack p50 < 15ms")
+	profile := writeProfile(t, clusterStep("2s"), "publish_ack.p50 < 15ms")
 	// Under CPU contention the threshold stays inconclusive and gets more rounds until --duration.
 	o, result := run(t, tgt.check(profile, "--sync", "always", "--duration", "60s")...)
 	if status := result.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
@@ -78,7 +78,7 @@ func TestInstalledServerOnThreeTargets(t *testing.T) {
 			}
 		})
 	}
-	profile := writeProfile(t, clusterStep("1s"), ackThreshold, "cluster.meta_snapshot max < 2s")
+	profile := writeProfile(t, clusterStep("1s"), ackThreshold, "meta_snapshot.max < 2s")
 	o, result := run(t, "check", tgt.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
 	if r := result.Raft; r == nil || r.Linked || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
 		t.Errorf("Raft = %+v, want an installed one on each target", result.Raft)

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { os.Exit(clitest.Main(m.Run)) }
 const hangTimeout = 2 * time.Minute
 
 // ackThreshold is the threshold of the tests that are not about a verdict.
-const ackThreshold = "cluster.ack max < 2s"
+const ackThreshold = "publish_ack.max < 2s"
 
 // clusterStep returns a profile step that publishes to a cluster for the given time.
 func clusterStep(duration string) string {

@@ -79,7 +79,7 @@ steps:
 	for i, step := range steps {
 		text += fmt.Sprintf("  - {name: step%d, %s}\n", i, step)
 		if strings.HasPrefix(step, "probe: fsync,") {
-			thresholds = `{threshold: "fsync.fdatasync max < 1h", level: fail, rationale: "Any volume passes."}`
+			thresholds = `{fail: "fsync.max < 1h", why: "Any volume passes."}`
 		}
 	}
 	file := filepath.Join(t.TempDir(), "test.yaml")

@@ -174,7 +174,7 @@ func TestRoundErrors(t *testing.T) {
 		{"time limit before the cluster formed", errFormationTimeLimit, results.OutOfTime, results.Inconclusive, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			threshold, err := profiles.ParseThreshold("fsync.fdatasync max < 1s")
+			threshold, err := profiles.ParseThreshold("fsync.max < 1s")
 			must(t, err)
 			threshold.Level = profiles.LevelFail
 			profile := profiles.Profile{Name: "test", Thresholds: []profiles.Threshold{threshold}}

@@ -2,6 +2,7 @@
 package runtest
 
 import (
+	"cmp"
 	"maps"
 	"os"
 	"slices"
@@ -31,7 +32,8 @@ func Threshold(t testing.TB, text string, level profiles.Level) profiles.Thresho
 	return threshold
 }
 
-// New returns a run with one step, whose name and probe are "disk" and whose metric is "write".
+// New returns a run with one step, whose name and probe are "disk" and whose metric is "write",
+// with the ID disk_write.
 // The thresholds have level fail.
 func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Run {
 	t.Helper()
@@ -44,8 +46,9 @@ func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Ru
 		}},
 		Steps: []results.Step{{Name: "disk", Probe: "disk", Topic: "device", Load: "4 KiB writes", Loop: measure.ClosedLoop, Parameters: map[string]string{"size": "4KiB"}, Labels: map[string]string{"size": "4KiB"}, Rounds: len(rounds)}},
 	}
+	run.Steps[0].Metrics = []measure.Metric{{ID: "disk_write", Unit: measure.Seconds}}
 	if len(rounds) > 0 {
-		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
+		run.Steps[0].Measurements = []measure.Measurement{{Metric: "write", ID: "disk_write", Unit: measure.Seconds, Rounds: rounds}}
 	}
 	for _, text := range thresholds {
 		run.Profile.Thresholds = append(run.Profile.Thresholds, Threshold(t, text, profiles.LevelFail))
@@ -109,15 +112,15 @@ func Full(t testing.TB) *results.Run {
 		Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 2, Waits: 9, Seconds: 1.5, Max: .5},
 		Device:    &measure.Device{Name: "vdb", Busy: .9, Writes: 7, WriteSeconds: .01},
 		Pressure:  &measure.Pressure{IO: .5}, CPU: &measure.CPU{Busy: .1}, GC: &measure.GC{Cycles: 3},
-	})}, "disk.write p99 < 10ms", "disk.write max < 2s", "disk.write{size=4KiB} rate > 10/s")
+	})}, "disk_write.p99 < 10ms", "disk_write.max < 2s", "disk_write.rate > 10/s")
 	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", &rotational
 	run.Profile.MaxDuration = profiles.Duration(time.Minute)
 	run.Labels, run.Skipped, run.Notes = map[string]string{"class": "gp3"}, []string{"tape"}, []string{"a caveat"}
 	run.Semaphore = results.Semaphore{Evaluated: []int{4096}, Source: "default"}
 	run.Incidents = []results.Incident{{Kind: results.VolumeError, Step: "disk", Round: 2, At: Started.Add(time.Second), Detail: "EIO"}}
 	run.Steps[0].Measurements = append(run.Steps[0].Measurements,
-		measure.Measurement{Metric: "drain", Labels: map[string]string{"kind": "own"}, Unit: measure.Seconds, Rounds: Values(1, 2), Warnings: []string{"w"}},
-		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Start: Started, Elapsed: 1, Value: new(2.)}}})
+		measure.Measurement{Metric: "drain", ID: "disk_drain", Labels: map[string]string{"kind": "own"}, Unit: measure.Seconds, Rounds: Values(1, 2), Warnings: []string{"w"}},
+		measure.Measurement{Metric: "lag", ID: "disk_lag", Unit: measure.Count, Rounds: []measure.Round{{Start: Started, Elapsed: 1, Value: new(2.)}}})
 	return run
 }
 
@@ -152,7 +155,7 @@ func Bench(axes []results.Axis, rates func(at map[string]string) []float64) *res
 			rounds = append(rounds, r)
 		}
 		if rounds != nil {
-			step.Measurements = []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
+			step.Measurements = []measure.Measurement{{Metric: "write", ID: "disk_write", Unit: measure.Seconds, Rounds: rounds}}
 		}
 		run.Steps = append(run.Steps, step)
 	}
@@ -172,4 +175,40 @@ func Read(t testing.TB, path string) *results.Run {
 		t.Fatal(err)
 	}
 	return run
+}
+
+// AddScalar adds a step with three rounds of one metric whose value is x.
+func AddScalar(run *results.Run, id string, unit measure.Unit, x float64) {
+	run.Steps = append(run.Steps, results.Step{
+		Name: id, Probe: id, Parameters: map[string]string{}, Rounds: 3,
+		Metrics:      []measure.Metric{{ID: id, Unit: unit, Scalar: true}},
+		Measurements: []measure.Measurement{{Metric: id, ID: id, Unit: unit, Rounds: Values(x, x, x)}},
+	})
+}
+
+// Demand is what a workload step measured, in operations and bytes per second.
+type Demand struct {
+	IOPS, RequestedIOPS float64
+	Written, Buffered   float64
+	Source              string
+}
+
+// AddDemand adds a workload step that measured d, and returns it.
+func AddDemand(run *results.Run, d Demand) *results.Step {
+	demand := func(metric string, unit measure.Unit, x float64) measure.Measurement {
+		return measure.Measurement{Metric: metric, ID: "workload_" + metric, Unit: unit, Kind: measure.Demand, Rounds: Values(x)}
+	}
+	iops := demand(measure.DemandIOPS, measure.PerSecond, d.IOPS)
+	iops.Labels = map[string]string{measure.SourceLabel: cmp.Or(d.Source, measure.SourceDevice)}
+	run.Steps = append(run.Steps, results.Step{
+		Name: "workload", Probe: "workload", Topic: "workload", Parameters: map[string]string{"fraction": "1"}, Rounds: 1,
+		Metrics: []measure.Metric{{ID: measure.WorkloadIOPS, Unit: measure.PerSecond, Scalar: true}},
+		Measurements: []measure.Measurement{
+			iops,
+			demand(measure.DemandRequestedIOPS, measure.PerSecond, d.RequestedIOPS),
+			demand(measure.DemandWritten, measure.BytesPerSecond, d.Written),
+			demand(measure.DemandBuffered, measure.BytesPerSecond, d.Buffered),
+		},
+	})
+	return &run.Steps[len(run.Steps)-1]
 }

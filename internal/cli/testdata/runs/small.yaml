@@ -7,5 +7,5 @@ steps:
   - {name: fsync, probe: fsync, set: {concurrency: "1"}, duration: 300ms}
   - {name: write, probe: block-write, set: {mode: open, concurrency: "4"}, duration: 100ms}
 thresholds:
-  - {threshold: fsync.fdatasync p50 < 100ms, level: fail, rationale: A healthy volume passes this.}
-  - {threshold: fsync.fdatasync p50 < 10ms, level: warn, rationale: A slow volume gets a warning.}
+  - {fail: fsync.p50 < 100ms, why: A healthy volume passes this.}
+  - {warn: fsync.p50 < 10ms, why: A slow volume gets a warning.}

@@ -6,4 +6,4 @@ rounds: 1
 steps:
   - {name: fsync, probe: fsync, set: {concurrency: 1}, duration: 500ms}
 thresholds:
-  - {threshold: fsync.fdatasync max < 1h, level: fail, rationale: Any volume passes this.}
+  - {fail: fsync.max < 1h, why: Any volume passes this.}

@@ -1,0 +1,44 @@
+package measure
+
+// Metric is something that a step measures.
+type Metric struct {
+	// ID is stable and in snake_case. Thresholds and --json refer to the metric by it.
+	ID string `json:"id"`
+	// Title is the label in reports. Only the details show a metric without one.
+	Title string `json:"title,omitempty"`
+	Unit  Unit   `json:"unit"`
+	// Scalar is set if each round has a single value and not a distribution.
+	Scalar bool `json:"scalar,omitempty"`
+}
+
+// IDs of the metrics in a report's latency table. The first four are the filestore
+// operations that every built-in profile measures.
+const (
+	Fsync              = "fsync"
+	BlockWrite         = "block_write"
+	LastChecksum       = "last_checksum"
+	WriteFullState     = "write_full_state"
+	WriteFullStateSync = "write_full_state_sync"
+	PublishAck         = "publish_ack"
+)
+
+// IDs of the metrics that measure a volume's capacity at saturation.
+const (
+	WriteIOPS          = "write_iops"
+	WriteThroughput    = "write_throughput"
+	PublishRate        = "publish_rate"
+	ElectableGroups    = "electable_groups"
+	CrashRecoverySpeed = "crash_recovery_speed"
+)
+
+// IDs of other metrics that evaluation or reports refer to.
+const (
+	WorkloadBacklog = "backlog"
+	WorkloadIOPS    = "workload_write_iops" // the demand
+	PeriodicSync    = "periodic_sync"
+	Election        = "election"
+	Restart         = "restart"
+	CrashRecovery   = "crash_recovery"
+	IOStall         = "io_stall" // the canary's write latency
+	CatchupMemory   = "catchup_memory"
+)
