@@ -16,7 +16,7 @@ const saturatedShare = 0.75
 // one that needs the most IOPS counts.
 func Demand(run *results.Run) (demand *results.Demand) {
 	for _, step := range run.Steps {
-		if step.Informative || step.Metric(measure.DemandIOPS) == nil {
+		if step.Informative || step.ByID(measure.WorkloadIOPS).Rounds == nil {
 			continue
 		}
 		if d := stepDemand(run, step); demand == nil || d.WriteIOPS > demand.WriteIOPS {

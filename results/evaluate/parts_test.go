@@ -38,9 +38,8 @@ func TestPartsOf(t *testing.T) {
 // Titles distinguish the measurements of one metric by their labels.
 func TestTitlesHaveLabels(t *testing.T) {
 	run := runOf(t, values(10), "disk_memory < 20B")
-	run.Profile.Thresholds[0].Title = "Memory"
 	run.Steps[0].Measurements = append(withParts("a", []float64{10}, nil), withParts("b", []float64{10}, nil)...)
-	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "Memory (a)" || all[1].Title != "Memory (b)" {
+	if all := Run(run).Findings; len(all) != 2 || all[0].Title != "disk_memory (a)" || all[1].Title != "disk_memory (b)" {
 		t.Errorf("%+v, want titles that name a and b", all)
 	}
 }

@@ -39,7 +39,7 @@ func checkSummary(t *testing.T, r Report) {
 		t.Errorf("summary has %d lines, want at most 35:\n%s", len(lines), text)
 	}
 	checkWidth(t, text)
-	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", ". block write  ", ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
+	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", `. block write\*? `, ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
 		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
 			t.Errorf("%d lines begin with %q, want 1:\n%s", n, start, text)
 		}
@@ -165,7 +165,7 @@ func TestExplanation(t *testing.T) {
 		{[]results.Finding{unmeasured, incident(results.Full)}, "Free space", "Free up space"},
 	} {
 		got := explanation(Report{Document: results.Document{Run: &results.Run{}, Verdict: results.Verdict{Findings: tt.findings}}})
-		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[len(got)-1].Value, tt.fix) {
+		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[2].Value, tt.fix) {
 			t.Errorf("explanation() = %v, want cause %q and fix %q", got, tt.cause, tt.fix)
 		}
 	}

@@ -21,6 +21,7 @@ type summaryJSON struct {
 	Cause    string            `json:"cause,omitempty"`
 	Impact   string            `json:"impact,omitempty"`
 	Fix      string            `json:"fix,omitempty"`
+	Also     string            `json:"also,omitempty"` // further faults
 	ID       string            `json:"id"`
 	Started  time.Time         `json:"started"`
 	Duration float64           `json:"duration"`
@@ -91,7 +92,16 @@ func renderSummary(w io.Writer, r Report) error {
 		s.VolumeTypes = capacity.VolumeTypes(run.Profile.Workload.Demand())
 	}
 	for _, line := range explanation(r) {
-		*map[string]*string{"Cause": &s.Cause, "Impact": &s.Impact, "Fix": &s.Fix}[line.Name] = line.Value
+		switch line.Name {
+		case "Cause":
+			s.Cause = line.Value
+		case "Impact":
+			s.Impact = line.Value
+		case "Fix":
+			s.Fix = line.Value
+		case "Also":
+			s.Also = line.Value
+		}
 	}
 	for _, op := range r.Operations() {
 		s.Metrics[op.ID] = op.Percentiles
