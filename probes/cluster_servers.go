@@ -83,6 +83,7 @@ func (s clusterSpec) info(i Info) Info {
 	}
 	i.Overhead += s.StartupTimeout + 3*requestTimeout + grace + closeTimeout
 	var formed, moved, lost Metric // their IDs and titles
+	var memoryID string
 	switch i.Name {
 	case "cluster":
 		formed = Metric{ID: "cluster_startup", Title: "cluster startup"}
@@ -90,12 +91,14 @@ func (s clusterSpec) info(i Info) Info {
 		lost = Metric{ID: "leaders_lost", Title: "leaders lost under load"}
 	case "raft-election":
 		lost = Metric{ID: "leaders_lost_election", Title: "leaders lost during other elections"}
+	case "catchup":
+		memoryID = "catchup_volume_server_memory" // the default is taken by the peak of all servers
 	}
 	i.Metrics = append(i.Metrics,
 		Metric{Name: "cluster_formed", ID: formed.ID, Title: formed.Title, Unit: measure.Seconds, Help: "cluster startup time, until there is a meta leader and all servers are current"},
 		Metric{Name: LeadersMoved, ID: moved.ID, Title: moved.Title, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower and in raft-election); also unfinished if the creation of streams or consumers times out"},
 		Metric{Name: "leaders_lost", ID: lost.ID, Title: lost.Title, Unit: measure.Count, Help: "unprovoked stream, consumer and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
-		Metric{Name: "memory", Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
+		Metric{Name: "memory", ID: memoryID, Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
 		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "sum of the peak resident memory of the three servers"},
 	)
 	return i

@@ -174,8 +174,8 @@ func FuzzRead(f *testing.F) {
 	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops(100, ms))), "disk_write.p99 < 10ms")))
 	f.Add(encode(f, "run.json", benchRun()))
 	f.Add(full[:len(full)/2])
-	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))
-	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"},"profile":{"thresholds":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
+	f.Add([]byte(`{"schema":3,"tool":{"name":"storebench"}}`))
+	f.Add([]byte(`{"schema":3,"tool":{"name":"storebench"},"profile":{"thresholds":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && isZstdBomb(data) {
 			t.Skip("decompressed size is too large")

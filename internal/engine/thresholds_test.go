@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -152,6 +153,21 @@ func TestWithThresholdsIgnoresInformativeSteps(t *testing.T) {
 		steps := []results.Step{{Informative: informative, Metrics: []measure.Metric{{ID: measure.Fsync, Unit: measure.Seconds}}}}
 		if _, err := WithThresholds(nil, []string{"fsync.p99<1ms"}, steps); (err != nil) != informative {
 			t.Errorf("informative %v: error %v", informative, err)
+		}
+	}
+}
+
+func TestMetricIDsAreUniqueInAProbe(t *testing.T) {
+	for _, name := range probes.Names() {
+		probe, err := probes.New(name)
+		must(t, err)
+		info, seen := probe.Info(), map[string]bool{}
+		for _, m := range info.Metrics {
+			id := info.MetricID(m)
+			if seen[id] {
+				t.Errorf("probe %s has two metrics with the ID %s", name, id)
+			}
+			seen[id] = true
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -165,7 +166,8 @@ func TestExplanation(t *testing.T) {
 		{[]results.Finding{unmeasured, incident(results.Full)}, "Free space", "Free up space"},
 	} {
 		got := explanation(Report{Document: results.Document{Run: &results.Run{}, Verdict: results.Verdict{Findings: tt.findings}}})
-		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[2].Value, tt.fix) {
+		fix := slices.IndexFunc(got, func(line page.Line) bool { return line.Name == "Fix" })
+		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[fix].Value, tt.fix) {
 			t.Errorf("explanation() = %v, want cause %q and fix %q", got, tt.cause, tt.fix)
 		}
 	}

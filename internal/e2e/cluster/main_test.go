@@ -59,7 +59,7 @@ workload:
   compression: none
 steps:` + steps + "\nthresholds:\n"
 	for _, threshold := range thresholds {
-		text += fmt.Sprintf("  - threshold: %s\n    level: fail\n    rationale: test\n", threshold)
+		text += fmt.Sprintf("  - fail: %s\n    why: test\n", threshold)
 	}
 	path := filepath.Join(t.TempDir(), "cluster.yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
