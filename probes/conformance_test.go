@@ -272,18 +272,12 @@ func TestCanonical(t *testing.T) {
 	}
 }
 
-func TestRateLimitParams(t *testing.T) {
-	forEachProbe(t, func(t *testing.T, name string) {
-		for variant, p := range variants(t, name) {
-			params := p.Info().RateLimitParams
-			for parameter, value := range params {
-				set(t, p, parameter, value)
-			}
-			if len(params) > 0 && !p.Info().RateLimited {
-				t.Errorf("%s: not rate limited with %v", variant, params)
-			}
+func TestLimitRate(t *testing.T) {
+	for variant, p := range variants(t, "fsync") {
+		if probes.LimitRate(p); !p.Info().RateLimited {
+			t.Errorf("%s is not rate limited after LimitRate", variant)
 		}
-	})
+	}
 }
 
 func TestRateLimited(t *testing.T) {
@@ -302,9 +296,7 @@ func TestRateLimited(t *testing.T) {
 	}
 	for _, tt := range tests {
 		p := newProbe(t, tt.probe)
-		for parameter, value := range p.Info().RateLimitParams {
-			set(t, p, parameter, value)
-		}
+		probes.LimitRate(p)
 		set(t, p, tt.parameter, tt.value)
 		if got := p.Info().RateLimited; got != tt.want {
 			t.Errorf("%s with %s=%s: RateLimited is %v, want %v", tt.probe, tt.parameter, tt.value, got, tt.want)
@@ -390,7 +382,7 @@ func shouldRun(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
 		return variant == "defaults" || info.Name == "cluster" && slices.Contains([]string{"sync=always", "placement=follower", "replicas=1"}, variant)
-	case info.RunsWorkload: // TestReplayKinds covers the others
+	case info.Name == "workload", info.Name == "failover": // TestReplayKinds covers the others
 		return variant == "defaults" || variant == "replicas=1"
 	case variant == "cipher=aes", variant == "compression=s2":
 		return info.Name == "block-write"

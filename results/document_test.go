@@ -116,10 +116,10 @@ func TestReadRejects(t *testing.T) {
 		{"tool is a string", `{"tool": "fio", "schema": 1}`, "not written by storebench"},
 		{"other tool name", `{"tool": {"name": "fio"}, "schema": 1}`, "not written by storebench"},
 		{"missing schema", `{"tool": {"name": "storebench"}}`, "not written by storebench"},
-		{"schema is a string", change(`"schema": 2`, `"schema": "2"`), "not written by storebench"},
-		{"newer schema", change(`"schema": 2`, `"schema": 3`), "unsupported schema 3 (written by storebench test), expected 2: upgrade storebench"},
+		{"schema is a string", change(`"schema": 3`, `"schema": "2"`), "not written by storebench"},
+		{"newer schema", change(`"schema": 3`, `"schema": 4`), "unsupported schema 4 (written by storebench test), expected 3: upgrade storebench"},
 		{"newer schema with other fields", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "unsupported schema 9 (written by storebench 3.0)"},
-		{"older schema with other fields", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "unsupported schema 1 (written by storebench 0.1.0-dev), expected 2: rerun the check, or read it with storebench 0.1.0-dev"},
+		{"older schema with other fields", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "unsupported schema 1 (written by storebench 0.1.0-dev), expected 3: rerun the check, or read it with storebench 0.1.0-dev"},
 		{"wrong field type", change(`"steps": [`, `"steps": 7, "other": [`), "steps, byte"},
 		{"modified threshold", change(`"value": 0.01`, `"value": 10`), "fields do not match the text"},
 		{"modified distribution", change(`"count": 1000`, `"count": 1001`), "read distribution"},
@@ -171,11 +171,11 @@ func FuzzRead(f *testing.F) {
 	full := encode(f, "run.json", fullRun(f))
 	f.Add(full)
 	f.Add(encode(f, "run.json.zst", fullRun(f)))
-	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops(100, ms))), "disk.write p99 < 10ms")))
+	f.Add(encode(f, "run.json", runOf(f, times(2, latencies(ops(100, ms))), "disk_write.p99 < 10ms")))
 	f.Add(encode(f, "run.json", benchRun()))
 	f.Add(full[:len(full)/2])
-	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"}}`))
-	f.Add([]byte(`{"schema":2,"tool":{"name":"storebench"},"profile":{"thresholds":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
+	f.Add([]byte(`{"schema":3,"tool":{"name":"storebench"}}`))
+	f.Add([]byte(`{"schema":3,"tool":{"name":"storebench"},"profile":{"thresholds":[{},null]},"steps":[{},{"measurements":[{},{"rounds":[{}]}]}],"incidents":[{}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && isZstdBomb(data) {
 			t.Skip("decompressed size is too large")

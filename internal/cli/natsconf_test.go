@@ -21,7 +21,7 @@ import (
 
 // TestPlanSettingsParse parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanSettingsParse(t *testing.T) {
-	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", profiles.PublishRate + ">1"},
+	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", measure.PublishRate + ">1"},
 		[]results.Step{{Probe: "write-iops"}, {Probe: "fsync"}, {Probe: "cluster"}})
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -39,7 +40,7 @@ func checkSummary(t *testing.T, r Report) {
 		t.Errorf("summary has %d lines, want at most 35:\n%s", len(lines), text)
 	}
 	checkWidth(t, text)
-	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", ". block write  ", ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
+	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", `. block write\*? `, ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
 		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
 			t.Errorf("%d lines begin with %q, want 1:\n%s", n, start, text)
 		}
@@ -165,7 +166,8 @@ func TestExplanation(t *testing.T) {
 		{[]results.Finding{unmeasured, incident(results.Full)}, "Free space", "Free up space"},
 	} {
 		got := explanation(Report{Document: results.Document{Run: &results.Run{}, Verdict: results.Verdict{Findings: tt.findings}}})
-		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[len(got)-1].Value, tt.fix) {
+		fix := slices.IndexFunc(got, func(line page.Line) bool { return line.Name == "Fix" })
+		if !strings.HasPrefix(got[0].Value, tt.cause) || !strings.HasPrefix(got[fix].Value, tt.fix) {
 			t.Errorf("explanation() = %v, want cause %q and fix %q", got, tt.cause, tt.fix)
 		}
 	}
@@ -188,6 +190,35 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		}
 		if junit := renderRun(t, "junit", run); !bytes.Contains(junit, []byte("<error")) && !bytes.Contains(junit, []byte("<failure")) {
 			t.Errorf("%s with a skipped step passes in JUnit", fixture.name)
+		}
+	}
+}
+
+func TestWorkloadReport(t *testing.T) {
+	unchanged := func(*results.Run) {}
+	for _, tt := range []struct {
+		name, format string
+		change       func(*results.Run)
+		want         []string // regular expressions
+	}{
+		{"second fault", "text", func(run *results.Run) {
+			run.Profile.Thresholds = append(run.Profile.Thresholds,
+				newThreshold(t, "fsync.p50 < 1us", profiles.LevelFail, "Slow."), newThreshold(t, "election.max < 100ms", profiles.LevelFail, "Slow."))
+		}, []string{`(?m)^Cause +fsync`, `(?m)^Also +election`}},
+		{"settings not covered", "text", func(run *results.Run) {
+			run.Profile.Workload.Uncovered = "mirror"
+		}, []string{`Not tested: [^.]*mirror`}},
+		{"workload charts", "html", unchanged, []string{"The workload over time", "Max block write latency", "Backlog", "Write IOPS", "Write throughput"}},
+		{"other metrics", "html", unchanged, []string{"Other metrics", "replica lag in entries"}},
+		{"other metrics", "summary", unchanged, []string{`"id": "replica_lag"`}},
+	} {
+		run := workloadRun(t)
+		tt.change(run)
+		got := renderRun(t, tt.format, run)
+		for _, want := range tt.want {
+			if !regexp.MustCompile(want).Match(got) {
+				t.Errorf("%s: the %s report does not match %s:\n%.3000s", tt.name, tt.format, want, got)
+			}
 		}
 	}
 }
