@@ -274,8 +274,9 @@ func TestCanonical(t *testing.T) {
 
 func TestLimitRate(t *testing.T) {
 	for variant, p := range variants(t, "fsync") {
-		if probes.LimitRate(p); !p.Info().RateLimited {
-			t.Errorf("%s is not rate limited after LimitRate", variant)
+		want := variant != "pattern=sequential" // which measures throughput
+		if probes.LimitRate(p); p.Info().RateLimited != want {
+			t.Errorf("%s: RateLimited is %v after LimitRate, want %v", variant, !want, want)
 		}
 	}
 }

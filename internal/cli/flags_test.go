@@ -58,9 +58,9 @@ func TestBadInput(t *testing.T) {
 		"check --profile rafts":                   "quick",
 		"check --probe fsinc":                     "expected one of",
 		"check --skip fsinc":                      "expected one of",
-		"check --threshold fsync":                 "fsync.p50",
+		"check --threshold fsync":                 "METRIC.STAT<VALUE",
 		"check --threshold fsync.p99<10":          "such as 10ms",
-		"check --threshold catchup_time.max<1m":   "expected one of fsync,",
+		"check --threshold catchup_time.max<1m":   "is not measured; expected one of",
 		"check --fail-on error":                   "fail or warn",
 		"check --fail-fast=maybe":                 "true or false",
 		"check --seed x":                          "whole number",
@@ -82,7 +82,7 @@ func TestBadInput(t *testing.T) {
 		"plan --baseline old.json":                "storebench check",
 		"plan --concurrency 1 --profile full":     "lower --streams",
 		"plan --probe fsync --requirements":       "measures nothing",
-		"check --threshold dir_sync_fsinc.max<1s": "unknown metric",
+		"check --threshold dir_sync_fsinc.max<1s": "is not measured",
 	} {
 		t.Run(line, func(t *testing.T) {
 			dir := t.TempDir()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"storebench/internal/engine"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
@@ -21,21 +20,20 @@ import (
 
 // TestPlanSettingsParse parses the settings that a plan recommends with nats-server's own parser.
 func TestPlanSettingsParse(t *testing.T) {
-	thresholds, err := engine.WithThresholds(nil, []string{"write_iops>1", "write_throughput>1B/s", measure.PublishRate + ">1"},
-		[]results.Step{{Probe: "write-iops"}, {Probe: "fsync"}, {Probe: "cluster"}})
-	if err != nil {
-		t.Fatal(err)
+	var thresholds []profiles.Threshold
+	for _, text := range []string{"write_iops>1/s", "write_throughput>1B/s", "publish_rate>1/s"} {
+		thresholds = append(thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 	}
-	value := func(metric string, unit measure.Unit) []measure.Measurement {
-		return []measure.Measurement{{Metric: metric, Unit: unit, Rounds: runtest.Values(1e6, 1e6)}}
+	value := func(id string, unit measure.Unit) []measure.Measurement {
+		return []measure.Measurement{{Metric: id, ID: id, Unit: unit, Rounds: runtest.Values(1e6, 1e6)}}
 	}
 	run := &results.Run{
 		Schema: results.Schema, Profile: profiles.Profile{Workload: profiles.Workload{Rate: 1, Streams: 1, Sync: "default"}, Thresholds: thresholds},
 		Volume: system.Volume{SizeBytes: 200 << 30, AvailableBytes: 100 << 30}, Semaphore: results.Semaphore{Evaluated: []int{64}},
 		Steps: []results.Step{
-			{Name: "iops", Probe: "write-iops", Measurements: value("iops", measure.PerSecond)},
-			{Name: "sequential", Probe: "fsync", Measurements: value("throughput", measure.BytesPerSecond)},
-			{Name: "cluster", Probe: "cluster", Measurements: value("max_rate", measure.PerSecond)},
+			{Name: "iops", Probe: "write-iops", Measurements: value(measure.WriteIOPS, measure.PerSecond)},
+			{Name: "sequential", Probe: "fsync", Measurements: value(measure.WriteThroughput, measure.BytesPerSecond)},
+			{Name: "cluster", Probe: "cluster", Measurements: value(measure.PublishRate, measure.PerSecond)},
 			{Name: "workload", Probe: "workload", Measurements: []measure.Measurement{
 				{Metric: measure.DemandIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(100)},
 				{Metric: measure.DemandWritten, Unit: measure.BytesPerSecond, Rounds: runtest.Values(1000)},

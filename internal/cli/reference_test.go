@@ -115,9 +115,9 @@ func (m *markdown) addProbes(t *testing.T) {
 		}
 		info := p.Info()
 		m.printf("\n### %s\n\n%s.\n\n%s\n", name, strings.ToUpper(info.Summary[:1])+info.Summary[1:], info.Why)
-		m.startTable("Metric", "Unit", "Description")
+		m.startTable("Metric", "Threshold ID", "Unit", "Description")
 		for _, metric := range info.Metrics {
-			m.addRow(codeSpans(metric.Name), string(metric.Unit), metric.Help)
+			m.addRow(codeSpans(metric.Name), codeSpans(info.MetricID(metric)), string(metric.Unit), metric.Help)
 		}
 		m.startTable("Parameter", "Default", "Choices", "Description")
 		for _, parameter := range probes.Parameters(p) {

@@ -73,10 +73,10 @@ func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Sta
 }
 
 func (c *fakeCluster) Log(_ context.Context, pod, container string) ([]byte, error) {
-	threshold := "disk.write p50 < 1s"
+	threshold := "disk_write.p50 < 1s"
 	switch {
 	case strings.HasSuffix(pod, "slow"):
-		threshold = "disk.write p50 < 1us"
+		threshold = "disk_write.p50 < 1us"
 	case strings.HasSuffix(pod, "nolog"), strings.HasSuffix(pod, "half") && container == manifest.TogetherContainer:
 		return nil, nil
 	}
