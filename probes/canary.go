@@ -272,7 +272,9 @@ func (h *CanaryHandle) maybeWrite() (latency time.Duration, wrote bool, err erro
 	step, noDevice := h.step.Load(), now.requests == 0
 	if step != nil {
 		threshold := idleThreshold
-		if now.requests != h.lastProgress.requests || noDevice && (!step.NeedsCanary || now.stepOps != h.lastProgress.stepOps) {
+		deviceProgressed := now.requests != h.lastProgress.requests
+		stepProgressed := !step.NeedsCanary || now.stepOps != h.lastProgress.stepOps
+		if deviceProgressed || noDevice && stepProgressed {
 			h.lastProgress = now
 		} else if step.MeasuresDemand || now.inFlight && !step.SmallSyncs {
 			threshold = stallThreshold

@@ -236,5 +236,6 @@ func (p *Catchup) fits(limits Limits) bool {
 		speed = min(speed, measure.Size(p.Bandwidth))
 	}
 	duration := fitOverhead + p.SettleTime + time.Duration(p.StreamSize/speed)*time.Second
-	return info.Footprint.Bytes <= limits.Volume && (limits.Memory == 0 || memory <= limits.Memory) && duration <= limits.Time
+	fitsMemory := limits.Memory == 0 || memory <= limits.Memory
+	return info.Footprint.Bytes <= limits.Volume && fitsMemory && duration <= limits.Time
 }

@@ -269,7 +269,8 @@ func (c *catchupRound) awaitCurrent(ctx context.Context) (elapsed time.Duration,
 				state = now
 			}
 		}
-		if err == nil && leader.Last > 0 && state.Last >= leader.Last && missingMessages(state, leader.Last) == 0 {
+		reachedLeader := leader.Last > 0 && state.Last >= leader.Last
+		if err == nil && reachedLeader && missingMessages(state, leader.Last) == 0 {
 			return time.Since(c.start), state, nil
 		}
 		if died := c.checkAlive(ctx); died != nil {

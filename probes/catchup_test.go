@@ -44,7 +44,9 @@ func TestCatchupFits(t *testing.T) {
 		note := probes.Fit(p, limits)
 		got, _ := probes.Value(p, "stream-size")
 		smaller := got != "1GiB"
-		if smaller != (note != "") || test.want != got && !(test.want == "smaller" && smaller && got != "16MiB") {
+		reduced := smaller && got != "16MiB"
+		sizeMatches := got == test.want || test.want == "smaller" && reduced
+		if smaller != (note != "") || !sizeMatches {
 			t.Errorf("%s: stream-size = %s, want %s; note %q", name, got, test.want, note)
 		}
 	}

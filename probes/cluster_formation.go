@@ -148,7 +148,8 @@ var ErrVolume = errors.New("only the server on the volume crashed, and the same 
 // one to, stored on a volume, and a control cluster forms in memory.
 func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	var exitErr *natscluster.ExitError
-	if errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node) && rc.env.Raft.Memory != "" && ctx.Err() == nil {
+	crashedAlone := errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node)
+	if crashedAlone && rc.env.Raft.Memory != "" && ctx.Err() == nil {
 		rc.savedPeaks = rc.peakMemory()
 		if rc.close(ctx) == nil && rc.formsInMemory(ctx) {
 			return fmt.Errorf("%w: %w", ErrVolume, err)
@@ -161,7 +162,10 @@ func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 // running.
 func (rc *raftCluster) onlyCrashedOnVolume(name string) bool {
 	for i, n := range rc.cluster.Nodes() {
-		if n.Name == name && !rc.onVolume(i) || n.Name != name && n.Err() != nil {
+		if n.Name == name && !rc.onVolume(i) {
+			return false
+		}
+		if n.Name != name && n.Err() != nil {
 			return false
 		}
 	}

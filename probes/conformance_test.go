@@ -462,8 +462,10 @@ func checkMeasurement(t *testing.T, info probes.Info, m measure.Measurement) {
 	if round.Start.IsZero() || round.Elapsed <= 0 {
 		t.Errorf("%s: start %v, elapsed %v s", m.Metric, round.Start, round.Elapsed)
 	}
-	if d := round.Distribution; d != nil && d.Count() > 0 && (d.Min() < 0 || d.Max() < d.Min()) {
-		t.Errorf("%s: min %v, max %v", m.Metric, d.Min(), d.Max())
+	if d := round.Distribution; d != nil && d.Count() > 0 {
+		if d.Min() < 0 || d.Max() < d.Min() {
+			t.Errorf("%s: min %v, max %v", m.Metric, d.Min(), d.Max())
+		}
 	}
 }
 
@@ -477,8 +479,10 @@ func TestCancel(t *testing.T) {
 		t.Parallel()
 		for variant, p := range variants(t, name) {
 			// Only a mode has a loop of its own. A storm ends by its timeout.
-			ownLoop := variant == "defaults" || strings.HasPrefix(variant, "mode=") && variant != "mode=storm" && variant != "mode=capacity"
-			if !ownLoop || p.Info().Raft && (variant != "defaults" || name != "cluster" && name != "catchup") {
+			loopingMode := strings.HasPrefix(variant, "mode=") && variant != "mode=storm" && variant != "mode=capacity"
+			ownLoop := variant == "defaults" || loopingMode
+			raftSample := variant == "defaults" && (name == "cluster" || name == "catchup")
+			if !ownLoop || p.Info().Raft && !raftSample {
 				continue
 			}
 			t.Run(variant, func(t *testing.T) {
@@ -548,7 +552,8 @@ func await(t *testing.T, what string, condition func() bool) {
 func hasData(dir string, cluster bool) bool {
 	found := false
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || cluster && !roundFiles.MatchString(filepath.ToSlash(path)) {
+		ignored := cluster && !roundFiles.MatchString(filepath.ToSlash(path))
+		if err != nil || !entry.Type().IsRegular() || ignored {
 			return nil
 		}
 		if info, err := entry.Info(); err == nil && info.Size() > 0 {

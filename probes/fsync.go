@@ -62,6 +62,8 @@ func (p *Fsync) prepareBench(c *Cell) error {
 // Info implements Probe.
 func (p *Fsync) Info() Info {
 	small := p.Pattern == "append" && p.Size <= maxSmallWrite
+	shortQueue := small && p.Concurrency <= maxCanaryQueueOps
+	shortWrite := p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes
 	info := Info{
 		Name:    "fsync",
 		Topic:   "device",
@@ -77,7 +79,7 @@ func (p *Fsync) Info() Info {
 		RateLimited: p.Pattern == "append" && p.Rate > 0,
 
 		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
-		NeedsCanary: small && p.Concurrency <= maxCanaryQueueOps || p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes,
+		NeedsCanary: shortQueue || shortWrite,
 	}
 	if p.Pattern == "append" && p.Concurrency == 1 {
 		info.Metrics[0].Kind = measure.FileSync

@@ -182,7 +182,8 @@ func (n *recoveryNode) countBytesToRead() error {
 	lastIsRead := n.probe.Cipher != "none" || !n.storesOnly()
 	return errors.Join(err, eachFile(n.dataDir(), func(path string, size int64) {
 		block, ok := blockIndex(path)
-		if !ok || n.probe.State == "killed" || block == last[filepath.Dir(path)] && lastIsRead {
+		isReadLastBlock := block == last[filepath.Dir(path)] && lastIsRead
+		if !ok || n.probe.State == "killed" || isReadLastBlock {
 			n.bytesToRead += size
 		}
 	}))

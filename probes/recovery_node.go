@@ -214,7 +214,8 @@ func (n *recoveryNode) verify(ctx context.Context, r *restartStats) error {
 // isExpectedWarning reports whether line follows from the setup: the Raft groups have no peers, and
 // a kill leaves stale state files.
 func (n *recoveryNode) isExpectedWarning(line string) bool {
-	return strings.HasSuffix(line, natsfs.NoRouteWarning) || n.probe.State == "killed" && (strings.Contains(line, "Stream state outdated") || strings.Contains(line, "prior state file"))
+	staleState := strings.Contains(line, "Stream state outdated") || strings.Contains(line, "prior state file")
+	return strings.HasSuffix(line, natsfs.NoRouteWarning) || n.probe.State == "killed" && staleState
 }
 
 // countConsumers counts the consumers of the recovered streams.

@@ -262,7 +262,9 @@ func checkRange[T cmp.Ordered](tag reflect.StructTag, x T, parse func(string) (T
 		if err != nil {
 			return fmt.Errorf("tag %s: %w", key, err)
 		}
-		if key == "min" && x < limit || key == "max" && x > limit {
+		tooLow := key == "min" && x < limit
+		tooHigh := key == "max" && x > limit
+		if tooLow || tooHigh {
 			return fmt.Errorf("%s is out of range: must be at %s %s", format(x), word, text)
 		}
 	}

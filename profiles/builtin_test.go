@@ -169,8 +169,11 @@ thresholds:
 		if !slices.Equal(thresholds, tc.thresholds) {
 			t.Errorf("sync %s: thresholds = %q, want %q", tc.sync, thresholds, tc.thresholds)
 		}
-		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) || p.Planned != Duration(tc.expected) || p.MaxDuration != Duration(tc.limit) {
-			t.Errorf("sync %s: steps %v, expected duration %s, max duration %s", tc.sync, p.Steps, p.Planned, p.MaxDuration)
+		if len(p.Steps) != 1 || p.Steps[0].Duration != Duration(tc.round) {
+			t.Errorf("sync %s: steps %v, want one with rounds of %s", tc.sync, p.Steps, tc.round)
+		}
+		if p.Planned != Duration(tc.expected) || p.MaxDuration != Duration(tc.limit) {
+			t.Errorf("sync %s: expected duration %s, max duration %s", tc.sync, p.Planned, p.MaxDuration)
 		}
 		if diff := cmp.Diff(mustParseProfile(t, text), written); diff != "" {
 			t.Errorf("Resolve modified the original of a copy:\n%s", diff)

@@ -124,7 +124,8 @@ func checkIntegers(file string, root *yaml.Node) error {
 			key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 			n := child(section, key)
 			var x float64
-			if n != nil && field.Type.Kind() == reflect.Int && n.Decode(&x) == nil && x != math.Trunc(x) {
+			wantsInt := n != nil && field.Type.Kind() == reflect.Int
+			if wantsInt && n.Decode(&x) == nil && x != math.Trunc(x) {
 				errs = append(errs, &fileError{file, n.Line, errors.New("expected an integer")})
 			}
 		}

@@ -139,10 +139,11 @@ func ParseOverride(text string) (Override, error) {
 	if m := shortThreshold.FindStringSubmatch(text); m != nil {
 		id, stat := m[1], m[2]
 		single := slices.Contains(singleValues, id)
+		hasStat := stat != "" && stat != StatValue
 		switch named := slices.ContainsFunc(metrics, func(m Metric) bool { return m.ID == id }); {
-		case single && stat != "" && stat != StatValue:
+		case single && hasStat:
 			return o, fmt.Errorf("%s is a single value; remove .%s", id, stat)
-		case named && !single && (stat == "" || stat == StatValue):
+		case named && !single && !hasStat:
 			return o, fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", id)
 		case stat == "":
 			stat = StatValue
@@ -246,7 +247,9 @@ func replaceThresholds(thresholds, added []Threshold, overlap func(old Threshold
 	like := added[0]
 	for _, old := range thresholds {
 		rest, ok := overlap(old)
-		if !ok || old.Probe != like.Probe || old.Metric != like.Metric || old.Stat != like.Stat || old.Op.HigherIsBetter() != like.Op.HigherIsBetter() {
+		sameValue := old.Probe == like.Probe && old.Metric == like.Metric && old.Stat == like.Stat
+		sameDirection := old.Op.HigherIsBetter() == like.Op.HigherIsBetter()
+		if !ok || !sameValue || !sameDirection {
 			all = append(all, old)
 			continue
 		}

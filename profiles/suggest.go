@@ -47,7 +47,8 @@ func editDistance(a, b []rune) int {
 				replace++
 			}
 			d[i][j] = min(replace, d[i-1][j]+1, d[i][j-1]+1)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
+			transposed := min(i, j) > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]
+			if transposed {
 				d[i][j] = min(d[i][j], d[i-2][j-2]+1)
 			}
 		}

@@ -109,7 +109,8 @@ func matchValue(pattern, value string) bool {
 func (t Threshold) CheckUnit(metric measure.Unit) error {
 	want := t.Stat.Unit(metric)
 	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
-	if t.Unit == want || plainNumber || t.Relative() && t.hasDemand() {
+	relativeToDemand := t.Relative() && t.hasDemand()
+	if t.Unit == want || plainNumber || relativeToDemand {
 		return nil
 	}
 	return fmt.Errorf("expected a value with a unit, such as %s", unitExample(want))

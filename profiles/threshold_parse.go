@@ -275,7 +275,8 @@ func (p *thresholdParser) bound() *ThresholdError {
 		}
 		return p.errorAt(at, invalid.reason, invalid.hint)
 	}
-	if p.threshold.Stat.Name == StatRate && unit != "" && base != measure.PerSecond && base != demandUnit {
+	validForRate := unit == "" || base == measure.PerSecond || base == demandUnit
+	if p.threshold.Stat.Name == StatRate && !validForRate {
 		return p.errorAt(unitAt, "invalid unit for a rate", "expected operations per second, such as 1000/s")
 	}
 	p.threshold.Value, p.threshold.Unit = value, base
@@ -358,4 +359,4 @@ func (p *thresholdParser) next() {
 	p.pos += size
 }
 
-func isSpace(r rune) bool { return r == ' ' || r == '\t' || r == '\n' || r == '\r' }
+func isSpace(r rune) bool { return strings.ContainsRune(" \t\n\r", r) }

@@ -337,7 +337,7 @@ func TestThresholdCheckUnit(t *testing.T) {
 	} {
 		t.Run(tc.threshold+" of "+string(tc.metric), func(t *testing.T) {
 			err := mustParse(t, tc.threshold).CheckUnit(tc.metric)
-			if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
+			if !errorMatches(err, tc.want) {
 				t.Errorf("error = %v, want %q", err, tc.want)
 			}
 		})
@@ -390,7 +390,7 @@ func TestThresholdUnmarshalJSON(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			var th profiles.Threshold
 			err := json.Unmarshal([]byte(tc.data), &th)
-			if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
+			if !errorMatches(err, tc.want) {
 				t.Errorf("error = %v, want %q", err, tc.want)
 			}
 		})
@@ -408,7 +408,10 @@ func FuzzParseThreshold(f *testing.F) {
 		th, err := profiles.ParseThreshold(text)
 		if err != nil {
 			var parseErr *profiles.ThresholdError
-			if !errors.As(err, &parseErr) || parseErr.Offset < 0 || parseErr.Offset > len(text) || parseErr.Error() == "" {
+			if !errors.As(err, &parseErr) {
+				t.Fatalf("ParseThreshold(%q): error %#v is not a ThresholdError", text, err)
+			}
+			if parseErr.Offset < 0 || parseErr.Offset > len(text) || parseErr.Error() == "" {
 				t.Fatalf("ParseThreshold(%q): malformed error %#v", text, err)
 			}
 			return
@@ -421,4 +424,12 @@ func FuzzParseThreshold(f *testing.F) {
 			t.Fatalf("%q does not read back: %s", text, diff)
 		}
 	})
+}
+
+// errorMatches reports whether err contains want, or is nil if want is empty.
+func errorMatches(err error, want string) bool {
+	if want == "" {
+		return err == nil
+	}
+	return err != nil && strings.Contains(err.Error(), want)
 }

@@ -222,7 +222,8 @@ var serverVersion = regexp.MustCompile(`^v?2\.[0-9]+(\.[0-9]+)?$`)
 // checkSemaphore returns why value is not a valid io-semaphore, or "".
 func checkSemaphore(value string) string {
 	n, err := strconv.Atoi(value)
-	if err == nil && (n == 0 || n >= minSemaphore && n <= maxSemaphore) || serverVersion.MatchString(value) {
+	validSize := n == 0 || n >= minSemaphore && n <= maxSemaphore
+	if err == nil && validSize || serverVersion.MatchString(value) {
 		return ""
 	}
 	return fmt.Sprintf("must be 0 (the server's default), %d to %d, or a server's version such as 2.12.12, not %q", minSemaphore, maxSemaphore, value)

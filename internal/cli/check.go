@@ -215,7 +215,8 @@ func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
 // directories returns the directory to check and the --target directories on other volumes. If
 // neither an argument nor nats.conf gives the former, it is the first --target.
 func (f *checkFlags) directories(args []string, config *config.Config) (dir string, targets []string, err error) {
-	if len(args) == 0 && len(f.targets) > 0 && (config == nil || config.StoreDir == "") {
+	hasStoreDir := config != nil && config.StoreDir != ""
+	if len(args) == 0 && len(f.targets) > 0 && !hasStoreDir {
 		return f.targets[0], f.targets[1:], nil
 	}
 	dir, err = targetDir(args, config)
@@ -251,9 +252,9 @@ func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) e
 		req.Set = append(req.Set, engine.Override{Parameter: "placement", Value: f.role})
 	}
 	for _, set := range f.set {
-		name, value, ok := strings.Cut(set, "=")
-		probe, parameter, dotted := strings.Cut(name, ".")
-		if !ok || !dotted || probe == "" || parameter == "" || value == "" {
+		name, value, _ := strings.Cut(set, "=")
+		probe, parameter, _ := strings.Cut(name, ".")
+		if probe == "" || parameter == "" || value == "" {
 			return usagef("--set %q: expected PROBE.PARAMETER=VALUE, such as failover.groups=500", set)
 		}
 		req.Set = append(req.Set, engine.Override{Probe: probes.Resolve(probe), Parameter: parameter, Value: value})

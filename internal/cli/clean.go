@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine/leftover"
-	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/internal/sys/volume"
 )
@@ -41,7 +40,10 @@ simulate are always unmounted, wherever they are.`,
 				}
 			})
 			for _, c := range cleaned {
-				ofRun := page.If(c.RunID != "", " of run %s", html.EscapeTerminal(c.RunID))
+				var ofRun string
+				if c.RunID != "" {
+					ofRun = " of run " + html.EscapeTerminal(c.RunID)
+				}
 				if c.Err != nil {
 					fmt.Fprintf(out, "kept     %s%s: %s\n", html.EscapeTerminal(c.Path), ofRun, errorText(c.Err))
 					continue

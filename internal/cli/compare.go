@@ -120,16 +120,19 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]string, err error) {
 	dash, gated := cmd.ArgsLenAtDash(), f.failOnRegression != ""
 	byVolume := f.reference != "" || cmd.Flags().Changed("by")
+	usesBase := gated || f.reference != ""
+	needsBase := gated && f.reference == ""
+	isPair := !byVolume && len(args) == 2
 	switch {
 	case dash >= 0 && slices.ContainsFunc(args[dash:], isFlag):
 		return sides, usagef("every argument after -- is a run: put flags before it")
 	case dash == 0 || dash == len(args):
 		return sides, usagef("expected runs on both sides of --")
-	case f.interference && (dash < 0 || gated || f.reference != ""):
+	case f.interference && (dash < 0 || usesBase):
 		return sides, usagef("expected --interference ALONE... -- TOGETHER..., without --reference or --fail-on-regression")
 	case dash > 0 && byVolume && !f.interference:
 		return sides, usagef("--by and --reference do not apply to two sides: remove them or the --")
-	case dash < 0 && gated && f.reference == "" && (byVolume || len(args) != 2):
+	case dash < 0 && needsBase && !isPair:
 		return sides, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
 	}
 	if dash < 0 {
@@ -189,7 +192,8 @@ func parseRegression(text string) (*float64, error) {
 	}
 	number, isPercent := strings.CutSuffix(text, "%")
 	x, err := strconv.ParseFloat(number, 64)
-	if err != nil || !isPercent || !(x >= 0 && x < 1e6) {
+	inRange := x >= 0 && x < 1e6
+	if err != nil || !isPercent || !inRange {
 		return nil, usagef("--fail-on-regression %q: expected a percentage such as 20%%", text)
 	}
 	return new(x / 100), nil

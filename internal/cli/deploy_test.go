@@ -112,8 +112,11 @@ func TestAlerts(t *testing.T) {
 	for _, group := range rules.Groups {
 		for _, rule := range group.Rules {
 			metrics := all.checkQuery(t, rule.Alert, rule.Expr, templateLabels(rule.Annotations["summary"]))
-			if rule.Alert == "" || metrics == 0 || rule.Annotations["summary"] == "" || rule.Labels["severity"] == "" {
-				t.Errorf("alert %q lacks a name, metric, summary or severity", rule.Alert)
+			if rule.Alert == "" || metrics == 0 {
+				t.Errorf("alert %q lacks a name or metric", rule.Alert)
+			}
+			if rule.Annotations["summary"] == "" || rule.Labels["severity"] == "" {
+				t.Errorf("alert %q lacks a summary or severity", rule.Alert)
 			}
 		}
 	}
@@ -148,8 +151,11 @@ func TestDashboard(t *testing.T) {
 	}
 	ids := map[int]bool{}
 	for _, panel := range dashboard.Panels {
-		if panel.Title == "" || panel.Description == "" || len(panel.Targets) == 0 || ids[panel.ID] {
-			t.Errorf("panel %d %q lacks a title, description, query or unique ID", panel.ID, panel.Title)
+		if panel.Title == "" || panel.Description == "" {
+			t.Errorf("panel %d %q lacks a title or description", panel.ID, panel.Title)
+		}
+		if len(panel.Targets) == 0 || ids[panel.ID] {
+			t.Errorf("panel %d %q lacks a query or unique ID", panel.ID, panel.Title)
 		}
 		ids[panel.ID] = true
 		for _, target := range panel.Targets {

@@ -49,7 +49,8 @@ func TestDocumentedCommands(t *testing.T) {
 				cmd.InitDefaultHelpFlag()
 				err = cmd.ParseFlags(rest)
 			}
-			if err == nil && cmd.HasSubCommands() && args[0] != "completion" && args[0] != "help" {
+			builtIn := len(args) > 0 && (args[0] == "completion" || args[0] == "help")
+			if err == nil && cmd.HasSubCommands() && !builtIn {
 				err = cmd.ValidateArgs(cmd.Flags().Args()) // rejects an unknown subcommand
 			}
 			if err != nil {
@@ -160,7 +161,8 @@ func documentedCommands(page string) (all [][]string) {
 			}
 			continue
 		}
-		if indented := fence == "" && strings.HasPrefix(line, "    "); !indented && fence != "```sh" && !strings.HasPrefix(line, "$ ") {
+		indented := fence == "" && strings.HasPrefix(line, "    ")
+		if !indented && fence != "```sh" && !strings.HasPrefix(line, "$ ") {
 			continue
 		}
 		for part := range strings.SplitSeq(strings.TrimPrefix(strings.TrimSpace(line), "$ "), "|") {

@@ -65,7 +65,10 @@ func (c doctorCase) run(t *testing.T) {
 	}
 	all := strings.ReplaceAll(out, `\u003e`, ">") + errorText(err)
 	answer := strings.TrimSuffix(string(r.Storage)+"/"+string(r.Kind), "/")
-	if exitCode(err) != c.code || answer != c.answer || !strings.Contains(all, c.text) || strings.Contains(all, canary) {
+	if strings.Contains(all, canary) {
+		t.Errorf("%s: the output contains %q:\n%s", c.name, canary, all)
+	}
+	if exitCode(err) != c.code || answer != c.answer || !strings.Contains(all, c.text) {
 		t.Errorf("%s: exit code %d and %q, want %d, %q and %q:\n%s", c.name, exitCode(err), answer, c.code, c.answer, c.text, all)
 	}
 }

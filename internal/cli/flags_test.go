@@ -91,7 +91,8 @@ func TestBadInput(t *testing.T) {
 			out, err := executeRoot(t, append(args, dir)...)
 			flag, _, _ := strings.Cut(args[1], "=")
 			text := errorText(err)
-			if exitCode(err) != exitUsage || strings.Contains(text, "\n") || !strings.Contains(text, flag) || !strings.Contains(text, want) {
+			explained := strings.Contains(text, flag) && strings.Contains(text, want)
+			if exitCode(err) != exitUsage || strings.Contains(text, "\n") || !explained {
 				t.Errorf("exit code %d, %q; want 2 and one line with %s and %q", exitCode(err), text, flag, want)
 			}
 			if entries, _ := os.ReadDir(dir); len(entries) > 0 || out != "" {

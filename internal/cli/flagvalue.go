@@ -99,7 +99,8 @@ func parseNumber(text string) (float64, bool) {
 	digits, suffix, ok := splitQuantity(text)
 	exponent, known := map[string]string{"": "", "k": "e3", "K": "e3", "m": "e6", "M": "e6"}[suffix]
 	x, err := strconv.ParseFloat(digits+exponent, 64)
-	return x, ok && known && err == nil && x <= math.MaxInt32
+	wellFormed := ok && known && err == nil
+	return x, wellFormed && x <= math.MaxInt32
 }
 
 // parseSize parses a positive size: 512, 1kb, 1K, 2KiB, "1 MiB", 9GB or 24Gi. Units with an i
@@ -210,7 +211,8 @@ func duration(text string) (string, error) {
 func count(minValue, maxValue int) normalizer {
 	return func(text string) (string, error) {
 		x, ok := parseNumber(text)
-		if !ok || x != math.Trunc(x) || x < float64(minValue) || x > float64(maxValue) {
+		outOfRange := x < float64(minValue) || x > float64(maxValue)
+		if !ok || x != math.Trunc(x) || outOfRange {
 			if maxValue == math.MaxInt32 {
 				return "", fmt.Errorf("expected a whole number, %d or more", minValue)
 			}

@@ -44,7 +44,8 @@ func TestPlanSettingsParse(t *testing.T) {
 		Plan: &results.Plan{Reserve: 5 << 30},
 	}
 	conf := parseRecommendedConfig(t, run)
-	if conf.JetStreamConcurrentIOs != 64 || conf.SyncInterval != 2*time.Minute || conf.SyncAlways || conf.JetStreamMaxStore != 95<<30 {
+	defaultSync := conf.SyncInterval == 2*time.Minute && !conf.SyncAlways
+	if conf.JetStreamConcurrentIOs != 64 || !defaultSync || conf.JetStreamMaxStore != 95<<30 {
 		t.Errorf("parsed max_concurrent_io %d, sync_interval %v (always %v), max_file_store %d", conf.JetStreamConcurrentIOs, conf.SyncInterval, conf.SyncAlways, conf.JetStreamMaxStore)
 	}
 	run.Profile.Workload.Sync = "always"

@@ -56,8 +56,11 @@ func showProbe(w io.Writer, p probes.Probe) error {
 	parameters := page.Part{Title: "Parameters (--set " + info.Name + ".PARAMETER=VALUE)", Columns: []string{"parameter", "default", "description"}}
 	for _, parameter := range probes.Parameters(p) {
 		unexplained := slices.ContainsFunc(parameter.Choices, func(choice string) bool { return !strings.Contains(parameter.Help, choice+": ") })
-		choices := page.If(unexplained, ": %s", strings.Join(parameter.Choices, ", "))
-		parameters.Rows = append(parameters.Rows, []string{parameter.Name, parameter.Value, parameter.Help + choices})
+		help := parameter.Help
+		if unexplained {
+			help += ": " + strings.Join(parameter.Choices, ", ")
+		}
+		parameters.Rows = append(parameters.Rows, []string{parameter.Name, parameter.Value, help})
 	}
 	lines := page.Lines{{Name: "probe", Value: info.Name + ": " + info.Summary}, {Name: "why", Value: info.Why}}
 	return page.Page{Lines: lines, Parts: []page.Part{metrics, parameters}}.Text(w)

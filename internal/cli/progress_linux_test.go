@@ -102,7 +102,11 @@ func TestSpinner(t *testing.T) {
 			time.Sleep(time.Minute)
 		})
 		shown := term.Close()
-		if strings.Contains(shown, "reading, 4s") != visible || !visible && shown != "the report\r\n" || !strings.HasSuffix(shown, "\r\x1b[Kthe report\r\n") && visible {
+		onlyReportLeft := shown == "the report\r\n"
+		if visible {
+			onlyReportLeft = strings.HasSuffix(shown, "\r\x1b[Kthe report\r\n")
+		}
+		if strings.Contains(shown, "reading, 4s") != visible || !onlyReportLeft {
 			t.Errorf("after %v: output = %q, want spinner visible = %v and erased", elapsed, shown, visible)
 		}
 	}

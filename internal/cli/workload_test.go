@@ -158,7 +158,10 @@ func TestWorkloadFromKV(t *testing.T) {
 	found, err := parseCheck(t, &printed, "--workload-from", s.Monitor, "--cipher", "none")
 	check(err)
 	w := found.Profile.Workload
-	if w.Stream.MaxMsgsPerSubject != 5 || w.Keys != 3 || w.Consumers != 1 || w.Consumer != profiles.Watcher() || len(w.NotCovered()) != 2 {
+	if w.Consumers != 1 || w.Consumer != profiles.Watcher() {
+		t.Errorf("found %d consumers like %+v, want one watcher", w.Consumers, w.Consumer)
+	}
+	if w.Stream.MaxMsgsPerSubject != 5 || w.Keys != 3 || len(w.NotCovered()) != 2 {
 		t.Errorf("found %+v", w)
 	}
 	_, flags, _ := strings.Cut(printed.String(), "\n--")
@@ -180,7 +183,10 @@ func TestStreamConfigFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := req.Profile.Workload
-		if w.Replicas != want.Replicas || w.Compression != want.Compression || w.Stream.Kind() != profiles.KindInterest || w.Uncovered != "stream mirror" {
+		if w.Uncovered != "stream mirror" {
+			t.Errorf("%q: Uncovered = %q, want the stream mirror", flags, w.Uncovered)
+		}
+		if w.Replicas != want.Replicas || w.Compression != want.Compression || w.Stream.Kind() != profiles.KindInterest {
 			t.Errorf("%q: got %+v", flags, w)
 		}
 	}

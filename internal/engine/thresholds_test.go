@@ -114,7 +114,8 @@ func TestBuiltinThresholdsHaveMetrics(t *testing.T) {
 		for _, l := range thresholds {
 			for _, s := range plan.steps {
 				subject := profiles.Subject{Step: s.Name, Probe: s.Probe, Metric: l.Metric, Labels: s.Parameters}
-				if s.Informative || !l.Matches(subject) || l.Metric == "during" && s.Parameters["mode"] == "alone" {
+				notMeasured := l.Metric == "during" && s.Parameters["mode"] == "alone"
+				if s.Informative || !l.Matches(subject) || notMeasured {
 					continue
 				}
 				id := profiles.MetricOf(subject).ID
@@ -145,8 +146,12 @@ func TestSupportedThresholds(t *testing.T) {
 	if len(notes) != 1 || !strings.Contains(notes[0], "cluster.readloop value < 100ms") {
 		t.Errorf("notes %q", notes)
 	}
-	if kept, notes := supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true}); len(kept) != len(thresholds)-3 || len(notes) != 3 || !strings.Contains(notes[1], "cluster.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
-		t.Errorf("before 2.11: %v, notes %q", kept, notes)
+	kept, notes = supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.29", PicksSuccessor: true})
+	if len(kept) != len(thresholds)-3 || len(notes) != 3 {
+		t.Fatalf("before 2.11: %v, notes %q", kept, notes)
+	}
+	if !strings.Contains(notes[1], "cluster.leaders_moved max < 10s") || !strings.Contains(notes[2], "raft-election.stepped_down max < 4s") {
+		t.Errorf("before 2.11: notes %q do not name the dropped thresholds", notes)
 	}
 	kept, notes = supportedThresholds(thresholds, Server{Program: "/nats-server", Version: "2.10.17", NoRaftz: true})
 	if diff := cmp.Diff([]profiles.Threshold{thresholds[1], thresholds[2], thresholds[4], thresholds[5]}, kept); diff != "" {

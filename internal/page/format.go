@@ -52,14 +52,6 @@ func Seconds(s float64) string { return Duration(time.Duration(s * float64(time.
 // Size formats n bytes with a binary unit, such as "86.6 MiB".
 func Size(n int64) string { return measure.Size(n).Human() }
 
-// If is fmt.Sprintf if condition is true, and returns "" otherwise.
-func If(condition bool, format string, args ...any) string {
-	if !condition {
-		return ""
-	}
-	return fmt.Sprintf(format, args...)
-}
-
 // JoinNonEmpty joins the texts that are not empty with commas.
 func JoinNonEmpty(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ", ")

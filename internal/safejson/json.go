@@ -77,7 +77,8 @@ func (b *budget) result(err error) error {
 func (b *budget) charge(in *jsontext.Decoder, value any) error {
 	container, length := in.StackIndex(in.StackDepth())
 	typ, size := reflect.TypeOf(value).Elem(), 0
-	if isKey := container == '{' && length%2 == 0; isKey || b.inMapEntry || container != '{' { // struct field names never get here
+	isKey := container == '{' && length%2 == 0 // of a map: struct field names never get here
+	if isKey || b.inMapEntry || container != '{' {
 		size, b.inMapEntry = int(typ.Size()), isKey
 		if isKey {
 			size += mapEntryOverhead

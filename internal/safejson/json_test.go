@@ -32,7 +32,11 @@ func TestDecodeBudget(t *testing.T) {
 			var all []stream
 			err := Decode(strings.NewReader(tt.text), 64<<20, &all)
 			var budgetErr *BudgetError
-			if errors.As(err, &budgetErr); tt.wantPath == "" && err != nil || tt.wantPath != "" && (budgetErr == nil || budgetErr.Path != tt.wantPath) {
+			ok := err == nil
+			if tt.wantPath != "" {
+				ok = errors.As(err, &budgetErr) && budgetErr.Path == tt.wantPath
+			}
+			if !ok {
 				t.Errorf("Decode() = %v, want a BudgetError with path %q (empty: no error)", err, tt.wantPath)
 			}
 		})

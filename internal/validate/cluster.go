@@ -183,9 +183,12 @@ type clusterResult struct {
 
 // sustains reports whether the cluster met all thresholds for the workload.
 func (b clusterResult) sustains() bool {
-	return b.acked > 0 && b.failed == 0 && b.maxLatency < maxAckLatency && !b.leaderChanged &&
-		float64(b.delivered) >= minDelivered*float64(b.acked) &&
-		b.streamRecovery > 0 && b.streamRecovery <= maxStreamRecovery && b.consumerRecovery > 0
+	allAcked := b.acked > 0 && b.failed == 0
+	responsive := b.maxLatency < maxAckLatency && !b.leaderChanged
+	delivered := float64(b.delivered) >= minDelivered*float64(b.acked)
+	recovered := b.streamRecovery > 0 && b.streamRecovery <= maxStreamRecovery && b.consumerRecovery > 0
+	keptUp := allAcked && responsive && delivered
+	return keptUp && recovered
 }
 
 func (b clusterResult) String() string {

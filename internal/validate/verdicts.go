@@ -175,7 +175,9 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	verdict := evaluate.Run(run)
 	status := verdict.Measured() // skipped steps would make a pass INCOMPLETE
 	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f results.Finding) bool {
-		return f.Metric == c.metric && f.Status == status && !f.Undecided && f.Cause != nil && f.Cause.Name == c.cause
+		hasStatus := f.Status == status && !f.Undecided
+		hasCause := f.Cause != nil && f.Cause.Name == c.cause
+		return f.Metric == c.metric && hasStatus && hasCause
 	})
 	return observation{describeVerdict(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
 }

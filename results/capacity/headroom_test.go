@@ -74,7 +74,9 @@ func TestHeadroom(t *testing.T) {
 		{"too small", capacityRun(t, func(w *profiles.Workload) { w.Stored = 1 << 40 }, 3000, 125e6, 0), results.Fail, results.Space, 0.75},
 	} {
 		v := evaluate.Run(tt.run)
-		if h := v.Headroom; v.Status != tt.status || h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
+		h := v.Headroom
+		wrongHeadroom := h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02
+		if v.Status != tt.status || wrongHeadroom {
 			t.Errorf("%s: %v with %+v, want %v with %g× %s", tt.name, v.Status, h, tt.status, tt.ratio, tt.resource)
 		}
 	}

@@ -29,7 +29,8 @@ func (g *grid) knees() (all []results.Knee) {
 		}
 		for _, line := range g.lines(axis.Parameter) {
 			largest := len(sizes) == 0 || line[0].At[results.SemaphoreAxis] == sizes[len(sizes)-1]
-			if len(line) > 1 && largest && (!line[0].openLoop || axis.Parameter == results.RateAxis) {
+			canSaturate := !line[0].openLoop || axis.Parameter == results.RateAxis
+			if len(line) > 1 && largest && canSaturate {
 				all = append(all, findKnee(axis.Parameter, line))
 			}
 		}
@@ -81,7 +82,7 @@ func (g *grid) semaphoreEffect() (worst *results.SemaphoreEffect) {
 			if i < len(line)-1 {
 				e.Larger, e.Limited = &largest.Cell, semaphoreLimited(c, largest)
 			}
-			if worst == nil || e.Limited && !worst.Limited || e.Limited == worst.Limited && *c.SemaphoreWait > *worst.Queued.SemaphoreWait {
+			if worst == nil || isWorseEffect(e, worst) {
 				worst = e
 			}
 		}
@@ -100,4 +101,13 @@ func semaphoreLimited(small, large gridCell) bool {
 	}
 	// A cell that timed out has no further rounds to compare.
 	return small.Latency.Incomplete > 0 || exceeds(large.rates, small.rates) || exceeds(small.means, large.means)
+}
+
+// isWorseEffect reports whether a is worse than b: a limit outranks mere queuing, and then the
+// longer wait decides.
+func isWorseEffect(a, b *results.SemaphoreEffect) bool {
+	if a.Limited != b.Limited {
+		return a.Limited
+	}
+	return *a.Queued.SemaphoreWait > *b.Queued.SemaphoreWait
 }

@@ -29,7 +29,8 @@ func TestEvaluateCells(t *testing.T) {
 	if c := cells[0]; c.Latency.Count != 60 || math.Abs(*c.Throughput-100) > 1e-9 || math.Abs(*c.SemaphoreWait-.0005) > 1e-9 {
 		t.Errorf("%d operations at %v/s that waited %v s, want 60, 100 and 0.0005", c.Latency.Count, *c.Throughput, *c.SemaphoreWait)
 	}
-	if c := cells[1]; c.Latency.Max != nil || c.Mean != nil || c.Throughput != nil || c.SemaphoreWait != nil {
+	hasLatency := cells[1].Latency.Max != nil || cells[1].Mean != nil
+	if c := cells[1]; hasLatency || c.Throughput != nil || c.SemaphoreWait != nil {
 		t.Errorf("a cell without data has values: %+v", c)
 	}
 	if got := evaluate.Run(run).Status; got != results.Inconclusive {
@@ -82,7 +83,8 @@ func TestSemaphoreEffect(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds[i].Context.Semaphore = &measure.SemaphoreWaits{Waits: uint64(math.Ceil(test.wait)), Seconds: test.wait}
 		}
 		e := capacity.Matrices(run)[0].Semaphore
-		if (e != nil) != test.queued || e != nil && (e.Limited != test.limited || e.Larger.At["io-semaphore"] != "4096") {
+		wrongEffect := e != nil && (e.Limited != test.limited || e.Larger.At["io-semaphore"] != "4096")
+		if (e != nil) != test.queued || wrongEffect {
 			t.Errorf("%s: effect = %+v, want queued %v, limited %v", test.name, e, test.queued, test.limited)
 		}
 	}

@@ -47,8 +47,11 @@ func TestPredictions(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			all := capacity.Matrices(sizeBench(sizes, test.memory, "3200"))[0].Predictions
-			if len(all) != 2 || all[0].Metric != "write" || all[1].Metric != "memory" || all[0].At["size"] != "3200" {
-				t.Fatalf("%+v, want the time and the memory at 3200", all)
+			if len(all) != 2 || all[0].Metric != "write" || all[1].Metric != "memory" {
+				t.Fatalf("%+v, want the time and the memory", all)
+			}
+			if all[0].At["size"] != "3200" {
+				t.Fatalf("predicted at %v, want size 3200", all[0].At)
 			}
 			checkPrediction(t, all[0], secondsFor(3200), "linear growth")
 			checkPrediction(t, all[1], test.memory(3200), test.reason)
@@ -65,8 +68,10 @@ func checkPrediction(t *testing.T, p results.Prediction, truth float64, reason s
 	}
 	if refused := strings.Contains(reason, "measure larger"); refused != (e.Value == nil) {
 		t.Errorf("%s: estimate = %+v, want a value: %v", p.Metric, e, !refused)
-	} else if !refused && (math.Abs(*e.Value/truth-1) > .1 || *e.Low > truth || *e.High < truth) {
-		t.Errorf("%s: %v [%v to %v], want %v", p.Metric, *e.Value, *e.Low, *e.High, truth)
+	} else if !refused {
+		if math.Abs(*e.Value/truth-1) > .1 || *e.Low > truth || *e.High < truth {
+			t.Errorf("%s: %v [%v to %v], want %v", p.Metric, *e.Value, *e.Low, *e.High, truth)
+		}
 	}
 }
 
@@ -98,7 +103,9 @@ func TestPredictionTarget(t *testing.T) {
 		{"cipher", "9", "too few"},
 	} {
 		target, err := capacity.PredictionTarget(s, test.parameter, test.value)
-		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) || err == nil && *target != (results.Target{Parameter: test.parameter, Value: test.value}) {
+		wrongError := (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want)
+		wrongTarget := err == nil && *target != (results.Target{Parameter: test.parameter, Value: test.value})
+		if wrongError || wrongTarget {
 			t.Errorf("%s=%s: %v, %v; want %q", test.parameter, test.value, target, err, test.want)
 		}
 	}

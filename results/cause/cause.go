@@ -173,7 +173,8 @@ func (s observation) deviceBound(c Case) bool {
 	longRequests := s.requestLatency() >= deviceRequest*c.Seconds
 	queued := c.Max || s.busy >= DeviceSaturated
 	tasksWaited := queued && s.io >= IOPressure
-	return s.busy >= DeviceBusy && (longRequests || tasksWaited || s.stopped)
+	delayed := longRequests || tasksWaited || s.stopped
+	return s.busy >= DeviceBusy && delayed
 }
 
 // throttled reports whether a cgroup or driver held requests back: they came close to a known limit,

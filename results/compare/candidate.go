@@ -83,7 +83,11 @@ func (c *Comparison) recommend() {
 		c.Status, c.Recommended = c.Candidates[0].Verdict, c.Candidates[0].Name
 		best := c.Candidates[0]
 		for _, other := range c.Candidates[1:] {
-			if other.Sustains() && *other.Verdict == *best.Verdict && other.Durability.State.Risk() == best.Durability.State.Risk() && tieRatio*other.ratio() >= best.ratio() {
+			if !other.Sustains() {
+				continue
+			}
+			sameOutcome := *other.Verdict == *best.Verdict && other.Durability.State.Risk() == best.Durability.State.Risk()
+			if sameOutcome && tieRatio*other.ratio() >= best.ratio() {
 				best.Tied, other.Tied = true, true
 			}
 		}

@@ -89,8 +89,11 @@ func TestReferenceAmongMany(t *testing.T) {
 	}
 	o := Options{Reference: "b", Threshold: new(.2)}
 	c, err := New([]Group{group("a", 5), group("b", 10), group("c", 30)}, o)
-	if err != nil || c.Candidates[0].Name != "b" || *c.Status != results.Fail || c.Changes[0].Candidate != "c" {
-		t.Errorf("got %+v, %v; want a regression of c", c, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.Candidates[0].Name != "b" || *c.Status != results.Fail || c.Changes[0].Candidate != "c" {
+		t.Errorf("got %+v, want a regression of c", c)
 	}
 	c, err = New([]Group{group("a", 5), group("b", 10), {Name: "none"}}, o)
 	if err != nil || *c.Status != results.Inconclusive {

@@ -171,7 +171,8 @@ func (c *Comparison) testAgainstReference() error {
 		}
 		// An I/O error or a hang fails the verdict without having to show in any metric.
 		newFailure := candidate.Fails() && !reference.Fails()
-		mayPass = mayPass && len(candidate.Runs) > 0 && len(candidate.UnmatchedSteps) == 0 && !newFailure
+		complete := len(candidate.Runs) > 0 && len(candidate.UnmatchedSteps) == 0
+		mayPass = mayPass && complete && !newFailure
 	}
 	if len(c.Changes) == 0 {
 		return ErrNothingInCommon

@@ -68,7 +68,11 @@ func seriesOf(sources []Source) (all []*series) {
 // and any other that has a threshold.
 func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.Stat {
 	// Harness delays and demand are not the volume's, parts are covered by their whole, and the canary has no planned rounds.
-	if m.Kind == measure.Harness || m.Kind == measure.Part || m.Kind == measure.Canary || m.Kind == measure.Demand || len(m.Rounds) == 0 {
+	switch m.Kind {
+	case measure.Harness, measure.Part, measure.Canary, measure.Demand:
+		return nil
+	}
+	if len(m.Rounds) == 0 {
 		return nil
 	}
 	if m.Rounds[0].Distribution == nil {

@@ -155,7 +155,8 @@ func partsFix(parts []results.Part) string {
 	var fixes []string
 	for _, p := range parts {
 		repeated := slices.ContainsFunc(fixes, func(s string) bool { return strings.Contains(s, p.Fix) || strings.Contains(p.Fix, s) })
-		if p.Fix != "" && !repeated && (len(fixes) == 0 || len(fixes) < maxFixes && p.Share >= minShare) {
+		worthListing := len(fixes) == 0 || len(fixes) < maxFixes && p.Share >= minShare
+		if p.Fix != "" && !repeated && worthListing {
 			fixes = append(fixes, p.Fix)
 		}
 	}
@@ -205,9 +206,12 @@ func reachedIOLimit(run *results.Run, rounds []measure.Round) (text string, belo
 			near := func(done uint64, maxRate int64) bool {
 				return maxRate > 0 && float64(done) >= share*float64(maxRate)*r.Elapsed
 			}
-			if l := run.Host.Limits.IOLimitOn(name); l != nil &&
-				(near(d.Reads, l.Reads) || near(d.Writes, l.Writes) || near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)) {
-				return fmt.Sprintf("a cgroup limits %s to %s", l.Name, results.FormatIOLimit(*l)), name != d.Name
+			if l := run.Host.Limits.IOLimitOn(name); l != nil {
+				nearIOPS := near(d.Reads, l.Reads) || near(d.Writes, l.Writes)
+				nearThroughput := near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)
+				if nearIOPS || nearThroughput {
+					return fmt.Sprintf("a cgroup limits %s to %s", l.Name, results.FormatIOLimit(*l)), name != d.Name
+				}
 			}
 		}
 	}

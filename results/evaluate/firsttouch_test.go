@@ -39,8 +39,18 @@ func TestFirstTouch(t *testing.T) {
 			if !tt.want {
 				return
 			}
-			if f := got[0]; f.Step != "disk" || f.Metric != "write" || f.First < .0195 || f.First > .0205 || f.Later < .0019 || f.Later > .0021 || f.LaterHigh <= f.Later || f.LaterHigh >= f.First {
-				t.Errorf("FirstTouch = %+v, want 20 ms first and 2 ms later", f)
+			f := got[0]
+			if f.Step != "disk" || f.Metric != "write" {
+				t.Errorf("FirstTouch = %+v, want the writes of step disk", f)
+			}
+			if f.First < .0195 || f.First > .0205 {
+				t.Errorf("First = %v, want 20 ms", f.First)
+			}
+			if f.Later < .0019 || f.Later > .0021 {
+				t.Errorf("Later = %v, want 2 ms", f.Later)
+			}
+			if f.LaterHigh <= f.Later || f.LaterHigh >= f.First {
+				t.Errorf("LaterHigh = %v, want it between %v and %v", f.LaterHigh, f.Later, f.First)
 			}
 		})
 	}

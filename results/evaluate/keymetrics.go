@@ -46,8 +46,11 @@ func keyMetrics(run *results.Run, findings []results.Finding) []results.KeyMetri
 // findingFor returns the finding for a statistic of a measurement, or nil.
 func findingFor(findings []results.Finding, stat profiles.Stat, step results.Step, m measure.Measurement) *results.Finding {
 	i := slices.IndexFunc(findings, func(f results.Finding) bool {
-		return f.Threshold != nil && f.Observed != nil && f.Threshold.Metric == m.Metric && f.Threshold.Stat == stat &&
-			f.Step == step.Title() && maps.Equal(f.Labels, step.LabelsOf(m))
+		if f.Threshold == nil || f.Observed == nil {
+			return false
+		}
+		sameStat := f.Threshold.Metric == m.Metric && f.Threshold.Stat == stat
+		return sameStat && f.Step == step.Title() && maps.Equal(f.Labels, step.LabelsOf(m))
 	})
 	if i < 0 {
 		return nil

@@ -27,7 +27,10 @@ func TestPartsOf(t *testing.T) {
 		withParts("a", []float64{10, 10}, map[string][]float64{"cache": {8, 8}, "index": {4}}),
 		withParts("b", []float64{99}, map[string][]float64{"buffers": {99}})...)}
 	parts := step.PartsOf(step.Measurements[0])
-	if len(parts) != 2 || parts[0].Name != "cache" || parts[0].Share != .8 || parts[1].Value != 2 {
+	if len(parts) != 2 {
+		t.Fatalf("%+v, want two parts", parts)
+	}
+	if parts[0].Name != "cache" || parts[0].Share != .8 || parts[1].Value != 2 {
 		t.Errorf("%+v, want 8 of cache and 2 of index", parts)
 	}
 	if parts := (results.Step{}).PartsOf(step.Measurements[0]); parts != nil {

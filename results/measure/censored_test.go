@@ -29,8 +29,11 @@ func TestCountAboveWithLostOperations(t *testing.T) {
 		}
 	}
 	// 12 of the 15 lost operations have a lower bound.
-	if all := d.AtLeast(); all.Count() != d.Count()+12 || all.Lost() != 3 || all.Max() != 4 || d.Lost() != 15 {
+	if all := d.AtLeast(); all.Count() != d.Count()+12 || all.Lost() != 3 || all.Max() != 4 {
 		t.Errorf("AtLeast has count %d, max %v s, %d lost", all.Count(), all.Max(), all.Lost())
+	}
+	if d.Lost() != 15 {
+		t.Errorf("Lost() = %d after AtLeast, want 15", d.Lost())
 	}
 }
 

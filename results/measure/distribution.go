@@ -340,8 +340,8 @@ func (s slice) median() int64 {
 }
 
 func (s slice) equal(other slice) bool {
-	return s.index == other.index && s.count == other.count && s.max == other.max &&
-		slices.Equal(s.buckets, other.buckets)
+	sameCounters := s.index == other.index && s.count == other.count && s.max == other.max
+	return sameCounters && slices.Equal(s.buckets, other.buckets)
 }
 
 // newPacked returns an empty sparse HDR histogram for latencies up to maxLatency.

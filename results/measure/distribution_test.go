@@ -85,8 +85,11 @@ func TestEmptyDistribution(t *testing.T) {
 
 func TestOutOfRangeIsClampedAndCounted(t *testing.T) {
 	d := distributionFrom(-1, 0, time.Hour, time.Hour+1, math.MaxInt64)
-	if d.Clamped != 3 || d.Count() != 5 || d.Min() != 0 || d.Max() != 3600 {
-		t.Errorf("clamped %d of %d, from %v to %v s; want 3 of 5, 0 to 3600", d.Clamped, d.Count(), d.Min(), d.Max())
+	if d.Clamped != 3 || d.Count() != 5 {
+		t.Errorf("clamped %d of %d, want 3 of 5", d.Clamped, d.Count())
+	}
+	if d.Min() != 0 || d.Max() != 3600 {
+		t.Errorf("from %v to %v s, want 0 to 3600", d.Min(), d.Max())
 	}
 }
 

@@ -23,7 +23,8 @@ func TestDownsample(t *testing.T) {
 	all := []Measurement{{Rounds: []Round{{Distribution: coarse}, {}}}}
 	Downsample(all, 750*time.Millisecond)
 
-	if coarse.Count() != fine.Count() || coarse.Min() != fine.Min() || coarse.Max() != fine.Max() || coarse.Mean() != fine.Mean() {
+	sameRange := coarse.Min() == fine.Min() && coarse.Max() == fine.Max()
+	if coarse.Count() != fine.Count() || !sameRange || coarse.Mean() != fine.Mean() {
 		t.Errorf("count, min, max or mean changed: %v and %v", coarse.counters(), fine.counters())
 	}
 	for _, q := range []float64{0.01, 0.5, 0.99, 0.9999} {

@@ -123,7 +123,8 @@ func (w *distributionJSON) readCounters(d *Distribution) error {
 		return fmt.Errorf("clamped count %d exceeds count %d", w.Clamped, w.Count)
 	}
 	if w.Count == 0 {
-		if w.Min != 0 || w.Max != 0 || w.Sum != 0 || w.SliceWidth != 0 {
+		hasLatencies := w.Min != 0 || w.Max != 0 || w.Sum != 0
+		if hasLatencies || w.SliceWidth != 0 {
 			return errors.New("latencies are set, but count is 0")
 		}
 		return nil
@@ -165,7 +166,9 @@ func (w *distributionJSON) readBins(d *Distribution) error {
 	last := int64(-1)
 	for i := 0; i < len(w.Bins); i += 2 {
 		value, count := w.Bins[i], w.Bins[i+1]
-		if value <= last || value > maxLatency || count < 1 || count > w.Count {
+		badValue := value <= last || value > maxLatency
+		badCount := count < 1 || count > w.Count
+		if badValue || badCount {
 			return fmt.Errorf("bin %d ns with count %d is out of order or range", value, count)
 		}
 		if value != binOf(value) {
@@ -220,7 +223,8 @@ func (w *distributionJSON) readSlices(d *Distribution) error {
 // validWidth reports whether a slice width is sliceWidth times a power of two.
 func validWidth(width int64) bool {
 	n := width / sliceWidth
-	return width%sliceWidth == 0 && n > 0 && n&(n-1) == 0 && width <= math.MaxInt64/maxSlices
+	powerOfTwo := n > 0 && n&(n-1) == 0
+	return width%sliceWidth == 0 && powerOfTwo && width <= math.MaxInt64/maxSlices
 }
 
 // readSlice decodes a slice of at most count operations of at most longest nanoseconds.
@@ -228,14 +232,18 @@ func readSlice(flat []int64, longest, count int64) (slice, error) {
 	if len(flat) < 4 || len(flat)%2 != 0 || len(flat) > 2+2*coarseBuckets {
 		return slice{}, fmt.Errorf("invalid slice length %d", len(flat))
 	}
-	if flat[0] < 0 || flat[0] >= maxSlices || flat[1] < 0 || flat[1] > longest {
+	badIndex := flat[0] < 0 || flat[0] >= maxSlices
+	badMax := flat[1] < 0 || flat[1] > longest
+	if badIndex || badMax {
 		return slice{}, fmt.Errorf("slice %d with max latency %d ns is out of range", flat[0], flat[1])
 	}
 	s := slice{index: int(flat[0]), max: flat[1], buckets: make([]bucket, 0, len(flat)/2-1)}
 	last := int64(-1)
 	for i := 2; i < len(flat); i += 2 {
 		index, n := flat[i], flat[i+1]
-		if index <= last || index >= coarseBuckets || n < 1 || n > count-s.count {
+		badIndex := index <= last || index >= coarseBuckets
+		badCount := n < 1 || n > count-s.count
+		if badIndex || badCount {
 			return slice{}, fmt.Errorf("slice %d: bucket %d with count %d is out of order or range", s.index, index, n)
 		}
 		last = index
@@ -253,7 +261,8 @@ func (w *distributionJSON) readStalls(d *Distribution) error {
 		return fmt.Errorf("too many stalls: %d (max %d)", len(w.Stalls), maxStalls)
 	}
 	for i, s := range w.Stalls {
-		if s.At < 0 || s.Seconds < StallSeconds || i > 0 && s.Seconds > w.Stalls[i-1].Seconds {
+		outOfOrder := i > 0 && s.Seconds > w.Stalls[i-1].Seconds
+		if s.At < 0 || s.Seconds < StallSeconds || outOfOrder {
 			return fmt.Errorf("stall of %v s at %v s is out of order or range", s.Seconds, s.At)
 		}
 	}
@@ -269,7 +278,9 @@ func (w *distributionJSON) readCensored(d *Distribution) error {
 	}
 	known := int64(0)
 	for i, g := range w.Censored {
-		if g.Seconds < 0 || g.Count < 1 || g.Count > w.Unfinished-known || i > 0 && g.Seconds <= w.Censored[i-1].Seconds {
+		badCount := g.Count < 1 || g.Count > w.Unfinished-known
+		outOfOrder := i > 0 && g.Seconds <= w.Censored[i-1].Seconds
+		if g.Seconds < 0 || badCount || outOfOrder {
 			return fmt.Errorf("censored entry of %d operations at %v s is out of order or range", g.Count, g.Seconds)
 		}
 		known += g.Count

@@ -117,7 +117,10 @@ func busiestDevice(names []string, a, b []*deviceCounters, elapsed float64) (top
 	hidden := false
 	for i := range min(len(a), len(b)) {
 		d := deviceBetween(names[i], a[i], b[i], elapsed)
-		if hidden = hidden || d == nil || d.Reads+d.Writes+d.Flushes == 0; d != nil && (top == nil || d.Busy > top.Busy) {
+		if d == nil || d.Reads+d.Writes+d.Flushes == 0 {
+			hidden = true
+		}
+		if d != nil && (top == nil || d.Busy > top.Busy) {
 			top = d
 		}
 	}

@@ -122,7 +122,8 @@ func (m machine) completions(device string) func() (uint64, bool) {
 		own, known := m.bytesRead()
 		pending += delta(requested, own)
 		readTime, completed := time.Duration(delta(last.readMs, d.readMs))*time.Millisecond, delta(last.reads, d.reads)
-		countReads := at.IsZero() || readTime >= now.Sub(at)/2 && (pending > 0 || !known)
+		mayBeOwn := pending > 0 || !known
+		countReads := at.IsZero() || readTime >= now.Sub(at)/2 && mayBeOwn
 		if countReads {
 			reads += completed
 		}

@@ -129,7 +129,10 @@ func TestContextOfThisMachine(t *testing.T) {
 	for time.Now().Before(deadline) { // use some CPU time
 	}
 	got := c.Stop()
-	if got.CPU == nil || got.CPU.Own <= 0 || got.CPU.Own > 1 || got.CPU.Busy > 1 {
+	if got.CPU == nil {
+		t.Fatal("no CPU usage was recorded")
+	}
+	if got.CPU.Own <= 0 || got.CPU.Own > 1 || got.CPU.Busy > 1 {
 		t.Errorf("cpu %+v", got.CPU)
 	}
 	if got.GC == nil || got.Device != nil || got.Semaphore != nil {

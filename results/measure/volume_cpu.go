@@ -14,7 +14,12 @@ type VolumeServers struct {
 // matches kworker/u8:3-loop1 and jbd2/loop1-8, but not loop12.
 func (s VolumeServers) matchesThread(thread string) bool {
 	inWord := func(text string, at int) bool {
-		return at >= 0 && at < len(text) && (text[at] >= '0' && text[at] <= '9' || text[at] >= 'a' && text[at] <= 'z')
+		if at < 0 || at >= len(text) {
+			return false
+		}
+		isDigit := text[at] >= '0' && text[at] <= '9'
+		isLetter := text[at] >= 'a' && text[at] <= 'z'
+		return isDigit || isLetter
 	}
 	for _, part := range s.Threads {
 		for from := 0; ; {

@@ -29,7 +29,9 @@ func benchTitle(m results.Matrix) string { return cmp.Or(operations[m.Probe].tit
 func benchPage(r Report, figures *chartSet) page.Page {
 	run := r.Run
 	p := page.Page{Command: run.Volume.Path}
-	p.Lines.Add("Benchmark", page.If(figures != nil, "Latency distributions of nats-server's storage operations"))
+	if figures != nil {
+		p.Lines.Add("Benchmark", "Latency distributions of nats-server's storage operations")
+	}
 	p.Lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability.State))
 	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Plural(run.Host.CPUs, "CPU"))
 	if len(run.Steps) > 0 {
@@ -143,7 +145,7 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 	case !slices.Contains([]string{"", "fdatasync", "store", "alone"}, m.Metric):
 		settings = append(settings, m.Metric)
 	}
-	return benchTitle(m) + page.If(len(settings) > 0, " (%s)", strings.Join(settings, ", "))
+	return withDetail(benchTitle(m), strings.Join(settings, ", "))
 }
 
 // cellName returns a cell's coordinates, such as "concurrency 4, semaphore 16". It omits
@@ -159,7 +161,10 @@ func cellName(m results.Matrix, c results.Cell, except ...string) string {
 }
 
 func throughputWithUnit(m results.Matrix, c results.Cell) string {
-	return cellThroughput(m, c) + page.If(m.Unit == measure.PerSecond, " ops/s")
+	if m.Unit == measure.PerSecond {
+		return cellThroughput(m, c) + " ops/s"
+	}
+	return cellThroughput(m, c)
 }
 
 // benchConclusions describes where an operation saturates, and its extrapolations.
@@ -176,7 +181,10 @@ func benchConclusions(m results.Matrix) (sentences []string) {
 		case k.Saturated:
 			verb = "saturates near"
 		}
-		details := page.JoinNonEmpty(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputWithUnit(m, k.Cell), page.If(!k.Significant, "not significant"))
+		details := page.JoinNonEmpty(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputWithUnit(m, k.Cell))
+		if !k.Significant {
+			details = page.JoinNonEmpty(details, "not significant")
+		}
 		sentences = append(sentences, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
 	}
 	for _, p := range m.Predictions {
@@ -204,9 +212,16 @@ func semaphoreConclusions(matrices []results.Matrix) (sentences []string) {
 			continue
 		}
 		c := e.Queued
-		text := fmt.Sprintf("%s queued behind a semaphore of %s%s: %s ms%s", benchTitle(m), c.At[results.SemaphoreAxis],
-			page.If(cellName(m, c, results.SemaphoreAxis) != "", " at %s", cellName(m, c, results.SemaphoreAxis)), formatOptionalMillis(c.SemaphoreWait),
-			cmp.Or(page.If(c.Mean != nil, " of its %s ms mean latency", formatOptionalMillis(c.Mean)), " on average, and timed out"))
+		text := fmt.Sprintf("%s queued behind a semaphore of %s", benchTitle(m), c.At[results.SemaphoreAxis])
+		if name := cellName(m, c, results.SemaphoreAxis); name != "" {
+			text += " at " + name
+		}
+		text += ": " + formatOptionalMillis(c.SemaphoreWait) + " ms"
+		if c.Mean != nil {
+			text += " of its " + formatOptionalMillis(c.Mean) + " ms mean latency"
+		} else {
+			text += " on average, and timed out"
+		}
 		switch {
 		case e.Limited:
 			size, _ := strconv.Atoi(e.Larger.At[results.SemaphoreAxis])
@@ -219,8 +234,13 @@ func semaphoreConclusions(matrices []results.Matrix) (sentences []string) {
 		}
 		sentences = append(sentences, text+".")
 	}
-	return append(sentences, page.If(len(neverWaited) > 0, "%s never waited for the I/O semaphore.", page.JoinNames(neverWaited)),
-		page.If(recommended > 0, "The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (nats-server 2.12.14, 2.14.4 and later).", recommended))
+	if len(neverWaited) > 0 {
+		sentences = append(sentences, page.JoinNames(neverWaited)+" never waited for the I/O semaphore.")
+	}
+	if recommended > 0 {
+		sentences = append(sentences, fmt.Sprintf("The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (nats-server 2.12.14, 2.14.4 and later).", recommended))
+	}
+	return sentences
 }
 
 // benchNotes lists errors, missing cells and caveats, each once.
@@ -242,11 +262,17 @@ func benchNotes(r Report) []string {
 	}
 	for _, m := range r.Matrices {
 		for _, c := range m.Cells {
-			add(page.If(c.Latency.Count == 0, "Rows of dashes were not measured."))
-			add(page.If(c.Latency.Count > 0 && c.Latency.P99 == nil, "p99 needs 100 samples and p99.9 needs 1,000: increase --duration to get the missing values."))
+			if c.Latency.Count == 0 {
+				add("Rows of dashes were not measured.")
+			}
+			if c.Latency.Count > 0 && c.Latency.P99 == nil {
+				add("p99 needs 100 samples and p99.9 needs 1,000: increase --duration to get the missing values.")
+			}
 			for _, round := range run.Step(c.Step).RoundsOf(m.Metric) {
 				cache := round.Context.Cache
-				add(page.If(cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100), "The page cache could not be dropped: %s read cached data.", benchTitle(m)))
+				if cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100) {
+					add(fmt.Sprintf("The page cache could not be dropped: %s read cached data.", benchTitle(m)))
+				}
 			}
 		}
 	}
@@ -330,7 +356,11 @@ func histograms(run *results.Run, m results.Matrix) string {
 	}
 	out += strings.Repeat(" ", indent+1)
 	for decade := low; decade < high; decade++ {
-		out += fmt.Sprintf("%-*s", perDecade, measure.Number(math.Pow(10, decade+3))+page.If(decade == high-1, " ms"))
+		label := measure.Number(math.Pow(10, decade+3))
+		if decade == high-1 {
+			label += " ms"
+		}
+		out += fmt.Sprintf("%-*s", perDecade, label)
 	}
 	return strings.TrimRight(out, " ")
 }

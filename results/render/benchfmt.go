@@ -79,7 +79,7 @@ func benchfmtName(step results.Step, m measure.Measurement) benchfmt.Name {
 // benchfmtEscape replaces the characters that separate the parts of a benchmark name.
 func benchfmtEscape(s string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) || unicode.IsControl(r) || r == '/' || r == '=' || r == ':' {
+		if unicode.IsSpace(r) || unicode.IsControl(r) || strings.ContainsRune("/=:", r) {
 			return '_'
 		}
 		return r

@@ -286,7 +286,8 @@ func downsample(columns [][]*float64, maxRows int) [][]*float64 {
 	out := make([][]*float64, len(columns))
 	for from := 0; from < len(columns[0]); {
 		to := from + 1
-		for to < len(columns[0]) && to < from+span && !isGap(columns, to) && !isGap(columns, to-1) {
+		end := min(len(columns[0]), from+span)
+		for to < end && !isGap(columns, to) && !isGap(columns, to-1) {
 			to++
 		}
 		out[0] = append(out[0], columns[0][from])

@@ -100,7 +100,9 @@ func compareWarnings(c Comparison) page.Part {
 		}
 		warnings = append(warnings, d.Setting+" differs: "+strings.Join(values, "; "))
 	}
-	warnings = append(warnings, page.If(len(contended) > 0, "CPU contention may have slowed %s", page.JoinNames(contended)))
+	if len(contended) > 0 {
+		warnings = append(warnings, "CPU contention may have slowed "+page.JoinNames(contended))
+	}
 	return page.BulletList("Warnings", append(warnings, c.Warnings...)...)
 }
 
@@ -135,7 +137,9 @@ func candidateTable(c Comparison) page.Part {
 			p.Rows[i] = append(p.Rows[i], percentileCells(m)[1])
 		}
 	}
-	p.Rest = page.If(len(titles) > 0, "p99 in ms: %s", strings.Join(titles, ", "))
+	if len(titles) > 0 {
+		p.Rest = "p99 in ms: " + strings.Join(titles, ", ")
+	}
 	return p
 }
 
@@ -170,7 +174,11 @@ func candidateProblem(c *compare.Candidate) string {
 	case f != nil && f.AboutDurability():
 		reasons = append(reasons, f.Reasons[0])
 	case f != nil:
-		reasons = append(reasons, describeFinding(*f)+page.If(f.Threshold != nil && outcomeLabel(*f) == "inconclusive", " is inconclusive"))
+		reason := describeFinding(*f)
+		if f.Threshold != nil && outcomeLabel(*f) == "inconclusive" {
+			reason += " is inconclusive"
+		}
+		reasons = append(reasons, reason)
 		if f.Cause != nil {
 			reasons = append(reasons, "cause: "+strings.TrimPrefix(describeCause(*f, 0), "cause "))
 		}
@@ -183,7 +191,11 @@ func candidateProblem(c *compare.Candidate) string {
 		}
 	}
 	if c.Reason != "" {
-		reasons = append(reasons, c.Reason+page.If(c.Fix != "", ". Fix: %s", c.Fix))
+		reason := c.Reason
+		if c.Fix != "" {
+			reason += ". Fix: " + c.Fix
+		}
+		reasons = append(reasons, reason)
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -194,7 +206,9 @@ func mainChanges(c Comparison) page.Part {
 		return x.PossibleRegression || x.Outcome != compare.Unchanged && x.Outcome != compare.Inconclusive
 	})
 	p := changeTable(c, "Changes", changes[:min(len(changes), maxChangeRows)])
-	p.Rest = page.If(len(changes) > maxChangeRows, "%d more with -v", len(changes)-maxChangeRows)
+	if len(changes) > maxChangeRows {
+		p.Rest = fmt.Sprintf("%d more with -v", len(changes)-maxChangeRows)
+	}
 	return p
 }
 
@@ -222,7 +236,10 @@ func changeTable(c Comparison, title string, changes []compare.Change) page.Part
 
 // changeName names the metric of a change, and its candidate if several were tested.
 func changeName(c Comparison, x compare.Change) string {
-	return page.If(c.Interference != nil || len(c.Candidates) > 2, "%s: ", x.Candidate) + x.Name
+	if c.Interference != nil || len(c.Candidates) > 2 {
+		return x.Candidate + ": " + x.Name
+	}
+	return x.Name
 }
 
 // formatRatio formats a ratio as a percentage, or as a factor if it is large.
@@ -273,7 +290,13 @@ func rankingConclusion(c Comparison) string {
 			qualified++
 		}
 	}
-	details := page.If(best.Problem != nil, ", with warnings") + page.If(best.Durability.State.Risk() > 0, ", but its durability is %s", best.Durability.State.Label())
+	var details string
+	if best.Problem != nil {
+		details = ", with warnings"
+	}
+	if best.Durability.State.Risk() > 0 {
+		details += ", but its durability is " + best.Durability.State.Label()
+	}
 	if best.Headroom != nil {
 		details += fmt.Sprintf(" (%s headroom on %s)", formatHeadroom(best), resourceNames[best.Headroom.Resource])
 	}
@@ -307,10 +330,15 @@ func changeConclusion(c Comparison) string {
 		}
 		summary := "no significant change"
 		if count[compare.Worse]+count[compare.Better]+count[compare.Changed] > 0 {
-			summary = fmt.Sprintf("%d worse, %d better", count[compare.Worse], count[compare.Better]) + page.If(count[compare.Changed] > 0, ", %d changed", count[compare.Changed])
+			summary = fmt.Sprintf("%d worse, %d better", count[compare.Worse], count[compare.Better])
 		}
-		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Plural(len(c.Changes), "metric"), page.JoinNonEmpty(summary,
-			page.If(count[compare.Inconclusive] > 0, "%d inconclusive (see -v)", count[compare.Inconclusive])))
+		if n := count[compare.Changed]; n > 0 {
+			summary += fmt.Sprintf(", %d changed", n)
+		}
+		if n := count[compare.Inconclusive]; n > 0 {
+			summary += fmt.Sprintf(", %d inconclusive (see -v)", n)
+		}
+		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Plural(len(c.Changes), "metric"), summary)
 	}
 	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
 	switch {

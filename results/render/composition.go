@@ -94,12 +94,18 @@ func (c composition) part(title string) page.Part {
 	p, totals := page.Part{Title: title + ": " + c.metric + " breakdown", Columns: []string{"component"}}, []string{"total"}
 	for _, column := range c.columns {
 		p.Columns, totals = append(p.Columns, "#"+column.name), append(totals, column.total)
-		p.Lines.Add("over time", page.If(column.sparkline != "", "%s: %s", column.name, column.sparkline))
+		if column.sparkline != "" {
+			p.Lines.Add("over time", column.name+": "+column.sparkline)
+		}
 	}
 	for _, row := range c.rows() {
 		cells := []string{row.name}
 		for _, x := range row.values {
-			cells = append(cells, page.If(x != 0, "%s", formatValue(x, c.unit)))
+			var cell string
+			if x != 0 {
+				cell = formatValue(x, c.unit)
+			}
+			cells = append(cells, cell)
 		}
 		p.Rows = append(p.Rows, append(cells, row.description))
 	}
@@ -163,7 +169,11 @@ func sparkline(m measure.Measurement) string {
 // peakRound returns the round with the largest value among those with a time series, or nil.
 func peakRound(m measure.Measurement) (peak *measure.Round) {
 	for i, r := range m.Rounds {
-		if r.Series != nil && len(r.Series.Values) > 0 && r.Value != nil && (peak == nil || *r.Value > *peak.Value) {
+		hasSeries := r.Series != nil && len(r.Series.Values) > 0
+		if !hasSeries || r.Value == nil {
+			continue
+		}
+		if peak == nil || *r.Value > *peak.Value {
 			peak = &m.Rounds[i]
 		}
 	}
@@ -186,13 +196,14 @@ func stackCharts(step results.Step) (charts []chart) {
 func stackChart(m measure.Measurement, round *measure.Round, components []results.Part) chart {
 	const maxComponents = 5 // the palette has one more color, for the remainder
 	c := chart{
-		Kind: "stack", Unit: m.Unit, caption: capitalize(m.Metric) + page.If(len(m.Labels) > 0, " (%s)", labelValues(m.Labels)) + " over time, by component",
+		Kind: "stack", Unit: m.Unit, caption: withDetail(capitalize(m.Metric), labelValues(m.Labels)) + " over time, by component",
 		xLabel: "elapsed time", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []legendMark{{"sync", "start and end of the round"}},
 	}
 	var series [][]float64
 	for _, p := range components {
 		for _, r := range p.Rounds {
-			if r.Start.Equal(round.Start) && r.Series != nil && len(r.Series.Values) == len(round.Series.Values) && len(series) < maxComponents {
+			sameLength := r.Series != nil && len(r.Series.Values) == len(round.Series.Values)
+			if r.Start.Equal(round.Start) && sameLength && len(series) < maxComponents {
 				c.Series, series = append(c.Series, p.Name), append(series, r.Series.Values)
 			}
 		}

@@ -18,12 +18,14 @@ import (
 // environmentLines describes the volume, host, workload and run.
 func environmentLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
-	lines.Add("volume", v.Path+": "+describeVolume(v)+page.If(len(v.MountOptions) > 0, " (%s)", strings.Join(v.MountOptions, ",")))
+	lines.Add("volume", withDetail(v.Path+": "+describeVolume(v), strings.Join(v.MountOptions, ",")))
 	lines.Add("durability", describeDurability(v.Durability))
 	lines.Add("workload", run.Profile.ID()+": "+describeWorkload(run.Profile.Workload))
 	lines.Add("host", describeHost(run))
 	lines.Add("writeback", describeWriteback(run.Host.Writeback))
-	lines.Add("semaphore", page.If(len(run.Semaphore.Evaluated) > 0, "max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
+	if len(run.Semaphore.Evaluated) > 0 {
+		lines.Add("semaphore", fmt.Sprintf("max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
+	}
 	if run.Raft != nil {
 		var targets []string
 		for _, v := range run.Raft.Targets {
@@ -34,7 +36,9 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 	}
 	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
 		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
-	lines.Add("canary", page.If(run.CanarySeconds() != 0, "%.1f s of small synchronous writes between steps", run.CanarySeconds()))
+	if seconds := run.CanarySeconds(); seconds != 0 {
+		lines.Add("canary", fmt.Sprintf("%.1f s of small synchronous writes between steps", seconds))
+	}
 	lines.Add("start", describeStart(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
@@ -58,10 +62,14 @@ func describeRaft(r *results.Raft) string {
 	if r.Linked {
 		text = "nats-server " + r.Server + " (embedded)"
 	}
-	text += page.If(r.Seconds > 0, ", %.1f s in total", r.Seconds)
+	if r.Seconds > 0 {
+		text += fmt.Sprintf(", %.1f s in total", r.Seconds)
+	}
 	switch {
+	case r.Peers == nil && len(r.Targets) == 0:
+		return text + "; all servers are on the volume"
 	case r.Peers == nil:
-		return text + page.If(len(r.Targets) == 0, "; all servers are on the volume")
+		return text
 	case r.Peers.InMemory():
 		return text + "; other servers in memory: " + r.Peers.Path
 	}
@@ -73,22 +81,38 @@ func describeVolume(v system.Volume) string {
 	if v.FileSystem == "" {
 		return "unknown file system"
 	}
-	free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
-	return page.JoinNonEmpty(v.FileSystem, page.If(deviceName(v) != v.FileSystem, "%s", deviceName(v)), page.If(!v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes, "%s", free))
+	facts := []string{v.FileSystem}
+	if device := deviceName(v); device != v.FileSystem {
+		facts = append(facts, device)
+	}
+	if !v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes {
+		free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
+		facts = append(facts, free)
+	}
+	return page.JoinNonEmpty(facts...)
 }
 
 // describeDurability returns the durability state with its reason and source.
 func describeDurability(d system.Durability) string {
-	return d.State.Label() + page.If(d.Reason != "", ": %s", d.Reason) + page.If(d.Source != "", " (source: %s)", d.Source)
+	text := d.State.Label()
+	if d.Reason != "" {
+		text += ": " + d.Reason
+	}
+	if d.Source != "" {
+		text += fmt.Sprintf(" (source: %s)", d.Source)
+	}
+	return text
 }
 
 // describeWriteback lists the nonzero vm.* writeback sysctls.
 func describeWriteback(settings map[string]int64) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		all = append(all, page.If(settings[name] > 0, "vm.%s=%d", name, settings[name]))
+		if settings[name] > 0 {
+			all = append(all, fmt.Sprintf("vm.%s=%d", name, settings[name]))
+		}
 	}
-	return page.JoinNonEmpty(all...)
+	return strings.Join(all, ", ")
 }
 
 // syncInterval returns the value of sync_interval in nats.conf.
@@ -101,16 +125,26 @@ func syncInterval(w profiles.Workload) string {
 
 func describeHost(run *results.Run) string {
 	h := run.Host
-	return page.JoinNonEmpty(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"),
-		page.If(h.Memory > 0, "%s memory", formatBytes(int64(h.Memory))), "nats-server "+run.Tool.NATSServer)
+	var memory string
+	if h.Memory > 0 {
+		memory = formatBytes(int64(h.Memory)) + " memory"
+	}
+	return page.JoinNonEmpty(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"), memory, "nats-server "+run.Tool.NATSServer)
 }
 
 // headerLines returns the volume, workload and server settings that a report begins with.
 func headerLines(r Report) page.Lines {
 	run, w := r.Run, r.Run.Profile.Workload
-	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), syncInterval(w)) +
-		page.If(len(run.Semaphore.Evaluated) > 0, ", I/O semaphore %s", joinInts(run.Semaphore.Evaluated)) +
-		page.If(w.Cipher != "none", ", cipher %s", w.Cipher) + page.If(w.Compression != "none", ", compression %s", w.Compression)
+	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), syncInterval(w))
+	if len(run.Semaphore.Evaluated) > 0 {
+		server += ", I/O semaphore " + joinInts(run.Semaphore.Evaluated)
+	}
+	if w.Cipher != "none" {
+		server += ", cipher " + w.Cipher
+	}
+	if w.Compression != "none" {
+		server += ", compression " + w.Compression
+	}
 	lines := page.Lines{{Name: "Volume", Value: volumeLine(run.Volume, r.Verdict.Durability.State)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
 	lines.Add("Demand", describeDemand(r.Verdict.Demand))
 	return lines

@@ -15,10 +15,16 @@ func findingTitle(f results.Finding) string { return cmp.Or(f.Title, f.Name) }
 
 // findingLines returns a finding's threshold, result, cause, impact and fix as labeled lines.
 func findingLines(f results.Finding) (lines page.Lines) {
-	lines.Add("Threshold", page.If(f.Threshold != nil, "%s", f.Name))
+	if f.Threshold != nil {
+		lines.Add("Threshold", f.Name)
+	}
 	lines.Add("Step", findingStep(f))
 	if f.Observed != nil {
-		lines.Add("Result", formatObserved(f)+page.If(f.MeasuredSeconds > 0, ", measured for %.3g s", f.MeasuredSeconds))
+		result := formatObserved(f)
+		if f.MeasuredSeconds > 0 {
+			result += fmt.Sprintf(", measured for %.3g s", f.MeasuredSeconds)
+		}
+		lines.Add("Result", result)
 	}
 	lines.Add("Reason", f.Reason())
 	lines.Add("Cause", describeCause(f, math.MaxInt))
@@ -38,7 +44,10 @@ func formatObserved(f results.Finding) string {
 	if f.Observed == nil && f.Threshold == nil {
 		return ""
 	}
-	return page.If(f.AtLeast && f.Observed != nil, "> ") + formatOptional(f.Observed, f.Unit)
+	if f.AtLeast && f.Observed != nil {
+		return "> " + formatOptional(f.Observed, f.Unit)
+	}
+	return formatOptional(f.Observed, f.Unit)
 }
 
 // formatThreshold formats the threshold of a finding, such as "< 4 s".

@@ -8,7 +8,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/measure"
@@ -65,7 +64,10 @@ func formatOptional(x *float64, unit measure.Unit) string {
 
 // formatMax formats the maximum of d, as a lower bound if operations did not finish.
 func formatMax(d *measure.Distribution, unit measure.Unit) string {
-	return page.If(d.Unfinished > 0, "> ") + formatValue(d.Max(), unit)
+	if d.Unfinished > 0 {
+		return "> " + formatValue(d.Max(), unit)
+	}
+	return formatValue(d.Max(), unit)
 }
 
 func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
@@ -74,7 +76,15 @@ func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measur
 
 // metricName returns the metric of m with its labels in parentheses.
 func metricName(m measure.Measurement) string {
-	return m.Metric + page.If(len(m.Labels) > 0, " (%s)", joinLabels(m.Labels))
+	return withDetail(m.Metric, joinLabels(m.Labels))
+}
+
+// withDetail appends detail to text in parentheses, unless it is empty.
+func withDetail(text, detail string) string {
+	if detail == "" {
+		return text
+	}
+	return text + " (" + detail + ")"
 }
 
 // capitalize starts s with a capital letter.
@@ -95,7 +105,12 @@ func uncapitalize(s string) string {
 }
 
 // withPeriod ends s with a period, unless it is empty.
-func withPeriod(s string) string { return page.If(s != "", "%s.", strings.TrimSuffix(s, ".")) }
+func withPeriod(s string) string {
+	if s == "" {
+		return ""
+	}
+	return strings.TrimSuffix(s, ".") + "."
+}
 
 func joinInts(values []int) string {
 	var texts []string

@@ -71,11 +71,19 @@ var limitNames = map[string]string{
 // headroomPart compares demand and capacity for each resource.
 func headroomPart(v results.Verdict) page.Part {
 	p := page.Part{Title: "Demand and capacity", Columns: []string{"resource", "#required", "#measured", "#headroom", "#warn below", "#fail below"}, KeepTogether: true}
-	factor := func(ratio float64) string { return page.If(ratio > 0, "%g×", ratio) }
+	factor := func(ratio float64) string {
+		if ratio > 0 {
+			return fmt.Sprintf("%g×", ratio)
+		}
+		return ""
+	}
 	for _, h := range v.Resources {
 		amount := func(x float64) string {
 			if h.Unit == measure.PerSecond {
-				return formatCount(x) + page.If(h.Resource == results.SyncedMessages, " msg/s")
+				if h.Resource == results.SyncedMessages {
+					return formatCount(x) + " msg/s"
+				}
+				return formatCount(x)
 			}
 			return formatAmount(h.Resource, x)
 		}

@@ -70,7 +70,11 @@ func medianAndRange(values []float64, unit measure.Unit) string {
 		return missing
 	}
 	low, high := slices.Min(values), slices.Max(values)
-	return formatValue(measure.Median(values), unit) + page.If(low != high, " (%s to %s)", formatValue(low, unit), formatValue(high, unit))
+	text := formatValue(measure.Median(values), unit)
+	if low != high {
+		text += fmt.Sprintf(" (%s to %s)", formatValue(low, unit), formatValue(high, unit))
+	}
+	return text
 }
 
 // roundValues returns the values of the rounds that have a single value and no distribution.
@@ -116,7 +120,11 @@ func roundCells(r measure.Round, unit measure.Unit) []string {
 	if d := r.Distribution; d != nil {
 		return []string{measure.Number(float64(d.Count())), formatValue(d.Quantile(.5), unit), formatValue(d.Quantile(.99), unit), formatMax(d, unit)}
 	}
-	return []string{"", page.If(r.Value != nil, "%s", formatOptional(r.Value, unit)), "", ""}
+	var value string
+	if r.Value != nil {
+		value = formatOptional(r.Value, unit)
+	}
+	return []string{"", value, "", ""}
 }
 
 // contextCells returns CPU contention, I/O pressure (PSI) and device utilization as percentages.

@@ -55,9 +55,12 @@ func describeCapacity(r Report) string {
 	if v.Durability.State.Risk() > 0 {
 		return fmt.Sprintf("No load is recommended for this volume, because its durability is %s. It is fast enough for %s msg/s.", v.Durability.State.Label(), formatCount(c.Rate))
 	}
-	return fmt.Sprintf("This volume sustains up to %s msg/s, limited by %s; plan for at most %s msg/s.", formatCount(c.Rate),
-		resourceNames[c.Bottleneck], formatCount(c.RecommendedRate)) +
-		page.If(v.Status == results.Inconclusive || v.Status == results.Incomplete, " This is unconfirmed: some thresholds were inconclusive or skipped.")
+	text := fmt.Sprintf("This volume sustains up to %s msg/s, limited by %s; plan for at most %s msg/s.", formatCount(c.Rate),
+		resourceNames[c.Bottleneck], formatCount(c.RecommendedRate))
+	if v.Status == results.Inconclusive || v.Status == results.Incomplete {
+		text += " This is unconfirmed: some thresholds were inconclusive or skipped."
+	}
+	return text
 }
 
 // capacityLimitsPart lists how far each dimension of the workload can grow.
@@ -80,10 +83,18 @@ func capacityLimitsPart(r Report) page.Part {
 	if c.StoredBySpace {
 		storedBy = "75% of the volume"
 	}
-	p.Rows = append(p.Rows, []string{"stored bytes", page.If(w.Stored > 0, "%s", formatBytes(int64(w.Stored))), formatBytes(int64(c.Stored)), storedBy})
-	p.Rest = page.If(c.CrashRecovery > 0, "Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery)) +
-		page.If(c.Catchup > 0, "A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis))) +
-		"The msg/s limit is for the whole workload grown in proportion. All values are extrapolated from the measured demand and capacity; CPU, memory and the network may limit a server first."
+	var stored string
+	if w.Stored > 0 {
+		stored = formatBytes(int64(w.Stored))
+	}
+	p.Rows = append(p.Rows, []string{"stored bytes", stored, formatBytes(int64(c.Stored)), storedBy})
+	if c.CrashRecovery > 0 {
+		p.Rest += fmt.Sprintf("Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery))
+	}
+	if c.Catchup > 0 {
+		p.Rest += fmt.Sprintf("A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis)))
+	}
+	p.Rest += "The msg/s limit is for the whole workload grown in proportion. All values are extrapolated from the measured demand and capacity; CPU, memory and the network may limit a server first."
 	return p
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
@@ -182,7 +183,8 @@ func measurementLabels(labels map[string]string) []string {
 // labelName converts name to a valid Prometheus label name.
 func labelName(name string) string {
 	safe := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
+		isLetterOrDigit := unicode.IsLetter(r) || unicode.IsDigit(r)
+		if r <= unicode.MaxASCII && isLetterOrDigit {
 			return r
 		}
 		return '_'

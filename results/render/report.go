@@ -189,13 +189,20 @@ func thresholdParts(v results.Verdict) []page.Part {
 func keyMetricsPart(r Report) page.Part {
 	p := page.Part{Title: "Other metrics", Columns: []string{"metric", "#measured", "#required"}}
 	for _, c := range r.Verdict.KeyMetrics {
-		p.Rows = append(p.Rows, []string{c.Title, formatKeyMetric(c), page.If(c.Required != nil, "%s", formatOptional(c.Required, c.Unit))})
+		var required string
+		if c.Required != nil {
+			required = formatOptional(c.Required, c.Unit)
+		}
+		p.Rows = append(p.Rows, []string{c.Title, formatKeyMetric(c), required})
 	}
 	return p
 }
 
 func formatKeyMetric(c results.KeyMetric) string {
-	return page.If(c.AtLeast, "> ") + formatValue(c.Value, c.Unit)
+	if c.AtLeast {
+		return "> " + formatValue(c.Value, c.Unit)
+	}
+	return formatValue(c.Value, c.Unit)
 }
 
 // informativeLines describes the thresholds of informative steps, such as an election with the I/O

@@ -109,7 +109,10 @@ func TestSummaryJSON(t *testing.T) {
 		}
 	}
 	fsync := got.Metrics["fsync"]
-	if fsync.Count < 100 || fsync.Count >= 1000 || fsync.P999 != nil || *fsync.P50 <= 0 || *fsync.P50 > *fsync.P99 || *fsync.P99 > *fsync.Max {
+	if fsync.Count < 100 || fsync.Count >= 1000 || fsync.P999 != nil {
+		t.Errorf("want enough fsync samples for p99, but not for p99.9: %s", data)
+	}
+	if *fsync.P50 <= 0 || *fsync.P50 > *fsync.P99 || *fsync.P99 > *fsync.Max {
 		t.Errorf("fsync percentiles are inconsistent: %s", data)
 	}
 	seen := map[string]bool{}
@@ -118,8 +121,10 @@ func TestSummaryJSON(t *testing.T) {
 			t.Errorf("threshold %s appears twice", threshold.ID)
 		}
 		seen[threshold.ID] = true
-		if threshold.ID == "fsync.p99" && (threshold.Status != "pass" || *threshold.Warn != .01 || *threshold.Value != *fsync.P99) {
-			t.Errorf("fsync.p99 is %s at %g s, threshold %g s; the metric has %g s", threshold.Status, *threshold.Value, *threshold.Warn, *fsync.P99)
+		if threshold.ID == "fsync.p99" {
+			if threshold.Status != "pass" || *threshold.Warn != .01 || *threshold.Value != *fsync.P99 {
+				t.Errorf("fsync.p99 is %s at %g s, threshold %g s; the metric has %g s", threshold.Status, *threshold.Value, *threshold.Warn, *fsync.P99)
+			}
 		}
 	}
 	for _, id := range []string{"fsync.p99", "block_write.max", "election.max", "io_stall.max"} {

@@ -24,7 +24,8 @@ type Requirements struct {
 func NewRequirements(w profiles.Workload) Requirements {
 	w.Groups = w.RaftGroups()
 	notes := append([]string{}, w.Assumptions()...)
-	if w.Publishers > 0 || w.Semaphore > 0 || w.Cipher != "" && w.Cipher != "none" {
+	encrypted := w.Cipher != "" && w.Cipher != "none"
+	if w.Publishers > 0 || w.Semaphore > 0 || encrypted {
 		notes = append(notes, "publishers, encryption and the I/O semaphore do not affect the demand; storebench check measures their effect")
 	}
 	if names := w.NotCovered(); names != nil {
@@ -49,9 +50,12 @@ type requirementsPage Requirements
 func (r requirementsPage) Page() page.Page {
 	d := r.Demand
 	p := page.Page{Command: "plan"}
-	p.Lines.Add("REQUIRED", fmt.Sprintf("This workload needs %s and %s on each server%s.",
-		formatAmount(results.WriteIOPS, max(d.WriteIOPS, d.ElectionIOPS)), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)),
-		page.If(d.RecoveryReads > 0, ", and reads at %s after a crash", formatValue(d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond))))
+	needs := fmt.Sprintf("This workload needs %s and %s on each server",
+		formatAmount(results.WriteIOPS, max(d.WriteIOPS, d.ElectionIOPS)), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)))
+	if d.RecoveryReads > 0 {
+		needs += fmt.Sprintf(", and reads at %s after a crash", formatValue(d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond))
+	}
+	p.Lines.Add("REQUIRED", needs+".")
 	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+syncInterval(r.Workload))
 	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.BulletList("Notes", r.Notes...)}
 	return p
@@ -65,15 +69,24 @@ func demandPart(d profiles.Demand) page.Part {
 			p.Rows = append(p.Rows, []string{name, formatValue(x, unit), reason})
 		}
 	}
-	add("write IOPS", d.WriteIOPS, measure.Count, page.If(d.StateWrites > 0, "%s are consumer state", formatCount(d.StateWrites)))
+	var writeBasis, fsyncBasis string
+	if d.StateWrites > 0 {
+		writeBasis = formatCount(d.StateWrites) + " are consumer state"
+	}
+	if d.SyncedMessages > 0 {
+		fsyncBasis = "every ack waits for one"
+	}
+	add("write IOPS", d.WriteIOPS, measure.Count, writeBasis)
 	add("election IOPS", d.ElectionIOPS, measure.Count, "all Raft groups vote within 4 s")
 	add("throughput, mean", d.MeanThroughput, measure.BytesPerSecond, "all writes")
 	add("throughput, writeback", d.Throughput, measure.BytesPerSecond, "bursts of message data")
-	add("fsync/s", d.Fsyncs, measure.Count, page.If(d.SyncedMessages > 0, "every ack waits for one"))
+	add("fsync/s", d.Fsyncs, measure.Count, fsyncBasis)
 	add("space", d.Space, measure.Bytes, "JetStream uses 75% of a volume")
 	add("crash recovery reads", d.RecoveryReads, measure.Bytes, "every block")
 	add("read throughput", d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond, "crash recovery within 15 min")
-	p.Rest = page.If(d.Space == 0, "Use --stored to estimate space and crash recovery time.")
+	if d.Space == 0 {
+		p.Rest = "Use --stored to estimate space and crash recovery time."
+	}
 	return p
 }
 
@@ -96,8 +109,10 @@ func volumeTypesPart(types []capacity.VolumeType) page.Part {
 			p.Rows[i] = p.Rows[i][:2]
 		}
 	}
-	p.Rest = page.If(insufficient != nil, "Insufficient at any size: %s. ", strings.Join(insufficient, "; ")) +
-		"Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits do not cover fsync latency: run storebench check on the volume."
+	if insufficient != nil {
+		p.Rest = fmt.Sprintf("Insufficient at any size: %s. ", strings.Join(insufficient, "; "))
+	}
+	p.Rest += "Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits do not cover fsync latency: run storebench check on the volume."
 	if p.Rows == nil {
 		return page.BulletList(p.Title, "None, based on published limits.")
 	}

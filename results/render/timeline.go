@@ -1,6 +1,7 @@
 package render
 
 import (
+	"fmt"
 	"time"
 
 	"storebench/internal/page"
@@ -20,7 +21,12 @@ func toDuration(s float64) time.Duration { return time.Duration(s * float64(time
 // timelinePart returns a row per interval of a soak test, and one for the whole run.
 func timelinePart(r Report, timeline *evaluate.Timeline, figures *chartSet) page.Part {
 	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(toDuration(seconds)).UTC()) }
-	stalled := func(share float64) string { return page.If(share != 0, "%.2g%%", 100*share) }
+	stalled := func(share float64) string {
+		if share == 0 {
+			return ""
+		}
+		return fmt.Sprintf("%.2g%%", 100*share)
+	}
 	p, total := page.Part{Title: "Results over time", Columns: []string{"start (UTC)"}}, []string{"overall"}
 	for _, f := range timeline.KeyMetrics {
 		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatKeyMetric(f))

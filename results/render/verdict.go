@@ -38,18 +38,26 @@ func describeVerdict(r Report) string {
 		return "This volume is fast enough, but may not be safe for JetStream."
 	case v.Status == results.Warn:
 		return "This volume can sustain the workload, with warnings."
+	case r.Run.Profile.Name == "quick":
+		return "This volume can sustain the workload. (Screening test only.)"
 	}
-	return "This volume can sustain the workload." + page.If(r.Run.Profile.Name == "quick", " (Screening test only.)")
+	return "This volume can sustain the workload."
 }
 
 // describeContention lists the warning thresholds that are inconclusive only because of CPU contention.
 func describeContention(v results.Verdict) string {
 	var titles []string
 	for _, f := range v.Findings {
-		titles = append(titles, page.If(f.Contended, "%s", f.ID))
+		if f.Contended {
+			titles = append(titles, f.ID)
+		}
 	}
+	titles = unique(titles)
 	// A failed run stops early, which is the likelier reason for an undecided threshold.
-	return page.If(len(unique(titles)) > 0 && v.Status != results.Fail, "Inconclusive due to CPU contention: %s.", strings.Join(unique(titles), ", "))
+	if len(titles) == 0 || v.Status == results.Fail {
+		return ""
+	}
+	return fmt.Sprintf("Inconclusive due to CPU contention: %s.", strings.Join(titles, ", "))
 }
 
 // onlyMemoryFailed reports whether server memory is all that failed, which is not the volume's fault.
@@ -69,8 +77,11 @@ func thresholdCounts(r Report) string {
 			counts = append(counts, fmt.Sprint(count[word], " ", word))
 		}
 	}
-	elapsed := r.Run.Ended.Sub(r.Run.Started).Round(time.Second)
-	return fmt.Sprintf("Thresholds: %s (%v%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed, page.If(r.Run.Interrupted, ", interrupted"))
+	elapsed := r.Run.Ended.Sub(r.Run.Started).Round(time.Second).String()
+	if r.Run.Interrupted {
+		elapsed += ", interrupted"
+	}
+	return fmt.Sprintf("Thresholds: %s (%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed)
 }
 
 // outcomeLabel returns "passed", "warned", "failed", "inconclusive" or "not measured".
@@ -177,7 +188,11 @@ func notTested(r Report) string {
 	run := r.Run
 	var items []string
 	if !r.Verdict.NoopSyncTested && r.Verdict.Durability.State != system.DurabilityTested && !run.Volume.InMemory() {
-		items = append(items, "no-op fsync"+page.If(run.Volume.Device.Name == "", " (no device or FUSE daemon is visible)"))
+		item := "no-op fsync"
+		if run.Volume.Device.Name == "" {
+			item += " (no device or FUSE daemon is visible)"
+		}
+		items = append(items, item)
 	}
 	if run.Volume.Durability.State != system.DurabilityTested {
 		items = append(items, "power loss")

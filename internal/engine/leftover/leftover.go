@@ -34,7 +34,9 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Res
 	for _, old := range found.Leftovers {
 		c := Result{Path: old.Path, RunID: old.Marker.RunID}
 		notOurs := old.Foreign && !force.Foreign || old.Marker.RunID == ""
-		if notOurs || old.Locked && !old.Dead || old.Marker.Keep && !force.Kept || old.Lockless && !old.Dead {
+		mayBeInUse := (old.Locked || old.Lockless) && !old.Dead
+		kept := old.Marker.Keep && !force.Kept
+		if notOurs || mayBeInUse || kept {
 			c.Err = errors.New(KeptReason(old))
 		} else {
 			if before != nil {

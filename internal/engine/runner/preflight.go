@@ -142,13 +142,15 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 	removed := false
 	for _, old := range t.Leftovers {
 		exiting := old.Locked && old.Dead
+		inUse := old.Locked && !old.Dead
+		protected := old.Foreign || old.Marker.Keep
 		switch {
 		case old.Locked && old.Marker.Canary:
 			r.Note("storebench monitor is also writing to %s", t)
 			continue
-		case t.role == roleMemory && (old.Foreign || old.Locked && !old.Dead): // runs share this directory
+		case t.role == roleMemory && (old.Foreign || inUse): // runs share this directory
 			continue
-		case !old.Removable() && (old.Foreign || old.Marker.Keep || t.role == roleMemory):
+		case !old.Removable() && (protected || t.role == roleMemory):
 			r.warn("%s was not removed: %s", old.Path, leftover.KeptReason(old))
 			continue
 		case !old.Removable() && !exiting:

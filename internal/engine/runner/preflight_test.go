@@ -51,8 +51,8 @@ func TestCheckSpace(t *testing.T) {
 			r.Reserve = test.reserve
 			r.targets[0].inspection, r.targets[1].inspection = test.volume, test.memory
 			err := r.checkSpace()
-			if len(test.contains) == 0 && err != nil || len(test.contains) > 0 && err == nil {
-				t.Fatalf("error = %v, want error: %v", err, len(test.contains) > 0)
+			if wantErr := len(test.contains) > 0; (err != nil) != wantErr {
+				t.Fatalf("error = %v, want error: %v", err, wantErr)
 			}
 			if err != nil && cmderr.IsUsage(err) != test.usage {
 				t.Errorf("error %v, want a usage error: %v", err, test.usage)
@@ -114,7 +114,8 @@ func TestRoundFitsInMemory(t *testing.T) {
 	s := &Step{Instance: &fakeProbe{info: probes.Info{Memory: 200 << 20}}}
 	for free, fits := range map[int64]bool{0: true, 199 << 20: false, 200 << 20: true} {
 		err := s.checkMemory(free)
-		if fits != (err == nil) || !fits && !(cmderr.IsUsage(err) && strings.Contains(err.Error(), "200 MiB")) {
+		refused := err != nil && cmderr.IsUsage(err) && strings.Contains(err.Error(), "200 MiB")
+		if fits != (err == nil) || !fits && !refused {
 			t.Errorf("with %d bytes free: %v", free, err)
 		}
 	}
@@ -147,8 +148,11 @@ func TestCheckThinPools(t *testing.T) {
 		r := New(Config{}, Policy{}, []*Step{s}, run)
 		r.primary().Facts = system.Volume{AvailableBytes: 1 << 30, ThinPool: tt.pool}
 		err, notes := r.checkThinPools(), strings.Join(run.Notes, "; ")
-		if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) || (notes == "") != (tt.note == "") || !strings.Contains(notes, tt.note) {
-			t.Errorf("%s: error %v and notes %q, want %q and %q", name, err, notes, tt.err, tt.note)
+		if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+			t.Errorf("%s: error %v, want %q", name, err, tt.err)
+		}
+		if (notes == "") != (tt.note == "") || !strings.Contains(notes, tt.note) {
+			t.Errorf("%s: notes %q, want %q", name, notes, tt.note)
 		}
 	}
 }

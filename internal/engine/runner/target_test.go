@@ -133,7 +133,9 @@ func TestTargets(t *testing.T) {
 		if diff := cmp.Diff([]string{name}, dirEntries(t, d)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", d, diff)
 		}
-		if found, err := volume.Leftovers(t.Context(), d); err != nil || len(found) != 1 || !found[0].Locked && !found[0].Lockless {
+		found, err := volume.Leftovers(t.Context(), d)
+		oneLocked := len(found) == 1 && (found[0].Locked || found[0].Lockless)
+		if err != nil || !oneLocked {
 			t.Errorf("%s: %+v, %v; want one locked scratch directory", d, found, err)
 		}
 	}
@@ -146,8 +148,15 @@ func TestTargets(t *testing.T) {
 	if diff := cmp.Diff(want, r.clusterInput(r.Steps[0])); diff != "" {
 		t.Errorf("cluster input (-want +got):\n%s", diff)
 	}
-	if c := r.result.Raft; c == nil || c.Server != "2.12.4" || c.Linked || len(c.Targets) != 1 || c.Targets[0].Path != target || c.Peers == nil || c.Peers.Path != memory {
-		t.Errorf("Raft = %+v", c)
+	c := r.result.Raft
+	if c == nil || c.Server != "2.12.4" || c.Linked {
+		t.Fatalf("Raft = %+v, want an external server 2.12.4", c)
+	}
+	if len(c.Targets) != 1 || c.Targets[0].Path != target {
+		t.Errorf("Targets = %+v, want %s", c.Targets, target)
+	}
+	if c.Peers == nil || c.Peers.Path != memory {
+		t.Errorf("Peers = %+v, want %s", c.Peers, memory)
 	}
 	requireNote(t, r, "are on the same file system")
 	r.close(false)
@@ -194,7 +203,8 @@ func TestTargetsOfSteps(t *testing.T) {
 				t.Errorf("footprint of the last target (-want +got):\n%s", diff)
 			}
 			r.describeTargets()
-			if (r.result.Raft != nil) != test.raft || test.raft && (!r.result.Raft.Linked || r.result.Raft.Server != "2.15.3") {
+			linked := r.result.Raft != nil && r.result.Raft.Linked && r.result.Raft.Server == "2.15.3"
+			if (r.result.Raft != nil) != test.raft || test.raft && !linked {
 				t.Errorf("Raft = %+v, want it set: %v", r.result.Raft, test.raft)
 			}
 			for _, s := range r.Steps {

@@ -39,8 +39,11 @@ func TestSuspendedRound(t *testing.T) {
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
 	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: &probes.Portable{Probe: &probes.Canary{Size: probes.CanaryBytes, Interval: 10 * time.Second}}}, probe, send)
-	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "suspended for 5.0 s") || strings.Contains(sent.String(), "metric") {
-		t.Errorf("runProbe() = %v and sent %s, want a tool error and no measurements", err, &sent)
+	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "suspended for 5.0 s") {
+		t.Errorf("runProbe() = %v, want a tool error about the suspension", err)
+	}
+	if strings.Contains(sent.String(), "metric") {
+		t.Errorf("runProbe() sent %s, want no measurements", &sent)
 	}
 }
 

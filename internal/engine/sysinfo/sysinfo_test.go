@@ -22,7 +22,10 @@ func TestMain(m *testing.M) {
 func TestVolumeDeadline(t *testing.T) {
 	dir := t.TempDir()
 	vol, err := volumeWithTimeout(t.Context(), dir, time.Millisecond)
-	if err != nil || !vol.Incomplete || vol.Unresponsive || vol.Path != dir || len(vol.Notes) != 1 {
-		t.Errorf("volumeWithTimeout() = %+v, %v; want incomplete facts with one note", vol, err)
+	if err != nil || vol.Path != dir {
+		t.Fatalf("volumeWithTimeout() = %+v, %v; want the facts of %s", vol, err, dir)
+	}
+	if !vol.Incomplete || vol.Unresponsive || len(vol.Notes) != 1 {
+		t.Errorf("volumeWithTimeout() = %+v, want incomplete facts with one note", vol)
 	}
 }

@@ -47,7 +47,8 @@ func Classify(err error) worker.Kind {
 		return KindSpace
 	}
 	is := func(fault error) bool { return errors.Is(err, fault) }
-	if slices.ContainsFunc(volumeErrnos, is) || slices.ContainsFunc(platformVolumeErrnos, is) || isDeadFUSE(err) || errors.Is(err, probes.ErrVolume) {
+	hasVolumeErrno := slices.ContainsFunc(volumeErrnos, is) || slices.ContainsFunc(platformVolumeErrnos, is)
+	if hasVolumeErrno || isDeadFUSE(err) || errors.Is(err, probes.ErrVolume) {
 		return KindVolume
 	}
 	return KindTool

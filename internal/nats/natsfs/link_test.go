@@ -147,7 +147,8 @@ func (s source) iotas(pkg, typ string) map[string]int {
 			return
 		}
 		first := g.Specs[0].(*ast.ValueSpec)
-		if id, ok := first.Type.(*ast.Ident); !ok || id.Name != typ || len(first.Values) != 1 || types.ExprString(first.Values[0]) != "iota" {
+		isIota := len(first.Values) == 1 && types.ExprString(first.Values[0]) == "iota"
+		if id, ok := first.Type.(*ast.Ident); !ok || id.Name != typ || !isIota {
 			return
 		}
 		for i, spec := range g.Specs {

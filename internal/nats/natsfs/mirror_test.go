@@ -25,7 +25,8 @@ type mirror struct {
 func ownMirrors(own source) (mirrors []mirror) {
 	own.decls("natsfs", func(d ast.Decl) {
 		g, ok := d.(*ast.GenDecl)
-		if !ok || g.Tok != token.TYPE || g.Doc == nil || len(g.Specs) != 1 {
+		isSingleType := ok && g.Tok == token.TYPE && len(g.Specs) == 1
+		if !isSingleType || g.Doc == nil {
 			return
 		}
 		for _, c := range g.Doc.List {

@@ -223,8 +223,11 @@ func TestConsumerState(t *testing.T) {
 		t.Fatal(err)
 	}
 	state, err := c.store.State()
-	if err != nil || state.Delivered.Stream != 3 || state.AckFloor.Consumer != 1 || len(state.Pending) != 1 {
-		t.Errorf("read back %+v, %v; want 2 delivered, 1 of them pending", state, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if state.Delivered.Stream != 3 || state.AckFloor.Consumer != 1 || len(state.Pending) != 1 {
+		t.Errorf("read back %+v, want 2 delivered, 1 of them pending", state)
 	}
 }
 

@@ -101,8 +101,10 @@ func TestServerSemaphore(t *testing.T) {
 			if err := <-done; err != nil {
 				t.Fatal(err)
 			}
-			if got := s.SemaphoreStats(); got.Waits == 0 || got.MaxWait <= 0 || got.MaxWait > got.Wait || got.Waiters != 0 {
-				t.Errorf("after a blocked write: %+v", got)
+			after := s.SemaphoreStats()
+			waited := after.Waits != 0 && after.MaxWait > 0
+			if !waited || after.MaxWait > after.Wait || after.Waiters != 0 {
+				t.Errorf("after a blocked write: %+v", after)
 			}
 		})
 	}
