@@ -62,6 +62,8 @@ func (p *Fsync) prepareBench(c *Cell) error {
 // Info implements Probe.
 func (p *Fsync) Info() Info {
 	small := p.Pattern == "append" && p.Size <= maxSmallWrite
+	shortQueue := small && p.Concurrency <= maxCanaryQueueOps
+	shortWrite := p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes
 	info := Info{
 		Name:      "fsync",
 		Operation: measure.Fsync,
@@ -78,7 +80,7 @@ func (p *Fsync) Info() Info {
 		RateLimited: p.Pattern == "append" && p.Rate > 0,
 
 		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
-		NeedsCanary: small && p.Concurrency <= maxCanaryQueueOps || p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes,
+		NeedsCanary: shortQueue || shortWrite,
 	}
 	latency, throughput := &info.Metrics[0], &info.Metrics[2]
 	switch {
