@@ -168,9 +168,9 @@ func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dir
 
 // measureRestart starts the stopped server, and leaves it running.
 func (p *Failover) measureRestart(ctx context.Context, env *Env, node *recoveryNode, cache *measure.Cache) ([]measure.Measurement, error) {
+	sampler, start := env.StartSampler(), time.Now() // first, so that a timeout takes at least its full time
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, node.probe.Timeout, ErrAborted)
 	defer cancel()
-	sampler, start := env.StartSampler(), time.Now()
 	err := node.start(timeoutCtx)
 	elapsed, stats := time.Since(start), sampler.Stop()
 	stats.Cache = cache

@@ -70,7 +70,7 @@ var verdictCases = []verdictCase{
 
 	{name: "flush 1 ms, sync always", volume: faulty("flush 1ms"), args: syncAlways, want: pass},
 	{name: "flush 15 ms", volume: faulty("flush 15ms"), args: standard, want: warn, metric: "fsync", cause: cause.Device},
-	{name: "flush 15 ms, sync always", volume: faulty("flush 15ms"), args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
+	{name: "flush 15 ms, sync always", volume: faulty("flush 15ms"), args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
 	// Leadership moves to a real server with 50 ms flushes, and mostly does not with 100 ms.
 	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
@@ -120,7 +120,7 @@ var verdictCases = []verdictCase{
 	{name: "100 IOPS, 2 CPU burners, quick", volume: volumeSpec{faults: []string{"iops 100"}, burners: 2}, args: quick, want: neverPass},
 	{name: "healthy, quota of 0.5 CPU, sync always", volume: volumeSpec{cpuQuota: 0.5}, args: syncAlways, want: neverFail},
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
-		args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
+		args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 300 ms, quota of 0.5 CPU, 2,000 groups", volume: volumeSpec{faults: []string{"flush 300ms"}, cpuQuota: 0.5},
 		args: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "stall of 3 s every 40 s, 4 CPU burners", volume: volumeSpec{faults: []string{"stall 3s every 40s"}, delay: 30 * time.Second, burners: 4},
