@@ -80,8 +80,11 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "-o", "text", "-o", "json="+doc)
 	clitest.RequireCode(t, o, exitFail)
 	v := clitest.ReadResult(t, doc).Verdict
-	if h := v.Headroom; h == nil || h.Resource != results.WriteIOPS || h.Measured > 230 || v.Capacity == nil || v.Capacity.Rate > 115 {
-		t.Errorf("%+v, %+v\n%s%s", h, v.Capacity, o.Stdout, o.Stderr)
+	if h := v.Headroom; h == nil || h.Resource != results.WriteIOPS || h.Measured > 230 {
+		t.Errorf("headroom = %+v, want at most 230 write IOPS\n%s%s", h, o.Stdout, o.Stderr)
+	}
+	if c := v.Capacity; c == nil || c.Rate > 115 {
+		t.Errorf("capacity = %+v, want at most 115 msg/s\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)
 }

@@ -54,8 +54,12 @@ func TestRoles(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
 	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--role", "leader,follower", "--verbose")...)
-	if r := result.Raft; r == nil || !r.Linked || r.Server != result.Tool.NATSServer || r.Peers == nil || r.Peers.Path != tgt.memory || len(r.Targets) > 0 {
-		t.Errorf("Raft = %+v, want the linked version with its peers in %s", result.Raft, tgt.memory)
+	r := result.Raft
+	if r == nil || !r.Linked || r.Server != result.Tool.NATSServer {
+		t.Fatalf("Raft = %+v, want the linked version", r)
+	}
+	if r.Peers == nil || r.Peers.Path != tgt.memory || len(r.Targets) > 0 {
+		t.Errorf("Raft = %+v, want the peers in %s and no targets", r, tgt.memory)
 	}
 	ackLatencies(t, result, "cluster placement=leader")
 	ackLatencies(t, result, "cluster placement=follower")
@@ -79,8 +83,12 @@ func TestInstalledServerOnThreeTargets(t *testing.T) {
 	}
 	profile := writeProfile(t, clusterStep("1s"), ackThreshold, "cluster.meta_snapshot max < 2s")
 	o, result := run(t, "check", tgt.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
-	if r := result.Raft; r == nil || r.Linked || r.Peers != nil || len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
-		t.Errorf("Raft = %+v, want an installed one on each target", result.Raft)
+	r := result.Raft
+	if r == nil || r.Linked || r.Peers != nil {
+		t.Fatalf("Raft = %+v, want an installed server and no peers in memory", r)
+	}
+	if len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
+		t.Errorf("targets = %+v, want %s and %s", r.Targets, second, third)
 	}
 	if o.Code == 0 {
 		t.Error("exit code 0 without a meta snapshot")

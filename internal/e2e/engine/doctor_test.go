@@ -68,8 +68,17 @@ func TestDoctorHidesProcessSecrets(t *testing.T) {
 		if file == jsonFile {
 			e := parseDoctorReport(t, string(data))
 			s := e.server(t, server)
-			if s.StoreDir != filepath.Join(dir, "store") || s.IOSemaphore != 8 || s.MaxFileStore != 900e12 || s.MemLimit != "1GiB" || s.GC != "" || s.OpenFiles == 0 || s.MaxFiles == 0 || s.Store == nil || s.Store.Available == 0 {
-				t.Errorf("unexpected server facts: %+v", s)
+			if s.StoreDir != filepath.Join(dir, "store") || s.IOSemaphore != 8 || s.MaxFileStore != 900e12 {
+				t.Errorf("unexpected configuration: %+v", s)
+			}
+			if s.MemLimit != "1GiB" || s.GC != "" {
+				t.Errorf("unexpected environment: %+v", s)
+			}
+			if s.OpenFiles == 0 || s.MaxFiles == 0 {
+				t.Errorf("no file descriptor counts: %+v", s)
+			}
+			if s.Store == nil || s.Store.Available == 0 {
+				t.Errorf("no free space of the store: %+v", s)
 			}
 			if s := e.server(t, versioned); s.Version != natsfs.TestedVersion {
 				t.Errorf("version %q, want %s", s.Version, natsfs.TestedVersion)

@@ -133,8 +133,11 @@ func TestLastChecksumSyscalls(t *testing.T) {
 			for _, m := range run.Measurements() {
 				if c := m.Rounds[0].Context; m.Metric == "cold" {
 					rounds++
-					if c.Cache == nil || !c.Cache.Cold() || c.Cache.Pages == 0 || c.Device == nil || c.Device.Reads == 0 {
-						t.Errorf("the blocks did not come from the disk: cache %+v, device %+v", c.Cache, c.Device)
+					if c.Cache == nil || !c.Cache.Cold() || c.Cache.Pages == 0 {
+						t.Errorf("the page cache was not dropped: %+v", c.Cache)
+					}
+					if c.Device == nil || c.Device.Reads == 0 {
+						t.Errorf("the blocks did not come from the disk: %+v", c.Device)
 					}
 				}
 			}

@@ -101,8 +101,11 @@ func TestServerSignaled(t *testing.T) {
 				t.Fatal(err)
 			}
 			measured, err := wait()
-			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) || hasMetric(measured, "ack") {
-				t.Errorf("%d measurements and error %v, want no latencies and %q", len(measured), err, want)
+			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) {
+				t.Errorf("got %v, want %q and no ErrVolume", err, want)
+			}
+			if hasMetric(measured, "ack") {
+				t.Errorf("measured %v, want no latencies", measured)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ func TestHungVolume(t *testing.T) {
 		parameters []string
 	}{
 		"block-write": {"store", nil},
-		"workload": {"store", nil},
+		"workload":    {"store", nil},
 		"full-state":  {"during", []string{"subjects=1"}},
 		"cluster":     {"ack", nil},
 	} {
