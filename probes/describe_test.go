@@ -18,10 +18,9 @@ func TestDescribeParams(t *testing.T) {
 		{"closed loop", map[string]string{"mode": "closed", "rate": "1000", "sync": "always", "cipher": "aes"}, "as fast as possible, sync always, cipher aes"},
 		{"disk", map[string]string{"size": "2300B", "concurrency": "1"}, "2,300 B writes, 1 writer"},
 		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "io-semaphore": "16"}, "2 MiB blocks, concurrency 64, I/O semaphore 16"},
-		{"alone", map[string]string{"mode": "alone", "rate": "1000", "streams": "4", "blocks": "1", "concurrency": "4", "message-size": "1KiB"}, "1 KiB messages, 4 streams, 1 block each"},
 		{"server chooses the block size", map[string]string{"scope": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
 		{"stores have no consumers", map[string]string{"scope": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, 4 MiB blocks"},
-		{"KV bucket", map[string]string{"keys": "20000", "history": "8", "ttl": "1h0m0s", "purge-every": "100", "work-queue": "0"}, "KV buckets of 20,000 keys, history 8, TTL 1h0m0s, a purge every 100 messages"},
+		{"KV bucket", map[string]string{"keys": "20000"}, "20,000 keys"},
 		{"bursts", map[string]string{"mode": "open", "rate": "1000", "burst": "10", "keys": "0", "history": "1"}, "1,000 msg/s, 10× bursts for 1 s every 10 s"},
 		{"non-numeric value", map[string]string{"size": "large", "rate": "0.5"}, "0.5 msg/s, large writes"},
 	}

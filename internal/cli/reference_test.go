@@ -143,7 +143,7 @@ func (m *markdown) addThresholds(t *testing.T) {
 		}
 	}
 	slices.SortStableFunc(thresholds, func(a, b profiles.Threshold) int {
-		return cmp.Or(cmp.Compare(a.Probe, b.Probe), cmp.Compare(a.Level, b.Level))
+		return cmp.Or(cmp.Compare(a.Metric, b.Metric), cmp.Compare(a.Level, b.Level))
 	})
 	m.printf("\n## Thresholds\n\nA value such as `2x` is a multiple of the workload's demand.\n")
 	m.startTable("Threshold", "Level", "When", "Profiles", "Rationale")

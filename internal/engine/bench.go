@@ -71,7 +71,7 @@ func (b *Bench) newJob(req *Request) (*job, error) {
 // workload and a step for each probe.
 func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
 	profile := *o.Profile
-	profile.Name, profile.Description, profile.Thresholds, profile.KeyMetrics = "bench", "probes over a matrix of parameters", nil, nil
+	profile.Name, profile.Description, profile.Thresholds = "bench", "probes over a matrix of parameters", nil
 	profile.Version, profile.Hash, profile.Changed = 0, "", false
 	profile.Planned, profile.Soak, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
 	o.Profile = &profile
@@ -159,7 +159,7 @@ func (b *Bench) check(steps []stepSpec) error {
 // cells returns a probe's operation, and a step for each combination of its values. It deletes the
 // workload parameters that the probe uses from unused.
 func (b *Bench) cells(o Options, s stepSpec, unused map[string]string) (results.BenchOp, []*runner.Step, error) {
-	op := results.BenchOp{Probe: s.Probe}
+	op := results.BenchOp{Probe: s.Probe, ID: s.probe.Info().Operation}
 	overrides := slices.Concat(b.Set, b.Vary)
 	if len(b.Vary) == 0 {
 		overrides = slices.Insert(overrides, 0, Override{Parameter: results.ConcurrencyAxis, Value: defaultConcurrency})

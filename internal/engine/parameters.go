@@ -109,18 +109,6 @@ func sameStep(a, b *runner.Step) bool {
 	return a.Name == b.Name && reflect.DeepEqual(a.Instance, b.Instance)
 }
 
-// notApplicable reports whether the workload hardly uses the operation that a step measures.
-// Overrides can make a step applicable, but not the reverse.
-func (s stepSpec) notApplicable(o Options, variants []*runner.Step) bool {
-	needed := func(s *runner.Step) bool { return !s.Info().NotApplicable }
-	if slices.ContainsFunc(variants, needed) {
-		return false
-	}
-	o.Set = nil
-	requested, err := expand(o, s, 1)
-	return err == nil && !slices.ContainsFunc(requested, needed)
-}
-
 // nameVariants names the variants of a step by the parameters in which they differ.
 func nameVariants(variants []*runner.Step, names []string) {
 	for _, name := range names {

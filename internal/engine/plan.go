@@ -14,11 +14,10 @@ import (
 
 // plan is a profile expanded into the steps of a run.
 type plan struct {
-	specs         []stepSpec // all steps of the profile
-	steps         []*runner.Step
-	skipped       []string // names of the steps that the user skipped
-	notApplicable []string // names of the steps whose operation the workload hardly uses
-	notes         []string // caveats
+	specs   []stepSpec // all steps of the profile
+	steps   []*runner.Step
+	skipped []string // names of the steps that the user skipped
+	notes   []string // caveats
 }
 
 // stepSpec is a step as the profile defines it.
@@ -72,10 +71,6 @@ func newScaledPlan(o Options, scale float64) (*plan, error) {
 		}
 		if step.Background && len(variants) > 1 {
 			return nil, cmderr.Usagef("step %s runs in the background: each of its parameters must have a single value", step.Name)
-		}
-		if step.notApplicable(o, variants) {
-			p.notApplicable = append(p.notApplicable, step.Name)
-			continue
 		}
 		variants = p.filterRunnable(o, step.Name, variants)
 		if len(variants) == 0 {
@@ -140,9 +135,6 @@ func (p *plan) check(o Options) error {
 	if canary := runner.CanaryOf(p.steps); canary != nil && len(p.steps) == 1 {
 		return cmderr.Usagef("step %s runs in the background: select at least one other step", canary.Name)
 	}
-	if len(p.steps) == 0 && len(p.notApplicable) > 0 {
-		return cmderr.Usagef("no steps to run: not applicable to this workload: %s", strings.Join(p.notApplicable, ", "))
-	}
 	if len(p.steps) == 0 {
 		return cmderr.Usagef("%s", strings.Join(append([]string{"no steps to run"}, p.notes...), "; "))
 	}
@@ -193,14 +185,12 @@ func (p *plan) peerSteps() []string {
 	return names
 }
 
-// Validate returns a usage error if a profile has an invalid probe, parameter, threshold or key metric.
+// Validate returns a usage error if a profile has an invalid probe, parameter or threshold.
 func Validate(p *profiles.Profile) error {
-	if _, err := checkThresholds(p.Thresholds); err != nil {
+	o := Options{Profile: p, CPUs: 1}
+	if _, err := newPlan(o); err != nil {
 		return err
 	}
-	if _, err := checkKeyMetrics(p.KeyMetrics); err != nil {
-		return err
-	}
-	_, err := newPlan(Options{Profile: p, CPUs: 1})
+	_, err := applicableThresholds(o)
 	return err
 }

@@ -35,7 +35,10 @@ func TestMain(m *testing.M) {
 
 type counts struct{ Streams, Consumers, Groups int }
 
-func (s Server) counts() counts { return counts{len(s.Streams), s.consumers(), s.Groups} }
+func (s Server) counts() counts {
+	durable, watchers := s.consumers()
+	return counts{len(s.Streams), durable + watchers, s.Groups}
+}
 
 // TestCluster checks that monitoring, the account API and the store give the exact counts for three
 // real servers with different streams.

@@ -16,7 +16,7 @@ const saturatedShare = 0.75
 // one that needs the most IOPS counts.
 func Demand(run *results.Run) (demand *results.Demand) {
 	for _, step := range run.Steps {
-		if step.Informative || step.Metric(measure.DemandIOPS) == nil {
+		if step.Informative || step.ByID(measure.WorkloadIOPS).Rounds == nil {
 			continue
 		}
 		if d := stepDemand(run, step); demand == nil || d.WriteIOPS > demand.WriteIOPS {
@@ -48,7 +48,7 @@ func stepDemand(run *results.Run, step results.Step) results.Demand {
 // maxWriteIOPS returns the volume's write IOPS at saturation, or 0 if no step measured them.
 func maxWriteIOPS(run *results.Run) float64 {
 	for step, m := range run.Measurements() {
-		if profiles.MetricOf(step.Subject(m)).ID == profiles.WriteIOPS {
+		if m.ID == measure.WriteIOPS {
 			return medianValue(step, m.Metric)
 		}
 	}

@@ -21,6 +21,7 @@ type summaryJSON struct {
 	Cause    string            `json:"cause,omitempty"`
 	Impact   string            `json:"impact,omitempty"`
 	Fix      string            `json:"fix,omitempty"`
+	Also     string            `json:"also,omitempty"` // further faults
 	ID       string            `json:"id"`
 	Started  time.Time         `json:"started"`
 	Duration float64           `json:"duration"`
@@ -39,6 +40,7 @@ type summaryJSON struct {
 	// Metrics has the rows of the latency table by metric ID.
 	Metrics      map[string]results.Percentiles `json:"metrics"`
 	Thresholds   []thresholdJSON                `json:"thresholds"`
+	OtherMetrics []results.MetricValue          `json:"other_metrics"` // those without a threshold
 	SkippedSteps []string                       `json:"skipped_steps"`
 	// Baseline has the shape of storebench compare -o json.
 	Baseline *compare.Comparison `json:"baseline,omitempty"`
@@ -84,12 +86,22 @@ func renderSummary(w io.Writer, r Report) error {
 		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: r.Verdict.Demand,
 		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,
 	}
+	s.OtherMetrics = append([]results.MetricValue{}, r.Verdict.OtherMetrics...)
 	s.Workload.Fanout = s.Workload.EffectiveFanout()
 	if run.Plan != nil {
 		s.VolumeTypes = capacity.VolumeTypes(run.Profile.Workload.Demand())
 	}
 	for _, line := range explanation(r) {
-		*map[string]*string{"Cause": &s.Cause, "Impact": &s.Impact, "Fix": &s.Fix}[line.Name] = line.Value
+		switch line.Name {
+		case "Cause":
+			s.Cause = line.Value
+		case "Impact":
+			s.Impact = line.Value
+		case "Fix":
+			s.Fix = line.Value
+		case "Also":
+			s.Also = line.Value
+		}
 	}
 	for _, op := range r.Operations() {
 		s.Metrics[op.ID] = op.Percentiles

@@ -37,6 +37,7 @@ func (s *Step) Describe() {
 	}
 	info, traits := s.Info(), probes.TraitsOf(s.Instance)
 	s.Topic, s.Raft, s.Load = info.Topic, info.Raft, probes.DescribeLoad(s.Instance)
+	s.Metrics = info.Expected()
 	s.Loop, s.Semaphore, s.Writers = traits.Loop, traits.Semaphore, traits.Writers
 }
 
