@@ -64,7 +64,7 @@ func (c *collector) runProbe(ctx context.Context) (*results.Run, error) {
 	}
 	profile.Resolve()
 	profile.Thresholds = nil
-	profile.MaxDuration = profiles.Duration(c.Probe + probeOverhead)
+	profile.Planned, profile.MaxDuration = 0, profiles.Duration(c.Probe+probeOverhead)
 	for i := range profile.Steps {
 		if s := &profile.Steps[i]; s.Name == step {
 			s.Rounds, s.Duration = 1, profiles.Duration(c.Probe)
