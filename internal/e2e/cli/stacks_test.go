@@ -14,8 +14,8 @@ import (
 
 // TestStacks checks real FUSE file systems from a pod, which cannot see their daemons. Any
 // volume meets the profile's threshold, so only the file system decides the verdict.
+// It is not parallel, because a pod's mount namespace keeps the volumes of other tests in use.
 func TestStacks(t *testing.T) {
-	t.Parallel()
 	profile, err := os.ReadFile(shortProfile)
 	if err != nil {
 		t.Fatal(err)

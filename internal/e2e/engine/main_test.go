@@ -64,7 +64,7 @@ const (
 	raftGroup     = "probe: cluster, duration: 1s"
 )
 
-// writeProfile writes a writeProfile and returns its path. Its steps have one round by default, and its
+// writeProfile writes a profile and returns its path. Its steps have one round by default, and its
 // only threshold applies if a step runs the fsync probe.
 func writeProfile(t *testing.T, steps ...string) string {
 	t.Helper()
