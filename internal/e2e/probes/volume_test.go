@@ -18,33 +18,46 @@ import (
 // A round on a hung volume ends with ErrAborted and counts the operations that never finished.
 func TestHungVolume(t *testing.T) {
 	t.Parallel()
-	for probe, test := range map[string]struct {
-		metric     string
-		parameters []string
-	}{
-		"block-write": {"store", nil},
-		"workload":    {"store", nil},
-		"full-state":  {"during", []string{"subjects=1"}},
-		"cluster":     {"ack", nil},
-	} {
+	for probe, latency := range map[string]string{"block-write": "store", "workload": "store", "cluster": "ack"} {
 		t.Run(probe, func(t *testing.T) {
 			t.Parallel()
 			volume := newVolume(t)
-			wait := start(t, newProbe(t, probe, append(test.parameters, "sync=always")...), newEnv(t, volume.Path(), 4*time.Second))
+			wait := start(t, newProbe(t, probe, "sync=always"), newEnv(t, volume.Path(), 4*time.Second))
 			setFaults(t, volume, "hang after 1s for 10m")
 			measured, err := wait()
 			setFaults(t, volume)
 			await(t, "the servers to exit", func() bool { return len(serversUsing(volume.Path())) == 0 })
-			if !errors.Is(err, probes.ErrAborted) {
-				t.Errorf("got %v, want ErrAborted", err)
-			}
-			switch r := metric(t, measured, test.metric); {
-			case r.Value != nil && *r.Value < 100:
-				t.Errorf("%s is %v, want at least 100", test.metric, *r.Value)
-			case r.Value == nil && r.Distribution.Lost() == 0:
-				t.Errorf("%d operations finished and none was lost, want some lost", r.Distribution.Count())
-			}
+			requireAborted(t, measured, err, latency)
 		})
+	}
+}
+
+// The same holds for a hang during a periodic sync. Syncing 256 blocks with slow flushes takes
+// about a minute, so the hang begins before the sync ends.
+func TestHangDuringSync(t *testing.T) {
+	t.Parallel()
+	const slow = "flush 200ms"
+	volume := newVolume(t, slow)
+	env := newEnv(t, volume.Path(), 4*time.Second)
+	wait := start(t, newProbe(t, "full-state", "mode=sync", "streams=1", "subjects=1", "block-size=4KiB", "message-size=3KiB", "dirty=768KiB"), env)
+	await(t, "the last dirty block", func() bool {
+		found, _ := filepath.Glob(filepath.Join(env.Dir, "stores", "*", "msgs", "256.blk"))
+		return len(found) > 0
+	})
+	setFaults(t, volume, slow, "hang after 1s for 10m")
+	measured, err := wait()
+	setFaults(t, volume)
+	requireAborted(t, measured, err, "during")
+}
+
+// requireAborted checks that a round was aborted, and that a latency metric has lost operations.
+func requireAborted(t *testing.T, measured []measure.Measurement, err error, latency string) {
+	t.Helper()
+	if !errors.Is(err, probes.ErrAborted) {
+		t.Errorf("got %v, want ErrAborted", err)
+	}
+	if d := metric(t, measured, latency).Distribution; d.Lost() == 0 {
+		t.Errorf("%d operations finished and none was lost, want some lost", d.Count())
 	}
 }
 
