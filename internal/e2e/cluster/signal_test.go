@@ -5,7 +5,9 @@ package cluster
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"syscall"
 	"testing"
 
@@ -61,15 +63,29 @@ func signal(s syscall.Signal, pids ...int) {
 }
 
 // killAll kills all processes of the test at once, as stopping a container does. It
-// stops them first, so that none can react to the death of another.
+// stops them first, so that none can react to the death of another. Children die before their
+// parents, because the kernel continues the stopped processes of an orphaned group.
 func killAll(t *testing.T) {
 	var stopped []int
 	for pids := processes(t); !slices.Equal(pids, stopped); pids = processes(t) { // until none has forked meanwhile
 		signal(syscall.SIGSTOP, pids...)
 		stopped = pids
 	}
+	slices.SortFunc(stopped, func(a, b int) int { return ancestors(b) - ancestors(a) })
 	signal(syscall.SIGKILL, stopped...)
 	waitForExit(t)
+}
+
+var parentLine = regexp.MustCompile(`(?m)^PPid:\s+(\d+)$`)
+
+// ancestors returns the depth of a process in the process tree.
+func ancestors(pid int) int {
+	match := parentLine.FindStringSubmatch(procFields(pid, "status")[0])
+	if match == nil {
+		return 0
+	}
+	parent, _ := strconv.Atoi(match[1]) // it consists of digits
+	return 1 + ancestors(parent)
 }
 
 // After a SIGKILL of the main process or its group, the surviving processes clean up and
