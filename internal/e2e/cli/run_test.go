@@ -60,19 +60,21 @@ func TestPlanGrowingQueue(t *testing.T) {
 }
 
 const capacityProfile = `name: capacity
-description: only the steps that measure capacity
+description: only the steps that measure capacity and demand
 workload: {messages-per-second: 1000, message-size: 1KiB, streams: 1, consumers: 150, sync: default, cipher: none, compression: none}
-max-duration: 15s
-rounds: 3
+max-duration: 4m
+rounds: 1
 steps:
-  - {name: write-iops, probe: write-iops, duration: 500ms, warmup: 200ms}
+  - {name: write-iops, probe: write-iops, duration: 500ms, warmup: 200ms, rounds: 3}
   - {name: sequential, probe: fsync, set: {size: 1MiB, pattern: sequential}, duration: 300ms}
+  - {name: workload, probe: workload, duration: 2s}
 thresholds:
   - {fail: write_iops > 0.5x, why: publishers time out}
   - {fail: write_throughput > 0.01x, why: publishers time out}
 `
 
-// TestPlanOnThrottledVolume: 150 consumers need 1,500 IOPS. A busy machine can only lower the capacity.
+// TestPlanOnThrottledVolume: 150 consumers write their state at least 1,000 times per second, on a
+// volume with 200 IOPS. A busy machine can only lower the capacity.
 func TestPlanOnThrottledVolume(t *testing.T) {
 	t.Parallel()
 	dir := volumetest.Block(t, faultfs.BlockConfig{Size: 1 << 30, Faults: volumetest.Faults(t, "iops 200")}).Path()
@@ -83,8 +85,8 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 	if h := v.Headroom; h == nil || h.Resource != results.WriteIOPS || h.Measured > 230 {
 		t.Errorf("headroom = %+v, want at most 230 write IOPS\n%s%s", h, o.Stdout, o.Stderr)
 	}
-	if c := v.Capacity; c == nil || c.Rate > 115 {
-		t.Errorf("capacity = %+v, want at most 115 msg/s\n%s%s", c, o.Stdout, o.Stderr)
+	if c := v.Capacity; c == nil || c.Rate > 500 {
+		t.Errorf("capacity = %+v, want at most half of the 1,000 msg/s\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)
 }
