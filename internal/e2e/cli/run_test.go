@@ -100,7 +100,7 @@ rounds: 30
 steps:
   - {name: fsync, probe: fsync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
 thresholds:
-  - {fail: fsync.max < 10s, title: Max fsync latency, why: every write waits}
+  - {fail: fsync.max < 10s, why: every write waits}
 `
 
 // TestSoakInterrupted: an interrupted soak evaluates the rounds that it completed.
