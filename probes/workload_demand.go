@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
 	"storebench/results/measure"
 )
@@ -37,6 +38,8 @@ type ioCounts struct {
 	deviceWrites, deviceBytes float64
 	// Counted by this process.
 	messages, smallWrites, fsyncs, bytes, bufferedBytes float64
+	// stateWrites are the smallWrites that save a consumer's state without an fsync.
+	stateWrites float64
 }
 
 // demandMeter measures the I/O of a workloadRound.
@@ -88,7 +91,7 @@ func (m *demandMeter) sample(now time.Time) {
 	c.fsyncs = float64(r.fsyncs.Load()+m.round.syncFsyncs.Load()) + snapshots*atomicWriteFsyncs
 	switch {
 	case !r.params.syncAlways():
-		c.smallWrites, c.bufferedBytes = stateWrites, streamBytes+logBytes
+		c.smallWrites, c.stateWrites, c.bufferedBytes = stateWrites, stateWrites, streamBytes+logBytes
 	case r.params.syncsEachMessage():
 		c.fsyncs += appends + stateWrites*atomicWriteFsyncs
 	default:
@@ -143,12 +146,18 @@ func (m *demandMeter) measurements(elapsed time.Duration, stats measure.Context)
 	if stored == 0 {
 		return nil
 	}
-	scale := 1 / w.params.Fraction
+	shortfall := 1.0
 	if backlog := w.finalBacklog(); backlog > sampleInterval.Seconds() {
-		scale *= max(1, w.params.Rate*elapsed.Seconds()/stored)
+		shortfall = max(1, w.params.Rate*elapsed.Seconds()/stored)
 	}
+	scale := shortfall / w.params.Fraction
 
-	ownWrites := func(c ioCounts) float64 { return c.smallWrites + c.bytes/requestBytes }
+	// More messages do not make a consumer write its state more often than once per interval.
+	maxStateRate := float64(w.params.durableConsumers()) / natsfs.StateWriteInterval.Seconds()
+	ownWrites := func(c ioCounts) float64 {
+		excess := max(0, c.stateWrites-maxStateRate*c.seconds/shortfall)
+		return c.smallWrites - excess + c.bytes/requestBytes
+	}
 	ownBytes := func(c ioCounts) float64 { return c.bytes + c.smallWrites*smallWriteBytes }
 	source := measure.SourceDevice
 	writes := func(c ioCounts) float64 { return c.deviceWrites }
