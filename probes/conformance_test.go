@@ -293,6 +293,9 @@ func TestRateLimited(t *testing.T) {
 		{"workload", "rate", "10000", true},
 		{"workload", "rate", "10001", false},
 		{"workload", "keys", "1000000", false},
+		{"workload", "message-size", "256KiB", false},
+		{"workload", "consumers", "2000", false},
+		{"workload", "sync", "always", false},
 		{"failover", "rate", "1", false},
 	}
 	for _, tt := range tests {

@@ -96,9 +96,19 @@ func (p workloadParams) replayMemory() int64 {
 
 // replayCPUs returns the number of CPUs that a replay keeps busy.
 func (p workloadParams) replayCPUs() float64 {
-	deliveries := p.Rate * min(cmp.Or(p.Fanout, 1), math.Ceil(float64(p.Consumers)/float64(p.Streams)))
-	stateWrites := min(2*deliveries, float64(p.durableConsumers())/natsfs.StateWriteInterval.Seconds())
-	return p.Rate*cpuPerMessage + p.byteRate()*cpuPerByte + deliveries*cpuPerDelivery + stateWrites*cpuPerStateWrite + float64(p.assets())*cpuPerAsset
+	messages := p.Rate*cpuPerMessage + p.byteRate()*cpuPerByte
+	consumers := p.deliveryRate()*cpuPerDelivery + p.stateWriteRate()*cpuPerStateWrite
+	return messages + consumers + float64(p.assets())*cpuPerAsset
+}
+
+// deliveryRate returns the messages per second that all consumers receive.
+func (p workloadParams) deliveryRate() float64 {
+	return p.Rate * min(cmp.Or(p.Fanout, 1), math.Ceil(float64(p.Consumers)/float64(p.Streams)))
+}
+
+// stateWriteRate returns an upper bound on the consumers' state writes per second.
+func (p workloadParams) stateWriteRate() float64 {
+	return min(2*p.deliveryRate(), float64(p.durableConsumers())/natsfs.StateWriteInterval.Seconds())
 }
 
 // setupTimeout returns the time allowed to create the streams and consumers.
@@ -152,6 +162,9 @@ func (p *replayParams) fit(limits Limits) string {
 		}
 		p.LimitedBy = short
 		p.Fraction, _ = strconv.ParseFloat(strconv.FormatFloat(step*p.Fraction, 'g', 2, 64), 64) // cannot fail
+	}
+	if streams := math.Floor(p.Fraction * float64(p.Streams)); streams >= 1 { // each keeps its full rate
+		p.Fraction = streams / float64(p.Streams)
 	}
 	if keys := p.running().Keys; keys < p.scaled(p.Fraction).Keys {
 		return fmt.Sprintf("ran with %s of the %s keys, to limit the setup time", measure.Comma(int64(keys)), measure.Comma(int64(p.Keys)))

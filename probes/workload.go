@@ -40,8 +40,25 @@ func (p *Workload) Info() Info {
 		},
 		Overhead:       idleTime + syncGrace,
 		MeasuresDemand: true,
-		RateLimited:    p.Rate <= maxLiveRate && p.running().keyBytes() <= maxCanaryQueueBytes,
+		RateLimited:    p.running().lightEnoughForLiveData(),
 	})
+}
+
+// The most that a workload may ask of a volume with live data: a third of the baseline of an AWS gp3
+// volume, once the Raft log has doubled the bytes.
+const (
+	maxLiveBytesPerSecond  = 20e6
+	maxLiveWritesPerSecond = 1000
+)
+
+// lightEnoughForLiveData reports whether the workload may run beside a live server.
+func (p workloadParams) lightEnoughForLiveData() bool {
+	writes := p.stateWriteRate() + p.EraseRate
+	if p.syncAlways() || p.AtomicBatch > 0 {
+		writes += p.Rate
+	}
+	lightMessages := p.Rate <= maxLiveRate && p.byteRate() <= maxLiveBytesPerSecond
+	return lightMessages && writes <= maxLiveWritesPerSecond && p.keyBytes() <= maxCanaryQueueBytes
 }
 
 const (

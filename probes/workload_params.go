@@ -94,7 +94,8 @@ func (p workloadParams) syncAlways() bool { return p.Sync == "always" && p.Persi
 // scaled returns a share (0 to 1) of the workload. Each stream and consumer keeps its load, until
 // only one is left.
 func (p workloadParams) scaled(share float64) workloadParams {
-	part := func(n int) int { return int(math.Ceil(float64(n) * share)) }
+	const roundingError = 1e-9
+	part := func(n int) int { return int(math.Ceil(float64(n)*share - roundingError)) }
 	p.Rate, p.EraseRate = p.Rate*share, p.EraseRate*share
 	p.Streams, p.Consumers, p.Keys = part(p.Streams), part(p.Consumers), part(p.Keys)
 	return p

@@ -149,8 +149,8 @@ thresholds:
   - warn: write_throughput > 3.5x
     why: >-
       Publishers pause for a second or more when the kernel writes back dirty pages. At this
-      headroom, 30 s of buffered writes take just under 2 s. Publishers of a real cluster
-      waited up to 1.9 s at 3.6× (one run).
+      headroom, 30 s of buffered writes take just under 2 s. This alone warns of a volume
+      of 30 MB/s; publishers of a real cluster waited up to 1.9 s at 3.6× (one run).
   - warn: block_write.max < 2s
     why: >-
       A stalled write blocks its stream, so publishers risk timeouts. A real cluster on 30
@@ -158,8 +158,8 @@ thresholds:
       or more.
   - warn: restart.max < 5s
     why: >-
-      Slow restarts extend the time in which streams have no spare replica. This is half of
-      the 10 s for a failure: several hundred reads of 10 ms each, as on a hard disk.
+      Slow restarts extend the time in which streams have no spare replica. On 170 IOPS with
+      73 consumers this warned, and a real cluster missed its failover.
   - warn: crash_recovery < 5m
     why: >-
       After a crash, streams have no spare replica for minutes. This is a third of the 15
@@ -176,7 +176,7 @@ thresholds:
     why: >-
       Ack latency rises steeply as the load nears the volume's fsync rate. The test's
       followers store in memory; waiting for their fsyncs too halves the rate. With 5 ms
-      flushes on all three servers, the median ack of a real cluster took 557 ms.
+      flushes on all three servers, the acks of a real cluster took up to 2.5 s.
   - warn: last_checksum.p50 < 100ms
     why: >-
       Restarts and WriteFullState are slow for encrypted streams, and other I/O queues

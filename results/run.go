@@ -50,8 +50,7 @@ type Run struct {
 	Incidents      []Incident `json:"incidents,omitempty"`
 	Notes          []string   `json:"notes,omitempty"` // caveats of the whole run
 	Interrupted    bool       `json:"interrupted,omitempty"`
-	// LiveData is set if the volume may already hold a JetStream store: one was found, or the run
-	// had --allow-live.
+	// LiveData is set if a JetStream store was found on the volume.
 	LiveData bool `json:"live_data,omitempty"`
 	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not
 	// visible.
@@ -145,6 +144,8 @@ type Step struct {
 	Informative bool              `json:"informative,omitempty"`  // it does not affect the verdict
 	Background  bool              `json:"background,omitempty"`   // it ran concurrently with all other steps
 	Note        string            `json:"note,omitempty"`         // which servers have this semaphore size
+	Fraction    float64           `json:"fraction,omitempty"`     // the share of the workload that ran; 0 if all of it did
+	LimitedBy   string            `json:"limited_by,omitempty"`   // the resource that was too small for more
 	Rounds      int               `json:"rounds"`                 // as planned
 	Duration    time.Duration     `json:"duration_ns"`
 	Warmup      time.Duration     `json:"warmup_ns,omitempty"`

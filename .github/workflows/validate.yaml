@@ -24,7 +24,8 @@ jobs:
           - experiment: stacks
             packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs
             flags: --save output
-          - { experiment: virtual, flags: --seeds 2000 }
+          - { experiment: recorded, packages: fuse3, flags: --save output }
+          - { experiment: demand, packages: fuse3 strace }
           - { experiment: cluster, packages: fuse3 }
           - { experiment: doctor, packages: fuse3, flags: --record output }
           - { experiment: powercut, packages: fuse3 qemu-system-x86, flags: --kernel vmlinuz }

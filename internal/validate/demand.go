@@ -26,7 +26,7 @@ var demandCases = []struct{ name, flags string }{
 	{"work queue", "--kind workqueue --rate 300 --streams 2 --consumers 4"},
 	{"interest", "--kind interest --rate 200 --streams 2 --consumers 8 --fanout 2"},
 	{"KV with watchers", "--kind kv --rate 100 --streams 1 --keys 200 --consumers 20 --fanout 20"},
-	{"async, sync always", "--stream-config persist_mode=async --sync always --replicas 1 --rate 1000 --streams 1 --consumers 0"},
+	{"async", "--stream-config persist_mode=async --replicas 1 --rate 1000 --streams 1 --consumers 0"},
 	{"erasing deletes", "--rate 100 --erase-rate 100 --size 200 --replicas 1 --streams 1 --consumers 0"},
 	{"atomic batches, R1", "--atomic-batch 10 --rate 200 --replicas 1 --streams 1 --consumers 1"},
 	{"atomic batches, sync always", "--atomic-batch 10 --sync always --rate 200 --streams 1 --consumers 0"},

@@ -1,8 +1,6 @@
 package capacity
 
 import (
-	"strconv"
-
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -19,7 +17,11 @@ func Demand(run *results.Run) (demand *results.Demand) {
 		if step.Informative || step.ByID(measure.WorkloadIOPS).Rounds == nil {
 			continue
 		}
-		if d := stepDemand(run, step); demand == nil || d.WriteIOPS > demand.WriteIOPS {
+		d := stepDemand(run, step)
+		if d.WriteIOPS <= 0 || d.Throughput <= 0 { // every workload writes, so nothing was counted
+			continue
+		}
+		if demand == nil || d.WriteIOPS > demand.WriteIOPS {
 			demand = &d
 		}
 	}
@@ -34,8 +36,8 @@ func stepDemand(run *results.Run, step results.Step) results.Demand {
 		Fsyncs: medianValue(step, measure.DemandFsyncs), Source: step.Metric(measure.DemandIOPS).Labels[measure.SourceLabel], Fraction: 1,
 	}
 	d.Throughput = max(d.MeanThroughput, medianValue(step, measure.DemandBuffered)*w.WritebackFactor())
-	if fraction, err := strconv.ParseFloat(step.Parameters["fraction"], 64); err == nil && fraction < 1 {
-		d.Fraction, d.LimitedBy = fraction, step.Parameters["limited-by"]
+	if step.Fraction > 0 {
+		d.Fraction, d.LimitedBy = step.Fraction, step.LimitedBy
 	}
 	delivered := maxWriteIOPS(run)
 	saturated := delivered > 0 && d.WriteIOPS*d.Fraction >= saturatedShare*delivered

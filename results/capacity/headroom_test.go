@@ -2,6 +2,7 @@ package capacity_test
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,19 +78,20 @@ func TestHeadroom(t *testing.T) {
 func TestDemand(t *testing.T) {
 	const device, process = measure.SourceDevice, measure.SourceProcess
 	for _, tt := range []struct {
-		name, source, fraction string
-		delivered              float64 // write IOPS at saturation
-		want                   results.Demand
+		name, source string
+		fraction     float64
+		delivered    float64 // write IOPS at saturation
+		want         results.Demand
 	}{
-		{"device counters", device, "1", 3000, results.Demand{WriteIOPS: 400, Source: device, Fraction: 1}},
-		{"no visible device", process, "1", 3000, results.Demand{WriteIOPS: 400, Source: process, Fraction: 1}},
-		{"saturated", device, "1", 420, results.Demand{WriteIOPS: 900, Source: process, Fraction: 1}},
-		{"a fraction that does not saturate", device, "0.25", 420, results.Demand{WriteIOPS: 400, Source: device, Fraction: .25, LimitedBy: "cpu"}},
-		{"a fraction that saturates", device, "0.25", 110, results.Demand{WriteIOPS: 900, Source: process, Fraction: .25, LimitedBy: "cpu"}},
+		{"device counters", device, 0, 3000, results.Demand{WriteIOPS: 400, Source: device, Fraction: 1}},
+		{"no visible device", process, 0, 3000, results.Demand{WriteIOPS: 400, Source: process, Fraction: 1}},
+		{"saturated", device, 0, 420, results.Demand{WriteIOPS: 900, Source: process, Fraction: 1}},
+		{"a fraction that does not saturate", device, 0.25, 420, results.Demand{WriteIOPS: 400, Source: device, Fraction: .25, LimitedBy: "cpu"}},
+		{"a fraction that saturates", device, 0.25, 110, results.Demand{WriteIOPS: 900, Source: process, Fraction: .25, LimitedBy: "cpu"}},
 	} {
 		run := &results.Run{}
 		step := runtest.AddDemand(run, runtest.Demand{IOPS: 400, RequestedIOPS: 900, Written: 2e6, Source: tt.source})
-		step.Parameters = map[string]string{"fraction": tt.fraction, "limited-by": "cpu"}
+		step.Fraction, step.LimitedBy = tt.fraction, "cpu"
 		runtest.AddScalar(run, measure.WriteIOPS, measure.PerSecond, tt.delivered)
 		tt.want.MeanThroughput, tt.want.Throughput = 2e6, 2e6
 		if got := capacity.Demand(run); *got != tt.want {
@@ -147,6 +149,11 @@ func TestRelativeThresholdsNeedDemand(t *testing.T) {
 	}{
 		{"no workload step", func(run *results.Run) { run.Steps = run.Steps[1:] }},
 		{"the step measured nothing", func(run *results.Run) { run.Steps[0].Measurements = nil }},
+		{"the step counted no writes", func(run *results.Run) {
+			for i := range run.Steps[0].Measurements {
+				run.Steps[0].Measurements[i].Rounds = runtest.Values(0)
+			}
+		}},
 		{"the step is informative", func(run *results.Run) { run.Steps[0].Informative = true }},
 		{"the step was skipped", func(run *results.Run) {
 			run.Steps, run.Skipped, run.SkippedMetrics = run.Steps[1:], []string{"workload"}, []string{measure.WorkloadIOPS}
@@ -203,4 +210,26 @@ func TestVolumeTypes(t *testing.T) {
 		}
 	}
 	t.Error("gp3 is not listed")
+}
+
+// Demand scales with the number of streams, but one stream's fsyncs do not run in parallel.
+func TestPartialStreamThatSyncsCannotPass(t *testing.T) {
+	for _, tt := range []struct {
+		name             string
+		fraction, fsyncs float64
+		want             results.Status
+	}{
+		{"one of four streams", 0.25, 400, results.Pass},
+		{"part of a stream with buffered writes", 0.1, 4, results.Pass},
+		{"part of a stream that syncs", 0.1, 400, results.Inconclusive},
+	} {
+		run := capacityRun(t, unchanged, 3000, 125e6, 0)
+		step := &run.Steps[0]
+		step.Fraction, step.LimitedBy = tt.fraction, "space"
+		fsyncs := measure.Measurement{Metric: measure.DemandFsyncs, Unit: measure.PerSecond, Rounds: runtest.Values(tt.fsyncs)}
+		step.Measurements = slices.Insert(step.Measurements, 0, fsyncs)
+		if got := evaluate.Run(run).Status; got != tt.want {
+			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
+		}
+	}
 }

@@ -69,11 +69,11 @@ func (c check) measuresIOPS() bool {
 	return c.m.ID == measure.WriteIOPS
 }
 
-// fsyncBound reports whether the threshold is on the message rate or backlog of a step in which
+// fsyncBound reports whether the threshold is on the message rate or backlog of a workload whose
 // messages wait for an fsync.
 func (c check) fsyncBound() bool {
 	messageRate := c.isCapacity() && c.unit() == measure.PerSecond && !c.measuresIOPS()
-	return c.step.Parameters["sync"] == "always" && (messageRate || c.m.Kind == measure.Backlog)
+	return c.run.Profile.Workload.SyncAlways() && (messageRate || c.m.Kind == measure.Backlog)
 }
 
 // findFix returns a fix that is more specific than the usual one for o's cause, or "".

@@ -88,6 +88,11 @@ func addCapacity(v *results.Verdict, run *results.Run) {
 	var complete bool
 	v.Demand = capacity.Demand(run)
 	v.Resources, complete = capacity.Headrooms(run, v.Demand, v.Findings)
+	// Spare capacity means nothing if the volume did not keep up.
+	fellBehind := slices.ContainsFunc(v.Findings, func(f results.Finding) bool {
+		return f.Metric == measure.WorkloadBacklog && f.Status != results.Pass && !f.NoData
+	})
+	complete = complete && !fellBehind
 	if len(v.Resources) > 0 && (complete || v.Resources[0].Ratio < 1) {
 		v.Headroom = &v.Resources[0]
 	}

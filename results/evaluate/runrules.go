@@ -22,6 +22,7 @@ var runRules = []runRule{
 	{find: noopSync},
 	{find: changePoint, finalOnly: true},
 	{find: spaceFindings},
+	{find: partialStream},
 }
 
 // runRule is a rule that returns zero or more findings.

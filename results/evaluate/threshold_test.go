@@ -183,7 +183,7 @@ func TestShortfall(t *testing.T) {
 		fix                   string
 	}{
 		{"throughput", "value > 400B/s", "always", "", profiles.Workload{}, throughputFix},
-		{"backlog", "value < 1s", "2m", measure.Backlog, profiles.Workload{}, backlogFix},
+		{"backlog", "value < 1s", "default", measure.Backlog, profiles.Workload{}, backlogFix},
 		{"backlog, sync always", "value < 1s", "always", measure.Backlog, profiles.Workload{}, fsyncFix},
 		{"message rate, sync always", "value > 400/s", "always", "", profiles.Workload{}, fsyncFix},
 		{"before 2.15", "value > 400/s", "always", "", profiles.Workload{FsyncPerMessage: true}, fsyncFix + groupCommitFix},
@@ -191,7 +191,7 @@ func TestShortfall(t *testing.T) {
 	} {
 		run := diskRun(t, tt.threshold, values(100))
 		run.Volume.Device.Name, run.Profile.Workload = "vdb", tt.workload
-		run.Steps[0].Parameters["sync"], run.Steps[0].Measurements[0].Kind = tt.sync, tt.kind
+		run.Profile.Workload.Sync, run.Steps[0].Measurements[0].Kind = tt.sync, tt.kind
 		if f := Run(run).Findings[0]; f.Status != fail || f.Cause.Name != cause.Device || f.Advice() != tt.fix {
 			t.Errorf("%s: %v because of %+v, with the fix %q", tt.name, f.Status, f.Cause, f.Advice())
 		}

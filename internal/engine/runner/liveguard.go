@@ -5,10 +5,11 @@ import (
 )
 
 // A run affects live data if the median of the last canaryWindow fsyncs is more than twice the
-// baseline, and more than canarySlack seconds above it.
+// baseline, and more than canarySlack seconds above it. The slack is half of the 10 ms that a healthy
+// volume may take: even a light load adds a millisecond or two to an idle one.
 const (
 	canaryWindow = 20
-	canarySlack  = 1e-3
+	canarySlack  = 5e-3
 )
 
 // liveGuard detects that a run slows down a live server on the same volume, by comparing the

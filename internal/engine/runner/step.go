@@ -37,7 +37,7 @@ func (s *Step) Describe() {
 	}
 	info, traits := s.Info(), probes.TraitsOf(s.Instance)
 	s.Topic, s.Raft, s.Load = info.Topic, info.Raft, probes.DescribeLoad(s.Instance)
-	s.Metrics = info.Expected()
+	s.Metrics, s.Fraction, s.LimitedBy = info.Expected(), traits.Fraction, traits.LimitedBy
 	s.Loop, s.Semaphore, s.Writers = traits.Loop, traits.Semaphore, traits.Writers
 }
 

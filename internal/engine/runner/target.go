@@ -201,7 +201,7 @@ func (r *Runner) describeTargets() {
 			}
 		}
 	}
-	r.result.LiveData = r.AllowLive || len(r.primary().LiveStores.Stores) > 0
+	r.result.LiveData = len(r.primary().LiveStores.Stores) > 0
 	if r.Durability != nil {
 		v.Durability = *r.Durability
 	}
