@@ -10,7 +10,7 @@ import (
 // clusterWith returns the cluster probe with the given parameters.
 func clusterWith(t *testing.T, parameters map[string]string) *Cluster {
 	t.Helper()
-	p, err := NewWith("cluster", parameters)
+	p, err := newWith("cluster", parameters)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,15 @@ import (
 	"storebench/results/measure"
 )
 
+// newWith returns the named probe with the given parameters set.
+func newWith(name string, set map[string]string) (Probe, error) {
+	p, err := New(name)
+	if err != nil {
+		return nil, err
+	}
+	return p, setAll(p, set)
+}
+
 func TestDescribeParams(t *testing.T) {
 	tests := []struct {
 		name       string
@@ -47,7 +56,7 @@ func TestLoop(t *testing.T) {
 		{"term-vote", map[string]string{"mode": "storm"}, measure.OpenLoop},
 		{"recovery", nil, measure.Once},
 	} {
-		p, err := NewWith(tt.probe, tt.set)
+		p, err := newWith(tt.probe, tt.set)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,15 +37,6 @@ func New(name string) (Probe, error) {
 	return create(), nil
 }
 
-// NewWith returns the named probe with the given parameters set.
-func NewWith(name string, set map[string]string) (Probe, error) {
-	p, err := New(name)
-	if err != nil {
-		return nil, err
-	}
-	return p, setAll(p, set)
-}
-
 // setAll parses the values in set into the parameters of p.
 func setAll(p Probe, set map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(set)) {

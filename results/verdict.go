@@ -43,7 +43,7 @@ func (s *Status) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// ReasonCode classifies why a threshold has its status.
+// ReasonCode classifies why a finding has its status.
 type ReasonCode string
 
 // The reasons of a pass and of a miss.
@@ -65,6 +65,34 @@ const (
 	Hung             ReasonCode = "hung"              // the canary did not record the write that hung
 )
 
+// The reasons of the rules about a run as a whole.
+const (
+	VolumeNotDurable  ReasonCode = "not-durable"
+	UnsupportedMount  ReasonCode = "unsupported-mount"
+	FileSyncWithoutIO ReasonCode = "file-sync-without-io" // far fewer I/O requests than fdatasyncs
+	DirSyncWithoutIO  ReasonCode = "dir-sync-without-io"  // far fewer I/O requests than directory syncs
+	FileSyncTooFast   ReasonCode = "file-sync-too-fast"   // as fast as a system call alone
+	DirSyncTooFast    ReasonCode = "dir-sync-too-fast"    // far faster than the fdatasync of a file
+	SustainedSlowdown ReasonCode = "sustained-slowdown"
+	TooLittleSpace    ReasonCode = "too-little-space" // the workload needs more than is free
+	VolumeTooSmall    ReasonCode = "volume-too-small" // the workload needs more than the whole volume
+)
+
+// The reasons of the findings for incidents.
+const (
+	IOHang             ReasonCode = "io-hang"
+	IOError            ReasonCode = "io-error"
+	StepError          ReasonCode = "step-error"
+	SpaceRanOut        ReasonCode = "space-ran-out"
+	SlowedLiveIO       ReasonCode = "slowed-live-io"
+	RoundTimedOut      ReasonCode = "round-timed-out"
+	UnmeasuredStall    ReasonCode = "unmeasured-stall"
+	SlowerThanBaseline ReasonCode = "slower-than-baseline"
+	BaselineUndecided  ReasonCode = "baseline-undecided"
+	RunInterrupted     ReasonCode = "interrupted"
+	UnknownIncident    ReasonCode = "unknown-incident"
+)
+
 // Finding is the outcome of a threshold on one measurement, or of a rule about the run.
 type Finding struct {
 	// ID is the stable ID of the threshold, such as fsync.p99, and Metric that of the metric
@@ -76,7 +104,7 @@ type Finding struct {
 	Topic     string              `json:"topic,omitempty"` // the server feature that it concerns, such as elections
 	Threshold *profiles.Threshold `json:"threshold,omitempty"`
 	Status    Status              `json:"status"`
-	// Code classifies the deciding reason of a threshold's status.
+	// Code classifies the deciding reason of the status of a threshold or a run rule.
 	Code ReasonCode `json:"reason_code,omitempty"`
 	// Undecided reports that a longer run or an idle machine might decide the threshold. An
 	// inconclusive threshold at level warn is undecided and has status Warn, its worst outcome.

@@ -112,11 +112,20 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if f.from.Location != "" && !slices.Equal(bench.Probes, []string{"workload"}) {
+	if f.from.Location != "" && !runsOnlyWorkload(bench) {
 		req.Notes = append(req.Notes, "--workload-from does not set the message rate or stream count of bench: use --rate and --streams")
 	}
 	req.Mode = bench
 	return runAndReport(cmd, *req, &f.out)
+}
+
+// runsOnlyWorkload reports whether the only probe of b is one that takes its load from the workload.
+func runsOnlyWorkload(b *engine.Bench) bool {
+	if len(b.Probes) != 1 {
+		return false
+	}
+	p, err := probes.New(b.Probes[0])
+	return err == nil && p.Info().MeasuresDemand
 }
 
 // bench returns the matrix that the flags describe.

@@ -40,7 +40,7 @@ func changePoint(run *results.Run) []results.Finding {
 	after := causeCase(run, step, s.slow)
 	after.CPURuledOut = true // by detectSlowdown
 	f := results.Finding{
-		Name: "no sustained slowdown", Title: "Sustained slowdown", Status: results.Warn,
+		Name: "no sustained slowdown", Title: "Sustained slowdown", Status: results.Warn, Code: results.SustainedSlowdown,
 		Step: s.Step, Load: step.Load, Unit: measure.Seconds, Observed: results.Finite(s.After),
 		Cause:  new(cause.Find(after)),
 		Impact: "this is typical of exhausted burst credits; a long-running server sees the lower performance",

@@ -3,7 +3,6 @@ package evaluate
 import (
 	"math"
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
 
@@ -93,39 +92,43 @@ func TestChangePointInShortRun(t *testing.T) {
 		name    string
 		latency func(run, round float64) time.Duration
 		change  func(*results.Run)
-		reason  string // substring; empty if there is no change point
+		at      float64 // second; 0 if there is no change point
 	}{
-		{"between rounds", slowBetween(15, never), nil, "15s into the run"},
-		{"within a round", slowBetween(20.5, never), nil, "at 03:04:20 UTC"},
-		{"the credit refills between rounds", inRound(.4), nil, ""},
+		{"between rounds", slowBetween(15, never), nil, 15},
+		{"within a round", slowBetween(20.5, never), nil, 20.5},
+		{"the credit refills between rounds", inRound(.4), nil, 0},
 		{"the credit partly refills", func(run, round float64) time.Duration {
 			return min(slowBetween(15, never)(run, 0), inRound(.2)(0, round))
-		}, nil, "did not recover"},
-		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), "did not recover"},
+		}, nil, 20},
+		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), 15},
 		{"in the last round of two steps", slowBetween(35, never), func(run *results.Run) {
 			run.Steps = append(run.Steps, run.Steps[0])
 			run.Steps[1].Variant = "other"
-		}, "did not recover"},
+		}, 35},
 
-		{"in the last round of one step", slowBetween(35, never), nil, ""},
-		{"one slow round", slowBetween(20, 25), nil, ""},
-		{"slow at first", slowBetween(0, 15), nil, ""},
-		{"only twice as slow", func(run, _ float64) time.Duration { return slowDuring(4*ms, 15, never)(run) }, nil, ""},
-		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, ""},
-		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), ""},
-		{"available CPU dropped tenfold", slowBetween(15, never), steal(.6, .6, .96, .96, .96), ""},
-		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.OpenLoop }, ""},
-		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Background = true }, ""},
+		{"in the last round of one step", slowBetween(35, never), nil, 0},
+		{"one slow round", slowBetween(20, 25), nil, 0},
+		{"slow at first", slowBetween(0, 15), nil, 0},
+		{"only twice as slow", func(run, _ float64) time.Duration { return slowDuring(4*ms, 15, never)(run) }, nil, 0},
+		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, 0},
+		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), 0},
+		{"available CPU dropped tenfold", slowBetween(15, never), steal(.6, .6, .96, .96, .96), 0},
+		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.OpenLoop }, 0},
+		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Background = true }, 0},
 	} {
 		run, want := closedLoopRun(t, 5, tt.latency), results.Pass
 		if tt.change != nil {
 			tt.change(run)
 		}
-		if tt.reason != "" {
+		if tt.at != 0 {
 			want = results.Warn
 		}
-		if v := Run(run); v.Status != want || !strings.Contains(v.Findings[0].Reason(), tt.reason) {
-			t.Errorf("%s: %v (%s), want %v (%s)", tt.name, v.Status, v.Findings[0].Reason(), want, tt.reason)
+		switch v := Run(run); {
+		case v.Status != want:
+			t.Errorf("%s: %v (%s), want %v", tt.name, v.Status, v.Findings[0].Code, want)
+		case tt.at == 0:
+		case v.Findings[0].Code != results.SustainedSlowdown || math.Abs(v.ChangePoint.At-tt.at) > 1:
+			t.Errorf("%s: %s with change point %+v, want a slowdown at %v s", tt.name, v.Findings[0].Code, v.ChangePoint, tt.at)
 		}
 	}
 }

@@ -17,12 +17,12 @@ func durabilityFindings(run *results.Run) (all []results.Finding) {
 		switch {
 		case v.Durability.State == system.NotDurable:
 			d, f = v.Durability, results.Finding{
-				Name: results.RuleDurable, Title: "The volume is not durable", Status: results.Fail,
+				Name: results.RuleDurable, Title: "The volume is not durable", Status: results.Fail, Code: results.VolumeNotDurable,
 				Impact: "acknowledged messages, votes and terms can be lost on power loss or reboot",
 			}
 		case unsupported:
 			f = results.Finding{
-				Name: results.RuleSupported, Title: "The file system is not supported for JetStream", Status: results.Warn,
+				Name: results.RuleSupported, Title: "The file system is not supported for JetStream", Status: results.Warn, Code: results.UnsupportedMount,
 				Impact: "a fault of the file system can stop the store or lose acknowledged messages",
 			}
 		default:

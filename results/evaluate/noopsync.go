@@ -37,15 +37,17 @@ func noopSync(run *results.Run) []results.Finding {
 	var reason string
 	switch {
 	case files != "": // not a failure: the kernel may not count the path to the storage
+		f.Code = results.FileSyncWithoutIO
 		f.Status, f.Fix = results.Inconclusive, results.FixFor(cause.FileSystem)+", and do not let a container suppress fsync"
 		reason = files + ": the file system, or a container around this process, seems to ignore them"
 	case directories != "":
+		f.Code = results.DirSyncWithoutIO
 		f.Fix, reason = results.FixFor(cause.FileSystem), directories+": directory fsync does nothing"
 	case sync < syscallSeconds:
-		f.Observed = &sync
+		f.Code, f.Observed = results.FileSyncTooFast, &sync
 		reason = fmt.Sprintf("fdatasync p50 is %.1f µs, the cost of a system call alone: it does not wait for the disk", sync*1e6)
 	case rename*noopRatio < sync && run.Host.OS != "windows":
-		f.Observed = &rename
+		f.Code, f.Observed = results.DirSyncTooFast, &rename
 		reason = fmt.Sprintf("fdatasync p50 is %.2f ms, but a rename with a directory fsync takes only %.0f µs: directory fsync does nothing", sync*1e3, rename*1e6)
 	default:
 		return nil

@@ -2,7 +2,6 @@ package evaluate
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,15 +30,15 @@ func TestNoopSync(t *testing.T) {
 		notDurable        bool
 		os                string
 		want              results.Status
-		reason            string
+		code              results.ReasonCode
 	}{
 		{"a disk", 200 * time.Microsecond, 250 * time.Microsecond, false, "linux", results.Pass, ""},
 		{"a fast disk", 12 * time.Microsecond, 10 * time.Microsecond, false, "linux", results.Pass, ""},
 		{"a journal that makes renames cheap", 200 * time.Microsecond, 60 * time.Microsecond, false, "linux", results.Pass, ""},
-		{"no-op fsync", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, "the cost of a system call"},
-		{"no-op directory fsync", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, "directory fsync does nothing"},
+		{"no-op fsync", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, results.FileSyncTooFast},
+		{"no-op directory fsync", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, results.DirSyncTooFast},
 		{"Windows has no directory fsync", 10 * ms, 30 * time.Microsecond, false, "windows", results.Pass, ""},
-		{"already known not to be durable", 2 * time.Microsecond, 8 * time.Microsecond, true, "linux", results.Fail, "is RAM-backed"},
+		{"already known not to be durable", 2 * time.Microsecond, 8 * time.Microsecond, true, "linux", results.Fail, results.VolumeNotDurable},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -49,14 +48,14 @@ func TestNoopSync(t *testing.T) {
 				run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the device is RAM-backed"}
 			}
 			v := Run(run)
-			got := ""
+			var got results.ReasonCode
 			for _, f := range v.Findings {
 				if f.Threshold == nil {
-					got += f.Reason()
+					got += f.Code
 				}
 			}
-			if v.Status != tt.want || (got == "") != (tt.reason == "") || !strings.Contains(got, tt.reason) {
-				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.reason)
+			if v.Status != tt.want || got != tt.code {
+				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.code)
 			}
 		})
 	}
@@ -67,13 +66,13 @@ func TestSyncsWithoutIO(t *testing.T) {
 		name               string
 		files, directories []uint64 // I/O requests per round of 1,000 fsyncs
 		want               results.Status
-		reason             string
+		code               results.ReasonCode
 	}{
 		{"not counted", nil, nil, results.Pass, ""},
 		{"one request for each sync", []uint64{1000, 1000, 1000}, []uint64{1000, 1000, 1000}, results.Pass, ""},
-		{"none", []uint64{0, 0, 0}, []uint64{0, 0, 0}, results.Inconclusive, "1,000 fdatasyncs the host issued 0 requests"},
-		{"unrelated writes in two rounds", []uint64{5000, 300, 2000}, nil, results.Inconclusive, "issued 300 requests"},
-		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, results.Warn, "directory fsync does nothing"},
+		{"none", []uint64{0, 0, 0}, []uint64{0, 0, 0}, results.Inconclusive, results.FileSyncWithoutIO},
+		{"unrelated writes in two rounds", []uint64{5000, 300, 2000}, nil, results.Inconclusive, results.FileSyncWithoutIO},
+		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, results.Warn, results.DirSyncWithoutIO},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -83,12 +82,13 @@ func TestSyncsWithoutIO(t *testing.T) {
 					run.Steps[step].Measurements[0].Rounds[round].Context.DownstreamRequests = &counts[round]
 				}
 			}
-			v, got := Run(run), ""
+			v := Run(run)
+			var got results.ReasonCode
 			if at := slices.IndexFunc(v.Findings, results.Finding.AboutDurability); at >= 0 {
-				got = v.Findings[at].Reason()
+				got = v.Findings[at].Code
 			}
-			if v.Status != tt.want || (got == "") != (tt.reason == "") || !strings.Contains(got, tt.reason) {
-				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.reason)
+			if v.Status != tt.want || got != tt.code {
+				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.code)
 			}
 		})
 	}

@@ -52,12 +52,13 @@ func spaceFindings(run *results.Run) []results.Finding {
 	}
 	need := measure.Size(required).Human()
 	f := results.Finding{
-		Name: results.RuleSpace, Title: "The volume has too little free space", Status: results.Fail,
+		Name: results.RuleSpace, Title: "The volume has too little free space", Status: results.Fail, Code: results.TooLittleSpace,
 		Reasons: []string{fmt.Sprintf("%s is available, and the workload needs %s", measure.Size(available).Human(), need)},
 		Impact:  "JetStream rejects messages at max_file_store, which is 75% of the free space by default",
 		Fix:     "free up space, or use a volume with " + need + " free",
 	}
 	if required > float64(run.Volume.SizeBytes) {
+		f.Code = results.VolumeTooSmall
 		f.Title, f.Fix = "The volume is too small", "use a volume with "+need+" free"
 	}
 	return []results.Finding{f}
@@ -69,49 +70,49 @@ const baselineFix = "see all metrics with storebench compare BASELINE RUN; if th
 // incidentFindings has the finding for each kind of incident.
 var incidentFindings = map[results.IncidentKind]results.Finding{
 	results.Stalled: {
-		Name: "no I/O hang", Title: "I/O hang", Status: results.Fail,
+		Name: "no I/O hang", Title: "I/O hang", Status: results.Fail, Code: results.IOHang,
 		Impact: "a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders",
 		Fix:    "find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
 	},
 	results.VolumeError: {
-		Name: "no I/O errors", Title: "I/O error", Status: results.Fail,
+		Name: "no I/O errors", Title: "I/O error", Status: results.Fail, Code: results.IOError,
 		Impact: "since nats-server 2.14.0 a critical write error stops the affected store",
 		Fix:    "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
 	},
 	results.ToolError: {
-		Name: "no step errors", Title: "A step could not be run", Status: results.Inconclusive,
+		Name: "no step errors", Title: "A step could not be run", Status: results.Inconclusive, Code: results.StepError,
 		Impact: "the metrics of this step are missing",
 		Fix:    "fix the error and rerun",
 	},
 	results.Full: {
-		Name: "free space above reserve", Title: "Free space ran out", Status: results.Inconclusive,
+		Name: "free space above reserve", Title: "Free space ran out", Status: results.Inconclusive, Code: results.SpaceRanOut,
 		Impact: "the run was aborted; a full volume stops JetStream",
 		Fix:    "free up space or use a larger volume, then rerun",
 	},
 	results.LiveImpact: {
-		Name: "no impact on live data", Title: "The run slowed down live I/O", Status: results.Inconclusive,
+		Name: "no impact on live data", Title: "The run slowed down live I/O", Status: results.Inconclusive, Code: results.SlowedLiveIO,
 		Impact: "the run ended because it raised fsync latency for live data: this volume has little spare capacity",
 		Fix:    "run it on a volume of the same type without live data, or at off-peak hours",
 	},
 	results.Aborted: {
-		Name: "no round timeouts", Title: "A round timed out", Status: results.Inconclusive,
+		Name: "no round timeouts", Title: "A round timed out", Status: results.Inconclusive, Code: results.RoundTimedOut,
 		Impact: "operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
 	},
 	results.SlowOperation: {
-		Name: "no I/O stalls outside measurements", Title: "I/O stall outside the measurements", Status: results.Inconclusive,
+		Name: "no I/O stalls outside measurements", Title: "I/O stall outside the measurements", Status: results.Inconclusive, Code: results.UnmeasuredStall,
 		Impact: "the volume stalled, or had to wake up first, like an automount or a disk that spins up",
 		Fix:    "rerun now with a longer --duration: a wake-up delay will not recur, but a real stall will",
 	},
 	results.Regressed: {
-		Name: results.RuleBaseline, Title: "The volume is slower than the baseline", Status: results.Fail,
+		Name: results.RuleBaseline, Title: "The volume is slower than the baseline", Status: results.Fail, Code: results.SlowerThanBaseline,
 		Impact: "a server on this volume has less capacity than before", Fix: baselineFix,
 	},
 	results.BaselineInconclusive: {
-		Name: results.RuleBaseline, Title: "The comparison with the baseline is inconclusive", Status: results.Inconclusive,
+		Name: results.RuleBaseline, Title: "The comparison with the baseline is inconclusive", Status: results.Inconclusive, Code: results.BaselineUndecided,
 		Impact: "the volume may have regressed", Fix: baselineFix,
 	},
 	results.Interrupted: {
-		Name: results.RuleInterrupted, Title: "The run was interrupted", Status: results.Inconclusive,
+		Name: results.RuleInterrupted, Title: "The run was interrupted", Status: results.Inconclusive, Code: results.RunInterrupted,
 		Impact: "the results are partial",
 		Fix:    "rerun and let it finish",
 	},
@@ -140,7 +141,7 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	f, known := incidentFindings[in.Kind]
 	if !known {
 		f = results.Finding{
-			Name: "no unknown incidents", Title: "Unknown incident", Status: results.Inconclusive,
+			Name: "no unknown incidents", Title: "Unknown incident", Status: results.Inconclusive, Code: results.UnknownIncident,
 			Impact: "this version of storebench does not recognize this kind of incident",
 		}
 	}

@@ -118,7 +118,7 @@ func TestOneValueOneBound(t *testing.T) {
 	}
 }
 
-func TestTimeoutHint(t *testing.T) {
+func TestTimeoutHintNamesParameter(t *testing.T) {
 	run := diskRun(t, "max < 10s", one(withLost(latencies(), func(d *measure.Distribution) { d.Censor(4, 4, 1) })))
 	run.Steps[0].Measurements[0].TimeoutParam = "timeout"
 	if f := Run(run).Findings[0]; !strings.Contains(f.Reason(), "--set disk.timeout=10s") {

@@ -29,76 +29,76 @@ func TestRun(t *testing.T) {
 		change  func(*testing.T, *results.Run)
 		want    results.Status
 		partial bool
-		names   []string // of the run rules' findings
-		reason  string   // substring of the first finding's reason
+		names   []string           // of the run rules' findings
+		code    results.ReasonCode // of the first finding, if any
 	}{
-		{"unchanged", func(*testing.T, *results.Run) {}, results.Pass, false, nil, "within the threshold"},
-		{"stalled", incident(results.Stalled), results.Fail, false, []string{"no I/O hang"}, "stalled after 1s"},
-		{"an I/O error", incident(results.VolumeError), results.Fail, false, []string{"no I/O errors"}, "test detail"},
-		{"tool error", incident(results.ToolError), results.Inconclusive, false, []string{"no step errors"}, "test detail"},
-		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space above reserve"}, "test detail"},
-		{"impact on live data", incident(results.LiveImpact), results.Inconclusive, false, []string{"no impact on live data"}, "test detail"},
-		{"a stall outside the measurements", incident(results.SlowOperation), results.Inconclusive, false, []string{"no I/O stalls outside measurements"}, "test detail"},
-		{"interrupted", incident(results.Interrupted), results.Inconclusive, false, []string{results.RuleInterrupted}, "test detail"},
-		{"interrupted before a step", func(_ *testing.T, run *results.Run) { run.Interrupted = true }, results.Inconclusive, false, []string{results.RuleInterrupted}, ""},
-		{"unknown incident kind", incident("flood"), results.Inconclusive, false, []string{"no unknown incidents"}, "test detail"},
-		{"out of time with enough data", incident(results.OutOfTime), results.Pass, false, nil, "within the threshold"},
+		{"unchanged", func(*testing.T, *results.Run) {}, results.Pass, false, nil, results.WithinBound},
+		{"stalled", incident(results.Stalled), results.Fail, false, []string{"no I/O hang"}, results.IOHang},
+		{"an I/O error", incident(results.VolumeError), results.Fail, false, []string{"no I/O errors"}, results.IOError},
+		{"tool error", incident(results.ToolError), results.Inconclusive, false, []string{"no step errors"}, results.StepError},
+		{"the reserve was reached", incident(results.Full), results.Inconclusive, false, []string{"free space above reserve"}, results.SpaceRanOut},
+		{"impact on live data", incident(results.LiveImpact), results.Inconclusive, false, []string{"no impact on live data"}, results.SlowedLiveIO},
+		{"a stall outside the measurements", incident(results.SlowOperation), results.Inconclusive, false, []string{"no I/O stalls outside measurements"}, results.UnmeasuredStall},
+		{"interrupted", incident(results.Interrupted), results.Inconclusive, false, []string{results.RuleInterrupted}, results.RunInterrupted},
+		{"interrupted before a step", func(_ *testing.T, run *results.Run) { run.Interrupted = true }, results.Inconclusive, false, []string{results.RuleInterrupted}, results.RunInterrupted},
+		{"unknown incident kind", incident("flood"), results.Inconclusive, false, []string{"no unknown incidents"}, results.UnknownIncident},
+		{"out of time with enough data", incident(results.OutOfTime), results.Pass, false, nil, results.WithinBound},
 		{"out of time without data", func(t *testing.T, run *results.Run) {
 			incident(results.OutOfTime)(t, run)
 			run.Steps[0].Measurements = nil
-		}, results.Inconclusive, false, nil, "no data"},
+		}, results.Inconclusive, false, nil, results.NotMeasured},
 		{"out of time with too little data", func(t *testing.T, run *results.Run) {
 			incident(results.OutOfTime)(t, run)
 			run.Steps[0].Measurements[0].Rounds = times(1, latencies(ops(20, ms)))
-		}, results.Inconclusive, false, nil, "not enough data"},
+		}, results.Inconclusive, false, nil, results.TooFewSamples},
 		{"volume not durable", func(_ *testing.T, run *results.Run) {
 			run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}
-		}, results.Fail, false, []string{results.RuleDurable}, "tmpfs is memory"},
+		}, results.Fail, false, []string{results.RuleDurable}, results.VolumeNotDurable},
 		{"additional target not durable", func(_ *testing.T, run *results.Run) {
 			memory := system.Volume{Path: "/b", Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}}
 			run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/a"}, memory}}
-		}, results.Fail, false, []string{results.RuleDurable}, "/b: tmpfs is memory"},
+		}, results.Fail, false, []string{results.RuleDurable}, results.VolumeNotDurable},
 		{"peer servers in memory", func(_ *testing.T, run *results.Run) {
 			run.Raft = &results.Raft{Peers: &system.Volume{Durability: system.Durability{State: system.NotDurable}}}
-		}, results.Pass, false, nil, "within the threshold"},
+		}, results.Pass, false, nil, results.WithinBound},
 		{"no thresholds", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds = nil }, results.Inconclusive, false, nil, ""},
 		{"no thresholds, volume not durable", func(_ *testing.T, run *results.Run) {
 			run.Profile.Thresholds = nil
 			run.Volume.Durability.State = system.NotDurable
-		}, results.Fail, false, []string{results.RuleDurable}, ""},
+		}, results.Fail, false, []string{results.RuleDurable}, results.VolumeNotDurable},
 		{"an empty run", func(_ *testing.T, run *results.Run) { *run = results.Run{} }, results.Inconclusive, false, nil, ""},
 
-		{"a warning", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, results.Warn, false, nil, "above the threshold"},
+		{"a warning", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements[0].Rounds = slow }, results.Warn, false, nil, results.BeyondBound},
 		{"a warning that stays undecided", func(_ *testing.T, run *results.Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = times(3, latencies(ops(20, ms)))
-		}, results.Warn, false, nil, "not enough data"},
-		{"a warning without data", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements = nil }, results.Inconclusive, false, nil, "no data"},
+		}, results.Warn, false, nil, results.TooFewSamples},
+		{"a warning without data", func(_ *testing.T, run *results.Run) { warn(run); run.Steps[0].Measurements = nil }, results.Inconclusive, false, nil, results.NotMeasured},
 		{"warning caused by CPU contention", func(t *testing.T, run *results.Run) {
 			warn(run)
 			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk_write.max < 2s", profiles.LevelFail))
 			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
-		}, results.Pass, false, nil, "may be CPU contention on the host"},
+		}, results.Pass, false, nil, results.CPUContention},
 		{"only threshold undecided due to CPU contention", func(_ *testing.T, run *results.Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = times(3, withContext(slow[0], contended))
-		}, results.Inconclusive, false, nil, "may be CPU contention on the host"},
+		}, results.Inconclusive, false, nil, results.CPUContention},
 
 		{"the worst finding wins: fail over inconclusive", func(t *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Rounds = slow
 			incident(results.ToolError)(t, run)
-		}, results.Fail, false, []string{"no step errors"}, ""},
+		}, results.Fail, false, []string{"no step errors"}, results.StepError},
 		{"the worst finding wins: inconclusive over warn", func(t *testing.T, run *results.Run) {
 			warn(run)
 			run.Steps[0].Measurements[0].Rounds = slow
 			incident(results.ToolError)(t, run)
-		}, results.Inconclusive, false, []string{"no step errors"}, ""},
+		}, results.Inconclusive, false, []string{"no step errors"}, results.StepError},
 
 		{"the step was skipped", func(_ *testing.T, run *results.Run) {
 			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "tape_write.p99 < 10ms", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
 			run.Skipped, run.SkippedMetrics = []string{"tape"}, []string{"tape_write"}
-		}, results.Incomplete, true, nil, "within the threshold"},
+		}, results.Incomplete, true, nil, results.WithinBound},
 		{"all steps were skipped", func(_ *testing.T, run *results.Run) {
 			run.Skipped, run.SkippedMetrics, run.Steps = []string{"disk"}, []string{"disk_write"}, nil
 		}, results.Inconclusive, true, nil, ""},
@@ -109,28 +109,28 @@ func TestRun(t *testing.T) {
 		}, results.Inconclusive, true, nil, ""},
 		{"the skipped step measures another metric", func(_ *testing.T, run *results.Run) {
 			run.Skipped, run.SkippedMetrics, run.Steps = []string{"disk"}, []string{"disk_read"}, nil
-		}, results.Inconclusive, false, nil, "no data"},
+		}, results.Inconclusive, false, nil, results.NotMeasured},
 		{"skipped step does not hide a step without data", func(_ *testing.T, run *results.Run) {
 			run.SkippedMetrics = []string{"disk_write"}
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped, run.Steps[0].Measurements = []string{"other"}, nil
-		}, results.Inconclusive, false, nil, "no data"},
+		}, results.Inconclusive, false, nil, results.NotMeasured},
 
 		{"metric only in the skipped step of a probe", func(_ *testing.T, run *results.Run) {
 			run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "disk_drain < 4s", profiles.LevelFail))
 			run.Profile.Steps = append(run.Profile.Steps, profiles.Step{Name: "other", Probe: "disk"})
 			run.Skipped, run.SkippedMetrics = []string{"other"}, []string{"disk_drain"}
-		}, results.Incomplete, true, nil, ""},
+		}, results.Incomplete, true, nil, results.WithinBound},
 		{"value missing from some rounds", func(_ *testing.T, run *results.Run) {
 			run.Profile.Thresholds[0] = newThreshold(t, "disk_drain < 4s", profiles.LevelFail)
 			drain := run.Steps[0].Measurements[0]
 			drain.Metric, drain.ID, drain.Rounds = "drain", "disk_drain", values(1, 2)
 			run.Steps[0].Measurements = append(run.Steps[0].Measurements, drain)
-		}, results.Inconclusive, false, nil, "in only 2 of 3 rounds"},
-		{"measurement warning is reported", func(_ *testing.T, run *results.Run) {
+		}, results.Inconclusive, false, nil, results.MissingRounds},
+		{"a measurement warning does not prevent a pass", func(_ *testing.T, run *results.Run) {
 			run.Steps[0].Measurements[0].Warnings = []string{"the cache was warm"}
-		}, results.Pass, false, nil, "the cache was warm"},
-		{"unknown statistic", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds[0].Stat.Name = "mode" }, results.Inconclusive, false, nil, "no data"},
+		}, results.Pass, false, nil, results.WithinBound},
+		{"unknown statistic", func(_ *testing.T, run *results.Run) { run.Profile.Thresholds[0].Stat.Name = "mode" }, results.Inconclusive, false, nil, results.NotMeasured},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -149,8 +149,8 @@ func TestRun(t *testing.T) {
 			if diff := cmp.Diff(tt.names, names); diff != "" {
 				t.Errorf("run rule findings (-want +got):\n%s", diff)
 			}
-			if len(v.Findings) > 0 && !strings.Contains(v.Findings[0].Reason(), tt.reason) {
-				t.Errorf("reason %q, want it to contain %q", v.Findings[0].Reason(), tt.reason)
+			if len(v.Findings) > 0 && v.Findings[0].Code != tt.code {
+				t.Errorf("code %q, want %q", v.Findings[0].Code, tt.code)
 			}
 		})
 	}
@@ -262,7 +262,21 @@ func TestStepVolumes(t *testing.T) {
 	}
 }
 
-func TestOverlappingStalls(t *testing.T) {
+// Text that was recorded during the run must reach the reader.
+func TestReasonsQuoteRecordedText(t *testing.T) {
+	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
+	run.Steps[0].Measurements[0].Warnings = []string{"test warning"}
+	run.Incidents = []results.Incident{{Kind: results.ToolError, At: started.Add(time.Second), Detail: "test detail"}}
+	run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/b", Durability: system.Durability{State: system.NotDurable, Reason: "test reason"}}}}
+	findings := Run(run).Findings
+	for i, want := range []string{"/b: test reason", "after 1s: test detail", "test warning"} {
+		if got := findings[i].Reason(); !strings.Contains(got, want) {
+			t.Errorf("reason %q, want it to contain %q", got, want)
+		}
+	}
+}
+
+func TestDescriptionOfOverlappingStalls(t *testing.T) {
 	r := latencies(ops(1000, ms))
 	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
 		r.Distribution.Censor(s.at, s.took, 1)
