@@ -74,6 +74,7 @@ const (
 	FileSyncTooFast   ReasonCode = "file-sync-too-fast"   // as fast as a system call alone
 	DirSyncTooFast    ReasonCode = "dir-sync-too-fast"    // far faster than the fdatasync of a file
 	SustainedSlowdown ReasonCode = "sustained-slowdown"
+	PartialStream     ReasonCode = "partial-stream"   // not even one stream that waits for fsync ran at its full rate
 	TooLittleSpace    ReasonCode = "too-little-space" // the workload needs more than is free
 	VolumeTooSmall    ReasonCode = "volume-too-small" // the workload needs more than the whole volume
 )

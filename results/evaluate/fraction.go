@@ -24,7 +24,7 @@ func partialStream(run *results.Run) []results.Finding {
 		return nil
 	}
 	return []results.Finding{{
-		Name: "a stream ran at its full rate", Title: "No stream ran at its full rate", Status: results.Inconclusive,
+		Name: "a stream ran at its full rate", Title: "No stream ran at its full rate", Status: results.Inconclusive, Code: results.PartialStream,
 		Reasons: []string{fmt.Sprintf("one stream ran at %.2g%% of its rate, limited by %s, and its messages wait for fsync", 100*share, demand.LimitedBy)},
 		Impact:  "the stream may not keep up, because it makes one fsync at a time",
 		Fix:     "rerun with more " + demand.LimitedBy,
