@@ -113,16 +113,17 @@ thresholds:
       The server reads every block, and the startup probe of the NATS Helm chart waits for
       15 minutes. This alone fails a volume of 125 MB/s that stores over 113 GB.
   - fail: fsync.p50 < 150ms
+    when: sync=default
     why: >-
       Leader transfers time out, and streams reject messages until they have a new leader.
       With 200 ms per fsync, leaders failed to move to a real server within 15 s in five of
       eight runs; with 100 ms they always moved.
-  - fail: fsync.p99 < 10ms
+  - fail: fsync.p50 < 10ms
     when: sync=always
     why: >-
       Every publish is slow, because with sync_interval: always each message waits for fsync
-      on a majority of servers. etcd, which works the same way, requires 10 ms at p99. This
-      alone fails a volume with 15 ms flushes under a light workload.
+      on a majority of servers. etcd, which works the same way, requires 10 ms even at p99.
+      This alone fails a volume with 15 ms flushes under a light workload.
   - fail: block_write.p99 < 100ms
     when: sync=always
     why: >-
@@ -165,7 +166,6 @@ thresholds:
       After a crash, streams have no spare replica for minutes. This is a third of the 15
       minutes for a failure, and alone warns of a volume of 125 MB/s that stores over 38 GB.
   - warn: fsync.p99 < 10ms
-    when: sync=default
     why: >-
       Elections, snapshots and periodic syncs are slow, especially with a small
       max_concurrent_io. etcd recommends 10 ms at p99 for a Raft log. This alone warns of a

@@ -18,12 +18,12 @@ func TestLiveGuard(t *testing.T) {
 		{"slow baseline", steady(500*ms, 100), -1},
 		{"baseline incomplete", steady(50*ms, canaryWindow-1), -1},
 		// Ten slow fsyncs out of twenty move the median.
-		{"three times as slow", slices.Concat(steady(2*ms, 2*canaryWindow), steady(6*ms, 20)), 2*canaryWindow + 9},
-		{"exactly twice as slow", slices.Concat(steady(2*ms, 40), steady(4*ms, 60)), -1},
-		{"increase below 1ms", slices.Concat(steady(0.1*ms, 40), steady(1.05*ms, 60)), -1},
-		{"increase above 1ms", slices.Concat(steady(0.1*ms, 40), steady(1.2*ms, 60)), 49},
+		{"three times as slow", slices.Concat(steady(4*ms, 2*canaryWindow), steady(12*ms, 20)), 2*canaryWindow + 9},
+		{"exactly twice as slow", slices.Concat(steady(8*ms, 40), steady(16*ms, 60)), -1},
+		{"increase below 5ms", slices.Concat(steady(0.1*ms, 40), steady(5.05*ms, 60)), -1},
+		{"increase above 5ms", slices.Concat(steady(0.1*ms, 40), steady(5.2*ms, 60)), 49},
 		{"single spikes", slices.Repeat(slices.Concat(steady(2*ms, 4), steady(80*ms, 1)), 40), -1},
-		{"zero samples are ignored", slices.Concat(steady(2*ms, 40), slices.Repeat([]float64{0, 6 * ms}, 20)), 40 + 2*10 - 1},
+		{"zero samples are ignored", slices.Concat(steady(2*ms, 40), slices.Repeat([]float64{0, 8 * ms}, 20)), 40 + 2*10 - 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -372,13 +372,14 @@ func TestTargetIsNamedOnce(t *testing.T) {
 	}
 }
 
-// The result records that the volume may already hold a store.
+// The result records that the volume holds a store only if one was found.
 func TestLiveData(t *testing.T) {
-	for _, allowLive := range []bool{false, true} {
-		r := newTestRunner(Config{AllowLive: allowLive}, emptyDir(t))
+	for _, stores := range [][]volume.LiveStore{nil, {{}}} {
+		r := newTestRunner(Config{AllowLive: true}, emptyDir(t))
+		r.primary().LiveStores.Stores = stores
 		r.describeTargets()
-		if r.result.LiveData != allowLive {
-			t.Errorf("LiveData = %v with AllowLive = %v", r.result.LiveData, allowLive)
+		if want := len(stores) > 0; r.result.LiveData != want {
+			t.Errorf("LiveData = %v with %d stores", r.result.LiveData, len(stores))
 		}
 	}
 }
