@@ -55,6 +55,9 @@ func formatThreshold(f results.Finding) string {
 	if f.Threshold == nil {
 		return ""
 	}
+	if f.Threshold.Relative() { // the demand was not measured
+		return fmt.Sprintf("%s %g×", f.Threshold.Op, f.Threshold.Value)
+	}
 	if unit := cmp.Or(f.Unit, f.Threshold.Unit); unit != measure.BytesPerSecond {
 		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Value, unit)
 	}
