@@ -55,8 +55,8 @@ func TestExtendsMergesThresholds(t *testing.T) {
 	for entry, replaces := range map[string]bool{
 		"fail: restart.max < 1s":                  true,
 		"warn: restart.max < 1s":                  true,
-		"fail: fsync.p99 < 1s, when: sync=always": true,
-		"fail: fsync.p99 < 1s":                    false,
+		"fail: fsync.p50 < 1s, when: sync=always": true,
+		"fail: fsync.p50 < 1s":                    false,
 		"warn: election.max < 1s":                 false,
 		"fail: restart.p50 < 1s":                  false,
 	} {
@@ -69,7 +69,7 @@ func TestExtendsMergesThresholds(t *testing.T) {
 }
 
 func TestResolve(t *testing.T) {
-	for sync, wantLevel := range map[string]Level{"default": LevelWarn, "always": LevelFail} {
+	for sync, wantBound := range map[string]float64{"default": 0.15, "always": 0.01} {
 		p := builtinProfile(t, "quick")
 		p.Workload.Sync = sync
 		planned := p.Planned
@@ -79,8 +79,8 @@ func TestResolve(t *testing.T) {
 			t.Errorf("sync %s: cluster %v, planned %v from %v", sync, hasCluster, p.Planned, planned)
 		}
 		for _, threshold := range p.Thresholds {
-			wrongLevel := threshold.ID() == "fsync.p99" && threshold.Level != wantLevel
-			if threshold.When != "" || wrongLevel {
+			wrongBound := threshold.ID() == "fsync.p50" && threshold.Value != wantBound
+			if threshold.When != "" || wrongBound {
 				t.Errorf("sync %s: %s %s when %q", sync, threshold.Level, threshold, threshold.When)
 			}
 		}

@@ -159,8 +159,8 @@ thresholds:
       or more.
   - warn: restart.max < 5s
     why: >-
-      Slow restarts extend the time in which streams have no spare replica. On 170 IOPS with
-      73 consumers this warned, and a real cluster missed its failover.
+      Slow restarts extend the time in which streams have no spare replica. This alone warns of a
+      volume with 25 ms per read.
   - warn: crash_recovery < 5m
     why: >-
       After a crash, streams have no spare replica for minutes. This is a third of the 15
@@ -181,7 +181,7 @@ thresholds:
     why: >-
       Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
       behind their reads. nats-server reads a whole encrypted block for an 8-byte checksum,
-      while it holds the I/O semaphore. This alone warns of a volume with 25 ms per read.
+      while it holds the I/O semaphore. This alone warns of 100 ms per read with one stream.
   - warn: write_full_state.p50 < 100ms
     why: >-
       Stream state files are slow to write even without load, which delays shutdown and

@@ -150,11 +150,3 @@ func FuzzParseThreshold(f *testing.F) {
 		}
 	})
 }
-
-// errorMatches reports whether err contains want, or is nil if want is empty.
-func errorMatches(err error, want string) bool {
-	if want == "" {
-		return err == nil
-	}
-	return err != nil && strings.Contains(err.Error(), want)
-}

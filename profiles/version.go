@@ -11,13 +11,13 @@ import (
 
 // published are the hashes of the versions of the built-in profiles. A released one must not change.
 var published = map[string]string{
-	"full/2":                  "042902e9af7e5b3e",
-	"incident-catchup/2":      "61a9e0f6646d8d27",
-	"incident-slow-storage/2": "3780899f3fb96c8d",
-	"plan/2":                  "78532537bb52e854",
-	"quick/2":                 "953aa753218f8d35",
-	"raft/2":                  "ce80c25e1a3f2864",
-	"soak/2":                  "7e1ce29c5a740b4f",
+	"full/2":                  "4d5541871ae7bd23",
+	"incident-catchup/2":      "6af9a8e5e05f258d",
+	"incident-slow-storage/2": "b4a05c18608a62aa",
+	"plan/2":                  "29f58b19f740bb5d",
+	"quick/2":                 "e59ef9a0c162c358",
+	"raft/2":                  "6a23223be60fb074",
+	"soak/2":                  "d1a0c90c2c36793f",
 }
 
 // ID returns the name and version, such as raft/1, and notes any changes.

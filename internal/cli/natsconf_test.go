@@ -35,7 +35,7 @@ func TestPlanSettingsParse(t *testing.T) {
 			{Name: "sequential", Probe: "fsync", Measurements: value(measure.WriteThroughput, measure.BytesPerSecond)},
 			{Name: "cluster", Probe: "cluster", Measurements: value(measure.PublishRate, measure.PerSecond)},
 			{Name: "workload", Probe: "workload", Measurements: []measure.Measurement{
-				{Metric: measure.DemandIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(100)},
+				{Metric: measure.DemandIOPS, ID: measure.WorkloadIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(100)},
 				{Metric: measure.DemandWritten, Unit: measure.BytesPerSecond, Rounds: runtest.Values(1000)},
 			}},
 		},

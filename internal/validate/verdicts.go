@@ -53,6 +53,9 @@ var (
 // oneQueue is a single stream whose messages each wait for an fsync.
 var oneQueue = []string{"--profile", "quick", "--sync", "always", "--replicas", "1", "--kind", "workqueue", "--streams", "1", "--consumers", "1", "--rate", "250"}
 
+// oneStream has so few files that slow reads hardly delay a restart.
+var oneStream = []string{"--profile", "quick", "--replicas", "1", "--streams", "1", "--consumers", "1"}
+
 // erasing is a stream whose messages are all deleted with erasure, of which a real server on the volume
 // of its case reached 55%.
 var erasing = []string{"--profile", "quick", "--rate", "170", "--erase-rate", "170", "--size", "200", "--streams", "1", "--consumers", "0", "--replicas", "1"}
@@ -98,6 +101,7 @@ var verdictCases = []verdictCase{
 		args: standard, want: fail, metric: "write_throughput", cause: cause.Throttle},
 
 	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: warnOrFail},
+	{name: "read 100 ms, one stream, quick", volume: faulty("read 100ms"), args: oneStream, want: warn, metric: "last_checksum", cause: cause.Device},
 	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: fail, metric: "restart", cause: cause.Device},
 	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
 

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// A simulated round has 1000 operations per second for 1.5 s.
-const roundOperations = 1500
-
 func TestMinSamples(t *testing.T) {
 	for q, want := range map[float64]int64{.5: 2, .99: 100, .999: 1000} {
 		if got := MinSamples(q); got != want {
