@@ -30,7 +30,7 @@ func exportedSeries(t *testing.T) series {
 		t.Fatalf("no golden file: %v", err)
 	}
 	all := series{}
-	for _, file := range append(files, filepath.Join("..", "exporter", "testdata", "metrics.prom")) {
+	for _, file := range append(files, filepath.Join("..", "monitor", "exporter", "testdata", "metrics.prom")) {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

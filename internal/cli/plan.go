@@ -28,7 +28,7 @@ rate; limits for consumers, Raft groups and stored bytes; and recovery times.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
-1 KiB, 4 streams (R3) and 43 consumers. A run takes about three minutes;
+1 KiB, 4 streams (R3) and 43 consumers. A run takes about two minutes;
 --duration makes the rounds longer or shorter.
 
 With --requirements and no DIR, print the IOPS, throughput and space that the
