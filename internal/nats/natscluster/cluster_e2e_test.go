@@ -209,13 +209,21 @@ func connect(t *testing.T, c *Cluster, node int) *nats.Conn {
 func createStream(t *testing.T, nc *nats.Conn) jetstream.JetStream {
 	t.Helper()
 	js, err := jetstream.New(nc)
-	if err == nil {
-		_, err = js.CreateStream(testContext(t), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}, Replicas: Size})
-	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return js
+	// A new meta leader cannot place a stream on a server until it has had a statistics update from it,
+	// and nothing but this error shows that it has not.
+	noPeers := &jetstream.APIError{ErrorCode: 10005}
+	for ctx := testContext(t); ; time.Sleep(pollInterval) {
+		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}, Replicas: Size})
+		if err == nil {
+			return js
+		}
+		if !errors.Is(err, noPeers) {
+			t.Fatal(err)
+		}
+	}
 }
 
 // requireLeader checks that node leads the stream and the meta group.
