@@ -58,7 +58,7 @@ const (
 	NotMeasured      ReasonCode = "no-data"
 	TooFewSamples    ReasonCode = "too-few-samples"   // for a percentile
 	Unfinished       ReasonCode = "unfinished"        // operations timed out before they reached the bound
-	CPUContention    ReasonCode = "cpu-contention"    // a miss while the step was short of CPU and the device was not slow
+	CPUContention    ReasonCode = "cpu-contention"    // a miss under CPU contention while the device was not slow
 	GeneratorLimited ReasonCode = "generator-limited" // the load generator did not reach the required rate
 	WarmCache        ReasonCode = "warm-cache"        // reads that had to be cold may have been cached
 	MissingRounds    ReasonCode = "missing-rounds"    // some rounds did not measure the metric

@@ -85,8 +85,8 @@ const (
 	beforeStall = 1.0 / 3
 )
 
-// Find returns the cause of a missed threshold. It is CPU only if the rounds were short of
-// CPU and the device was not slow, which makes the miss inconclusive. Load never explains data loss.
+// Find returns the cause of a missed threshold. It is CPU only if the rounds had CPU
+// contention and the device was not slow, which makes the miss inconclusive. Load never explains data loss.
 func Find(c Case) Cause {
 	s := observe(c.Rounds)
 	name := s.classify(c)
@@ -117,7 +117,7 @@ func (s observation) classify(c Case) Name {
 	switch {
 	case c.Kind == measure.Integrity:
 		return s.lowestLayer(c)
-	case s.shortOfCPU() && !s.deviceSlow(c) && !c.CPURuledOut:
+	case s.cpuContended() && !s.deviceSlow(c) && !c.CPURuledOut:
 		return CPU
 	case s.total > 0 && s.waited/s.total >= semaphoreShare:
 		return Semaphore
@@ -152,9 +152,9 @@ func (s observation) lowestLayer(c Case) Name {
 	return FileSystem
 }
 
-// shortOfCPU reports whether CPU time was lost to other tasks, a quota or the hypervisor, or the
+// cpuContended reports whether CPU time was lost to other tasks, a quota or the hypervisor, or the
 // machine had none to spare.
-func (s observation) shortOfCPU() bool {
+func (s observation) cpuContended() bool {
 	return s.lost >= measure.CPUContentionHigh || s.cpuBusy >= cpuSaturated
 }
 
@@ -199,7 +199,7 @@ func (s observation) blocked(c Case) bool {
 	stalled := c.Kind == measure.Canary && c.Seconds >= measure.StallSeconds
 	observed := s.device != "" && !s.hidden && s.pressure
 	idle := s.busy < beforeStall && s.io < s.busy+ioIdle
-	otherCause := c.IOLimit != "" || s.requestLatency() >= DeviceStall || s.shortOfCPU()
+	otherCause := c.IOLimit != "" || s.requestLatency() >= DeviceStall || s.cpuContended()
 	if !stalled || !observed {
 		return false
 	}

@@ -3,7 +3,7 @@
 // Three rules apply to thresholds:
 //
 //  1. A threshold compares one measured value with one bound (threshold.go).
-//  2. A miss is inconclusive if the step was short of CPU and the device was not slow (cause.Find).
+//  2. A miss is inconclusive if the step had CPU contention and the device was not slow (cause.Find).
 //     No sample is discarded.
 //  3. A certain failure ends the run early (CertainFailure).
 //

@@ -223,7 +223,7 @@ type GC struct {
 const (
 	// CPUContentionLow is the share of lost CPU time below which no threshold is affected.
 	CPUContentionLow = 0.05
-	// CPUContentionHigh is the share from which a step is short of CPU.
+	// CPUContentionHigh is the share from which a step has CPU contention.
 	CPUContentionHigh = 0.2
 	// cpuCrowded is the CPU utilization from which tasks are taken to wait if PSI is unavailable.
 	cpuCrowded = 0.7
