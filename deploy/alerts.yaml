@@ -23,13 +23,13 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has only {{ $value | printf \"%.2f\" }}x headroom on {{ $labels.threshold }}"
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has only {{ $value | printf \"%.2f\" }}x margin on {{ $labels.threshold }}"
       - alert: StorebenchHeadroomDecreasing
         expr: storebench_threshold_margin_ratio{level="fail"} < 0.5 * max_over_time(storebench_threshold_margin_ratio{level="fail"}[30d])
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has lost over half of its headroom on {{ $labels.threshold }} in 30 days"
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has lost over half of its margin on {{ $labels.threshold }} in 30 days"
       - alert: StorebenchCheckInconclusive
         expr: storebench_verdict_status{status="inconclusive"} == 1
         for: 3d

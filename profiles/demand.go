@@ -6,15 +6,17 @@ type Demand struct {
 	WriteIOPS float64 `json:"write_iops"`
 	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.
 	StateWrites float64 `json:"consumer_state_writes"`
-	// MeanThroughput is the mean rate of all writes. Throughput is the rate at which the volume
-	// must accept message data, which the kernel writes back in bursts.
+	// MeanThroughput is the mean rate of all writes. Throughput is at least that: the kernel writes
+	// back buffered messages in bursts.
 	MeanThroughput float64 `json:"mean_throughput"`
 	Throughput     float64 `json:"throughput"`
 	Fsyncs         float64 `json:"fsyncs"`
-	// SyncedMessages is the rate of messages whose ack waits for an fsync.
-	SyncedMessages float64 `json:"synced_messages"`
-	// ElectionIOPS is the write IOPS with which all Raft groups vote within one election timeout.
-	ElectionIOPS float64 `json:"election_iops"`
+	// ElectionWrites is the operations with which all Raft groups vote once.
+	ElectionWrites float64 `json:"election_writes"`
+	// RestartReads and RestartWrites are the operations of one clean restart, and RestartBytes their size.
+	RestartReads  float64 `json:"restart_reads"`
+	RestartWrites float64 `json:"restart_writes"`
+	RestartBytes  float64 `json:"restart_bytes"`
 	// Space is the volume size, and RecoveryReads what a server reads after a crash. Both are 0
 	// if the workload does not specify the stored bytes.
 	Space         float64 `json:"space"`
@@ -29,28 +31,36 @@ const (
 	// MaxStateWriteRate is per consumer (consumerFileStore.flushLoop in filestore.go). Below it, each
 	// delivery and each ack is one write.
 	MaxStateWriteRate = 10.0
-	blockSize         = 4096      // of the file system: the cost of a small write
-	requestSize       = 256 << 10 // the largest write that cloud volumes count as one operation
+	blockSize         = 4096 // of the file system: the cost of a small write
+	// RequestSize is the largest request that cloud volumes count as one operation.
+	RequestSize = 256 << 10
 	// A stream with new messages has a sync, a state file and a snapshot per sync interval.
 	maintenanceWrites, maintenanceFsyncs = 20, 4
 	// The kernel writes back data when it is dirtyAge seconds old (vm.dirty_expire_centisecs), and an
 	// fsync waits for that burst. At 4.5 times the mean rate it takes burstTime, and publishers of a
 	// real cluster began to time out.
 	dirtyAge, burstTime = 30.0, 6.7
-	// A journal commit takes commitWrites writes. Concurrent fsyncs share one, and so do the messages
-	// of one Raft log with group commit; the model allows 5 ms per commit and 10 ms per batch.
-	commitWrites, maxCommitRate, maxBatchRate = 2, 200, 100
-	// An erase rewrites its block to a new file, with an fsync (msgBlock.eraseMsg in filestore.go).
-	// eraseMetadata is what that costs besides its writes: 170 erases per second of messages
-	// that were alone in their blocks wrote 6.27 MB/s.
-	eraseMetadata = 24 << 10
+	// A journal commit takes commitWrites writes of commitBytes in all. Concurrent fsyncs share one, and so
+	// do the entries of one Raft log with group commit; the model allows 1 ms per commit and 10 ms per batch.
+	commitWrites, commitBytes, maxCommitRate, maxBatchRate = 2, 20 << 10, 1000, 100
+	// An erase rewrites its block to a new file, with an fsync (msgBlock.eraseMsg in filestore.go), and a
+	// drained queue replaces its block. newFileBytes is what such a file adds to a commit: 170 erases per
+	// second of messages that were alone in their blocks wrote 6.27 MB/s.
+	newFileBytes = 12 << 10
 	// The largest blocks of a stream with limits retention, and of the other kinds (autoTuneFileStorageBlockSize in stream.go).
 	largeBlock, mediumBlock = 8_000_000, 4_000_000
 	// An R1 stream stages each atomic batch in a temporary store, which syncs its files in every
 	// sync mode (newBatchStore in jetstream_batching.go). 200 batches made 600 fsyncs and 400 O_SYNC writes.
 	stagingFsyncs = 5
-	// A group's term and vote take electionWrites, within minElectionTimeout of raft.go.
-	electionWrites, electionTimeout = 2.2, 4.0
+	// electionWrites is per Raft group, on a volume at its IOPS limit, where votes share journal commits.
+	electionWrites = 2.2
+	// The device operations of a restart, and the bytes of its small files and journal commits, as
+	// the failover probe counts them for 100 streams and for 200 consumers.
+	streamReads, consumerReads, groupReads, groupWrites = 5.5, 2.1, 5, 7.5
+	consumerRestartBytes, groupRestartBytes             = 8 << 10, 150 << 10
+	// A restart reads the last block of each stream. The failover probe fills lastBlock bytes in each
+	// of a few streams, or spreads restartSample bytes over up to restartStreams unless they are encrypted.
+	lastBlock, restartSample, restartStreams = 4 << 20, 64 << 20, 128
 	// A stream needs up to streamSlack for its Raft log and for blocks that are being written or
 	// compacted, and each stream and consumer needs assetSize for its small files.
 	streamSlack, assetSize = 24 << 20, 64 << 10
@@ -59,7 +69,10 @@ const (
 )
 
 // StateWriteRate returns the state writes per second of one consumer.
-func (w Workload) StateWriteRate() float64 {
+func (w Workload) StateWriteRate() float64 { return min(MaxStateWriteRate, w.updateRate()) }
+
+// updateRate returns the updates per second to the stored state of one consumer.
+func (w Workload) updateRate() float64 {
 	if w.Consumer.MemStorage {
 		return 0
 	}
@@ -67,7 +80,7 @@ func (w Workload) StateWriteRate() float64 {
 	if w.Consumer.AckPolicy == AckNone {
 		updates = 1
 	}
-	return min(MaxStateWriteRate, updates*w.Rate*w.EffectiveFanout()/float64(max(1, w.Consumers)))
+	return updates * w.Rate * w.EffectiveFanout() / float64(max(1, w.Consumers))
 }
 
 // recordSize returns the bytes that a message takes in a stream.
@@ -116,31 +129,48 @@ func (w Workload) stagedBatches() float64 {
 	return w.Rate / float64(w.AtomicBatch)
 }
 
-// MaxFsyncLatency returns the fsync latency in seconds above which the streams fall behind
-// because each waits for one fsync at a time. It returns 0 if there is no such limit.
-func (w Workload) MaxFsyncLatency() float64 {
+// SerialFsyncs returns the fsyncs per second that each stream waits for one at a time.
+func (w Workload) SerialFsyncs() float64 {
 	serial := w.EraseRate + w.stagedBatches()*stagingFsyncs
 	if w.SyncAlways() && !w.GroupCommit() {
 		serial += w.commitRate() + w.ackRemovals()
 	}
-	if serial == 0 {
-		return 0
+	return serial / float64(w.Streams)
+}
+
+// restart returns the reads, writes and bytes of one clean restart.
+func (w Workload) restart() (reads, writes, bytes float64) {
+	streams, consumers, groups := float64(w.Streams), float64(w.Consumers), 0.0
+	if w.Consumer.MemStorage {
+		consumers = 0
 	}
-	return float64(w.Streams) / serial
+	if w.Replicated() {
+		groups = streams
+	}
+	if w.ConsumersReplicated() {
+		groups += consumers
+	}
+	block := float64(lastBlock)
+	if w.Cipher == "" || w.Cipher == "none" {
+		block = min(block, restartSample/min(streams, restartStreams))
+	}
+	if w.Stored > 0 {
+		block = min(block, float64(w.Stored)/streams)
+	}
+	reads = streams*streamReads + consumers*consumerReads + groups*groupReads
+	return reads, groups * groupWrites, streams*block + consumers*consumerRestartBytes + groups*groupRestartBytes
 }
 
 // Demand returns the I/O and space that w requires. No rate decreases as w.Rate grows.
 func (w Workload) Demand() Demand {
 	streams, period := float64(w.Streams), w.SyncPeriod().Seconds()
 	d := Demand{StateWrites: float64(w.Consumers) * w.StateWriteRate()}
+	d.RestartReads, d.RestartWrites, d.RestartBytes = w.restart()
 
 	streamBytes, logBytes := w.Rate*w.recordSize(), 0.0
-	if w.Stream.Kind() != KindStream {
-		streamBytes *= 2 // a block is rewritten once half of it is removed
-	}
 	if w.Replicated() {
 		logBytes = w.Rate * (float64(w.MessageSize) + entryOverhead)
-		d.ElectionIOPS = float64(w.RaftGroups()) * electionWrites / electionTimeout
+		d.ElectionWrites = float64(w.RaftGroups()) * electionWrites
 	}
 	maintenance := min(streams/period, w.Rate) // streams per second
 	smallWrites, buffered := d.StateWrites+maintenance*maintenanceWrites, streamBytes+logBytes
@@ -148,9 +178,10 @@ func (w Workload) Demand() Demand {
 
 	// Erases and staged batches are synced in every mode. Each of synced is a write and an fsync.
 	synced := w.EraseRate + w.stagedBatches()*stagingFsyncs
-	erasedBytes := w.EraseRate * (w.erasedBlockSize() + eraseMetadata)
+	erasedBytes := w.EraseRate * w.erasedBlockSize()
 	stagedBytes := w.stagedBatches() * float64(w.AtomicBatch) * w.recordSize()
 	dataBytes := streamBytes + logBytes + erasedBytes + stagedBytes
+	newFiles, commits := w.EraseRate, 0.0
 
 	if w.SyncAlways() {
 		switch {
@@ -162,19 +193,22 @@ func (w Workload) Demand() Demand {
 			synced, buffered = synced+w.commitRate()+w.ackRemovals(), 0
 		}
 		if w.ConsumersReplicated() {
-			synced += d.StateWrites // their Raft logs
+			synced += float64(w.Consumers) * min(w.updateRate(), maxBatchRate) // their Raft logs
 		}
-		d.SyncedMessages = w.Rate
+		if !w.GroupCommit() {
+			newFiles += w.ackRemovals()
+		}
 		d.Fsyncs += 2 * d.StateWrites // a state's file and its directory
 		smallWrites += d.StateWrites
 	}
 	if synced > 0 {
 		d.Fsyncs += synced
-		smallWrites += synced + commitWrites*min(d.Fsyncs, maxCommitRate)
+		smallWrites += synced
+		commits = min(d.Fsyncs, maxCommitRate)
 	}
-	d.WriteIOPS = smallWrites + dataBytes/requestSize
-	d.MeanThroughput = dataBytes + smallWrites*blockSize
-	d.Throughput = max(dataBytes, buffered*w.WritebackFactor())
+	d.WriteIOPS = smallWrites + commits*commitWrites + dataBytes/RequestSize
+	d.MeanThroughput = dataBytes + smallWrites*blockSize + commits*commitBytes + newFiles*newFileBytes
+	d.Throughput = max(d.MeanThroughput, buffered*w.WritebackFactor())
 
 	if stored := float64(w.Stored); stored > 0 {
 		d.RecoveryReads = stored

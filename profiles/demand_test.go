@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// The ranges come from the device counters of real servers.
+// The ranges come from the device counters of real servers, and for sync always and restarts from
+// those of the probes on a volume without limits.
 func TestDemand(t *testing.T) {
 	base := builtinProfile(t, Default).Workload
 	with := func(change func(*Workload)) Demand {
@@ -37,20 +38,21 @@ func TestDemand(t *testing.T) {
 		{"filtered consumers", with(filtered).WriteIOPS, 400, 500},
 		{"unfiltered consumers", with(func(w *Workload) { filtered(w); w.Fanout = 1383 }).WriteIOPS, 41_500, 41_600},
 		{"no consumers", with(func(w *Workload) { w.Consumers = 0 }).WriteIOPS, 1, 20},
-		{"sync always", with(func(w *Workload) { w.Sync = "always" }).WriteIOPS, 1400, 2200},
+		{"sync always", with(func(w *Workload) { w.Sync = "always" }).WriteIOPS, 4200, 7000},
 		{"one replica", with(func(w *Workload) { w.Replicas = 1 }).Throughput / plain.Throughput, 0.45, 0.55},
-		{"work queue", with(func(w *Workload) { w.Stream.Retention = RetentionWorkQueue }).Throughput / plain.Throughput, 1.4, 1.6},
-		{"interest", with(func(w *Workload) { w.Stream.Retention = RetentionInterest }).Throughput / plain.Throughput, 1.4, 1.6},
+		{"restart reads", with(func(w *Workload) { w.Streams, w.Consumers = 100, 0 }).RestartReads, 950, 1150},
+		{"restart writes", with(func(w *Workload) { w.Streams, w.Consumers = 2, 200 }).RestartWrites, 1300, 1600},
+		{"restart bytes", with(func(w *Workload) { w.Streams, w.Consumers = 100, 0 }).RestartBytes, 75e6, 90e6},
 		{"watcher IOPS", watched.WriteIOPS, 0, 5},
-		{"watcher election IOPS", watched.ElectionIOPS, 1, 2},
+		{"watcher election writes", watched.ElectionWrites, 4, 8},
 		{"async", single(Workload{Rate: 2000, Sync: "always", Stream: StreamConfig{PersistMode: PersistAsync}}).WriteIOPS, 1, 10},
 		{"erase fsyncs", erasing.Fsyncs, 165, 175},
 		{"erase throughput", erasing.MeanThroughput, 5.9e6, 6.7e6},
 		{"synced removals", single(Workload{Rate: 100, Consumers: 1, Sync: "always", Stream: StreamConfig{Retention: RetentionWorkQueue}}).Fsyncs, 200, 230},
 		{"200 staged batches", single(Workload{Rate: 2000, AtomicBatch: 10}).Fsyncs, 990, 1010},
 		{"200 synced batches", single(Workload{Rate: 2000, AtomicBatch: 10, Sync: "always"}).Fsyncs, 1190, 1210},
-		{"fsync latency", Workload{Rate: 2324, Streams: 1, Replicas: 1, Sync: "always"}.MaxFsyncLatency(), 0.42e-3, 0.44e-3},
-		{"a short sync interval has no burst", with(func(w *Workload) { w.SyncInterval = Duration(time.Second) }).Throughput, 2.2e6, 2.3e6},
+		{"serial fsyncs", Workload{Rate: 2324, Streams: 1, Replicas: 1, Sync: "always"}.SerialFsyncs(), 2324, 2324},
+		{"a short sync interval has no burst", with(func(w *Workload) { w.SyncInterval = Duration(time.Second) }).Throughput, 4e6, 5e6},
 		{"space for 61 GiB", with(func(w *Workload) { w.Stored = 61 << 30 }).Space, 80 << 30, 85 << 30},
 		{"space for many small streams", with(func(w *Workload) { w.Streams, w.Stored = 33_931, 24<<30 }).Space, 32 << 30, 70 << 30},
 	} {
@@ -60,7 +62,6 @@ func TestDemand(t *testing.T) {
 	}
 }
 
-// Demand must be monotonic, because plan finds the sustainable rate by bisection.
 func TestDemandGrowsWithRate(t *testing.T) {
 	for _, w := range []Workload{{}, {Replicas: 1, Sync: "always"}, {Sync: "always"}, {Sync: "always", FsyncPerMessage: true}, {Stream: StreamConfig{MaxMsgsPerSubject: 1}}, {Replicas: 1, AtomicBatch: 10}} {
 		w.MessageSize, w.Streams, w.Consumers = 1024, 500, 900

@@ -17,9 +17,9 @@ func builtinProfile(t *testing.T, name string) *Profile {
 	return mustParseProfile(t, string(source.Text))
 }
 
-// embeddedProfiles returns the built-in profiles and that of plan.
+// embeddedProfiles returns the built-in profiles.
 func embeddedProfiles(t *testing.T) (all []*Profile) {
-	for _, name := range append(Names(), planName) {
+	for _, name := range Names() {
 		all = append(all, builtinProfile(t, name))
 	}
 	return all

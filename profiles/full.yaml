@@ -1,6 +1,6 @@
 # The steps and thresholds of raft, and each operation on its own.
 name: full
-version: 2
+version: 3
 description: >-
   The steps and thresholds of raft with 2 minutes of the workload, and in addition large
   state files, restarts after a kill, encrypted and compressed stores, and a failover in a

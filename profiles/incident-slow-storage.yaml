@@ -1,6 +1,6 @@
 # Reproduces an outage on slow storage.
 name: incident-slow-storage
-version: 2
+version: 3
 description: >-
   Checks whether the volume would have sustained a real outage: about 1,900 Raft groups
   behind an I/O semaphore of 4 to 16, 4 encrypted streams with many blocks, and 43

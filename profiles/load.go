@@ -34,20 +34,7 @@ func Names() []string {
 		files[i] = strings.TrimSuffix(f, extension)
 	}
 	slices.Sort(files)
-	return slices.DeleteFunc(files, func(name string) bool { return name == planName })
-}
-
-// planName is the name of the embedded profile that ForPlan returns.
-const planName = "plan"
-
-// ForPlan returns the profile that the plan command uses by default. It is not in Names,
-// and Load does not find it.
-func ForPlan() (*Profile, error) {
-	source, err := readEmbedded(planName)
-	if err != nil {
-		return nil, err
-	}
-	return source.Parse()
+	return files
 }
 
 // readEmbedded returns the text of the named YAML file in this directory.

@@ -133,7 +133,6 @@ func TestLoadErrors(t *testing.T) {
 	for _, tc := range []struct{ name, path, want string }{
 		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built-in profiles: full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
 		{"unknown name", "gold", `(built-in profiles: full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
-		{"plan profile", "plan", `profile "plan" is neither built in nor a file`},
 		{"no name", "", `profile "" is neither built in nor a file`},
 		{"no such file", filepath.Join(dir, "none.yaml"), "neither built in nor a file"},
 		{"directory", dir, "is a directory; specify a file"},

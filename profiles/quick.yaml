@@ -1,6 +1,6 @@
 # The steps of raft, shortened.
 name: quick
-version: 2
+version: 3
 description: >-
   A screening test of 30 s: the steps and thresholds of raft, with 8 s of the workload. It
   runs a cluster only with sync always, and can miss writeback and infrequent stalls.
@@ -13,7 +13,7 @@ steps:
      set: {concurrency: 1, pattern: append, size: 2300B, writes-per-second: 200}}
   - {name: dir-sync, probe: dir-sync, duration: 100ms}
   - {name: write-iops, probe: write-iops, duration: 400ms, warmup: 150ms, rounds: 3}
-  - {name: fsync-sequential, probe: fsync, duration: 500ms, rounds: 3,
+  - {name: fsync-sequential, probe: fsync, duration: 500ms, warmup: 250ms, rounds: 3,
      set: {pattern: sequential, size: 1MiB}}
   - {name: last-checksum, probe: last-checksum, duration: 3s,
      set: {block-size: 2MiB, cipher: chacha, concurrency: 1}}

@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 2
+version: 3
 description: >-
   Runs 4 replicated streams at 1,000 msg/s with 43 consumers for 40 s, then an election
   storm and a restart under that load, and a real three-server cluster. It fails on what
@@ -124,12 +124,12 @@ thresholds:
       Every publish is slow, because with sync_interval: always each message waits for fsync
       on a majority of servers. etcd, which works the same way, requires 10 ms even at p99.
       This alone fails a volume with 15 ms flushes under a light workload.
-  - fail: block_write.p99 < 100ms
+  - fail: block_write.p99 < 250ms
     when: sync=always
     why: >-
       Publishers wait for acks and replicas lag, because every message waits for fsync.
-      Where this p99 was 295 ms, a real cluster's acks took up to 2.5 s, and where it was
-      129 ms, up to 0.6 s (one run each).
+      Where this p99 was about 300 ms or more, the acks of real clusters took over 2 s (two
+      volumes, one run each).
   - fail: publish_rate > 1x
     when: sync=always
     why: >-
@@ -150,13 +150,19 @@ thresholds:
   - warn: write_throughput > 3.5x
     why: >-
       Publishers pause for a second or more when the kernel writes back dirty pages. At this
-      headroom, 30 s of buffered writes take just under 2 s. This alone warns of a volume
-      of 30 MB/s; publishers of a real cluster waited up to 1.9 s at 3.6× (one run).
+      multiple, 30 s of buffered writes take just under 2 s. This alone warns of a volume
+      of 30 MB/s; publishers of a real cluster waited up to 1.9 s at 3.6x (one run).
   - warn: block_write.max < 2s
     why: >-
       A stalled write blocks its stream, so publishers risk timeouts. A real cluster on 30
       MB/s stalled for 3.8 s. It only warns, because the maximum of one run varies twofold
       or more.
+  - warn: block_write.p99 < 125ms
+    when: sync=always
+    why: >-
+      Messages queue for fsyncs, so a little more load makes acks slow. This is half of the
+      bound for a failure. Near it, the acks of real clusters took up to 0.6 s (two volumes,
+      four runs).
   - warn: restart.max < 5s
     why: >-
       Slow restarts extend the time in which streams have no spare replica. This alone warns of a

@@ -11,13 +11,12 @@ import (
 
 // published are the hashes of the versions of the built-in profiles. A released one must not change.
 var published = map[string]string{
-	"full/2":                  "4d5541871ae7bd23",
-	"incident-catchup/2":      "6af9a8e5e05f258d",
-	"incident-slow-storage/2": "b4a05c18608a62aa",
-	"plan/2":                  "29f58b19f740bb5d",
-	"quick/2":                 "e59ef9a0c162c358",
-	"raft/2":                  "6a23223be60fb074",
-	"soak/2":                  "d1a0c90c2c36793f",
+	"full/3":                  "03945fdfdc0c0c62",
+	"incident-catchup/3":      "ea188244e15be275",
+	"incident-slow-storage/3": "0a9d1cdbac3cbb48",
+	"quick/3":                 "61328c2e587c5a8d",
+	"raft/3":                  "9adaf610cfd5143e",
+	"soak/3":                  "a3ec45461847c331",
 }
 
 // ID returns the name and version, such as raft/1, and notes any changes.

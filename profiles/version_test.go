@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A published version such as raft/2 never changes.
+// A published version such as raft/3 never changes.
 func TestPublishedVersions(t *testing.T) {
 	for _, p := range embeddedProfiles(t) {
 		name := p.Name
@@ -25,11 +25,11 @@ func TestPublishedVersions(t *testing.T) {
 
 // Load accepts the ID that a report prints.
 func TestLoadVersion(t *testing.T) {
-	if p, err := Load("raft/2"); err != nil || p.ID() != "raft/2" {
-		t.Errorf("Load(raft/2) = %v, %v, want ID raft/2", p, err)
+	if p, err := Load("raft/3"); err != nil || p.ID() != "raft/3" {
+		t.Errorf("Load(raft/3) = %v, %v, want ID raft/3", p, err)
 	}
-	if _, err := Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/2") {
-		t.Errorf("Load(raft/999) = %v, want an error that names raft/2", err)
+	if _, err := Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/3") {
+		t.Errorf("Load(raft/999) = %v, want an error that names raft/3", err)
 	}
 	if _, err := Load("raft/mine.yaml"); err == nil || !strings.Contains(err.Error(), "neither built in nor a file") {
 		t.Errorf("Load(raft/mine.yaml) = %v, want a not-found error", err)
@@ -99,11 +99,11 @@ func TestCopiedProfile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct{ old, new, want string }{
-		"unchanged":             {"", "", "raft/2"},
-		"new description":       {"description: >-", "description: >-\n  Ours.", "raft/2"},
-		"new workload":          {"streams: 4", "streams: 5", "raft/2 with changes"},
-		"new name, unversioned": {"name: raft\nversion: 2", "name: ours", "ours"},
-		"new name, versioned":   {"name: raft", "name: ours", "ours/2"},
+		"unchanged":             {"", "", "raft/3"},
+		"new description":       {"description: >-", "description: >-\n  Ours.", "raft/3"},
+		"new workload":          {"streams: 4", "streams: 5", "raft/3 with changes"},
+		"new name, unversioned": {"name: raft\nversion: 3", "name: ours", "ours"},
+		"new name, versioned":   {"name: raft", "name: ours", "ours/3"},
 	} {
 		path := filepath.Join(t.TempDir(), "mine.yaml")
 		if err := os.WriteFile(path, []byte(strings.Replace(string(text), tc.old, tc.new, 1)), 0o600); err != nil {

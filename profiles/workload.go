@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -167,6 +168,14 @@ func (w Workload) SyncPeriod() time.Duration {
 	return cmp.Or(time.Duration(w.SyncInterval), DefaultSyncInterval)
 }
 
+// SyncText returns the value of sync_interval, such as 2m or always.
+func (w Workload) SyncText() string {
+	if w.Sync == "always" {
+		return w.Sync
+	}
+	return Duration(w.SyncPeriod()).String()
+}
+
 // RaftGroups returns the number of Raft groups on the server. The default is the meta group plus
 // one per replicated stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go).
 // In a cluster of more than three servers, each has fewer.
@@ -178,6 +187,25 @@ func (w Workload) RaftGroups() int {
 		return cmp.Or(w.Groups, 1+w.Streams)
 	}
 	return cmp.Or(w.Groups, 1+w.Streams+w.Consumers)
+}
+
+// Scaled returns the whole workload grown or shrunk by factor: its rate, streams, consumers, keys,
+// publishers and stored bytes. The rate has three significant digits, and no count falls to 0.
+func (w Workload) Scaled(factor float64) Workload {
+	count := func(n int) int { return max(min(n, 1), int(math.Round(float64(n)*factor))) }
+	rate, _ := strconv.ParseFloat(strconv.FormatFloat(w.Rate*factor, 'g', 3, 64), 64) // cannot fail
+	if factor != 1 {
+		w.Rate, w.EraseRate = rate, min(rate, w.EraseRate*factor)
+	}
+	w.Streams, w.Consumers, w.Keys, w.Publishers = count(w.Streams), count(w.Consumers), count(w.EffectiveKeys()), count(w.Publishers)
+	w.Fanout = min(w.Fanout, float64(w.Consumers))
+	if w.Groups > 0 && w.Replicated() {
+		w.Groups = max(count(w.Groups), w.Streams)
+	}
+	if w.Stored > 0 {
+		w.Stored = max(w.MessageSize, measure.Size(float64(w.Stored)*factor))
+	}
+	return w
 }
 
 // EffectiveFanout returns the number of consumers that receive each message.

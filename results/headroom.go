@@ -7,13 +7,19 @@ import (
 // Resource is something that a workload consumes and a volume provides.
 type Resource string
 
-// The resources that headroom is computed for.
+// The resources that headroom is computed for. Each has the ID of its metric as its name, except Space.
 const (
-	WriteIOPS  Resource = "write_iops"
-	Throughput Resource = "write_throughput"
-	// SyncedMessages is the rate at which messages can be stored if each waits for an fsync.
-	SyncedMessages Resource = "fsync"
-	Space          Resource = "space"
+	WriteIOPS  Resource = measure.WriteIOPS
+	Throughput Resource = measure.WriteThroughput
+	// SyncedMessages is the rate at which real servers store messages if each waits for an fsync.
+	SyncedMessages Resource = measure.PublishRate
+	// WriteLatency is a percentile of block writes, which queue for fsyncs with sync always.
+	WriteLatency Resource = measure.BlockWrite
+	// These are times that grow with the number of Raft groups, or with the stored bytes.
+	ElectionTime Resource = measure.Election
+	RestartTime  Resource = measure.Restart
+	RecoveryTime Resource = measure.CrashRecovery
+	Space        Resource = "space"
 )
 
 // Demand is the I/O that a workload needs on a volume, as a run of it measured. Rates are per second
@@ -33,45 +39,22 @@ type Demand struct {
 	LimitedBy string  `json:"limited_by,omitempty"`
 }
 
-// Headroom is a volume's measured capacity for one resource over the workload's demand.
+// Headroom is the factor by which a whole workload can grow before one resource misses a threshold.
 type Headroom struct {
-	Ratio    float64      `json:"ratio"` // Measured / Required
-	Resource Resource     `json:"resource"`
+	// Ratio is Measured / Required, or the inverse for a time; a plan corrects it by its trials. Below 1
+	// the verdict is WARN or FAIL.
+	Ratio    float64  `json:"ratio"`
+	Resource Resource `json:"resource"`
+	// Required is the value that the volume needs to pass: a minimum, or for a time a maximum.
 	Required float64      `json:"required"`
 	Measured float64      `json:"measured"`
 	Unit     measure.Unit `json:"unit"`
-	// AtLeast reports that Measured and Ratio are lower bounds, because the CPUs limited the load.
+	// AtLeast reports that Measured is a lower bound: the CPUs limited a rate, or an operation timed out.
 	AtLeast bool `json:"at_least,omitempty"`
-	// FailBelow and WarnBelow are the thresholds as ratios; 0 if the profile has none.
-	FailBelow float64 `json:"fail_below,omitempty"`
-	WarnBelow float64 `json:"warn_below,omitempty"`
-	Status    Status  `json:"status"` // the outcome of those thresholds
+	// Limit is the factor at which the verdict becomes FAIL; 0 if the resource can only warn.
+	Limit  float64 `json:"limit_ratio,omitempty"`
+	Status Status  `json:"status"` // the outcome of the resource's thresholds
 }
 
-// Plan marks a run as a capacity plan.
-type Plan struct {
-	// Reserve is the free space to leave on the volume, in bytes.
-	Reserve int64 `json:"reserve_bytes,omitempty"`
-}
-
-// Capacity is how far a workload can grow on a volume. A limit is 0 if
-// the run lacks the measurement for it.
-type Capacity struct {
-	// Rate is the msg/s above which check warns of a shortage of Bottleneck, if the whole workload grows.
-	// RecommendedRate leaves a reserve of 30%.
-	Rate            float64  `json:"sustainable_rate"`
-	RecommendedRate float64  `json:"recommended_rate"`
-	Bottleneck      Resource `json:"bottleneck"`
-	// Consumers is the number of consumers for which the IOPS suffice, each as active as measured.
-	Consumers float64 `json:"max_active_consumers"`
-	// RaftGroups is the number of groups that can vote within an election timeout, extrapolated.
-	RaftGroups float64 `json:"max_raft_groups"`
-	// Stored is in bytes. StoredBySpace reports that the volume's size limits it, not crash recovery.
-	Stored        float64 `json:"max_stored"`
-	StoredBySpace bool    `json:"max_stored_by_space"`
-	// The times are in seconds, and extrapolated to StoredBasis bytes: those of the workload, or
-	// else 100 GiB. Catchup is a lower bound, since it counts only the volume's spare throughput.
-	StoredBasis   float64 `json:"stored"`
-	CrashRecovery float64 `json:"crash_recovery_seconds"`
-	Catchup       float64 `json:"catchup_seconds"`
-}
+// IsTime reports whether the resource is a time, of which less is better.
+func (h Headroom) IsTime() bool { return h.Unit == measure.Seconds }

@@ -2,6 +2,7 @@ package results
 
 import (
 	"fmt"
+	"slices"
 
 	"storebench/results/measure"
 )
@@ -9,8 +10,18 @@ import (
 // checkSize rejects a run that is larger than any storebench produces. Evaluating and rendering
 // take linear, and in places quadratic, time.
 func (run *Run) checkSize() error {
+	var trials []Trial
+	if run.Plan != nil {
+		trials = run.Plan.Trials
+	}
+	all := Run{Steps: slices.Clone(run.Steps), Incidents: slices.Clone(run.Incidents)}
+	thresholds := len(run.Profile.Thresholds)
+	for _, t := range trials {
+		all.Steps, all.Incidents = append(all.Steps, t.Steps...), append(all.Incidents, t.Incidents...)
+		thresholds += len(t.Thresholds)
+	}
 	measurements, rounds := 0, 0
-	for _, m := range run.Measurements() {
+	for _, m := range all.Measurements() {
 		measurements++
 		rounds += len(m.Rounds)
 	}
@@ -24,17 +35,18 @@ func (run *Run) checkSize() error {
 			cells += n
 		}
 	}
-	findings := measurements * len(run.Profile.Thresholds) * max(1, len(run.Semaphore.Evaluated))
+	findings := measurements * thresholds * max(1, len(run.Semaphore.Evaluated))
 	for _, limit := range []struct {
 		what   string
 		n, max int
 	}{
-		{"steps", len(run.Steps), 2000},
+		{"trials", len(trials), 100},
+		{"steps", len(all.Steps), 2000},
 		{"measurements", measurements, 10_000},
 		{"rounds", rounds, 500_000},
-		{"thresholds", len(run.Profile.Thresholds), 1000},
-		{"threshold evaluations", findings, 200_000},
-		{"incidents", len(run.Incidents), 10_000},
+		{"thresholds", thresholds, 1000},
+		{"threshold evaluations", findings, 400_000},
+		{"incidents", len(all.Incidents), 10_000},
 		{"notes", len(run.Notes), 10_000},
 		{"benchmark cells", cells, maxCells},
 	} {

@@ -74,9 +74,10 @@ const (
 	FileSyncTooFast   ReasonCode = "file-sync-too-fast"   // as fast as a system call alone
 	DirSyncTooFast    ReasonCode = "dir-sync-too-fast"    // far faster than the fdatasync of a file
 	SustainedSlowdown ReasonCode = "sustained-slowdown"
-	PartialStream     ReasonCode = "partial-stream"   // not even one stream that waits for fsync ran at its full rate
-	TooLittleSpace    ReasonCode = "too-little-space" // the workload needs more than is free
-	VolumeTooSmall    ReasonCode = "volume-too-small" // the workload needs more than the whole volume
+	PartialStream     ReasonCode = "partial-stream"    // not even one stream that waits for fsync ran at its full rate
+	TooLittleSpace    ReasonCode = "too-little-space"  // the workload needs more than is free
+	VolumeTooSmall    ReasonCode = "volume-too-small"  // the workload needs more than the whole volume
+	NoLoadConfirmed   ReasonCode = "no-load-confirmed" // no full-length trial of a plan passed
 )
 
 // The reasons of the findings for incidents.
@@ -163,8 +164,8 @@ type Verdict struct {
 	NoopSyncTested bool `json:"noop_fsync_tested"`
 	// Demand is nil if no step ran the workload, or the volume hung.
 	Demand *Demand `json:"demand,omitempty"`
-	// Headroom is that of the scarcest resource. It is nil if a resource was not measured, unless
-	// another is already short. Resources has all that were measured, the scarcest first.
+	// Headroom is that of the scarcest resource. Unless that is already short, it is nil if a
+	// resource was not measured or the workload missed a threshold. Resources has all that were measured, the scarcest first.
 	Headroom  *Headroom  `json:"headroom,omitempty"`
 	Resources []Headroom `json:"resources,omitempty"`
 	Findings  []Finding  `json:"findings"`
@@ -175,7 +176,7 @@ type Verdict struct {
 	Skipped []string `json:"skipped,omitempty"`
 	// OtherMetrics are the titled metrics without a threshold, other than those of the latency table.
 	OtherMetrics []MetricValue `json:"other_metrics,omitempty"`
-	// Capacity is set for a plan that measured every resource.
+	// Capacity is set for a plan.
 	Capacity *Capacity `json:"capacity,omitempty"`
 	// FirstTouch lists the measurements whose first round was slower. It does not affect the
 	// status.

@@ -138,7 +138,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if f.maxDuration < 0 || f.maxDuration > 0 && f.maxDuration < 3*time.Second {
 		return nil, usagef("--duration %v: expected at least 3s", f.maxDuration)
 	}
-	profile, err := f.loadProfile(cmd)
+	profile, err := loadProfile(cmd.Context(), f.profile)
 	if err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}

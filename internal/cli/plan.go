@@ -8,13 +8,14 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/nats/natsfs"
+	"storebench/results/capacity"
 	"storebench/results/render"
 )
 
 // planFlags are the flags of plan.
 type planFlags struct {
 	checkFlags
-	requirements bool
+	requirements, compareSync bool
 }
 
 func newPlan() *cobra.Command {
@@ -22,14 +23,17 @@ func newPlan() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan [DIR]",
 		Short: "Report the capacity of a volume, or the disk that a workload needs",
-		Long: `Write a capacity report for the volume of DIR: the message rate that it
-sustains, the recommended operating point and the bottleneck; latency by message
-rate; limits for consumers, Raft groups and stored bytes; and recovery times.
+		Long: `Write a capacity report for the volume of DIR: the recommended load, the limit
+at which check fails, the bottleneck, and the cost of sync_interval: always.
+
+plan checks the workload, and then runs it at other sizes: its rate, streams,
+consumers and stored bytes grow together. Short trials find the limit, and a
+full-length one confirms the recommended load.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
-1 KiB, 4 streams (R3) and 43 consumers. A run takes about two minutes;
---duration makes the rounds longer or shorter.
+1 KiB, 4 streams (R3) and 43 consumers. A run takes about five minutes, and at
+most 20 on a slow volume.
 
 With --requirements and no DIR, print the IOPS, throughput and space that the
 workload needs, and the cloud volume types that provide them. Nothing is
@@ -54,8 +58,8 @@ Guide: docs/capacity-planning.md`,
 	f.addSharedFlags(cmd)
 	rejectFlags(cmd, "not supported by plan; use storebench check", "baseline", "fail-on-regression")
 	flags := cmd.Flags()
-	f.profile, flags.Lookup("profile").DefValue = "", "" // selects profiles.ForPlan
-	flags.Lookup("profile").Usage += " (default: the steps and workload of raft, extended for planning)"
+	flags.Lookup("duration").Usage = "total run `TIME`, such as 15m, to which the check and the trials are scaled (default: about 5m)"
+	flags.BoolVar(&f.compareSync, "compare-sync", true, "also run the workload with other values of sync_interval; --compare-sync=false saves a third of the time")
 	flags.BoolVar(&f.requirements, "requirements", false, "print the IOPS, throughput and space that the workload needs, without measuring a volume")
 	return cmd
 }
@@ -74,13 +78,13 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	req.Mode = engine.Capacity{}
+	req.Mode = engine.Capacity{CompareSync: f.compareSync}
 	return runAndReport(cmd, *req, &f.out)
 }
 
 // printRequirements implements --requirements: it prints the disk that the workload needs.
 func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
-	for _, name := range []string{"probe", "skip", "set", "concurrency", "threshold", "duration"} {
+	for _, name := range []string{"probe", "skip", "set", "concurrency", "threshold", "duration", "compare-sync"} {
 		if cmd.Flags().Changed(name) {
 			return usagef("--%s: --requirements measures nothing", name)
 		}
@@ -88,16 +92,29 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return usagef("--requirements measures nothing: remove %s, or remove --requirements for a report on that volume", args[0])
 	}
-	profile, err := f.loadProfile(cmd)
+	profile, err := loadProfile(cmd.Context(), f.profile)
 	if err != nil {
 		return err
 	}
-	if err := f.applyWorkload(cmd, &engine.Request{Options: engine.Options{Profile: profile, CPUs: runtime.NumCPU()}}); err != nil {
+	req := engine.Request{Options: engine.Options{Profile: profile, CPUs: runtime.NumCPU()}}
+	if err := f.applyWorkload(cmd, &req); err != nil {
 		return err
 	}
 	if err := profile.Validate(); err != nil {
 		return asUsage(err)
 	}
+	if req.Reserve, err = parseReserve(f.minFree); err != nil {
+		return err
+	}
+	needs, err := engine.MinimumNeeds(req)
+	if err != nil {
+		return asUsage(err)
+	}
+	scratch, err := capacity.ScratchSize(needs.Volume.Bytes, needs.Volume.Files, req.Reserve.Bytes, req.Reserve.Fraction)
+	if err != nil {
+		return asUsage(err)
+	}
+	requirements := render.NewRequirements(profile, scratch)
 	if f.out.formats = pageFormats; f.out.summary {
 		f.out.summary, f.out.specs = false, append(f.out.specs, "json")
 	}
@@ -105,6 +122,6 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return f.out.write(cmd.Context(), cmd.OutOrStdout(), func(format render.Format, w io.Writer) error {
-		return render.NewRequirements(profile.Workload).Write(w, format.Name)
+		return requirements.Write(w, format.Name)
 	})
 }

@@ -110,15 +110,6 @@ func readSource(ctx context.Context, name string) (profiles.Source, error) {
 	return worker.CallOnFile(ctx, name, readProfile, profiles.Read)
 }
 
-// loadProfile returns the profile that --profile names. Only plan leaves the flag empty by
-// default, which selects its own profile.
-func (f *checkFlags) loadProfile(cmd *cobra.Command) (*profiles.Profile, error) {
-	if f.profile == "" && !cmd.Flags().Changed("profile") {
-		return profiles.ForPlan()
-	}
-	return loadProfile(cmd.Context(), f.profile)
-}
-
 // loadProfile parses a built-in profile or a profile file. An invalid one is a usage error.
 func loadProfile(ctx context.Context, name string) (*profiles.Profile, error) {
 	source, err := readSource(ctx, name)

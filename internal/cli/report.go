@@ -38,10 +38,9 @@ Output formats and threshold syntax: docs/configuration.md`,
 			if err != nil {
 				return err
 			}
-			if run.Profile.Thresholds, err = engine.WithThresholds(run.Profile.Thresholds, thresholds, run.Steps); err != nil {
+			if err := engine.ApplyThresholds(run, thresholds); err != nil {
 				return err
 			}
-			run.Profile.Changed = run.Profile.Changed || len(thresholds) > 0
 			if err := out.prepare(cmd.Context()); err != nil {
 				return err
 			}

@@ -9,20 +9,25 @@ import (
 )
 
 // Prepare implements runner.Driver.
-func (*profileDriver) Prepare(r *runner.Runner) { shrinkToFit(r, r.Steps, r.Space()) }
+func (*profileDriver) Prepare(r *runner.Runner) {
+	for _, note := range shrinkToFit(r, r.Steps, r.Space()) {
+		r.Note("%s", note)
+	}
+}
 
-// shrinkToFit shrinks the steps that adapt to the available space, memory, CPUs and time, and notes how.
-func shrinkToFit(r *runner.Runner, steps []*runner.Step, space runner.Space) {
+// shrinkToFit shrinks the steps that adapt to the available space, memory, CPUs and time, and returns how.
+func shrinkToFit(r *runner.Runner, steps []*runner.Step, space runner.Space) (notes []string) {
 	limits := probes.Limits{
 		Volume: space.Usable, Memory: runner.FreeMemory(), CPUs: availableCPUs(r.Result().Host), Time: timePerClusterRound(r),
 		ServersInMemory: space.ServersInMemory, Thin: space.Thin,
 	}
 	for _, s := range steps {
 		if change := probes.Fit(s.Instance, limits); change != "" {
-			r.Note("%s: %s", s.Title(), change)
+			notes = append(notes, s.Title()+": "+change)
 		}
 		s.Describe()
 	}
+	return notes
 }
 
 // availableCPUs returns the number of CPUs that the run may use, which a quota can make fractional.

@@ -16,7 +16,7 @@ func TestFit(t *testing.T) {
 		must(t, err)
 		before := r.Space().Needed
 		if _, ok := driver.(*checkDriver); ok {
-			shrinkToFit(r, r.Steps, runner.Space{Usable: usable, Needed: before})
+			r.Result().Notes = shrinkToFit(r, r.Steps, runner.Space{Usable: usable, Needed: before})
 		} else {
 			driver.Prepare(r) // on a volume without free space
 			if after := r.Space().Needed; after != before {

@@ -36,6 +36,10 @@ type Request struct {
 	Host            results.Host
 	Notes           []string // caveats known before the run
 	SemaphoreSource string   // where Semaphores came from, such as "--io-semaphore"
+
+	// ApplyCriteria keeps its input, from which a plan derives the thresholds of other workloads.
+	unresolved *profiles.Profile
+	criteria   Criteria
 }
 
 // Options are the part of a Request that determines the steps.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,6 +27,7 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	if err := ApplyWorkload(&profile.Workload, c.Workload); err != nil {
 		return err
 	}
+	req.unresolved, req.criteria = new(*profile), c
 	if profile.Thresholds, err = applicableThresholds(req.Options); err != nil {
 		return err
 	}
@@ -55,15 +57,33 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 	return err
 }
 
-// WithThresholds applies the values of --threshold to the thresholds of a run with the given steps.
-func WithThresholds(thresholds []profiles.Threshold, overrides []string, steps []results.Step) ([]profiles.Threshold, error) {
+// forWorkload returns the options that the same flags would give a check of w.
+func (req Request) forWorkload(w profiles.Workload) (Options, error) {
+	req.Profile, req.Original, req.Notes = new(*cmp.Or(req.unresolved, req.Profile)), nil, nil
+	req.Profile.Workload, req.criteria.Workload = w, nil
+	req.Set = slices.DeleteFunc(slices.Clone(req.Set), func(o Override) bool { return o.Probe == "" && o.Parameter == "sync" }) // w has it
+	err := req.ApplyCriteria(req.criteria)
+	return req.Options, err
+}
+
+// ApplyThresholds applies the values of --threshold to a saved run, and to the trials of a plan.
+func ApplyThresholds(run *results.Run, overrides []string) (err error) {
 	var measured []measure.Metric
-	for _, s := range steps {
+	for _, s := range run.Steps {
 		if !s.Informative {
 			measured = append(measured, s.Metrics...)
 		}
 	}
-	return overrideThresholds(thresholds, overrides, measured)
+	run.Profile.Changed = run.Profile.Changed || len(overrides) > 0
+	if run.Profile.Thresholds, err = overrideThresholds(run.Profile.Thresholds, overrides, measured); err != nil || run.Plan == nil {
+		return err
+	}
+	for i, t := range run.Plan.Trials {
+		if run.Plan.Trials[i].Thresholds, err = overrideThresholds(t.Thresholds, overrides, measured); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // overrideThresholds applies the values of --threshold, which replace or add to thresholds.

@@ -21,16 +21,12 @@ func mustParseThreshold(t *testing.T, text string) profiles.Threshold {
 	return threshold
 }
 
-// embeddedProfiles returns the built-in profiles and that of plan, with their conditions unresolved.
-func embeddedProfiles(t *testing.T) []*profiles.Profile {
+// embeddedProfiles returns the built-in profiles, with their conditions unresolved.
+func embeddedProfiles(t *testing.T) (all []*profiles.Profile) {
 	t.Helper()
-	p, err := profiles.ForPlan()
-	must(t, err)
-	all := []*profiles.Profile{p}
 	for _, name := range profiles.Names() {
-		if p, err = profiles.Load(name); err != nil {
-			t.Fatal(err)
-		}
+		p, err := profiles.Load(name)
+		must(t, err)
 		all = append(all, p)
 	}
 	return all
@@ -148,10 +144,10 @@ func TestSupportedThresholds(t *testing.T) {
 	}
 }
 
-func TestWithThresholdsIgnoresInformativeSteps(t *testing.T) {
+func TestApplyThresholdsIgnoresInformativeSteps(t *testing.T) {
 	for _, informative := range []bool{false, true} {
 		steps := []results.Step{{Informative: informative, Metrics: []measure.Metric{{ID: measure.Fsync, Unit: measure.Seconds}}}}
-		if _, err := WithThresholds(nil, []string{"fsync.p99<1ms"}, steps); (err != nil) != informative {
+		if err := ApplyThresholds(&results.Run{Steps: steps}, []string{"fsync.p99<1ms"}); (err != nil) != informative {
 			t.Errorf("informative %v: error %v", informative, err)
 		}
 	}

@@ -13,9 +13,6 @@ import (
 func mustLoadProfile(t *testing.T, name string) *profiles.Profile {
 	t.Helper()
 	p, err := profiles.Load(name)
-	if name == "plan" {
-		p, err = profiles.ForPlan()
-	}
 	must(t, err)
 	p.Resolve()
 	return p

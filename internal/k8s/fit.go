@@ -9,14 +9,7 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/k8s/manifest"
-)
-
-// The space that a new file system does not offer to an unprivileged user, at the defaults of
-// mkfs.ext4 and mkfs.xfs: a fraction for reserved blocks (5%) and inode tables, and a journal.
-const (
-	overheadFraction = 0.08
-	journalBytes     = 64 << 20
-	bytesPerInode    = 16 << 10 // ext4
+	"storebench/results/capacity"
 )
 
 // CheckFit returns an error if req is invalid, or if it does not fit the claim or the memory limit
@@ -26,19 +19,11 @@ func CheckFit(job manifest.Job, req engine.Request) error {
 	if err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}
-	// As in the runner, the reserve is a size or else a fraction of the volume.
-	usable := 1 - overheadFraction
-	if req.Reserve.Bytes == 0 {
-		usable -= req.Reserve.Fraction
+	scratch, err := capacity.ScratchSize(needs.Volume.Bytes, needs.Volume.Files, req.Reserve.Bytes, req.Reserve.Fraction)
+	if err != nil {
+		return fmt.Errorf("after --: %w", err)
 	}
-	if usable <= 0 {
-		return errors.New("after --: --min-free leaves no space on a new volume")
-	}
-	scratch := max(float64(needs.Volume.Bytes+req.Reserve.Bytes+journalBytes), float64(needs.Volume.Files)*bytesPerInode) / usable
-	stored := req.Profile.Workload.Demand().Space
-	if stored > 0 {
-		stored = (stored + journalBytes) / (1 - overheadFraction)
-	}
+	stored := capacity.StoreSize(req.Profile.Workload)
 
 	var errs []error
 	if claim := roundUp(max(scratch, stored)); job.ClaimBytes < claim {

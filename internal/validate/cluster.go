@@ -5,75 +5,92 @@ package main
 import (
 	"context"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/natscluster"
 	"storebench/probes"
-	"storebench/results"
+	"storebench/profiles"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// clusterCase is a faulty volume and a workload without a message rate. The rates to test are
-// derived from a check of the volume.
+// clusterCase is a throttled volume, and a workload of which plan finds the recommended load and the limit.
 type clusterCase struct {
-	bottleneck results.Resource // the resource that the faults limit
 	faults     []string
 	workload   workload
 	syncAlways bool
-	// rate is the msg/s of the check, from whose headroom the two loads are scaled. It is near the limit.
-	rate int
 }
 
-// drawClusterCases returns n random cases that are limited by IOPS, throughput and fsync in turn.
-// The volumes are slow and the workloads light, so that two CPUs suffice.
+// drawClusterCases returns n random cases that are limited by IOPS, throughput and fsync in turn. The
+// kind changes after every three cases, and is a stream, a work queue or a KV bucket. The volumes are slow
+// and the workloads light, so that two CPUs suffice.
 func drawClusterCases(seed uint64, n int) (cells []clusterCase) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(low, high int) int { return low + random.IntN(high-low+1) }
 	for i := range n {
-		w := workload{streams: between(2, 4), size: 256 << between(0, 3)}
+		kinds := []string{profiles.KindStream, profiles.KindWorkQueue, profiles.KindKV}
+		c := clusterCase{workload: workload{kind: kinds[i/3%3], streams: between(2, 4), size: 256 << between(0, 3)}}
+		w := &c.workload
 		switch i % 3 {
-		case 0: // enough consumers for their state writes to follow the rate
-			iops := 10 * between(10, 20)
-			w.consumers = iops * between(35, 50) / 100
-			cells = append(cells, clusterCase{results.WriteIOPS, []string{fmt.Sprintf("iops %d", iops)}, w, false, iops / 3})
+		case 0: // each consumer writes its state 10 times per second
+			iops := 10 * between(20, 40)
+			c.faults, w.consumers = []string{fmt.Sprintf("iops %d", iops)}, iops*between(5, 9)/100
+			w.rate = float64(w.consumers * between(6, 10))
+			if w.watches() { // watchers write nothing
+				w.kind = profiles.KindStream
+			}
 		case 1:
-			megabytes := between(4, 10)
-			w.consumers, w.size = w.streams, 4<<10<<between(0, 2)
-			cells = append(cells, clusterCase{results.Throughput, []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, w, false, max(1, megabytes*30_000/w.size)})
-		default: // few publishers, since group commit lets many exceed the CPUs
-			micros := 500 * between(3, 6)
-			w.consumers, w.publishers = w.streams, w.streams*between(1, 2)
-			cells = append(cells, clusterCase{results.SyncedMessages, []string{fmt.Sprintf("flush %dus", micros)}, w, true, w.publishers * 35_000 / micros})
+			megabytes := between(8, 16)
+			w.consumers, w.size = w.streams, 8<<10<<between(0, 2)
+			c.faults, w.rate = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, float64(megabytes*between(40, 70)*1000/w.size)
+		default: // with flush latency alone, concurrent fsyncs scale beyond the CPUs
+			c.faults = []string{fmt.Sprintf("flush %dus", 500*between(2, 5)), fmt.Sprintf("iops %d", 50*between(8, 14))}
+			c.syncAlways = true
+			w.consumers, w.rate = w.streams, float64(w.streams*between(20, 40))
 		}
+		if w.watches() {
+			w.keys = w.streams * 100 * between(2, 5)
+		}
+		cells = append(cells, c)
 	}
 	return cells
 }
 
-func (c clusterCase) String() string {
+// flags returns the workload flags of the case.
+func (c clusterCase) flags() string {
 	w := c.workload
-	text := fmt.Sprintf("%s; %d streams, %d consumers, %v", strings.Join(c.faults, ", "), w.streams, w.consumers, measure.Size(w.size))
+	text := fmt.Sprintf("--kind %s --rate %g --size %v --streams %d --consumers %d", w.kind, w.rate, measure.Size(w.size), w.streams, w.consumers)
+	if w.keys > 0 {
+		text += fmt.Sprintf(" --keys %d", w.keys)
+	}
 	if c.syncAlways {
-		text += fmt.Sprintf(", sync always, %d publishers", w.publishers)
+		text += " --sync always"
 	}
 	return text
 }
 
-// The two loads of a case: a fraction of the rate at which check warns, and a multiple of the rate
-// at which it fails.
-const lowLoad, highLoad = 0.7, 1.5
+// spec returns the cluster that runs w, which is a multiple of the case's workload.
+func (c clusterCase) spec(w profiles.Workload) clusterSpec {
+	scaled := c.workload
+	scaled.rate, scaled.streams, scaled.consumers, scaled.keys = w.Rate, w.Streams, w.Consumers, w.Keys
+	return clusterSpec{workload: scaled, syncAlways: c.syncAlways}
+}
+
+const (
+	// overload is the multiple of the limit that a cluster should not sustain.
+	overload = 1.5
+	// missRepeats is how often a run with an unexpected outcome is repeated.
+	missRepeats = 2
+)
 
 // A cluster sustains a workload if no publish fails, no stream changes its leader, and it
 // meets these thresholds. Recovery is timed from a SIGKILL of the server that leads the
@@ -86,128 +103,118 @@ const (
 )
 
 func newClusterCmd(r *runner) *cobra.Command {
-	var duration time.Duration
+	var o clusterOptions
 	var seed uint64
 	var count int
-	cmd := r.command("cluster", "Compare the headroom from check with a real 3-node cluster (root; 5 min per case)",
+	cmd := r.command("cluster", "Compare the loads from plan with a real 3-node cluster (root; 10 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			cells := drawClusterCases(seed, count)
-			for i, c := range cells {
-				cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "sustains the low load, not the high one", func(ctx context.Context, t trial) (observation, error) {
-					return c.run(ctx, r, t, duration)
-				}})
+			const expected = "sustains the recommended load; sustains 1.5× the limit only without the throttle"
+			for i, c := range drawClusterCases(seed, count) {
+				name := fmt.Sprintf("%d: %s %s", i+1, strings.Join(c.faults, ", "), c.flags())
+				cases = append(cases, testCase{name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, o) }})
 			}
-			return append(cases, testCase{"control: no faults", "sustains both", func(ctx context.Context, t trial) (observation, error) {
-				return runControl(ctx, r, t, duration)
-			}}), nil
+			return cases, nil
 		})
-	cmd.Flags().DurationVar(&duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
-	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`; the model was calibrated with seed 0")
-	cmd.Flags().IntVar(&count, "cells", 12, "generate `N` cases")
+	cmd.Flags().DurationVar(&o.duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`; plan was calibrated with seed 0")
+	cmd.Flags().IntVar(&count, "cells", 9, "generate `N` cases")
+	cmd.Flags().StringVar(&o.save, "save", "", "save the result file of each plan in `DIR`")
 	return cmd
 }
 
-// run checks a volume at about the low load, and then runs a cluster at each load.
-func (c clusterCase) run(ctx context.Context, r *runner, t trial, duration time.Duration) (observation, error) {
-	w := c.workload
-	args := []string{"--streams", strconv.Itoa(w.streams), "--consumers", strconv.Itoa(w.consumers), "--size", strconv.Itoa(w.size), "--fail-fast=false"}
-	if c.syncAlways {
-		args = append(args, "--sync", "always", "--publishers", strconv.Itoa(w.publishers))
+// clusterOptions are the flags of the cluster experiment.
+type clusterOptions struct {
+	duration time.Duration
+	save     string
+}
+
+// run plans the capacity of a volume, and then runs one cluster at a time: at the recommended load, at a
+// multiple of the limit, and at that load again without the throttle. That control shows whether the
+// CPUs suffice, for which half of the time is enough.
+func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptions) (observation, error) {
+	run, err := r.measureVolume(ctx, t, faulty(c.faults...), "plan", strings.Fields(c.flags()+" --compare-sync=false")...)
+	if err == nil && o.save != "" {
+		err = saveResult(run, filepath.Join(o.save, strings.SplitN(t.name, "-", 2)[0]+".json.zst"))
 	}
-	run, err := r.check(ctx, t, faulty(c.faults...), append(args, "--rate", strconv.Itoa(c.rate))...)
 	if err != nil {
 		return observation{}, err
 	}
 	v := evaluate.Run(run)
-	if v.Headroom == nil {
-		return observation{}, fmt.Errorf("check measured no headroom: %s", describeVerdict(v.Status, v.Findings))
+	plan := v.Capacity
+	if plan.Recommended == nil || plan.LimitAtLeast {
+		return observation{}, fmt.Errorf("plan found no recommended load or no limit: %s", describeVerdict(v.Status, v.Findings))
 	}
-	warnRate, failRate := math.Inf(1), math.Inf(1)
-	var bottleneck results.Resource
-	for _, h := range v.Resources { // each demand of these workloads is proportional to the rate
-		saturation := float64(c.rate) * h.Ratio
-		warnRate = min(warnRate, saturation/max(h.WarnBelow, h.FailBelow))
-		if rate := saturation / h.FailBelow; rate < failRate {
-			failRate, bottleneck = rate, h.Resource
+	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %g msg/s (%s).",
+		run.Ended.Sub(run.Started).Seconds(), plan.Recommended.Rate, plan.Limit.Rate, plan.Bottleneck)}
+	for _, load := range []struct {
+		name      string
+		factor    float64
+		faults    []string
+		sustained bool
+		repeats   int
+		duration  time.Duration
+	}{
+		{"Recommended", plan.Recommended.Factor, c.faults, true, missRepeats, o.duration},
+		{"Overload", overload * plan.Limit.Factor, c.faults, false, missRepeats, o.duration},
+		{"Control", overload * plan.Limit.Factor, nil, true, 0, o.duration / 2},
+	} {
+		spec := c.spec(run.Profile.Workload.Scaled(load.factor))
+		for n, runs := 0, 1; n < runs; n++ {
+			result, err := r.observeCluster(ctx, t, spec, load.faults, load.duration)
+			if err != nil {
+				return seen, fmt.Errorf("%s %s: %w", seen.observed, load.name, err)
+			}
+			text := fmt.Sprintf("%s, %g msg/s: %s.", load.name, spec.workload.rate, result)
+			fmt.Fprintln(os.Stderr, text)
+			seen.observed += " " + text
+			if result.sustains() != load.sustained {
+				seen.correct, runs = false, 1+load.repeats
+			}
 		}
 	}
-	low, high := clusterSpec{workload: w, syncAlways: c.syncAlways}, clusterSpec{workload: w, syncAlways: c.syncAlways}
-	low.workload.rate, high.workload.rate = max(1, int(lowLoad*warnRate)), int(highLoad*failRate)
-	seen, err := r.observeClusters(ctx, t, c.faults, duration, low, high)
-	return observation{
-		observed: fmt.Sprintf("check at %v msg/s: %s, limited by %s. At %d msg/s: %s. At %d msg/s: %s.", run.Profile.Workload.Rate,
-			describeVerdict(v.Status, v.Findings), bottleneck, low.workload.rate, seen[0], high.workload.rate, seen[1]),
-		correct: seen[0].sustains() && !seen[1].sustains(),
-	}, err
-}
-
-// runControl runs clusters without faults, to confirm that the machine has the CPU for loads above
-// those of any case.
-func runControl(ctx context.Context, r *runner, t trial, duration time.Duration) (observation, error) {
-	seen, err := r.observeClusters(ctx, t, nil, duration,
-		clusterSpec{workload: workload{streams: 4, consumers: 100, rate: 300, size: 2 << 10}},
-		clusterSpec{workload: workload{streams: 4, consumers: 4, rate: 400, size: 4 << 10}})
-	return observation{fmt.Sprintf("100 consumers, 300 msg/s: %s. 400 msg/s of 4 KiB: %s.", seen[0], seen[1]), seen[0].sustains() && seen[1].sustains()}, err
-}
-
-// observeClusters runs the clusters, each on its own volumes. They run concurrently, except with
-// sync always: constant fsyncs on the simulated volumes of one cluster take most of a CPU.
-func (r *runner) observeClusters(ctx context.Context, t trial, faults []string, duration time.Duration, specs ...clusterSpec) ([]clusterResult, error) {
-	seen := make([]clusterResult, len(specs))
-	if _, err := r.natsServerPath(ctx); err != nil {
-		return seen, err
-	}
-	group, ctx := errgroup.WithContext(ctx)
-	if specs[0].syncAlways {
-		group.SetLimit(1)
-	}
-	for i, spec := range specs {
-		group.Go(func() (err error) {
-			own := trial{t.name, filepath.Join(t.dir, strconv.Itoa(i))}
-			if err = os.Mkdir(own.dir, 0o755); err == nil {
-				seen[i], err = r.observeCluster(ctx, own, spec, faults, duration)
-			}
-			return err
-		})
-	}
-	return seen, group.Wait()
+	return seen, nil
 }
 
 // clusterResult is how a cluster behaved under load and after a server was killed.
 type clusterResult struct {
-	loadStats     // until the kill, which immediately follows the first failed publish
+	loadStats     // until the kill, which immediately follows the first failed or late ack
 	leaderChanged bool
 	// The recovery times are 0 if it had not recovered within maxConsumerRecovery.
 	streamRecovery, consumerRecovery time.Duration
 }
 
-// sustains reports whether the cluster met all thresholds for the workload.
-func (b clusterResult) sustains() bool {
-	allAcked := b.acked > 0 && b.failed == 0
-	responsive := b.maxLatency < maxAckLatency && !b.leaderChanged
+// missed reports whether a publish failed or its ack was late.
+func (s loadStats) missed() bool { return s.failed > 0 || s.maxLatency >= maxAckLatency }
+
+// steady reports whether the cluster sustained the load before the kill.
+func (b clusterResult) steady() bool {
+	allAcked := b.acked > 0 && !b.missed()
 	delivered := float64(b.delivered) >= minDelivered*float64(b.acked)
-	recovered := b.streamRecovery > 0 && b.streamRecovery <= maxStreamRecovery && b.consumerRecovery > 0
-	keptUp := allAcked && responsive && delivered
-	return keptUp && recovered
+	return allAcked && delivered && !b.leaderChanged
 }
 
+// failedOver reports whether streams and consumers recovered from the kill in time.
+func (b clusterResult) failedOver() bool {
+	return b.streamRecovery > 0 && b.streamRecovery <= maxStreamRecovery && b.consumerRecovery > 0
+}
+
+// sustains reports whether the cluster met all thresholds for the workload.
+func (b clusterResult) sustains() bool { return b.steady() && b.failedOver() }
+
 func (b clusterResult) String() string {
-	text := "does not sustain"
-	if b.sustains() {
-		text = "sustains"
-	}
+	word := map[bool]string{true: "yes", false: "no"}
 	recovery := func(d time.Duration) string {
 		if d == 0 {
 			return "over " + maxConsumerRecovery.String()
 		}
 		return d.Round(100 * time.Millisecond).String()
 	}
-	text += fmt.Sprintf(" (%d of %d publishes failed, max ack %v, %.0f%% delivered, recovery %s and %s)", b.failed, b.acked+b.failed,
-		b.maxLatency.Round(10*time.Millisecond), min(100, 100*float64(b.delivered)/float64(max(1, b.acked))), recovery(b.streamRecovery), recovery(b.consumerRecovery))
+	steady := fmt.Sprintf("%d of %d publishes failed, max ack %v, %.0f%% delivered", b.failed, b.acked+b.failed,
+		b.maxLatency.Round(10*time.Millisecond), min(100, 100*float64(b.delivered)/float64(max(1, b.acked))))
 	if b.leaderChanged {
-		text += ", a leader changed"
+		steady += ", a leader changed"
 	}
-	return text
+	return fmt.Sprintf("steady %s (%s), failover %s (%s and %s)", word[b.steady()], steady, word[b.failedOver()], recovery(b.streamRecovery), recovery(b.consumerRecovery))
 }
 
 // observeCluster loads a cluster whose volumes have the given faults, and then kills a server.
@@ -242,7 +249,7 @@ func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, 
 	for _, i := range allServers {
 		flushers.Go(func() { emulateWriteback(writeback, c.store(i)) })
 	}
-	for end := time.Now().Add(duration); b.failed == 0 && time.Now().Before(end); b.loadStats = l.snapshot() {
+	for end := time.Now().Add(duration); !b.missed() && time.Now().Before(end); b.loadStats = l.snapshot() {
 		if err := sleep(ctx, time.Second); err != nil {
 			return b, err
 		}

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math"
+	mathrand "math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -18,17 +19,20 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"storebench/internal/nats/natscluster"
+	"storebench/profiles"
 )
 
 // workload is the load on a cluster. Streams have three replicas. Each consumer reads its
-// own subject, so each message is delivered once.
+// own subjects, so each message is delivered once.
 type workload struct {
+	kind       string // a profiles.Kind; empty is a stream with limits retention
+	keys       int    // of all KV buckets together
 	streams    int
-	consumers  int // of all streams together; at least one per stream
-	rate       int // msg/s of all streams together
-	churners   int // clients that keep creating and deleting a consumer
-	size       int // bytes per message; 0 is 1 KiB
-	publishers int // messages in flight; 0 is unlimited
+	consumers  int     // of all streams together; at least one per stream
+	rate       float64 // msg/s of all streams together
+	churners   int     // clients that keep creating and deleting a consumer
+	size       int     // bytes per message; 0 is 1 KiB
+	publishers int     // messages in flight; 0 is unlimited
 	maxBytes   int64
 }
 
@@ -37,8 +41,28 @@ const ackTimeout = 5 * time.Second
 // stream returns the name of the stream of consumer i.
 func (w workload) stream(i int) string { return fmt.Sprintf("ORDERS-%d", i%w.streams) }
 
-// subject returns the subject of consumer i, which belongs to stream(i).
-func (w workload) subject(i int) string { return fmt.Sprintf("%s.%d", w.stream(i), i) }
+// subject returns a subject of consumer i, which belongs to stream(i). In a KV bucket it is a random key.
+func (w workload) subject(i int) string {
+	return fmt.Sprintf("%s.%d.%d", w.stream(i), i, mathrand.IntN(max(1, w.keys/w.consumers)))
+}
+
+// filter returns the filter subject of consumer i.
+func (w workload) filter(i int) string { return fmt.Sprintf("%s.%d.*", w.stream(i), i) }
+
+// watches reports whether the consumers are KV watchers, which their clients create.
+func (w workload) watches() bool { return w.kind == profiles.KindKV }
+
+// streamConfig returns the settings of stream s.
+func (w workload) streamConfig(s int) jetstream.StreamConfig {
+	config := jetstream.StreamConfig{Name: w.stream(s), Subjects: []string{w.stream(s) + ".>"}, Replicas: natscluster.Size, MaxBytes: w.maxBytes}
+	switch w.kind {
+	case profiles.KindWorkQueue:
+		config.Retention = jetstream.WorkQueuePolicy
+	case profiles.KindKV:
+		config.MaxMsgsPerSubject = 1
+	}
+	return config
+}
 
 func consumerName(i int) string { return fmt.Sprintf("worker-%d", i) }
 
@@ -64,14 +88,15 @@ func (c *cluster) createStreams(ctx context.Context) error {
 	for s := range w.streams {
 		group.Go(func() error {
 			err := retry(ctx, func(ctx context.Context) error {
-				_, err := js.CreateStream(ctx, jetstream.StreamConfig{
-					Name: w.stream(s), Subjects: []string{w.stream(s) + ".*"}, Replicas: natscluster.Size, MaxBytes: w.maxBytes,
-				})
+				_, err := js.CreateStream(ctx, w.streamConfig(s))
 				return err
 			})
+			if w.watches() {
+				return err
+			}
 			for i := s; err == nil && i < w.consumers; i += w.streams {
 				err = retry(ctx, func(ctx context.Context) error {
-					_, err := js.CreateConsumer(ctx, w.stream(s), jetstream.ConsumerConfig{Durable: consumerName(i), FilterSubject: w.subject(i)})
+					_, err := js.CreateConsumer(ctx, w.stream(s), jetstream.ConsumerConfig{Durable: consumerName(i), FilterSubject: w.filter(i)})
 					return err
 				})
 			}
@@ -127,7 +152,11 @@ func (c *cluster) startLoad(ctx context.Context, servers []int) (*load, error) {
 	}
 	l.clients.Go(func() { l.publish(ctx, clients, w) })
 	for i := range w.consumers {
-		l.clients.Go(func() { l.consume(ctx, clients[i%w.streams], w, i) })
+		read := l.consume
+		if w.watches() {
+			read = l.watch
+		}
+		l.clients.Go(func() { read(ctx, clients[i%w.streams], w, i) })
 	}
 	for i := range w.churners {
 		l.clients.Go(func() { churn(ctx, clients[i%w.streams], w.stream(i), i) })
@@ -147,7 +176,7 @@ func (l *load) publish(ctx context.Context, clients []jetstream.JetStream, w wor
 	payload := make([]byte, cmp.Or(w.size, 1<<10))
 	_, _ = rand.Read(payload) // incompressible; it never fails
 	inFlight := semaphore.NewWeighted(int64(cmp.Or(w.publishers, math.MaxInt32)))
-	start, interval := time.Now(), time.Second/time.Duration(w.rate)
+	start, interval := time.Now(), time.Duration(float64(time.Second)/w.rate)
 	for n := 0; ; n++ {
 		due := start.Add(time.Duration(n) * interval)
 		if sleep(ctx, time.Until(due)) != nil {
@@ -194,14 +223,29 @@ func (l *load) consume(ctx context.Context, js jetstream.JetStream, w workload, 
 		for m := range batch.Messages() {
 			_ = m.Ack()
 			meta, err := m.Metadata()
-			l.mu.Lock()
-			if err == nil && meta.NumDelivered == 1 {
-				l.stats.delivered++
-			}
-			l.lastDelivered[i] = time.Now()
-			l.mu.Unlock()
+			l.received(i, err == nil && meta.NumDelivered == 1)
 		}
 	}
+}
+
+// watch receives the messages of consumer i as a KV watcher does: with an ordered push consumer, which
+// the client creates again if its server is lost.
+func (l *load) watch(ctx context.Context, js jetstream.JetStream, w workload, i int) {
+	legacy, _ := js.Conn().JetStream()           // it fails only for invalid options
+	_ = retry(ctx, func(context.Context) error { // a failure shows as missing deliveries
+		_, err := legacy.Subscribe(w.filter(i), func(*nats.Msg) { l.received(i, true) }, nats.BindStream(w.stream(i)), nats.OrderedConsumer())
+		return err
+	})
+}
+
+// received counts a delivery to consumer i.
+func (l *load) received(i int, first bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if first {
+		l.stats.delivered++
+	}
+	l.lastDelivered[i] = time.Now()
 }
 
 // churn creates and deletes consumers, which loads the meta group.

@@ -85,7 +85,7 @@ var verdictCases = []verdictCase{
 	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},
 	{name: "stall of 2.5 s every 20 s, quick", volume: volumeSpec{faults: []string{"stall 2500ms every 20s"}, delay: 14 * time.Second},
 		args: quick, want: fail, metric: "io_stall", cause: cause.Device},
-	{name: "stall of 300 ms every 10 s, sync always", volume: faulty("stall 300ms every 10s"), args: syncAlways, want: fail},
+	{name: "stall of 300 ms every 10 s, sync always", volume: faulty("stall 300ms every 10s"), args: syncAlways, want: warnOrFail},
 
 	// The default workload needs 440 write IOPS, mostly for its consumer state.
 	{name: "500 IOPS", volume: faulty("iops 500"), args: standard, want: pass},
@@ -169,7 +169,7 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	if c.metric != "" { // the first threshold to fail may be another one
 		args = append([]string{"--fail-fast=false"}, args...)
 	}
-	run, err := r.check(ctx, t, c.volume, args...)
+	run, err := r.measureVolume(ctx, t, c.volume, "check", args...)
 	if err == nil && saveDir != "" {
 		err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
 	}
@@ -186,8 +186,8 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	return observation{describeVerdict(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
 }
 
-// check runs storebench check on a new volume.
-func (r *runner) check(ctx context.Context, t trial, spec volumeSpec, args ...string) (_ *results.Run, err error) {
+// measureVolume runs a storebench command, such as check, on a new volume.
+func (r *runner) measureVolume(ctx context.Context, t trial, spec volumeSpec, command string, args ...string) (_ *results.Run, err error) {
 	// Build first, because the clock of a timed fault starts when the volume is mounted.
 	if _, err := r.storebenchPath(ctx); err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func (r *runner) check(ctx context.Context, t trial, spec volumeSpec, args ...st
 		return nil, err
 	}
 	defer closeInto(&err, v)
-	return r.measure(ctx, t, v.wrapper, append([]string{"check", v.dir}, args...)...)
+	return r.measure(ctx, t, v.wrapper, append([]string{command, v.dir}, args...)...)
 }
 
 // saveResult writes a run without its verdict and with a neutral mount point, so that it

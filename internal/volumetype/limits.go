@@ -1,11 +1,6 @@
 package volumetype
 
-import (
-	"fmt"
-	"math"
-
-	"storebench/results/measure"
-)
+import "math"
 
 // Limits are the published limits of a volume of one size.
 type Limits struct {
@@ -23,8 +18,8 @@ type Rate struct {
 	Credit    float64 // operations or bytes in a full bucket
 }
 
-// oneMinuteRate returns the rate that a full credit sustains for one minute.
-func (r Rate) oneMinuteRate() float64 {
+// OneMinuteRate returns the rate that a full credit sustains for one minute.
+func (r Rate) OneMinuteRate() float64 {
 	return math.Max(r.Sustained, math.Min(r.Burst, r.Sustained+r.Credit/60))
 }
 
@@ -38,44 +33,44 @@ type Load struct {
 type Need struct {
 	Sustained   Load
 	WorstMinute Load // may be served from burst credit
+	// FsyncLatency is the highest acceptable, in seconds; 0 accepts any.
+	FsyncLatency float64
 }
 
-// shortfall is a limit that is too low for a workload.
-type shortfall struct {
-	Bytes         bool    // throughput rather than IOPS
-	WorstMinute   bool    // the need is that of the worst minute
-	Limit, Needed float64 // per second
+// Quantity is a property of a volume.
+type Quantity string
+
+// The quantities. Throughput is in bytes per second, Size in bytes and FsyncLatency in seconds.
+const (
+	IOPS         Quantity = "iops"
+	Throughput   Quantity = "throughput"
+	Size         Quantity = "size"
+	FsyncLatency Quantity = "fsync_latency"
+)
+
+// Shortfall is a quantity in which a volume does not meet a need.
+type Shortfall struct {
+	Quantity Quantity `json:"quantity"`
+	Offered  float64  `json:"offered"`
+	Required float64  `json:"required"`
 }
 
-// String returns a text such as "100 IOPS of 420 needed".
-func (s shortfall) String() string {
-	limit, needed := fmt.Sprintf("%.0f IOPS", math.Floor(s.Limit)), fmt.Sprintf("%.0f", math.Ceil(s.Needed))
-	if s.Bytes {
-		limit, needed = measure.Size(s.Limit).Human()+"/s", measure.Size(s.Needed).Human()+"/s"
-	}
-	text := limit + " of " + needed + " needed"
-	if s.WorstMinute {
-		text += " in the worst minute"
-	}
-	return text
-}
-
-// shortfalls returns the limits that are too low for need. The sustained load may not use burst credit;
-// the worst minute starts with a full one. Separate read and write limits are assumed to share the
-// volume, in the proportion of the load.
-func (l Limits) shortfalls(need Need) []shortfall {
-	var short []shortfall
-	add := func(s shortfall) {
-		if s.Needed > s.Limit {
-			short = append(short, s)
+// shortfall returns the first limit that is too low for need, or nil. The worst minute starts with a
+// full burst credit, and the sustained load may not use any. Separate read and write limits are assumed
+// to share the volume, in the proportion of the load.
+func (l Limits) shortfall(need Need) *Shortfall {
+	sustained, worst := need.Sustained, need.WorstMinute
+	for _, s := range []Shortfall{
+		{IOPS, mixedIOPS(worst, l.Reads.OneMinuteRate(), l.Writes.OneMinuteRate()), worst.Reads + worst.Writes},
+		{Throughput, l.Throughput.OneMinuteRate(), worst.Bytes},
+		{IOPS, mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), sustained.Reads + sustained.Writes},
+		{Throughput, l.Throughput.Sustained, sustained.Bytes},
+	} {
+		if s.Required > s.Offered {
+			return &s
 		}
 	}
-	sustained, worst := need.Sustained, need.WorstMinute
-	add(shortfall{Limit: mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), Needed: sustained.Reads + sustained.Writes})
-	add(shortfall{Limit: l.Throughput.Sustained, Needed: sustained.Bytes, Bytes: true})
-	add(shortfall{Limit: mixedIOPS(worst, l.Reads.oneMinuteRate(), l.Writes.oneMinuteRate()), Needed: worst.Reads + worst.Writes, WorstMinute: true})
-	add(shortfall{Limit: l.Throughput.oneMinuteRate(), Needed: worst.Bytes, Bytes: true, WorstMinute: true})
-	return short
+	return nil
 }
 
 // mixedIOPS returns the total IOPS at the read/write ratio of load, given the two limits.

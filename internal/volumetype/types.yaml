@@ -1,6 +1,8 @@
 # Published performance limits of cloud volume types. Where IOPS and throughput are provisioned
 # independently of size, the "-provisioned" entry has the maximum.
 #
+# hard-disk       the type is backed by rotating disks
+# included        IOPS and throughput that a provisioned volume has at least
 # io-size         a larger request counts as several I/Os of this size
 # date            publication date of a source, or its retrieval date if it has none
 # tiers           the first tier whose max-size is at least the volume's size applies
@@ -42,6 +44,7 @@
 - name: gp3-provisioned
   title: AWS EBS gp3, provisioned
   provisioned: true
+  included: {iops: 3000, throughput: 125MiB}
   min-size: 1GiB
   io-size: 256KiB
   sources: *gp3
@@ -53,6 +56,7 @@
 - name: io2
   title: AWS EBS io2 Block Express, provisioned
   provisioned: true
+  included: {iops: 100}
   min-size: 4GiB
   io-size: 256KiB
   sources:
@@ -65,6 +69,7 @@
 
 - name: st1
   title: AWS EBS st1
+  hard-disk: true
   note: Each non-sequential request counts as 1 MiB, regardless of its size. Sequential requests are merged.
   cannot-simulate: AWS merges small sequential requests into 1 MiB requests, and the simulated disk does not
   min-size: 125GiB
@@ -78,6 +83,7 @@
 
 - name: sc1
   title: AWS EBS sc1
+  hard-disk: true
   note: Each non-sequential request counts as 1 MiB, regardless of its size. Sequential requests are merged.
   cannot-simulate: AWS merges small sequential requests into 1 MiB requests, and the simulated disk does not
   min-size: 125GiB
@@ -90,6 +96,7 @@
 
 - name: pd-standard
   title: Google Cloud pd-standard
+  hard-disk: true
   note: &vm Limits are shared by all disks of this type on a VM, and are lower on small VMs.
   min-size: 10GiB
   sources: &pd
@@ -123,6 +130,7 @@
 
 - name: standard-hdd
   title: Azure Standard HDD
+  hard-disk: true
   min-size: 1GiB
   sources: &azure
     - {url: https://learn.microsoft.com/azure/virtual-machines/disks-types, date: 2026-09-15}
@@ -192,6 +200,7 @@
 - name: premium-ssd-v2-provisioned
   title: Azure Premium SSD v2, provisioned
   provisioned: true
+  included: {iops: 3000, throughput: 125MB}
   min-size: 1GiB
   sources: *azure
   tiers:
@@ -202,6 +211,7 @@
 - name: ultra-disk
   title: Azure Ultra Disk, provisioned
   provisioned: true
+  included: {iops: 100, throughput: 1MB}
   min-size: 4GiB
   sources: *azure
   tiers:

@@ -1,6 +1,6 @@
 // Package volumetype holds the published IOPS, throughput and burst credits of cloud volume types, by
-// size. The values and their sources are in types.yaml. It does not model latency, for which vendors
-// publish at most a bound, or per-instance limits.
+// size. The values and their sources are in types.yaml. It does not model per-instance limits, or
+// latency beyond that of a hard disk: vendors publish at most a bound.
 package volumetype
 
 import (
@@ -8,7 +8,6 @@ import (
 	_ "embed"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 
@@ -21,14 +20,22 @@ import (
 // Type is a cloud volume type, such as gp3.
 type Type struct {
 	Name           string       `yaml:"name"`
-	Title          string       `yaml:"title"`           // with its vendor
-	Note           string       `yaml:"note"`            // a caveat, if any
-	Provisioned    bool         `yaml:"provisioned"`     // the limits are the maximum that can be provisioned
+	Title          string       `yaml:"title"`       // with its vendor
+	Note           string       `yaml:"note"`        // a caveat, if any
+	Provisioned    bool         `yaml:"provisioned"` // the limits are the maximum that can be provisioned
+	Included       Included     `yaml:"included"`
+	HardDisk       bool         `yaml:"hard-disk"`
 	CannotSimulate string       `yaml:"cannot-simulate"` // why it cannot be simulated, if so
 	MinSize        measure.Size `yaml:"min-size"`
 	IOSize         measure.Size `yaml:"io-size"` // as Limits.OperationSize
 	Sources        []Source     `yaml:"sources"`
 	Tiers          []Tier       `yaml:"tiers"`
+}
+
+// Included is the least that a provisioned volume has.
+type Included struct {
+	IOPS       Number `yaml:"iops"`
+	Throughput Number `yaml:"throughput"`
 }
 
 // Source is a vendor's document.
@@ -92,26 +99,4 @@ func (t Type) At(size int64) (Limits, error) {
 	limits := t.Tiers[at].limits(float64(size))
 	limits.IOSize = int64(t.IOSize)
 	return limits, nil
-}
-
-// Smallest returns the smallest size in whole GiB that holds minBytes and meets need. If there is none,
-// it returns 0 and the reason.
-func (t Type) Smallest(need Need, minBytes int64) (size int64, reason string) {
-	const gib = 1 << 30
-	from, to := max(int64(t.MinSize), minBytes+gib-1)/gib, int64(t.Tiers[len(t.Tiers)-1].MaxSize)/gib
-	shortfallAt := func(n int64) string {
-		limits, err := t.At(n * gib)
-		if err != nil { // the store exceeds the maximum size
-			return err.Error()
-		}
-		if all := limits.shortfalls(need); len(all) > 0 {
-			return all[0].String()
-		}
-		return ""
-	}
-	n := from + int64(sort.Search(int(max(0, to-from)), func(i int) bool { return shortfallAt(from+int64(i)) == "" }))
-	if reason = shortfallAt(n); reason != "" {
-		return 0, reason
-	}
-	return n * gib, ""
 }

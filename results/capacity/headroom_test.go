@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
@@ -17,7 +18,7 @@ import (
 // defaultDemand is about what the default workload needs: 440 IOPS, and 10 MB/s during writeback.
 var defaultDemand = runtest.Demand{IOPS: 440, RequestedIOPS: 440, Written: 2.24e6, Buffered: 2.24e6}
 
-// capacityRun returns a plan with the capacity thresholds of the default profile. A value of 0 was not measured.
+// capacityRun returns a check with the capacity thresholds of the default profile. A value of 0 was not measured.
 func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput, synced float64) *results.Run {
 	t.Helper()
 	p, err := profiles.Load(profiles.Default)
@@ -26,7 +27,7 @@ func capacityRun(t *testing.T, change func(*profiles.Workload), iops, throughput
 	}
 	change(&p.Workload)
 	p.Resolve()
-	run := &results.Run{Profile: profiles.Profile{Workload: p.Workload}, Plan: &results.Plan{}}
+	run := &results.Run{Profile: profiles.Profile{Workload: p.Workload}}
 	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<40, 1<<39
 	runtest.AddDemand(run, defaultDemand)
 	add := func(id string, unit measure.Unit, x float64) {
@@ -58,12 +59,14 @@ func TestHeadroom(t *testing.T) {
 		resource results.Resource
 		ratio    float64
 	}{
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, results.WriteIOPS, 6.8},
+		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, results.WriteIOPS, 6.8},
+		// Throughput exceeds its demand by more than IOPS do, but is closer to its warning.
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, results.Throughput, 3.56},
 		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, results.WriteIOPS, 1.14},
 		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Fail, results.WriteIOPS, 0.68},
-		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, results.Throughput, 1.19},
-		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.32},
-		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, results.SyncedMessages, 1.5},
+		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, results.Throughput, 0.34},
+		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, results.SyncedMessages, 0.16},
+		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, results.SyncedMessages, 0.75},
 	} {
 		v := evaluate.Run(tt.run)
 		if h := v.Headroom; h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
@@ -72,6 +75,48 @@ func TestHeadroom(t *testing.T) {
 		if v.Status != tt.status {
 			t.Errorf("%s: %v, want %v", tt.name, v.Status, tt.status)
 		}
+	}
+}
+
+// A restart takes longer as the workload grows, unless what it measured was CPU contention.
+func TestHeadroomOfRestart(t *testing.T) {
+	for busy, want := range map[float64]results.Resource{0.3: results.RestartTime, 1: results.WriteIOPS} {
+		run := capacityRun(t, unchanged, 3000, 500e6, 0)
+		runtest.AddScalar(run, measure.Restart, measure.Seconds, 2)
+		for i := range 3 {
+			run.Steps[len(run.Steps)-1].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Busy: busy}
+		}
+		run.Profile.Thresholds = append(run.Profile.Thresholds,
+			runtest.Threshold(t, "restart < 5s", profiles.LevelWarn), runtest.Threshold(t, "restart < 10s", profiles.LevelFail))
+		h := evaluate.Run(run).Headroom
+		if h.Resource != want {
+			t.Errorf("CPUs %g busy: %+v, want %s", busy, h, want)
+		}
+		if want == results.RestartTime && (h.Ratio != 2.5 || h.Limit != 5) {
+			t.Errorf("got %+v, want a headroom of 2.5 and a limit of 5", h)
+		}
+	}
+}
+
+// With sync always, writes queue long before a closed loop reaches its highest rate.
+func TestHeadroomOfWriteLatency(t *testing.T) {
+	run := capacityRun(t, func(w *profiles.Workload) { w.Rate, w.Sync = 100, "always" }, 500, 500e6, 1500)
+	run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{
+		Metric: "store", ID: measure.BlockWrite, Unit: measure.Seconds, Rounds: []measure.Round{runtest.Latencies(runtest.Ops(1000, 50*time.Millisecond))},
+	})
+	run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "block_write.p99 < 100ms", profiles.LevelFail))
+	if h := evaluate.Run(run).Headroom; h.Resource != results.WriteLatency || math.Abs(h.Ratio-2) > 0.02 {
+		t.Errorf("got %+v, want 2× on block write latency", h)
+	}
+}
+
+// A workload that fails at its present size cannot grow.
+func TestNoSpareHeadroomAfterFailure(t *testing.T) {
+	run := capacityRun(t, unchanged, 3000, 125e6, 0)
+	runtest.AddScalar(run, measure.IOStall, measure.Seconds, 3)
+	run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "io_stall < 2s", profiles.LevelFail))
+	if v := evaluate.Run(run); v.Status != results.Fail || v.Headroom != nil {
+		t.Errorf("%v with headroom %+v, want fail without", v.Status, v.Headroom)
 	}
 }
 
@@ -169,47 +214,12 @@ func TestRelativeThresholdsNeedDemand(t *testing.T) {
 
 // The resource that was not measured may be the scarcest.
 func TestHeadroomNeedsEveryResource(t *testing.T) {
-	if v := evaluate.Run(capacityRun(t, unchanged, 0, 125e6, 0)); v.Headroom != nil || v.Capacity != nil {
-		t.Errorf("got %+v and %+v without IOPS", v.Headroom, v.Capacity)
+	if v := evaluate.Run(capacityRun(t, unchanged, 0, 125e6, 0)); v.Headroom != nil {
+		t.Errorf("got %+v without IOPS", v.Headroom)
 	}
 	if v := evaluate.Run(capacityRun(t, unchanged, 100, 0, 0)); v.Headroom == nil {
 		t.Error("Headroom = nil, want the IOPS shortfall even though throughput was not measured")
 	}
-}
-
-func TestLimits(t *testing.T) {
-	for _, tt := range []struct {
-		name             string
-		iops, throughput float64
-		want             results.Capacity
-	}{
-		// At 3.5 times 10.08 kB/s per message, and with 43 consumers that cannot use more than 430 IOPS.
-		{"gp3", 3000, 125e6, results.Capacity{Rate: 3500, RecommendedRate: 2400, Bottleneck: results.Throughput, Consumers: 290}},
-		// The whole workload shrinks in proportion.
-		{"150 IOPS", 150, 125e6, results.Capacity{Rate: 340, RecommendedRate: 230, Bottleneck: results.WriteIOPS, Consumers: 14}},
-	} {
-		c := evaluate.Run(capacityRun(t, unchanged, tt.iops, tt.throughput, 0)).Capacity
-		if got := (results.Capacity{Rate: c.Rate, RecommendedRate: c.RecommendedRate, Bottleneck: c.Bottleneck, Consumers: c.Consumers}); got != tt.want {
-			t.Errorf("%s: %+v, want %+v", tt.name, got, tt.want)
-		}
-	}
-}
-
-// 61 GiB take over 8 minutes to read at the baseline of gp3, and need more space than that.
-func TestVolumeTypes(t *testing.T) {
-	w := profiles.Workload{Rate: 1000, MessageSize: 1024, Streams: 2, Consumers: 50, Stored: 61 << 30}
-	for _, v := range capacity.VolumeTypes(w.Demand()) {
-		switch {
-		case strings.Contains(v.Title, "sc1") && v.MinSize != 0:
-			t.Errorf("%+v: want MinSize 0 for 500 IOPS", v)
-		case strings.Contains(v.Title, "gp3") && !v.Provisioned:
-			if v.MinSize < 80<<30 || v.CrashRecovery < 480 || v.CrashRecovery > 530 {
-				t.Errorf("got %+v, want at least 80 GiB and a crash recovery of 480 to 530 s", v)
-			}
-			return
-		}
-	}
-	t.Error("gp3 is not listed")
 }
 
 // Demand scales with the number of streams, but one stream's fsyncs do not run in parallel.

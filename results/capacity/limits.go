@@ -5,62 +5,100 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-const (
-	// operatingPoint is the recommended share of the sustainable rate, and the load at which
-	// docs/validation.md tests real clusters. The rest absorbs bursts and a replica's catch-up.
-	operatingPoint = 0.7
-	// exampleStored is the size that times are given for if the workload has none.
-	exampleStored = 100 << 30
-	// MaxCrashRecovery is in seconds: how long the startup probe of the NATS Helm chart waits.
-	MaxCrashRecovery = 900.0
-)
+// Limits returns the capacity that the trials of one sync mode show, in the order in which they ran. As
+// in MLRsearch (draft-ietf-bmwg-mlrsearch), the lowest load that missed counts, even if a higher one
+// did not miss.
+func Limits(trials []results.TrialResult) *results.Capacity {
+	c := &results.Capacity{Trials: slices.Clone(trials)}
+	slices.SortStableFunc(c.Trials, byFactor)
 
-// Limits returns how far the run's workload can grow before check warns. headrooms must be complete.
-func Limits(run *results.Run, demand results.Demand, headrooms []results.Headroom) *results.Capacity {
-	w, c := run.Profile.Workload, &results.Capacity{}
-	growth, bottleneck := maxGrowth(headrooms)
-	sustainable := growth * w.Rate
-	c.Rate, c.RecommendedRate, c.Bottleneck = roundDown(sustainable), roundDown(operatingPoint*sustainable), bottleneck
-	c.RaftGroups, c.StoredBasis = roundDown(electableGroups(run)), cmp.Or(float64(w.Stored), exampleStored)
-
-	for _, h := range headrooms {
-		switch h.Resource {
-		case results.WriteIOPS:
-			if !w.Consumer.MemStorage {
-				c.Consumers = roundDown(h.Ratio * float64(w.Consumers))
-			}
-		case results.Throughput:
-			if spare := h.Measured - demand.MeanThroughput; spare > 0 {
-				c.Catchup = c.StoredBasis / spare
-			}
+	passing, _ := Bracket(trials, results.Warn)
+	if passing == nil {
+		passing = new(results.TrialResult) // no trial is below it
+	} else {
+		c.Passing = &passing.Load
+	}
+	for _, t := range trials {
+		if t.Purpose == results.Confirming && t.Status == results.Pass && t.Factor < passing.Factor {
+			c.Recommended = &t.Load
 		}
 	}
-	c.Stored, c.StoredBySpace = profiles.StoreShare*float64(run.Volume.SizeBytes), true
-	if speed := recoverySpeed(run); speed > 0 {
-		c.CrashRecovery = c.StoredBasis / speed
-		if inTime := speed * MaxCrashRecovery; inTime < c.Stored {
-			c.Stored, c.StoredBySpace = inTime, false
+
+	switch highest, failed := Bracket(trials, results.Fail); {
+	case failed != nil:
+		c.Limit, c.Bottleneck = &failed.Load, bottleneck(*failed)
+	case highest != nil:
+		c.Limit, c.LimitAtLeast = &highest.Load, true
+		if h := FirstToFail(highest.Resources); h != nil {
+			c.Bottleneck, c.ExtrapolatedLimit = h.Resource, roundDown(highest.Rate*h.Limit)
 		}
 	}
 	return c
 }
 
-// maxGrowth returns the factor by which the whole workload can grow before a resource other than space
-// falls below its threshold, and that resource.
-func maxGrowth(headrooms []results.Headroom) (factor float64, bottleneck results.Resource) {
-	factor = math.Inf(1)
-	for _, h := range headrooms {
-		if growth := h.Ratio / max(1, h.FailBelow, h.WarnBelow); h.Resource != results.Space && growth < factor {
-			factor, bottleneck = growth, h.Resource
+func byFactor(a, b results.TrialResult) int { return cmp.Compare(a.Factor, b.Factor) }
+
+// Bracket returns the lowest load with the verdict miss or a worse one, and the highest load below it
+// with a better verdict. Either may be nil. Loads that were inconclusive or ran only in part are neither.
+func Bracket(trials []results.TrialResult, miss results.Status) (below, above *results.TrialResult) {
+	trials = slices.DeleteFunc(slices.Clone(trials), func(t results.TrialResult) bool { return t.Partial || t.Status == results.Inconclusive })
+	// Of two trials at one load, the worse comes first.
+	slices.SortStableFunc(trials, func(a, b results.TrialResult) int { return cmp.Or(byFactor(a, b), cmp.Compare(b.Status, a.Status)) })
+	for _, t := range trials {
+		if t.Status >= miss {
+			return below, &t
+		}
+		below = &t
+	}
+	return below, nil
+}
+
+// Refine returns resources with the headroom and the limit that the trials nearest to those boundaries
+// predict, which is more accurate than the workload alone does. The scarcest is first.
+func Refine(resources []results.Headroom, trials []results.TrialResult) []results.Headroom {
+	// at returns a resource in the highest trial that did not miss, if that is above the workload.
+	at := func(miss results.Status, resource results.Resource) (h results.Headroom, factor float64) {
+		if t, _ := Bracket(trials, miss); t != nil && t.Factor > 1 {
+			if i := slices.IndexFunc(t.Resources, func(h results.Headroom) bool { return h.Resource == resource }); i >= 0 {
+				return t.Resources[i], t.Factor
+			}
+		}
+		return h, 0
+	}
+	resources = slices.Clone(resources)
+	for i, h := range resources {
+		passing, factor := at(results.Warn, h.Resource)
+		resources[i].Ratio = cmp.Or(factor*passing.Ratio, h.Ratio)
+		belowLimit, factor := at(results.Fail, h.Resource)
+		if resources[i].Limit = cmp.Or(factor*belowLimit.Limit, h.Limit); h.Limit > 0 {
+			resources[i].Ratio = min(resources[i].Ratio, resources[i].Limit)
 		}
 	}
-	return factor, bottleneck
+	slices.SortStableFunc(resources, func(a, b results.Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) })
+	return resources
+}
+
+// FirstToFail returns the resource that fails first as the workload grows, or nil if none can fail.
+func FirstToFail(resources []results.Headroom) (first *results.Headroom) {
+	for _, h := range resources {
+		if h.Limit > 0 && (first == nil || h.Limit < first.Limit) {
+			first = &h
+		}
+	}
+	return first
+}
+
+// bottleneck returns what a trial failed on. A shortage comes first, since it explains high latencies.
+func bottleneck(failed results.TrialResult) results.Resource {
+	if h := FirstToFail(failed.Resources); h != nil && h.Status == results.Fail {
+		return h.Resource
+	}
+	return results.Resource(cmp.Or(failed.Problems[0].Metric, failed.Problems[0].Name))
 }
 
 // roundDown rounds x down to two significant digits, or to a whole number below 10.
@@ -69,16 +107,20 @@ func roundDown(x float64) float64 {
 	return math.Floor(x/unit) * unit
 }
 
-// electableGroups returns how many Raft groups can vote within an election timeout, or 0 if no step
-// estimated that. Of several steps, the last counts.
-func electableGroups(run *results.Run) (groups float64) {
-	for _, step := range run.Steps {
-		estimates := results.FiniteStats(profiles.Stat{Name: profiles.StatValue}, step.ByID(measure.ElectableGroups).Rounds)
-		if len(estimates) > 0 {
-			groups = measure.Median(estimates)
-		}
+// MaxStored returns the stored bytes up to which a check passes, the resource that allows no more, and
+// the speed of a crash recovery in bytes per second. All are zero if the run measured no recovery.
+func MaxStored(run *results.Run) (bytes float64, by results.Resource, speed float64) {
+	if speed = recoverySpeed(run); speed == 0 {
+		return 0, "", 0
 	}
-	return groups
+	bytes, by = profiles.StoreShare*float64(run.Volume.AvailableBytes), results.Space
+	if required, available := Space(run); required > 0 { // with the measured overhead
+		bytes = float64(run.Profile.Workload.Stored) * available / required
+	}
+	if inTime := speed * run.Plan.MaxRecovery; inTime > 0 && inTime < bytes {
+		bytes, by = inTime, results.RecoveryTime
+	}
+	return bytes, by, speed
 }
 
 // recoverySpeed returns the bytes per second that a server recovers after a crash, or 0. If the
@@ -87,7 +129,7 @@ func recoverySpeed(run *results.Run) float64 {
 	value := profiles.Stat{Name: profiles.StatValue}
 	for _, m := range run.Measurements() {
 		times := results.FiniteStats(value, m.Rounds)
-		if m.ID == measure.CrashRecovery && len(times) > 0 {
+		if m.ID == measure.CrashRecovery && len(times) > 0 && slices.Max(times) > 0 {
 			return float64(run.Profile.Workload.Stored) / slices.Max(times)
 		}
 	}
@@ -97,34 +139,4 @@ func recoverySpeed(run *results.Run) float64 {
 		}
 	}
 	return 0
-}
-
-// VolumeType is a vendor's volume type, evaluated by its published limits.
-type VolumeType struct {
-	Title string `json:"title"`
-	// MinSize is the smallest sufficient size in bytes, or 0 if there is none; Shortfall then has the reason.
-	MinSize   int64  `json:"min_size,omitempty"`
-	Shortfall string `json:"shortfall,omitempty"`
-	// Provisioned reports that the limits are the highest that can be bought, not the baseline.
-	Provisioned bool `json:"provisioned,omitempty"`
-	// CrashRecovery is the seconds to read the stored bytes at MinSize; 0 if there are none.
-	CrashRecovery float64 `json:"crash_recovery_seconds,omitempty"`
-}
-
-// VolumeTypes returns all known volume types, each with the smallest size at which the sustained
-// demand is within the recommended share of its limits.
-func VolumeTypes(d profiles.Demand) (all []VolumeType) {
-	need := volumetype.Need{
-		Sustained:   volumetype.Load{Writes: d.WriteIOPS / operatingPoint, Bytes: max(d.MeanThroughput/operatingPoint, d.RecoveryReads/MaxCrashRecovery)},
-		WorstMinute: volumetype.Load{Writes: max(d.WriteIOPS, d.ElectionIOPS), Bytes: max(d.MeanThroughput, d.Throughput)},
-	}
-	for _, t := range volumetype.All() {
-		v := VolumeType{Title: t.Title, Provisioned: t.Provisioned}
-		v.MinSize, v.Shortfall = t.Smallest(need, int64(d.Space))
-		if limits, err := t.At(v.MinSize); err == nil && limits.Throughput.Sustained > 0 {
-			v.CrashRecovery = d.RecoveryReads / limits.Throughput.Sustained
-		}
-		all = append(all, v)
-	}
-	return all
 }

@@ -52,6 +52,7 @@ func byRank(a, b *Candidate) int {
 		cmp.Compare(risk(a), risk(b)),
 		cmp.Compare(verdict(a), verdict(b)),
 		cmp.Compare(b.ratio(), a.ratio()),
+		cmp.Compare(b.margin(), a.margin()),
 	)
 }
 
@@ -61,6 +62,14 @@ func (c *Candidate) ratio() float64 {
 		return 0
 	}
 	return c.Headroom.Ratio
+}
+
+// margin returns the margin of the worst problem for sorting; an unknown one is the lowest.
+func (c *Candidate) margin() float64 {
+	if c.Problem == nil || c.Problem.Margin == nil {
+		return 0
+	}
+	return *c.Problem.Margin
 }
 
 // tieRatio is how much the headroom of one volume varies between runs.

@@ -23,6 +23,9 @@ import (
 // Run returns the verdict of a run. For a benchmark it also reports whether every cell was measured.
 func Run(run *results.Run) results.Verdict {
 	v := verdict(run, slices.Concat(runFindings(run), benchFindings(run)))
+	if run.Plan != nil {
+		addPlan(&v, run)
+	}
 	if s, ok := findSlowdown(run); ok {
 		v.ChangePoint = &s.ChangePoint
 	}
@@ -72,7 +75,7 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 		Durability: durabilityOf(run.Volume, findings), NoopSyncTested: noopSyncTested(run), FirstTouch: firstTouches(run),
 	}
 	if !run.Hung() { // what was measured before or during a hang is not the volume's capacity
-		addCapacity(&v, run)
+		addHeadroom(&v, run)
 	}
 	v.OtherMetrics = otherMetrics(run)
 	v.Findings = withDistinctTitles(v.Findings)
@@ -83,21 +86,23 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 	return v
 }
 
-// addCapacity sets the demand, the headroom and, for a plan, the limits of v.
-func addCapacity(v *results.Verdict, run *results.Run) {
+// addHeadroom sets the demand and the headroom of v.
+func addHeadroom(v *results.Verdict, run *results.Run) {
 	var complete bool
 	v.Demand = capacity.Demand(run)
-	v.Resources, complete = capacity.Headrooms(run, v.Demand, v.Findings)
-	// Spare capacity means nothing if the volume did not keep up.
-	fellBehind := slices.ContainsFunc(v.Findings, func(f results.Finding) bool {
-		return f.Metric == measure.WorkloadBacklog && f.Status != results.Pass && !f.NoData
+	v.Resources, complete = capacity.Headrooms(run, v.Findings)
+	// Spare capacity means nothing if the workload cannot even keep its size.
+	missed := slices.ContainsFunc(v.Findings, func(f results.Finding) bool {
+		if f.Threshold == nil || f.NoData {
+			return false
+		}
+		fellBehind := f.Metric == measure.WorkloadBacklog && f.Status != results.Pass
+		warnedUnderLoad := f.Warned() && run.Step(f.Step).UnderLoad()
+		return f.Status == results.Fail || fellBehind || warnedUnderLoad
 	})
-	complete = complete && !fellBehind
-	if len(v.Resources) > 0 && (complete || v.Resources[0].Ratio < 1) {
+	hasSpare := complete && !missed
+	if len(v.Resources) > 0 && (hasSpare || v.Resources[0].Ratio < 1) {
 		v.Headroom = &v.Resources[0]
-	}
-	if run.Plan != nil && complete {
-		v.Capacity = capacity.Limits(run, *v.Demand, v.Resources)
 	}
 }
 

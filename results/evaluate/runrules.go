@@ -128,7 +128,7 @@ func incidents(run *results.Run) (all []results.Finding) {
 	for _, in := range seen {
 		switch {
 		case in.Kind == results.OutOfTime: // the thresholds have either enough data or too little
-		case in.Kind == results.Aborted && mayAbort(run, in.Step): // the partial round is the result
+		case in.Kind == results.Aborted && run.Bench != nil: // a cell may overload the volume, and its partial round is the result
 		case in.Kind == results.Interrupted && run.Profile.Soak: // Ctrl-C is a normal end of a soak
 		default:
 			all = append(all, incidentFinding(run, in))
@@ -193,10 +193,4 @@ func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 	found := cause.OfIncident(c)
 	found.Evidence = slices.Insert(found.Evidence, 0, in.Detail)
 	return &found
-}
-
-// mayAbort reports whether the step is expected to overload the volume: a benchmark cell, or an
-// informative step of a capacity plan.
-func mayAbort(run *results.Run, step string) bool {
-	return run.Bench != nil || run.Plan != nil && run.Step(step).Informative
 }

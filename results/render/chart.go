@@ -335,6 +335,8 @@ func maxOptional(values []*float64) *float64 {
 // referenceLines holds the reference lines of a latency-by-load chart. Zero omits a line.
 type referenceLines struct {
 	Unit        measure.Unit `json:"unit"` // of the x axis
-	Sustained   float64      `json:"sustained,omitempty"`
 	Recommended float64      `json:"recommended,omitempty"`
+	Limit       float64      `json:"limit,omitempty"`
+	// Verdicts has the status at each x, for a chart of trials.
+	Verdicts []results.Status `json:"verdicts,omitempty"`
 }

@@ -115,14 +115,6 @@ func describeWriteback(settings map[string]int64) string {
 	return strings.Join(all, ", ")
 }
 
-// syncInterval returns the value of sync_interval in nats.conf.
-func syncInterval(w profiles.Workload) string {
-	if w.Sync == "always" {
-		return w.Sync
-	}
-	return profiles.Duration(w.SyncPeriod()).String()
-}
-
 func describeHost(run *results.Run) string {
 	h := run.Host
 	var memory string
@@ -135,7 +127,7 @@ func describeHost(run *results.Run) string {
 // headerLines returns the volume, workload and server settings that a report begins with.
 func headerLines(r Report) page.Lines {
 	run, w := r.Run, r.Run.Profile.Workload
-	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), syncInterval(w))
+	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), w.SyncText())
 	if len(run.Semaphore.Evaluated) > 0 {
 		server += ", I/O semaphore " + joinInts(run.Semaphore.Evaluated)
 	}

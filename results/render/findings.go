@@ -44,10 +44,19 @@ func formatObserved(f results.Finding) string {
 	if f.Observed == nil && f.Threshold == nil {
 		return ""
 	}
-	if f.AtLeast && f.Observed != nil {
-		return "> " + formatOptional(f.Observed, f.Unit)
+	value := formatOptional(f.Observed, f.Unit)
+	if f.Observed != nil && inMinutes(f) {
+		value = formatCount(*f.Observed/60) + " min"
 	}
-	return formatOptional(f.Observed, f.Unit)
+	if f.AtLeast && f.Observed != nil {
+		return "> " + value
+	}
+	return value
+}
+
+// inMinutes reports whether a finding's threshold is so long a time that it and its value are shown in minutes.
+func inMinutes(f results.Finding) bool {
+	return f.Threshold != nil && f.Threshold.Unit == measure.Seconds && f.Threshold.Value >= 120
 }
 
 // formatThreshold formats the threshold of a finding, such as "< 4 s".
@@ -57,6 +66,9 @@ func formatThreshold(f results.Finding) string {
 	}
 	if f.Threshold.Relative() { // the demand was not measured
 		return fmt.Sprintf("%s %g×", f.Threshold.Op, f.Threshold.Value)
+	}
+	if inMinutes(f) {
+		return fmt.Sprintf("%s %s min", f.Threshold.Op, formatCount(f.Threshold.Value/60))
 	}
 	if unit := cmp.Or(f.Unit, f.Threshold.Unit); unit != measure.BytesPerSecond {
 		return string(f.Threshold.Op) + " " + measure.FormatValue(f.Threshold.Value, unit)

@@ -11,6 +11,7 @@ import (
 // resourceNames maps each resource to its display name.
 var resourceNames = map[results.Resource]string{
 	results.WriteIOPS: "write IOPS", results.Throughput: "write throughput", results.SyncedMessages: "fsync rate", results.Space: "space",
+	results.WriteLatency: "block write latency", results.ElectionTime: "election time", results.RestartTime: "restart time", results.RecoveryTime: "crash recovery time",
 }
 
 // formatAmount formats an amount of a resource with its unit.
@@ -28,10 +29,13 @@ func formatAmount(r results.Resource, x float64) string {
 
 func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }
 
-// describeHeadroom returns a text such as "1.2× headroom: needs 430 write IOPS, volume delivers 500".
+// describeHeadroom returns a text such as "1.2× headroom: requires 430 write IOPS, volume delivers 500".
 func describeHeadroom(h *results.Headroom) string {
 	if h == nil {
 		return ""
+	}
+	if h.IsTime() {
+		return fmt.Sprintf("%s headroom: %s is %s, and must be under %s", formatFactor(h.Ratio), resourceNames[h.Resource], formatMeasured(*h), formatRequired(*h))
 	}
 	verb, supply := "delivers", formatCount(h.Measured)
 	switch h.Resource {
@@ -43,7 +47,7 @@ func describeHeadroom(h *results.Headroom) string {
 	if h.AtLeast {
 		supply = "at least " + supply
 	}
-	return fmt.Sprintf("%s headroom: needs %s, volume %s %s", formatFactor(h.Ratio), formatAmount(h.Resource, h.Required), verb, supply)
+	return fmt.Sprintf("%s headroom: requires %s, volume %s %s", formatFactor(h.Ratio), formatAmount(h.Resource, h.Required), verb, supply)
 }
 
 // describeDemand returns a text such as "438 write IOPS, 3.6 MB/s, 8 fsync/s (device counters)", or ""
@@ -68,31 +72,50 @@ var limitNames = map[string]string{
 	"CPUs": "this machine's CPUs", "memory": "this machine's memory", "space": "free space", "setup-time": "the setup time", "none": "--set",
 }
 
-// headroomPart compares demand and capacity for each resource.
-func headroomPart(v results.Verdict) page.Part {
-	p := page.Part{Title: "Demand and capacity", Columns: []string{"resource", "#required", "#measured", "#headroom", "#warn below", "#fail below"}, KeepTogether: true}
-	factor := func(ratio float64) string {
-		if ratio > 0 {
-			return fmt.Sprintf("%g×", ratio)
-		}
-		return ""
+// formatResource formats an amount of the resource of h, in one unit whatever its size.
+func formatResource(h results.Headroom, x float64) string {
+	switch {
+	case h.Resource == results.WriteLatency:
+		return formatCount(x*1e3) + " ms"
+	case h.Resource == results.RecoveryTime:
+		return formatCount(x/60) + " min"
+	case h.IsTime():
+		return formatCount(x) + " s"
+	case h.Resource == results.WriteIOPS:
+		return formatCount(x)
+	case h.Resource == results.SyncedMessages:
+		return formatCount(x) + " msg/s"
 	}
+	return formatAmount(h.Resource, x)
+}
+
+func formatRequired(h results.Headroom) string { return formatResource(h, h.Required) }
+
+func formatMeasured(h results.Headroom) string {
+	if h.AtLeast {
+		return "at least " + formatResource(h, h.Measured)
+	}
+	return formatResource(h, h.Measured)
+}
+
+// headroomPart compares the required and the measured value of each resource.
+func headroomPart(v results.Verdict) page.Part {
+	p := page.Part{Title: "Headroom by resource", Columns: []string{"resource", "#required", "#measured", "#headroom", "#limit"}, KeepTogether: true}
 	for _, h := range v.Resources {
-		amount := func(x float64) string {
-			if h.Unit == measure.PerSecond {
-				if h.Resource == results.SyncedMessages {
-					return formatCount(x) + " msg/s"
-				}
-				return formatCount(x)
-			}
-			return formatAmount(h.Resource, x)
+		required, limit := formatRequired(h), missing
+		if h.IsTime() {
+			required = "< " + required
 		}
-		measured := amount(h.Measured)
-		if h.AtLeast {
-			measured = "at least " + measured
+		if h.Limit > 0 {
+			limit = formatFactor(h.Limit)
 		}
-		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], amount(h.Required), measured, formatFactor(h.Ratio), factor(h.WarnBelow), factor(h.FailBelow)})
+		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], required, formatMeasured(h), formatFactor(h.Ratio), limit})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
+	source := "the workload as given"
+	if v.Capacity != nil {
+		source = "the nearest trial"
+	}
+	p.Rest = "Required is what the workload needs to pass. It passes until it has grown by the headroom, and fails from the limit; both are extrapolated from " + source + "."
 	return p
 }

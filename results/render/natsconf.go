@@ -26,10 +26,10 @@ func natsConf(settings ...setting) string {
 // recommendedSettings returns the nats.conf settings that a plan's limits assume.
 func recommendedSettings(d results.Document) (settings []setting) {
 	c, w := d.Verdict.Capacity, d.Profile.Workload
-	if c == nil || disqualifyingFailure(d.Verdict) != nil {
+	if c.Recommended == nil {
 		return nil
 	}
-	sync := setting{fmt.Sprintf("sync_interval: %q", syncInterval(w)), "On power loss, a server can lose the writes of this interval."}
+	sync := setting{fmt.Sprintf("sync_interval: %q", w.SyncText()), "On power loss, a server can lose the writes of this interval."}
 	if w.SyncAlways() {
 		sync.comment = "Every ack waits for an fsync."
 	} else if w.Sync == "always" {
@@ -40,8 +40,8 @@ func recommendedSettings(d results.Document) (settings []setting) {
 		settings = append(settings, setting{fmt.Sprintf("max_concurrent_io: %d", sizes[0]), "As measured. Requires nats-server 2.12.14, 2.14.4 or later."})
 	}
 	// A limit below the stored bytes would make the server reject messages.
-	if limit := min(int64(c.Stored), d.Volume.AvailableBytes-d.Plan.Reserve) >> 20; limit > int64(w.Stored)>>20 {
-		settings = append(settings, setting{fmt.Sprintf("max_file_store: %dMiB", limit), "For a new store: the lower of the stored bytes limit and free space."})
+	if limit := min(int64(c.MaxStored), d.Volume.AvailableBytes-d.Plan.Reserve) >> 20; limit > int64(w.Stored)>>20 {
+		settings = append(settings, setting{fmt.Sprintf("max_file_store: %dMiB", limit), "For a new store: the most stored data that passes."})
 	}
 	return settings
 }

@@ -35,9 +35,11 @@ func notes(r Report) []string {
 		}
 	}
 	var warnings []stepNote
-	for step, m := range run.Measurements() {
-		for _, warning := range m.Warnings {
-			warnings = append(warnings, stepNote{step.Title(), warning})
+	for _, step := range slices.Concat(run.Steps, confirmingSteps(run)) {
+		for _, m := range step.Measurements {
+			for _, warning := range m.Warnings {
+				warnings = append(warnings, stepNote{step.Title(), warning})
+			}
 		}
 	}
 	notes = slices.Concat(notes, mergeStepNotes(run, warnings), timeLimitNotes(r))
@@ -50,6 +52,19 @@ func notes(r Report) []string {
 	return unique(notes)
 }
 
+// confirmingSteps returns the steps of a plan's last full-length trial, which is that of the recommended load.
+func confirmingSteps(run *results.Run) (steps []results.Step) {
+	if run.Plan == nil {
+		return nil
+	}
+	for _, t := range run.Plan.Trials {
+		if t.Purpose == results.Confirming {
+			steps = t.Steps
+		}
+	}
+	return steps
+}
+
 // firstTouchNote explains why the first round of a metric was slower.
 func firstTouchNote(t results.FirstTouch) string {
 	return fmt.Sprintf("the first round was slower: median %s vs. %s in later rounds (up to %s is within noise). The volume may have a first-write penalty; use --precondition to write all blocks beforehand",
@@ -59,14 +74,14 @@ func firstTouchNote(t results.FirstTouch) string {
 // stepNote is a note that applies to one step.
 type stepNote struct{ step, text string }
 
-// mergeStepNotes returns a line per distinct text with its steps. Outside a check it only counts them.
+// mergeStepNotes returns a line per distinct text with its steps. For a benchmark it only counts them.
 func mergeStepNotes(run *results.Run, notes []stepNote) (lines []string) {
 	for _, group := range results.GroupBy(unique(notes), func(n stepNote) string { return n.text }) {
 		var steps []string
 		for _, n := range group {
 			steps = append(steps, n.step)
 		}
-		if run.Kind() != results.Check && len(steps) > 1 {
+		if run.Kind() == results.Benchmarking && len(steps) > 1 {
 			steps = []string{measure.Plural(len(steps), "cell")}
 		}
 		lines = append(lines, strings.Join(steps, ", ")+": "+group[0].text)

@@ -1,11 +1,14 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/internal/page"
+	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/measure"
@@ -15,140 +18,260 @@ import (
 func planPage(r Report, figures *chartSet) page.Page {
 	run, v := r.Run, r.Verdict
 	p := page.Page{Command: run.Volume.Path, Status: v.Status.String()}
-	p.Lines.Add("Capacity report", describeCapacity(r))
+	p.Lines.Add("Capacity", describeCapacity(r))
 	p.Lines.Add("Date", run.Started.UTC().Format(time.DateOnly))
 	p.Lines = append(p.Lines, headerLines(r)...)
 	p.Lines.Add("Verdict", verdictLabel(v)+": "+describeVerdict(r))
-	p.Lines = append(p.Lines, explanation(r)...)
+	p.Lines = append(p.Lines, slices.DeleteFunc(explanation(r), func(l page.Line) bool { return l.Name == "Also" })...)
+	p.Parts = []page.Part{problemsPart(r)}
 	if r.Detail == Brief {
 		return p
 	}
-	p.Parts = []page.Part{headroomPart(v), loadPart(r, figures), capacityLimitsPart(r), volumeTypesPart(capacity.VolumeTypes(run.Profile.Workload.Demand())),
-		{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)}, page.BulletList("Notes", runNotes(run)...)}
-	p.Parts = append(p.Parts, markFolded(detailParts(r, figures))...)
+	p.Parts = append(p.Parts, limitsPart(r), chartPart(v.Capacity, figures), trialsPart(v.Capacity), syncPart(r), headroomPart(v),
+		page.Part{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)},
+		page.BulletList("Notes", append(notes(r), "not tested: "+notTested(r))...))
+	details := slices.DeleteFunc(detailParts(r, figures), func(part page.Part) bool { return part.Title == "Notes" })
+	p.Parts = append(p.Parts, markFolded(details)...)
 	return p
 }
 
-// rateIndependent are the metrics whose failure disqualifies a volume even if it is overloaded.
-var rateIndependent = []string{measure.Fsync, measure.Election, measure.Restart, measure.CrashRecovery}
-
-// disqualifyingFailure returns a failure that a lower message rate would not fix, or nil.
-func disqualifyingFailure(v results.Verdict) *results.Finding {
-	overloaded := v.Headroom != nil && v.Headroom.Status == results.Fail
-	for _, f := range v.Problems() {
-		switch {
-		case f.Status != results.Fail, slices.Contains([]string{measure.WriteIOPS, measure.WriteThroughput, measure.PublishRate}, f.Metric):
-		case !overloaded, f.Threshold == nil, slices.Contains(rateIndependent, f.Metric):
-			return &f
-		}
+// describeCapacity states the recommended load, the limit and the bottleneck.
+func describeCapacity(r Report) string {
+	c := r.Verdict.Capacity
+	var recommended string
+	switch {
+	case c.Blocker != nil:
+		recommended = "No load is recommended: " + withPeriod(uncapitalize(describeFinding(*c.Blocker)))
+	case c.Recommended == nil:
+		recommended = "No load is recommended, because none passed a full-length trial."
+	default:
+		recommended = fmt.Sprintf("Recommended load: %s.", formatRate(c.Recommended.Rate))
 	}
-	return nil
+	return strings.TrimSpace(recommended + " " + describeLimit(r))
 }
 
-// describeCapacity states the sustainable load, the operating point and the bottleneck.
-func describeCapacity(r Report) string {
-	v, c := r.Verdict, r.Verdict.Capacity
-	if f := disqualifyingFailure(v); f != nil {
-		return "No load is recommended for this volume, because it fails a check: " + withPeriod(uncapitalize(describeFinding(*f)))
+// describeLimit states the limit and the bottleneck, or returns "" if no trial was conclusive.
+func describeLimit(r Report) string {
+	c := r.Verdict.Capacity
+	switch {
+	case c.Limit == nil:
+		return ""
+	case !c.LimitAtLeast && belowLimit(c) == nil:
+		return fmt.Sprintf("Limit: at most %s, the lowest load that ran. Bottleneck: %s.", formatRate(c.Limit.Rate), bottleneckName(c))
+	case !c.LimitAtLeast:
+		return fmt.Sprintf("Limit: %s. Bottleneck: %s.", formatRate(c.Limit.Rate), bottleneckName(c))
 	}
-	if c == nil {
-		return "The capacity of this volume could not be measured."
+	why := "no higher load gave a verdict"
+	if name := limitNames[r.Run.Plan.MachineLimit]; name != "" {
+		why = name + " allowed no higher load"
 	}
-	if v.Durability.State.Risk() > 0 {
-		return fmt.Sprintf("No load is recommended for this volume, because its durability is %s. It is fast enough for %s msg/s.", v.Durability.State.Label(), formatCount(c.Rate))
-	}
-	text := fmt.Sprintf("This volume sustains up to %s msg/s, limited by %s; plan for at most %s msg/s.", formatCount(c.Rate),
-		resourceNames[c.Bottleneck], formatCount(c.RecommendedRate))
-	if v.Status == results.Inconclusive || v.Status == results.Incomplete {
-		text += " This is unconfirmed: some thresholds were inconclusive or skipped."
+	text := fmt.Sprintf("Limit: at least %s; %s.", formatRate(c.Limit.Rate), why)
+	if c.ExtrapolatedLimit > c.Limit.Rate {
+		text += fmt.Sprintf(" Extrapolated, the bottleneck is %s, at %s.", bottleneckName(c), formatRate(c.ExtrapolatedLimit))
 	}
 	return text
 }
 
-// capacityLimitsPart lists how far each dimension of the workload can grow.
-func capacityLimitsPart(r Report) page.Part {
-	c, w := r.Verdict.Capacity, r.Run.Profile.Workload
-	if c == nil {
-		return page.Part{}
+// belowLimit returns the highest trial below the limit that did not fail, or nil.
+func belowLimit(c *results.Capacity) *results.TrialResult {
+	below, _ := capacity.Bracket(c.Trials, results.Fail)
+	return below
+}
+
+func formatRate(rate float64) string { return formatCount(rate) + " msg/s" }
+
+// bottleneckName returns the display name of the bottleneck, which need not be a resource.
+func bottleneckName(c *results.Capacity) string {
+	if name := resourceNames[c.Bottleneck]; name != "" {
+		return name
 	}
-	p := page.Part{Title: "Limits", Columns: []string{"dimension", "#workload", "#limit", "limited by"}, KeepTogether: true}
-	p.Rows = [][]string{
-		{"msg/s", formatCount(w.Rate), formatCount(c.Rate), resourceNames[c.Bottleneck]},
+	for _, t := range c.Trials {
+		if t.Status == results.Fail {
+			return uncapitalize(findingTitle(t.Problems[0]))
+		}
 	}
-	if c.Consumers > 0 {
-		p.Rows = append(p.Rows, []string{"active consumers", formatCount(float64(w.Consumers)), formatCount(c.Consumers), "write IOPS"})
+	return string(c.Bottleneck)
+}
+
+// problemsPart lists every threshold and rule that the workload did not pass.
+func problemsPart(r Report) page.Part {
+	p := page.Part{Title: "Warnings and failures"}
+	listed := map[string]bool{}
+	for _, f := range slices.SortedStableFunc(slices.Values(r.Verdict.Findings), results.BySeverity) {
+		if key := cmp.Or(f.ID, f.Name) + f.Step; f.Status != results.Pass && !listed[key] {
+			listed[key] = true
+			label := outcomeLabel(f)
+			if f.Code == results.CPUContention {
+				label += " due to CPU contention"
+			}
+			p.Lines.Add("", describeFinding(f)+": "+label)
+		}
 	}
-	if c.RaftGroups > 0 {
-		p.Rows = append(p.Rows, []string{"Raft groups", formatCount(float64(w.RaftGroups())), formatCount(c.RaftGroups), "elections within 4 s"})
-	}
-	storedBy := "crash recovery within 15 min"
-	if c.StoredBySpace {
-		storedBy = "75% of the volume"
-	}
-	var stored string
-	if w.Stored > 0 {
-		stored = formatBytes(int64(w.Stored))
-	}
-	p.Rows = append(p.Rows, []string{"stored bytes", stored, formatBytes(int64(c.Stored)), storedBy})
-	if c.CrashRecovery > 0 {
-		p.Rest += fmt.Sprintf("Crash recovery of %s takes about %s. ", formatBytes(int64(c.StoredBasis)), page.Seconds(c.CrashRecovery))
-	}
-	if c.Catchup > 0 {
-		p.Rest += fmt.Sprintf("A replica needs at least %s to catch up on %s. ", page.Seconds(c.Catchup), formatBytes(int64(c.StoredBasis)))
-	}
-	p.Rest += "The msg/s limit is for the whole workload grown in proportion. All values are extrapolated from the measured demand and capacity; CPU, memory and the network may limit a server first."
 	return p
 }
 
-// loadSeries lists the lines of the latency-by-rate chart: a metric of the load step and its quantile.
-var loadSeries = []struct {
-	metric, title string
-	quantile      float64
-}{{measure.BlockWrite, "block write p99", 0.99}, {measure.PeriodicSync, "max periodic sync", 1}}
-
-// isLoadStep reports whether s ran the workload at one of a plan's additional message rates.
-func isLoadStep(s results.Step) bool {
-	return s.Informative && s.ByID(measure.BlockWrite).Rounds != nil
-}
-
-// loadPart shows latency against the message rate: as a chart if the format has them, or else as a table.
-func loadPart(r Report, figures *chartSet) page.Part {
-	c := chart{Kind: "load", Unit: measure.Seconds, caption: "Latency by message rate", xLabel: "msg/s", formatX: formatCount, Data: make([][]*float64, 1)}
-	steps := slices.DeleteFunc(r.Run.Measured(), func(s results.Step) bool { return !isLoadStep(s) })
-	byRate := results.GroupBy(steps, func(s results.Step) string { return s.Parameters["rate"] })
-	for _, group := range byRate {
-		rate, _ := results.ParseQuantity(group[0].Parameters["rate"])
-		c.Data[0] = append(c.Data[0], &rate)
-	}
-	for _, series := range loadSeries {
-		column := make([]*float64, len(byRate))
-		for i, group := range byRate {
-			for _, s := range group {
-				if rounds := s.ByID(series.metric).Rounds; rounds != nil && column[i] == nil {
-					latency, _ := measure.MergedRounds(rounds).QuantileOfAll(series.quantile)
-					column[i] = logAxisValue(latency)
-				}
-			}
-		}
-		if maxOptional(column) != nil {
-			c.Series, c.Data = append(c.Series, series.title), append(c.Data, column)
-		}
-	}
-	limits := r.Verdict.Capacity
-	if c.Series == nil || limits == nil {
+// limitsPart gives the size of the workload, the recommended load and the limit in each dimension.
+func limitsPart(r Report) page.Part {
+	c, w := r.Verdict.Capacity, r.Run.Profile.Workload
+	if c.Limit == nil {
 		return page.Part{}
 	}
-	p := page.Part{Title: c.caption}
-	if figures == nil {
-		t := c.table()
-		for _, name := range t.Header {
-			p.Columns = append(p.Columns, "#"+name)
-		}
-		p.Rows = t.Rows
-		return p
+	p := page.Part{Title: "Loads", Columns: []string{"load", "#factor", "#msg/s", "#streams", "#consumers", "#Raft groups"}, KeepTogether: true}
+	if w.Stored > 0 {
+		p.Columns = append(p.Columns, "#GiB stored")
 	}
-	c.Load = &referenceLines{Unit: measure.PerSecond, Sustained: limits.Rate, Recommended: limits.RecommendedRate}
-	c.marks = []legendMark{{"sync", "recommended: " + formatCount(limits.RecommendedRate) + " msg/s"}, {"sustained", "sustainable: " + formatCount(limits.Rate) + " msg/s"}}
-	p.Figure = figures.add(c)
+	limit := "limit"
+	if c.LimitAtLeast {
+		limit += ", at least"
+	} else if belowLimit(c) == nil {
+		limit += ", at most"
+	}
+	for _, row := range []struct {
+		name string
+		load *results.Load
+	}{{"workload", new(results.NewLoad(w, 1))}, {"recommended", c.Recommended}, {"highest passing", c.Passing}, {limit, c.Limit}} {
+		if l := row.load; l != nil {
+			cells := []string{
+				row.name, formatFactor(l.Factor), formatCount(l.Rate), measure.Comma(int64(l.Streams)), measure.Comma(int64(l.Consumers)),
+				measure.Comma(int64(l.RaftGroups)), formatCount(float64(l.Stored) / (1 << 30)),
+			}
+			p.Rows = append(p.Rows, cells[:len(p.Columns)])
+		}
+	}
+	p.Rest = fmt.Sprintf("The whole workload grows in proportion. Each load ran on one server's stores and Raft logs, with an election storm and a restart. "+
+		"The recommended load keeps a reserve of at least %.0f%% below the highest passing one. Check fails from the limit.", 100*results.Reserve)
+	if c.RecoverySpeed > 0 {
+		p.Rest += fmt.Sprintf(" Extrapolated from a crash recovery at %s, up to %s GiB of stored data pass, limited by %s.",
+			formatValue(c.RecoverySpeed, measure.BytesPerSecond), formatCount(c.MaxStored/(1<<30)), resourceNames[c.MaxStoredBy])
+	}
+	return p
+}
+
+// trialSeries are the lines of the chart of the trials.
+var trialSeries = []struct {
+	title string
+	of    func(results.TrialResult) *float64
+}{
+	{"block write p99", func(t results.TrialResult) *float64 { return t.BlockWrite.P99 }},
+	{"election, max", func(t results.TrialResult) *float64 { return t.Election.Max }},
+	{"server restart", func(t results.TrialResult) *float64 { return t.Restart.Max }},
+}
+
+// formatP99 formats the p99 of p in milliseconds, without the unit.
+func formatP99(p results.Percentiles) string { return percentileCells(p)[1] }
+
+// formatMaxSeconds formats the maximum of p in seconds, without the unit.
+func formatMaxSeconds(p results.Percentiles) string {
+	switch {
+	case p.Max == nil:
+		return missing
+	case p.LowerBound(1):
+		return fmt.Sprintf(">%.2f", *p.Max)
+	}
+	return fmt.Sprintf("%.2f", *p.Max)
+}
+
+// trialsPart lists the trials with their latencies and the thresholds that they missed.
+func trialsPart(c *results.Capacity) page.Part {
+	if len(c.Trials) < 2 {
+		return page.Part{}
+	}
+	p := page.Part{
+		Title: "Trials", KeepTogether: true, Columns: []string{"#msg/s", "verdict", "#load s", "#write ms", "#election s", "#restart s", "not passed"},
+		Rest: "Write is the p99 of block writes. A trial stops at its first failure. Its verdict leaves out the warnings that no load changes.",
+	}
+	for _, t := range c.Trials {
+		rate := formatCount(t.Rate)
+		if t.Partial {
+			rate += "*"
+		}
+		p.Rows = append(p.Rows, []string{
+			rate, strings.ToUpper(t.Status.String()), formatCount(t.Seconds), formatP99(t.BlockWrite), formatMaxSeconds(t.Election), formatMaxSeconds(t.Restart), problemNames(t),
+		})
+		p.RowStatus = append(p.RowStatus, t.Status.String())
+	}
+	if slices.ContainsFunc(c.Trials, func(t results.TrialResult) bool { return t.Partial }) {
+		p.Rest += " * Only a fraction ran, and its demand was scaled up."
+	}
+	return p
+}
+
+// problemNames lists the metrics and rules that a trial did not pass.
+func problemNames(t results.TrialResult) string {
+	var names []string
+	for _, f := range t.Problems {
+		name := cmp.Or(f.Metric, uncapitalize(findingTitle(f)))
+		if f.Code == results.CPUContention {
+			name += " (CPU contention)"
+		}
+		if !f.NoData {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(unique(names), ", ")
+}
+
+// chartPart plots the latencies of the trials against their load. Of two at one load, it has the later.
+func chartPart(c *results.Capacity, figures *chartSet) page.Part {
+	lines := &referenceLines{Unit: measure.PerSecond}
+	plot := chart{
+		Kind: "load", Unit: measure.Seconds, Load: lines, Data: make([][]*float64, 1+len(trialSeries)),
+		caption: "Trials by msg/s. The squares are their verdicts: green PASS, amber WARN, red FAIL", xLabel: "msg/s", formatX: formatCount,
+	}
+	for i, t := range c.Trials {
+		if repeated := i+1 < len(c.Trials) && c.Trials[i+1].Rate == t.Rate; repeated || t.Partial {
+			continue
+		}
+		plot.Data[0], lines.Verdicts = append(plot.Data[0], &t.Rate), append(lines.Verdicts, t.Status)
+		for s, series := range trialSeries {
+			var y *float64
+			if x := series.of(t); x != nil {
+				y = logAxisValue(*x)
+			}
+			plot.Data[1+s] = append(plot.Data[1+s], y)
+		}
+	}
+	for _, series := range trialSeries {
+		plot.Series = append(plot.Series, series.title)
+	}
+	if c.Recommended != nil {
+		lines.Recommended, plot.marks = c.Recommended.Rate, append(plot.marks, legendMark{"recommended", "recommended load"})
+	}
+	if c.Limit != nil && !c.LimitAtLeast {
+		lines.Limit, plot.marks = c.Limit.Rate, append(plot.marks, legendMark{"limit", "limit"})
+	}
+	if len(plot.Data[0]) < 2 {
+		return page.Part{}
+	}
+	return page.Part{Title: "Latency by load", Figure: figures.add(plot)}
+}
+
+// syncPart compares the values of sync_interval.
+func syncPart(r Report) page.Part {
+	p := page.Part{
+		Title: "Can I afford sync_interval: always?", KeepTogether: true,
+		Columns: []string{"sync_interval", "workload", "#passed msg/s", "#write ms", "#ack ms", "power loss costs"},
+	}
+	for _, mode := range r.Verdict.Capacity.SyncModes {
+		t, passed, interval, loss := mode.AtWorkload, "none", "always", "no acked message"
+		if mode.Passing != nil {
+			passed = formatCount(mode.Passing.Rate)
+		}
+		if mode.Interval > 0 {
+			interval = profiles.Duration(mode.Interval * float64(time.Second)).String()
+			loss = "last " + interval + " of acks"
+		}
+		verdict := strings.ToUpper(t.Status.String())
+		p.Rows = append(p.Rows, []string{interval, verdict, passed, formatP99(t.BlockWrite), formatP99(t.PublishAck), loss})
+		p.RowStatus = append(p.RowStatus, t.Status.String())
+		if names := problemNames(t); names != "" {
+			p.Rest += fmt.Sprintf("With %s, the workload did not pass: %s. ", interval, names)
+		}
+	}
+	p.Rest += "Passed is the highest load that ran and passed; the other intervals had up to three short trials, so they may reach more. " +
+		"Latencies are p99: block write under the workload, and publish ack of three real servers at a load that the CPUs allow."
+	if r.Run.Profile.Workload.Replicated() {
+		p.Rest += " Replicas protect against the loss unless a majority of the servers lose power together."
+	}
 	return p
 }

@@ -62,7 +62,7 @@ func (e *exposition) addRun(r Report) {
 	}
 	e.addStatus("storebench_verdict", "Verdict of the run: 1 for the current status, 0 for the others.", r.Verdict.Status)
 	if r.Verdict.Headroom != nil {
-		e.addGauge("storebench_verdict_headroom_ratio", "Measured capacity divided by the workload's demand, for the bottleneck resource.", r.Verdict.Headroom.Ratio, "resource", string(r.Verdict.Headroom.Resource))
+		e.addGauge("storebench_verdict_headroom_ratio", "Factor by which the whole workload can grow and still pass, with the scarcest resource.", r.Verdict.Headroom.Ratio, "resource", string(r.Verdict.Headroom.Resource))
 	}
 }
 

@@ -1,27 +1,30 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/volumetype"
 	"storebench/profiles"
-	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/measure"
 )
 
-// Requirements is what a workload needs from a volume. It involves no measurement.
+// Requirements is the report of what a workload needs from a volume. It involves no measurement.
 type Requirements struct {
-	Workload    profiles.Workload     `json:"workload"`
-	Demand      profiles.Demand       `json:"demand"`
-	VolumeTypes []capacity.VolumeType `json:"volume_types"`
-	Notes       []string              `json:"notes"`
+	Workload profiles.Workload `json:"workload"`
+	Demand   profiles.Demand   `json:"demand"`
+	capacity.Requirements
+	Notes []string `json:"notes"`
 }
 
-// NewRequirements returns the requirements of w.
-func NewRequirements(w profiles.Workload) Requirements {
+// NewRequirements returns the requirements of p; see capacity.Require.
+func NewRequirements(p *profiles.Profile, scratch float64) Requirements {
+	w := p.Workload
 	w.Groups = w.RaftGroups()
 	notes := append([]string{}, w.Assumptions()...)
 	encrypted := w.Cipher != "" && w.Cipher != "none"
@@ -31,11 +34,18 @@ func NewRequirements(w profiles.Workload) Requirements {
 	if names := w.NotCovered(); names != nil {
 		notes = append(notes, "settings that the demand does not cover: "+strings.Join(names, ", "))
 	}
-	if latency := w.MaxFsyncLatency(); latency > 0 {
-		notes = append(notes, "an fsync must take less than "+formatValue(latency, measure.Seconds)+", because each stream waits for one at a time; more IOPS do not help")
+	if w.SerialFsyncs() > 0 {
+		notes = append(notes, "each stream waits for one fsync at a time, so more IOPS do not make up for a higher fsync latency")
 	}
-	notes = append(notes, "the instance type also limits IOPS and throughput, often below the volume's limits")
-	return Requirements{w, w.Demand(), capacity.VolumeTypes(w.Demand()), notes}
+	if w.Stored == 0 {
+		notes = append(notes, "use --stored to include the size of the store and crash recovery")
+	} else {
+		notes = append(notes, "crash recovery also needs CPU time, which more throughput does not shorten")
+	}
+	notes = append(notes,
+		"the instance type also limits IOPS and throughput, often below the volume's limits",
+		"published limits do not cover latency, and hard disks may miss its thresholds: run storebench check on the volume")
+	return Requirements{w, w.Demand(), capacity.Require(p, scratch), notes}
 }
 
 // Write writes the requirements as text, json, html or markdown.
@@ -46,75 +56,116 @@ func (r Requirements) Write(w io.Writer, format string) error {
 // requirementsPage adapts Requirements to page.Document.
 type requirementsPage Requirements
 
+// purposeNames are the names of the purposes in the headline and the table.
+var purposeNames = map[capacity.Purpose]string{
+	capacity.ForSteadyLoad: "steady load", capacity.ForPublishRate: "publish rate", capacity.ForElection: "elections",
+	capacity.ForRestart: "restart", capacity.ForFsync: "fsync test", capacity.ForThroughput: "throughput",
+	capacity.ForWriteback: "writeback", capacity.ForCrashRecovery: "crash recovery", capacity.ForLastChecksum: "lastChecksum",
+	capacity.ForStore: "store", capacity.ForScratch: "check's files",
+}
+
+// purposeBases explain the needs that no threshold decides.
+var purposeBases = map[capacity.Purpose]string{
+	capacity.ForSteadyLoad: "no backlog", capacity.ForThroughput: "256 KiB per operation",
+	capacity.ForStore: "JetStream uses 75%", capacity.ForScratch: "to run check",
+}
+
+// quantityUnit is the one unit in which the requirements show a quantity.
+type quantityUnit struct {
+	name string
+	size float64 // in base units
+}
+
+var quantityUnits = map[volumetype.Quantity]quantityUnit{
+	volumetype.IOPS: {"IOPS", 1}, volumetype.Throughput: {"MB/s", 1e6}, volumetype.Size: {"GiB", 1 << 30}, volumetype.FsyncLatency: {"ms", 1e-3},
+}
+
+// number formats x without the unit's name. 0 means that there is no value.
+func (u quantityUnit) number(x float64) string {
+	x /= u.size
+	switch {
+	case x == 0:
+		return missing
+	case x == math.Trunc(x):
+		return measure.Comma(int64(x))
+	}
+	return measure.Number(x)
+}
+
+func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.name }
+
 // Page implements page.Document.
 func (r requirementsPage) Page() page.Page {
-	d := r.Demand
+	needs := page.Part{Title: "Requirements per server (model for ext4)", Columns: []string{"needed for", "#demand", "#required", "#limit", "basis"}, KeepTogether: true}
+	needs.Rest = fmt.Sprintf("Required is what check needs to pass without a warning, with a margin of %.0f%% on rates and latency. At the limit, check starts to fail.", 100*(capacity.Margin-1))
+	var headline []string
+	add := func(q volumetype.Quantity, prefix string, required capacity.Requirement) {
+		if required.Required == 0 {
+			return
+		}
+		u := quantityUnits[q]
+		headline = append(headline, fmt.Sprintf("%s%s (for %s)", prefix, u.amount(required.Required), purposeNames[required.DecidedBy]))
+		for _, n := range required.Needs {
+			needs.Rows = append(needs.Rows, []string{
+				u.name + ", " + purposeNames[n.Purpose], u.number(n.Demand), u.number(n.Required), u.number(n.Limit), cmp.Or(n.Threshold, purposeBases[n.Purpose]),
+			})
+		}
+	}
+	add(volumetype.IOPS, "", r.IOPS)
+	add(volumetype.Throughput, "", r.Throughput)
+	add(volumetype.Size, "", r.Size)
+	add(volumetype.FsyncLatency, "an fsync latency of at most ", r.FsyncLatency)
+
 	p := page.Page{Command: "plan"}
-	needs := fmt.Sprintf("This workload needs %s and %s on each server",
-		formatAmount(results.WriteIOPS, max(d.WriteIOPS, d.ElectionIOPS)), formatAmount(results.Throughput, max(d.Throughput, d.MeanThroughput)))
-	if d.RecoveryReads > 0 {
-		needs += fmt.Sprintf(", and reads at %s after a crash", formatValue(d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond))
+	p.Lines.Add("REQUIRED", "On each server: "+strings.Join(headline, ", ")+".")
+	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+r.Workload.SyncText())
+	p.Parts = []page.Part{needs, suitableTypesPart(r.VolumeTypes)}
+	if rejected := rejectedTypesPart(r.VolumeTypes); rejected.Rows != nil {
+		p.Parts = append(p.Parts, rejected)
 	}
-	p.Lines.Add("REQUIRED", needs+".")
-	p.Lines.Add("Workload", describeWorkload(r.Workload)+", sync_interval="+syncInterval(r.Workload))
-	p.Parts = []page.Part{demandPart(d), volumeTypesPart(r.VolumeTypes), page.BulletList("Notes", r.Notes...)}
+	p.Parts = append(p.Parts, page.BulletList("Notes", r.Notes...))
 	return p
 }
 
-// demandPart lists a workload's demand in the terms of a data sheet.
-func demandPart(d profiles.Demand) page.Part {
-	p := page.Part{Title: "Demand per server (model for ext4)", Columns: []string{"resource", "#required", "basis"}, KeepTogether: true}
-	add := func(name string, x float64, unit measure.Unit, reason string) {
-		if x > 0 {
-			p.Rows = append(p.Rows, []string{name, formatValue(x, unit), reason})
+// suitableTypesPart lists the volume to order of each type that suffices.
+func suitableTypesPart(types []capacity.VolumeType) page.Part {
+	p := page.Part{Title: "Cloud volumes to order", Columns: []string{"volume type", "#GiB", "#IOPS", "#MB/s"}, KeepTogether: true}
+	p.Rest = "Order the IOPS and MB/s of a provisioned type; those of other types come with the size. A rate in parentheses is a burst that the volume relies on."
+	rate := func(q volumetype.Quantity, sustained, burst float64) string {
+		u := quantityUnits[q]
+		if burst == 0 {
+			return u.number(sustained)
 		}
+		return fmt.Sprintf("%s (%s)", u.number(sustained), u.number(burst))
 	}
-	var writeBasis, fsyncBasis string
-	if d.StateWrites > 0 {
-		writeBasis = formatCount(d.StateWrites) + " are consumer state"
-	}
-	if d.SyncedMessages > 0 {
-		fsyncBasis = "every ack waits for one"
-	}
-	add("write IOPS", d.WriteIOPS, measure.Count, writeBasis)
-	add("election IOPS", d.ElectionIOPS, measure.Count, "all Raft groups vote within 4 s")
-	add("throughput, mean", d.MeanThroughput, measure.BytesPerSecond, "all writes")
-	add("throughput, writeback", d.Throughput, measure.BytesPerSecond, "bursts of message data")
-	add("fsync/s", d.Fsyncs, measure.Count, fsyncBasis)
-	add("space", d.Space, measure.Bytes, "JetStream uses 75% of a volume")
-	add("crash recovery reads", d.RecoveryReads, measure.Bytes, "every block")
-	add("read throughput", d.RecoveryReads/capacity.MaxCrashRecovery, measure.BytesPerSecond, "crash recovery within 15 min")
-	if d.Space == 0 {
-		p.Rest = "Use --stored to estimate space and crash recovery time."
-	}
-	return p
-}
-
-// volumeTypesPart lists the cloud volume types that suffice, and names those that do not.
-func volumeTypesPart(types []capacity.VolumeType) page.Part {
-	p := page.Part{Title: "Suitable cloud volume types", Columns: []string{"volume type", "#min size", "#crash recovery"}, KeepTogether: true}
-	var insufficient []string
-	var hasRecoveryTime bool
 	for _, v := range types {
-		if v.MinSize == 0 {
-			insufficient = append(insufficient, v.Title)
-			continue
-		}
-		hasRecoveryTime = hasRecoveryTime || v.CrashRecovery > 0
-		p.Rows = append(p.Rows, []string{v.Title, measure.Comma(v.MinSize>>30) + " GiB", "≥ " + page.Seconds(v.CrashRecovery)})
-	}
-	if !hasRecoveryTime {
-		p.Columns = p.Columns[:2]
-		for i := range p.Rows {
-			p.Rows[i] = p.Rows[i][:2]
+		if v.Rejected == nil {
+			p.Rows = append(p.Rows, []string{
+				v.Title, quantityUnits[volumetype.Size].number(float64(v.Size)),
+				rate(volumetype.IOPS, math.Floor(v.IOPS), math.Floor(v.BurstIOPS)), rate(volumetype.Throughput, v.Throughput, v.BurstThroughput),
+			})
 		}
 	}
-	if insufficient != nil {
-		p.Rest = fmt.Sprintf("Insufficient at any size: %s. ", strings.Join(insufficient, "; "))
-	}
-	p.Rest += "Sizes include a 30% reserve. Provisioned types are shown at their maximum. Published limits do not cover fsync latency: run storebench check on the volume."
 	if p.Rows == nil {
 		return page.BulletList(p.Title, "None, based on published limits.")
+	}
+	return p
+}
+
+// rejectedTypesPart lists the types that suffice at no size, each with the reason.
+func rejectedTypesPart(types []capacity.VolumeType) page.Part {
+	p := page.Part{Title: "Insufficient at any size", Columns: []string{"volume type", "reason"}, KeepTogether: true}
+	for _, v := range types {
+		short := v.Rejected
+		if short == nil {
+			continue
+		}
+		u := quantityUnits[short.Quantity]
+		offered := "at most " + u.amount(short.Offered)
+		if short.Quantity == volumetype.FsyncLatency {
+			offered = "hard disk: " + u.amount(short.Offered) + " per fsync"
+		}
+		p.Rows = append(p.Rows, []string{v.Title, offered + ", needs " + u.number(short.Required)})
 	}
 	return p
 }

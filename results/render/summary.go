@@ -6,7 +6,6 @@ import (
 
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/capacity"
 	"storebench/results/compare"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -30,13 +29,12 @@ type summaryJSON struct {
 	Volume   volumeJSON        `json:"volume"`
 	Workload profiles.Workload `json:"workload"`
 	Server   serverJSON        `json:"server"`
-	// Headroom is the lowest of Resources. Only a plan has Capacity and VolumeTypes.
-	Headroom    *results.Headroom     `json:"headroom"`
-	Resources   []results.Headroom    `json:"resources"`
-	Demand      *results.Demand       `json:"demand"`
-	Capacity    *results.Capacity     `json:"capacity,omitempty"`
-	VolumeTypes []capacity.VolumeType `json:"volume_types,omitempty"`
-	Notes       []string              `json:"notes"`
+	// Headroom is the lowest of Resources. Only a plan has Capacity.
+	Headroom  *results.Headroom  `json:"headroom"`
+	Resources []results.Headroom `json:"resources"`
+	Demand    *results.Demand    `json:"demand"`
+	Capacity  *results.Capacity  `json:"capacity,omitempty"`
+	Notes     []string           `json:"notes"`
 	// Metrics has the rows of the latency table by metric ID.
 	Metrics      map[string]results.Percentiles `json:"metrics"`
 	Thresholds   []thresholdJSON                `json:"thresholds"`
@@ -88,9 +86,6 @@ func renderSummary(w io.Writer, r Report) error {
 	}
 	s.OtherMetrics = append([]results.MetricValue{}, r.Verdict.OtherMetrics...)
 	s.Workload.Fanout = s.Workload.EffectiveFanout()
-	if run.Plan != nil {
-		s.VolumeTypes = capacity.VolumeTypes(run.Profile.Workload.Demand())
-	}
 	for _, line := range explanation(r) {
 		switch line.Name {
 		case "Cause":

@@ -61,7 +61,7 @@ func TestPlanGrowingQueue(t *testing.T) {
 
 const capacityProfile = `name: capacity
 description: only the steps that measure capacity and demand
-workload: {messages-per-second: 1000, message-size: 1KiB, streams: 1, consumers: 150, sync: default, cipher: none, compression: none}
+workload: {messages-per-second: 1000, message-size: 1KiB, streams: 1, consumers: 40, sync: default, cipher: none, compression: none}
 max-duration: 4m
 rounds: 1
 steps:
@@ -69,24 +69,24 @@ steps:
   - {name: sequential, probe: fsync, set: {size: 1MiB, pattern: sequential}, duration: 300ms}
   - {name: workload, probe: workload, duration: 2s}
 thresholds:
-  - {fail: write_iops > 0.5x, why: publishers time out}
+  - {fail: write_iops > 1x, why: publishers time out}
   - {fail: write_throughput > 0.01x, why: publishers time out}
 `
 
-// TestPlanOnThrottledVolume: 150 consumers write their state at least 1,000 times per second, on a
+// TestPlanOnThrottledVolume: 40 consumers write their state about 400 times per second, on a
 // volume with 200 IOPS. A busy machine can only lower the capacity.
 func TestPlanOnThrottledVolume(t *testing.T) {
 	t.Parallel()
 	dir := volumetest.Block(t, faultfs.BlockConfig{Size: 1 << 30, Faults: volumetest.Faults(t, "iops 200")}).Path()
 	doc := filepath.Join(t.TempDir(), "plan.json")
-	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "-o", "text", "-o", "json="+doc)
+	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "--compare-sync=false", "-o", "text", "-o", "json="+doc)
 	clitest.RequireCode(t, o, exitFail)
 	v := clitest.ReadResult(t, doc).Verdict
 	if h := v.Headroom; h == nil || h.Resource != results.WriteIOPS || h.Measured > 230 {
 		t.Errorf("headroom = %+v, want at most 230 write IOPS\n%s%s", h, o.Stdout, o.Stderr)
 	}
-	if c := v.Capacity; c == nil || c.Rate > 500 {
-		t.Errorf("capacity = %+v, want at most half of the 1,000 msg/s\n%s%s", c, o.Stdout, o.Stderr)
+	if c := v.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || c.Bottleneck != results.WriteIOPS {
+		t.Errorf("capacity = %+v, want at most half of the consumers, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)
 }

@@ -90,9 +90,9 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	if hang == nil && err != nil {
 		hang = checkForHang(ctx, volumes)
 	}
-	s.abortedDir = ""
+	delete(r.abortedDirs, s.Name)
 	if err != nil {
-		s.abortedDir = in.Name
+		r.abortedDirs[s.Name] = in.Name
 	}
 	return cmp.Or(hang, err)
 }
@@ -149,7 +149,7 @@ func (r *Runner) drain(ctx context.Context, p *worker.Process[roundEvent], outco
 // roundInput returns the worker's input for the current round of s.
 func (r *Runner) roundInput(s *Step) roundInput {
 	in := roundInput{
-		Scratch: r.primary().scratch, Name: fmt.Sprintf("%s-%d-%d", s.Name, r.rounds, s.Done), AbortedDir: s.abortedDir,
+		Scratch: r.primary().scratch, Name: fmt.Sprintf("%s-%d-%d", s.Name, r.rounds, s.Done), AbortedDir: r.abortedDirs[s.Name],
 		Probe: probes.Portable{Probe: s.Instance}, Duration: s.Duration, Warmup: s.Warmup,
 		Devices: results.Devices(r.result.Volumes(s.Step)), Seed: r.rand.Uint64(), Cluster: r.clusterInput(s),
 	}

@@ -126,6 +126,8 @@ type Runner struct {
 	Policy
 	// Steps become the steps of the result. A driver may add to them.
 	Steps []*Step
+	// Later is the time that the driver expects for steps that it has not added yet.
+	Later time.Duration
 	// Deadline is when the time limit expires.
 	Deadline time.Time
 	// Execute runs one round of a step, in a worker process. Tests of scheduling replace it.
@@ -136,6 +138,8 @@ type Runner struct {
 	rand    *rand.Rand
 	rounds  int   // completed so far
 	halted  error // why no more rounds may start
+	// abortedDirs has, by step name, the directory of the last round if that was aborted.
+	abortedDirs map[string]string
 }
 
 // New returns a Runner that fills in result. It reads the seed, the start time and the
@@ -145,7 +149,7 @@ func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 	result.Schema, result.ID, result.Started, result.MaxDuration = results.Schema, volume.NewRunID("", now), now.UTC(), c.MaxDuration.Seconds()
 	r := &Runner{
 		Config: c, Policy: p, Steps: steps, Deadline: now.Add(c.MaxDuration),
-		result: result, rand: rand.New(rand.NewPCG(result.Seed, 1)),
+		result: result, rand: rand.New(rand.NewPCG(result.Seed, 1)), abortedDirs: map[string]string{},
 	}
 	r.targets = []*target{{role: rolePrimary, dir: c.Dir}}
 	for _, dir := range c.Targets {
@@ -269,7 +273,7 @@ func (r *Runner) timeLeft() time.Duration {
 	if r.OpenEnded {
 		return remaining
 	}
-	var left time.Duration
+	left := r.Later
 	for _, s := range r.Steps {
 		switch {
 		case s.Background || s.Stopped:

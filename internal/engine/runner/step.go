@@ -19,8 +19,6 @@ type Step struct {
 	Done         int           // rounds started
 	MaxRoundTime time.Duration // of its rounds, including setup
 	Stopped      bool          // no more rounds: it was aborted, failed, or ran out of time
-
-	abortedDir string // directory of the last round, if that was aborted
 }
 
 // Info describes the step's probe.

@@ -3,7 +3,7 @@
   const charts = JSON.parse(document.getElementById("charts").textContent);
   const root = document.documentElement;
   const dashes = [[], [8, 4], [2, 3]];
-  const screenHeight = 240, printWidth = 310, printHeight = 190;
+  const screenHeight = 240, printWidth = 310, printHeight = 190, printWidthAlone = 660;
 
   // formatSeconds and formatBytes match the formatting of the tables.
   const formatSeconds = (s) => {
@@ -86,9 +86,9 @@
     }),
     stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
     load: (chart) => axis({
-      splits: (u) => chart.data[0].length <= 6 ? chart.data[0] : loadTicks(chart.load.unit, u.scales.x.min, u.scales.x.max),
-      filter: (u, all) => all,
-      values: (u, all) => all.map(chart.load.unit === "bytes" ? formatBytes : (n) => n.toLocaleString("en")),
+      splits: (u) => chart.data[0].length <= 6 || chart.load.verdicts ? chart.data[0] : loadTicks(chart.load.unit, u.scales.x.min, u.scales.x.max),
+      filter: dropOverlapping(44),
+      values: (u, all) => all.map((n) => (n === null ? "" : chart.load.unit === "bytes" ? formatBytes(n) : n.toLocaleString("en"))),
     }),
   };
 
@@ -114,7 +114,7 @@
       ctx.stroke();
     }
     if (chart.load) {
-      const { sustained, recommended } = chart.load;
+      const { limit, recommended, verdicts } = chart.load;
       const line = (name, width, dash, from, to) => {
         ctx.strokeStyle = color(name);
         ctx.lineWidth = width;
@@ -124,10 +124,15 @@
         ctx.lineTo(...to);
         ctx.stroke();
       };
-      for (const [at, ...style] of [[sustained, "pass", 2, []], [recommended, "sync", 1, [3, 3]]]) {
+      for (const [at, ...style] of [[limit, "fail", 2, []], [recommended, "pass", 2, []]]) {
         const x = u.valToPos(at || 0, "x", true);
         if (at >= u.scales.x.min && at <= u.scales.x.max) line(...style, [x, bbox.top], [x, bbox.top + bbox.height]);
       }
+      const side = 10 * devicePixelRatio;
+      (verdicts || []).forEach((status, i) => {
+        ctx.fillStyle = color(status);
+        ctx.fillRect(u.valToPos(chart.data[0][i], "x", true) - side / 2, bbox.top + bbox.height - side, side, side);
+      });
     }
     ctx.restore();
   };
@@ -163,6 +168,19 @@
     hooks: { drawAxes: [drawMarks(chart)] },
   });
 
+  // trialOptions leaves space around the trials of a plan, and labels each decade of latency in seconds.
+  const trialOptions = (chart, width, height) => {
+    const options = lineOptions(chart, width, height);
+    options.scales.x.range = (u, min, max) => [min / 1.08, max * 1.08];
+    options.scales.y.range = (u, min, max) => [min / 4, max * 2];
+    options.axes[1] = axis({
+      splits: (u) => decades(u.scales.y.min, u.scales.y.max).filter((s) => s >= u.scales.y.min && s <= u.scales.y.max),
+      filter: (u, all) => all, values: (u, all) => all.map((s) => +s.toPrecision(1) + " s"), size: 64,
+    });
+    for (const series of options.series.slice(1)) Object.assign(series, { spanGaps: true, points: { show: true, size: 7 } });
+    return options;
+  };
+
   const plots = new Map();
   const draw = (element, width, height) => {
     plots.get(element)?.destroy();
@@ -172,10 +190,15 @@
     }
     const chart = charts[element.dataset.chart];
     const areas = chart.kind === "stack";
-    plots.set(element, new uPlot((areas ? areaOptions : lineOptions)(chart, width, height), areas ? stackColumns(chart.data) : chart.data, element));
+    const options = areas ? areaOptions : chart.load?.verdicts ? trialOptions : lineOptions;
+    plots.set(element, new uPlot(options(chart, width, height), areas ? stackColumns(chart.data) : chart.data, element));
   };
-  const drawAll = (width, height) => {
-    for (const element of document.querySelectorAll("[data-chart]")) draw(element, width || element.clientWidth, height || screenHeight);
+  const drawAll = (print) => {
+    for (const element of document.querySelectorAll("[data-chart]")) {
+      const alone = element.parentElement.matches(":only-child");
+      if (!print) draw(element, element.clientWidth, screenHeight);
+      else draw(element, alone ? printWidthAlone : printWidth, alone ? screenHeight : printHeight);
+    }
   };
 
   drawAll();
@@ -191,7 +214,7 @@
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => drawAll());
   addEventListener("beforeprint", () => {
     root.classList.add("print");
-    drawAll(printWidth, printHeight);
+    drawAll(true);
   });
   addEventListener("afterprint", () => {
     root.classList.remove("print");

@@ -1,0 +1,313 @@
+package capacity
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+
+	"storebench/internal/volumetype"
+	"storebench/profiles"
+	"storebench/results/measure"
+)
+
+// Margin is the factor on every required rate that allows for the error of the demand formula.
+const Margin = 1.25
+
+// The space that a new file system does not offer to an unprivileged user, at the defaults of
+// mkfs.ext4 and mkfs.xfs: a share for reserved blocks (5%) and inode tables, and a journal.
+const (
+	FileSystemShare = 0.08
+	JournalSize     = 64 << 20
+	bytesPerInode   = 16 << 10 // ext4
+)
+
+// appendWrites is the device writes per append of the fsync probe: its data and a journal commit.
+const appendWrites = 3
+
+// Requirements is what a volume needs so that check passes without a warning. It comes from the
+// demand formula and the thresholds of a profile, and involves no measurement.
+type Requirements struct {
+	IOPS       Requirement `json:"iops"`
+	Throughput Requirement `json:"throughput"` // bytes per second
+	Size       Requirement `json:"size"`       // bytes
+	// FsyncLatency is a maximum, in seconds. It is zero unless messages wait for fsyncs.
+	FsyncLatency Requirement  `json:"fsync_latency,omitzero"`
+	VolumeTypes  []VolumeType `json:"volume_types"`
+}
+
+// Requirement is the strictest of the needs for one quantity.
+type Requirement struct {
+	Required  float64 `json:"required"`
+	DecidedBy Purpose `json:"decided_by"`
+	Needs     []Need  `json:"needs"`
+}
+
+// Need is how much of a quantity one purpose takes.
+type Need struct {
+	Purpose Purpose `json:"purpose"`
+	// Demand is what the workload itself causes, if the need derives from that.
+	Demand   float64 `json:"demand,omitempty"`
+	Required float64 `json:"required"`
+	// Limit is where check starts to fail; 0 if it only warns.
+	Limit float64 `json:"limit,omitempty"`
+	// Threshold is the text of the threshold that decides Required, if one does.
+	Threshold string `json:"threshold,omitempty"`
+}
+
+// Purpose is what a need is for.
+type Purpose string
+
+// The purposes.
+const (
+	ForSteadyLoad    Purpose = "steady_load"
+	ForPublishRate   Purpose = "publish_rate" // the higher rate that check requires with sync always
+	ForElection      Purpose = "election"
+	ForRestart       Purpose = "restart"
+	ForFsync         Purpose = "fsync"
+	ForThroughput    Purpose = "throughput" // the operations that the required throughput takes
+	ForWriteback     Purpose = "writeback"
+	ForCrashRecovery Purpose = "crash_recovery"
+	ForLastChecksum  Purpose = "last_checksum"
+	ForStore         Purpose = "store"
+	ForScratch       Purpose = "scratch" // the files of check itself
+)
+
+// VolumeType is the smallest volume of a vendor's type that meets the requirements, by its published limits.
+type VolumeType struct {
+	Name  string `json:"name"`
+	Title string `json:"title"`
+	// Provisioned reports that IOPS and Throughput must be ordered. Otherwise they come with Size.
+	Provisioned bool    `json:"provisioned,omitempty"`
+	Size        int64   `json:"size,omitempty"`
+	IOPS        float64 `json:"iops,omitempty"`
+	Throughput  float64 `json:"throughput,omitempty"`
+	// BurstIOPS and BurstThroughput are set if the volume relies on its burst credit.
+	BurstIOPS       float64 `json:"burst_iops,omitempty"`
+	BurstThroughput float64 `json:"burst_throughput,omitempty"`
+	// Rejected is set if no size suffices.
+	Rejected *volumetype.Shortfall `json:"rejected,omitempty"`
+}
+
+// StoreSize returns the size of the smallest new volume that holds the store of w, or 0 if w does
+// not specify the stored bytes.
+func StoreSize(w profiles.Workload) float64 {
+	space := w.Demand().Space
+	if space == 0 {
+		return 0
+	}
+	return (space + JournalSize) / (1 - FileSystemShare)
+}
+
+// ScratchSize returns the size of the smallest new volume that holds the bytes and files of a run
+// besides its free-space reserve. As in the runner, the reserve is a size or else a fraction of the volume.
+func ScratchSize(bytes, files, reserveBytes int64, reserveFraction float64) (float64, error) {
+	usable := 1 - FileSystemShare
+	if reserveBytes == 0 {
+		usable -= reserveFraction
+	}
+	if usable <= 0 {
+		return 0, errors.New("--min-free leaves no space on a new volume")
+	}
+	return max(float64(bytes+reserveBytes+JournalSize), float64(files)*bytesPerInode) / usable, nil
+}
+
+// Require returns the requirements of p, which may or may not be resolved. scratch is the volume size
+// that check needs for its own files.
+func Require(p *profiles.Profile, scratch float64) Requirements {
+	s := sizing{p, p.Workload.Demand()}
+	r := Requirements{Throughput: s.throughput(), Size: s.size(scratch), FsyncLatency: s.fsyncLatency()}
+	r.IOPS = s.iops(r.Throughput.Required)
+
+	// The other purposes are short, so they may use burst credits.
+	need := volumetype.Need{FsyncLatency: r.FsyncLatency.Required}
+	need.Sustained.Writes = r.IOPS.of(ForSteadyLoad)
+	need.Sustained.Bytes = max(r.Throughput.of(ForSteadyLoad), r.Throughput.of(ForCrashRecovery))
+	reads := math.Floor(s.restartReadShare() * r.IOPS.of(ForRestart))
+	need.WorstMinute = volumetype.Load{Reads: reads, Writes: r.IOPS.Required - reads, Bytes: r.Throughput.Required}
+	for _, t := range volumetype.All() {
+		r.VolumeTypes = append(r.VolumeTypes, orderVolume(t, need, r))
+	}
+	return r
+}
+
+// orderVolume returns the smallest volume of type t that meets need and the size of r.
+func orderVolume(t volumetype.Type, need volumetype.Need, r Requirements) VolumeType {
+	order, short := t.Order(need, int64(r.Size.Required))
+	v := VolumeType{
+		Name: t.Name, Title: t.Title, Provisioned: t.Provisioned, Rejected: short,
+		Size: order.Size, IOPS: order.Limits.Writes.Sustained, Throughput: order.Limits.Throughput.Sustained,
+	}
+	if v.IOPS < r.IOPS.Required {
+		v.BurstIOPS = order.Limits.Writes.OneMinuteRate()
+	}
+	if v.Throughput < r.Throughput.Required {
+		v.BurstThroughput = order.Limits.Throughput.OneMinuteRate()
+	}
+	return v
+}
+
+// of returns what a purpose requires, or 0.
+func (r Requirement) of(purpose Purpose) float64 {
+	for _, n := range r.Needs {
+		if n.Purpose == purpose {
+			return n.Required
+		}
+	}
+	return 0
+}
+
+// largest returns the requirement that covers all needs, and omits those that require nothing.
+func largest(needs ...Need) Requirement {
+	needs = slices.DeleteFunc(needs, func(n Need) bool { return n.Required == 0 })
+	if len(needs) == 0 {
+		return Requirement{}
+	}
+	decides := slices.MaxFunc(needs, func(a, b Need) int { return cmp.Compare(a.Required, b.Required) })
+	return Requirement{decides.Required, decides.Purpose, needs}
+}
+
+// sizing derives needs from a profile and the demand of its workload.
+type sizing struct {
+	profile *profiles.Profile
+	demand  profiles.Demand
+}
+
+// need returns the need of the thresholds with the given ID. rate returns the rate at which a volume
+// just meets a bound, which is absolute.
+func (s sizing) need(purpose Purpose, demand float64, id string, rate func(bound float64) float64) Need {
+	n := Need{Purpose: purpose, Demand: demand}
+	for _, t := range s.profile.Thresholds {
+		if t.ID() != id || !t.When.Holds(s.profile.Workload) || t.Value == 0 {
+			continue
+		}
+		absolute := t.WithDemand(s.demand.WriteIOPS, s.demand.Throughput)
+		if absolute.Relative() {
+			absolute.Value *= s.profile.Workload.Rate
+		}
+		x := rate(absolute.Value)
+		if required := withMargin(x); required > n.Required {
+			n.Required, n.Threshold = required, t.Text
+		}
+		if t.Level == profiles.LevelFail {
+			n.Limit = max(n.Limit, x)
+		}
+	}
+	return n
+}
+
+// steady returns the need to keep up with a demand.
+func steady(demand float64) Need {
+	return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand), Limit: demand}
+}
+
+// withMargin adds the margin to x, and rounds up to the three digits that reports print.
+func withMargin(x float64) float64 {
+	if x <= 0 {
+		return 0
+	}
+	unit := math.Pow(10, math.Floor(math.Log10(Margin*x))-2)
+	return math.Ceil(Margin*x/unit) * unit
+}
+
+func identity(bound float64) float64 { return bound }
+
+// underLoad returns the rate that completes an amount of work in time, besides a steady load.
+func underLoad(load, work float64) func(seconds float64) float64 {
+	return func(seconds float64) float64 {
+		if work == 0 {
+			return 0
+		}
+		return load + work/seconds
+	}
+}
+
+// parameter returns a parameter of the first step that runs probe, or "".
+func (s sizing) parameter(probe, name string) string {
+	for _, step := range s.profile.Steps {
+		if value := step.Set[name]; step.Probe == probe && value != "" {
+			return value
+		}
+	}
+	return ""
+}
+
+func (s sizing) iops(throughput float64) Requirement {
+	load := s.demand.WriteIOPS
+	atRate := func(rate float64) float64 {
+		w := s.profile.Workload
+		w.Rate = rate
+		return w.Demand().WriteIOPS
+	}
+	steadyLoad := s.need(ForSteadyLoad, load, measure.WriteIOPS, identity)
+	if steadyLoad.Required < load {
+		steadyLoad = steady(load)
+	}
+	appends, _ := strconv.ParseFloat(s.parameter("fsync", "writes-per-second"), 64) // 0 without a fixed rate
+	return largest(
+		steadyLoad,
+		s.need(ForPublishRate, load, measure.PublishRate, atRate),
+		s.need(ForElection, load, measure.Election+".max", underLoad(load, s.demand.ElectionWrites)),
+		s.need(ForRestart, load, measure.Restart+".max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
+		s.need(ForFsync, 0, measure.Fsync+".p99", func(float64) float64 { return appends * appendWrites }),
+		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / profiles.RequestSize)},
+	)
+}
+
+// restartReadShare returns an upper bound on the share of reads in a restart under load.
+func (s sizing) restartReadShare() float64 {
+	d := s.demand
+	return d.RestartReads / max(1, d.RestartReads+d.RestartWrites+d.WriteIOPS)
+}
+
+func (s sizing) throughput() Requirement {
+	var block measure.Size
+	_ = block.UnmarshalText([]byte(s.parameter("last-checksum", "block-size"))) // 0 without one block size
+	return largest(
+		steady(s.demand.MeanThroughput),
+		s.need(ForWriteback, s.demand.Throughput, measure.WriteThroughput, identity),
+		s.need(ForRestart, s.demand.MeanThroughput, measure.Restart+".max", underLoad(s.demand.MeanThroughput, s.demand.RestartBytes)),
+		s.need(ForCrashRecovery, 0, measure.CrashRecovery, underLoad(0, s.demand.RecoveryReads)),
+		s.need(ForLastChecksum, 0, measure.LastChecksum+".p50", underLoad(0, float64(block))),
+	)
+}
+
+func (s sizing) size(scratch float64) Requirement {
+	const gib = 1 << 30
+	wholeGiB := func(bytes float64) float64 { return math.Ceil(bytes/gib) * gib }
+	store := StoreSize(s.profile.Workload)
+	return largest(
+		Need{Purpose: ForStore, Demand: float64(s.profile.Workload.Stored), Required: wholeGiB(store), Limit: store},
+		Need{Purpose: ForScratch, Required: wholeGiB(scratch)},
+	)
+}
+
+// fsyncLatency finds the required rate of consecutive fsyncs, and returns its inverse.
+func (s sizing) fsyncLatency() Requirement {
+	w := s.profile.Workload
+	atRate := func(rate float64) float64 {
+		faster := w
+		faster.Rate = rate
+		return faster.SerialFsyncs()
+	}
+	needs := []Need{steady(w.SerialFsyncs()), s.need(ForPublishRate, 0, measure.PublishRate, atRate)}
+	if w.SyncAlways() {
+		needs = append(needs, s.need(ForFsync, 0, measure.Fsync+".p50", inverse))
+	}
+	r := largest(needs...)
+	r.Required = inverse(r.Required)
+	for i := range r.Needs {
+		n := &r.Needs[i]
+		n.Demand, n.Required, n.Limit = 0, inverse(n.Required), inverse(n.Limit)
+	}
+	return r
+}
+
+// inverse returns 1/x, or 0 for 0.
+func inverse(x float64) float64 {
+	if x == 0 {
+		return 0
+	}
+	return 1 / x
+}
