@@ -69,10 +69,11 @@ type TrialResult struct {
 	Seconds float64 `json:"seconds"` // for which the workload was to run
 	// Partial reports that only a fraction of the load ran, because the machine is too small.
 	Partial bool `json:"partial,omitempty"`
-	// Status is the verdict of check, without the warnings that no load changes, such as of fsync latency.
+	// Status is the verdict of check, without the warnings that no load changes, such as of fsync latency,
+	// and with those that CPU contention left undecided.
 	Status Status `json:"status"`
-	// Problems are the findings that decided Status, the most important first, followed by the warnings
-	// that CPU contention left undecided. NotPassed has their threshold IDs or rule names.
+	// Problems are the findings that decided Status, the most important first, and NotPassed their
+	// threshold IDs or rule names.
 	Problems  []Finding  `json:"-"`
 	NotPassed []string   `json:"not_passed,omitempty"`
 	Resources []Headroom `json:"resources,omitempty"` // the scarcest first

@@ -84,7 +84,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 
 // printRequirements implements --requirements: it prints the disk that the workload needs.
 func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
-	for _, name := range []string{"probe", "skip", "set", "concurrency", "threshold", "duration", "compare-sync"} {
+	for _, name := range []string{"probe", "skip", "set", "concurrency", "duration", "compare-sync"} {
 		if cmd.Flags().Changed(name) {
 			return usagef("--%s: --requirements measures nothing", name)
 		}
@@ -102,6 +102,11 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	}
 	if err := profile.Validate(); err != nil {
 		return asUsage(err)
+	}
+	if len(f.thresholds) > 0 {
+		if err := req.ApplyCriteria(engine.Criteria{Thresholds: f.thresholds}); err != nil {
+			return err
+		}
 	}
 	if req.Reserve, err = parseReserve(f.minFree); err != nil {
 		return err

@@ -97,7 +97,7 @@ func (d *capacityDriver) Schedule(ctx context.Context, r *runner.Runner) {
 			d.trySyncMode(ctx, r, other)
 		}
 	}
-	if w.Stored == 0 { // otherwise the check has measured it
+	if w.Stored == 0 && r.Halted() == nil { // otherwise the check has measured it
 		d.measureRecovery(ctx, r)
 	}
 }
@@ -132,15 +132,17 @@ func (d *capacityDriver) findLimit(ctx context.Context, r *runner.Runner, w prof
 
 	factor := math.Inf(1)
 	for range maxConfirmations {
-		c := capacity.Limits(s.trials)
-		if c.Recommended != nil {
+		if passing := capacity.Limits(s.trials).Passing; passing != nil {
+			factor = min(factor, passing.Factor)
+		}
+		if math.IsInf(factor, 1) {
 			return
 		}
-		if c.Passing != nil {
-			factor = min(factor, c.Passing.Factor)
-		}
 		factor = roundDownLoad(w, factor*(1-results.Reserve))
-		if math.IsInf(factor, 1) || !d.try(ctx, r, &s, results.Confirming, w, factor) {
+		if !d.try(ctx, r, &s, results.Confirming, w, factor) {
+			return
+		}
+		if recommended := capacity.Limits(s.trials).Recommended; recommended != nil && recommended.Factor >= factor {
 			return
 		}
 	}
@@ -148,9 +150,6 @@ func (d *capacityDriver) findLimit(ctx context.Context, r *runner.Runner, w prof
 
 // roundDownLoad lowers factor until the rate of w has two significant digits.
 func roundDownLoad(w profiles.Workload, factor float64) float64 {
-	if math.IsInf(factor, 1) {
-		return factor
-	}
 	rate := w.Rate * factor
 	unit := math.Pow(10, math.Floor(math.Log10(rate))-1)
 	return math.Floor(rate/unit+1e-9) * unit / w.Rate
@@ -201,7 +200,7 @@ func (d *capacityDriver) largestLoad(r *runner.Runner, w profiles.Workload) (fac
 		partial := slices.IndexFunc(steps, func(s *runner.Step) bool { return s.Fraction > 0 })
 		switch {
 		case err != nil:
-			high = middle
+			high, limitedBy = middle, "size"
 		case partial >= 0:
 			high, limitedBy = middle, steps[partial].LimitedBy
 		default:
@@ -272,6 +271,7 @@ func (d *capacityDriver) try(ctx context.Context, r *runner.Runner, s *search, p
 	})
 	r.Later = max(d.confirmTime/2, r.Later-time.Since(began))
 	if r.Halted() != nil {
+		r.Note("the run ended before the trial %s had finished", name)
 		return false
 	}
 	result := evaluate.Trial(r.Result(), t)
@@ -288,9 +288,9 @@ func (d *capacityDriver) try(ctx context.Context, r *runner.Runner, s *search, p
 }
 
 // runApart runs the rounds of steps that are not part of the check, until failed returns true for the
-// results so far. It returns those, with the incidents that an overload can cause. Any other incident,
-// such as an I/O error or a hang, is one of the run.
-func runApart(ctx context.Context, r *runner.Runner, steps []*runner.Step, failed func([]results.Step) bool) (done []results.Step, overload []results.Incident) {
+// results so far. It returns those and their incidents. An I/O error, and an incident that halts the run,
+// also count for the run; any other may be the effect of an overload.
+func runApart(ctx context.Context, r *runner.Runner, steps []*runner.Step, failed func([]results.Step) bool) (done []results.Step, incidents []results.Incident) {
 	run, ofCheck := r.Result(), r.Steps
 	before := len(run.Incidents)
 	r.Steps = steps
@@ -303,11 +303,17 @@ func runApart(ctx context.Context, r *runner.Runner, steps []*runner.Step, faile
 		r.Steps = steps
 	}
 	r.Steps = ofCheck
-	run.Incidents = slices.Concat(run.Incidents[:before], slices.DeleteFunc(slices.Clone(run.Incidents[before:]), func(in results.Incident) bool {
-		overload = append(overload, in)
-		return r.Halted() == nil && in.Kind != results.VolumeError
-	}))
-	return done, overload
+	run.Incidents, incidents = run.Incidents[:before], slices.Clone(run.Incidents[before:])
+	for _, in := range incidents {
+		switch {
+		case in.Kind == results.Aborted, in.Kind == results.OutOfTime:
+		case in.Kind == results.ToolError && r.Halted() == nil:
+			r.Note("%s could not be run: %s", in.Step, in.Detail)
+		default:
+			run.Incidents = append(run.Incidents, in)
+		}
+	}
+	return done, incidents
 }
 
 // measureRecovery adds an informative step that times a crash recovery. It runs without the canary,
@@ -330,5 +336,7 @@ func (d *capacityDriver) measureRecovery(ctx context.Context, r *runner.Runner) 
 	}
 	r.Later = 0
 	runApart(ctx, r, steps[:1], func([]results.Step) bool { return false })
-	r.Steps = append(r.Steps, steps[0])
+	if r.Steps = append(r.Steps, steps[0]); len(steps[0].Measurements) == 0 {
+		r.Note("crash recovery was not measured")
+	}
 }

@@ -2,11 +2,13 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -181,7 +183,7 @@ func TestPlanCorrectsTheHeadroom(t *testing.T) {
 	}
 	_, verdict := v.run(t, Capacity{}, asGiven)
 	for name, factor := range map[string]float64{"headroom": verdict.Headroom.Ratio, "highest passing load": verdict.Capacity.Passing.Factor} {
-		if factor < 2.6 || factor > 3.4 {
+		if factor < 2.6 || factor > 3.05 {
 			t.Errorf("the %s is %g×, want about 3×", name, factor)
 		}
 	}
@@ -228,13 +230,22 @@ func TestPlanOutcomes(t *testing.T) {
 		{"a failure at any load", func(v *fakeVolume) { v.fsync = 0.2 }, results.Fail, false},
 		{"a failure at a higher load", func(*fakeVolume) {}, results.Pass, true},
 		{"every trial times out", func(v *fakeVolume) { v.change = inTrials(probes.ErrAborted) }, results.Inconclusive, false},
+		{"a trial cannot run", func(v *fakeVolume) { v.change = inTrials(errors.New("no such port")) }, results.Inconclusive, false},
 		{"a trial hangs", func(v *fakeVolume) { v.change = inTrials(worker.ErrTimeout) }, results.Fail, false},
 		{"an I/O error in a trial", func(v *fakeVolume) { v.change = inTrials(&worker.Error{Kind: task.KindVolume, Text: "EIO"}) }, results.Fail, false},
 	} {
 		v := roomy()
 		v.iops = 1000
 		tt.change(&v)
-		if _, got := v.run(t, Capacity{}, asGiven); got.Status != tt.want || (got.Capacity.Recommended != nil) != tt.recommended {
+		run, got := v.run(t, Capacity{}, asGiven)
+		check := got.Capacity.Trials[slices.IndexFunc(got.Capacity.Trials, func(t results.TrialResult) bool { return t.Purpose == results.Checking })]
+		if v.change != nil && check.Status != results.Pass {
+			t.Errorf("%s: the check before the trials is %v, want pass", tt.name, check.Status)
+		}
+		if noted := strings.Contains(fmt.Sprint(run.Notes), "no such port"); noted != (tt.name == "a trial cannot run") {
+			t.Errorf("%s: notes %q", tt.name, run.Notes)
+		}
+		if got.Status != tt.want || (got.Capacity.Recommended != nil) != tt.recommended {
 			t.Errorf("%s: %v, recommended %+v; want %v, a recommendation: %v", tt.name, got.Status, got.Capacity.Recommended, tt.want, tt.recommended)
 		}
 	}

@@ -10,22 +10,21 @@ import (
 	"storebench/results/measure"
 )
 
-// Limits returns the capacity that the trials of one sync mode show, in the order in which they ran. As
-// in MLRsearch (draft-ietf-bmwg-mlrsearch), the lowest load that missed counts, even if a higher one
-// did not miss.
+// Limits returns the capacity that the trials of one sync mode show. As in MLRsearch
+// (draft-ietf-bmwg-mlrsearch), the lowest load that missed counts, even if a higher one did not miss.
 func Limits(trials []results.TrialResult) *results.Capacity {
 	c := &results.Capacity{Trials: slices.Clone(trials)}
 	slices.SortStableFunc(c.Trials, byFactor)
 
-	passing, _ := Bracket(trials, results.Warn)
-	if passing == nil {
-		passing = new(results.TrialResult) // no trial is below it
-	} else {
+	if passing, _ := Bracket(trials, results.Warn); passing != nil {
+		const roundingError = 1e-6
 		c.Passing = &passing.Load
-	}
-	for _, t := range trials {
-		if t.Purpose == results.Confirming && t.Status == results.Pass && t.Factor < passing.Factor {
-			c.Recommended = &t.Load
+		for _, t := range c.Trials {
+			fullLength := t.Purpose == results.Checking || t.Purpose == results.Confirming
+			keepsReserve := t.Factor/passing.Factor <= 1-results.Reserve+roundingError
+			if fullLength && keepsReserve && t.Status == results.Pass {
+				c.Recommended = &t.Load
+			}
 		}
 	}
 
@@ -58,29 +57,40 @@ func Bracket(trials []results.TrialResult, miss results.Status) (below, above *r
 	return below, nil
 }
 
-// Refine returns resources with the headroom and the limit that the trials nearest to those boundaries
-// predict, which is more accurate than the workload alone does. The scarcest is first.
-func Refine(resources []results.Headroom, trials []results.TrialResult) []results.Headroom {
-	// at returns a resource in the highest trial that did not miss, if that is above the workload.
-	at := func(miss results.Status, resource results.Resource) (h results.Headroom, factor float64) {
-		if t, _ := Bracket(trials, miss); t != nil && t.Factor > 1 {
-			if i := slices.IndexFunc(t.Resources, func(h results.Headroom) bool { return h.Resource == resource }); i >= 0 {
-				return t.Resources[i], t.Factor
-			}
-		}
-		return h, 0
-	}
+// Correct returns resources with each headroom and limit moved into the range that the trials leave for
+// it, the scarcest first. The trials are in ascending order of load.
+func Correct(resources []results.Headroom, trials []results.TrialResult) []results.Headroom {
 	resources = slices.Clone(resources)
-	for i, h := range resources {
-		passing, factor := at(results.Warn, h.Resource)
-		resources[i].Ratio = cmp.Or(factor*passing.Ratio, h.Ratio)
-		belowLimit, factor := at(results.Fail, h.Resource)
-		if resources[i].Limit = cmp.Or(factor*belowLimit.Limit, h.Limit); h.Limit > 0 {
-			resources[i].Ratio = min(resources[i].Ratio, resources[i].Limit)
+	for i := range resources {
+		h := &resources[i]
+		if passed, missed := resourceBracket(trials, h.Resource, results.Warn); passed > 0 && (h.Ratio < passed || h.Ratio >= missed) {
+			h.Ratio = passed
+		} else {
+			h.Ratio = min(h.Ratio, missed)
+		}
+		if below, failed := resourceBracket(trials, h.Resource, results.Fail); h.Limit > 0 {
+			h.Limit = min(max(h.Limit, below), failed)
+			h.Ratio = min(h.Ratio, h.Limit)
 		}
 	}
 	slices.SortStableFunc(resources, func(a, b results.Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) })
 	return resources
+}
+
+// resourceBracket is Bracket for one resource. It returns factors, which are 0 and infinite without a trial.
+func resourceBracket(trials []results.TrialResult, resource results.Resource, miss results.Status) (below, above float64) {
+	for _, t := range trials {
+		for _, h := range t.Resources {
+			switch {
+			case h.Resource != resource, h.Status == results.Inconclusive:
+			case h.Status >= miss:
+				return below, t.Factor
+			default:
+				below = t.Factor
+			}
+		}
+	}
+	return below, math.Inf(1)
 }
 
 // FirstToFail returns the resource that fails first as the workload grows, or nil if none can fail.

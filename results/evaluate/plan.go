@@ -12,7 +12,7 @@ import (
 
 // addPlan adds the capacity that a plan's trials show to the verdict of its check.
 func addPlan(v *results.Verdict, run *results.Run) {
-	own := []results.TrialResult{trialResult(run, *v, results.Checking, 1)}
+	own := []results.TrialResult{checkResult(run)}
 	modes := map[float64][]results.TrialResult{}
 	for _, t := range run.Plan.Trials {
 		if result := Trial(run, t); t.Purpose == results.OtherSync {
@@ -30,7 +30,7 @@ func addPlan(v *results.Verdict, run *results.Run) {
 		*c = results.Capacity{Blocker: c.Blocker, Trials: c.Trials}
 		return
 	}
-	if v.Resources = capacity.Refine(v.Resources, own); v.Headroom != nil {
+	if v.Resources = capacity.Correct(v.Resources, c.Trials); v.Headroom != nil {
 		v.Headroom = &v.Resources[0]
 	}
 	c.MaxStored, c.MaxStoredBy, c.RecoverySpeed = capacity.MaxStored(run)
@@ -47,10 +47,20 @@ func addPlan(v *results.Verdict, run *results.Run) {
 		v.Status = results.Inconclusive
 		v.Findings = append(v.Findings, results.Finding{
 			Name: "a load was confirmed", Title: "No load was confirmed", Status: results.Inconclusive, Code: results.NoLoadConfirmed,
-			Reasons: []string{"no full-length trial below the highest passing load passed in the time available"},
-			Impact:  "the report recommends no load", Fix: "rerun on an idle machine, with a longer --duration",
+			Reasons: []string{"no full-length trial ran and passed far enough below the highest passing load"},
+			Impact:  "the report recommends no load", Fix: "see the trials and the notes for the reason, and rerun",
 		})
 	}
+}
+
+// checkResult evaluates the check with which a plan began, without the incidents of its trials.
+func checkResult(run *results.Run) results.TrialResult {
+	check := *run
+	check.Interrupted = false // an incident records that, with its step
+	check.Incidents = slices.DeleteFunc(slices.Clone(run.Incidents), func(in results.Incident) bool {
+		return in.Step != "" && run.Step(in.Step).Name == ""
+	})
+	return trialResult(&check, verdict(&check, runFindings(&check)), results.Checking, 1)
 }
 
 // syncInterval returns the seconds between the syncs of w, which is 0 with sync_interval: always.
@@ -105,11 +115,11 @@ func trialResult(run *results.Run, v results.Verdict, purpose results.Purpose, f
 		}
 	}
 	for _, f := range v.Findings {
-		if f.Contended && dependsOnLoad(run, f) {
-			t.Problems = append(t.Problems, f)
+		if f.Contended && dependsOnLoad(run, f) { // it does not count against the volume, but does not confirm the load
+			t.Status, t.Problems = max(t.Status, results.Warn), append(t.Problems, f)
 		}
 	}
-	if v.Demand == nil || len(run.SkippedSteps()) > 0 {
+	if v.Demand == nil || len(v.Thresholds()) == 0 || len(run.SkippedSteps()) > 0 {
 		t.Status = max(t.Status, results.Inconclusive)
 	}
 	// Steps are left out once a trial has failed.

@@ -97,7 +97,7 @@ func capitalize(s string) string {
 
 // uncapitalize starts s with a lower-case letter, unless it starts with an acronym.
 func uncapitalize(s string) string {
-	if len(s) < 2 || unicode.IsUpper(rune(s[1])) {
+	if len(s) < 2 || unicode.IsUpper(rune(s[1])) || strings.HasPrefix(s, "I/O") {
 		return s
 	}
 	first, n := utf8.DecodeRuneInString(s)

@@ -2,6 +2,8 @@ package render
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"storebench/internal/page"
 	"storebench/results"
@@ -10,7 +12,7 @@ import (
 
 // resourceNames maps each resource to its display name.
 var resourceNames = map[results.Resource]string{
-	results.WriteIOPS: "write IOPS", results.Throughput: "write throughput", results.SyncedMessages: "fsync rate", results.Space: "space",
+	results.WriteIOPS: "write IOPS", results.Throughput: "write throughput", results.SyncedMessages: "synced publish rate", results.Space: "space",
 	results.WriteLatency: "block write latency", results.ElectionTime: "election time", results.RestartTime: "restart time", results.RecoveryTime: "crash recovery time",
 }
 
@@ -70,6 +72,7 @@ func describeDemand(d *results.Demand) string {
 // limitNames has the display name of each resource that can limit the share of a workload that runs.
 var limitNames = map[string]string{
 	"CPUs": "this machine's CPUs", "memory": "this machine's memory", "space": "free space", "setup-time": "the setup time", "none": "--set",
+	"size": "this machine's memory or free space",
 }
 
 // formatResource formats an amount of the resource of h, in one unit whatever its size.
@@ -112,10 +115,23 @@ func headroomPart(v results.Verdict) page.Part {
 		p.Rows = append(p.Rows, []string{resourceNames[h.Resource], required, formatMeasured(h), formatFactor(h.Ratio), limit})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
-	source := "the workload as given"
+	p.Rest = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, and at the limit it fails. Both are extrapolated from its measurements"
 	if v.Capacity != nil {
-		source = "the nearest trial"
+		p.Rest += ", and corrected where a trial shows otherwise"
 	}
-	p.Rest = "Required is what the workload needs to pass. It passes until it has grown by the headroom, and fails from the limit; both are extrapolated from " + source + "."
+	p.Rest += "."
+	var omitted []string
+	for _, f := range v.Findings {
+		if f.Unit != measure.Seconds || len(v.Resources) == 0 {
+			continue
+		}
+		listed := slices.ContainsFunc(v.Resources, func(h results.Headroom) bool { return string(h.Resource) == f.Metric })
+		if !listed && f.Observed != nil && f.ID != measure.BlockWrite+".max" {
+			omitted = append(omitted, resourceNames[results.Resource(f.Metric)])
+		}
+	}
+	if omitted = unique(omitted); len(omitted) > 0 {
+		p.Rest += " Left out due to CPU contention: " + strings.Join(omitted, ", ") + "."
+	}
 	return p
 }

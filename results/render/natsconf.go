@@ -40,7 +40,7 @@ func recommendedSettings(d results.Document) (settings []setting) {
 		settings = append(settings, setting{fmt.Sprintf("max_concurrent_io: %d", sizes[0]), "As measured. Requires nats-server 2.12.14, 2.14.4 or later."})
 	}
 	// A limit below the stored bytes would make the server reject messages.
-	if limit := min(int64(c.MaxStored), d.Volume.AvailableBytes-d.Plan.Reserve) >> 20; limit > int64(w.Stored)>>20 {
+	if limit := min(int64(c.MaxStored), d.Volume.AvailableBytes-d.Plan.Reserve) >> 20; limit > c.Recommended.Stored>>20 {
 		settings = append(settings, setting{fmt.Sprintf("max_file_store: %dMiB", limit), "For a new store: the most stored data that passes."})
 	}
 	return settings

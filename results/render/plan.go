@@ -43,11 +43,24 @@ func describeCapacity(r Report) string {
 	case c.Blocker != nil:
 		recommended = "No load is recommended: " + withPeriod(uncapitalize(describeFinding(*c.Blocker)))
 	case c.Recommended == nil:
-		recommended = "No load is recommended, because none passed a full-length trial."
+		recommended = "No load is recommended, because no full-length trial confirmed one."
 	default:
-		recommended = fmt.Sprintf("Recommended load: %s.", formatRate(c.Recommended.Rate))
+		recommended = "Recommended load: " + describeLoad(r.Run.Profile.Workload, *c.Recommended) + "."
 	}
 	return strings.TrimSpace(recommended + " " + describeLimit(r))
+}
+
+// describeLoad returns a text such as "800 msg/s with 3 streams and 34 consumers". The rate alone would
+// mislead, since the streams and the rest of w have grown with it.
+func describeLoad(w profiles.Workload, l results.Load) string {
+	parts := []string{measure.Plural(l.Streams, "stream"), measure.Plural(l.Consumers, "consumer")}
+	if w.Stream.Kind() == profiles.KindKV {
+		parts = []string{measure.Plural(l.Streams, "bucket"), measure.Plural(l.Consumers, "watcher")}
+	}
+	if l.Stored > 0 {
+		parts = append(parts, formatCount(float64(l.Stored)/(1<<30))+" GiB stored")
+	}
+	return formatRate(l.Rate) + " with " + page.JoinNames(parts)
 }
 
 // describeLimit states the limit and the bottleneck, or returns "" if no trial was conclusive.
@@ -139,7 +152,7 @@ func limitsPart(r Report) page.Part {
 		}
 	}
 	p.Rest = fmt.Sprintf("The whole workload grows in proportion. Each load ran on one server's stores and Raft logs, with an election storm and a restart. "+
-		"The recommended load keeps a reserve of at least %.0f%% below the highest passing one. Check fails from the limit.", 100*results.Reserve)
+		"The recommended load keeps a reserve of at least %.0f%% below the highest passing one. The limit is the lowest load that fails.", 100*results.Reserve)
 	if c.RecoverySpeed > 0 {
 		p.Rest += fmt.Sprintf(" Extrapolated from a crash recovery at %s, up to %s GiB of stored data pass, limited by %s.",
 			formatValue(c.RecoverySpeed, measure.BytesPerSecond), formatCount(c.MaxStored/(1<<30)), resourceNames[c.MaxStoredBy])
@@ -268,7 +281,7 @@ func syncPart(r Report) page.Part {
 			p.Rest += fmt.Sprintf("With %s, the workload did not pass: %s. ", interval, names)
 		}
 	}
-	p.Rest += "Passed is the highest load that ran and passed; the other intervals had up to three short trials, so they may reach more. " +
+	p.Rest += "Verdicts are as in the trials. Passed is the highest load that ran and passed, with streams and consumers in proportion; the other intervals had up to three short trials, so they may reach more. " +
 		"Latencies are p99: block write under the workload, and publish ack of three real servers at a load that the CPUs allow."
 	if r.Run.Profile.Workload.Replicated() {
 		p.Rest += " Replicas protect against the loss unless a majority of the servers lose power together."

@@ -42,10 +42,14 @@ func NewRequirements(p *profiles.Profile, scratch float64) Requirements {
 	} else {
 		notes = append(notes, "crash recovery also needs CPU time, which more throughput does not shorten")
 	}
+	required := capacity.Require(p, scratch)
+	if required.Throughput.DecidedBy == capacity.ForCrashRecovery {
+		notes = append(notes, "if a longer crash recovery is acceptable, allow it here and in check, as with --threshold 'crash_recovery<15m'")
+	}
 	notes = append(notes,
 		"the instance type also limits IOPS and throughput, often below the volume's limits",
 		"published limits do not cover latency, and hard disks may miss its thresholds: run storebench check on the volume")
-	return Requirements{w, w.Demand(), capacity.Require(p, scratch), notes}
+	return Requirements{w, w.Demand(), required, notes}
 }
 
 // Write writes the requirements as text, json, html or markdown.
@@ -114,7 +118,7 @@ func (r requirementsPage) Page() page.Page {
 	add(volumetype.IOPS, "", r.IOPS)
 	add(volumetype.Throughput, "", r.Throughput)
 	add(volumetype.Size, "", r.Size)
-	add(volumetype.FsyncLatency, "an fsync latency of at most ", r.FsyncLatency)
+	add(volumetype.FsyncLatency, "a median fsync latency of at most ", r.FsyncLatency)
 
 	p := page.Page{Command: "plan"}
 	p.Lines.Add("REQUIRED", "On each server: "+strings.Join(headline, ", ")+".")
