@@ -87,7 +87,14 @@ type VolumeType struct {
 	BurstIOPS       float64 `json:"burst_iops,omitempty"`
 	BurstThroughput float64 `json:"burst_throughput,omitempty"`
 	// Rejected is set if no size suffices.
-	Rejected *volumetype.Shortfall `json:"rejected,omitempty"`
+	Rejected *Shortfall `json:"rejected,omitempty"`
+}
+
+// Shortfall is the most that a volume type offers of a quantity, and what is required.
+type Shortfall struct {
+	Quantity string  `json:"quantity"` // iops, throughput, size or fsync_latency
+	Offered  float64 `json:"offered"`
+	Required float64 `json:"required"`
 }
 
 // StoreSize returns the size of the smallest new volume that holds the store of w, or 0 if w does
@@ -136,8 +143,11 @@ func Require(p *profiles.Profile, scratch float64) Requirements {
 func orderVolume(t volumetype.Type, need volumetype.Need, r Requirements) VolumeType {
 	order, short := t.Order(need, int64(r.Size.Required))
 	v := VolumeType{
-		Name: t.Name, Title: t.Title, Provisioned: t.Provisioned, Rejected: short,
+		Name: t.Name, Title: t.Title, Provisioned: t.Provisioned,
 		Size: order.Size, IOPS: order.Limits.Writes.Sustained, Throughput: order.Limits.Throughput.Sustained,
+	}
+	if short != nil {
+		v.Rejected = &Shortfall{string(short.Quantity), short.Offered, short.Required}
 	}
 	if v.IOPS < r.IOPS.Required {
 		v.BurstIOPS = order.Limits.Writes.OneMinuteRate()

@@ -176,7 +176,7 @@ func TestRequiredFsyncLatency(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if tooSlow := v.Rejected != nil && v.Rejected.Quantity == volumetype.FsyncLatency; tooSlow != typ.HardDisk {
+		if tooSlow := v.Rejected != nil && v.Rejected.Quantity == string(volumetype.FsyncLatency); tooSlow != typ.HardDisk {
 			t.Errorf("%s: rejected for %+v", v.Name, v.Rejected)
 		}
 	}

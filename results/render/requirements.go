@@ -164,9 +164,10 @@ func rejectedTypesPart(types []capacity.VolumeType) page.Part {
 		if short == nil {
 			continue
 		}
-		u := quantityUnits[short.Quantity]
+		quantity := volumetype.Quantity(short.Quantity)
+		u := quantityUnits[quantity]
 		offered := "at most " + u.amount(short.Offered)
-		if short.Quantity == volumetype.FsyncLatency {
+		if quantity == volumetype.FsyncLatency {
 			offered = "hard disk: " + u.amount(short.Offered) + " per fsync"
 		}
 		p.Rows = append(p.Rows, []string{v.Title, offered + ", needs " + u.number(short.Required)})
