@@ -52,8 +52,10 @@ func drawClusterCases(seed uint64, n int) (cells []clusterCase) {
 			megabytes := between(8, 16)
 			w.consumers, w.size = w.streams, 8<<10<<between(0, 2)
 			c.faults, w.rate = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, float64(megabytes*between(40, 70)*1000/w.size)
-		default: // with flush latency alone, concurrent fsyncs scale beyond the CPUs
-			c.faults = []string{fmt.Sprintf("flush %dus", 500*between(2, 5)), fmt.Sprintf("iops %d", 50*between(8, 14))}
+		default:
+			// With flush latency alone, concurrent fsyncs scale beyond the CPUs. One fsync must take
+			// less than the 10 ms at which check fails at any load.
+			c.faults = []string{fmt.Sprintf("flush %dus", 250*between(2, 5)), fmt.Sprintf("iops %d", 50*between(14, 20))}
 			c.syncAlways = true
 			w.consumers, w.rate = w.streams, float64(w.streams*between(20, 40))
 		}
