@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -19,6 +20,7 @@ import (
 	"storebench/internal/nats/natscluster"
 	"storebench/probes"
 	"storebench/profiles"
+	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
@@ -120,34 +122,49 @@ func newClusterCmd(r *runner) *cobra.Command {
 	cmd.Flags().DurationVar(&o.duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
 	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`; plan was calibrated with seed 0")
 	cmd.Flags().IntVar(&count, "cells", 9, "generate `N` cases")
-	cmd.Flags().StringVar(&o.save, "save", "", "save the result file of each plan in `DIR`")
+	cmd.Flags().StringVar(&o.plans, "plans", "", "keep the result file of each plan in `DIR`, and reuse those that are there")
 	return cmd
 }
 
 // clusterOptions are the flags of the cluster experiment.
 type clusterOptions struct {
 	duration time.Duration
-	save     string
+	plans    string
+}
+
+// plan returns the plan of the case: from dir if it is there, and otherwise a new one, which it saves
+// unless dir is empty.
+func (c clusterCase) plan(ctx context.Context, r *runner, t trial, dir string) (*results.Run, error) {
+	path := filepath.Join(dir, t.name+".json.zst")
+	if saved, err := os.ReadFile(path); dir != "" && err == nil {
+		return results.Read(path, bytes.NewReader(saved))
+	}
+	run, err := r.measureVolume(ctx, t, faulty(c.faults...), "plan", strings.Fields(c.flags()+" --compare-sync=false")...)
+	if err == nil && dir != "" {
+		err = saveResult(run, path)
+	}
+	return run, err
 }
 
 // run plans the capacity of a volume, and then runs one cluster at a time: at the recommended load, at a
 // multiple of the limit, and at that load again without the throttle. That control shows whether the
 // CPUs suffice, for which half of the time is enough.
 func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptions) (observation, error) {
-	run, err := r.measureVolume(ctx, t, faulty(c.faults...), "plan", strings.Fields(c.flags()+" --compare-sync=false")...)
-	if err == nil && o.save != "" {
-		err = saveResult(run, filepath.Join(o.save, strings.SplitN(t.name, "-", 2)[0]+".json.zst"))
-	}
+	run, err := c.plan(ctx, r, t, o.plans)
 	if err != nil {
 		return observation{}, err
 	}
 	v := evaluate.Run(run)
 	plan := v.Capacity
-	if plan.Recommended == nil || plan.LimitAtLeast {
-		return observation{}, fmt.Errorf("plan found no recommended load or no limit: %s", describeVerdict(v.Status, v.Findings))
+	if plan.Recommended == nil {
+		return observation{}, fmt.Errorf("plan recommends no load: %s", describeVerdict(v.Status, v.Findings))
 	}
-	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %g msg/s (%s).",
-		run.Ended.Sub(run.Started).Seconds(), plan.Recommended.Rate, plan.Limit.Rate, plan.Bottleneck)}
+	limit := fmt.Sprint(plan.Limit.Rate)
+	if plan.LimitAtLeast { // an overload from a lower bound is the harder test
+		limit = "at least " + limit
+	}
+	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s (%s).",
+		run.Ended.Sub(run.Started).Seconds(), plan.Recommended.Rate, limit, plan.Bottleneck)}
 	for _, load := range []struct {
 		name      string
 		factor    float64

@@ -77,6 +77,8 @@ func describeLimit(r Report) string {
 	why := "no higher load gave a verdict"
 	if name := limitNames[r.Run.Plan.MachineLimit]; name != "" {
 		why = name + " allowed no higher load"
+	} else if top := c.Trials[len(c.Trials)-1]; top.Factor > c.Limit.Factor && slices.ContainsFunc(top.Problems, hadContention) {
+		why = "CPU contention made higher loads inconclusive"
 	}
 	text := fmt.Sprintf("Limit: at least %s; %s.", formatRate(c.Limit.Rate), why)
 	if c.ExtrapolatedLimit > c.Limit.Rate {
@@ -84,6 +86,8 @@ func describeLimit(r Report) string {
 	}
 	return text
 }
+
+func hadContention(f results.Finding) bool { return f.Code == results.CPUContention }
 
 // belowLimit returns the highest trial below the limit that did not fail, or nil.
 func belowLimit(c *results.Capacity) *results.TrialResult {
@@ -114,7 +118,7 @@ func problemsPart(r Report) page.Part {
 		if key := cmp.Or(f.ID, f.Name) + f.Step; f.Status != results.Pass && !listed[key] {
 			listed[key] = true
 			label := outcomeLabel(f)
-			if f.Code == results.CPUContention {
+			if hadContention(f) {
 				label += " due to CPU contention"
 			}
 			p.Lines.Add("", describeFinding(f)+": "+label)
@@ -152,7 +156,10 @@ func limitsPart(r Report) page.Part {
 		}
 	}
 	p.Rest = fmt.Sprintf("The whole workload grows in proportion. Each load ran on one server's stores and Raft logs, with an election storm and a restart. "+
-		"The recommended load keeps a reserve of at least %.0f%% below the highest passing one. The limit is the lowest load that fails.", 100*results.Reserve)
+		"The recommended load keeps a reserve of at least %.0f%% below the highest passing one.", 100*results.Reserve)
+	if !c.LimitAtLeast {
+		p.Rest += " The limit is the lowest load that failed."
+	}
 	if c.RecoverySpeed > 0 {
 		p.Rest += fmt.Sprintf(" Extrapolated from a crash recovery at %s, up to %s GiB of stored data pass, limited by %s.",
 			formatValue(c.RecoverySpeed, measure.BytesPerSecond), formatCount(c.MaxStored/(1<<30)), resourceNames[c.MaxStoredBy])
@@ -214,7 +221,7 @@ func problemNames(t results.TrialResult) string {
 	var names []string
 	for _, f := range t.Problems {
 		name := cmp.Or(f.Metric, uncapitalize(findingTitle(f)))
-		if f.Code == results.CPUContention {
+		if hadContention(f) {
 			name += " (CPU contention)"
 		}
 		if !f.NoData {
