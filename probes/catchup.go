@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
-
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/results/measure"
 )
@@ -94,17 +93,19 @@ func (p *Catchup) clusterSpec() clusterSpec {
 	return plainStreams(placementParams{Placement: "follower", StartupTimeout: p.StartupTimeout}, p.Rate, writers)
 }
 
-// consumerConfig describes consumers that each read the whole stream.
-func (p *Catchup) consumerConfig() consumerConfig {
-	messagesPerAck := map[string]int{"explicit": 1, "all": 100, "none": 0}
-	cfg := consumerConfig{
-		count: p.Consumers, connections: 64, servers: []int{witness, survivor},
-		settings: jetstream.ConsumerConfig{AckPolicy: ackPolicies[p.AckPolicy]}, ackEvery: messagesPerAck[p.AckPolicy],
+// readers describes consumers that each read the whole stream.
+func (p *Catchup) readers() jsload.Workload {
+	spec := p.clusterSpec()
+	spec.Consumers, spec.AckPolicy = p.Consumers, p.AckPolicy
+	w := spec.clients()
+	w.Unfiltered = true
+	if p.AckPolicy == "all" {
+		w.AckEvery = 100
 	}
 	if p.Delivery == "pull" {
-		cfg.pullBatch = p.PullBatch
+		w.PullBatch = p.PullBatch
 	}
-	return cfg
+	return w
 }
 
 // recordSize returns the bytes that one message takes in a block. The stream has one partition.
@@ -148,7 +149,7 @@ func (p *Catchup) Info() Info {
 			{Name: "catchups", Unit: measure.Count, Help: "catch-ups that the peers served; 0 if the Raft log was enough, above 1 if the server fell behind again"},
 			{Name: "errors", Title: "stalled or failed catch-ups", Unit: measure.Count, Kind: measure.Event, Help: "server log lines about a stalled, aborted or failed catch-up"},
 		},
-		Overhead: 2*p.fillTimeout() + p.Timeout + p.SettleTime + consumeTimeout(p.Consumers) + 2*requestTimeout,
+		Overhead: 2*p.fillTimeout() + p.Timeout + p.SettleTime + jsload.CreateTimeout(p.Consumers) + 2*requestTimeout,
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/load"
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
@@ -53,18 +54,18 @@ func (c *catchupRound) run(ctx context.Context) error {
 	if err := c.compactLogs(ctx); err != nil {
 		return err
 	}
-	clients, err := c.consume(ctx, c.consumerConfig())
+	clients, err := c.consume(ctx, c.readers(), 64, witness, survivor)
 	if err != nil {
 		return err
 	}
-	defer clients.stop()
+	defer clients.Stop()
 	if err := c.measureBefore(ctx, clients); err != nil {
 		return err
 	}
 	if err := c.measureCatchup(ctx, clients, kept); err != nil {
 		return err
 	}
-	clients.stop()
+	clients.Stop()
 	if err := c.recordMissing(ctx); err != nil {
 		return err
 	}
@@ -76,7 +77,7 @@ func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.fillTimeout(), fmt.Errorf("timed out after %v; reduce stream-size", c.fillTimeout()))
 	defer cancel()
 	const maxPending = 4096
-	js, err := jetstream.New(c.nc, jetstream.WithPublishAsyncMaxPending(maxPending))
+	js, err := jetstream.New(c.js.Conn(), jetstream.WithPublishAsyncMaxPending(maxPending))
 	if err != nil {
 		return err
 	}
@@ -85,7 +86,7 @@ func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
 	go func() { failed <- c.awaitAcks(ctx, acks) }()
 	for range max(1, bytes/c.recordSize()) {
 		var ack jetstream.PubAckFuture
-		if ack, err = js.PublishAsync(c.subject(0, 0), c.payload, jetstream.WithStallWait(c.fillTimeout())); err != nil {
+		if ack, err = js.PublishMsgAsync(c.publisher.Message(0, 0), jetstream.WithStallWait(c.fillTimeout())); err != nil {
 			break
 		}
 		select {
@@ -169,10 +170,10 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 }
 
 // measureBefore measures publishing and consuming while the server is down.
-func (c *catchupRound) measureBefore(ctx context.Context, clients *consumerClients) error {
+func (c *catchupRound) measureBefore(ctx context.Context, clients *jsload.Consumers) error {
 	c.monitor.sampling.Store(true)
 	sampler, start := c.env.StartSampler(c.pids()...), time.Now().Add(c.env.Warmup)
-	consumedBefore := clients.messages.Load()
+	consumedBefore := clients.Delivered.Load()
 	out, err := load.Run(ctx, c.loadConfig(c.env.Warmup, c.env.Duration), c.publishOne)
 	stats := sampler.Stop()
 	if err != nil {
@@ -180,7 +181,7 @@ func (c *catchupRound) measureBefore(ctx context.Context, clients *consumerClien
 	}
 	c.results = append(c.results, latencyMetric("ack_before", start, out.Elapsed, stats, out.Response))
 	if c.Consumers > 0 {
-		rate := float64(clients.messages.Load()-consumedBefore) / time.Since(start.Add(-c.env.Warmup)).Seconds()
+		rate := float64(clients.Delivered.Load()-consumedBefore) / time.Since(start.Add(-c.env.Warmup)).Seconds()
 		c.results = append(c.results, valueMetric("consumed_before", measure.PerSecond, start, out.Elapsed, stats, rate))
 	}
 	return nil
@@ -193,11 +194,11 @@ func (c *catchupRound) loadConfig(warmup, duration time.Duration) load.Config {
 
 // publishOne publishes a message and records its sequence.
 func (c *catchupRound) publishOne(_ int, n int64) error {
-	reply, err := c.publish(n)
+	reply, err := c.publisher.Publish(n)
 	if err != nil {
 		return err
 	}
-	sequence, err := ackSequence(reply)
+	sequence, err := jsload.AckSequence(reply)
 	if err != nil {
 		return err
 	}
@@ -206,7 +207,7 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 }
 
 // measureCatchup restarts the server and measures until it is current or times out.
-func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClients, kept uint64) error {
+func (c *catchupRound) measureCatchup(ctx context.Context, clients *jsload.Consumers, kept uint64) error {
 	leader, err := c.cluster.Node(witness).Stream(ctx, c.names[0])
 	if err != nil {
 		return err
@@ -215,7 +216,7 @@ func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClie
 		c.link.Throttle(int64(c.Bandwidth), c.Delay)
 	}
 	sampler := c.env.StartSampler(c.pids()...)
-	consumedBefore, read := clients.messages.Load(), c.cluster.Node(witness).ReadBytes(ctx)
+	consumedBefore, read := clients.Delivered.Load(), c.cluster.Node(witness).ReadBytes(ctx)
 	c.start = time.Now()
 	c.monitor.profiling.Store(true)
 	if err := c.cluster.Node(target).Rejoin(); err != nil {
@@ -232,7 +233,7 @@ func (c *catchupRound) measureCatchup(ctx context.Context, clients *consumerClie
 	elapsed, state, err := c.awaitCurrent(ctx)
 	c.elapsed = elapsed
 	read = c.cluster.Node(witness).ReadBytes(ctx).Sub(read)
-	consumed := float64(clients.messages.Load()-consumedBefore) / elapsed.Seconds()
+	consumed := float64(clients.Delivered.Load()-consumedBefore) / elapsed.Seconds()
 	stop()
 	out := <-published
 	c.stats = sampler.Stop()

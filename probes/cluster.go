@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
@@ -72,7 +73,7 @@ func (p *Cluster) Info() Info {
 		NeedsCanary:   !p.syncAlways(),
 		LogMetrics:    []string{"readloop"},
 		RaftzMetrics:  []string{"lag", "pending"},
-		Overhead:      consumeTimeout(p.Consumers) + maxRateDuration + grace,
+		Overhead:      jsload.CreateTimeout(p.Consumers) + maxRateDuration + grace,
 	})
 }
 
@@ -94,7 +95,7 @@ func (p *Cluster) spec() clusterSpec {
 	adjusted := *p
 	adjusted.adjust()
 	spec := clusterSpec{workloadParams: adjusted.workloadParams, placementParams: p.placementParams}
-	twoBatches := 2 * p.MessageSize * measure.Size(spec.batchSize())
+	twoBatches := 2 * p.MessageSize * measure.Size(spec.clients().BatchSize())
 	limit := max(p.MaxStored/measure.Size(p.Streams), 1<<20, twoBatches)
 	if spec.MaxBytes == 0 || spec.MaxBytes > limit {
 		spec.MaxBytes = limit
@@ -252,19 +253,19 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) ([]measu
 			Workers: maxInFlight, Pacer: rc.openLoop(), Warmup: rc.env.Warmup, Duration: rc.env.Duration, Grace: grace, Clock: newPublishClock(),
 		}
 		out, loadErr = load.Run(ctx, config, func(_ int, n int64) error {
-			ack, err := rc.publish(n)
+			ack, err := rc.publisher.Publish(n)
 			if err == nil && p.EraseRate > 0 {
-				go rc.erase(n, ack) // not part of the ack latency
+				go rc.publisher.Erase(n, ack) // not part of the ack latency
 			}
 			return err
 		})
 	})
 	_ = sleep(ctx, rc.env.Warmup) // the load reports cancellation
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
-	deliveredBefore := rc.consumers.messages.Load()
+	deliveredBefore := rc.consumers.Delivered.Load()
 	monitor := rc.startMonitor(ctx, p.MaintenanceInterval)
 	publishers.Wait()
-	delivered := float64(rc.consumers.messages.Load()-deliveredBefore) / time.Since(start).Seconds()
+	delivered := float64(rc.consumers.Delivered.Load()-deliveredBefore) / time.Since(start).Seconds()
 	stats := sampler.Stop()
 	monitorErr := monitor.stop()
 	if loadErr != nil {
@@ -293,9 +294,9 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 	config := load.Config{Workers: p.Publishers, Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock()}
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	out, err := load.Run(ctx, config, func(_ int, n int64) error {
-		ack, err := rc.publish(n)
+		ack, err := rc.publisher.Publish(n)
 		if err == nil && p.EraseRate > 0 {
-			rc.erase(n, ack)
+			rc.publisher.Erase(n, ack)
 		}
 		return err
 	})
@@ -303,7 +304,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 	if err != nil {
 		return measure.Measurement{}, err
 	}
-	rate := float64(out.Done*rc.spec.batchSize()) / out.Elapsed.Seconds()
+	rate := float64(out.Done*rc.spec.clients().BatchSize()) / out.Elapsed.Seconds()
 	m := valueMetric("max_rate", measure.PerSecond, start, out.Elapsed, stats, rate)
 	m.Warnings = rc.publishWarnings(out)
 	m.Rounds[0].AtLeast = stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
@@ -319,8 +320,8 @@ func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
 	if out.FirstError != nil {
 		warnings = append(warnings, fmt.Sprintf("%d of %d publishes failed; first error: %v", out.Failed, out.Done+out.Failed, out.FirstError))
 	}
-	if failed := rc.failedErases.Swap(0); failed > 0 {
-		warnings = append(warnings, fmt.Sprintf("%d erasing deletes got no response within %v", failed, publishTimeout))
+	if failed := rc.publisher.FailedErases.Swap(0); failed > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d erasing deletes got no response within %v", failed, jsload.PublishTimeout))
 	}
 	return warnings
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/load"
+	"storebench/internal/nats/jsload"
 	"storebench/results/measure"
 )
 
@@ -91,12 +92,12 @@ func (p *RaftElection) Run(ctx context.Context, env *Env) ([]measure.Measurement
 
 // connectToSurvivor moves the client off the server that will be killed.
 func (rc *raftCluster) connectToSurvivor() error {
-	nc, err := rc.cluster.Connect(survivor, false)
+	js, err := rc.connect(survivor)
 	if err != nil {
 		return err
 	}
-	rc.nc.Close()
-	rc.nc = nc
+	rc.js.Conn().Close()
+	rc.js, rc.publisher.Clients[0] = js, js
 	return nil
 }
 
@@ -104,7 +105,7 @@ func (rc *raftCluster) connectToSurvivor() error {
 // are expected while there is no leader.
 func (rc *raftCluster) publishUntil(ctx context.Context, publishers int, limit time.Duration) error {
 	_, err := load.Run(ctx, load.Config{Workers: publishers, Pacer: rc.openLoop(), Duration: limit, Clock: newPublishClock()}, func(_ int, n int64) error {
-		_, _ = rc.publish(n)
+		_, _ = rc.publisher.Publish(n)
 		return nil
 	})
 	if ctx.Err() != nil {
@@ -170,7 +171,7 @@ func (e *electionRound) stepDown(ctx context.Context) error {
 	rc := e.rc
 	err := withRequestTimeout(ctx, func(ctx context.Context) error {
 		return rc.eachStream(func(i int) error {
-			_, err := rc.cluster.SetStreamLeader(ctx, rc.nc, rc.names[i], survivor)
+			_, err := rc.cluster.SetStreamLeader(ctx, rc.js.Conn(), rc.names[i], survivor)
 			return err
 		})
 	})
@@ -199,7 +200,7 @@ func (rc *raftCluster) transferLeader(ctx context.Context, i int) (elapsed time.
 	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	begin := time.Now()
-	if _, err = rc.cluster.SetStreamLeader(timeoutCtx, rc.nc, rc.names[i], target); err == nil {
+	if _, err = rc.cluster.SetStreamLeader(timeoutCtx, rc.js.Conn(), rc.names[i], target); err == nil {
 		err = rc.publishUntilAcked(timeoutCtx, i)
 	}
 	return time.Since(begin), err
@@ -209,20 +210,21 @@ func (rc *raftCluster) transferLeader(ctx context.Context, i int) (elapsed time.
 func (rc *raftCluster) publishUntilAcked(ctx context.Context, i int) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
-	sub, err := rc.nc.SubscribeSync(nats.NewInbox())
+	sub, err := rc.js.Conn().SubscribeSync(nats.NewInbox())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = sub.Unsubscribe() }() // the connection is closed after the round
 	for {
 		attemptCtx, cancel := context.WithTimeout(timeoutCtx, 500*time.Millisecond)
-		err := rc.nc.PublishRequest(rc.subject(i, 0), sub.Subject, rc.payload)
+		request := rc.publisher.Message(i, 0)
+		err := rc.js.Conn().PublishRequest(request.Subject, sub.Subject, request.Data)
 		var reply *nats.Msg
 		if err == nil {
 			reply, err = sub.NextMsgWithContext(attemptCtx)
 		}
 		cancel()
-		if err == nil && len(reply.Data) > 0 && isAck(reply.Data) { // an empty reply means no responders
+		if err == nil && jsload.IsAck(reply.Data) {
 			return nil
 		}
 		if err := sleep(timeoutCtx, 10*time.Millisecond); err != nil {

@@ -78,7 +78,7 @@ func (m *clusterMonitor) stop() error {
 // requestStreamInfo requests the info of the next stream, and ignores the reply.
 func (m *clusterMonitor) requestStreamInfo(_ context.Context, turn int) {
 	name := m.rc.names[turn%len(m.rc.names)]
-	_ = m.rc.nc.PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil)
+	_ = m.rc.js.Conn().PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil)
 }
 
 // sampleLag compares the Raft groups on the volume with those on the witness. It reads the witness
@@ -99,7 +99,7 @@ func (m *clusterMonitor) sampleLag(ctx context.Context, _ int) {
 	}
 	var waiting uint64
 	if m.rc.streamLeader() == target {
-		waiting = m.rc.maxStreamInFlight()
+		waiting = m.rc.publisher.MaxStreamInFlight()
 	}
 	m.lag.sample(others, waiting)
 }

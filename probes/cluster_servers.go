@@ -7,13 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
@@ -53,7 +51,7 @@ const target, witness = 0, 1
 
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
 // leader.
-const requestTimeout = 15 * time.Second
+const requestTimeout = jsload.RequestTimeout
 
 // serverFootprint returns the space of one server: each stream, its Raft log up to compaction
 // (8 MB), an open block in both, and each consumer's state and Raft log (compacted at 64 kB).
@@ -114,18 +112,12 @@ type raftCluster struct {
 	env          *Env
 	opts         natscluster.Options
 	cluster      *natscluster.Cluster
-	nc           *nats.Conn          // connected to witness
-	js           jetstream.JetStream // uses the initial nc
-	payload      []byte
-	names        []string
-	routes       []routing               // by stream
-	consumers    *consumerClients        // of spec; nil until the streams exist
-	inFlight     []atomic.Int64          // unacknowledged publishes, by stream
+	js           jetstream.JetStream // connected to witness; nil until the setup
+	names        []string            // of the streams
+	publisher    *jsload.Publisher
+	consumers    *jsload.Consumers       // of spec; nil until the streams exist
 	initialTerms map[string]term         // by Raft group, once the leaders were in place
 	savedPeaks   [natscluster.Size]int64 // peak memory, saved before a server is killed
-	failedErases atomic.Int64
-	batchMu      sync.Mutex // held while an atomic batch is sent
-	batches      int64      // atomic batches sent; guarded by batchMu
 }
 
 // term is the leader and term number of a Raft group.
@@ -171,7 +163,7 @@ func (s clusterSpec) withRaft(ctx context.Context, env *Env, leader int, configu
 
 // start launches the three servers without waiting for them to form a cluster. configure may be nil.
 func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
-	rc := &raftCluster{spec: s, env: env, payload: newPayload(env.Rand, int(s.MessageSize)), inFlight: make([]atomic.Int64, s.Streams)}
+	rc := &raftCluster{spec: s, env: env}
 	opts := natscluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
 		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Sync == "always",
@@ -299,10 +291,10 @@ func (rc *raftCluster) peakMemory() (all [natscluster.Size]int64) {
 // writes in flight. A server in memory that does not exit only lacks CPU.
 func (rc *raftCluster) close(ctx context.Context) error {
 	if rc.consumers != nil {
-		rc.consumers.stop()
+		rc.consumers.Stop()
 	}
-	if rc.nc != nil {
-		rc.nc.Close()
+	if rc.js != nil {
+		rc.js.Conn().Close()
 	}
 	err := closeCluster(ctx, rc.cluster)
 	var left *natscluster.StillRunningError

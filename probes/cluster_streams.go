@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/results/measure"
 )
@@ -33,20 +33,19 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 // setupStreams creates the streams and consumers, moves the leaders into place, and returns the time
 // of the move.
 func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, error) {
-	var err error
-	if rc.nc, err = rc.cluster.Connect(witness, false); err != nil {
+	js, err := rc.connect(witness)
+	if err != nil {
 		return measure.Measurement{}, err
 	}
-	if rc.js, err = jetstream.New(rc.nc, jetstream.WithDefaultTimeout(requestTimeout)); err != nil {
-		return measure.Measurement{}, err
-	}
-	for i := range rc.spec.Streams {
-		rc.names, rc.routes = append(rc.names, streamName(i)), append(rc.routes, rc.spec.routing(i))
+	w := rc.spec.clients()
+	rc.js, rc.publisher = js, jsload.NewPublisher(w, newPayload(rc.env.Rand, int(rc.spec.MessageSize)), js)
+	for i := range w.Streams {
+		rc.names = append(rc.names, w.StreamName(i))
 	}
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	err = withRequestTimeout(ctx, rc.createStreams)
 	if err == nil {
-		rc.consumers, err = rc.consume(ctx, rc.workloadConsumers())
+		rc.consumers, err = rc.consume(ctx, w, 1, witness)
 	}
 	var took time.Duration
 	if err == nil {
@@ -78,7 +77,7 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 		return err
 	}
 	return rc.eachStream(func(i int) error {
-		err := retryUntilLeader(ctx, func() error {
+		err := jsload.Retry(ctx, func(ctx context.Context) error {
 			_, err := rc.js.CreateOrUpdateStream(ctx, rc.streamConfig(i))
 			return err
 		})
@@ -95,7 +94,7 @@ func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
 	streams := make([]time.Duration, len(rc.names))
 	if rc.spec.replicated() {
 		err := rc.eachStream(func(i int) (err error) {
-			streams[i], err = rc.cluster.SetStreamLeader(ctx, rc.nc, rc.names[i], rc.leader)
+			streams[i], err = rc.cluster.SetStreamLeader(ctx, rc.js.Conn(), rc.names[i], rc.leader)
 			return err
 		})
 		if err != nil {
@@ -116,28 +115,6 @@ func (rc *raftCluster) eachStream(fn func(i int) error) error {
 	return all.Wait()
 }
 
-// retryUntilLeader repeats a request to the meta group while that has no leader, or its leader
-// cannot reach all servers, until ctx is done.
-func retryUntilLeader(ctx context.Context, request func() error) error {
-	for {
-		err := request()
-		if err == nil || ctx.Err() != nil || isRejection(err) {
-			return err
-		}
-		_ = sleep(ctx, 100*time.Millisecond) // the next request reports cancellation
-	}
-}
-
-// transientCodes are JSClusterNoPeersErrF, JSStreamOfflineErr and JSConsumerOfflineErr in
-// nats-server's errors.json.
-var transientCodes = []jetstream.ErrorCode{10005, 10118, 10119}
-
-// isRejection reports whether err is a response of the JetStream API that a retry would not change.
-func isRejection(err error) bool {
-	apiErr, ok := errors.AsType[*jetstream.APIError](err)
-	return ok && apiErr.Code != http.StatusServiceUnavailable && !slices.Contains(transientCodes, apiErr.ErrorCode)
-}
-
 // streamLeader returns the server that leads the streams. R1 streams are always on the volume.
 func (rc *raftCluster) streamLeader() int {
 	if rc.spec.replicated() {
@@ -146,25 +123,11 @@ func (rc *raftCluster) streamLeader() int {
 	return target
 }
 
-var retentionPolicies = map[string]jetstream.RetentionPolicy{
-	"limits": jetstream.LimitsPolicy, "interest": jetstream.InterestPolicy, "workqueue": jetstream.WorkQueuePolicy,
-}
-
+// streamConfig returns the settings of stream i. An R1 stream is placed by the tag of its server.
 func (rc *raftCluster) streamConfig(i int) jetstream.StreamConfig {
-	s := rc.spec
-	config := jetstream.StreamConfig{
-		Name: rc.names[i], Subjects: []string{rc.routes[i].wildcard()}, Replicas: s.Replicas, Storage: jetstream.FileStorage,
-		Retention: retentionPolicies[s.Retention], Discard: jetstream.DiscardOld, AllowAtomicPublish: s.AtomicBatch > 0,
-		MaxBytes: int64(s.MaxBytes), MaxMsgs: int64(s.MaxMsgs), MaxAge: s.MaxAge, MaxMsgsPerSubject: int64(s.PerSubject),
-	}
-	if !s.replicated() {
+	config := rc.spec.clients().StreamConfig(i)
+	if !rc.spec.replicated() {
 		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(rc.streamLeader()).Name}}
-	}
-	if s.Compression == "s2" {
-		config.Compression = jetstream.S2Compression
-	}
-	if s.PersistMode == "async" {
-		config.PersistMode = jetstream.AsyncPersistMode
 	}
 	return config
 }
@@ -200,7 +163,7 @@ func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 	}
 	leaders := make([]string, len(rc.names))
 	_ = rc.eachStream(func(i int) error {
-		leaders[i], _ = rc.cluster.StreamLeader(ctx, rc.nc, rc.names[i])
+		leaders[i], _ = rc.cluster.StreamLeader(ctx, rc.js.Conn(), rc.names[i])
 		return nil
 	})
 	all := map[string]term{"": {leader: meta}} // no stream has this name

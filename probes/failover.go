@@ -252,7 +252,7 @@ func (s *replayStream) fillAndKill(ctx context.Context, dir string, cfg natsfs.S
 	}
 	missing := max(2, (bytes-int64(store.State().Bytes))/s.params.recordSize())
 	for n := int64(0); n < missing && err == nil; n++ {
-		subject, _ := s.message(n)
+		subject, _ := s.Message(n)
 		_, err = store.StoreMsg(subject, nil, s.payload.message(n))
 		if n == 0 && err == nil {
 			err = store.ForceWriteFullState()

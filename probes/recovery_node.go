@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
@@ -72,7 +73,7 @@ func (n *recoveryNode) createStreams(ctx context.Context) error {
 		n.stores = append(n.stores, store)
 	}
 	for i := range p.Consumers {
-		if err := n.server.CreateConsumer(ctx, streamName(i%p.Streams), consumerName(i)); err != nil {
+		if err := n.server.CreateConsumer(ctx, streamName(i%p.Streams), jsload.ConsumerName(i)); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
@@ -109,7 +110,7 @@ func (r *replay) create(ctx context.Context) error {
 		return err
 	}
 	return forEach(ctx, p.Consumers, setupConcurrency, func(i int) error {
-		return r.streams[i%p.Streams].consumers[i/p.Streams].open(ctx, consumerName(i))
+		return r.streams[i%p.Streams].consumers[i/p.Streams].open(ctx, jsload.ConsumerName(i))
 	})
 }
 

@@ -36,12 +36,10 @@ type consumerOp struct {
 // state write, which they do not on a server.
 const ackDelay = 2 * time.Millisecond
 
-func consumerName(i int) string { return fmt.Sprintf("consumer-%d", i) }
-
 // newReplayConsumer returns consumer n of a stream.
 func newReplayConsumer(s *replayStream, n int) *replayConsumer {
 	c := &replayConsumer{stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
-	c.filter, c.partition = s.routing.filter(n)
+	c.filter, c.partition = s.Filter(n)
 	c.log.apply = c.apply
 	c.log.encode = func(op consumerOp) []byte {
 		if op.ack {

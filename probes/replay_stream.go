@@ -9,13 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 )
 
 // replayStream is one stream of a replay.
 type replayStream struct {
 	*replay
-	routing
+	jsload.Routing
 	store     *natsfs.Store
 	log       opLog[streamOp]
 	consumers []*replayConsumer
@@ -39,10 +40,10 @@ type streamOp struct {
 
 // newReplayStream returns stream i with its consumers, none of them opened yet.
 func newReplayStream(r *replay, i int) *replayStream {
-	s := &replayStream{replay: r, routing: r.params.routing(i), acks: map[uint64]int{}}
+	s := &replayStream{replay: r, Routing: r.params.clients().Routing(i), acks: map[uint64]int{}}
 	s.log.encode, s.log.apply = s.encode, s.apply
-	s.readers = make([][]*replayConsumer, len(s.partitions))
-	for n := range s.routing.consumers {
+	s.readers = make([][]*replayConsumer, len(s.Partitions))
+	for n := range s.Consumers {
 		c := newReplayConsumer(s, n)
 		s.consumers, s.readers[c.partition] = append(s.consumers, c), append(s.readers[c.partition], c)
 	}
@@ -54,7 +55,7 @@ func newReplayStream(r *replay, i int) *replayStream {
 func (s *replayStream) storeConfig() natsfs.StoreConfig {
 	p := s.params
 	cfg := natsfs.StoreConfig{
-		Name: streamName(s.stream), Subjects: []string{s.wildcard()}, Retention: natsfs.Retention(p.Retention),
+		Name: streamName(s.Stream), Subjects: []string{streamSubject(s.Stream) + ".>"}, Retention: natsfs.Retention(p.Retention),
 		MaxBytes: int64(p.MaxBytes), MaxMsgs: int64(p.MaxMsgs), MaxAge: p.MaxAge, PerSubject: p.PerSubject,
 		Compression: natsfs.Compression(p.Compression), Cipher: natsfs.Cipher(p.Cipher), Key: s.replay.key,
 		SyncAlways: p.syncAlways(), AsyncFlush: p.replicated() || p.PersistMode == "async",
@@ -73,9 +74,9 @@ func (p replayParams) syncsEachMessage() bool {
 
 // open creates the store, fills in its keys, and starts its Raft group.
 func (s *replayStream) open(ctx context.Context) (err error) {
-	if s.keys > 0 {
+	if s.Keys > 0 {
 		if err := s.fillKeys(ctx); err != nil {
-			return fmt.Errorf("fill KV bucket %d: %w", s.stream, err)
+			return fmt.Errorf("fill KV bucket %d: %w", s.Stream, err)
 		}
 	}
 	if s.store, err = s.server.OpenStream(s.storeConfig()); err != nil {
@@ -83,7 +84,7 @@ func (s *replayStream) open(ctx context.Context) (err error) {
 	}
 	if s.params.replicated() {
 		s.log.snapshot = s.store.Snapshot
-		s.log.group, err = s.server.StartSoloGroup(ctx, "S-"+streamName(s.stream), natsfs.StreamSnapshots, &s.log, s.check)
+		s.log.group, err = s.server.StartSoloGroup(ctx, "S-"+streamName(s.Stream), natsfs.StreamSnapshots, &s.log, s.check)
 	}
 	return err
 }
@@ -96,8 +97,8 @@ func (s *replayStream) fillKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for n := 0; n < s.keys*cmp.Or(cfg.PerSubject, 1) && err == nil; n++ {
-		subject, _ := s.routing.key(n % s.keys)
+	for n := 0; n < s.Keys*cmp.Or(cfg.PerSubject, 1) && err == nil; n++ {
+		subject, _ := s.Key(n % s.Keys)
 		if err = context.Cause(ctx); err == nil {
 			_, err = store.StoreMsg(subject, nil, s.payload.message(int64(n)))
 		}
@@ -113,7 +114,7 @@ const publishTick = 10 * time.Millisecond
 func (s *replayStream) due(n int64) time.Time {
 	p := &s.params
 	batch := int64(max(1, p.AtomicBatch))
-	earlier := (n/batch*int64(p.Streams) + int64(s.stream)) * batch
+	earlier := (n/batch*int64(p.Streams) + int64(s.Stream)) * batch
 	after := time.Duration(float64(earlier) / p.Rate * float64(time.Second))
 	if !p.syncAlways() {
 		after = after.Truncate(publishTick)
@@ -147,7 +148,7 @@ func (s *replayStream) publish(ctx context.Context) error {
 		ops := make([]streamOp, batch)
 		for i := range ops {
 			ops[i] = streamOp{number: next, due: s.due(next)}
-			ops[i].subject, ops[i].partition = s.message(next)
+			ops[i].subject, ops[i].partition = s.Message(next)
 			if woke.After(ops[i].due) { // a late wakeup is not the volume's fault
 				ops[i].due = woke
 			}
@@ -179,7 +180,7 @@ func (s *replayStream) submit(ops []streamOp) error {
 // encode returns the Raft entry of op.
 func (s *replayStream) encode(op streamOp) []byte {
 	if op.seq > 0 {
-		return natsfs.DeleteEntry(streamName(s.stream), op.seq, op.erase)
+		return natsfs.DeleteEntry(streamName(s.Stream), op.seq, op.erase)
 	}
 	return natsfs.MessageEntry(op.subject, s.payload.message(op.number))
 }
@@ -191,15 +192,15 @@ func (s *replayStream) apply(op streamOp) error {
 	}
 	seq, err := s.storeMessage(op)
 	if err != nil {
-		return fmt.Errorf("store a message in stream %d: %w", s.stream, err)
+		return fmt.Errorf("store a message in stream %d: %w", s.Stream, err)
 	}
 	now := time.Now()
-	s.latency.record(s.stream, now.Sub(s.start), now.Sub(op.due))
+	s.latency.record(s.Stream, now.Sub(s.start), now.Sub(op.due))
 	s.stored.Add(1)
 	for _, c := range s.readers[op.partition] {
 		c.notify()
 	}
-	if seq > 0 && s.erases(op.number) {
+	if seq > 0 && s.Erases(op.number) {
 		return s.log.submit(streamOp{seq: seq, erase: true})
 	}
 	return nil

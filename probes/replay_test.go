@@ -115,12 +115,12 @@ func TestRoutingFanout(t *testing.T) {
 	}{{10, 1, 1}, {10, 5, 5}, {10, 10, 10}, {10, 100, 10}, {10, 0.5, 0.5}, {0, 1, 0}} {
 		p := defaultWorkload()
 		p.Streams, p.Consumers, p.Fanout = 1, tt.consumers, tt.fanout
-		r, deliveries := p.routing(0), 0
+		r, deliveries := p.clients().Routing(0), 0
 		const messages = 100
 		for n := range int64(messages) {
-			subject, _ := r.message(n)
+			subject, _ := r.Message(n)
 			for i := range tt.consumers {
-				if filter, _ := r.filter(i); filter == subject {
+				if filter, _ := r.Filter(i); filter == subject {
 					deliveries++
 				}
 			}

@@ -146,8 +146,10 @@ func (p writerParams) openWith(ctx context.Context, env *Env, key natsfs.Key, ma
 	return s, nil
 }
 
-func streamName(i int) string    { return fmt.Sprintf("STOREBENCH-%d", i) }
-func streamSubject(i int) string { return fmt.Sprintf("storebench.%d", i) }
+const streamPrefix, subjectPrefix = "STOREBENCH", "storebench"
+
+func streamName(i int) string    { return fmt.Sprintf("%s-%d", streamPrefix, i) }
+func streamSubject(i int) string { return fmt.Sprintf("%s.%d", subjectPrefix, i) }
 
 // attachWarnings adds the server's warnings to the first measurement. It skips those from startup,
 // which concern the configuration.

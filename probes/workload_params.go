@@ -1,12 +1,12 @@
 package probes
 
 import (
-	"fmt"
 	"math"
-	"math/rand/v2"
-	"strconv"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/results/measure"
 )
@@ -101,76 +101,16 @@ func (p workloadParams) scaled(share float64) workloadParams {
 	return p
 }
 
-// routing assigns the messages of one stream to subjects, and the subjects to its consumers. The
-// subjects form partitions, and each consumer filters on one, so that a message reaches Fanout of them.
-type routing struct {
-	stream     int
-	consumers  int      // of this stream
-	keys       int      // of this stream; 0 if each partition is one subject
-	partitions []string // subject, or prefix of the keys
-	eraseShare float64
-}
-
-// routing returns the routing of a stream. Consumer i of the workload is number i/Streams of stream
-// i%Streams.
-func (p workloadParams) routing(stream int) routing {
-	r := routing{stream: stream, consumers: shareOf(p.Consumers, p.Streams, stream), eraseShare: p.EraseRate / p.Rate}
-	if p.Keys > 0 {
-		r.keys = max(1, shareOf(p.Keys, p.Streams, stream))
+// clients returns the workload as JetStream clients create it. Its consumers are push consumers, which
+// need the least CPU.
+func (p workloadParams) clients() jsload.Workload {
+	w := jsload.Workload{
+		Name: streamPrefix, Subject: subjectPrefix, Streams: p.Streams, Consumers: p.Consumers, Fanout: p.Fanout, Keys: p.Keys,
+		Rate: p.Rate, EraseRate: p.EraseRate, AtomicBatch: p.AtomicBatch,
+		Stream: jetstream.StreamConfig{
+			Replicas: p.Replicas, MaxBytes: int64(p.MaxBytes), MaxMsgs: int64(p.MaxMsgs), MaxAge: p.MaxAge, MaxMsgsPerSubject: int64(p.PerSubject),
+		},
+		Consumer: jetstream.ConsumerConfig{MemoryStorage: p.ConsumerStorage == "memory", Replicas: p.ConsumerReplicas},
 	}
-	fanout := p.Fanout
-	if fanout == 0 {
-		fanout = 1
-	}
-	if p.Retention == "workqueue" { // its filters must not overlap
-		fanout = min(1, fanout)
-	}
-	const maxIdlePartitions = 1000 // bounds the subjects for a tiny fan-out
-	partitions := min(math.Round(float64(r.consumers)/fanout), float64(r.consumers+maxIdlePartitions))
-	for i := range max(1, int(partitions)) {
-		r.partitions = append(r.partitions, fmt.Sprintf("%s.%d", streamSubject(stream), i))
-	}
-	return r
-}
-
-// shareOf divides total into parts and returns part i. The first parts get the remainder.
-func shareOf(total, parts, i int) int {
-	if i < total%parts {
-		return total/parts + 1
-	}
-	return total / parts
-}
-
-// wildcard returns the subject that the stream listens on.
-func (r routing) wildcard() string { return streamSubject(r.stream) + ".>" }
-
-// message returns the subject and the partition of the stream's message n, counted from 0.
-func (r routing) message(n int64) (subject string, partition int) {
-	if r.keys == 0 {
-		partition = int(n % int64(len(r.partitions)))
-		return r.partitions[partition], partition
-	}
-	var random rand.PCG // one per message needs no lock
-	random.Seed(uint64(r.stream), uint64(n))
-	return r.key(int(random.Uint64() % uint64(r.keys)))
-}
-
-// key returns the subject and the partition of the stream's key i.
-func (r routing) key(i int) (subject string, partition int) {
-	partition = i % len(r.partitions)
-	return r.partitions[partition] + "." + strconv.Itoa(i), partition
-}
-
-// filter returns the filter subject and the partition of the stream's consumer i.
-func (r routing) filter(i int) (subject string, partition int) {
-	partition = i % len(r.partitions)
-	if r.keys > 0 {
-		return r.partitions[partition] + ".*", partition
-	}
-	return r.partitions[partition], partition
-}
-
-// erases reports whether the stream's message n is erased after it is stored.
-func (r routing) erases(n int64) bool {
-	return int64(float64(n+1)*r.eraseShare) > int64(float64(n)*r.eraseShare)
+	return w.With(p.Retention, p.AckPolicy, p.Compression, p.PersistMode)
 }

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"storebench/internal/cmderr"
+	"storebench/internal/nats/jsload"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results/measure"
@@ -100,6 +103,18 @@ func applySettings(w *profiles.Workload, values map[string]string) error {
 	}
 	_, err = apply("consumer-config", profiles.ConsumerSchema)
 	return err
+}
+
+// Clients returns w as JetStream clients create it on real servers, without names.
+func Clients(w profiles.Workload) jsload.Workload {
+	l := probeLoad(w)
+	return jsload.Workload{
+		Streams: l.Streams, Consumers: l.Consumers, Fanout: l.Fanout, Keys: l.Keys, Rate: l.Rate, EraseRate: l.EraseRate, AtomicBatch: l.AtomicBatch,
+		Stream: jetstream.StreamConfig{
+			Replicas: l.Replicas, MaxBytes: int64(l.MaxBytes), MaxMsgs: int64(l.MaxMsgs), MaxAge: l.MaxAge, MaxMsgsPerSubject: int64(l.MaxMsgsPerSubject),
+		},
+		Consumer: jetstream.ConsumerConfig{MemoryStorage: l.MemoryConsumers, Replicas: l.ConsumerReplicas},
+	}.With(l.Retention, l.AckPolicy, l.Compression, l.PersistMode)
 }
 
 // probeLoad returns w with its defaults filled in.

@@ -34,6 +34,21 @@ func (o Open) Due(n int64) (time.Duration, bool) {
 	return toDuration(float64(n) / o.Rate)
 }
 
+// Ramp is an open loop whose rate rises linearly from 0, and then stays constant.
+type Ramp struct {
+	Rate float64       // operations per second, in the end
+	Time time.Duration // to reach Rate
+}
+
+// Due implements Pacer.
+func (r Ramp) Due(n int64) (time.Duration, bool) {
+	ramp, atFullRate := r.Time.Seconds(), float64(n)/r.Rate
+	if atFullRate < ramp/2 {
+		return toDuration(math.Sqrt(2 * ramp * atFullRate))
+	}
+	return toDuration(atFullRate + ramp/2)
+}
+
 // Bursts is an open loop whose rate is higher during the first second of every ten.
 type Bursts struct {
 	Rate   float64 // operations per second between bursts

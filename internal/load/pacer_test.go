@@ -99,3 +99,12 @@ func BenchmarkLateness(b *testing.B) {
 	}
 	b.ReportMetric(float64(late.Nanoseconds())/float64(b.N), "ns-late/op")
 }
+
+func TestRamp(t *testing.T) {
+	ramp := Ramp{Rate: 100, Time: 20 * time.Second}
+	for until, want := range map[time.Duration]int64{2 * time.Second: 10, 10 * time.Second: 250, 20 * time.Second: 1000, 30 * time.Second: 2000} {
+		if got := dueBefore(ramp, until); got != want {
+			t.Errorf("%d operations are due before %v, want %d", got, until, want)
+		}
+	}
+}

@@ -37,6 +37,8 @@ type Config struct {
 	// After it, they count as missed or unfinished. Zero waits until ctx is done.
 	Grace time.Duration
 	Clock Clock // nil means NewClock()
+	// Started, if set, is called before the first operation with the time from which the Pacer counts.
+	Started func(time.Time)
 	// Observe, if set, is called by the worker after each successful measured operation, but never
 	// after Run has returned. from and end delimit the response time, relative to the end of the
 	// warm-up; in closed loop from may be negative. It must not block, and should not allocate.
@@ -88,6 +90,9 @@ func Run(ctx context.Context, cfg Config, op func(worker int, n int64) error) (O
 		return Outcome{}, err
 	}
 	r := newRun(cfg, op)
+	if cfg.Started != nil {
+		cfg.Started(time.Now().Add(-r.now()))
+	}
 	activeRuns.Add(1)
 	defer context.AfterFunc(ctx, r.cancel)()
 	for _, w := range r.workers {

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine/sysinfo"
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/probes"
 	"storebench/profiles"
@@ -252,15 +253,15 @@ func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, 
 		led[server]++
 	}
 	victim := slices.Index(led[:], slices.Max(led[:]))
-	if err := c.setFaults(allServers, faults...); err != nil {
-		return b, err
-	}
 	// Clients avoid the victim, so that recovery does not include a reconnect.
 	l, err := c.startLoad(ctx, slices.Delete(slices.Clone(allServers), victim, victim+1))
 	if err != nil {
 		return b, err
 	}
 	defer closeInto(&err, l)
+	if err := c.setFaults(allServers, faults...); err != nil {
+		return b, err
+	}
 	writeback, stop := context.WithCancel(ctx)
 	var flushers sync.WaitGroup
 	defer flushers.Wait()
@@ -273,7 +274,7 @@ func (r *runner) observeCluster(ctx context.Context, t trial, spec clusterSpec, 
 			return b, err
 		}
 	}
-	after, leaderless := c.streamLeaders(ctx, ackTimeout)
+	after, leaderless := c.streamLeaders(ctx, jsload.PublishTimeout)
 	b.leaderChanged = leaderless != nil || !slices.Equal(before, after)
 
 	killed := time.Now()
@@ -319,11 +320,11 @@ func (c *cluster) streamLeaders(ctx context.Context, timeout time.Duration) ([]i
 	}
 	leaders := make([]int, c.workload.streams)
 	for s := range leaders {
-		err := retry(ctx, func(ctx context.Context) error {
-			name, err := c.StreamLeader(ctx, js.Conn(), c.workload.stream(s))
+		err := jsload.Retry(ctx, func(ctx context.Context) error {
+			name, err := c.StreamLeader(ctx, js.Conn(), c.workload.clients().StreamName(s))
 			leaders[s] = slices.IndexFunc(c.Nodes(), func(n *natscluster.Node) bool { return n.Name == name })
 			if err == nil && leaders[s] < 0 {
-				return fmt.Errorf("stream %s has no leader", c.workload.stream(s))
+				return fmt.Errorf("stream %s has no leader", c.workload.clients().StreamName(s))
 			}
 			return err
 		})

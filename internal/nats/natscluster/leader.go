@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // SetMetaLeader makes a server the leader of the meta group. It returns the time from the first
@@ -20,7 +21,7 @@ func (c *Cluster) SetMetaLeader(ctx context.Context, node int) (time.Duration, e
 		return 0, err
 	}
 	defer nc.Close()
-	return c.transferLeader(ctx, nc, "$JS.API.META.LEADER.STEPDOWN", node, func() (clusterInfo, error) {
+	return transferLeader(ctx, nc, "$JS.API.META.LEADER.STEPDOWN", c.nodes[node].Name, func() (clusterInfo, error) {
 		info, err := c.nodes[other].metaInfo(ctx)
 		if err != nil {
 			return clusterInfo{}, err
@@ -36,13 +37,19 @@ func (c *Cluster) SetMetaLeader(ctx context.Context, node int) (time.Duration, e
 
 // SetStreamLeader is like SetMetaLeader for a stream's Raft group. nc is a client of Account.
 func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream string, node int) (time.Duration, error) {
+	return MoveStreamLeader(ctx, nc, jetstream.DefaultAPIPrefix, stream, c.nodes[node].Name)
+}
+
+// MoveStreamLeader is SetStreamLeader for the named server of any cluster. api is the subject prefix of
+// its JetStream API.
+func MoveStreamLeader(ctx context.Context, nc *nats.Conn, api, stream, server string) (time.Duration, error) {
 	// A request that arrives between two leaders is never answered, so the timeout starts short. It
 	// grows for a leader that is merely slow.
 	timeout := firstInfoTimeout
-	return c.transferLeader(ctx, nc, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, node, func() (clusterInfo, error) {
+	return transferLeader(ctx, nc, api+"STREAM.LEADER.STEPDOWN."+stream, server, func() (clusterInfo, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		info, err := streamClusterInfo(ctx, nc, stream)
+		info, err := streamClusterInfo(ctx, nc, api, stream)
 		if errors.Is(err, context.DeadlineExceeded) {
 			timeout = min(2*timeout, requestTimeout)
 		}
@@ -53,7 +60,7 @@ func (c *Cluster) SetStreamLeader(ctx context.Context, nc *nats.Conn, stream str
 // StreamLeader returns the name of a stream's leader. nc is a client of Account. The request times
 // out if there is no leader.
 func (c *Cluster) StreamLeader(ctx context.Context, nc *nats.Conn, stream string) (string, error) {
-	m, err := streamClusterInfo(ctx, nc, stream)
+	m, err := streamClusterInfo(ctx, nc, jetstream.DefaultAPIPrefix, stream)
 	return m.Leader, err
 }
 
@@ -61,10 +68,10 @@ func (c *Cluster) StreamLeader(ctx context.Context, nc *nats.Conn, stream string
 func (c *Cluster) otherNode(node int) int { return (node + 1) % Size }
 
 // streamClusterInfo requests the leader and replicas of a stream from the JetStream API.
-func streamClusterInfo(ctx context.Context, nc *nats.Conn, stream string) (clusterInfo, error) {
+func streamClusterInfo(ctx context.Context, nc *nats.Conn, api, stream string) (clusterInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	reply, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO."+stream, nil)
+	reply, err := nc.RequestWithContext(ctx, api+"STREAM.INFO."+stream, nil)
 	if err != nil {
 		return clusterInfo{}, fmt.Errorf("get the leader of stream %s: %w", stream, err)
 	}
@@ -87,12 +94,11 @@ const (
 	stepDownTimeout = time.Second
 )
 
-// transferLeader repeats a stepdown request until node is the leader. One request may not suffice:
+// transferLeader repeats a stepdown request until the named server is the leader. One request may not suffice:
 // a leader skips a preferred server that it has not heard from recently, and servers before 2.11
-// ignore the preference. The time excludes the initial wait for node to become current, which
+// ignore the preference. The time excludes the initial wait for it to become current, which
 // depends on heartbeats and transferTimeout.
-func (c *Cluster) transferLeader(ctx context.Context, nc *nats.Conn, subject string, node int, poll func() (clusterInfo, error)) (time.Duration, error) {
-	name := c.nodes[node].Name
+func transferLeader(ctx context.Context, nc *nats.Conn, subject, name string, poll func() (clusterInfo, error)) (time.Duration, error) {
 	preferred := fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name)
 	ready := func(m clusterInfo) bool { return m.Leader == name || m.Leader != "" && m.isCurrent(name) }
 	now, err := pollUntil(ctx, poll, ready)

@@ -1,0 +1,183 @@
+package jsload
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// PublishTimeout is the default of JetStream clients.
+const PublishTimeout = 5 * time.Second
+
+// Publisher sends the messages of a workload. Its methods are safe for concurrent use.
+type Publisher struct {
+	// Clients are used in turn: stream i uses number i%len(Clients).
+	Clients []jetstream.JetStream
+	Payload []byte
+	// Timestamps replaces the first 8 bytes of each payload with the time at which it is sent.
+	Timestamps bool
+	// Deliveries counts the deliveries that the acknowledged messages call for, other than those
+	// that are erased.
+	Deliveries atomic.Int64
+	// FailedErases counts the erasing deletes that got no response.
+	FailedErases atomic.Int64
+
+	w        Workload
+	routes   []Routing      // by stream
+	inFlight []atomic.Int64 // unacknowledged publishes, by stream
+	batchMu  sync.Mutex     // held while an atomic batch is sent
+	batches  int64          // atomic batches sent; guarded by batchMu
+}
+
+// NewPublisher returns a publisher for the streams of w.
+func NewPublisher(w Workload, payload []byte, clients ...jetstream.JetStream) *Publisher {
+	return &Publisher{Clients: clients, Payload: payload, w: w, routes: w.routings(), inFlight: make([]atomic.Int64, w.Streams)}
+}
+
+// Locate returns the stream of publish n, and the number of its first message in that stream.
+func (p *Publisher) Locate(n int64) (stream int, first int64) {
+	streams := int64(p.w.Streams)
+	return int(n % streams), n / streams * p.w.BatchSize()
+}
+
+func (p *Publisher) client(stream int) jetstream.JetStream { return p.Clients[stream%len(p.Clients)] }
+
+// epoch is the origin of timestamps, which only this process reads.
+var epoch = time.Now()
+
+const timestampSize = 8
+
+// Message returns a stream's message n.
+func (p *Publisher) Message(stream int, n int64) *nats.Msg {
+	m := &nats.Msg{Data: p.Payload}
+	m.Subject, _ = p.routes[stream].Message(n)
+	if p.Timestamps {
+		m.Data = make([]byte, max(timestampSize, len(p.Payload)))
+		copy(m.Data, p.Payload)
+		binary.BigEndian.PutUint64(m.Data, uint64(time.Since(epoch)))
+	}
+	return m
+}
+
+// SentAt returns when a message was sent by a Publisher of this process with Timestamps.
+func SentAt(payload []byte) (at time.Time, ok bool) {
+	if len(payload) < timestampSize {
+		return at, false
+	}
+	return epoch.Add(time.Duration(binary.BigEndian.Uint64(payload))), true
+}
+
+// Publish sends message or atomic batch n and returns the acknowledgement, which arrives once a
+// quorum has it. It waits for at most PublishTimeout, and does not retry.
+func (p *Publisher) Publish(n int64) (ack []byte, err error) {
+	stream, first := p.Locate(n)
+	p.inFlight[stream].Add(1)
+	defer p.inFlight[stream].Add(-1)
+	var request *nats.Msg
+	if p.w.AtomicBatch == 0 {
+		request = p.Message(stream, first)
+	} else if request, err = p.stageBatch(stream, first); err != nil {
+		return nil, fmt.Errorf("publish: %w", err)
+	}
+	reply, err := p.client(stream).Conn().RequestMsg(request, PublishTimeout)
+	switch {
+	case errors.Is(err, nats.ErrNoResponders):
+		return nil, errors.New("publish rejected: no leader")
+	case err != nil:
+		return nil, fmt.Errorf("publish: %w", err)
+	case !IsAck(reply.Data):
+		return nil, errors.New("publish rejected: " + errorText(reply.Data))
+	}
+	for r, i := p.routes[stream], first; i < first+p.w.BatchSize(); i++ {
+		if _, partition := r.Message(i); !r.Erases(i) {
+			p.Deliveries.Add(int64(ShareOf(r.Consumers, len(r.Partitions), partition)))
+		}
+	}
+	return reply.Data, nil
+}
+
+// stageBatch sends an atomic batch except for its last message, which it returns. That one commits
+// the batch. Batches are sent one at a time, because a stream accepts only 50 open ones.
+func (p *Publisher) stageBatch(stream int, first int64) (commit *nats.Msg, err error) {
+	p.batchMu.Lock()
+	defer p.batchMu.Unlock()
+	p.batches++
+	id := strconv.FormatInt(p.batches, 10)
+	message := func(i int64) *nats.Msg {
+		m := p.Message(stream, first+i)
+		m.Header = nats.Header{"Nats-Batch-Id": {id}, "Nats-Batch-Sequence": {strconv.FormatInt(i+1, 10)}}
+		return m
+	}
+	last := p.w.BatchSize() - 1
+	for i := range last {
+		if err := p.client(stream).Conn().PublishMsg(message(i)); err != nil {
+			return nil, err
+		}
+	}
+	commit = message(last)
+	commit.Header.Set("Nats-Batch-Commit", "1")
+	return commit, nil
+}
+
+// Erase deletes, with erasure, the messages of publish n that the routing selects. A rejection is
+// ignored, since an ack or a limit may have removed the message already.
+func (p *Publisher) Erase(n int64, ack []byte) {
+	last, err := AckSequence(ack)
+	if err != nil {
+		p.FailedErases.Add(1)
+		return
+	}
+	stream, first := p.Locate(n)
+	js, size := p.client(stream), p.w.BatchSize()
+	for i := range size {
+		if !p.routes[stream].Erases(first + i) {
+			continue
+		}
+		request := fmt.Appendf(nil, `{"seq":%d}`, last-uint64(size-1-i))
+		if _, err := js.Conn().Request(APIPrefix(js)+"STREAM.MSG.DELETE."+p.w.StreamName(stream), request, PublishTimeout); err != nil {
+			p.FailedErases.Add(1)
+		}
+	}
+}
+
+// MaxStreamInFlight returns the most unacknowledged publishes of any stream.
+func (p *Publisher) MaxStreamInFlight() (peak uint64) {
+	for i := range p.inFlight {
+		peak = max(peak, uint64(p.inFlight[i].Load()))
+	}
+	return peak
+}
+
+// IsAck reports whether the response to a publish is a success.
+func IsAck(response []byte) bool {
+	return bytes.Contains(response, []byte(`"seq"`)) && !bytes.Contains(response, []byte(`"error"`))
+}
+
+// AckSequence returns the stream sequence of the last message that ack covers.
+func AckSequence(ack []byte) (uint64, error) {
+	var parsed struct {
+		Sequence uint64 `json:"seq"`
+	}
+	if err := json.Unmarshal(ack, &parsed); err != nil {
+		return 0, fmt.Errorf("parse publish ack: %w", err)
+	}
+	return parsed.Sequence, nil
+}
+
+// errorText extracts the description from an error response.
+func errorText(response []byte) string {
+	_, text, _ := strings.Cut(string(response), `"description":"`)
+	text, _, _ = strings.Cut(text, `"`)
+	return cmp.Or(text, "unknown error")
+}
