@@ -44,9 +44,10 @@ type Run struct {
 	// SkippedMetrics are the IDs of the metrics that those steps would have measured for the verdict.
 	SkippedMetrics []string   `json:"skipped_metrics,omitempty"`
 	Semaphore      Semaphore  `json:"io_semaphore"`
-	Raft           *Raft      `json:"raft,omitempty"`  // set if a step runs a Raft group
-	Bench          *Bench     `json:"bench,omitempty"` // set if the run is a benchmark
-	Plan           *Plan      `json:"plan,omitempty"`  // set if the run is a plan
+	Raft           *Raft      `json:"raft,omitempty"`    // set if a step runs a Raft group
+	Bench          *Bench     `json:"bench,omitempty"`   // set if the run is a benchmark
+	Plan           *Plan      `json:"plan,omitempty"`    // set if the run is a plan
+	Cluster        *Cluster   `json:"cluster,omitempty"` // set if the run checks a running cluster
 	Incidents      []Incident `json:"incidents,omitempty"`
 	Notes          []string   `json:"notes,omitempty"` // caveats of the whole run
 	Interrupted    bool       `json:"interrupted,omitempty"`
@@ -69,7 +70,7 @@ type Kind int
 
 // The kinds of run.
 const (
-	Check        Kind = iota // evaluates a volume
+	Check        Kind = iota // evaluates a volume or a running cluster
 	Benchmarking             // measures latency over a matrix of parameters
 	Planning                 // finds the load that a volume sustains
 )
@@ -269,6 +270,7 @@ const (
 	ToolError            IncidentKind = "tool-error"            // another error, not caused by the volume
 	Full                 IncidentKind = "full"                  // free space fell to the reserve, or ran out
 	LiveImpact           IncidentKind = "live-impact"           // the canary's fsyncs slowed on a volume with live data
+	Unresponsive         IncidentKind = "unresponsive"          // a running cluster did not create its streams or consumers in time
 	Interrupted          IncidentKind = "interrupted"           // the user ended the run
 	OutOfTime            IncidentKind = "out-of-time"           // the max duration ended before all rounds had run
 	Aborted              IncidentKind = "aborted"               // a round was aborted with writes in flight

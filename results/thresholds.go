@@ -123,6 +123,7 @@ var operations = []struct {
 	{measure.WriteFullState, "WriteFullState", true},
 	{measure.WriteFullStateSync, "WriteFullState in sync", false},
 	{measure.PublishAck, "publish ack", false},
+	{measure.Delivery, "delivery", false},
 }
 
 // OperationTitle returns the title of a metric of the latency table, and "" for any other.
@@ -139,10 +140,11 @@ func OperationTitle(id string) string {
 func IsOperation(id string) bool { return OperationTitle(id) != "" }
 
 // Operations returns the four filestore operations, measured or not, and then WriteFullState
-// during a periodic sync and the publish ack if they were measured.
+// during a periodic sync and the publish ack if they were measured. A running cluster has only what
+// was measured.
 func (d Document) Operations() (all []Operation) {
 	for _, row := range operations {
-		if op := d.operation(row.id); row.always || op.Variants > 0 {
+		if op := d.operation(row.id); row.always && d.Cluster == nil || op.Variants > 0 {
 			all = append(all, op)
 		}
 	}

@@ -83,6 +83,7 @@ const (
 // The reasons of the findings for incidents.
 const (
 	IOHang             ReasonCode = "io-hang"
+	NoResponse         ReasonCode = "no-response"
 	IOError            ReasonCode = "io-error"
 	StepError          ReasonCode = "step-error"
 	SpaceRanOut        ReasonCode = "space-ran-out"

@@ -35,8 +35,10 @@ type checkFlags struct {
 	allowLive, precondition            bool
 	failFast                           bool
 	runFlags
-	baseline baselineFlags
-	out      outputs
+	ofCluster bool // the target is a running cluster
+	login     loginFlags
+	baseline  baselineFlags
+	out       outputs
 }
 
 func newCheck() *cobra.Command { return new(checkFlags).command() }
@@ -44,8 +46,8 @@ func newCheck() *cobra.Command { return new(checkFlags).command() }
 // command returns the check command with its flags bound to f.
 func (f *checkFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "check DIR",
-		Short: "Check whether a volume can sustain a JetStream workload",
+		Use:   "check DIR | nats://HOST",
+		Short: "Check whether a volume or a running cluster can sustain a workload",
 		Long: `Run a JetStream workload on the volume of DIR with nats-server's own filestore
 and Raft code, then a failover under that load and a real cluster. Print the
 I/O that the workload needs, what the volume provides, and the latency of fsync,
@@ -60,6 +62,10 @@ The default workload is 1,000 msg/s of 1 KiB, 4 streams (R3) and 43 consumers;
 the workload flags change it. A check takes about 80 seconds, or 30 with
 --profile quick. --duration makes every round longer or shorter.
 
+With nats://HOST or --context, the workload runs on that cluster for 130 s, on
+streams that storebench creates and removes. The report has publish ack and
+delivery latency, and compares the servers. It needs an empty JetStream account.
+
 Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
 2 usage, 3 fail, 4 inconclusive or incomplete (steps were skipped),
 130 interrupted. In CI, treat every code but 0 as a failure.
@@ -71,6 +77,9 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
   # Your workload, from flags or from a running cluster
   storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
   storebench check /mnt/new --workload-from nats-0:8222 --cipher none
+
+  # A running cluster, before it goes live
+  storebench check nats://nats:4222 --creds app.creds --rate 5k
 
   # A CI gate with your own threshold and a JUnit report
   storebench check /mnt/new --threshold 'fsync.p99<10ms' -o storage.xml
@@ -93,13 +102,25 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
 	normalizeFlag(cmd, "memory-limit", byteSize)
 	flags.StringVar(&f.powercut, "powercut", "", "include the power loss test in `FILE`, from storebench powercut verify -o json")
-	flags.BoolVar(&f.allowLive, "allow-live", false, "run on a volume with live JetStream data: fewer steps, rate-limited, and aborted if the live store slows down")
+	flags.BoolVar(&f.allowLive, "allow-live", false, "run beside live JetStream data, and stop if latency rises: a volume gets only rate-limited steps, and a cluster a gradually rising load")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
+	f.login.addTo(cmd)
+	flags.Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
+	delete(flags.Lookup("creds").Annotations, rareAnnotation)
+	markRare(cmd, "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix")
 	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition")
 	return cmd
 }
 
 func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
+	f.login.Creds = f.from.Creds
+	var err error
+	if f.ofCluster, err = f.login.selectsCluster(cmd, args, "creds"); err != nil {
+		return err
+	}
+	if f.ofCluster {
+		return f.checkCluster(cmd)
+	}
 	if err := natsfs.CheckVersion(); err != nil {
 		return err
 	}
@@ -127,8 +148,8 @@ func (f *checkFlags) checkGlobs(cmd *cobra.Command) error {
 	return nil
 }
 
-// request builds the engine request from the flags.
-func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request, error) {
+// baseRequest returns a request with the profile and the flags that do not depend on the target.
+func (f *checkFlags) baseRequest(cmd *cobra.Command) (*engine.Request, error) {
 	if err := f.out.checkFailOn(); err != nil {
 		return nil, err
 	}
@@ -148,6 +169,15 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	req.Profile, req.Only, req.Skip, req.MaxDuration = profile, resolveProbes(f.probeGlobs), resolveProbes(f.skip), f.maxDuration
 	req.FailFast = f.failFast
 	req.AllowLive, req.Precondition, req.CPUs = f.allowLive, f.precondition, runtime.NumCPU()
+	return req, f.applyRunFlags(req)
+}
+
+// request builds the engine request from the flags.
+func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request, error) {
+	req, err := f.baseRequest(cmd)
+	if err != nil {
+		return nil, err
+	}
 	if f.startAt != "" {
 		if req.StartAt, err = parseStart(f.startAt, time.Now()); err != nil {
 			return nil, err
@@ -155,9 +185,6 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	}
 	if f.precondition && f.allowLive {
 		return nil, usagef("--precondition cannot be used with --allow-live: it writes at full speed and would slow down the live store")
-	}
-	if err := f.applyRunFlags(req); err != nil {
-		return nil, err
 	}
 	config, err := f.readConfig(cmd.Context())
 	if err != nil {
@@ -226,6 +253,8 @@ func (f *checkFlags) directories(args []string, config *config.Config) (dir stri
 // targetDir returns the directory to check, from the argument or nats.conf.
 func targetDir(args []string, config *config.Config) (string, error) {
 	switch {
+	case len(args) == 1 && strings.Contains(args[0], "://"):
+		return "", usagef("expected a directory: only check and clean take a running cluster")
 	case len(args) == 1 && args[0] != "":
 		return args[0], nil
 	case config != nil && config.StoreDir != "":

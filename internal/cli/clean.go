@@ -11,9 +11,10 @@ import (
 )
 
 func newClean() *cobra.Command {
-	return &cobra.Command{
-		Use:   "clean DIR",
-		Short: "Remove the scratch directories of killed runs",
+	var login loginFlags
+	cmd := &cobra.Command{
+		Use:   "clean DIR | nats://HOST",
+		Short: "Remove the scratch directories or streams of killed runs",
 		Long: `Remove the scratch directories that killed runs left in DIR. DIR may also be a
 scratch directory itself.
 
@@ -23,12 +24,24 @@ the directories of other users.
 
 Runs with a test cluster also write to /dev/shm (or --memory-dir) and to each
 --target; clean those separately. Volumes left mounted by a killed storebench
-simulate are always unmounted, wherever they are.`,
+simulate are always unmounted, wherever they are.
+
+With nats://HOST or --context, remove the streams that killed checks left in
+that account. They are recognized by their name, subject and metadata.`,
 		Example: `  storebench clean /var/lib/nats
   storebench clean /dev/shm
+  storebench clean nats://nats:4222
   storebench clean /var/lib/nats/storebench-20261222T101500Z-1a2b`,
-		Args: cobra.ExactArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			switch ofCluster, err := login.selectsCluster(cmd, args); {
+			case err != nil:
+				return err
+			case ofCluster:
+				return cleanCluster(cmd, login.Login)
+			case len(args) == 0:
+				return usagef("missing DIR: pass a directory, nats://HOST or --context")
+			}
 			out := cmd.OutOrStdout()
 			unmounted, err := removeAbandoned(out)
 			if err != nil {
@@ -59,4 +72,6 @@ simulate are always unmounted, wherever they are.`,
 			return err
 		},
 	}
+	login.addTo(cmd)
+	return cmd
 }

@@ -48,15 +48,20 @@ func (f *runFlags) applyRunFlags(req *engine.Request) (err error) {
 // runAndReport runs req, writes the report and saves the result. Its error carries the
 // verdict's exit code.
 func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
+	return runWith(cmd, req, out, "inspecting the volume", engine.Run)
+}
+
+// runWith is runAndReport with the function that executes req, and its first progress message.
+func runWith(cmd *cobra.Command, req engine.Request, out *outputs, message string, execute func(context.Context, engine.Request) (*results.Run, error)) error {
 	if err := out.prepare(cmd.Context()); err != nil {
 		return err
 	}
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	progress := newProgress(os.Stderr, out.quiet, "inspecting the volume")
+	progress := newProgress(os.Stderr, out.quiet, message)
 	req.Observe = progress.observe
-	run, err := engine.Run(cmd.Context(), req)
+	run, err := execute(cmd.Context(), req)
 	progress.end()
 	if err != nil {
 		if cmd.Context().Err() != nil {

@@ -67,7 +67,7 @@ func (f *checkFlags) resolveWorkload(cmd *cobra.Command) (notes []string, err er
 	if err := rejectEmpty(cmd, "workload-from", "creds"); err != nil {
 		return nil, err
 	}
-	if f.from.Creds != "" && !strings.Contains(f.from.Location, "://") {
+	if f.from.Creds != "" && !f.ofCluster && !strings.Contains(f.from.Location, "://") {
 		return nil, usagef("--creds requires --workload-from nats://HOST")
 	}
 	if f.from.Location == "" {
@@ -92,7 +92,7 @@ func (f *checkFlags) resolveWorkload(cmd *cobra.Command) (notes []string, err er
 }
 
 // applyWorkload applies the workload and server flags to the profile of req, for a command that
-// measures nothing.
+// runs none of its steps.
 func (f *checkFlags) applyWorkload(cmd *cobra.Command, req *engine.Request) error {
 	if _, err := f.resolveWorkload(cmd); err != nil {
 		return err
@@ -113,6 +113,9 @@ func (f *checkFlags) applyDiscovered(found workload.Found) {
 	stream, _ := profiles.ParseSettings(f.workload["stream-config"]) // Merge formatted it
 	if f.compression+stream["compression"] == "" && found.Compression() != "none" {
 		f.compression = found.Compression()
+	}
+	if f.ofCluster { // it has its own server settings
+		return
 	}
 	if f.natsConfig == "" {
 		f.sync, f.cipher = cmp.Or(f.sync, found.Sync), cmp.Or(f.cipher, found.Cipher)
@@ -150,9 +153,9 @@ func (f *checkFlags) checkWorkloadComplete() error {
 	}{
 		{f.workload["rate"] != "", "--rate (msg/s)"},
 		{f.workload["size"] != "", "--size (message size)"},
-		{f.sync+f.natsConfig != "", "--sync default or always (sync_interval)"},
-		{f.cipher+f.natsConfig != "", "--cipher none, chacha or aes (encryption at rest)"},
-		{f.serverVersion+f.semaphores+f.cluster.natsServer != "", "--server-version, such as " + natsfs.TestedVersion},
+		{f.ofCluster || f.sync+f.natsConfig != "", "--sync default or always (sync_interval)"},
+		{f.ofCluster || f.cipher+f.natsConfig != "", "--cipher none, chacha or aes (encryption at rest)"},
+		{f.ofCluster || f.serverVersion+f.semaphores+f.cluster.natsServer != "", "--server-version, such as " + natsfs.TestedVersion},
 	} {
 		if !part.known {
 			missing = append(missing, part.flag)

@@ -29,9 +29,21 @@ const (
 	Unknown    Name = "unknown"
 )
 
+// The causes in a running cluster, besides Unknown. All but Client name servers.
+const (
+	Storage      Name = "storage"
+	NetworkOrCPU Name = "network or CPU"
+	Unavailable  Name = "server unavailable"
+	Client       Name = "this client"
+)
+
+// OfTester reports whether the cause lies with the machine that ran the test, which makes a miss inconclusive.
+func (n Name) OfTester() bool { return n == CPU || n == Client }
+
 // Cause is the most likely cause of a finding, with its evidence.
 type Cause struct {
 	Name     Name     `json:"name"`
+	Servers  []string `json:"servers,omitempty"`
 	Evidence []string `json:"evidence,omitempty"`
 }
 

@@ -14,6 +14,9 @@ import (
 
 // findCause returns the most likely cause of a missed threshold.
 func findCause(o outcome) cause.Cause {
+	if o.run.Cluster != nil {
+		return clusterCause(o)
+	}
 	found := cause.Cause{Name: cause.Unknown}
 	if o.m.Kind != measure.Memory { // neither the volume nor the CPUs explain memory use
 		found = cause.Find(o.causeCase(o.roundsToExplain()))
@@ -80,6 +83,9 @@ func (c check) fsyncBound() bool {
 func findFix(o outcome) string {
 	if o.cause == nil {
 		return ""
+	}
+	if o.run.Cluster != nil {
+		return clusterFix(*o.cause)
 	}
 	switch o.cause.Name {
 	case cause.Part:

@@ -26,7 +26,7 @@ func Run(run *results.Run) results.Verdict {
 	if run.Plan != nil {
 		addPlan(&v, run)
 	}
-	if s, ok := findSlowdown(run); ok {
+	if s, ok := findSlowdown(run); ok && run.Cluster == nil {
 		v.ChangePoint = &s.ChangePoint
 	}
 	return v
@@ -72,7 +72,10 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 	t := evaluateThresholds(run)
 	v := results.Verdict{
 		Findings: blameThinPool(run.Volume.ThinPool, slices.Concat(findings, t.findings)), Informative: t.informative, Skipped: t.skipped,
-		Durability: durabilityOf(run.Volume, findings), NoopSyncTested: noopSyncTested(run), FirstTouch: firstTouches(run),
+		Durability: durabilityOf(run.Volume, findings),
+	}
+	if run.Cluster == nil {
+		v.NoopSyncTested, v.FirstTouch = noopSyncTested(run), firstTouches(run)
 	}
 	if !run.Hung() { // what was measured before or during a hang is not the volume's capacity
 		addHeadroom(&v, run)

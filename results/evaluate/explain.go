@@ -89,7 +89,7 @@ func (o outcome) reasons() []string {
 	default:
 		all = o.describeComparison()
 	}
-	if o.code == results.CPUContention {
+	if o.code == results.CPUContention && o.run.Cluster == nil {
 		all = append(all, "the cause may be CPU contention on the host, not the volume: rerun on an idle machine")
 	}
 	return append(all, o.m.Warnings...)

@@ -18,7 +18,7 @@ import (
 // Increment results.Rules if a change can alter a verdict.
 var runRules = []runRule{
 	{find: durabilityFindings},
-	{find: incidents, benchmarks: true},
+	{find: incidents, always: true},
 	{find: noopSync},
 	{find: changePoint, finalOnly: true},
 	{find: spaceFindings},
@@ -27,13 +27,15 @@ var runRules = []runRule{
 
 // runRule is a rule that returns zero or more findings.
 type runRule struct {
-	find       func(*results.Run) []results.Finding
-	benchmarks bool // it also applies to benchmarks, which do not qualify a volume
-	finalOnly  bool // later rounds can reverse it, so it must not steer a run in progress
+	find      func(*results.Run) []results.Finding
+	always    bool // it also applies to benchmarks and running clusters, which do not qualify a volume
+	finalOnly bool // later rounds can reverse it, so it must not steer a run in progress
 }
 
 // appliesTo reports whether the rule applies to the kind of run.
-func (r runRule) appliesTo(run *results.Run) bool { return r.benchmarks || run.Bench == nil }
+func (r runRule) appliesTo(run *results.Run) bool {
+	return r.always || run.Bench == nil && run.Cluster == nil
+}
 
 // runFindings applies the rules about the run as a whole.
 func runFindings(run *results.Run) (all []results.Finding) {
@@ -79,6 +81,11 @@ var incidentFindings = map[results.IncidentKind]results.Finding{
 		Name: "no I/O errors", Title: "I/O error", Status: results.Fail, Code: results.IOError,
 		Impact: "since nats-server 2.14.0 a critical write error stops the affected store",
 		Fix:    "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
+	},
+	results.Unresponsive: {
+		Name: "cluster responds", Title: "The cluster did not set up the workload in time", Status: results.Fail, Code: results.NoResponse,
+		Impact: "clients cannot create streams and consumers; no load ran, so storage, network and CPU cannot be told apart",
+		Fix:    "run storebench doctor on the servers' logs or monitoring ports",
 	},
 	results.ToolError: {
 		Name: "no step errors", Title: "A step could not be run", Status: results.Inconclusive, Code: results.StepError,
@@ -146,8 +153,11 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 			Impact: "this version of storebench does not recognize this kind of incident",
 		}
 	}
+	if text, ok := clusterTexts[in.Kind]; ok && run.Cluster != nil {
+		f.Title, f.Impact, f.Fix = text.title, text.impact, text.fix
+	}
 	verb := string(in.Kind)
-	if in.Kind == results.Aborted {
+	if in.Kind == results.Aborted || run.Cluster != nil {
 		verb = "stopped"
 	}
 	when := fmt.Sprintf("%s after %s", verb, max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond))

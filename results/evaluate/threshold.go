@@ -64,9 +64,11 @@ func decide(c check) outcome {
 		}
 	case o.status == results.Fail:
 		o.cause = new(findCause(o))
-		if o.cause.Name == cause.CPU {
+		if o.cause.Name.OfTester() {
 			o.status, o.code = results.Inconclusive, results.CPUContention
 		}
+	case o.code == results.NotMeasured && c.run.Cluster != nil:
+		o.cause = new(findCause(o))
 	case o.code == results.TooFewSamples || o.code == results.GeneratorLimited:
 		if found := findCause(o); found.Name == cause.CPU {
 			o.cause = &found

@@ -42,3 +42,17 @@ const (
 	IOStall         = "io_stall" // the canary's write latency
 	CatchupMemory   = "catchup_memory"
 )
+
+// IDs of the metrics of a running cluster. From RoundTrip on, there is one measurement per server.
+const (
+	Delivery        = "delivery" // from the publish until a consumer has the message
+	ConsumerBacklog = "consumer_backlog"
+	ClientDelay     = "client_delay" // how late the timers of storebench itself ran
+	Disconnected    = "disconnected" // how long it had no connection
+	RoundTrip       = "round_trip"
+	MemoryWrite     = "memory_write"
+	FileWrite       = "file_write"
+	LeaderAck       = "leader_ack"     // PublishAck of the streams that the server leads
+	FollowerLag     = "follower_lag"   // the median time by which it was behind the leaders
+	ServerSilence   = "server_silence" // the longest time in which it answered no leader
+)

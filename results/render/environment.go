@@ -18,6 +18,9 @@ import (
 // environmentLines describes the volume, host, workload and run.
 func environmentLines(run *results.Run) (lines page.Lines) {
 	v := run.Volume
+	if run.Cluster != nil {
+		return page.Lines{{Name: "client", Value: describeHost(run)}, {Name: "run", Value: page.JoinNonEmpty(run.ID, "storebench "+run.Tool.Version, joinLabels(run.Labels))}}
+	}
 	lines.Add("volume", withDetail(v.Path+": "+describeVolume(v), strings.Join(v.MountOptions, ",")))
 	lines.Add("durability", describeDurability(v.Durability))
 	lines.Add("workload", run.Profile.ID()+": "+describeWorkload(run.Profile.Workload))
@@ -127,6 +130,9 @@ func describeHost(run *results.Run) string {
 // headerLines returns the volume, workload and server settings that a report begins with.
 func headerLines(r Report) page.Lines {
 	run, w := r.Run, r.Run.Profile.Workload
+	if run.Cluster != nil {
+		return clusterHeader(r)
+	}
 	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), w.SyncText())
 	if len(run.Semaphore.Evaluated) > 0 {
 		server += ", I/O semaphore " + joinInts(run.Semaphore.Evaluated)
@@ -154,6 +160,9 @@ func volumeLine(v system.Volume, durability system.DurabilityState) string {
 
 // serverVersion returns the version of nats-server that the run was evaluated for.
 func serverVersion(run *results.Run) string {
+	if run.Cluster != nil {
+		return run.Cluster.Version
+	}
 	return cmp.Or(run.Semaphore.Version, run.Tool.NATSServer)
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -30,6 +31,7 @@ var fixtures = []struct {
 	{"inconclusive", results.Inconclusive, inconclusiveRun},
 	{"partial", results.Incomplete, partialRun},
 	{"cluster", results.Pass, clusterRun},
+	{"running-cluster", results.Pass, func(t testing.TB) *results.Run { return runtest.Read(t, "../../docs/samples/cluster.json.zst") }},
 	{"workload", results.Pass, workloadRun},
 	{"bench", results.Pass, matrixRun},
 	{"bench-interrupted", results.Inconclusive, interruptedBenchRun},

@@ -46,7 +46,7 @@ func notes(r Report) []string {
 	for _, t := range r.Verdict.FirstTouch {
 		notes = append(notes, t.Step+", "+t.Metric+": "+firstTouchNote(t))
 	}
-	if !run.HasPressure() {
+	if !run.HasPressure() && run.Cluster == nil {
 		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}
 	return unique(notes)

@@ -28,7 +28,11 @@ func reportPage(r Report, figures *chartSet) page.Page {
 	latency, thresholds := latencyPart(r), otherThresholdsPart(r)
 	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", figures.add(operationCharts(r)...)
 	thresholds.Title, thresholds.Columns[0], thresholds.Rest = "Capacity and failover", "metric", "Not tested: "+notTested(r)
-	p.Parts = append([]page.Part{latency, workloadPart(r, figures), headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
+	servers := serversPart(r)
+	if r.Run.Cluster != nil {
+		thresholds.Title, servers.Title, servers.Columns[0] = "Steady state", "Latency by leader (p50/max, ms)", "server"
+	}
+	p.Parts = append([]page.Part{latency, servers, workloadPart(r, figures), headroomPart(r.Verdict), thresholds}, baselineParts(r)...)
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, detailParts(r, figures)...)
 	}
@@ -58,7 +62,7 @@ func latencyPart(r Report) page.Part {
 		if op.Step.Expects(measure.WorkloadIOPS) {
 			title, underLoad = title+"*", true
 		}
-		if op.ID == measure.PublishAck {
+		if op.ID == measure.PublishAck && r.Run.Cluster == nil {
 			cluster = describeClusterLoad(op.Step)
 		}
 		variants = variants || op.Variants > 1
@@ -90,7 +94,7 @@ func describeClusterLoad(step results.Step) string {
 // operationTitle names an operation with the settings that it ran with.
 func operationTitle(op results.Operation) string {
 	switch cipher := op.Step.Parameters["cipher"]; {
-	case op.ID == measure.PublishAck:
+	case op.ID == measure.PublishAck && op.Step.Parameters["replicas"] != "":
 		return op.Title + " (R" + op.Step.Parameters["replicas"] + ")"
 	case op.ID != measure.LastChecksum || cipher == "":
 		return op.Title
@@ -118,6 +122,12 @@ func otherThresholdsPart(r Report) page.Part {
 			shown[t.Metric] = true
 			p.Rows = append(p.Rows, []string{statusSymbol(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding)})
 			p.RowStatus = append(p.RowStatus, t.Status.String())
+		}
+	}
+	if r.Run.Cluster != nil {
+		p.Columns[0] = "STEADY STATE"
+		for _, m := range r.Verdict.OtherMetrics {
+			p.Rows, p.RowStatus = append(p.Rows, []string{"  " + m.Title, formatMetricValue(m), ""}), append(p.RowStatus, "")
 		}
 	}
 	return p

@@ -40,7 +40,11 @@ func checkSummary(t *testing.T, r Report) {
 		t.Errorf("summary has %d lines, want at most 35:\n%s", len(lines), text)
 	}
 	checkWidth(t, text)
-	for _, start := range []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", `. block write\*? `, ". lastChecksum ", ". WriteFullState  ", "Not tested: "} {
+	starts := []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", `. block write\*? `, ". lastChecksum ", ". WriteFullState  ", "Not tested: "}
+	if r.Run.Cluster != nil {
+		starts = []string{"Cluster ", "Workload ", ". publish ack ", ". delivery ", "LEADER ", "Not tested: fsync"}
+	}
+	for _, start := range starts {
 		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
 			t.Errorf("%d lines begin with %q, want 1:\n%s", n, start, text)
 		}

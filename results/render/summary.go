@@ -6,6 +6,7 @@ import (
 
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/compare"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -26,7 +27,8 @@ type summaryJSON struct {
 	Duration float64           `json:"duration"`
 	Profile  string            `json:"profile"`
 	Labels   map[string]string `json:"labels,omitempty"`
-	Volume   volumeJSON        `json:"volume"`
+	Volume   volumeJSON        `json:"volume,omitzero"`
+	Cluster  *clusterJSON      `json:"cluster,omitempty"` // in place of Volume
 	Workload profiles.Workload `json:"workload"`
 	Server   serverJSON        `json:"server"`
 	// Headroom is the lowest of Resources. Only a plan has Capacity.
@@ -52,6 +54,14 @@ type volumeJSON struct {
 	Durability       system.DurabilityState `json:"durability"`
 	DurabilityReason string                 `json:"durability_reason"`
 	NoopSyncTested   bool                   `json:"noop_fsync_tested"`
+}
+
+type clusterJSON struct {
+	Address string `json:"address"`
+	Name    string `json:"name"`
+	// Servers has the latencies by server and metric ID, and Cause is that of the most severe problem.
+	Servers map[string]map[string]results.Percentiles `json:"servers"`
+	Cause   *cause.Cause                              `json:"cause"`
 }
 
 type serverJSON struct {
@@ -85,6 +95,12 @@ func renderSummary(w io.Writer, r Report) error {
 		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,
 	}
 	s.OtherMetrics = append([]results.MetricValue{}, r.Verdict.OtherMetrics...)
+	if run.Cluster != nil {
+		s.Volume, s.Cluster = volumeJSON{}, &clusterJSON{Address: v.Path, Name: run.Cluster.Name, Servers: serverLatencies(run)}
+		if problems := r.Verdict.Problems(); len(problems) > 0 {
+			s.Cluster.Cause = problems[0].Cause
+		}
+	}
 	s.Workload.Fanout = s.Workload.EffectiveFanout()
 	for _, line := range explanation(r) {
 		switch line.Name {

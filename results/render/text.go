@@ -90,11 +90,16 @@ func summaryLines(r Report, paint func(status, word string) string) []string {
 		top = append(top, wrap(fmt.Sprintf("%-10s", line.Name), line.Value, limit(2))...)
 	}
 	latency := latencyPart(r)
-	top = slices.Concat(top, []string{""}, tableLines(latency, paint))
+	if len(latency.Rows) > 0 {
+		top = slices.Concat(top, []string{""}, tableLines(latency, paint))
+	}
 	if latency.Rest != "" {
 		top = append(top, wrap("  ", latency.Rest, 2)...)
 	}
-	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r), 2))
+	if servers := serversPart(r); len(servers.Rows) > 0 {
+		top = slices.Concat(top, []string{""}, tableLines(servers, paint), wrap("  ", servers.Rest, 1))
+	}
+	bottom = slices.Concat([]string{""}, wrap("Not tested: ", notTested(r), 3))
 	free := screenLines - len(top) - len(bottom) - 1 - len(verdict) - 2 // a blank line and the table header
 
 	table := otherThresholdsPart(r)
@@ -148,7 +153,11 @@ func tableLines(p page.Part, paint func(status, word string) string) (lines []st
 		for c, cell := range row[1 : len(row)-1] {
 			line += "  " + text.AlignRight.Apply(cell, widths[c+1])
 		}
-		lines = append(lines, strings.TrimRight(line+"  "+row[len(row)-1], " "))
+		last := row[len(row)-1]
+		if strings.HasPrefix(p.Columns[len(row)-1], "#") {
+			last = text.AlignRight.Apply(last, widths[len(row)-1])
+		}
+		lines = append(lines, strings.TrimRight(line+"  "+last, " "))
 	}
 	return lines
 }

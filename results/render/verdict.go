@@ -18,7 +18,7 @@ func verdictLabel(v results.Verdict) string { return strings.ToUpper(v.Status.St
 
 // describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
 func describeVerdict(r Report) string {
-	v := r.Verdict
+	v, subject := r.Verdict, r.Run.Subject()
 	switch {
 	case v.Durability.State == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
@@ -27,21 +27,21 @@ func describeVerdict(r Report) string {
 	case v.Status == results.Fail && onlyMemoryFailed(v):
 		return "A server uses more memory than the threshold allows."
 	case v.SlowerThanBaseline():
-		return "This volume is slower than in the baseline."
+		return "This " + subject + " is slower than in the baseline."
 	case v.Status == results.Fail:
-		return "This volume cannot sustain the workload."
+		return "This " + subject + " cannot sustain the workload."
 	case v.Status == results.Inconclusive && v.Durability.State.Risk() > 0:
 		return "This volume may not be safe for JetStream, and is not qualified."
 	case v.Status == results.Inconclusive:
-		return "This run does not show whether the volume sustains the workload."
+		return "This run does not show whether the " + subject + " sustains the workload."
 	case slices.ContainsFunc(v.Findings, results.Finding.AboutDurability):
 		return "This volume is fast enough, but may not be safe for JetStream."
 	case v.Status == results.Warn:
-		return "This volume can sustain the workload, with warnings."
+		return "This " + subject + " can sustain the workload, with warnings."
 	case r.Run.Profile.Name == "quick":
 		return "This volume can sustain the workload. (Screening test only.)"
 	}
-	return "This volume can sustain the workload."
+	return "This " + subject + " can sustain the workload."
 }
 
 // describeContention lists the warning thresholds that are inconclusive only because of CPU contention.
@@ -177,6 +177,9 @@ func describeCause(f results.Finding, limit int) string {
 	}
 	evidence := f.Cause.Evidence[:min(limit, len(f.Cause.Evidence))]
 	name, text := cmp.Or(causeNames[f.Cause.Name], string(f.Cause.Name)), strings.Join(evidence, "; ")
+	if len(f.Cause.Servers) > 0 && f.Cause.Name != cause.Unavailable {
+		name += " on " + strings.Join(f.Cause.Servers, ", ")
+	}
 	if strings.HasPrefix(text, name+" ") {
 		return text
 	}
@@ -186,6 +189,9 @@ func describeCause(f results.Finding, limit int) string {
 // notTested lists the risks that the run did not cover, such as power loss.
 func notTested(r Report) string {
 	run := r.Run
+	if run.Cluster != nil {
+		return clusterNotTested(run)
+	}
 	var items []string
 	if !r.Verdict.NoopSyncTested && r.Verdict.Durability.State != system.DurabilityTested && !run.Volume.InMemory() {
 		item := "no-op fsync"

@@ -2,28 +2,66 @@ package monitor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"net"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/synadia-io/orbit.go/natscontext"
 )
 
-// Login identifies a NATS connection: a nats CLI context, or a URL with an optional credentials file.
+// Login identifies a NATS connection: a nats CLI context, a URL, or both. The other fields override
+// the context.
 type Login struct {
 	Context string // name or path; the selected context if both Context and URL are empty
 	URL     string
-	Creds   string // path of a credentials file
+
+	Creds, NKey           string // paths of a credentials file and of a seed
+	User, Password, Token string // a user without a password is a token, as in the nats CLI
+	Cert, Key, CA         string // paths of TLS files
+	TLSFirst              bool
+	Domain                string // of JetStream
+	InboxPrefix           string
+}
+
+// options returns the options for the fields that are set.
+func (l Login) options() (all []nats.Option) {
+	add := func(set bool, option nats.Option) {
+		if set {
+			all = append(all, option)
+		}
+	}
+	add(l.URL != "" && l.Context != "", func(o *nats.Options) error { o.Servers = strings.Split(l.URL, ","); return nil })
+	add(l.Creds != "", nats.UserCredentials(l.Creds))
+	add(l.NKey != "", func(o *nats.Options) error {
+		option, err := nats.NkeyOptionFromSeed(l.NKey)
+		if err != nil {
+			return err
+		}
+		return option(o)
+	})
+	add(l.Password != "", nats.UserInfo(l.User, l.Password))
+	add(l.Password == "" && l.Token+l.User != "", nats.Token(cmp.Or(l.Token, l.User)))
+	add(l.Cert+l.Key != "", nats.ClientCert(l.Cert, l.Key))
+	add(l.CA != "", nats.RootCAs(l.CA))
+	add(l.TLSFirst, nats.TLSHandshakeFirst())
+	add(l.InboxPrefix != "", nats.CustomInboxPrefix(l.InboxPrefix))
+	return all
 }
 
 // Conn is a NATS connection. In the system account it can query all servers, and in any other
@@ -42,27 +80,45 @@ const connectTimeout = 5 * time.Second
 // Connect opens a connection, which the caller must close. Errors contain no credentials.
 func Connect(login Login) (*Conn, error) {
 	ignoreErrors := func(*nats.Conn, *nats.Subscription, error) {} // requests report their own errors
-	options := []nats.Option{nats.Name("storebench"), nats.Timeout(connectTimeout), nats.NoReconnect(), nats.ErrorHandler(ignoreErrors)}
-	var nc *nats.Conn
-	var err error
-	api := "$JS.API."
-	if login.URL != "" {
-		if login.Creds != "" {
-			options = append(options, nats.UserCredentials(login.Creds))
+	return connect(login, nats.NoReconnect(), nats.ErrorHandler(ignoreErrors))
+}
+
+// ConnectJetStream is like Connect, for a JetStream client that reconnects until it is closed.
+func ConnectJetStream(login Login, options ...nats.Option) (jetstream.JetStream, error) {
+	c, err := connect(login, append(options, nats.MaxReconnects(-1), nats.ReconnectWait(250*time.Millisecond))...)
+	if err != nil {
+		return nil, err
+	}
+	return jetstream.NewWithAPIPrefix(c.nc, c.api)
+}
+
+func connect(login Login, options ...nats.Option) (*Conn, error) {
+	options = slices.Concat([]nats.Option{nats.Name("storebench"), nats.Timeout(connectTimeout)}, options, login.options())
+	for _, file := range [][2]string{{"credentials", login.Creds}, {"NKey", login.NKey}, {"TLS key", login.Key}} {
+		if _, err := os.Stat(file[1]); err != nil && file[1] != "" { // the name may be the secret itself
+			return nil, fmt.Errorf("log in: cannot read the %s file: %w", file[0], errors.Unwrap(err))
 		}
+	}
+	var nc *nats.Conn
+	var settings natscontext.Settings
+	var err error
+	if strings.HasSuffix(login.Context, ".json") {
+		login.Context, _ = filepath.Abs(login.Context) // only then is it read as a file
+	}
+	if login.URL != "" && login.Context == "" {
 		nc, err = nats.Connect(login.URL, options...)
 	} else {
-		var settings natscontext.Settings
 		nc, settings, err = natscontext.Connect(login.Context, options...)
-		if settings.JSDomain != "" {
-			api = "$JS." + settings.JSDomain + ".API."
-		}
-		if settings.JSAPIPrefix != "" {
-			api = strings.TrimSuffix(settings.JSAPIPrefix, ".") + "."
-		}
 	}
 	if err != nil {
 		return nil, explainConnectError(err)
+	}
+	api := jetstream.DefaultAPIPrefix
+	if domain := cmp.Or(login.Domain, settings.JSDomain); domain != "" {
+		api = "$JS." + domain + ".API."
+	}
+	if settings.JSAPIPrefix != "" && login.Domain == "" {
+		api = strings.TrimSuffix(settings.JSAPIPrefix, ".") + "."
 	}
 	return &Conn{nc, api}, nil
 }
@@ -72,13 +128,17 @@ func explainConnectError(err error) error {
 	text := strings.ToLower(err.Error())
 	switch {
 	case strings.Contains(text, "authorization violation"), strings.Contains(text, "authentication"):
-		return fmt.Errorf("log in: %w: the server rejected the credentials", ErrRefused)
+		return fmt.Errorf("log in: %w: the server rejected the credentials, or got none", ErrRefused)
+	case strings.Contains(text, "maximum account active connections"):
+		return errors.New("log in: the account is at its limit of connections (a check needs three)")
 	case strings.Contains(text, "maximum connections"), strings.Contains(text, "broken pipe"), strings.Contains(text, "connection reset"):
-		return errors.New("log in: the server closed the connection immediately, as it does at max_connections: use its monitoring port or another server")
+		return errors.New("log in: the server closed the connection immediately, as it does at max_connections or without a required client certificate")
 	case errors.Is(err, nats.ErrNoServers), strings.Contains(text, "connection refused"):
 		return fmt.Errorf("log in: %w: connection refused (use the client port, usually 4222)", ErrUnreachable)
+	case errors.As(err, new(*fs.PathError)), errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("log in: %w", err)
 	case errors.Is(err, nats.ErrSecureConnRequired), strings.Contains(text, "tls"):
-		return errors.New("log in: the server requires TLS or a client certificate (set them in a nats CLI context)")
+		return errors.New("log in: the server requires TLS or a client certificate (set them as for the nats CLI)")
 	case errors.As(err, new(*url.Error)), errors.As(err, new(*net.AddrError)): // these and DNS errors may quote a password
 		return fmt.Errorf("log in: %w", errInvalidAddress)
 	case errors.As(err, new(*net.DNSError)):

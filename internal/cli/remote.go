@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/engine"
+	"storebench/internal/engine/remote"
+	"storebench/internal/nats/monitor"
+	"storebench/internal/page/html"
+	"storebench/results"
+)
+
+// loginFlags connect to a running cluster. Their names and environment variables are the nats CLI's.
+type loginFlags struct{ monitor.Login }
+
+// loginFlag is a flag of loginFlags, with its environment variable if it has one.
+type loginFlag struct {
+	value            *string
+	name, env, usage string
+}
+
+func (f *loginFlags) table() []loginFlag {
+	return []loginFlag{
+		{&f.Context, "context", "", "connect with the nats CLI context `NAME`, or a context file; a URL and other flags override it"},
+		{&f.Creds, "creds", "NATS_CREDS", "credentials `FILE` of the cluster"},
+		{&f.NKey, "nkey", "NATS_NKEY", "NKey seed `FILE`"},
+		{&f.User, "user", "NATS_USER", "user `NAME`; without a password, a token"},
+		{&f.Password, "password", "NATS_PASSWORD", "`PASSWORD` of the user"},
+		{&f.Token, "token", "NATS_TOKEN", "authentication `TOKEN`"},
+		{&f.Cert, "tlscert", "NATS_CERT", "TLS client certificate `FILE`"},
+		{&f.Key, "tlskey", "NATS_KEY", "TLS private key `FILE`"},
+		{&f.CA, "tlsca", "NATS_CA", "TLS certificate authority `FILE`"},
+		{&f.Domain, "js-domain", "", "JetStream `DOMAIN`"},
+		{&f.InboxPrefix, "inbox-prefix", "", "subject `PREFIX` for responses"},
+	}
+}
+
+// loginFlagNames lists the flags of loginFlags.
+var loginFlagNames = []string{"context", "creds", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix"}
+
+// addTo adds the flags, other than those that cmd has already.
+func (f *loginFlags) addTo(cmd *cobra.Command) {
+	for _, flag := range f.table() {
+		if flag.env != "" {
+			flag.usage += " ($" + flag.env + ")"
+		}
+		if cmd.Flags().Lookup(flag.name) == nil {
+			cmd.Flags().StringVar(flag.value, flag.name, "", flag.usage)
+		}
+	}
+	cmd.Flags().BoolVar(&f.TLSFirst, "tlsfirst", false, "do the TLS handshake before the server's greeting")
+}
+
+var hostAndPort = regexp.MustCompile(`^[\w.-]+:\d+$`)
+
+// selectsCluster reports whether the command is for a running cluster, and completes the login if so. With
+// a directory it returns a usage error for any login flag but those in shared.
+func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, shared ...string) (bool, error) {
+	if len(args) == 1 && hostAndPort.MatchString(args[0]) {
+		return false, usagef("use nats://%s for a cluster, or ./%[1]s for a directory", args[0])
+	}
+	if len(args) == 1 && strings.Contains(args[0], "://") {
+		f.URL = args[0]
+	} else if len(args) == 1 || f.Context == "" {
+		own := slices.DeleteFunc(slices.Clone(loginFlagNames), func(name string) bool { return slices.Contains(shared, name) })
+		return false, failIfGiven(cmd, "needs a cluster: pass nats://HOST or --context, without a directory", own...)
+	}
+	if scheme, _, _ := strings.Cut(f.URL, "://"); !slices.Contains([]string{"", "nats", "tls", "ws", "wss"}, scheme) {
+		return false, usagef("expected a directory, or a client URL such as nats://HOST:4222")
+	}
+	for _, flag := range f.table() {
+		*flag.value = cmp.Or(*flag.value, os.Getenv(flag.env))
+	}
+	return true, nil
+}
+
+// failIfGiven returns a usage error if one of the named flags was given.
+func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
+	if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 {
+		return usagef("--%s %s", names[i], reason)
+	}
+	return nil
+}
+
+// checkCluster is check for a running cluster.
+func (f *checkFlags) checkCluster(cmd *cobra.Command) error {
+	err := failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
+		"nats-config", "server-version", "cipher", "io-semaphore", "nats-server", "raft-groups", "probe", "skip", "concurrency", "set",
+		"target", "role", "start-at", "memory-limit", "powercut", "precondition", "memory-dir", "min-free", "seed")
+	if err != nil {
+		return err
+	}
+	req, err := f.baseRequest(cmd)
+	if err != nil {
+		return err
+	}
+	if err := f.applyWorkload(cmd, req); err != nil {
+		return err
+	}
+	if req.Baseline, err = f.baseline.read(cmd.Context()); err != nil {
+		return err
+	}
+	f.out.baseline = req.Baseline
+	return runWith(cmd, *req, &f.out, "connecting", func(ctx context.Context, req engine.Request) (*results.Run, error) {
+		return remote.Check(ctx, f.login.Login, req, f.thresholds)
+	})
+}
+
+// cleanCluster is clean for a running cluster.
+func cleanCluster(cmd *cobra.Command, login monitor.Login) error {
+	removed, active, err := remote.Clean(cmd.Context(), login)
+	if cmd.Context().Err() != nil && err != nil {
+		return codeError(exitInterrupted)
+	}
+	out := cmd.OutOrStdout()
+	for _, name := range removed {
+		fmt.Fprintf(out, "removed  stream %s\n", html.EscapeTerminal(name))
+	}
+	for _, name := range active {
+		fmt.Fprintf(out, "kept     stream %s: its check is still running\n", html.EscapeTerminal(name))
+	}
+	if err == nil && len(removed)+len(active) == 0 {
+		fmt.Fprintln(out, "nothing to clean in this account")
+	}
+	return err
+}
