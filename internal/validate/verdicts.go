@@ -207,7 +207,11 @@ func saveResult(run *results.Run, path string) error {
 	if err != nil {
 		return err
 	}
-	data, err = results.Compress(path, bytes.ReplaceAll(data, []byte(run.Volume.Path), []byte("/mnt/volume")))
+	placeholder := "/mnt/volume"
+	if run.Cluster != nil {
+		placeholder = "nats://nats:4222"
+	}
+	data, err = results.Compress(path, bytes.ReplaceAll(data, []byte(run.Volume.Path), []byte(placeholder)))
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,167 @@
+//go:build e2e && linux
+
+package cluster
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/natstest"
+	"storebench/internal/testutil/netcluster"
+	"storebench/results/cause"
+	"storebench/results/measure"
+)
+
+const password, userStream = "e2e-secret-password", "STOREBENCH-MINE-0"
+
+// runningCluster is three stock servers in network namespaces, and a client of the account under test.
+type runningCluster struct {
+	*netcluster.Cluster
+	js  jetstream.JetStream
+	url string // with the password
+}
+
+func startRunningCluster(t *testing.T) runningCluster {
+	t.Helper()
+	c, err := netcluster.Start(t.Context(), netcluster.Config{
+		Program: natstest.Program(t), Dir: t.TempDir(), Server: "authorization { user: app, password: " + password + " }",
+	})
+	must(t, err)
+	t.Cleanup(func() { must(t, c.Close()) })
+	url := strings.Replace(c.URL(0), "://", "://app:"+password+"@", 1)
+	nc, err := nats.Connect(url)
+	must(t, err)
+	t.Cleanup(nc.Close)
+	js, err := jetstream.New(nc)
+	must(t, err)
+	return runningCluster{c, js, url}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// check returns the arguments of a check with a light workload.
+func (c runningCluster) check(duration string, more ...string) []string {
+	return append([]string{"check", c.url, "--duration", duration, "--rate", "100", "--streams", "3", "--consumers", "3"}, more...)
+}
+
+func (c runningCluster) streamNames(t *testing.T) (names []string) {
+	t.Helper()
+	list := c.js.StreamNames(t.Context())
+	for name := range list.Name() {
+		names = append(names, name)
+	}
+	must(t, list.Err())
+	return names
+}
+
+// loaded reports whether the workload has published a message.
+func (c runningCluster) loaded(ctx context.Context) (loaded bool) {
+	for info := range c.js.ListStreams(ctx).Info() {
+		loaded = loaded || info.Config.Name != userStream && info.State.Consumers > 0 && info.State.Msgs > 0
+	}
+	return loaded
+}
+
+func TestRunningClusterVerdicts(t *testing.T) {
+	c := startRunningCluster(t)
+	t.Run("healthy", func(t *testing.T) {
+		o, doc := run(t, c.check("10s")...)
+		clitest.RequireCode(t, o, 0)
+		for _, id := range []string{measure.PublishAck, measure.Delivery} {
+			if n := measure.MergedRounds(doc.ServerRounds(id, "")).Count(); n < 990 || n > 1010 {
+				t.Errorf("%d samples of %s, want about 1,000", n, id)
+			}
+		}
+		for i := range netcluster.Size {
+			for _, id := range []string{measure.RoundTrip, measure.MemoryWrite, measure.FileWrite, measure.LeaderAck} {
+				if len(doc.ServerRounds(id, netcluster.Name(i))) == 0 {
+					t.Errorf("no %s with %s as the leader", id, netcluster.Name(i))
+				}
+			}
+		}
+		if all := o.Stdout + o.Stderr + doc.Volume.Path; strings.Contains(all, password) {
+			t.Errorf("the output contains the password:\n%s", all)
+		}
+	})
+	t.Run("one slow volume", func(t *testing.T) {
+		must(t, c.SetFaults(1, "flush 60ms"))
+		_, doc := run(t, c.check("10s")...)
+		problems := doc.Verdict.Problems()
+		if len(problems) == 0 || problems[0].Cause == nil {
+			t.Fatalf("no problem with a cause: %+v", problems)
+		}
+		if found := problems[0].Cause; found.Name != cause.Storage || !slices.Equal(found.Servers, []string{"nats-1"}) {
+			t.Errorf("the cause is %+v, want the storage of nats-1", found)
+		}
+		must(t, c.SetFaults(1))
+	})
+	if left := c.streamNames(t); len(left) > 0 {
+		t.Errorf("streams were left behind: %v", left)
+	}
+}
+
+// However a check ends, the account ends up with only the user's stream, which has not changed.
+func TestRunningClusterKeepsOtherStreams(t *testing.T) {
+	c, ctx := startRunningCluster(t), t.Context()
+	var stream jetstream.Stream
+	clitest.WaitFor(t, "a stream with three replicas", hangTimeout, func() bool {
+		var err error // it resembles a stream of storebench
+		stream, err = c.js.CreateStream(ctx, jetstream.StreamConfig{Name: userStream, Subjects: []string{"storebench.MINE.0.>"}, Replicas: 3})
+		return err == nil
+	})
+	consumer, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "consumer-0"})
+	must(t, err)
+	_, err = c.js.Publish(ctx, "storebench.MINE.0.0", []byte("order"))
+	must(t, err)
+	state := func() []any {
+		s, err := stream.Info(ctx)
+		must(t, err)
+		reader, err := consumer.Info(ctx)
+		must(t, err)
+		return []any{c.streamNames(t), s.Config, s.State, s.Cluster.Leader, reader.Config, reader.Delivered, reader.Cluster.Leader}
+	}
+	before := state()
+	requireUnchanged := func(after string) {
+		t.Helper()
+		if now := state(); !reflect.DeepEqual(now, before) {
+			t.Fatalf("after %s:\n%+v\nwas:\n%+v", after, now, before)
+		}
+	}
+
+	clitest.RequireCode(t, clitest.Run(t, c.check("10s")...), 2)
+	requireUnchanged("a refusal")
+	run(t, c.check("10s", "--allow-live")...)
+	requireUnchanged("a check")
+
+	loaded := func() bool { return c.loaded(ctx) }
+	cmd := start(t, loaded, c.check("1h", "--allow-live")...)
+	must(t, cmd.Process.Signal(syscall.SIGINT))
+	if code := wait(cmd); code != 130 {
+		t.Errorf("exit code %d after SIGINT, want 130", code)
+	}
+	requireUnchanged("SIGINT")
+
+	cmd = start(t, loaded, c.check("1h", "--allow-live")...)
+	must(t, cmd.Process.Kill())
+	wait(cmd)
+	for info := range c.js.ListStreams(ctx).Info() {
+		if own := info.Config.Name != userStream; own && (info.Config.MaxAge <= 0 || info.Config.MaxBytes <= 0) {
+			t.Errorf("%s has no age or byte limit", info.Config.Name)
+		}
+	}
+	clitest.RequireCode(t, clitest.Run(t, "clean", c.url), 0)
+	requireUnchanged("SIGKILL and clean")
+}
