@@ -56,9 +56,10 @@ func (c *catchupRound) countErrors() measure.Measurement {
 
 // recordReads records how much the leader read to send the received bytes.
 func (c *catchupRound) recordReads(read natscluster.Reads, received uint64) {
-	if read.Files <= 0 || received == 0 {
-		return // no I/O statistics, or everything was served from memory
+	if read == (natscluster.Reads{}) || received == 0 {
+		return // no I/O statistics, or nothing to relate them to
 	}
+	read.Files = max(0, read.Files) // it is a difference of two counters, which is about 0 if all was served from memory
 	c.results = append(c.results,
 		valueMetric("leader_read", measure.Bytes, c.start, c.elapsed, c.stats, float64(read.Files)),
 		valueMetric("leader_read_device", measure.Bytes, c.start, c.elapsed, c.stats, float64(read.Device)),
