@@ -168,6 +168,9 @@ func (c *check) fitAccount(info *jetstream.AccountInfo) error {
 // createStream creates a stream and remembers it for removal. A request outlasts ctx, because the stream could
 // otherwise appear after its removal. It is repeated, since a cluster that has just started drops or rejects some.
 func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig) (_ *stream, err error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	c.mu.Lock()
 	c.created = append(c.created, config.Name)
 	c.mu.Unlock()

@@ -241,6 +241,9 @@ func (c *check) publish(n int64, due time.Time) {
 	index, _ := c.publisher.Locate(n)
 	leader := c.streams[index].leader.Load()
 	ack, err := c.publisher.Publish(n)
+	if err != nil && c.req.AllowLive {
+		c.stopLiveLoad(err.Error())
+	}
 	c.totals.addPublish(&c.rounds, due, err)
 	if leader != nil {
 		leader.ack.add(&c.rounds, due, err)
@@ -272,8 +275,6 @@ func (c *check) supervise(ctx context.Context) {
 			failedFor += time.Second
 		}
 		switch {
-		case c.req.AllowLive && failed:
-			c.stopLiveLoad("a publish failed")
 		case c.req.AllowLive && mean > max(minSlowAck, liveSlowdown*fastest):
 			c.stopLiveLoad(fmt.Sprintf("their mean rose from %v to %v", fastest.Round(100*time.Microsecond), mean.Round(time.Millisecond)))
 		case c.req.FailFast && failedFor > roundLength: // long enough for an election, and for the probes to show the cause

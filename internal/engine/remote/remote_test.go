@@ -203,7 +203,6 @@ func TestSupervise(t *testing.T) {
 		{"steady", true, []time.Duration{80, 90, 120}, nil},
 		{"slower, but still fast", true, []time.Duration{1, 10, 40}, nil},
 		{"slowed down", true, []time.Duration{10, 20, 70}, errSlowed},
-		{"failure on a live account", true, []time.Duration{1, 0}, errSlowed},
 		{"recent failure", false, []time.Duration{1, 0, 1}, nil},
 		{"failure a round ago", false, append([]time.Duration{0}, slices.Repeat([]time.Duration{1}, 11)...), errFailed},
 	} {
@@ -263,5 +262,26 @@ func TestCheckRefusesOverlap(t *testing.T) {
 	must(t, err)
 	if info.State.LastSeq > 0 {
 		t.Errorf("the user's stream stored %d messages", info.State.LastSeq)
+	}
+}
+
+// On a live account, the first failed publish ends the load, even while it is still rising.
+func TestLiveLoadStopsAtFailure(t *testing.T) {
+	t.Parallel()
+	login, js := startServer(t, "", "")
+	req := request(t)
+	req.AllowLive = true
+	req.Observe = func(p runner.Progress) {
+		if p.Step != "workload" {
+			return
+		}
+		for name := range js.StreamNames(t.Context()).Name() {
+			_ = js.DeleteStream(t.Context(), name) // the result shows whether one was deleted
+		}
+	}
+	run, err := Check(t.Context(), login, req, nil)
+	must(t, err)
+	if len(run.Incidents) != 1 || run.Incidents[0].Kind != results.LiveImpact || evaluate.Run(run).Status < results.Inconclusive {
+		t.Errorf("incidents %+v, verdict %v", run.Incidents, evaluate.Run(run).Status)
 	}
 }
