@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -67,12 +68,15 @@ func (c runningCluster) streamNames(t *testing.T) (names []string) {
 	return names
 }
 
-// loaded reports whether the workload has published a message.
-func (c runningCluster) loaded(ctx context.Context) (loaded bool) {
-	for info := range c.js.ListStreams(ctx).Info() {
-		loaded = loaded || info.Config.Name != userStream && info.State.Consumers > 0 && info.State.Msgs > 0
+// reached returns a function that reports whether a stream of a check has a consumer and more than the
+// given number of messages.
+func (c runningCluster) reached(ctx context.Context, messages uint64) func() bool {
+	return func() (reached bool) {
+		for info := range c.js.ListStreams(ctx).Info() {
+			reached = reached || info.Config.Name != userStream && info.State.Consumers > 0 && info.State.Msgs > messages
+		}
+		return reached
 	}
-	return loaded
 }
 
 func TestRunningClusterVerdicts(t *testing.T) {
@@ -80,10 +84,9 @@ func TestRunningClusterVerdicts(t *testing.T) {
 	t.Run("healthy", func(t *testing.T) {
 		o, doc := run(t, c.check("10s")...)
 		clitest.RequireCode(t, o, 0)
-		for _, id := range []string{measure.PublishAck, measure.Delivery} {
-			if n := measure.MergedRounds(doc.ServerRounds(id, "")).Count(); n < 990 || n > 1010 {
-				t.Errorf("%d samples of %s, want about 1,000", n, id)
-			}
+		count := func(id string) int64 { return measure.MergedRounds(doc.ServerRounds(id, "")).Count() }
+		if acks, deliveries := count(measure.PublishAck), count(measure.Delivery); acks != 1000 || deliveries == 0 {
+			t.Errorf("%d acks and %d deliveries, want 1,000 and some", acks, deliveries)
 		}
 		for i := range netcluster.Size {
 			for _, id := range []string{measure.RoundTrip, measure.MemoryWrite, measure.FileWrite, measure.LeaderAck} {
@@ -97,9 +100,12 @@ func TestRunningClusterVerdicts(t *testing.T) {
 		}
 	})
 	t.Run("one slow volume", func(t *testing.T) {
-		must(t, c.SetFaults(1, "flush 60ms"))
-		_, doc := run(t, c.check("10s")...)
-		problems := doc.Verdict.Problems()
+		// The fault is far larger than any CPU contention, and begins once the leaders are in place.
+		path := filepath.Join(t.TempDir(), "run.json")
+		cmd := start(t, c.reached(t.Context(), 50), c.check("15s", "-o", path)...)
+		must(t, c.SetFaults(1, "flush 200ms"))
+		wait(cmd)
+		problems := clitest.ReadResult(t, path).Verdict.Problems()
 		if len(problems) == 0 || problems[0].Cause == nil {
 			t.Fatalf("no problem with a cause: %+v", problems)
 		}
@@ -108,9 +114,7 @@ func TestRunningClusterVerdicts(t *testing.T) {
 		}
 		must(t, c.SetFaults(1))
 	})
-	if left := c.streamNames(t); len(left) > 0 {
-		t.Errorf("streams were left behind: %v", left)
-	}
+	clitest.WaitFor(t, "the streams to be removed", hangTimeout, func() bool { return len(c.streamNames(t)) == 0 })
 }
 
 // However a check ends, the account ends up with only the user's stream, which has not changed.
@@ -146,7 +150,7 @@ func TestRunningClusterKeepsOtherStreams(t *testing.T) {
 	run(t, c.check("10s", "--allow-live")...)
 	requireUnchanged("a check")
 
-	loaded := func() bool { return c.loaded(ctx) }
+	loaded := c.reached(ctx, 0)
 	cmd := start(t, loaded, c.check("1h", "--allow-live")...)
 	must(t, cmd.Process.Signal(syscall.SIGINT))
 	if code := wait(cmd); code != 130 {

@@ -5,6 +5,7 @@ package netcluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -124,10 +125,23 @@ jetstream { store_dir: %q
 	return nil
 }
 
+// healthy reports whether server i passes its health check and has all its routes. The health check passes
+// as soon as the route of the system account is up, when messages of other accounts may still be dropped.
 func (c *Cluster) healthy(i int) bool {
+	const routesPerPeer = 4                                                                          // the default pool of three, and one for the system account
 	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}} // without a proxy
-	response, err := client.Get("http://" + c.IP(i) + ":8222/healthz")
-	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	var varz struct {
+		Routes int `json:"routes"`
+	}
+	get := func(endpoint string) bool {
+		response, err := client.Get("http://" + c.IP(i) + ":8222/" + endpoint)
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK && json.NewDecoder(response.Body).Decode(&varz) == nil
+	}
+	return get("healthz") && get("varz") && varz.Routes >= routesPerPeer*(Size-1)
 }
 
 // Name returns the name of server i.
