@@ -51,7 +51,7 @@ type Run struct {
 	Incidents      []Incident `json:"incidents,omitempty"`
 	Notes          []string   `json:"notes,omitempty"` // caveats of the whole run
 	Interrupted    bool       `json:"interrupted,omitempty"`
-	// LiveData is set if a JetStream store was found on the volume.
+	// LiveData is set if a JetStream store was found on the volume, or a stream in the cluster's account.
 	LiveData bool `json:"live_data,omitempty"`
 	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not
 	// visible.

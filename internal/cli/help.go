@@ -35,7 +35,7 @@ var flagGroups = []flagGroup{
 		"profile", "rate", "size", "streams", "consumers", "fanout", "kind", "keys", "stream-config", "consumer-config",
 		"erase-rate", "atomic-batch", "replicas", "raft-groups", "stored", "publishers", "workload-from",
 	}},
-	{"Connection", loginFlagNames},
+	{"Connection", loginFlagNames()},
 	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "compression", "io-semaphore", "nats-server"}},
 	{runGroup, []string{"probe", "skip", "concurrency", "duration"}},
 	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast", "memory-limit", "powercut"}},

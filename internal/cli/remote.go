@@ -43,8 +43,13 @@ func (f *loginFlags) table() []loginFlag {
 	}
 }
 
-// loginFlagNames lists the flags of loginFlags.
-var loginFlagNames = []string{"context", "creds", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix"}
+// loginFlagNames returns the names of the flags of loginFlags.
+func loginFlagNames() (names []string) {
+	for _, flag := range new(loginFlags).table() {
+		names = append(names, flag.name)
+	}
+	return append(names, "tlsfirst")
+}
 
 // addTo adds the flags, other than those that cmd has already.
 func (f *loginFlags) addTo(cmd *cobra.Command) {
@@ -70,7 +75,7 @@ func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, shared ..
 	if len(args) == 1 && strings.Contains(args[0], "://") {
 		f.URL = args[0]
 	} else if len(args) == 1 || f.Context == "" {
-		own := slices.DeleteFunc(slices.Clone(loginFlagNames), func(name string) bool { return slices.Contains(shared, name) })
+		own := slices.DeleteFunc(loginFlagNames(), func(name string) bool { return slices.Contains(shared, name) })
 		return false, failIfGiven(cmd, "needs a cluster: pass nats://HOST or --context, without a directory", own...)
 	}
 	if scheme, _, _ := strings.Cut(f.URL, "://"); !slices.Contains([]string{"", "nats", "tls", "ws", "wss"}, scheme) {

@@ -139,7 +139,7 @@ func (c runningCase) observe(run *results.Run) observation {
 	return observation{text, correct}
 }
 
-// writeSecrets writes a certificate for any address that netcluster uses first, and the credentials of a
+// writeSecrets writes a certificate for every address that nats-0 may get, and the credentials of a
 // user in a JetStream account. It returns the configuration of a server that requires both.
 func writeSecrets(ctx context.Context, dir string) (config string, err error) {
 	var addresses []string

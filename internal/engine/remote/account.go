@@ -106,7 +106,8 @@ func (c *check) preflight(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if info.Streams > 0 && !c.req.AllowLive {
+	c.run.LiveData = info.Streams > 0
+	if c.run.LiveData && !c.req.AllowLive {
 		return cmderr.Usagef("the account has %s: use an empty one, or --allow-live to raise the load gradually and stop when acks slow down (storebench clean removes the streams of a killed run)", measure.Plural(info.Streams, "stream"))
 	}
 	// The server checks the permission for a subject even if nothing listens to it. The subjects of the workload

@@ -153,7 +153,7 @@ func (c *check) plan(thresholds []string) (err error) {
 	now := time.Now().UTC()
 	c.run = &results.Run{
 		Schema: results.Schema, Rules: results.Rules, Tool: req.Tool, ID: volume.NewRunID("", now), Started: now, Labels: req.Labels, Host: req.Host,
-		Cluster: &results.Cluster{Servers: []string{}}, MaxDuration: req.MaxDuration.Seconds(), Notes: req.Notes, LiveData: req.AllowLive,
+		Cluster: &results.Cluster{Servers: []string{}}, MaxDuration: req.MaxDuration.Seconds(), Notes: req.Notes,
 	}
 	if err := describe(c.run, w); err != nil {
 		return err

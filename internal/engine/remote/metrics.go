@@ -208,8 +208,8 @@ type totals struct {
 	mu         sync.Mutex
 	backlog    []float64 // one sample per lap
 	firstError error
-	lapAcks    time.Duration // their number and total latency since the last lap
-	lapLatency time.Duration
+	lapAcks    int           // publishes since the last lap
+	lapLatency time.Duration // their total
 }
 
 // addPublish records a publish that ends now.
@@ -237,7 +237,7 @@ func (t *totals) addUnsent(rounds *schedule, n int64) {
 func (t *totals) lap(backlog int64) (mean time.Duration, failed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	mean = t.lapLatency / max(1, t.lapAcks)
+	mean = t.lapLatency / time.Duration(max(1, t.lapAcks))
 	t.backlog, t.lapAcks, t.lapLatency = append(t.backlog, float64(backlog)), 0, 0
 	return mean, t.firstError != nil
 }

@@ -100,8 +100,8 @@ func (p *Publisher) Publish(n int64) (ack []byte, err error) {
 		return nil, errors.New("publish rejected: " + errorText(reply.Data))
 	}
 	for r, i := p.routes[stream], first; i < first+p.w.BatchSize(); i++ {
-		if _, partition := r.Message(i); !r.Erases(i) {
-			p.Deliveries.Add(int64(ShareOf(r.Consumers, len(r.Partitions), partition)))
+		if !r.Erases(i) {
+			p.Deliveries.Add(int64(ShareOf(r.Consumers, len(r.Partitions), r.partitionOf(i))))
 		}
 	}
 	return reply.Data, nil

@@ -115,13 +115,26 @@ func ShareOf(total, parts, i int) int {
 
 // Message returns the subject and the partition of the stream's message n, counted from 0.
 func (r Routing) Message(n int64) (subject string, partition int) {
-	if r.Keys == 0 {
-		partition = int(n % int64(len(r.Partitions)))
-		return r.Partitions[partition], partition
+	if r.Keys > 0 {
+		return r.Key(r.keyOf(n))
 	}
+	partition = r.partitionOf(n)
+	return r.Partitions[partition], partition
+}
+
+// partitionOf returns the partition of the stream's message n, without building its subject.
+func (r Routing) partitionOf(n int64) int {
+	if r.Keys > 0 {
+		n = int64(r.keyOf(n))
+	}
+	return int(n % int64(len(r.Partitions)))
+}
+
+// keyOf returns the random key of the stream's message n.
+func (r Routing) keyOf(n int64) int {
 	var random rand.PCG // one per message needs no lock
 	random.Seed(uint64(r.Stream), uint64(n))
-	return r.Key(int(random.Uint64() % uint64(r.Keys)))
+	return int(random.Uint64() % uint64(r.Keys))
 }
 
 // Key returns the subject and the partition of the stream's key i.
