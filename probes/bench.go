@@ -8,8 +8,11 @@ import (
 	"storebench/results/measure"
 )
 
-// BenchDefaults returns the probes of a benchmark that names none, in report order.
-func BenchDefaults() []string { return []string{"fsync", "block-write", "last-checksum", "full-state"} }
+// BenchDefaults returns the probes of a benchmark that names none, in report order. Only vote-write
+// holds the I/O semaphore during an fsync, so without it a benchmark would not show what a slow flush does.
+func BenchDefaults() []string {
+	return []string{"fsync", "block-write", "last-checksum", "full-state", "vote-write"}
+}
 
 // Cell is a probe's part in a benchmark.
 type Cell struct {

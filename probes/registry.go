@@ -279,7 +279,7 @@ var functionProbes = map[string]string{
 	"writefullstate":   "full-state",
 	"write_full_state": "full-state",
 	"syncblocks":       "workload",
-	"writetermvote":    "term-vote",
+	"writetermvote":    "vote-write",
 	"writestate":       "workload",
 	"recoverfullstate": "recovery",
 }

@@ -12,14 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/internal/load"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
 
 // TermVote measures the durable writes of Raft elections.
 type TermVote struct {
-	Mode      string        `param:"mode" choices:"write,storm,capacity" help:"write: sequential writes; storm: all groups at once; capacity: double the storm until it times out"`
+	Mode      string        `param:"mode" choices:"storm,capacity" help:"storm: all groups at once; capacity: double the storm until it times out"`
 	Groups    int           `param:"groups" min:"1" max:"32000" help:"Raft groups in the storm (the first storm with mode=capacity)"`
 	Role      string        `param:"role" choices:"voter,candidate" help:"voter: two writes per group, the term and then the vote; candidate: one write, as up to nats-server 2.12.4 for a candidate that last voted for itself"`
 	Semaphore int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
@@ -35,7 +34,7 @@ const minElectionTimeout = 4 * time.Second
 const maxGroups = 32000
 
 var _ = register(func() Probe {
-	return &TermVote{Mode: "write", Groups: 48, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: minElectionTimeout}
+	return &TermVote{Mode: "storm", Groups: 48, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: minElectionTimeout}
 })
 
 func (p *TermVote) takeLoad(l Load) {
@@ -43,42 +42,32 @@ func (p *TermVote) takeLoad(l Load) {
 }
 
 func (p *TermVote) traits() Traits {
-	if p.Mode == "write" {
-		return Traits{Loop: measure.Once, Semaphore: p.Semaphore}
-	}
 	return Traits{Loop: measure.OpenLoop, Semaphore: p.Semaphore}
 }
 
 func (p *TermVote) prepareBench(c *Cell) error {
-	if p.Mode == "storm" { // all groups start at once
-		c.Paced = false
-	}
+	c.Paced = false // all groups start at once
 	return nil
 }
 
 // Info implements Probe.
 func (p *TermVote) Info() Info {
 	groups, timeout := int64(p.Groups), p.Timeout
-	switch p.Mode {
-	case "write":
-		groups, timeout = 1, grace
-	case "capacity":
+	if p.Mode == "capacity" {
 		groups = 2 * maxGroups // the directories of smaller storms remain until the round ends
 		timeout = time.Duration(bits.Len(uint(maxGroups/p.Groups))+1) * p.Timeout
 	}
 	return Info{
 		Name:    "term-vote",
 		Topic:   "elections",
-		Summary: "Raft term and vote writes, sequential or in an election storm (writeTermVote)",
+		Summary: "an election storm: all Raft groups write their term and vote at once",
 		Why:     "A Raft group cannot elect a leader until its term and vote are durable: an O_SYNC write, a rename and a directory fsync, all under the I/O semaphore. If the election storm after a restart outlasts the election timeout, groups keep restarting their elections and none gets a leader.",
 		Metrics: []Metric{
 			{Name: "election", Unit: measure.Seconds, Help: "per group, time from the start of the storm until its last write is durable", Kind: measure.Batch, TimeoutParam: "storm-timeout"},
-			{Name: "write", Unit: measure.Seconds, Help: "latency of one term and vote write (mode=write)"},
 			{Name: "drain", Scalar: true, Unit: measure.Seconds, Help: "time until the last group finishes; absent after a timeout"},
 			{Name: "groups_elected", ID: measure.ElectableGroups, Unit: measure.Count, Help: "groups that can persist term and vote within storm-timeout"},
 		},
-		// Each group has a directory, a file and a temporary file, of one block each.
-		Footprint: Footprint{Bytes: groups * 3 * 4096, Files: groups*3 + 2},
+		Footprint: groupFootprint(groups),
 		Overhead:  timeout + time.Duration(groups)*groupSetupTime,
 
 		ParallelIO:  int(min(groups, int64(p.Semaphore))),
@@ -89,14 +78,15 @@ func (p *TermVote) Info() Info {
 
 // Run implements Probe.
 func (p *TermVote) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	switch p.Mode {
-	case "storm":
-		return p.runSingleStorm(ctx, env)
-	case "capacity":
+	if p.Mode == "capacity" {
 		return p.findCapacity(ctx, env)
 	}
-	return p.runWrites(ctx, env)
+	return p.runSingleStorm(ctx, env)
 }
+
+// groupFootprint returns the footprint of n groups. Each has a directory, a file and a temporary
+// file, of one block each.
+func groupFootprint(n int64) Footprint { return Footprint{Bytes: n * 3 * 4096, Files: n*3 + 2} }
 
 // votedPeer is a Raft peer ID, which has 8 bytes.
 const votedPeer = "storebch"
@@ -111,25 +101,6 @@ func (p *TermVote) votes() [][]byte {
 		return [][]byte{voter.Vote}
 	}
 	return [][]byte{voter.NewTerm, voter.Vote}
-}
-
-// runWrites writes the votes of one group back to back.
-func (p *TermVote) runWrites(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	sem, err := natsfs.NewSemaphore(p.Semaphore)
-	if err != nil {
-		return nil, err
-	}
-	dirs, err := prepareGroups(ctx, env.Dir, 1)
-	if err != nil {
-		return nil, err
-	}
-	votes := p.votes()
-	sampler, start := env.StartSampler(), time.Now()
-	out, runErr := load.Run(ctx, load.Config{Workers: 1, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
-		func(_ int, n int64) error { return sem.WriteTermVote(dirs[0], votes[n%int64(len(votes))]) })
-	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(sem.Stats())
-	return []measure.Measurement{latencyMetric("write", start.Add(env.Warmup), out.Elapsed, stats, out.Response)}, joinErrors(runErr, outcomeError(out))
 }
 
 // prepareGroups creates and syncs n group directories, each with the file of an earlier term, as on

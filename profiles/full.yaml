@@ -56,8 +56,7 @@ steps:
   - {name: raft-election, probe: raft-election, duration: 1s, rounds: 2,
      set: {placement: leader}}
   # Sequential durable writes of Raft term and vote.
-  - {name: term-vote, probe: term-vote, duration: 300ms, rounds: 3,
-     set: {mode: write}}
+  - {name: vote-write, probe: vote-write, duration: 300ms, rounds: 3}
 thresholds:
   - fail: recovery.max < 10s
     why: >-

@@ -30,7 +30,7 @@ steps:
     set: {size: 2300B, concurrency: 1, pattern: append, writes-per-second: 200}
     duration: 1.6s
     warmup: 50ms
-    rounds: 5 # the minimum for a significance test between two runs
+    rounds: 5
   # Checks that directory fsync reaches the disk. It has no threshold, but can warn.
   - name: dir-sync
     probe: dir-sync

@@ -109,9 +109,9 @@ type Matrix struct {
 	// Unit is the unit of the cells' throughput.
 	Unit measure.Unit `json:"throughput_unit"`
 	// Cells are in the order of the axes' values, the last axis varying fastest.
-	Cells []Cell `json:"cells"`
-	Knees []Knee `json:"knees,omitempty"`
-	// Semaphore is nil if no operation waited for the I/O semaphore.
+	Cells   []Cell    `json:"cells"`
+	Scaling []Scaling `json:"scaling,omitempty"`
+	// Semaphore is nil unless two sizes of the I/O semaphore were measured.
 	Semaphore   *SemaphoreEffect `json:"semaphore,omitempty"`
 	Predictions []Prediction     `json:"predictions,omitempty"`
 }
@@ -128,6 +128,10 @@ type Cell struct {
 	// SemaphoreWait is the mean time that an operation waited for the I/O semaphore,
 	// from nats-server's own counters. It is part of Mean.
 	SemaphoreWait *float64 `json:"semaphore_wait,omitempty"`
+	// CPUs is the mean number of CPUs that the probe used. CPUBound reports that it kept busy
+	// all that it could use, so that they limited it rather than the volume.
+	CPUs     *float64 `json:"cpus,omitempty"`
+	CPUBound bool     `json:"cpu_bound,omitempty"`
 }
 
 // Without returns the cell's values on all axes but one.
@@ -144,26 +148,51 @@ type Estimate struct {
 	High  *float64 `json:"high,omitempty"`
 }
 
-// Knee is the saturation point along an axis: the value above which more load brings
-// little more throughput.
-type Knee struct {
+// Scaling holds the cells at the two ends of an axis that sets the amount of load.
+type Scaling struct {
 	Parameter string `json:"parameter"`
-	Cell      Cell   `json:"cell"`
-	// Saturated is false if throughput still scales at the largest value, which Cell then has.
-	Saturated bool `json:"saturated"`
-	// Significant reports whether the confidence intervals agree with Saturated.
-	Significant bool `json:"significant"`
+	Lowest    Cell   `json:"lowest"`
+	Highest   Cell   `json:"highest"`
 }
 
-// SemaphoreEffect compares a cell in which operations waited for the I/O semaphore with
-// the same load at the largest semaphore size.
+// The size of the I/O semaphore matters if a smaller one makes the mean latency MinSemaphoreFactor
+// times as long, and longer by MinSemaphoreDelay seconds. That delay is the one at which check reports a
+// backlog. A few of them in a row, such as the two writes of a vote, approach Raft's 1 s heartbeat interval.
+const (
+	MinSemaphoreFactor = 2
+	MinSemaphoreDelay  = 0.25
+)
+
+// SemaphoreOutcome is whether the size of the I/O semaphore mattered.
+type SemaphoreOutcome string
+
+// The outcomes of comparing two semaphore sizes.
+const (
+	SemaphoreIrrelevant SemaphoreOutcome = "irrelevant"
+	// SemaphoreInconclusive is a large difference that did not repeat in every round or was not spent
+	// waiting for the semaphore, or a missing measurement.
+	SemaphoreInconclusive SemaphoreOutcome = "inconclusive"
+	SemaphoreMatters      SemaphoreOutcome = "matters"
+)
+
+// SemaphoreEffect compares the same load at the smallest and the largest size of the I/O semaphore.
 type SemaphoreEffect struct {
-	Queued Cell `json:"queued"`
-	// Larger is nil if Queued has the largest size that was measured.
-	Larger *Cell `json:"larger,omitempty"`
-	// Limited reports whether Larger was significantly faster. Only then does the
-	// benchmark support a recommendation, which is Larger's size.
-	Limited bool `json:"limited"`
+	Small   Cell             `json:"small"`
+	Large   Cell             `json:"large"`
+	Outcome SemaphoreOutcome `json:"outcome"`
+}
+
+// CompareEffects orders effects by outcome, and then by how much longer the mean latency is with
+// the small semaphore. A timeout is the longest.
+func CompareEffects(a, b SemaphoreEffect) int {
+	outcomes := []SemaphoreOutcome{SemaphoreIrrelevant, SemaphoreInconclusive, SemaphoreMatters}
+	delay := func(e SemaphoreEffect) float64 {
+		if e.Small.Latency.Incomplete > 0 || e.Small.Mean == nil || e.Large.Mean == nil {
+			return math.Inf(1)
+		}
+		return *e.Small.Mean - *e.Large.Mean
+	}
+	return cmp.Or(cmp.Compare(slices.Index(outcomes, a.Outcome), slices.Index(outcomes, b.Outcome)), cmp.Compare(delay(a), delay(b)))
 }
 
 // Target is a parameter value beyond the measured range, to which results are extrapolated.

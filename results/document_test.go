@@ -256,7 +256,7 @@ func TestBenchDocument(t *testing.T) {
 	if diff := cmp.Diff(capacity.Matrices(want), capacity.Matrices(got)); diff != "" {
 		t.Errorf("matrix (-want +got):\n%s", diff)
 	}
-	for _, part := range []string{`"bench": {`, `"matrices": [`, `"knees": [`} {
+	for _, part := range []string{`"bench": {`, `"matrices": [`, `"scaling": [`} {
 		if !bytes.Contains(data, []byte(part)) {
 			t.Errorf("%s not found in the result file", part)
 		}

@@ -12,13 +12,12 @@ import (
 // baselineFlags compare a check with an earlier run.
 type baselineFlags struct{ file, failOn string }
 
-// defaultRegression is the default of --fail-on-regression. It exceeds the difference between two
-// runs on the same idle volume.
+// defaultRegression is the default of --fail-on-regression.
 const defaultRegression = "20%"
 
 func (f *baselineFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.file, "baseline", "", "exit 3 on a regression from the result `FILE` of an earlier check with the same profile and workload")
-	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "with --baseline: `PERCENT` by which a metric may get worse (default "+defaultRegression+")")
+	cmd.Flags().StringVar(&f.failOn, "fail-on-regression", "", "with --baseline: `PERCENT` by which fsync p50 may rise, and write IOPS or throughput may fall (default "+defaultRegression+")")
 }
 
 // read returns the baseline, or nil if there is none.

@@ -44,10 +44,10 @@ func newBench() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench DIR",
 		Short: "Measure latency distributions by concurrency and I/O semaphore size",
-		Long: `Measure fsync, block write, encrypted lastChecksum and WriteFullState on the
-volume of DIR, for each combination (cell) of concurrency and I/O semaphore
-size. Print latency percentiles, ops/s and semaphore wait per cell, then where
-each operation saturates and whether the semaphore size mattered.
+		Long: `Measure fsync, block write, encrypted lastChecksum, WriteFullState and Raft vote
+writes on the volume of DIR, for each combination (cell) of concurrency and I/O
+semaphore size. Print latency percentiles, ops/s, semaphore wait and CPU use per
+cell, then whether the semaphore size mattered and where the CPUs were the limit.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
 Concurrency N is N concurrent operations, each on its own stream or file unless
@@ -61,7 +61,7 @@ There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
 2 usage, 3 the volume hung or returned an error, 130 interrupted.
 
 Guide: docs/benchmark.md`,
-		Example: `  # The four operations at concurrency 1, 8 and 64
+		Example: `  # The five operations at concurrency 1, 8 and 64
   storebench bench /mnt/new
 
   # Concurrency by I/O semaphore size, also saved as HTML
@@ -81,7 +81,7 @@ Guide: docs/benchmark.md`,
 	}
 	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("probe").Usage = "`LIST` of probes or nats-server functions; see storebench probes (default: fsync,block-write,lastChecksum,WriteFullState)"
+	flags.Lookup("probe").Usage = "`LIST` of probes or nats-server functions; see storebench probes (default: fsync, block-write, lastChecksum, WriteFullState, vote-write)"
 	flags.Lookup("concurrency").Usage = "`LIST` of concurrency levels (default: 1,8,64 unless --vary is given)"
 	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
 	flags.Lookup("verbose").Usage = "also print every measurement and round"

@@ -32,7 +32,10 @@ func newCompare() *cobra.Command {
 each. An argument is a result file, a directory of them, or a quoted pattern.
 
 Two files, or two sides separated by --, are the candidates base and new, and
-new is tested for significant changes. More runs per side detect smaller ones.
+are compared in fsync p50, write IOPS and write throughput (running clusters: in
+publish ack p50 and each server's file write p50). The report shows the smallest
+change that the runs can detect. Use three runs per side on a noisy volume, and
+report -o benchfmt with benchstat for all other metrics.
 
 Other arguments are grouped by volume and ranked. A volume is identified by its
 labels (check --label class=gp3), or else by path, device and host. With
@@ -55,11 +58,12 @@ Guide: docs/benchmark.md`,
 	}
 	f.out.addTo(cmd, render.ComparisonNames())
 	flags := cmd.Flags()
+	flags.Lookup("json").Usage = "print the comparison as JSON instead of the text report"
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "test the other candidates for changes against the one named `NAME`")
-	flags.StringVar(&f.failOnRegression, "fail-on-regression", "", "exit 3 if a metric is significantly worse by more than `PERCENT`, such as 20%")
+	flags.StringVar(&f.failOnRegression, "fail-on-regression", "", "exit 3 if a latency rose or a rate fell by more than `PERCENT`, such as 20%")
 	flags.BoolVar(&f.interference, "interference", false, "test for a shared backend: compare the runs made alone (before --) with those made concurrently (after --)")
-	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every change and every run")
+	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every run")
 	return cmd
 }
 

@@ -16,7 +16,6 @@ import (
 	"storebench/internal/k8s"
 	"storebench/internal/k8s/manifest"
 	"storebench/profiles"
-	"storebench/results/compare"
 )
 
 func newK8s() *cobra.Command {
@@ -242,16 +241,13 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 	if f.request, err = flags.request(check, []string{manifest.DataDir}); err != nil {
 		return usagef("after --: %w", err)
 	}
-	outline, err := engine.OutlineOf(*f.request)
+	limit, err := engine.TimeLimit(*f.request)
 	if err != nil {
 		return asUsage(err)
 	}
-	f.Turn = outline.TimeLimit + jobStartupMargin
+	f.Turn = limit + jobStartupMargin
 	if !f.together {
 		return nil
-	}
-	if outline.MaxRounds < compare.MinRounds {
-		return usagef("--together needs %d rounds of a step, and this check has at most %d: for a short check use --profile raft with -- --probe fsync,write-iops", compare.MinRounds, outline.MaxRounds)
 	}
 	if f.Start, err = parseStart(f.startAt, time.Now()); err != nil {
 		return err

@@ -22,7 +22,7 @@ import (
 // of values is a cell, which becomes a step of the run. Parameters that are not named
 // come from the workload of Options.Profile, and semaphore sizes from Options.Semaphores.
 type Bench struct {
-	// Probes is empty for the four filestore operations.
+	// Probes is empty for probes.BenchDefaults.
 	Probes []string
 	// Vary holds lists of values and Set single ones. An override without a Probe
 	// applies to every probe that has the parameter.

@@ -68,11 +68,11 @@ func TestBenchParameters(t *testing.T) {
 }
 
 func TestBenchSchedule(t *testing.T) {
-	for timeLimit, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 2170 * time.Millisecond} {
+	for timeLimit, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 1630 * time.Millisecond} {
 		p, err := planBench(Bench{}, timeLimit, "4", "16", "4096")
 		must(t, err)
-		if len(p.steps) != 30 || p.steps[0].Duration != want {
-			t.Errorf("time limit %v: %d cells with rounds of %v, want 30 of %v", timeLimit, len(p.steps), p.steps[0].Duration, want)
+		if len(p.steps) != 39 || p.steps[0].Duration != want {
+			t.Errorf("time limit %v: %d cells with rounds of %v, want 39 of %v", timeLimit, len(p.steps), p.steps[0].Duration, want)
 		}
 	}
 }

@@ -39,19 +39,13 @@ func Run(ctx context.Context, req Request) (*results.Run, error) {
 	return r.Run(ctx, driver)
 }
 
-// Outline summarizes the schedule of a run.
-type Outline struct {
-	TimeLimit time.Duration
-	MaxRounds int // of any step
-}
-
-// OutlineOf validates and plans req without running it.
-func OutlineOf(req Request) (Outline, error) {
+// TimeLimit validates and plans req without running it, and returns the longest that it may take.
+func TimeLimit(req Request) (time.Duration, error) {
 	r, _, err := newRunner(req)
 	if err != nil {
-		return Outline{}, err
+		return 0, err
 	}
-	return Outline{TimeLimit: r.MaxDuration, MaxRounds: countSets(r.Steps)}, nil
+	return r.MaxDuration, nil
 }
 
 // newRunner validates and plans req, and returns the runner and the driver that execute it.

@@ -18,7 +18,7 @@ func Matrices(run *results.Run) (all []results.Matrix) {
 	}
 	for _, op := range run.Bench.Operations {
 		g := newGrid(run, op)
-		m := results.Matrix{BenchOp: op, Unit: g.unit, Knees: g.knees(), Semaphore: g.semaphoreEffect(), Predictions: g.predictions(run)}
+		m := results.Matrix{BenchOp: op, Unit: g.unit, Scaling: g.scaling(), Semaphore: g.semaphoreEffect(), Predictions: g.predictions(run)}
 		for _, c := range g.cells {
 			m.Cells = append(m.Cells, c.Cell)
 		}
@@ -34,12 +34,10 @@ type grid struct {
 	unit  measure.Unit
 }
 
-// gridCell is a cell with its per-round values. Round i of all cells ran close together
-// in time, so comparisons pair them.
+// gridCell is a cell with its per-round values.
 type gridCell struct {
 	results.Cell
 	rates, means []float64 // throughput and mean latency; NaN where unknown
-	queued       bool      // an operation waited for the I/O semaphore
 	openLoop     bool      // open loop: the load determines the throughput
 	order        []int     // index on each axis
 }
@@ -66,7 +64,8 @@ func newGrid(run *results.Run, op results.BenchOp) *grid {
 				c.rates[i] = reads / c.rates[i]
 			}
 		}
-		c.Throughput = finiteMean(c.rates)
+		c.Throughput, c.CPUs = finiteMean(c.rates), usedCPUs(step.RoundsOf(op.Metric))
+		c.CPUBound = c.CPUs != nil && *c.CPUs >= cpuBoundShare*usableCPUs(run.Host, c)
 		g.cells = append(g.cells, c)
 	}
 	slices.SortStableFunc(g.cells, func(a, b gridCell) int { return slices.Compare(a.order, b.order) })
@@ -86,7 +85,7 @@ func (c *gridCell) summarize(rounds []measure.Round) {
 		}
 		c.rates, c.means = append(c.rates, rate), append(c.means, mean)
 		if w := r.Context.Semaphore; w != nil {
-			waited, counted, c.queued = waited+w.Seconds, true, c.queued || w.Waits > 0 || w.Waiters > 0
+			waited, counted = waited+w.Seconds, true
 		}
 	}
 	c.Latency, c.Mean = results.PercentilesOf(rounds), results.Finite(measure.MergedRounds(rounds).Mean())
@@ -99,6 +98,34 @@ func (c *gridCell) summarize(rounds []measure.Round) {
 	} else if counted && c.Latency.Count > 0 {
 		c.SemaphoreWait = results.Finite(waited / float64(c.Latency.Count))
 	}
+}
+
+// cpuBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves room for
+// the kernel's threads and for the last operations of a round.
+const cpuBoundShare = 0.8
+
+// usedCPUs returns the mean number of CPUs that rounds used, or nil if that is unknown.
+func usedCPUs(rounds []measure.Round) *float64 {
+	var used []float64
+	for _, r := range rounds {
+		if cpu := r.Context.CPU; cpu != nil && cpu.Used > 0 {
+			used = append(used, cpu.Used)
+		}
+	}
+	return finiteMean(used)
+}
+
+// usableCPUs returns how many CPUs a cell can keep busy: those of the host or its quota, and in a closed
+// loop at most one per concurrent operation.
+func usableCPUs(host results.Host, c gridCell) float64 {
+	usable := float64(host.CPUs)
+	if host.Limits != nil && host.Limits.CPUs > 0 {
+		usable = min(usable, host.Limits.CPUs)
+	}
+	if concurrency, ok := results.ParseQuantity(c.At[results.ConcurrencyAxis]); ok && !c.openLoop {
+		usable = min(usable, concurrency)
+	}
+	return usable
 }
 
 // roundValues returns the value of each round, NaN where it has none.
@@ -123,19 +150,6 @@ func finiteMean(values []float64) *float64 {
 		return nil
 	}
 	return results.Finite(measure.Mean(values))
-}
-
-// logRatio returns the mean of log(a/b) over paired rounds and its 95% confidence
-// interval, which is unbounded with fewer than two pairs.
-func logRatio(a, b []float64) (float64, measure.Interval) {
-	var logs []float64
-	for i := range min(len(a), len(b)) {
-		logs = append(logs, math.Log(a[i]/b[i]))
-	}
-	if logs = finiteValues(logs); len(logs) < 2 {
-		return measure.Mean(logs), measure.Interval{Low: math.Inf(-1), High: math.Inf(1)}
-	}
-	return measure.Mean(logs), measure.MeanInterval(logs, measure.Final)
 }
 
 // lines groups the measured cells that differ only in one parameter, in ascending order

@@ -3,19 +3,19 @@ package capacity_test
 import (
 	"math"
 	"testing"
+	"time"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 func axis(parameter string, values ...string) results.Axis {
 	return results.Axis{Parameter: parameter, Values: values}
 }
-
-// roundsNear returns the throughput of three rounds, each within 0.4% of rate.
-func roundsNear(rate float64) []float64 { return []float64{rate, rate * 1.004, rate * .997} }
 
 func TestEvaluateCells(t *testing.T) {
 	run := benchOf([]results.Axis{axis("concurrency", "2", "16")}, func(at map[string]string) []float64 {
@@ -38,54 +38,72 @@ func TestEvaluateCells(t *testing.T) {
 	}
 }
 
-func TestKnee(t *testing.T) {
+func TestScaling(t *testing.T) {
+	run := benchOf([]results.Axis{axis("concurrency", "1", "8", "64"), axis("io-semaphore", "4", "4096")}, func(map[string]string) []float64 { return []float64{100} })
+	got := capacity.Matrices(run)[0].Scaling
+	if len(got) != 1 || got[0].Lowest.Step != "disk concurrency=1 io-semaphore=4096" || got[0].Highest.Step != "disk concurrency=64 io-semaphore=4096" {
+		t.Errorf("scaling = %+v, want concurrency 1 and 64 at the largest semaphore", got)
+	}
+}
+
+func TestCPUBound(t *testing.T) {
 	for _, test := range []struct {
-		name                   string
-		rates                  map[string][]float64
-		at                     string
-		saturated, significant bool
+		concurrency string
+		used, quota float64
+		want        bool
 	}{
-		{"saturates", map[string][]float64{"1": roundsNear(100), "8": roundsNear(700), "64": roundsNear(750)}, "8", true, true},
-		{"scales", map[string][]float64{"1": roundsNear(100), "8": roundsNear(700), "64": roundsNear(4000)}, "64", false, true},
-		{"flat", map[string][]float64{"1": roundsNear(100), "8": roundsNear(100), "64": roundsNear(100)}, "1", true, true},
-		{"noisy", map[string][]float64{"1": roundsNear(100), "8": roundsNear(700), "64": {300, 2000, 900}}, "8", true, false},
-		{"one round", map[string][]float64{"1": {100}, "8": {700}, "64": {750}}, "8", true, false},
+		{"1", 0.95, 0, true},
+		{"1", 0.3, 0, false},
+		{"64", 0.95, 0, false},
+		{"64", 7.5, 0, true},
+		{"64", 1.9, 2, true},
+		{"64", 0, 0, false},
 	} {
-		run := benchOf([]results.Axis{axis("concurrency", "1", "8", "64")}, func(at map[string]string) []float64 { return test.rates[at["concurrency"]] })
-		k := capacity.Matrices(run)[0].Knees[0]
-		if k.Cell.At["concurrency"] != test.at || k.Saturated != test.saturated || k.Significant != test.significant {
-			t.Errorf("%s: knee at %v, saturated %v, significant %v", test.name, k.Cell.At, k.Saturated, k.Significant)
+		run := benchOf([]results.Axis{axis("concurrency", test.concurrency)}, func(map[string]string) []float64 { return []float64{100} })
+		run.Host.CPUs, run.Host.Limits = 8, &system.Limits{CPUs: test.quota}
+		run.Steps[0].Measurements[0].Rounds[0].Context.CPU = &measure.CPU{Busy: 1, Used: test.used}
+		if got := capacity.Matrices(run)[0].Cells[0].CPUBound; got != test.want {
+			t.Errorf("%+v: CPU-bound = %v", test, got)
 		}
 	}
 }
 
-// A semaphore size is recommended only from a measurement that the semaphore limited.
+// The semaphore matters only if operations waited for it, for long, in every round.
 func TestSemaphoreEffect(t *testing.T) {
+	const timeout = 0
 	for _, test := range []struct {
-		name            string
-		small, large    []float64
-		wait            float64 // seconds per round of 20 operations of 1 ms, at the small size
-		queued, limited bool
+		name         string
+		small, large []float64 // mean latency of each round, in ms
+		wait         float64   // at the small size, in ms
+		want         results.SemaphoreOutcome
 	}{
-		{"no difference", roundsNear(3.35), roundsNear(3.35), 0, false, false},
-		{"faster without waits", roundsNear(100), roundsNear(400), 0, false, false},
-		{"faster with negligible waits", roundsNear(100), roundsNear(400), .0001, true, false},
-		{"waits without a difference", roundsNear(100), roundsNear(100), .015, true, false},
-		{"waits with noise", roundsNear(100), []float64{60, 400, 150}, .015, true, false},
-		{"small is faster", roundsNear(400), roundsNear(100), .015, true, false},
-		{"limited", roundsNear(100), roundsNear(400), .015, true, true},
-		{"timed out", []float64{0}, roundsNear(400), .015, true, true},
+		{"microseconds", []float64{.033, .033}, []float64{.028, .028}, .02, results.SemaphoreIrrelevant},
+		{"several times as long, but short", []float64{60, 60}, []float64{10, 10}, 55, results.SemaphoreIrrelevant},
+		{"a queue in place of another", []float64{1400, 1400}, []float64{1100, 1100}, 900, results.SemaphoreIrrelevant},
+		{"small is faster", []float64{400, 400}, []float64{1000, 1000}, 300, results.SemaphoreIrrelevant},
+		{"every round", []float64{1000, 1100}, []float64{200, 250}, 900, results.SemaphoreMatters},
+		{"timed out", []float64{timeout}, []float64{200, 250}, 900, results.SemaphoreMatters},
+		{"one slow round", []float64{50, 2000}, []float64{20, 20}, 900, results.SemaphoreInconclusive},
+		{"a single round", []float64{1000}, []float64{200}, 900, results.SemaphoreInconclusive},
+		{"slower without waiting", []float64{1000, 1100}, []float64{200, 250}, 0, results.SemaphoreInconclusive},
+		{"both timed out", []float64{timeout}, []float64{timeout}, 900, results.SemaphoreInconclusive},
 	} {
-		run := benchOf([]results.Axis{axis("io-semaphore", "4", "4096")}, func(at map[string]string) []float64 {
-			return map[string][]float64{"4": test.small, "4096": test.large}[at["io-semaphore"]]
-		})
-		for i := range test.small {
-			run.Steps[0].Measurements[0].Rounds[i].Context.Semaphore = &measure.SemaphoreWaits{Waits: uint64(math.Ceil(test.wait)), Seconds: test.wait}
+		run := benchOf([]results.Axis{axis("io-semaphore", "4", "4096")}, func(map[string]string) []float64 { return []float64{1} })
+		for i, means := range [][]float64{test.small, test.large} {
+			m := &run.Steps[i].Measurements[0]
+			m.Rounds = nil
+			for _, ms := range means {
+				r := runtest.Latencies(runtest.Ops(20, time.Duration(ms*float64(time.Millisecond))))
+				if ms == timeout {
+					r.Distribution = &measure.Distribution{}
+					r.Distribution.Censor(4, 4, 20)
+				}
+				r.Context.Semaphore = &measure.SemaphoreWaits{Seconds: 20 * test.wait / 1000 * float64(1-i)}
+				m.Rounds = append(m.Rounds, r)
+			}
 		}
-		e := capacity.Matrices(run)[0].Semaphore
-		wrongEffect := e != nil && (e.Limited != test.limited || e.Larger.At["io-semaphore"] != "4096")
-		if (e != nil) != test.queued || wrongEffect {
-			t.Errorf("%s: effect = %+v, want queued %v, limited %v", test.name, e, test.queued, test.limited)
+		if got := capacity.Matrices(run)[0].Semaphore.Outcome; got != test.want {
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func TestPredictionsRefused(t *testing.T) {
 			t.Errorf("%+v, want none", p)
 		}
 	}
-	if all := capacity.Matrices(benchOf(nil, func(map[string]string) []float64 { return roundsNear(100) }))[0].Predictions; all != nil {
+	if all := capacity.Matrices(benchOf(nil, func(map[string]string) []float64 { return []float64{100} }))[0].Predictions; all != nil {
 		t.Errorf("predictions = %+v without a target, want none", all)
 	}
 }

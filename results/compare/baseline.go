@@ -58,27 +58,27 @@ func (b *Baseline) Apply(run *results.Run) {
 	case err != nil:
 		incident.Detail = err.Error()
 	case *c.Status == results.Pass:
-		run.Notes = append(run.Notes, fmt.Sprintf("no metric regressed significantly by more than %g%% from the baseline of %s", 100*b.Threshold, b.Run.Started.Format(time.DateOnly)))
+		run.Notes = append(run.Notes, fmt.Sprintf("no regression of more than %g%% from the baseline of %s", 100*b.Threshold, b.Run.Started.Format(time.DateOnly)))
 		return
-	case c.Changes[0].Regression:
-		incident.Kind, incident.Detail = results.Regressed, "regressions: "+summarize(c.ChangesWhere(func(x Change) bool { return x.Regression }))
-	case c.Changes[0].PossibleRegression:
-		incident.Detail = "possibly slower (" + c.Changes[0].Reason + "): " + summarize(c.ChangesWhere(func(x Change) bool { return x.PossibleRegression }))
+	case *c.Status == results.Fail:
+		incident.Kind, incident.Detail = results.Regressed, "changed: "+summarize(c.ChangesWith(results.Fail))
+	case len(c.ChangesWith(results.Inconclusive)) > 0:
+		incident.Detail = "changed: " + summarize(c.ChangesWith(results.Inconclusive))
 	default:
 		incident.Detail = "measured in only one of the two runs: " + strings.Join(c.Candidates[1].UnmatchedSteps, ", ")
 	}
 	run.Incidents = append(run.Incidents, incident)
 }
 
-// summarize lists the first few changes in one line.
+// summarize lists changes in one line.
 func summarize(changes []Change) string {
-	const limit = 3
 	var items []string
-	for _, x := range changes[:min(limit, len(changes))] {
-		items = append(items, fmt.Sprintf("%s is %s, was %s", x.Name, measure.FormatFixed(x.New.Median, x.Unit), measure.FormatFixed(x.Base.Median, x.Unit)))
-	}
-	if len(changes) > limit {
-		items = append(items, fmt.Sprintf("and %d more", len(changes)-limit))
+	for _, x := range changes {
+		item := fmt.Sprintf("%s is %s, was %s", x.Name, measure.FormatFixed(x.New.Median, x.Unit), measure.FormatFixed(x.Base.Median, x.Unit))
+		if x.Outcome != Worse {
+			item += " (" + string(x.Outcome) + ")"
+		}
+		items = append(items, item)
 	}
 	return strings.Join(items, "; ")
 }

@@ -26,7 +26,7 @@ type Candidate struct {
 	// Headroom is that of the scarcest resource, or nil if it was not measured.
 	Headroom *results.Headroom `json:"headroom"`
 	// Tied reports that the candidate has the same verdict as the first of a ranking, and a
-	// headroom within tieRatio of it. It is set on the first, too.
+	// headroom within 10% of it. It is set on the first, too.
 	Tied bool `json:"tied,omitempty"`
 	// Problem is the most severe finding that did not pass.
 	Problem *results.Finding `json:"problem,omitempty"`
@@ -72,9 +72,6 @@ func (c *Candidate) margin() float64 {
 	return *c.Problem.Margin
 }
 
-// tieRatio is how much the headroom of one volume varies between runs.
-const tieRatio = 1.1
-
 // Sustains reports whether the candidate is known to sustain its workload.
 func (c *Candidate) Sustains() bool { return c.Verdict != nil && *c.Verdict <= results.Warn }
 
@@ -96,7 +93,7 @@ func (c *Comparison) recommend() {
 				continue
 			}
 			sameOutcome := *other.Verdict == *best.Verdict && other.Durability.State.Risk() == best.Durability.State.Risk()
-			if sameOutcome && tieRatio*other.ratio() >= best.ratio() {
+			if sameOutcome && runNoise*other.ratio() >= best.ratio() {
 				best.Tied, other.Tied = true, true
 			}
 		}

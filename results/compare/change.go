@@ -1,69 +1,47 @@
 package compare
 
 import (
-	"cmp"
 	"math"
-	"slices"
-	"strings"
 
-	"github.com/aclements/go-moremath/mathx"
-	"golang.org/x/perf/benchmath"
-
-	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// The constants are chosen so that at most 1 in 20 pairs of runs on the same volume shows a
-// regression.
-const (
-	// MinRounds is the number of rounds that each side needs for the Mann–Whitney test. With 5
-	// the exact test can reach p = 0.008; with 3 it cannot go below 0.1.
-	MinRounds = 5
-	// significance is the adjusted p-value below which a change is significant.
-	significance = 0.05
-	// fewRoundsFactor is the separation that shows a change without enough rounds for the test.
-	fewRoundsFactor = 4
-	// singleRunFactor is how much two runs of one volume may differ. The rounds of a run are
-	// close in time, so they understate the variation between runs.
-	singleRunFactor = 1.6
-	// maxNoiseFactor is more than CPU contention explains: it made recorded runs up to 16 times slower.
-	maxNoiseFactor = 30
-)
+// runNoise is the least by which two runs on one volume are taken to differ, as a factor. It applies
+// while there are too few runs to measure that.
+const runNoise = 1.1
 
-// Change compares one statistic of a candidate with its base: the reference, or in an
+// Change compares one metric of a candidate with its base: the reference, or in an
 // interference test the candidate's own runs alone.
 type Change struct {
 	Candidate string `json:"candidate"`
-	// ID is the stable ID of the statistic, such as fsync.p99. Name adds the step and labels if
+	// ID is the stable ID of the metric, such as fsync.p50. Name adds the step or server if
 	// the ID occurs more than once.
 	ID   string       `json:"id"`
 	Name string       `json:"name"`
-	Step string       `json:"step"`
 	Unit measure.Unit `json:"unit"`
 	Base Sample       `json:"base"`
 	New  Sample       `json:"new"`
 	// Ratio is the new median over the base median, nil if that is 0.
 	Ratio *float64 `json:"ratio"`
-	// P is the p-value of the two-sided Mann–Whitney test, and AdjustedP the same corrected for
-	// the number of tests. Both are nil if there are too few rounds.
-	P         *float64 `json:"p"`
-	AdjustedP *float64 `json:"adjusted_p"`
-	Outcome   Outcome  `json:"outcome"`
-	Reason    string   `json:"reason,omitempty"` // why the outcome is inconclusive
-	// Regression reports that the statistic is worse by more than the comparison's threshold.
-	Regression bool `json:"regression,omitempty"`
-	// PossibleRegression reports that the medians differ by as much, the outcome is
-	// inconclusive, and the metric counts for the verdict.
-	PossibleRegression bool `json:"possible_regression,omitempty"`
+	// Detectable is the smallest change for the worse that these runs can tell from noise, as a fraction
+	// of the base (0.1 is 10%). It is nil if a side has a single round, or both are lower bounds.
+	Detectable *float64 `json:"detectable"`
+	Outcome    Outcome  `json:"outcome"`
+	// Status is that of the regression gate, and nil without one: Pass if the metric is worse by at most
+	// the threshold, Fail if the outcome is Worse, and otherwise Inconclusive.
+	Status *results.Status `json:"status,omitempty"`
 
-	base, changed *series
+	noise float64 // Detectable as a slowdown; 0 if unknown
 }
 
-// Sample summarizes the rounds on one side of a change.
+// Sample summarizes one side of a change.
 type Sample struct {
+	Runs   int     `json:"runs"`
 	Rounds int     `json:"rounds"`
 	Median float64 `json:"median"`
+	// AtLeast reports a lower bound: the CPUs limited the rate, not the volume.
+	AtLeast bool `json:"at_least,omitempty"`
 	// CPUContention is the mean fraction of CPU time that was unavailable during the rounds.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
 }
@@ -73,15 +51,14 @@ type Outcome string
 
 // The outcomes of a change.
 const (
-	Worse        Outcome = "worse"
-	Better       Outcome = "better"
-	Changed      Outcome = "changed" // for a metric where neither direction is better
-	Inconclusive Outcome = "inconclusive"
-	Unchanged    Outcome = "unchanged" // no significant change
+	Worse       Outcome = "worse"
+	Better      Outcome = "better"
+	WithinNoise Outcome = "within noise"
+	// CPULimited is a change whose slower side the CPUs may have limited.
+	CPULimited Outcome = "CPU-limited"
 )
 
-// changesBetween returns a change for each series that both sides have. The outcomes are not yet
-// corrected for the number of tests.
+// changesBetween returns a change for each series that both sides have.
 func changesBetween(candidate string, base, changed []Source) (changes []Change) {
 	others, uses := map[string]*series{}, map[string]int{}
 	for _, s := range seriesOf(changed) {
@@ -93,7 +70,7 @@ func changesBetween(candidate string, base, changed []Source) (changes []Change)
 			c := newChange(s, other)
 			c.Candidate = candidate
 			if uses[s.id] > 1 {
-				c.Name += " (" + strings.TrimSpace(s.step+" "+labelText(s.labels)) + ")"
+				c.Name += " (" + s.step + ")"
 			}
 			changes = append(changes, c)
 		}
@@ -101,138 +78,73 @@ func changesBetween(candidate string, base, changed []Source) (changes []Change)
 	return changes
 }
 
-// newChange tests two series for a difference: with the Mann–Whitney test if they have enough
-// rounds, and otherwise by the gap between them.
+// newChange compares the medians of two series with their noise, which is the half-width of the 95%
+// confidence interval of their ratio.
 func newChange(base, changed *series) Change {
-	c := Change{ID: base.id, Name: base.id, Step: base.step, Unit: base.unit, Base: base.summary(), New: changed.summary(), base: base, changed: changed}
-	c.Ratio, c.Outcome = results.Finite(c.New.Median/c.Base.Median), c.apparentOutcome()
-	if enoughRounds(c.Base.Rounds, c.New.Rounds) {
-		c.P = results.Finite(benchmath.AssumeNothing.Compare(base.sample(), changed.sample()).P)
+	c := Change{ID: base.id, Name: base.id, Unit: base.unit, Base: base.summary(), New: changed.summary(), Outcome: WithinNoise}
+	c.Ratio = results.Finite(c.New.Median / c.Base.Median)
+	noise := math.Exp(measure.DifferenceMargin(base.logSamples(), changed.logSamples()))
+	if min(c.Base.Runs, c.New.Runs) < minRuns {
+		noise = max(noise, runNoise)
+	}
+	if c.bothLowerBounds() {
+		c.Outcome = CPULimited
 		return c
 	}
-	low, high := base, changed
-	if c.Base.Median > c.New.Median {
-		low, high = high, low
+	if results.Finite(noise) == nil {
+		return c
 	}
-	switch {
-	case slices.Min(high.values) <= slices.Max(low.values):
-		c.Outcome = Unchanged
-	case !farApart(low, high):
-		c.markTooFewRounds()
+	c.noise, c.Detectable = noise, new(noise-1)
+	if c.isRate() {
+		c.Detectable = new(1 - 1/noise)
+	}
+	switch slowdown := c.slowdown(); {
+	case slowdown > noise:
+		c.Outcome = outcomeOf(Worse, c.New, c.Base)
+	case slowdown < 1/noise:
+		c.Outcome = outcomeOf(Better, c.Base, c.New)
 	}
 	return c
 }
 
-// apparentOutcome returns the outcome that the medians suggest.
-func (c *Change) apparentOutcome() Outcome {
-	switch moved := cmp.Compare(c.New.Median, c.Base.Median); {
-	case moved == 0:
-		return Unchanged
-	case c.base.direction == 0:
-		return Changed
-	case moved == c.base.direction:
-		return Better
+// outcomeOf returns apparent, unless the CPUs can explain why one side is slower.
+func outcomeOf(apparent Outcome, slower, faster Sample) Outcome {
+	if slower.AtLeast || slower.CPUContention-faster.CPUContention >= measure.CPUContentionHigh {
+		return CPULimited
 	}
-	return Worse
+	return apparent
 }
 
-// markTooFewRounds makes the change inconclusive and discards its p-value.
-func (c *Change) markTooFewRounds() {
-	c.P, c.Outcome, c.Reason = nil, Inconclusive, "too few rounds"
+// bothLowerBounds reports whether the volume was faster than the CPUs could measure on both sides.
+func (c Change) bothLowerBounds() bool { return c.Base.AtLeast && c.New.AtLeast }
+
+// isRate reports whether more is better.
+func (c Change) isRate() bool { return c.Unit != measure.Seconds }
+
+// slowdown returns how many times slower the new side is.
+func (c Change) slowdown() float64 {
+	if c.isRate() {
+		return c.Base.Median / c.New.Median
+	}
+	return c.New.Median / c.Base.Median
 }
 
-// enoughRounds reports whether the test can reach as low a p-value as with MinRounds on each
-// side. More rounds on one side make up for fewer on the other.
-func enoughRounds(base, changed int) bool {
-	orderings := func(a, b int) float64 { return mathx.Choose(a+b, a) }
-	return orderings(base, changed) >= orderings(MinRounds, MinRounds)-.5 // allow for rounding
+// worsening returns by which fraction of the base a latency rose or a rate fell. It is negative for an
+// improvement.
+func (c Change) worsening() float64 {
+	if c.isRate() {
+		return 1 - 1/c.slowdown()
+	}
+	return c.slowdown() - 1
 }
 
-// farApart reports whether two latency series differ beyond doubt despite too few rounds: every
-// round of high is far above every round of low, and so is a significantly larger share of its
-// operations. A single round may be an outlier as a whole, so it needs a wider gap.
-func farApart(low, high *series) bool {
-	gap := fewRoundsFactor * slices.Max(low.values)
-	if min(len(low.values), len(high.values)) == 1 {
-		gap = maxNoiseFactor * slices.Max(low.values)
-	}
-	if low.unit != measure.Seconds || slices.Min(high.values) <= gap {
-		return false
-	}
-	below := measure.MergedRounds(low.rounds).FractionAbove(gap)
-	above := measure.MergedRounds(high.rounds).FractionAbove(gap)
-	return above.Low > below.High
-}
-
-// adjustPValues controls the false discovery rate over all tests (Benjamini and Hochberg, Journal
-// of the Royal Statistical Society B 57, 1995) and marks what is not significant as unchanged.
-func adjustPValues(changes []Change) {
-	var tested []*Change
-	for i := range changes {
-		if changes[i].P != nil {
-			tested = append(tested, &changes[i])
-		}
-	}
-	slices.SortFunc(tested, func(a, b *Change) int { return cmp.Compare(*a.P, *b.P) })
-	adjusted := 1.0
-	for i, c := range slices.Backward(tested) {
-		adjusted = min(adjusted, *c.P*float64(len(tested))/float64(i+1))
-		c.AdjustedP = new(adjusted)
-		if adjusted >= significance {
-			c.Outcome = Unchanged
-		}
-	}
-}
-
-// discountNoise marks a significant change as inconclusive if two runs of the same volume could
-// also show it: the slower side had CPU contention, or one side is a single run.
-func (c *Change) discountNoise() {
-	slower, faster := c.New, c.Base
-	switch c.Outcome {
-	case Better:
-		slower, faster = faster, slower
-	case Worse:
-	default:
-		return
-	}
-	median := c.base.stat.Name == profiles.StatQuantile && c.base.stat.Quantile <= .5 // contention affects the tail first
-	contended := slower.CPUContention >= faster.CPUContention+measure.CPUContentionLow || slower.CPUContention >= measure.CPUContentionHigh && !median
+// gate returns the status of the change if it may be worse by threshold.
+func (c Change) gate(threshold float64) results.Status {
 	switch {
-	case contended && c.factor() < maxNoiseFactor:
-		c.Outcome, c.Reason = Inconclusive, "CPU contention"
-	case min(c.base.runs, c.changed.runs) == 1 && c.factor() < singleRunFactor:
-		c.Outcome, c.Reason = Inconclusive, "within noise"
+	case c.worsening() <= threshold, c.bothLowerBounds():
+		return results.Pass
+	case c.Outcome == Worse:
+		return results.Fail
 	}
-}
-
-// gate marks a change that is, or may be, worse by more than threshold, if there is one.
-func (c *Change) gate(threshold *float64) {
-	if threshold != nil && c.apparentOutcome() == Worse && c.factor() > 1+*threshold {
-		c.Regression = c.Outcome == Worse
-		c.PossibleRegression = c.Outcome == Inconclusive && (c.base.metricGated || c.changed.metricGated)
-	}
-}
-
-// factor returns the larger median over the smaller one.
-func (c *Change) factor() float64 {
-	low, high := min(c.Base.Median, c.New.Median), max(c.Base.Median, c.New.Median)
-	if low <= 0 {
-		return math.Inf(1)
-	}
-	return high / low
-}
-
-// byImportance orders changes: regressions, possible regressions, then by outcome, and the
-// largest first within each.
-func byImportance(a, b Change) int {
-	rank := func(c Change) int {
-		switch {
-		case c.Regression:
-			return 0
-		case c.PossibleRegression:
-			return 1
-		}
-		return 2 + slices.Index([]Outcome{Worse, Better, Changed, Inconclusive, Unchanged}, c.Outcome)
-	}
-	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.factor(), a.factor()))
+	return results.Inconclusive
 }

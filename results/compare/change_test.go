@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -49,35 +48,33 @@ func TestRegressionGate(t *testing.T) {
 	ioError := func(run *results.Run) {
 		run.Incidents = []results.Incident{{Kind: results.VolumeError, Step: "fsync", At: run.Started, Detail: "EIO"}}
 	}
-	base := side(1, 5, 10)
+	base, noisy := side(1, 3, 10), sources(newRun(t, "noisy", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))))
+	drifting := func(ms float64) []Source { return slices.Concat(side(1, 3, .7*ms), side(1, 3, ms), side(1, 3, 1.4*ms)) }
 	for _, test := range []struct {
 		name          string
 		base, changed []Source
 		outcome       Outcome // of fsync.p50
 		status        results.Status
 	}{
-		{"equal", base, side(1, 5, 10), Unchanged, results.Pass},
-		{"faster", base, side(1, 5, 5), Better, results.Pass},
-		{"twice as slow", base, side(1, 5, 20), Worse, results.Fail},
-		{"slower in some rounds", base, sources(newRun(t, "x", append(latencies(3, 10), latencies(2, 20)...))), Unchanged, results.Pass},
-		{"below the threshold", side(2, 5, 10), side(2, 5, 11), Worse, results.Pass},
-		{"within the noise of single runs", base, side(1, 5, 15), Inconclusive, results.Inconclusive},
-		{"same ratio with two runs per side", side(2, 3, 10), side(2, 3, 15), Worse, results.Fail},
-		{"too few rounds", base, side(1, 4, 20), Inconclusive, results.Inconclusive},
-		{"few rounds against many", side(1, 3, 10), side(1, 10, 20), Worse, results.Fail},
-		{"few rounds that overlap", base, side(1, 2, 10), Unchanged, results.Pass},
-		{"few rounds far apart", base, side(1, 2, 50), Worse, results.Fail},
-		{"one round equally far apart", base, side(1, 1, 50), Inconclusive, results.Inconclusive},
-		{"CPU contention in the new run", base, side(1, 5, 30, withSteal(.3)), Inconclusive, results.Inconclusive},
-		{"slower than contention explains", base, side(1, 5, 400, withSteal(.3)), Worse, results.Fail},
-		{"CPU contention in both runs", side(1, 5, 10, withSteal(.3)), side(1, 5, 30, withSteal(.3)), Worse, results.Fail},
-		{"timeouts count as slow", base, side(1, 5, 10, timedOut), Worse, results.Fail},
-		{"a step is missing", side(1, 5, 10, addExtraStep), side(1, 5, 10), Unchanged, results.Inconclusive},
-		{"an I/O error", base, side(1, 5, 10, ioError), Unchanged, results.Inconclusive},
+		{"equal", base, side(1, 3, 10), WithinNoise, results.Pass},
+		{"faster", base, side(1, 3, 5), Better, results.Pass},
+		{"twice as slow", base, side(1, 3, 20), Worse, results.Fail},
+		{"just above the threshold", base, side(1, 3, 12.2), Worse, results.Fail},
+		{"just below the threshold", base, side(1, 3, 11.8), Worse, results.Pass},
+		{"a small change between single runs", base, side(1, 3, 10.8), WithinNoise, results.Pass},
+		{"a small change between three runs per side", side(3, 3, 10), side(3, 3, 10.8), Worse, results.Pass},
+		{"one slow round", base, sources(newRun(t, "x", append(latencies(2, 10), latencies(1, 40)...))), WithinNoise, results.Pass},
+		{"above the threshold in noisy rounds", base, noisy, WithinNoise, results.Inconclusive},
+		{"above the threshold in noisy runs", drifting(10), drifting(14), WithinNoise, results.Inconclusive},
+		{"one round", base, side(1, 1, 50), WithinNoise, results.Inconclusive},
+		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), CPULimited, results.Inconclusive},
+		{"CPU contention in both runs", side(1, 3, 10, withSteal(.3)), side(1, 3, 30, withSteal(.3)), Worse, results.Fail},
+		{"timeouts count as slow", base, side(1, 3, 10, timedOut), Worse, results.Fail},
+		{"a step is missing", side(1, 3, 10, addExtraStep), side(1, 3, 10), WithinNoise, results.Inconclusive},
+		{"an I/O error", base, side(1, 3, 10, ioError), WithinNoise, results.Fail},
 	} {
 		c := compareWithGate(t, test.base, test.changed)
-		got := c.ChangesWhere(func(x Change) bool { return x.ID == "fsync.p50" })[0]
-		if got.Outcome != test.outcome || *c.Status != test.status {
+		if got := c.Changes[0]; got.Outcome != test.outcome || *c.Status != test.status {
 			t.Errorf("%s: got %s and %s, want %s and %s", test.name, got.Outcome, c.Status, test.outcome, test.status)
 		}
 	}
@@ -92,7 +89,7 @@ func TestReferenceAmongMany(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Candidates[0].Name != "b" || *c.Status != results.Fail || c.Changes[0].Candidate != "c" {
+	if c.Candidates[0].Name != "b" || *c.Status != results.Fail || c.ChangesWith(results.Fail)[0].Candidate != "c" {
 		t.Errorf("got %+v, want a regression of c", c)
 	}
 	c, err = New([]Group{group("a", 5), group("b", 10), {Name: "none"}}, o)
@@ -104,77 +101,65 @@ func TestReferenceAmongMany(t *testing.T) {
 	}
 }
 
-func TestDirection(t *testing.T) {
+// rateRun returns a run with a round of write IOPS for each value.
+func rateRun(t *testing.T, id string, atLeast bool, values ...float64) []Source {
+	run := runtest.New(t, runtest.Values(values...))
+	m := &run.Steps[0].Measurements[0]
+	run.ID, m.ID, m.Unit = id, measure.WriteIOPS, measure.PerSecond
+	for i := range m.Rounds {
+		m.Rounds[i].AtLeast = atLeast
+	}
+	return sources(run)
+}
+
+// The threshold of a rate is a fraction of the base, and a rate that the CPUs limited is a lower bound.
+func TestGateOnRates(t *testing.T) {
 	for _, test := range []struct {
-		unit       measure.Unit
-		thresholds []string
-		want       Outcome // of a larger value
+		iops                    float64
+		baseAtLeast, newAtLeast bool
+		want                    results.Status
 	}{
-		{measure.Seconds, nil, Worse},
-		{measure.BytesPerSecond, nil, Better},
-		{measure.Count, nil, Changed},
-		{measure.Count, []string{"disk_write < 30"}, Worse},
-		{measure.Bytes, []string{"disk_write > 3B"}, Better},
+		{2000, false, false, results.Pass},
+		{810, false, false, results.Pass},
+		{790, false, false, results.Fail},
+		{600, true, false, results.Fail},
+		{600, false, true, results.Inconclusive},
+		{600, true, true, results.Pass},
 	} {
-		side := func(id string, values ...float64) []Source {
-			run := runtest.New(t, runtest.Values(values...), test.thresholds...)
-			run.ID, run.Steps[0].Measurements[0].Unit = id, test.unit
-			return sources(run)
-		}
-		if got := compareWithGate(t, side("a", 1, 2, 3, 4, 5), side("b", 11, 12, 13, 14, 15)).Changes[0].Outcome; got != test.want {
-			t.Errorf("%s %q: got %s, want %s", test.unit, test.thresholds, got, test.want)
+		c := compareWithGate(t, rateRun(t, "a", test.baseAtLeast, 990, 1000, 1010), rateRun(t, "b", test.newAtLeast, test.iops-9, test.iops, test.iops+9))
+		if *c.Status != test.want {
+			t.Errorf("%+v: got %s", test, c.Status)
 		}
 	}
 }
 
-// Measurements match by their labels, and the harness's own delays are not compared.
-func TestMatching(t *testing.T) {
-	with := func(label string) func(*results.Run) {
-		return func(run *results.Run) {
-			m := run.Steps[0].Measurements[0]
-			own, delay := m, m
-			own.Labels, delay.Metric, delay.Kind = map[string]string{"kind": label}, "delay", measure.Harness
-			run.Steps[0].Measurements = []measure.Measurement{m, own, delay}
-		}
+// A change just beyond the printed smallest one is detected, and one just short of it is not.
+func TestDetectable(t *testing.T) {
+	change := func(factor float64) Change {
+		return compareWithGate(t, rateRun(t, "a", false, 900, 1000, 1100), rateRun(t, "b", false, 900*factor, 1000*factor, 1100*factor)).Changes[0]
 	}
-	c := compareWithGate(t, sources(newRun(t, "a", latencies(1, 1), with("x"))), sources(newRun(t, "b", latencies(1, 1), with("y"))))
-	if len(c.Changes) != 2 {
-		t.Errorf("got %+v, want p50 and p99 of the unlabeled measurement", c.Changes)
+	// The logarithms have a deviation of 0.1004, so the margin is 2.776 × 0.1004 × √(2/3) = 0.2276.
+	detectable := *change(1).Detectable
+	if want := 1 - math.Exp(-0.2276); math.Abs(detectable-want) > 0.001 {
+		t.Fatalf("detectable change = %.4f, want %.4f", detectable, want)
 	}
-}
-
-func TestAdjustPValues(t *testing.T) {
-	changes := []Change{{P: new(.01)}, {P: new(.04)}, {P: new(.03)}, {P: new(.005)}, {P: new(.9)}, {}}
-	adjustPValues(changes)
-	for i, want := range []float64{.025, .05, .05, .025, .9} { // p × tests ÷ rank, capped by the next higher
-		if got := *changes[i].AdjustedP; math.Abs(got-want) > 1e-9 {
-			t.Errorf("p = %v is adjusted to %v, want %v", *changes[i].P, got, want)
-		}
+	if below, above := change(1.01-detectable), change(0.99-detectable); below.Outcome != WithinNoise || above.Outcome != Worse {
+		t.Errorf("outcomes around the detectable change: %s and %s", below.Outcome, above.Outcome)
 	}
 }
 
-// With both sides drawn from one distribution, at most 1 in 20 comparisons may find a change.
-func TestFalseAlarms(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	draw := func(id string) []Source {
-		run := newRun(t, id, nil)
-		for i := range 40 {
-			values := make([]float64, MinRounds)
-			for k := range values {
-				values[k] = 1 + random.ExpFloat64()
-			}
-			run.Steps[0].Measurements = append(run.Steps[0].Measurements, measure.Measurement{Metric: fmt.Sprint("m", i), ID: fmt.Sprint("m", i), Unit: measure.Seconds, Rounds: runtest.Values(values...)})
+func TestComparedMetrics(t *testing.T) {
+	for file, want := range map[string][]string{
+		"check":   {"fsync.p50", "write_iops", "write_throughput"},
+		"cluster": {"publish_ack.p50", "file_write.p50 (nats-0)", "file_write.p50 (nats-1)", "file_write.p50 (nats-2)"},
+	} {
+		side := sources(runtest.Read(t, "../../docs/samples/"+file+".json.zst"))
+		var got []string
+		for _, c := range changesBetween("new", side, side) {
+			got = append(got, c.Name)
 		}
-		return sources(run)
-	}
-	const comparisons = 200
-	alarms := 0
-	for range comparisons {
-		if slices.ContainsFunc(compareWithGate(t, draw("a"), draw("b")).Changes, func(x Change) bool { return x.Outcome != Unchanged }) {
-			alarms++
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: compared %q, want %q", file, got, want)
 		}
-	}
-	if alarms > comparisons/20 {
-		t.Errorf("%d of %d comparisons found a change", alarms, comparisons)
 	}
 }

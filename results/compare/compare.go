@@ -1,5 +1,5 @@
 // Package compare compares groups of runs. Each group is a candidate with a verdict and key
-// metrics. The candidates are ranked, or tested for significant changes against one of them.
+// metrics. The candidates are ranked, or tested for changes against one of them.
 package compare
 
 import (
@@ -13,7 +13,7 @@ import (
 )
 
 // schemaVersion is the version of a comparison's JSON encoding.
-const schemaVersion = 3
+const schemaVersion = 4
 
 // Comparison is the result of comparing any number of candidates.
 type Comparison struct {
@@ -33,7 +33,7 @@ type Comparison struct {
 	// MixedWorkloads reports that the candidates ran different workloads, so that their verdicts
 	// and headrooms are not comparable.
 	MixedWorkloads bool `json:"mixed_workloads,omitempty"`
-	// Changes has regressions first, and the largest change of each outcome first.
+	// Changes has the compared metrics of each candidate.
 	Changes      []Change      `json:"changes,omitempty"`
 	Interference *Interference `json:"interference,omitempty"`
 	Differences  []Difference  `json:"differences,omitempty"`
@@ -88,7 +88,7 @@ type Options struct {
 	Tool results.Tool
 	// Reference names the group that all others are tested against.
 	Reference string
-	// Threshold enables the regression gate: a metric that is significantly worse than in the
+	// Threshold enables the regression gate: a metric that is worse than in the
 	// reference by more than this fraction (0.2 is 20%) is a regression.
 	Threshold *float64
 	// Interference tests each group's Concurrent runs against its Runs. It excludes Reference.
@@ -147,7 +147,7 @@ func checkDistinct(groups []Group) error {
 }
 
 // ErrNothingInCommon is returned for runs that have no metric in common.
-var ErrNothingInCommon = errors.New("nothing to compare: the runs have no metric in common")
+var ErrNothingInCommon = errors.New("nothing to compare: the runs share none of the compared metrics, such as fsync.p50; for others use storebench report -o benchfmt with benchstat")
 
 // testAgainstReference moves the reference to the front, tests every other candidate against
 // it, and applies the regression gate.
@@ -163,34 +163,28 @@ func (c *Comparison) testAgainstReference() error {
 	reference := c.Candidates[i]
 	c.Candidates = slices.Insert(slices.Delete(c.Candidates, i, i+1), 0, reference)
 
-	mayPass := true
+	status := results.Pass
 	for _, candidate := range c.Candidates[1:] {
 		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs)...)
 		if len(candidate.Runs) > 0 {
 			candidate.UnmatchedSteps = unmatchedSteps(runsOf(reference.Runs), runsOf(candidate.Runs))
 		}
-		// An I/O error or a hang fails the verdict without having to show in any metric.
-		newFailure := candidate.Fails() && !reference.Fails()
-		complete := len(candidate.Runs) > 0 && len(candidate.UnmatchedSteps) == 0
-		mayPass = mayPass && complete && !newFailure
+		switch {
+		case candidate.Fails() && !reference.Fails(): // an I/O error or a hang need not show in any metric
+			status = results.Fail
+		case len(candidate.Runs) == 0 || len(candidate.UnmatchedSteps) > 0:
+			status = max(status, results.Inconclusive)
+		}
 	}
-	if len(c.Changes) == 0 {
+	if len(c.Changes) == 0 && (status != results.Fail || c.Threshold == nil) {
 		return ErrNothingInCommon
 	}
-	adjustPValues(c.Changes)
-	for i := range c.Changes {
-		c.Changes[i].discountNoise()
-		c.Changes[i].gate(c.Threshold)
-	}
-	slices.SortStableFunc(c.Changes, byImportance)
-	switch {
-	case c.Threshold == nil:
-	case c.Changes[0].Regression:
-		c.Status = new(results.Fail)
-	case c.Changes[0].PossibleRegression || !mayPass:
-		c.Status = new(results.Inconclusive)
-	default:
-		c.Status = new(results.Pass)
+	if c.Threshold != nil {
+		for i, change := range c.Changes {
+			c.Changes[i].Status = new(change.gate(*c.Threshold))
+			status = max(status, *c.Changes[i].Status)
+		}
+		c.Status = &status
 	}
 	return nil
 }
@@ -212,7 +206,7 @@ func unmatchedSteps(a, b []*results.Run) (titles []string) {
 	return slices.Compact(titles)
 }
 
-// ChangesWhere returns the changes for which keep is true.
-func (c *Comparison) ChangesWhere(keep func(Change) bool) []Change {
-	return slices.DeleteFunc(slices.Clone(c.Changes), func(x Change) bool { return !keep(x) })
+// ChangesWith returns the changes to which the regression gate gave a status.
+func (c *Comparison) ChangesWith(status results.Status) []Change {
+	return slices.DeleteFunc(slices.Clone(c.Changes), func(x Change) bool { return x.Status == nil || *x.Status != status })
 }

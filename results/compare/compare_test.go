@@ -229,7 +229,7 @@ func TestBaseline(t *testing.T) {
 	}{
 		{"as fast", newRun(t, "b", latencies(5, 10)), results.Pass},
 		{"slower", newRun(t, "b", latencies(15, 20)), results.Fail},
-		{"slower in too few rounds", newRun(t, "b", latencies(2, 20)), results.Inconclusive},
+		{"slower in a single round", newRun(t, "b", latencies(1, 20)), results.Inconclusive},
 		{"a step without a baseline", newRun(t, "b", latencies(5, 10), addExtraStep), results.Inconclusive},
 		{"no data", newRun(t, "b", nil), results.Inconclusive},
 	} {

@@ -48,7 +48,8 @@ var settings = []setting{
 	{"test cluster peer storage", false, peerFileSystem},
 	{"storebench", false, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", true, func(r *results.Run) any { return r.Profile.Name }},
-	{"profile version", true, profileVersion},
+	{"profile version", true, func(r *results.Run) any { return fmt.Sprintf("%d/%.8s", r.Profile.Version, r.Profile.Hash) }},
+	{"use of --set, --threshold or workload flags", true, func(r *results.Run) any { return r.Profile.Changed }},
 	{"--rate", true, func(r *results.Run) any { return r.Profile.Workload.Rate }},
 	{"--size", true, func(r *results.Run) any { return r.Profile.Workload.MessageSize }},
 	{"--streams", true, func(r *results.Run) any { return r.Profile.Workload.Streams }},
@@ -63,16 +64,6 @@ var settings = []setting{
 	{"--io-semaphore", true, func(r *results.Run) any { return strings.Trim(fmt.Sprint(r.Semaphore.Evaluated), "[]") }},
 	{"--duration", false, func(r *results.Run) any { return fmt.Sprintf("%gs", r.MaxDuration) }},
 	{"--skip", true, func(r *results.Run) any { return strings.Join(r.Skipped, ",") }},
-}
-
-// profileVersion identifies the content of a run's profile.
-func profileVersion(run *results.Run) any {
-	p := run.Profile
-	version := fmt.Sprintf("%d/%.8s", p.Version, p.Hash)
-	if p.Changed {
-		version += " modified"
-	}
-	return version
 }
 
 // cgroupLimits formats the CPU, memory and I/O limits of a run's cgroup.

@@ -3,13 +3,9 @@ package compare
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"storebench/results"
-	"storebench/results/measure"
-
-	moremath "github.com/aclements/go-moremath/stats"
 )
 
 // Interference reports whether the candidates slow each other down, as volumes on a shared backend do.
@@ -26,35 +22,23 @@ type Interference struct {
 // machine cause smaller ones through CPU caches and memory.
 const minSlowdown = 1.2
 
-// testInterference tests each candidate's concurrent runs against its runs alone, on the
-// statistics that have a threshold. CPU contention on either side makes a change inconclusive.
+// sharedSlowdown is the slowdown of two volumes that take turns on one device.
+const sharedSlowdown = 2
+
+// testInterference compares each candidate's concurrent runs with its runs alone.
 func (c *Comparison) testInterference() error {
 	if err := checkOverlap(c.Candidates); err != nil {
 		return err
 	}
-	for _, candidate := range c.Candidates {
-		for _, change := range changesBetween(candidate.Name, candidate.Runs, candidate.Concurrent) {
-			if min(change.Base.Rounds, change.New.Rounds) < MinRounds {
-				change.markTooFewRounds()
-			} else if max(change.Base.CPUContention, change.New.CPUContention) >= measure.CPUContentionHigh {
-				change.P, change.Outcome, change.Reason = nil, Inconclusive, "CPU contention"
-			}
-			if change.base.statGated {
-				c.Changes = append(c.Changes, change)
-			}
-		}
-	}
-	adjustPValues(c.Changes)
-	slices.SortStableFunc(c.Changes, byImportance)
-
 	result := &Interference{}
 	for _, candidate := range c.Candidates {
-		changes := c.ChangesWhere(func(x Change) bool { return x.Candidate == candidate.Name })
+		changes := changesBetween(candidate.Name, candidate.Runs, candidate.Concurrent)
+		c.Changes = append(c.Changes, changes...)
 		switch {
 		case len(candidate.Concurrent) == 0:
-		case slices.ContainsFunc(changes, func(x Change) bool { return x.Outcome == Worse && x.factor() >= minSlowdown }):
+		case slices.ContainsFunc(changes, func(x Change) bool { return x.Outcome == Worse && x.slowdown() >= minSlowdown }):
 			result.Slower = append(result.Slower, candidate.Name)
-		case !slices.ContainsFunc(changes, rulesOutDoubling):
+		case !slices.ContainsFunc(changes, rulesOutSharing):
 			result.Inconclusive = append(result.Inconclusive, candidate.Name)
 		}
 	}
@@ -102,22 +86,7 @@ func checkOverlap(candidates []*Candidate) error {
 	return errors.Join(errs...)
 }
 
-// rulesOutDoubling reports whether the 95% confidence interval of a change's ratio lies between
-// 1/2 and 2. Two volumes that take turns on one device change by that much. The interval is the
-// one that belongs to the Mann–Whitney test (Hollander, Wolfe and Chicken, Nonparametric
-// Statistical Methods, 2014, section 4.3).
-func rulesOutDoubling(c Change) bool {
-	if c.P == nil || min(slices.Min(c.base.values), slices.Min(c.changed.values)) <= 0 {
-		return false
-	}
-	var ratios []float64
-	for _, x := range c.base.values {
-		for _, y := range c.changed.values {
-			ratios = append(ratios, y/x)
-		}
-	}
-	slices.Sort(ratios)
-	n, m := float64(c.Base.Rounds), float64(c.New.Rounds)
-	rank := int(n*m/2 - moremath.StdNormal.InvCDF(.975)*math.Sqrt(n*m*(n+m+1)/12))
-	return rank >= 1 && ratios[rank-1] > .5 && ratios[len(ratios)-rank] < 2
+// rulesOutSharing reports whether a change is below sharedSlowdown even with its noise added.
+func rulesOutSharing(c Change) bool {
+	return c.noise > 0 && c.slowdown()*c.noise < sharedSlowdown && c.Outcome != CPULimited
 }

@@ -44,7 +44,7 @@ func TestInterference(t *testing.T) {
 		{"separate backends", timedRuns(t, 0, usual, usual), Interference{Shared: new(false)}},
 		{"slightly slower", timedRuns(t, 0, latencies(6, 11), latencies(6, 11)), Interference{Shared: new(false)}},
 		{"one is slower", timedRuns(t, 0, usual, slow), Interference{Slower: both[1:]}},
-		{"too few rounds", timedRuns(t, 0, slow[:4], usual[:4]), Interference{Inconclusive: both}},
+		{"one round", timedRuns(t, 0, slow[:1], usual[:1]), Interference{Inconclusive: both}},
 		{"noisy rounds", timedRuns(t, 0, noisy, usual), Interference{Inconclusive: both[:1]}},
 		{"CPU contention", timedRuns(t, 0, slow, slow, stolen), Interference{Inconclusive: both}},
 	} {

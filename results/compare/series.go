@@ -1,106 +1,103 @@
 package compare
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
-
-	"golang.org/x/perf/benchmath"
 
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// series is one statistic of a measurement across the runs of a candidate, with one sample per round.
+var (
+	median = profiles.Stat{Name: profiles.StatQuantile, Quantile: .5}
+	value  = profiles.Stat{Name: profiles.StatValue}
+)
+
+// metric is a statistic that is compared between runs.
+type metric struct {
+	id   string
+	stat profiles.Stat
+}
+
+// The compared metrics are medians and rates that are measured in several rounds. Tail latencies and maxima
+// are not among them, because they vary severalfold between runs on one volume. Headroom is not either: it
+// follows from these rates, or from such a maximum.
+var (
+	volumeMetrics  = []metric{{measure.Fsync, median}, {measure.WriteIOPS, value}, {measure.WriteThroughput, value}}
+	clusterMetrics = []metric{{measure.PublishAck, median}, {measure.FileWrite, median}}
+)
+
+// series is one metric across the runs of a candidate.
 type series struct {
-	key    string // equal for the same series of different candidates
-	id     string // stable ID, such as fsync.p99
-	step   string // title
-	labels map[string]string
-	stat   profiles.Stat
-	unit   measure.Unit
-	// direction is 1 if more is better, -1 if less is, and 0 if neither.
-	direction int
-	// A threshold that counts for the verdict applies to the metric, or to this very statistic of it.
-	metricGated, statGated bool
-
-	values []float64
+	key  string // equal for the same series of different candidates
+	id   string // stable ID, such as fsync.p50
+	step string // the title of its step, or the name of its server
+	unit measure.Unit
+	// runs has the value of each round of each run.
+	runs   [][]float64
 	rounds []measure.Round
-	runs   int
 }
 
-func (s *series) sample() *benchmath.Sample {
-	return benchmath.NewSample(s.values, &benchmath.DefaultThresholds)
+// minRuns is the number of runs from which their medians are the samples rather than their rounds.
+const minRuns = 3
+
+// samples returns the values whose spread is the noise of the series. Rounds are close in time, so
+// they are used only if there are too few runs.
+func (s *series) samples() (all []float64) {
+	if len(s.runs) < minRuns {
+		return slices.Concat(s.runs...)
+	}
+	for _, rounds := range s.runs {
+		all = append(all, measure.Median(rounds))
+	}
+	return all
 }
 
-// summary returns the round count, median and mean CPU contention of the series.
+// logSamples returns the natural logarithms of the samples, in which a difference is a ratio.
+func (s *series) logSamples() (logs []float64) {
+	for _, x := range s.samples() {
+		logs = append(logs, math.Log(x))
+	}
+	return logs
+}
+
+// summary returns the series as one side of a change.
 func (s *series) summary() Sample {
-	sorted, n := slices.Sorted(slices.Values(s.values)), len(s.values)
-	return Sample{Rounds: n, Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, CPUContention: measure.MeanCPULost(s.rounds)}
+	return Sample{
+		Runs: len(s.runs), Rounds: len(s.rounds), Median: measure.Median(s.samples()), CPUContention: measure.MeanCPULost(s.rounds),
+		AtLeast: slices.ContainsFunc(s.rounds, func(r measure.Round) bool { return r.AtLeast }),
+	}
 }
 
 // seriesOf returns the series of some runs.
 func seriesOf(sources []Source) (all []*series) {
 	byKey := map[string]*series{}
 	for _, run := range runsOf(sources) {
+		metrics := volumeMetrics
+		if run.Cluster != nil {
+			metrics = clusterMetrics
+		}
 		for step, m := range run.Measurements() {
-			thresholds := slices.DeleteFunc(slices.Clone(run.Profile.Thresholds), func(t profiles.Threshold) bool { return t.Metric != m.ID })
-			for _, stat := range statsOf(m, thresholds) {
-				values := results.FiniteStats(stat, m.Rounds)
-				if len(values) == 0 {
-					continue
-				}
-				key := strings.Join([]string{step.Name, step.Probe, m.Metric, stat.String(), labelText(step.LabelsOf(m))}, "\x00")
-				s := byKey[key]
-				if s == nil {
-					s = newSeries(step, m, stat, thresholds)
-					s.key, byKey[key], all = key, s, append(all, s)
-				}
-				s.values, s.rounds, s.runs = append(s.values, values...), append(s.rounds, m.Rounds...), s.runs+1
+			i := slices.IndexFunc(metrics, func(x metric) bool { return x.id == m.ID })
+			if i < 0 {
+				continue
 			}
+			stat := metrics[i].stat
+			values := results.FiniteStats(stat, m.Rounds)
+			if len(values) == 0 {
+				continue
+			}
+			key := strings.Join([]string{step.Name, m.ID, labelText(step.LabelsOf(m))}, "\x00")
+			s := byKey[key]
+			if s == nil {
+				s = &series{key: key, id: profiles.StatID(m.ID, stat), step: cmp.Or(labelValues(m.Labels, []string{"server"}), step.Title()), unit: m.Unit}
+				byKey[key], all = s, append(all, s)
+			}
+			s.runs, s.rounds = append(s.runs, values), append(s.rounds, m.Rounds...)
 		}
 	}
 	return all
-}
-
-// statsOf returns the statistics of m that are compared: the median and p99 of a distribution,
-// and any other that has a threshold.
-func statsOf(m measure.Measurement, thresholds []profiles.Threshold) []profiles.Stat {
-	// Harness delays and demand are not the volume's, parts are covered by their whole, and the canary has no planned rounds.
-	switch m.Kind {
-	case measure.Harness, measure.Part, measure.Canary, measure.Demand:
-		return nil
-	}
-	if len(m.Rounds) == 0 {
-		return nil
-	}
-	if measure.IsScalar(m.Rounds) {
-		return []profiles.Stat{{Name: profiles.StatValue}}
-	}
-	stats := []profiles.Stat{{Name: profiles.StatQuantile, Quantile: .5}, {Name: profiles.StatQuantile, Quantile: .99}}
-	for _, t := range thresholds {
-		if !slices.Contains(stats, t.Stat) {
-			stats = append(stats, t.Stat)
-		}
-	}
-	return stats
-}
-
-// directionByUnit applies to a statistic without a threshold. A plain count has no direction.
-var directionByUnit = map[measure.Unit]int{measure.Seconds: -1, measure.Bytes: -1, measure.PerSecond: 1, measure.BytesPerSecond: 1}
-
-// newSeries returns an empty series. thresholds are those that apply to m.
-func newSeries(step results.Step, m measure.Measurement, stat profiles.Stat, thresholds []profiles.Threshold) *series {
-	s := &series{
-		id: profiles.StatID(m.ID, stat), step: step.Title(), labels: m.Labels,
-		stat: stat, unit: stat.Unit(m.Unit), metricGated: !step.Informative && len(thresholds) > 0,
-	}
-	s.direction = directionByUnit[s.unit]
-	if i := slices.IndexFunc(thresholds, func(t profiles.Threshold) bool { return t.Stat == stat }); i >= 0 {
-		s.statGated, s.direction = s.metricGated, -1
-		if thresholds[i].Op.HigherIsBetter() {
-			s.direction = 1
-		}
-	}
-	return s
 }

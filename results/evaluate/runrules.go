@@ -68,7 +68,7 @@ func spaceFindings(run *results.Run) []results.Finding {
 }
 
 // baselineFix is the advice for a confirmed or possible regression.
-const baselineFix = "see all metrics with storebench compare BASELINE RUN; if the change is expected, use this run as the new baseline"
+const baselineFix = "rerun to see whether the change repeats; if it is expected, use this run as the new baseline"
 
 // incidentFindings has the finding for each kind of incident.
 var incidentFindings = map[results.IncidentKind]results.Finding{

@@ -66,16 +66,17 @@ func (d beta) quantile(p float64) float64 {
 	return moremath.NormalDist{Mu: mean, Sigma: math.Sqrt(mean * (1 - mean) / (d.a + d.b + 1))}.InvCDF(p)
 }
 
-// MeanInterval returns Student's t interval for the mean of per-round values. It is unbounded for
-// fewer than two.
-func MeanInterval(values []float64, level Confidence) Interval {
-	deviation, err := stats.StandardDeviationSample(values)
-	if err != nil || len(values) < 2 {
-		return unbounded
+// DifferenceMargin returns the half-width of the 95% interval for the difference between the means of a and b,
+// from Student's two-sample t-test with pooled variance. It is infinite unless each has two values.
+func DifferenceMargin(a, b []float64) float64 {
+	if min(len(a), len(b)) < 2 {
+		return math.Inf(1)
 	}
-	mean, n := Mean(values), float64(len(values))
-	half := studentT(n-1, level) * deviation / math.Sqrt(n)
-	return Interval{mean - half, mean + half}
+	varianceA, _ := stats.SampleVariance(a) // fails only without values
+	varianceB, _ := stats.SampleVariance(b)
+	n, m := float64(len(a)), float64(len(b))
+	pooled := ((n-1)*varianceA + (m-1)*varianceB) / (n + m - 2)
+	return studentT(n+m-2, Final) * math.Sqrt(pooled*(1/n+1/m))
 }
 
 // PredictionInterval returns the normal prediction interval for one more value (Hahn and Meeker,

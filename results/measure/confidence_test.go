@@ -40,15 +40,12 @@ func TestFractionAbove(t *testing.T) {
 	}
 }
 
-func TestMeanInterval(t *testing.T) {
-	got := MeanInterval([]float64{1, 2, 3}, Final)
-	want := 4.30265 / math.Sqrt(3) // t of 2 degrees of freedom, deviation 1
-	if math.Abs(got.Low-2+want) > 1e-4 || math.Abs(got.High-2-want) > 1e-4 {
-		t.Errorf("got %v, want 2 ± %v", got, want)
+func TestDifferenceMargin(t *testing.T) {
+	want := 2.77645 * math.Sqrt(2.5*2/3) // t of 4 degrees of freedom, variances 1 and 4
+	if got := DifferenceMargin([]float64{1, 2, 3}, []float64{10, 12, 14}); math.Abs(got-want) > 1e-4 {
+		t.Errorf("got %v, want %v", got, want)
 	}
-	for _, values := range [][]float64{nil, {1}} {
-		if got := MeanInterval(values, Final); !math.IsInf(got.Low, -1) || !math.IsInf(got.High, 1) {
-			t.Errorf("mean of %v is in %v, want unbounded", values, got)
-		}
+	if got := DifferenceMargin([]float64{1}, []float64{1, 2, 3}); !math.IsInf(got, 1) {
+		t.Errorf("margin with a single value = %v, want infinity", got)
 	}
 }

@@ -205,6 +205,8 @@ type CPU struct {
 	Busy  float64 `json:"busy_ratio"`  // share of all CPUs not idle, iowait counted as idle
 	Steal float64 `json:"steal_ratio"` // share taken by the hypervisor
 	Own   float64 `json:"own_ratio"`   // share used by this process
+	// Used is Own as a number of CPUs.
+	Used float64 `json:"used_cpus,omitempty"`
 	// Volume is the share used to serve the volume: by a FUSE server, or by the kernel threads of a
 	// loop device, dm-crypt or software RAID. It is 0 if they are not visible.
 	Volume float64 `json:"volume_ratio,omitempty"`

@@ -184,6 +184,7 @@ func cpuBetween(a, b *cpuCounters, elapsed float64) *CPU {
 		Busy:      ratio(total-(b.idle-a.idle), total),
 		Steal:     ratio(b.steal-a.steal, total),
 		Own:       ratio(b.own-a.own, elapsed*float64(b.processors)),
+		Used:      max(0, b.own-a.own) / max(elapsed, 1e-9),
 		Volume:    ratio(b.served-a.served, elapsed*float64(b.processors)),
 		Throttled: ratio(b.throttled-a.throttled, elapsed),
 	}

@@ -91,7 +91,7 @@ func TestContextFromKernelCounters(t *testing.T) {
 	}
 	wantCPU := &CPU{Busy: 200.0 / 300, Steal: 50.0 / 300, Throttled: 0.25}
 	cpu := cpuBetween(start.cpu, end.cpu, 1)
-	if diff := cmp.Diff(wantCPU, cpu, near, cmpopts.IgnoreFields(CPU{}, "Own")); diff != "" {
+	if diff := cmp.Diff(wantCPU, cpu, near, cmpopts.IgnoreFields(CPU{}, "Own", "Used")); diff != "" {
 		t.Error(diff)
 	}
 	if end.cpu.processors != 2 {

@@ -16,8 +16,9 @@ import (
 
 func benchTitle(m results.Matrix) string { return cmp.Or(results.OperationTitle(m.ID), m.Probe) }
 
-// benchPage lays out a benchmark: a table per operation, then the conclusions.
-func benchPage(r Report, figures *chartSet) page.Page {
+// benchPage lays out a benchmark: a table per operation, and the conclusions. These come first, except
+// on a terminal, where they stay next to the prompt.
+func benchPage(r Report, figures *chartSet, terminal bool) page.Page {
 	run := r.Run
 	p := page.Page{Command: run.Volume.Path}
 	if figures != nil {
@@ -30,7 +31,7 @@ func benchPage(r Report, figures *chartSet) page.Page {
 		p.Lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Plural(len(run.Steps), "cell"), measure.Plural(s.Rounds, "round"), s.Duration, run.Ended.Sub(run.Started).Seconds()))
 	}
 	p.Lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
-	var conclusions []string
+	p.Lines.Add("", "CPUs = CPUs used, with * if they were the limit")
 	for _, m := range r.Matrices {
 		part := benchTable(run, m)
 		part.Figure = figures.add(benchCharts(m)...)
@@ -40,7 +41,6 @@ func benchPage(r Report, figures *chartSet) page.Page {
 		if r.Detail != Brief {
 			p.Parts = append(p.Parts, part)
 		}
-		conclusions = append(conclusions, benchConclusions(m)...)
 	}
 	if r.Detail != Brief {
 		p.Parts = append(p.Parts, benchCompositionParts(run)...)
@@ -48,7 +48,12 @@ func benchPage(r Report, figures *chartSet) page.Page {
 	if r.Detail == Full {
 		p.Parts = append(p.Parts, roundsPart(run))
 	}
-	p.Parts = append(p.Parts, page.BulletList("Notes", benchNotes(r)...), page.BulletList("Results", append(conclusions, semaphoreConclusions(r.Matrices)...)...))
+	conclusions, notes := page.BulletList("Conclusions", benchConclusions(r.Matrices)...), page.BulletList("Notes", benchNotes(r)...)
+	if terminal {
+		p.Parts = append(p.Parts, notes, conclusions)
+	} else {
+		p.Parts = slices.Insert(p.Parts, 0, conclusions, notes)
+	}
 	return p
 }
 
@@ -58,22 +63,38 @@ func benchTable(run *results.Run, m results.Matrix) page.Part {
 	for _, axis := range m.Axes {
 		p.Columns = append(p.Columns, "#"+axisName(axis.Parameter))
 	}
-	p.Columns = append(p.Columns, "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean", "#wait")
+	rate, hasSemaphore := "#ops/s", m.Values(results.SemaphoreAxis) != nil
 	if m.Unit != measure.PerSecond {
-		p.Columns[len(p.Columns)-3] = "#throughput"
+		rate = "#throughput"
 	}
-	if m.Values(results.SemaphoreAxis) == nil {
-		p.Columns = p.Columns[:len(p.Columns)-1]
+	p.Columns = append(p.Columns, "#p50", "#p99", "#p99.9", "#max", rate, "#mean")
+	if hasSemaphore {
+		p.Columns = append(p.Columns, "#wait")
 	}
+	p.Columns = append(p.Columns, "#CPUs")
 	for _, c := range m.Cells {
 		var row []string
 		for _, axis := range m.Axes {
 			row = append(row, c.At[axis.Parameter])
 		}
-		row = append(append(row, percentileCells(c.Latency)[:4]...), cellThroughput(m, c), formatOptionalMillis(c.Mean), formatOptionalMillis(c.SemaphoreWait))
-		p.Rows = append(p.Rows, row[:len(p.Columns)])
+		row = append(append(row, percentileCells(c.Latency)[:4]...), cellThroughput(m, c), formatOptionalMillis(c.Mean))
+		if hasSemaphore {
+			row = append(row, formatOptionalMillis(c.SemaphoreWait))
+		}
+		p.Rows = append(p.Rows, append(row, cellCPUs(c)))
 	}
 	return p
+}
+
+// cellCPUs formats the CPUs that a cell used, with a star if they were its limit.
+func cellCPUs(c results.Cell) string {
+	switch {
+	case c.CPUs == nil:
+		return missing
+	case c.CPUBound:
+		return fmt.Sprintf("*%.1f", *c.CPUs)
+	}
+	return fmt.Sprintf("%.1f", *c.CPUs)
 }
 
 // axisName shortens a parameter name for a column header.
@@ -133,7 +154,7 @@ func benchHeading(run *results.Run, m results.Matrix) string {
 	switch {
 	case m.ID == measure.LastChecksum && m.Metric == "cold":
 		settings = append(settings, "cold cache")
-	case !slices.Contains([]string{"", "fdatasync", "store", "alone"}, m.Metric):
+	case !slices.Contains([]string{"", "fdatasync", "store", "alone", "write"}, m.Metric):
 		settings = append(settings, m.Metric)
 	}
 	return withDetail(benchTitle(m), strings.Join(settings, ", "))
@@ -149,89 +170,6 @@ func cellName(m results.Matrix, c results.Cell, except ...string) string {
 		}
 	}
 	return strings.Join(values, ", ")
-}
-
-func throughputWithUnit(m results.Matrix, c results.Cell) string {
-	if m.Unit == measure.PerSecond {
-		return cellThroughput(m, c) + " ops/s"
-	}
-	return cellThroughput(m, c)
-}
-
-// benchConclusions describes where an operation saturates, and its extrapolations.
-func benchConclusions(m results.Matrix) (sentences []string) {
-	for _, k := range m.Knees {
-		verb, at := "still scales at", k.Cell.At[k.Parameter]
-		switch values := m.Values(k.Parameter); {
-		case !k.Significant && k.Saturated:
-			verb = "may saturate near"
-		case !k.Significant:
-			verb = "may still scale at"
-		case slices.Index(values, at) == 0:
-			verb = "does not scale beyond"
-		case k.Saturated:
-			verb = "saturates near"
-		}
-		details := page.JoinNonEmpty(cellName(m, k.Cell, k.Parameter, results.SemaphoreAxis), throughputWithUnit(m, k.Cell))
-		if !k.Significant {
-			details = page.JoinNonEmpty(details, "not significant")
-		}
-		sentences = append(sentences, fmt.Sprintf("%s %s %s %s (%s).", benchTitle(m), verb, k.Parameter, at, details))
-	}
-	for _, p := range m.Predictions {
-		what, e := metricName(measure.Measurement{Metric: p.Metric, Labels: p.Labels})+" at "+joinLabels(p.At), p.Extrapolated
-		if e.Value == nil {
-			sentences = append(sentences, fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason))
-			continue
-		}
-		sentences = append(sentences, fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, formatOptional(e.Value, p.Unit), formatOptional(e.Low, p.Unit), formatOptional(e.High, p.Unit), p.Reason))
-	}
-	return sentences
-}
-
-// semaphoreConclusions describes whether the I/O semaphore mattered. It recommends a size only if a
-// smaller one limited an operation.
-func semaphoreConclusions(matrices []results.Matrix) (sentences []string) {
-	var neverWaited []string
-	recommended := 0
-	for _, m := range matrices {
-		e := m.Semaphore
-		if e == nil {
-			if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.SemaphoreWait != nil }) {
-				neverWaited = append(neverWaited, benchTitle(m))
-			}
-			continue
-		}
-		c := e.Queued
-		text := fmt.Sprintf("%s queued behind a semaphore of %s", benchTitle(m), c.At[results.SemaphoreAxis])
-		if name := cellName(m, c, results.SemaphoreAxis); name != "" {
-			text += " at " + name
-		}
-		text += ": " + formatOptionalMillis(c.SemaphoreWait) + " ms"
-		if c.Mean != nil {
-			text += " of its " + formatOptionalMillis(c.Mean) + " ms mean latency"
-		} else {
-			text += " on average, and timed out"
-		}
-		switch {
-		case e.Limited:
-			size, _ := strconv.Atoi(e.Larger.At[results.SemaphoreAxis])
-			recommended = max(recommended, size)
-			text += fmt.Sprintf(". With %d the mean was %s ms (%s vs. %s)", size, formatOptionalMillis(e.Larger.Mean), throughputWithUnit(m, *e.Larger), cellThroughput(m, c))
-		case e.Larger != nil:
-			text += fmt.Sprintf(", but %s was not significantly faster", e.Larger.At[results.SemaphoreAxis])
-		default:
-			text += ". No larger size was measured"
-		}
-		sentences = append(sentences, text+".")
-	}
-	if len(neverWaited) > 0 {
-		sentences = append(sentences, page.JoinNames(neverWaited)+" never waited for the I/O semaphore.")
-	}
-	if recommended > 0 {
-		sentences = append(sentences, fmt.Sprintf("The semaphore was a bottleneck: use `max_concurrent_io: %d` or more (nats-server 2.12.14, 2.14.4 and later).", recommended))
-	}
-	return sentences
 }
 
 // benchNotes lists errors, missing cells and caveats, each once.
@@ -358,7 +296,7 @@ func histograms(run *results.Run, m results.Matrix) string {
 
 // benchSummary returns the --json summary: a list of cells per operation. Times are in seconds.
 func benchSummary(r Report) any {
-	metrics, sentences := map[string][]map[string]any{}, []string{}
+	metrics := map[string][]map[string]any{}
 	for _, m := range r.Matrices {
 		id, rate := cmp.Or(m.ID, strings.ReplaceAll(m.Probe, "-", "_")), "ops_per_second"
 		if m.Unit == measure.BytesPerSecond {
@@ -366,8 +304,8 @@ func benchSummary(r Report) any {
 		}
 		for _, c := range m.Cells {
 			l := c.Latency
-			cell := map[string]any{"count": l.Count, "incomplete": l.Incomplete}
-			for name, x := range map[string]*float64{"p50": l.P50, "p99": l.P99, "p999": l.P999, "max": l.Max, "mean": c.Mean, rate: c.Throughput, "semaphore_wait": c.SemaphoreWait} {
+			cell := map[string]any{"count": l.Count, "incomplete": l.Incomplete, "cpu_bound": c.CPUBound}
+			for name, x := range map[string]*float64{"p50": l.P50, "p99": l.P99, "p999": l.P999, "max": l.Max, "mean": c.Mean, rate: c.Throughput, "semaphore_wait": c.SemaphoreWait, "cpus": c.CPUs} {
 				if cell[name] = x; x != nil {
 					cell[name] = roundForJSON(*x)
 				}
@@ -382,8 +320,13 @@ func benchSummary(r Report) any {
 			}
 			metrics[id] = append(metrics[id], cell)
 		}
-		sentences = append(sentences, benchConclusions(m)...)
 	}
-	sentences = slices.DeleteFunc(append(sentences, semaphoreConclusions(r.Matrices)...), func(s string) bool { return s == "" })
-	return map[string]any{"volume": r.Run.Volume.Path, "metrics": metrics, "results": sentences, "notes": benchNotes(r)}
+	var semaphore *results.SemaphoreOutcome
+	if m := mostAffected(r.Matrices); m != nil {
+		semaphore = &m.Semaphore.Outcome
+	}
+	return map[string]any{
+		"volume": r.Run.Volume.Path, "metrics": metrics, "io_semaphore": semaphore,
+		"conclusions": append([]string{}, benchConclusions(r.Matrices)...), "notes": benchNotes(r),
+	}
 }

@@ -10,17 +10,26 @@ import (
 // A semaphore size is recommended only where operations queued at a smaller one.
 func TestBenchRecommendation(t *testing.T) {
 	run := matrixRun(t)
-	text := func() string { return strings.Join(semaphoreConclusions(NewReport(run).Matrices), " ") }
-	if got := text(); !strings.Contains(got, "max_concurrent_io: 4096") {
-		t.Errorf("conclusions with queueing = %q, want max_concurrent_io: 4096", got)
+	if got := semaphoreConclusion(NewReport(run).Matrices); !strings.Contains(got, "max_concurrent_io: 4096") {
+		t.Errorf("conclusion with queueing = %q, want max_concurrent_io: 4096", got)
 	}
 	for _, m := range run.Measurements() {
 		for i := range m.Rounds {
 			m.Rounds[i].Context.Semaphore = &measure.SemaphoreWaits{}
 		}
 	}
-	if got := text(); strings.Contains(got, "max_concurrent_io") || !strings.Contains(got, "never waited") {
-		t.Errorf("conclusions without queueing = %q, want no recommendation", got)
+	if got := semaphoreConclusion(NewReport(run).Matrices); strings.Contains(got, "max_concurrent_io") {
+		t.Errorf("conclusion without queueing = %q, want no recommendation", got)
+	}
+}
+
+// The conclusions are where a reader starts: at the top of a page, and next to the prompt.
+func TestBenchConclusionsPosition(t *testing.T) {
+	for format, wantFirst := range map[string]bool{"html": true, "markdown": true, "text": false} {
+		got := string(renderReport(t, format, NewReport(matrixRun(t))))
+		if first := strings.Index(got, "Conclusions") < strings.Index(got, "p99.9"); first != wantFirst {
+			t.Errorf("%s: conclusions first = %v", format, first)
+		}
 	}
 }
 

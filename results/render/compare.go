@@ -15,9 +15,6 @@ import (
 	"storebench/results/measure"
 )
 
-// maxChangeRows is the number of changes shown outside the details.
-const maxChangeRows = 8
-
 // metricColumns are the latency columns of the candidate table, with headers short enough for 80 columns.
 var metricColumns = []struct{ id, header, title string }{
 	{measure.Fsync, "fsync", "fsync"},
@@ -62,11 +59,11 @@ func comparePage(c Comparison) page.Page {
 			problems = append(problems, candidate.Name+": "+problem)
 		}
 	}
-	p.Parts = []page.Part{candidateTable(c), page.BulletList("Problems", problems...), mainChanges(c), compareWarnings(c)}
+	p.Parts = []page.Part{candidateTable(c), page.BulletList("Problems", problems...), changeTable(c), compareWarnings(c)}
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
-	p.Parts = append(p.Parts, markFolded([]page.Part{changeTable(c, "All changes", c.Changes), runTable(c)})...)
+	p.Parts = append(p.Parts, markFolded([]page.Part{runTable(c)})...)
 	return p
 }
 
@@ -76,9 +73,9 @@ func baselineParts(r Report) []page.Part {
 		return nil
 	}
 	c := Comparison{Comparison: r.Baseline}
-	candidates, all := candidateTable(c), changeTable(c, "All changes", c.Changes)
-	candidates.Title, candidates.Text, all.Folded = "Baseline", conclusion(c), r.Detail != Full
-	return []page.Part{candidates, mainChanges(c), compareWarnings(c), all}
+	changes := changeTable(c)
+	changes.Title, changes.Text = "Baseline", conclusion(c)
+	return []page.Part{changes, compareWarnings(c)}
 }
 
 // compareWarnings lists the caveats of a comparison.
@@ -199,38 +196,37 @@ func candidateProblem(c *compare.Candidate) string {
 	return strings.Join(reasons, "; ")
 }
 
-// mainChanges returns a table of up to maxChangeRows significant changes and possible regressions.
-func mainChanges(c Comparison) page.Part {
-	changes := c.ChangesWhere(func(x compare.Change) bool {
-		return x.PossibleRegression || x.Outcome != compare.Unchanged && x.Outcome != compare.Inconclusive
-	})
-	p := changeTable(c, "Changes", changes[:min(len(changes), maxChangeRows)])
-	if len(changes) > maxChangeRows {
-		p.Rest = fmt.Sprintf("%d more with -v", len(changes)-maxChangeRows)
-	}
-	return p
-}
-
 // changeTable returns a row per change, with the medians before and after.
-func changeTable(c Comparison, title string, changes []compare.Change) page.Part {
-	p := page.Part{Title: title + " (median of rounds)", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "outcome"}, KeepTogether: true}
+func changeTable(c Comparison) page.Part {
+	p := page.Part{Title: "Changes", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "#detectable", "outcome"}, KeepTogether: true}
 	if c.Interference != nil {
 		p.Columns[1], p.Columns[2] = "#alone", "#together"
 	}
-	for _, x := range changes {
+	for _, x := range c.Changes {
 		outcome, status := string(x.Outcome), ""
-		switch {
-		case x.Regression:
-			outcome, status = "regression", results.Fail.String()
-		case x.Outcome == compare.Inconclusive:
-			outcome, status = "? "+x.Reason, results.Inconclusive.String()
-		case x.Outcome == compare.Unchanged:
-			outcome = "not significant"
+		if x.Status != nil {
+			status = x.Status.String()
 		}
-		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), formatRatio(x.Ratio), outcome})
+		if status == results.Fail.String() {
+			outcome = "regression"
+		}
+		p.Rows = append(p.Rows, []string{changeName(c, x), formatSample(x.Base, x.Unit), formatSample(x.New, x.Unit), formatRatio(x.Ratio), formatDetectable(x), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
+	p.Rest = "detectable: the smallest change that these runs can tell from noise"
 	return p
+}
+
+func formatSample(s compare.Sample, unit measure.Unit) string {
+	return formatMetricValue(results.MetricValue{Value: s.Median, Unit: unit, AtLeast: s.AtLeast})
+}
+
+// formatDetectable formats the smallest detectable change, rounded up.
+func formatDetectable(x compare.Change) string {
+	if x.Detectable == nil {
+		return missing
+	}
+	return fmt.Sprintf("%.0f%%", math.Ceil(100**x.Detectable-1e-6))
 }
 
 // changeName names the metric of a change, and its candidate if several were tested.
@@ -320,37 +316,42 @@ func rankingConclusion(c Comparison) string {
 
 // changeConclusion summarizes the changes and regressions relative to the reference candidate.
 func changeConclusion(c Comparison) string {
-	first := c.Changes[0]
-	largest := fmt.Sprintf("the largest is %s at %s", changeName(c, first), formatRatio(first.Ratio))
+	list := func(changes []compare.Change) string {
+		var items []string
+		for _, x := range changes {
+			items = append(items, changeName(c, x)+" "+formatRatio(x.Ratio))
+		}
+		return strings.Join(items, ", ")
+	}
 	if c.Threshold == nil {
-		count := map[compare.Outcome]int{}
-		for _, x := range c.Changes {
-			count[x.Outcome]++
+		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(x compare.Change) bool { return x.Outcome != compare.Worse && x.Outcome != compare.Better })
+		if len(changed) == 0 {
+			return "No change from " + c.Reference + " was detected"
 		}
-		summary := "no significant change"
-		if count[compare.Worse]+count[compare.Better]+count[compare.Changed] > 0 {
-			summary = fmt.Sprintf("%d worse, %d better", count[compare.Worse], count[compare.Better])
-		}
-		if n := count[compare.Changed]; n > 0 {
-			summary += fmt.Sprintf(", %d changed", n)
-		}
-		if n := count[compare.Inconclusive]; n > 0 {
-			summary += fmt.Sprintf(", %d inconclusive (see -v)", n)
-		}
-		return fmt.Sprintf("Compared with %s in %s: %s", c.Reference, measure.Plural(len(c.Changes), "metric"), summary)
+		return "Changed from " + c.Reference + ": " + list(changed)
 	}
 	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
+	regressions, undecided := c.ChangesWith(results.Fail), c.ChangesWith(results.Inconclusive)
 	switch {
-	case first.Regression:
-		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.Regression }))
-		return fmt.Sprintf("%s %s; %s", measure.Plural(n, "regression"), over, largest)
-	case first.PossibleRegression:
-		n := len(c.ChangesWhere(func(x compare.Change) bool { return x.PossibleRegression }))
-		return fmt.Sprintf("%s %s; %s (%s)", measure.Plural(n, "possible regression"), over, largest, first.Reason)
+	case len(regressions) > 0:
+		return "Regression " + over + ": " + list(regressions)
+	case *c.Status == results.Fail:
+		return "A candidate fails its check, and " + c.Reference + " does not"
+	case len(undecided) > 0:
+		return "Possible regression " + over + ": " + list(undecided) + ". Noise or the CPUs can explain it: rerun, or compare three runs per side"
 	case *c.Status != results.Pass:
-		return "No significant regression " + over + ", but a candidate fails or lacks measurements"
+		return "No regression " + over + " was measured, but measurements are missing"
 	}
-	return "No significant regression " + over + " in " + measure.Plural(len(c.Changes), "metric")
+	var names []string
+	for _, x := range c.Changes {
+		if x.Detectable == nil || *x.Detectable > *c.Threshold {
+			names = append(names, changeName(c, x))
+		}
+	}
+	if names != nil {
+		return "No regression " + over + " was measured, but these runs could have missed one in " + page.JoinNames(names)
+	}
+	return "No regression " + over
 }
 
 func interferenceConclusion(i *compare.Interference) string {

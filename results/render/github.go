@@ -72,10 +72,8 @@ func compareGitHub(w io.Writer, c Comparison) error {
 	if c.Threshold != nil && *c.Status != results.Pass {
 		annotations[0].level = ghError
 	}
-	for _, x := range c.Changes {
-		if x.Regression {
-			annotations = append(annotations, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit), formatRatio(x.Ratio))})
-		}
+	for _, x := range c.ChangesWith(results.Fail) {
+		annotations = append(annotations, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit), formatRatio(x.Ratio))})
 	}
 	return writeAnnotations(w, annotations)
 }

@@ -16,7 +16,7 @@ import (
 func reportPage(r Report, figures *chartSet) page.Page {
 	switch r.Run.Kind() {
 	case results.Benchmarking:
-		return benchPage(r, figures)
+		return benchPage(r, figures, false)
 	case results.Planning:
 		return planPage(r, figures)
 	}

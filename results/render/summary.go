@@ -12,7 +12,7 @@ import (
 	"storebench/results/system"
 )
 
-var _ = register(Format{Name: "summary", Render: renderSummary})
+var _ = register(Format{Name: "summary", Render: renderSummary, Compare: compareJSON})
 
 // summaryJSON is what --json prints: a few kB for jq, unlike the result file. Latencies are in
 // seconds, and a value that is not known is null.
@@ -42,7 +42,7 @@ type summaryJSON struct {
 	Thresholds   []thresholdJSON                `json:"thresholds"`
 	OtherMetrics []results.MetricValue          `json:"other_metrics"` // those without a threshold
 	SkippedSteps []string                       `json:"skipped_steps"`
-	// Baseline has the shape of storebench compare -o json.
+	// Baseline has the shape of storebench compare --json.
 	Baseline *compare.Comparison `json:"baseline,omitempty"`
 }
 

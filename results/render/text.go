@@ -32,7 +32,7 @@ const minResultRows, maxPassedRows = 4, 7
 // full detail, everything else comes before it.
 func renderText(w io.Writer, r Report) error {
 	if r.Run.Kind() == results.Benchmarking {
-		return benchPage(r, nil).Text(w)
+		return benchPage(r, nil, true).Text(w)
 	}
 	if r.Run.Kind() != results.Check {
 		p := reportPage(r, nil)
@@ -49,7 +49,7 @@ func renderText(w io.Writer, r Report) error {
 		lines = append([]string{""}, lines...)
 	}
 	if r.Baseline != nil && r.Detail != Brief {
-		if err := (page.Page{Parts: baselineParts(r)}).WithoutDetails().Text(w); err != nil {
+		if err := (page.Page{Parts: baselineParts(r)}).Text(w); err != nil {
 			return err
 		}
 		lines = append([]string{""}, lines...)

@@ -1,0 +1,106 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+
+	"storebench/internal/page"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// benchConclusions returns what a benchmark shows. Every number in them is in a table, except for
+// extrapolations.
+func benchConclusions(matrices []results.Matrix) (sentences []string) {
+	sentences = []string{semaphoreConclusion(matrices), cpuConclusion(matrices)}
+	for _, m := range matrices {
+		for _, s := range m.Scaling {
+			sentences = append(sentences, scalingConclusion(m, s))
+		}
+		for _, p := range m.Predictions {
+			sentences = append(sentences, predictionConclusion(p))
+		}
+	}
+	return slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
+}
+
+// mostAffected returns the operation on which the size of the I/O semaphore had the largest effect, or
+// nil if none was measured with two sizes.
+func mostAffected(matrices []results.Matrix) (most *results.Matrix) {
+	for _, m := range matrices {
+		if m.Semaphore != nil && (most == nil || results.CompareEffects(*m.Semaphore, *most.Semaphore) > 0) {
+			most = &m
+		}
+	}
+	return most
+}
+
+// semaphoreConclusion states whether the size of the I/O semaphore mattered, with the largest effect as
+// evidence.
+func semaphoreConclusion(matrices []results.Matrix) string {
+	m := mostAffected(matrices)
+	if m == nil {
+		if slices.ContainsFunc(matrices, func(m results.Matrix) bool { return len(m.Values(results.SemaphoreAxis)) == 1 }) {
+			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."
+		}
+		return ""
+	}
+	e := m.Semaphore
+	small, large := e.Small.At[results.SemaphoreAxis], e.Large.At[results.SemaphoreAxis]
+	evidence := fmt.Sprintf("%s is %s with %s, and %s with %s", withDetail("the mean latency of "+benchTitle(*m), cellName(*m, e.Small, results.SemaphoreAxis)),
+		describeMean(e.Small), small, describeMean(e.Large), large)
+	switch e.Outcome {
+	case results.SemaphoreMatters:
+		return fmt.Sprintf("The I/O semaphore size matters: %s. Use `max_concurrent_io: %s` (nats-server 2.12.14, 2.14.4 and later).", evidence, large)
+	case results.SemaphoreInconclusive:
+		return fmt.Sprintf("Whether the I/O semaphore size matters is inconclusive: %s, but the rounds show no repeated wait for the semaphore. Rerun with more `--rounds`.", evidence)
+	}
+	return fmt.Sprintf("The I/O semaphore size does not matter at this load: a size of %s made no operation both %d× slower and %s slower. The largest difference: %s.",
+		small, results.MinSemaphoreFactor, formatValue(results.MinSemaphoreDelay, measure.Seconds), evidence)
+}
+
+// describeMean formats a cell's mean latency.
+func describeMean(c results.Cell) string {
+	if c.Mean == nil || c.Latency.Incomplete > 0 {
+		return "unknown after timeouts"
+	}
+	return formatMillis(*c.Mean) + " ms"
+}
+
+// cpuConclusion names the operations that have CPU-bound cells.
+func cpuConclusion(matrices []results.Matrix) string {
+	var names []string
+	for _, m := range matrices {
+		if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.CPUBound }) {
+			names = append(names, benchTitle(m))
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return "The CPUs, not the volume, were the limit in the rows marked * of " + page.JoinNames(names) + "."
+}
+
+// scalingConclusion states the throughput at the two ends of a load axis.
+func scalingConclusion(m results.Matrix, s results.Scaling) string {
+	at := func(c results.Cell) string {
+		value := cellThroughput(m, c)
+		switch {
+		case c.Latency.Incomplete > 0:
+			value = "timeouts"
+		case m.Unit == measure.PerSecond:
+			value += " ops/s"
+		}
+		return fmt.Sprintf("%s at %s %s", value, s.Parameter, c.At[s.Parameter])
+	}
+	return fmt.Sprintf("%s: %s, %s.", withDetail(benchTitle(m), cellName(m, s.Highest, s.Parameter, results.SemaphoreAxis)), at(s.Lowest), at(s.Highest))
+}
+
+// predictionConclusion states an extrapolation, or why there is none.
+func predictionConclusion(p results.Prediction) string {
+	what, e := metricName(measure.Measurement{Metric: p.Metric, Labels: p.Labels})+" at "+joinLabels(p.At), p.Extrapolated
+	if e.Value == nil {
+		return fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason)
+	}
+	return fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, formatOptional(e.Value, p.Unit), formatOptional(e.Low, p.Unit), formatOptional(e.High, p.Unit), p.Reason)
+}
