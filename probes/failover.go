@@ -56,7 +56,7 @@ func (p *Failover) Info() Info {
 		Metrics: []Metric{
 			{Name: "election", ID: measure.Election, Title: "election under load, " + measure.Plural(p.Groups, "Raft group"), Unit: measure.Seconds, Kind: measure.Batch, Help: "per group, time from the start of the storm until its term and vote are durable"},
 			{Name: "restart", ID: measure.Restart, Title: "server restart under load", Unit: measure.Seconds, Help: "time until a server has recovered its streams, consumers and Raft groups, with a cold page cache"},
-			{Name: "crash_recovery", ID: measure.CrashRecovery, Title: "crash recovery of " + measure.FormatParameter(p.StoreSize.String()) + ", extrapolated", Scalar: true, Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
+			{Name: "crash_recovery", ID: measure.CrashRecovery, Title: "crash recovery of " + p.StoreSize.Human() + ", extrapolated", Scalar: true, Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
 			{Name: measure.DemandSpace, Unit: measure.Bytes, Kind: measure.Demand, Absent: p.StoreSize == 0, Help: "size of the workload's files, scaled to store-size"},
 		},
 		Footprint:  Footprint{Bytes: storm.Footprint.Bytes + restart.Footprint.Bytes, Files: storm.Footprint.Files + restart.Footprint.Files},

@@ -151,8 +151,8 @@ func getDecoder() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxFileSize))
 }
 
-// errNotStorebench is the error for valid JSON that storebench did not write.
-var errNotStorebench = errors.New("valid JSON, but not written by storebench")
+// errNoRun is the error for other JSON, such as a summary or a comparison.
+var errNoRun = errors.New("this JSON holds no run: save one with -o FILE.json (--json prints only a summary)")
 
 // checkHeader decodes only the tool and schema, so that a file of another schema is rejected for
 // its version and not for a changed field.
@@ -168,11 +168,11 @@ func checkHeader(data []byte) error {
 	var semantic *jsonv2.SemanticError
 	switch {
 	case errors.As(err, &semantic):
-		return errNotStorebench
+		return errNoRun
 	case err != nil:
 		return describeError(err, len(data))
 	case head.Tool.Name != ToolName || head.Schema == nil:
-		return errNotStorebench
+		return errNoRun
 	case *head.Schema > Schema:
 		return fmt.Errorf("unsupported schema %d (written by storebench %s), expected %d: upgrade storebench", *head.Schema, head.Tool.Version, Schema)
 	case *head.Schema < Schema:

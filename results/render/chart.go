@@ -185,7 +185,7 @@ func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) c
 		c.Rounds = append(c.Rounds, [2]float64{r.x, r.start})
 	}
 	if c.Stalls = mergeIntervals(c.Stalls); len(c.Stalls) > 0 {
-		c.marks = append(c.marks, legendMark{"stall", "stall (≥ 0.5 s)"})
+		c.marks = append(c.marks, legendMark{"stall", "an operation took ≥ 0.5 s"})
 	}
 	for _, r := range syncs {
 		if r.Distribution != nil {

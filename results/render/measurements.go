@@ -100,7 +100,7 @@ func meanRate(m measure.Measurement) (mean float64) {
 	return mean
 }
 
-// roundsPart returns a row per round and metric, with the host's load during the round.
+// roundsPart returns a row per round and metric of a benchmark, with the host's load during the round.
 func roundsPart(run *results.Run) page.Part {
 	p := page.Part{Title: "Rounds", Folded: true, Columns: []string{"step and metric", "#start", "#duration", "#samples", "#p50", "#p99", "#max", "#CPU contention", "#I/O pressure", "#device util"}}
 	for step, m := range run.Measurements() {

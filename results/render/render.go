@@ -35,7 +35,7 @@ type Detail int
 const (
 	Normal Detail = iota
 	Brief         // only the verdict
-	Full          // every round, and the rationale of every threshold
+	Full          // every measurement, and the rationale of every threshold
 )
 
 // withDetails overrides Brief for the formats that can collapse their details instead.

@@ -41,7 +41,7 @@ func reportPage(r Report, figures *chartSet) page.Page {
 
 // statusSymbol returns the symbol for a finding's outcome in a table row.
 func statusSymbol(f results.Finding) string {
-	return map[string]string{"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "?"}[outcomeLabel(f)]
+	return map[string]string{"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "-"}[outcomeLabel(f)]
 }
 
 // latencyPart returns the latency table: one row per operation, in milliseconds.
@@ -104,22 +104,30 @@ func operationTitle(op results.Operation) string {
 	return op.Title + " (encrypted)"
 }
 
-// otherThresholdsPart returns the thresholds that have no row in the latency table, those that did not
-// pass first. Of several thresholds on one metric it shows the most severe.
+// outcomes are the labels of outcomeLabel in report order.
+var outcomes = []string{"failed", "warned", "inconclusive", "passed", "not measured"}
+
+// decidingThresholds returns the most severe threshold of each metric, those that did not pass first.
+// A report has a row for each, and counts them.
+func decidingThresholds(v results.Verdict) (deciding []results.ThresholdResult) {
+	all := v.Thresholds()
+	rank := func(t results.ThresholdResult) int { return slices.Index(outcomes, outcomeLabel(t.Finding)) }
+	slices.SortStableFunc(all, func(a, b results.ThresholdResult) int { return rank(a) - rank(b) })
+	for _, group := range results.GroupBy(all, func(t results.ThresholdResult) string { return t.Metric }) {
+		deciding = append(deciding, group[0])
+	}
+	return deciding
+}
+
+// otherThresholdsPart returns the thresholds that have no row in the latency table.
 func otherThresholdsPart(r Report) page.Part {
 	shown := map[string]bool{}
 	for _, op := range r.Operations() {
 		shown[op.ID] = true
 	}
-	thresholds := r.Verdict.Thresholds()
-	rank := func(t results.ThresholdResult) int {
-		return slices.Index([]string{"failed", "warned", "inconclusive", "passed", "not measured"}, outcomeLabel(t.Finding))
-	}
-	slices.SortStableFunc(thresholds, func(a, b results.ThresholdResult) int { return rank(a) - rank(b) })
 	p := page.Part{Columns: []string{"CAPACITY AND FAILOVER", "#result", "threshold"}, KeepTogether: true}
-	for _, t := range thresholds {
+	for _, t := range decidingThresholds(r.Verdict) {
 		if !shown[t.Metric] {
-			shown[t.Metric] = true
 			p.Rows = append(p.Rows, []string{statusSymbol(t.Finding) + " " + t.Title, formatObserved(t.Finding), formatThreshold(t.Finding)})
 			p.RowStatus = append(p.RowStatus, t.Status.String())
 		}
@@ -153,9 +161,6 @@ func detailParts(r Report, figures *chartSet) (parts []page.Part) {
 		page.BulletList("Other servers and workloads", informativeLines(r, true)...), page.BulletList("Not tested", evaluate.Caveats(run)...),
 		page.BulletList("Skipped thresholds", r.Verdict.Skipped...), page.Part{Title: "Environment", Lines: environmentLines(run)},
 		measurementsPart(run, figures), memoryPart(run))
-	if r.Detail == Full {
-		parts = append(parts, roundsPart(run))
-	}
 	return append(expanded, markFolded(parts)...)
 }
 
@@ -179,13 +184,13 @@ func problemParts(v results.Verdict) (parts []page.Part) {
 
 // thresholdParts returns a table of every threshold at every step, and their rationale.
 func thresholdParts(v results.Verdict) []page.Part {
-	table := page.Part{Title: "All thresholds", Columns: []string{"metric", "status", "#result", "#threshold", "#ID"}}
+	table := page.Part{Title: "All thresholds", Columns: []string{"ID", "status", "#result", "#threshold", "step"}, KeepTogether: true}
 	rationale := page.Part{Title: "Rationale"}
 	for _, f := range v.Findings {
 		if f.Threshold == nil {
 			continue
 		}
-		table.Rows = append(table.Rows, []string{findingTitle(f), f.StatusText(), formatObserved(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.ID})
+		table.Rows = append(table.Rows, []string{f.ID, f.StatusText(), formatObserved(f), formatThreshold(f) + " (" + string(f.Threshold.Level) + ")", f.Step})
 		table.RowStatus = append(table.RowStatus, f.Status.String())
 		if line := (page.Line{Name: f.ID + " " + formatThreshold(f), Value: f.Impact}); !slices.Contains(rationale.Lines, line) {
 			rationale.Lines.Add(line.Name, line.Value)

@@ -71,14 +71,15 @@ type serverJSON struct {
 
 // thresholdJSON passes if "Value Op Warn" and "Value Op Fail" hold with confidence.
 type thresholdJSON struct {
-	ID     string         `json:"id"`
-	Status results.Status `json:"status"`
-	Value  *float64       `json:"value"`
-	Unit   measure.Unit   `json:"unit,omitempty"`
-	Op     profiles.Op    `json:"op"`
-	Warn   *float64       `json:"warn"`
-	Fail   *float64       `json:"fail"`
-	Step   string         `json:"step,omitempty"`
+	ID      string         `json:"id"`
+	Status  results.Status `json:"status"`
+	Value   *float64       `json:"value"`
+	AtLeast bool           `json:"at_least,omitempty"` // Value is a lower bound
+	Unit    measure.Unit   `json:"unit,omitempty"`
+	Op      profiles.Op    `json:"op"`
+	Warn    *float64       `json:"warn"`
+	Fail    *float64       `json:"fail"`
+	Step    string         `json:"step,omitempty"`
 }
 
 func renderSummary(w io.Writer, r Report) error {
@@ -118,7 +119,7 @@ func renderSummary(w io.Writer, r Report) error {
 		s.Metrics[op.ID] = op.Percentiles
 	}
 	for _, t := range r.Verdict.Thresholds() {
-		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.Threshold.Unit, t.Threshold.Op, t.Warn, t.Fail, t.Step})
+		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.AtLeast, t.Threshold.Unit, t.Threshold.Op, t.Warn, t.Fail, t.Step})
 	}
 	return writeJSON(w, s)
 }

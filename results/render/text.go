@@ -29,7 +29,7 @@ const (
 const minResultRows, maxPassedRows = 4, 7
 
 // renderText writes the summary of a check with the verdict last, next to the prompt. With
-// full detail, everything else comes before it.
+// full detail, everything else follows it.
 func renderText(w io.Writer, r Report) error {
 	if r.Run.Kind() == results.Benchmarking {
 		return benchPage(r, nil, true).Text(w)
@@ -42,20 +42,16 @@ func renderText(w io.Writer, r Report) error {
 		return p.Text(w)
 	}
 	lines := summaryLines(r, page.Colorizer(w))
-	if r.Detail == Full {
-		if err := (page.Page{Parts: detailParts(r, nil)}).Text(w); err != nil {
-			return err
-		}
-		lines = append([]string{""}, lines...)
-	}
 	if r.Baseline != nil && r.Detail != Brief {
 		if err := (page.Page{Parts: baselineParts(r)}).Text(w); err != nil {
 			return err
 		}
 		lines = append([]string{""}, lines...)
 	}
-	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
-	return err
+	if _, err := io.WriteString(w, strings.Join(lines, "\n")+"\n"); err != nil || r.Detail != Full {
+		return err
+	}
+	return page.Page{Parts: detailParts(r, nil)}.Text(w)
 }
 
 // renderBrief writes only the verdict, for a container's termination message.

@@ -47,12 +47,11 @@ func describeVerdict(r Report) string {
 // describeContention lists the warning thresholds that are inconclusive only because of CPU contention.
 func describeContention(v results.Verdict) string {
 	var titles []string
-	for _, f := range v.Findings {
-		if f.Contended {
-			titles = append(titles, f.ID)
+	for _, t := range decidingThresholds(v) {
+		if t.Contended {
+			titles = append(titles, t.ID)
 		}
 	}
-	titles = unique(titles)
 	// A failed run stops early, which is the likelier reason for an undecided threshold.
 	if len(titles) == 0 || v.Status == results.Fail {
 		return ""
@@ -65,14 +64,14 @@ func onlyMemoryFailed(v results.Verdict) bool {
 	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.IsMemory })
 }
 
-// thresholdCounts counts the thresholds by outcome and gives the duration of the run.
+// thresholdCounts counts the rows of a report by outcome and gives the duration of the run.
 func thresholdCounts(r Report) string {
 	count := map[string]int{"skipped": len(r.Verdict.Skipped)}
-	for _, t := range r.Verdict.Thresholds() {
+	for _, t := range decidingThresholds(r.Verdict) {
 		count[outcomeLabel(t.Finding)]++
 	}
 	var counts []string
-	for _, word := range []string{"failed", "warned", "inconclusive", "passed", "not measured", "skipped"} {
+	for _, word := range slices.Concat(outcomes, []string{"skipped"}) {
 		if count[word] > 0 {
 			counts = append(counts, fmt.Sprint(count[word], " ", word))
 		}
