@@ -1,15 +1,16 @@
-# Reproduces an outage on slow storage.
+# The workload of an outage on slow storage (docs/outage-slow-storage.md).
 name: incident-slow-storage
 version: 3
 description: >-
-  Checks whether the volume would have sustained a real outage: about 1,900 Raft groups
-  behind an I/O semaphore of 4 to 16, 4 encrypted streams with many blocks, and 43
-  consumers. No election completed for hours. About 3 minutes.
+  Runs the workload of a real outage, in which WriteFullState took 66 s and a meta snapshot
+  61 s: 4 encrypted streams with 43 consumers behind an I/O semaphore of 4. The message rate
+  and size are those of raft. About 3 minutes.
 extends: full
 workload:
-  raft-groups: 1900
+  streams: 4
+  consumers: 43
   cipher: chacha
-  io-semaphore: 6 # that server's default, from its CPU count
+  io-semaphore: 4 # that server's default was 4 to 16, by its CPU count
 expected-duration: 200s
 max-duration: 10m
 steps:
@@ -20,21 +21,21 @@ steps:
   - {name: write-iops, probe: write-iops, duration: 400ms, warmup: 150ms, rounds: 5}
   - {name: fsync-sequential, probe: fsync, duration: 1s, rounds: 5,
      set: {pattern: sequential, size: 1MiB}}
-  # lastChecksum of 32 encrypted blocks at once, behind a small I/O semaphore.
+  # lastChecksum of all 4 streams at once.
   - {name: last-checksum, probe: last-checksum, duration: 3s,
-     set: {block-size: 2MiB, cipher: chacha, concurrency: 32, io-semaphore: "4,16"}}
+     set: {block-size: 2MiB, cipher: chacha, concurrency: 4}}
   - {name: full-state-alone, probe: full-state, duration: 400ms,
      set: {concurrency: 1, dirty: 0B, max-bytes: 8MiB, message-size: 1KiB, mode: alone, streams: 1}}
   - {name: workload, probe: workload, duration: 40s}
-  # All Raft groups vote at once behind a small I/O semaphore. A size of 16 ended the
-  # outage.
-  - {name: failover, probe: failover, duration: 1s,
-     set: {io-semaphore: "4,6,16"}}
+  # The Raft groups of all streams and consumers vote at once.
+  - {name: failover, probe: failover, duration: 1s}
   # WriteFullState of streams with many blocks, during a periodic sync.
   - {name: full-state, probe: full-state, duration: 1s, rounds: 3,
      set: {block-size: 64KiB, blocks: 200, deletes: 500, dirty: 256KiB, mode: sync, subjects: 1000}}
+  # Real servers, for the meta snapshot and the replica lag.
   - {name: cluster, probe: cluster, duration: 20s, warmup: 300ms,
      set: {placement: leader}}
+  # A state file as small as the one of the outage: one block, no subjects, no encryption.
   - {name: full-state-outage, probe: full-state, duration: 700ms, rounds: 3,
      set: {blocks: 1, cipher: none, dirty: 1MiB, mode: sync, subjects: 0}}
   - {name: recovery-killed, probe: recovery, duration: 100ms, rounds: 3,

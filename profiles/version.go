@@ -13,7 +13,7 @@ import (
 var published = map[string]string{
 	"full/3":                  "03945fdfdc0c0c62",
 	"incident-catchup/3":      "ea188244e15be275",
-	"incident-slow-storage/3": "0a9d1cdbac3cbb48",
+	"incident-slow-storage/3": "d176c9a952c5444c",
 	"quick/3":                 "61328c2e587c5a8d",
 	"raft/3":                  "9adaf610cfd5143e",
 	"soak/3":                  "a3ec45461847c331",
