@@ -26,7 +26,7 @@ func (mon *memoryMonitor) measurements(start time.Time, elapsed time.Duration, s
 			continue
 		}
 		peak := peakOf("peak", memorySample.resident)
-		peak.Labels = map[string]string{"server": serverNames[i]}
+		peak.Labels, peak.Description = map[string]string{"server": serverNames[i]}, serverRoles[i]
 		if len(s.profiles) == 0 {
 			peak.Warnings = append(peak.Warnings, fmt.Sprintf("no memory breakdown: the server returned no heap profile (%v)", s.profileErr))
 		}
@@ -145,12 +145,12 @@ const gcAdvice = "set GOMEMLIMIT below the pod's memory limit, or lower GOGC"
 // nonHeapParts describes resident memory outside the heap profile, keyed by the names that
 // heap.Profile.Resident uses.
 var nonHeapParts = map[string]memoryPart{
-	"since":     {name: "uncollected", description: "Allocated since the last GC, including garbage", advice: gcAdvice},
+	"since":     {name: "uncollected", description: "Garbage and new objects since the last GC", advice: gcAdvice},
 	"fragments": {name: "fragments", description: "Heap fragmentation"},
 	"freed":     {name: "freed", description: "Freed, but not yet returned to the OS", advice: gcAdvice},
 	"stacks":    {name: "stacks", description: "Goroutine stacks"},
 	"runtime":   {name: "runtime", description: "GC and allocator metadata"},
-	"rest":      {name: "changed", description: "Unattributed change between samples"},
+	"rest":      {name: "changed", description: "Difference between the peak and the profile"},
 	"outside":   {name: "outside", description: "Not in the heap profile", advice: gcAdvice},
 }
 

@@ -25,6 +25,9 @@ const (
 // serverNames are the roles of the servers in a catch-up.
 var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", survivor: "follower"}
 
+// serverRoles explain serverNames in a report.
+var serverRoles = [natscluster.Size]string{target: "catches up", witness: "sends the stream", survivor: "stays current"}
+
 // memoryMonitor samples the servers' memory and the leader's route backlog. It stops the round if
 // the machine runs low on memory.
 type memoryMonitor struct {

@@ -11,29 +11,42 @@ import (
 // Part is a component of a metric's peak value.
 type Part struct {
 	Name, Description string
-	Fix               string  // how to reduce it, if known
-	Value             float64 // mean over the rounds
-	Share             float64 // of all parts, 0 to 1
-	Rounds            []measure.Round
+	Fix               string // how to reduce it, if known
+	Value             float64
+	Share             float64         // of all parts, 0 to 1
+	Series            *measure.Series // over the round, if recorded
 }
 
-// PartsOf returns the components of one of the step's measurements, largest first, if they were
-// measured.
+// PeakRound returns the round of m with the largest value, or nil if none has a value.
+func PeakRound(m measure.Measurement) (peak *measure.Round) {
+	for i, r := range m.Rounds {
+		if r.Value != nil && (peak == nil || *r.Value > *peak.Value) {
+			peak = &m.Rounds[i]
+		}
+	}
+	return peak
+}
+
+// PartsOf returns the components of one of the step's measurements in its PeakRound, which is the
+// round that a threshold evaluates. The largest is first.
 func (s Step) PartsOf(whole measure.Measurement) []Part {
+	peak := PeakRound(whole)
+	if peak == nil {
+		return nil
+	}
 	var parts []Part
 	total := 0.0
 	for _, m := range s.Measurements {
 		if m.Kind != measure.Part || m.PartOf != whole.Metric || !isPartOf(m.Labels, whole.Labels) {
 			continue
 		}
-		p := Part{Name: m.Labels[measure.PartLabel], Description: m.Description, Fix: m.Fix, Rounds: m.Rounds}
-		for _, r := range m.Rounds { // a round without the part counts as 0
-			if r.Value != nil {
-				p.Value += *r.Value / float64(len(whole.Rounds))
-			}
+		i := slices.IndexFunc(m.Rounds, func(r measure.Round) bool { return r.Value != nil && r.Start.Equal(peak.Start) })
+		if i < 0 {
+			continue
 		}
-		total += p.Value
-		parts = append(parts, p)
+		r := m.Rounds[i]
+		total += *r.Value
+		parts = append(parts, Part{Name: m.Labels[measure.PartLabel], Description: m.Description, Fix: m.Fix, Value: *r.Value, Series: r.Series})
 	}
 	for i := range parts {
 		if total > 0 {

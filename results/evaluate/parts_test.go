@@ -3,6 +3,7 @@ package evaluate
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"storebench/results"
 	"storebench/results/cause"
@@ -21,11 +22,16 @@ func withParts(server string, whole []float64, parts map[string][]float64) []mea
 	return all
 }
 
-// Parts belong to the measurement with the same labels, largest first.
+// Parts belong to the measurement with the same labels and to its highest round, largest first.
 func TestPartsOf(t *testing.T) {
 	step := results.Step{Measurements: append(
-		withParts("a", []float64{10, 10}, map[string][]float64{"cache": {8, 8}, "index": {4}}),
+		withParts("a", []float64{7, 10}, map[string][]float64{"cache": {1, 8}, "index": {3, 2}, "timers": {3}}),
 		withParts("b", []float64{99}, map[string][]float64{"buffers": {99}})...)}
+	for _, m := range step.Measurements {
+		for i := range m.Rounds {
+			m.Rounds[i].Start = time.Unix(int64(i), 0)
+		}
+	}
 	parts := step.PartsOf(step.Measurements[0])
 	if len(parts) != 2 {
 		t.Fatalf("%+v, want two parts", parts)

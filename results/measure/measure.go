@@ -76,7 +76,7 @@ type Measurement struct {
 	// TimeoutParam names the step parameter that holds the operations' timeout, if any.
 	TimeoutParam string `json:"timeout_parameter,omitempty"`
 	// For a Part: PartOf is the metric of the whole, Description explains the part, and Fix is how
-	// to reduce it, if known.
+	// to reduce it, if known. The Description of the whole explains its labels.
 	PartOf      string `json:"part_of,omitempty"`
 	Description string `json:"description,omitempty"`
 	Fix         string `json:"fix,omitempty"`

@@ -43,7 +43,7 @@ func benchPage(r Report, figures *chartSet) page.Page {
 		conclusions = append(conclusions, benchConclusions(m)...)
 	}
 	if r.Detail != Brief {
-		p.Parts = append(p.Parts, benchCompositionParts(run)...)
+		p.Parts = append(p.Parts, compositionParts(run, figures)...)
 	}
 	if r.Detail == Full {
 		p.Parts = append(p.Parts, roundsPart(run))

@@ -58,7 +58,7 @@ func stepCharts(run *results.Run, step results.Step) []chart {
 			syncs = append(syncs, m.Rounds...)
 		}
 	}
-	charts := append(latencyCharts(run, lines, syncs), stackCharts(step)...)
+	charts := latencyCharts(run, lines, syncs)
 	for i := range charts {
 		charts[i].caption += ", " + step.Title()
 	}

@@ -2,8 +2,8 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -12,129 +12,122 @@ import (
 	"storebench/results/measure"
 )
 
-// minComponentShare is the fraction of the total below which a component is merged into "other".
-const minComponentShare = 0.02
-
-// composition breaks a metric, such as a server's memory, down into its components.
+// composition breaks the peak memory of a step's servers down into factors.
 type composition struct {
-	metric  string
-	unit    measure.Unit
-	columns []compositionColumn // one per measurement of the metric
+	title   string
+	columns []compositionColumn
 }
 
-// compositionColumn is one measurement of a composition, formatted for its table.
+// compositionColumn is one server in the round in which its memory was highest.
 type compositionColumn struct {
-	name, total, sparkline string
-	components             []results.Part // largest first
+	measure.Measurement
+	peak    *measure.Round
+	factors []results.Part // largest first; none if the server returned no heap profile
 }
 
-// compositions returns a composition for each metric of step whose components were measured.
+func (c compositionColumn) name() string { return cmp.Or(labelValues(c.Labels), c.Metric) }
+
+// compositions returns a composition for each memory metric of step whose factors were measured.
 func compositions(step results.Step) (all []composition) {
-	totals := slices.DeleteFunc(slices.Clone(step.Measurements), func(m measure.Measurement) bool { return m.Kind == measure.Part })
+	totals := slices.DeleteFunc(slices.Clone(step.Measurements), func(m measure.Measurement) bool {
+		return m.Kind == measure.Part || m.Unit != measure.Bytes || results.PeakRound(m) == nil
+	})
 	for _, group := range results.GroupBy(totals, func(m measure.Measurement) string { return m.Metric }) {
-		c := composition{metric: group[0].Metric, unit: group[0].Unit}
+		c := composition{title: step.Title() + ": " + cmp.Or(group[0].Title, group[0].Metric) + ", by factor (MiB)"}
 		for _, m := range group {
-			mean := 0.0 // over the rounds, like the components
-			for _, x := range roundValues(m) {
-				mean += x / float64(len(m.Rounds))
-			}
-			c.columns = append(c.columns, compositionColumn{cmp.Or(labelValues(m.Labels), m.Metric), formatValue(mean, m.Unit), sparkline(m), step.PartsOf(m)})
+			c.columns = append(c.columns, compositionColumn{m, results.PeakRound(m), step.PartsOf(m)})
 		}
-		if slices.ContainsFunc(c.columns, func(c compositionColumn) bool { return len(c.components) > 0 }) {
+		if slices.ContainsFunc(c.columns, func(c compositionColumn) bool { return len(c.factors) > 0 }) {
 			all = append(all, c)
 		}
 	}
 	return all
 }
 
-// compositionRow is one component across all measurements of a composition.
+// compositionRow is one factor on all servers.
 type compositionRow struct {
-	name, description string
-	values            []float64 // one per column
+	name string
+	mib  []int64 // one per column
 }
 
-// rows returns a row per component, largest first, and a last one that sums the small components.
-func (c composition) rows() []compositionRow {
-	large := map[string]bool{}
-	for _, column := range c.columns {
-		for _, p := range column.components {
-			large[p.Name] = large[p.Name] || p.Share >= minComponentShare
-		}
-	}
-	var rows, small []compositionRow
+func wholeMiB(bytes float64) int64 { return int64(math.Round(bytes / (1 << 20))) }
+
+// rows returns every factor that rounds to at least 1 MiB on some server, largest first, and then the
+// remainder, so that each column adds up to its peak.
+func (c composition) rows() (rows []compositionRow) {
+	remainder := compositionRow{"Smaller factors and rounding", make([]int64, len(c.columns))}
 	for i, column := range c.columns {
-		for _, p := range column.components {
-			list, name, description := &rows, p.Name, p.Description
-			if !large[name] {
-				list, name, description = &small, "other", fmt.Sprintf("Each under %.0f%%", 100*minComponentShare)
+		remainder.mib[i] = wholeMiB(*column.peak.Value)
+		for _, factor := range column.factors {
+			name, mib := factorName(factor), wholeMiB(factor.Value)
+			if mib == 0 {
+				continue
 			}
-			row := slices.IndexFunc(*list, func(r compositionRow) bool { return r.name == name })
+			row := slices.IndexFunc(rows, func(r compositionRow) bool { return r.name == name })
 			if row < 0 {
-				row, *list = len(*list), append(*list, compositionRow{name, description, make([]float64, len(c.columns))})
+				row, rows = len(rows), append(rows, compositionRow{name, make([]int64, len(c.columns))})
 			}
-			(*list)[row].values[i] += p.Value
+			rows[row].mib[i] += mib
+			remainder.mib[i] -= mib
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b compositionRow) int { return cmp.Compare(slices.Max(b.values), slices.Max(a.values)) })
-	return append(rows, small...)
+	slices.SortStableFunc(rows, func(a, b compositionRow) int { return cmp.Compare(slices.Max(b.mib), slices.Max(a.mib)) })
+	return append(rows, remainder)
 }
 
-// compositionParts returns a table for each composition of each step.
-func compositionParts(run *results.Run) (parts []page.Part) {
+func factorName(p results.Part) string { return cmp.Or(p.Description, p.Name) }
+
+// compositionParts returns a table for each composition of each step. figures is nil for a format
+// without charts.
+func compositionParts(run *results.Run, figures *chartSet) (parts []page.Part) {
 	for _, step := range run.Measured() {
 		for _, c := range compositions(step) {
-			parts = append(parts, c.part(step.Title()))
+			parts = append(parts, c.part(figures))
 		}
 	}
 	return parts
 }
 
-// part renders the composition as a table with a total row.
-func (c composition) part(title string) page.Part {
-	p, totals := page.Part{Title: title + ": " + c.metric + " breakdown", Columns: []string{"component"}}, []string{"total"}
+// part renders the composition as a table with a total row, and each server's memory over time as a
+// chart or else a sparkline.
+func (c composition) part(figures *chartSet) page.Part {
+	p, totals := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Rest: c.legend()}, []string{"Total"}
+	var charts []chart
 	for _, column := range c.columns {
-		p.Columns, totals = append(p.Columns, "#"+column.name), append(totals, column.total)
-		if column.sparkline != "" {
-			p.Lines.Add("over time", column.name+": "+column.sparkline)
+		p.Columns, totals = append(p.Columns, "#"+column.name()), append(totals, measure.Comma(wholeMiB(*column.peak.Value)))
+		switch {
+		case column.peak.Series == nil:
+		case figures == nil:
+			p.Lines.Add(column.name(), sparkline(*column.peak))
+		default:
+			charts = append(charts, column.stackChart())
 		}
 	}
 	for _, row := range c.rows() {
 		cells := []string{row.name}
-		for _, x := range row.values {
-			var cell string
-			if x != 0 {
-				cell = formatValue(x, c.unit)
+		for i, mib := range row.mib {
+			cell := missing
+			if len(c.columns[i].factors) > 0 {
+				cell = measure.Comma(mib)
 			}
 			cells = append(cells, cell)
 		}
-		p.Rows = append(p.Rows, append(cells, row.description))
+		p.Rows = append(p.Rows, cells)
 	}
-	p.Columns, p.Rows = append(p.Columns, "description"), append(p.Rows, append(totals, ""))
+	p.Rows, p.Figure = append(p.Rows, totals), figures.add(charts...)
 	return p
 }
 
-// benchCompositionParts returns tables with a row per benchmark cell: its total and largest component.
-func benchCompositionParts(run *results.Run) (parts []page.Part) {
-	metric := ""
-	for _, step := range run.Measured() {
-		for _, c := range compositions(step) {
-			header, row := []string{"cell"}, []string{cmp.Or(step.Variant, step.Title())}
-			for _, column := range c.columns {
-				cell := column.total
-				if p := column.components; len(p) > 0 {
-					cell += fmt.Sprintf(", %s %.0f%%", p[0].Name, 100*p[0].Share)
-				}
-				header, row = append(header, column.name), append(row, cell)
-			}
-			if parts == nil || c.metric != metric {
-				metric = c.metric
-				parts = append(parts, page.Part{Title: metric + " and its largest component", Columns: header})
-			}
-			last := &parts[len(parts)-1]
-			last.Rows = append(last.Rows, row)
+// legend explains the columns and where their values come from.
+func (c composition) legend() string {
+	var sentences []string
+	for _, column := range c.columns {
+		if column.Description != "" {
+			sentences = append(sentences, column.name()+": "+column.Description+".")
 		}
 	}
-	return parts
+	return strings.Join(append(sentences, "Each column is that server's highest resident memory in any round.",
+		"Factors are estimated from a heap profile near that peak, so a difference can be negative."), " ")
 }
 
 // labelValues joins the values of labels in the order of their names.
@@ -146,13 +139,9 @@ func labelValues(labels map[string]string) string {
 	return strings.Join(values, " ")
 }
 
-// sparkline draws the time series of the peak round, scaled from zero to its maximum.
-func sparkline(m measure.Measurement) string {
+// sparkline draws the time series of a round, scaled from zero to its maximum.
+func sparkline(round measure.Round) string {
 	const maxWidth = 30
-	round := peakRound(m)
-	if round == nil {
-		return ""
-	}
 	series := round.Series.Within(round.Elapsed)
 	if len(series) == 0 || slices.Max(series) <= 0 {
 		return ""
@@ -166,49 +155,22 @@ func sparkline(m measure.Measurement) string {
 	return string(line) + " over " + formatValue(round.Series.Interval*float64(len(series)), measure.Seconds)
 }
 
-// peakRound returns the round with the largest value among those with a time series, or nil.
-func peakRound(m measure.Measurement) (peak *measure.Round) {
-	for i, r := range m.Rounds {
-		hasSeries := r.Series != nil && len(r.Series.Values) > 0
-		if !hasSeries || r.Value == nil {
-			continue
-		}
-		if peak == nil || *r.Value > *peak.Value {
-			peak = &m.Rounds[i]
-		}
-	}
-	return peak
-}
-
-// stackCharts returns a stacked area chart of the peak round for each measurement with components.
-func stackCharts(step results.Step) (charts []chart) {
-	for _, m := range step.Measurements {
-		if round := peakRound(m); round != nil && m.Kind != measure.Part {
-			if c := stackChart(m, round, step.PartsOf(m)); len(c.Series) > 1 {
-				charts = append(charts, c)
-			}
-		}
-	}
-	return charts
-}
-
-// stackChart stacks the largest components from the bottom up, and the remainder on top.
-func stackChart(m measure.Measurement, round *measure.Round, components []results.Part) chart {
-	const maxComponents = 5 // the palette has one more color, for the remainder
+// stackChart stacks the largest factors from the bottom up, and the remainder on top.
+func (column compositionColumn) stackChart() chart {
+	const maxFactors = 5 // the palette has one more color, for the remainder
+	round := column.peak
 	c := chart{
-		Kind: "stack", Unit: m.Unit, caption: withDetail(capitalize(m.Metric), labelValues(m.Labels)) + " over time, by component",
+		Kind: "stack", Unit: column.Unit, caption: withDetail("Memory", labelValues(column.Labels)) + " over time, by factor",
 		xLabel: "elapsed time", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []legendMark{{"sync", "start and end of the round"}},
 	}
 	var series [][]float64
-	for _, p := range components {
-		for _, r := range p.Rounds {
-			sameLength := r.Series != nil && len(r.Series.Values) == len(round.Series.Values)
-			if r.Start.Equal(round.Start) && sameLength && len(series) < maxComponents {
-				c.Series, series = append(c.Series, p.Name), append(series, r.Series.Values)
-			}
+	for _, p := range column.factors {
+		sameLength := p.Series != nil && len(p.Series.Values) == len(round.Series.Values)
+		if sameLength && len(series) < maxFactors {
+			c.Series, series = append(c.Series, factorName(p)), append(series, p.Series.Values)
 		}
 	}
-	c.Series, c.Data = append(c.Series, "other"), make([][]*float64, len(series)+2)
+	c.Series, c.Data = append(c.Series, "Other"), make([][]*float64, len(series)+2)
 	add := func(column int, x float64) { c.Data[column] = append(c.Data[column], roundForJSON(x)) }
 	for i, remainder := range round.Series.Values {
 		add(0, float64(i)*round.Series.Interval-round.Series.Before)

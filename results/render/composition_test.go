@@ -2,6 +2,7 @@ package render
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,36 +12,66 @@ import (
 	"storebench/results/measure"
 )
 
-// TestCompositions checks that components get their own table and no row among the measurements.
-func TestCompositions(t *testing.T) {
-	run := passRun(t)
-	memory := scalar("memory", measure.Bytes, 90<<20, 100<<20, 80<<20)
-	memory.Labels = map[string]string{"role": "leader"}
-	memory.Rounds[1].Elapsed, memory.Rounds[1].Series = 1.5, &measure.Series{Interval: .5, Values: []float64{10 << 20, 50 << 20, 100 << 20}}
-	measured := []measure.Measurement{memory}
-	for name, bytes := range map[string]float64{"caches": 70 << 20, "buffers": 19 << 20, "timers": 1 << 20} {
-		part := scalar("share", measure.Bytes, bytes, bytes, bytes)
-		part.Kind, part.PartOf, part.Description = measure.Part, "memory", "Memory held by "+name
-		part.Labels = map[string]string{"role": "leader", measure.PartLabel: name}
-		if name != "timers" {
-			part.Rounds[1].Series = &measure.Series{Interval: .5, Values: []float64{bytes / 10, bytes / 2, bytes}}
-		}
-		measured = append(measured, part)
+// serverMemory returns a server's memory in two rounds, of which the second is higher, and its factors
+// in MiB. The first round is all caches.
+func serverMemory(server string, total float64, factors map[string]float64) []measure.Measurement {
+	rounds := func(first, second float64) measure.Measurement {
+		m := scalar("memory", measure.Bytes, first*(1<<20), second*(1<<20))
+		m.Rounds[1].Start, m.Rounds[1].Elapsed = m.Rounds[0].Start.Add(time.Minute), 1.5
+		m.Rounds[1].Series = &measure.Series{Interval: .5, Values: []float64{second / 10, second / 2, second}}
+		return m
 	}
-	addStep(run, results.Step{Name: "catchup", Probe: "heap"}, measured...)
-	series := map[string]string{"text": "▁▅█ over 1.50 s", "html": "Memory (leader) over time, by component"}
-	for format := range series {
-		page := renderRun(t, format, run)
+	whole := rounds(10, total)
+	whole.Labels, whole.Description = map[string]string{"server": server}, "role of "+server
+	all := []measure.Measurement{whole}
+	for name, mib := range factors {
+		part := rounds(map[string]float64{"caches": 10}[name], mib)
+		part.Metric, part.Kind, part.PartOf, part.Description = "share", measure.Part, "memory", "Held by "+name
+		part.Labels = map[string]string{"server": server, measure.PartLabel: name}
+		all = append(all, part)
+	}
+	return all
+}
+
+func memoryOfServers() []measure.Measurement {
+	return slices.Concat(
+		serverMemory("behind", 1200, map[string]float64{"caches": 1180.4, "buffers": 21.4, "drift": -2, "timers": .2}),
+		serverMemory("leader", 100, map[string]float64{"caches": 30, "queues": 70}),
+		serverMemory("follower", 50, nil))
+}
+
+// Each column adds up to the server's highest round. A server without a profile has only a total.
+func TestCompositionTable(t *testing.T) {
+	got := compositions(results.Step{Measurements: memoryOfServers()})[0].part(nil).Rows
+	want := [][]string{
+		{"Held by caches", "1,180", "30", "-"},
+		{"Held by queues", "0", "70", "-"},
+		{"Held by buffers", "21", "0", "-"},
+		{"Held by drift", "-2", "0", "-"},
+		{"Smaller factors and rounding", "1", "0", "-"},
+		{"Total", "1,200", "100", "50"},
+	}
+	if !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("rows = %q\nwant %q", got, want)
+	}
+}
+
+// The breakdown needs no -v, and its factors get no row among the measurements.
+func TestCompositionInReports(t *testing.T) {
+	for format, overTime := range map[string]string{"text": "▁▅█ over 1.50 s", "markdown": "▁▅█ over 1.50 s", "html": "Memory (leader) over time, by factor"} {
+		check := passRun(t)
+		addStep(check, results.Step{Name: "catchup", Probe: "heap"}, memoryOfServers()...)
+		report := string(renderRun(t, format, check))
 		if format == "text" {
-			page = []byte(renderToText(t, Report{Document: evaluate.Document(run), Detail: Full}))
+			report = renderToText(t, Report{Document: evaluate.Document(check)})
 		}
-		for _, want := range []string{"memory", "leader", "caches", "70.0 MiB", "Memory held by buffers", "Each under 2%", series[format]} {
-			if !strings.Contains(string(page), want) {
+		for _, want := range []string{"Held by buffers", "1,180", "role of leader", overTime} {
+			if !strings.Contains(report, want) {
 				t.Errorf("%s output does not contain %q", format, want)
 			}
 		}
-		if strings.Contains(string(page), "part=caches") || strings.Contains(string(page), "Memory held by timers") {
-			t.Errorf("%s output has a row for a small component, or lists components as measurements", format)
+		if strings.Contains(report, "part=caches") {
+			t.Errorf("%s output lists factors as measurements", format)
 		}
 	}
 }
@@ -55,16 +86,13 @@ func TestStackChart(t *testing.T) {
 			Start: at, Value: &part, Series: &measure.Series{Interval: 1, Before: 1, Values: []float64{2, 5, 6, 1}},
 		}}},
 	}}
-	charts := stackCharts(step)
-	if len(charts) != 1 {
-		t.Fatalf("got %d charts, want 1", len(charts))
-	}
-	got, err := json.Marshal(charts[0])
-	want := `{"kind":"stack","unit":"bytes","series":["caches","other"],"data":[[-1,0,1,2],[2,5,6,1],[1,3,0,3]],"syncs":[0,2]}`
+	column := compositions(step)[0].columns[0]
+	got, err := json.Marshal(column.stackChart())
+	want := `{"kind":"stack","unit":"bytes","series":["caches","Other"],"data":[[-1,0,1,2],[2,5,6,1],[1,3,0,3]],"syncs":[0,2]}`
 	if err != nil || string(got) != want {
 		t.Errorf("chart JSON = %s, %v\nwant %s", got, err, want)
 	}
-	if got, want := sparkline(step.Measurements[0]), "█▇ over 2.00 s"; got != want {
+	if got, want := sparkline(*column.peak), "█▇ over 2.00 s"; got != want {
 		t.Errorf("sparkline() = %q, want %q", got, want)
 	}
 }

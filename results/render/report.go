@@ -141,7 +141,7 @@ func detailParts(r Report, figures *chartSet) (parts []page.Part) {
 		parts = append(parts, timelinePart(r, timeline, figures))
 	}
 	if run.Kind() == results.Check {
-		parts = append(parts, compositionParts(run)...)
+		parts = append(parts, compositionParts(run, figures)...)
 	}
 	parts = append(parts, page.BulletList("Notes", notes(r)...))
 	expanded := parts

@@ -28,8 +28,8 @@ const (
 // thresholds fill it only up to maxPassedRows.
 const minResultRows, maxPassedRows = 4, 7
 
-// renderText writes the summary of a check with the verdict last, next to the prompt. With
-// full detail, everything else comes before it.
+// renderText writes the summary of a check with the verdict last, next to the prompt. A memory
+// breakdown comes before it, and with full detail everything else.
 func renderText(w io.Writer, r Report) error {
 	if r.Run.Kind() == results.Benchmarking {
 		return benchPage(r, nil).Text(w)
@@ -42,8 +42,16 @@ func renderText(w io.Writer, r Report) error {
 		return p.Text(w)
 	}
 	lines := summaryLines(r, page.Colorizer(w))
-	if r.Detail == Full {
-		if err := (page.Page{Parts: detailParts(r, nil)}).Text(w); err != nil {
+	var details []page.Part
+	switch r.Detail {
+	case Full:
+		details = detailParts(r, nil)
+	case Normal:
+		details = compositionParts(r.Run, nil)
+	case Brief:
+	}
+	if len(details) > 0 {
+		if err := (page.Page{Parts: details}).Text(w); err != nil {
 			return err
 		}
 		lines = append([]string{""}, lines...)
