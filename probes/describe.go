@@ -39,6 +39,7 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"concurrency", "1 writer", "%s writers", ""},
 	{"queue-depth", "", "queue depth %s", ""},
 	{"writes-per-second", "at most 1 write/s", "at most %s writes/s", "0"},
+	{"writes", "at most 1 write", "at most %s writes", "0"},
 	{"sync", "", "sync %s", "default"},
 	{"cipher", "", "cipher %s", "none"},
 	{"compression", "", "compression %s", "none"},

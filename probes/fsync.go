@@ -22,6 +22,7 @@ type Fsync struct {
 	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"concurrent writers, one file each"`
 	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: fdatasync after each write; sequential: fdatasync every 4 MiB"`
 	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"limit on the total write rate; 0: as fast as possible"`
+	Writes      int          `param:"writes" min:"0" max:"1000000000" help:"end a round early after this many writes, including warm-up; 0: no limit"`
 	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"file size at which a writer wraps around"`
 	Wrap        string       `param:"wrap" choices:"truncate,overwrite" help:"at max-bytes, truncate: empty the file; overwrite: reuse its blocks"`
 }
@@ -155,7 +156,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err
 	}
 	sampler, start := env.StartSampler(), time.Now()
 	out, runErr := load.Run(ctx, load.Config{
-		Workers: p.Concurrency, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
+		Workers: p.Concurrency, MaxOps: int64(p.Writes), Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
 		Observe: func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) },
 	}, func(worker int, _ int64) error {
 		defer env.Canary.NoteProgress()

@@ -68,3 +68,14 @@ func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
 		t.Errorf("after 9 MiB of writes: %v, %v; want a file of 8 MiB", info, err)
 	}
 }
+
+func TestFsyncEndsAfterWrites(t *testing.T) {
+	p := &Fsync{Pattern: "append", Size: 100, Concurrency: 3, Writes: 7, MaxBytes: 1 << 20}
+	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: time.Minute, Rand: rand.New(rand.NewPCG(1, 2))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := measure.MergedRounds(measured[0].Rounds); d.Count() != 7 || d.Lost() != 0 {
+		t.Errorf("%d writes completed and %d were lost, want 7 and 0", d.Count(), d.Lost())
+	}
+}

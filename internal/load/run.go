@@ -29,6 +29,8 @@ type Config struct {
 	Workers  int           // goroutines, at least 1
 	Pacer    Pacer         // nil means Closed{}
 	Duration time.Duration // how long to measure, after the warm-up
+	// MaxOps, if positive, ends a closed loop early, after this many operations including the warm-up's.
+	MaxOps int64
 	// Warmup is how long to run before measuring. An operation is measured if it was due after the
 	// warm-up. In closed loop, one that spans the end of the warm-up is also measured in full. One
 	// that never returns always counts as unfinished.

@@ -118,6 +118,9 @@ func (w *worker) work(ctx context.Context) {
 	defer w.exit()
 	for now := w.now(); !w.stopped.Load(); {
 		n := w.nextOp()
+		if w.cfg.MaxOps > 0 && n >= w.cfg.MaxOps {
+			return
+		}
 		start, ok := w.begin(ctx, n, now)
 		if !ok {
 			return
