@@ -3,11 +3,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"os"
 	"slices"
@@ -19,134 +19,184 @@ import (
 )
 
 // fioCase compares the fsync probe with fio on the same job: appends of 2,300 bytes with
-// an fdatasync after each, as etcd recommends for testing a disk.
+// an fdatasync after each, as etcd recommends for testing a disk. A second run of fio is the
+// control, which shows how much two runs of one program differ on this disk.
 type fioCase struct {
 	name    string
 	dir     string   // empty for --dir
 	wrapper []string // executes both programs
-	// p50 and p99 are the largest accepted relative differences.
-	p50, p99 float64
+	turns   int      // a multiple of 3, so that each program has each position equally often
+	writes  int64    // per program and turn
 }
 
 var fioCases = []fioCase{
-	{name: "plain disk", p50: 0.05, p99: 0.15},
+	{name: "plain disk", turns: 36, writes: 1000},
 	// strace adds the same delay to both programs. A tmpfs adds no noise of its own.
-	{name: "fdatasync of 10 ms", dir: "/dev/shm", p50: 0.05, p99: 0.05, wrapper: []string{
+	{name: "fdatasync of 10 ms", dir: "/dev/shm", turns: 15, writes: 100, wrapper: []string{
 		"strace", "-f", "-qq", "-o", "/dev/null", "--seccomp-bpf", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_exit=10000", "--",
 	}},
 }
 
+const (
+	// fioTolerance is a difference that never counts, however well fio repeats. The bins of fio's
+	// histogram alone are up to 1.6% wide.
+	fioTolerance = 0.05
+	// maxFioNoise is the most by which fio's p50 may differ from itself. Beyond it, the comparison
+	// could miss a bias of 20%.
+	maxFioNoise = 0.15
+)
+
 func newFioCmd(r *runner) *cobra.Command {
 	var dir string
 	var turns int
-	cmd := r.command("fio", "Compare fsync latency with fio (needs fio and strace; 1 min per case)",
+	cmd := r.command("fio", "Compare fsync latency with fio, and fio with itself (needs fio and strace; 3 min)",
 		func(context.Context) (cases []testCase, _ error) {
+			if turns < 0 || turns%3 != 0 {
+				return nil, errors.New("--turns must be a positive multiple of 3")
+			}
 			for _, c := range fioCases {
-				if c.dir == "" {
-					c.dir = dir
-				}
-				expected := fmt.Sprintf("p50 within %.0f%%, p99 within %.0f%%", 100*c.p50, 100*c.p99)
+				c.dir, c.turns = cmp.Or(c.dir, dir), cmp.Or(turns, c.turns)
+				expected := fmt.Sprintf("p50 and p99 as close to fio as fio is to itself, or within %.0f%%", 100*fioTolerance)
 				cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (observation, error) {
-					return c.run(ctx, r, t, turns)
+					return c.run(ctx, r, t)
 				}})
 			}
 			return cases, nil
 		})
 	cmd.Flags().StringVar(&dir, "dir", "/var/tmp", "`DIR` on the plain disk")
-	cmd.Flags().IntVar(&turns, "turns", 10, "run each program `N` times per case, alternating")
+	cmd.Flags().IntVar(&turns, "turns", 0, "run `N` turns per case, a multiple of 3 (default: 36 on the plain disk, 15 with the delay)")
 	return cmd
 }
 
-// run alternates between the two programs in turns of equal length, so that both see the
-// disk in the same state, and compares the percentiles of all turns together.
-func (c fioCase) run(ctx context.Context, r *runner, t trial, turns int) (observation, error) {
-	own, fio := &measure.Distribution{}, fioHistogram{}
-	for range turns {
-		length, err := c.storebenchTurn(ctx, r, t, own)
-		if err != nil {
-			return observation{}, err
-		}
-		if err := c.fioTurn(ctx, length, fio); err != nil {
-			return observation{}, err
-		}
+// fioTurn holds one percentile of each of the three runs of a turn, in seconds.
+type fioTurn struct{ storebench, fio, control float64 }
+
+// run runs storebench, fio and fio again in each turn, in an order that rotates, so that neither a
+// drift of the disk nor the position in a turn favors one of them.
+func (c fioCase) run(ctx context.Context, r *runner, t trial) (observation, error) {
+	fio := func() (*measure.Distribution, error) { return c.runFio(ctx) }
+	programs := [...]func() (*measure.Distribution, error){
+		func() (*measure.Distribution, error) { return c.runStorebench(ctx, r, t) }, fio, fio,
 	}
-	if own.Count() == 0 || fio.count() == 0 {
-		return observation{}, fmt.Errorf("storebench has %d samples and fio %d", own.Count(), fio.count())
+	var p50, p99 []fioTurn
+	for turn := range c.turns {
+		var latencies [len(programs)]*measure.Distribution
+		for position := range programs {
+			i := (turn + position) % len(programs)
+			d, err := programs[i]()
+			if err != nil {
+				return observation{}, err
+			}
+			if d.Count() != c.writes {
+				return observation{}, fmt.Errorf("a run measured %d fdatasync calls instead of %d", d.Count(), c.writes)
+			}
+			latencies[i] = d
+		}
+		at := func(q float64) fioTurn {
+			return fioTurn{latencies[0].Quantile(q), latencies[1].Quantile(q), latencies[2].Quantile(q)}
+		}
+		p50, p99 = append(p50, at(0.5)), append(p99, at(0.99))
 	}
-	a := observation{observed: fmt.Sprintf("storebench / fio: %d / %d samples", own.Count(), fio.count()), correct: true}
-	for _, p := range []struct{ quantile, tolerance float64 }{{0.5, c.p50}, {0.99, c.p99}} {
-		got, want := own.Quantile(p.quantile), fio.quantile(p.quantile)
-		difference := got/want - 1
-		a.observed += fmt.Sprintf(", p%.0f %.0f / %.0f µs (%+.1f%%)", 100*p.quantile, 1e6*got, 1e6*want, 100*difference)
-		a.correct = a.correct && math.Abs(difference) <= p.tolerance
+	a, err := evaluateFio(p50, p99)
+	a.observed = fmt.Sprintf("%d turns of %s writes; %s", c.turns, measure.Comma(c.writes), a.observed)
+	return a, err
+}
+
+// fioComparison summarizes one percentile. All values are medians over the turns, so that a few
+// disturbed turns do not decide.
+type fioComparison struct {
+	storebench, fio float64 // seconds
+	bias            float64 // log ratio of storebench to the geometric mean of its turn's two fio runs
+	noise           float64 // absolute log ratio of a turn's two fio runs
+}
+
+func compareWithFio(turns []fioTurn) fioComparison {
+	median := func(value func(fioTurn) float64) float64 {
+		var values []float64
+		for _, t := range turns {
+			values = append(values, value(t))
+		}
+		return measure.Median(values)
+	}
+	bothFio := func(t fioTurn) float64 { return math.Sqrt(t.fio * t.control) }
+	return fioComparison{
+		storebench: median(func(t fioTurn) float64 { return t.storebench }),
+		fio:        median(bothFio),
+		bias:       median(func(t fioTurn) float64 { return math.Log(t.storebench / bothFio(t)) }),
+		noise:      median(func(t fioTurn) float64 { return math.Abs(math.Log(t.control / t.fio)) }),
+	}
+}
+
+// differs reports whether storebench differs from fio by more than fio does from itself.
+func (c fioComparison) differs() bool {
+	return math.Abs(c.bias) > max(c.noise, math.Log1p(fioTolerance))
+}
+
+func (c fioComparison) String() string {
+	return fmt.Sprintf("storebench / fio %.0f / %.0f µs, difference per turn %+.1f%%, fio from itself %.1f%%",
+		1e6*c.storebench, 1e6*c.fio, 100*math.Expm1(c.bias), 100*math.Expm1(c.noise))
+}
+
+// evaluateFio expects that neither percentile differs. It returns an error instead of an agreement
+// if the disk was too noisy to reveal a difference.
+func evaluateFio(p50, p99 []fioTurn) (observation, error) {
+	median, tail := compareWithFio(p50), compareWithFio(p99)
+	a := observation{observed: fmt.Sprintf("p50: %v; p99: %v", median, tail), correct: !median.differs() && !tail.differs()}
+	if a.correct && median.noise > math.Log1p(maxFioNoise) {
+		return observation{}, fmt.Errorf("the disk is too noisy for a comparison: %s", a.observed)
 	}
 	return a, nil
 }
 
-// storebenchTurn adds one round of the fsync probe to latencies and returns its length.
-func (c fioCase) storebenchTurn(ctx context.Context, r *runner, t trial, latencies *measure.Distribution) (time.Duration, error) {
-	run, err := r.measure(ctx, t, c.wrapper, "bench", c.dir, "--probe", "fsync", "--concurrency", "1", "--rounds", "1")
+// runStorebench returns the fdatasync latencies of one round of the fsync probe.
+func (c fioCase) runStorebench(ctx context.Context, r *runner, t trial) (*measure.Distribution, error) {
+	run, err := r.measure(ctx, t, c.wrapper, "bench", c.dir, "--probe", "fsync", "--concurrency", "1", "--rounds", "1",
+		"--set", fmt.Sprint("writes=", c.writes), "--duration", "5m") // the writes end the round
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	for _, m := range run.Measurements() {
-		if m.Metric == "fdatasync" && len(m.Rounds) == 1 {
-			round := m.Rounds[0]
-			return time.Duration(round.Elapsed * float64(time.Second)), latencies.MergeTotals(round.Distribution)
+		if m.Metric == "fdatasync" {
+			return measure.MergedRounds(m.Rounds), nil
 		}
 	}
-	return 0, errors.New("storebench measured no fdatasync")
+	return nil, errors.New("storebench measured no fdatasync")
 }
 
-// fioTurn runs fio for the given time and adds its fdatasync latencies to h.
-func (c fioCase) fioTurn(ctx context.Context, length time.Duration, h fioHistogram) (err error) {
+// runFio returns the fdatasync latencies of one run of fio.
+func (c fioCase) runFio(ctx context.Context) (_ *measure.Distribution, err error) {
 	dir, err := os.MkdirTemp(c.dir, "validate-fio-")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	const blockSize = 2300
 	out, err := output(command(ctx, slices.Concat(c.wrapper, []string{
-		"fio", "--name=etcd", "--rw=write", "--ioengine=sync", "--fdatasync=1", "--fallocate=none", "--size=1g", "--bs=2300",
-		fmt.Sprintf("--runtime=%dms", length.Milliseconds()), "--directory=" + dir, "--output-format=json+",
+		"fio", "--name=etcd", "--rw=write", "--ioengine=sync", "--fdatasync=1", "--fallocate=none", fmt.Sprint("--bs=", blockSize),
+		fmt.Sprint("--size=", (c.writes+1)*blockSize), // fio does not sync its last write
+		"--directory=" + dir, "--output-format=json+",
 	})...))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var report struct {
 		Jobs []struct {
 			Sync struct {
-				Latency struct{ Bins fioHistogram } `json:"lat_ns"`
+				Latency struct{ Bins map[time.Duration]int } `json:"lat_ns"`
 			}
 		}
 	}
 	if err := json.Unmarshal(out, &report); err != nil {
-		return fmt.Errorf("fio's report: %w", err)
+		return nil, fmt.Errorf("fio's report: %w", err)
 	}
+	// The same histogram as storebench's gives both programs the same definition of a percentile.
+	recorder := measure.NewRecorder(1, time.Second)
 	for _, job := range report.Jobs {
 		for latency, n := range job.Sync.Latency.Bins {
-			h[latency] += n
+			for range n {
+				recorder.Shard(0).Record(0, latency)
+			}
 		}
 	}
-	return nil
-}
-
-// fioHistogram counts operations by latency.
-type fioHistogram map[time.Duration]int64
-
-func (h fioHistogram) count() (total int64) {
-	for _, n := range h {
-		total += n
-	}
-	return total
-}
-
-// quantile returns a quantile in seconds.
-func (h fioHistogram) quantile(q float64) float64 {
-	remaining := q * float64(h.count())
-	for _, latency := range slices.Sorted(maps.Keys(h)) {
-		if remaining -= float64(h[latency]); remaining <= 0 {
-			return latency.Seconds()
-		}
-	}
-	return math.NaN()
+	return recorder.Distribution(), nil
 }
