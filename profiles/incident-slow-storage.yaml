@@ -32,7 +32,7 @@ steps:
   # WriteFullState of streams with many blocks, during a periodic sync.
   - {name: full-state, probe: full-state, duration: 1s, rounds: 3,
      set: {block-size: 64KiB, blocks: 200, deletes: 500, dirty: 256KiB, mode: sync, subjects: 1000}}
-  # Real servers, for the meta snapshot and the replica lag.
+  # Real servers under a reduced load, for the meta snapshot and the replica lag.
   - {name: cluster, probe: cluster, duration: 20s, warmup: 300ms,
      set: {placement: leader}}
   # A state file as small as the one of the outage: one block, no subjects, no encryption.

@@ -10,7 +10,7 @@ import (
 	"storebench/results/capacity"
 )
 
-// This is the mechanism of the outage: on a slow volume, 32 concurrent elections queue behind
+// This is the mechanism of nats-server issue 8434: on a slow volume, 32 concurrent elections queue behind
 // an I/O semaphore of 4. With 4,096 they never wait.
 func TestBenchShowsSemaphoreQueue(t *testing.T) {
 	t.Parallel()
