@@ -43,7 +43,7 @@ func benchPage(r Report, figures *chartSet, terminal bool) page.Page {
 		}
 	}
 	if r.Detail != Brief {
-		p.Parts = append(p.Parts, benchCompositionParts(run)...)
+		p.Parts = append(p.Parts, compositionParts(run, figures)...)
 	}
 	if r.Detail == Full {
 		p.Parts = append(p.Parts, roundsPart(run))

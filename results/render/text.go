@@ -28,8 +28,8 @@ const (
 // thresholds fill it only up to maxPassedRows.
 const minResultRows, maxPassedRows = 4, 7
 
-// renderText writes the summary of a check with the verdict last, next to the prompt. With
-// full detail, everything else follows it.
+// renderText writes the summary of a check with the verdict last, next to the prompt. A memory breakdown
+// and the baseline come before it. With full detail, everything else follows it.
 func renderText(w io.Writer, r Report) error {
 	if r.Run.Kind() == results.Benchmarking {
 		return benchPage(r, nil, true).Text(w)
@@ -42,8 +42,15 @@ func renderText(w io.Writer, r Report) error {
 		return p.Text(w)
 	}
 	lines := summaryLines(r, page.Colorizer(w))
-	if r.Baseline != nil && r.Detail != Brief {
-		if err := (page.Page{Parts: baselineParts(r)}).Text(w); err != nil {
+	var before []page.Part
+	if r.Detail == Normal {
+		before = compositionParts(r.Run, nil)
+	}
+	if r.Detail != Brief {
+		before = append(before, baselineParts(r)...)
+	}
+	if len(before) > 0 {
+		if err := (page.Page{Parts: before}).Text(w); err != nil {
 			return err
 		}
 		lines = append([]string{""}, lines...)
