@@ -195,6 +195,17 @@ func CompareEffects(a, b SemaphoreEffect) int {
 	return cmp.Or(cmp.Compare(slices.Index(outcomes, a.Outcome), slices.Index(outcomes, b.Outcome)), cmp.Compare(delay(a), delay(b)))
 }
 
+// MostAffected returns the operation on which the size of the I/O semaphore had the largest effect, or
+// nil if none was measured with two sizes.
+func MostAffected(matrices []Matrix) (most *Matrix) {
+	for _, m := range matrices {
+		if m.Semaphore != nil && (most == nil || CompareEffects(*m.Semaphore, *most.Semaphore) > 0) {
+			most = &m
+		}
+	}
+	return most
+}
+
 // Target is a parameter value beyond the measured range, to which results are extrapolated.
 type Target struct {
 	Parameter string `json:"parameter"`

@@ -29,9 +29,18 @@ func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ..
 	cmd := command(ctx, slices.Concat(wrapper, []string{storebench}, args, []string{"-o", "json=" + path})...)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.dir) // keeps the run out of the user's history
 	_, runErr := output(cmd)
-	file, err := os.Open(path)
+	run, err := readResult(path)
 	if err != nil {
 		return nil, errors.Join(runErr, err)
+	}
+	return run, nil
+}
+
+// readResult reads a result file.
+func readResult(path string) (*results.Run, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
 	}
 	defer file.Close()
 	return results.Read(path, file)

@@ -322,7 +322,7 @@ func benchSummary(r Report) any {
 		}
 	}
 	var semaphore *results.SemaphoreOutcome
-	if m := mostAffected(r.Matrices); m != nil {
+	if m := results.MostAffected(r.Matrices); m != nil {
 		semaphore = &m.Semaphore.Outcome
 	}
 	return map[string]any{

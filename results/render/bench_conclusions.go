@@ -24,21 +24,10 @@ func benchConclusions(matrices []results.Matrix) (sentences []string) {
 	return slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
 }
 
-// mostAffected returns the operation on which the size of the I/O semaphore had the largest effect, or
-// nil if none was measured with two sizes.
-func mostAffected(matrices []results.Matrix) (most *results.Matrix) {
-	for _, m := range matrices {
-		if m.Semaphore != nil && (most == nil || results.CompareEffects(*m.Semaphore, *most.Semaphore) > 0) {
-			most = &m
-		}
-	}
-	return most
-}
-
 // semaphoreConclusion states whether the size of the I/O semaphore mattered, with the largest effect as
 // evidence.
 func semaphoreConclusion(matrices []results.Matrix) string {
-	m := mostAffected(matrices)
+	m := results.MostAffected(matrices)
 	if m == nil {
 		if slices.ContainsFunc(matrices, func(m results.Matrix) bool { return len(m.Values(results.SemaphoreAxis)) == 1 }) {
 			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."

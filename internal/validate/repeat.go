@@ -1,0 +1,144 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/compare"
+	"storebench/results/evaluate"
+)
+
+// benchArgs are those of the README's benchmark.
+var benchArgs = []string{"--concurrency", "1,8,64", "--io-semaphore", "4,16,4096"}
+
+func newBenchCmd(r *runner) *cobra.Command {
+	var dir, saveDir string
+	cmd := r.command("bench", "Test whether bench's conclusion on the I/O semaphore repeats (root; 2 min per case)", func(context.Context) ([]testCase, error) {
+		expect := func(name string, want results.SemaphoreOutcome, measure func(context.Context, trial) (*results.Run, error)) testCase {
+			return testCase{name, string(want), func(ctx context.Context, t trial) (observation, error) {
+				run, err := measure(ctx, t)
+				if err == nil && saveDir != "" {
+					err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
+				}
+				if err != nil {
+					return observation{}, err
+				}
+				return observeSemaphore(run, want)
+			}}
+		}
+		return []testCase{
+			expect("healthy disk", results.SemaphoreIrrelevant, func(ctx context.Context, t trial) (*results.Run, error) {
+				return r.measure(ctx, t, nil, append([]string{"bench", dir}, benchArgs...)...)
+			}),
+			expect("flush 20 ms", results.SemaphoreMatters, func(ctx context.Context, t trial) (*results.Run, error) {
+				return r.measureVolume(ctx, t, faulty("flush 20ms"), "bench", benchArgs...)
+			}),
+		}, nil
+	})
+	cmd.Flags().StringVar(&dir, "dir", os.TempDir(), "a `DIR` on a healthy disk")
+	cmd.Flags().StringVar(&saveDir, "save", "", "save each result file in `DIR`")
+	return cmd
+}
+
+// observeSemaphore returns the largest effect of the I/O semaphore in a benchmark.
+func observeSemaphore(run *results.Run, want results.SemaphoreOutcome) (observation, error) {
+	m := results.MostAffected(capacity.Matrices(run))
+	if m == nil {
+		return observation{}, fmt.Errorf("run %s compared no semaphore sizes", run.ID)
+	}
+	e := m.Semaphore
+	observed := fmt.Sprintf("%s: %s", e.Outcome, m.Probe)
+	if e.Small.Mean != nil && e.Large.Mean != nil {
+		observed += fmt.Sprintf(", %.0f and %.0f ms", 1e3**e.Small.Mean, 1e3**e.Large.Mean)
+	}
+	return observation{observed, e.Outcome == want}, nil
+}
+
+// gateCase is a volume before and after a change.
+type gateCase struct {
+	name          string
+	before, after []string // faults
+	regressed     string   // the ID of a metric that must fail the gate, if any
+}
+
+var (
+	// throttled has an fsync latency of about 5 ms: two flushes and three writes.
+	throttled = []string{"iops 3000", "flush 2ms", "bandwidth 125MB/s"}
+
+	gateCases = []gateCase{
+		{"unchanged", throttled, throttled, ""},
+		{"40% fewer IOPS", throttled, []string{"iops 1800", "flush 2ms", "bandwidth 125MB/s"}, "write_iops"},
+		{"twice the fsync latency", throttled, []string{"iops 3000", "flush 4500us", "bandwidth 125MB/s"}, "fsync.p50"},
+		// On these, the CPUs that simulate the disk limit the other metrics.
+		{"same IOPS limit only", []string{"iops 1000"}, []string{"iops 1000"}, ""},
+		{"same flush delay only", []string{"flush 3ms"}, []string{"flush 3ms"}, ""},
+	}
+)
+
+func newGateCmd(r *runner) *cobra.Command {
+	var saveDir string
+	cmd := r.command("gate", "Run the regression gate of docs/ci.md on changed and unchanged volumes (root; 30 s per case)", func(context.Context) (cases []testCase, _ error) {
+		for _, c := range gateCases {
+			expected := "PASS or WARN"
+			if c.regressed != "" {
+				expected = "FAIL: " + c.regressed
+			}
+			cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, saveDir) }})
+		}
+		return cases, nil
+	})
+	cmd.Flags().StringVar(&saveDir, "save", "", "save each result file in `DIR`")
+	return cmd
+}
+
+// run checks the changed volume against its baseline. As in a pipeline, a volume's baseline is recorded once.
+func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
+	path := filepath.Join(r.work, nonSlug.ReplaceAllString(strings.Join(c.before, " "), "-")+".json")
+	if _, err := os.Stat(path); err != nil {
+		base, err := r.measureVolume(ctx, t, faulty(c.before...), "check", quick...)
+		if err == nil {
+			err = saveResult(base, path)
+		}
+		if err != nil {
+			return observation{}, err
+		}
+	}
+	base, err := readResult(path)
+	if err != nil {
+		return observation{}, err
+	}
+	run, err := r.measureVolume(ctx, t, faulty(c.after...), "check", slices.Concat(quick, []string{"--baseline", path, "--fail-on-regression", "20%"})...)
+	if err == nil && saveDir != "" {
+		err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
+	}
+	if err != nil {
+		return observation{}, err
+	}
+	comparison, err := (&compare.Baseline{Run: base, Threshold: .2}).Compare(run)
+	if err != nil {
+		return observation{}, err
+	}
+	status := evaluate.Run(run).Status
+	observed := strings.ToUpper(status.String())
+	for _, x := range comparison.Changes {
+		observed += fmt.Sprintf("; %s %+.0f%%", x.ID, 100*(x.New.Median/x.Base.Median-1))
+		if x.Detectable != nil {
+			observed += fmt.Sprintf(" (detects %.0f%%)", 100**x.Detectable)
+		}
+	}
+	if c.regressed == "" {
+		return observation{observed, slices.Contains(qualifies, status)}, nil
+	}
+	named := slices.ContainsFunc(comparison.ChangesWith(results.Fail), func(x compare.Change) bool { return x.ID == c.regressed })
+	return observation{observed, status == results.Fail && named}, nil
+}
