@@ -100,7 +100,7 @@ func (e writeError) Unwrap() error { return e.errno }
 // writeKinds are the log events of failed writes. A server that stops or steps down logs some of
 // them too, but without an errno.
 var writeKinds = map[serverlog.Kind]bool{
-	serverlog.WriteError: true, serverlog.SnapshotFailed: true, serverlog.OutOfResources: true,
+	serverlog.WriteError: true, serverlog.OutOfResources: true,
 }
 
 // writeErrno returns the errno of a logged write failure, or 0. The servers may use the whole

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"runtime"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/page/html"
 	"storebench/internal/worker"
 	"storebench/internal/workload"
 	"storebench/probes"
@@ -186,7 +186,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	if f.precondition && f.allowLive {
 		return nil, usagef("--precondition cannot be used with --allow-live: it writes at full speed and would slow down the live store")
 	}
-	config, err := f.readConfig(cmd.Context())
+	config, err := f.readConfig(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -230,12 +230,16 @@ func resolveProbes(names []string) []string {
 // readConfig names the worker handler that reads nats.conf.
 const readConfig = "read-config"
 
-// readConfig parses the --nats-config file in a worker. It returns nil without that flag.
-func (f *checkFlags) readConfig(ctx context.Context) (*config.Config, error) {
+// readConfig parses the --nats-config file in a worker. It prints the file's warnings, and returns nil without that flag.
+func (f *checkFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 	if f.natsConfig == "" {
 		return nil, nil
 	}
-	config, err := worker.CallOnFile(ctx, f.natsConfig, readConfig, config.Read)
+	config, err := worker.CallOnFile(cmd.Context(), f.natsConfig, readConfig, config.Read)
+	config.Notes = append(config.Rejected, config.Notes...)
+	for _, note := range config.Notes {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", html.EscapeTerminal(note))
+	}
 	return &config, err
 }
 

@@ -210,7 +210,7 @@ func TestDoctorAddresses(t *testing.T) {
 		{"not a profiling port", []string{withPassword(webPage) + "/debug/pprof/heap"}, exitUsage, "", "heap profile"},
 		{"a slow disk long ago", []string{s.Monitor, oldLog("[WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)")}, exitPass, "yes/slow", "Earlier: "},
 		{"a slow request long ago", []string{s.Monitor, oldLog(`[WRN] Internal subscription on "$JS.API.INFO" took too long: 9m0s`)}, exitPass, "none", "Earlier: "},
-		{"a stream deleted long ago", []string{s.Monitor, oldLog("[WRN] Detected orphaned stream 'SHOP > ORDERS', will cleanup")}, exitFail, "yes/damaged", "SHOP > ORDERS"},
+		{"a stream deleted long ago", []string{s.Monitor, oldLog("[WRN] Detected orphaned stream 'SHOP > ORDERS', will cleanup")}, exitFail, "likely/damaged", "SHOP > ORDERS"},
 	} {
 		c.run(t)
 	}

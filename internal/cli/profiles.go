@@ -6,12 +6,10 @@ import (
 	"io"
 	"runtime"
 	"slices"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/worker"
 	"storebench/profiles"
 )
@@ -84,11 +82,6 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	original, req := *p, &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
 	if err := f.applyWorkload(cmd, req); err != nil {
 		return nil, err
-	}
-	if len(req.Semaphores) > 0 && req.Semaphores[0] != strconv.Itoa(natsfs.DefaultConcurrentIO) {
-		if p.Workload.Semaphore, err = strconv.Atoi(req.Semaphores[0]); err != nil {
-			return nil, usagef("--io-semaphore %s: a profile takes a single numeric size", f.semaphores)
-		}
 	}
 	if p.Workload == original.Workload {
 		return source.Text, nil

@@ -97,12 +97,17 @@ func (f *checkFlags) applyWorkload(cmd *cobra.Command, req *engine.Request) erro
 	if _, err := f.resolveWorkload(cmd); err != nil {
 		return err
 	}
-	config, err := f.readConfig(cmd.Context())
+	config, err := f.readConfig(cmd)
 	if err != nil {
 		return err
 	}
 	if err := f.applySettings(req, config); err != nil {
 		return err
+	}
+	if sizes := strings.Join(req.Semaphores, ","); sizes != "" && (config != nil || sizes != strconv.Itoa(natsfs.DefaultConcurrentIO)) {
+		if req.Profile.Workload.Semaphore, err = strconv.Atoi(sizes); err != nil {
+			return usagef("--io-semaphore %s: expected a single numeric size", f.semaphores)
+		}
 	}
 	return engine.ApplyWorkload(&req.Profile.Workload, f.workload)
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/cmderr"
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
@@ -54,7 +55,10 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 	}
 	_ = workers.Wait() // errs has the errors in the order of the arguments
 	for i, arg := range args {
-		if errs[i] != nil {
+		if errors.Is(errs[i], worker.ErrTimeout) {
+			o.addHung(arg, kinds[i], errs[i])
+			continue
+		} else if errs[i] != nil {
 			return errs[i]
 		}
 		switch kinds[i] {
@@ -88,6 +92,20 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 	return nil
 }
 
+// fileName matches the names that suggest a file, for a path that cannot be examined.
+var fileName = regexp.MustCompile(`\.(?:log|conf|ya?ml|json|txt|gz|zst|zip|pprof)(?:[.-][\d.-]*\d)?$`)
+
+// addHung records an argument whose volume did not respond. kind is empty if even its type is unknown.
+func (o *Options) addHung(arg string, kind argKind, err error) {
+	source := diagnosis.Store
+	if kind == logArg || kind == "" && fileName.MatchString(arg) {
+		source = diagnosis.Logs
+	} else if o.Store == "" {
+		o.Store, o.volumeOnly = arg, true // the mount table and the kernel may explain the hang
+	}
+	o.hung = append(o.hung, (&collector{}).gap(source, arg, err, true))
+}
+
 // hostPort matches an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
 var hostPort = regexp.MustCompile(`^([\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}(/\S*)?$`)
 
@@ -107,13 +125,8 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 		return logArg, nil
 	}
 	kind, err := worker.Call[argKind](ctx, arg, classifyHandler, arg)
-	switch hung := errors.Is(err, worker.ErrTimeout); {
-	case cmderr.IsUsage(err) && hostPort.MatchString(arg):
+	if noFile := cmderr.IsUsage(err) || errors.Is(err, worker.ErrTimeout); noFile && hostPort.MatchString(arg) {
 		return serverArg, nil
-	case hung && filepath.Ext(arg) == "": // guess from the name; collection reports the hang
-		return volumeArg, nil
-	case hung:
-		return logArg, nil
 	}
 	return kind, err
 }
@@ -131,20 +144,29 @@ func httpURL(arg string) (*url.URL, bool) {
 // configMapKind matches a ConfigMap as kubectl prints it.
 var configMapKind = regexp.MustCompile(`(?m)^\s*"?kind"?:\s*"?ConfigMap\b`)
 
+// sendKind is the worker handler of classify.
+func sendKind(_ context.Context, name string, out *worker.Encoder) error {
+	kind, err := classifyFile(name, func(guess argKind) { out.Send(guess) })
+	out.Send(kind)
+	return cmderr.AsUsage(err)
+}
+
 // classifyFile determines the type of a file from its contents, and treats anything unrecognized as a log.
-// It runs in a worker.
-func classifyFile(name string) (argKind, error) {
+// It calls guess before it reads, which may hang.
+func classifyFile(name string, guess func(argKind)) (argKind, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("%s: %w; specify a log, a store, a volume, a monitoring address such as nats-0:8222, a heap profile, a nats.conf or a bundle", name, errors.Unwrap(err))
 	case info.IsDir():
+		guess(volumeArg)
 		return classifyDir(name)
 	case info.Mode()&os.ModeDevice != 0:
 		return "", fmt.Errorf("%s is a device: specify a directory on its file system", name)
 	case !info.Mode().IsRegular():
 		return logArg, nil
 	}
+	guess(logArg)
 	f, err := os.Open(name)
 	if err != nil {
 		return "", err

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -21,10 +22,7 @@ import (
 	"storebench/internal/worker"
 )
 
-const (
-	listServersTimeout = 3 * time.Second  // through the system account
-	fetchHeapTimeout   = 30 * time.Second // from a profiling port
-)
+const listServersTimeout = 3 * time.Second // through the system account
 
 // collector holds what discovery found for one call of Collect.
 type collector struct {
@@ -50,7 +48,7 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 		return openBundle(ctx, o.bundle)
 	}
 	c := &collector{Options: o, now: time.Now().UTC(), storeDir: o.Store}
-	e := &Evidence{At: c.now}
+	e := &Evidence{At: c.now, Gaps: slices.Clone(o.hung)}
 	if err := c.findServers(ctx, e); err != nil {
 		return nil, err
 	}
@@ -173,6 +171,11 @@ func (c *collector) findServers(ctx context.Context, e *Evidence) error {
 	if c.Server == "" && c.Context == "" {
 		return nil
 	}
+	login := cmp.Or(c.Creds, c.Context) // Connect reads it without a timeout
+	if _, err := classify(ctx, login); errors.Is(err, worker.ErrTimeout) {
+		e.Gaps = append(e.Gaps, c.gap(diagnosis.Monitoring, login, err, true))
+		return nil
+	}
 	system, err := monitor.Connect(monitor.Login{Context: c.Context, URL: c.Server, Creds: c.Creds})
 	if err == nil {
 		context.AfterFunc(ctx, system.Close)
@@ -228,8 +231,6 @@ func (c *collector) readHeaps(ctx context.Context, e *Evidence) error {
 // readHeap reads a heap profile from a file or a profiling port.
 func readHeap(ctx context.Context, name string) (*memory.Profile, error) {
 	if u, isURL := httpURL(name); isURL {
-		ctx, cancel := context.WithTimeout(ctx, fetchHeapTimeout)
-		defer cancel()
 		return memory.Fetch(ctx, u)
 	}
 	in, err := input.Open(ctx, name, "heap profile")

@@ -37,6 +37,27 @@ func TestHungSource(t *testing.T) {
 	}
 }
 
+// An argument on a hung volume is reported, and counts as a volume unless it is known or named as a file.
+func TestHungArgument(t *testing.T) {
+	for _, tt := range []struct {
+		arg  string
+		kind argKind
+		want diagnosis.Answer
+	}{
+		{"/mnt/x/.", "", diagnosis.Yes}, {"..", "", diagnosis.Yes}, {"/mnt/nats.data", "", diagnosis.Yes}, {"/mnt/nats-2.12", "", diagnosis.Yes},
+		{"/mnt/x.log", volumeArg, diagnosis.Yes}, {"/mnt/nats-0", logArg, diagnosis.Unknown},
+		{"/mnt/nats.log.1", "", diagnosis.Unknown}, {"/mnt/nats.conf", "", diagnosis.Unknown},
+	} {
+		var o Options
+		o.addHung(tt.arg, tt.kind, fmt.Errorf("%s: %w", tt.arg, worker.ErrTimeout))
+		r := (&Evidence{Gaps: o.hung}).Diagnose()
+		examinesVolume := o.Store == tt.arg
+		if r.Storage != tt.want || examinesVolume != (tt.want == diagnosis.Yes) || !o.hasSources() {
+			t.Errorf("%s: got %s with the store %q: %s", tt.arg, r.Storage, o.Store, r.Headline)
+		}
+	}
+}
+
 func TestProbe(t *testing.T) {
 	incident := func(kind results.IncidentKind) ProbeResult {
 		return ProbeResult{Incidents: []results.Incident{{Kind: kind}}}

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"storebench/internal/cmderr"
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/doctor/machine"
 	"storebench/internal/input"
 	"storebench/internal/nats/config"
@@ -30,7 +32,10 @@ type configMap struct {
 func (c *collector) readConfigs(ctx context.Context, e *Evidence) error {
 	for _, name := range c.configs {
 		conf, err := readConfig(ctx, name)
-		if err != nil {
+		if errors.Is(err, worker.ErrTimeout) {
+			e.Gaps = append(e.Gaps, c.gap(diagnosis.Config, name, err, true))
+			continue
+		} else if err != nil {
 			return err
 		}
 		e.Configs = append(e.Configs, machine.AnalyzeConfig(name, conf))

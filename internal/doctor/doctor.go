@@ -42,7 +42,8 @@ type Options struct {
 	heaps      []string
 	configs    []string
 	archived   []*monitor.Server
-	volumeOnly bool // Store is not known to hold a store
+	hung       []Gap // arguments whose volume did not respond
+	volumeOnly bool  // Store is not known to hold a store
 }
 
 // hasServers reports whether the options specify servers to query.
@@ -52,7 +53,7 @@ func (o *Options) hasServers() bool {
 
 // hasSources reports whether the options specify anything to examine.
 func (o *Options) hasSources() bool {
-	return o.hasServers() || o.Store != "" || len(o.Logs)+len(o.heaps)+len(o.configs) > 0
+	return o.hasServers() || o.Store != "" || len(o.Logs)+len(o.heaps)+len(o.configs)+len(o.hung) > 0
 }
 
 // Names of the worker handlers.
@@ -65,7 +66,7 @@ const (
 
 // Handlers are the worker handlers that a program using this package must serve.
 var Handlers = map[string]worker.Handler{
-	classifyHandler:     worker.FileHandler(classifyFile),
+	classifyHandler:     worker.Handle(sendKind),
 	resolvePathsHandler: worker.Handle(sendPaths),
 	readStoreHandler:    worker.Handle(sendStore),
 	readConfigHandler:   worker.FileHandler(config.Read),

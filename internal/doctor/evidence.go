@@ -97,7 +97,7 @@ func (g Gap) analyze() diagnosis.Analysis {
 	switch {
 	case g.Hung && g.Source == diagnosis.Store:
 		f.ID, f.Severity, f.Storage, f.Kind = "volume-hung", diagnosis.Failing, diagnosis.Yes, diagnosis.Slow
-		f.Summary, f.Steps = "The volume on {node} does not respond", diagnosis.MeasuredSlowSteps
+		f.Summary, f.Steps = "The volume on {node} does not respond", diagnosis.HungSteps
 	case g.Hung || g.Required:
 		f.ID, f.Severity, f.Storage = "not-examined", diagnosis.Inconclusive, diagnosis.Unknown
 		f.Summary, f.Nodes = "Could not examine {node}", []string{g.Target}

@@ -80,11 +80,7 @@ func (c *collector) runProbe(ctx context.Context) (*results.Run, error) {
 func (p *ProbeResult) analyze() diagnosis.Analysis {
 	a := diagnosis.Analysis{Source: diagnosis.Probe}
 	add := func(id string, severity diagnosis.Severity, answer diagnosis.Answer, kind diagnosis.Kind, summary, evidence string) {
-		f := diagnosis.Finding{ID: id, Severity: severity, Storage: answer, Kind: kind, Summary: summary, Evidence: []string{evidence}}
-		if kind == diagnosis.Slow {
-			f.Steps = diagnosis.MeasuredSlowSteps
-		}
-		a.Findings = append(a.Findings, f)
+		a.Findings = append(a.Findings, diagnosis.Finding{ID: id, Severity: severity, Storage: answer, Kind: kind, Summary: summary, Evidence: []string{evidence}})
 	}
 	for _, i := range p.Incidents {
 		evidence := fmt.Sprintf("The fsync probe in %s stopped: %s.", p.Dir, i.Detail)

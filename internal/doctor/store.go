@@ -71,9 +71,6 @@ func sendStore(ctx context.Context, t storeTask, out *worker.Encoder) error {
 	}
 	server := serverUsing(t.Dir, t.Servers)
 	facts := &store.Facts{ServerVersion: server.Version}
-	if free, err := volume.FreeSpace(t.Dir); err == nil {
-		facts.Free = &free
-	}
 	t.Options.Progress, t.Options.User = (&worker.Progress{Out: out}).ReportFiles, server.User
 	if facts.Store, err = storedir.Read(ctx, dir, t.Options); err != nil {
 		return err

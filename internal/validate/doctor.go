@@ -69,8 +69,9 @@ var doctorCases = []doctorCase{
 	// The hang covers a WriteFullState, which runs every 2 min and is logged if it takes 1 min.
 	{"hang-long", light, volumeFault(server0, "hang after 70s for 130s"), 210 * time.Second, slowCause, server0},
 	{"throttle", light, ioLimit(5), 20 * time.Second, slowCause, server0},
+	// The elections that fill the semaphore start 4 to 9 s after the kill, and doctor samples for 3 s.
 	{"semaphore", clusterSpec{workload: workload{streams: 125, consumers: 375, rate: 100, maxBytes: 1 << 20}, ioSemaphore: 6},
-		restartOn("flush 20ms"), 2 * time.Second, slowCause, nil},
+		restartOn("flush 20ms"), 5 * time.Second, slowCause, nil},
 	{"full", clusterSpec{workload: workload{streams: 4, consumers: 4, rate: 4000}, volumeSize: 64 << 20},
 		volumeFault(nil), 45 * time.Second, fullCause, server0},
 	{"io-error", light, volumeFault(server0, "error EIO on write"), 30 * time.Second, ioErrorCause, server0},

@@ -13,54 +13,49 @@ const (
 		"directory. If most have lost it, a restart can delete every stream."
 )
 
-// Steps for reuse by analyzers. Advice is limited to measuring, reducing load, moving
-// leaders, adding space and copying the store.
+// Steps for reuse by analyzers. None destroys data.
 var (
 	ProbeDisk    = Step{"On {node}, measure the disk while the problem is present.", "storebench doctor --store {store} --probe 5s"}
 	QueryServers = Step{"Query all servers while the problem is present.", "storebench doctor HOST1:8222 HOST2:8222 HOST3:8222"}
 	ReadAllLogs  = Step{"Add the logs of the other nodes: one slow disk also stalls its peers.", "storebench doctor nats-0.log nats-1.log nats-2.log"}
 	InspectStore = Step{"On {node}, verify the store's checksums (read-only).", "storebench doctor {store} --deep"}
 	ReduceLoad   = Step{Text: "Slow down or pause publishers."}
-	AvoidRestart = Step{Text: "Do not restart {node}: recovery on this volume will be slow."}
+	AvoidRestart = Step{Text: "Slow down publishers. Do not restart {node}: recovery would be slow."}
 	MoveLeaders  = Step{"If the other nodes are healthy, move leaders off {node}.", "nats stream cluster step-down STREAM"}
 	CopyStore    = Step{"Copy the store of {node} to another volume before any restart or repair.", "cp -a {store} BACKUP_DIR"}
 	KernelLog    = Step{"On {node}, look for device and file system errors.", "dmesg -T"}
 	AuditCluster = Step{"For general cluster health, use the nats CLI.", "nats audit gather"}
+	CheckSpace   = Step{"On {node}, check free space and inodes.", "df -h {store}; df -i {store}"}
+	FindLargest  = Step{"Pause publishers, and find the largest streams.", "nats stream report"}
+	CheckExit    = Step{"On {node}, find out why the process ended: look for an OOM kill (OOMKilled).", "kubectl describe pod POD; journalctl -u nats-server"}
+	CheckPeers   = Step{"Check the CPU, memory and network of the group's servers.", QueryServers.Command}
+	RaiseMemory  = Step{Text: "Raise the memory limit of {node}, and set GOMEMLIMIT below it."}
+	ProfileHeap  = Step{"Take a heap profile while memory is high (needs prof_port).", "storebench doctor http://HOST:PROF_PORT/debug/pprof/heap"}
+	FasterVolume = Step{Text: "Move to a faster volume. Before 2.12.14 and 2.14.4, also upgrade nats-server for a larger I/O semaphore."}
+	RestoreData  = Step{Text: "Rebuild a damaged replica from an intact one, or restore the stream from a backup."}
+	Restart      = Step{Text: "If JetStream or a stream has stopped, it stays off until a restart: copy the store, then restart {node}."}
 )
 
-// MeasuredSlowSteps are for a volume that was measured to be slow or hung on its own machine.
-var MeasuredSlowSteps = []Step{
-	ReduceLoad,
-	AvoidRestart,
-	MoveLeaders,
-	{"On {node}, compare the device's latency and IOPS with the volume's limits.", "iostat -x 5"},
+// HungSteps are for a volume that does not respond.
+var HungSteps = []Step{AvoidRestart, KernelLog, MoveLeaders, {Text: "Reconnect the device or the file server, or replace the volume."}}
+
+// ThawSteps returns the steps for a frozen file system. dir is quoted for the shell.
+func ThawSteps(dir string) []Step {
+	return []Step{{"On {node}, look for a running snapshot or backup, or a suspended device.", "dmsetup info -c"},
+		{"If no snapshot is running, thaw the file system. The server needs no restart.", "fsfreeze --unfreeze " + dir}}
 }
 
-// kindSteps are the default steps for a storage problem.
-var kindSteps = map[Kind][]Step{
-	Slow: {
-		ReduceLoad,
-		AvoidRestart,
-		{"On {node}, find out whether the device, a throttle or the I/O semaphore is the bottleneck.", "storebench doctor"},
-		MoveLeaders,
-	},
-	Full: {
-		{"On {node}, check free space and inodes.", "df -h {store}; df -i {store}"},
-		{Text: "Enlarge the volume. Do not delete files from the store."},
-		{"Pause publishers, and find the largest streams.", "nats stream report"},
-	},
+// KindSteps are the default steps for a storage problem. Each list ends with the remedy.
+var KindSteps = map[Kind][]Step{
+	Slow: {AvoidRestart, MoveLeaders, {"On {node}, find the bottleneck: the device, a throttle or the I/O semaphore.", "storebench doctor; iostat -x 5"}, FasterVolume},
+	Full: {CheckSpace, FindLargest, {Text: "Enlarge the volume if space is low. Do not delete files from the store."}, Restart},
 	IOError: {
 		KernelLog,
-		MoveLeaders,
-		{"Copy what is readable to another volume: streams with one replica exist only here.", "cp -a {store} BACKUP_DIR"},
-		{Text: "Leave the other servers running: they hold the other replicas."},
+		{"Copy what is readable to another volume: streams with one replica exist only here.", CopyStore.Command},
+		{"Repair or replace the volume. Move leaders off {node}, and leave the other servers running.", MoveLeaders.Command},
+		Restart,
 	},
-	Damaged: {
-		CopyStore,
-		InspectStore,
-		{"Compare the replicas on all servers.", QueryServers.Command},
-		KernelLog,
-	},
+	Damaged: {CopyStore, InspectStore, {"Compare the replicas on all servers.", QueryServers.Command}, RestoreData},
 	NotPersistent: {
 		{"Check a directory on a persistent volume.", "storebench check NEW_DIR"},
 		{"Pause publishers and consumers, and copy the store there before {node} stops.", "cp -a {store}/jetstream NEW_DIR/"},
@@ -70,11 +65,12 @@ var kindSteps = map[Kind][]Step{
 		{"On {node}, compare the store's owner and mode with the user that runs nats-server.", "storebench doctor {store}"},
 		CopyStore,
 		{Text: "Give that user access to the store (in Kubernetes: runAsUser and fsGroup)."},
+		Restart,
 	},
 	CatchupMemory: {
 		{Text: "Pause publishers and consumers of the stream until {node} has caught up."},
-		{Text: "Raise the memory limit of {node}, and set GOMEMLIMIT below it."},
-		{"During the catch-up, see what uses the memory (needs prof_port).", "storebench doctor http://HOST:PROF_PORT/debug/pprof/heap"},
+		ProfileHeap,
+		RaiseMemory,
 	},
 }
 
@@ -84,12 +80,7 @@ var causeSteps = map[Cause][]Step{
 		{"On {node}, check CPU usage, steal time, and nr_throttled in the cgroup's cpu.stat.", "top"},
 		{Text: "Raise the CPU limit or reduce load."},
 	},
-	Memory: {
-		{Text: "Raise the memory limit of {node}, and set GOMEMLIMIT below it."},
-		{"See what uses the memory (needs prof_port).", "storebench doctor http://HOST:PROF_PORT/debug/pprof/heap"},
-	},
-	Network: {
-		{"Check packet loss, firewalls and network policies on the routes of {node}.", "nats server list"},
-	},
+	Memory:   {RaiseMemory, ProfileHeap},
+	Network:  {{"Check packet loss, firewalls and network policies on the routes of {node}.", "nats server list"}},
 	Overload: {ReduceLoad},
 }

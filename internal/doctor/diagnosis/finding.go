@@ -168,6 +168,11 @@ func (f *Finding) MarkPast() {
 	}
 }
 
+// Confirm raises the answer of a Likely finding to Yes, and removes "probably" from its summary.
+func (f *Finding) Confirm() {
+	f.Storage, f.Summary = Yes, strings.Replace(f.Summary, " probably", "", 1)
+}
+
 // blamesStorage reports whether the finding's answer is Yes or Likely.
 func (f Finding) blamesStorage() bool { return f.Storage == Yes || f.Storage == Likely }
 
@@ -239,6 +244,9 @@ var temporaryPath = regexp.MustCompile(`^(?:/private)?/(?:tmp|var/tmp|var/folder
 func IsTemporary(path string) bool {
 	return temporaryPath.MatchString(path) && !strings.HasPrefix(path, "/run/media/")
 }
+
+// MemoryGroup matches the name of a Raft group whose log is in memory, such as S-R3M-7vzGqwRW.
+var MemoryGroup = regexp.MustCompile(`\b[SC]-R\d+M-`)
 
 // WarningGroup counts log messages of one pattern. They are quoted, not interpreted.
 type WarningGroup struct {

@@ -154,7 +154,7 @@ func (r *Report) summarizeFindings() {
 
 	steps := primary.Steps
 	if steps == nil {
-		steps = slices.Concat(kindSteps[primary.Kind], causeSteps[primary.Cause])
+		steps = slices.Concat(KindSteps[primary.Kind], causeSteps[primary.Cause])
 	}
 	switch {
 	case r.Storage == Unknown && primary.Steps == nil:
@@ -162,7 +162,7 @@ func (r *Report) summarizeFindings() {
 	case r.Storage == Unknown:
 		steps = slices.Concat(steps[:min(len(steps), MaxSteps-1)], r.missingEvidenceSteps())
 	case r.Storage == None && primary.Cause == "":
-		steps = slices.Concat(steps, r.routineSteps())
+		steps = slices.Concat(steps, []Step{AuditCluster})
 	}
 	r.Steps = r.expandSteps(steps, r.Nodes)
 }
@@ -189,11 +189,15 @@ func (r *Report) summarizeNoFindings() {
 		}
 	}
 	r.Headline = fmt.Sprintf("No sign of a storage problem on %s.", nodeList(r.Nodes, 4))
+	var steps []Step
+	if !r.has(Probe) {
+		steps = []Step{{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command}}
+	}
 	if warnings > 0 {
-		r.Severity = Warning
+		r.Severity, steps = Warning, append(steps, AuditCluster)
 		r.Headline = fmt.Sprintf("No sign of a storage problem on %s. %s.", nodeList(r.Nodes, 4), measure.Plural(warnings, "other warning"))
 	}
-	r.Steps = r.expandSteps(r.routineSteps(), r.Nodes)
+	r.Steps = r.expandSteps(steps, r.Nodes)
 }
 
 // headline completes a summary with the nodes, the position on storage and, space permitting, the start time.
@@ -244,17 +248,6 @@ func (r *Report) missingEvidenceSteps() (steps []Step) {
 	}
 	if steps == nil {
 		steps = append(steps, QueryServers)
-	}
-	return steps
-}
-
-// routineSteps returns the steps for a report without a sign of a storage problem.
-func (r *Report) routineSteps() (steps []Step) {
-	if !r.has(Probe) {
-		steps = append(steps, Step{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command})
-	}
-	if r.Severity > Clear {
-		steps = append(steps, AuditCluster)
 	}
 	return steps
 }

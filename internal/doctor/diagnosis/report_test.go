@@ -157,13 +157,13 @@ Evidence
   - quorum evidence.
 
 Do now
-  1. Slow down or pause publishers.
-  2. Do not restart n0: recovery on this volume will be slow.
-  3. On n0, find out whether the device, a throttle or the I/O semaphore is the
-     bottleneck.
-       storebench doctor
-  4. If the other nodes are healthy, move leaders off n0.
+  1. Slow down publishers. Do not restart n0: recovery would be slow.
+  2. If the other nodes are healthy, move leaders off n0.
        nats stream cluster step-down STREAM
+  3. On n0, find the bottleneck: the device, a throttle or the I/O semaphore.
+       storebench doctor; iostat -x 5
+  4. Move to a faster volume. Before 2.12.14 and 2.14.4, also upgrade
+     nats-server for a larger I/O semaphore.
 
 Also found
   - n1 crashed. crash evidence.

@@ -104,6 +104,10 @@ func (s *Source) Add(e serverlog.Event) {
 	sig := seg.signalOf(&e)
 	if sig != noSignal {
 		a.count(seg, sig, &e)
+		seg.signaled = true
+	}
+	if e.Level != serverlog.Info && containsAny(e.Text, "catching up", "on catchup request") {
+		a.count(seg, catchingUp, &e)
 	}
 	if !sig.handledByRules() {
 		a.groups.add(seg, &e)
@@ -121,7 +125,7 @@ func (s *Source) segmentOf(e *serverlog.Event) *segment {
 		seg = cmp.Or(seg, s.segments[processKey{prefix: w.prefix}], a.segments[maxSegments-1])
 	} else {
 		if seg == nil || starts {
-			seg = &segment{label: cmp.Or(strings.Clone(podName(e.Source)), s.label)}
+			seg = &segment{label: cmp.Or(strings.Clone(podName(e.Source)), s.label), previous: seg}
 			a.segments = append(a.segments, seg)
 		}
 		s.segments[w], s.segments[processKey{prefix: w.prefix}] = seg, seg

@@ -89,24 +89,22 @@ func (n *node) startedOrStoppedNear(at time.Time) bool {
 	})
 }
 
-// derivedObservations returns the signals that follow from the time between two lines.
+// derivedObservations returns the signals that follow from the time between two lines. Both must be in the
+// log, which may be filtered.
 func (n *node) derivedObservations() (all []observation) {
 	add := func(sig signal, from, to time.Time, text string) {
 		all = append(all, observation{n, sig, &tally{count: 1, first: from, last: to, took: to.Sub(from), example: text}})
 	}
 	for _, r := range n.runs {
 		for _, period := range r.leaderless {
-			if from, to := period[0], period[1]; r.waiting && to.IsZero() && !r.replaced {
-				add(leaderless, from, n.last, "JetStream cluster no metadata leader")
-			} else if to.Sub(from) > electionTime {
-				add(leaderless, from, to, "JetStream cluster no metadata leader")
-			}
+			add(leaderless, period[0], period[1], fmt.Sprintf(`"no metadata leader", and a new one %s later (an election takes under 10 s).`, page.Duration(period[1].Sub(period[0]))))
 		}
-		until := cmp.Or(r.ready, r.end, n.last)
-		startKnown := r.segment != nil && !r.start.IsZero()
-		endKnown := !r.replaced || !r.ready.IsZero()
-		if startKnown && endKnown && until.Sub(r.start) >= longOperation {
-			add(slowStart, r.start, until, "Starting nats-server")
+		endedSoon := !r.end.IsZero() && r.end.Sub(r.leaderLost) <= electionTime
+		if r.waiting && !endedSoon {
+			add(leaderless, r.leaderLost, r.leaderLost, `"no metadata leader". The log shows no election after that.`)
+		}
+		if took := r.ready.Sub(r.start); !r.start.IsZero() && took >= longOperation {
+			add(slowStart, r.start, r.ready, fmt.Sprintf(`"Server is ready", %s after "Starting nats-server".`, page.Duration(took)))
 		}
 	}
 	return all

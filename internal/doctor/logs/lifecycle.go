@@ -40,14 +40,6 @@ func formatAt(t time.Time) string {
 	return " at " + page.Time(t)
 }
 
-// formatLast formats the time of the last of several events for a sentence, or returns "" if it is unknown.
-func formatLast(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return ", last" + formatAt(t)
-}
-
 // lostState detects the latest start at which the node lacked data that it had before. The server
 // does not warn of that.
 func (n *node) lostState(cluster []*node) *diagnosis.Finding {
@@ -76,8 +68,8 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 				fmt.Sprintf("%s found no JetStream state%s, while other servers had theirs. This is normal only for a new server.", n.name, formatAt(r.start)))
 			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
 		case hadStreams && !restored && readyStandalone:
-			f = storageFinding("streams-gone", diagnosis.Likely, diagnosis.NotPersistent, "{node} restarted without its streams",
-				fmt.Sprintf("%s restored no stream%s, although it did at the previous start. This is normal only if all were deleted.", n.name, formatAt(r.start)))
+			f = storageFinding("streams-gone", diagnosis.Likely, diagnosis.NotPersistent, "{node} probably restarted without its streams",
+				fmt.Sprintf("The log of %s shows no restored stream%s, but does at the previous start. This is normal if all were deleted, or the log is filtered.", n.name, formatAt(r.start)))
 			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
 		}
 		if f.ID != "" && (found == nil || f.Severity >= found.Severity) {
@@ -91,6 +83,7 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 var emptyStoreSteps = []diagnosis.Step{
 	{Text: "On {node}, check that the intended volume is mounted at the store directory.", Command: "findmnt -T {store}"},
 	{Text: "Copy the stores of the other servers before restarting any of them.", Command: diagnosis.CopyStore.Command},
+	{Text: "Put store_dir on a persistent volume, and restore streams without another replica from a backup."},
 }
 
 // wasEstablished reports whether the node had recovered existing cluster state by about that time.
@@ -99,46 +92,42 @@ func (n *node) wasEstablished(at time.Time) bool {
 	return first >= 0 && n.runs[first].seen[serverlog.Recovering] && !n.runs[first].start.After(at.Add(startupGrace))
 }
 
-// catchupKills detects an OOM kill, or repeated kills, after a long catch-up. A replica buffers new
-// Raft entries in memory while it catches up. Either side of a catch-up may log it.
+// catchupKills detects kills that follow a catch-up. One suffices if it is an OOM kill, or if the node's own
+// catch-up was unfinished. Either side of a catch-up may log it.
 func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
-	var kills []*run
-	var catchup *observation
-	for _, r := range n.runs {
-		certainKill := r.segment != nil || r.replaced || r.oom
-		if !r.killed() || catchup == nil && !certainKill {
+	for i, r := range slices.Backward(n.runs) {
+		if !r.killed() {
 			continue
 		}
-		singleKill := len(kills) == 1 && !kills[0].oom
-		if singleKill && r.end.Sub(kills[0].end) > loopWindow {
-			kills, catchup = nil, nil
-		}
-		for i := 0; catchup == nil && i < len(observations); i++ {
-			o := &observations[i]
-			ownBacklog := o.node == n && (o.signal == pending || o.signal == overrun)
-			backlog := o.signal == catchupLong || o.signal == catchupFail || ownBacklog
-			duringRun := !o.first.After(r.end) && !o.last.Before(r.start)
-			if backlog && duringRun && r.end.Sub(o.last) <= loopWindow {
-				catchup = o
+		var catchup *observation
+		var unfinished bool
+		for _, o := range observations {
+			if !r.killedDuring(o.tally) {
+				continue
+			}
+			if o.node == n && slices.Contains([]signal{catchingUp, catchupFail, catchupDone, catchupLong}, o.signal) {
+				unfinished = o.signal == catchingUp || o.signal == catchupFail
+			}
+			ownBacklog := o.node == n && slices.Contains([]signal{catchingUp, pending, overrun}, o.signal)
+			if o.signal == catchupLong || o.signal == catchupFail || ownBacklog {
+				catchup = &o
 			}
 		}
-		kills = append(kills, r)
+		repeated := i+1 < len(n.runs) && n.runs[i+1].killed() && n.runs[i+1].end.Sub(r.end) <= loopWindow
+		if conclusive := unfinished || repeated || r.oom; catchup == nil || !conclusive {
+			continue
+		}
+		f := storageFinding("catchup-kills", diagnosis.Likely, diagnosis.CatchupMemory, "{node} was probably killed for memory while catching up",
+			fmt.Sprintf("%s logged: %s", catchup.node.name, catchup.example), "The process of "+n.name+" then ended, and the log shows no shutdown.",
+			"A replica holds new Raft entries in memory until it has caught up, so a slow disk increases its memory use.")
+		f.Since, f.Until = catchup.first, r.end
+		if repeated {
+			f.Until = n.runs[i+1].end
+		}
+		f.Steps = slices.Concat([]diagnosis.Step{diagnosis.CheckExit}, diagnosis.KindSteps[diagnosis.CatchupMemory])
+		return &f
 	}
-	oom := slices.ContainsFunc(kills, func(r *run) bool { return r.oom })
-	if catchup == nil || len(kills) < 2 && !oom {
-		return nil
-	}
-	last := kills[len(kills)-1].end
-	var killer string
-	if oom {
-		killer = " by the OOM killer"
-	}
-	f := storageFinding("catchup-kills", diagnosis.Likely, diagnosis.CatchupMemory, "{node} probably runs out of memory while catching up",
-		fmt.Sprintf("%s was killed %s%s%s.", n.name, formatTimes(int64(len(kills))), killer, formatLast(last)),
-		fmt.Sprintf("Before that, %s logged: %s", catchup.node.name, catchup.example),
-		"A replica holds new Raft entries in memory until it has caught up, so a slow disk increases its memory use.")
-	f.Since, f.Until = catchup.first, last
-	return &f
+	return nil
 }
 
 // restarts reports the latest restart loop or, failing that, the latest kill.
@@ -164,20 +153,20 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	var f diagnosis.Finding
 	switch {
 	case loop != nil:
-		f = nonStorageFinding("restart-loop", "{node} is in a restart loop", checkExitReason)
+		f = nonStorageFinding("restart-loop", "{node} restarted repeatedly", diagnosis.CheckExit)
 		f.Since, f.Until = loop[0].end, loop[len(loop)-1].end
-		f.Evidence = []string{fmt.Sprintf("%s crashed, was killed or was stopped soon after its start %s%s.", n.name, formatTimes(int64(len(loop))), formatLast(f.Until))}
+		f.Evidence = []string{fmt.Sprintf("%d processes of %s ended soon after their start or without a shutdown in the log. The last ended%s.", len(loop), n.name, cmp.Or(formatAt(f.Until), " at an unknown time"))}
 		if slices.ContainsFunc(loop, (*run).interruptedRecovery) {
 			f.Storage = diagnosis.Unknown
-			f.Evidence = append(f.Evidence, "It was stopped before it had recovered its streams, as happens when a slow volume exceeds a startup probe.")
-			f.Steps = []diagnosis.Step{checkExitReason, {Text: "Give the startup probe of {node} more time, and check its memory limit."}}
+			f.Evidence = append(f.Evidence, `The log shows stream recovery but no "Server is ready", as when a slow volume exceeds a startup probe.`)
+			f.Steps = []diagnosis.Step{diagnosis.CheckExit, {Text: "Give the startup probe of {node} more time, and check its memory limit."}}
 		}
 	case killed != nil:
-		f = nonStorageFinding("unclean-restart", "{node} restarted without a shutdown", checkExitReason)
+		f = nonStorageFinding("unclean-restart", "{node} restarted; the log shows no shutdown", diagnosis.CheckExit)
 		f.Since, f.Until = killed.end, killed.end
-		f.Evidence = []string{fmt.Sprintf("%s started%s, and its previous process had not logged a shutdown.", n.name, formatAt(killed.end))}
+		f.Evidence = []string{fmt.Sprintf("%s started%s. Its previous process was killed, unless the log is filtered.", n.name, formatAt(killed.end))}
 		if killed.interruptedRecovery() {
-			f.Storage, f.Summary = diagnosis.Unknown, "{node} was killed while recovering its streams"
+			f.Storage, f.Summary = diagnosis.Unknown, "{node} restarted, possibly during stream recovery"
 		} else if !slices.ContainsFunc(observations, func(o observation) bool {
 			return o.signal.handledByRules() && o.first.Sub(killed.end).Abs() <= startupGrace
 		}) {
@@ -205,9 +194,9 @@ func (n *node) incompleteStart() *diagnosis.Finding {
 	if !starting || started || ended {
 		return nil
 	}
-	f := symptom("start-incomplete", "{node} has not finished starting")
+	f := symptom("start-incomplete", "{node} may not have finished starting")
 	f.Since, f.Until = r.start, n.last
-	f.Evidence = []string{fmt.Sprintf(`The log of %s ends%s without "Server is ready".`, n.name, formatAt(n.last))}
+	f.Evidence = []string{fmt.Sprintf(`The log of %s ends%s without "Server is ready", which a filter may have removed.`, n.name, formatAt(n.last))}
 	return &f
 }
 
@@ -217,7 +206,7 @@ func (n *node) temporaryStore() *diagnosis.Finding {
 		return nil
 	}
 	f := storageFinding("temporary-store", diagnosis.Yes, diagnosis.NotPersistent, "The store of {node} is in a temporary directory",
-		fmt.Sprintf("%s stores its data in %s, which a reboot or a periodic cleanup erases.", n.name, cmp.Or(n.storeDir, "the default directory under /tmp")))
+		fmt.Sprintf("%s stores its data in %s, which a reboot or a periodic cleanup can erase.", n.name, cmp.Or(n.storeDir, "a temporary directory")))
 	f.Severity = diagnosis.Warning
 	return &f
 }

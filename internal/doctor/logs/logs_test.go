@@ -100,7 +100,7 @@ func TestVerdicts(t *testing.T) {
 		{"errno in a panic without other lines", "panic: commit failed: input/output error", "failing yes io-error", "io-error"},
 		{"errno in an unknown line", "[WRN] Could not do something new: read-only file system", "failing yes io-error", "read-only"},
 		{"errno about the PID file", start(0) + logAt(1, "[FTL] Could not write pidfile: open /run/nats.pid: permission denied"), "failing none", "fatal-error"},
-		{"disabled", "[ERR] JetStream out of resources, will be DISABLED", "failing yes full", "volume-full"},
+		{"disabled", "[ERR] JetStream out of resources, will be DISABLED", "failing likely full", "volume-full"},
 		{"disabled after corruption", "[WRN] RAFT [a - S-R3F-b] Critical write error: malformed or corrupt message\n[ERR] JetStream out of resources, will be DISABLED", "failing yes damaged", "corrupt"},
 		{"max_file_store", "[ERR] JetStream file resource limits exceeded for server", "failing yes full", "store-limit"},
 		{"max_memory_store", "[ERR] JetStream memory resource limits exceeded for server", "failing none", "memory-store-limit"},
@@ -110,7 +110,7 @@ func TestVerdicts(t *testing.T) {
 		{"missing block under /tmp", storeFailed + "open /tmp" + block + ": no such file or directory", "failing yes not-persistent", "files-missing"},
 		{"files of a reset group", "[WRN] Detected stream cluster node skew 'A > S'\n[WRN] Resource not found: open /d/jetstream/$SYS/_js_/S-R3F-b/tav.idx: no such file or directory", "unknown unknown", "files-missing"},
 		{"damaged index", "[WRN] Filestore [ORDERS] Stream state checksum did not match", "warning yes damaged", "index-damaged"},
-		{"orphan", "[WRN] Detected orphaned stream 'APP > ORDERS', will cleanup", "failing yes damaged", "orphans-deleted"},
+		{"orphan", "[WRN] Detected orphaned stream 'APP > ORDERS', will cleanup", "failing likely damaged", "orphans-deleted"},
 		{"write failure without an errno", storeFailed + "expected sequence does not match store", "failing unknown", "write-failed"},
 
 		{"store in /dev/shm", start(0, `[INF]   Store Directory: "/dev/shm/jetstream"`), "warning yes not-persistent", "temporary-store"},
@@ -184,7 +184,7 @@ func TestOutageEvidence(t *testing.T) {
 	}
 	evidence := strings.Join(r.Evidence, "\n")
 	for _, want := range []string{"WriteFullState took 66 s for 73 B", "61 s for 4 streams and 43 consumers", "4 to 16", "($NRG) subscriptions took 2.27 s",
-		"read loops took 2.4 s", "APP > ORDERS", "15,000 Raft entries", "reached in 50 s", "not lost"} {
+		"read loops took 2.4 s", "APP > ORDERS", "15,000 Raft entries", "not lost"} {
 		if !strings.Contains(evidence, want) {
 			t.Errorf("missing %q in:\n%s", want, evidence)
 		}

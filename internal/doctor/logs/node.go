@@ -24,6 +24,8 @@ type segment struct {
 	started, stopped  time.Time // start of the process and of its shutdown
 	active            bool      // the process started or connected to a peer
 	warned            bool      // it logged a warning that is not routine
+	signaled          bool      // a line has a signal
+	previous          *segment  // with the same prefix and PID
 	dialing           bool      // its latest attempt to connect to a route failed
 	panicked          bool
 	inLongSyscall     bool // in the stack of a goroutine that has been in a system call for minutes
@@ -111,8 +113,9 @@ type run struct {
 	seen              map[serverlog.Kind]bool
 	oom, replaced     bool
 	leaderAt          time.Time      // latest election of a meta leader
-	leaderless        [][2]time.Time // periods without one; an open period has a zero end
-	waiting           bool           // the last period is open
+	leaderless        [][2]time.Time // periods from the loss of the meta leader to the next election
+	waiting           bool           // no election has followed the loss at leaderLost
+	leaderLost        time.Time
 }
 
 // clustered reports whether the process started JetStream in clustered mode.
@@ -128,10 +131,15 @@ func (r *run) killed() bool {
 	return r.oom || vanished
 }
 
-// failed reports whether the process ended abnormally, or was stopped before it was ready.
+// failed reports whether the process ended abnormally, or was replaced during its recovery.
 func (r *run) failed() bool {
-	neverReady := r.replaced && r.segment != nil && !r.seen[serverlog.Ready]
-	return r.killed() || r.crashed() || neverReady
+	return r.killed() || r.crashed() || r.replaced && r.interruptedRecovery()
+}
+
+// killedDuring reports whether the process ran when t was logged, and was killed soon after.
+func (r *run) killedDuring(t *tally) bool {
+	overlaps := !t.first.After(r.end) && !t.last.Before(r.start)
+	return overlaps && r.end.Sub(t.last) <= loopWindow && r.killed()
 }
 
 // crashed reports whether the run logged a fatal error or a panic.
@@ -184,36 +192,35 @@ func (n *node) buildRuns(transitions []transition) {
 	for _, t := range transitions {
 		switch t.kind {
 		case serverlog.Starting:
-			if r.segment != nil && !t.at.IsZero() && t.at.Equal(r.start) {
+			p := t.segment.previous
+			followsProblem := p != nil && p.signaled && cmp.Or(p.name, n.name) == n.name
+			if sameTime := !t.at.IsZero() && t.at.Equal(r.start); sameTime && r.segment != nil && !followsProblem {
 				continue // the same line in two files
 			}
-			r.replaced = r.segment != nil || r.seen[serverlog.Ready] || t.at.Sub(n.first) >= time.Second
+			wasRunning := r.segment != nil || r.seen[serverlog.Ready] || followsProblem
+			r.replaced = wasRunning || t.at.Sub(n.first) >= time.Second
 			r.end = cmp.Or(r.end, t.at)
 			r = &run{segment: t.segment, start: t.at, seen: map[serverlog.Kind]bool{}}
 			n.runs = append(n.runs, r)
 		case serverlog.Ready:
-			r.ready = t.at
+			if r.ready.IsZero() && r.end.IsZero() && t.segment == r.segment { // otherwise the log lacks the start of this process
+				r.ready = t.at
+			}
 		case serverlog.MetaLeaderNone:
 			if !r.waiting && !r.stopped() {
-				r.leaderless, r.waiting = append(r.leaderless, [2]time.Time{t.at}), true
+				r.leaderLost, r.waiting = t.at, true
 			}
 		case serverlog.MetaLeader:
-			r.leaderAt = t.at
-			r.endWait(t.at)
+			if r.waiting && r.end.IsZero() && t.at.Sub(r.leaderLost) > electionTime {
+				r.leaderless = append(r.leaderless, [2]time.Time{r.leaderLost, t.at})
+			}
+			r.leaderAt, r.waiting = t.at, false
 		case serverlog.OutOfResources:
-			r.endWait(t.at)
+			r.waiting = false
 		case serverlog.ShuttingDown, serverlog.Died, serverlog.Panic, serverlog.UnitFailed:
 			r.end, r.oom = cmp.Or(r.end, t.at), r.oom || t.oom
-			r.endWait(t.at)
 		}
 		r.seen[t.kind] = true
-	}
-}
-
-// endWait ends the current period without a meta leader, if any.
-func (r *run) endWait(at time.Time) {
-	if r.waiting {
-		r.leaderless[len(r.leaderless)-1][1], r.waiting = at, false
 	}
 }
 

@@ -44,7 +44,10 @@ const (
 	healthFailed signal = "health check failed"
 	notCurrent   signal = "not current"
 	catchupFail  signal = "catch-up failed"
+	catchingUp   signal = "catching up"
+	catchupDone  signal = "catch-up complete"
 	catchupLong  signal = "long catch-up"
+	inMemory     signal = "memory Raft group"
 	raftRetry    signal = "Raft catch-up retried"
 	replicaReset signal = "replica reset"
 	routeStalled signal = "route stalled"
@@ -53,12 +56,14 @@ const (
 	slowStart    signal = "slow start"
 
 	writeFailed     signal = "write failed"
+	storeError      signal = "store error"
 	disabled        signal = "JetStream disabled"
 	raftFileMissing signal = "Raft group file missing"
 	indexDamaged    signal = "index damaged"
 	indexOutdated   signal = "index outdated"
 	messagesLost    signal = "messages lost"
 	notLoaded       signal = "not loaded"
+	rejected        signal = "asset rejected"
 	notOpened       signal = "store not opened"
 	orphaned        signal = "orphan deleted"
 	crashed         signal = "crash"
@@ -78,17 +83,17 @@ var kindSignals = map[serverlog.Kind]signal{
 	serverlog.IngestDropped: overrun, serverlog.APIUnavailable: apiBacklog, serverlog.NoQuorum: noQuorum,
 	serverlog.HealthcheckFailed: healthFailed, serverlog.NotCurrent: notCurrent, serverlog.CatchupFailed: catchupFail,
 	serverlog.RaftCatchupFailed: raftRetry, serverlog.ReplicaReset: replicaReset, serverlog.ProducerStalled: slowClient,
-	serverlog.WriteError: writeFailed, serverlog.SnapshotFailed: writeFailed, serverlog.OutOfResources: disabled,
+	serverlog.WriteError: writeFailed, serverlog.StoreError: storeError, serverlog.OutOfResources: disabled,
 	serverlog.StateDamaged: indexDamaged, serverlog.StateOutdated: indexOutdated, serverlog.MessagesLost: messagesLost,
 	serverlog.RestoreFailed: notLoaded, serverlog.Orphaned: orphaned, serverlog.Panic: crashed,
 	serverlog.UnitFailed: crashed, serverlog.Died: fatal, serverlog.MetaLeaderAwaited: metaAwaited,
-	serverlog.KernelIOError: kernelError, serverlog.KernelHungTask: blockedInIO,
+	serverlog.KernelIOError: kernelError, serverlog.KernelHungTask: blockedInIO, serverlog.CatchupDone: catchupDone,
 }
 
 // handledByRules reports whether lines with this signal are left to the rules instead of being listed as warnings.
 func (s signal) handledByRules() bool {
 	switch s {
-	case noSignal, slowClient, raftRetry, routeReset, indexOutdated:
+	case noSignal, slowClient, raftRetry, routeReset, indexOutdated, catchupDone:
 		return false
 	}
 	return true
@@ -108,11 +113,25 @@ var (
 	longSyscall    = regexp.MustCompile(`\[syscall, \d+ minutes`)
 	fileSyscall    = regexp.MustCompile(`^syscall\.(?i:fsync|fdatasync|pwrite|pread|renameat|unlinkat|openat)\(`)
 	// decoderFrame matches the functions that parse a store's files.
-	decoderFrame = regexp.MustCompile(`\.(?:readTermVote|recoverFullState|recoverMsg|indexCacheBuf|msgFromBuf|rebuildState)|^decode(?:Consumer|Peer)State`)
+	decoderFrame = regexp.MustCompile(`\.(?:readTermVote|recover|indexCacheBuf|msgFromBuf|rebuildState)|^decode(?:Consumer|Peer)State`)
+	// storeNotOpened matches the failures to open a store. A stream with a leading dot is being deleted.
+	storeNotOpened = regexp.MustCompile(`\(10(?:077|104)\)|error creating store| > [^.]\S*' could not be recovered`)
+	// otherReason matches the reasons for a failed start, restore or creation that lie in a configuration or a version.
+	otherReason = regexp.MustCompile(`unknown field|can ?not unmarshal|Detected unsupported|invalid (?:subject|stream)|subjects overlap|already (?:in use|exists|enabled)|` +
+		`maximum [a-z ]+ reached|non-clustered mode|cluster requires |system account|TPM options|\(10(?:014|052|059|10[0-35-9]|1[1-9]\d)\)`)
+	// groupFile matches what a memory group also keeps on disk: its term, vote, peers and snapshots.
+	groupFile = regexp.MustCompile(`[/\\]|Filestore|\$NRG\.V\.|(?:[Ww]riting|persist) (?:term|peer)|(?:reading|install) snapshot|Snapshot `)
 )
 
 // signalOf returns the signal of e. It may replace e.Subject with the name that the signal is counted by.
 func (s *segment) signalOf(e *serverlog.Event) signal {
+	if problem := e.Storage() || e.Kind == serverlog.StoreError; problem && diagnosis.MemoryGroup.MatchString(e.Text) && !groupFile.MatchString(e.Text) {
+		if e.Kind == serverlog.RaftCatchupFailed { // routine after a restart
+			return noSignal
+		} else if e.Fault == "" || e.Fault == serverlog.Corrupt || e.Fault == serverlog.StoreLimit {
+			return inMemory
+		}
+	}
 	if e.Fault != "" {
 		return classifyFault(e)
 	}
@@ -147,14 +166,8 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 		if e.Took >= longOperation {
 			return slowStart
 		}
-	case serverlog.RestoreFailed, serverlog.HealthcheckFailed:
-		// A name with a leading dot is a stream that is being deleted.
-		if strings.Contains(e.Text, "(10077)") || strings.Contains(e.Text, "could not be recovered") && !strings.Contains(e.Text, " > .") {
-			return notOpened
-		}
-		if strings.Contains(e.Text, " write error: ") {
-			return writeFailed
-		}
+	case serverlog.RestoreFailed, serverlog.StoreError, serverlog.HealthcheckFailed, serverlog.Died:
+		return classifyFailure(e)
 	case serverlog.Panic:
 		s.panicked, s.inStack = true, false
 	case serverlog.Stack:
@@ -181,11 +194,31 @@ var shutdownNoise = []serverlog.Kind{
 	serverlog.HealthcheckFailed, serverlog.NotCurrent, serverlog.MetaLeaderAwaited, serverlog.NoQuorum, serverlog.RouteClosed, serverlog.CatchupFailed, serverlog.APIUnavailable,
 }
 
+// classifyFailure returns the signal of a failure without a Fault. Storage stays a suspect unless the reason is known.
+func classifyFailure(e *serverlog.Event) signal {
+	explained := otherReason.MatchString(e.Text)
+	switch {
+	case storeNotOpened.MatchString(e.Text):
+		return notOpened
+	case strings.Contains(e.Text, " write error: "):
+		return writeFailed
+	case explained && e.Kind == serverlog.RestoreFailed:
+		return rejected
+	case explained && e.Kind == serverlog.StoreError:
+		return noSignal
+	case !explained && strings.Contains(e.Text, "Can't start JetStream"):
+		return notLoaded
+	}
+	return kindSignals[e.Kind]
+}
+
 // classifyFault returns the signal of a line that has a Fault.
 func classifyFault(e *serverlog.Event) signal {
 	switch {
 	case e.Fault == serverlog.Corrupt && e.Kind == serverlog.StateDamaged:
 		return indexDamaged
+	case e.Fault == serverlog.NoSpace && e.Kind == serverlog.OutOfResources:
+		return disabled
 	case e.Fault == serverlog.Missing:
 		if m := assetGroupFile.FindStringSubmatch(e.Text); m != nil && !diagnosis.IsTemporary(storeDirIn(e.Text)) {
 			e.Subject = m[1]
@@ -263,17 +296,16 @@ const maxSubjects = 4
 type tally struct {
 	count       int64
 	first, last time.Time
+	began       time.Time     // start of the earliest operation
 	took        time.Duration // maximum
 	bytes       int64         // of the example
 	peak        int64         // maximum Event.Count
-	peakAt      time.Time
-	low         int64 // Event.Count of the first line
 	example     string
 	subjects    []string // at most maxSubjects; never message subjects
 }
 
 func (t *tally) add(e *serverlog.Event) {
-	line := tally{count: 1, first: e.At, last: e.At, took: e.Took, bytes: e.Bytes, peak: e.Count, peakAt: e.At, low: e.Count}
+	line := tally{count: 1, first: e.At, last: e.At, took: e.Took, bytes: e.Bytes, peak: e.Count, began: e.At.Add(-e.Took)}
 	if t.prefers(&line) {
 		line.example = redact(e.Text)
 	}
@@ -296,12 +328,7 @@ func (t *tally) merge(o *tally) {
 	if t.prefers(o) {
 		t.example, t.took, t.bytes = o.example, o.took, o.bytes
 	}
-	if t.count == 0 || o.first.Before(t.first) {
-		t.low = o.low
-	}
-	if o.peak > t.peak {
-		t.peak, t.peakAt = o.peak, o.peakAt
-	}
+	t.peak, t.began = max(t.peak, o.peak), earliest(t.began, o.began)
 	t.count += o.count
 	t.first, t.last = earliest(t.first, o.first), latest(t.last, o.last)
 	for _, s := range o.subjects {

@@ -84,12 +84,6 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 	}
 
 	f := storageFinding("slow-storage", diagnosis.Likely, diagnosis.Slow, "Storage is probably too slow on {node}")
-	effects := in.count(allWaits...) + in.count(streamLag, pending, acksAhead, noQuorum, overrun)
-	slowStateWrite := state.count > 0 && (state.bytes < smallState || effects > 0)
-	blockingSnapshot := snapshot.took >= longSnapshot && (contended || in.count(raftWait) > 0)
-	if slowStateWrite || blockingSnapshot {
-		f.Storage, f.Summary = diagnosis.Yes, "Storage is too slow on {node}"
-	}
 	// A node that waits for its own lock, or keeps losing quorum, has a problem of its own.
 	suspects := slices.Concat(state.nodes, lock.nodes, snapshot.nodes, stuck.nodes)
 	if contended {
@@ -101,7 +95,19 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 	suspects = slices.DeleteFunc(slices.Clone(in.nodes), func(n *node) bool { return !slices.Contains(suspects, n) })
 	t := in.sumOn(suspects, stateWrite, storeLock, metaSnapshot, metaLockWait, acksAhead, usageWait, createWait, noQuorum)
 	if !state.first.IsZero() {
-		t.first = earliest(t.first, state.first.Add(-state.took))
+		t.first = earliest(t.first, state.began)
+	}
+	// A process that is short of memory or CPU is also slow to write its state.
+	killed := slices.ContainsFunc(suspects, func(n *node) bool {
+		return slices.ContainsFunc(n.runs, func(r *run) bool { return r.killedDuring(&t.tally) })
+	})
+	slowStateWrite := state.count > 0 && state.bytes < smallState && !starved
+	blockingSnapshot := snapshot.took >= longSnapshot && (contended || in.count(raftWait) > 0)
+	if killed {
+		f.Steps = slices.Concat([]diagnosis.Step{diagnosis.CheckExit}, diagnosis.KindSteps[diagnosis.Slow][1:])
+		f.Evidence = []string{"The process then ended, and the log shows no shutdown. Running out of memory also slows a server down."}
+	} else if slowStateWrite || blockingSnapshot {
+		f.Confirm()
 	}
 
 	held := in.sum(diskWaits...)
@@ -128,14 +134,11 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 		add("For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.formatNodes(), measure.Plural(stuck.peak, "message"))
 	}
 	if contended {
-		add("%s on %s waited %s for the JetStream lock, which is held during writes; CPU contention would delay clients first.",
+		add("%s on %s took %s, probably waiting for the JetStream lock, which is held during writes.",
 			measure.Plural(held.count, "request"), held.formatNodes(), held.formatMax())
 	}
 	if oldSemaphore {
 		add("This nats-server version allows only 4 to 16 concurrent disk operations (4,096 since 2.12.14 and 2.14.4).")
-	}
-	if len(suspects) > 1 {
-		add("%d nodes are affected, which suggests shared storage or the load.", len(suspects))
 	}
 	return []diagnosis.Finding{t.apply(f, evidence...)}
 }

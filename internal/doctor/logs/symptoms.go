@@ -14,7 +14,6 @@ import (
 const (
 	lastingOutage = time.Minute      // loss of quorum or health beyond this is a failure, not a blip
 	longRebuild   = 30 * time.Second // of rebuilding indexes or retrying Raft catch-ups after a restart
-	pendingLimit  = 20_000           // entries that a follower caches (cachePendingEntry in nats-server)
 )
 
 // symptom returns an Inconclusive finding for an effect whose cause is unknown.
@@ -31,25 +30,20 @@ var symptomRules = []struct {
 	// evidence returns "" if the lines are too few to matter.
 	evidence func(*incident, *total) string
 }{
+	{"store-errors", "Store operations failed on {node}", []signal{storeError}, true, quoteLines},
 	{"slow-handlers", "Request processing stalled on {node}", allWaits, false, describeWaits},
 	{"slow-meta-snapshot", "Metadata snapshots were slow on {node}", []signal{metaSnapshot, metaLockWait, metaEncode, metaOversized}, false,
 		func(_ *incident, t *total) string {
 			return fmt.Sprintf("A metadata snapshot took %s%s on %s (expected: under 1 s).", t.formatMax(), formatAssetCounts(t), t.formatNodes())
 		}},
-	{"stream-lag", "Streams fell behind on {node}", []signal{streamLag}, false, func(_ *incident, t *total) string {
-		return fmt.Sprintf("%s reported high message lag (over 10,000 messages not yet applied)%s.", t.formatNodes(), t.formatSubject())
+	{"stream-lag", "Streams fell behind on {node}", []signal{streamLag}, false, quoteLines},
+	{"appends-pending", "Raft entries piled up on {node}", []signal{pending}, false, func(_ *incident, t *total) string {
+		return fmt.Sprintf("Up to %s Raft entries were pending on %s. Pending entries are not lost.", measure.Comma(t.peak), t.formatNodes())
 	}},
-	{"appends-pending", "Raft entries piled up on {node}", []signal{pending}, false, describePending},
 	{"no-quorum", "Streams or consumers lost quorum on {node}", []signal{noQuorum}, true, func(_ *incident, t *total) string {
 		return fmt.Sprintf("%s reported no quorum %s%s%s.", t.formatNodes(), formatTimes(t.count), t.formatSpan(), t.formatSubject())
 	}},
-	{"no-meta-leader", "{node} had no metadata leader", []signal{leaderless}, true, func(_ *incident, t *total) string {
-		when := "at the end of the log"
-		if t.took > electionTime {
-			when = "for " + t.formatMax()
-		}
-		return fmt.Sprintf("%s had no metadata leader %s (an election takes under 10 s).", t.formatNodes(), when)
-	}},
+	{"no-meta-leader", "{node} had no metadata leader", []signal{leaderless}, true, quoteLines},
 	{"meta-leader-awaited", "{node} could not reach a metadata leader", []signal{metaAwaited}, true, quoteLines},
 	{"unhealthy", "Health checks failed on {node}", []signal{healthFailed}, true, quoteLines},
 	{"backlog", "{node} could not keep up", []signal{overrun, apiBacklog}, false, quoteLines},
@@ -65,15 +59,9 @@ var symptomRules = []struct {
 		}
 		return t.quote()
 	}},
-	{"slow-start", "Startup was slow on {node}", []signal{slowStart}, false, func(_ *incident, t *total) string {
-		return fmt.Sprintf("Startup took %s on %s%s.", t.formatMax(), t.formatNodes(), t.formatSubject())
-	}},
-	{"slow-rebuild", "Store recovery was slow on {node}", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
-		t := in.sumOn(in.nodesWhere(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated)
-		if t.count > 0 {
-			return fmt.Sprintf("%s spent %s rebuilding outdated indexes, which requires reading message blocks.", t.formatNodes(), page.Duration(t.span()))
-		}
-		return ""
+	{"slow-start", "Startup was slow on {node}", []signal{slowStart}, false, quoteLines},
+	{"slow-rebuild", "Indexes were rebuilt on {node}", []signal{indexOutdated}, false, func(in *incident, _ *total) string {
+		return in.sumOn(in.nodesWhere(indexOutdated, func(_ *node, t *tally) bool { return t.span() >= longRebuild }), indexOutdated).quote()
 	}},
 }
 
@@ -127,7 +115,7 @@ func (in *incident) lostRoutes() []diagnosis.Finding {
 	allPeersStalled := len(stalled.subjects) > 0 && !slices.ContainsFunc(stalled.subjects, func(peer string) bool { return !hasStalled(peer) })
 	switch {
 	case len(stalled.nodes) > 1 && allPeersStalled && in.count(allWaits...) == 0:
-		f.Cause, note = diagnosis.Network, "Routes stalled in both directions while no server reported slow processing, which suggests the network."
+		f.Cause, note = diagnosis.Network, "Routes stalled in both directions and the logs show no slow processing, which suggests the network."
 	case len(in.nodes) == 1:
 		f.Steps = []diagnosis.Step{{Text: "Add the log of " + cmp.Or(page.JoinNames(t.subjects), "each peer") + ": its disk may have stalled.", Command: diagnosis.ReadAllLogs.Command}}
 	}
@@ -162,24 +150,6 @@ func describeWaits(in *incident, t *total) string {
 		}
 	}
 	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.formatNodes(), page.JoinNames(parts), measure.Plural(t.count, "warning"))
-}
-
-// describePending extrapolates when the fastest-growing Raft group reaches pendingLimit.
-func describePending(in *incident, t *total) string {
-	var outlook string
-	if t.peak >= pendingLimit {
-		outlook = " The cache limit of 20,000 is reached."
-	}
-	var fastest float64
-	for _, n := range t.nodes {
-		own := in.tallies[n][pending]
-		elapsed := own.peakAt.Sub(own.first).Seconds()
-		if rate := float64(own.peak-own.low) / elapsed; t.peak < pendingLimit && elapsed > 0 && rate > fastest {
-			fastest = rate
-			outlook = fmt.Sprintf(" At %s entries/s, the cache limit of 20,000 is reached in %s.", measure.Significant(rate), page.Seconds(float64(pendingLimit-own.peak)/rate))
-		}
-	}
-	return fmt.Sprintf("%s Raft entries are pending on %s.%s They are in the WAL, not lost.", measure.Comma(t.peak), t.formatNodes(), outlook)
 }
 
 // formatTimes returns "once" or "N times".

@@ -16,17 +16,20 @@ func AnalyzeConfig(name string, c config.Config) diagnosis.Analysis {
 	file := filepath.Base(name)
 	node := diagnosis.Node{Name: cmp.Or(c.Name, file), StoreDir: c.StoreDir}
 	result := diagnosis.Analysis{Source: diagnosis.Config, Nodes: []diagnosis.Node{node}}
-	if !c.JetStream && c.StoreDir == "" {
-		result.NotChecked = []string{file + " (it does not enable JetStream)"}
+	var a analyzer
+	for _, reason := range c.Rejected {
+		a.report(rejectedConfig, "%s.", reason)
+	}
+	if !c.JetStream && c.StoreDir == "" && c.Rejected == nil {
+		result.NotChecked = append(c.Notes, file+" (it does not enable JetStream)")
 		return result
 	}
-	var a analyzer
-	if c.StoreDir == "" {
+	if c.StoreDir == "" && c.Rejected == nil { // a server that does not start stores nothing
 		a.report(temporaryStore, "%s does not set store_dir. Unless the command line does, streams are stored in /tmp/nats.", file)
-	} else if diagnosis.IsTemporary(c.StoreDir + "/") {
+	} else if c.Rejected == nil && diagnosis.IsTemporary(c.StoreDir+"/") {
 		a.report(temporaryStore, "%s sets store_dir to %s, which is emptied at boot or periodically.", file, c.StoreDir)
 	}
-	if c.MaxFileStore == 0 {
+	if c.MaxFileStore == 0 && c.Rejected == nil {
 		a.report(advisory("no-max-file-store", "max_file_store is not set"), "The default is %s of the free space at startup, so it can change with each restart.", percent(defaultStoreFraction))
 	}
 	if c.MaxConcurrentIO > 0 && c.MaxConcurrentIO <= smallSemaphore {
@@ -45,8 +48,12 @@ func AnalyzeConfig(name string, c config.Config) diagnosis.Analysis {
 	if c.MaxConcurrentIO > 0 {
 		a.details.Add("max_concurrent_io", fmt.Sprintf("%d", c.MaxConcurrentIO))
 	}
+	if c.SyncInterval > 0 {
+		a.details.Add("sync_interval", c.SyncInterval.String())
+	}
 	a.details.Add("cipher", string(c.Cipher))
 	a.details.Add("note", c.Notes...)
-	result.Checked, result.Findings, result.Details = file, a.findings, []page.Part{{Title: "Configuration " + file, Lines: a.details}}
+	result.NotChecked = []string{"the other settings of " + file + " (use nats-server -t)"}
+	result.Checked, result.Findings, result.Overview = file, a.findings, []page.Part{{Title: "Configuration " + file, Lines: a.details}}
 	return result
 }

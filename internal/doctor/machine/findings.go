@@ -3,21 +3,20 @@ package machine
 import "storebench/internal/doctor/diagnosis"
 
 var (
-	kernelLogFirst = []diagnosis.Step{diagnosis.AvoidRestart, diagnosis.KernelLog, diagnosis.MoveLeaders}
-	addSpace       = diagnosis.Step{Text: "Enlarge the volume. Do not delete files from the store."}
-	enlargePool    = diagnosis.Step{Text: "Enlarge the pool named above: df does not show it. Do not delete files from the store."}
+	addSpace    = diagnosis.Step{Text: "Enlarge the volume. Do not delete files from the store."}
+	enlargePool = diagnosis.Step{Text: "Enlarge the pool named above: df does not show it. Do not delete files from the store."}
 )
 
 // Storage problems.
 var (
-	volumeHung = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", kernelLogFirst...)
+	volumeHung = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", diagnosis.HungSteps...)
 	frozen     = storageFinding("frozen", diagnosis.Failing, diagnosis.Slow, "The store's file system on {node} is frozen")
 	throttled  = storageFinding("io-throttled", diagnosis.Failing, diagnosis.Slow, "A cgroup I/O limit throttles storage on {node}",
 		diagnosis.Step{Text: "Raise the I/O limit (io.max, or IOWriteIOPSMax in systemd)."}, diagnosis.ReduceLoad, diagnosis.MoveLeaders)
-	hungTask       = likely(storageFinding("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", kernelLogFirst...))
-	networkTimeout = likely(storageFinding("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", kernelLogFirst...))
+	hungTask       = likely(storageFinding("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", diagnosis.HungSteps...))
+	networkTimeout = likely(storageFinding("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", diagnosis.HungSteps...))
 	ioPressure     = likely(storageFinding("io-pressure", diagnosis.Warning, diagnosis.Slow, "Storage is probably saturated on {node}",
-		diagnosis.Step{Text: "Find the busy device.", Command: "iostat -x 5"}, diagnosis.ProbeDisk))
+		diagnosis.Step{Text: "Find the busy device.", Command: "iostat -x 5"}, diagnosis.ProbeDisk, diagnosis.FasterVolume))
 
 	readFailed   = storageFinding("read-failed", diagnosis.Failing, diagnosis.IOError, "Reads from the volume on {node} fail")
 	readOnly     = storageFinding("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
@@ -25,7 +24,7 @@ var (
 	diskFailing  = storageFinding("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
 	diskWorn     = storageFinding("disk-worn", diagnosis.Warning, diagnosis.IOError, "A disk on {node} is worn or has media errors")
 	raidDegraded = storageFinding("raid-degraded", diagnosis.Warning, diagnosis.IOError, "The RAID on {node} is degraded",
-		diagnosis.Step{Text: "Identify the failed disk.", Command: "cat /proc/mdstat"}, diagnosis.CopyStore)
+		diagnosis.Step{Text: "Identify the failed disk, and replace it.", Command: "cat /proc/mdstat"}, diagnosis.CopyStore)
 
 	volumeFull        = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
 	noInodes          = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
@@ -51,6 +50,8 @@ var (
 	oomKill      = resourceFinding("oom-kill", diagnosis.Memory, "{node} ran out of memory")
 	lowMemory    = resourceFinding("memory-pressure", diagnosis.Memory, "{node} is under memory pressure")
 
+	rejectedConfig = diagnosis.Finding{ID: "config-rejected", Severity: diagnosis.Warning, Storage: diagnosis.None, Summary: "nats-server rejects the configuration of {node}",
+		Steps: []diagnosis.Step{{Text: "Correct the file, and test it before the next restart or reload.", Command: "nats-server -t -c FILE"}}}
 	incomplete = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
 )
 

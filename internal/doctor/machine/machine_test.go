@@ -156,7 +156,6 @@ func TestAnalyze(t *testing.T) {
 
 		{"CPU pressure", func(f fixture) { f.Host.Pressure.CPU.Some60 = .9 }, "clear none", "CPU 90%"},
 		{"FUSE", func(f fixture) { f.v.FileSystem = "fuse.other" }, "warning yes not-persistent unsupported-file-system", ""},
-		{"btrfs", func(f fixture) { f.v.FileSystem = "btrfs" }, "clear none copy-on-write", ""},
 		{"root file system", func(f fixture) { f.v.MountPoint = "/" }, "clear none system-volume", ""},
 		{"instance store", func(f fixture) { f.v.Device.Model = "Amazon EC2 NVMe Instance Storage" }, "clear none ephemeral-disk", ""},
 		{"persistent cloud disk", func(f fixture) { f.v.Device.Model = "nvme_card-pd" }, "clear none", ""},
@@ -164,8 +163,9 @@ func TestAnalyze(t *testing.T) {
 		{"virtual disk", func(f fixture) { f.v.Device.Kind, f.v.Device.Rotational = "virtio disk", new(true) }, "clear none", ""},
 		{"iSCSI below", func(f fixture) {
 			f.v.Below = []system.Layer{{Details: &system.Device{Name: "sda", Kind: "iSCSI disk"}}}
-		}, "clear none network-device", "on sda"},
+		}, "clear none", "on sda"},
 		{"dirty limit", func(f fixture) { f.Host.Memory.Throttle = 13 << 30 }, "clear none dirty-limit", ""},
+		{"edited configuration", func(f fixture) { f.s.ConfigRejected = true }, "clear none config-edited", ""},
 		{"no GOMEMLIMIT", func(f fixture) { f.s.MemLimit = "" }, "clear none gomemlimit", "GOMEMLIMIT=3686MiB"},
 		{"high GOMEMLIMIT", func(f fixture) { f.s.MemLimit = "8GiB" }, "clear none gomemlimit", ""},
 		{"configured semaphore", func(f fixture) { f.s.IOSemaphore = 8 }, "clear none small-io-semaphore", "Remove max_concurrent_io"},
@@ -203,6 +203,8 @@ func TestAnalyzeConfig(t *testing.T) {
 		{"no store_dir", func(c *config.Config) { c.StoreDir, c.Name = "", "n1" }, "warning yes not-persistent temporary-store", "The store of n1"},
 		{"/dev/shm", func(c *config.Config) { c.StoreDir = "/dev/shm/js" }, "warning yes not-persistent temporary-store", "cp -a /dev/shm/js"},
 		{"/tmpdata", func(c *config.Config) { c.StoreDir = "/tmpdata" }, "clear none", ""},
+		{"rejected", func(c *config.Config) { c.Rejected = []string{"nats.conf:1:2: why"} }, "warning none config-rejected", "nats.conf:1:2: why"},
+		{"rejected without JetStream", func(c *config.Config) { *c = config.Config{Rejected: []string{"why"}} }, "warning none config-rejected", "why"},
 		{"tuning", func(c *config.Config) { c.MaxFileStore, c.MaxConcurrentIO, c.SyncAlways = 0, 8, true }, "clear none no-max-file-store small-io-semaphore sync-always", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -35,10 +35,7 @@ func (a *analyzer) checkFrozen(s host.Server) {
 	if s.StoreDir != "" {
 		dir = html.ShellJoin(s.HostPath(s.StoreDir))
 	}
-	f.Steps = []diagnosis.Step{
-		{Text: "Check whether a snapshot is in progress or the device is suspended.", Command: "dmsetup info -c"},
-		{Text: "If no snapshot is in progress, thaw the file system. The server continues without a restart.", Command: "fsfreeze --unfreeze " + dir},
-	}
+	f.Steps = diagnosis.ThawSteps(dir)
 	a.report(f, "%s is blocked in a write to a frozen file system, as during a snapshot or backup.", serverName(s))
 }
 
@@ -54,6 +51,9 @@ func (a *analyzer) checkServer(s host.Server) {
 			fix = "Versions 2.12.14, 2.14.4 and later allow 4,096."
 		}
 		a.report(semaphoreAdvisory, "%s allows %d concurrent disk operations, so Raft votes can time out. %s", name, s.IOSemaphore, fix)
+	}
+	if s.ConfigRejected {
+		a.report(advisory("config-edited", "nats-server "+natsfs.TestedVersion+" would reject the nats.conf of a running server"), "Pass the file of %s to storebench doctor.", name)
 	}
 	if s.MaxFiles > 0 && float64(s.OpenFiles) >= openFilesFraction*float64(s.MaxFiles) {
 		a.report(advisory("open-files", "A server is near its limit of open files"), "%s has %s of %s files open. At the limit, writes fail: raise LimitNOFILE.", name, measure.Comma(s.OpenFiles), measure.Comma(s.MaxFiles))

@@ -150,9 +150,6 @@ func (a *analyzer) checkFileSystem() {
 			a.details.Add("backed by", fmt.Sprintf("%s (%s)", l.FileSystem, l.Via))
 		}
 	}
-	if fs := v.FileSystem; fs == "btrfs" || fs == "zfs" || fs == "bcachefs" {
-		a.report(advisory("copy-on-write", "Copy-on-write file systems have a slower fsync"), "%s also writes its metadata trees or intent log on each fsync.", fs)
-	}
 	if v.MountPoint == "/" && v.FileSystem != "overlay" {
 		a.report(advisory("system-volume", "The directory shares the root file system"), "Logs and images compete with %s for space and IOPS. If a volume should be mounted there, it is not.", v.Path)
 	}
@@ -160,7 +157,6 @@ func (a *analyzer) checkFileSystem() {
 
 // Patterns for the kind and model of a device.
 var (
-	networkDevice = regexp.MustCompile(`iSCSI|NVMe over|Ceph|network block|DRBD`)
 	physicalDisk  = regexp.MustCompile(`^(SATA|SAS|SCSI|USB|Fibre Channel|iSCSI) disk$`)
 	virtualDisk   = regexp.MustCompile(`(?i)virt|qemu|vbox|vmware|msft|google|amazon|cloud|PersistentDisk`) // these claim to rotate
 	ephemeralDisk = regexp.MustCompile(`EC2 NVMe Instance Storage|EphemeralDisk|nvme_card\d*$|Microsoft NVMe Direct Disk`)
@@ -178,14 +174,10 @@ func (a *analyzer) checkDevices() {
 		}
 		rotational := d.Rotational != nil && *d.Rotational
 		switch {
-		case networkDevice.MatchString(d.Kind):
-			a.report(advisory("network-device", "The device is attached over a network"), "Each fsync on %s includes a network round trip.", name)
-		case d.Kind == "loop device":
-			a.report(advisory("loop-device", "The volume is on a loop device"), "Each fsync on %s passes through two file systems.", name)
 		case ephemeralDisk.MatchString(d.Model):
 			a.report(advisory("ephemeral-disk", "The disk is erased when the instance stops"), "%s is instance storage. Keep replicas in other zones.", name)
 		case rotational && physicalDisk.MatchString(d.Kind) && !virtualDisk.MatchString(d.Model):
-			a.report(advisory("hard-disk", "The device is an HDD"), "An fsync on %s takes about 10 ms. Use an SSD.", name)
+			a.report(advisory("hard-disk", "The device is an HDD"), "%s reports that it rotates. Use an SSD.", name)
 		}
 	}
 	for _, d := range a.Host.Disks {

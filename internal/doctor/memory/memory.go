@@ -125,11 +125,7 @@ func (p *Profile) finding() (f diagnosis.Finding, ok bool) {
 	default:
 		return f, false
 	}
-	f.Steps = []diagnosis.Step{
-		{Text: "Pause publishers and consumers of the stream until the replica has caught up."},
-		{Text: "Raise the server's memory limit, and set GOMEMLIMIT below it."},
-		{Text: "Lower max_outstanding_catchup (default 64 MB) on all servers."},
-	}
+	f.Steps = []diagnosis.Step{diagnosis.KindSteps[f.Kind][0], diagnosis.RaiseMemory, {Text: "Lower max_outstanding_catchup (default 64 MB) on all servers."}}
 	return f, true
 }
 

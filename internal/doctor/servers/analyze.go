@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
@@ -85,7 +84,7 @@ func (r rule) evaluate(c *cluster) diagnosis.Finding {
 			f.Severity, found = diagnosis.Failing, append(found, disruption...)
 		}
 		if r.certainIf.run(s) != nil {
-			f.Storage, f.Summary = diagnosis.Yes, strings.Replace(r.summary, " probably", "", 1)
+			f.Confirm()
 		}
 		matched, evidence = append(matched, s), append(evidence, append(found, r.supporting.run(s)...))
 	}

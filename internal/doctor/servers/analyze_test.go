@@ -231,7 +231,7 @@ func TestRules(t *testing.T) {
 		change func([]Sample)
 		want   string
 	}{
-		"WAL error":                {walError, "failing yes io-error write-error nats-0"},
+		"WAL error":                {walError, "failing likely io-error write-error nats-0"},
 		"WAL error with low space": {all(walError, store(host.Store{Available: 20 << 30, VolumeSize: 1 << 40})), "failing yes full volume-full nats-0"},
 		"EIO":                      {health("JetStream stream 'SECRET > SECRET' write error: write /SECRET/1.blk: input/output error"), "failing yes io-error write-error nats-0"},
 		"EROFS":                    {health("JetStream meta layer apply error: open /SECRET/1.blk: read-only file system"), "failing yes io-error write-error nats-0"},

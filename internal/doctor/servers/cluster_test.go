@@ -214,12 +214,14 @@ func TestServerStops(t *testing.T) {
 }
 
 func TestPendingEntries(t *testing.T) {
-	r := checkOutcome(t, threeServers(func(server string, i uint64, snap *monitor.Snapshot, _ *monitor.Stream) {
-		if server == "n0" {
-			snap.Groups = map[string]monitor.Group{"G": {PIndex: 11_000 + 1000*i}}
+	for group, want := range map[string]string{"S-R3F-x": "failing unknown pending-entries n0", "C-R3M-x": "warning none memory-group n0"} {
+		r := checkOutcome(t, threeServers(func(server string, i uint64, snap *monitor.Snapshot, _ *monitor.Stream) {
+			if server == "n0" {
+				snap.Groups = map[string]monitor.Group{group: {PIndex: 11_000 + 1000*i}}
+			}
+		}), want)
+		if want := group + " has 12,000 pending"; !strings.Contains(r.Evidence[0], want) {
+			t.Errorf("got %q, want %q", r.Evidence, want)
 		}
-	}), "failing unknown pending-entries n0")
-	if want := "At 200 entries/s, they reach the limit of 20,000 in 40"; !strings.Contains(r.Evidence[0], want) {
-		t.Errorf("got %q, want %q", r.Evidence, want)
 	}
 }

@@ -70,17 +70,12 @@ var rules = []rule{
 		when: checks{healthError(`permission denied|operation not permitted`)},
 	},
 	{
-		id: "write-error", summary: "Writes to the store fail on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.IOError,
-		when: checks{healthError(` write error|input/output error|read-only file system`), walErrors},
+		id: "write-error", summary: "Writes to the store fail on {node}", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.IOError,
+		when: checks{healthError(` write error|input/output error|read-only file system`), walErrors}, certainIf: checks{healthError(`input/output error|read-only file system`)},
 	},
 	{
 		id: "jetstream-disabled", summary: "JetStream shut down on {node}, probably on a full volume", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Full,
-		when: checks{jetStreamDisabled}, steps: []diagnosis.Step{
-			{Text: "On {node}, check free space and inodes.", Command: "df -h {store}; df -i {store}"},
-			{Text: "If the volume is full, enlarge it. Do not delete files from the store."},
-			readLog,
-			{Text: "JetStream stays disabled until a restart. Copy the store of {node} first.", Command: diagnosis.CopyStore.Command},
-		},
+		when: checks{jetStreamDisabled},
 	},
 	{
 		id: "store-missing", summary: "The store's files have disappeared on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
@@ -92,10 +87,7 @@ var rules = []rule{
 	},
 	{
 		id: "frozen-file-system", summary: "The store's file system is frozen on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{frozen}, supporting: checks{locksHeld, replicaLag}, steps: []diagnosis.Step{
-			{Text: "On {node}, look for a running snapshot or backup, or a suspended device.", Command: "dmsetup info -c"},
-			{Text: "If no snapshot is running, thaw the file system. The server needs no restart.", Command: "fsfreeze --unfreeze MOUNT_POINT"},
-		},
+		when: checks{frozen}, supporting: checks{locksHeld, replicaLag}, steps: diagnosis.ThawSteps("MOUNT_POINT"),
 	},
 	{
 		id: "log-blocked", summary: "Log writes are blocked on {node}", severity: diagnosis.Failing, storage: diagnosis.Unknown,
@@ -112,7 +104,7 @@ var rules = []rule{
 	{
 		id: "hung-volume", summary: "The volume is hung on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
 		when: checks{hungDevice}, supporting: checks{goroutinesInIO, slowOperations, locksHeld, replicaLag},
-		steps: []diagnosis.Step{diagnosis.KernelLog, diagnosis.AvoidRestart, diagnosis.MoveLeaders},
+		steps: diagnosis.HungSteps,
 	},
 	{
 		id: "io-semaphore", summary: "File operations queue for the I/O semaphore on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
@@ -127,11 +119,6 @@ var rules = []rule{
 		id: "slow-storage", summary: "Storage is probably too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Slow,
 		when: checks{saturatedDevice, goroutinesInIO, slowOperations, locksHeld}, unless: checks{throttledWithIdleDevice},
 		certainIf: checks{saturatedDevice, goroutinesInIO, slowOperations}, supporting: checks{busyDevice, replicaLag},
-		steps: []diagnosis.Step{
-			diagnosis.ReduceLoad, diagnosis.AvoidRestart,
-			{Text: "On {node}, compare the load with the IOPS and throughput limits of the volume and the cgroup.", Command: "iostat -x 1"},
-			diagnosis.MoveLeaders,
-		},
 	},
 	{
 		id: "catchup-memory", summary: "A catch-up is probably exhausting memory on {node}", severity: diagnosis.Warning, storage: diagnosis.Likely, kind: diagnosis.CatchupMemory,
@@ -174,7 +161,7 @@ var rules = []rule{
 	{
 		id: "max-file-store", summary: "JetStream is at or near max_file_store on {node}", role: independent, severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Full,
 		when: checks{storeLimit(nearStoreLimit)}, failingIf: checks{storeLimit(atStoreLimit)}, steps: []diagnosis.Step{
-			{Text: "Pause publishers, and find the largest streams.", Command: "nats stream report"},
+			diagnosis.FindLargest,
 			{Text: "If the volume has free space, raise max_file_store (a reload suffices since nats-server 2.12.7).", Command: "df -h {store}"},
 		},
 	},
@@ -188,13 +175,13 @@ var rules = []rule{
 	},
 	{
 		id: "stream-not-recovered", summary: "Streams could not be loaded from the store on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
-		when: checks{healthError(`could not be recovered`)}, steps: []diagnosis.Step{diagnosis.CopyStore, readLog, diagnosis.InspectStore},
+		when: checks{healthError(`could not be recovered`)}, steps: []diagnosis.Step{diagnosis.CopyStore, readLog, diagnosis.InspectStore, diagnosis.RestoreData},
 	},
 	{
 		id: "replicas-differ", summary: "Replicas on {node} lack messages that other replicas have", role: independent, severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
 		when: checks{eachStream(missingMessages)}, unless: lagChecks, steps: []diagnosis.Step{
 			{Text: "Before any restart or repair, copy the store of every server that has a replica.", Command: diagnosis.CopyStore.Command},
-			diagnosis.InspectStore, diagnosis.KernelLog,
+			diagnosis.InspectStore, diagnosis.KernelLog, diagnosis.RestoreData,
 		},
 	},
 	{
@@ -204,7 +191,11 @@ var rules = []rule{
 
 	{id: "no-meta-leader", summary: "There is no meta leader on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{noMetaLeader}},
 	{id: "no-stream-leader", summary: "Streams have no leader on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{eachStream(noStreamLeader)}},
-	{id: "pending-entries", summary: "Raft entries are piling up on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{pendingEntries}},
+	{id: "pending-entries", summary: "Raft entries are piling up on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Unknown, when: checks{pendingEntries(false)}},
+	{
+		id: "memory-group", summary: "A memory Raft group lags on {node}", role: independent, severity: diagnosis.Warning, storage: diagnosis.None,
+		when: checks{pendingEntries(true)}, steps: []diagnosis.Step{diagnosis.ReduceLoad, diagnosis.CheckPeers},
+	},
 	{
 		id: "unhealthy", summary: "The health check fails on {node}", role: independent, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
 		when: checks{healthFailure}, failingIf: checks{lastingHealthFailure},

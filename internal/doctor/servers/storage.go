@@ -349,7 +349,7 @@ func temporaryStore(s *server) string {
 	dir := s.node().StoreDir
 	mounted := s.Process != nil && s.Process.Mount != nil && diagnosis.IsTemporary(s.Process.Mount.MountPoint)
 	if diagnosis.IsTemporary(dir+"/") && !mounted {
-		return fmt.Sprintf("%s stores its data in %s, which a reboot or a periodic cleanup erases.", s.label, dir)
+		return fmt.Sprintf("%s stores its data in %s, which a reboot or a periodic cleanup can erase.", s.label, dir)
 	}
 	return ""
 }

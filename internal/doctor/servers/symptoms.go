@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
 	"storebench/results/measure"
@@ -21,7 +22,6 @@ const (
 	longCatchupQueue = 1_000           // messages fetched but not stored
 	longMetaQueue    = 100             // API requests
 	manyPending      = 10_000          // append entries; paeWarnThreshold in nats-server's raft.go
-	maxPending       = 20_000          // paeDropThreshold
 )
 
 // unresponsive matches if no monitoring endpoint responded in the second snapshot.
@@ -145,30 +145,20 @@ func catchingUp(s *server) string {
 	return ""
 }
 
-// pendingEntries reports the Raft group with the most unapplied entries, and when it will reach the
-// server's limit. A group that catches up is expected to have many.
-func pendingEntries(s *server) string {
-	pending := func(g monitor.Group) int64 { return int64(g.PIndex - min(g.PIndex, g.Applied)) }
-	var group string
-	var n int64
-	for name, g := range s.After.Groups {
-		p := pending(g)
-		longest := p > n || p == n && name < group
-		if longest && !g.CatchingUp && !g.Paused {
-			group, n = name, p
+// pendingEntries returns a check that reports the memory or file Raft group with the most unapplied entries.
+// A group that catches up is expected to have many.
+func pendingEntries(inMemory bool) check {
+	return func(s *server) (evidence string) {
+		most := int64(manyPending - 1)
+		for _, name := range slices.Sorted(maps.Keys(s.After.Groups)) {
+			g := s.After.Groups[name]
+			n, expected := int64(g.PIndex-min(g.PIndex, g.Applied)), g.CatchingUp || g.Paused
+			if n > most && !expected && diagnosis.MemoryGroup.MatchString(name) == inMemory {
+				most, evidence = n, fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are not lost.", s.label, name, measure.Comma(n))
+			}
 		}
+		return evidence
 	}
-	if n < manyPending {
-		return ""
-	}
-	var outlook string
-	if before, ok := s.Before.Groups[group]; n >= maxPending {
-		outlook = fmt.Sprintf(" The limit of %s is reached.", measure.Comma(maxPending))
-	} else if ok && n > pending(before) && s.elapsed() > 0 {
-		rate := float64(n-pending(before)) / s.elapsed().Seconds()
-		outlook = fmt.Sprintf(" At %.0f entries/s, they reach the limit of %s in %s.", rate, measure.Comma(maxPending), page.Seconds(float64(maxPending-n)/rate))
-	}
-	return fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are in the WAL, not lost.%s", s.label, group, measure.Comma(n), outlook)
 }
 
 // lag summarizes one server's replicas as their leaders see them.

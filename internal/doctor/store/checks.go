@@ -15,9 +15,6 @@ import (
 
 // Thresholds. Those without a source are rules of thumb.
 const (
-	minFreeFraction    = 0.03
-	criticalFreeBytes  = 256 << 20
-	minFreeInodes      = 1000
 	maxStateLag        = time.Hour // a healthy server writes index.db every 2 to 2.5 minutes
 	maxCardinality     = 1_000_000 // highCardinalityThreshold in filestore.go
 	manyBlocks         = 100
@@ -91,7 +88,7 @@ var checks = []check{{
 	summary:  "Message blocks are corrupt on {node}",
 	evidence: func(f *Facts) []string { return describe(f.Store.DamagedBlocks) },
 	note:     "When nats-server loads such a block, it drops everything from the first invalid record on.",
-	steps:    []diagnosis.Step{diagnosis.CopyStore, compareReplicas, diagnosis.KernelLog},
+	steps:    []diagnosis.Step{diagnosis.CopyStore, compareReplicas, diagnosis.KernelLog, diagnosis.RestoreData},
 }, {
 	id: "files-damaged", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
 	summary:  "Store files are damaged or missing on {node}",
@@ -123,15 +120,10 @@ var checks = []check{{
 		{Text: "Before the next restart, give the server's user access to these files (in Kubernetes: runAsUser and fsGroup)."},
 	},
 }, {
-	id: "store-volume-full", severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Full,
-	summary:  "The store's volume is nearly full on {node}",
-	evidence: lowSpace,
-	severe:   func(f *Facts) bool { return f.Free.Bytes < criticalFreeBytes || lowInodes(f) },
-}, {
 	id: "store-reads-slow", severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Slow,
 	summary:  "Reading the store became slow on {node}",
 	evidence: slowReads,
-	steps:    []diagnosis.Step{diagnosis.ProbeDisk, {Text: "Check the volume's IOPS, throughput and burst limits."}},
+	steps:    []diagnosis.Step{diagnosis.ProbeDisk, {Text: "Check the volume's IOPS, throughput and burst limits."}, diagnosis.FasterVolume},
 }, {
 	id: "state-file-damaged", severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Damaged,
 	summary:  "A state file is corrupt on {node}",
@@ -153,7 +145,7 @@ var checks = []check{{
 	summary:  "Store files are incomplete on {node}",
 	evidence: func(f *Facts) []string { return describe(f.Store.Incomplete) },
 	note:     "A server that was killed during a write leaves the same state.",
-	steps:    []diagnosis.Step{diagnosis.CopyStore, compareReplicas, diagnosis.KernelLog},
+	steps:    []diagnosis.Step{diagnosis.CopyStore, compareReplicas, diagnosis.KernelLog, diagnosis.RestoreData},
 }, {
 	id: "meta-snapshot-absent", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,
 	summary:  "Cluster metadata may be missing on {node}",
@@ -343,23 +335,6 @@ func slowReads(f *Facts) []string {
 	}
 	return []string{fmt.Sprintf("The median latency of 128 KiB reads rose from %s to %s after %s.",
 		page.Duration(d.Slowdown.Initial), page.Duration(d.Slowdown.Final), page.Size(d.Bytes))}
-}
-
-func lowInodes(f *Facts) bool { return f.Free.InodesKnown && f.Free.Inodes < minFreeInodes }
-
-func lowSpace(f *Facts) []string {
-	if f.Free == nil {
-		return nil
-	}
-	var evidence []string
-	if float64(f.Free.Bytes) < minFreeFraction*float64(f.Free.Size) {
-		evidence = append(evidence, fmt.Sprintf("Only %s of %s is %s; the store uses %s.",
-			page.Size(f.Free.Bytes), page.Size(f.Free.Size), f.Free.Available(), page.Size(f.Store.Bytes)))
-	}
-	if lowInodes(f) {
-		evidence = append(evidence, fmt.Sprintf("The volume has only %s.", measure.Plural(f.Free.Inodes, "free inode")))
-	}
-	return evidence
 }
 
 // staleState describes a state file (index.db) that is missing or at least maxStateLag behind the blocks,

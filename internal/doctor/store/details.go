@@ -74,12 +74,8 @@ func overview(f *Facts, sum summary) []page.Part {
 			encryption += fmt.Sprintf(" (%s)", c)
 		}
 	}
-	var free string
-	if f.Free != nil {
-		free = page.Size(f.Free.Bytes) + " " + f.Free.Available()
-	}
 	part.Lines.Add("Contents", page.JoinNonEmpty(measure.Plural(len(s.Streams), "stream"), measure.Plural(sum.consumers, "consumer"), measure.Plural(len(s.Groups), "Raft group")))
-	part.Lines.Add("Size", page.JoinNonEmpty(page.Size(s.Bytes), measure.Plural(sum.blocks, "block"), encryption, free))
+	part.Lines.Add("Size", page.JoinNonEmpty(page.Size(s.Bytes), measure.Plural(sum.blocks, "block"), encryption))
 	part.Lines.Add("Restart", fmt.Sprintf("after a kill, reads %s (%s) now, at worst all %s",
 		measure.Plural(sum.staleBlocks, "block"), page.Size(sum.staleBytes), page.Size(sum.blockBytes)))
 	return []page.Part{part}

@@ -10,15 +10,12 @@ import (
 	"storebench/internal/nats/storedir"
 	"storebench/internal/page"
 	"storebench/results/measure"
-	"storebench/results/system"
 )
 
 // Facts is the input of [Analyze]. It round-trips through JSON.
 type Facts struct {
-	Store *storedir.Store `json:"store"`
-	// Free and ServerVersion are zero if unknown.
-	Free          *system.Free `json:"free,omitempty"`
-	ServerVersion string       `json:"server_version,omitempty"`
+	Store         *storedir.Store `json:"store"`
+	ServerVersion string          `json:"server_version,omitempty"` // empty if unknown
 }
 
 // Analyze evaluates f, whose Store must not be nil. A store without any file counts as not examined.

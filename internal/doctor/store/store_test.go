@@ -11,7 +11,6 @@ import (
 
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/storedir"
-	"storebench/results/system"
 )
 
 var now = time.Date(2026, 11, 27, 12, 0, 0, 0, time.UTC)
@@ -23,7 +22,6 @@ func healthyFacts() *Facts {
 	s.Log.State = &storedir.State{Size: 1000, Written: now, Decoded: true, Totals: storedir.Totals{Msgs: 5, First: 1, Last: 5}}
 	return &Facts{
 		Store: &storedir.Store{Dir: "jetstream", ReadAt: now, Bytes: 81 << 20, Files: 13, Streams: []storedir.Stream{s}},
-		Free:  &system.Free{Bytes: 1 << 39, Size: 1 << 40},
 	}
 }
 
@@ -82,9 +80,6 @@ func TestChecks(t *testing.T) {
 		"denied, inferred":  {func(f *Facts, _ *stream) { f.Store.Denied = one }, "warning yes permission: files-denied"},
 		"denied, known":     {func(f *Facts, _ *stream) { f.Store.Denied, f.Store.UserKnown = one, true }, "failing yes permission: files-denied"},
 		"denied to us, too": {func(f *Facts, _ *stream) { f.Store.Denied, f.Store.Unreadable = one, one }, "failing yes permission: files-denied files-unreadable"},
-		"low space":         {func(f *Facts, _ *stream) { f.Free.Bytes = 10 << 30 }, "warning yes full: store-volume-full"},
-		"no space":          {func(f *Facts, _ *stream) { f.Free.Bytes = 1 << 20 }, "failing yes full: store-volume-full"},
-		"no inodes":         {func(f *Facts, _ *stream) { f.Free.InodesKnown = true }, "failing yes full: store-volume-full"},
 		"slow reads": {func(f *Facts, _ *stream) {
 			f.Store.Deep = &storedir.VerifyStats{SkippedBlocks: 3, Slowdown: &storedir.Slowdown{Initial: time.Millisecond, Final: time.Second}}
 		}, "unknown yes slow: store-reads-slow files-unreadable"},
@@ -155,7 +150,7 @@ func FuzzAnalyze(f *testing.F) {
 	healthy, _ := json.Marshal(healthyFacts())
 	f.Add(healthy)
 	f.Add([]byte(`{"store":{"files":1,"streams":[{"group":"G","consumers":[{}],"log":{"blocks":-1,"state":{},"counted":{"messages":1}}}],
-		"groups":[{"name":"G","snapshot":{}}],"deep":{"slowdown":{}},"damaged":{"count":-1,"items":[{},{},{},{}]}},"free":{}}`))
+		"groups":[{"name":"G","snapshot":{}}],"deep":{"slowdown":{}},"damaged":{"count":-1,"items":[{},{},{},{}]}}}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var facts Facts
 		if json.Unmarshal(data, &facts) != nil || facts.Store == nil {

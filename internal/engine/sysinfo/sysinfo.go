@@ -202,7 +202,7 @@ func readConfig(file string, maxBytes int64, lookupEnv func(string) (string, boo
 	c, err := config.Source{LookupEnv: lookupEnv, Open: openAsServer, MaxBytes: maxBytes}.Read(file)
 	return host.Settings{
 		JetStream: c.JetStream, StoreDir: c.StoreDir, MaxFileStore: c.MaxFileStore, MaxConcurrentIO: c.MaxConcurrentIO,
-		Monitor: c.Monitor, LogFile: c.LogFile, Name: c.Name, Host: c.Host, BasePath: c.BasePath,
+		Monitor: c.Monitor, LogFile: c.LogFile, Name: c.Name, Host: c.Host, BasePath: c.BasePath, ConfigRejected: c.Rejected != nil,
 	}, err
 }
 

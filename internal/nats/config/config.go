@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 	"unicode"
 
@@ -48,6 +49,8 @@ type Config struct {
 	Cipher natsfs.Cipher
 	// Assumed explains how Cipher was guessed if it depends on an unset variable.
 	Assumed []string
+	// Rejected lists why nats-server refuses the file: missing includes, and unknown top-level and jetstream keys.
+	Rejected []string
 	// Notes are warnings about how nats-server interprets the file.
 	Notes []string
 }
@@ -112,21 +115,19 @@ func (r *reader) assume(s setting, u unresolved, detail string) {
 	r.cfg.Assumed = append(r.cfg.Assumed, fmt.Sprintf("%s: %s is %s: %s", s.position, s.key, u.reason, detail))
 }
 
-// noteUnresolved adds notes for unresolved references that did not affect the result.
+// noteUnresolved reports the unresolved references that did not affect the result. A variable may be
+// set for the server, but a missing include is missing for it too.
 func (r *reader) noteUnresolved(unresolved []unresolved) {
 	byReason := map[string][]string{}
-	var reasons []string
 	for _, u := range unresolved {
-		if slices.Contains(r.assumed, u) {
-			continue
+		if strings.Contains(u.reason, syscall.ENOENT.Error()) {
+			r.cfg.Rejected = append(r.cfg.Rejected, u.position+": "+u.reason)
+		} else if !slices.Contains(r.assumed, u) {
+			byReason[u.reason] = append(byReason[u.reason], u.position)
 		}
-		if byReason[u.reason] == nil {
-			reasons = append(reasons, u.reason)
-		}
-		byReason[u.reason] = append(byReason[u.reason], u.position)
 	}
-	for _, reason := range reasons {
-		r.note("%s: %s; ignored", strings.Join(byReason[reason], ", "), reason)
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		r.note("%s: %s; ignored here, but nats-server must be able to resolve it", strings.Join(byReason[reason], ", "), reason)
 	}
 }
 
@@ -194,7 +195,7 @@ func (r *reader) readRoot(root *block) error {
 			}
 			err = r.readJetStream(s)
 		default:
-			r.noteKey(s)
+			r.checkKey(s, ignoredRootKeys)
 		}
 		firstErr = cmp.Or(firstErr, err)
 	}
@@ -230,15 +231,32 @@ func monitorAddress(s setting) string {
 	return address
 }
 
-// noteKey warns about common mistakes in top-level keys.
-func (r *reader) noteKey(s setting) {
+// checkKey adds to Config.Rejected unless the key is one of valid or is used as a variable. It does not quote
+// the key, which may be a secret: see missingValueError.
+func (r *reader) checkKey(s setting, valid []string) {
+	hint := "correct or remove it"
 	switch {
+	case s.used || slices.Contains(valid, s.key):
+		return
 	case strings.HasPrefix(s.key, byteOrderMark):
-		r.note("%s: the file starts with a byte-order mark, which nats-server reads as part of the first key: remove it", s.position)
+		hint = "remove the byte-order mark at the start of the file"
 	case s.key == "sync_always":
-		r.note("%s: nats-server rejects the key sync_always: use sync_interval: always in the jetstream block", s.position)
+		hint = "instead of sync_always, use sync_interval: always in the jetstream block"
+	case strings.HasPrefix(s.key, "{"):
+		hint = "this looks like an unrendered template; render it first (helm template), or copy the file from the running pod"
 	}
+	r.cfg.Rejected = append(r.cfg.Rejected, fmt.Sprintf("%s: nats-server v%s rejects this unknown key: %s", s.position, server.VERSION, hint))
 }
+
+// ignoredRootKeys are the valid top-level keys that Config does not need (processConfigFileLine in nats-server's opts.go).
+var ignoredRootKeys = strings.Fields(`client_advertise port debug trace trace_verbose trace_headers logtime logtime_utc mappings maps
+	disable_sublist_cache no_sublist_cache accounts default_sentinel authorization cluster gateway leaf leafnodes logfile_size_limit log_size_limit
+	logfile_max_num log_max_num syslog remote_syslog pidfile pid_file ports_file_dir prof_port prof_block_rate max_control_line max_payload max_pending
+	proxy_protocol max_connections max_conn max_traced_msg_len max_subscriptions max_subs max_sub_tokens max_subscription_tokens ping_interval ping_max
+	tls ocsp allow_non_tls write_deadline write_timeout lame_duck_duration lame_duck_grace_period operator operators roots root root_operators
+	root_operator resolver account_resolver accounts_resolver resolver_tls resolver_preload resolver_pinned_accounts no_auth_user system_account system
+	no_system_account no_system no_sys_acc no_header_support trusted trusted_keys connect_error_reports reconnect_error_reports websocket ws mqtt
+	server_tags server_metadata feature_flags default_js_domain ocsp_cache no_fast_producer_stall max_closed_clients proxies`)
 
 // readStoreDir reads store_dir, which may be set at the top level or in the jetstream block, but not both.
 func (r *reader) readStoreDir(s setting) error {
@@ -314,22 +332,9 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 	case "tpm":
 		return r.encryption.readTPM(s)
 	default:
-		r.noteJetStreamKey(s)
+		r.checkKey(s, ignoredJetStreamKeys)
 	}
 	return err
-}
-
-// noteJetStreamKey warns about keys that nats-server rejects.
-func (r *reader) noteJetStreamKey(s setting) {
-	switch {
-	case slices.Contains(ignoredJetStreamKeys, s.key):
-	case s.key == "sync_always":
-		r.note("%s: nats-server rejects the key sync_always: use sync_interval: always", s.position)
-	case strings.HasPrefix(s.key, "{"):
-		r.note("%s: this looks like an unrendered template: render it first (helm template), or copy the file from the running pod", s.position)
-	default:
-		r.note("%s: unknown key in the jetstream block, which nats-server v%s rejects", s.position, server.VERSION) // the key may be a secret: see missingValueError
-	}
 }
 
 // readSync accepts what nats-server does: "always", a duration, or a number of seconds.

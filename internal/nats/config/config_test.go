@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/conf"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"storebench/internal/nats/natsfs"
 )
@@ -160,18 +161,20 @@ func TestReadConfigNotes(t *testing.T) {
 	}{
 		{"Helm's server_name", map[string]string{"nats.conf": `{"jetstream": {"store_dir": "/d"}, "server_name": $SERVER_NAME}`}, plain, "nats.conf:1:52: an unset variable; ignored"},
 		{"password", map[string]string{"nats.conf": on + "authorization { password: $" + secret + " }"}, plain, "nats.conf:2:28: an unset variable"},
-		{"routes and tags", map[string]string{"nats.conf": on + "cluster { routes: [$A, $B] }\ntags: [$C]"}, plain, "nats.conf:2:21, "},
+		{"routes and tags", map[string]string{"nats.conf": on + "cluster { routes: [$A, $B] }\nserver_tags: [$C]"}, plain, "nats.conf:2:21, "},
 		{"prev_key", map[string]string{"nats.conf": "jetstream { store_dir: /d, prev_key: $" + secret + " }"}, plain, "an unset variable"},
-		{"malformed environment variable", map[string]string{"nats.conf": on + "a: $STOREBENCH_TEST_BAD"}, plain, "include quotes in its value"},
-		{"variable in included file", map[string]string{"nats.conf": on + "include x.conf", "x.conf": "\npassword: $" + secret}, plain, "x.conf:2:12: an unset variable"},
+		{"malformed environment variable", map[string]string{"nats.conf": on + "port: $STOREBENCH_TEST_BAD"}, plain, "include quotes in its value"},
+		{"variable in included file", map[string]string{"nats.conf": on + "include x.conf", "x.conf": "\npid_file: $" + secret}, plain, "x.conf:2:12: an unset variable"},
 		{"missing include", map[string]string{"nats.conf": on + "authorization { include auth.conf }"}, plain, "nats.conf:2:25: the included file cannot be read: no such file"},
 		{"top-level include", map[string]string{"nats.conf": on + "include ./" + secret}, plain, "nats.conf:2:9: the included file cannot be read"},
 		{"include of a directory", map[string]string{"nats.conf": on + "include ."}, plain, "not a regular file"},
 		{"absolute include", map[string]string{"nats.conf": on + "include /etc/nats/auth.conf"}, plain, "resolves even an absolute path"},
 		{"unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, Config{JetStream: true, StoreDir: "/d", SyncInterval: 2e6 * time.Second, Cipher: natsfs.CipherNone}, "nats.conf:1:28: sync_interval is not in quotes"},
-		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "nats-server rejects the key sync_always"},
-		{"top-level sync_always", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "rejects the key sync_always"},
-		{"unknown key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "unknown key in the jetstream block, which nats-server"},
+		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "rejects this unknown key: instead of sync_always"},
+		{"top-level sync_always", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "instead of sync_always"},
+		{"unknown top-level key", map[string]string{"nats.conf": on + secret + ": 1"}, plain, "nats.conf:2:1: nats-server v2.15.3 rejects"},
+		{"keys that are variables", map[string]string{"nats.conf": "P: 1, port: $P\njetstream { D: /d, store_dir: $D }"}, plain, ""},
+		{"unknown key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "rejects this unknown key"},
 		{"ignored keys", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_mem: 1G, domain: hub, limits { max_ack_pending: 5 }, unique_tag: az }"}, plain, ""},
 		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: natsfs.CipherNone}, "nats.conf:1:1: JetStream is disabled"},
 		{"duplicate block", map[string]string{"nats.conf": "jetstream { store_dir: /a, max_concurrent_io: 16 }\n" + on}, plain, "nats.conf:2:1: jetstream is set more than once"},
@@ -181,7 +184,7 @@ func TestReadConfigNotes(t *testing.T) {
 		{"TPM cipher without a key", map[string]string{"nats.conf": "jetstream { store_dir: /d, tpm { cipher: aes } }"}, plain, "nats.conf:1:34: cipher is set without a key"},
 		{"no store_dir", map[string]string{"nats.conf": "jetstream: enabled"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "uses the temporary directory"},
 		{"template", map[string]string{"nats.conf": on + "jetstream: {{ x }}"}, Config{JetStream: true, Cipher: natsfs.CipherNone}, "an unrendered template"},
-		{"bcrypt", map[string]string{"nats.conf": on + "password: $2a$11$W2zko751KUvVy59mUTWmpOdWjpEm5qhcCZRd05GjI/sSOT.xtiHyG"}, plain, ""},
+		{"bcrypt", map[string]string{"nats.conf": on + "authorization { password: $2a$11$W2zko751KUvVy59mUTWmpOdWjpEm5qhcCZRd05GjI/sSOT.xtiHyG }"}, plain, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -189,8 +192,8 @@ func TestReadConfigNotes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			notes := strings.Join(got.Notes, "\n")
-			if got.Notes = nil; tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
+			notes := strings.Join(slices.Concat(got.Rejected, got.Notes), "\n")
+			if got.Rejected, got.Notes = nil, nil; tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
 				t.Errorf("notes = %q, want substring %q", notes, tt.note)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -214,7 +217,7 @@ func TestReadUnsetKeyVariables(t *testing.T) {
 	}{
 		{"key", "key: $" + secret, natsfs.CipherChaCha, []string{keyNote}},
 		{"key and cipher", "encryption_key: $" + secret + ", cipher: aes", natsfs.CipherAES, []string{keyNote}},
-		{"indirect key", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{keyNote, "unknown key in the jetstream block"}},
+		{"indirect key", "a: $" + secret + ", key: $a", natsfs.CipherChaCha, []string{keyNote}},
 		{"malformed key variable", "key: $STOREBENCH_TEST_BAD", natsfs.CipherChaCha, []string{keyNote}},
 		{"TPM key", "tpm { keys_file: $" + secret + ", cipher: aes }", natsfs.CipherAES, []string{keyNote}},
 		{"cipher", "key: k, cipher: $" + secret, natsfs.CipherChaCha, []string{cipherNote}},
@@ -314,6 +317,18 @@ func TestJetStreamKeys(t *testing.T) {
 	}
 }
 
+// TestRootKeys passes each known top-level key, and one unknown key, to nats-server.
+func TestRootKeys(t *testing.T) {
+	for _, key := range append(slices.Clone(ignoredRootKeys), "jetsream") {
+		path := writeConfig(t, map[string]string{"nats.conf": key + ": 1.5"})
+		_, err := server.ProcessConfigFile(path)
+		unknown := err != nil && strings.Contains(err.Error(), "unknown field")
+		if got, _ := Read(path); (got.Rejected != nil) != unknown {
+			t.Errorf("%s: rejected %q, but nats-server returns %v", key, got.Rejected, err)
+		}
+	}
+}
+
 func TestReadConfigNoFile(t *testing.T) {
 	dir := t.TempDir()
 	for _, path := range []string{filepath.Join(dir, "none.conf"), dir} {
@@ -351,7 +366,7 @@ func FuzzReadConfig(f *testing.F) {
 		if err != nil && strings.Contains(err.Error(), secret) {
 			t.Errorf("error leaks a value: %v", err)
 		}
-		if strings.Contains(strings.Join(cfg.Notes, ""), secret) {
+		if strings.Contains(strings.Join(slices.Concat(cfg.Rejected, cfg.Notes), ""), secret) {
 			t.Errorf("notes leak a value: %q", cfg.Notes)
 		}
 	})

@@ -30,6 +30,7 @@ type setting struct {
 	key       string // lower case
 	value     any
 	position  string // file:line:position of the key
+	used      bool   // as a variable, so nats-server accepts any key
 	duplicate bool   // it overrides an earlier setting with the same key
 }
 
@@ -304,7 +305,7 @@ func (f *fileParser) record(u unresolved) unresolved {
 // bcryptPrefix follows the $ of a password hash, which nats-server does not treat as a variable.
 const bcryptPrefix = "2a$"
 
-// resolveVariable resolves a resolveVariable in the enclosing blocks, innermost first, and then in the
+// resolveVariable resolves a variable in the enclosing blocks, innermost first, and then in the
 // environment.
 func (f *fileParser) resolveVariable(it natsfs.Token) any {
 	if strings.HasPrefix(it.Value, bcryptPrefix) {
@@ -315,6 +316,8 @@ func (f *fileParser) resolveVariable(it natsfs.Token) any {
 			continue
 		}
 		if s, found := c.block.settings[it.Value]; found {
+			s.used = true
+			c.block.settings[it.Value] = s
 			return s.value
 		}
 	}

@@ -21,13 +21,13 @@ var rulesByInitial = func() (index [256][]rule) {
 
 var (
 	// failureWords matches a message without a level that reports a failure.
-	failureWords = regexp.MustCompile(`(?i)\b(?:errors?|timed? ?out|unable|fail(?:ed|ure)|violation|invalid|refused|rejected|exceeded|segfault|killed|aborted|denied)\b`)
+	failureWords = regexp.MustCompile(`(?i)\b(?:error(?:s|ed)?|could not|timed? ?out|unable|fail(?:ed|ure)|violation|invalid|refused|rejected|exceeded|segfault|killed|aborted|denied)\b`)
 	quotedText   = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 	// apiError matches the code of a JetStream API error, as clients print it.
 	apiError = regexp.MustCompile(`\berr_code=10\d{3}\b|^nats: error: .*\(10\d{3}\)`)
 	// closedError matches the errors of work that was interrupted by a shutdown or deferred by Raft.
 	closedError = regexp.MustCompile(`store is closed|(?:stream|consumer) closed|stream has been stopped|server is not running` +
-		`|raft: (?:node is closed|no snapshot available|snapshot )|: maximum (?:messages|bytes)`)
+		`|raft: (?:node is closed|no snapshot available|snapshot )|: maximum (?:messages|bytes)|Ignoring non-write|progress inbox`)
 )
 
 // slowSnapshot is the duration above which nats-server logs an asynchronous meta snapshot. It logs
@@ -52,16 +52,20 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		e.Kind, e.Subject = r.kind, name
 		e.extract(message[len(r.prefix):])
 	}
+	inStore := comp == store || comp == raft
+	if unmatched := inStore && !known; unmatched && e.Level >= Warning && failureWords.MatchString(message) {
+		e.Kind, e.Subject = StoreError, printable(name, maxNameLen)
+	}
 	if e.Level == Unknown || e.Level >= Warning || r.fault != "" {
 		if comp == connection && strings.Contains(message, `"`) { // a client chooses its name, user and subjects
 			message = quotedText.ReplaceAllString(message, `""`)
 		}
-		e.Fault = cmp.Or(findFault(message, comp, comp == store || comp == raft || isStoreKind(e.Kind)), r.fault)
+		e.Fault = cmp.Or(findFault(message, comp, inStore || isStoreKind(e.Kind)), r.fault)
 		if r.fault == MemoryLimit {
 			e.Fault = MemoryLimit
 		}
 	}
-	writeFailed := e.Kind == WriteError || e.Kind == SnapshotFailed
+	writeFailed := e.Kind == WriteError || e.Kind == StoreError
 	connectionProblem := comp == connection && e.Kind == Other && e.Level != Info
 	switch {
 	case e.Level == Fatal && e.Kind == Other:
@@ -75,7 +79,7 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 		e.Subject = printable(name, maxNameLen)
 	}
 	switch {
-	case known, comp == store, comp == raft:
+	case known, inStore:
 		return true
 	case comp == connection && e.Level != Unknown:
 		return true
@@ -105,7 +109,7 @@ func matchRule(candidates []rule, message string) (rule, bool) {
 // isStoreKind reports whether messages of this kind come from the storage layer.
 func isStoreKind(kind Kind) bool {
 	switch kind {
-	case WriteError, SnapshotFailed, DataDamaged, StateDamaged, StateOutdated, RestoreFailed, ReplicaReset, CatchupFailed:
+	case WriteError, StoreError, DataDamaged, StateDamaged, StateOutdated, RestoreFailed, ReplicaReset, CatchupFailed:
 		return true
 	}
 	return false

@@ -104,7 +104,7 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		for _, joined := range []string{spaced, unspaced} {
 			e := Parse(joined)
 			addsKind := best.Kind == Other && e.Kind != Other
-			addsFault := best.Fault == "" && e.Fault != ""
+			addsFault := e.Fault != best.Fault && (best.Fault == "" || best.Fault == OSError)
 			if addsKind || addsFault || best.Text == "" {
 				best, line, consumed = e, joined, length
 			}

@@ -15,6 +15,7 @@ const (
 	StoreLimit   Fault = "store-limit"   // max_file_store
 	AccountLimit Fault = "account-limit" // an account's JetStream limit
 	IOFailure    Fault = "io-failure"    // EIO, ESTALE, a lost device or mount
+	OSError      Fault = "os-error"      // any other error of a file operation
 	ReadOnly     Fault = "read-only"     // EROFS
 	Permission   Fault = "permission"    // EACCES, EPERM
 	Missing      Fault = "missing"       // ENOENT
@@ -63,6 +64,8 @@ var faultTexts = []struct {
 	{"access is denied", Permission, unlessOther},
 	{"being used by another process", Permission, storeOnly},
 	{"directory is not writable", Permission, storeOnly},
+	{"directory is not a directory", OSError, storeOnly}, // also if stat fails
+	{"directory not readable", OSError, storeOnly},
 	{"too many open files", NoFiles, always},
 	{"cannot allocate memory", NoMemory, always},
 	{"out of memory", NoMemory, always},
@@ -104,25 +107,35 @@ var (
 		`certificate|x509|tls|ocsp|tpm|resolver|dirresolver|config(?:uration)? file|callout|syslog|listen|dial|bind|socket|tcp|udp|unix)\b`)
 )
 
+// pathError matches Go's "op path: error". A rename has two paths.
+var pathError = regexp.MustCompile(`\b(?:(?:open|mkdir|unlink|rename|f?stat)(?:at)?|read(?:at|dir|dirent|link)?|write(?:at)?|f?sync|close|remove|lstat|seek|truncate|chmod|` +
+	`(?:sym)?link|fdopendir|createtemp|CreateFile|GetFileAttributesEx) (?:[A-Za-z]:)?[^\s:"]*[/\\.](?:[^:]|:[/\\])*: \S`)
+
 // findFault returns the fault that message reports, or "". If inStore is true, the message is known
 // to come from the storage layer.
 func findFault(message string, comp component, inStore bool) Fault {
 	candidates := faultFilter.scan(message)
-	if candidates == 0 {
+	failedOnFile := (inStore || strings.ContainsAny(message, `/\`)) && pathError.MatchString(message)
+	if candidates == 0 && !failedOnFile {
 		return ""
 	}
 	lower := strings.ToLower(message)
+	inStore = inStore || storePath.MatchString(lower)
 	for ; candidates != 0; candidates &= candidates - 1 {
 		f := faultTexts[bits.TrailingZeros64(candidates)]
 		switch {
 		case !strings.Contains(lower, f.text):
 		case f.fault == Corrupt && containsAny(lower, "corrupt entry", "ment corrupt", "corrupt remote"): // received from a peer
-		case f.scope == always, inStore, storePath.MatchString(lower):
+		case f.scope == always, inStore:
 			return f.fault
 		case otherResource.MatchString(lower):
 		case f.scope == unlessOther && (comp != connection || f.fault != Permission), storeWords.MatchString(lower):
 			return f.fault
 		}
+	}
+	aboutStore := inStore || storeWords.MatchString(lower) && !otherResource.MatchString(lower)
+	if failedOnFile && aboutStore {
+		return OSError
 	}
 	return ""
 }

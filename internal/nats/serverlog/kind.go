@@ -48,7 +48,7 @@ const (
 // Storage failures. Event.Fault holds the reason.
 const (
 	WriteError     Kind = "write-error"
-	SnapshotFailed Kind = "snapshot-failed"
+	StoreError     Kind = "store-error"      // another operation of a store or a Raft group failed
 	OutOfResources Kind = "out-of-resources" // JetStream disables itself
 	LimitReached   Kind = "limit-reached"    // a server or account limit
 	DataDamaged    Kind = "data-damaged"     // blocks, metadata files or a Raft log
@@ -114,7 +114,7 @@ func (e Event) Storage() bool {
 func (e Event) Severe() bool {
 	switch e.Kind {
 	case StreamLag, AppendsPending, RaftOverrun, IngestDropped, APIUnavailable, NoQuorum, CatchupFailed, RaftCatchupFailed,
-		WriteError, SnapshotFailed, OutOfResources, LimitReached, DataDamaged, MessagesLost, RestoreFailed:
+		WriteError, OutOfResources, LimitReached, DataDamaged, MessagesLost, RestoreFailed:
 		return true
 	}
 	return e.Fault != ""

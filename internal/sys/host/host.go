@@ -30,6 +30,7 @@ type Settings struct {
 	Name, StoreDir, LogFile string
 	MaxFileStore            int64
 	MaxConcurrentIO         int
+	ConfigRejected          bool
 	Monitor                 string // [https://][host]:port
 	Host, BasePath          string // the default host of Monitor, and http_base_path
 }
@@ -116,28 +117,29 @@ func NameSum(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 // Server is a nats-server process. Zero values are unknown or not set. Paths are as the process
 // sees them (see Reach), and sizes are in bytes.
 type Server struct {
-	PID          int            `json:"pid"`
-	NameSum      uint32         `json:"name_sum,omitempty"`
-	Version      string         `json:"version,omitempty"`
-	Started      time.Time      `json:"started"`
-	User         *uint32        `json:"uid,omitempty"` // the file system UID
-	StoreDir     string         `json:"store_dir,omitempty"`
-	Mount        *Mount         `json:"store_mount,omitempty"`
-	Monitor      string         `json:"monitor,omitempty"` // a URL on this machine
-	Log          string         `json:"log_file,omitempty"`
-	MaxFileStore int64          `json:"max_file_store,omitempty"`
-	IOSemaphore  int            `json:"max_concurrent_io,omitempty"` // the size of the I/O semaphore
-	OpenFiles    int64          `json:"open_files,omitempty"`
-	MaxFiles     int64          `json:"max_open_files,omitempty"`
-	Resident     int64          `json:"resident,omitempty"`
-	Frozen       bool           `json:"frozen,omitempty"` // blocked on a frozen file system
-	MemLimit     string         `json:"gomemlimit,omitempty"`
-	MaxProcs     string         `json:"gomaxprocs,omitempty"`
-	GC           string         `json:"gogc,omitempty"`
-	CPUs         float64        `json:"cpus,omitempty"` // allowed by affinity and quota
-	Limits       *system.Limits `json:"limits,omitempty"`
-	Store        *Store         `json:"store,omitempty"`
-	Pod          *Pod           `json:"pod,omitempty"`
+	PID            int            `json:"pid"`
+	NameSum        uint32         `json:"name_sum,omitempty"`
+	Version        string         `json:"version,omitempty"`
+	Started        time.Time      `json:"started"`
+	User           *uint32        `json:"uid,omitempty"` // the file system UID
+	StoreDir       string         `json:"store_dir,omitempty"`
+	Mount          *Mount         `json:"store_mount,omitempty"`
+	Monitor        string         `json:"monitor,omitempty"` // a URL on this machine
+	Log            string         `json:"log_file,omitempty"`
+	MaxFileStore   int64          `json:"max_file_store,omitempty"`
+	IOSemaphore    int            `json:"max_concurrent_io,omitempty"` // the size of the I/O semaphore
+	ConfigRejected bool           `json:"config_rejected,omitempty"`   // nats-server would refuse its file as it is now
+	OpenFiles      int64          `json:"open_files,omitempty"`
+	MaxFiles       int64          `json:"max_open_files,omitempty"`
+	Resident       int64          `json:"resident,omitempty"`
+	Frozen         bool           `json:"frozen,omitempty"` // blocked on a frozen file system
+	MemLimit       string         `json:"gomemlimit,omitempty"`
+	MaxProcs       string         `json:"gomaxprocs,omitempty"`
+	GC             string         `json:"gogc,omitempty"`
+	CPUs           float64        `json:"cpus,omitempty"` // allowed by affinity and quota
+	Limits         *system.Limits `json:"limits,omitempty"`
+	Store          *Store         `json:"store,omitempty"`
+	Pod            *Pod           `json:"pod,omitempty"`
 }
 
 // HostPath translates a path of the server, whose root directory may differ, into one of this process.

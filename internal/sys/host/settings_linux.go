@@ -33,7 +33,7 @@ func (p *process) readSettings(s *Server, readConfig ConfigReader, maxBytes int6
 			r.Settings, r.err = readConfig(path, maxBytes, p.lookupEnv)
 			return r
 		})[0], &result{err: context.DeadlineExceeded})
-		config = r.Settings
+		config, s.ConfigRejected = r.Settings, r.ConfigRejected
 		p.noteUnread("configuration", r.err, "pass the file to storebench doctor to see the error")
 	}
 	storeDir := cmp.Or(flags.StoreDir, config.StoreDir)
