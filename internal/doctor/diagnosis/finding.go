@@ -98,7 +98,8 @@ type Finding struct {
 	Kind     Kind     `json:"storage_kind,omitempty"`
 	// Cause is set with Storage None if a measurement shows it, and with Storage Unknown if
 	// logs only suggest it.
-	Cause Cause `json:"cause,omitempty"`
+	Cause       Cause `json:"cause,omitempty"`
+	StoreFailed bool  `json:"-"` // a store does not load or write, which no other cause explains
 	// Nodes is empty for the machine on which the command runs.
 	Nodes []string `json:"nodes,omitempty"`
 	// Summary is one sentence without a final period that contains NodeName, such as

@@ -119,8 +119,10 @@ func (r *Report) rank() {
 func strength(f Finding) int {
 	switch {
 	case f.Storage == Yes:
-		return 5
+		return 6
 	case f.Storage == Likely:
+		return 5
+	case f.StoreFailed:
 		return 4
 	case f.Storage == None && f.Cause != "":
 		return 3
@@ -144,9 +146,8 @@ func (r *Report) summarizeFindings() {
 	}
 	r.Nodes = slices.Compact(slices.Sorted(slices.Values(r.Nodes)))
 	// A crash or measured CPU contention does not rule out storage while a symptom or storage fault is unexplained.
-	if primary.Storage == None && slices.ContainsFunc(r.Findings[r.related:], func(f Finding) bool {
-		return f.isSymptom() || f.blamesStorage() && f.explainsSymptoms()
-	}) {
+	unexplained := func(f Finding) bool { return f.isSymptom() || f.blamesStorage() && f.explainsSymptoms() }
+	if primary.Storage == None && slices.ContainsFunc(r.Findings[r.related:], unexplained) {
 		r.Storage = Unknown
 	}
 	r.Headline = r.headline(primary.Summary)
@@ -318,12 +319,8 @@ func (r *Report) storeDir(nodes []string) string {
 
 // nodeList names nodes in at most maxWords words, but always names the first.
 func nodeList(nodes []string, maxWords int) string {
-	last := len(nodes) - 1
-	if last == 0 {
-		return nodes[0]
-	}
-	if all := strings.Join(nodes[:last], ", ") + " and " + nodes[last]; len(strings.Fields(all)) <= maxWords {
+	if all := page.JoinNames(nodes); len(nodes) == 1 || len(strings.Fields(all)) <= maxWords {
 		return all
 	}
-	return fmt.Sprintf("%s (+%d)", nodes[0], last)
+	return fmt.Sprintf("%s (+%d)", nodes[0], len(nodes)-1)
 }

@@ -31,6 +31,7 @@ var (
 	crash         = finding("crash", Failing, None, "{node} crashed", "n1")
 	measuredCPU   = finding("cpu", Failing, None, "{node} is CPU-bound", "n0").with("", CPU)
 	throttleCount = finding("throttled", Warning, None, "{node} was CPU-throttled").with("", CPU)
+	storeDown     = Finding{ID: "down", Severity: Failing, Storage: Unknown, StoreFailed: true, Summary: "JetStream failed on {node}", Nodes: []string{"n1"}}
 	advisory      = finding("blocks", Clear, None, "Blocks are small")
 )
 
@@ -56,6 +57,7 @@ func TestAnswer(t *testing.T) {
 		{"a fault explains a symptom", []Finding{lostQuorum, slowDisk}, Failing, Yes, Slow, "Storage is too slow on n0."},
 		{"a milder fault explains a symptom", []Finding{lostQuorum, suspectDisk}, Failing, Likely, Slow, "Storage may be too slow on host."},
 		{"a measured cause explains a symptom", []Finding{lostQuorum, measuredCPU}, Failing, None, "", "n0 is CPU-bound. Storage is not the cause."},
+		{"a measured cause does not explain a failed store", []Finding{measuredCPU, storeDown}, Failing, Unknown, "", "JetStream failed on n1. Storage is not ruled out."},
 		{"a counter does not explain a symptom", []Finding{throttleCount, slowRequest}, Inconclusive, Unknown, "", "Requests were slow on n2. Storage is not ruled out."},
 		{"a counter does not rule out storage", []Finding{throttleCount}, Warning, None, "", "host was CPU-throttled. No sign of a storage problem."},
 		{"a crash does not explain a symptom", []Finding{lostQuorum, crash}, Failing, Unknown, "", "n1 crashed. Storage is not ruled out."},
