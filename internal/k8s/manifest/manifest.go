@@ -24,7 +24,7 @@ import (
 // Options configures the jobs.
 type Options struct {
 	Classes   []string
-	Nodes     []string // one job per class for each value of the label kubernetes.io/hostname
+	Nodes     []string // one job per class for each node name
 	Zones     []string // one job per class for each value of the label topology.kubernetes.io/zone
 	Image     string   // with storebench as its entry point
 	Size      string   // of each claim, such as 20Gi
@@ -62,7 +62,7 @@ const DataDir = "/data"
 
 const (
 	dataVolume = "data"
-	imageUser  = 65532 // USER in deploy/Containerfile
+	imageUser  = 65532 // see internal/image
 )
 
 // Job checks one volume. Its claim is ephemeral, so deleting the job deletes the claim.
@@ -168,10 +168,10 @@ func (o Options) build(j *Job) error {
 
 	// The report and the run go to the log, and the verdict to the termination message.
 	args := []string{"check", DataDir, "--profile", o.Profile, "-o", "log", "-o", "brief=" + core.TerminationMessagePathDefault, "--label", "storage-class=" + j.Class}
-	// Unlike nodeName, a selector involves the scheduler, which WaitForFirstConsumer classes need.
+	// Unlike nodeName, these involve the scheduler, which WaitForFirstConsumer classes need.
 	switch {
 	case j.Node != "":
-		pod.Spec.NodeSelector = mergeMaps(pod.Spec.NodeSelector, map[string]string{core.LabelHostname: j.Node})
+		requireNode(&pod.Spec, j.Node)
 		args = append(args, "--label", "node="+j.Node)
 	case j.Zone != "":
 		pod.Spec.NodeSelector = mergeMaps(pod.Spec.NodeSelector, map[string]string{core.LabelTopologyZone: j.Zone})
@@ -195,6 +195,22 @@ func (o Options) build(j *Job) error {
 		},
 	}
 	return nil
+}
+
+// requireNode adds a node's name to the required node affinity of a pod. The label
+// kubernetes.io/hostname would not do: on some clusters it differs from the name.
+func requireNode(spec *core.PodSpec, name string) {
+	spec.Affinity = cmp.Or(spec.Affinity, &core.Affinity{})
+	spec.Affinity.NodeAffinity = cmp.Or(spec.Affinity.NodeAffinity, &core.NodeAffinity{})
+	required := cmp.Or(spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution, &core.NodeSelector{})
+	if len(required.NodeSelectorTerms) == 0 {
+		required.NodeSelectorTerms = []core.NodeSelectorTerm{{}}
+	}
+	for i := range required.NodeSelectorTerms { // a node may match any term
+		term := &required.NodeSelectorTerms[i]
+		term.MatchFields = append(term.MatchFields, core.NodeSelectorRequirement{Key: meta.ObjectNameField, Operator: core.NodeSelectorOpIn, Values: []string{name}})
+	}
+	spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution = required
 }
 
 // isOnlyEphemeral reports whether v is an ephemeral claim and has no other volume source.
@@ -228,7 +244,7 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 		Containers: []core.Container{{
 			Name:                     Container,
 			Image:                    o.Image,
-			Env:                      []core.EnvVar{{Name: "TMPDIR", Value: "/tmp"}, {Name: "XDG_STATE_HOME", Value: "/tmp"}},
+			Env:                      []core.EnvVar{{Name: "TMPDIR", Value: "/tmp"}},
 			TerminationMessagePolicy: core.TerminationMessageFallbackToLogsOnError,
 			// Requests default to the limits, so the pod stays Guaranteed if only those are overridden.
 			Resources: core.ResourceRequirements{Limits: core.ResourceList{
@@ -321,7 +337,7 @@ func (o Options) validate() error {
 	}
 	return validateFields([]field{
 		{"storage class", o.Classes, subdomain, "gp3"},
-		{"node", o.Nodes, labelValue, "worker-1"},
+		{"node", o.Nodes, subdomain, "worker-1"},
 		{"zone", o.Zones, labelValue, "eu-central-1a"},
 		{"namespace", []string{cmp.Or(o.Namespace, "default")}, subdomain, "storage-checks"},
 		{"image", []string{o.Image}, imageName, "storebench:1.0"},

@@ -43,7 +43,13 @@ metadata:
   annotations: {sidecar.istio.io/inject: "false"}
 spec:
   tolerations: [{key: dedicated, value: nats, effect: NoSchedule}]
-  nodeSelector: {pool: nats, kubernetes.io/hostname: other}
+  nodeSelector: {pool: nats}
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+          - matchExpressions: [{key: disk, operator: Exists}]
+          - matchExpressions: [{key: nvme, operator: Exists}]
   imagePullSecrets: [{name: registry}]
   serviceAccountName: nats
   priorityClassName: high
@@ -95,8 +101,12 @@ func TestLocations(t *testing.T) {
 		for label, value := range j.Object.Spec.Template.Spec.NodeSelector {
 			got = append(got, j.Title()+": "+label+"="+value)
 		}
+		if affinity := j.Object.Spec.Template.Spec.Affinity; affinity != nil {
+			field := affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms[0].MatchFields[0]
+			got = append(got, j.Title()+": "+field.Key+"="+field.Values[0])
+		}
 	}
-	want := []string{"a n: kubernetes.io/hostname=n", "a z: topology.kubernetes.io/zone=z", "b n: kubernetes.io/hostname=n", "b z: topology.kubernetes.io/zone=z"}
+	want := []string{"a n: metadata.name=n", "a z: topology.kubernetes.io/zone=z", "b n: metadata.name=n", "b z: topology.kubernetes.io/zone=z"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

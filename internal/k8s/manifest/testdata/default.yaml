@@ -34,8 +34,6 @@ spec:
         env:
         - name: TMPDIR
           value: /tmp
-        - name: XDG_STATE_HOME
-          value: /tmp
         image: storebench:1.0
         name: storebench
         resources:

@@ -24,6 +24,26 @@ spec:
         storebench/run: 5f1c20ab
         team: nats
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: disk
+                operator: Exists
+              matchFields:
+              - key: metadata.name
+                operator: In
+                values:
+                - worker-1
+            - matchExpressions:
+              - key: nvme
+                operator: Exists
+              matchFields:
+              - key: metadata.name
+                operator: In
+                values:
+                - worker-1
       automountServiceAccountToken: false
       containers:
       - args:
@@ -43,8 +63,6 @@ spec:
         - block-write{mode=open} p99 < 5ms
         env:
         - name: TMPDIR
-          value: /tmp
-        - name: XDG_STATE_HOME
           value: /tmp
         image: storebench:1.0
         name: storebench
@@ -71,7 +89,6 @@ spec:
       imagePullSecrets:
       - name: registry
       nodeSelector:
-        kubernetes.io/hostname: worker-1
         pool: nats
       priorityClassName: high
       restartPolicy: Never
