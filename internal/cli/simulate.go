@@ -32,8 +32,8 @@ func newSimulate() *cobra.Command {
 		Short: "Mount a volume with injected faults (Linux, root)",
 		Long: `Mount a real file system on a memory-backed disk with injected faults, to see
 how a slow disk affects your NATS servers and alerts. MOUNTPOINT is an empty
-directory. I/O counts are printed to stderr. Ctrl-C unmounts the volume and
-discards its data.
+directory, and every user can write to the volume, as to /tmp. I/O counts are
+printed to stderr. Ctrl-C unmounts the volume and discards its data.
 
 Each line on stdin replaces all faults: separate several with semicolons, or
 send an empty line to remove them. The line "powercut" simulates a power loss;
@@ -66,9 +66,9 @@ Faults:
 			}
 			parsed, err := faultfs.ParseBlockFaults(append(modelFaults, faults...)...)
 			if err != nil {
-				return asUsage(err)
+				return usagef("--%w (see: %s --help)", err, cmd.CommandPath())
 			}
-			config := faultfs.BlockConfig{Size: int64(size), FS: fs, Dir: ".", Faults: parsed}
+			config := faultfs.BlockConfig{Size: int64(size), FS: fs, Dir: ".", WorldWritable: true, Faults: parsed}
 			if err := config.Check(); err != nil {
 				return asUsage(err)
 			}
@@ -214,7 +214,7 @@ func setFaults(volume *faultfs.Block, out io.Writer, line string) {
 		err = volume.SetFaults(faults...)
 	}
 	if err != nil {
-		fmt.Fprintf(out, "faults unchanged: %v\n", err)
+		fmt.Fprintf(out, "faults unchanged: %v (see: storebench simulate --help)\n", err)
 		return
 	}
 	fmt.Fprintf(out, "applied: %s\n", faultText(faults))

@@ -88,6 +88,9 @@ func TestSimulate(t *testing.T) {
 	}
 	send("powercut")
 	expect("power loss simulated")
+	if info, err := os.Stat(dir); err != nil || info.Mode() != os.ModeDir|os.ModeSticky|0o777 {
+		t.Errorf("not every user can write to the volume: %v, %v", info, err)
+	}
 	if _, err := os.Stat(filepath.Join(dir, "file")); err != nil {
 		t.Errorf("the synced file was lost: %v", err)
 	}

@@ -66,6 +66,11 @@ func (b *Block) setUp(ctx context.Context) error {
 	if err := b.attachAndMount(ctx, true); err != nil {
 		return err
 	}
+	if b.config.WorldWritable {
+		if err := chmodRoot("/dev/"+b.Device(), 0o777|os.ModeSticky); err != nil {
+			return err
+		}
+	}
 	// Make the new file system durable even if the device drops flushes.
 	if _, err := b.call(request{Name: callCommit}); err != nil {
 		return err
@@ -99,13 +104,32 @@ func (b *Block) attachAndMount(ctx context.Context, mkfs bool) (err error) {
 	return b.target.mount(device.Name(), b.config.FS, strings.Join(b.config.MountOptions, ","))
 }
 
-// openDisk opens the loop device's backing file in the FUSE file system mounted from source.
-func openDisk(source string) (*os.File, error) {
+// chmodRoot durably sets the mode of the root directory of the file system on device.
+func chmodRoot(device string, mode os.FileMode) error {
+	root, err := openRootOf(device)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	dir, err := os.Open(procPath(root))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Chmod(mode), dir.Sync(), dir.Close())
+}
+
+// openRootOf is openRoot for the newest mount of source.
+func openRootOf(source string) (*os.File, error) {
 	mounts, err := mountsOf(source)
 	if err != nil || len(mounts) == 0 {
-		return nil, errors.Join(errors.New("the FUSE file system of the disk is not mounted"), err)
+		return nil, errors.Join(fmt.Errorf("%s is not mounted", source), err)
 	}
-	root, err := openRoot(mounts[0])
+	return openRoot(mounts[0])
+}
+
+// openDisk opens the loop device's backing file in the FUSE file system mounted from source.
+func openDisk(source string) (*os.File, error) {
+	root, err := openRootOf(source)
 	if err != nil {
 		return nil, err
 	}

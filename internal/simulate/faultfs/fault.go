@@ -116,34 +116,26 @@ func Forms() []string {
 	)
 }
 
-// ParseFaults parses faults in the syntax that [Forms] describes. The error lists every invalid
-// fault and the valid forms.
+// ParseFaults parses faults in the syntax that [Forms] describes.
 func ParseFaults(texts ...string) ([]Fault, error) {
-	faults, err := parseAll(texts)
-	return faults, withForms(err, Forms())
-}
-
-// ParseBlockFaults is like ParseFaults but accepts only [BlockForms].
-func ParseBlockFaults(list ...string) ([]Fault, error) {
-	faults, err := parseAll(list)
-	if err == nil {
-		_, err = encodeFaults(faults, blockKind)
-	}
-	return faults, withForms(err, BlockForms())
-}
-
-// parseAll returns one Fault per text, the zero value for an invalid one.
-func parseAll(texts []string) ([]Fault, error) {
-	var errs []error
 	faults := make([]Fault, 0, len(texts))
 	for _, text := range texts {
 		s, err := parse(text)
 		if err != nil {
-			s, err = nil, fmt.Errorf("fault %q: %w", text, err)
+			return nil, fmt.Errorf("fault %q: %w", text, err)
 		}
-		faults, errs = append(faults, Fault{spec: s}), append(errs, err)
+		faults = append(faults, Fault{spec: s})
 	}
-	return faults, errors.Join(errs...)
+	return faults, nil
+}
+
+// ParseBlockFaults is like ParseFaults but accepts only [BlockForms].
+func ParseBlockFaults(list ...string) ([]Fault, error) {
+	faults, err := ParseFaults(list...)
+	if err == nil {
+		_, err = encodeFaults(faults, blockKind)
+	}
+	return faults, err
 }
 
 // parse parses the text of one fault.
@@ -157,14 +149,6 @@ func parse(text string) (spec, error) {
 		return nil, errors.New("unknown fault type")
 	}
 	return read(words)
-}
-
-// withForms appends the syntax help to err, unless it is nil.
-func withForms(err error, forms []string) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%w; valid forms:\n  %s", err, strings.Join(forms, "\n  "))
 }
 
 // parsers maps the first word of a fault to the parser of all its words.

@@ -80,8 +80,8 @@ func TestParseFaultErrors(t *testing.T) {
 			if err == nil {
 				t.Fatalf("parsed as %q, want error", f)
 			}
-			if !strings.Contains(err.Error(), "stall 5s every 8s") {
-				t.Errorf("error does not list the valid forms: %v", err)
+			if got := err.Error(); !strings.Contains(got, text) || strings.Contains(got, "\n") {
+				t.Errorf("got %q, want one line that names the fault", got)
 			}
 		})
 	}
@@ -140,15 +140,14 @@ func TestFaultAppliesToVolumeKind(t *testing.T) {
 	}
 }
 
-// The error lists the block volume forms once, and no file volume forms.
 func TestParseBlockFaultsErrors(t *testing.T) {
 	for _, list := range [][]string{{"flush 20ms", "readonly"}, {"flsuh 20ms", "stall 5s"}, {"error EIO on fsync"}, {""}} {
 		_, err := ParseBlockFaults(list...)
 		if err == nil {
 			t.Fatalf("ParseBlockFaults(%q) succeeded, want error", list)
 		}
-		if text := err.Error(); strings.Count(text, "stall 5s every 8s") != 1 || strings.Contains(text, "file volume") {
-			t.Errorf("ParseBlockFaults(%q) = %v, want the block forms once", list, err)
+		if text := err.Error(); !strings.HasPrefix(text, "fault ") || strings.Contains(text, "\n") {
+			t.Errorf("ParseBlockFaults(%q) = %v, want one line about a fault", list, err)
 		}
 	}
 	if faults, err := ParseBlockFaults("flush 20ms", "drop-flushes"); err != nil || len(faults) != 2 {
@@ -339,7 +338,10 @@ func TestLognormalMedianAndSeed(t *testing.T) {
 
 func parseFault(text string) (Fault, error) {
 	faults, err := ParseFaults(text)
-	return faults[0], err
+	if err != nil {
+		return Fault{}, err
+	}
+	return faults[0], nil
 }
 
 func TestSizeRoundTrip(t *testing.T) {

@@ -63,6 +63,9 @@ type BlockConfig struct {
 	MkfsOptions  []string // additional arguments
 	MountOptions []string // file system options such as "barrier=0", not generic flags such as "ro"
 
+	// WorldWritable gives the root directory the mode of /tmp.
+	WorldWritable bool
+
 	// Faults start after the file system is mounted, and so do not affect mkfs or mount.
 	Faults []Fault
 
