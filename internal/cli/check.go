@@ -25,7 +25,7 @@ type checkFlags struct {
 	workload                           map[string]string // values of the workload flags, by name
 	from                               workload.Source   // --workload-from and --creds
 	probeGlobs, skip, set, thresholds  []string
-	targets                            []string
+	targets, skipIfExists              []string
 	role                               string
 	concurrency, semaphores            string
 	cipher, compression, sync          string
@@ -66,9 +66,9 @@ With nats://HOST or --context, the workload runs on that cluster for 130 s, on
 streams that storebench creates and removes. The report has publish ack and
 delivery latency, and compares the servers. It needs an empty JetStream account.
 
-Exit codes: 0 pass (warnings included), 1 tool error or unusable volume,
-2 usage, 3 fail, 4 inconclusive or incomplete (steps were skipped),
-130 interrupted. In CI, treat every code but 0 as a failure.
+Exit codes: 0 pass (warnings included), 1 error, 2 usage or unusable DIR,
+3 fail, 4 inconclusive or incomplete (steps were skipped), 130 interrupted.
+In CI, treat every code but 0 as a failure.
 
 Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 		Example: `  # The default workload
@@ -104,17 +104,24 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.StringVar(&f.powercut, "powercut", "", "include the power loss test in `FILE`, from storebench powercut verify -o json")
 	flags.BoolVar(&f.allowLive, "allow-live", false, "run beside live JetStream data, and stop if latency rises: a volume gets only rate-limited steps, and a cluster a gradually rising load")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
+	flags.StringArrayVar(&f.skipIfExists, "skip-if-exists", nil, "exit 0 without a check if `PATH` exists or cannot be looked up, for an init container (repeatable)")
 	f.login.addTo(cmd)
 	flags.Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
 	delete(flags.Lookup("creds").Annotations, rareAnnotation)
 	markRare(cmd, "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix")
-	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition")
+	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition", "skip-if-exists")
 	return cmd
 }
 
 func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
+	if err := rejectEmpty(cmd, "skip-if-exists"); err != nil {
+		return err
+	}
+	skip, err := skipsCheck(cmd.Context(), cmd.ErrOrStderr(), f.skipIfExists)
+	if skip || err != nil {
+		return err
+	}
 	f.login.Creds = f.from.Creds
-	var err error
 	if f.ofCluster, err = f.login.selectsCluster(cmd, args, "creds"); err != nil {
 		return err
 	}

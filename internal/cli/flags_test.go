@@ -15,11 +15,11 @@ func TestFlagNotation(t *testing.T) {
 	}{
 		{messageRate, map[string]string{
 			"5k": "5000", "1.5M": "1500000", "10,000": "10000", "10_000": "10000", "5000/s": "5000", "5k msg/s": "5000", "0.5": "0.5",
-			"1,5": "", "0": "", "-1": "", "5G": "", "NaN": "",
+			"1,5": "", "0": "", "-1": "", "5G": "", "5m": "", "NaN": "",
 		}},
 		{byteSize, map[string]string{
 			"512": "512B", "1kb": "1KB", "1K": "1KB", "2KiB": "2KiB", "1 MiB": "1MiB", "9GB": "9GB", "24Gi": "24GiB", "1,024": "1KiB",
-			"0": "", "2km": "", "1.5": "", "": "",
+			"0": "", "2km": "", "200Gb": "", "1Mib": "", "1.5": "", "": "",
 		}},
 		{duration, map[string]string{"90": "90s", "1.5": "1.5s", "5m": "5m", "5 min": "5m", "200ms": "200ms", "soon": "", "inf": "", "": ""}},
 		{listOf(count(1, 1024), "1,8"), map[string]string{"1,8,64": "1,8,64", "8, 128": "8,128", "1k": "1000", "1,024": "", "1,": "", "1.5": ""}},
@@ -69,6 +69,9 @@ func TestBadInput(t *testing.T) {
 		"check --memory-limit 8GiB":               "incident-catchup",
 		"check --min-free 100%":                   "between 0% and 100%",
 		"check --probe=":                          "expected a probe",
+		"check --skip-if-exists=":                 "empty value",
+		"simulate --fault flsuh":                  "storebench simulate --help",
+		"simulate --fault iops --fault stall":     "iops",
 		"check --target=":                         "empty value",
 		"check --set block-write":                 "PROBE.PARAMETER=VALUE",
 		"check --label novalue":                   "KEY=VALUE",

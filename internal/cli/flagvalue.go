@@ -94,19 +94,26 @@ func splitQuantity(text string) (digits, suffix string, ok bool) {
 	return strings.NewReplacer(",", "", "_", "").Replace(m[1]), m[2], true
 }
 
-// parseNumber parses 5000, 5k, 1.5M, 10,000 or 10_000.
+// parseNumber parses 5000, 5k, 1.5M, 10,000 or 10_000. It rejects 5m, which could mean milli or
+// per minute.
 func parseNumber(text string) (float64, bool) {
 	digits, suffix, ok := splitQuantity(text)
-	exponent, known := map[string]string{"": "", "k": "e3", "K": "e3", "m": "e6", "M": "e6"}[suffix]
+	exponent, known := map[string]string{"": "", "k": "e3", "K": "e3", "M": "e6"}[suffix]
 	x, err := strconv.ParseFloat(digits+exponent, 64)
 	wellFormed := ok && known && err == nil
 	return x, wellFormed && x <= math.MaxInt32
 }
 
+// bitUnit matches Gb and Gib, but not gb, whose case says nothing.
+var bitUnit = regexp.MustCompile(`^[A-Z]i?b$`)
+
 // parseSize parses a positive size: 512, 1kb, 1K, 2KiB, "1 MiB", 9GB or 24Gi. Units with an i
-// are powers of 1024 and the others powers of 1000.
+// are powers of 1024 and the others powers of 1000. It rejects units of bits, such as Gb.
 func parseSize(text string) (size measure.Size, ok bool) {
 	digits, unit, ok := splitQuantity(text)
+	if bitUnit.MatchString(unit) {
+		return 0, false
+	}
 	unit = strings.TrimSuffix(strings.ToUpper(unit), "B") + "B"
 	err := size.UnmarshalText([]byte(digits + unit))
 	return size, ok && err == nil && size > 0
@@ -116,7 +123,7 @@ func parseSize(text string) (size measure.Size, ok bool) {
 func byteSize(text string) (string, error) {
 	size, ok := parseSize(text)
 	if !ok {
-		return "", errors.New("expected a size above zero, such as 512, 2KiB, 1MB or 24Gi")
+		return "", errors.New("expected a size in bytes above zero, such as 512, 2KiB, 1MB or 24Gi")
 	}
 	return size.String(), nil
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"slices"
@@ -73,6 +74,9 @@ Guide: docs/ci.md`,
 			if err := checkManifestFlags(cmd.Flags(), watch); err != nil {
 				return err
 			}
+			if slices.Contains(f.Classes, allClasses) {
+				return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), or use storebench k8s check")
+			}
 			if err := f.load(cmd); err != nil {
 				return err
 			}
@@ -96,6 +100,7 @@ Guide: docs/ci.md`,
 			return manifest.Write(cmd.OutOrStdout(), jobs...)
 		},
 	}
+	suggestDash(cmd, newCheck, newMonitor)
 	flags := cmd.Flags()
 	f.addTo(flags)
 	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute, "maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
@@ -106,6 +111,24 @@ Guide: docs/ci.md`,
 	flags.BoolVar(&s.Ready, "ready", false, "with --watch: mark the pod as not ready while its volume hangs")
 	return cmd
 }
+
+// suggestDash makes cmd point to "--" when it gets a flag of a command that its pods run.
+func suggestDash(cmd *cobra.Command, inPod ...func() *cobra.Command) {
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+			name := unknown.GetSpecifiedName()
+			for _, newCommand := range inPod {
+				if other := newCommand(); other.Flags().Lookup(name) != nil && !slices.Contains(localCheckFlags, name) {
+					return usagef("--%s is a flag of storebench %s: put it at the end, after --", name, other.Name())
+				}
+			}
+		}
+		return flagError(cmd, err)
+	})
+}
+
+// allClasses is the value of --storage-class that selects every class of the cluster.
+const allClasses = "all"
 
 // checkManifestFlags rejects job flags with --watch, and sidecar flags without it.
 func checkManifestFlags(flags *pflag.FlagSet, watch bool) error {
@@ -149,7 +172,7 @@ func (f *jobFlags) addTo(flags *pflag.FlagSet) {
 func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 	switch {
 	case f.Image == "":
-		return usagef("--image is missing: pass a storebench image that the nodes can pull; deploy/Containerfile builds one")
+		return usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
 	case !slices.Contains(profiles.Names(), f.Profile):
 		return usagef("--profile %q: the image has only the built-in profiles: %s", f.Profile, strings.Join(profiles.Names(), ", "))
 	case cmd.Flags().Changed("start-at") && !f.together:
@@ -186,6 +209,7 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 // localCheckFlags are the flags of check that name files or servers outside the pod.
 var localCheckFlags = []string{
 	"output", "json", "target", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "powercut", "workload-from", "creds",
+	"skip-if-exists",
 }
 
 // conflictingCheckFlags are the flags of check that a job rejects because they conflict with

@@ -71,6 +71,7 @@ Guide: docs/ci.md`,
 			return f.run(cmd)
 		},
 	}
+	suggestDash(cmd, newCheck)
 	flags := cmd.Flags()
 	f.addTo(flags)
 	flags.Lookup("storage-class").Usage += ", or all"
@@ -98,7 +99,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	switch {
 	case ctx.Err() != nil:
 		return codeError(exitInterrupted)
-	case errors.Is(err, kubectl.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != "all":
+	case errors.Is(err, kubectl.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != allClasses:
 		fmt.Fprintf(os.Stderr, "storebench: cannot verify the storage classes or their reclaim policy: %s\n", errorText(err))
 	case err != nil:
 		return err
@@ -223,7 +224,7 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 	if len(names) == 0 {
 		return nil, usagef("the cluster has no storage class: install a provisioner, such as the CSI driver of its provider")
 	}
-	if slices.Equal(requested, []string{"all"}) {
+	if slices.Equal(requested, []string{allClasses}) {
 		return names, nil
 	}
 	for _, name := range requested {

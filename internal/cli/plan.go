@@ -39,8 +39,8 @@ With --requirements and no DIR, print the IOPS, throughput and space that the
 workload needs, and the cloud volume types that provide them. Nothing is
 measured.
 
-Exit codes: 0 the volume sustains the workload, 1 tool error or unusable volume,
-2 usage, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.
+Exit codes: 0 the volume sustains the workload, 1 error, 2 usage or unusable
+DIR, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.
 
 Guide: docs/capacity-planning.md`,
 		Example: `  # A capacity report, also saved as a self-contained HTML page

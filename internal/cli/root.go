@@ -123,6 +123,7 @@ var handlers = map[string]worker.Handler{
 	findResultFiles:    worker.Handle(sendResultPaths),
 	readResultFiles:    worker.Handle(sendResultFiles),
 	findNewestRun:      worker.Handle(sendNewestRun),
+	findPath:           worker.Handle(sendExists),
 	statDirectory:      worker.Handle(checkDirectory),
 	readProfile:        worker.FileHandler(profiles.Read),
 	readStreamConfig:   worker.FileHandler(profiles.StreamSchema.ReadFile),

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -78,14 +79,16 @@ func runWith(cmd *cobra.Command, req engine.Request, out *outputs, message strin
 }
 
 // saveByDefault saves the result in the state directory, for when the user's outputs did not.
-// A failure does not affect the exit code.
+// A failure does not affect the exit code, and without a home directory nothing is saved.
 func saveByDefault(ctx context.Context, d results.Document) {
 	path, err := saveInStateDir(ctx, d)
-	if err != nil {
+	switch {
+	case errors.Is(err, errNoHome):
+	case err != nil:
 		fmt.Fprintf(os.Stderr, "storebench: cannot save the result: %s\n", errorText(err))
-		return
+	default:
+		fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
 	}
-	fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
 }
 
 // parseReserve parses --min-free: a size, or a percentage of the volume.

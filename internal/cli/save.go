@@ -52,6 +52,9 @@ func encodeFile(file string, write func(io.Writer) error) ([]byte, error) {
 	return data.Bytes(), err
 }
 
+// errNoHome means that there is no default directory of result files, as in a container.
+var errNoHome = errors.New("there is no home directory for result files: set XDG_STATE_HOME")
+
 // runsDir returns the default directory of result files: $XDG_STATE_HOME/storebench/runs, or
 // ~/.local/state/storebench/runs.
 func runsDir() (string, error) {
@@ -63,7 +66,10 @@ func runsDir() (string, error) {
 		return filepath.Join(dir, "storebench", "runs"), err
 	}
 	home, err := os.UserHomeDir()
-	return filepath.Join(home, ".local", "state", "storebench", "runs"), err
+	if err != nil || home == "/" { // what a container runtime sets for a user without one
+		return "", errNoHome
+	}
+	return filepath.Join(home, ".local", "state", "storebench", "runs"), nil
 }
 
 // saveInStateDir saves a result in runsDir and returns its path.

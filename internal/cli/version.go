@@ -12,22 +12,15 @@ import (
 	"storebench/results"
 )
 
-// version is set by the linker in builds without git history, as in deploy/Containerfile.
-var version string
-
 // toolInfo returns the name and versions of this program.
 func toolInfo() results.Tool {
 	info, _ := debug.ReadBuildInfo()
-	return results.Tool{Name: "storebench", Version: buildVersion(version, info), NATSServer: natsfs.TestedVersion, Go: runtime.Version()}
+	return results.Tool{Name: "storebench", Version: buildVersion(info), NATSServer: natsfs.TestedVersion, Go: runtime.Version()}
 }
 
-// buildVersion returns the version set by the linker, or else the one that Go derived from the
-// git tag, module version or commit, or else "devel".
-func buildVersion(linkerVersion string, info *debug.BuildInfo) string {
-	switch {
-	case linkerVersion != "":
-		return linkerVersion
-	case info == nil || info.Main.Version == "" || info.Main.Version == "(devel)": // by go run, or with -buildvcs=false
+// buildVersion returns the version that Go derived from the git tag or commit, or else "devel".
+func buildVersion(info *debug.BuildInfo) string {
+	if info == nil || info.Main.Version == "" || info.Main.Version == "(devel)" { // by go run, or with -buildvcs=false
 		return "devel"
 	}
 	return info.Main.Version

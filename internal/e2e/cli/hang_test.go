@@ -44,6 +44,12 @@ func TestHungVolume(t *testing.T) {
 			}
 		})
 	}
+	skipped := clitest.Command(t, "storebench", "check", store, "--skip-if-exists", filepath.Join(store, "jetstream"))
+	all.Go(func() {
+		if o := clitest.Finish(t, skipped); o.Code != exitPass || !strings.Contains(o.Stderr, "may exist") {
+			t.Errorf("--skip-if-exists: exit code %d, want 0 after a timeout:\n%s", o.Code, o.Stderr)
+		}
+	})
 	dir := t.TempDir()
 	for _, args := range [][]string{
 		{"doctor", store}, {"doctor", log}, {"doctor", "--store", store},

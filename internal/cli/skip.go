@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"storebench/internal/worker"
+)
+
+// skipsCheck implements --skip-if-exists, and prints why it returns true. The flag keeps a check
+// from blocking a server's restart, so a path that cannot be looked up also skips the check.
+func skipsCheck(ctx context.Context, out io.Writer, paths []string) (bool, error) {
+	for _, path := range paths {
+		exists, err := worker.Call[bool](ctx, path, findPath, path)
+		switch {
+		case ctx.Err() != nil:
+			return false, codeError(exitInterrupted)
+		case err != nil:
+			fmt.Fprintf(out, "storebench: check skipped, because %s may exist: %s\n", path, errorText(err))
+			return true, nil
+		case exists:
+			fmt.Fprintf(out, "storebench: check skipped, because %s exists\n", path)
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// findPath names the worker handler sendExists.
+const findPath = "find-path"
+
+// sendExists runs in a worker and sends whether path exists. It writes nothing, so it also works
+// on a full or read-only volume.
+func sendExists(_ context.Context, path string, out *worker.Encoder) error {
+	_, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		out.Send(false)
+		return nil
+	}
+	out.Send(true)
+	return err
+}
