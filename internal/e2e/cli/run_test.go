@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -163,7 +164,7 @@ func TestLocalServer(t *testing.T) {
 	// check refuses the volume: the store is too deep for the directory search, but it is open.
 	o := clitest.Run(t, "check", dir, "--workload-from", monitor, "--rate", "77", "--size", "500")
 	clitest.RequireCode(t, o, exitTool)
-	want := []string{"--streams 1 --consumers 0 --replicas 1 --sync always --cipher none --server-version 2.15.3 --io-semaphore 64", "has it open"}
+	want := []string{"--streams 1 --consumers 0 --replicas 1 --sync always --cipher none --server-version " + server.VERSION + " --io-semaphore 64", "has it open"}
 	if slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(o.Stderr, text) }) {
 		t.Errorf("want %q in:\n%s", want, o.Stderr)
 	}

@@ -37,7 +37,7 @@ func CheckVersion() error {
 // checkVersion returns an error unless version is TestedVersion.
 func checkVersion(version string) error {
 	if version != TestedVersion {
-		return fmt.Errorf("built with nats-server %s: storebench links to its internals and supports only %s; rebuild with that version", version, TestedVersion)
+		return fmt.Errorf("built with nats-server %s: storebench links to its internals and supports only %s; rebuild with that version, or see \"Upgrading nats-server\" in CONTRIBUTING.md", version, TestedVersion)
 	}
 	return nil
 }

@@ -24,12 +24,12 @@ func TestCheckBuild(t *testing.T) {
 		dep  debug.Module
 		ok   bool
 	}{
-		{"tested", debug.Module{Path: serverModule, Version: "v2.15.3", Sum: testedSum}, true},
-		{"no sum", debug.Module{Path: serverModule, Version: "v2.15.3"}, true},
+		{"tested", debug.Module{Path: serverModule, Version: "v" + TestedVersion, Sum: testedSum}, true},
+		{"no sum", debug.Module{Path: serverModule, Version: "v" + TestedVersion}, true},
 		{"not listed", debug.Module{Path: "example.com/x", Version: "v1.0.0"}, true},
 		{"other version", debug.Module{Path: serverModule, Version: "v2.15.1"}, false},
-		{"modified", debug.Module{Path: serverModule, Version: "v2.15.3", Sum: "h1:x"}, false},
-		{"replaced", debug.Module{Path: serverModule, Version: "v2.15.3", Replace: &debug.Module{Path: "../fork"}}, false},
+		{"modified", debug.Module{Path: serverModule, Version: "v" + TestedVersion, Sum: "h1:x"}, false},
+		{"replaced", debug.Module{Path: serverModule, Version: "v" + TestedVersion, Replace: &debug.Module{Path: "../fork"}}, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
