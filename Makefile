@@ -2,6 +2,8 @@
 
 # Pinned tools, built on first use. Override a variable to use an installed binary.
 GOLANGCI_LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+ACTIONLINT ?= go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+CRANE ?= go run github.com/google/go-containerregistry/cmd/crane@v0.22.1
 GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 
 # End-to-end tests are selected by name, so that their packages' unit tests do not run again.
@@ -12,7 +14,7 @@ E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- |
 # Packages that share memory between goroutines.
 RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/nats/jsload ./internal/worker ./internal/engine/... ./internal/monitor/watch
 
-.PHONY: build test race e2e lint validate release
+.PHONY: build test race e2e lint validate release image push
 
 build:
 	go build -o storebench ./cmd/storebench
@@ -32,6 +34,7 @@ e2e:
 lint:
 	go mod tidy -diff
 	GOLANGCI_LINT_CACHE='$(CURDIR)/.cache/golangci-lint' $(GOLANGCI_LINT) run
+	$(ACTIONLINT) .github/workflows/*.yaml deploy/github-actions.yaml
 
 # Runs one experiment, such as: make validate ARGS='fio --runs 10'. Without ARGS it lists them.
 validate:
@@ -40,6 +43,20 @@ validate:
 # Builds the release archives into dist/ without publishing them.
 release:
 	$(GORELEASER) release --snapshot --clean
+
+# The container image, which internal/image defines. Example: make image IMAGE=storebench:1.0 ARCH=arm64
+IMAGE ?= storebench:dev
+ARCH ?= $(shell go env GOARCH)
+IMAGE_FILE = dist/storebench_image_$(ARCH).tar
+
+# Writes a file for docker load or podman load. The build flags are those of .goreleaser.yaml.
+image: licenses
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) go build -trimpath -ldflags '-s -w' -o dist/image_$(ARCH)/storebench ./cmd/storebench
+	go run ./internal/image $(IMAGE) dist/image_$(ARCH)/storebench LICENSE THIRD_PARTY_LICENSES >$(IMAGE_FILE)
+
+# Pushes IMAGE with the credentials of docker login, podman login or crane auth login.
+push: image
+	$(CRANE) push $(IMAGE_FILE) $(IMAGE)
 
 # Collects the licenses of everything in a release binary: Go, the modules and the embedded uPlot.
 # It fails if one of them has no license file.

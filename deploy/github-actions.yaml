@@ -10,7 +10,7 @@ on:
 permissions:
   contents: read
 env:
-  STOREBENCH_IMAGE: storebench:1.0 # a release, or a build of deploy/Containerfile
+  STOREBENCH_IMAGE: storebench:1.0 # the name that you gave to make push
   CLASSES: gp3,premium
 jobs:
   check:

@@ -18,6 +18,15 @@ jobs:
         with:
           go-version-file: go.mod
       - run: bash .ci/run
+  image:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make image
+      - run: docker load --input dist/storebench_image_amd64.tar && docker run --rm --read-only storebench:dev version
   cross-compile:
     runs-on: ubuntu-latest
     strategy:

@@ -27,21 +27,16 @@ jobs:
           GITHUB_TOKEN: ${{ github.token }}
       - name: check the version stamp
         run: dist/storebench_linux_amd64_*/storebench version | grep -F "storebench $GITHUB_REF_NAME ("
-      # The released binaries replace the build stage of the Containerfile.
-      - name: build the image
-        run: |
-          for arch in amd64 arm64; do
-            buildah build --platform "linux/$arch" --manifest storebench --timestamp "$(git log -1 --format=%ct)" \
-              --build-context "build=$(echo dist/storebench_linux_"$arch"_*)" --file deploy/Containerfile .
-          done
-          buildah manifest push --all storebench "oci-archive:dist/storebench_image.tar:storebench:$GITHUB_REF_NAME"
-      - name: attach the image to the release
+      - name: attach the images to the release
         env:
           GH_TOKEN: ${{ github.token }}
-        working-directory: dist
         run: |
-          sha256sum storebench_image.tar >>SHA256SUMS
-          gh release upload "$GITHUB_REF_NAME" --clobber storebench_image.tar SHA256SUMS
+          for arch in amd64 arm64; do
+            make image IMAGE="storebench:$GITHUB_REF_NAME" ARCH="$arch"
+          done
+          cd dist
+          sha256sum storebench_image_*.tar >>SHA256SUMS
+          gh release upload "$GITHUB_REF_NAME" --clobber storebench_image_*.tar SHA256SUMS
       # The repository variable IMAGE_REGISTRY is the host name of a registry that accepts the workflow's token.
       - name: push the image
         if: vars.IMAGE_REGISTRY != ''
@@ -49,5 +44,10 @@ jobs:
           REGISTRY: ${{ vars.IMAGE_REGISTRY }}
           TOKEN: ${{ github.token }}
         run: |
-          buildah login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY" <<<"$TOKEN"
-          buildah manifest push --all storebench "docker://$REGISTRY/${GITHUB_REPOSITORY,,}:$GITHUB_REF_NAME"
+          crane() { go run "$(grep -o 'github.com/.*/crane@.*' Makefile)" "$@"; }
+          image=$REGISTRY/${GITHUB_REPOSITORY,,}:$GITHUB_REF_NAME
+          crane auth login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY" <<<"$TOKEN"
+          for arch in amd64 arm64; do
+            crane push "dist/storebench_image_$arch.tar" "$image-$arch"
+          done
+          crane index append --docker-empty-base --tag "$image" --manifest "$image-amd64" --manifest "$image-arm64"

@@ -30,7 +30,6 @@ jobs:
           - { experiment: doctor, packages: fuse3, flags: --record output }
           - { experiment: powercut, packages: fuse3 qemu-system-x86, flags: --kernel vmlinuz }
           - { experiment: fuzz, flags: --time 2m }
-          - { experiment: image, packages: fuse3 buildah }
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6

@@ -5,6 +5,8 @@ package main
 import (
 	"os"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // CA certificates for a system without any, such as the image
+
 	"storebench/internal/cli"
 )
 

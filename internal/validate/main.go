@@ -2,7 +2,7 @@
 
 // Command validate runs the experiments that are too slow for the tests or need a quiet
 // machine: accuracy against fio, simulated volumes, real storage stacks and real clusters,
-// power loss in QEMU, fuzzing and the container image.
+// power loss in QEMU, and fuzzing.
 //
 // An experiment is a table of cases whose expected results are written before it runs.
 // The command prints a Markdown table, and exits 1 if a result is wrong or missing. Run
@@ -54,7 +54,7 @@ func newRootCmd() *cobra.Command {
 	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
 	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
 
-	root.AddCommand(newFioCmd(r), newVerdictsCmd(r), newRecordedCmd(r), newDemandCmd(r), newStacksCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r), newImageCmd(r))
+	root.AddCommand(newFioCmd(r), newVerdictsCmd(r), newRecordedCmd(r), newDemandCmd(r), newStacksCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r))
 	root.AddCommand(&cobra.Command{
 		Use:    natscluster.Command,
 		Hidden: true,
