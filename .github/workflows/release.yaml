@@ -26,7 +26,9 @@ jobs:
         env:
           GITHUB_TOKEN: ${{ github.token }}
       - name: check the version stamp
-        run: dist/storebench_linux_amd64_*/storebench version | grep -F "storebench $GITHUB_REF_NAME ("
+        run: |
+          binary=$(echo dist/storebench_linux_amd64_*/storebench)
+          "$binary" version | grep -F "storebench $GITHUB_REF_NAME ("
       - name: attach the images to the release
         env:
           GH_TOKEN: ${{ github.token }}
