@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -92,7 +93,7 @@ func TestWorkloadFrom(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version 2.15.3"}},
+		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version " + server.VERSION}},
 		{"monitoring port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
 		{"missing cipher", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
 		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},

@@ -62,8 +62,8 @@ func unpackImage(t *testing.T) (root string, config imageConfig) {
 }
 
 // TestImage runs the job of k8s manifests in the image, as the image's user on a read-only root.
+// It runs alone, because its mount namespace would keep the volumes of other tests mounted.
 func TestImage(t *testing.T) {
-	t.Parallel()
 	root, config := unpackImage(t)
 	manifest := clitest.Run(t, "k8s", "manifests", "--storage-class", "gp3", "--image", "storebench:test", "--", "--probe", "fsync")
 	var job batch.Job
