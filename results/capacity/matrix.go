@@ -102,7 +102,7 @@ func (c *gridCell) summarize(rounds []measure.Round) {
 
 // cpuBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves room for
 // the kernel's threads and for the last operations of a round.
-const cpuBoundShare = 0.8
+const cpuBoundShare = 0.75
 
 // usedCPUs returns the mean number of CPUs that rounds used, or nil if that is unknown.
 func usedCPUs(rounds []measure.Round) *float64 {

@@ -25,7 +25,7 @@ type Change struct {
 	// Ratio is the new median over the base median, nil if that is 0.
 	Ratio *float64 `json:"ratio"`
 	// Detectable is the smallest change for the worse that these runs can tell from noise, as a fraction
-	// of the base (0.1 is 10%). It is nil if a side has a single round, or both are lower bounds.
+	// of the base (0.1 is 10%). It is nil if a side has a single round.
 	Detectable *float64 `json:"detectable"`
 	Outcome    Outcome  `json:"outcome"`
 	// Status is that of the regression gate, and nil without one: Pass if the metric is worse by at most
@@ -40,8 +40,6 @@ type Sample struct {
 	Runs   int     `json:"runs"`
 	Rounds int     `json:"rounds"`
 	Median float64 `json:"median"`
-	// AtLeast reports a lower bound: the CPUs limited the rate, not the volume.
-	AtLeast bool `json:"at_least,omitempty"`
 	// CPUContention is the mean fraction of CPU time that was unavailable during the rounds.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
 }
@@ -54,8 +52,8 @@ const (
 	Worse       Outcome = "worse"
 	Better      Outcome = "better"
 	WithinNoise Outcome = "within noise"
-	// CPULimited is a change whose slower side the CPUs may have limited.
-	CPULimited Outcome = "CPU-limited"
+	// Contended is a change beyond the noise whose slower side had much more CPU contention.
+	Contended Outcome = "CPU contention"
 )
 
 // changesBetween returns a change for each series that both sides have.
@@ -87,10 +85,6 @@ func newChange(base, changed *series) Change {
 	if min(c.Base.Runs, c.New.Runs) < minRuns {
 		noise = max(noise, runNoise)
 	}
-	if c.bothLowerBounds() {
-		c.Outcome = CPULimited
-		return c
-	}
 	if results.Finite(noise) == nil {
 		return c
 	}
@@ -107,16 +101,13 @@ func newChange(base, changed *series) Change {
 	return c
 }
 
-// outcomeOf returns apparent, unless the CPUs can explain why one side is slower.
+// outcomeOf returns apparent, unless CPU contention can explain why one side is slower.
 func outcomeOf(apparent Outcome, slower, faster Sample) Outcome {
-	if slower.AtLeast || slower.CPUContention-faster.CPUContention >= measure.CPUContentionHigh {
-		return CPULimited
+	if slower.CPUContention-faster.CPUContention >= measure.CPUContentionHigh {
+		return Contended
 	}
 	return apparent
 }
-
-// bothLowerBounds reports whether the volume was faster than the CPUs could measure on both sides.
-func (c Change) bothLowerBounds() bool { return c.Base.AtLeast && c.New.AtLeast }
 
 // isRate reports whether more is better.
 func (c Change) isRate() bool { return c.Unit != measure.Seconds }
@@ -141,7 +132,7 @@ func (c Change) worsening() float64 {
 // gate returns the status of the change if it may be worse by threshold.
 func (c Change) gate(threshold float64) results.Status {
 	switch {
-	case c.worsening() <= threshold, c.bothLowerBounds():
+	case c.worsening() <= threshold:
 		return results.Pass
 	case c.Outcome == Worse:
 		return results.Fail

@@ -67,7 +67,7 @@ func TestRegressionGate(t *testing.T) {
 		{"above the threshold in noisy rounds", base, noisy, WithinNoise, results.Inconclusive},
 		{"above the threshold in noisy runs", drifting(10), drifting(14), WithinNoise, results.Inconclusive},
 		{"one round", base, side(1, 1, 50), WithinNoise, results.Inconclusive},
-		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), CPULimited, results.Inconclusive},
+		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), Contended, results.Inconclusive},
 		{"CPU contention in both runs", side(1, 3, 10, withSteal(.3)), side(1, 3, 30, withSteal(.3)), Worse, results.Fail},
 		{"timeouts count as slow", base, side(1, 3, 10, timedOut), Worse, results.Fail},
 		{"a step is missing", side(1, 3, 10, addExtraStep), side(1, 3, 10), WithinNoise, results.Inconclusive},
@@ -102,33 +102,18 @@ func TestReferenceAmongMany(t *testing.T) {
 }
 
 // rateRun returns a run with a round of write IOPS for each value.
-func rateRun(t *testing.T, id string, atLeast bool, values ...float64) []Source {
+func rateRun(t *testing.T, id string, values ...float64) []Source {
 	run := runtest.New(t, runtest.Values(values...))
 	m := &run.Steps[0].Measurements[0]
 	run.ID, m.ID, m.Unit = id, measure.WriteIOPS, measure.PerSecond
-	for i := range m.Rounds {
-		m.Rounds[i].AtLeast = atLeast
-	}
 	return sources(run)
 }
 
-// The threshold of a rate is a fraction of the base, and a rate that the CPUs limited is a lower bound.
+// The threshold of a rate is a fraction of the base.
 func TestGateOnRates(t *testing.T) {
-	for _, test := range []struct {
-		iops                    float64
-		baseAtLeast, newAtLeast bool
-		want                    results.Status
-	}{
-		{2000, false, false, results.Pass},
-		{810, false, false, results.Pass},
-		{790, false, false, results.Fail},
-		{600, true, false, results.Fail},
-		{600, false, true, results.Inconclusive},
-		{600, true, true, results.Pass},
-	} {
-		c := compareWithGate(t, rateRun(t, "a", test.baseAtLeast, 990, 1000, 1010), rateRun(t, "b", test.newAtLeast, test.iops-9, test.iops, test.iops+9))
-		if *c.Status != test.want {
-			t.Errorf("%+v: got %s", test, c.Status)
+	for iops, want := range map[float64]results.Status{2000: results.Pass, 810: results.Pass, 790: results.Fail} {
+		if c := compareWithGate(t, rateRun(t, "a", 990, 1000, 1010), rateRun(t, "b", iops-9, iops, iops+9)); *c.Status != want {
+			t.Errorf("from 1000 to %v IOPS: got %s, want %s", iops, c.Status, want)
 		}
 	}
 }
@@ -136,7 +121,7 @@ func TestGateOnRates(t *testing.T) {
 // A change just beyond the printed smallest one is detected, and one just short of it is not.
 func TestDetectable(t *testing.T) {
 	change := func(factor float64) Change {
-		return compareWithGate(t, rateRun(t, "a", false, 900, 1000, 1100), rateRun(t, "b", false, 900*factor, 1000*factor, 1100*factor)).Changes[0]
+		return compareWithGate(t, rateRun(t, "a", 900, 1000, 1100), rateRun(t, "b", 900*factor, 1000*factor, 1100*factor)).Changes[0]
 	}
 	// The logarithms have a deviation of 0.1004, so the margin is 2.776 × 0.1004 × √(2/3) = 0.2276.
 	detectable := *change(1).Detectable

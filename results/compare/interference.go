@@ -88,5 +88,5 @@ func checkOverlap(candidates []*Candidate) error {
 
 // rulesOutSharing reports whether a change is below sharedSlowdown even with its noise added.
 func rulesOutSharing(c Change) bool {
-	return c.noise > 0 && c.slowdown()*c.noise < sharedSlowdown && c.Outcome != CPULimited
+	return c.noise > 0 && c.slowdown()*c.noise < sharedSlowdown && c.Outcome != Contended
 }

@@ -66,10 +66,7 @@ func (s *series) logSamples() (logs []float64) {
 
 // summary returns the series as one side of a change.
 func (s *series) summary() Sample {
-	return Sample{
-		Runs: len(s.runs), Rounds: len(s.rounds), Median: measure.Median(s.samples()), CPUContention: measure.MeanCPULost(s.rounds),
-		AtLeast: slices.ContainsFunc(s.rounds, func(r measure.Round) bool { return r.AtLeast }),
-	}
+	return Sample{Runs: len(s.runs), Rounds: len(s.rounds), Median: measure.Median(s.samples()), CPUContention: measure.MeanCPULost(s.rounds)}
 }
 
 // seriesOf returns the series of some runs.

@@ -24,8 +24,8 @@ func benchConclusions(matrices []results.Matrix) (sentences []string) {
 	return slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
 }
 
-// semaphoreConclusion states whether the size of the I/O semaphore mattered, with the largest effect as
-// evidence.
+// semaphoreConclusion states whether the size of the I/O semaphore mattered. If so, the largest effect is
+// the evidence.
 func semaphoreConclusion(matrices []results.Matrix) string {
 	m := results.MostAffected(matrices)
 	if m == nil {
@@ -44,8 +44,8 @@ func semaphoreConclusion(matrices []results.Matrix) string {
 	case results.SemaphoreInconclusive:
 		return fmt.Sprintf("Whether the I/O semaphore size matters is inconclusive: %s, but the rounds show no repeated wait for the semaphore. Rerun with more `--rounds`.", evidence)
 	}
-	return fmt.Sprintf("The I/O semaphore size does not matter at this load: a size of %s made no operation both %d× slower and %s slower. The largest difference: %s.",
-		small, results.MinSemaphoreFactor, formatValue(results.MinSemaphoreDelay, measure.Seconds), evidence)
+	return fmt.Sprintf("The I/O semaphore size does not matter at this load: no mean latency is both %d× as long and %s longer with %s than with %s.",
+		results.MinSemaphoreFactor, formatValue(results.MinSemaphoreDelay, measure.Seconds), small, large)
 }
 
 // describeMean formats a cell's mean latency.
@@ -56,18 +56,19 @@ func describeMean(c results.Cell) string {
 	return formatMillis(*c.Mean) + " ms"
 }
 
-// cpuConclusion names the operations that have CPU-bound cells.
+// cpuConclusion names the operations whose cells are mostly CPU-bound.
 func cpuConclusion(matrices []results.Matrix) string {
 	var names []string
 	for _, m := range matrices {
-		if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.CPUBound }) {
+		bound := slices.DeleteFunc(slices.Clone(m.Cells), func(c results.Cell) bool { return !c.CPUBound })
+		if 2*len(bound) > len(m.Cells) {
 			names = append(names, benchTitle(m))
 		}
 	}
 	if names == nil {
 		return ""
 	}
-	return "The CPUs, not the volume, were the limit in the rows marked * of " + page.JoinNames(names) + "."
+	return "The CPUs, not the volume, limited " + page.JoinNames(names) + " (rows marked *)."
 }
 
 // scalingConclusion states the throughput at the two ends of a load axis.

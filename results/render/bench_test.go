@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/results"
 	"storebench/results/measure"
 )
 
@@ -44,5 +45,16 @@ func TestBenchNotesCPUContention(t *testing.T) {
 		if notes := strings.Join(benchNotes(NewReport(run)), " "); strings.Contains(notes, "CPU contention 50%") != want {
 			t.Errorf("steal %v: notes = %q, want CPU contention note: %v", steal, notes, want)
 		}
+	}
+}
+
+func TestCPUConclusion(t *testing.T) {
+	bound, free := results.Cell{CPUBound: true}, results.Cell{}
+	got := cpuConclusion([]results.Matrix{
+		{BenchOp: results.BenchOp{ID: measure.BlockWrite}, Cells: []results.Cell{bound, bound, free}},
+		{BenchOp: results.BenchOp{ID: measure.Fsync}, Cells: []results.Cell{bound, free, free}},
+	})
+	if want := "The CPUs, not the volume, limited block write (rows marked *)."; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -210,15 +210,11 @@ func changeTable(c Comparison) page.Part {
 		if status == results.Fail.String() {
 			outcome = "regression"
 		}
-		p.Rows = append(p.Rows, []string{changeName(c, x), formatSample(x.Base, x.Unit), formatSample(x.New, x.Unit), formatRatio(x.Ratio), formatDetectable(x), outcome})
+		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), formatRatio(x.Ratio), formatDetectable(x), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
 	p.Rest = "detectable: the smallest change that these runs can tell from noise"
 	return p
-}
-
-func formatSample(s compare.Sample, unit measure.Unit) string {
-	return formatMetricValue(results.MetricValue{Value: s.Median, Unit: unit, AtLeast: s.AtLeast})
 }
 
 // formatDetectable formats the smallest detectable change, rounded up.
@@ -338,7 +334,7 @@ func changeConclusion(c Comparison) string {
 	case *c.Status == results.Fail:
 		return "A candidate fails its check, and " + c.Reference + " does not"
 	case len(undecided) > 0:
-		return "Possible regression " + over + ": " + list(undecided) + ". Noise or the CPUs can explain it: rerun, or compare three runs per side"
+		return "Possible regression " + over + ": " + list(undecided) + ". Noise or CPU contention can explain it: rerun, or compare three runs per side"
 	case *c.Status != results.Pass:
 		return "No regression " + over + " was measured, but measurements are missing"
 	}
