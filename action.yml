@@ -19,7 +19,7 @@ inputs:
     description: A result file to compare with, such as the "run" output of an earlier job
     default: ""
   fail-on-regression:
-    description: The percentage by which a metric may be worse than in the baseline
+    description: The percentage by which fsync p50, write IOPS or write throughput may be worse than in the baseline
     default: 20%
   fail-on:
     description: The lowest level that fails the step, fail or warn; with never, no verdict fails it

@@ -1,18 +1,17 @@
-# Values for the NATS Helm chart that check each volume before its server's first start. Set the
-# image and your workload flags below, and install with --wait:
+# Values for the NATS Helm chart that check each new volume before its server's first start. Set the
+# image and your workload flags below:
 #
-#   helm install nats nats/nats -f values.yaml -f nats-values.yaml --wait --timeout 10m
+#   helm install nats nats/nats -f values.yaml -f nats-values.yaml
 #   kubectl logs nats-0 -c storebench
 #
 # PASS and WARN start the server. After FAIL, INCONCLUSIVE or an error, Kubernetes repeats the check
 # until it passes, so a marginal volume can pass eventually: look for restarts of the init container.
 #
-# The check is skipped if the volume has a jetstream directory, which nats-server creates when it
-# starts, or once Helm has seen every server ready. So a volume that replaces a lost one, or that
-# is added later, is not checked. Without --wait, Helm does not wait and no volume is checked.
+# nats-server creates the directory jetstream when it starts, and from then on the check is skipped.
+# A volume that replaces a lost one is new, and is checked.
 #
 # Every start still needs the image, so keep it in a registry as reliable as that of nats-server.
-# Helm replaces lists: merge podTemplate.patch and extraResources with your own by hand.
+# Helm replaces lists: merge podTemplate.patch with your own by hand.
 config:
   jetstream:
     enabled: true
@@ -28,7 +27,6 @@ podTemplate:
           args:
             - check
             - /data
-            - --skip-if-exists=/release/installed # first, so that later starts do not touch the volume
             - --skip-if-exists=/data/jetstream
             - --output=brief=/dev/termination-log
             # - --rate=5k
@@ -45,31 +43,7 @@ podTemplate:
             - name:
                 $tplYaml: "{{ .Values.config.jetstream.fileStore.pvc.name }}"
               mountPath: /data
-            - { name: storebench-release, mountPath: /release }
             - { name: storebench-memory, mountPath: /dev/shm }
     - op: add
       path: /spec/volumes/-
       value: { name: storebench-memory, emptyDir: { medium: Memory } }
-    - op: add
-      path: /spec/volumes/-
-      value:
-        name: storebench-release
-        configMap:
-          name: &release
-            $tplYaml: '{{ include "nats.fullname" $ }}-storebench'
-          optional: true
-
-extraResources:
-  # Creates /release/installed once every server is ready.
-  - apiVersion: v1
-    kind: ConfigMap
-    metadata:
-      name: *release
-      annotations: { helm.sh/hook: "post-install,post-upgrade" }
-    data: { installed: "" }
-  # Removes that of an earlier release with the same name, since helm uninstall leaves hooks behind.
-  - apiVersion: v1
-    kind: ConfigMap
-    metadata:
-      name: *release
-      annotations: { helm.sh/hook: pre-install }
