@@ -34,7 +34,7 @@ podTemplate:
           # The server's own, so that the pod's scheduling and QoS class do not change. A default
           # check needs 896Mi.
           resources:
-            $tplYaml: "{{ toJson .Values.container.resources }}"
+            $tplYaml: "{{ toJson (.Values.container.merge.resources | default .Values.container.resources) }}"
           securityContext:
             runAsUser: 0 # the chart's default for the server; remove this if you set the pod's user
             allowPrivilegeEscalation: false

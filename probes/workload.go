@@ -29,7 +29,7 @@ func (p *Workload) Info() Info {
 		Why:     "Raft logs, streams, consumer state, snapshots, writeback and the periodic sync share one volume. If it cannot keep up with all of them, queues grow until publishers time out.",
 		Metrics: []Metric{
 			{Name: "store", ID: measure.BlockWrite, Title: "block write", Unit: measure.Seconds, Help: "time from when a message is due until it is in the Raft log and the stream"},
-			{Name: "backlog", ID: measure.WorkloadBacklog, Title: "workload backlog", Scalar: true, Unit: measure.Seconds, Kind: measure.Backlog, Help: "age of the oldest message that is not stored or acknowledged, at its lowest in the last quarter of the round; the round ends if it reaches 5 s"},
+			{Name: "backlog", ID: measure.WorkloadBacklog, Title: "workload backlog, sustained", Scalar: true, Unit: measure.Seconds, Kind: measure.Backlog, Help: "age of the oldest message that is not stored or acknowledged, at its lowest in the last quarter of the round; the round ends if it reaches 5 s"},
 			{Name: "sync", ID: measure.PeriodicSync, Title: "periodic sync of a stream", Unit: measure.Seconds, Kind: measure.Marker, Help: "duration of one stream's periodic sync"},
 			{Name: "full_state", ID: measure.WriteFullStateSync, Title: "WriteFullState in sync", Unit: measure.Seconds, Help: "WriteFullState latency during that sync"},
 			{Name: measure.DemandIOPS, ID: measure.WorkloadIOPS, Unit: measure.PerSecond, Kind: measure.Demand, Help: "write IOPS, from the device's counters or else as requested_iops"},

@@ -20,7 +20,7 @@ const Schema = 3
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 14
+const Rules = 15
 
 // Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
 // them. evaluate.Run derives the verdict from it.
@@ -278,6 +278,11 @@ const (
 	Regressed            IncidentKind = "regression"            // the run is slower than its baseline
 	BaselineInconclusive IncidentKind = "baseline-inconclusive" // the comparison with the baseline is inconclusive
 )
+
+// HasIncident reports whether the run has an incident of one of the kinds.
+func (r *Run) HasIncident(kinds ...IncidentKind) bool {
+	return slices.ContainsFunc(r.Incidents, func(in Incident) bool { return slices.Contains(kinds, in.Kind) })
+}
 
 // Incident is something that went wrong during a run.
 type Incident struct {

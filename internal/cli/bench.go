@@ -198,13 +198,10 @@ func (o *outputs) addHistogram(cmd *cobra.Command) {
 
 // benchExitError returns the exit code of a benchmark, which has no verdict.
 func benchExitError(run *results.Run) error {
-	hasIncident := func(kinds ...results.IncidentKind) bool {
-		return slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return slices.Contains(kinds, in.Kind) })
-	}
 	switch {
-	case hasIncident(results.Stalled, results.VolumeError):
+	case run.HasIncident(results.Stalled, results.VolumeError):
 		return codeError(exitFail)
-	case hasIncident(results.ToolError, results.Full), len(run.Measured()) == 0:
+	case run.HasIncident(results.ToolError, results.Full), len(run.Measured()) == 0:
 		return codeError(exitTool)
 	}
 	return nil

@@ -72,7 +72,7 @@ type gateCase struct {
 }
 
 var (
-	// throttled has an fsync latency of about 5 ms: two flushes and three writes.
+	// throttled has an fsync latency of about 6.5 ms.
 	throttled = []string{"iops 3000", "flush 2ms", "bandwidth 125MB/s"}
 
 	gateCases = []gateCase{

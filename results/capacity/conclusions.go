@@ -30,12 +30,17 @@ func (g *grid) scaling() (all []results.Scaling) {
 }
 
 // semaphoreEffect compares the smallest semaphore size with the largest at each load, and returns the
-// comparison that shows the most. It returns nil if no load was measured with two sizes.
+// comparison that shows the most. It returns nil for a benchmark of one size.
 func (g *grid) semaphoreEffect() *results.SemaphoreEffect {
 	var effects []results.SemaphoreEffect
 	for _, line := range g.lines(results.SemaphoreAxis) {
 		if small, large := line[0], line[len(line)-1]; len(line) > 1 {
 			effects = append(effects, results.SemaphoreEffect{Small: small.Cell, Large: large.Cell, Outcome: semaphoreOutcome(small, large)})
+		}
+	}
+	for _, c := range g.cells {
+		if c.Latency.Count == 0 && len(g.Values(results.SemaphoreAxis)) > 1 { // it may have been the slow one
+			effects = append(effects, results.SemaphoreEffect{Small: c.Cell, Large: c.Cell, Outcome: results.SemaphoreInconclusive})
 		}
 	}
 	if effects == nil {

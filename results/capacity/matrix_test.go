@@ -86,6 +86,7 @@ func TestSemaphoreEffect(t *testing.T) {
 		{"one slow round", []float64{50, 2000}, []float64{20, 20}, 900, results.SemaphoreInconclusive},
 		{"a single round", []float64{1000}, []float64{200}, 900, results.SemaphoreInconclusive},
 		{"slower without waiting", []float64{1000, 1100}, []float64{200, 250}, 0, results.SemaphoreInconclusive},
+		{"not measured", nil, []float64{200, 250}, 0, results.SemaphoreInconclusive},
 		{"both timed out", []float64{timeout}, []float64{timeout}, 900, results.SemaphoreInconclusive},
 	} {
 		run := benchOf([]results.Axis{axis("io-semaphore", "4", "4096")}, func(map[string]string) []float64 { return []float64{1} })

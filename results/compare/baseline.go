@@ -58,14 +58,20 @@ func (b *Baseline) Apply(run *results.Run) {
 	case err != nil:
 		incident.Detail = err.Error()
 	case *c.Status == results.Pass:
-		run.Notes = append(run.Notes, fmt.Sprintf("no regression of more than %g%% from the baseline of %s", 100*b.Threshold, b.Run.Started.Format(time.DateOnly)))
+		note := fmt.Sprintf("no regression of more than %g%% from the baseline of %s was detected", 100*b.Threshold, b.Run.Started.Format(time.DateOnly))
+		if names := c.Insensitive(); names != nil {
+			note += ", but these runs could have missed one in " + strings.Join(names, ", ")
+		}
+		run.Notes = append(run.Notes, note)
 		return
-	case *c.Status == results.Fail:
+	case len(c.ChangesWith(results.Fail)) > 0:
 		incident.Kind, incident.Detail = results.Regressed, "changed: "+summarize(c.ChangesWith(results.Fail))
 	case len(c.ChangesWith(results.Inconclusive)) > 0:
 		incident.Detail = "changed: " + summarize(c.ChangesWith(results.Inconclusive))
+	case len(c.Candidates[1].Unmatched) > 0:
+		incident.Detail = "measured in only one of the two runs: " + strings.Join(c.Candidates[1].Unmatched, ", ")
 	default:
-		incident.Detail = "measured in only one of the two runs: " + strings.Join(c.Candidates[1].UnmatchedSteps, ", ")
+		incident.Detail = "one of the two runs skipped or did not finish a step"
 	}
 	run.Incidents = append(run.Incidents, incident)
 }

@@ -34,8 +34,8 @@ type Candidate struct {
 	Metrics map[string]results.Percentiles `json:"metrics,omitempty"`
 	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
-	// UnmatchedSteps were measured for only one of this candidate and the reference.
-	UnmatchedSteps []string `json:"unmatched_steps,omitempty"`
+	// Unmatched are the metrics and steps that were measured for only one of this candidate and the reference.
+	Unmatched []string `json:"unmatched,omitempty"`
 }
 
 // byRank orders candidates from best to worst: by the evidence against their durability, then by

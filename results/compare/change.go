@@ -25,11 +25,11 @@ type Change struct {
 	// Ratio is the new median over the base median, nil if that is 0.
 	Ratio *float64 `json:"ratio"`
 	// Detectable is the smallest change for the worse that these runs can tell from noise, as a fraction
-	// of the base (0.1 is 10%). It is nil if a side has a single round.
+	// of the base (0.1 is 10%). It is nil if the outcome is NoiseUnknown.
 	Detectable *float64 `json:"detectable"`
 	Outcome    Outcome  `json:"outcome"`
 	// Status is that of the regression gate, and nil without one: Pass if the metric is worse by at most
-	// the threshold, Fail if the outcome is Worse, and otherwise Inconclusive.
+	// the threshold or is CPUBound, Fail if the outcome is Worse, and otherwise Inconclusive.
 	Status *results.Status `json:"status,omitempty"`
 
 	noise float64 // Detectable as a slowdown; 0 if unknown
@@ -52,6 +52,10 @@ const (
 	Worse       Outcome = "worse"
 	Better      Outcome = "better"
 	WithinNoise Outcome = "within noise"
+	// CPUBound is a rate within the noise whose new value is a lower bound: the CPUs limited it, not the volume.
+	CPUBound Outcome = "CPU-bound"
+	// NoiseUnknown is a change between two single rounds, or from or to zero.
+	NoiseUnknown Outcome = "noise unknown"
 	// Contended is a change beyond the noise whose slower side had much more CPU contention.
 	Contended Outcome = "CPU contention"
 )
@@ -86,6 +90,7 @@ func newChange(base, changed *series) Change {
 		noise = max(noise, runNoise)
 	}
 	if results.Finite(noise) == nil {
+		c.Outcome = NoiseUnknown
 		return c
 	}
 	c.noise, c.Detectable = noise, new(noise-1)
@@ -97,6 +102,8 @@ func newChange(base, changed *series) Change {
 		c.Outcome = outcomeOf(Worse, c.New, c.Base)
 	case slowdown < 1/noise:
 		c.Outcome = outcomeOf(Better, c.Base, c.New)
+	case c.isRate() && changed.cpuBound():
+		c.Outcome = CPUBound
 	}
 	return c
 }
@@ -132,7 +139,7 @@ func (c Change) worsening() float64 {
 // gate returns the status of the change if it may be worse by threshold.
 func (c Change) gate(threshold float64) results.Status {
 	switch {
-	case c.worsening() <= threshold:
+	case c.worsening() <= threshold, c.Outcome == CPUBound:
 		return results.Pass
 	case c.Outcome == Worse:
 		return results.Fail

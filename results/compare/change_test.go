@@ -45,8 +45,15 @@ func TestRegressionGate(t *testing.T) {
 			r.Distribution.Censor(4, 4, 9000)
 		}
 	}
-	ioError := func(run *results.Run) {
-		run.Incidents = []results.Incident{{Kind: results.VolumeError, Step: "fsync", At: run.Started, Detail: "EIO"}}
+	withIncident := func(kind results.IncidentKind) func(*results.Run) {
+		return func(run *results.Run) {
+			run.Incidents = []results.Incident{{Kind: kind, Step: "fsync", At: run.Started}}
+		}
+	}
+	ioError := withIncident(results.VolumeError)
+	addIOPS := func(run *results.Run) {
+		iops := measure.Measurement{Metric: "iops", ID: measure.WriteIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(1000)}
+		run.Steps[0].Measurements = append(run.Steps[0].Measurements, iops)
 	}
 	base, noisy := side(1, 3, 10), sources(newRun(t, "noisy", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))))
 	drifting := func(ms float64) []Source { return slices.Concat(side(1, 3, .7*ms), side(1, 3, ms), side(1, 3, 1.4*ms)) }
@@ -66,7 +73,14 @@ func TestRegressionGate(t *testing.T) {
 		{"one slow round", base, sources(newRun(t, "x", append(latencies(2, 10), latencies(1, 40)...))), WithinNoise, results.Pass},
 		{"above the threshold in noisy rounds", base, noisy, WithinNoise, results.Inconclusive},
 		{"above the threshold in noisy runs", drifting(10), drifting(14), WithinNoise, results.Inconclusive},
-		{"one round", base, side(1, 1, 50), WithinNoise, results.Inconclusive},
+		{"one round after an early stop", base, side(1, 1, 50), Worse, results.Fail},
+		{"one round on each side", side(1, 1, 10), side(1, 1, 50), NoiseUnknown, results.Inconclusive},
+		{"a tool error", base, side(1, 3, 10, withIncident(results.ToolError)), WithinNoise, results.Inconclusive},
+		{"an interrupt", base, side(1, 3, 10, markInterrupted), WithinNoise, results.Inconclusive},
+		{"both skip a step", side(1, 3, 10, addSkippedStep), side(1, 3, 10, addSkippedStep), WithinNoise, results.Inconclusive},
+		{"a metric is missing", side(1, 3, 10, addIOPS), side(1, 3, 10), WithinNoise, results.Inconclusive},
+		{"an I/O error after a failed base", side(1, 3, 2000), side(1, 3, 2000, ioError), WithinNoise, results.Fail},
+		{"an earlier regression", base, side(1, 3, 10, withIncident(results.Regressed)), WithinNoise, results.Pass},
 		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), Contended, results.Inconclusive},
 		{"CPU contention in both runs", side(1, 3, 10, withSteal(.3)), side(1, 3, 30, withSteal(.3)), Worse, results.Fail},
 		{"timeouts count as slow", base, side(1, 3, 10, timedOut), Worse, results.Fail},
@@ -145,6 +159,27 @@ func TestComparedMetrics(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: compared %q, want %q", file, got, want)
+		}
+	}
+}
+
+// Noise in a rate that the CPUs limit does not break a build, but a clear drop does.
+func TestGateOnCPUBoundRate(t *testing.T) {
+	for _, test := range []struct {
+		own  float64
+		iops []float64
+		want results.Status
+	}{
+		{0.35, []float64{23800, 24800, 36500}, results.Pass},
+		{0.1, []float64{23800, 24800, 36500}, results.Inconclusive},
+		{0.35, []float64{15000, 15100, 15200}, results.Fail},
+	} {
+		changed := rateRun(t, "b", test.iops...)
+		for i := range test.iops {
+			changed[0].Run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Busy: test.own, Own: test.own}
+		}
+		if c := compareWithGate(t, rateRun(t, "a", 26100, 32700, 34200), changed); *c.Status != test.want {
+			t.Errorf("%+v: got %s", test, c.Status)
 		}
 	}
 }

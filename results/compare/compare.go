@@ -121,6 +121,13 @@ func newComparison(groups []Group, o Options) *Comparison {
 	c := &Comparison{Schema: schemaVersion, Tool: o.Tool, Reference: o.Reference, Threshold: o.Threshold}
 	for _, g := range groups {
 		g.Runs = slices.Clone(g.Runs)
+		for i, s := range g.Runs { // an earlier comparison with a baseline is no property of the volume
+			run := *s.Run
+			run.Incidents = slices.DeleteFunc(slices.Clone(run.Incidents), func(in results.Incident) bool {
+				return in.Kind == results.Regressed || in.Kind == results.BaselineInconclusive
+			})
+			g.Runs[i].Run = &run
+		}
 		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
 	return c
@@ -167,12 +174,12 @@ func (c *Comparison) testAgainstReference() error {
 	for _, candidate := range c.Candidates[1:] {
 		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs)...)
 		if len(candidate.Runs) > 0 {
-			candidate.UnmatchedSteps = unmatchedSteps(runsOf(reference.Runs), runsOf(candidate.Runs))
+			candidate.Unmatched = unmatched(reference.Runs, candidate.Runs)
 		}
 		switch {
-		case candidate.Fails() && !reference.Fails(): // an I/O error or a hang need not show in any metric
+		case candidate.Fails() && !reference.Fails(), slices.ContainsFunc(candidate.Runs, hadVolumeFault):
 			status = results.Fail
-		case len(candidate.Runs) == 0 || len(candidate.UnmatchedSteps) > 0:
+		case len(candidate.Runs) == 0, len(candidate.Unmatched) > 0, slices.ContainsFunc(slices.Concat(reference.Runs, candidate.Runs), isPartial):
 			status = max(status, results.Inconclusive)
 		}
 	}
@@ -189,21 +196,47 @@ func (c *Comparison) testAgainstReference() error {
 	return nil
 }
 
-// unmatchedSteps returns the titles of the steps that were measured in only one of a and b,
+// hadVolumeFault reports whether the volume hung or returned an error, which need not show in any metric.
+func hadVolumeFault(s Source) bool { return s.Run.HasIncident(results.Stalled, results.VolumeError) }
+
+// isPartial reports whether a run skipped steps, or could not finish one.
+func isPartial(s Source) bool {
+	run := s.Run
+	return run.Interrupted || len(run.SkippedSteps()) > 0 || run.HasIncident(results.ToolError, results.Full, results.LiveImpact, results.Unresponsive)
+}
+
+// unmatched returns the compared metrics and the steps that were measured on only one of two sides,
 // ignoring steps that cannot affect a verdict.
-func unmatchedSteps(a, b []*results.Run) (titles []string) {
-	for _, sides := range [][2][]*results.Run{{a, b}, {b, a}} {
-		for _, run := range sides[0] {
+func unmatched(a, b []Source) (names []string) {
+	for _, sides := range [][2][]Source{{a, b}, {b, a}} {
+		others := seriesOf(sides[1])
+		for _, s := range seriesOf(sides[0]) {
+			if !slices.ContainsFunc(others, func(other *series) bool { return other.key == s.key }) {
+				names = append(names, s.id)
+			}
+		}
+		for _, run := range runsOf(sides[0]) {
 			for _, step := range run.Measured() {
-				measures := func(other *results.Run) bool { return len(other.Step(step.Title()).Measurements) > 0 }
+				measures := func(other Source) bool { return len(other.Run.Step(step.Title()).Measurements) > 0 }
 				if !step.Background && !step.Informative && !slices.ContainsFunc(sides[1], measures) {
-					titles = append(titles, step.Title())
+					names = append(names, step.Title())
 				}
 			}
 		}
 	}
-	slices.Sort(titles)
-	return slices.Compact(titles)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Insensitive returns the names of the changes in which the runs could have missed a regression beyond
+// the threshold, which must be set.
+func (c *Comparison) Insensitive() (names []string) {
+	for _, x := range c.Changes {
+		if x.Detectable == nil || *x.Detectable > *c.Threshold {
+			names = append(names, x.Name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // ChangesWith returns the changes to which the regression gate gave a status.

@@ -229,7 +229,7 @@ func TestBaseline(t *testing.T) {
 	}{
 		{"as fast", newRun(t, "b", latencies(5, 10)), results.Pass},
 		{"slower", newRun(t, "b", latencies(15, 20)), results.Fail},
-		{"slower in a single round", newRun(t, "b", latencies(1, 20)), results.Inconclusive},
+		{"slower in noisy rounds", newRun(t, "b", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))), results.Inconclusive},
 		{"a step without a baseline", newRun(t, "b", latencies(5, 10), addExtraStep), results.Inconclusive},
 		{"no data", newRun(t, "b", nil), results.Inconclusive},
 	} {

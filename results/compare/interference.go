@@ -38,7 +38,7 @@ func (c *Comparison) testInterference() error {
 		case len(candidate.Concurrent) == 0:
 		case slices.ContainsFunc(changes, func(x Change) bool { return x.Outcome == Worse && x.slowdown() >= minSlowdown }):
 			result.Slower = append(result.Slower, candidate.Name)
-		case !slices.ContainsFunc(changes, rulesOutSharing):
+		case len(changes) == 0 || slices.ContainsFunc(changes, allowsSharing):
 			result.Inconclusive = append(result.Inconclusive, candidate.Name)
 		}
 	}
@@ -86,7 +86,7 @@ func checkOverlap(candidates []*Candidate) error {
 	return errors.Join(errs...)
 }
 
-// rulesOutSharing reports whether a change is below sharedSlowdown even with its noise added.
-func rulesOutSharing(c Change) bool {
-	return c.noise > 0 && c.slowdown()*c.noise < sharedSlowdown && c.Outcome != Contended
+// allowsSharing reports whether a change may be as large as sharedSlowdown.
+func allowsSharing(c Change) bool {
+	return c.Outcome == NoiseUnknown || c.Outcome == Contended || c.slowdown()*c.noise >= sharedSlowdown
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -34,6 +35,12 @@ func TestInterference(t *testing.T) {
 			run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Steal: .5}
 		}
 	}
+	withRate := func(values ...float64) func(*results.Run) {
+		return func(run *results.Run) {
+			iops := measure.Measurement{Metric: "iops", ID: measure.WriteIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(values...)}
+			run.Steps[0].Measurements = append(run.Steps[0].Measurements, iops)
+		}
+	}
 	both := []string{"a", "b"}
 	for _, test := range []struct {
 		name       string
@@ -44,11 +51,11 @@ func TestInterference(t *testing.T) {
 		{"separate backends", timedRuns(t, 0, usual, usual), Interference{Shared: new(false)}},
 		{"slightly slower", timedRuns(t, 0, latencies(6, 11), latencies(6, 11)), Interference{Shared: new(false)}},
 		{"one is slower", timedRuns(t, 0, usual, slow), Interference{Slower: both[1:]}},
-		{"one round", timedRuns(t, 0, slow[:1], usual[:1]), Interference{Inconclusive: both}},
+		{"one of two metrics is noisy", timedRuns(t, 0, usual, usual, withRate(200, 500, 1000)), Interference{Inconclusive: both}},
 		{"noisy rounds", timedRuns(t, 0, noisy, usual), Interference{Inconclusive: both[:1]}},
 		{"CPU contention", timedRuns(t, 0, slow, slow, stolen), Interference{Inconclusive: both}},
 	} {
-		c, err := compareInterference(timedRuns(t, time.Hour, usual, usual), test.concurrent)
+		c, err := compareInterference(timedRuns(t, time.Hour, usual, usual, withRate(1000, 1000, 1000)), test.concurrent)
 		if err != nil {
 			t.Fatalf("%s: %v", test.name, err)
 		}

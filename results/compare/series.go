@@ -64,6 +64,15 @@ func (s *series) logSamples() (logs []float64) {
 	return logs
 }
 
+// generatorShare is the share of all CPUs from which a probe cannot keep a fast device's queue full. On
+// two CPUs, write-iops used 0.28 to 0.43 at its ceiling, and under 0.19 at a limit of 3,000 IOPS.
+const generatorShare = 0.25
+
+// cpuBound reports whether the probe's own CPU use limited every round.
+func (s *series) cpuBound() bool {
+	return !slices.ContainsFunc(s.rounds, func(r measure.Round) bool { return r.Context.CPU == nil || r.Context.CPU.Own < generatorShare })
+}
+
 // summary returns the series as one side of a change.
 func (s *series) summary() Sample {
 	return Sample{Runs: len(s.runs), Rounds: len(s.rounds), Median: measure.Median(s.samples()), CPUContention: measure.MeanCPULost(s.rounds)}

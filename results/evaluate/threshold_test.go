@@ -94,6 +94,7 @@ func TestOneValueOneBound(t *testing.T) {
 		{"cached", "max < 10ms", cached(fast, measure.Cache{Pages: 10, Resident: 1}), inconclusive, results.WarmCache, 0, false},
 		{"maybe cached", "max < 10ms", cached(fast, measure.Cache{Unknown: "mincore failed"}), inconclusive, results.WarmCache, 0, false},
 		{"cached with metadata", "max < 10ms", cached(fast, measure.Cache{InMetadata: 600}), inconclusive, results.WarmCache, 0, false},
+		{"a few pages cached", "max < 10ms", cached(fast, measure.Cache{Pages: 63240, Resident: 3}), pass, within, 0, false},
 		{"slow although cached", "max < 10ms", cached(slow, measure.Cache{Pages: 10, Resident: 10}), fail, beyond, 0, false},
 
 		{"an empty round", "max < 10ms", []measure.Round{fast, latencies()}, inconclusive, results.MissingRounds, 0, false},

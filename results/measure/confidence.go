@@ -67,15 +67,15 @@ func (d beta) quantile(p float64) float64 {
 }
 
 // DifferenceMargin returns the half-width of the 95% interval for the difference between the means of a and b,
-// from Student's two-sample t-test with pooled variance. It is infinite unless each has two values.
+// from Student's two-sample t-test with pooled variance. It is infinite with fewer than three values in all.
 func DifferenceMargin(a, b []float64) float64 {
-	if min(len(a), len(b)) < 2 {
+	n, m := float64(len(a)), float64(len(b))
+	varianceA, errA := stats.PopulationVariance(a)
+	varianceB, errB := stats.PopulationVariance(b)
+	if errA != nil || errB != nil || n+m < 3 {
 		return math.Inf(1)
 	}
-	varianceA, _ := stats.SampleVariance(a) // fails only without values
-	varianceB, _ := stats.SampleVariance(b)
-	n, m := float64(len(a)), float64(len(b))
-	pooled := ((n-1)*varianceA + (m-1)*varianceB) / (n + m - 2)
+	pooled := (n*varianceA + m*varianceB) / (n + m - 2)
 	return studentT(n+m-2, Final) * math.Sqrt(pooled*(1/n+1/m))
 }
 

@@ -45,7 +45,7 @@ func TestDifferenceMargin(t *testing.T) {
 	if got := DifferenceMargin([]float64{1, 2, 3}, []float64{10, 12, 14}); math.Abs(got-want) > 1e-4 {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if got := DifferenceMargin([]float64{1}, []float64{1, 2, 3}); !math.IsInf(got, 1) {
-		t.Errorf("margin with a single value = %v, want infinity", got)
+	if got := DifferenceMargin([]float64{1}, []float64{2}); !math.IsInf(got, 1) {
+		t.Errorf("margin of two single values = %v, want infinity", got)
 	}
 }

@@ -159,8 +159,9 @@ type Cache struct {
 	Unknown string `json:"unknown,omitempty"`
 }
 
-// Cold reports whether the files were known to be uncached, or did not have to be.
-func (c *Cache) Cold() bool { return c == nil || c.Unknown == "" && c.Resident == 0 }
+// Cold reports whether the files were known to be uncached, or did not have to be. One page in a
+// thousand may be cached, which is less than one of each 2 MiB block: the kernel keeps a few that are in use.
+func (c *Cache) Cold() bool { return c == nil || c.Unknown == "" && c.Resident <= c.Pages/1000 }
 
 // SemaphoreWaits holds nats-server's own counters (Varz.DiskIOWaitStats) of waits for its I/O
 // semaphore. A wait still pending at the end of the round is counted only in Waiters.

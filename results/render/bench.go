@@ -198,8 +198,7 @@ func benchNotes(r Report) []string {
 				add("p99 needs 100 samples and p99.9 needs 1,000: increase --duration to get the missing values.")
 			}
 			for _, round := range run.Step(c.Step).RoundsOf(m.Metric) {
-				cache := round.Context.Cache
-				if cache != nil && (cache.Unknown != "" || cache.Resident > cache.Pages/100) {
+				if !round.Context.Cache.Cold() {
 					add(fmt.Sprintf("The page cache could not be dropped: %s read cached data.", benchTitle(m)))
 				}
 			}

@@ -38,20 +38,23 @@ func semaphoreConclusion(matrices []results.Matrix) string {
 	small, large := e.Small.At[results.SemaphoreAxis], e.Large.At[results.SemaphoreAxis]
 	evidence := fmt.Sprintf("%s is %s with %s, and %s with %s", withDetail("the mean latency of "+benchTitle(*m), cellName(*m, e.Small, results.SemaphoreAxis)),
 		describeMean(e.Small), small, describeMean(e.Large), large)
-	switch e.Outcome {
-	case results.SemaphoreMatters:
-		return fmt.Sprintf("The I/O semaphore size matters: %s. Use `max_concurrent_io: %s` (nats-server 2.12.14, 2.14.4 and later).", evidence, large)
-	case results.SemaphoreInconclusive:
+	switch {
+	case e.Small.Latency.Count == 0:
+		return "Whether the I/O semaphore size matters is inconclusive: cells of " + benchTitle(*m) + " were not measured."
+	case e.Outcome == results.SemaphoreMatters:
+		return fmt.Sprintf("The I/O semaphore size matters: %s. Keep `max_concurrent_io` at %s or more; it defaults to 4096 from nats-server 2.12.14 and 2.14.4.", evidence, large)
+	case e.Outcome == results.SemaphoreInconclusive:
 		return fmt.Sprintf("Whether the I/O semaphore size matters is inconclusive: %s, but the rounds show no repeated wait for the semaphore. Rerun with more `--rounds`.", evidence)
 	}
-	return fmt.Sprintf("The I/O semaphore size does not matter at this load: no mean latency is both %d× as long and %s longer with %s than with %s.",
+	return fmt.Sprintf("The I/O semaphore size does not matter to a server at this concurrency. Rows may differ, but not by enough to delay Raft: "+
+		"no mean latency is both %d× as long and %s longer with %s than with %s.",
 		results.MinSemaphoreFactor, formatValue(results.MinSemaphoreDelay, measure.Seconds), small, large)
 }
 
 // describeMean formats a cell's mean latency.
 func describeMean(c results.Cell) string {
 	if c.Mean == nil || c.Latency.Incomplete > 0 {
-		return "unknown after timeouts"
+		return "beyond the timeout"
 	}
 	return formatMillis(*c.Mean) + " ms"
 }

@@ -11,8 +11,8 @@ import (
 // A semaphore size is recommended only where operations queued at a smaller one.
 func TestBenchRecommendation(t *testing.T) {
 	run := matrixRun(t)
-	if got := semaphoreConclusion(NewReport(run).Matrices); !strings.Contains(got, "max_concurrent_io: 4096") {
-		t.Errorf("conclusion with queueing = %q, want max_concurrent_io: 4096", got)
+	if got := semaphoreConclusion(NewReport(run).Matrices); !strings.Contains(got, "`max_concurrent_io` at 4096") {
+		t.Errorf("conclusion with queueing = %q, want 4096", got)
 	}
 	for _, m := range run.Measurements() {
 		for i := range m.Rounds {

@@ -85,7 +85,7 @@ func compareWarnings(c Comparison) page.Part {
 		if candidate.CPUContention >= measure.CPUContentionLow {
 			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
-		if steps := candidate.UnmatchedSteps; len(steps) > 0 {
+		if steps := candidate.Unmatched; len(steps) > 0 {
 			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s", c.Reference, candidate.Name, page.JoinNames(steps)))
 		}
 	}
@@ -213,7 +213,7 @@ func changeTable(c Comparison) page.Part {
 		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), formatRatio(x.Ratio), formatDetectable(x), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = "detectable: the smallest change that these runs can tell from noise"
+	p.Rest = "detectable: the smallest slowdown that these runs can tell from noise"
 	return p
 }
 
@@ -320,11 +320,11 @@ func changeConclusion(c Comparison) string {
 		return strings.Join(items, ", ")
 	}
 	if c.Threshold == nil {
-		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(x compare.Change) bool { return x.Outcome != compare.Worse && x.Outcome != compare.Better })
+		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(x compare.Change) bool { return x.Outcome == compare.WithinNoise || x.Outcome == compare.CPUBound })
 		if len(changed) == 0 {
-			return "No change from " + c.Reference + " was detected"
+			return "No change from " + c.Reference + " beyond the noise"
 		}
-		return "Changed from " + c.Reference + ": " + list(changed)
+		return "Differences from " + c.Reference + ": " + list(changed)
 	}
 	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
 	regressions, undecided := c.ChangesWith(results.Fail), c.ChangesWith(results.Inconclusive)
@@ -332,20 +332,14 @@ func changeConclusion(c Comparison) string {
 	case len(regressions) > 0:
 		return "Regression " + over + ": " + list(regressions)
 	case *c.Status == results.Fail:
-		return "A candidate fails its check, and " + c.Reference + " does not"
+		return "A candidate has a failure outside the compared metrics"
 	case len(undecided) > 0:
 		return "Possible regression " + over + ": " + list(undecided) + ". Noise or CPU contention can explain it: rerun, or compare three runs per side"
 	case *c.Status != results.Pass:
-		return "No regression " + over + " was measured, but measurements are missing"
+		return "No regression " + over + " was measured, but a run is incomplete"
 	}
-	var names []string
-	for _, x := range c.Changes {
-		if x.Detectable == nil || *x.Detectable > *c.Threshold {
-			names = append(names, changeName(c, x))
-		}
-	}
-	if names != nil {
-		return "No regression " + over + " was measured, but these runs could have missed one in " + page.JoinNames(names)
+	if names := c.Insensitive(); names != nil {
+		return "No regression " + over + " was detected, but these runs could have missed one in " + page.JoinNames(names)
 	}
 	return "No regression " + over
 }

@@ -107,11 +107,11 @@ func TestConclusion(t *testing.T) {
 		"No candidate sustains":                                 newComparison(t, compare.Options{}, group("a", failRun(t))),
 		"No candidate is known to sustain":                      newComparison(t, compare.Options{}, none),
 		"No recommendation":                                     newComparison(t, compare.Options{}, base, group("a", other)),
-		"Changed from base: fsync.p50 -50%":                     newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
+		"Differences from base: fsync.p50 -50%":                 newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
 		"No regression of more than 20% from base.":             newComparison(t, regressionGate, base, changed(2)),
 		"Regression of more than 20% from base: fsync.p50 +50%": newComparison(t, regressionGate, base, changed(3)),
 		"could have missed one in fsync.p50":                    newComparison(t, compare.Options{Reference: "base", Threshold: new(.05)}, base, changed(2)),
-		"measurements are missing":                              newComparison(t, regressionGate, base, changed(2), none),
+		"a run is incomplete":                                   newComparison(t, regressionGate, base, changed(2), none),
 	} {
 		if got := conclusion(c); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -142,7 +142,7 @@ func TestBaselineSection(t *testing.T) {
 	}
 	compareGolden(t, "baseline.txt", renderReport(t, "text", report))
 	for _, format := range []string{"summary", "markdown", "html"} {
-		if got := string(renderReport(t, format, report)); !strings.Contains(got, "regression") || !strings.Contains(got, "detectable") {
+		if got := string(renderReport(t, format, report)); !strings.Contains(got, "fsync.p50") || !strings.Contains(got, "detectable") {
 			t.Errorf("%s lacks the comparison", format)
 		}
 	}

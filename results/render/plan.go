@@ -29,7 +29,7 @@ func planPage(r Report, figures *chartSet) page.Page {
 	}
 	p.Parts = append(p.Parts, limitsPart(r), chartPart(v.Capacity, figures), trialsPart(v.Capacity), syncPart(r), headroomPart(v),
 		page.Part{Title: "Settings for nats.conf", Code: natsConf(recommendedSettings(r.Document)...)},
-		page.BulletList("Notes", append(notes(r), "not tested: "+notTested(r))...))
+		page.BulletList("Notes", append(notes(r), "not tested: "+notTested(r), "for volumes to order, run `storebench plan --requirements` with the same workload flags")...))
 	details := slices.DeleteFunc(detailParts(r, figures), func(part page.Part) bool { return part.Title == "Notes" })
 	p.Parts = append(p.Parts, markFolded(details)...)
 	return p
@@ -47,7 +47,15 @@ func describeCapacity(r Report) string {
 	default:
 		recommended = "Recommended load: " + describeLoad(r.Run.Profile.Workload, *c.Recommended) + "."
 	}
+	if _, first := capacity.Bracket(c.Trials, results.Warn); first != nil && first.Status == results.Warn && len(first.Problems) > 0 {
+		recommended += fmt.Sprintf(" First warning: %s at %s.", warningName(*first), formatRate(first.Rate))
+	}
 	return strings.TrimSpace(recommended + " " + describeLimit(r))
+}
+
+// warningName returns the display name of what a trial warned of.
+func warningName(t results.TrialResult) string {
+	return cmp.Or(resourceNames[results.Resource(t.Problems[0].Metric)], uncapitalize(findingTitle(t.Problems[0])))
 }
 
 // describeLoad returns a text such as "800 msg/s with 3 streams and 34 consumers". The rate alone would
@@ -72,7 +80,7 @@ func describeLimit(r Report) string {
 	case !c.LimitAtLeast && belowLimit(c) == nil:
 		return fmt.Sprintf("Limit: at most %s, the lowest load that ran. Bottleneck: %s.", formatRate(c.Limit.Rate), bottleneckName(c))
 	case !c.LimitAtLeast:
-		return fmt.Sprintf("Limit: %s. Bottleneck: %s.", formatRate(c.Limit.Rate), bottleneckName(c))
+		return fmt.Sprintf("Limit: %s, which failed. Bottleneck there: %s.", formatRate(c.Limit.Rate), bottleneckName(c))
 	}
 	why := "no higher load gave a verdict"
 	if name := limitNames[r.Run.Plan.MachineLimit]; name != "" {
@@ -288,7 +296,7 @@ func syncPart(r Report) page.Part {
 			p.Rest += fmt.Sprintf("With %s, the workload did not pass: %s. ", interval, names)
 		}
 	}
-	p.Rest += "Verdicts are as in the trials. Passed is the highest load that ran and passed, with streams and consumers in proportion; the other intervals had up to three short trials, so they may reach more. " +
+	p.Rest += "Verdicts are as in the trials. Passed is the highest load that ran and passed, with streams and consumers in proportion; the other intervals had up to three short trials, so they may reach more, and one that passed more than a longer interval shows noise, not a gain. " +
 		"Latencies are p99: block write under the workload, and publish ack of three real servers at a load that the CPUs allow."
 	if r.Run.Profile.Workload.Replicated() {
 		p.Rest += " Replicas protect against the loss unless a majority of the servers lose power together."

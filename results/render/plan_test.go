@@ -64,12 +64,12 @@ func TestPlanHeadline(t *testing.T) {
 		want   string
 		change func(*results.Run)
 	}{
-		{"Recommended load: 800 msg/s with 3 streams and 34 consumers. Limit: 1,200 msg/s. Bottleneck: write IOPS.", func(*results.Run) {}},
+		{"Recommended load: 800 msg/s with 3 streams and 34 consumers. Limit: 1,200 msg/s, which failed. Bottleneck there: write IOPS.", func(*results.Run) {}},
 		{"Recommended load: 800 msg/s with 3 streams and 34 consumers. Limit: at least 1,000 msg/s; this machine's CPUs allowed no higher load. " +
 			"Extrapolated, the bottleneck is write IOPS, at 1,100 msg/s.", func(run *results.Run) {
 			run.Plan.Trials, run.Plan.MachineLimit = run.Plan.Trials[1:], "CPUs"
 		}},
-		{"No load is recommended, because no full-length trial confirmed one. Limit: 1,200 msg/s. Bottleneck: write IOPS.", func(run *results.Run) {
+		{"No load is recommended, because no full-length trial confirmed one. Limit: 1,200 msg/s, which failed. Bottleneck there: write IOPS.", func(run *results.Run) {
 			run.Plan.Trials = run.Plan.Trials[:1]
 		}},
 		{"No load is recommended: the volume is not durable.", func(run *results.Run) { run.Volume.Durability.State = system.NotDurable }},

@@ -24,7 +24,7 @@ func workloadPart(r Report, figures *chartSet) page.Part {
 	latency.Rounds, latency.formatX = [][2]float64{{0, 0}}, formatSeconds // from the start of the load, like the others
 	charts := []chart{latency}
 	for _, series := range []struct{ metric, name string }{
-		{"backlog", "backlog"}, {measure.DemandIOPS, "write IOPS"}, {measure.DemandWritten, "write throughput"},
+		{"backlog", "backlog (peaks drain; only what remains counts)"}, {measure.DemandIOPS, "write IOPS"}, {measure.DemandWritten, "write throughput"},
 	} {
 		if m := step.Metric(series.metric); m != nil && m.Rounds[0].Series != nil {
 			charts = append(charts, seriesChart(series.name, m.Unit, m.Rounds[0].Series))

@@ -57,8 +57,8 @@ var errorRules = []errorRule{
 		"Either it was mounted read-only, or the kernel remounted it after an I/O error."), nil},
 	{append(faults(serverlog.NoSpace), disabled), storageFinding("volume-full", diagnosis.Likely, diagnosis.Full, "The volume of {node} is probably full"), refineFull},
 	{faults(serverlog.StoreLimit), storageFinding("store-limit", diagnosis.Yes, diagnosis.Full, "{node} reached the JetStream storage limit",
-		"The limit is max_file_store, by default 75% of the free space at startup. The max_bytes of streams count against it."),
-		withSteps(diagnosis.CheckSpace, diagnosis.FindLargest, diagnosis.Step{Text: "Raise max_file_store, and enlarge the volume if necessary."})},
+		"For file streams the limit is max_file_store, by default 75% of the free space at startup. The max_bytes of streams count against it."),
+		withSteps(diagnosis.CheckSpace, diagnosis.FindLargest, diagnosis.Step{Text: "Raise max_file_store (max_memory_store for a memory stream), and enlarge the volume if necessary."})},
 	{faults(serverlog.BadKey), storageFinding("bad-key", diagnosis.Yes, diagnosis.Damaged, "{node} cannot decrypt the store",
 		"The encryption key is missing or different, or a key file is damaged."),
 		withSteps(diagnosis.CopyStore, diagnosis.Step{Text: "Check that the key and cipher are those that wrote the store. Do not recreate the streams."})},
@@ -94,7 +94,7 @@ var errorRules = []errorRule{
 	{[]signal{writeFailed}, unexplained("write-failed", "JetStream writes failed on {node}"), refineWriteFailure},
 
 	{faults(serverlog.NoFiles), nonStorageFinding("file-limit", "{node} ran out of file descriptors", diagnosis.Step{Text: "Raise the open-file limit of {node} (LimitNOFILE, ulimit -n)."}, diagnosis.Restart), nil},
-	{faults(serverlog.NoMemory), nonStorageFinding("out-of-memory", "{node} ran out of memory", diagnosis.RaiseMemory, diagnosis.ProfileHeap), nil},
+	{faults(serverlog.NoMemory), nonStorageFinding("out-of-memory", "{node} ran out of memory", diagnosis.RaiseMemory, diagnosis.ProfileHeap, diagnosis.Restart), nil},
 	{faults(serverlog.MemoryLimit), nonStorageFinding("memory-store-limit", "{node} reached max_memory_store", diagnosis.FindLargest, diagnosis.Step{Text: "Raise max_memory_store."}, diagnosis.Restart), nil},
 	{[]signal{crashed}, nonStorageFinding("crash", "{node} crashed or was killed", diagnosis.CheckExit),
 		func(in *incident, t *total, f *diagnosis.Finding) bool {
@@ -112,7 +112,13 @@ var errorRules = []errorRule{
 	{[]signal{rejected}, nonStorageFinding("rejected", "{node} rejected a stored stream or consumer", diagnosis.CopyStore,
 		diagnosis.Step{Text: "Start the nats-server version and configuration that last loaded it."}), nil},
 	{[]signal{inMemory}, diagnosis.Finding{ID: "memory-group", Severity: diagnosis.Warning, Storage: diagnosis.None, Summary: "A memory Raft group degraded on {node}",
-		Evidence: []string{"The M in its name marks a group whose log is in memory, not on the volume."}, Steps: []diagnosis.Step{diagnosis.ReduceLoad, diagnosis.CheckPeers}}, nil},
+		Evidence: []string{"The M in its name marks a group whose log is in memory, not on the volume."}, Steps: []diagnosis.Step{diagnosis.ReduceLoad, diagnosis.CheckPeers}},
+		func(_ *incident, t *total, f *diagnosis.Finding) bool {
+			if strings.Contains(t.example, "Critical write error") { // the group stops
+				f.Severity, f.Steps = diagnosis.Failing, []diagnosis.Step{diagnosis.CheckPeers, diagnosis.Restart}
+			}
+			return true
+		}},
 }
 
 // lookalikes are nats-server bugs that resemble a storage fault.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
@@ -106,7 +107,8 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 				continue
 			}
 			if o.node == n && slices.Contains([]signal{catchingUp, catchupFail, catchupDone, catchupLong}, o.signal) {
-				unfinished = o.signal == catchingUp || o.signal == catchupFail
+				running := o.signal == catchingUp || o.signal == catchupFail && strings.HasPrefix(o.example, "Catchup for")
+				unfinished = running && r.end.Sub(o.last) <= incidentGap
 			}
 			ownBacklog := o.node == n && slices.Contains([]signal{catchingUp, pending, overrun}, o.signal)
 			if o.signal == catchupLong || o.signal == catchupFail || ownBacklog {

@@ -128,7 +128,9 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 	if problem := e.Storage() || e.Kind == serverlog.StoreError; problem && diagnosis.MemoryGroup.MatchString(e.Text) && !groupFile.MatchString(e.Text) {
 		if e.Kind == serverlog.RaftCatchupFailed { // routine after a restart
 			return noSignal
-		} else if e.Fault == "" || e.Fault == serverlog.Corrupt || e.Fault == serverlog.StoreLimit {
+		} else if e.Fault == serverlog.StoreLimit {
+			return faultSignal(serverlog.MemoryLimit)
+		} else if e.Fault == "" || e.Fault == serverlog.Corrupt {
 			return inMemory
 		}
 	}

@@ -64,6 +64,17 @@
     });
   };
 
+  // timeTicks returns the x and the time since the run began of the start of each round, and of
+  // regular intervals within a long one.
+  const timeTicks = (chart) => {
+    const end = chart.data[0].at(-1);
+    const step = [1, 2, 5, 10, 20, 60, 300, 600, 1800].find((s) => s >= end / 10) ?? 3600;
+    return (chart.rounds ?? []).flatMap(([x, second], i) => {
+      const length = (chart.rounds[i + 1]?.[0] ?? end) - x;
+      return Array.from({ length: Math.max(1, Math.round(length / step)) }, (_, n) => [x + n * step, second + n * step]);
+    });
+  };
+
   const axes = {
     percentile: (chart) => axis({
       splits: () => {
@@ -73,17 +84,17 @@
       filter: dropOverlapping(56),
       values: (u, all) => all.map((x) => (x === null ? "" : formatPercentile(x))),
     }),
-    // Ticks mark the start of each round, in time since the run began.
-    time: (chart) => axis({
-      splits: () => chart.rounds.map(([x]) => x),
-      filter: dropOverlapping(48),
-      grid: { show: false },
-      ticks: { filter: dropOverlapping(48), stroke: color("line") },
-      values: (u, all) => {
-        const long = chart.rounds.at(-1)?.[1] >= 600;
-        return chart.rounds.map(([, second], i) => (all[i] === null ? "" : long ? Math.round(second / 60) + " min" : Math.round(second) + " s"));
-      },
-    }),
+    time: (chart) => {
+      const ticks = timeTicks(chart);
+      const long = ticks.at(-1)?.[1] >= 600;
+      return axis({
+        splits: () => ticks.map(([x]) => x),
+        filter: dropOverlapping(48),
+        grid: { show: false },
+        ticks: { filter: dropOverlapping(48), stroke: color("line") },
+        values: (u, all) => ticks.map(([, second], i) => (all[i] === null ? "" : long ? Math.round(second / 60) + " min" : Math.round(second) + " s")),
+      });
+    },
     stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
     load: (chart) => axis({
       splits: (u) => chart.data[0].length <= 6 || chart.load.verdicts ? chart.data[0] : loadTicks(chart.load.unit, u.scales.x.min, u.scales.x.max),
