@@ -16,7 +16,7 @@ var fixes = map[cause.Name]string{
 	cause.Network:    "put the store directory on a local or block volume, not on a network file system",
 	cause.ThinPool:   "check the pool's data and metadata usage with lvs, and extend it or run fstrim; if it has free space, check the kernel log (dmesg)",
 	cause.Part:       "investigate and reduce the largest component",
-	cause.Unknown:    "rerun with a longer --duration, and inspect the rounds with --verbose",
+	cause.Unknown:    "rerun with a longer --duration, and see every measurement with --verbose",
 }
 
 // Advice returns what an operator can do about the finding, or "" if it passed.

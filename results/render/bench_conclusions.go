@@ -54,7 +54,7 @@ func semaphoreConclusion(matrices []results.Matrix) string {
 // describeMean formats a cell's mean latency.
 func describeMean(c results.Cell) string {
 	if c.Mean == nil || c.Latency.Incomplete > 0 {
-		return "beyond the timeout"
+		return "unknown (timeouts)"
 	}
 	return formatMillis(*c.Mean) + " ms"
 }

@@ -55,7 +55,7 @@ Result: 4194304 TiB, measured for 3 s
 Reason: above the threshold in the worst of 3 rounds
 Cause: cause unknown: neither PSI nor block device statistics are available
 Impact: No impact.
-Fix: rerun with a longer --duration, and inspect the rounds with --verbose
+Fix: rerun with a longer --duration, and see every measurement with --verbose
 ]]></system-out>
 		</testcase>
 	</testsuite>
