@@ -52,7 +52,7 @@ func describeHeadroom(h *results.Headroom) string {
 	return fmt.Sprintf("%s headroom: requires %s, volume %s %s", formatFactor(h.Ratio), formatAmount(h.Resource, h.Required), verb, supply)
 }
 
-// describeDemand returns a text such as "438 write IOPS, 3.6 MB/s (peak 9.8), 8 fsync/s (device counters)",
+// describeDemand returns a text such as "438 write IOPS, 3.6 MB/s (writeback 9.8), 8 fsync/s (device counters)",
 // or "" if d is nil.
 func describeDemand(d *results.Demand) string {
 	if d == nil {
@@ -62,7 +62,7 @@ func describeDemand(d *results.Demand) string {
 	if d.Source == measure.SourceProcess {
 		source = "process counts"
 	}
-	text := fmt.Sprintf("%s write IOPS, %s (peak %s), %s fsync/s (%s)", formatCount(d.WriteIOPS),
+	text := fmt.Sprintf("%s write IOPS, %s (writeback %s), %s fsync/s (%s)", formatCount(d.WriteIOPS),
 		formatValue(d.MeanThroughput, measure.BytesPerSecond), measure.Number(d.Throughput/1e6), formatCount(d.Fsyncs), source)
 	if d.Fraction < 1 {
 		text += fmt.Sprintf(", scaled up from %.2g%% of the workload, limited by %s", 100*d.Fraction, limitNames[d.LimitedBy])
@@ -120,7 +120,7 @@ func headroomPart(v results.Verdict) page.Part {
 	if v.Capacity != nil {
 		p.Rest += ", and corrected where a trial shows otherwise"
 	}
-	p.Rest += ". The required throughput is a multiple of the peak demand, because the kernel writes back up to 30 s of data at once and fsync waits for that."
+	p.Rest += ". The required throughput is a multiple of the writeback demand, because the kernel writes up to 30 s of data at once and fsync waits for that."
 	var omitted []string
 	for _, f := range v.Findings {
 		if f.Unit != measure.Seconds || len(v.Resources) == 0 {
