@@ -46,8 +46,7 @@ type Report struct {
 // New combines analyses into a report. Findings without nodes are attributed to local, the
 // server or machine on which the command runs. Without any analysis the answer is Unknown.
 func New(local Node, analyses ...Analysis) *Report {
-	r := &Report{Storage: None, analyses: analyses, local: local}
-	r.Evidence, r.Findings, r.Warnings = []string{}, []Finding{}, []WarningGroup{}
+	r := &Report{Storage: None, Evidence: []string{}, Findings: []Finding{}, Warnings: []WarningGroup{}, analyses: analyses, local: local}
 	for _, a := range analyses {
 		for _, f := range a.Findings {
 			if len(f.Nodes) == 0 {

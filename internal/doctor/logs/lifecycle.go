@@ -97,9 +97,6 @@ func (n *node) wasEstablished(at time.Time) bool {
 // catch-up was unfinished. Either side of a catch-up may log it.
 func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 	for i, r := range slices.Backward(n.runs) {
-		if !r.killed() {
-			continue
-		}
 		var catchup *observation
 		var unfinished bool
 		for _, o := range observations {
@@ -123,9 +120,6 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 			fmt.Sprintf("%s logged: %s", catchup.node.name, catchup.example), "The process of "+n.name+" then ended, and the log shows no shutdown.",
 			"A replica holds new Raft entries in memory until it has caught up, so a slow disk increases its memory use.")
 		f.Since, f.Until = catchup.first, r.end
-		if repeated {
-			f.Until = n.runs[i+1].end
-		}
 		f.Steps = slices.Concat([]diagnosis.Step{diagnosis.CheckExit}, diagnosis.KindSteps[diagnosis.CatchupMemory])
 		return &f
 	}
