@@ -351,7 +351,7 @@ func interferenceConclusion(i *compare.Interference) string {
 	case i.Shared != nil:
 		return "No interference was seen at this load"
 	case len(i.Inconclusive) > 0:
-		return "Interference is inconclusive: too few consistent rounds without CPU contention for " + page.JoinNames(i.Inconclusive)
+		return "Interference is inconclusive: too few consistent rounds without CPU contention for " + page.JoinNames(i.Inconclusive) + " (the default profile runs more than quick)"
 	}
 	return "Interference is inconclusive: only " + i.Slower[0] + " is slower under concurrent load"
 }
