@@ -280,8 +280,8 @@ const (
 )
 
 // HasIncident reports whether the run has an incident of one of the kinds.
-func (r *Run) HasIncident(kinds ...IncidentKind) bool {
-	return slices.ContainsFunc(r.Incidents, func(in Incident) bool { return slices.Contains(kinds, in.Kind) })
+func (run *Run) HasIncident(kinds ...IncidentKind) bool {
+	return slices.ContainsFunc(run.Incidents, func(in Incident) bool { return slices.Contains(kinds, in.Kind) })
 }
 
 // Incident is something that went wrong during a run.
@@ -404,6 +404,4 @@ func FormatIOLimit(l system.IOLimit) string {
 }
 
 // Hung reports whether a volume stopped responding during the run.
-func (run *Run) Hung() bool {
-	return slices.ContainsFunc(run.Incidents, func(in Incident) bool { return in.Kind == Stalled })
-}
+func (run *Run) Hung() bool { return run.HasIncident(Stalled) }

@@ -27,8 +27,8 @@ func newBenchCmd(r *runner) *cobra.Command {
 		expect := func(name string, want results.SemaphoreOutcome, measure func(context.Context, trial) (*results.Run, error)) testCase {
 			return testCase{name, string(want), func(ctx context.Context, t trial) (observation, error) {
 				run, err := measure(ctx, t)
-				if err == nil && saveDir != "" {
-					err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
+				if err == nil {
+					err = t.save(run, saveDir)
 				}
 				if err != nil {
 					return observation{}, err
@@ -118,8 +118,8 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 		return observation{}, err
 	}
 	run, err := r.measureVolume(ctx, t, faulty(c.after...), "check", slices.Concat(quick, []string{"--baseline", path, "--fail-on-regression", "20%"})...)
-	if err == nil && saveDir != "" {
-		err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
+	if err == nil {
+		err = t.save(run, saveDir)
 	}
 	if err != nil {
 		return observation{}, err

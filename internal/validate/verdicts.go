@@ -170,8 +170,8 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 		args = append([]string{"--fail-fast=false"}, args...)
 	}
 	run, err := r.measureVolume(ctx, t, c.volume, "check", args...)
-	if err == nil && saveDir != "" {
-		err = saveResult(run, filepath.Join(saveDir, t.name+".json.zst"))
+	if err == nil {
+		err = t.save(run, saveDir)
 	}
 	if err != nil {
 		return observation{}, err
@@ -198,6 +198,14 @@ func (r *runner) measureVolume(ctx context.Context, t trial, spec volumeSpec, co
 	}
 	defer closeInto(&err, v)
 	return r.measure(ctx, t, v.wrapper, append([]string{command, v.dir}, args...)...)
+}
+
+// save keeps the trial's run in dir, which is the value of --save and may be empty.
+func (t trial) save(run *results.Run, dir string) error {
+	if dir == "" {
+		return nil
+	}
+	return saveResult(run, filepath.Join(dir, t.name+".json.zst"))
 }
 
 // saveResult writes a run without its verdict and with a neutral mount point, so that it
