@@ -12,6 +12,13 @@ type Cluster struct {
 	Servers []string `json:"servers"`
 	// Seconds is how long the whole workload ran.
 	Seconds float64 `json:"seconds"`
+	// Footprint is the estimate of the most that the run stored on one server, in bytes.
+	Footprint int64 `json:"footprint_bytes"`
+	// BlockSeconds is set if the footprint made the streams delete their blocks before the kernel would have written
+	// them back. It is the lifetime of a block.
+	BlockSeconds float64 `json:"block_seconds,omitempty"`
+	// MaxAckPending is the value that the servers gave the consumers' max_ack_pending; 0 if they have none.
+	MaxAckPending int `json:"max_ack_pending,omitempty"`
 }
 
 // ServerLabel is the label that names the server of a measurement.

@@ -20,7 +20,7 @@ const Schema = 3
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 15
+const Rules = 16
 
 // Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
 // them. evaluate.Run derives the verdict from it.
@@ -271,6 +271,8 @@ const (
 	Full                 IncidentKind = "full"                  // free space fell to the reserve, or ran out
 	LiveImpact           IncidentKind = "live-impact"           // the canary's fsyncs slowed on a volume with live data
 	Unresponsive         IncidentKind = "unresponsive"          // a running cluster did not create its streams or consumers in time
+	Rejected             IncidentKind = "rejected"              // a running cluster rejected a publish or a pull request
+	StoreFull            IncidentKind = "store-full"            // a running cluster ran out of storage
 	Interrupted          IncidentKind = "interrupted"           // the user ended the run
 	OutOfTime            IncidentKind = "out-of-time"           // the max duration ended before all rounds had run
 	Aborted              IncidentKind = "aborted"               // a round was aborted with writes in flight

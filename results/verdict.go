@@ -84,6 +84,7 @@ const (
 const (
 	IOHang             ReasonCode = "io-hang"
 	NoResponse         ReasonCode = "no-response"
+	RequestRejected    ReasonCode = "rejected"
 	IOError            ReasonCode = "io-error"
 	StepError          ReasonCode = "step-error"
 	SpaceRanOut        ReasonCode = "space-ran-out"

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
+	"storebench/internal/engine/remote"
 	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
@@ -31,7 +32,7 @@ type checkFlags struct {
 	cipher, compression, sync          string
 	maxDuration                        time.Duration
 	startAt, powercut                  string
-	memoryLimit                        string
+	memoryLimit, maxFootprint          string
 	allowLive, precondition            bool
 	failFast                           bool
 	runFlags
@@ -64,7 +65,8 @@ the workload flags change it. A check takes about 80 seconds, or 30 with
 
 With nats://HOST or --context, the workload runs on that cluster for 130 s, on
 streams that storebench creates and removes. The report has publish ack and
-delivery latency, and compares the servers. It needs an empty JetStream account.
+delivery latency, and compares the servers. It needs an empty JetStream account,
+and stores at most 128 MiB on each server unless --max-footprint allows more.
 
 Exit codes: 0 pass (warnings included), 1 error, 2 usage or unusable DIR,
 3 fail, 4 inconclusive or incomplete (steps were skipped), 130 interrupted.
@@ -79,7 +81,7 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
   storebench check /mnt/new --workload-from nats-0:8222 --cipher none
 
   # A running cluster, before it goes live
-  storebench check nats://nats:4222 --creds app.creds --rate 5k
+  storebench check nats://nats:4222 --creds app.creds
 
   # A CI gate with your own threshold and a JUnit report
   storebench check /mnt/new --threshold 'fsync.p99<10ms' -o storage.xml
@@ -105,6 +107,8 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.BoolVar(&f.allowLive, "allow-live", false, "run beside live JetStream data, and stop if latency rises: a volume gets only rate-limited steps, and a cluster a gradually rising load")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
 	flags.StringArrayVar(&f.skipIfExists, "skip-if-exists", nil, "exit 0 without a check if `PATH` exists or cannot be looked up, for an init container (repeatable)")
+	flags.StringVar(&f.maxFootprint, "max-footprint", "", "most that the run may store on each server of a cluster; they must be able to reserve 4 times this `SIZE` (default "+remote.DefaultFootprint.String()+")")
+	normalizeFlag(cmd, "max-footprint", byteSize)
 	f.login.addTo(cmd)
 	flags.Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
 	delete(flags.Lookup("creds").Annotations, rareAnnotation)
@@ -127,6 +131,9 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	if f.ofCluster {
 		return f.checkCluster(cmd)
+	}
+	if err := failIfGiven(cmd, "applies only to a running cluster; for a directory, use --min-free", "max-footprint"); err != nil {
+		return err
 	}
 	if err := natsfs.CheckVersion(); err != nil {
 		return err

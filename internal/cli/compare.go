@@ -33,7 +33,7 @@ each. An argument is a result file, a directory of them, or a quoted pattern.
 
 Two files, or two sides separated by --, are the candidates base and new, and
 are compared in fsync p50, write IOPS and write throughput (running clusters: in
-publish ack p50 and each server's file write p50). The report shows the smallest
+publish ack p50 and each server's erase p50). The report shows the smallest
 change that the runs can detect. Use three runs per side on a noisy volume, and
 report -o benchfmt with benchstat for all other metrics.
 

@@ -208,7 +208,7 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 // localCheckFlags are the flags of check that name files or servers outside the pod.
 var localCheckFlags = []string{
 	"output", "json", "target", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "powercut", "workload-from", "creds",
-	"skip-if-exists",
+	"skip-if-exists", "max-footprint",
 }
 
 // conflictingCheckFlags are the flags of check that a job rejects because they conflict with

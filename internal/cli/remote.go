@@ -115,7 +115,8 @@ func (f *checkFlags) checkCluster(cmd *cobra.Command) error {
 	}
 	f.out.baseline = req.Baseline
 	return runWith(cmd, *req, &f.out, "connecting", func(ctx context.Context, req engine.Request) (*results.Run, error) {
-		return remote.Check(ctx, f.login.Login, req, f.thresholds)
+		footprint, _ := parseSize(f.maxFootprint) // 0 without the flag
+		return remote.Check(ctx, f.login.Login, req, remote.Options{Thresholds: f.thresholds, MaxFootprint: footprint})
 	})
 }
 

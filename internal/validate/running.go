@@ -28,8 +28,9 @@ import (
 // workload. Without a cause it must pass, and with one it must warn or fail.
 type runningCase struct {
 	name    string
-	version string // of nats-server; empty is that of go.mod
-	secure  bool   // TLS, and an operator with a credentials file
+	version string        // of nats-server; empty is that of go.mod
+	secure  bool          // TLS, and an operator with a credentials file
+	rtt     time.Duration // between the servers; if set, the workload is light and runs for 10 s
 	inject  func(*netcluster.Cluster) error
 	cause   cause.Name
 	servers string
@@ -47,6 +48,8 @@ func slowVolumes(servers ...int) func(*netcluster.Cluster) error {
 	}
 }
 
+func slowFlushes(c *netcluster.Cluster) error { return c.SetFaults(2, "flush 60ms") }
+
 var runningCases = []runningCase{
 	{name: "healthy"},
 	{name: "one slow volume", inject: slowVolumes(1), cause: cause.Storage, servers: "nats-1"},
@@ -57,6 +60,10 @@ var runningCases = []runningCase{
 		time.AfterFunc(time.Minute, func() { c.Kill(0) }) // the one that the client connects to
 		return nil
 	}},
+	{name: "30 ms routes", rtt: 30 * time.Millisecond},
+	{name: "60 ms routes", rtt: 60 * time.Millisecond},
+	{name: "30 ms routes, slow flushes", rtt: 30 * time.Millisecond, inject: slowFlushes, cause: cause.Storage, servers: "nats-2"},
+	{name: "60 ms routes, slow flushes", rtt: 60 * time.Millisecond, inject: slowFlushes, cause: cause.Storage, servers: "nats-2"},
 	{name: "TLS with credentials", secure: true},
 	{name: "2.10, healthy", version: "v2.10.29"},
 	{name: "2.10, one slow volume", version: "v2.10.29", inject: slowVolumes(1), cause: cause.Storage, servers: "nats-1"},
@@ -93,7 +100,10 @@ func newRunningCmd(r *runner) *cobra.Command {
 
 // check starts the cluster of the case, injects its fault and runs storebench.
 func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []string) (_ *results.Run, err error) {
-	config := netcluster.Config{Dir: t.dir}
+	config := netcluster.Config{Dir: t.dir, RouteRTT: c.rtt}
+	if c.rtt > 0 {
+		flags = append(flags, "--rate", "50", "--streams", "3", "--consumers", "6", "--duration", "10s")
+	}
 	if _, err := r.storebenchPath(ctx); err != nil { // no build may run beside the cluster
 		return nil, err
 	}
@@ -161,7 +171,7 @@ func writeSecrets(ctx context.Context, dir string) (config string, err error) {
 	}
 	const operator, system, app, user = 0, 1, 2, 3
 	account := jwt.NewAccountClaims(ids[app])
-	account.Limits.JetStreamLimits = jwt.JetStreamLimits{MemoryStorage: 64 << 20, DiskStorage: 1 << 30, Streams: 20, Consumer: 100, MaxBytesRequired: true}
+	account.Limits.JetStreamLimits = jwt.JetStreamLimits{MemoryStorage: 64 << 20, DiskStorage: 2 << 30, Streams: 20, Consumer: 100, MaxBytesRequired: true}
 	seed, _ := keys[user].Seed() // a new pair has one
 	creds, failure := jwt.FormatUserConfig(must(jwt.NewUserClaims(ids[user]).Encode(keys[app])), seed)
 	config = fmt.Sprintf("tls { cert_file: %q, key_file: %q }\noperator: %s\nsystem_account: %s\nresolver: MEMORY\nresolver_preload { %[4]s: %s, %s: %s }",

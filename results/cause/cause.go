@@ -29,11 +29,12 @@ const (
 	Unknown    Name = "unknown"
 )
 
-// The causes in a running cluster, besides Unknown. All but Client name servers.
+// The causes in a running cluster, besides Unknown. The first three name servers.
 const (
 	Storage      Name = "storage"
 	NetworkOrCPU Name = "network or CPU"
 	Unavailable  Name = "server unavailable"
+	ServerError  Name = "server error"
 	Client       Name = "this client"
 )
 

@@ -150,7 +150,7 @@ func TestDetectable(t *testing.T) {
 func TestComparedMetrics(t *testing.T) {
 	for file, want := range map[string][]string{
 		"check":   {"fsync.p50", "write_iops", "write_throughput"},
-		"cluster": {"publish_ack.p50", "file_write.p50 (nats-0)", "file_write.p50 (nats-1)", "file_write.p50 (nats-2)"},
+		"cluster": {"publish_ack.p50", "erase.p50 (nats-0)", "erase.p50 (nats-1)", "erase.p50 (nats-2)"},
 	} {
 		side := sources(runtest.Read(t, "../../docs/samples/"+file+".json.zst"))
 		var got []string

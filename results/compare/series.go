@@ -27,7 +27,7 @@ type metric struct {
 // follows from these rates, or from such a maximum.
 var (
 	volumeMetrics  = []metric{{measure.Fsync, median}, {measure.WriteIOPS, value}, {measure.WriteThroughput, value}}
-	clusterMetrics = []metric{{measure.PublishAck, median}, {measure.FileWrite, median}}
+	clusterMetrics = []metric{{measure.PublishAck, median}, {measure.Erase, median}}
 )
 
 // series is one metric across the runs of a candidate.

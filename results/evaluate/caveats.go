@@ -11,7 +11,7 @@ import (
 // Caveats lists what a run cannot show, whatever its verdict.
 func Caveats(run *results.Run) []string {
 	if run.Cluster != nil {
-		return []string{"a failover, burst credits, durability and the latency of single filestore operations (use storebench check DIR)"}
+		return nil // the summary lists them all
 	}
 	took := run.Ended.Sub(run.Started).Round(100 * time.Millisecond)
 	longer := "--duration 10m"

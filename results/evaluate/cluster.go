@@ -20,12 +20,12 @@ const (
 	minDelay = 0.02
 	// dominance is the factor by which a delay must exceed that of the other layers.
 	dominance = 3
-	// A layer also delays the writes that pass through it, by up to these factors: a write takes two requests
-	// and two rounds of replication, and queues behind the workload on a saturated link. Measured there, a
-	// round trip took 1/12 of a write, and on a hung volume 1/500 (one run each).
-	clientFactor, roundTripFactor = 6, 50
-	// roundTripsPerWrite estimates a memory write where there is no memory storage. Healthy servers took 3 to 6.
-	roundTripsPerWrite = 5
+	// A layer also delays the writes that pass through it, by up to these factors: a write is replicated, and
+	// queues behind the workload on a saturated link. Measured there, a round trip took 1/12 of two writes, and on
+	// a hung volume 1/500 (one run each).
+	clientFactor, roundTripFactor = 3, 25
+	// defaultMaxAckPending is JsDefaultMaxAckPending in nats-server's consumer.go.
+	defaultMaxAckPending = 1000
 	// maxFollowerLag, in seconds, is far below the delay of a link on which a candidate loses its elections.
 	maxFollowerLag = 0.25
 	// maxSilence is the time, in seconds, after which a server counts as unavailable: the minimum
@@ -33,33 +33,40 @@ const (
 	maxSilence = 4
 )
 
-// serverDelay is the mean latency of a server's probes, in seconds.
+// serverDelay is the mean latency of a server's probes, in seconds; 0 without samples.
 type serverDelay struct {
 	name                    string
-	roundTrip, memory, file float64 // memory is NaN without memory storage
+	roundTrip, write, fsync float64
+	queueing                float64 // the part of write beyond the server's fastest one, which distance cannot explain
 }
 
-// base returns the latency of a write without its fsync.
-func (d serverDelay) base() float64 {
-	if math.IsNaN(d.memory) {
-		return roundTripsPerWrite * d.roundTrip
-	}
-	return d.memory
-}
-
-// storage returns the time that an fsync adds.
-func (d serverDelay) storage() float64 { return d.file - d.base() }
+// local returns the delay of the probes without the distance.
+func (d serverDelay) local() float64 { return d.queueing + d.fsync }
 
 func (d serverDelay) String() string {
-	if math.IsNaN(d.memory) {
-		return fmt.Sprintf("on average, a file write took %s and a round trip %s", seconds(d.file), seconds(d.roundTrip))
+	text := fmt.Sprintf("on average, a round trip took %s and a replicated write %s", seconds(d.roundTrip), seconds(d.write))
+	if d.fsync > 0 {
+		text += ", to which an fsync added " + seconds(d.fsync)
 	}
-	return fmt.Sprintf("on average, a file write took %s, a memory write %s and a round trip %s", seconds(d.file), seconds(d.memory), seconds(d.roundTrip))
+	return text
+}
+
+// serverError returns the error with which a server ended the load, or nil.
+func serverError(run *results.Run) *cause.Cause {
+	for _, in := range run.Incidents {
+		if in.Kind == results.Rejected || in.Kind == results.StoreFull {
+			return &cause.Cause{Name: cause.ServerError, Evidence: []string{in.Detail}}
+		}
+	}
+	return nil
 }
 
 // clusterCause returns the cause of a threshold that a running cluster missed. That of one server's
 // threshold includes this server.
 func clusterCause(o outcome) cause.Cause {
+	if found := serverError(o.run); found != nil {
+		return *found
+	}
 	rounds := o.violatingRounds()
 	if measure.IsScalar(rounds) { // a total has no time of its own, so it borrows that of failed publishes
 		acks := slices.Clone(o.run.ServerRounds(measure.PublishAck, ""))
@@ -70,6 +77,11 @@ func clusterCause(o outcome) cause.Cause {
 	found := causeAmong(o.run, o.run.Cluster.Servers, rounds)
 	if name := o.m.Labels[results.ServerLabel]; name != "" && !slices.Contains(found.Servers, name) {
 		return causeAmong(o.run, []string{name}, rounds)
+	}
+	// Consumers that are held back by a limit leave the probes fast, or as slow as the distance makes them.
+	limit := o.run.Cluster.MaxAckPending
+	if held := found.Name == cause.Unknown || found.Name == cause.NetworkOrCPU; held && o.m.ID == measure.Undelivered && limit > 0 && limit < defaultMaxAckPending {
+		return cause.Cause{Name: cause.ServerError, Evidence: []string{fmt.Sprintf("the servers limit max_ack_pending to %d", limit)}}
 	}
 	return found
 }
@@ -82,36 +94,43 @@ func causeAmong(run *results.Run, servers []string, rounds []measure.Round) caus
 	}
 	var delays []serverDelay
 	var unelected []string
-	var roundTrip, base, storage float64 // the largest of any server
+	var roundTrip, jitter, write, queueing, fsync float64 // the largest of any server
 	for _, name := range servers {
 		if silence := serverValue(run, measure.ServerSilence, name); silence >= maxSilence {
-			evidence := fmt.Sprintf("%s did not answer its peers for %s; it was down, cut off or hung", name, seconds(silence))
+			evidence := fmt.Sprintf("%s did not answer its peers for %s; it was down, cut off, hung or out of space", name, seconds(silence))
 			return cause.Cause{Name: cause.Unavailable, Servers: []string{name}, Evidence: []string{evidence}}
 		}
 		mean := func(id string) float64 { return meanDuring(run.ServerRounds(id, name), rounds) }
-		d := serverDelay{name, mean(measure.RoundTrip), mean(measure.MemoryWrite), mean(measure.FileWrite)}
-		if !math.IsNaN(d.storage() + d.roundTrip) {
-			delays, roundTrip, base, storage = append(delays, d), max(roundTrip, d.roundTrip), max(base, d.base()), max(storage, d.storage())
+		fastest := func(id string) float64 {
+			return zeroIfNaN(measure.MergedRounds(run.ServerRounds(id, name)).AtLeast().Min())
 		}
-		if len(run.ServerRounds(measure.FileWrite, name)) == 0 && serverValue(run, measure.FollowerLag, name) < maxFollowerLag {
+		if d := (serverDelay{name: name, roundTrip: mean(measure.RoundTrip), write: mean(measure.ReplicatedWrite), fsync: mean(measure.FsyncDelay)}); d.write > 0 {
+			d.queueing, jitter = d.write-fastest(measure.ReplicatedWrite), max(jitter, d.roundTrip-fastest(measure.RoundTrip))
+			delays, roundTrip, write = append(delays, d), max(roundTrip, d.roundTrip), max(write, d.write)
+			queueing, fsync = max(queueing, d.queueing), max(fsync, d.fsync)
+		}
+		if len(run.ServerRounds(measure.ReplicatedWrite, name)) == 0 && serverValue(run, measure.FollowerLag, name) < maxFollowerLag {
 			unelected = append(unelected, name)
 		}
 	}
 	client := meanDuring(run.ServerRounds(measure.ClientDelay, ""), rounds)
+	slowFsync := fsync >= max(minDelay, dominance*queueing)
+	stalledWithFastNetwork := queueing+fsync >= max(minDelay, roundTripFactor*roundTrip)
+	slowNetwork := write >= fsync && roundTrip >= max(minDelay, write/roundTripFactor)
+	stalledBehindDistance := queueing >= minDelay && jitter < minDelay
 	switch {
-	case client >= max(minDelay, base/clientFactor, storage/clientFactor):
+	case client >= max(minDelay, max(queueing, fsync)/clientFactor):
 		return cause.Cause{Name: cause.Client, Evidence: []string{"its timers ran " + seconds(client) + " late on average"}}
-	case storage >= max(minDelay, dominance*base):
-		return slowest(cause.Storage, delays, storage, serverDelay.storage)
-	case base >= storage && roundTrip >= max(minDelay, base/roundTripFactor):
-		return slowest(cause.NetworkOrCPU, delays, base, serverDelay.base)
+	case slowFsync, stalledWithFastNetwork:
+		return slowest(cause.Storage, delays, serverDelay.local)
+	case slowNetwork && !stalledBehindDistance:
+		return slowest(cause.NetworkOrCPU, delays, func(d serverDelay) float64 { return d.write })
 	case len(unelected) > 0:
 		return cause.Cause{Name: cause.Storage, Servers: unelected, Evidence: []string{"it kept up as a follower, but lost every election, in which a candidate must fsync its vote"}}
 	case len(delays) == 0:
 		return cause.Cause{Name: cause.Unknown, Evidence: []string{notSeparated, "no probe could be placed on " + strings.Join(servers, ", ") + " as the leader"}}
 	}
-	// Even a memory stream keeps its Raft term on the volume, so a hung volume stalls both kinds of write.
-	found := slowest(cause.Unknown, delays, base+storage, func(d serverDelay) float64 { return d.file })
+	found := slowest(cause.Unknown, delays, serverDelay.local)
 	found.Evidence = slices.Insert(found.Evidence, 0, notSeparated)
 	return found
 }
@@ -131,7 +150,9 @@ func clusterFix(c cause.Cause) string {
 	servers := cmp.Or(strings.Join(c.Servers, ", "), "the servers")
 	switch c.Name {
 	case cause.Unavailable:
-		return "check the log, the restarts and the network of " + servers
+		return "check the log, the restarts, the free space and the network of " + servers
+	case cause.ServerError:
+		return "change the limit or the setting that the cause names"
 	case cause.Client:
 		return "give storebench more CPU, or run it on another machine than the servers"
 	case cause.Storage:
@@ -148,21 +169,25 @@ var clusterTexts = map[results.IncidentKind]struct{ title, impact, fix string }{
 		"The load was stopped to protect live streams", "the cluster has little spare capacity, or other load slowed it down",
 		"lower the load, run at off-peak hours, or use a cluster without live streams",
 	},
+	results.Full: {
+		"The load was stopped to protect the volumes", "Raft logs grow while a replica is behind",
+		"check the log of the server that was behind; raise --max-footprint to run longer",
+	},
 	results.Regressed:            {"The cluster is slower than the baseline", "it has less capacity than before", baselineFix},
 	results.BaselineInconclusive: {"The comparison with the baseline is inconclusive", "the cluster may have regressed", baselineFix},
-	results.ToolError:            {"Streams were left behind", "they reserve storage in the account", "run storebench clean with the same address"},
+	results.ToolError:            {"Streams may be left behind", "they use storage in the account", "run storebench clean with the same address"},
 }
 
-// slowest returns a cause that names the servers whose delay is slow and not dominated by peak, with
+// slowest returns a cause that names the servers whose delay is slow and not dominated by another's, with
 // the probes of the slowest.
-func slowest(name cause.Name, delays []serverDelay, peak float64, delay func(serverDelay) float64) cause.Cause {
+func slowest(name cause.Name, delays []serverDelay, delay func(serverDelay) float64) cause.Cause {
 	c := cause.Cause{Name: name}
-	for _, d := range delays {
-		if delay(d) >= max(minDelay, peak/dominance) {
-			c.Servers = append(c.Servers, d.name)
+	d := slices.MaxFunc(delays, func(a, b serverDelay) int { return cmp.Compare(delay(a), delay(b)) })
+	for _, other := range delays {
+		if delay(other) >= max(minDelay, delay(d)/dominance) {
+			c.Servers = append(c.Servers, other.name)
 		}
 	}
-	d := slices.MaxFunc(delays, func(a, b serverDelay) int { return cmp.Compare(delay(a), delay(b)) })
 	c.Evidence = []string{d.String()}
 	if len(c.Servers) != 1 {
 		c.Evidence[0] += " (" + d.name + ")"
@@ -170,7 +195,7 @@ func slowest(name cause.Name, delays []serverDelay, peak float64, delay func(ser
 	return c
 }
 
-// meanDuring returns the mean latency of the rounds that began within one of periods, or NaN if they have
+// meanDuring returns the mean latency of the rounds that began within one of periods, or 0 if they have
 // no samples. An operation that timed out counts with its timeout.
 func meanDuring(rounds, periods []measure.Round) float64 {
 	during := slices.DeleteFunc(slices.Clone(rounds), func(r measure.Round) bool {
@@ -179,7 +204,14 @@ func meanDuring(rounds, periods []measure.Round) float64 {
 			return offset >= 0 && offset < duration(p.Elapsed)
 		})
 	})
-	return measure.MergedRounds(during).AtLeast().Mean()
+	return zeroIfNaN(measure.MergedRounds(during).AtLeast().Mean())
+}
+
+func zeroIfNaN(x float64) float64 {
+	if math.IsNaN(x) {
+		return 0
+	}
+	return x
 }
 
 func seconds(x float64) string { return measure.FormatFixed(x, measure.Seconds) }

@@ -11,8 +11,9 @@ import (
 	"storebench/results/measure"
 )
 
-// serverProbes are the latencies of a server during a stall, in milliseconds. 0 means no data.
-type serverProbes struct{ roundTrip, memory, file, silence, lag float64 }
+// serverProbes are the latencies of a server during a stall, in milliseconds. 0 means no data. distance is
+// what a write takes before the stall, beyond 3 ms.
+type serverProbes struct{ roundTrip, write, fsync, silence, lag, distance float64 }
 
 // stalledCluster returns a run of two rounds. The acks miss their threshold only in the second, which has
 // the given probes. In the first, server c has slow storage, which must not count.
@@ -43,9 +44,9 @@ func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *resu
 	add(measure.ClientDelay, "", 1, client)
 	names := []string{"a", "b", "c"}
 	for i, s := range servers {
-		add(measure.RoundTrip, names[i], 1, s.roundTrip)
-		add(measure.MemoryWrite, names[i], 3, s.memory)
-		add(measure.FileWrite, names[i], []float64{6, 6, 900}[i], s.file)
+		add(measure.RoundTrip, names[i], 1+s.distance/2, s.roundTrip)
+		add(measure.ReplicatedWrite, names[i], 3+s.distance, s.write)
+		add(measure.FsyncDelay, names[i], []float64{3, 3, 900}[i], s.fsync)
 		add(measure.ServerSilence, names[i], s.silence)
 		add(measure.FollowerLag, names[i], s.lag)
 	}
@@ -56,8 +57,9 @@ func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *resu
 }
 
 func TestClusterCause(t *testing.T) {
-	fast, slowDisk := serverProbes{roundTrip: 1, memory: 3, file: 6}, serverProbes{roundTrip: 2, memory: 20, file: 900}
-	slowLink := serverProbes{roundTrip: 300, memory: 2500, file: 2600}
+	fast, slowDisk := serverProbes{roundTrip: 1, write: 3, fsync: 3}, serverProbes{roundTrip: 2, write: 20, fsync: 900}
+	slowLink := serverProbes{roundTrip: 300, write: 1300, fsync: 100}
+	far, farSlowDisk := serverProbes{roundTrip: 62, write: 125, fsync: 3, distance: 120}, serverProbes{roundTrip: 62, write: 125, fsync: 121, distance: 120}
 	for _, tt := range []struct {
 		name        string
 		client      float64
@@ -67,16 +69,18 @@ func TestClusterCause(t *testing.T) {
 	}{
 		{"one slow volume", 1, [3]serverProbes{fast, slowDisk, fast}, cause.Storage, []string{"b"}},
 		{"all volumes slow", 1, [3]serverProbes{slowDisk, slowDisk, slowDisk}, cause.Storage, []string{"a", "b", "c"}},
-		{"no memory storage", 1, [3]serverProbes{{roundTrip: 2, file: 900}, {roundTrip: 1, file: 6}, {roundTrip: 1, file: 6}}, cause.Storage, []string{"a"}},
-		{"busy CPU without memory storage", 1, [3]serverProbes{{roundTrip: 40, file: 210}, fast, fast}, cause.NetworkOrCPU, []string{"a"}},
+		{"distant servers", 1, [3]serverProbes{far, far, far}, cause.NetworkOrCPU, []string{"a", "b", "c"}},
+		{"distant servers and a slow volume", 1, [3]serverProbes{far, farSlowDisk, far}, cause.Storage, []string{"b"}},
+		{"distant servers and a stall", 1, [3]serverProbes{far, {roundTrip: 62, write: 500, fsync: 3, distance: 120}, far}, cause.Unknown, []string{"b"}},
+		{"busy CPU", 1, [3]serverProbes{{roundTrip: 40, write: 90, fsync: 30}, fast, fast}, cause.NetworkOrCPU, []string{"a"}},
 		{"slow link", 1, [3]serverProbes{fast, fast, slowLink}, cause.NetworkOrCPU, []string{"c"}},
 		{"killed server", 1, [3]serverProbes{{silence: 9000}, slowLink, fast}, cause.Unavailable, []string{"a"}},
 		{"late client", 500, [3]serverProbes{slowLink, slowLink, slowLink}, cause.Client, nil},
 		{"busy client and slow volume", 30, [3]serverProbes{fast, slowDisk, fast}, cause.Storage, []string{"b"}},
 		{"follower that loses elections", 1, [3]serverProbes{fast, {lag: 4}, fast}, cause.Storage, []string{"b"}},
 		{"lagging follower that loses elections", 1, [3]serverProbes{fast, {lag: 2000}, fast}, cause.Unknown, nil},
-		{"hung volume", 1, [3]serverProbes{fast, {roundTrip: 5, memory: 4000, file: 4100}, fast}, cause.Unknown, []string{"b"}},
-		{"slow volume and slow link", 1, [3]serverProbes{{roundTrip: 100, memory: 400, file: 1000}, fast, fast}, cause.Unknown, []string{"a"}},
+		{"hung volume", 1, [3]serverProbes{fast, {roundTrip: 5, write: 5000}, fast}, cause.Storage, []string{"b"}},
+		{"slow volume and slow link", 1, [3]serverProbes{{roundTrip: 100, write: 400, fsync: 600}, fast, fast}, cause.Unknown, []string{"a"}},
 		{"fast probes", 1, [3]serverProbes{fast, fast, fast}, cause.Unknown, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -91,5 +95,17 @@ func TestClusterCause(t *testing.T) {
 				t.Errorf("got %+v, want %s on %v", found, tt.want, tt.wantServers)
 			}
 		})
+	}
+}
+
+// Consumers that a server limit holds back leave no trace in the probes.
+func TestUndeliveredWithAckLimit(t *testing.T) {
+	fast := serverProbes{roundTrip: 1, write: 3, fsync: 3}
+	for limit, want := range map[int]cause.Name{1: cause.ServerError, 1000: cause.Unknown} {
+		run := stalledCluster(t, 1, [3]serverProbes{fast, fast, fast})
+		run.Cluster.MaxAckPending, run.Profile.Thresholds[0].Metric, run.Steps[0].Measurements[0].ID = limit, measure.Undelivered, measure.Undelivered
+		if found := Run(run).Problems()[0].Cause; found.Name != want {
+			t.Errorf("max_ack_pending %d: got %+v, want %s", limit, found, want)
+		}
 	}
 }

@@ -87,6 +87,16 @@ var incidentFindings = map[results.IncidentKind]results.Finding{
 		Impact: "clients cannot create streams and consumers; no load ran, so storage, network and CPU cannot be told apart",
 		Fix:    "run storebench doctor on the servers' logs or monitoring ports",
 	},
+	results.Rejected: {
+		Name: "no rejections", Title: "A server rejected the workload", Status: results.Fail, Code: results.RequestRejected,
+		Impact: "your clients would get the same error",
+		Fix:    "change the limit or the setting that the error names; the servers' logs have details",
+	},
+	results.StoreFull: {
+		Name: "store not full", Title: "The store is full", Status: results.Fail, Code: results.SpaceRanOut,
+		Impact: "publishes fail, also those of other accounts if a server is full",
+		Fix:    "free up space, or raise the volume size, max_file_store or the account's max_file; then restart any server that turned JetStream off",
+	},
 	results.ToolError: {
 		Name: "no step errors", Title: "A step could not be run", Status: results.Inconclusive, Code: results.StepError,
 		Impact: "the metrics of this step are missing",
@@ -168,6 +178,8 @@ func incidentFinding(run *results.Run, in results.Incident) results.Finding {
 	switch in.Kind {
 	case results.Regressed, results.BaselineInconclusive: // these have no time
 		f.Reasons = []string{in.Detail}
+	case results.Rejected, results.StoreFull:
+		f.Cause = serverError(run)
 	case results.Stalled, results.VolumeError:
 		f.Cause = incidentCause(run, in)
 		if f.Cause.Name == cause.Throttle || f.Cause.Name == cause.Blocked { // the kernel logs neither

@@ -47,12 +47,14 @@ const (
 const (
 	Delivery        = "delivery" // from the publish until a consumer has the message
 	ConsumerBacklog = "consumer_backlog"
+	Undelivered     = "undelivered_percent"
 	ClientDelay     = "client_delay" // how late the timers of storebench itself ran
 	Disconnected    = "disconnected" // how long it had no connection
 	RoundTrip       = "round_trip"
-	MemoryWrite     = "memory_write"
-	FileWrite       = "file_write"
-	LeaderAck       = "leader_ack"     // PublishAck of the streams that the server leads
-	FollowerLag     = "follower_lag"   // the median time by which it was behind the leaders
-	ServerSilence   = "server_silence" // the longest time in which it answered no leader
+	ReplicatedWrite = "replicated_write" // a publish to an otherwise idle stream
+	Erase           = "erase"            // an erasing delete, which is replicated too, and fsyncs
+	FsyncDelay      = "fsync_delay"      // how much longer an Erase took than the ReplicatedWrite before it
+	LeaderAck       = "leader_ack"       // PublishAck of the streams that the server leads
+	FollowerLag     = "follower_lag"     // the median time by which it was behind the leaders
+	ServerSilence   = "server_silence"   // the longest time in which it answered no leader
 )

@@ -15,6 +15,7 @@ func clusterHeader(r Report) (lines page.Lines) {
 	c := r.Run.Cluster
 	lines.Add("Cluster", withDetail(r.Run.Volume.Path, page.JoinNonEmpty(c.Name, measure.Plural(len(c.Servers), "server")+" tested", "nats-server "+c.Version)))
 	lines.Add("Workload", fmt.Sprintf("%s, %.0f s", describeWorkload(r.Run.Profile.Workload), c.Seconds))
+	lines.Add("Footprint", "up to "+measure.Size(c.Footprint).Human()+" on each server")
 	return lines
 }
 
@@ -24,11 +25,15 @@ func clusterNotTested(run *results.Run) string {
 	if !w.SyncAlways() && run.Cluster.Seconds < w.SyncPeriod().Seconds() {
 		items = append(items, "a periodic sync")
 	}
-	return "fsync, block write, lastChecksum, WriteFullState and durability (they need storebench check DIR); " + strings.Join(append(items, w.NotCovered()...), ", ") + "."
+	if lifetime := run.Cluster.BlockSeconds; lifetime > 0 {
+		items = slices.Insert(items, 0, fmt.Sprintf("disk throughput (blocks were deleted after %.0f s, before writeback: raise --max-footprint)", lifetime))
+	}
+	items = append(items, "durability and filestore latencies (use storebench check DIR)")
+	return strings.Join(append(items, w.NotCovered()...), ", ") + "."
 }
 
 // serverMetrics are the columns of the table of servers.
-var serverMetrics = []string{measure.RoundTrip, measure.MemoryWrite, measure.FileWrite, measure.LeaderAck}
+var serverMetrics = []string{measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck}
 
 // serverLatencies returns the percentiles of serverMetrics by server and metric ID.
 func serverLatencies(run *results.Run) map[string]map[string]results.Percentiles {
@@ -49,8 +54,8 @@ func serversPart(r Report) page.Part {
 	}
 	p := page.Part{
 		KeepTogether: true,
-		Columns:      []string{"LEADER (p50/max, ms)", "#round trip", "#memory write", "#file write", "#publish ack"},
-		Rest:         "A write is a publish and an erasing delete, which fsyncs in a file stream.",
+		Columns:      []string{"LEADER (p50/max, ms)", "#round trip", "#write", "#fsync delay", "#publish ack"},
+		Rest:         "Fsync delay is what an fsync on the leader adds to a replicated write.",
 	}
 	latencies := serverLatencies(r.Run)
 	for _, name := range r.Run.Cluster.Servers {

@@ -42,7 +42,7 @@ func checkSummary(t *testing.T, r Report) {
 	checkWidth(t, text)
 	starts := []string{"Volume ", "Workload ", "Server ", "LATENCY ", ". fsync  ", `. block write\*? `, ". lastChecksum ", ". WriteFullState  ", "Not tested: "}
 	if r.Run.Cluster != nil {
-		starts = []string{"Cluster ", "Workload ", ". publish ack ", ". delivery ", "LEADER ", "Not tested: fsync"}
+		starts = []string{"Cluster ", "Workload ", ". publish ack ", ". delivery ", "LEADER ", "Not tested: failover"}
 	}
 	for _, start := range starts {
 		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {

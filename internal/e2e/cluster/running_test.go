@@ -4,12 +4,14 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -26,24 +28,36 @@ const password, userStream = "e2e-secret-password", "STOREBENCH-MINE-0"
 // runningCluster is three stock servers in network namespaces, and a client of the account under test.
 type runningCluster struct {
 	*netcluster.Cluster
-	js  jetstream.JetStream
-	url string // with the password
+	js       jetstream.JetStream
+	url      string // with the password
+	maxStore int64
 }
 
-func startRunningCluster(t *testing.T) runningCluster {
+// startRunningCluster configures JetStream as the Helm chart does, with the given max_file_store. The users app and
+// prod have an account each.
+func startRunningCluster(t *testing.T, config netcluster.Config, maxStore int64) runningCluster {
 	t.Helper()
-	c, err := netcluster.Start(t.Context(), netcluster.Config{
-		Program: natstest.Program(t), Dir: t.TempDir(), Server: "authorization { user: app, password: " + password + " }",
-	})
+	config.Program, config.Dir = natstest.Program(t), t.TempDir()
+	config.JetStream = fmt.Sprintf("max_memory_store: 0, max_file_store: %d", maxStore)
+	config.Server = fmt.Sprintf(`accounts {
+		TEST { jetstream: enabled, users: [{user: app, password: %q}] }
+		PROD { jetstream: enabled, users: [{user: prod, password: %[1]q}] }
+	}`, password)
+	c, err := netcluster.Start(t.Context(), config)
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Close()) })
 	url := strings.Replace(c.URL(0), "://", "://app:"+password+"@", 1)
+	return runningCluster{c, connect(t, url), url, maxStore}
+}
+
+func connect(t *testing.T, url string) jetstream.JetStream {
+	t.Helper()
 	nc, err := nats.Connect(url)
 	must(t, err)
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc)
 	must(t, err)
-	return runningCluster{c, js, url}
+	return js
 }
 
 func must(t *testing.T, err error) {
@@ -79,17 +93,21 @@ func (c runningCluster) reached(ctx context.Context, messages uint64) func() boo
 	}
 }
 
+// The servers are far apart, which must neither look like slow storage nor hide it.
 func TestRunningClusterVerdicts(t *testing.T) {
-	c := startRunningCluster(t)
+	c := startRunningCluster(t, netcluster.Config{RouteRTT: 60 * time.Millisecond}, 1024*mib)
 	t.Run("healthy", func(t *testing.T) {
 		o, doc := run(t, c.check("10s")...)
 		clitest.RequireCode(t, o, 0)
+		if problems := doc.Verdict.Problems(); len(problems) > 0 {
+			t.Errorf("problems: %+v", problems)
+		}
 		count := func(id string) int64 { return measure.MergedRounds(doc.ServerRounds(id, "")).Count() }
 		if acks, deliveries := count(measure.PublishAck), count(measure.Delivery); acks != 1000 || deliveries == 0 {
 			t.Errorf("%d acks and %d deliveries, want 1,000 and some", acks, deliveries)
 		}
 		for i := range netcluster.Size {
-			for _, id := range []string{measure.RoundTrip, measure.MemoryWrite, measure.FileWrite, measure.LeaderAck} {
+			for _, id := range []string{measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck} {
 				if len(doc.ServerRounds(id, netcluster.Name(i))) == 0 {
 					t.Errorf("no %s with %s as the leader", id, netcluster.Name(i))
 				}
@@ -119,7 +137,7 @@ func TestRunningClusterVerdicts(t *testing.T) {
 
 // However a check ends, the account ends up with only the user's stream, which has not changed.
 func TestRunningClusterKeepsOtherStreams(t *testing.T) {
-	c, ctx := startRunningCluster(t), t.Context()
+	c, ctx := startRunningCluster(t, netcluster.Config{}, 1024*mib), t.Context()
 	var stream jetstream.Stream
 	clitest.WaitFor(t, "a stream with three replicas", hangTimeout, func() bool {
 		var err error // it resembles a stream of storebench
@@ -151,14 +169,14 @@ func TestRunningClusterKeepsOtherStreams(t *testing.T) {
 	requireUnchanged("a check")
 
 	loaded := c.reached(ctx, 0)
-	cmd := start(t, loaded, c.check("1h", "--allow-live")...)
+	cmd := start(t, loaded, c.check("10m", "--allow-live")...)
 	must(t, cmd.Process.Signal(syscall.SIGINT))
 	if code := wait(cmd); code != 130 {
 		t.Errorf("exit code %d after SIGINT, want 130", code)
 	}
 	requireUnchanged("SIGINT")
 
-	cmd = start(t, loaded, c.check("1h", "--allow-live")...)
+	cmd = start(t, loaded, c.check("10m", "--allow-live")...)
 	must(t, cmd.Process.Kill())
 	wait(cmd)
 	for info := range c.js.ListStreams(ctx).Info() {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -27,37 +27,52 @@ const namePrefix, subjectPrefix, ownerKey = "STOREBENCH-", "storebench.", "store
 const (
 	// maxAge is when the messages and the idle consumers of a killed run expire.
 	maxAge = 5 * time.Minute
-	// maxStored is the default limit of the bytes in all streams, and minStreamBytes the least for one.
-	maxStored, minStreamBytes = 1 << 30, 1 << 20
-	// recordOverhead is about what a stored message needs beyond its payload, in bytes.
-	recordOverhead = 64
 	// accountTimeout limits a request to the meta leader. It is the default of JetStream clients.
 	accountTimeout = 5 * time.Second
 	createAttempts = 5
+	// listenerTimeout limits the wait for "no responders", which the connected server sends by itself.
+	listenerTimeout = 3 * time.Second
 	// removeTimeout limits the removal of the streams, beyond 100 ms for each.
 	removeTimeout = 20 * time.Second
 )
 
-// connect returns a client that reconnects. A server reports a missing permission or too many subscriptions
-// only asynchronously, so the client passes those to abort.
+// subjectOf returns the prefix of a run's subjects. Each character of the token is a level of its own, so that
+// patterns such as *.*.*.* do not match them.
+func subjectOf(token string) string {
+	return subjectPrefix + strings.Join(strings.Split(token, ""), ".")
+}
+
+// connect returns a client that reconnects. A server reports a missing permission, too many subscriptions and
+// the reason for closing a connection only asynchronously, so the client passes those to abort.
 func connect(ctx context.Context, login monitor.Login, abort context.CancelCauseFunc) (jetstream.JetStream, error) {
 	denied := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		if errors.Is(err, nats.ErrPermissionViolation) {
 			abort(permissionError(err))
 		} else if errors.Is(err, nats.ErrMaxSubscriptionsExceeded) {
-			abort(errors.New("the account's limit of subscriptions is too low: the check needs one per consumer, and a few more"))
+			abort(errors.New("max_subscriptions is too low: the check needs one per consumer, and a few more"))
 		}
 	})
+	closed := nats.ClosedHandler(func(nc *nats.Conn) { abort(fmt.Errorf("the server closed the connection: %w", nc.LastError())) })
 	var js jetstream.JetStream
 	err := cmderr.Interruptible(ctx, func() (err error) {
-		js, err = monitor.ConnectJetStream(login, denied)
+		js, err = monitor.ConnectJetStream(login, denied, closed, nats.NoCallbacksAfterClientClose())
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
+	if version := js.Conn().ConnectedServerVersion(); oldVersion.MatchString(version) {
+		js.Conn().Close()
+		return nil, fmt.Errorf("the server has version %s: %w", version, errOldServer)
+	}
 	return js, nil
 }
+
+// Servers before 2.10 drop the metadata by which Clean recognizes the streams of a run.
+var (
+	oldVersion   = regexp.MustCompile(`^2\.\d\.`)
+	errOldServer = errors.New("nats-server 2.10 or newer is required")
+)
 
 func permissionError(err error) error {
 	_, operation, _ := strings.Cut(strings.ToLower(err.Error()), "violation for ")
@@ -76,7 +91,7 @@ func accountInfo(ctx context.Context, js jetstream.JetStream) (*jetstream.Accoun
 		return nil, errors.New("JetStream is not enabled for this account")
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabled):
 		return nil, fmt.Errorf("no server responds to %s>: enable JetStream, or check --js-domain", jsload.APIPrefix(js))
-	case errors.Is(err, context.DeadlineExceeded), apiCode(err) == codeUnavailable:
+	case errors.Is(err, context.DeadlineExceeded), jsload.APIError(err).ErrorCode == codeUnavailable:
 		return nil, errors.New("JetStream is unavailable: the cluster has no meta leader, as when a majority of its servers is down")
 	}
 	return nil, err
@@ -84,24 +99,31 @@ func accountInfo(ctx context.Context, js jetstream.JetStream) (*jetstream.Accoun
 
 // Error codes of the JetStream API, from nats-server's errors.json.
 const (
+	codeAccountFull  jetstream.ErrorCode = 10002
 	codeNoPeers      jetstream.ErrorCode = 10005
 	codeUnavailable  jetstream.ErrorCode = 10008
+	codeNoResources  jetstream.ErrorCode = 10023
+	codeMaxConsumers jetstream.ErrorCode = 10026
+	codeMaxStreams   jetstream.ErrorCode = 10027
 	codeNoSpace      jetstream.ErrorCode = 10047
-	codeOverlap      jetstream.ErrorCode = 10065
 	codeNotClustered jetstream.ErrorCode = 10074
 )
 
-// apiCode returns the code of an error of the JetStream API, and 0 for any other.
-func apiCode(err error) jetstream.ErrorCode {
-	if apiErr, ok := errors.AsType[*jetstream.APIError](err); ok {
-		return apiErr.ErrorCode
+// withLimit adds the name of the setting behind a server's refusal to create a stream or a consumer.
+func withLimit(err error) error {
+	limits := map[jetstream.ErrorCode]string{codeMaxConsumers: "max_consumers", codeMaxStreams: "max_streams", codeNoResources: "max_ha_assets"}
+	if name, ok := limits[jsload.APIError(err).ErrorCode]; ok {
+		return fmt.Errorf("%s is too low for the workload: %w", name, err)
 	}
-	return 0
+	return err
 }
 
 // preflight refuses an account that is in use or too small, or whose user could not remove the streams
 // again. It then sets their byte limit.
 func (c *check) preflight(ctx context.Context) error {
+	if err := c.refuseListeners(ctx); err != nil {
+		return err
+	}
 	info, err := accountInfo(ctx, c.js)
 	if err != nil {
 		return err
@@ -110,8 +132,7 @@ func (c *check) preflight(ctx context.Context) error {
 	if c.run.LiveData && !c.req.AllowLive {
 		return cmderr.Usagef("the account has %s: use an empty one, or --allow-live to raise the load gradually and stop when acks slow down (storebench clean removes the streams of a killed run)", measure.Plural(info.Streams, "stream"))
 	}
-	// The server checks the permission for a subject even if nothing listens to it. The subjects of the workload
-	// cannot be tried yet: only the creation of its streams shows that no other stream would store the message.
+	// The server checks the permission for a subject even if nothing listens to it.
 	nc, api, name := c.js.Conn(), jsload.APIPrefix(c.js), c.w.StreamName(0)
 	for _, subject := range []string{api + "STREAM.DELETE." + name, api + "STREAM.MSG.DELETE." + name, "$JS.ACK." + name + ".consumer-0.1.1.1.1.0"} {
 		err = cmp.Or(err, nc.Publish(subject, nil))
@@ -128,112 +149,104 @@ func (c *check) preflight(ctx context.Context) error {
 	return c.fitAccount(info)
 }
 
-// fitAccount limits each stream to what the run publishes, to its share of --stored, and to its share of
-// half of the account's free storage.
-func (c *check) fitAccount(info *jetstream.AccountInfo) error {
-	w, tier, copies := &c.w, info.Tier, int64(c.w.Stream.Replicas)
-	if len(info.Tiers) > 0 { // the limits of a tier count each byte once
-		var ok bool
-		if tier, ok = info.Tiers[fmt.Sprint("R", copies)]; !ok {
-			return fmt.Errorf("the account has no storage for streams with %d replicas: change --replicas", copies)
+// refuseListeners returns an error if anything would receive the messages of the run. The server knows the
+// subscriptions of all routes, leaf nodes and JetStream domains, and answers "no responders" if none matches.
+// Shorter subjects are tried too, because a stream on *.* would store the deliveries, and one on *.*.*.* the
+// advisories. No stream stores these requests: they are addressed to another.
+func (c *check) refuseListeners(ctx context.Context) error {
+	levels := strings.Split(c.w.Subject+".0.0.0", ".")
+	for n := 2; n <= len(levels); n++ {
+		subject := strings.Join(levels[:n], ".")
+		request, cancel := context.WithTimeout(ctx, listenerTimeout)
+		_, err := c.js.Conn().RequestMsgWithContext(request, misaddressed(subject))
+		cancel()
+		if !errors.Is(err, nats.ErrNoResponders) {
+			return cmp.Or(context.Cause(ctx), fmt.Errorf("a stream or a subscriber listens on %s, possibly behind a leaf node, and would get the test messages: use a different account", subject))
 		}
-		copies = 1
 	}
-	limits, streams := tier.Limits, int64(w.Streams)
-	if needed := w.Streams + 2*w.Stream.Replicas; limits.MaxStreams > 0 && tier.Streams+needed > limits.MaxStreams {
-		return fmt.Errorf("the account allows %d more streams, and the check needs at least %d, including two probes per server", limits.MaxStreams-tier.Streams, needed)
-	}
-	record := int64(len(c.publisher.Payload)) + recordOverhead
-	least := max(minStreamBytes, 2*record*w.BatchSize())
-	published := int64(w.Rate * float64(record) * min(w.Stream.MaxAge, c.req.MaxDuration+rampTime).Seconds())
-	wanted := max(least, min(published, cmp.Or(int64(c.req.Profile.Workload.Stored), maxStored))/streams)
-	allowed := int64(math.MaxInt64)
-	if limits.MaxStore >= 0 {
-		allowed = (limits.MaxStore - max(int64(tier.Store), int64(tier.ReservedStore)*copies)) / 2 / copies / streams
-	}
-	if limits.StoreMaxStreamBytes > 0 {
-		allowed = min(allowed, limits.StoreMaxStreamBytes)
-	}
-	if allowed < least {
-		return fmt.Errorf("the account has too little file storage: each of %d streams needs %s, and at most half of what is free is used", streams, measure.Size(least).Human())
-	}
-	limit := min(wanted, allowed)
-	// Linux writes back dirty pages after 30 s. Blocks that are removed before never reach the disk.
-	if kept := float64(limit*streams) / (w.Rate * float64(record)); limit < published/streams && kept < 30 {
-		c.run.Notes = append(c.run.Notes, fmt.Sprintf("the streams keep only %.0f s of messages, which may never reach the disks; raise --stored or the account's limit", kept))
-	}
-	w.Stream.MaxBytes = min(cmp.Or(w.Stream.MaxBytes, limit), limit)
 	return nil
 }
 
-// createStream creates a stream and remembers it for removal. A request outlasts ctx, because the stream could
-// otherwise appear after its removal. It is repeated, since a cluster that has just started drops or rejects some.
-func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig) (_ *stream, err error) {
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	c.mu.Lock()
+// misaddressed returns a message that any stream rejects before it replicates or stores anything.
+func misaddressed(subject string) *nats.Msg {
+	return &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedStreamHeader: {"*"}}}
+}
+
+// createStream creates a stream and remembers it for removal.
+func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig) (*stream, error) {
 	c.created = append(c.created, config.Name)
-	c.mu.Unlock()
+	return configure(ctx, c.js.CreateStream, config)
+}
+
+// configure creates or updates a stream. A request outlasts ctx, because the stream could otherwise appear after its
+// removal. It is repeated: a cluster that has just started drops some, and the meta leader may be the last to
+// learn of a new stream or of released storage.
+func configure(ctx context.Context, send func(context.Context, jetstream.StreamConfig) (jetstream.Stream, error), config jetstream.StreamConfig) (_ *stream, err error) {
 	for attempt := 0; attempt < createAttempts && ctx.Err() == nil; attempt++ {
 		request, cancel := context.WithTimeout(context.WithoutCancel(ctx), accountTimeout)
 		var created jetstream.Stream
-		created, err = c.js.CreateStream(request, config)
+		created, err = send(request, config)
 		cancel()
 		if err == nil {
 			return &stream{Stream: created, name: config.Name}, nil
 		}
-		serverMissing := apiCode(err) == codeUnavailable || apiCode(err) == codeNoPeers && !strings.Contains(err.Error(), "insufficient")
-		if !serverMissing && !errors.Is(err, context.DeadlineExceeded) {
+		if jsload.IsRejection(err) && !errors.Is(err, jetstream.ErrStreamNotFound) {
 			break
 		}
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(time.Second)
 	}
-	switch code := apiCode(err); {
+	switch code := jsload.APIError(err).ErrorCode; {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case errors.Is(err, context.DeadlineExceeded):
-		return nil, fmt.Errorf("create a stream: %w %d times after %v", errSetup, createAttempts, accountTimeout)
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, jetstream.ErrStreamNotFound):
+		return nil, fmt.Errorf("create a stream: %w %d times", errSetup, createAttempts)
 	case code == codeNoSpace, code == codeNoPeers && strings.Contains(err.Error(), "insufficient storage"):
-		return nil, fmt.Errorf("the servers cannot reserve %s for each stream: lower --stored", measure.Size(config.MaxBytes).Human())
-	case code == codeOverlap:
-		return nil, fmt.Errorf("another stream listens on %s: use a different account", config.Subjects[0])
+		return nil, fmt.Errorf("the servers cannot reserve %s of max_file_store, and the check requires %d times --max-footprint: free up storage, or lower that flag if df shows enough free space", measure.Size(config.MaxBytes).Human(), reserveFactor)
 	case code == codeNoPeers, code == codeNotClustered:
-		return nil, fmt.Errorf("too few servers for %d replicas: start more, or lower --replicas (%w)", config.Replicas, err)
+		return nil, fmt.Errorf("too few servers can take %d replicas: start more, raise their max_ha_assets, or lower --replicas (%w)", config.Replicas, err)
 	}
-	return nil, fmt.Errorf("create a stream: %w", err)
+	return nil, withLimit(fmt.Errorf("create a stream: %w", err))
 }
 
-// removeStreams deletes the named streams with their consumers, even if ctx is done.
+// removeStreams deletes the named streams with their consumers, even if ctx is done. It succeeds only once the
+// meta leader no longer lists them: without a quorum, it answers "not found" for a delete that may never commit.
 func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout+time.Duration(len(names))*100*time.Millisecond)
 	defer cancel()
-	var all errgroup.Group
-	all.SetLimit(16)
-	for _, name := range names {
-		all.Go(func() error {
-			return jsload.Retry(ctx, func(ctx context.Context) error {
+	for len(names) > 0 {
+		var all errgroup.Group
+		all.SetLimit(16)
+		for _, name := range names {
+			all.Go(func() error {
 				ctx, cancel := context.WithTimeout(ctx, accountTimeout) // a slow leader may never respond
 				defer cancel()
-				if err := js.DeleteStream(ctx, name); !errors.Is(err, jetstream.ErrStreamNotFound) {
-					return err
-				}
-				return nil
+				return js.DeleteStream(ctx, name)
 			})
-		})
-	}
-	if err := all.Wait(); err != nil {
-		return fmt.Errorf("cannot remove the streams %s* (%w): their messages expire within %.0f min, and storebench clean removes the rest", namePrefix, err, maxAge.Minutes())
-	}
-	// The deletes are committed, but a slow meta leader lists the streams until it has applied them, which
-	// would make the next check refuse the account.
-	for listed := len(names) > 0; listed && ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		listed = false
-		for name := range js.StreamNames(ctx).Name() {
-			listed = listed || slices.Contains(names, name)
 		}
+		_ = all.Wait() // only the list shows the outcome
+		left, err := listed(ctx, js, names)
+		if err == nil {
+			names = left
+		}
+		if len(names) > 0 && ctx.Err() != nil {
+			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): run storebench clean once JetStream is available", measure.Plural(len(names), "stream"), namePrefix)
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 	return nil
+}
+
+// listed returns those of names that the account has.
+func listed(ctx context.Context, js jetstream.JetStream, names []string) (found []string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, accountTimeout)
+	defer cancel()
+	list := js.StreamNames(ctx)
+	for name := range list.Name() {
+		if slices.Contains(names, name) {
+			found = append(found, name)
+		}
+	}
+	return found, list.Err()
 }
 
 // Clean removes the streams that killed checks left in an account, and returns their names. It keeps those of a
@@ -281,7 +294,7 @@ func listRuns(ctx context.Context, js jetstream.JetStream) (streams map[string][
 	for info := range list.Info() {
 		token := info.Config.Metadata[ownerKey]
 		suffix, named := strings.CutPrefix(info.Config.Name, namePrefix+token+"-")
-		if named && slices.Equal(info.Config.Subjects, []string{subjectPrefix + token + "." + suffix + ".>"}) {
+		if named && slices.Equal(info.Config.Subjects, []string{subjectOf(token) + "." + suffix + ".>"}) {
 			streams[token] = append(streams[token], info.Config.Name)
 			activity[token] += 1 + info.State.LastSeq
 		}

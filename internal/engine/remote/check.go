@@ -24,6 +24,7 @@ import (
 	"storebench/internal/nats/monitor"
 	"storebench/internal/sys/volume"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 const (
@@ -33,8 +34,8 @@ const (
 	minRounds, roundLength = 5, 10 * time.Second
 	// quickDuration is that of the profile quick.
 	quickDuration = 20 * time.Second
-	// warmup is not measured. On a live account it is rampTime, over which the load rises.
-	warmup, rampTime = 2 * time.Second, 20 * time.Second
+	// warmupTime is not measured. On a live account it is rampTime, over which the load rises.
+	warmupTime, rampTime = 2 * time.Second, 20 * time.Second
 	// drainTime is how long consumers may take for the last messages.
 	drainTime = 2 * time.Second
 	// maxInFlight limits the unacknowledged publishes. Further ones wait, which counts as latency.
@@ -53,12 +54,25 @@ const (
 
 var (
 	errFailed = errors.New("stopped early because publishes failed; use --fail-fast=false to run to the end")
-	errSlowed = errors.New("acks slowed down")
 	errSetup  = errors.New("timed out")
 )
 
+// incident is an error that ends the load, and becomes an incident of the run.
+type incident struct {
+	error
+	kind results.IncidentKind
+}
+
+// Options are the settings that only the check of a cluster has.
+type Options struct {
+	Thresholds []string // added to the built-in ones
+	// MaxFootprint limits the bytes that the run stores on one server; 0 is DefaultFootprint.
+	MaxFootprint measure.Size
+}
+
 // check is one run.
 type check struct {
+	Options
 	req   engine.Request
 	run   *results.Run
 	w     jsload.Workload
@@ -70,19 +84,21 @@ type check struct {
 	consumers jsload.Consumers
 	streams   []*stream // of the workload
 	servers   map[string]*server
+	addresses []string // URLs of the servers that the client knows
+	created   []string // streams that may exist
+	reserve   int64    // bytes that each server must be able to reserve
 
-	mu      sync.Mutex // guards created, and what the watchers of the streams update
-	created []string   // streams that may exist
-	rounds  schedule
-	totals  totals
+	mu     sync.Mutex // guards what the watchers of the streams update
+	rounds schedule
+	totals totals
 }
 
-// Check runs the workload of req on a cluster, with thresholds added to the built-in ones. It uses the
-// workload, MaxDuration, AllowLive, FailFast, Baseline, Observe and the recorded fields of req. An error means
-// that the load did not run; a cluster that is slow or stops responding is a result.
-func Check(ctx context.Context, login monitor.Login, req engine.Request, thresholds []string) (*results.Run, error) {
-	c := &check{req: req, login: login, servers: map[string]*server{}}
-	if err := c.plan(thresholds); err != nil {
+// Check runs the workload of req on a cluster. It uses the workload, MaxDuration, AllowLive, FailFast, Baseline,
+// Observe and the recorded fields of req. An error means that the load did not run; a cluster that is slow or
+// stops responding is a result.
+func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Options) (*results.Run, error) {
+	c := &check{Options: opts, req: req, login: login, servers: map[string]*server{}}
+	if err := c.plan(); err != nil {
 		return nil, err
 	}
 	running, abort := context.WithCancelCause(ctx)
@@ -94,6 +110,8 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, thresho
 	}
 	err := c.setUp(running)
 	if err == nil {
+		c.req.Observe(runner.Progress{Note: fmt.Sprintf("Footprint: up to %s on each server, Raft logs included. The servers could reserve %s.",
+			measure.Size(c.run.Cluster.Footprint).Human(), measure.Size(c.reserve).Human())})
 		err = c.measure(running)
 	}
 	err = cmp.Or(context.Cause(running), err)
@@ -103,14 +121,15 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, thresho
 		c.req.Observe(runner.Progress{Note: "storebench: " + left.Error()})
 		c.addIncident(results.ToolError, left)
 	}
+	var stop incident
 	switch {
 	case err == nil:
 	case ctx.Err() != nil && c.run.Cluster.Seconds > 0:
 		c.run.Interrupted = true
 	case errors.Is(err, errFailed):
 		c.run.Notes = append(c.run.Notes, err.Error())
-	case errors.Is(err, errSlowed):
-		c.addIncident(results.LiveImpact, err)
+	case errors.As(err, &stop):
+		c.addIncident(stop.kind, stop)
 	case errors.Is(err, errSetup):
 		c.addIncident(results.Unresponsive, err)
 	default:
@@ -128,7 +147,7 @@ func (c *check) addIncident(kind results.IncidentKind, err error) {
 }
 
 // plan fills in what is known before connecting.
-func (c *check) plan(thresholds []string) (err error) {
+func (c *check) plan() error {
 	req, w := &c.req, c.req.Profile.Workload
 	switch {
 	case req.MaxDuration > 0:
@@ -147,7 +166,7 @@ func (c *check) plan(thresholds []string) (err error) {
 	}
 	c.w = engine.Clients(w)
 	token := rand.Text()[:8]
-	c.w.Name, c.w.Subject, c.w.PullBatch = namePrefix+token, subjectPrefix+token, pullBatch
+	c.w.Name, c.w.Subject, c.w.PullBatch = namePrefix+token, subjectOf(token), pullBatch
 	c.w.Stream.Metadata = map[string]string{ownerKey: token}
 	c.w.Stream.MaxAge, c.w.Consumer.InactiveThreshold = min(cmp.Or(c.w.Stream.MaxAge, maxAge), maxAge), maxAge
 	now := time.Now().UTC()
@@ -158,7 +177,7 @@ func (c *check) plan(thresholds []string) (err error) {
 	if err := describe(c.run, w); err != nil {
 		return err
 	}
-	if err := engine.ApplyThresholds(c.run, thresholds); err != nil || req.Baseline == nil {
+	if err := engine.ApplyThresholds(c.run, c.Thresholds); err != nil || req.Baseline == nil {
 		return err
 	}
 	return cmderr.AsUsage(req.Baseline.CheckCompatible(c.run))
@@ -180,7 +199,7 @@ func (c *check) connect(ctx context.Context) (err error) {
 		*clients = append(*clients, js)
 	}
 	nc := c.js.Conn()
-	c.run.Cluster.Version = nc.ConnectedServerVersion()
+	c.run.Cluster.Version, c.addresses = nc.ConnectedServerVersion(), nc.Servers()
 	if u, err := url.Parse(nc.ConnectedUrl()); err == nil {
 		c.run.Volume.Path = u.Scheme + "://" + u.Host // without credentials
 	}
@@ -195,15 +214,23 @@ func (c *check) disconnect() {
 	}
 }
 
+// warmup returns the time at the start of the load that is not measured.
+func (c *check) warmup() time.Duration {
+	if c.req.AllowLive {
+		return rampTime
+	}
+	return warmupTime
+}
+
 // measure runs the workload and the probes, and adds their measurements to the run.
 func (c *check) measure(ctx context.Context) error {
 	rate := c.w.PublishRate()
 	config := load.Config{
 		Workers: cmp.Or(c.req.Profile.Workload.Publishers, int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds())))),
-		Pacer:   load.Open{Rate: rate}, Warmup: warmup, Duration: c.req.MaxDuration, Grace: jsload.PublishTimeout + time.Second, Clock: load.NewTimerClock(),
+		Pacer:   load.Open{Rate: rate}, Warmup: c.warmup(), Duration: c.req.MaxDuration, Grace: jsload.PublishTimeout + time.Second, Clock: load.NewTimerClock(),
 	}
 	if c.req.AllowLive {
-		config.Pacer, config.Warmup = load.Ramp{Rate: rate, Time: rampTime}, rampTime
+		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
@@ -228,6 +255,7 @@ func (c *check) measure(ctx context.Context) error {
 	}
 	stop()
 	watchers.Wait()
+	c.run.Cluster.MaxAckPending = int(c.consumers.MaxAckPending.Load())
 	c.record()
 	return err
 }
@@ -241,12 +269,14 @@ func (c *check) publish(n int64, due time.Time) {
 	index, _ := c.publisher.Locate(n)
 	leader := c.streams[index].leader.Load()
 	ack, err := c.publisher.Publish(n)
-	if err != nil && c.req.AllowLive {
+	if jsload.IsRejection(err) {
+		c.stopForRejection(err)
+	} else if err != nil && c.req.AllowLive {
 		c.stopLiveLoad(err.Error())
 	}
 	c.totals.addPublish(&c.rounds, due, err)
 	if leader != nil {
-		leader.ack.add(&c.rounds, due, err)
+		leader.ack.add(&c.rounds, due, time.Since(due), err)
 	}
 	if err == nil && c.w.EraseRate > 0 {
 		go c.publisher.Erase(n, ack)
@@ -274,6 +304,7 @@ func (c *check) supervise(ctx context.Context) {
 		if failed {
 			failedFor += time.Second
 		}
+		c.guardStorage(ctx, failed)
 		switch {
 		case c.req.AllowLive && mean > max(minSlowAck, liveSlowdown*fastest):
 			c.stopLiveLoad(fmt.Sprintf("their mean rose from %v to %v", fastest.Round(100*time.Microsecond), mean.Round(time.Millisecond)))
@@ -286,5 +317,5 @@ func (c *check) supervise(ctx context.Context) {
 // stopLiveLoad ends the load on a live account, and notes the rate that it had reached.
 func (c *check) stopLiveLoad(why string) {
 	share := min(1, 1-time.Until(c.rounds.start).Seconds()/rampTime.Seconds())
-	c.abort(fmt.Errorf("%w at %.0f msg/s: %s", errSlowed, share*c.w.Rate, why))
+	c.abort(incident{fmt.Errorf("acks slowed down at %.0f msg/s: %s", share*c.w.Rate, why), results.LiveImpact})
 }

@@ -2,14 +2,15 @@ package remote
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nats.go"
 
-	"storebench/internal/nats/jsload"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -21,12 +22,12 @@ var thresholds = []struct {
 	level     profiles.Level
 	text, why string
 }{
-	{profiles.LevelFail, "publish_ack.max < 2s", "Publishes fail, or stall for seconds and risk client timeouts. nats-server warns at 2 s (readLoopReport in client.go)."},
 	{profiles.LevelFail, "failed_publishes <= 0", "Publishers get errors, or no ack within 5 s. That is the default timeout of JetStream clients."},
+	{profiles.LevelFail, "publish_ack.max < 2s", "Publishes fail, or stall for seconds and risk client timeouts. nats-server warns at 2 s (readLoopReport in client.go)."},
 	{profiles.LevelFail, "leader_changes <= 0", "Streams lose their leader under normal load, and reject publishes until a new one is elected."},
 	{profiles.LevelFail, "undelivered_percent <= 2", "Consumers fall behind the publishers. This is the share of the deliveries that were still missing 2 s after the load."},
 	{profiles.LevelWarn, "server_silence < 4s", "Streams have no spare replica while a server is unavailable. After 4 s its groups elect new leaders (minElectionTimeout in raft.go)."},
-	{profiles.LevelWarn, "file_write.p50 < 100ms", "Elections, snapshots and periodic syncs are slow on this server. With 40 ms flushes, the consumers of a real cluster took 20 s to fail over."},
+	{profiles.LevelWarn, "fsync_delay.p50 < 100ms", "Elections, snapshots and periodic syncs are slow on this server. With 40 ms flushes, the consumers of a real cluster took 20 s to fail over."},
 }
 
 // describe sets the profile of a run and the metrics of its steps.
@@ -57,9 +58,9 @@ func describe(run *results.Run, w profiles.Workload) error {
 		run.Steps[0].Metrics = append(run.Steps[0].Metrics, latency(measure.Delivery, "delivery"))
 	}
 	add("totals", count("failed_publishes", "failed publishes"), count("leader_changes", "leader changes"),
-		count("undelivered_percent", "undelivered at the end, %"), count(measure.ConsumerBacklog, "consumer backlog, max messages"),
+		count(measure.Undelivered, "undelivered at the end, %"), count(measure.ConsumerBacklog, "consumer backlog, max messages"),
 		period(measure.ServerSilence, "time without contact"))
-	add("servers", latency(measure.RoundTrip, ""), latency(measure.MemoryWrite, ""), latency(measure.FileWrite, "file write"))
+	add("servers", latency(measure.RoundTrip, ""), latency(measure.ReplicatedWrite, ""), latency(measure.Erase, ""), latency(measure.FsyncDelay, "fsync delay"))
 	add("evidence", latency(measure.LeaderAck, ""), latency(measure.ClientDelay, ""),
 		period(measure.FollowerLag, ""), period(measure.Disconnected, ""))
 	run.Steps[3].Informative = true
@@ -71,7 +72,7 @@ func (c *check) record() {
 	add := func(id, server string, rounds ...measure.Round) {
 		for i, step := range c.run.Steps {
 			at := slices.IndexFunc(step.Metrics, func(m measure.Metric) bool { return m.ID == id })
-			if at < 0 || len(rounds) == 0 && id != measure.FileWrite { // a server without a probe must not pass
+			if at < 0 || len(rounds) == 0 && id != measure.FsyncDelay { // a server without a probe must not pass
 				continue
 			}
 			m := measure.Measurement{Metric: id, ID: id, Title: step.Metrics[at].Title, Unit: step.Metrics[at].Unit, Rounds: append([]measure.Round{}, rounds...)}
@@ -103,18 +104,19 @@ func (c *check) record() {
 	add(measure.ClientDelay, "", t.clientDelay.rounds(&c.rounds)...)
 	add("failed_publishes", "", total(float64(measure.MergedRounds(acks).Lost())))
 	add("leader_changes", "", total(float64(t.leaderChanges)))
-	add("undelivered_percent", "", total(100*float64(c.backlog())/float64(max(1, c.publisher.Deliveries.Load()))))
+	add(measure.Undelivered, "", total(100*float64(c.backlog())/float64(max(1, c.publisher.Deliveries.Load()))))
 	add(measure.ConsumerBacklog, "", backlog)
 	add(measure.Disconnected, "", total(t.disconnected.Seconds()))
 	for _, name := range c.run.Cluster.Servers {
 		s := c.servers[name]
 		add(measure.ServerSilence, name, total(s.silence.Seconds()))
-		if len(s.lag) > 0 && s.probes[jetstream.FileStorage] != nil { // it explains a probe that did not move
+		if len(s.lag) > 0 && s.probe != nil { // it explains a probe that did not move
 			add(measure.FollowerLag, name, total(measure.Median(s.lag)))
 		}
 		add(measure.RoundTrip, name, s.roundTrip.rounds(&c.rounds)...)
-		add(measure.MemoryWrite, name, s.memoryWrite.rounds(&c.rounds)...)
-		add(measure.FileWrite, name, s.fileWrite.rounds(&c.rounds)...)
+		add(measure.ReplicatedWrite, name, s.write.rounds(&c.rounds)...)
+		add(measure.Erase, name, s.erase.rounds(&c.rounds)...)
+		add(measure.FsyncDelay, name, s.fsync.rounds(&c.rounds)...)
 		add(measure.LeaderAck, name, s.ack.rounds(&c.rounds)...)
 	}
 }
@@ -141,10 +143,9 @@ type series struct {
 	closed map[int]*measure.Distribution
 }
 
-// add records an operation that ends now, unless it was due outside the rounds. One that timed out
-// counts as unfinished.
-func (s *series) add(rounds *schedule, due time.Time, err error) {
-	took, offset := time.Since(due), due.Sub(rounds.start)
+// add records an operation, unless it was due outside the rounds. One that timed out counts as unfinished.
+func (s *series) add(rounds *schedule, due time.Time, took time.Duration, err error) {
+	offset := due.Sub(rounds.start)
 	if offset < 0 || offset >= rounds.length*time.Duration(rounds.count) {
 		return
 	}
@@ -158,7 +159,7 @@ func (s *series) add(rounds *schedule, due time.Time, err error) {
 		fallthrough
 	case err == nil:
 		s.open[round].Shard(0).Record(end, took)
-	case took >= jsload.PublishTimeout:
+	case errors.Is(err, nats.ErrTimeout), errors.Is(err, context.DeadlineExceeded):
 		s.distribution(round).Censor(end.Seconds(), took.Seconds(), 1)
 	default:
 		s.distribution(round).Failed++
@@ -214,7 +215,7 @@ type totals struct {
 
 // addPublish records a publish that ends now.
 func (t *totals) addPublish(rounds *schedule, due time.Time, err error) {
-	t.ack.add(rounds, due, err)
+	t.ack.add(rounds, due, time.Since(due), err)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lapAcks, t.lapLatency = t.lapAcks+1, t.lapLatency+time.Since(due)

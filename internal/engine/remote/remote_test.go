@@ -1,9 +1,12 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +16,7 @@ import (
 	"time"
 
 	natsserver "github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/engine"
@@ -21,8 +25,10 @@ import (
 	"storebench/internal/nats/monitor"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/render"
 )
 
 func must(t *testing.T, err error) {
@@ -32,15 +38,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// startServer starts one server with an account that has the given limits and a user with the given
-// permissions. It returns that user's login, and a client without restrictions.
-func startServer(t *testing.T, limits, permissions string) (monitor.Login, jetstream.JetStream) {
+// runServer starts a server with JetStream and the given configuration. jetStream is added to its jetstream block.
+func runServer(t *testing.T, jetStream, config string) *natsserver.Server {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "nats.conf")
-	must(t, os.WriteFile(path, fmt.Appendf(nil, `listen: "127.0.0.1:-1"
-jetstream { store_dir: %q, domain: hub }
-accounts { A { jetstream { %s }, users: [{user: admin, password: admin}, {user: app, password: hunter2, permissions { %s }}] } }`,
-		t.TempDir(), limits, permissions), 0o600))
+	must(t, os.WriteFile(path, fmt.Appendf(nil, "listen: \"127.0.0.1:-1\"\njetstream { store_dir: %q\n%s }\n%s", t.TempDir(), jetStream, config), 0o600))
 	opts, err := natsserver.ProcessConfigFile(path)
 	must(t, err)
 	opts.NoLog, opts.NoSigs = true, true
@@ -51,11 +53,34 @@ accounts { A { jetstream { %s }, users: [{user: admin, password: admin}, {user: 
 	if !s.ReadyForConnections(time.Minute) {
 		t.Fatal("nats-server is not ready")
 	}
-	js, err := monitor.ConnectJetStream(monitor.Login{URL: s.ClientURL(), User: "admin", Password: "admin"})
+	return s
+}
+
+func client(t *testing.T, login monitor.Login) jetstream.JetStream {
+	t.Helper()
+	js, err := monitor.ConnectJetStream(login)
 	must(t, err)
 	t.Cleanup(js.Conn().Close)
-	return monitor.Login{URL: s.ClientURL(), User: "app", Password: "hunter2"}, js
+	return js
 }
+
+// settings are added to the configuration of a server, of its account, and of the user that runs the check.
+type settings struct{ server, jetStream, limits, permissions string }
+
+// startServer starts one server. It returns the login for the check, and a client without restrictions. The user
+// other has an account of its own.
+func startServer(t *testing.T, with settings) (monitor.Login, jetstream.JetStream) {
+	t.Helper()
+	s := runServer(t, "domain: hub\n"+with.jetStream, fmt.Sprintf(`%s
+accounts {
+	A { jetstream { %s }, users: [{user: admin, password: admin}, {user: app, password: hunter2, permissions { %s }}] }
+	B { jetstream: enabled, users: [{user: other, password: other}] }
+}`, with.server, with.limits, with.permissions))
+	return monitor.Login{URL: s.ClientURL(), User: "app", Password: "hunter2"}, client(t, monitor.Login{URL: s.ClientURL(), User: "admin", Password: "admin"})
+}
+
+// confirmed has the footprint that a single server requires.
+var confirmed = Options{MaxFootprint: 4 << 20}
 
 // request returns a request for two R1 streams.
 func request(t *testing.T) engine.Request {
@@ -64,7 +89,7 @@ func request(t *testing.T) engine.Request {
 	must(t, err)
 	w := &profile.Workload
 	w.Rate, w.Streams, w.Consumers, w.Replicas = 100, 2, 4, 1
-	return engine.Request{Options: engine.Options{Profile: profile}, Observe: func(runner.Progress) {}}
+	return engine.Request{Options: engine.Options{Profile: profile, MaxDuration: MinDuration}, Observe: func(runner.Progress) {}}
 }
 
 func streamNames(t *testing.T, js jetstream.JetStream) (names []string) {
@@ -80,18 +105,22 @@ func streamNames(t *testing.T, js jetstream.JetStream) (names []string) {
 // Each obstacle gets one line, and leaves no stream.
 func TestCheckRefuses(t *testing.T) {
 	for _, tt := range []struct {
-		name, limits, permissions string
-		change                    func(*monitor.Login, *profiles.Workload)
-		want                      string
+		name, server, jetStream, limits, permissions string
+		change                                       func(*monitor.Login, *profiles.Workload)
+		want                                         string
 	}{
 		{name: "password", change: func(l *monitor.Login, _ *profiles.Workload) { l.Password += "x" }, want: "rejected the credentials"},
 		{name: "seed for a file name", change: func(l *monitor.Login, _ *profiles.Workload) { l.NKey = "SUhunter2" }, want: "cannot read the NKey file"},
 		{name: "domain", change: func(l *monitor.Login, _ *profiles.Workload) { l.Domain = "edge" }, want: "check --js-domain"},
-		{name: "replicas", change: func(l *monitor.Login, w *profiles.Workload) { l.Domain, w.Replicas = "hub", 3 }, want: "too few servers for 3 replicas"},
+		{name: "replicas", change: func(l *monitor.Login, w *profiles.Workload) { l.Domain, w.Replicas, w.Rate = "hub", 3, 10 }, want: "too few servers can take 3 replicas"},
 		{name: "payload", change: func(_ *monitor.Login, w *profiles.Workload) { w.MessageSize = 2 << 20 }, want: "max_payload"},
-		{name: "streams", limits: "max_streams: 3", want: "allows 3 more streams"},
-		{name: "storage", limits: "max_file: 2MB", want: "too little file storage"},
-		{name: "consumers", limits: "max_consumers: 1", want: "maximum consumers"},
+		{name: "footprint", change: func(_ *monitor.Login, w *profiles.Workload) { w.Rate = 1000 }, want: "needs a footprint of 14 MiB on each server, and --max-footprint allows 4.0 MiB"},
+		{name: "streams", limits: "max_streams: 2", want: "max_streams allows 2 more streams"},
+		{name: "storage", limits: "max_file: 2MB", want: "the account's max_file allows"},
+		{name: "storage per stream", limits: "disk_max_stream_bytes: 1MB", want: "disk_max_stream_bytes allows"},
+		{name: "server storage", jetStream: "max_file_store: 15MB", want: "cannot reserve 16.0 MiB of max_file_store"},
+		{name: "consumers", limits: "max_consumers: 1", want: "max_consumers is too low"},
+		{name: "control line", server: "max_control_line: 200", change: func(l *monitor.Login, _ *profiles.Workload) { l.InboxPrefix = strings.Repeat("x", 200) }, want: "maximum control line"},
 		{name: "publish", permissions: `publish: {deny: "storebench.>"}`, want: `no permission: Publish to "storebench.`},
 		{name: "ack", permissions: `publish: {deny: "$JS.ACK.>"}`, want: `no permission: Publish to "$JS.ACK.`},
 		{name: "delete", permissions: `publish: {deny: "$JS.API.STREAM.DELETE.*"}`, want: `no permission: Publish to "$JS.API.STREAM.DELETE.`},
@@ -100,12 +129,12 @@ func TestCheckRefuses(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			login, js := startServer(t, tt.limits, tt.permissions)
+			login, js := startServer(t, settings{tt.server, tt.jetStream, tt.limits, tt.permissions})
 			req := request(t)
 			if tt.change != nil {
 				tt.change(&login, &req.Profile.Workload)
 			}
-			_, err := Check(t.Context(), login, req, nil)
+			_, err := Check(t.Context(), login, req, confirmed)
 			if text := fmt.Sprint(err); !strings.Contains(text, tt.want) || strings.Contains(text, "\n") || strings.Contains(text, "hunter2") {
 				t.Errorf("got %v, want one line with %q", err, tt.want)
 			}
@@ -116,46 +145,189 @@ func TestCheckRefuses(t *testing.T) {
 	}
 }
 
+// A single server ignores the data of other accounts when it grants a reservation.
+func TestSingleServerNeedsFootprint(t *testing.T) {
+	t.Parallel()
+	login, js := startServer(t, settings{})
+	if _, err := Check(t.Context(), login, request(t), Options{}); !strings.Contains(fmt.Sprint(err), "confirm with --max-footprint") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if left := streamNames(t, js); len(left) > 0 {
+		t.Errorf("streams were left behind: %v", left)
+	}
+}
+
+func TestOldServerIsRefused(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer listener.Close()
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			fmt.Fprint(conn, `INFO {"version":"2.9.10","max_payload":1048576}`+"\r\nPONG\r\n")
+			_, _ = io.Copy(io.Discard, conn)
+		}
+	}()
+	login := monitor.Login{URL: "nats://" + listener.Addr().String()}
+	_, checkErr := Check(t.Context(), login, request(t), confirmed)
+	if _, _, cleanErr := Clean(t.Context(), login); !errors.Is(checkErr, errOldServer) || !errors.Is(cleanErr, errOldServer) {
+		t.Errorf("check: %v; clean: %v", checkErr, cleanErr)
+	}
+}
+
 func TestFitAccount(t *testing.T) {
 	const mib = 1 << 20
 	limits := func(store, perStream int64) jetstream.Tier {
 		return jetstream.Tier{Limits: jetstream.AccountLimits{MaxStore: store, StoreMaxStreamBytes: perStream}}
 	}
-	halfUsed := limits(96*mib, -1)
-	halfUsed.Store = 48 * mib
+	unlimited, halfUsed := jetstream.AccountInfo{Tier: limits(-1, -1)}, limits(3000*mib, -1)
+	halfUsed.Store = 1500 * mib
 	for _, tt := range []struct {
-		name     string
-		rate     float64
-		info     jetstream.AccountInfo
-		want     int64
-		wantNote bool
+		name               string
+		rate               float64
+		change             func(*check)
+		info               jetstream.AccountInfo
+		footprint, reserve int64 // MiB; 0 is a refusal
+		cached             bool  // blocks are deleted before writeback
 	}{
-		{"what is published", 1024, jetstream.AccountInfo{Tier: limits(-1, -1)}, 25 * mib, false},
-		{"default limit", 1 << 20, jetstream.AccountInfo{Tier: limits(-1, -1)}, 256 * mib, true},
-		{"half of what is free, for three copies", 1024, jetstream.AccountInfo{Tier: halfUsed}, 2 * mib, true},
-		{"tier", 1024, jetstream.AccountInfo{Tiers: map[string]jetstream.Tier{"R3": halfUsed}}, 6 * mib, true},
-		{"limit per stream", 1024, jetstream.AccountInfo{Tier: limits(-1, 10*mib)}, 10 * mib, false},
+		{name: "the default workload", rate: 1000, info: unlimited, footprint: 128, reserve: 512},
+		{name: "all that is published", rate: 100, info: unlimited, footprint: 36, reserve: 512},
+		{name: "Raft logs alone are too large", rate: 5000, info: unlimited},
+		{name: "with the flag", rate: 5000, change: func(c *check) { c.MaxFootprint = 300 * mib }, info: unlimited, footprint: 300, reserve: 1200, cached: true},
+		{name: "--stored does not raise it", rate: 1000, change: func(c *check) { c.req.Profile.Workload.Stored = 1 << 40 }, info: unlimited, footprint: 128, reserve: 512},
+		{name: "small streams are the workload", rate: 1000, change: func(c *check) { c.w.Stream.MaxBytes = mib }, info: unlimited, footprint: 118, reserve: 512},
+		{name: "account limit, for three copies", rate: 100, info: jetstream.AccountInfo{Tier: halfUsed}, footprint: 36, reserve: 400},
+		{name: "account limit too low", rate: 1000, info: jetstream.AccountInfo{Tier: halfUsed}},
+		{name: "tier", rate: 1000, info: jetstream.AccountInfo{Tiers: map[string]jetstream.Tier{"R3": halfUsed}}, footprint: 128, reserve: 512},
+		{name: "limit per stream", rate: 100, info: jetstream.AccountInfo{Tier: limits(-1, 200*mib)}, footprint: 36, reserve: 200},
 	} {
-		c := &check{req: request(t), run: &results.Run{}, publisher: &jsload.Publisher{Payload: make([]byte, 1024-recordOverhead)}}
-		c.req.MaxDuration = 100*time.Second - rampTime
-		c.w = jsload.Workload{Rate: tt.rate, Streams: 4, Stream: jetstream.StreamConfig{Replicas: 3, MaxAge: maxAge}}
-		must(t, c.fitAccount(&tt.info))
-		if got := c.w.Stream.MaxBytes; got != tt.want || len(c.run.Notes) > 0 != tt.wantNote {
-			t.Errorf("%s: %d bytes and notes %q, want %d and a note: %v", tt.name, got, c.run.Notes, tt.want, tt.wantNote)
+		profile, err := profiles.Load(profiles.Default)
+		must(t, err)
+		profile.Workload.Rate = tt.rate
+		c := &check{req: engine.Request{Options: engine.Options{Profile: profile}}, publisher: &jsload.Publisher{Payload: make([]byte, 1024)}}
+		must(t, c.plan())
+		if tt.change != nil {
+			tt.change(c)
 		}
+		err = c.fitAccount(&tt.info)
+		if tt.footprint == 0 && err != nil {
+			continue
+		}
+		got := c.run.Cluster
+		if err != nil || (got.Footprint+mib/2)/mib != tt.footprint || c.reserve != tt.reserve*mib || got.BlockSeconds > 0 != tt.cached {
+			t.Errorf("%s: %+v, reserve %d MiB, error %v", tt.name, got, c.reserve/mib, err)
+		}
+	}
+}
+
+// Limits that a client can work within do not fail a server.
+func TestCheckWithUnusualLimits(t *testing.T) {
+	t.Parallel()
+	login, _ := startServer(t, settings{jetStream: "limits { max_request_batch: 100, max_ack_pending: 50, duplicate_window: 1s }", limits: "max_bytes_required: true"})
+	run, err := Check(t.Context(), login, request(t), confirmed)
+	must(t, err)
+	if deliveries := measure.MergedRounds(run.ServerRounds(measure.Delivery, "")).Count(); deliveries == 0 || len(run.Incidents) > 0 || run.Cluster.MaxAckPending != 50 {
+		t.Errorf("%d deliveries, incidents %+v, %+v", deliveries, run.Incidents, run.Cluster)
+	}
+}
+
+// A server's error ends the load, and is the cause in the summary, in the JSON and of every miss.
+func TestServerErrorIsTheCause(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(context.Context, monitor.Login, jetstream.Stream) error
+		want   []string
+	}{
+		{"publish", func(ctx context.Context, login monitor.Login, s jetstream.Stream) error {
+			config := s.CachedInfo().Config
+			config.MaxMsgSize = 10
+			_, err := client(t, login).UpdateStream(ctx, config)
+			return err
+		}, []string{"A server rejected the workload", "publish: message size exceeds maximum allowed (error 10054)"}},
+		{"pull", func(ctx context.Context, _ monitor.Login, s jetstream.Stream) error {
+			consumer, err := s.Consumer(ctx, jsload.ConsumerName(0))
+			if err == nil {
+				config := consumer.CachedInfo().Config
+				config.MaxRequestBatch = 7
+				_, err = s.UpdateConsumer(ctx, config)
+			}
+			return err
+		}, []string{"A server rejected the workload", "Exceeded MaxRequestBatch of 7"}},
+		{"full store", func(ctx context.Context, login monitor.Login, _ jetstream.Stream) error {
+			other := client(t, monitor.Login{URL: login.URL, User: "other", Password: "other"})
+			_, err := other.CreateStream(ctx, jetstream.StreamConfig{Name: "FILL"})
+			for err == nil {
+				_, err = other.Publish(ctx, "FILL", make([]byte, 1<<19))
+			}
+			return nil
+		}, []string{"The store is full", "publish: insufficient resources (error 10023)"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			login, js := startServer(t, settings{jetStream: "max_file_store: 32MB"})
+			req, seconds := request(t), 0
+			req.MaxDuration, req.Profile.Workload.Rate = time.Minute, 20
+			req.Observe = func(p runner.Progress) {
+				if p.Step != "workload" {
+					return
+				}
+				if seconds++; seconds == 3 { // after the warm-up
+					s, err := js.Stream(t.Context(), slices.Min(streamNames(t, js)))
+					if err := cmp.Or(err, tt.change(t.Context(), login, s)); err != nil {
+						t.Error(err)
+					}
+				}
+			}
+			run, err := Check(t.Context(), login, req, confirmed)
+			must(t, err)
+			report := render.NewReport(run)
+			for _, name := range []string{"text", "summary"} {
+				var out strings.Builder
+				format, err := render.Find(name)
+				must(t, err)
+				must(t, format.Render(&out, report))
+				for _, want := range tt.want {
+					if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+						t.Errorf("no %q in:\n%s", want, &out)
+					}
+				}
+			}
+			for _, f := range report.Verdict.Problems() {
+				if f.Cause != nil && f.Cause.Name != cause.ServerError {
+					t.Errorf("%s has the cause %+v", f.Title, f.Cause)
+				}
+			}
+			if left := streamNames(t, js); len(left) > 0 || report.Verdict.Status != results.Fail || run.Cluster.Seconds >= 60 {
+				t.Errorf("verdict %v after %.0f s, streams left: %v", report.Verdict.Status, run.Cluster.Seconds, left)
+			}
+		})
+	}
+}
+
+// The load ends before a replica that stays behind can make the Raft logs outgrow the reservation.
+func TestGuardStorage(t *testing.T) {
+	for behind, stops := range map[time.Duration]bool{0: false, 10 * time.Second: false, 10 * time.Minute: true} {
+		ctx, abort := context.WithCancelCause(t.Context())
+		c := &check{abort: abort, reserve: 512 << 20, w: jsload.Workload{Rate: 1000}, publisher: &jsload.Publisher{Payload: make([]byte, 1024)}, streams: []*stream{{}}}
+		if behind > 0 {
+			c.streams[0].degraded = time.Now().Add(-behind)
+		}
+		if c.guardStorage(ctx, false); ctx.Err() != nil != stops {
+			t.Errorf("behind for %v: stopped with %v", behind, context.Cause(ctx))
+		}
+		abort(nil)
 	}
 }
 
 // Clean needs all three marks of a run, and keeps the streams of a check that is running.
 func TestClean(t *testing.T) {
 	t.Parallel()
-	login, js := startServer(t, "", "")
+	login, js := startServer(t, settings{})
 	owned := map[string]string{ownerKey: "DEAD"}
 	for _, config := range []jetstream.StreamConfig{
-		{Name: "STOREBENCH-DEAD-0", Subjects: []string{"storebench.DEAD.0.>"}, Metadata: owned},
-		{Name: "STOREBENCH-DEAD-1", Subjects: []string{"storebench.DEAD.1.>"}},
+		{Name: "STOREBENCH-DEAD-0", Subjects: []string{"storebench.D.E.A.D.0.>"}, Metadata: owned},
+		{Name: "STOREBENCH-DEAD-1", Subjects: []string{"storebench.D.E.A.D.1.>"}},
 		{Name: "STOREBENCH-DEAD-2", Subjects: []string{"orders.>"}, Metadata: owned},
-		{Name: "COPY", Subjects: []string{"storebench.DEAD.3.>"}, Metadata: owned},
+		{Name: "COPY", Subjects: []string{"storebench.D.E.A.D.3.>"}, Metadata: owned},
 	} {
 		_, err := js.CreateStream(t.Context(), config)
 		must(t, err)
@@ -169,19 +341,19 @@ func TestClean(t *testing.T) {
 
 func TestCleanKeepsRunningCheck(t *testing.T) {
 	t.Parallel()
-	login, js := startServer(t, "", "")
+	login, js := startServer(t, settings{})
 	ctx, interrupt := context.WithCancel(t.Context())
 	req := request(t)
 	req.Observe = func(p runner.Progress) {
 		if p.Step == "workload" && ctx.Err() == nil {
 			removed, active, err := Clean(ctx, login)
-			if len(removed) > 0 || len(active) != 4 || err != nil {
-				t.Errorf("removed %v, active %v, error %v; want four active streams", removed, active, err)
+			if len(removed) > 0 || len(active) != 3 || err != nil {
+				t.Errorf("removed %v, active %v, error %v; want three active streams", removed, active, err)
 			}
 			interrupt()
 		}
 	}
-	run, err := Check(ctx, login, req, nil)
+	run, err := Check(ctx, login, req, confirmed)
 	must(t, err)
 	if v := evaluate.Run(run); !run.Interrupted || v.Status < results.Inconclusive {
 		t.Errorf("interrupted: %v, verdict %v", run.Interrupted, v.Status)
@@ -197,14 +369,14 @@ func TestSupervise(t *testing.T) {
 		name   string
 		live   bool
 		millis []time.Duration // the ack latency in each second; 0 is a failure
-		want   error
+		want   string
 	}{
-		{"slow but not live", false, []time.Duration{1, 900, 900}, nil},
-		{"steady", true, []time.Duration{80, 90, 120}, nil},
-		{"slower, but still fast", true, []time.Duration{1, 10, 40}, nil},
-		{"slowed down", true, []time.Duration{10, 20, 70}, errSlowed},
-		{"recent failure", false, []time.Duration{1, 0, 1}, nil},
-		{"failure a round ago", false, append([]time.Duration{0}, slices.Repeat([]time.Duration{1}, 11)...), errFailed},
+		{"slow but not live", false, []time.Duration{1, 900, 900}, "<nil>"},
+		{"steady", true, []time.Duration{80, 90, 120}, "<nil>"},
+		{"slower, but still fast", true, []time.Duration{1, 10, 40}, "<nil>"},
+		{"slowed down", true, []time.Duration{10, 20, 70}, "acks slowed down"},
+		{"recent failure", false, []time.Duration{1, 0, 1}, "<nil>"},
+		{"failure a round ago", false, append([]time.Duration{0}, slices.Repeat([]time.Duration{1}, 11)...), errFailed.Error()},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, abort := context.WithCancelCause(t.Context())
@@ -217,7 +389,7 @@ func TestSupervise(t *testing.T) {
 				time.Sleep(time.Second)
 				synctest.Wait()
 			}
-			if got := context.Cause(ctx); !errors.Is(got, tt.want) {
+			if got := context.Cause(ctx); !strings.HasPrefix(fmt.Sprint(got), tt.want) {
 				t.Errorf("%s: stopped with %v, want %v", tt.name, got, tt.want)
 			}
 		})
@@ -230,12 +402,11 @@ func TestSeries(t *testing.T) {
 		begin := time.Now()
 		rounds := newSchedule(begin, time.Second, 50*time.Second)
 		var s series
-		time.Sleep(45 * time.Second)
-		s.add(&rounds, begin, nil) // warm-up
-		s.add(&rounds, begin.Add(44*time.Second), nil)
-		s.add(&rounds, begin.Add(44*time.Second), errors.New("rejected"))
-		s.add(&rounds, begin.Add(2*time.Second), nil)
-		s.add(&rounds, begin.Add(2*time.Second), errors.New("timeout"))
+		s.add(&rounds, begin, time.Second, nil) // warm-up
+		s.add(&rounds, begin.Add(44*time.Second), time.Second, nil)
+		s.add(&rounds, begin.Add(44*time.Second), time.Second, errors.New("rejected"))
+		s.add(&rounds, begin.Add(2*time.Second), 43*time.Second, nil)
+		s.add(&rounds, begin.Add(2*time.Second), 5*time.Second, nats.ErrTimeout)
 		all := s.rounds(&rounds)
 		if len(all) != 2 || all[1].Start.Sub(all[0].Start) != 40*time.Second {
 			t.Fatalf("got %+v, want the first and the last of five rounds", all)
@@ -247,30 +418,57 @@ func TestSeries(t *testing.T) {
 	})
 }
 
-// A stream of the user that would store the messages of a check gets none.
-func TestCheckRefusesOverlap(t *testing.T) {
-	t.Parallel()
-	login, js := startServer(t, "", "")
-	stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ALL", Subjects: []string{"storebench.>"}})
-	must(t, err)
-	req := request(t)
-	req.AllowLive = true
-	if _, err := Check(t.Context(), login, req, nil); !strings.Contains(fmt.Sprint(err), "another stream listens") {
-		t.Errorf("got %v, want a refusal", err)
-	}
-	info, err := stream.Info(t.Context())
-	must(t, err)
-	if info.State.LastSeq > 0 {
-		t.Errorf("the user's stream stored %d messages", info.State.LastSeq)
+// A stream of the user that would store the messages of a check, their deliveries or the advisories gets none, in the
+// same JetStream domain or behind a leaf node.
+func TestCheckRefusesListeners(t *testing.T) {
+	for _, config := range []jetstream.StreamConfig{
+		{Subjects: []string{"storebench.>"}},
+		{Subjects: []string{"*.*.*.*"}, NoAck: true},
+		{Subjects: []string{"*.*"}, NoAck: true},
+		{Subjects: []string{">"}, NoAck: true},
+	} {
+		for _, domain := range []string{"hub", "edge"} {
+			t.Run(config.Subjects[0]+" from "+domain, func(t *testing.T) {
+				t.Parallel()
+				hub := runServer(t, "domain: hub", `leafnodes { listen: "127.0.0.1:-1" }`)
+				config := config
+				config.Name = "ALL"
+				js := client(t, monitor.Login{URL: hub.ClientURL()})
+				_, err := js.CreateStream(t.Context(), config)
+				must(t, err)
+				target := hub
+				if domain == "edge" {
+					varz, err := hub.Varz(nil)
+					must(t, err)
+					target = runServer(t, "domain: edge", fmt.Sprintf(`leafnodes { remotes: [{url: "nats://127.0.0.1:%d"}] }`, varz.LeafNode.Port))
+					for !target.GlobalAccount().SubscriptionInterest(strings.NewReplacer("*", "x", ">", "x").Replace(config.Subjects[0])) {
+						time.Sleep(10 * time.Millisecond)
+					}
+				}
+				req := request(t)
+				req.AllowLive = true
+				if _, err := Check(t.Context(), monitor.Login{URL: target.ClientURL()}, req, confirmed); !strings.Contains(fmt.Sprint(err), "a stream or a subscriber listens") {
+					t.Errorf("got %v, want a refusal", err)
+				}
+				// The stream also stores what this test's own requests cause, so only the subjects tell.
+				stream, err := js.Stream(t.Context(), config.Name)
+				must(t, err)
+				info, err := stream.Info(t.Context(), jetstream.WithSubjectFilter("storebench.>"))
+				must(t, err)
+				if len(info.State.Subjects) > 0 {
+					t.Errorf("the user's stream stored %v", info.State.Subjects)
+				}
+			})
+		}
 	}
 }
 
 // On a live account, the first failed publish ends the load, even while it is still rising.
 func TestLiveLoadStopsAtFailure(t *testing.T) {
 	t.Parallel()
-	login, js := startServer(t, "", "")
+	login, js := startServer(t, settings{})
 	req := request(t)
-	req.AllowLive = true
+	req.AllowLive, req.Profile.Workload.Consumers = true, 0 // they would report their deletion
 	req.Observe = func(p runner.Progress) {
 		if p.Step != "workload" {
 			return
@@ -279,7 +477,7 @@ func TestLiveLoadStopsAtFailure(t *testing.T) {
 			_ = js.DeleteStream(t.Context(), name) // the result shows whether one was deleted
 		}
 	}
-	run, err := Check(t.Context(), login, req, nil)
+	run, err := Check(t.Context(), login, req, confirmed)
 	must(t, err)
 	if len(run.Incidents) != 1 || run.Incidents[0].Kind != results.LiveImpact || evaluate.Run(run).Status < results.Inconclusive {
 		t.Errorf("incidents %+v, verdict %v", run.Incidents, evaluate.Run(run).Status)

@@ -8,12 +8,10 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
@@ -23,28 +21,32 @@ import (
 )
 
 const (
-	// probeInterval is the time between two probes of a server. Each file write costs every replica
+	// probeInterval is the time between two probes of a server. Each erasing delete costs every replica
 	// an fsync, so that more would change the workload.
 	probeInterval = time.Second
 	// infoRate limits the requests for the leaders of the workload, per second.
 	infoRate = 20
 	// transferTimeout limits moving a leader.
 	transferTimeout = 15 * time.Second
+	// probeBytes is the max_bytes of a probe stream.
+	probeBytes = 64 << 10
 	// maxProbesPerServer limits the attempts to get a probe stream onto each server.
 	maxProbesPerServer = 4
 	// clockInterval is the time between samples of this client's own delay.
 	clockInterval = 20 * time.Millisecond
 )
 
-// server is a server with a replica of one of the run's file streams.
+// server is a server with a replica of one of the run's streams.
 type server struct {
-	name                        string
-	probes                      map[jetstream.StorageType]*stream // that it should lead
-	roundTrip                   series
-	fileWrite, memoryWrite, ack series
-	lastSeen                    time.Time // by any leader; guarded by check.mu
-	lag                         []float64 // samples of how far it is behind as a follower, in seconds
-	silence                     time.Duration
+	name  string
+	probe *stream // that it should lead; nil if it got none
+	// The latencies with this server as the leader.
+	roundTrip, write, erase, fsync, ack series
+
+	// Guarded by check.mu.
+	lastSeen time.Time // by any leader
+	lag      []float64 // samples of how far it is behind as a follower, in seconds
+	silence  time.Duration
 }
 
 // stream is a stream of the run.
@@ -53,6 +55,8 @@ type stream struct {
 	name    string
 	subject string                 // of a probe; empty for the workload
 	leader  atomic.Pointer[server] // nil if unknown
+	// degraded is since when the leader or a follower has been missing or behind; guarded by check.mu.
+	degraded time.Time
 }
 
 // peers returns the sorted names of the servers that have a replica. A single server reports none.
@@ -83,15 +87,10 @@ func (c *check) setUp(ctx context.Context) error {
 	if err := c.createWorkload(ctx); err != nil {
 		return err
 	}
-	if err := c.createProbes(ctx, jetstream.FileStorage); err != nil {
+	if err := c.createProbes(ctx); err != nil {
 		return err
 	}
 	c.run.Cluster.Servers = slices.Sorted(maps.Keys(c.servers))
-	if err := c.createProbes(ctx, jetstream.MemoryStorage); ctx.Err() != nil || errors.Is(err, errSetup) {
-		return cmp.Or(err, context.Cause(ctx))
-	} else if err != nil {
-		c.run.Notes = append(c.run.Notes, "memory storage is not available, so file writes are compared with round trips")
-	}
 	c.moveLeaders(ctx)
 	for _, name := range c.run.Cluster.Servers {
 		if !c.responds(ctx, c.servers[name]) {
@@ -100,35 +99,36 @@ func (c *check) setUp(ctx context.Context) error {
 	}
 
 	timeout := jsload.CreateTimeout(c.w.Consumers)
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %v", errSetup, timeout))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.consumers.Observe = func(_ int, payload []byte) {
 		if sent, ok := jsload.SentAt(payload); ok {
-			c.totals.delivery.add(&c.rounds, sent, nil)
+			c.totals.delivery.add(&c.rounds, sent, time.Since(sent), nil)
 		}
 	}
-	return c.consumers.Start(ctx, c.w)
+	c.consumers.Rejected = c.stopForRejection
+	err := c.consumers.Start(ctx, c.w)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("create %d consumers: %w after %v", c.w.Consumers, errSetup, timeout)
+	}
+	return withLimit(err)
 }
 
 // createWorkload creates the streams of the workload, and notes the servers that hold them.
 func (c *check) createWorkload(ctx context.Context) error {
-	c.streams = make([]*stream, c.w.Streams)
-	group, creating := errgroup.WithContext(ctx)
-	group.SetLimit(min(c.consumers.Concurrency, 1+c.w.Streams/16)) // few streams spread evenly only one at a time
-	for i := range c.streams {
-		group.Go(func() (err error) {
-			c.streams[i], err = c.createStream(creating, c.w.StreamConfig(i))
-			if i == 0 && err == nil {
-				go c.heartbeat(ctx)
-			}
+	for i := range c.w.Streams {
+		s, err := c.createReserved(ctx, c.w.StreamConfig(i))
+		if err != nil {
 			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	for _, s := range c.streams {
+		}
+		if c.streams = append(c.streams, s); i == 0 {
+			go c.heartbeat(ctx)
+		}
 		info := s.CachedInfo()
+		c.run.Cluster.Version = cmp.Or(info.Config.Metadata["_nats.ver"], c.run.Cluster.Version) // a leaf node may have another
+		if info.Config.Metadata[ownerKey] == "" {
+			return errOldServer
+		}
 		if info.Config.AllowAtomicPublish != (c.w.AtomicBatch > 0) || info.Config.PersistMode != c.w.Stream.PersistMode { // older servers ignore them
 			return fmt.Errorf("atomic batches and persist_mode need nats-server 2.12, and the cluster has %s", c.run.Cluster.Version)
 		}
@@ -141,32 +141,32 @@ func (c *check) createWorkload(ctx context.Context) error {
 }
 
 // heartbeat publishes to a subject of the first stream that no consumer reads, until ctx is done. It shows
-// Clean that the setup is running, and tries the permission to publish.
+// Clean that the setup is running.
 func (c *check) heartbeat(ctx context.Context) {
-	beat := func() { _ = c.js.Conn().Publish(c.w.Subject+".0.setup", nil) } // the error handler sees a denial
-	beat()
 	for range ticks(ctx, probeInterval/2) {
-		beat()
+		_ = c.js.Conn().Publish(c.w.Subject+".0.setup", nil) // the next one may succeed
 	}
 }
 
-// createProbes gives each server a small stream with the given storage. A client cannot choose the servers
-// of a stream, so this may take more streams than servers. The meta leader prefers servers with few streams,
-// so the file streams also find servers without a replica of the workload.
-func (c *check) createProbes(ctx context.Context, storage jetstream.StorageType) error {
+// createProbes gives each server a small stream. A client cannot choose the servers of a stream, so this may take
+// more streams than servers. The meta leader prefers servers with few streams, so it also finds servers without
+// a replica of the workload.
+func (c *check) createProbes(ctx context.Context) error {
 	replicas := max(c.w.Stream.Replicas, natscluster.Size) // a single replica could not be moved
 	if c.run.Cluster.Name == "" {
 		replicas = 1
 	}
-	for n, placed := 0, 0; placed < len(c.servers) && n < maxProbesPerServer*len(c.servers); n++ {
-		suffix := fmt.Sprintf("%s-%d", strings.ToLower(storage.String()), n)
+	var refusal error // of a stream with that many replicas: the account or the cluster may be too small
+	placed := 0
+	for n := 0; placed < len(c.servers) && n < maxProbesPerServer*len(c.servers); n++ {
+		suffix := fmt.Sprint("probe-", n)
 		config := jetstream.StreamConfig{
 			Name: c.w.Name + "-" + suffix, Subjects: []string{c.w.Subject + "." + suffix + ".>"}, Metadata: c.w.Stream.Metadata,
-			Storage: storage, Replicas: replicas, MaxBytes: 64 << 10, MaxAge: maxAge,
+			Replicas: replicas, MaxBytes: probeBytes, MaxAge: maxAge,
 		}
 		s, err := c.createStream(ctx, config)
-		if err != nil && replicas > c.w.Stream.Replicas { // the account or the cluster may be too small
-			replicas, config.Replicas = c.w.Stream.Replicas, c.w.Stream.Replicas
+		if err != nil && replicas > c.w.Stream.Replicas {
+			refusal, replicas, config.Replicas = err, c.w.Stream.Replicas, c.w.Stream.Replicas
 			s, err = c.createStream(ctx, config)
 		}
 		if err != nil {
@@ -174,15 +174,16 @@ func (c *check) createProbes(ctx context.Context, storage jetstream.StorageType)
 		}
 		s.subject = c.w.Subject + "." + suffix + ".probe"
 		peers := c.peers(s.CachedInfo())
-		if storage == jetstream.FileStorage {
-			c.addServers(peers)
-		}
+		c.addServers(peers)
 		for _, name := range slices.Insert(peers, 0, c.leaderOf(s.CachedInfo())) { // the leader needs no move
-			if owner := c.servers[name]; owner != nil && owner.probes[storage] == nil {
-				owner.probes[storage], placed = s, placed+1
+			if owner := c.servers[name]; owner != nil && owner.probe == nil {
+				owner.probe, placed = s, placed+1
 				break
 			}
 		}
+	}
+	if placed < len(c.servers) && refusal != nil {
+		return fmt.Errorf("each server needs a probe stream with %d replicas: %w", natscluster.Size, refusal)
 	}
 	return nil
 }
@@ -190,23 +191,22 @@ func (c *check) createProbes(ctx context.Context, storage jetstream.StorageType)
 func (c *check) addServers(names []string) {
 	for _, name := range names {
 		if c.servers[name] == nil {
-			c.servers[name] = &server{name: name, probes: map[jetstream.StorageType]*stream{}}
+			c.servers[name] = &server{name: name}
 		}
 	}
 }
 
-// responds reports whether a server leads a probe, or has recently answered the leader of one of the run's first
-// streams. The meta leader still places streams on a server that was killed a short while ago.
+// responds reports whether a server leads its probe or one of the run's first streams, or has recently answered
+// their leader. The meta leader still places streams on a server that was killed a short while ago.
 func (c *check) responds(ctx context.Context, s *server) bool {
-	for _, probe := range s.probes {
-		if probe.leader.Load() == s {
-			return true
-		}
+	candidates := slices.Clone(c.streams[:min(len(c.streams), 8)])
+	if s.probe != nil {
+		candidates = slices.Insert(candidates, 0, s.probe)
 	}
 	answered := func(p *jetstream.PeerInfo) bool {
 		return p.Name == s.name && p.Active > 0 && p.Active < transferTimeout
 	}
-	for _, candidate := range slices.AppendSeq(slices.Clone(c.streams[:min(len(c.streams), 8)]), maps.Values(s.probes)) {
+	for _, candidate := range candidates {
 		if group := c.group(ctx, candidate); group != nil && (group.Leader == s.name || slices.ContainsFunc(group.Replicas, answered)) {
 			return true
 		}
@@ -232,7 +232,7 @@ func (c *check) leaderOf(info *jetstream.StreamInfo) string {
 	return info.Cluster.Leader
 }
 
-// moveLeaders makes each server in turn the leader of its probes and of its share of the workload. A
+// moveLeaders makes each server in turn the leader of its probe and of its share of the workload. A
 // stream that does not move in time keeps its leader.
 func (c *check) moveLeaders(ctx context.Context) {
 	targets := map[*stream]string{}
@@ -242,8 +242,8 @@ func (c *check) moveLeaders(ctx context.Context) {
 		}
 	}
 	for name, s := range c.servers {
-		for _, probe := range s.probes {
-			targets[probe] = name
+		if s.probe != nil {
+			targets[s.probe] = name
 		}
 	}
 	var group errgroup.Group
@@ -282,7 +282,7 @@ func ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 func (c *check) watchServers(ctx context.Context, wg *sync.WaitGroup) {
 	wg.Go(func() {
 		for due := range ticks(ctx, clockInterval) {
-			c.totals.clientDelay.add(&c.rounds, due, nil)
+			c.totals.clientDelay.add(&c.rounds, due, time.Since(due), nil)
 		}
 	})
 	for _, s := range c.servers {
@@ -294,23 +294,20 @@ func (c *check) watchServers(ctx context.Context, wg *sync.WaitGroup) {
 	}
 	for i, name := range c.run.Cluster.Servers {
 		s, phase := c.servers[name], float64(i)/float64(len(c.servers))
-		probe := func(target *stream, into *series, operation func(*stream) error) {
+		if s.probe == nil {
+			continue
+		}
+		wg.Go(func() { c.watchLeader(ctx, s.probe, time.Second, phase) })
+		wg.Go(func() { c.keepLeader(ctx, s.probe, s) })
+		for _, probe := range []func(*server){c.probeRoundTrip, c.probeFsync} {
 			wg.Go(func() {
 				time.Sleep(time.Duration(phase * float64(probeInterval))) // the servers take turns
 				for due := range ticks(ctx, probeInterval) {
-					if target.leader.Load() == s {
-						wg.Go(func() { into.add(&c.rounds, due, operation(target)) })
+					if s.probe.leader.Load() == s && time.Since(due) < probeInterval { // a slow probe skips turns
+						probe(s)
 					}
 				}
 			})
-		}
-		for storage, target := range s.probes {
-			probe(target, map[jetstream.StorageType]*series{jetstream.FileStorage: &s.fileWrite, jetstream.MemoryStorage: &s.memoryWrite}[storage], c.write)
-			wg.Go(func() { c.watchLeader(ctx, target, time.Second, phase) })
-			wg.Go(func() { c.keepLeader(ctx, target, s) })
-		}
-		if target := cmp.Or(s.probes[jetstream.MemoryStorage], s.probes[jetstream.FileStorage]); target != nil {
-			probe(target, &s.roundTrip, c.roundTrip)
 		}
 	}
 }
@@ -327,27 +324,38 @@ func (c *check) keepLeader(ctx context.Context, probe *stream, s *server) {
 	}
 }
 
-// roundTrip sends a message that the leader rejects before it replicates or stores anything.
-func (c *check) roundTrip(s *stream) error {
-	_, err := c.js.Conn().RequestMsg(&nats.Msg{Subject: s.subject, Header: nats.Header{jetstream.ExpectedStreamHeader: {"none"}}}, jsload.PublishTimeout)
-	return err
+// probeRoundTrip times a message that the leader rejects at once.
+func (c *check) probeRoundTrip(s *server) {
+	start := time.Now()
+	_, err := c.js.Conn().RequestMsg(misaddressed(s.probe.subject), jsload.PublishTimeout)
+	s.roundTrip.add(&c.rounds, start, time.Since(start), err)
 }
 
-// write publishes a message and erases it. The leader of a file stream rewrites the block and fsyncs it
-// before it responds, whatever its sync_interval. A block with only that message could be dropped instead, so
-// about one message per minute stays until it expires.
-func (c *check) write(s *stream) error {
+// probeFsync times a publish and an erasing delete of its message. Both travel to the leader and are replicated, but
+// for the delete the leader also rewrites and fsyncs the block, whatever its sync_interval. The difference therefore
+// has no network latency. A block with only that message could be dropped instead, so about one message per minute
+// stays until it expires.
+func (c *check) probeFsync(s *server) {
 	ctx, cancel := context.WithTimeout(context.Background(), jsload.PublishTimeout)
 	defer cancel()
-	for {
-		ack, err := c.js.Publish(ctx, s.subject, []byte("probe"), jetstream.WithRetryAttempts(0))
-		if err != nil {
-			return err
-		}
-		if ack.Sequence%60 != 1 {
-			return s.SecureDeleteMsg(ctx, ack.Sequence)
-		}
+	start := time.Now()
+	ack, err := c.js.Publish(ctx, s.probe.subject, []byte("probe"), jetstream.WithRetryAttempts(0))
+	write := time.Since(start)
+	s.write.add(&c.rounds, start, write, err)
+	if jsload.IsRejection(err) {
+		c.stopForRejection(fmt.Errorf("publish: %w", err))
 	}
+	if err != nil {
+		return
+	}
+	if ack.Sequence%60 == 1 {
+		c.probeFsync(s)
+		return
+	}
+	err = s.probe.SecureDeleteMsg(ctx, ack.Sequence)
+	erase := time.Since(start) - write
+	s.erase.add(&c.rounds, start, erase, err)
+	s.fsync.add(&c.rounds, start, max(0, erase-write), err)
 }
 
 // watchLeader polls a stream, beginning after a share of the interval. It counts the leader changes
@@ -361,11 +369,16 @@ func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Durati
 		case <-time.After(wait):
 		}
 		group, now := c.group(ctx, s), time.Now()
+		c.mu.Lock()
+		s.degraded = cmp.Or(s.degraded, now)
 		if group == nil || c.servers[group.Leader] == nil {
+			c.mu.Unlock()
 			continue
 		}
 		leader := c.servers[group.Leader]
-		c.mu.Lock()
+		if !slices.ContainsFunc(group.Replicas, c.isBehind) {
+			s.degraded = time.Time{}
+		}
 		if before != nil && before != leader && s.subject == "" {
 			c.totals.leaderChanges++
 		}
@@ -381,9 +394,19 @@ func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Durati
 			}
 			peer.silence = max(peer.silence, now.Sub(peer.lastSeen))
 			if s.subject == "" {
-				peer.lag = append(peer.lag, float64(p.Lag)*float64(c.w.Streams)/c.w.PublishRate())
+				peer.lag = append(peer.lag, c.lagSeconds(p))
 			}
 		}
 		c.mu.Unlock()
 	}
+}
+
+// lagSeconds returns the time in which the workload adds the Raft entries that a follower lacks.
+func (c *check) lagSeconds(p *jetstream.PeerInfo) float64 {
+	return float64(p.Lag) * float64(c.w.Streams) / c.w.PublishRate()
+}
+
+// isBehind reports whether a follower has missed two heartbeats, or lacks over a second of messages.
+func (c *check) isBehind(p *jetstream.PeerInfo) bool {
+	return p.Active > 2*time.Second || c.lagSeconds(p) > 1
 }

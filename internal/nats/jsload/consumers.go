@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,10 @@ type Consumers struct {
 	Observe func(consumer int, payload []byte)
 	// Delivered counts those deliveries.
 	Delivered atomic.Int64
+	// Rejected, if set, is called with the server's reason for each pull request that it rejects.
+	Rejected func(error)
+	// MaxAckPending is the value that the servers gave the consumers' max_ack_pending; 0 if they have none.
+	MaxAckPending atomic.Int64
 
 	w       Workload
 	reading context.Context
@@ -57,7 +62,7 @@ func (c *Consumers) Start(ctx context.Context, w Workload) error {
 		})
 	}
 	if err := group.Wait(); err != nil || ctx.Err() != nil {
-		return fmt.Errorf("create %d consumers: %w", w.Consumers, cmp.Or(context.Cause(ctx), err))
+		return fmt.Errorf("create %d consumers: %w", w.Consumers, cmp.Or(err, context.Cause(ctx)))
 	}
 	return nil
 }
@@ -76,6 +81,7 @@ func (c *Consumers) start(ctx context.Context, i int, config jetstream.ConsumerC
 	case c.w.PullBatch > 0:
 		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
 		if err == nil {
+			c.MaxAckPending.Store(int64(max(0, consumer.CachedInfo().Config.MaxAckPending)))
 			c.loops.Go(func() { c.pull(consumer, receive) })
 		}
 		return err
@@ -88,15 +94,22 @@ func (c *Consumers) start(ctx context.Context, i int, config jetstream.ConsumerC
 	return err
 }
 
+// transientPullErrors end a pull request while a server or a leader is being replaced.
+var transientPullErrors = []error{jetstream.ErrConsumerLeadershipChanged, jetstream.ErrServerShutdown, nats.ErrNoResponders}
+
 // pull fetches batches until Stop. While the consumer has no leader it receives nothing.
 func (c *Consumers) pull(consumer jetstream.Consumer, receive jetstream.MessageHandler) {
+	size := min(c.w.PullBatch, cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.w.PullBatch))
 	for c.reading.Err() == nil {
-		batch, err := consumer.Fetch(c.w.PullBatch, jetstream.FetchMaxWait(time.Second))
+		batch, err := consumer.Fetch(size, jetstream.FetchMaxWait(time.Second))
 		if err == nil {
 			for m := range batch.Messages() {
 				receive(m)
 			}
 			err = batch.Error()
+			if err != nil && c.Rejected != nil && !slices.Contains(transientPullErrors, err) {
+				c.Rejected(fmt.Errorf("pull: %w", err))
+			}
 		}
 		if err != nil {
 			pause(c.reading)

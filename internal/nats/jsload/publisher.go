@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -93,11 +92,11 @@ func (p *Publisher) Publish(n int64) (ack []byte, err error) {
 	reply, err := p.client(stream).Conn().RequestMsg(request, PublishTimeout)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
-		return nil, errors.New("publish rejected: no leader")
+		return nil, errors.New("publish: the stream has no leader")
 	case err != nil:
 		return nil, fmt.Errorf("publish: %w", err)
 	case !IsAck(reply.Data):
-		return nil, errors.New("publish rejected: " + errorText(reply.Data))
+		return nil, fmt.Errorf("publish: %w", responseError(reply.Data))
 	}
 	for r, i := p.routes[stream], first; i < first+p.w.BatchSize(); i++ {
 		if !r.Erases(i) {
@@ -175,9 +174,9 @@ func AckSequence(ack []byte) (uint64, error) {
 	return parsed.Sequence, nil
 }
 
-// errorText extracts the description from an error response.
-func errorText(response []byte) string {
-	_, text, _ := strings.Cut(string(response), `"description":"`)
-	text, _, _ = strings.Cut(text, `"`)
-	return cmp.Or(text, "unknown error")
+// responseError returns the error in a response of the JetStream API.
+func responseError(response []byte) *jetstream.APIError {
+	var parsed struct{ Error *jetstream.APIError }
+	_ = json.Unmarshal(response, &parsed) // the default covers a malformed response
+	return cmp.Or(parsed.Error, &jetstream.APIError{Description: "malformed response"})
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -167,7 +166,7 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 		attempt, cancel := context.WithTimeout(ctx, RequestTimeout)
 		err := request(attempt)
 		cancel()
-		if err == nil || isRejection(err) || !pause(ctx) {
+		if err == nil || IsRejection(err) || !pause(ctx) {
 			return err
 		}
 	}
@@ -182,18 +181,23 @@ func pause(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// transientCodes are JSClusterNoPeersErrF, JSStreamOfflineErr and JSConsumerOfflineErr in
-// nats-server's errors.json.
-var transientCodes = []jetstream.ErrorCode{10005, 10118, 10119}
+// transientCodes are JSClusterNoPeersErrF, JSClusterNotAvailErr, JSClusterNotLeaderErr, JSStreamOfflineErr and
+// JSConsumerOfflineErr in nats-server's errors.json. An error of the Raft layer has no code.
+var transientCodes = []jetstream.ErrorCode{0, 10005, 10008, 10009, 10118, 10119}
 
-// isRejection reports whether err is a response of the JetStream API that a retry would not change.
-func isRejection(err error) bool {
-	apiErr, ok := errors.AsType[*jetstream.APIError](err)
-	if legacy, isLegacy := errors.AsType[*nats.APIError](err); isLegacy { // of a watcher
-		apiErr, ok = &jetstream.APIError{Code: legacy.Code, ErrorCode: jetstream.ErrorCode(legacy.ErrorCode)}, true
+// APIError returns the response of the JetStream API that err wraps, or the zero value.
+func APIError(err error) jetstream.APIError {
+	if legacy, ok := errors.AsType[*nats.APIError](err); ok { // of a watcher
+		return jetstream.APIError{Code: legacy.Code, ErrorCode: jetstream.ErrorCode(legacy.ErrorCode), Description: legacy.Description}
 	}
-	return ok && apiErr.Code != http.StatusServiceUnavailable && !slices.Contains(transientCodes, apiErr.ErrorCode)
+	if apiErr, ok := errors.AsType[*jetstream.APIError](err); ok {
+		return *apiErr
+	}
+	return jetstream.APIError{}
 }
+
+// IsRejection reports whether err is a response of the JetStream API that an election would not change.
+func IsRejection(err error) bool { return !slices.Contains(transientCodes, APIError(err).ErrorCode) }
 
 // APIPrefix returns the subject prefix of the JetStream API of js, such as "$JS.API.".
 func APIPrefix(js jetstream.JetStream) string {

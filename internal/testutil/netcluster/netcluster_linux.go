@@ -4,6 +4,7 @@
 package netcluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,10 @@ type Config struct {
 	Dir     string // an existing directory for configuration files and logs
 	// Server and JetStream are added to each configuration file, and to its jetstream block.
 	Server, JetStream string
+	// VolumeSize is the size of each ext4 volume in bytes; 0 is 2 GiB.
+	VolumeSize int64
+	// RouteRTT is added to the round trip time between any two servers.
+	RouteRTT time.Duration
 }
 
 // Cluster is a running cluster.
@@ -37,12 +42,14 @@ type Cluster struct {
 	subnet  int // of 198.18.0.0/16, which RFC 2544 reserves for benchmarks
 	volumes [Size]*faultfs.Block
 	servers [Size]*exec.Cmd
+	routes  [Size]string // the address at which the others reach each server
 	undo    []func() error
+	config  Config
 }
 
 // Start starts the servers and waits until all are healthy. The caller must close the cluster.
 func Start(ctx context.Context, config Config) (*Cluster, error) {
-	c := &Cluster{subnet: rand.N(256)}
+	c := &Cluster{subnet: rand.N(256), config: config}
 	if err := c.start(ctx, config); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
@@ -58,6 +65,11 @@ func (c *Cluster) start(ctx context.Context, config Config) error {
 		return err
 	}
 	for i := range Size {
+		if err := c.addRoute(i); err != nil {
+			return err
+		}
+	}
+	for i := range Size {
 		if err := c.addHost(i, bridge); err != nil {
 			return err
 		}
@@ -65,13 +77,17 @@ func (c *Cluster) start(ctx context.Context, config Config) error {
 			return err
 		}
 	}
+	return c.WaitHealthy(ctx)
+}
+
+// WaitHealthy waits up to a minute until all servers pass their health check.
+func (c *Cluster) WaitHealthy(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for i := range Size {
 		for !c.healthy(i) {
 			if ctx.Err() != nil {
-				log, _ := os.ReadFile(filepath.Join(config.Dir, Name(i)+".log"))
-				return fmt.Errorf("wait for %s: %w\n%s", Name(i), context.Cause(ctx), log)
+				return fmt.Errorf("wait for %s: %w\n%s", Name(i), context.Cause(ctx), c.Log(i))
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
@@ -93,7 +109,7 @@ func (c *Cluster) addHost(i int, bridge string) error {
 }
 
 func (c *Cluster) startServer(ctx context.Context, i int, config Config) (err error) {
-	if c.volumes[i], err = faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: 2 << 30}); err != nil {
+	if c.volumes[i], err = faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: cmp.Or(config.VolumeSize, 2<<30)}); err != nil {
 		return err
 	}
 	c.undo = append(c.undo, c.volumes[i].Close)
@@ -102,18 +118,16 @@ func (c *Cluster) startServer(ctx context.Context, i int, config Config) (err er
 listen: "%s:4222"
 http: "%[2]s:8222"
 log_file: %q
-cluster { name: test, listen: "%[2]s:6222", routes: ["nats://%[4]s:6222", "nats://%s:6222", "nats://%s:6222"] }
+cluster { name: test, listen: "%[2]s:6222", advertise: %[4]q, routes: ["nats://%s"] }
 jetstream { store_dir: %q
 %s
 }
 %s
-`, Name(i), c.IP(i), path+".log", c.IP(0), c.IP(1), c.IP(2), c.volumes[i].Path(), config.JetStream, config.Server)
+`, Name(i), c.IP(i), path+".log", c.routes[i], strings.Join(slices.Delete(slices.Clone(c.routes[:]), i, i+1), `", "nats://`), c.volumes[i].Path(), config.JetStream, config.Server)
 	if err := os.WriteFile(path+".conf", []byte(text), 0o600); err != nil {
 		return err
 	}
-	c.servers[i] = exec.Command("nsenter", "--net=/run/netns/"+c.host(i), config.Program, "-c", path+".conf")
-	c.servers[i].Stderr, c.servers[i].SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if err := c.servers[i].Start(); err != nil {
+	if err := c.launch(i); err != nil {
 		return err
 	}
 	c.undo = append(c.undo, func() error {
@@ -124,6 +138,32 @@ jetstream { store_dir: %q
 	})
 	return nil
 }
+
+func (c *Cluster) launch(i int) error {
+	cmd := exec.Command("nsenter", "--net=/run/netns/"+c.host(i), c.config.Program, "-c", filepath.Join(c.config.Dir, Name(i)+".conf"))
+	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	c.servers[i] = cmd
+	return nil
+}
+
+// Restart kills server i, if it is running, and starts it again.
+func (c *Cluster) Restart(i int) error {
+	c.Kill(i)
+	_ = c.servers[i].Wait() // reports the kill
+	return c.launch(i)
+}
+
+// Log returns the log of server i.
+func (c *Cluster) Log(i int) string {
+	log, _ := os.ReadFile(filepath.Join(c.config.Dir, Name(i)+".log")) // a server that did not start has none
+	return string(log)
+}
+
+// Volume returns the mount point of the volume of server i.
+func (c *Cluster) Volume(i int) string { return c.volumes[i].Path() }
 
 // healthy reports whether server i passes its health check and has all its routes. The health check passes
 // as soon as the route of the system account is up, when messages of other accounts may still be dropped.
