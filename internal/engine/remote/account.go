@@ -134,7 +134,7 @@ func (c *check) preflight(ctx context.Context) error {
 	}
 	// The server checks the permission for a subject even if nothing listens to it.
 	nc, api, name := c.js.Conn(), jsload.APIPrefix(c.js), c.w.StreamName(0)
-	for _, subject := range []string{api + "STREAM.DELETE." + name, api + "STREAM.MSG.DELETE." + name, "$JS.ACK." + name + ".consumer-0.1.1.1.1.0"} {
+	for _, subject := range []string{api + "STREAM.NAMES", api + "STREAM.DELETE." + name, api + "STREAM.MSG.DELETE." + name, "$JS.ACK." + name + ".consumer-0.1.1.1.1.0"} {
 		err = cmp.Or(err, nc.Publish(subject, nil))
 	}
 	if err := cmp.Or(err, nc.FlushTimeout(accountTimeout)); err != nil {
@@ -143,10 +143,23 @@ func (c *check) preflight(ctx context.Context) error {
 	if errors.Is(nc.LastError(), nats.ErrPermissionViolation) {
 		return permissionError(nc.LastError())
 	}
-	if size := int64(len(c.publisher.Payload)); size > nc.MaxPayload() {
-		return cmderr.Usagef("--size %v exceeds the server's max_payload of %v", measure.Size(size).Human(), measure.Size(nc.MaxPayload()).Human())
+	if size := c.messageSize(); int64(size) > nc.MaxPayload() {
+		return cmderr.Usagef("a message has %d bytes, and the server's max_payload is %d: lower --size", size, nc.MaxPayload())
 	}
-	return c.fitAccount(info)
+	// In a supercluster, a stream that does not fit would otherwise go to another cluster.
+	if enabled, _ := nc.ConnectedServerJetStream(); enabled && api == jetstream.DefaultAPIPrefix && nc.ConnectedClusterName() != "" {
+		c.w.Stream.Placement = &jetstream.Placement{Cluster: nc.ConnectedClusterName()}
+	}
+	return c.fitAccount(info, nc.ConnectedClusterName() != "")
+}
+
+// messageSize returns the most bytes of payload and headers in a message of the workload.
+func (c *check) messageSize() int {
+	const batchHeaders = 90
+	if c.w.AtomicBatch > 0 {
+		return len(c.publisher.Payload) + batchHeaders
+	}
+	return len(c.publisher.Payload)
 }
 
 // refuseListeners returns an error if anything would receive the messages of the run. The server knows the
@@ -172,16 +185,36 @@ func misaddressed(subject string) *nats.Msg {
 	return &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedStreamHeader: {"*"}}}
 }
 
-// createStream creates a stream and remembers it for removal.
+// createStream creates a stream with c.reserve as its max_bytes, and then lowers that. The meta leader therefore
+// places it only on servers where that much is neither used nor reserved, by any account.
 func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig) (*stream, error) {
-	c.created = append(c.created, config.Name)
-	return configure(ctx, c.js.CreateStream, config)
+	large, unanswered := config, false
+	large.MaxBytes, c.created = c.reserve, append(c.created, config.Name)
+	s, err := configure(ctx, large, func(ctx context.Context, config jetstream.StreamConfig) (jetstream.Stream, error) {
+		s, err := c.js.CreateStream(ctx, config)
+		unanswered = unanswered || ctx.Err() != nil
+		return s, err
+	})
+	if err != nil {
+		if unanswered { // a meta leader without a quorum may commit the request later
+			c.leftover = fmt.Errorf("the cluster did not answer the creation of %s, which may still appear: %s", config.Name, cleanAdvice)
+		}
+		return nil, err
+	}
+	if s.CachedInfo().Cluster == nil && c.MaxFootprint == 0 {
+		return nil, cmderr.Usagef("a single server grants reservations whatever it already stores: if %s are free on its volume and below its max_file_store, confirm with --max-footprint %v",
+			(reserveFactor * DefaultFootprint).Human(), DefaultFootprint)
+	}
+	_, err = configure(ctx, config, c.js.UpdateStream)
+	return s, err
 }
+
+const cleanAdvice = "run storebench clean once JetStream is available"
 
 // configure creates or updates a stream. A request outlasts ctx, because the stream could otherwise appear after its
 // removal. It is repeated: a cluster that has just started drops some, and the meta leader may be the last to
 // learn of a new stream or of released storage.
-func configure(ctx context.Context, send func(context.Context, jetstream.StreamConfig) (jetstream.Stream, error), config jetstream.StreamConfig) (_ *stream, err error) {
+func configure(ctx context.Context, config jetstream.StreamConfig, send func(context.Context, jetstream.StreamConfig) (jetstream.Stream, error)) (_ *stream, err error) {
 	for attempt := 0; attempt < createAttempts && ctx.Err() == nil; attempt++ {
 		request, cancel := context.WithTimeout(context.WithoutCancel(ctx), accountTimeout)
 		var created jetstream.Stream
@@ -229,7 +262,7 @@ func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) 
 			names = left
 		}
 		if len(names) > 0 && ctx.Err() != nil {
-			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): run storebench clean once JetStream is available", measure.Plural(len(names), "stream"), namePrefix)
+			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): %s", measure.Plural(len(names), "stream"), namePrefix, cleanAdvice)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}

@@ -86,6 +86,7 @@ type check struct {
 	servers   map[string]*server
 	addresses []string // URLs of the servers that the client knows
 	created   []string // streams that may exist
+	leftover  error    // why one of them may appear after its removal
 	reserve   int64    // bytes that each server must be able to reserve
 
 	mu     sync.Mutex // guards what the watchers of the streams update
@@ -117,7 +118,7 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Op
 	err = cmp.Or(context.Cause(running), err)
 	c.consumers.Stop()
 	c.req.Observe(runner.Progress{Step: "removing the streams"})
-	if left := removeStreams(ctx, c.js, c.created); left != nil {
+	if left := cmp.Or(removeStreams(ctx, c.js, c.created), c.leftover); left != nil {
 		c.req.Observe(runner.Progress{Note: "storebench: " + left.Error()})
 		c.addIncident(results.ToolError, left)
 	}

@@ -115,6 +115,8 @@ func TestCheckRefuses(t *testing.T) {
 		{name: "replicas", change: func(l *monitor.Login, w *profiles.Workload) { l.Domain, w.Replicas, w.Rate = "hub", 3, 10 }, want: "too few servers can take 3 replicas"},
 		{name: "payload", change: func(_ *monitor.Login, w *profiles.Workload) { w.MessageSize = 2 << 20 }, want: "max_payload"},
 		{name: "footprint", change: func(_ *monitor.Login, w *profiles.Workload) { w.Rate = 1000 }, want: "needs a footprint of 14 MiB on each server, and --max-footprint allows 4.0 MiB"},
+		{name: "batch headers", server: "max_payload: 1024", change: func(_ *monitor.Login, w *profiles.Workload) { w.AtomicBatch = 4 }, want: "max_payload is 1024"},
+		{name: "list", permissions: `publish: {deny: "$JS.API.STREAM.NAMES"}`, want: `no permission: Publish to "$JS.API.STREAM.NAMES`},
 		{name: "streams", limits: "max_streams: 2", want: "max_streams allows 2 more streams"},
 		{name: "storage", limits: "max_file: 2MB", want: "the account's max_file allows"},
 		{name: "storage per stream", limits: "disk_max_stream_bytes: 1MB", want: "disk_max_stream_bytes allows"},
@@ -154,6 +156,21 @@ func TestSingleServerNeedsFootprint(t *testing.T) {
 	}
 	if left := streamNames(t, js); len(left) > 0 {
 		t.Errorf("streams were left behind: %v", left)
+	}
+}
+
+// A request that got no answer may be committed after the cleanup, so the check must report it.
+func TestUnansweredCreationIsReported(t *testing.T) {
+	t.Parallel()
+	login := monitor.Login{URL: runServer(t, "", `mappings { "$JS.API.STREAM.CREATE.*": "lost.$1" }`).ClientURL()}
+	ctx, interrupt := context.WithCancel(t.Context())
+	nc := client(t, login).Conn()
+	_, err := nc.Subscribe("lost.*", func(*nats.Msg) { interrupt() })
+	must(t, cmp.Or(err, nc.Flush()))
+	req, notes := request(t), ""
+	req.Observe = func(p runner.Progress) { notes += p.Note }
+	if _, err := Check(ctx, login, req, confirmed); err == nil || !strings.Contains(notes, "may still appear") {
+		t.Errorf("error %v, notes %q", err, notes)
 	}
 }
 
@@ -208,7 +225,7 @@ func TestFitAccount(t *testing.T) {
 		if tt.change != nil {
 			tt.change(c)
 		}
-		err = c.fitAccount(&tt.info)
+		err = c.fitAccount(&tt.info, true)
 		if tt.footprint == 0 && err != nil {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,6 +88,9 @@ func (c *check) setUp(ctx context.Context) error {
 	if err := c.createWorkload(ctx); err != nil {
 		return err
 	}
+	if err := c.tryMessageSize(); err != nil {
+		return err
+	}
 	if err := c.createProbes(ctx); err != nil {
 		return err
 	}
@@ -117,7 +121,7 @@ func (c *check) setUp(ctx context.Context) error {
 // createWorkload creates the streams of the workload, and notes the servers that hold them.
 func (c *check) createWorkload(ctx context.Context) error {
 	for i := range c.w.Streams {
-		s, err := c.createReserved(ctx, c.w.StreamConfig(i))
+		s, err := c.createStream(ctx, c.w.StreamConfig(i))
 		if err != nil {
 			return err
 		}
@@ -125,7 +129,10 @@ func (c *check) createWorkload(ctx context.Context) error {
 			go c.heartbeat(ctx)
 		}
 		info := s.CachedInfo()
-		c.run.Cluster.Version = cmp.Or(info.Config.Metadata["_nats.ver"], c.run.Cluster.Version) // a leaf node may have another
+		// The connected server may be a leaf node with another version. Since 2.11, the metadata has the right one.
+		if version := cmp.Or(info.Config.Metadata["_nats.ver"], "2.10"); !strings.HasPrefix(c.run.Cluster.Version, version) {
+			c.run.Cluster.Version = version
+		}
 		if info.Config.Metadata[ownerKey] == "" {
 			return errOldServer
 		}
@@ -136,6 +143,20 @@ func (c *check) createWorkload(ctx context.Context) error {
 		if info.Cluster != nil {
 			c.run.Cluster.Name = info.Cluster.Name
 		}
+	}
+	return nil
+}
+
+// tryMessageSize returns an error if only small messages reach a stream. A leaf node's hub may have a lower max_payload
+// than the connected server, and would close their link for each message of the load.
+func (c *check) tryMessageSize() error {
+	nc, m := c.js.Conn(), misaddressed(c.w.Subject+".0.setup")
+	if _, err := nc.RequestMsg(m, accountTimeout); err != nil {
+		return nil // the load shows why
+	}
+	m.Data = make([]byte, max(0, c.messageSize()-(m.Size()-len(m.Subject))))
+	if _, err := nc.RequestMsg(m, accountTimeout); err != nil {
+		return fmt.Errorf("a message of %d bytes does not reach the streams, although an empty one does: check the max_payload of each server on the way (%w)", c.messageSize(), err)
 	}
 	return nil
 }
@@ -162,7 +183,7 @@ func (c *check) createProbes(ctx context.Context) error {
 		suffix := fmt.Sprint("probe-", n)
 		config := jetstream.StreamConfig{
 			Name: c.w.Name + "-" + suffix, Subjects: []string{c.w.Subject + "." + suffix + ".>"}, Metadata: c.w.Stream.Metadata,
-			Replicas: replicas, MaxBytes: probeBytes, MaxAge: maxAge,
+			Placement: c.w.Stream.Placement, Replicas: replicas, MaxBytes: probeBytes, MaxAge: maxAge,
 		}
 		s, err := c.createStream(ctx, config)
 		if err != nil && replicas > c.w.Stream.Replicas {

@@ -48,7 +48,7 @@ const (
 const writebackDelay = 35 * time.Second
 
 // fitAccount refuses an account whose limits are too low, and fits the run into what they allow.
-func (c *check) fitAccount(info *jetstream.AccountInfo) error {
+func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
 	tier, copies := info.Tier, int64(c.w.Stream.Replicas)
 	if len(info.Tiers) > 0 { // the limits of a tier count each byte once
 		var ok bool
@@ -56,6 +56,8 @@ func (c *check) fitAccount(info *jetstream.AccountInfo) error {
 			return fmt.Errorf("the account has no storage for streams with %d replicas: change --replicas", copies)
 		}
 		copies = 1
+	} else if clustered {
+		copies = max(copies, natscluster.Size) // as the probes have
 	}
 	limits, needed := tier.Limits, c.w.Streams+c.w.Stream.Replicas
 	if free := limits.MaxStreams - tier.Streams; limits.MaxStreams > 0 && free < needed+min(needed, info.Streams) {
@@ -107,23 +109,6 @@ func (c *check) fitFootprint(allowed int64) int64 {
 	w.Stream.MaxBytes = min(cmp.Or(w.Stream.MaxBytes, math.MaxInt64), int64(max(least, limit)))
 	c.run.Cluster.Footprint = int64(logs + streams*min(published, float64(w.Stream.MaxBytes+blockBytes)))
 	return c.run.Cluster.Footprint
-}
-
-// createReserved creates a stream with c.reserve as its max_bytes, and then lowers that. The meta leader places it
-// only on servers where that much is neither used nor reserved, by any account.
-func (c *check) createReserved(ctx context.Context, config jetstream.StreamConfig) (*stream, error) {
-	large := config
-	large.MaxBytes = c.reserve
-	s, err := c.createStream(ctx, large)
-	if err != nil {
-		return nil, err
-	}
-	if s.CachedInfo().Cluster == nil && c.MaxFootprint == 0 {
-		return nil, cmderr.Usagef("a single server grants reservations whatever it already stores, so it cannot prove that it has free space: confirm with --max-footprint %v that %s are free on its volume and below max_file_store",
-			DefaultFootprint, (reserveFactor * DefaultFootprint).Human())
-	}
-	_, err = configure(ctx, c.js.UpdateStream, config)
-	return s, err
 }
 
 // stopForRejection ends the load because a server answered with an error.
