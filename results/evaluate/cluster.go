@@ -78,10 +78,14 @@ func clusterCause(o outcome) cause.Cause {
 	if name := o.m.Labels[results.ServerLabel]; name != "" && !slices.Contains(found.Servers, name) {
 		return causeAmong(o.run, []string{name}, rounds)
 	}
-	// Consumers that are held back by a limit leave the probes fast, or as slow as the distance makes them.
-	limit := o.run.Cluster.MaxAckPending
-	if held := found.Name == cause.Unknown || found.Name == cause.NetworkOrCPU; held && o.m.ID == measure.Undelivered && limit > 0 && limit < defaultMaxAckPending {
+	// Neither a limit on the consumers nor a publish that fails at once slows the probes down.
+	limit, acks := o.run.Cluster.MaxAckPending, o.run.Step("workload").ByID(measure.PublishAck)
+	switch {
+	case found.Name != cause.Unknown && found.Name != cause.NetworkOrCPU:
+	case o.m.ID == measure.Undelivered && limit > 0 && limit < defaultMaxAckPending:
 		return cause.Cause{Name: cause.ServerError, Evidence: []string{fmt.Sprintf("the servers limit max_ack_pending to %d", limit)}}
+	case found.Name == cause.Unknown && measure.MergedRounds(acks.Rounds).Failed > 0:
+		return cause.Cause{Name: cause.ServerError, Evidence: acks.Warnings}
 	}
 	return found
 }
@@ -95,19 +99,24 @@ func causeAmong(run *results.Run, servers []string, rounds []measure.Round) caus
 	var delays []serverDelay
 	var unelected []string
 	var roundTrip, jitter, write, queueing, fsync float64 // the largest of any server
-	for _, name := range servers {
-		if silence := serverValue(run, measure.ServerSilence, name); silence >= maxSilence {
-			evidence := fmt.Sprintf("%s did not answer its peers for %s; it was down, cut off, hung or out of space", name, seconds(silence))
-			return cause.Cause{Name: cause.Unavailable, Servers: []string{name}, Evidence: []string{evidence}}
-		}
+	for _, name := range run.Cluster.Servers {
 		mean := func(id string) float64 { return meanDuring(run.ServerRounds(id, name), rounds) }
 		fastest := func(id string) float64 {
 			return zeroIfNaN(measure.MergedRounds(run.ServerRounds(id, name)).AtLeast().Min())
 		}
-		if d := (serverDelay{name: name, roundTrip: mean(measure.RoundTrip), write: mean(measure.ReplicatedWrite), fsync: mean(measure.FsyncDelay)}); d.write > 0 {
-			d.queueing, jitter = d.write-fastest(measure.ReplicatedWrite), max(jitter, d.roundTrip-fastest(measure.RoundTrip))
-			delays, roundTrip, write = append(delays, d), max(roundTrip, d.roundTrip), max(write, d.write)
-			queueing, fsync = max(queueing, d.queueing), max(fsync, d.fsync)
+		d := serverDelay{name: name, roundTrip: mean(measure.RoundTrip), write: mean(measure.ReplicatedWrite), fsync: mean(measure.FsyncDelay)}
+		// All round trips count: that to the client's own server crosses none of the routes that its writes need.
+		roundTrip, jitter = max(roundTrip, d.roundTrip), max(jitter, d.roundTrip-fastest(measure.RoundTrip))
+		if !slices.Contains(servers, name) {
+			continue
+		}
+		if silence := serverValue(run, measure.ServerSilence, name); silence >= maxSilence {
+			evidence := fmt.Sprintf("%s did not answer its peers for %s; it was down, cut off, hung or out of space", name, seconds(silence))
+			return cause.Cause{Name: cause.Unavailable, Servers: []string{name}, Evidence: []string{evidence}}
+		}
+		if d.write > 0 {
+			d.queueing = d.write - fastest(measure.ReplicatedWrite)
+			delays, write, queueing, fsync = append(delays, d), max(write, d.write), max(queueing, d.queueing), max(fsync, d.fsync)
 		}
 		if len(run.ServerRounds(measure.ReplicatedWrite, name)) == 0 && serverValue(run, measure.FollowerLag, name) < maxFollowerLag {
 			unelected = append(unelected, name)
@@ -152,7 +161,7 @@ func clusterFix(c cause.Cause) string {
 	case cause.Unavailable:
 		return "check the log, the restarts, the free space and the network of " + servers
 	case cause.ServerError:
-		return "change the limit or the setting that the cause names"
+		return "check the servers' logs, and change any limit that the error names"
 	case cause.Client:
 		return "give storebench more CPU, or run it on another machine than the servers"
 	case cause.Storage:

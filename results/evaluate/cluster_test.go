@@ -109,3 +109,23 @@ func TestUndeliveredWithAckLimit(t *testing.T) {
 		}
 	}
 }
+
+// The round trip to the client's own server is fast even if its routes are congested.
+func TestCongestedRoutesAreNotStorage(t *testing.T) {
+	remote := serverProbes{roundTrip: 300, write: 2000, fsync: 100}
+	run := stalledCluster(t, 1, [3]serverProbes{{roundTrip: 1, write: 500, fsync: 150}, remote, remote})
+	if found := causeAmong(run, []string{"a"}, run.ServerRounds(measure.PublishAck, "")[1:]); found.Name != cause.NetworkOrCPU {
+		t.Errorf("got %+v", found)
+	}
+}
+
+// A publish that failed at once is quoted, although the probes show nothing.
+func TestFailedPublishIsQuoted(t *testing.T) {
+	fast := serverProbes{roundTrip: 1, write: 3, fsync: 3}
+	run := stalledCluster(t, 1, [3]serverProbes{fast, fast, fast})
+	acks := &run.Steps[0].Measurements[0]
+	acks.Rounds[1].Distribution.Failed, acks.Warnings = 1, []string{"first error: publish: the stream has no leader"}
+	if found := Run(run).Problems()[0].Cause; found.Name != cause.ServerError || !slices.Equal(found.Evidence, acks.Warnings) {
+		t.Errorf("got %+v", found)
+	}
+}

@@ -210,9 +210,7 @@ func TestRunningClusterLostQuorum(t *testing.T) {
 		Meta struct{ Leader string } `json:"meta_cluster"`
 	}
 	must(t, json.NewDecoder(response.Body).Decode(&jsz))
-	var leader int
-	_, err = fmt.Sscanf(jsz.Meta.Leader, "nats-%d", &leader)
-	must(t, err)
+	leader := serverIndex(t, jsz.Meta.Leader)
 
 	path := filepath.Join(t.TempDir(), "run.json")
 	cmd := start(t, c.reached(t.Context(), 150), c.check("10m", "-o", path)...)
@@ -237,4 +235,29 @@ func TestRunningClusterLostQuorum(t *testing.T) {
 	if left := c.streamNames(t); len(left) > 0 {
 		t.Errorf("streams were left behind: %v", left)
 	}
+}
+
+// A stream whose only server is down is missing from the list of streams, but not gone.
+func TestRunningClusterCleanWithServerDown(t *testing.T) {
+	c := startRunningCluster(t, netcluster.Config{}, 1024*mib)
+	var stream jetstream.Stream
+	clitest.WaitFor(t, "a stream", hangTimeout, func() (created bool) {
+		var err error
+		stream, err = c.js.CreateStream(t.Context(), jetstream.StreamConfig{
+			Name: "STOREBENCH-X-0", Subjects: []string{"storebench.X.0.>"}, Metadata: map[string]string{"storebench.run": "X"},
+		})
+		return err == nil
+	})
+	down := serverIndex(t, stream.CachedInfo().Cluster.Leader)
+	c.Kill(down)
+	if o := clitest.Run(t, "clean", strings.Replace(c.url, c.IP(0), c.IP((down+1)%netcluster.Size), 1)); o.Code == 0 || o.Stdout != "" {
+		t.Errorf("exit code %d\n%s", o.Code, o.Stdout)
+	}
+}
+
+func serverIndex(t *testing.T, name string) (i int) {
+	t.Helper()
+	_, err := fmt.Sscanf(name, "nats-%d", &i)
+	must(t, err)
+	return i
 }

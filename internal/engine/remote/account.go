@@ -25,7 +25,7 @@ import (
 const namePrefix, subjectPrefix, ownerKey = "STOREBENCH-", "storebench.", "storebench.run"
 
 const (
-	// maxAge is when the messages and the idle consumers of a killed run expire.
+	// maxAge is when the messages and the idle consumers of a killed run expire, if JetStream is running.
 	maxAge = 5 * time.Minute
 	// accountTimeout limits a request to the meta leader. It is the default of JetStream clients.
 	accountTimeout = 5 * time.Second
@@ -257,9 +257,8 @@ func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) 
 			})
 		}
 		_ = all.Wait() // only the list shows the outcome
-		left, err := listed(ctx, js, names)
-		if err == nil {
-			names = left
+		if listed, err := listNames(ctx, js); err == nil {
+			names = slices.DeleteFunc(listed, func(name string) bool { return !slices.Contains(names, name) })
 		}
 		if len(names) > 0 && ctx.Err() != nil {
 			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): %s", measure.Plural(len(names), "stream"), namePrefix, cleanAdvice)
@@ -269,13 +268,13 @@ func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) 
 	return nil
 }
 
-// listed returns those of names that the account has.
-func listed(ctx context.Context, js jetstream.JetStream, names []string) (found []string, _ error) {
+// listNames returns the names of the account's streams that begin with namePrefix.
+func listNames(ctx context.Context, js jetstream.JetStream) (found []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, accountTimeout)
 	defer cancel()
 	list := js.StreamNames(ctx)
 	for name := range list.Name() {
-		if slices.Contains(names, name) {
+		if strings.HasPrefix(name, namePrefix) {
 			found = append(found, name)
 		}
 	}
@@ -323,8 +322,10 @@ func listRuns(ctx context.Context, js jetstream.JetStream) (streams map[string][
 	request, cancel := context.WithTimeout(ctx, jsload.RequestTimeout)
 	defer cancel()
 	streams, activity = map[string][]string{}, map[string]uint64{}
+	silent, err := listNames(request, js) // the list below leaves out streams that do not respond
 	list := js.ListStreams(request)
 	for info := range list.Info() {
+		silent = slices.DeleteFunc(silent, func(name string) bool { return name == info.Config.Name })
 		token := info.Config.Metadata[ownerKey]
 		suffix, named := strings.CutPrefix(info.Config.Name, namePrefix+token+"-")
 		if named && slices.Equal(info.Config.Subjects, []string{subjectOf(token) + "." + suffix + ".>"}) {
@@ -332,5 +333,8 @@ func listRuns(ctx context.Context, js jetstream.JetStream) (streams map[string][
 			activity[token] += 1 + info.State.LastSeq
 		}
 	}
-	return streams, activity, cmp.Or(context.Cause(ctx), list.Err())
+	if err = cmp.Or(context.Cause(ctx), err, list.Err()); err == nil && len(silent) > 0 {
+		err = fmt.Errorf("stream %s does not respond, so nothing was removed: try again once its servers are back", silent[0])
+	}
+	return streams, activity, err
 }

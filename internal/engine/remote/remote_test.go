@@ -207,15 +207,15 @@ func TestFitAccount(t *testing.T) {
 		cached             bool  // blocks are deleted before writeback
 	}{
 		{name: "the default workload", rate: 1000, info: unlimited, footprint: 128, reserve: 512},
-		{name: "all that is published", rate: 100, info: unlimited, footprint: 36, reserve: 512},
+		{name: "all that is published", rate: 100, info: unlimited, footprint: 37, reserve: 512},
 		{name: "Raft logs alone are too large", rate: 5000, info: unlimited},
 		{name: "with the flag", rate: 5000, change: func(c *check) { c.MaxFootprint = 300 * mib }, info: unlimited, footprint: 300, reserve: 1200, cached: true},
 		{name: "--stored does not raise it", rate: 1000, change: func(c *check) { c.req.Profile.Workload.Stored = 1 << 40 }, info: unlimited, footprint: 128, reserve: 512},
-		{name: "small streams are the workload", rate: 1000, change: func(c *check) { c.w.Stream.MaxBytes = mib }, info: unlimited, footprint: 118, reserve: 512},
-		{name: "account limit, for three copies", rate: 100, info: jetstream.AccountInfo{Tier: halfUsed}, footprint: 36, reserve: 400},
+		{name: "small streams are the workload", rate: 1000, change: func(c *check) { c.w.Stream.MaxBytes = mib }, info: unlimited, footprint: 119, reserve: 512},
+		{name: "account limit, for three copies", rate: 100, info: jetstream.AccountInfo{Tier: halfUsed}, footprint: 37, reserve: 400},
 		{name: "account limit too low", rate: 1000, info: jetstream.AccountInfo{Tier: halfUsed}},
 		{name: "tier", rate: 1000, info: jetstream.AccountInfo{Tiers: map[string]jetstream.Tier{"R3": halfUsed}}, footprint: 128, reserve: 512},
-		{name: "limit per stream", rate: 100, info: jetstream.AccountInfo{Tier: limits(-1, 200*mib)}, footprint: 36, reserve: 200},
+		{name: "limit per stream", rate: 100, info: jetstream.AccountInfo{Tier: limits(-1, 200*mib)}, footprint: 37, reserve: 200},
 	} {
 		profile, err := profiles.Load(profiles.Default)
 		must(t, err)

@@ -354,8 +354,8 @@ func (c *check) probeRoundTrip(s *server) {
 
 // probeFsync times a publish and an erasing delete of its message. Both travel to the leader and are replicated, but
 // for the delete the leader also rewrites and fsyncs the block, whatever its sync_interval. The difference therefore
-// has no network latency. A block with only that message could be dropped instead, so about one message per minute
-// stays until it expires.
+// has no network latency. An empty block is dropped instead, so one message stays for a minute. Deleting it then
+// starts a new block, which keeps the rewrite small.
 func (c *check) probeFsync(s *server) {
 	ctx, cancel := context.WithTimeout(context.Background(), jsload.PublishTimeout)
 	defer cancel()
@@ -377,6 +377,9 @@ func (c *check) probeFsync(s *server) {
 	erase := time.Since(start) - write
 	s.erase.add(&c.rounds, start, erase, err)
 	s.fsync.add(&c.rounds, start, max(0, erase-write), err)
+	if ack.Sequence%60 == 0 {
+		_ = s.probe.DeleteMsg(ctx, ack.Sequence-59) // otherwise it expires
+	}
 }
 
 // watchLeader polls a stream, beginning after a share of the interval. It counts the leader changes

@@ -38,7 +38,7 @@ const (
 	// What a message needs beyond its payload, in a stream and in the Raft logs of a stream and of a consumer.
 	recordOverhead, entryOverhead, deliveryBytes = 80, 200, 240
 	// assetBytes covers the directories and the small files of a stream or a consumer.
-	assetBytes = 64 << 10
+	assetBytes = 96 << 10
 	// probeBytesPerSecond covers the probe streams of three servers, and their Raft logs.
 	probeBytesPerSecond = 2 << 10
 )
