@@ -320,6 +320,28 @@ func TestServerErrorIsTheCause(t *testing.T) {
 	}
 }
 
+// A full leader rejects one message and steps down, and that message may be a round trip probe.
+func TestRoundTripReportsFullStore(t *testing.T) {
+	t.Parallel()
+	_, js := startServer(t, settings{})
+	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "FILL"})
+	must(t, err)
+	ctx, abort := context.WithCancelCause(t.Context())
+	defer abort(nil)
+	c, s := &check{js: js, abort: abort}, &server{probe: &stream{subject: "FILL"}}
+	c.probeRoundTrip(s)
+	must(t, context.Cause(ctx))
+	// A subscriber answers as a full server in a cluster does.
+	_, err = js.Conn().Subscribe("full", func(m *nats.Msg) {
+		_ = m.Respond([]byte(`{"error":{"code":503,"err_code":10023,"description":"insufficient resources"}}`))
+	})
+	must(t, err)
+	c.probeRoundTrip(&server{probe: &stream{subject: "full"}})
+	if stop, _ := errors.AsType[incident](context.Cause(ctx)); stop.kind != results.StoreFull {
+		t.Errorf("stopped with %v, want a full store", context.Cause(ctx))
+	}
+}
+
 // The load ends before a replica that stays behind can make the Raft logs outgrow the reservation.
 func TestGuardStorage(t *testing.T) {
 	for behind, stops := range map[time.Duration]bool{0: false, 10 * time.Second: false, 10 * time.Minute: true} {

@@ -345,10 +345,19 @@ func (c *check) keepLeader(ctx context.Context, probe *stream, s *server) {
 	}
 }
 
-// probeRoundTrip times a message that the leader rejects at once.
+// probeRoundTrip times a message that the leader rejects at once. A full server reports that instead, and steps
+// down, so this may be the only request that learns of it.
 func (c *check) probeRoundTrip(s *server) {
+	ctx, cancel := context.WithTimeout(context.Background(), jsload.PublishTimeout)
+	defer cancel()
 	start := time.Now()
-	_, err := c.js.Conn().RequestMsg(misaddressed(s.probe.subject), jsload.PublishTimeout)
+	_, err := c.js.PublishMsg(ctx, misaddressed(s.probe.subject), jetstream.WithRetryAttempts(0))
+	if isStoreFull(err) {
+		c.stopForRejection(fmt.Errorf("publish: %w", err))
+	}
+	if jsload.IsRejection(err) {
+		err = nil
+	}
 	s.roundTrip.add(&c.rounds, start, time.Since(start), err)
 }
 

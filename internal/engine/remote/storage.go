@@ -111,10 +111,16 @@ func (c *check) fitFootprint(allowed int64) int64 {
 	return c.run.Cluster.Footprint
 }
 
+// isStoreFull reports whether a publish was rejected because a server, its volume or the account is full.
+func isStoreFull(err error) bool {
+	response := jsload.APIError(err)
+	return response.ErrorCode == codeNoResources || response.ErrorCode == codeAccountFull || strings.Contains(response.Description, "no space left")
+}
+
 // stopForRejection ends the load because a server answered with an error.
 func (c *check) stopForRejection(err error) {
 	kind, response := results.Rejected, jsload.APIError(err)
-	if response.ErrorCode == codeNoResources || response.ErrorCode == codeAccountFull || strings.Contains(response.Description, "no space left") {
+	if isStoreFull(err) {
 		kind = results.StoreFull
 	}
 	if request, _, _ := strings.Cut(err.Error(), ":"); response.ErrorCode != 0 {
