@@ -19,6 +19,7 @@ func TestResourceLimits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			t.Setenv("XDG_STATE_HOME", t.TempDir())
+			t.Setenv(searchRootEnv, dir) // other tests may be running servers on this volume
 			var old syscall.Rlimit
 			if err := syscall.Getrlimit(test.resource, &old); err != nil {
 				t.Fatal(err)
