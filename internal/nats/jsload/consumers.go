@@ -62,7 +62,7 @@ func (c *Consumers) Start(ctx context.Context, w Workload) error {
 		})
 	}
 	if err := group.Wait(); err != nil || ctx.Err() != nil {
-		return fmt.Errorf("create %d consumers: %w", w.Consumers, cmp.Or(err, context.Cause(ctx)))
+		return fmt.Errorf("create %d consumers: %w", w.Consumers, cmp.Or(context.Cause(ctx), err))
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package jsload
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -63,5 +65,32 @@ func TestDeliveries(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Callers recognize their own timeout by its cause, which the error of the last request must not hide.
+func TestStartReturnsCause(t *testing.T) {
+	s, err := server.NewServer(&server.Options{DontListen: true, NoLog: true, NoSigs: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	defer s.Shutdown()
+	nc, err := nats.Connect("", nats.InProcessServer(s))
+	if err != nil {
+		t.Fatal(err)
+	}
+	timeout := errors.New("timeout")
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	_, subscribeErr := nc.Subscribe("$JS.API.CONSUMER.>", func(*nats.Msg) { cancel(timeout) })
+	js, err := jetstream.New(nc)
+	if err := errors.Join(subscribeErr, err); err != nil {
+		t.Fatal(err)
+	}
+	consumers := Consumers{Clients: []jetstream.JetStream{js}}
+	defer consumers.Stop()
+	if err := consumers.Start(ctx, Workload{Name: "TEST", Subject: "test", Streams: 1, Consumers: 1, Rate: 1, PullBatch: 1}); !errors.Is(err, timeout) {
+		t.Errorf("got %v, want the cause", err)
 	}
 }
