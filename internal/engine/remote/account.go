@@ -52,7 +52,7 @@ func connect(ctx context.Context, login monitor.Login, abort context.CancelCause
 			abort(errors.New("max_subscriptions is too low: the check needs one per consumer, and a few more"))
 		}
 	})
-	closed := nats.ClosedHandler(func(nc *nats.Conn) { abort(fmt.Errorf("the server closed the connection: %w", nc.LastError())) })
+	closed := nats.ClosedHandler(func(nc *nats.Conn) { abort(closedError(nc)) })
 	var js jetstream.JetStream
 	err := cmderr.Interruptible(ctx, func() (err error) {
 		js, err = monitor.ConnectJetStream(login, denied, closed, nats.NoCallbacksAfterClientClose())
@@ -73,6 +73,10 @@ var (
 	oldVersion   = regexp.MustCompile(`^2\.\d\.`)
 	errOldServer = errors.New("nats-server 2.10 or newer is required")
 )
+
+func closedError(nc *nats.Conn) error {
+	return fmt.Errorf("the server closed the connection: %w", nc.LastError())
+}
 
 func permissionError(err error) error {
 	_, operation, _ := strings.Cut(strings.ToLower(err.Error()), "violation for ")
@@ -173,8 +177,13 @@ func (c *check) refuseListeners(ctx context.Context) error {
 		request, cancel := context.WithTimeout(ctx, listenerTimeout)
 		_, err := c.js.Conn().RequestMsgWithContext(request, misaddressed(subject))
 		cancel()
-		if !errors.Is(err, nats.ErrNoResponders) {
-			return cmp.Or(context.Cause(ctx), fmt.Errorf("a stream or a subscriber listens on %s, possibly behind a leaf node, and would get the test messages: use a different account", subject))
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err == nil, errors.Is(err, context.DeadlineExceeded): // a listener need not reply
+			return fmt.Errorf("a stream or a subscriber listens on %s, possibly behind a leaf node, and would get the test messages: use a different account", subject)
+		case !errors.Is(err, nats.ErrNoResponders):
+			return fmt.Errorf("look for listeners on %s: %w", subject, err)
 		}
 	}
 	return nil

@@ -115,6 +115,12 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Op
 			measure.Size(c.run.Cluster.Footprint).Human(), measure.Size(c.reserve).Human())})
 		err = c.measure(running)
 	}
+	// A request fails on a closed connection before the handler of that connection reports why.
+	for _, js := range c.clients() {
+		if js.Conn().IsClosed() {
+			abort(closedError(js.Conn()))
+		}
+	}
 	err = cmp.Or(context.Cause(running), err)
 	c.consumers.Stop()
 	c.req.Observe(runner.Progress{Step: "removing the streams"})
@@ -207,8 +213,13 @@ func (c *check) connect(ctx context.Context) (err error) {
 	return nil
 }
 
+// clients returns the clients that connect has opened. The first is nil if it could open none.
+func (c *check) clients() []jetstream.JetStream {
+	return slices.Concat([]jetstream.JetStream{c.js}, c.publisher.Clients, c.consumers.Clients)
+}
+
 func (c *check) disconnect() {
-	for _, js := range slices.Concat([]jetstream.JetStream{c.js}, c.publisher.Clients, c.consumers.Clients) {
+	for _, js := range c.clients() {
 		if js != nil {
 			js.Conn().Close()
 		}

@@ -457,6 +457,17 @@ func TestSeries(t *testing.T) {
 	})
 }
 
+// A request that fails shows neither a listener nor its absence.
+func TestLostConnectionIsNoListener(t *testing.T) {
+	t.Parallel()
+	_, js := startServer(t, settings{})
+	js.Conn().Close()
+	c := &check{js: js, w: jsload.Workload{Subject: subjectOf("TOKEN")}}
+	if err := c.refuseListeners(t.Context()); !errors.Is(err, nats.ErrConnectionClosed) {
+		t.Errorf("got %v, want the connection's error", err)
+	}
+}
+
 // A stream of the user that would store the messages of a check, their deliveries or the advisories gets none, in the
 // same JetStream domain or behind a leaf node.
 func TestCheckRefusesListeners(t *testing.T) {
