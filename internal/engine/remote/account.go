@@ -136,8 +136,9 @@ func (c *check) preflight(ctx context.Context) error {
 	if c.run.LiveData && !c.req.AllowLive {
 		return cmderr.Usagef("the account has %s: use an empty one, or --allow-live to raise the load gradually and stop when acks slow down (storebench clean removes the streams of a killed run)", measure.Plural(info.Streams, "stream"))
 	}
-	// The server checks the permission for a subject even if nothing listens to it.
-	nc, api, name := c.js.Conn(), jsload.APIPrefix(c.js), c.w.StreamName(0)
+	// The server checks the permission for a subject even if nothing listens to it. No stream ever gets this name,
+	// because the server may handle these requests after later ones.
+	nc, api, name := c.js.Conn(), jsload.APIPrefix(c.js), c.w.Name+"-permissions"
 	for _, subject := range []string{api + "STREAM.NAMES", api + "STREAM.DELETE." + name, api + "STREAM.MSG.DELETE." + name, "$JS.ACK." + name + ".consumer-0.1.1.1.1.0"} {
 		err = cmp.Or(err, nc.Publish(subject, nil))
 	}

@@ -159,6 +159,30 @@ func TestSingleServerNeedsFootprint(t *testing.T) {
 	}
 }
 
+// A server handles API requests concurrently, so a delete that only tests a permission could remove a stream of
+// that name which is created soon afterwards.
+func TestNoStreamIsDeletedBeforeItsCreation(t *testing.T) {
+	t.Parallel()
+	login, js := startServer(t, settings{})
+	requests, err := js.Conn().SubscribeSync("$JS.API.STREAM.*.*")
+	must(t, cmp.Or(err, js.Conn().Flush()))
+	_, _ = Check(t.Context(), login, request(t), Options{}) // refused after its first stream
+	var deleted []string
+	for {
+		m, err := requests.NextMsg(time.Minute)
+		must(t, err)
+		if name, ok := strings.CutPrefix(m.Subject, "$JS.API.STREAM.DELETE."); ok {
+			deleted = append(deleted, name)
+		}
+		if name, ok := strings.CutPrefix(m.Subject, "$JS.API.STREAM.CREATE."); ok {
+			if len(deleted) != 1 || deleted[0] == name {
+				t.Errorf("deleted %v before creating %s, want one other name", deleted, name)
+			}
+			return
+		}
+	}
+}
+
 // A request that got no answer may be committed after the cleanup, so the check must report it.
 func TestUnansweredCreationIsReported(t *testing.T) {
 	t.Parallel()
