@@ -31,14 +31,13 @@ linters:
           files:
             - $all
             - "!$test"
-            - "!**/internal/{doctor,k8s,monitor,powercut,simulate}/**"
+            - "!**/internal/{doctor,k8s,powercut,simulate}/**"
             - "!**/internal/{testutil,validate}/**"
-            - "!**/internal/cli/{doctor,k8s,k8scheck,monitor,powercut,simulate}.go"
+            - "!**/internal/cli/{doctor,k8s,k8scheck,powercut,simulate}.go"
             - "!**/internal/cli/{main,root}.go"
           deny:
             - { pkg: storebench/internal/doctor, desc: the core does not depend on add-ons }
             - { pkg: storebench/internal/k8s, desc: the core does not depend on add-ons }
-            - { pkg: storebench/internal/monitor, desc: the core does not depend on add-ons }
             - { pkg: storebench/internal/powercut, desc: the core does not depend on add-ons }
             - { pkg: storebench/internal/simulate, desc: the core does not depend on add-ons }
         sys:

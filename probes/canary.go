@@ -113,7 +113,7 @@ type CanaryHandle struct {
 // fails. It reports each round as soon as it ends, so a stall is visible before the step finishes.
 func (p *Canary) Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle {
 	return p.WatchVolume(newCanaryTarget(devices, func() error {
-		_, _, err := WriteDurably(file, int64(p.Size))
+		_, err := WriteDurably(file, int64(p.Size))
 		return err
 	}), report)
 }
@@ -342,21 +342,20 @@ func (h *CanaryHandle) timeWrite(since time.Time) (latency time.Duration, known 
 	}
 }
 
-// WriteDurably writes size bytes at the start of a file and syncs them. It returns the total
-// latency, including open, and that of the fsync alone. Later calls overwrite in place, so they
-// cause no journal commit that could delay other writers.
-func WriteDurably(name string, size int64) (total, fsync time.Duration, err error) {
-	begin := time.Now()
+// WriteDurably writes size bytes at the start of a file and syncs them. It returns the latency of
+// the fsync. Later calls overwrite in place, so they cause no journal commit that could delay other
+// writers.
+func WriteDurably(name string, size int64) (fsync time.Duration, err error) {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return 0, 0, fmt.Errorf("canary: %w", err)
+		return 0, fmt.Errorf("canary: %w", err)
 	}
 	_, err = f.Write(make([]byte, size))
 	written := time.Now()
 	err = errors.Join(err, volume.SyncData(f))
-	total, fsync = time.Since(begin), time.Since(written)
+	fsync = time.Since(written)
 	if err = errors.Join(err, f.Close()); err != nil {
-		return 0, 0, fmt.Errorf("canary: %w", err)
+		return 0, fmt.Errorf("canary: %w", err)
 	}
-	return total, fsync, nil
+	return fsync, nil
 }

@@ -20,7 +20,7 @@ import (
 )
 
 func newK8s() *cobra.Command {
-	return newParent("k8s", "Check Kubernetes storage classes, or monitor their volumes", newK8sCheck(), newManifests(), newCollect())
+	return newParent("k8s", "Check Kubernetes storage classes", newK8sCheck(), newManifests(), newCollect())
 }
 
 // manifestTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
@@ -28,11 +28,9 @@ const manifestTTL = 24 * time.Hour
 
 func newManifests() *cobra.Command {
 	var f jobFlags
-	var s manifest.Sidecar
-	var watch bool
 	cmd := &cobra.Command{
-		Use:   "manifests {--storage-class CLASS[,CLASS...] | --watch} --image IMAGE [-- FLAG...]",
-		Short: "Print a job per storage class, or a monitoring sidecar",
+		Use:   "manifests --storage-class CLASS[,CLASS...] --image IMAGE [-- FLAG...]",
+		Short: "Print a job per storage class",
 		Long: `Print the jobs of storebench k8s check without contacting a cluster. Flags after
 -- are passed to storebench check. Each pod has an ephemeral claim. Its exit code
 and termination message give the verdict, and its log contains the run for
@@ -41,10 +39,6 @@ storebench k8s collect.
 With --together, each job checks its volume twice: alone, and then concurrently
 with all others. storebench compare --interference tests these runs for a
 shared backend, using the steps with five rounds (fsync and write-iops).
-
-With --watch, print a patch that adds storebench monitor to the pods of a
-nats-server StatefulSet. Applying it causes a rolling restart. Flags after --
-are then passed to storebench monitor.
 
 Guide: docs/ci.md`,
 		Example: `  # Check two storage classes and rank them
@@ -60,31 +54,17 @@ Guide: docs/ci.md`,
   mkdir -p alone together
   kubectl logs --tail=-1 --prefix -c alone -l app.kubernetes.io/component=together | storebench k8s collect --dir alone
   kubectl logs --tail=-1 --prefix -c together -l app.kubernetes.io/component=together | storebench k8s collect --dir together
-  storebench compare --interference alone -- together
-
-  # Add the monitoring sidecar
-  storebench k8s manifests --watch --statefulset nats --volume nats-js --image storebench:1.0 >sidecar.yaml
-  kubectl patch statefulset nats --patch-file sidecar.yaml`,
+  storebench compare --interference alone -- together`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return usagef("unexpected argument %q: flags of storebench check or monitor go after --", args[0])
+				return usagef("unexpected argument %q: flags of storebench check go after --", args[0])
 			}
 			f.Args, f.TTL = args, manifestTTL
-			if err := checkManifestFlags(cmd.Flags(), watch); err != nil {
-				return err
-			}
 			if slices.Contains(f.Classes, allClasses) {
 				return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), or use storebench k8s check")
 			}
 			if err := f.load(cmd); err != nil {
 				return err
-			}
-			if watch {
-				s.Args, s.Image, s.Namespace, s.Overrides = args, f.Image, f.Namespace, f.Overrides
-				if err := manifest.WriteSidecar(io.Discard, s); err != nil {
-					return asUsage(err)
-				}
-				return manifest.WriteSidecar(cmd.OutOrStdout(), s)
 			}
 			if err := f.parseCheckArgs(cmd.Context(), nil); err != nil {
 				return err
@@ -99,27 +79,20 @@ Guide: docs/ci.md`,
 			return manifest.Write(cmd.OutOrStdout(), jobs...)
 		},
 	}
-	suggestDash(cmd, newCheck, newMonitor)
+	suggestDash(cmd)
 	flags := cmd.Flags()
 	f.addTo(flags)
 	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute, "maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
-	flags.BoolVar(&watch, "watch", false, "print a sidecar for running nats-servers instead of jobs")
-	flags.StringVar(&s.StatefulSet, "statefulset", "nats", "with --watch: `NAME` of the nats-server StatefulSet")
-	flags.StringVar(&s.Volume, "volume", "nats-js", "with --watch: `NAME` of the JetStream volume in the pod")
-	flags.Int64Var(&s.User, "user", 0, "with --watch: `UID` of nats-server (see kubectl exec nats-0 -c nats -- id -u)")
-	flags.BoolVar(&s.Ready, "ready", false, "with --watch: mark the pod as not ready while its volume hangs")
 	return cmd
 }
 
-// suggestDash makes cmd point to "--" when it gets a flag of a command that its pods run.
-func suggestDash(cmd *cobra.Command, inPod ...func() *cobra.Command) {
+// suggestDash makes cmd point to "--" when it gets a flag of check, which its pods run.
+func suggestDash(cmd *cobra.Command) {
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 			name := unknown.GetSpecifiedName()
-			for _, newCommand := range inPod {
-				if other := newCommand(); other.Flags().Lookup(name) != nil && !slices.Contains(localCheckFlags, name) {
-					return usagef("--%s is a flag of storebench %s: put it at the end, after --", name, other.Name())
-				}
+			if newCheck().Flags().Lookup(name) != nil && !slices.Contains(localCheckFlags, name) {
+				return usagef("--%s is a flag of storebench check: put it at the end, after --", name)
 			}
 		}
 		return flagError(cmd, err)
@@ -128,18 +101,6 @@ func suggestDash(cmd *cobra.Command, inPod ...func() *cobra.Command) {
 
 // allClasses is the value of --storage-class that selects every class of the cluster.
 const allClasses = "all"
-
-// checkManifestFlags rejects job flags with --watch, and sidecar flags without it.
-func checkManifestFlags(flags *pflag.FlagSet, watch bool) error {
-	format, others := "--%s requires --watch", []string{"statefulset", "volume", "user", "ready"}
-	if watch {
-		format, others = "--%s cannot be used with --watch", []string{"storage-class", "size", "node", "zone", "profile", "deadline", "together", "start-at"}
-	}
-	if i := slices.IndexFunc(others, flags.Changed); i >= 0 {
-		return usagef(format, others[i])
-	}
-	return nil
-}
 
 // jobFlags are the flags that k8s check and k8s manifests share.
 type jobFlags struct {

@@ -27,14 +27,13 @@ func TestManifestArguments(t *testing.T) {
 	}{
 		{"--storage-class gp3 --node a -- --server-version 2.12.4", "check", 1},
 		{"--storage-class gp3 --node a,b --together -- --duration 20s", "check", 2},
-		{"--watch -- --interval 5s", "monitor", 1},
 	}
 	for _, test := range tests {
 		out, err := manifests(t, strings.Fields(test.args)...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var job batch.Job // a StatefulSet has its pod at the same path
+		var job batch.Job
 		if err := yaml.Unmarshal([]byte(strings.Split(out, "\n---\n")[0]), &job); err != nil {
 			t.Fatal(err)
 		}

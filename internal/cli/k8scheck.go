@@ -71,7 +71,7 @@ Guide: docs/ci.md`,
 			return f.run(cmd)
 		},
 	}
-	suggestDash(cmd, newCheck)
+	suggestDash(cmd)
 	flags := cmd.Flags()
 	f.addTo(flags)
 	flags.Lookup("storage-class").Usage += ", or all"

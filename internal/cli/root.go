@@ -52,7 +52,7 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
 	cobra.EnableCommandSorting = false // the most common command is first in its group
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
-	addGroup(root, "Diagnose and monitor:", newDoctor(), newMonitor())
+	addGroup(root, "Diagnose an incident:", newDoctor())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
 	addGroup(root, "Other commands:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("Other commands:")

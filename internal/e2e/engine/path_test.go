@@ -101,11 +101,10 @@ func testProbesUseNoPaths(t *testing.T) {
 // The other commands that write to a volume also use only paths relative to an open directory.
 func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
-		"bench":   `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
-		"plan":    `"$0" plan "$1" --profile quick --probe fsync,write-iops --duration 15s`,
-		"monitor": `"$0" monitor "$1" --listen 127.0.0.1:0 & until [ -e "$1"/storebench-*/canary ]; do sleep 0.1; done; kill $!; wait`,
-		"doctor":  `"$0" doctor --store "$1" --probe 3s`,
-		"clean":   `"$0" clean "$1"`,
+		"bench":  `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
+		"plan":   `"$0" plan "$1" --profile quick --probe fsync,write-iops --duration 15s`,
+		"doctor": `"$0" doctor --store "$1" --probe 3s`,
+		"clean":  `"$0" clean "$1"`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -52,17 +52,6 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Res
 	return all, failed
 }
 
-// CleanCanaries removes the scratch directories of monitor canaries that were killed.
-func CleanCanaries(ctx context.Context, dir string) error {
-	found, err := list(ctx, dir)
-	for _, old := range found.Leftovers {
-		if old.Marker.Canary && old.Removable() {
-			err = errors.Join(err, Remove(ctx, old, volume.ClearOptions{}, task.StallTimeout))
-		}
-	}
-	return err
-}
-
 // listing is the result of listTask.
 type listing struct {
 	Leftovers []volume.Leftover

@@ -143,7 +143,7 @@ var testWriteTask = task.Define("test-write", func(ctx context.Context, dir volu
 	if err := scratch.Chdir(); err != nil {
 		return err
 	}
-	_, _, err = probes.WriteDurably("test-write", probes.CanaryBytes)
+	_, err = probes.WriteDurably("test-write", probes.CanaryBytes)
 	return err
 })
 

@@ -145,9 +145,6 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 		inUse := old.Locked && !old.Dead
 		protected := old.Foreign || old.Marker.Keep
 		switch {
-		case old.Locked && old.Marker.Canary:
-			r.Note("storebench monitor is also writing to %s", t)
-			continue
 		case t.role == roleMemory && (old.Foreign || inUse): // runs share this directory
 			continue
 		case !old.Removable() && (protected || t.role == roleMemory):

@@ -265,7 +265,7 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 		}
 		event := supervisorEvent{Free: &free}
 		if in.Canary {
-			_, fsync, err := probes.WriteDurably(canaryFile, probes.CanaryBytes)
+			fsync, err := probes.WriteDurably(canaryFile, probes.CanaryBytes)
 			if err != nil {
 				return err
 			}

@@ -1,5 +1,4 @@
-// Package manifest builds the Kubernetes objects of storebench: a job that checks a new volume of a
-// storage class, and a sidecar that monitors the volume of a nats-server.
+// Package manifest builds the Kubernetes job that checks a new volume of a storage class.
 package manifest
 
 import (
@@ -252,7 +251,11 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 				core.ResourceMemory:           resource.MustParse("4Gi"),
 				core.ResourceEphemeralStorage: resource.MustParse("256Mi"),
 			}},
-			SecurityContext: unprivileged(),
+			SecurityContext: &core.SecurityContext{
+				AllowPrivilegeEscalation: new(false),
+				ReadOnlyRootFilesystem:   new(true),
+				Capabilities:             &core.Capabilities{Drop: []core.Capability{"ALL"}},
+			},
 			VolumeMounts: []core.VolumeMount{
 				{Name: dataVolume, MountPath: DataDir}, {Name: "memory", MountPath: "/dev/shm"}, {Name: "tmp", MountPath: "/tmp"},
 			},
@@ -269,15 +272,6 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 			{Name: "tmp", VolumeSource: core.VolumeSource{EmptyDir: &core.EmptyDirVolumeSource{SizeLimit: new(resource.MustParse("128Mi"))}}},
 		},
 	}}
-}
-
-// unprivileged returns a security context with no capabilities and a read-only root file system.
-func unprivileged() *core.SecurityContext {
-	return &core.SecurityContext{
-		AllowPrivilegeEscalation: new(false),
-		ReadOnlyRootFilesystem:   new(true),
-		Capabilities:             &core.Capabilities{Drop: []core.Capability{"ALL"}},
-	}
 }
 
 // scheduleInterference makes job i of n check its volume twice: alone, and then together with all

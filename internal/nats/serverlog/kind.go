@@ -1,11 +1,8 @@
 package serverlog
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
-// Kind classifies a line. The values appear in result files and Prometheus labels.
+// Kind classifies a line. The values appear in result files.
 type Kind string
 
 // Other is the kind of a line that no rule matches.
@@ -87,16 +84,6 @@ const (
 	KernelIOError  Kind = "kernel-io-error"  // on any device of the machine
 	KernelHungTask Kind = "kernel-hung-task" // a nats-server thread was in uninterruptible sleep for minutes
 )
-
-// Kinds returns all kinds, sorted.
-func Kinds() []Kind {
-	kinds := []Kind{Other, Stack, UnitRestarted, KernelIOError, KernelHungTask}
-	for _, r := range slices.Concat(rules, stderrRules) {
-		kinds = append(kinds, r.kind)
-	}
-	slices.Sort(kinds)
-	return slices.Compact(kinds)
-}
 
 // Storage reports whether the line concerns storage or is a symptom that slow storage can cause.
 func (e Event) Storage() bool {

@@ -52,9 +52,6 @@ type Marker struct {
 	PIDNamespace string `json:"pid_namespace,omitempty"`
 	// Bytes is the maximum space that the run uses.
 	Bytes int64 `json:"bytes,omitempty"`
-	// Canary marks the directory of a canary, whose small writes do not disturb a run in the same
-	// directory.
-	Canary bool `json:"canary,omitempty"`
 	// Keep marks a directory that outlives its run and is removed only if the user names it.
 	Keep bool `json:"keep,omitempty"`
 	// WorldWritable is set by CreateScratch if the new directory was world-writable, as on a file system
@@ -65,11 +62,10 @@ type Marker struct {
 // validRunID matches IDs that are safe in file names, and generatedRunID those from NewRunID.
 var (
 	validRunID     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
-	generatedRunID = regexp.MustCompile(`^(watch-|powercut-)?[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$`)
+	generatedRunID = regexp.MustCompile(`^(powercut-)?[0-9]{8}T[0-9]{6}Z-[0-9a-f]{4}$`)
 )
 
-// NewRunID returns the ID of a run that starts at now. kind is "", "watch-" for a canary, or
-// "powercut-".
+// NewRunID returns the ID of a run that starts at now. kind is "" or "powercut-".
 func NewRunID(kind string, now time.Time) string {
 	return fmt.Sprintf("%s%s-%04x", kind, now.UTC().Format("20060102T150405Z"), rand.N(1<<16))
 }

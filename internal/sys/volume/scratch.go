@@ -23,7 +23,7 @@ type Scratch struct {
 }
 
 // CreateScratch creates and locks storebench-<run ID> in dir, with mode 0700 and a durable marker.
-// It returns ErrLocked if the same user has another active run there, not counting canaries. Of two
+// It returns ErrLocked if the same user has another active run there. Of two
 // simultaneous calls, one succeeds, unless a third party holds a lock on dir, in which case both
 // may fail. It leaves nothing behind on error.
 func CreateScratch(ctx context.Context, dir DirRef, m Marker) (*Scratch, error) {
@@ -113,7 +113,7 @@ func (p *parentDir) Close() error {
 // count, or anybody could block a run.
 func rejectActiveRun(others []Leftover) error {
 	for _, other := range others {
-		if other.Locked && !other.Foreign && !other.Marker.Canary {
+		if other.Locked && !other.Foreign {
 			return fmt.Errorf("%s (%s): %w by a running process; wait for it to finish, or use another directory",
 				other.Path, other.Marker, ErrLocked)
 		}
