@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
 	"runtime/debug"
@@ -18,35 +17,26 @@ import (
 	"storebench/results/measure"
 )
 
-// minProbeDuration is the shortest --probe that gives a usable sample on a slow disk.
-const minProbeDuration = 3 * time.Second
-
 type doctorFlags struct {
 	doctor.Options
 	since, until string
 	maxRead, rss string
 	json         bool
-	bundle       string
-	bundleTo     destination
-	redact       bool
 }
 
 func newDoctor() *cobra.Command {
 	out := outputs{private: true, activity: "collecting evidence"}
-	f := doctorFlags{Options: doctor.Options{Tool: toolInfo(), WorkerIdle: workerIdle}}
+	f := doctorFlags{Options: doctor.Options{WorkerIdle: workerIdle}}
 	cmd := &cobra.Command{
-		Use:   "doctor [SOURCE...]",
+		Use:   "doctor SOURCE...",
 		Short: "Find out whether storage is the cause of an incident",
 		Long: `Report whether storage is the cause of an incident, on which node, and what to
-do next. Nothing is written to the volume, except by --probe.
-
-Without a SOURCE, the nats-servers on this machine are examined. A SOURCE is:
+do next. Nothing is written to the volume. A SOURCE is:
 
   a nats-server log (- for stdin)
   a monitoring address, such as nats-0:8222
   a store directory, or any directory on a volume
-  a nats.conf or a heap profile
-  an archive from 'nats audit gather', or a bundle saved with --out
+  a heap profile
 
 The report starts with the severity. Log messages unrelated to storage are
 counted and quoted, not interpreted. With --json, .storage is yes, likely,
@@ -57,20 +47,16 @@ Exit codes: 0 CLEAR or WARNING, 1 nothing could be examined, 2 usage, 3 FAILING
 (for any cause), 4 UNKNOWN, 130 interrupted.
 
 Guide: docs/troubleshooting.md`,
-		Example: `  storebench doctor
-  storebench doctor nats-0.log nats-1.log nats-2.log
+		Example: `  storebench doctor nats-0.log nats-1.log nats-2.log
   kubectl logs -l app.kubernetes.io/name=nats --prefix --tail=-1 | storebench doctor -
   storebench doctor nats-0:8222 nats-1:8222 nats-2:8222 --json
-  storebench doctor --store /var/lib/nats --probe 5s --out bundle.tar.zst
+  storebench doctor /var/lib/nats
   storebench doctor heap.pb.gz --rss 77GB`,
-		SuggestFor: []string{"diagnose", "status", "health", "audit", "logs", "inspect", "heap", "info"},
+		SuggestFor: []string{"diagnose", "status", "health", "logs", "inspect", "heap", "info"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			if err := f.parse(ctx, args, time.Now()); err != nil {
 				return err
-			}
-			if out.isInput(f.bundleTo.file, f.bundle, "out") {
-				return usagef("--out %s: would overwrite an input file; choose another name", f.bundle)
 			}
 			if f.json {
 				out.specs = append(out.specs, "json")
@@ -86,26 +72,16 @@ Guide: docs/troubleshooting.md`,
 			}
 			report := newDoctorReport(evidence, out.verbose)
 			writeErr := out.write(ctx, cmd.OutOrStdout(), pageRenderer(report))
-			if f.bundle != "" {
-				writeErr = errors.Join(writeErr, f.saveBundle(ctx, evidence))
-			}
 			return finalError(writeErr, statusExitError(report.Severity.Status(), out.failOn == failOnWarn))
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Store, "store", "", "JetStream store `DIR` on this machine; it must exist")
-	flags.DurationVar(&f.Probe, "probe", 0, "measure fsync latency on the volume of --store for this `TIME` (at least 3s), at up to 100 IOPS")
-	flags.BoolVar(&f.Deep, "deep", false, "read all unencrypted blocks of --store and verify their checksums")
+	flags.BoolVar(&f.Deep, "deep", false, "read all unencrypted blocks of a store and verify their checksums")
 	flags.StringVar(&f.maxRead, "max-read", "50MB/s", "maximum read `RATE` of --deep; 0 for no limit")
 	flags.StringVar(&f.since, "since", "", "ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
 	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
-	flags.StringVar(&f.Context, "context", "", "query all servers through the system account of the nats CLI context `NAME`")
-	flags.StringVar(&f.Server, "server", "", "query all servers through the system account at this client `URL`")
-	flags.StringVar(&f.Creds, "creds", "", "credentials `FILE` for --server")
 	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "`TIME` between the two snapshots of each server")
 	flags.StringVar(&f.rss, "rss", "", "resident memory `SIZE` of the server when the heap profile was taken")
-	flags.StringVar(&f.bundle, "out", "", "save the evidence in a bundle `FILE` such as bundle.tar.zst, without messages or credentials")
-	flags.BoolVar(&f.redact, "redact", false, "replace the names of accounts, streams and consumers in the bundle")
 	flags.BoolVarP(&out.verbose, "verbose", "v", false, "also print all evidence, tables and the timeline")
 	flags.BoolVar(&f.json, "json", false, "print JSON instead of the text report")
 	out.addTo(cmd, pageFormats)
@@ -135,25 +111,14 @@ func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (
 	switch {
 	case !f.Until.IsZero() && f.Until.Before(f.Since):
 		return usagef("--until is before --since")
-	case f.Server != "" && f.Context != "":
-		return usagef("--server cannot be used with --context")
-	case f.Creds != "" && f.Server == "":
-		return usagef("--creds requires --server")
-	case (f.Probe != 0 || f.Deep) && f.Store == "":
-		return usagef("--probe and --deep require --store")
-	case f.Probe != 0 && f.Probe < minProbeDuration:
-		return usagef("--probe %v: the minimum is %v", f.Probe, minProbeDuration)
+	case len(args) == 0:
+		return usagef("specify a log, a monitoring address such as nats-0:8222, a store directory or a heap profile")
+	case f.Deep && f.Store == "":
+		return usagef("--deep requires a store directory")
 	case f.Interval < 0:
 		return usagef("--interval %v: expected a duration such as 5s", f.Interval)
-	case f.redact && f.bundle == "":
-		return usagef("--redact requires --out")
-	case f.bundle == "":
-		return nil
 	}
-	if f.bundleTo, err = findDestination(ctx, f.bundle); err == nil && f.bundleTo.file == "" {
-		return usagef("--out %s: expected a file, because the report goes to stdout", f.bundle)
-	}
-	return err
+	return nil
 }
 
 // parseTime parses the value of flag as a time in UTC, or as a duration before now. The empty
@@ -190,19 +155,6 @@ func (f *doctorFlags) collect(ctx context.Context, stdin io.Reader) (*doctor.Evi
 		return nil, err
 	}
 	return evidence, nil
-}
-
-// saveBundle writes the evidence to the --out file. Only the owner can read it, because it
-// contains stream names and log lines.
-func (f *doctorFlags) saveBundle(ctx context.Context, evidence *doctor.Evidence) error {
-	data, err := encodeFile(f.bundleTo.file, func(w io.Writer) error { return evidence.WriteBundle(w, f.redact) })
-	switch {
-	case err != nil:
-		return err
-	case f.bundleTo.open != nil:
-		return f.bundleTo.writeOpen(data)
-	}
-	return save(ctx, f.bundleTo.file, data, privateMode)
 }
 
 // doctorReport is the output of doctor. With --verbose, its JSON includes the collected data.

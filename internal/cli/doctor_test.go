@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"context"
@@ -27,9 +26,8 @@ import (
 )
 
 const (
-	recordedBundles = "../doctor/testdata/bundles/"
-	recordedLogs    = "../doctor/testdata/logs/"
-	recordedHeap    = "../nats/heap/testdata/receiver-2.15.3.pb.gz"
+	recordedLogs = "../doctor/testdata/logs/"
+	recordedHeap = "../nats/heap/testdata/receiver-2.15.3.pb.gz"
 
 	readyLine = "[7] 2026/05/02 03:10:00.100000 [INF] Server is ready\n"
 	slowLine  = "[7] 2026/11/22 06:31:00.123456 [WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)\n"
@@ -96,7 +94,6 @@ func TestDoctorFiles(t *testing.T) {
 	if err := os.WriteFile(current, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const temporary = "jetstream { store_dir: /tmp/js, max_file: 1G }"
 	for _, c := range []doctorCase{
 		{"a log", []string{ready}, exitPass, "none", `"severity": "clear"`},
 		{"gzip", []string{file("n0.log", gzipped)}, exitFail, "yes/slow", "too slow on n0"},
@@ -118,48 +115,18 @@ func TestDoctorFiles(t *testing.T) {
 		{"an empty argument", []string{""}, exitUsage, "", "empty"},
 
 		{"a peer's disk hung", []string{recordedLogs + "hang-long-2/nats-1.log.gz"}, exitInconclusive, "unknown", "Add the log of nats-0"},
-		{"a bundle", []string{recordedBundles + "slow-one.tar.zst"}, exitFail, "yes/slow", "too slow on nats-0"},
-		{"a bundle and a log", []string{recordedBundles + "full.tar.zst", ready}, exitUsage, "", "cannot be combined"},
 		{"a small heap", []string{recordedHeap}, exitPass, "none", "on receiver-2.15.3."},
 		{"a heap profile of a large process", []string{recordedHeap, "--rss", "3GB", "-v"}, exitPass, "likely/catchup-memory", `"resident": 3000000000`},
 		{"--rss without a profile", []string{ready, "--rss", "1GB"}, exitUsage, "", "heap profile"},
 
-		{"a nats.conf", []string{file("nats.conf", temporary)}, exitPass, "yes/not-persistent", "/tmp/js"},
-		{"a ConfigMap", []string{file("cm.yaml", "kind: ConfigMap\ndata:\n  nats.conf: |\n    "+temporary+"\n")}, exitPass, "yes/not-persistent", ""},
-		{"a list of ConfigMaps", []string{file("cm.yaml", "items:\n- data: {ca.crt: x}\n  kind: ConfigMap\n- data: {nats.conf: 'jetstream: on'}\n")}, exitPass, "yes/not-persistent", ""},
-		{"two configurations in one list", []string{file("cm.yaml", "items:\n- data: {nats.conf: 'port: 1'}\n  kind: ConfigMap\n- data: {nats.conf: 'port: 2'}\n")}, exitUsage, "", "specify one"},
-		{"an archive", []string{auditArchive(t)}, exitFail, "likely/damaged", "'A > ORDERS' could not be recovered"},
+		{"no source", nil, exitUsage, "", "specify a log"},
+		{"a nats.conf", []string{file("nats.conf", "jetstream { key: "+canary+" }")}, exitUsage, "", "no nats-server log line"},
 
-		{"--creds alone", []string{"--creds", "x"}, exitUsage, "", "--server"},
-		{"--probe alone", []string{"--probe", "5s"}, exitUsage, "", "--store"},
 		{"a bad time", []string{ready, "--since", "yesterday"}, exitUsage, "", "2h"},
 		{"an empty time range", []string{ready, "--since", "1h", "--until", "2h"}, exitUsage, "", "before --since"},
 	} {
 		c.run(t)
 	}
-}
-
-// auditArchive writes an archive of nats audit gather with one unhealthy server.
-func auditArchive(t *testing.T) string {
-	t.Helper()
-	var buf bytes.Buffer
-	archive := zip.NewWriter(&buf)
-	for name, text := range map[string]string{
-		"variables": `{"server":{},"data":{"server_id":"A","server_name":"alpha","version":"2.15.3","now":"2026-05-02T03:00:00Z"}}`,
-		"health":    `{"server":{},"data":{"status":"error","error":"JetStream stream 'A > ORDERS' could not be recovered"}}`,
-	} {
-		w, err := archive.Create("capture/clusters/unclustered/alpha/" + name + "/0001.json")
-		if err == nil {
-			_, err = io.WriteString(w, text)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := archive.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return tempFile(t, "audit.zip", buf.String())
 }
 
 // serve returns the URL of an HTTP server that runs until the test ends.
@@ -184,8 +151,6 @@ func TestDoctorAddresses(t *testing.T) {
 	unauthorized := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
 	profiler := serve(t, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, recordedHeap) })
 	withPassword := func(url string) string { return strings.Replace(url, "//", "//me:"+canary+"@", 1) }
-	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, s.Client) }
-	natsContext := tempFile(t, "system.json", fmt.Sprintf(`{"url": "nats://%s", "user": "system", "password": %q}`, s.Client, canary))
 	const clear = `"severity": "clear"`
 	oldLog := func(message string) string {
 		return tempFile(t, "alpha.log", "[7] 2020/06/14 02:00:00.000000 "+message+"\n")
@@ -195,17 +160,12 @@ func TestDoctorAddresses(t *testing.T) {
 		{"a temporary store", []string{startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir())).Monitor}, exitPass, "yes/not-persistent", "/jetstream NEW_DIR/"},
 		{"an endpoint", []string{s.Monitor + "/varz"}, exitPass, "none", clear},
 		{"the same server twice", []string{s.Monitor, strings.Replace(s.Monitor, "127.0.0.1", "localhost", 1)}, exitPass, "none", clear},
-		{"system account", []string{"--server", login("system")}, exitPass, "none", "alpha"},
-		{"context", []string{"--context", natsContext}, exitPass, "none", "alpha"},
 		{"a closed port", []string{closed}, exitTool, "", closed},
 		{"one of two ports closed", []string{s.Monitor, closed}, exitInconclusive, "unknown", "Could not examine http://" + closed},
 		{"a login is required", []string{unauthorized}, exitTool, "", "USER:PASSWORD@HOST"},
 		{"the client port", []string{s.Client}, exitTool, "", "clients"},
-		{"a client URL", []string{login("system")}, exitUsage, "", "for clients"},
+		{"a client URL", []string{withPassword("nats://" + s.Client)}, exitUsage, "", "for clients"},
 		{"a web page", []string{webPage, s.Monitor}, exitInconclusive, "unknown", webPage},
-		{"a missing context", []string{"--context", "missing", s.Monitor}, exitInconclusive, "unknown", "the system account"},
-		{"another account", []string{"--server", login("app")}, exitTool, "", "system account"},
-		{"an unknown user", []string{"--server", login("nobody"), s.Monitor}, exitInconclusive, "unknown", "the system account"},
 		{"a profiling port", []string{withPassword(profiler) + "/debug/pprof/heap", "--rss", "3GB"}, exitPass, "likely/catchup-memory", ""},
 		{"not a profiling port", []string{withPassword(webPage) + "/debug/pprof/heap"}, exitUsage, "", "heap profile"},
 		{"a slow disk long ago", []string{s.Monitor, oldLog("[WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)")}, exitPass, "yes/slow", "Earlier: "},
@@ -275,17 +235,13 @@ func TestDoctorDamagedStream(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(store, "jetstream", "$G", "streams", "ORDERS", "meta.sum"), []byte("0000000000000000"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	address, bundle := startServer(t, config).Monitor, filepath.Join(t.TempDir(), "bundle.tar")
+	address := startServer(t, config).Monitor
 	for _, c := range []doctorCase{
 		{"store", []string{store}, exitFail, "yes/damaged", "ORDERS"},
 		{"monitoring", []string{address}, exitFail, "likely/damaged", "'$G > ORDERS' could not be recovered"},
-		{"both", []string{address, store, "--out", bundle, "--redact"}, exitFail, "yes/damaged", "ORDERS"},
-		{"redacted bundle", []string{bundle}, exitFail, "yes/damaged", "could not be recovered"},
+		{"both", []string{address, store}, exitFail, "yes/damaged", "ORDERS"},
 	} {
 		c.run(t)
-	}
-	if strings.Contains(decompressed(t, bundle), "ORDERS") {
-		t.Error("the redacted bundle names the stream")
 	}
 }
 

@@ -1,8 +1,6 @@
 package doctor
 
 import (
-	"archive/zip"
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -31,14 +29,10 @@ import (
 type argKind string
 
 const (
-	logArg     argKind = "log"
-	storeArg   argKind = "store"
-	volumeArg  argKind = "volume"
-	heapArg    argKind = "heap profile"
-	bundleArg  argKind = "bundle"
-	archiveArg argKind = "archive" // of nats audit gather
-	configArg  argKind = "configuration"
-	serverArg  argKind = "server"
+	logArg    argKind = "log"
+	dirArg    argKind = "directory"
+	heapArg   argKind = "heap profile"
+	serverArg argKind = "server"
 )
 
 // AddArgs adds each argument to the options according to its type. It returns a usage error
@@ -65,25 +59,18 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 		case logArg:
 			o.Logs = append(o.Logs, arg)
 		case serverArg:
-			o.Monitors = append(o.Monitors, arg)
+			server, err := monitor.NewServer(arg)
+			if err != nil {
+				return cmderr.Usagef("monitoring address: %w", err)
+			}
+			o.monitors = append(o.monitors, server)
 		case heapArg:
 			o.heaps = append(o.heaps, arg)
-		case configArg:
-			o.configs = append(o.configs, arg)
-		case storeArg, volumeArg:
+		case dirArg:
 			if o.Store != "" {
-				return cmderr.Usagef("%s and %s: specify one store or volume at a time", o.Store, arg)
+				return cmderr.Usagef("%s and %s: specify one directory at a time", o.Store, arg)
 			}
-			o.Store, o.volumeOnly = arg, kinds[i] == volumeArg
-		case archiveArg:
-			if err := o.addArchive(ctx, arg); err != nil {
-				return err
-			}
-		case bundleArg:
-			if len(args) > 1 || o.hasSources() {
-				return cmderr.Usagef("%s is a bundle, which cannot be combined with other sources", arg)
-			}
-			o.bundle = arg
+			o.Store = arg
 		}
 	}
 	if o.Resident != 0 && len(o.heaps) != 1 {
@@ -93,7 +80,7 @@ func (o *Options) AddArgs(ctx context.Context, args []string) error {
 }
 
 // fileName matches the names that suggest a file, for a path that cannot be examined.
-var fileName = regexp.MustCompile(`\.(?:log|conf|ya?ml|json|txt|gz|zst|zip|pprof)(?:[.-][\d.-]*\d)?$`)
+var fileName = regexp.MustCompile(`\.(?:log|json|txt|gz|zst|pprof)(?:[.-][\d.-]*\d)?$`)
 
 // addHung records an argument whose volume did not respond. kind is empty if even its type is unknown.
 func (o *Options) addHung(arg string, kind argKind, err error) {
@@ -101,9 +88,9 @@ func (o *Options) addHung(arg string, kind argKind, err error) {
 	if kind == logArg || kind == "" && fileName.MatchString(arg) {
 		source = diagnosis.Logs
 	} else if o.Store == "" {
-		o.Store, o.volumeOnly = arg, true // the mount table and the kernel may explain the hang
+		o.Store = arg // the mount table and the kernel may explain the hang
 	}
-	o.hung = append(o.hung, (&collector{}).gap(source, arg, err, true))
+	o.hung = append(o.hung, newGap(source, arg, err, true))
 }
 
 // hostPort matches an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
@@ -120,7 +107,7 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 	case isURL:
 		return serverArg, nil
 	case strings.HasPrefix(arg, "nats://") || strings.HasPrefix(arg, "tls://"):
-		return "", cmderr.Usagef("a nats:// or tls:// URL is for clients: specify the monitoring address, such as nats-0:8222, or log in to the system account with --server URL --creds FILE")
+		return "", cmderr.Usagef("a nats:// or tls:// URL is for clients: specify the monitoring address, such as nats-0:8222")
 	case inherited || arg == "-":
 		return logArg, nil
 	}
@@ -141,9 +128,6 @@ func httpURL(arg string) (*url.URL, bool) {
 	return u, isHTTP && u.Host != ""
 }
 
-// configMapKind matches a ConfigMap as kubectl prints it.
-var configMapKind = regexp.MustCompile(`(?m)^\s*"?kind"?:\s*"?ConfigMap\b`)
-
 // sendKind is the worker handler of classify.
 func sendKind(_ context.Context, name string, out *worker.Encoder) error {
 	kind, err := classifyFile(name, func(guess argKind) { out.Send(guess) })
@@ -157,9 +141,9 @@ func classifyFile(name string, guess func(argKind)) (argKind, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%s: %w; specify a log, a store, a volume, a monitoring address such as nats-0:8222, a heap profile, a nats.conf or a bundle", name, errors.Unwrap(err))
+		return "", fmt.Errorf("%s: %w; specify a log, a directory, a monitoring address such as nats-0:8222, or a heap profile", name, errors.Unwrap(err))
 	case info.IsDir():
-		guess(volumeArg)
+		guess(dirArg)
 		return classifyDir(name)
 	case info.Mode()&os.ModeDevice != 0:
 		return "", fmt.Errorf("%s is a device: specify a directory on its file system", name)
@@ -172,21 +156,12 @@ func classifyFile(name string, guess func(argKind)) (argKind, error) {
 		return "", err
 	}
 	defer f.Close()
-	in := bufio.NewReader(f)
-	if magic, _ := in.Peek(4); string(magic) == "PK\x03\x04" {
-		return archiveArg, nil
-	}
-	plain, err := input.Decompress(in)
+	plain, err := input.Decompress(f)
 	if err != nil {
 		return logArg, nil // reading it reports the error
 	}
 	head, _ := io.ReadAll(io.LimitReader(plain, 64<<10))
-	const tarMagicOffset = 257
 	switch {
-	case len(head) > tarMagicOffset && bytes.HasPrefix(head[tarMagicOffset:], []byte("ustar")):
-		return bundleArg, nil
-	case filepath.Ext(name) == ".conf", configMapKind.Match(head):
-		return configArg, nil
 	case bytes.HasPrefix(head, []byte("\x7fELF")): // nats-server's binary contains every message that it can log
 		return "", fmt.Errorf("%s is an executable, not a log", name)
 	case bytes.IndexByte(head, 0) >= 0:
@@ -200,41 +175,14 @@ func classifyFile(name string, guess func(argKind)) (argKind, error) {
 	return logArg, nil
 }
 
-// classifyDir distinguishes a store from a plain volume. It rejects a directory of logs, which would
-// otherwise be CLEAR without any log being read.
+// classifyDir rejects a directory of logs, which would otherwise be CLEAR without any log being read.
 func classifyDir(dir string) (argKind, error) {
 	if _, err := storedir.Find(dir); err == nil {
-		return storeArg, nil
+		return dirArg, nil
 	}
 	entries, _ := os.ReadDir(dir) // examining the volume reports the error
 	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Type().IsRegular() && strings.Contains(e.Name(), ".log") }) {
 		return "", fmt.Errorf("%s contains logs but no JetStream store: specify the files, as in %s", dir, filepath.Join(dir, "*.log*"))
 	}
-	return volumeArg, nil
-}
-
-// maxArchiveSize limits a compressed archive, in bytes.
-const maxArchiveSize = 1 << 30
-
-// addArchive adds the servers in an archive of nats audit gather.
-func (o *Options) addArchive(ctx context.Context, name string) error {
-	in, err := input.Open(ctx, name, "archive")
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, maxArchiveSize))
-	if err != nil {
-		return err
-	}
-	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		return cmderr.Usagef("%s: %w", name, err)
-	}
-	servers, err := monitor.ReadArchive(archive)
-	if err != nil {
-		return cmderr.Usagef("%s: %w", name, err)
-	}
-	o.archived = append(o.archived, servers...)
-	return nil
+	return dirArg, nil
 }

@@ -13,20 +13,17 @@ import (
 	"storebench/internal/doctor/store"
 )
 
-// Evidence is everything that was collected. A report depends on nothing else, so a bundle
-// gives the same answer anywhere. Logs and configurations are kept only as their analysis,
-// because they may hold secrets.
+// Evidence is everything that was collected. A report depends on nothing else. Logs are kept only
+// as their analysis, because they may hold secrets.
 type Evidence struct {
-	At      time.Time            `json:"at"`
-	Local   diagnosis.Node       `json:"local,omitzero"` // the server on the store, or else this machine
-	Servers []servers.Sample     `json:"servers,omitempty"`
-	Logs    *diagnosis.Analysis  `json:"logs,omitempty"`
-	Store   *store.Facts         `json:"store,omitempty"`
-	Machine *machine.Facts       `json:"machine,omitempty"`
-	Probe   *ProbeResult         `json:"probe,omitempty"`
-	Heaps   []*memory.Profile    `json:"heaps,omitempty"`
-	Configs []diagnosis.Analysis `json:"configs,omitempty"`
-	Gaps    []Gap                `json:"gaps,omitempty"`
+	At      time.Time           `json:"at"`
+	Local   diagnosis.Node      `json:"local,omitzero"` // this machine
+	Servers []servers.Sample    `json:"servers,omitempty"`
+	Logs    *diagnosis.Analysis `json:"logs,omitempty"`
+	Store   *store.Facts        `json:"store,omitempty"`
+	Machine *machine.Facts      `json:"machine,omitempty"`
+	Heaps   []*memory.Profile   `json:"heaps,omitempty"`
+	Gaps    []Gap               `json:"gaps,omitempty"`
 }
 
 // Gap is something that could not be examined.
@@ -50,7 +47,7 @@ func (g Gap) String() string {
 func (e *Evidence) merge(part *Evidence) {
 	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
 	e.Servers, e.Heaps = append(e.Servers, part.Servers...), append(e.Heaps, part.Heaps...)
-	e.Configs, e.Gaps = append(e.Configs, part.Configs...), append(e.Gaps, part.Gaps...)
+	e.Gaps = append(e.Gaps, part.Gaps...)
 }
 
 // Diagnose analyzes each source and combines the results. Among equal findings, measurements
@@ -65,9 +62,6 @@ func (e *Evidence) Diagnose() *diagnosis.Report {
 	if e.Machine != nil {
 		all = append(all, machine.Analyze(e.Machine))
 	}
-	if e.Probe != nil {
-		all = append(all, e.Probe.analyze())
-	}
 	if e.Store != nil {
 		all = append(all, store.Analyze(e.Store, e.At))
 	}
@@ -81,13 +75,10 @@ func (e *Evidence) Diagnose() *diagnosis.Report {
 	for _, p := range e.Heaps {
 		all = append(all, memory.Analyze(p))
 	}
-	all = append(all, e.Configs...)
 	for _, g := range e.Gaps {
 		all = append(all, g.analyze())
 	}
-	local := e.Local
-	local.Name = cmp.Or(local.Name, "this machine")
-	return diagnosis.New(local, all...)
+	return diagnosis.New(e.Local, all...)
 }
 
 // analyze turns a gap into a finding if it keeps the report from being CLEAR. Only a hung store

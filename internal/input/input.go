@@ -1,9 +1,8 @@
-// Package input reads the files that a user names: logs, result files, profiles and archives. They
+// Package input reads the files that a user names: logs, result files and profiles. They
 // may be on a hung volume, so a worker process reads them under a timeout.
 package input
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/sys/userfile"
-	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 )
 
@@ -23,7 +21,6 @@ type File struct {
 	Name      string `json:"name"`
 	Kind      string `json:"kind"`                // describes the file in errors, such as "log"
 	Inherited bool   `json:"inherited,omitempty"` // the worker inherits Handle
-	TailBytes int64  `json:"last,omitempty"`      // if set, accept only a regular file and read its last Last bytes
 
 	Handle *os.File `json:"-"` // an open file to read instead of Name
 }
@@ -32,17 +29,16 @@ type File struct {
 type Event string
 
 const (
-	eventOpened    Event = "opened"
-	eventWaiting   Event = "waiting"   // keep-alive while reading a pipe
-	EventTruncated Event = "truncated" // the file is longer than File.Last
+	eventOpened  Event = "opened"
+	eventWaiting Event = "waiting" // keep-alive while reading a pipe
 )
 
 // readFile names the worker handler sendFile.
 const readFile = "read-file"
 
-// Open starts a worker that reads the file, and calls onEvent with its status messages. Reading
-// ends when ctx is done or the worker is idle for idleTimeout.
-func (t File) Open(ctx context.Context, idleTimeout time.Duration, onEvent func(Event)) (io.ReadCloser, error) {
+// Open starts a worker that reads the file. Reading ends when ctx is done or the worker is idle for
+// idleTimeout.
+func (t File) Open(ctx context.Context, idleTimeout time.Duration) (io.ReadCloser, error) {
 	var inherited []*os.File
 	if t.Handle != nil {
 		t.Inherited, inherited = true, []*os.File{t.Handle}
@@ -63,8 +59,6 @@ func (t File) Open(ctx context.Context, idleTimeout time.Duration, onEvent func(
 				if _, err := out.Write(m.Data); err != nil {
 					cancel() // the reader was closed
 				}
-			default:
-				onEvent(m.Event)
 			}
 		})
 		err = worker.CommandError(ctx, err)
@@ -104,7 +98,7 @@ func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
 		context.AfterFunc(ctx, func() { _ = f.Close() }) // the writer may never close it
 		return f, nil
 	}
-	return File{Name: name, Kind: kind}.Open(ctx, worker.IdleTimeout, func(Event) {})
+	return File{Name: name, Kind: kind}.Open(ctx, worker.IdleTimeout)
 }
 
 // sendFile runs in a worker and streams the file's content to [File.Open].
@@ -115,35 +109,8 @@ func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
 	}
 	defer f.Close()
 	out.Send(eventOpened)
-	var in io.Reader = f
-	if info, err := f.Stat(); err == nil && t.TailBytes > 0 {
-		if info.Size() > t.TailBytes {
-			out.Send(EventTruncated)
-		}
-		if in, err = lastLines(f, info.Size(), t.TailBytes); err != nil {
-			return err
-		}
-	}
-	_, err = io.Copy(out, in)
+	_, err = io.Copy(out, f)
 	return err
-}
-
-// lastLines returns the last bytes of a file, starting at a line boundary.
-func lastLines(f *os.File, size, last int64) (io.Reader, error) {
-	in := bufio.NewReader(io.LimitReader(f, last)) // the file may still be growing
-	if size <= last {
-		return in, nil
-	}
-	_, err := f.Seek(size-last, io.SeekStart)
-	for err == nil {
-		if _, err = in.ReadSlice('\n'); err == nil || errors.Is(err, io.EOF) {
-			return in, nil
-		}
-		if errors.Is(err, bufio.ErrBufferFull) {
-			err = nil
-		}
-	}
-	return nil, err
 }
 
 // OpenDirect opens the file in this process, which should be a worker. For a pipe it calls keepAlive
@@ -151,13 +118,6 @@ func lastLines(f *os.File, size, last int64) (io.Reader, error) {
 func (t File) OpenDirect(keepAlive func()) (*os.File, error) {
 	if t.Inherited {
 		return os.NewFile(worker.InheritedFD, t.Name), nil
-	}
-	if t.TailBytes > 0 {
-		f, err := volume.OpenRegular(t.Name)
-		if err != nil {
-			return nil, fmt.Errorf("open the %s: %w", t.Kind, err)
-		}
-		return f, nil
 	}
 	switch info, err := os.Stat(t.Name); {
 	case err != nil: // os.Open reports it

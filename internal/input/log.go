@@ -87,16 +87,15 @@ func (l Log) read(ctx context.Context, progress func(), add func(serverlog.Event
 // Open opens the log. A worker reads regular files, including a redirected stdin.
 func (l Log) Open(ctx context.Context) (io.ReadCloser, error) {
 	t := File{Name: l.Name, Kind: "log"}
-	onEvent := func(Event) {}
 	number, open := userfile.Descriptor(l.Name)
 	if l.Name != "-" && !open {
-		return t.Open(ctx, l.IdleTimeout, onEvent)
+		return t.Open(ctx, l.IdleTimeout)
 	}
 	f, isFile := l.Stdin.(*os.File)
 	redirected := number == 0 && isFile && isRegular(f)
 	if redirected && runtime.GOOS != "windows" {
 		t.Name, t.Handle = "stdin", f
-		return t.Open(ctx, l.IdleTimeout, onEvent)
+		return t.Open(ctx, l.IdleTimeout)
 	}
 	if l.Name == "-" {
 		return io.NopCloser(l.Stdin), nil

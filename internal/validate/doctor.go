@@ -137,7 +137,7 @@ func newDoctorCmd(r *runner) *cobra.Command {
 			}
 			return cases, nil
 		})
-	cmd.Flags().StringVar(&recordDir, "record", "", "save the servers' logs and doctor's bundles below `DIR`")
+	cmd.Flags().StringVar(&recordDir, "record", "", "save the servers' logs below `DIR`")
 	return cmd
 }
 
@@ -173,14 +173,7 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 	if err := errors.Join(sleep(ctx, healthyTime), d.inject(ctx, c), sleep(ctx, d.wait)); err != nil {
 		return observation{}, err
 	}
-	bundle := filepath.Join(t.dir, "bundle.tar.zst")
-	if recordDir != "" {
-		bundle = filepath.Join(recordDir, t.name+".tar.zst")
-		if err := os.MkdirAll(recordDir, 0o755); err != nil {
-			return observation{}, err
-		}
-	}
-	report, servers, err := c.diagnose(ctx, storebench, bundle)
+	report, servers, err := c.diagnose(ctx, storebench)
 	if err == nil && recordDir != "" {
 		// A server logs a slow operation only when it ends.
 		err = errors.Join(c.heal(), sleep(ctx, healthyTime), c.saveLogs(t, filepath.Join(recordDir, t.name)))
@@ -195,8 +188,8 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 }
 
 // diagnose runs doctor on the monitoring ports and logs, and returns its report and the servers that it names.
-func (c *cluster) diagnose(ctx context.Context, storebench, bundle string) (report diagnosis.Report, servers []int, _ error) {
-	argv := []string{storebench, "doctor", "--interval", "3s", "--json", "--out", bundle}
+func (c *cluster) diagnose(ctx context.Context, storebench string) (report diagnosis.Report, servers []int, _ error) {
+	argv := []string{storebench, "doctor", "--interval", "3s", "--json"}
 	for i, n := range c.Nodes() {
 		argv = append(argv, n.MonitorURL(), c.logs[i])
 	}

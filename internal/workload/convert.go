@@ -14,7 +14,7 @@ import (
 
 // fromMonitoring converts a server's varz and two samples of its jsz.
 func fromMonitoring(v *monitor.Varz, before, after *monitor.Jsz) Server {
-	s := Server{Name: v.Name, Version: v.Version, Sync: "default", Groups: after.Assets, StoreDir: after.Config.StoreDir, ID: v.ID}
+	s := Server{Name: v.Name, Version: v.Version, Sync: "default", Groups: after.Assets}
 	if after.Config.SyncAlways {
 		s.Sync = "always"
 	}
@@ -153,7 +153,7 @@ func readStore(ctx context.Context, dir string, progress func(files, bytes int64
 
 // storeServer converts a store, which records neither the server's version nor its sync mode.
 func storeServer(store *storedir.Store) Server {
-	s := Server{Groups: len(store.Groups), Cipher: "none", StoreDir: store.Dir}
+	s := Server{Groups: len(store.Groups), Cipher: "none"}
 	peers := map[string]int{}
 	for _, g := range store.Groups {
 		peers[g.Name] = g.Peers

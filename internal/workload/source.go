@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/storedir"
 	"storebench/internal/worker"
@@ -80,9 +79,6 @@ func (src Source) Find(ctx context.Context, report func(string, ...any)) (found 
 	}
 	if err == nil && len(found.Streams) == 0 {
 		err = errors.New("no streams found: specify the workload with --rate, --size and --streams")
-	}
-	if err == nil {
-		addLocalSettings(ctx, &found, report)
 	}
 	return found, cmp.Or(err, ctx.Err())
 }
@@ -217,48 +213,6 @@ func sendStoreWorkload(ctx context.Context, dir string, out *worker.Encoder) err
 	server.Name = dir
 	out.Send(worker.ProgressEvent[Found]{Result: &Found{Server: server, Candidates: 1, At: time.Now()}})
 	return nil
-}
-
-// addLocalSettings completes found if its server runs on this machine: the version and I/O semaphore
-// size come from its process, the cipher from its store, and the sync mode from its monitoring port.
-func addLocalSettings(ctx context.Context, found *Found, report func(string, ...any)) {
-	if found.StoreDir == "" {
-		return
-	}
-	machine, _ := sysinfo.Machine(ctx, "")
-	for _, p := range machine.Servers {
-		dir := filepath.Join(p.StoreDir, "jetstream")
-		if p.StoreDir == "" || dir != found.StoreDir {
-			continue
-		}
-		server, err := monitor.NewDiscoveredServer(p.Monitor)
-		switch readFromStore := found.Cipher != ""; {
-		case readFromStore && err == nil:
-			if live, err := fromServer(ctx, server); err == nil && len(live.Streams) > 0 {
-				live.Cipher = found.Cipher
-				found.Server = live
-			}
-		case readFromStore:
-		case err != nil || !hasServerID(ctx, server, found.ID):
-			continue // a remote server has a store with the same path
-		default:
-			store, err := fromStore(ctx, p.HostPath(dir), report)
-			if err != nil {
-				found.Notes = append(found.Notes, "cannot read the server's store: "+strings.ReplaceAll(cmderr.Message(err), p.HostPath(""), ""))
-			}
-			found.Cipher = store.Cipher
-		}
-		found.IOSemaphore, found.Version = p.IOSemaphore, cmp.Or(found.Version, p.Version)
-		return
-	}
-}
-
-// hasServerID reports whether s responds with the given server ID.
-func hasServerID(ctx context.Context, s *monitor.Server, id string) bool {
-	ctx, stop := context.WithTimeout(ctx, varzTimeout)
-	defer stop()
-	varz, err := s.Varz(ctx)
-	return err == nil && varz.ID == id
 }
 
 // WrapError adds advice to an error of Find.

@@ -21,9 +21,7 @@ type Server struct {
 	Sync        string // Sync and Cipher are as in profiles.Workload
 	Cipher      string
 	Groups      int // Raft groups, including the meta group
-	// StoreDir is the JetStream directory as the server sees it, and ID its server ID.
-	StoreDir, ID string
-	Streams      []Stream
+	Streams     []Stream
 	// CurrentRate is in msg/s, or nil if there was only one sample.
 	CurrentRate *float64
 }

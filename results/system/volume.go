@@ -45,10 +45,6 @@ type Volume struct {
 	// Incomplete is set if the inspection timed out before the volume either responded or counted
 	// as unresponsive.
 	Incomplete bool `json:"incomplete,omitempty"`
-	// ReadLatency is the latency of a direct read in seconds; 0 if none was made.
-	ReadLatency float64 `json:"read_latency_seconds,omitempty"`
-	// ReadError is the error of that read.
-	ReadError string `json:"read_error,omitempty"`
 	// Notes explain what could not be determined.
 	Notes []string `json:"notes,omitempty"`
 }

@@ -15,7 +15,7 @@ const (
 
 // Steps for reuse by analyzers. None destroys data.
 var (
-	ProbeDisk    = Step{"On {node}, measure the disk while the problem is present.", "storebench doctor --store {store} --probe 5s"}
+	ProbeDisk    = Step{"On {node}, measure the disk while the problem is present.", "storebench check {store} --allow-live --profile quick --probe fsync"}
 	QueryServers = Step{"Query all servers while the problem is present.", "storebench doctor HOST1:8222 HOST2:8222 HOST3:8222"}
 	ReadAllLogs  = Step{"Add the logs of the other nodes: one slow disk also stalls its peers.", "storebench doctor nats-0.log nats-1.log nats-2.log"}
 	InspectStore = Step{"On {node}, verify the store's checksums (read-only).", "storebench doctor {store} --deep"}
@@ -39,15 +39,9 @@ var (
 // HungSteps are for a volume that does not respond.
 var HungSteps = []Step{AvoidRestart, KernelLog, MoveLeaders, {Text: "Reconnect the device or the file server, or replace the volume."}}
 
-// ThawSteps returns the steps for a frozen file system. dir is quoted for the shell.
-func ThawSteps(dir string) []Step {
-	return []Step{{"On {node}, look for a running snapshot or backup, or a suspended device.", "dmsetup info -c"},
-		{"If no snapshot is running, thaw the file system. The server needs no restart.", "fsfreeze --unfreeze " + dir}}
-}
-
 // KindSteps are the default steps for a storage problem. Each list ends with the remedy.
 var KindSteps = map[Kind][]Step{
-	Slow: {AvoidRestart, MoveLeaders, {"On {node}, find the bottleneck: the device, a throttle or the I/O semaphore.", "storebench doctor; iostat -x 5"}, FasterVolume},
+	Slow: {AvoidRestart, MoveLeaders, {"On {node}, find the bottleneck: the device, a throttle or the I/O semaphore.", "storebench doctor {store}; iostat -x 5"}, FasterVolume},
 	Full: {CheckSpace, FindLargest, {Text: "Enlarge the volume if space is low. Do not delete files from the store."}, Restart},
 	IOError: {
 		KernelLog,
@@ -80,7 +74,6 @@ var causeSteps = map[Cause][]Step{
 		{"On {node}, check CPU usage, steal time, and nr_throttled in the cgroup's cpu.stat.", "top"},
 		{Text: "Raise the CPU limit or reduce load."},
 	},
-	Memory:   {RaiseMemory, ProfileHeap},
-	Network:  {{"Check packet loss, firewalls and network policies on the routes of {node}.", "nats server list"}},
-	Overload: {ReduceLoad},
+	Memory:  {RaiseMemory, ProfileHeap},
+	Network: {{"Check packet loss, firewalls and network policies on the routes of {node}.", "nats server list"}},
 }

@@ -45,10 +45,9 @@ type Cause string
 
 // The causes other than storage.
 const (
-	CPU      Cause = "cpu"
-	Memory   Cause = "memory"
-	Network  Cause = "network"
-	Overload Cause = "overload" // more load than the server can process, with a healthy disk
+	CPU     Cause = "cpu"
+	Memory  Cause = "memory"
+	Network Cause = "network"
 )
 
 // Severity is the first word of a report and decides the exit code. Worse severities compare greater.
@@ -200,9 +199,7 @@ const (
 	Monitoring Source = "monitoring"
 	Store      Source = "store"
 	Machine    Source = "machine"
-	Config     Source = "config"
 	Heap       Source = "heap"
-	Probe      Source = "probe"
 )
 
 // Analysis is the result of one analyzer.

@@ -189,10 +189,7 @@ func (r *Report) summarizeNoFindings() {
 		}
 	}
 	r.Headline = fmt.Sprintf("No sign of a storage problem on %s.", nodeList(r.Nodes, 4))
-	var steps []Step
-	if !r.has(Probe) {
-		steps = []Step{{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command}}
-	}
+	steps := []Step{{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command}}
 	if warnings > 0 {
 		r.Severity, steps = Warning, append(steps, AuditCluster)
 		r.Headline = fmt.Sprintf("No sign of a storage problem on %s. %s.", nodeList(r.Nodes, 4), measure.Plural(warnings, "other warning"))
@@ -239,15 +236,10 @@ func selectEvidence(findings []Finding) []string {
 }
 
 // missingEvidenceSteps returns commands that collect the missing evidence.
-func (r *Report) missingEvidenceSteps() (steps []Step) {
-	if !r.has(Probe) {
-		steps = append(steps, ProbeDisk)
-	}
+func (r *Report) missingEvidenceSteps() []Step {
+	steps := []Step{ProbeDisk}
 	if r.nodeCount(Logs) == 1 && !r.has(Monitoring) {
 		steps = append(steps, ReadAllLogs)
-	}
-	if steps == nil {
-		steps = append(steps, QueryServers)
 	}
 	return steps
 }
@@ -261,12 +253,12 @@ func (r *Report) gaps() []string {
 	for _, s := range []struct {
 		source Source
 		name   string
-	}{{Logs, "logs"}, {Monitoring, "running servers"}, {Store, "the store's files"}, {Probe, "disk latency"}} {
+	}{{Logs, "logs"}, {Monitoring, "running servers"}, {Store, "the store's files"}} {
 		if !r.has(s.source) {
 			gaps = append(gaps, s.name)
 		}
 	}
-	return gaps
+	return append(gaps, "disk latency")
 }
 
 // has reports whether source was examined.

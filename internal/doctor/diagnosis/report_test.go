@@ -70,8 +70,8 @@ func TestAnswer(t *testing.T) {
 			if wrongVerdict || r.Headline != tt.headline {
 				t.Errorf("got %v, %s, %q: %s", r.Severity, r.Storage, r.Kind, r.Headline)
 			}
-			suggestsDoctor := slices.ContainsFunc(r.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "storebench doctor") })
-			deadEnd := r.Storage == Unknown && !suggestsDoctor
+			measuresDisk := slices.ContainsFunc(r.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "storebench check") })
+			deadEnd := r.Storage == Unknown && !measuresDisk
 			if len(r.Steps) == 0 || len(r.Steps) > MaxSteps || deadEnd {
 				t.Errorf("steps: %q", r.Steps)
 			}
@@ -121,7 +121,7 @@ func TestHeadlineLength(t *testing.T) {
 func TestStepsNameTheStore(t *testing.T) {
 	for node, want := range map[string]string{"n0": "/data", "host": "'/mnt/my data'", "other": "STORE_DIR"} {
 		r := report(finding("x", Inconclusive, Unknown, "Requests were slow on {node}", node))
-		if got := r.Steps[0].Command; got != "storebench doctor --store "+want+" --probe 5s" {
+		if got := r.Steps[0].Command; got != "storebench check "+want+" --allow-live --profile quick --probe fsync" {
 			t.Errorf("%s: %s", node, got)
 		}
 	}
@@ -163,7 +163,7 @@ Do now
   2. If the other nodes are healthy, move leaders off n0.
        nats stream cluster step-down STREAM
   3. On n0, find the bottleneck: the device, a throttle or the I/O semaphore.
-       storebench doctor; iostat -x 5
+       storebench doctor STORE_DIR; iostat -x 5
   4. Move to a faster volume. Before 2.12.14 and 2.14.4, also upgrade
      nats-server for a larger I/O semaphore.
 

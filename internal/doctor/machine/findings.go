@@ -3,22 +3,17 @@ package machine
 import "storebench/internal/doctor/diagnosis"
 
 var (
-	addSpace    = diagnosis.Step{Text: "Enlarge the volume. Do not delete files from the store."}
 	enlargePool = diagnosis.Step{Text: "Enlarge the pool named above: df does not show it. Do not delete files from the store."}
 )
 
 // Storage problems.
 var (
-	volumeHung = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", diagnosis.HungSteps...)
-	frozen     = storageFinding("frozen", diagnosis.Failing, diagnosis.Slow, "The store's file system on {node} is frozen")
-	throttled  = storageFinding("io-throttled", diagnosis.Failing, diagnosis.Slow, "A cgroup I/O limit throttles storage on {node}",
-		diagnosis.Step{Text: "Raise the I/O limit (io.max, or IOWriteIOPSMax in systemd)."}, diagnosis.ReduceLoad, diagnosis.MoveLeaders)
+	volumeHung     = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", diagnosis.HungSteps...)
 	hungTask       = likely(storageFinding("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", diagnosis.HungSteps...))
 	networkTimeout = likely(storageFinding("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", diagnosis.HungSteps...))
 	ioPressure     = likely(storageFinding("io-pressure", diagnosis.Warning, diagnosis.Slow, "Storage is probably saturated on {node}",
 		diagnosis.Step{Text: "Find the busy device.", Command: "iostat -x 5"}, diagnosis.ProbeDisk, diagnosis.FasterVolume))
 
-	readFailed   = storageFinding("read-failed", diagnosis.Failing, diagnosis.IOError, "Reads from the volume on {node} fail")
 	readOnly     = storageFinding("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
 	kernelErrors = storageFinding("kernel-io-errors", diagnosis.Failing, diagnosis.IOError, "The kernel logged storage errors on {node}")
 	diskFailing  = storageFinding("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
@@ -29,11 +24,8 @@ var (
 	volumeFull        = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
 	noInodes          = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
 	nearlyFull        = storageFinding("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
-	overcommitted     = storageFinding("overcommitted", diagnosis.Warning, diagnosis.Full, "JetStream's limits exceed the size of the volume on {node}", addSpace)
 	poolOvercommitted = storageFinding("thin-pool-overcommitted", diagnosis.Warning, diagnosis.Full, "The thin pool on {node} is overcommitted",
 		diagnosis.Step{Text: "Check the pool's usage, and alert on it: df does not show it.", Command: "lvs"})
-	limitShrinks = storageFinding("limit-shrinks", diagnosis.Warning, diagnosis.Full, "The store on {node} may exceed its limit after a restart",
-		diagnosis.Step{Text: "Set max_file_store above the size of the store and below the size of the volume."})
 
 	notPersistent = storageFinding("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
 	unsupported   = storageFinding("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
@@ -41,17 +33,13 @@ var (
 	unsafeOption = storageFinding("unsafe-mount-option", diagnosis.Warning, diagnosis.NotPersistent, "A mount option on {node} disables durability",
 		diagnosis.Step{Text: "Remove the option from fstab or the storage class, and mount the volume again."})
 	containerLayer = storageFinding("container-layer", diagnosis.Warning, diagnosis.NotPersistent, "Data on {node} is lost when its container is removed")
-	temporaryStore = storageFinding("temporary-store", diagnosis.Warning, diagnosis.NotPersistent, "The store of {node} is in a temporary directory")
 )
 
 // Other problems. Counters do not show that they caused an incident, so they are only warnings.
 var (
-	cpuThrottled = resourceFinding("cpu-throttled", diagnosis.CPU, "A CPU quota throttles {node}")
-	oomKill      = resourceFinding("oom-kill", diagnosis.Memory, "{node} ran out of memory")
-	lowMemory    = resourceFinding("memory-pressure", diagnosis.Memory, "{node} is under memory pressure")
+	oomKill   = resourceFinding("oom-kill", diagnosis.Memory, "{node} ran out of memory")
+	lowMemory = resourceFinding("memory-pressure", diagnosis.Memory, "{node} is under memory pressure")
 
-	rejectedConfig = diagnosis.Finding{ID: "config-rejected", Severity: diagnosis.Warning, Storage: diagnosis.None, Summary: "nats-server rejects the configuration of {node}",
-		Steps: []diagnosis.Step{{Text: "Correct the file, and test it before the next restart or reload.", Command: "nats-server -t -c FILE"}}}
 	incomplete = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
 )
 

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,10 +15,9 @@ import (
 )
 
 const (
-	recentMessage    = time.Hour      // a kernel message up to this age is part of a current incident
-	staleMessage     = 24 * time.Hour // an older one is only listed
-	nearHighFraction = 0.95           // of memory.high, above which the kernel throttles a cgroup
-	maxDirtyBytes    = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
+	recentMessage = time.Hour      // a kernel message up to this age is part of a current incident
+	staleMessage  = 24 * time.Hour // an older one is only listed
+	maxDirtyBytes = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
 )
 
 func (a *analyzer) checkKernelLog() {
@@ -57,71 +55,11 @@ func (a *analyzer) classify(m host.Message) (diagnosis.Finding, bool) {
 	case host.NetworkTimeout:
 		return networkTimeout, system.IsNetwork(a.Volume.FileSystem) || strings.Contains(a.Volume.Device.Kind, "Ceph")
 	case host.HungTask:
-		return hungTask, namesServer && len(a.Host.Servers) > 0 || strings.Contains(m.Text, "jbd2/"+a.Volume.Device.Name+"-")
+		return hungTask, namesServer || strings.Contains(m.Text, "jbd2/"+a.Volume.Device.Name+"-")
 	case host.OutOfMemory:
 		return oomKill, namesServer
 	}
 	return advisory("device-warning", "The kernel logged a warning about the device"), true
-}
-
-// checkCgroups evaluates the limits of the servers. Without a server, this process stands in for
-// one, but its CPU and memory counters do not apply to JetStream.
-func (a *analyzer) checkCgroups() {
-	if l := a.Host.Limits; len(a.Host.Servers) == 0 && l != nil {
-		a.checkIOLimits("This process", l)
-	}
-	for _, s := range a.Host.Servers {
-		name, l := serverName(s), s.Limits
-		if l == nil {
-			continue
-		}
-		a.checkIOLimits(name, l)
-		if l.CPUs > 0 && l.Throttled > 0 && float64(l.Throttled) >= measure.CPUContentionLow*float64(l.Periods) {
-			a.report(cpuThrottled, "%s exhausted its quota of %.3g CPUs in %s of %s periods, for %s in total.",
-				name, l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods), page.Seconds(l.ThrottledSeconds))
-		}
-		if l.OOMKills > 0 {
-			a.report(oomKill, "The cgroup of %s has had %s.", name, measure.Plural(l.OOMKills, "OOM kill"))
-		}
-		if l.MemoryHigh > 0 && float64(l.MemoryUsed) > nearHighFraction*float64(l.MemoryHigh) {
-			a.report(lowMemory, "%s uses %s including page cache, and is throttled above %s (memory.high).", name, page.Size(l.MemoryUsed), page.Size(l.MemoryHigh))
-		}
-	}
-}
-
-// checkIOLimits reports the cgroup I/O limits of the named process on this volume. They are a failure only
-// under I/O pressure.
-func (a *analyzer) checkIOLimits(name string, l *system.Limits) {
-	var limits []string
-	for _, limit := range l.IO {
-		if slices.Contains(a.Volume.Devices(), limit.Name) {
-			limits = append(limits, limit.Name+strings.TrimPrefix(limit.String(), limit.Device))
-		}
-	}
-	limit := page.JoinNonEmpty(limits...)
-	settings := []string{cmp.Or(limit, "no I/O limit on this volume")}
-	if l.IOWeight > 0 {
-		settings = append(settings, fmt.Sprintf("I/O weight %d", l.IOWeight))
-	}
-	if l.CPUs > 0 {
-		settings = append(settings, fmt.Sprintf("%.3g CPUs (throttled for %s)", l.CPUs, page.Seconds(l.ThrottledSeconds)))
-	}
-	if l.Memory > 0 {
-		settings = append(settings, "memory limit "+page.Size(l.Memory))
-	}
-	a.detail("cgroup", "%s: %s", name, strings.Join(settings, ", "))
-	f, pressure, tasks := throttled, l.IOPressure, "its tasks"
-	if pressure == nil && a.Host.Pressure != nil { // cgroup v1
-		f, pressure, tasks = likely(throttled), &a.Host.Pressure.IO, "tasks on this machine"
-		f.Summary = "A cgroup I/O limit probably throttles storage on {node}"
-	}
-	switch {
-	case limit == "":
-	case pressure != nil && pressure.Some10 >= cause.IOPressure && len(a.Host.Servers) > 0:
-		a.report(f, "%s has an I/O limit (%s), and %s waited for I/O %s of the last 10 s.", name, limit, tasks, percent(pressure.Some10))
-	default:
-		a.report(advisory("io-limit", "A cgroup limits I/O on this volume"), "%s has an I/O limit (%s). Requests above it wait while the device is idle.", name, limit)
-	}
 }
 
 // checkHost evaluates the counters of the whole machine.

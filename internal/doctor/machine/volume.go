@@ -22,9 +22,6 @@ const (
 
 // overview returns the volume, device and space lines at the top of a report.
 func overview(v system.Volume) (lines page.Lines) {
-	if v.Path == "" {
-		return nil
-	}
 	mount := []string{v.FileSystem}
 	if v.MountPoint != "" {
 		mount = append(mount, "mounted at "+v.MountPoint)
@@ -61,11 +58,6 @@ func (a *analyzer) checkSpace() {
 	if !v.ReadOnly {
 		a.checkFreeSpace(v.Path, v.FreeSpace())
 	}
-	for _, s := range a.Host.Servers {
-		if st := s.Store; st != nil && v.Path == "" {
-			a.checkFreeSpace(s.StoreDir, system.Free{Bytes: st.Available, Size: st.VolumeSize, Pool: st.Pool, Inodes: st.Inodes, InodesKnown: st.InodesKnown})
-		}
-	}
 }
 
 func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
@@ -88,12 +80,9 @@ func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
 	}
 }
 
-// checkResponse reports a volume that is hung, frozen or read-only, or that fails reads.
+// checkResponse reports a volume that is hung or read-only.
 func (a *analyzer) checkResponse() {
 	v := a.Volume
-	for _, s := range a.Host.Servers {
-		a.checkFrozen(s)
-	}
 	switch {
 	case v.Unresponsive:
 		var hint string
@@ -101,20 +90,14 @@ func (a *analyzer) checkResponse() {
 			hint = " Its thin pool may be full: check lvs."
 		}
 		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).%s", v.Path, v.FileSystem, hint)
-	case v.ReadError != "":
-		a.report(readFailed, "A direct read failed: %s.", v.ReadError)
 	case v.Incomplete:
 		a.report(incomplete, "The inspection of %s timed out: the volume is slow or hung, or the machine is overloaded.", v.Path)
-	case v.ReadLatency > 0:
-		a.detail("direct read", "%s", page.Seconds(v.ReadLatency))
 	}
 	if v.ReadOnly {
 		a.report(readOnly, "%s is mounted read-only, either on purpose or by the kernel after a disk error.", cmp.Or(v.MountPoint, v.Path))
 	}
 	for _, u := range a.Host.ReadFailures {
-		if u.Hung {
-			a.report(volumeHung, "Reading the %s timed out.", u.Item)
-		} else if u.Incomplete {
+		if u.Incomplete {
 			a.report(incomplete, "Reading the %s did not finish: %s.", u.Item, u.Reason)
 		}
 	}

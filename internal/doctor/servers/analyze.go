@@ -1,7 +1,6 @@
 package servers
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -18,7 +17,7 @@ const maxEvidence = 4
 // Analyze evaluates the rules on each cluster of samples, which were collected at now.
 func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 	a := diagnosis.Analysis{Source: diagnosis.Monitoring}
-	all, clusters := groupByCluster(slices.DeleteFunc(slices.Clone(samples), func(s Sample) bool { return s.Before == nil || s.After == nil }))
+	all, clusters := groupByCluster(samples)
 	for _, r := range rules {
 		for _, c := range clusters {
 			if f := r.evaluate(c); f.Nodes != nil {
@@ -27,15 +26,12 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 			}
 		}
 	}
-	var remote, answered []string
+	var answered []string
 	for _, s := range all {
 		a.Nodes = append(a.Nodes, s.node())
 		if s.Responded() {
 			answered = append(answered, s.label)
 			a.Checked = fmt.Sprintf("%s; 2 snapshots %s apart", page.JoinNames(answered), page.Duration(s.elapsed()))
-		}
-		if s.Process == nil {
-			remote = append(remote, s.label)
 		}
 	}
 	for _, c := range clusters {
@@ -46,22 +42,16 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 	if slices.ContainsFunc(all, func(s *server) bool { return len(s.peers) > 0 && len(s.streams) > 0 && !s.spansInterval() }) {
 		a.NotChecked = append(a.NotChecked, fmt.Sprintf("replica consistency (needs timestamps at least %v apart)", minInterval))
 	}
-	if remote != nil {
-		a.NotChecked = append(a.NotChecked, "devices and cgroup limits of "+page.JoinNames(remote))
-	}
-	a.Details = []page.Part{serverTable(all), ioTable(all)}
+	a.Details = []page.Part{serverTable(all)}
 	return a
 }
 
 // node returns the server's name, version and store_dir for the report.
 func (s *server) node() diagnosis.Node {
 	n := diagnosis.Node{Name: s.label}
-	if s.Process != nil {
-		n.Version, n.StoreDir = s.Process.Version, s.Process.StoreDir
-	}
 	if v := s.varz(); v != nil {
 		if n.Version = v.Version; v.JetStream.Config != nil {
-			n.StoreDir = cmp.Or(n.StoreDir, diagnosis.StoreDirOf(v.JetStream.Config.StoreDir))
+			n.StoreDir = diagnosis.StoreDirOf(v.JetStream.Config.StoreDir)
 		}
 	}
 	return n
@@ -82,6 +72,9 @@ func (r rule) evaluate(c *cluster) diagnosis.Finding {
 		}
 		if disruption := r.failingIf.run(s); disruption != nil {
 			f.Severity, found = diagnosis.Failing, append(found, disruption...)
+			if f.Storage == diagnosis.None { // a slow disk causes the same disruption
+				f.Storage = diagnosis.Unknown
+			}
 		}
 		if r.certainIf.run(s) != nil {
 			f.Confirm()
@@ -124,22 +117,6 @@ func serverTable(all []*server) page.Part {
 		}
 		if _, lag := s.lag(); lag.groups > 0 {
 			row[6] = measure.Comma(int64(lag.entries))
-		}
-		t.Rows = append(t.Rows, row)
-	}
-	return t
-}
-
-// ioTable lists each server's goroutines in file I/O and the statistics of its store's device.
-func ioTable(all []*server) page.Part {
-	t := page.Part{Title: "Goroutines in I/O, and the store's device", Columns: []string{"server", "#in file I/O", "#at semaphore", "device", "#util", "#write", "#cache flush"}}
-	for _, s := range all {
-		row := append([]string{s.label}, slices.Repeat([]string{unknownCell}, 6)...)
-		if stacks := s.Before.Stacks; stacks != nil {
-			row[1], row[2] = measure.Comma(int64(stacks.Disk.Count())), measure.Comma(int64(stacks.Semaphore.Count()))
-		}
-		if d := s.device(); d.Name != "" {
-			row[3], row[4], row[5], row[6] = d.Name, percent(d.Busy), page.Seconds(d.WriteSeconds), page.Seconds(d.FlushSeconds)
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -132,7 +132,7 @@ func TestReplicas(t *testing.T) {
 				snap.Routes.Routes, s.State = snap.Routes.Routes[1:], state(60, 1, 60)
 			}
 		}, "failing none network route-down n2"},
-		"archive": {func(server string, i uint64, snap *monitor.Snapshot, s *monitor.Stream) {
+		"no interval": {func(server string, i uint64, snap *monitor.Snapshot, s *monitor.Stream) {
 			idle(state(98, 1, 98))(server, i, snap, s)
 			snap.Jsz.Now = time.Time{}
 		}, healthy},

@@ -1,34 +1,23 @@
 // Package servers samples running nats-servers and determines whether storage, or another
-// resource, is the cause of their problems. It uses their monitoring endpoints and, for servers
-// on this machine, process and device statistics.
+// resource, is the cause of their problems. It uses their monitoring endpoints.
 package servers
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"storebench/internal/nats/monitor"
-	"storebench/internal/sys/host"
-	"storebench/results/measure"
 )
 
 // endpointTimeout applies to each monitoring request.
 const endpointTimeout = 4 * time.Second
 
-// Sample is two snapshots of a server. Process and System are nil unless it runs on this machine.
-type Sample struct {
-	monitor.Sample
-	Process *host.Server `json:"process,omitempty"`
-	// System holds the statistics of the machine and the store's device between the snapshots.
-	System *measure.Context `json:"system,omitempty"`
-}
+// Sample is two snapshots of a server.
+type Sample struct{ monitor.Sample }
 
 // Name returns the server name, or the address if the server did not report a name.
 func (s Sample) Name() string {
@@ -56,19 +45,10 @@ type Failure struct {
 	Required bool
 }
 
-// Collect takes two snapshots of each target, interval apart. Each sample's Process points to its
-// element of processes, if it has one. Unreachable targets have a failure instead of a sample.
-func Collect(ctx context.Context, targets []*monitor.Server, processes []host.Server, interval time.Duration) (samples []Sample, failures []Failure) {
-	samplers := make([]*measure.ContextSampler, len(processes))
-	for i, p := range processes {
-		samplers[i] = measure.StartContext([]string{storeDevice(p)}, p.PID)
-	}
+// Collect takes two snapshots of each target, interval apart. Unreachable targets have a failure
+// instead of a sample.
+func Collect(ctx context.Context, targets []*monitor.Server, interval time.Duration) (samples []Sample, failures []Failure) {
 	responses := monitor.TakeSamples(ctx, targets, interval, endpointTimeout)
-	systems := make([]measure.Context, len(samplers))
-	for i, sampler := range samplers {
-		c := sampler.Stop()
-		systems[i] = measure.Context{Device: c.Device, Pressure: c.Pressure, CPU: c.CPU}
-	}
 	anyAnswered := slices.ContainsFunc(responses, monitor.Sample.Responded)
 	for i, target := range targets {
 		s := Sample{Sample: responses[i]}
@@ -79,18 +59,13 @@ func Collect(ctx context.Context, targets []*monitor.Server, processes []host.Se
 			reason := first.Error
 			if first.Hung {
 				reason = fmt.Sprintf("timed out after %v", endpointTimeout)
-			} else if target.Sequential && reason == monitor.ErrNoEndpoint.Error() {
-				reason = "no responder in the system account: the server has stopped, or its routes are down"
 			}
 			// A timeout is evidence about the server only if the network path is known to work.
-			isEvidence := first.Hung && (anyAnswered || target.Discovered)
+			isEvidence := first.Hung && anyAnswered
 			failures = append(failures, Failure{target.Name, reason, !isEvidence})
 			if !isEvidence {
 				continue
 			}
-		}
-		if p := s.findProcess(processes); p >= 0 {
-			s.Process, s.System = &processes[p], &systems[p]
 		}
 		samples = append(samples, s)
 	}
@@ -113,66 +88,4 @@ func (s Sample) endpointFailures() (failures []Failure) {
 		}
 	}
 	return failures
-}
-
-// storeDevice returns the name in /proc/diskstats of the device that holds p's store, or "".
-func storeDevice(p host.Server) string {
-	if p.Mount == nil {
-		return ""
-	}
-	link, err := os.Readlink("/sys/dev/block/" + p.Mount.Number)
-	if err != nil {
-		return ""
-	}
-	return filepath.Base(link)
-}
-
-// maxStartDelay is the tolerance between the start of a process and the start time in its /varz.
-const maxStartDelay = 3 * time.Second
-
-// findProcess returns the index of the process that matches the server best, or -1 if there is
-// no match or a tie.
-func (s Sample) findProcess(processes []host.Server) int {
-	index, best := -1, 0
-	for i, p := range processes {
-		if score := s.matchScore(p); score > best {
-			index, best = i, score
-		} else if score == best {
-			index = -1
-		}
-	}
-	return index
-}
-
-// matchScore rates how well p matches the server; 0 is no match. A server on another machine can
-// have the same name, store directory or start time, so two of these must match, or the monitoring
-// address. If /varz hangs, the name has to suffice.
-func (s Sample) matchScore(p host.Server) (score int) {
-	v, sameName := s.varz(), p.NameSum != 0 && p.NameSum == host.NameSum(s.Name())
-	for _, same := range []bool{sameName, s.usesStoreDir(p.StoreDir), v != nil && v.Start.Sub(p.Started).Abs() < maxStartDelay} {
-		if same {
-			score++
-		}
-	}
-	switch {
-	case p.Monitor != "" && s.After.Server == p.Monitor:
-		return score + 4 // outweighs the other three
-	case p.NameSum != 0 && !sameName, v != nil && score < 2:
-		return 0
-	}
-	return score
-}
-
-// usesStoreDir reports whether dir matches the server's store_dir, which may be relative.
-func (s Sample) usesStoreDir(dir string) bool {
-	v := s.varz()
-	if v == nil || v.JetStream.Config == nil {
-		return false
-	}
-	configured := v.JetStream.Config.StoreDir
-	for strings.HasPrefix(configured, "../") {
-		configured = configured[len("../"):]
-	}
-	dir = path.Join(dir, "jetstream")
-	return dir == configured || strings.HasSuffix(dir, "/"+configured)
 }

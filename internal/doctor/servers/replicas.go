@@ -66,8 +66,7 @@ func eachStream(f func(s *server, name string, r replica) string) check {
 	}
 }
 
-// spansInterval reports whether the two jsz responses are minInterval apart, which those of an archive
-// are not. Both must exist.
+// spansInterval reports whether the two jsz responses are minInterval apart. Both must exist.
 func (s Sample) spansInterval() bool { return s.After.Jsz.Now.Sub(s.Before.Jsz.Now) >= minInterval }
 
 // missingMessages detects that another replica has messages that r lacks. Servers respond at different

@@ -10,12 +10,10 @@ import (
 // Thresholds for CPU and memory.
 const (
 	highCPUFraction    = 0.85 // of GOMAXPROCS
-	manyRunnablePerCPU = 40   // goroutines
-	throttledFraction  = 0.5  // of the cgroup's scheduling periods
 	highMemoryFraction = 0.9  // of GOMEMLIMIT
 )
 
-// cpuSaturated detects CPU usage near GOMAXPROCS, or a long queue of runnable goroutines.
+// cpuSaturated detects CPU usage near GOMAXPROCS.
 func cpuSaturated(s *server) string {
 	v := s.After.Varz
 	if v == nil || v.Processors <= 0 {
@@ -24,43 +22,7 @@ func cpuSaturated(s *server) string {
 	if used := v.CPU / 100 / float64(v.Processors); used >= highCPUFraction {
 		return fmt.Sprintf("%s uses %s of its %s.", s.label, percent(used), measure.Plural(v.Processors, "CPU"))
 	}
-	if stacks := s.Before.Stacks; stacks != nil && stacks.Runnable >= manyRunnablePerCPU*v.Processors {
-		return fmt.Sprintf("On %s, %d runnable goroutines were waiting for %s.", s.label, stacks.Runnable, measure.Plural(v.Processors, "CPU"))
-	}
 	return ""
-}
-
-// cpuQuotaExhausted detects a cgroup CPU quota that throttled the server in at least half of its periods.
-func cpuQuotaExhausted(s *server) string {
-	if s.Process == nil || s.Process.Limits == nil {
-		return ""
-	}
-	l := s.Process.Limits
-	if l.Periods > 0 && float64(l.Throttled) >= throttledFraction*float64(l.Periods) {
-		return fmt.Sprintf("%s is limited to %.3g CPUs, and was throttled in %s of %s periods.", s.label, l.CPUs, measure.Comma(l.Throttled), measure.Comma(l.Periods))
-	}
-	return ""
-}
-
-// throttledWithIdleDevice matches if goroutines that seem to be in I/O are waiting for the CPU quota.
-func throttledWithIdleDevice(s *server) string {
-	if idleDevice(s) != "" {
-		return cpuQuotaExhausted(s)
-	}
-	return ""
-}
-
-// cpuContended reports whether other processes or the hypervisor took much of the machine's CPU time.
-func (s *server) cpuContended() bool {
-	return s.System != nil && s.System.CPULost() >= measure.CPUContentionHigh
-}
-
-// cpuStarved detects CPU contention that slows the server down.
-func cpuStarved(s *server) string {
-	if !s.cpuContended() || slowResponses(s) == "" {
-		return ""
-	}
-	return fmt.Sprintf("On %s, other processes or the hypervisor took the CPU %s of the time.", s.label, percent(s.System.CPULost()))
 }
 
 // slowResponses matches if even lock-free endpoints are slow in both snapshots.

@@ -13,7 +13,6 @@ import (
 // Thresholds for routes.
 const (
 	slowRTT      = 100 * time.Millisecond // the servers of a cluster are normally under 10 ms apart
-	contendedRTT = 500 * time.Millisecond // replaces slowRTT under CPU contention
 	routeBacklog = 1 << 20                // bytes in the send buffer
 )
 
@@ -90,10 +89,11 @@ func bytesMissing(local, remote []route) bool {
 	})
 }
 
-// routeDown detects a broken route to a running peer that has no problem of its own.
+// routeDown detects a broken route to a running peer that has no problem of its own. A peer whose
+// endpoints time out may be waiting for its disk.
 func routeDown(s *server) string {
 	for _, p := range s.peers {
-		if loss := s.routeLoss(p); loss != "" && !p.explained && p.After.Responded() {
+		if loss := s.routeLoss(p); loss != "" && !p.explained && p.After.Responded() && endpointTimeouts(p) == "" {
 			return loss
 		}
 	}
@@ -120,10 +120,9 @@ func slowRoute(s *server) string {
 	for _, r := range s.routesTo("") {
 		name := r.after.Remote
 		peer := s.peer(name)
-		slowPing := rtt(r) >= slowRTT && (rtt(r) >= contendedRTT || !s.cpuContended())
 		switch {
 		case peer != nil && peer.explained:
-		case slowPing && !s.isolatedSlowPing(name):
+		case rtt(r) >= slowRTT && !s.isolatedSlowPing(name):
 			return fmt.Sprintf("A ping from %s to %s took %s (normal: under 10 ms).", s.label, name, page.Duration(rtt(r)))
 		case r.backlogged():
 			return fmt.Sprintf("%s has %s waiting to be sent to %s.", s.label, page.Size(r.after.Pending), name)

@@ -5,7 +5,7 @@ import "storebench/internal/doctor/diagnosis"
 // check returns a sentence of evidence if a server matches a condition, and "" otherwise.
 //
 // Unless a source is given, thresholds were chosen so that the recorded faults in
-// ../testdata/bundles exceed them and healthy clusters, even on a busy machine, do not.
+// ../testdata/snapshots exceed them and healthy clusters, even on a busy machine, do not.
 type check func(*server) string
 
 type checks []check
@@ -41,20 +41,20 @@ type rule struct {
 
 	when       checks // any one is a match
 	unless     checks // any one prevents a match
-	failingIf  checks // any one raises the severity to Failing
+	failingIf  checks // any one raises the severity to Failing, and turns None into Unknown
 	certainIf  checks // any one, on any matching server, turns Likely into Yes
 	supporting checks // further evidence
 }
 
-// disruptionChecks match if CPU or memory pressure is affecting JetStream.
-var disruptionChecks = checks{slowResponses, lastingHealthFailure, noMetaLeader, replicaLag}
+// disruptionChecks match if JetStream is disrupted while CPU or memory is short.
+var disruptionChecks = checks{slowResponses, lastingHealthFailure, noMetaLeader, replicaLag, endpointTimeouts, ingestBacklog}
 
 // lagChecks match if a server's replicas may still receive the messages that they lack.
-var lagChecks = checks{replicaLag, anyRouteDown, locksHeld, goroutinesInIO}
+var lagChecks = checks{replicaLag, anyRouteDown, locksHeld}
 
 var (
 	readLog    = diagnosis.Step{Text: "Find the reason in the log of {node}.", Command: "storebench doctor nats.log"}
-	runLocally = diagnosis.Step{Text: "On {node}, check the device, its limits and the log.", Command: "storebench doctor"}
+	runLocally = diagnosis.Step{Text: "On {node}, check the device and the kernel log.", Command: "storebench doctor {store}"}
 )
 
 // rules are evaluated in order. Errors come first. The I/O semaphore precedes the device, because
@@ -63,7 +63,7 @@ var (
 var rules = []rule{
 	{
 		id: "volume-full", summary: "The volume is full on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Full,
-		when: checks{healthError(`no space left on device|disk quota exceeded`), noFreeSpace}, supporting: checks{jetStreamDisabled},
+		when: checks{healthError(`no space left on device|disk quota exceeded`)}, supporting: checks{jetStreamDisabled},
 	},
 	{
 		id: "write-denied", summary: "JetStream is denied write access to its store on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Permission,
@@ -78,37 +78,8 @@ var rules = []rule{
 		when: checks{jetStreamDisabled},
 	},
 	{
-		id: "store-missing", summary: "The store's files have disappeared on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
-		when: checks{storeMissing}, steps: []diagnosis.Step{
-			{Text: "On {node}, check that the volume is mounted.", Command: "findmnt -T {store}"},
-			{Text: "Stop whatever removes the files, such as a cleanup job."},
-			{Text: "Do not restart {node} yet: streams with one replica would come back empty."},
-		},
-	},
-	{
-		id: "frozen-file-system", summary: "The store's file system is frozen on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{frozen}, supporting: checks{locksHeld, replicaLag}, steps: diagnosis.ThawSteps("MOUNT_POINT"),
-	},
-	{
-		id: "log-blocked", summary: "Log writes are blocked on {node}", severity: diagnosis.Failing, storage: diagnosis.Unknown,
-		when: checks{blockedOnLog}, unless: checks{hungDevice, saturatedDevice}, supporting: checks{locksHeld},
-		steps: []diagnosis.Step{{Text: "On {node}, check the container's log driver, the journal, or the volume of log_file."}},
-	},
-	{
-		id: "io-throttled", summary: "A cgroup I/O limit throttles storage on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{ioThrottled}, supporting: checks{goroutinesInIO, locksHeld, replicaLag}, steps: []diagnosis.Step{
-			{Text: "Raise io.max (blkio.throttle.* in cgroup v1) for the server on {node}. It takes effect without a restart."},
-			diagnosis.ReduceLoad, diagnosis.MoveLeaders,
-		},
-	},
-	{
-		id: "hung-volume", summary: "The volume is hung on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{hungDevice}, supporting: checks{goroutinesInIO, slowOperations, locksHeld, replicaLag},
-		steps: diagnosis.HungSteps,
-	},
-	{
 		id: "io-semaphore", summary: "File operations queue for the I/O semaphore on {node}", severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Slow,
-		when: checks{semaphoreWaits}, unless: checks{cpuQuotaExhausted, slowOperations, saturatedDevice}, supporting: checks{locksHeld, replicaLag},
+		when: checks{semaphoreWaits}, supporting: checks{locksHeld, replicaLag},
 		steps: []diagnosis.Step{
 			{Text: "Do not restart any server: each restart triggers elections that queue for the same semaphore."},
 			{Text: "Reduce load until every Raft group has a leader.", Command: "nats server report jetstream"},
@@ -117,8 +88,7 @@ var rules = []rule{
 	},
 	{
 		id: "slow-storage", summary: "Storage is probably too slow on {node}", severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Slow,
-		when: checks{saturatedDevice, goroutinesInIO, slowOperations, locksHeld}, unless: checks{throttledWithIdleDevice},
-		certainIf: checks{saturatedDevice, goroutinesInIO, slowOperations}, supporting: checks{busyDevice, replicaLag},
+		when: checks{locksHeld}, supporting: checks{replicaLag},
 	},
 	{
 		id: "catchup-memory", summary: "A catch-up is probably exhausting memory on {node}", severity: diagnosis.Warning, storage: diagnosis.Likely, kind: diagnosis.CatchupMemory,
@@ -129,16 +99,8 @@ var rules = []rule{
 		when: checks{nearMemoryLimit}, failingIf: disruptionChecks, supporting: checks{cpuSaturated},
 	},
 	{
-		id: "cpu-quota", summary: "A CPU limit throttles {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.CPU,
-		when: checks{cpuQuotaExhausted}, supporting: checks{idleDevice, slowResponses, replicaLag},
-	},
-	{
-		id: "stream-overload", summary: "Publishers overload a stream on {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.Overload,
-		when: checks{ingestBacklog}, supporting: checks{noIOWait, cpuSaturated}, unless: checks{busyDevice, ioUnobserved},
-	},
-	{
 		id: "cpu-saturated", summary: "The CPU is saturated on {node}", severity: diagnosis.Warning, storage: diagnosis.None, cause: diagnosis.CPU,
-		when: checks{cpuSaturated, cpuStarved}, failingIf: disruptionChecks, supporting: checks{idleDevice},
+		when: checks{cpuSaturated}, failingIf: disruptionChecks,
 	},
 	{
 		id: "slow-responses", summary: "All requests are slow on {node}", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, cause: diagnosis.CPU,
@@ -150,7 +112,7 @@ var rules = []rule{
 	},
 	{
 		id: "route-down", summary: "Routes are down on {node}", severity: diagnosis.Failing, storage: diagnosis.None, cause: diagnosis.Network,
-		when: checks{routeDown}, supporting: checks{noIOWait, replicaLag},
+		when: checks{routeDown}, unless: checks{endpointTimeouts}, supporting: checks{replicaLag},
 	},
 	{
 		// Never Failing, which would explain other symptoms: a past disk stall also delays pings.
@@ -164,10 +126,6 @@ var rules = []rule{
 			diagnosis.FindLargest,
 			{Text: "If the volume has free space, raise max_file_store (a reload suffices since nats-server 2.12.7).", Command: "df -h {store}"},
 		},
-	},
-	{
-		id: "low-free-space", summary: "The volume is nearly full on {node}", role: independent, severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.Full,
-		when: checks{lowFreeSpace}, unless: checks{noFreeSpace},
 	},
 	{
 		id: "temporary-store", summary: "The store of {node} is in a temporary directory", role: independent, severity: diagnosis.Warning, storage: diagnosis.Yes, kind: diagnosis.NotPersistent,
@@ -201,7 +159,7 @@ var rules = []rule{
 		when: checks{healthFailure}, failingIf: checks{lastingHealthFailure},
 	},
 	{id: "endpoint-timeout", summary: "Monitoring requests hang on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{endpointTimeouts}},
-	{id: "backlog", summary: "Requests are queuing up on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{ingestBacklog, metaBacklog}, supporting: checks{busyDevice}},
+	{id: "backlog", summary: "Requests are queuing up on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{ingestBacklog, metaBacklog}},
 	{id: "replica-lag", summary: "Replicas are behind on {node}", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, when: checks{replicaLag, catchingUp}},
 	{
 		id: "peer-lag", summary: "Peers of {node} are behind", role: symptom, severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,

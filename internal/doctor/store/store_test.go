@@ -144,19 +144,3 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 		t.Errorf("got %q", text)
 	}
 }
-
-// Facts from a bundle are untrusted.
-func FuzzAnalyze(f *testing.F) {
-	healthy, _ := json.Marshal(healthyFacts())
-	f.Add(healthy)
-	f.Add([]byte(`{"store":{"files":1,"streams":[{"group":"G","consumers":[{}],"log":{"blocks":-1,"state":{},"counted":{"messages":1}}}],
-		"groups":[{"name":"G","snapshot":{}}],"deep":{"slowdown":{}},"damaged":{"count":-1,"items":[{},{},{},{}]}}}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var facts Facts
-		if json.Unmarshal(data, &facts) != nil || facts.Store == nil {
-			return
-		}
-		Redact(&facts)
-		render(t, diagnosis.New(diagnosis.Node{Name: "host"}, Analyze(&facts, now)))
-	})
-}

@@ -32,8 +32,7 @@ func TestHungVolume(t *testing.T) {
 		{[]string{v.Path()}, v.Path(), exitFail},
 		{[]string{store}, store, exitFail},
 		{[]string{store, "--json", "--deep"}, store, exitFail},
-		{[]string{"--store", store, monitor}, store, exitFail},
-		{[]string{"--store", store, "--probe", "3s"}, store, exitFail},
+		{[]string{store, monitor}, store, exitFail},
 		{[]string{log}, log, exitInconclusive}, // a log may be on any volume
 		{[]string{log, monitor}, log, exitInconclusive},
 	} {
@@ -52,7 +51,7 @@ func TestHungVolume(t *testing.T) {
 	})
 	dir := t.TempDir()
 	for _, args := range [][]string{
-		{"doctor", store}, {"doctor", log}, {"doctor", "--store", store},
+		{"doctor", store}, {"doctor", log},
 		{"report", log}, {"report"}, {"compare", log, log}, {"k8s", "collect", "--dir", store, log},
 		{"profiles", "show", log}, {"profiles", "validate", log}, {"check", dir, "--profile", log}, {"plan", dir, "--profile", log},
 		{"bench", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},

@@ -3,11 +3,9 @@
 package cli
 
 import (
-	"archive/tar"
 	"bufio"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -114,7 +112,7 @@ func writeFilled(t *testing.T, text, item string, size int) string {
 func TestOversizedFiles(t *testing.T) {
 	t.Parallel()
 	running := make(chan struct{}, 2) // each case takes a CPU and up to maxMemory
-	run, bundle := []string{"report"}, []string{"doctor"}
+	run := []string{"report"}
 	profile, log := []string{"profiles", "show"}, []string{"doctor", "--json"}
 	config := []string{"check", t.TempDir(), "--nats-config"}
 	header := fmt.Sprintf(`{"schema":%d,"tool":{"name":"storebench"},`, results.Schema)
@@ -130,8 +128,6 @@ func TestOversizedFiles(t *testing.T) {
 		{"a series", run, header + `"steps":[{"measurements":[{"rounds":[{"series":{"values":["` + filler + `"]}}]}]}]}`, `1`, "series.values\n"},
 		{"incidents", run, header + `"incidents":["` + filler + `"]}`, `{"kind":"error","step":"fsync","detail":"sync: input/output error"}`, "too many incidents: "},
 		{"labels", run, header + `"labels":{"` + filler + `"}}`, `"%d":""`, "elements in labels\n"},
-		{"servers", bundle, `{"servers":["` + filler + `"]}`, `{"before":{},"after":{}}`, "elements in servers\n"},
-		{"streams", bundle, `{"servers":[{"before":{"jsz":{"account_details":[{"stream_detail":["` + filler + `"]}]}},"after":{}}]}`, `{}`, "stream_detail\n"},
 		{"steps of a profile", profile, `{"name":"x","steps":["` + filler + `"]}`, `{}`, "over 1048576 bytes"},
 		{"settings", config, `a: ["` + filler + `"]`, `1`, "over 8 MB"},
 		{"records of a log", log, `"` + filler + `"`, "{\"pod\":\"p%[1]d\",\"log\":\"[7] 2026/11/22 06:31:08.123456 [WRN] RAFT [abc%[1]d - _meta_] Falling behind\"}\n", ""},
@@ -141,9 +137,6 @@ func TestOversizedFiles(t *testing.T) {
 			running <- struct{}{}
 			defer func() { <-running }()
 			path := writeFilled(t, tt.text, tt.item, fileSize)
-			if slices.Equal(tt.args, bundle) {
-				path = toBundle(t, path)
-			}
 			used := runLimited(t, append(slices.Clone(tt.args), path)...)
 			t.Logf("%d MB, %v, exit code %d: %.400s", used.memory>>20, used.cpu, used.code, used.output)
 			if used.memory > maxMemory || used.cpu > maxCPUTime || !strings.Contains(used.output, tt.want) {
@@ -174,32 +167,4 @@ func TestExpansionLimits(t *testing.T) {
 			t.Errorf("%q took %d MB and %v: %s", args, used.memory>>20, used.cpu, used.output)
 		}
 	}
-}
-
-// toBundle wraps a file in a doctor bundle. It streams the file, because the peak RSS of this
-// process counts toward that of its children.
-func toBundle(t *testing.T, path string) string {
-	t.Helper()
-	in, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer in.Close()
-	info, err := in.Stat()
-	if err != nil {
-		t.Fatal(err)
-	}
-	bundle, err := os.Create(path + ".tar")
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := tar.NewWriter(bundle)
-	err = out.WriteHeader(&tar.Header{Name: "evidence.json", Mode: 0o600, Size: info.Size()})
-	if err == nil {
-		_, err = io.Copy(out, in)
-	}
-	if err = errors.Join(err, out.Close(), bundle.Close()); err != nil {
-		t.Fatal(err)
-	}
-	return bundle.Name()
 }

@@ -128,8 +128,8 @@ func TestSoakInterrupted(t *testing.T) {
 	clitest.RequireEmpty(t, dir)
 }
 
-// TestLocalServer runs alongside a real nats-server process. It is not parallel, because doctor and
-// check find every server on the machine.
+// TestLocalServer runs alongside a real nats-server process. It is not parallel, because check
+// finds every server on the machine.
 func TestLocalServer(t *testing.T) {
 	volume := clitest.NewVolume(t)
 	store, dir := filepath.Join(volume, "deep", "below", "the", "mount"), filepath.Join(volume, "other")
@@ -137,7 +137,7 @@ func TestLocalServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	client, monitor := freeAddress(t), freeAddress(t)
-	config := fmt.Sprintf("listen: %q\nhttp: %q\njetstream { store_dir: %q, max_file_store: 1GB, sync_interval: always, max_concurrent_io: 64 }\n", client, monitor, store)
+	config := fmt.Sprintf("listen: %q\nhttp: %q\njetstream { store_dir: %q, max_file_store: 1GB, sync_interval: always }\n", client, monitor, store)
 	cmd := exec.Command(natstest.Program(t), "-c", tempFile(t, "nats.conf", config))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -160,11 +160,10 @@ func TestLocalServer(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// --workload-from supplements the monitoring data from the process and its store. Then
 	// check refuses the volume: the store is too deep for the directory search, but it is open.
-	o := clitest.Run(t, "check", dir, "--workload-from", monitor, "--rate", "77", "--size", "500")
+	o := clitest.Run(t, "check", dir, "--workload-from", monitor, "--rate", "77", "--size", "500", "--cipher", "none")
 	clitest.RequireCode(t, o, exitTool)
-	want := []string{"--streams 1 --consumers 0 --replicas 1 --sync always --cipher none --server-version " + server.VERSION + " --io-semaphore 64", "has it open"}
+	want := []string{"--streams 1 --consumers 0 --replicas 1 --sync always --cipher none --server-version " + server.VERSION, "has it open"}
 	if slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(o.Stderr, text) }) {
 		t.Errorf("want %q in:\n%s", want, o.Stderr)
 	}

@@ -140,9 +140,6 @@ func TestCleanAfterKill(t *testing.T) {
 		{"plan", func(t *testing.T, tgt target) []string {
 			return []string{"plan", tgt.dir, "--memory-dir", tgt.memory, "--profile", writeProfile(t, clusterStep("2s"), ackThreshold)}
 		}, hasScratchFiles},
-		{"doctor --probe", func(_ *testing.T, tgt target) []string {
-			return []string{"doctor", "--store", tgt.dir, "--probe", "1m", "--interval", "100ms"}
-		}, hasScratchFiles},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tgt := newTarget(t)

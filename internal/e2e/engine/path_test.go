@@ -101,18 +101,14 @@ func testProbesUseNoPaths(t *testing.T) {
 // The other commands that write to a volume also use only paths relative to an open directory.
 func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
-		"bench":  `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
-		"plan":   `"$0" plan "$1" --profile quick --probe fsync,write-iops --duration 15s`,
-		"doctor": `"$0" doctor --store "$1" --probe 3s`,
-		"clean":  `"$0" clean "$1"`,
+		"bench": `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
+		"plan":  `"$0" plan "$1" --profile quick --probe fsync,write-iops --duration 15s`,
+		"clean": `"$0" clean "$1"`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := clitest.NewVolume(t)
-			switch name {
-			case "doctor":
-				writeStore(t, dir)
-			case "clean":
+			if name == "clean" {
 				abandonScratch(t, dir)
 			}
 			lines := traceCommand(t, mutatingCalls, "sh", "-c", command, clitest.Path, dir)

@@ -9,10 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"net"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -23,7 +20,7 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// Config holds the storage and monitoring settings of a nats.conf.
+// Config holds the storage settings of a nats.conf.
 type Config struct {
 	// JetStream reports whether JetStream is enabled.
 	JetStream bool
@@ -35,16 +32,6 @@ type Config struct {
 	SyncInterval time.Duration
 	// MaxConcurrentIO is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
 	MaxConcurrentIO int
-	// MaxFileStore is max_file_store in bytes, or 0 if it is not set. The default is 75% of the
-	// free space at startup.
-	MaxFileStore int64
-	// Monitor is the monitoring address as [https://][host]:port, or empty. LogFile is log_file as
-	// written.
-	Monitor, LogFile string
-	Name             string // server_name
-	// Host is the listen address for clients, and for monitoring unless Monitor has a host.
-	// BasePath is http_base_path.
-	Host, BasePath string
 	// Cipher is the effective cipher: none without a key, and chacha if only a key is set.
 	Cipher natsfs.Cipher
 	// Assumed explains how Cipher was guessed if it depends on an unset variable.
@@ -58,29 +45,12 @@ type Config struct {
 // Read parses a nats-server configuration file, including variables and includes. It interprets
 // only the settings in Config, so certificates and other referenced files need not exist. An unset
 // variable or unreadable include is an error if Config depends on it, and a note otherwise; an
-// unset variable for the encryption key is assumed to be set for the server. If one setting is
-// invalid, the others are still returned.
+// unset variable for the encryption key is assumed to be set for the server.
 //
 // Errors and notes give a file position. They never contain a value, or the name of a variable or
 // unreadable file, because those may be secrets.
 func Read(path string) (Config, error) {
-	return localSource.Read(path)
-}
-
-// Source provides the files and environment of a configuration.
-type Source struct {
-	// LookupEnv looks up an environment variable, for example in a running nats-server.
-	LookupEnv func(name string) (value string, set bool)
-	// Open opens the file and its includes. It must reject anything but regular files.
-	Open     func(name string) (*os.File, error)
-	MaxBytes int64 // limit on the total size of all files, in bytes
-	// Files maps names to contents. If it is not nil, Open is not used.
-	Files map[string]string
-}
-
-// Read is like the function Read, but uses s.
-func (s Source) Read(path string) (Config, error) {
-	l := loader{Source: s}
+	var l loader
 	root, err := l.load(path)
 	if unreadable, ok := errors.AsType[unreadableError](err); ok {
 		return Config{}, fmt.Errorf("%s: %w", path, unreadable)
@@ -174,20 +144,6 @@ func (r *reader) readRoot(root *block) error {
 		switch s.key {
 		case "store_dir", "storedir":
 			err = r.readStoreDir(s)
-		case "http", "http_port", "monitor_port", "https", "https_port":
-			r.cfg.Monitor = monitorAddress(s)
-		case "host", "net":
-			r.cfg.Host, _ = s.value.(string)
-		case "listen":
-			if host, _, err := net.SplitHostPort(fmt.Sprint(s.value)); err == nil {
-				r.cfg.Host = host
-			}
-		case "http_base_path":
-			r.cfg.BasePath, _ = s.value.(string)
-		case "log_file", "logfile":
-			r.cfg.LogFile, _ = s.value.(string)
-		case "server_name":
-			r.cfg.Name, _ = s.value.(string)
 		case "jetstream":
 			r.jetStreamPos = s.position
 			if s.duplicate {
@@ -212,23 +168,6 @@ func (r *reader) readRoot(root *block) error {
 		r.note("%s: store_dir is not set, so JetStream uses the temporary directory, which may be cleaned up at any time", r.jetStreamPos)
 	}
 	return nil
-}
-
-// monitorAddress returns the monitoring address, or "" if the port is random or invalid.
-func monitorAddress(s setting) string {
-	address := fmt.Sprint(s.value)
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		host, port = "", address
-	}
-	if n, err := strconv.Atoi(port); err != nil || n <= 0 {
-		return ""
-	}
-	address = net.JoinHostPort(host, port)
-	if strings.HasPrefix(s.key, "https") {
-		address = "https://" + address
-	}
-	return address
 }
 
 // checkKey adds to Config.Rejected unless the key is one of valid or is used as a variable. It does not quote
@@ -256,7 +195,8 @@ var ignoredRootKeys = strings.Fields(`client_advertise port debug trace trace_ve
 	tls ocsp allow_non_tls write_deadline write_timeout lame_duck_duration lame_duck_grace_period operator operators roots root root_operators
 	root_operator resolver account_resolver accounts_resolver resolver_tls resolver_preload resolver_pinned_accounts no_auth_user system_account system
 	no_system_account no_system no_sys_acc no_header_support trusted trusted_keys connect_error_reports reconnect_error_reports websocket ws mqtt
-	server_tags server_metadata feature_flags default_js_domain ocsp_cache no_fast_producer_stall max_closed_clients proxies`)
+	server_tags server_metadata feature_flags default_js_domain ocsp_cache no_fast_producer_stall max_closed_clients proxies
+	http http_port monitor_port https https_port http_base_path host net listen log_file logfile server_name`)
 
 // readStoreDir reads store_dir, which may be set at the top level or in the jetstream block, but not both.
 func (r *reader) readStoreDir(s setting) error {
@@ -307,7 +247,7 @@ func (r *reader) readJetStreamBlock(b *block) error {
 // ignoredJetStreamKeys are the valid keys of the jetstream block that Config does not need
 // (parseJetStream in nats-server's opts.go).
 var ignoredJetStreamKeys = []string{
-	"strict", "max_memory_store", "max_mem_store", "max_mem", "domain",
+	"strict", "max_memory_store", "max_mem_store", "max_mem", "max_file_store", "max_file", "domain",
 	"prev_key", "prev_ek", "prev_encryption_key", "extension_hint", "limits", "unique_tag",
 	"max_outstanding_catchup", "max_buffered_size", "max_buffered_msgs", "request_queue_limit", "info_queue_limit",
 	"meta_compact", "meta_compact_size", "meta_compact_sync",
@@ -323,8 +263,6 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 		return r.readSync(s)
 	case "max_concurrent_io":
 		return r.readConcurrentIO(s)
-	case "max_file_store", "max_file":
-		return r.readMaxFile(s)
 	case "key", "ek", "encryption_key":
 		r.encryption.keys = append(r.encryption.keys, s)
 	case "cipher":
@@ -372,27 +310,4 @@ func (r *reader) readConcurrentIO(s setting) error {
 	}
 	r.cfg.MaxConcurrentIO = int(n)
 	return nil
-}
-
-// readMaxFile accepts what nats-server does: a number, or a string with the suffix K, M, G or T
-// (getStorageSize in its opts.go).
-func (r *reader) readMaxFile(s setting) error {
-	switch v := s.value.(type) {
-	case unresolved: // no measurement depends on it
-		return nil
-	case int64:
-		r.cfg.MaxFileStore = max(0, v)
-		return nil
-	case string:
-		if v == "" {
-			return nil
-		}
-		n, err := strconv.ParseInt(v[:len(v)-1], 10, 64)
-		unit := strings.IndexByte("KMGT", v[len(v)-1])
-		if err == nil && unit >= 0 {
-			r.cfg.MaxFileStore = max(0, n<<(10*(unit+1)))
-			return nil
-		}
-	}
-	return s.typeError(`a number of bytes, or a quoted integer with the suffix K, M, G or T`)
 }

@@ -40,11 +40,6 @@ func TestReadConfig(t *testing.T) {
 	}{
 		{"empty", "", Config{Cipher: natsfs.CipherNone}},
 		{"no jetstream", "port: 4222\n", Config{Cipher: natsfs.CipherNone}},
-		{"name, monitoring and log", "server_name: nats-0\nhttp: 8222\nlog_file: nats.log", Config{Name: "nats-0", Monitor: ":8222", LogFile: "nats.log", Cipher: natsfs.CipherNone}},
-		{"listen and base path", "listen: 10.0.0.1:4222\nhttp_base_path: /nats", Config{Host: "10.0.0.1", BasePath: "/nats", Cipher: natsfs.CipherNone}},
-		{"host", "host: 10.0.0.1", Config{Host: "10.0.0.1", Cipher: natsfs.CipherNone}},
-		{"https monitoring", "https: \"10.0.0.1:8222\"", Config{Monitor: "https://10.0.0.1:8222", Cipher: natsfs.CipherNone}},
-		{"random monitoring port", "http_port: -1", Config{Cipher: natsfs.CipherNone}},
 		{"enabled", "jetstream: enabled", Config{JetStream: true, Cipher: natsfs.CipherNone}},
 		{"true", "jetstream: true\nstore_dir: /data", Config{JetStream: true, StoreDir: "/data", Cipher: natsfs.CipherNone}},
 		{"disabled", "jetstream: Disabled", Config{Cipher: natsfs.CipherNone}},
@@ -57,7 +52,7 @@ func TestReadConfig(t *testing.T) {
 			cipher: aes
 			key: "k"
 			max_file_store: 10GB
-		}`, Config{JetStream: true, StoreDir: "/data/nats", SyncInterval: 30 * time.Second, MaxConcurrentIO: 16, MaxFileStore: 10 << 30, Cipher: natsfs.CipherAES}},
+		}`, Config{JetStream: true, StoreDir: "/data/nats", SyncInterval: 30 * time.Second, MaxConcurrentIO: 16, Cipher: natsfs.CipherAES}},
 		{"mixed case and aliases", "JetStream { StoreDir: /d, SYNC: Always, Max_Concurrent_IO: 4 }",
 			Config{JetStream: true, StoreDir: "/d", SyncAlways: true, MaxConcurrentIO: 4, Cipher: natsfs.CipherNone}},
 		{"key only", `jetstream { ek: "k" }`, Config{JetStream: true, Cipher: natsfs.CipherChaCha}},
@@ -269,18 +264,6 @@ func TestReadRequiredValueMissing(t *testing.T) {
 	}
 }
 
-// An invalid setting does not hide the others.
-func TestReadReturnsPartialConfig(t *testing.T) {
-	got, err := Read(writeConfig(t, map[string]string{"nats.conf": "http: 8222\nlog_file: /l\njetstream { max_concurrent_io: $A_NOT_SET, max_file_store: 1G, store_dir: /d }"}))
-	if err == nil || !strings.Contains(err.Error(), "max_concurrent_io is required") {
-		t.Errorf("error = %v, want one about max_concurrent_io", err)
-	}
-	wrongJetStream := got.StoreDir != "/d" || got.MaxFileStore != 1e9 || !got.JetStream
-	if got.Monitor != ":8222" || got.LogFile != "/l" || wrongJetStream {
-		t.Errorf("Read = %+v, want the valid settings", got)
-	}
-}
-
 // TestJetStreamKeys compares the known keys with those in nats-server's source.
 func TestJetStreamKeys(t *testing.T) {
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/nats-io/nats-server/v2").Output()
@@ -292,7 +275,7 @@ func TestJetStreamKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := append(slices.Clone(ignoredJetStreamKeys), "store", "store_dir", "storedir", "enable", "enabled", "sync", "sync_interval",
-		"max_concurrent_io", "max_file_store", "max_file", "key", "ek", "encryption_key", "cipher", "tpm")
+		"max_concurrent_io", "key", "ek", "encryption_key", "cipher", "tpm")
 	var got []string
 	ast.Inspect(opts, func(n ast.Node) bool {
 		if fn, ok := n.(*ast.FuncDecl); ok {
@@ -338,16 +321,6 @@ func TestReadConfigNoFile(t *testing.T) {
 	}
 }
 
-// A Source does not fall back to this process's environment.
-func TestConfigSource(t *testing.T) {
-	t.Setenv("STORE", "/ours")
-	path := writeConfig(t, map[string]string{"nats.conf": "log_file: $LOG\njetstream { store_dir: $STORE }"})
-	got, err := Source{func(name string) (string, bool) { return "/log", name == "LOG" }, os.Open, 100, nil}.Read(path)
-	if err == nil || got.StoreDir != "" || got.LogFile != "/log" {
-		t.Errorf("Read = %+v, %v; want only LogFile, and an error for store_dir", got, err)
-	}
-}
-
 func FuzzReadConfig(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"jetstream { key: \"", "\" }"}, {"jetstream { sync_interval: \"", "\", max_concurrent_io: 3 }"},
@@ -389,7 +362,7 @@ func FuzzParser(f *testing.F) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l := loader{Source: Source{os.LookupEnv, os.Open, maxConfigBytes, nil}}
+		var l loader
 		got, err := l.load(path)
 		want, natsErr := natsParse(text)
 		switch {

@@ -40,15 +40,13 @@ type unresolved struct{ position, reason string }
 // Limits on a configuration. A file counts each time it is included.
 const (
 	maxConfigFiles = 1000
-	maxConfigBytes = 8 << 20 // for a file named by the user
-	maxConfigDepth = 100     // nested blocks and lists
+	maxConfigBytes = 8 << 20
+	maxConfigDepth = 100 // nested blocks and lists
 )
 
 // loader parses configuration files like nats-server's conf/parse.go, but records an unset variable
 // or unreadable include as unresolved and continues. Errors contain positions, never values.
 type loader struct {
-	Source
-
 	stack []string // files being parsed, outermost first
 	files int      // number of included files
 	bytes int64    // total size of the files
@@ -62,8 +60,8 @@ func (l *loader) load(path string) (*block, error) {
 	if err != nil {
 		return nil, unreadableError{err}
 	}
-	if l.bytes += int64(len(data)); l.bytes > l.MaxBytes {
-		return nil, fmt.Errorf("%s: the configuration is too large (over %d MB)", filepath.Clean(path), l.MaxBytes>>20)
+	if l.bytes += int64(len(data)); l.bytes > maxConfigBytes {
+		return nil, fmt.Errorf("%s: the configuration is too large (over %d MB)", filepath.Clean(path), maxConfigBytes>>20)
 	}
 	l.stack = append(l.stack, filepath.Clean(path))
 	defer func() { l.stack = l.stack[:len(l.stack)-1] }()
@@ -78,9 +76,6 @@ type unreadableError struct{ reason error }
 func (e unreadableError) Error() string { return "read configuration: " + e.reason.Error() }
 func (e unreadableError) Unwrap() error { return e.reason }
 
-// localSource reads a configuration named by the user, with this process's environment.
-var localSource = Source{LookupEnv: os.LookupEnv, Open: openRegular, MaxBytes: maxConfigBytes}
-
 // openRegular opens a regular file. Reading a pipe could block forever.
 func openRegular(path string) (*os.File, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
@@ -91,15 +86,10 @@ func openRegular(path string) (*os.File, error) {
 
 // readFile reads a file, up to one byte past the size limit. Its errors omit the path.
 func (l *loader) readFile(path string) (data []byte, err error) {
-	if text, ok := l.Files[path]; ok {
-		return []byte(text), nil
-	} else if l.Files != nil {
-		return nil, fs.ErrNotExist
-	}
-	f, err := l.Open(path)
+	f, err := openRegular(path)
 	if err == nil {
 		defer f.Close()
-		data, err = io.ReadAll(io.LimitReader(f, l.MaxBytes-l.bytes+1))
+		data, err = io.ReadAll(io.LimitReader(f, maxConfigBytes-l.bytes+1))
 	}
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
@@ -325,7 +315,7 @@ func (f *fileParser) resolveVariable(it natsfs.Token) any {
 	if strings.ContainsAny(it.Value, "/{}") {
 		reason += " (nats-server treats everything after the $ as the name, including slashes and braces: use a quoted literal value)"
 	}
-	text, set := f.loader.LookupEnv(it.Value)
+	text, set := os.LookupEnv(it.Value)
 	if !set {
 		return f.record(unresolved{f.position(it), reason})
 	}

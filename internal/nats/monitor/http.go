@@ -25,22 +25,15 @@ const DefaultPort = "8222"
 
 // NewServer returns the server at a monitoring address such as http://127.0.0.1:8222. The scheme and port are
 // optional. A path is taken as http_base_path, without a trailing endpoint name.
-func NewServer(address string) (*Server, error) { return newHTTPServer(defaultClient, address) }
-
-// NewDiscoveredServer is like At for an address discovered from a local process. The address is
-// untrusted: requests fail unless it resolves to an IP of this machine.
-func NewDiscoveredServer(address string) (*Server, error) { return newHTTPServer(localClient, address) }
-
-// newHTTPServer returns a Server that sends its requests to address with c.
-func newHTTPServer(c *http.Client, address string) (*Server, error) {
+func NewServer(address string) (*Server, error) {
 	u, err := parseAddress(address)
 	if err != nil {
 		return nil, err
 	}
-	return &Server{Name: displayURL(u), Discovered: c == localClient, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
+	return &Server{Name: displayURL(u), send: func(ctx context.Context, req request) (io.ReadCloser, error) {
 		to := u.JoinPath(req.endpoint)
 		to.RawQuery = req.query.Encode()
-		return fetch(ctx, c, to, req.endpoint == "healthz")
+		return fetch(ctx, to, req.endpoint == "healthz")
 	}}, nil
 }
 
@@ -78,7 +71,7 @@ func displayURL(u *url.URL) string {
 // Fetch sends a GET request to u, such as a profiling URL, and passes the response body to read.
 // Errors omit the credentials and query of u.
 func Fetch(ctx context.Context, u *url.URL, read func(io.Reader) error) error {
-	resp, err := fetch(ctx, defaultClient, u, false)
+	resp, err := fetch(ctx, u, false)
 	if err != nil {
 		return fmt.Errorf("get %s: %w", displayURL(u), err)
 	}
@@ -86,28 +79,19 @@ func Fetch(ctx context.Context, u *url.URL, read func(io.Reader) error) error {
 	return read(io.LimitReader(resp, maxResponseBytes))
 }
 
-// defaultClient is for addresses that the user gave. It reuses connections, since probes poll many times per second.
-var defaultClient = newClient(&http.Transport{Proxy: http.ProxyFromEnvironment})
-
-// newClient sets the connection limits of t and returns a client that uses it
-// and does not follow redirects.
-func newClient(t *http.Transport) *http.Client {
-	t.MaxIdleConnsPerHost = 8
-	t.IdleConnTimeout = 10 * time.Second
-	t.MaxResponseHeaderBytes = 64 << 10
-	return &http.Client{
-		Transport:     t,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+// httpClient reuses connections, since probes poll many times per second. It does not follow redirects.
+var httpClient = &http.Client{
+	Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 8, IdleConnTimeout: 10 * time.Second, MaxResponseHeaderBytes: 64 << 10},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
 // fetch returns the response body. If health is set, any status but a redirect or 404 is a result, not an error.
-func fetch(ctx context.Context, c *http.Client, u *url.URL, health bool) (io.ReadCloser, error) {
+func fetch(ctx context.Context, u *url.URL, health bool) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
 		return nil, errNotMonitoring // err contains the full URL
 	}
-	resp, err := c.Do(req)
+	resp, err := httpClient.Do(req)
 	if err != nil {
 		return nil, explainHTTPError(err)
 	}

@@ -1,6 +1,6 @@
-// Package monitor queries the monitoring endpoints of nats-server over HTTP, through the
-// system account, or from a `nats audit gather` archive. Requests do not modify a server, and
-// the response types hold no credentials, subjects or payloads.
+// Package monitor queries the monitoring endpoints of nats-server over HTTP or through the
+// system account. Requests do not modify a server, and the response types hold no credentials,
+// subjects or payloads.
 package monitor
 
 import (
@@ -21,11 +21,6 @@ import (
 type Server struct {
 	// Name is the address without credentials, or the server name.
 	Name string
-	// Sequential is set if the server handles requests sequentially, as it does for the system
-	// account. A hung request then blocks all later ones, including those of other clients.
-	Sequential bool
-	// Discovered is set if the address was discovered, not given by the user, and is thus untrusted.
-	Discovered bool
 
 	memory *safejson.Memory // budget for decoded responses; nil for maxDecodedBytes per response
 	send   func(context.Context, request) (io.ReadCloser, error)
@@ -54,8 +49,7 @@ func (e *RequestError) Unwrap() error { return e.Err }
 var ErrNoEndpoint = errors.New("no such endpoint (404): check the port")
 
 const (
-	// maxResponseBytes limits the bytes read from a response. 1,000 Raft groups take under 1 MB, and the
-	// stacks of 100,000 goroutines 100 MB.
+	// maxResponseBytes limits the bytes read from a response. 1,000 Raft groups take under 1 MB.
 	maxResponseBytes = 256 << 20
 	// maxDecodedBytes limits the memory of decoded responses, in bytes. A snapshot of 10,000 replicated
 	// streams with three consumers each takes about 55 MB.
@@ -64,16 +58,13 @@ const (
 	maxAccounts = 100_000
 )
 
-// WithSharedBudget returns copies of servers that share one memory budget for their responses. Each
-// discovered server gets its own fraction instead, so that it cannot starve the others.
+// WithSharedBudget returns copies of servers that share one memory budget for their responses.
 func WithSharedBudget(servers []*Server) []*Server {
 	shared := safejson.NewMemory(maxDecodedBytes)
 	copies := make([]*Server, len(servers))
 	for i, s := range servers {
 		c := *s
-		if c.memory = shared; s.Discovered {
-			c.memory = safejson.NewMemory(maxDecodedBytes / int64(len(servers)))
-		}
+		c.memory = shared
 		copies[i] = &c
 	}
 	return copies
@@ -148,7 +139,7 @@ func (s *Server) Meta(ctx context.Context) (*Meta, error) {
 func (s *Server) Raftz(ctx context.Context, account string) (map[string]Group, error) {
 	req := request{endpoint: "raftz"}
 	if account != "" {
-		req.query, req.body = url.Values{"acc": {account}}, map[string]any{"account": account}
+		req.query = url.Values{"acc": {account}}
 	}
 	var byAccount map[string]map[string]Group
 	if err := s.get(ctx, req, &byAccount); err != nil {
@@ -177,7 +168,7 @@ func mergeGroups(dst, src map[string]Group) map[string]Group {
 func (s *Server) Healthz(ctx context.Context) (v *Health, err error) {
 	for range 2 {
 		v = &Health{}
-		err = s.get(ctx, request{"healthz", url.Values{"details": {"true"}}, map[string]any{"details": true}}, v)
+		err = s.get(ctx, request{endpoint: "healthz", query: url.Values{"details": {"true"}}}, v)
 		if !slices.Contains(v.Reasons(), "failed to be ready for connections after 1ms: ") {
 			break
 		}
@@ -196,14 +187,4 @@ func (s *Server) Ipqueuesz(ctx context.Context) (map[string]Queue, error) {
 func (s *Server) Routez(ctx context.Context) (*Routez, error) {
 	v := &Routez{}
 	return v, s.get(ctx, request{endpoint: "routez"}, v)
-}
-
-// Stacksz summarizes the server's goroutines. It takes no lock, so it responds when nothing else
-// does, but it pauses the server for a few milliseconds per 1,000 goroutines.
-func (s *Server) Stacksz(ctx context.Context) (v *Stacks, err error) {
-	err = s.read(ctx, request{"stacksz", nil, map[string]any{"name": "goroutine", "debug": 2}}, func(body io.Reader) (err error) {
-		v, err = parseStacks(body)
-		return err
-	})
-	return v, err
 }

@@ -113,10 +113,6 @@ func TestTake(t *testing.T) {
 		if snap.Health.Status != "ok" || !snap.Responded() {
 			t.Errorf("health = %+v, want ok", snap.Health)
 		}
-		stacks, err := target.Stacksz(t.Context())
-		if err != nil || stacks.Goroutines < 10 {
-			t.Errorf("Stacksz = %+v, %v; want at least 10 goroutines", stacks, err)
-		}
 		if text := fmt.Sprintf("%+v", snap); strings.Contains(text, secret) {
 			t.Error("the snapshot contains a secret")
 		}
@@ -193,7 +189,7 @@ func TestLoginErrors(t *testing.T) {
 	}
 }
 
-// TestHungEndpoint checks that a hung endpoint blocks later ones only on a queued server.
+// A hung endpoint does not block the others.
 func TestHungEndpoint(t *testing.T) {
 	const timeout = 200 * time.Millisecond
 	responses := func(ctx context.Context, req request) (io.ReadCloser, error) {
@@ -203,14 +199,9 @@ func TestHungEndpoint(t *testing.T) {
 		}
 		return io.NopCloser(strings.NewReader(`{"server_id":"A"}`)), nil
 	}
-	for _, queued := range []bool{false, true} {
-		snap := TakeSnapshot(t.Context(), &Server{Name: "one", Sequential: queued, send: responses}, timeout)
-		if hung := snap.Timing("raftz"); !hung.Hung || hung.Took < timeout || snap.Varz == nil {
-			t.Errorf("timings = %+v, want raftz to time out and varz to succeed", snap.Timings)
-		}
-		if behind := snap.Timing("healthz"); (behind.BlockedBy == "raftz") != queued || (snap.Health == nil) != queued {
-			t.Errorf("queued %v: %+v", queued, snap.Timings)
-		}
+	snap := TakeSnapshot(t.Context(), &Server{Name: "one", send: responses}, timeout)
+	if hung := snap.Timing("raftz"); !hung.Hung || hung.Took < timeout || snap.Varz == nil || snap.Health == nil {
+		t.Errorf("timings = %+v, want raftz to time out, and varz and healthz to succeed", snap.Timings)
 	}
 }
 

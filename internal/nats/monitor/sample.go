@@ -18,17 +18,9 @@ type Sample struct {
 // Responded reports whether the server responded in either snapshot.
 func (s Sample) Responded() bool { return s.Before.Responded() || s.After.Responded() }
 
-// minGoroutinesInIO is the number of goroutines in file I/O or waiting for the I/O semaphore at which
-// TakeSamples takes a second stack dump: a single dump may coincide with a periodic fsync.
-const minGoroutinesInIO = 3
-
 // TakeSamples takes two snapshots of each server, interval apart, with timeout for each request. All
-// first snapshots complete before any second one starts. The second has Stacks only if the
-// first shows file I/O or a write to the log.
+// first snapshots complete before any second one starts.
 func TakeSamples(ctx context.Context, servers []*Server, interval, timeout time.Duration) []Sample {
-	if len(servers) == 0 {
-		return nil
-	}
 	samples, servers := make([]Sample, len(servers)), WithSharedBudget(servers)
 	forEach := func(f func(*Sample, *Server)) {
 		var wg sync.WaitGroup
@@ -37,20 +29,9 @@ func TakeSamples(ctx context.Context, servers []*Server, interval, timeout time.
 		}
 		wg.Wait()
 	}
-	forEach(func(s *Sample, server *Server) {
-		if s.Before = TakeSnapshot(ctx, server, timeout); s.Before.Responded() {
-			s.Before.Stacks = getOrNil(ctx, timeout, server.Stacksz)
-		}
-	})
+	forEach(func(s *Sample, server *Server) { s.Before = TakeSnapshot(ctx, server, timeout) })
 	sleep(ctx, interval)
-	forEach(func(s *Sample, server *Server) {
-		var stacks *Stacks
-		if first := s.Before.Stacks; first != nil && (first.Disk.Count()+first.Semaphore.Count() >= minGoroutinesInIO || first.Logging()) {
-			stacks = getOrNil(ctx, timeout, server.Stacksz)
-		}
-		s.After = TakeSnapshot(ctx, server, timeout)
-		s.After.Stacks = stacks
-	})
+	forEach(func(s *Sample, server *Server) { s.After = TakeSnapshot(ctx, server, timeout) })
 	forEach(func(s *Sample, server *Server) { s.recheckHealth(ctx, server, interval/2, timeout) })
 	return samples
 }
@@ -71,8 +52,10 @@ func (s Sample) recheckHealth(ctx context.Context, server *Server, period, timeo
 	recheck := func(attempts int, resolved func(reasons []string) bool) {
 		for range attempts {
 			sleep(ctx, period/time.Duration(attempts))
-			health := getOrNil(ctx, timeout, server.Healthz)
-			if health == nil {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			health, err := server.Healthz(ctx)
+			cancel()
+			if err != nil {
 				return
 			}
 			if resolved(health.Reasons()) {
@@ -90,16 +73,6 @@ func (s Sample) recheckHealth(ctx context.Context, server *Server, period, timeo
 	case !slices.ContainsFunc(reasons, func(r string) bool { return !strings.HasPrefix(r, "JetStream consumer ") }):
 		recheck(1, func(reasons []string) bool { return reasons == nil })
 	}
-}
-
-// getOrNil returns the result of get, or nil if it fails or times out.
-func getOrNil[T any](ctx context.Context, timeout time.Duration, get func(context.Context) (*T, error)) *T {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if v, err := get(ctx); err == nil {
-		return v
-	}
-	return nil
 }
 
 // sleep waits for d or until ctx is done.

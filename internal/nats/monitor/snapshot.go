@@ -23,7 +23,6 @@ type Snapshot struct {
 	Health  *Health          `json:"healthz,omitempty"`
 	Queues  map[string]Queue `json:"ipqueuesz,omitempty"`
 	Routes  *Routez          `json:"routez,omitempty"`
-	Stacks  *Stacks          `json:"stacksz,omitempty"`
 }
 
 // Timing is the outcome of one request.
@@ -32,22 +31,19 @@ type Timing struct {
 	Took     time.Duration `json:"took_ns"`        // excludes connection setup if the request succeeded
 	Hung     bool          `json:"hung,omitempty"` // the request timed out
 	Error    string        `json:"error,omitempty"`
-	// BlockedBy is set if the request was skipped, and names the hung endpoint that would have blocked it.
-	BlockedBy string `json:"behind,omitempty"`
 }
 
 // maxRaftzAccounts limits the accounts whose Raft groups a snapshot includes.
 const maxRaftzAccounts = 8
 
-// TakeSnapshot queries all endpoints but stacksz concurrently, each with the given timeout. If s.Queued is
-// set, it queries them sequentially, those that may hang last, and stops at the first that does.
+// TakeSnapshot queries all endpoints concurrently, each with the given timeout.
 func TakeSnapshot(ctx context.Context, s *Server, timeout time.Duration) *Snapshot {
 	snap := &Snapshot{Server: s.Name, At: time.Now()}
 	b := &batch{server: s, snapshot: snap, timeout: timeout}
 	b.start(ctx, "routez", assign(s.Routez, &snap.Routes))
 	b.start(ctx, "ipqueuesz", assign(s.Ipqueuesz, &snap.Queues))
 	b.start(ctx, "connz", func(ctx context.Context) (func(), error) { // only its latency is used
-		return func() {}, s.get(ctx, request{"connz", url.Values{"limit": {"1"}}, map[string]any{"limit": 1}}, &struct{}{})
+		return func() {}, s.get(ctx, request{endpoint: "connz", query: url.Values{"limit": {"1"}}}, &struct{}{})
 	})
 	b.start(ctx, "varz", assign(s.Varz, &snap.Varz))
 	b.start(ctx, "jsz", assign(s.Jsz, &snap.Jsz))
@@ -89,23 +85,13 @@ func (b *batch) raftz(account string) fetcher {
 	}
 }
 
-// start runs f in the background. If the server handles requests sequentially, it waits for f
-// instead, or skips it if an earlier request has hung.
+// start runs f in the background.
 func (b *batch) start(ctx context.Context, endpoint string, f fetcher) {
 	b.mu.Lock()
-	timing, index := Timing{Endpoint: endpoint}, len(b.snapshot.Timings)
-	if i := slices.IndexFunc(b.snapshot.Timings, func(t Timing) bool { return t.Hung }); b.server.Sequential && i >= 0 {
-		timing.BlockedBy = b.snapshot.Timings[i].Endpoint
-	}
-	b.snapshot.Timings = append(b.snapshot.Timings, timing)
+	index := len(b.snapshot.Timings)
+	b.snapshot.Timings = append(b.snapshot.Timings, Timing{Endpoint: endpoint})
 	b.mu.Unlock()
-	switch {
-	case timing.BlockedBy != "":
-	case b.server.Sequential:
-		b.run(ctx, index, f)
-	default:
-		b.wg.Go(func() { b.run(ctx, index, f) })
-	}
+	b.wg.Go(func() { b.run(ctx, index, f) })
 }
 
 // run calls f and records the outcome in Timings[index].
@@ -153,5 +139,5 @@ func (s *Snapshot) Timing(endpoint string) Timing {
 
 // Responded reports whether any request succeeded. It ignores healthz, whose response may come from a proxy.
 func (s *Snapshot) Responded() bool {
-	return slices.ContainsFunc(s.Timings, func(t Timing) bool { return t.Error == "" && t.BlockedBy == "" && t.Endpoint != "healthz" })
+	return slices.ContainsFunc(s.Timings, func(t Timing) bool { return t.Error == "" && t.Endpoint != "healthz" })
 }

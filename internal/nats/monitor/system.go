@@ -233,28 +233,24 @@ func (s *Conn) ping(ctx context.Context) (map[string]*Server, error) {
 
 // server returns a Server that is queried through the system account by its server ID.
 func (s *Conn) server(name, id string) *Server {
-	return &Server{Name: name, Sequential: true, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
-		endpoint := strings.ToUpper(req.endpoint)
-		if req.endpoint == "stacksz" {
-			endpoint = "PROFILEZ" // not queued behind other requests
-		}
+	return &Server{Name: name, send: func(ctx context.Context, req request) (io.ReadCloser, error) {
 		var body []byte
 		if req.body != nil {
 			body, _ = json.Marshal(req.body) // cannot fail for these types
 		}
-		reply, err := s.nc.RequestWithContext(ctx, "$SYS.REQ.SERVER."+id+"."+endpoint, body)
+		reply, err := s.nc.RequestWithContext(ctx, "$SYS.REQ.SERVER."+id+"."+strings.ToUpper(req.endpoint), body)
 		if errors.Is(err, nats.ErrNoResponders) {
 			return nil, ErrNoEndpoint
 		}
 		if err != nil {
 			return nil, err
 		}
-		return unwrapReply(reply.Data, req.endpoint == "stacksz")
+		return unwrapReply(reply.Data)
 	}}
 }
 
 // unwrapReply removes the envelope from a response of the system account.
-func unwrapReply(reply []byte, profile bool) (io.ReadCloser, error) {
+func unwrapReply(reply []byte) (io.ReadCloser, error) {
 	var a struct {
 		Data  json.RawMessage `json:"data"`
 		Error *struct {
@@ -266,16 +262,6 @@ func unwrapReply(reply []byte, profile bool) (io.ReadCloser, error) {
 	}
 	if a.Error != nil {
 		return nil, errors.New(a.Error.Description)
-	}
-	if profile {
-		var p struct {
-			Profile []byte `json:"profile"`
-			Error   string `json:"error"`
-		}
-		if err := json.Unmarshal(a.Data, &p); err != nil || p.Error != "" {
-			return nil, fmt.Errorf("no profile: %s", p.Error)
-		}
-		a.Data = p.Profile
 	}
 	return io.NopCloser(bytes.NewReader(a.Data)), nil
 }

@@ -7,30 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"testing"
 )
-
-// Thousands of processes named nats-server do not hide another user's server.
-func TestManyServers(t *testing.T) {
-	m := fakeMachine(t)
-	for pid := range 2000 {
-		writeFiles(t, m.Proc, strconv.Itoa(pid+100)+"/comm", "nats-server")
-	}
-	writeFiles(t, m.Proc, "9000/comm", "nats-server")
-	if err := os.Chown(filepath.Join(m.Proc, "9000"), 12345, -1); err != nil {
-		t.Fatal("chown requires root:", err)
-	}
-	facts := m.inspect(t.Context(), Options{})
-	if len(facts.Servers) != maxServers || !slices.ContainsFunc(facts.Servers, func(s Server) bool { return s.PID == 9000 }) {
-		t.Errorf("got %d servers, want %d including PID 9000; unread: %+v", len(facts.Servers), maxServers, facts.ReadFailures)
-	}
-	if !slices.ContainsFunc(facts.ReadFailures, func(u ReadFailure) bool { return strings.HasPrefix(u.Item, "1969 more") }) {
-		t.Errorf("the excess is not reported: %+v", facts.ReadFailures)
-	}
-}
 
 // A busy process with a quota of half a CPU is reported as throttled.
 func TestLimitsOfRealCgroup(t *testing.T) {

@@ -17,27 +17,27 @@ type machine struct {
 // local is the machine on which this process runs.
 var local = machine{linux.Host, "/dev/kmsg"}
 
-// Inspect returns the facts of this machine. What has not been read when ctx ends is in ReadFailures.
-func Inspect(ctx context.Context, opts Options) Facts { return local.inspect(ctx, opts) }
+// Inspect returns the facts of this machine and of devices, named as in /proc/diskstats.
+// What has not been read when ctx ends is in ReadFailures.
+func Inspect(ctx context.Context, devices []string) Facts { return local.inspect(ctx, devices) }
 
-func (m machine) inspect(ctx context.Context, opts Options) Facts {
+func (m machine) inspect(ctx context.Context, devices []string) Facts {
 	type source struct {
 		name string
 		read func(*Facts)
 	}
 	sources := []source{
-		{"list of processes", func(f *Facts) { m.readServers(ctx, f, opts.ReadConfig) }},
-		{"kernel log", func(f *Facts) { m.readKernelLog(f, opts.Devices) }},
-		{"SMART health", func(f *Facts) { m.readSMART(ctx, f, opts.Devices) }},
+		{"kernel log", func(f *Facts) { m.readKernelLog(f, devices) }},
+		{"SMART health", func(f *Facts) { m.readSMART(ctx, f, devices) }},
 	}
 	all := m.counters()
 	for i, f := range mapUntilDone(ctx, sources, func(s source) (f Facts) { s.read(&f); return f }) {
 		if f == nil {
-			all.addUnread(sources[i].name, fmt.Sprintf("timed out after %v: a process or device is hung", time.Since(all.At).Round(time.Second)), "")
+			all.addUnread(sources[i].name, fmt.Sprintf("timed out after %v: a device is hung", time.Since(all.At).Round(time.Second)), "")
 			continue
 		}
 		all.Messages, all.Disks = append(all.Messages, f.Messages...), append(all.Disks, f.Disks...)
-		all.Servers, all.ReadFailures = append(all.Servers, f.Servers...), append(all.ReadFailures, f.ReadFailures...)
+		all.ReadFailures = append(all.ReadFailures, f.ReadFailures...)
 	}
 	return all
 }

@@ -8,6 +8,6 @@ import (
 )
 
 // Inspect returns no facts: it is implemented only for Linux.
-func Inspect(context.Context, Options) Facts {
-	return Facts{At: time.Now().UTC(), ReadFailures: []ReadFailure{{Item: "kernel and processes", Reason: "supported only on Linux"}}}
+func Inspect(context.Context, []string) Facts {
+	return Facts{At: time.Now().UTC(), ReadFailures: []ReadFailure{{Item: "kernel log and SMART health", Reason: "supported only on Linux"}}}
 }

@@ -162,7 +162,7 @@ func TestUnknownInodeCount(t *testing.T) {
 	}
 }
 
-// doctor reaches a store through /proc/PID/root. The result must describe the store's file system,
+// A container's directory is reached through /proc/PID/root. The result must describe the store's file system,
 // not procfs.
 func TestProcRootPath(t *testing.T) {
 	path := fmt.Sprintf("/proc/%d/root/sys/kernel", os.Getpid())
