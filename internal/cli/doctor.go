@@ -3,9 +3,7 @@ package cli
 import (
 	"context"
 	"io"
-	"os"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,7 +18,7 @@ import (
 type doctorFlags struct {
 	doctor.Options
 	since, until string
-	maxRead, rss string
+	rss          string
 	json         bool
 }
 
@@ -76,8 +74,6 @@ Guide: docs/troubleshooting.md`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.Deep, "deep", false, "read all unencrypted blocks of a store and verify their checksums")
-	flags.StringVar(&f.maxRead, "max-read", "50MB/s", "maximum read `RATE` of --deep; 0 for no limit")
 	flags.StringVar(&f.since, "since", "", "ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
 	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
 	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "`TIME` between the two snapshots of each server")
@@ -97,14 +93,11 @@ func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (
 	if f.Until, err = parseTime("--until", f.until, now); err != nil {
 		return err
 	}
-	var maxRead, rss measure.Size
-	if err := maxRead.UnmarshalText([]byte(strings.TrimSuffix(f.maxRead, "/s"))); err != nil {
-		return usagef("--max-read %q: %w", f.maxRead, err)
-	}
+	var rss measure.Size
 	if f.rss != "" && (rss.UnmarshalText([]byte(f.rss)) != nil || rss <= 0) {
 		return usagef("--rss %q: expected a size such as 77GB or 512MiB", f.rss)
 	}
-	f.MaxRead, f.Resident = int64(maxRead), int64(rss)
+	f.Resident = int64(rss)
 	if err := f.AddArgs(ctx, args); err != nil {
 		return err
 	}
@@ -113,8 +106,6 @@ func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (
 		return usagef("--until is before --since")
 	case len(args) == 0:
 		return usagef("specify a log, a monitoring address such as nats-0:8222, a store directory or a heap profile")
-	case f.Deep && f.Store == "":
-		return usagef("--deep requires a store directory")
 	case f.Interval < 0:
 		return usagef("--interval %v: expected a duration such as 5s", f.Interval)
 	}
@@ -141,11 +132,6 @@ func parseTime(flag, value string, now time.Time) (time.Time, error) {
 // collect gathers the evidence from all sources. It returns when ctx is done, even if a read hangs.
 func (f *doctorFlags) collect(ctx context.Context, stdin io.Reader) (*doctor.Evidence, error) {
 	f.Stdin = stdin
-	if f.Deep {
-		progress := newProgress(os.Stderr, false, "reading the store")
-		defer progress.end()
-		f.Progress = progress.setStatus
-	}
 	var evidence *doctor.Evidence
 	err := cmderr.Interruptible(ctx, func() (err error) {
 		evidence, err = f.Collect(ctx)

@@ -213,7 +213,7 @@ func TestDoctorBlockedEndpoint(t *testing.T) {
 	}
 }
 
-// A stream that a real server cannot load is found in its store and through its monitoring port.
+// A stream that a real server cannot load is found through its monitoring port.
 func TestDoctorDamagedStream(t *testing.T) {
 	t.Parallel()
 	store := t.TempDir()
@@ -236,13 +236,7 @@ func TestDoctorDamagedStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := startServer(t, config).Monitor
-	for _, c := range []doctorCase{
-		{"store", []string{store}, exitFail, "yes/damaged", "ORDERS"},
-		{"monitoring", []string{address}, exitFail, "likely/damaged", "'$G > ORDERS' could not be recovered"},
-		{"both", []string{address, store}, exitFail, "yes/damaged", "ORDERS"},
-	} {
-		c.run(t)
-	}
+	doctorCase{"monitoring", []string{address}, exitFail, "likely/damaged", "'$G > ORDERS' could not be recovered"}.run(t)
 }
 
 func TestDoctorInterruptedOnOpenPipe(t *testing.T) {

@@ -82,7 +82,7 @@ func (f *checkFlags) addWorkloadFlags(cmd *cobra.Command) {
 		})
 		normalizeFlag(cmd, flag.name, flag.normalize)
 	}
-	flags.StringVar(&f.from.Location, "workload-from", "", "read the workload from a running cluster; `SOURCE` is a monitoring port (nats-0:8222), a nats CLI context, nats://HOST or a store directory; other flags override it")
+	flags.StringVar(&f.from.Location, "workload-from", "", "read the workload from a running cluster; `SOURCE` is a monitoring port (nats-0:8222), a nats CLI context or nats://HOST; other flags override it")
 	flags.StringVar(&f.from.Creds, "creds", "", "credentials `FILE` for --workload-from nats://HOST")
 }
 

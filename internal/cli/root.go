@@ -17,7 +17,6 @@ import (
 	"storebench/internal/page/html"
 	"storebench/internal/powerloss"
 	"storebench/internal/worker"
-	"storebench/internal/workload"
 	"storebench/profiles"
 )
 
@@ -142,7 +141,6 @@ func newWorker() *cobra.Command {
 	all := maps.Clone(handlers)
 	maps.Copy(all, input.Handlers)
 	maps.Copy(all, doctor.Handlers)
-	maps.Copy(all, workload.Handlers)
 	return &cobra.Command{
 		Use:       worker.Command + " HANDLER",
 		Hidden:    true,

@@ -123,7 +123,7 @@ func (f *checkFlags) applyDiscovered(found workload.Found) {
 		return
 	}
 	if f.natsConfig == "" {
-		f.sync, f.cipher = cmp.Or(f.sync, found.Sync), cmp.Or(f.cipher, found.Cipher)
+		f.sync = cmp.Or(f.sync, found.Sync)
 	}
 	if f.serverVersion != "" || f.semaphores != "" || f.cluster.natsServer != "" {
 		return

@@ -21,10 +21,9 @@ import (
 
 // startServerWithStreams starts a server named busy with three consumers and two streams of 30
 // messages of 500 bytes. Its passwords and messages contain the canary.
-func startServerWithStreams(t *testing.T) (s *testServer, store string) {
+func startServerWithStreams(t *testing.T) *testServer {
 	t.Helper()
-	store = t.TempDir()
-	s = startServer(t, fmt.Sprintf(`server_name: busy
+	s := startServer(t, fmt.Sprintf(`server_name: busy
 accounts {
   APP { jetstream: enabled, users: [ { user: app, password: %[1]s } ] }
   EMPTY { jetstream: enabled, users: [ { user: empty, password: %[1]s } ] }
@@ -32,7 +31,7 @@ accounts {
 }
 system_account: SYSTEM
 jetstream { store_dir: %[2]q, max_file_store: 1GB }
-`, canary, store))
+`, canary, t.TempDir()))
 	nc, err := nats.Connect(fmt.Sprintf("nats://app:%s@%s", canary, s.Client))
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +57,7 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB }
 			}
 		}
 	}
-	return s, store
+	return s
 }
 
 // blockingProxy returns the URL of a proxy for the monitoring port of s that denies one endpoint.
@@ -81,10 +80,11 @@ func blockingProxy(t *testing.T, s *testServer, endpoint string) string {
 func TestWorkloadFrom(t *testing.T) {
 	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
 	workload.SampleInterval = 10 * time.Millisecond
-	plain, store := startServerWithStreams(t)
+	plain := startServerWithStreams(t)
 	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Client) }
 	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
 	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Client, canary))
+	creds := tempFile(t, "app.creds", fmt.Sprintf("-----BEGIN NATS USER JWT-----\n%s\n------END NATS USER JWT------\n-----BEGIN USER NKEY SEED-----\nSU%[1]s\n------END USER NKEY SEED------\n", canary))
 	port := plain.Monitor
 	const counts = " --streams 2 --consumers 3 --replicas 1 "
 	for _, test := range []struct {
@@ -102,12 +102,13 @@ func TestWorkloadFrom(t *testing.T) {
 		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
 		{"user account without server settings", []string{login("app")}, exitUsage, []string{"the cluster does not report all settings; add --sync default or always (sync_interval), and --cipher"}},
 		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
-		{"flags override a store", []string{store, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
-		{"message size from a store", []string{store, "--sync", "default", "--io-semaphore", "64"}, exitPass, []string{"--size 505B" + counts}},
+		{"flags override the server", []string{port, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
+		{"message size", []string{port, "--cipher", "none"}, exitPass, []string{"--size 505B" + counts}},
 		{"account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
-		{"unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port, or ./nats-0 for a directory)"}},
+		{"unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port)"}},
 		{"wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
-		{"no store", []string{t.TempDir()}, exitUsage, []string{"is not a JetStream store"}},
+		{"a directory", []string{t.TempDir()}, exitUsage, []string{"is a path: specify a monitoring port"}},
+		{"invalid credentials", []string{"nats://" + plain.Client, "--creds", creds}, exitTool, []string{"log in"}},
 		{"client port", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
 		{"creds without a client URL", []string{port, "--creds", "x"}, exitUsage, []string{"--creds requires --workload-from nats://HOST"}},
 	} {

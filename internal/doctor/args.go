@@ -20,7 +20,6 @@ import (
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/nats/storedir"
 	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 )
@@ -177,7 +176,7 @@ func classifyFile(name string, guess func(argKind)) (argKind, error) {
 
 // classifyDir rejects a directory of logs, which would otherwise be CLEAR without any log being read.
 func classifyDir(dir string) (argKind, error) {
-	if _, err := storedir.Find(dir); err == nil {
+	if _, err := os.Stat(filepath.Join(dir, "jetstream")); err == nil {
 		return dirArg, nil
 	}
 	entries, _ := os.ReadDir(dir) // examining the volume reports the error

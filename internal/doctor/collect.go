@@ -28,7 +28,7 @@ type stage func(ctx context.Context, e *Evidence) error
 // It returns an error if nothing could be examined.
 func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 	e := &Evidence{At: time.Now().UTC(), Gaps: slices.Clone(o.hung)}
-	if err := o.run(ctx, e, []stage{o.examineMachine, o.readLogs, o.queryServers, o.readStore, o.readHeaps}); err != nil {
+	if err := o.run(ctx, e, []stage{o.examineMachine, o.readLogs, o.queryServers, o.readHeaps}); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {
@@ -68,10 +68,7 @@ func (o *Options) run(ctx context.Context, e *Evidence, stages []stage) error {
 
 // correlate fills in the fields of e that depend on several sources, such as the name of the local node.
 func (o *Options) correlate(e *Evidence) {
-	e.Local = diagnosis.Node{Name: "this machine", StoreDir: o.Store}
-	if e.Store != nil {
-		e.Local.StoreDir = diagnosis.StoreDirOf(e.Store.Store.Dir)
-	}
+	e.Local = diagnosis.Node{Name: "this machine", StoreDir: diagnosis.StoreDirOf(o.Store)}
 	if name, err := os.Hostname(); err == nil {
 		e.Local.Name = name
 	}

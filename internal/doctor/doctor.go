@@ -20,16 +20,12 @@ type Options struct {
 
 	Interval time.Duration // between the two snapshots of each server
 
-	Store   string // a store directory, or a directory on a volume
-	Deep    bool   // verify the checksums of all blocks
-	MaxRead int64  // rate limit of Deep in bytes per second; 0 for none
+	Store string // a store directory, or a directory on a volume
 
 	Resident int64 // resident memory in bytes of the server that a heap profile is from; 0 if unknown
 
 	// WorkerIdle is closed when a worker stops responding. From then on, sources are collected concurrently.
 	WorkerIdle <-chan struct{}
-	// Progress receives status messages while a store is read. It may be nil.
-	Progress func(format string, args ...any)
 
 	// Set by AddArgs.
 	monitors []*monitor.Server
@@ -37,14 +33,8 @@ type Options struct {
 	hung     []Gap // arguments whose volume did not respond
 }
 
-// Names of the worker handlers.
-const (
-	classifyHandler  = "classify-argument"
-	readStoreHandler = "read-store"
-)
+// classifyHandler names the worker handler sendKind.
+const classifyHandler = "classify-argument"
 
 // Handlers are the worker handlers that a program using this package must serve.
-var Handlers = map[string]worker.Handler{
-	classifyHandler:  worker.Handle(sendKind),
-	readStoreHandler: worker.Handle(sendStore),
-}
+var Handlers = map[string]worker.Handler{classifyHandler: worker.Handle(sendKind)}

@@ -10,7 +10,6 @@ import (
 	"storebench/internal/doctor/machine"
 	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
-	"storebench/internal/doctor/store"
 )
 
 // Evidence is everything that was collected. A report depends on nothing else. Logs are kept only
@@ -20,7 +19,6 @@ type Evidence struct {
 	Local   diagnosis.Node      `json:"local,omitzero"` // this machine
 	Servers []servers.Sample    `json:"servers,omitempty"`
 	Logs    *diagnosis.Analysis `json:"logs,omitempty"`
-	Store   *store.Facts        `json:"store,omitempty"`
 	Machine *machine.Facts      `json:"machine,omitempty"`
 	Heaps   []*memory.Profile   `json:"heaps,omitempty"`
 	Gaps    []Gap               `json:"gaps,omitempty"`
@@ -45,7 +43,7 @@ func (g Gap) String() string {
 
 // merge adds the evidence that one stage collected to e.
 func (e *Evidence) merge(part *Evidence) {
-	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
+	e.Logs, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Machine, part.Machine)
 	e.Servers, e.Heaps = append(e.Servers, part.Servers...), append(e.Heaps, part.Heaps...)
 	e.Gaps = append(e.Gaps, part.Gaps...)
 }
@@ -61,9 +59,6 @@ func (e *Evidence) Diagnose() *diagnosis.Report {
 	}
 	if e.Machine != nil {
 		all = append(all, machine.Analyze(e.Machine))
-	}
-	if e.Store != nil {
-		all = append(all, store.Analyze(e.Store, e.At))
 	}
 	if e.Logs != nil {
 		logs := *e.Logs

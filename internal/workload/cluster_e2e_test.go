@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -40,10 +39,10 @@ func (s Server) counts() counts {
 	return counts{len(s.Streams), durable + watchers, s.Groups}
 }
 
-// TestCluster checks that monitoring, the account API and the store give the exact counts for three
+// TestCluster checks that monitoring and the account API give the exact counts for three
 // real servers with different streams.
 func TestCluster(t *testing.T) {
-	c, dirs := startCluster(t)
+	c := startCluster(t)
 	nc, err := c.Connect(0, false)
 	if err != nil {
 		t.Fatal(err)
@@ -119,18 +118,12 @@ func TestCluster(t *testing.T) {
 		if diff := cmp.Diff(want[i], servers[node.Name].counts()); diff != "" {
 			t.Errorf("%s, from the account API (-want +got):\n%s", node.Name, diff)
 		}
-		store, err := readStore(t.Context(), filepath.Join(dirs[i], "jetstream"), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if diff := cmp.Diff(want[i], store.counts()); diff != "" {
-			t.Errorf("%s, from the store (-want +got):\n%s", node.Name, diff)
-		}
 	}
 }
 
-func startCluster(t *testing.T) (c *natscluster.Cluster, dirs [3]string) {
+func startCluster(t *testing.T) *natscluster.Cluster {
 	t.Helper()
+	var dirs [3]string
 	for i := range dirs {
 		dirs[i] = t.TempDir()
 	}
@@ -150,7 +143,7 @@ func startCluster(t *testing.T) (c *natscluster.Cluster, dirs [3]string) {
 	if _, err := c.WaitFormed(ctx); err != nil {
 		t.Fatal(err)
 	}
-	return c, dirs
+	return c
 }
 
 // waitUntilOK calls do until it succeeds, which it does once the servers have discovered each other.

@@ -1,15 +1,11 @@
 package workload
 
 import (
-	"context"
-	"math"
 	"slices"
 	"time"
 
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/natsfs"
-	"storebench/internal/nats/storedir"
-	"storebench/profiles"
 )
 
 // fromMonitoring converts a server's varz and two samples of its jsz.
@@ -22,14 +18,11 @@ func fromMonitoring(v *monitor.Varz, before, after *monitor.Jsz) Server {
 		s.IOSemaphore = size
 	}
 	elapsed := after.Now.Sub(before.Now).Seconds()
-	if elapsed > 0 {
-		s.CurrentRate = new(float64)
-	}
 	previous := fileStreams(before)
 	for id, stream := range fileStreams(after) {
 		if elapsed > 0 {
 			stream.CurrentRate = float64(stream.messagesSince(previous[id])) / elapsed
-			*s.CurrentRate += stream.CurrentRate
+			s.CurrentRate += stream.CurrentRate
 		}
 		s.Streams = append(s.Streams, stream)
 	}
@@ -84,7 +77,7 @@ func accountServers(connected, version string, before, after []monitor.AccountSt
 		stream.CurrentRate = float64(stream.messagesSince(previous[stream.Name])) / elapsed.Seconds()
 		for _, name := range peerNames(s.Cluster, connected) {
 			if servers[name] == nil {
-				servers[name] = &Server{Name: name, Version: version, Groups: 1, CurrentRate: new(float64)}
+				servers[name] = &Server{Name: name, Version: version, Groups: 1}
 			}
 			server, replica := servers[name], stream
 			for _, c := range s.Consumers {
@@ -98,7 +91,7 @@ func accountServers(connected, version string, before, after []monitor.AccountSt
 				continue
 			}
 			server.Streams = append(server.Streams, replica)
-			*server.CurrentRate += stream.CurrentRate
+			server.CurrentRate += stream.CurrentRate
 		}
 	}
 	var all []Server
@@ -120,65 +113,4 @@ func peerNames(c *monitor.Cluster, standalone string) (names []string) {
 		names = append(names, r.Name)
 	}
 	return names
-}
-
-// maxCountedBytes is the size of the largest store whose blocks are read to count its messages.
-const maxCountedBytes = 256 << 20
-
-// readStore returns the server that the store in dir belongs to. Message counts come from each stream's
-// index.db. A running server writes that only every few minutes, so if one is missing and the store is
-// small, the messages are counted in the blocks.
-func readStore(ctx context.Context, dir string, progress func(files, bytes int64)) (Server, error) {
-	store, err := storedir.Read(ctx, dir, storedir.Options{Progress: progress})
-	if err != nil {
-		return Server{}, err
-	}
-	uncounted, bytes := false, int64(0)
-	for _, s := range store.Streams {
-		totals := s.Log.Totals()
-		noCount := totals == nil || totals.Msgs == 0
-		uncounted = uncounted || s.Log.BlockBytes > 0 && noCount
-		bytes += s.Log.BlockBytes
-	}
-	for _, g := range store.Groups {
-		bytes += g.Log.BlockBytes
-	}
-	if uncounted && bytes <= maxCountedBytes {
-		if store, err = storedir.Read(ctx, dir, storedir.Options{Progress: progress, Deep: true}); err != nil {
-			return Server{}, err
-		}
-	}
-	return storeServer(store), nil
-}
-
-// storeServer converts a store, which records neither the server's version nor its sync mode.
-func storeServer(store *storedir.Store) Server {
-	s := Server{Groups: len(store.Groups), Cipher: "none"}
-	peers := map[string]int{}
-	for _, g := range store.Groups {
-		peers[g.Name] = g.Peers
-	}
-	for _, stored := range store.Streams {
-		stream := Stream{Name: stored.Name, Replicas: max(1, peers[stored.Group]), UnknownConfig: true}
-		stream.Consumers = make([]profiles.ConsumerConfig, len(stored.Consumers)) // a store has only durable ones
-		if stored.Config != nil {
-			stream.Replicas, stream.Compression = max(1, stored.Config.Replicas), stored.Config.Compression
-			stream.readConfig(stored.Config)
-		}
-		if stored.Cipher != storedir.Plain {
-			s.Cipher = string(stored.Cipher)
-		}
-		if totals := stored.Log.Totals(); totals != nil {
-			stream.State = monitor.StreamState{Messages: totals.Msgs, Bytes: totals.Bytes, First: totals.First, Last: totals.Last}
-		}
-		if state := stored.Log.State; state != nil {
-			stream.State.FirstTime, stream.State.LastTime = state.FirstTime, state.LastTime
-			stream.State.Subjects = int(min(state.Subjects, math.MaxInt32))
-		}
-		s.Streams = append(s.Streams, stream)
-	}
-	if s.Cipher == string(storedir.Unknown) {
-		s.Cipher = ""
-	}
-	return s
 }

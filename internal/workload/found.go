@@ -59,17 +59,17 @@ func (f Found) Settings() (all []Setting) {
 }
 
 // load returns the message rate and the mean message size; 0 means unknown. The rate is the
-// current one, or the average if the source has no current rate or the server is idle.
+// current one, or the average if the server is idle.
 func (f Found) load() (rate, size float64) {
 	rate, size = f.meanLoad(f.At)
 	if f.active() {
-		rate = *f.CurrentRate
+		rate = f.CurrentRate
 	}
 	return rate, size
 }
 
 // active reports whether the server was seen to store messages while it was sampled.
-func (f Found) active() bool { return f.CurrentRate != nil && *f.CurrentRate > 0 }
+func (f Found) active() bool { return f.CurrentRate > 0 }
 
 // roundSignificant rounds x to an integer with at most three significant digits.
 func roundSignificant(x float64) float64 {
@@ -132,13 +132,11 @@ func (f Found) describeRates() string {
 	mean, _ := f.meanLoad(f.At)
 	switch {
 	case f.active():
-		return fmt.Sprintf("messages: %s now, %s on average; using the current rate", formatRate(*f.CurrentRate), formatRate(mean))
+		return fmt.Sprintf("messages: %s now, %s on average; using the current rate", formatRate(f.CurrentRate), formatRate(mean))
 	case mean == 0:
 		return "messages: the rate is unknown"
-	case f.CurrentRate != nil:
-		return fmt.Sprintf("messages: none now, %s on average; using the average rate", formatRate(mean))
 	}
-	return fmt.Sprintf("messages: %s on average; using the average rate, because a store directory has no current rate", formatRate(mean))
+	return fmt.Sprintf("messages: none now, %s on average; using the average rate", formatRate(mean))
 }
 
 func formatRate(x float64) string {

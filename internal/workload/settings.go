@@ -14,8 +14,8 @@ import (
 	"storebench/results/measure"
 )
 
-// readConfig sets the stream's settings from a struct with the JSON keys of nats-server's StreamConfig.
-func (s *Stream) readConfig(config any) {
+// readConfig sets the stream's settings from its configuration.
+func (s *Stream) readConfig(config monitor.StreamConfig) {
 	var w profiles.Workload
 	data, err := json.Marshal(config)
 	var settings profiles.Settings

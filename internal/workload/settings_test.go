@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"storebench/internal/nats/monitor"
-	"storebench/internal/nats/storedir"
 	"storebench/profiles"
 )
 
@@ -45,7 +44,6 @@ func TestSchemasMatchServer(t *testing.T) {
 		return profiles.StreamSchema.NotCovered(all)
 	}
 	equal("monitor.StreamConfig", notCovered(jsonKeys[monitor.StreamConfig]()), notCovered(profiles.StreamSchema.Keys()))
-	equal("storedir.Config", notCovered(jsonKeys[storedir.Config]()), notCovered(profiles.StreamSchema.Keys()))
 }
 
 // configured returns a stream with a JSON configuration, 50 subjects and a current rate.
@@ -92,7 +90,7 @@ func TestDiscoveredSettings(t *testing.T) {
 			map[string]string{"consumers": "1", "kind": "workqueue"}, 0,
 		},
 	} {
-		found := Found{Server: Server{Streams: test.streams, CurrentRate: new(1.0)}, At: now}
+		found := Found{Server: Server{Streams: test.streams, CurrentRate: 1}, At: now}
 		got := Merge(found.Settings(), test.overrides)
 		for _, name := range []string{"rate", "streams", "replicas"} {
 			delete(got, name)

@@ -12,8 +12,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/nats/storedir"
-	"storebench/internal/worker"
 )
 
 // SampleInterval is the time between the two samples that give the current rate. Tests shorten it.
@@ -26,7 +24,7 @@ const (
 	discoveryTimeout = 3 * time.Second // for the servers that the system account knows
 )
 
-// Source is where to discover a workload: a store directory, a monitoring address, a NATS URL or a
+// Source is where to discover a workload: a monitoring address, a NATS URL or a
 // context of the nats CLI.
 type Source struct{ Location, Creds string }
 
@@ -62,7 +60,7 @@ func (src Source) Name() string {
 func (src Source) Find(ctx context.Context, report func(string, ...any)) (found Found, err error) {
 	switch {
 	case src.isDirectory():
-		found, err = fromStore(ctx, src.Location, report)
+		err = cmderr.Usagef("%s is a path: specify a monitoring port such as nats-0:8222, a nats CLI context or nats://HOST", src.Location)
 	case src.isMonitor():
 		var server *monitor.Server
 		if server, err = monitor.NewServer(src.Location); err != nil {
@@ -74,7 +72,7 @@ func (src Source) Find(ctx context.Context, report func(string, ...any)) (found 
 	default:
 		found, err = fromAccount(ctx, monitor.Login{Context: src.Location}, report)
 		if err != nil && strings.Contains(err.Error(), "unknown context") {
-			err = cmderr.Usagef("the nats CLI has no context %s (use %[1]s:8222 for a monitoring port, or ./%[1]s for a directory)", src.Location)
+			err = cmderr.Usagef("the nats CLI has no context %s (use %[1]s:8222 for a monitoring port)", src.Location)
 		}
 	}
 	if err == nil && len(found.Streams) == 0 {
@@ -185,36 +183,6 @@ func fromStreams(ctx context.Context, client *monitor.Conn, report func(string, 
 	return found, nil
 }
 
-// storeWorkload is the name of the worker handler.
-const storeWorkload = "store-workload"
-
-// fromStore reads the workload from a store directory, in a worker process.
-func fromStore(ctx context.Context, dir string, report func(string, ...any)) (Found, error) {
-	found, err := worker.CallWithProgress[Found](ctx, dir, storeWorkload, dir, 0, report)
-	if found == nil {
-		return Found{}, err
-	}
-	return *found, err
-}
-
-// sendStoreWorkload is the worker side of fromStore: it reads the store and sends the result.
-func sendStoreWorkload(ctx context.Context, dir string, out *worker.Encoder) error {
-	store, err := storedir.Find(dir)
-	if err != nil {
-		return cmderr.AsUsage(err)
-	}
-	if resolved, err := filepath.EvalSymlinks(store); err == nil {
-		store = resolved
-	}
-	server, err := readStore(ctx, store, (&worker.Progress{Out: out}).ReportFiles)
-	if err != nil {
-		return err
-	}
-	server.Name = dir
-	out.Send(worker.ProgressEvent[Found]{Result: &Found{Server: server, Candidates: 1, At: time.Now()}})
-	return nil
-}
-
 // WrapError adds advice to an error of Find.
 func (src Source) WrapError(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -222,6 +190,3 @@ func (src Source) WrapError(err error) error {
 	}
 	return fmt.Errorf("--workload-from: %w", err)
 }
-
-// Handlers are the worker handlers that a program using this package must serve.
-var Handlers = map[string]worker.Handler{storeWorkload: worker.Handle(sendStoreWorkload)}

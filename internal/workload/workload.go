@@ -1,6 +1,5 @@
-// Package workload discovers the JetStream workload of one server, from its monitoring port, a
-// NATS account or its store directory: streams and consumers of all accounts, message rate and
-// message size.
+// Package workload discovers the JetStream workload of one server, from its monitoring port or a
+// NATS account: streams and consumers of all accounts, message rate and message size.
 package workload
 
 import (
@@ -18,12 +17,10 @@ type Server struct {
 	Name        string
 	Version     string
 	IOSemaphore int    // max_concurrent_io
-	Sync        string // Sync and Cipher are as in profiles.Workload
-	Cipher      string
-	Groups      int // Raft groups, including the meta group
+	Sync        string // as in profiles.Workload
+	Groups      int    // Raft groups, including the meta group
 	Streams     []Stream
-	// CurrentRate is in msg/s, or nil if there was only one sample.
-	CurrentRate *float64
+	CurrentRate float64 // msg/s between two samples
 }
 
 // Stream is one server's replica of a stream.
@@ -39,7 +36,7 @@ type Stream struct {
 	Config profiles.StreamConfig
 	// NotCovered has the keys of the stream's settings that no run uses.
 	NotCovered []string
-	// UnknownConfig is set if the settings could not be read, as in an encrypted store.
+	// UnknownConfig is set if the settings could not be read.
 	UnknownConfig bool
 }
 

@@ -19,7 +19,7 @@ func streams(n, replicas, consumers int, rate float64) (all []Stream) {
 		messages := uint64(rate * 3600)
 		all = append(all, Stream{
 			Name: fmt.Sprintf("R%d-%d", replicas, i), Replicas: replicas, Consumers: make([]profiles.ConsumerConfig, consumers), Compression: "none", Created: now.Add(-time.Hour),
-			State: monitor.StreamState{Messages: messages, Bytes: messages * (500 + recordOverhead), First: 1, Last: messages, FirstTime: now.Add(-time.Hour), LastTime: now},
+			State: monitor.StreamState{Messages: messages, Bytes: messages * (500 + recordOverhead), First: 1, Last: messages, FirstTime: now.Add(-time.Hour)},
 		})
 	}
 	return all
@@ -34,9 +34,8 @@ func TestSettings(t *testing.T) {
 	}{
 		{"replicated", Server{Streams: streams(4, 3, 10, 250), Groups: 45}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
 		{"standalone server", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
-		{"current rate above the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(1234.5)}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
-		{"current rate below the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(10.0)}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
-		{"idle server uses the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: new(0.0)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"current rate above the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: 1234.5}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
+		{"current rate below the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: 10.0}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
 		{"mostly replicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,raft-groups=23"},
 		{"mostly unreplicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,raft-groups=23"},
 		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,raft-groups=9"},
@@ -76,10 +75,9 @@ func TestChooseBusiest(t *testing.T) {
 func TestDescribeRates(t *testing.T) {
 	busy := streams(4, 3, 10, 250)
 	for want, server := range map[string]Server{
-		"10/s now, 1,000/s on average; using the current rate": {Streams: busy, CurrentRate: new(10.0)},
-		"none now, 1,000/s on average; using the average rate": {Streams: busy, CurrentRate: new(0.0)},
-		"a store directory has no current rate":                {Streams: busy},
-		"the rate is unknown":                                  {Streams: []Stream{{Replicas: 1}}},
+		"10/s now, 1,000/s on average; using the current rate": {Streams: busy, CurrentRate: 10.0},
+		"none now, 1,000/s on average; using the average rate": {Streams: busy, CurrentRate: 0.0},
+		"the rate is unknown": {Streams: []Stream{{Replicas: 1}}},
 	} {
 		if got := (Found{Server: server, At: now}).describeRates(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

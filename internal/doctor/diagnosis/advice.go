@@ -18,7 +18,6 @@ var (
 	ProbeDisk    = Step{"On {node}, measure the disk while the problem is present.", "storebench check {store} --allow-live --profile quick --probe fsync"}
 	QueryServers = Step{"Query all servers while the problem is present.", "storebench doctor HOST1:8222 HOST2:8222 HOST3:8222"}
 	ReadAllLogs  = Step{"Add the logs of the other nodes: one slow disk also stalls its peers.", "storebench doctor nats-0.log nats-1.log nats-2.log"}
-	InspectStore = Step{"On {node}, verify the store's checksums (read-only).", "storebench doctor {store} --deep"}
 	ReduceLoad   = Step{Text: "Slow down or pause publishers."}
 	AvoidRestart = Step{Text: "Slow down publishers. Do not restart {node}: recovery would be slow."}
 	MoveLeaders  = Step{"If the other nodes are healthy, move leaders off {node}.", "nats stream cluster step-down STREAM"}
@@ -49,14 +48,14 @@ var KindSteps = map[Kind][]Step{
 		{"Repair or replace the volume. Move leaders off {node}, and leave the other servers running.", MoveLeaders.Command},
 		Restart,
 	},
-	Damaged: {CopyStore, InspectStore, {"Compare the replicas on all servers.", QueryServers.Command}, RestoreData},
+	Damaged: {CopyStore, {"Compare the replicas on all servers.", QueryServers.Command}, RestoreData},
 	NotPersistent: {
 		{"Check a directory on a persistent volume.", "storebench check NEW_DIR"},
 		{"Pause publishers and consumers, and copy the store there before {node} stops.", "cp -a {store}/jetstream NEW_DIR/"},
 		{"Set store_dir to NEW_DIR and restart. Keep the old store until the message counts match.", "nats stream report"},
 	},
 	Permission: {
-		{"On {node}, compare the store's owner and mode with the user that runs nats-server.", "storebench doctor {store}"},
+		{"On {node}, compare the store's owner and mode with the user that runs nats-server.", "ls -la {store}/jetstream"},
 		CopyStore,
 		{Text: "Give that user access to the store (in Kubernetes: runAsUser and fsGroup)."},
 		Restart,

@@ -37,7 +37,7 @@ func faults(list ...serverlog.Fault) (signals []signal) {
 // unexplained returns a finding for a failed store whose reason the log does not give.
 func unexplained(id, summary string) diagnosis.Finding {
 	return diagnosis.Finding{ID: id, Severity: diagnosis.Failing, Storage: diagnosis.Unknown, StoreFailed: true, Summary: summary,
-		Steps: []diagnosis.Step{diagnosis.CopyStore, diagnosis.InspectStore, diagnosis.KernelLog, diagnosis.CheckSpace}}
+		Steps: []diagnosis.Step{diagnosis.CopyStore, diagnosis.KernelLog, diagnosis.CheckSpace}}
 }
 
 // storageFaults are the signals that explain a failed write.

@@ -133,13 +133,13 @@ var rules = []rule{
 	},
 	{
 		id: "stream-not-recovered", summary: "Streams could not be loaded from the store on {node}", role: independent, severity: diagnosis.Failing, storage: diagnosis.Likely, kind: diagnosis.Damaged,
-		when: checks{healthError(`could not be recovered`)}, steps: []diagnosis.Step{diagnosis.CopyStore, readLog, diagnosis.InspectStore, diagnosis.RestoreData},
+		when: checks{healthError(`could not be recovered`)}, steps: []diagnosis.Step{diagnosis.CopyStore, readLog, diagnosis.RestoreData},
 	},
 	{
 		id: "replicas-differ", summary: "Replicas on {node} lack messages that other replicas have", role: independent, severity: diagnosis.Failing, storage: diagnosis.Yes, kind: diagnosis.Damaged,
 		when: checks{eachStream(missingMessages)}, unless: lagChecks, steps: []diagnosis.Step{
 			{Text: "Before any restart or repair, copy the store of every server that has a replica.", Command: diagnosis.CopyStore.Command},
-			diagnosis.InspectStore, diagnosis.KernelLog, diagnosis.RestoreData,
+			diagnosis.KernelLog, diagnosis.RestoreData,
 		},
 	},
 	{

@@ -31,7 +31,7 @@ func TestHungVolume(t *testing.T) {
 	}{
 		{[]string{v.Path()}, v.Path(), exitFail},
 		{[]string{store}, store, exitFail},
-		{[]string{store, "--json", "--deep"}, store, exitFail},
+		{[]string{store, "--json"}, store, exitFail},
 		{[]string{store, monitor}, store, exitFail},
 		{[]string{log}, log, exitInconclusive}, // a log may be on any volume
 		{[]string{log, monitor}, log, exitInconclusive},
@@ -55,7 +55,7 @@ func TestHungVolume(t *testing.T) {
 		{"report", log}, {"report"}, {"compare", log, log}, {"k8s", "collect", "--dir", store, log},
 		{"profiles", "show", log}, {"profiles", "validate", log}, {"check", dir, "--profile", log}, {"plan", dir, "--profile", log},
 		{"bench", dir, "--probe", "fsync", "--vary", "concurrency=1,2", "--profile", log},
-		{"check", "--nats-config", log}, {"check", dir, "--nats-server", log}, {"check", dir, "--workload-from", store},
+		{"check", "--nats-config", log}, {"check", dir, "--nats-server", log},
 	} {
 		cmd := clitest.Command(t, "storebench", args...)
 		cmd.Env = append(cmd.Env, "XDG_STATE_HOME="+store) // where report looks for the newest run

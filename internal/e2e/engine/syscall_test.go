@@ -152,7 +152,7 @@ func TestDoctorOnlyReads(t *testing.T) {
 	store := t.TempDir()
 	writeStore(t, store)
 	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
-		"doctor", store, "--deep", "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
+		"doctor", store, "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
 	storePattern := regexp.QuoteMeta(store)
 	if opened := countMatches(lines, `openat\(.*`+storePattern+`.*O_RDONLY`); opened < 10 {
 		t.Fatalf("only %d files of the store were opened:\n%s", opened, strings.Join(lines, "\n"))

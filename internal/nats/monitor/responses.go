@@ -131,7 +131,6 @@ type StreamState struct {
 	First     uint64    `json:"first_seq"`
 	Last      uint64    `json:"last_seq"`
 	FirstTime time.Time `json:"first_ts,omitzero"`
-	LastTime  time.Time `json:"last_ts,omitzero"`
 	Consumers int       `json:"consumer_count,omitempty"` // on all servers, if the leader reports it
 	Subjects  int       `json:"num_subjects,omitempty"`
 }

@@ -153,10 +153,6 @@ func TooOld(version string) bool { return ValidateVersion(version) == nil && !at
 // HasPreferredLeader reports whether version honors the preferred server in a stepdown request.
 func HasPreferredLeader(version string) bool { return atLeast(version, 11, 0) }
 
-// ValidatesCompressionHeader reports whether version can distinguish a compressed block from one
-// whose first record length merely starts with the same three bytes.
-func ValidatesCompressionHeader(version string) bool { return atLeast(version, 14, 7) }
-
 // HasPersistMode reports whether streams have the persist_mode setting.
 func HasPersistMode(version string) bool { return atLeast(version, 12, 0) }
 
