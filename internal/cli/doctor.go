@@ -36,6 +36,10 @@ do next. Nothing is written to the volume. A SOURCE is:
   a store directory, or any directory on a volume
   a heap profile
 
+For a directory, the report shows the file system and free space, device latency
+and utilization, kernel and SMART errors, memory pressure, and the blocks of
+each stream.
+
 The report starts with the severity. Log messages unrelated to storage are
 counted and quoted, not interpreted. With --json, .storage is yes, likely,
 unknown or none, and .storage_kind is slow, full, io-error, damaged,
@@ -76,7 +80,7 @@ Guide: docs/troubleshooting.md`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.since, "since", "", "ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
 	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
-	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "`TIME` between the two snapshots of each server")
+	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "`TIME` between the two snapshots of each server, and of a directory's device (at least 2s)")
 	flags.StringVar(&f.rss, "rss", "", "resident memory `SIZE` of the server when the heap profile was taken")
 	flags.BoolVarP(&out.verbose, "verbose", "v", false, "also print all evidence, tables and the timeline")
 	flags.BoolVar(&f.json, "json", false, "print JSON instead of the text report")

@@ -17,6 +17,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/doctor/store"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
@@ -89,7 +90,7 @@ func (o *Options) addHung(arg string, kind argKind, err error) {
 	} else if o.Store == "" {
 		o.Store = arg // the mount table and the kernel may explain the hang
 	}
-	o.hung = append(o.hung, newGap(source, arg, err, true))
+	o.hung = append(o.hung, newGap(source, arg, err))
 }
 
 // hostPort matches an address such as nats-0:8222, [::1]:8222 or nats-0:8222/varz.
@@ -176,7 +177,7 @@ func classifyFile(name string, guess func(argKind)) (argKind, error) {
 
 // classifyDir rejects a directory of logs, which would otherwise be CLEAR without any log being read.
 func classifyDir(dir string) (argKind, error) {
-	if _, err := os.Stat(filepath.Join(dir, "jetstream")); err == nil {
+	if _, err := store.Dir(dir); err == nil {
 		return dirArg, nil
 	}
 	entries, _ := os.ReadDir(dir) // examining the volume reports the error

@@ -15,10 +15,12 @@ import (
 	"storebench/internal/doctor/machine"
 	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
+	"storebench/internal/doctor/store"
 	"storebench/internal/engine/sysinfo"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/worker"
+	"storebench/results/measure"
 )
 
 // stage collects one source into e. An error ends the command; other failures become gaps.
@@ -28,7 +30,7 @@ type stage func(ctx context.Context, e *Evidence) error
 // It returns an error if nothing could be examined.
 func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 	e := &Evidence{At: time.Now().UTC(), Gaps: slices.Clone(o.hung)}
-	if err := o.run(ctx, e, []stage{o.examineMachine, o.readLogs, o.queryServers, o.readHeaps}); err != nil {
+	if err := o.run(ctx, e, []stage{o.examineMachine, o.readLogs, o.queryServers, o.listStore, o.readHeaps}); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {
@@ -68,7 +70,10 @@ func (o *Options) run(ctx context.Context, e *Evidence, stages []stage) error {
 
 // correlate fills in the fields of e that depend on several sources, such as the name of the local node.
 func (o *Options) correlate(e *Evidence) {
-	e.Local = diagnosis.Node{Name: "this machine", StoreDir: diagnosis.StoreDirOf(o.Store)}
+	e.Local = diagnosis.Node{Name: "this machine"}
+	if o.Store != "" {
+		e.Local.StoreDir = diagnosis.StoreDirOf(filepath.Clean(o.Store))
+	}
 	if name, err := os.Hostname(); err == nil {
 		e.Local.Name = name
 	}
@@ -94,11 +99,14 @@ func (e *Evidence) checkNotEmpty() error {
 	return errors.New("nothing could be examined: " + strings.Join(reasons, "; "))
 }
 
-// newGap describes the failure to examine target. required reports whether the user asked for it.
-func newGap(source diagnosis.Source, target string, err error, required bool) Gap {
+// newGap describes the failure to examine target.
+func newGap(source diagnosis.Source, target string, err error) Gap {
 	reason := strings.TrimPrefix(cmderr.Message(err), target+": ")
-	return Gap{Source: source, Target: target, Reason: reason, Required: required, Hung: errors.Is(err, worker.ErrTimeout)}
+	return Gap{Source: source, Target: target, Reason: reason, Required: true, Hung: errors.Is(err, worker.ErrTimeout)}
 }
+
+// minDeviceInterval is the shortest time in which a device that completes no request counts as hung.
+const minDeviceInterval = 2 * time.Second
 
 // examineMachine collects the facts of the directory's volume and of this machine.
 func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
@@ -109,7 +117,30 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	if err != nil {
 		return err
 	}
-	e.Machine = &machine.Facts{Volume: volume, Host: sysinfo.Machine(ctx, volume.Devices())}
+	e.Machine = &machine.Facts{Volume: volume}
+	if volume.Device.Name != "" && !volume.Unresponsive {
+		sampler := measure.StartContext([]string{volume.Device.Name})
+		select {
+		case <-time.After(max(o.Interval, minDeviceInterval)):
+		case <-ctx.Done():
+		}
+		stats, elapsed := sampler.Lap()
+		e.Machine.Device, e.Machine.Interval = stats.Device, elapsed
+	}
+	e.Machine.Host = sysinfo.Machine(ctx, volume.Devices())
+	return nil
+}
+
+// listStore lists the streams of the directory, which need not hold a store.
+func (o *Options) listStore(ctx context.Context, e *Evidence) error {
+	knownHung := slices.ContainsFunc(o.hung, func(g Gap) bool { return g.Target == o.Store })
+	if o.Store == "" || knownHung {
+		return nil
+	}
+	var err error
+	if e.Store, err = store.List(ctx, o.Store); err != nil {
+		e.Gaps = append(e.Gaps, newGap(diagnosis.Store, o.Store, err))
+	}
 	return nil
 }
 
@@ -132,7 +163,7 @@ func (o *Options) readHeaps(ctx context.Context, e *Evidence) error {
 			return cmderr.AsUsage(err)
 		}
 		if err != nil {
-			e.Gaps = append(e.Gaps, newGap(diagnosis.Heap, "the heap profile", err, true))
+			e.Gaps = append(e.Gaps, newGap(diagnosis.Heap, "the heap profile", err))
 			continue
 		}
 		p.Resident = o.Resident

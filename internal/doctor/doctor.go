@@ -1,5 +1,5 @@
-// Package doctor collects evidence about an incident from running servers, logs, a store
-// directory, heap profiles and this machine, and passes it to the analyzers in its subpackages.
+// Package doctor collects evidence about an incident from running servers, logs, heap profiles
+// and a directory, and passes it to the analyzers in its subpackages.
 //
 // Anything on a volume is read by a worker process with a timeout, because the volume may be hung.
 package doctor
@@ -18,7 +18,7 @@ type Options struct {
 	Stdin        io.Reader
 	Since, Until time.Time // limit the log lines; zero means no limit
 
-	Interval time.Duration // between the two snapshots of each server
+	Interval time.Duration // between the two snapshots of each server, and of the device
 
 	Store string // a store directory, or a directory on a volume
 

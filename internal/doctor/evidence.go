@@ -10,6 +10,7 @@ import (
 	"storebench/internal/doctor/machine"
 	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
+	"storebench/internal/doctor/store"
 )
 
 // Evidence is everything that was collected. A report depends on nothing else. Logs are kept only
@@ -19,6 +20,7 @@ type Evidence struct {
 	Local   diagnosis.Node      `json:"local,omitzero"` // this machine
 	Servers []servers.Sample    `json:"servers,omitempty"`
 	Logs    *diagnosis.Analysis `json:"logs,omitempty"`
+	Store   *store.Listing      `json:"store,omitempty"`
 	Machine *machine.Facts      `json:"machine,omitempty"`
 	Heaps   []*memory.Profile   `json:"heaps,omitempty"`
 	Gaps    []Gap               `json:"gaps,omitempty"`
@@ -29,7 +31,7 @@ type Gap struct {
 	Source diagnosis.Source `json:"source"`
 	Target string           `json:"target"` // a path, an address or a description
 	Reason string           `json:"reason"`
-	// Required reports that the user asked for the target, so the report cannot be CLEAR.
+	// Required reports that the report cannot be CLEAR without the target.
 	Required bool `json:"required,omitempty"`
 	Hung     bool `json:"hung,omitempty"` // its volume did not respond
 }
@@ -43,7 +45,7 @@ func (g Gap) String() string {
 
 // merge adds the evidence that one stage collected to e.
 func (e *Evidence) merge(part *Evidence) {
-	e.Logs, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Machine, part.Machine)
+	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
 	e.Servers, e.Heaps = append(e.Servers, part.Servers...), append(e.Heaps, part.Heaps...)
 	e.Gaps = append(e.Gaps, part.Gaps...)
 }
@@ -59,6 +61,9 @@ func (e *Evidence) Diagnose() *diagnosis.Report {
 	}
 	if e.Machine != nil {
 		all = append(all, machine.Analyze(e.Machine))
+	}
+	if e.Store != nil {
+		all = append(all, store.Analyze(e.Store))
 	}
 	if e.Logs != nil {
 		logs := *e.Logs
@@ -84,7 +89,7 @@ func (g Gap) analyze() diagnosis.Analysis {
 	case g.Hung && g.Source == diagnosis.Store:
 		f.ID, f.Severity, f.Storage, f.Kind = "volume-hung", diagnosis.Failing, diagnosis.Yes, diagnosis.Slow
 		f.Summary, f.Steps = "The volume on {node} does not respond", diagnosis.HungSteps
-	case g.Hung || g.Required:
+	case g.Required:
 		f.ID, f.Severity, f.Storage = "not-examined", diagnosis.Inconclusive, diagnosis.Unknown
 		f.Summary, f.Nodes = "Could not examine {node}", []string{g.Target}
 		f.Steps = []diagnosis.Step{{Text: "Fix the error above and run this command again."}}

@@ -39,7 +39,7 @@ func (o *Options) readLogs(ctx context.Context, e *Evidence) error {
 			return err
 		}
 		if err != nil {
-			e.Gaps = append(e.Gaps, newGap(diagnosis.Logs, name, err, true))
+			e.Gaps = append(e.Gaps, newGap(diagnosis.Logs, name, err))
 		}
 		if errors.Is(err, worker.ErrTimeout) {
 			idleTimeout = idleTimeoutAfterHang
@@ -52,7 +52,7 @@ func (o *Options) readLogs(ctx context.Context, e *Evidence) error {
 	}
 	for i, name := range o.Logs {
 		if !accounted[labels[i]] {
-			e.Gaps = append(e.Gaps, newGap(diagnosis.Logs, name, errors.New("it has no nats-server log line"), true))
+			e.Gaps = append(e.Gaps, newGap(diagnosis.Logs, name, errors.New("it has no nats-server log line")))
 		}
 	}
 	if recognized > 0 {

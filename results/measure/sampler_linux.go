@@ -26,7 +26,7 @@ func localMachine() machine { return machineAt(linux.Host) }
 
 // machineAt returns a machine that reads the given /proc and /sys trees.
 func machineAt(kernel linux.Kernel) machine {
-	groups, _ := kernel.Cgroups("self") // no cgroups, no throttling
+	groups, _ := kernel.Cgroups() // no cgroups, no throttling
 	return machine{Kernel: kernel, quotas: groups.CPU}
 }
 
@@ -214,8 +214,8 @@ func (m machine) cpuSecondsOf(pids []int) (sum float64) {
 func (m machine) throttled() float64 {
 	longest := -1.0
 	for _, group := range m.quotas {
-		if t, ok := group.Throttling(); ok {
-			longest = max(longest, t.Seconds)
+		if seconds, ok := group.ThrottledSeconds(); ok {
+			longest = max(longest, seconds)
 		}
 	}
 	return longest

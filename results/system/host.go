@@ -6,41 +6,14 @@ import (
 	"strings"
 )
 
-// Pressure is the content of a /proc/pressure file: the share of time (0 to 1) over the last 10, 60
-// and 300 seconds in which at least one task (Some) or all tasks (Full) stalled.
-type Pressure struct {
-	Some10  float64 `json:"some_10s"`
-	Some60  float64 `json:"some_60s"`
-	Some300 float64 `json:"some_300s"`
-	Full10  float64 `json:"full_10s"`
-	Full60  float64 `json:"full_60s"`
-	Full300 float64 `json:"full_300s"`
-}
-
-// Limits are the effective limits and throttling counters of a process's cgroup and its visible
+// Limits are the effective limits of a process's cgroup and its visible
 // ancestors. Zero means no limit.
 type Limits struct {
 	Version int `json:"cgroup_version"` // 1 or 2
 	// CPUs is the lowest quota, in processors.
-	CPUs float64 `json:"cpus,omitempty"`
-	// Periods, Throttled and ThrottledSeconds are the cumulative counters of the most throttled
-	// cgroup: enforcement periods, periods in which the quota ran out, and throttled time summed
-	// over all CPUs.
-	Periods          int64   `json:"cpu_periods,omitempty"`
-	Throttled        int64   `json:"cpu_throttled_periods,omitempty"`
-	ThrottledSeconds float64 `json:"cpu_throttled_seconds,omitempty"`
-
-	// Memory is the lowest hard limit and MemoryHigh the lowest reclaim threshold, in bytes.
-	// MemoryUsed is the usage of the process's own cgroup, including page cache.
-	Memory     int64 `json:"memory,omitempty"`
-	MemoryHigh int64 `json:"memory_high,omitempty"`
-	MemoryUsed int64 `json:"memory_used,omitempty"`
-	OOMKills   int64 `json:"oom_kills,omitempty"` // cumulative
-
-	IO       []IOLimit `json:"io,omitempty"`
-	IOWeight int64     `json:"io_weight,omitempty"`
-	// IOPressure is the cgroup's own, which cgroup v1 does not have.
-	IOPressure *Pressure `json:"io_pressure,omitempty"`
+	CPUs   float64   `json:"cpus,omitempty"`
+	Memory int64     `json:"memory,omitempty"` // the lowest hard limit, in bytes
+	IO     []IOLimit `json:"io,omitempty"`
 }
 
 // IOLimit is a cgroup's IOPS and bytes-per-second limit on a device. Zero means no limit.

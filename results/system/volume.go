@@ -101,10 +101,6 @@ type Device struct {
 	// read-modify-write.
 	LogicalBlock  int64 `json:"logical_block_size,omitempty"`
 	PhysicalBlock int64 `json:"physical_block_size,omitempty"`
-	// MissingDisks is the number of failed members of a software RAID, and Syncing its background
-	// activity (check, resync, recover), if any.
-	MissingDisks int64  `json:"missing_disks,omitempty"`
-	Syncing      string `json:"syncing,omitempty"`
 }
 
 // Layer is a file system or device below the mounted file system.

@@ -207,6 +207,8 @@ type Analysis struct {
 	Source Source `json:"source"`
 	// Checked describes the input in one short phrase, such as "3 logs, 12,040 lines, 09:14 to 09:41 UTC".
 	Checked string `json:"checked"`
+	// DiskMeasured is set if the source observed the latency of writes to the disk.
+	DiskMeasured bool `json:"-"`
 	// NotChecked lists, in short phrases, what the analyzer could not examine.
 	NotChecked []string `json:"not_checked,omitempty"`
 	// Nodes are all servers that the source covers, healthy or not.

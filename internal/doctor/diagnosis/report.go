@@ -189,7 +189,10 @@ func (r *Report) summarizeNoFindings() {
 		}
 	}
 	r.Headline = fmt.Sprintf("No sign of a storage problem on %s.", nodeList(r.Nodes, 4))
-	steps := []Step{{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command}}
+	var steps []Step
+	if !r.diskMeasured() {
+		steps = []Step{{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command}}
+	}
 	if warnings > 0 {
 		r.Severity, steps = Warning, append(steps, AuditCluster)
 		r.Headline = fmt.Sprintf("No sign of a storage problem on %s. %s.", nodeList(r.Nodes, 4), measure.Plural(warnings, "other warning"))
@@ -258,7 +261,14 @@ func (r *Report) gaps() []string {
 			gaps = append(gaps, s.name)
 		}
 	}
-	return append(gaps, "disk latency")
+	if !r.diskMeasured() {
+		gaps = append(gaps, "disk latency")
+	}
+	return gaps
+}
+
+func (r *Report) diskMeasured() bool {
+	return slices.ContainsFunc(r.analyses, func(a Analysis) bool { return a.DiskMeasured })
 }
 
 // has reports whether source was examined.

@@ -2,30 +2,24 @@ package machine
 
 import "storebench/internal/doctor/diagnosis"
 
-var (
-	enlargePool = diagnosis.Step{Text: "Enlarge the pool named above: df does not show it. Do not delete files from the store."}
-)
+var enlargePool = diagnosis.Step{Text: "Enlarge the pool named above: df does not show it. Do not delete files from the store."}
 
 // Storage problems.
 var (
-	volumeHung     = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", diagnosis.HungSteps...)
-	hungTask       = likely(storageFinding("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", diagnosis.HungSteps...))
-	networkTimeout = likely(storageFinding("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", diagnosis.HungSteps...))
-	ioPressure     = likely(storageFinding("io-pressure", diagnosis.Warning, diagnosis.Slow, "Storage is probably saturated on {node}",
-		diagnosis.Step{Text: "Find the busy device.", Command: "iostat -x 5"}, diagnosis.ProbeDisk, diagnosis.FasterVolume))
+	volumeHung      = storageFinding("volume-hung", diagnosis.Failing, diagnosis.Slow, "The volume on {node} does not respond", diagnosis.HungSteps...)
+	hungTask        = likely(storageFinding("hung-task", diagnosis.Failing, diagnosis.Slow, "Storage probably stalled on {node}", diagnosis.HungSteps...))
+	networkTimeout  = likely(storageFinding("network-storage-timeout", diagnosis.Failing, diagnosis.Slow, "Network storage probably stalled on {node}", diagnosis.HungSteps...))
+	deviceSaturated = storageFinding("device-saturated", diagnosis.Failing, diagnosis.Slow, "Storage is too slow on {node}")
+	deviceSlow      = likely(storageFinding("device-slow", diagnosis.Warning, diagnosis.Slow, "Storage may be too slow on {node}", diagnosis.ProbeDisk, diagnosis.FasterVolume))
 
 	readOnly     = storageFinding("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
 	kernelErrors = storageFinding("kernel-io-errors", diagnosis.Failing, diagnosis.IOError, "The kernel logged storage errors on {node}")
 	diskFailing  = storageFinding("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
 	diskWorn     = storageFinding("disk-worn", diagnosis.Warning, diagnosis.IOError, "A disk on {node} is worn or has media errors")
-	raidDegraded = storageFinding("raid-degraded", diagnosis.Warning, diagnosis.IOError, "The RAID on {node} is degraded",
-		diagnosis.Step{Text: "Identify the failed disk, and replace it.", Command: "cat /proc/mdstat"}, diagnosis.CopyStore)
 
-	volumeFull        = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
-	noInodes          = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
-	nearlyFull        = storageFinding("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
-	poolOvercommitted = storageFinding("thin-pool-overcommitted", diagnosis.Warning, diagnosis.Full, "The thin pool on {node} is overcommitted",
-		diagnosis.Step{Text: "Check the pool's usage, and alert on it: df does not show it.", Command: "lvs"})
+	volumeFull = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
+	noInodes   = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
+	nearlyFull = storageFinding("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
 
 	notPersistent = storageFinding("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
 	unsupported   = storageFinding("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
@@ -37,10 +31,11 @@ var (
 
 // Other problems. Counters do not show that they caused an incident, so they are only warnings.
 var (
-	oomKill   = resourceFinding("oom-kill", diagnosis.Memory, "{node} ran out of memory")
-	lowMemory = resourceFinding("memory-pressure", diagnosis.Memory, "{node} is under memory pressure")
+	oomKill   = diagnosis.Finding{ID: "oom-kill", Severity: diagnosis.Warning, Storage: diagnosis.None, Cause: diagnosis.Memory, Summary: "{node} ran out of memory"}
+	lowMemory = diagnosis.Finding{ID: "memory-pressure", Severity: diagnosis.Warning, Storage: diagnosis.None, Cause: diagnosis.Memory, Summary: "{node} is under memory pressure"}
 
-	incomplete = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
+	deviceWarning = diagnosis.Finding{ID: "device-warning", Storage: diagnosis.None, Summary: "The kernel logged a warning about the device"}
+	incomplete    = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
 )
 
 // storageFinding returns a finding with the answer Yes.
@@ -52,14 +47,4 @@ func storageFinding(id string, severity diagnosis.Severity, kind diagnosis.Kind,
 func likely(f diagnosis.Finding) diagnosis.Finding {
 	f.Storage = diagnosis.Likely
 	return f
-}
-
-// resourceFinding returns a warning about CPU or memory.
-func resourceFinding(id string, cause diagnosis.Cause, summary string) diagnosis.Finding {
-	return diagnosis.Finding{ID: id, Severity: diagnosis.Warning, Storage: diagnosis.None, Cause: cause, Summary: summary}
-}
-
-// advisory returns a finding that is listed, but affects neither the severity nor the answer.
-func advisory(id, summary string) diagnosis.Finding {
-	return diagnosis.Finding{ID: id, Storage: diagnosis.None, Summary: summary}
 }

@@ -17,10 +17,14 @@ import (
 const (
 	recentMessage = time.Hour      // a kernel message up to this age is part of a current incident
 	staleMessage  = 24 * time.Hour // an older one is only listed
-	maxDirtyBytes = 60 * 125 << 20 // one minute at the baseline throughput of EBS gp3
 )
 
 func (a *analyzer) checkKernelLog() {
+	if n := len(a.Host.Messages); n > 0 {
+		a.overview.Add("Kernel", measure.Plural(n, "message")+" about storage or memory, which -v lists")
+	} else if a.Host.KernelLogRead {
+		a.overview.Add("Kernel", "no message about storage or memory")
+	}
 	for _, m := range slices.Backward(a.Host.Messages) {
 		text := page.Time(m.Last)
 		if m.Count > 1 {
@@ -30,7 +34,7 @@ func (a *analyzer) checkKernelLog() {
 		if m.BeforeMount {
 			text += " (before this volume was mounted)"
 		}
-		a.detail("kernel log", "%s", text)
+		a.details.Add("kernel log", text)
 		f, ok := a.classify(m)
 		age := a.Host.At.Sub(m.Last)
 		switch {
@@ -59,26 +63,17 @@ func (a *analyzer) classify(m host.Message) (diagnosis.Finding, bool) {
 	case host.OutOfMemory:
 		return oomKill, namesServer
 	}
-	return advisory("device-warning", "The kernel logged a warning about the device"), true
+	return deviceWarning, true
 }
 
-// checkHost evaluates the counters of the whole machine.
-func (a *analyzer) checkHost() {
-	const waited = "Tasks on this machine waited for %s %s of the last minute (expected: under %s)."
-	if p := a.Host.Pressure; p != nil {
-		a.detail("pressure", "I/O %s, memory %s, CPU %s of the last minute", percent(p.IO.Some60), percent(p.Memory.Some60), percent(p.CPU.Some60))
-		if min(p.IO.Some10, p.IO.Some60) >= cause.IOPressure && !a.Volume.InMemory() {
-			a.report(ioPressure, waited+" This covers all devices.", "I/O", percent(p.IO.Some60), percent(cause.IOPressure))
-		}
-		if p.Memory.Some60 >= cause.MemoryPressure {
-			a.report(lowMemory, waited, "memory", percent(p.Memory.Some60), percent(cause.MemoryPressure))
-		}
+func (a *analyzer) checkMemory() {
+	p := a.Host.MemoryPressure
+	if p == nil {
+		return
 	}
-	if m := a.Host.Memory; m != nil && m.Throttle > 0 && !a.Volume.InMemory() {
-		a.detail("dirty pages", "%s; writeback starts at %s, writers block at %s", page.Size(m.Dirty+m.Writeback), page.Size(m.Background), page.Size(m.Throttle))
-		if m.Throttle >= maxDirtyBytes {
-			a.report(advisory("dirty-limit", "The kernel's dirty page limit is high"), "An fsync can wait behind up to %s of writeback. Set vm.dirty_bytes to 1 GiB.", page.Size(m.Throttle))
-		}
+	a.overview.Add("Memory", fmt.Sprintf("tasks waited for memory %s of the last minute", percent(*p)))
+	if *p >= cause.MemoryPressure {
+		a.report(lowMemory, "Tasks on this machine waited for memory %s of the last minute (expected: under %s).", percent(*p), percent(cause.MemoryPressure))
 	}
 }
 

@@ -1,15 +1,17 @@
-// Package machine diagnoses storage problems from the facts of a volume and its host: the file
-// system and devices, and the kernel log.
+// Package machine diagnoses storage problems from the facts of a volume and its host: file system
+// and free space, device latency and utilization, kernel and SMART errors, and memory pressure.
 package machine
 
 import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/page"
 	"storebench/internal/sys/host"
+	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -17,31 +19,35 @@ import (
 type Facts struct {
 	Volume system.Volume `json:"volume"`
 	Host   host.Facts    `json:"host"`
+	// Device holds the statistics of the volume's device over Interval; nil if there are none.
+	Device   *measure.Device `json:"device,omitempty"`
+	Interval time.Duration   `json:"interval_ns,omitempty"`
 }
 
 // analyzer accumulates the results of the checks.
 type analyzer struct {
 	Facts
 	findings []diagnosis.Finding
+	overview page.Lines
 	details  page.Lines
 }
 
 // Analyze evaluates f. The findings have no nodes: they concern the local machine.
 func Analyze(f *Facts) diagnosis.Analysis {
-	a := analyzer{Facts: *f}
+	a := analyzer{Facts: *f, overview: overview(f.Volume)}
 	// The order breaks ties in a report: causes precede their effects.
 	a.checkSpace()
 	a.checkResponse()
+	a.checkDevice()
 	a.checkKernelLog()
-	a.checkDurability()
+	a.checkSMART()
 	a.checkFileSystem()
-	a.checkDevices()
-	a.checkHost()
+	a.checkMemory()
 	notChecked, reasons := a.gaps()
 	return diagnosis.Analysis{
 		Source: diagnosis.Machine, NotChecked: notChecked, Findings: a.findings,
-		Checked:  a.Volume.Path,
-		Overview: []page.Part{{Lines: overview(a.Volume)}},
+		Checked: a.Volume.Path, DiskMeasured: a.Device != nil && a.Device.Writes >= minRequests,
+		Overview: []page.Part{{Lines: a.overview}},
 		Details:  []page.Part{{Title: "Machine", Lines: a.details}, {Title: "Not readable on this machine", Lines: reasons}},
 	}
 }
@@ -71,9 +77,4 @@ func (a *analyzer) report(f diagnosis.Finding, format string, args ...any) {
 	if evidence := &a.findings[i].Evidence; len(*evidence) < maxEvidence {
 		*evidence = append(*evidence, fmt.Sprintf(format, args...))
 	}
-}
-
-// detail adds a line to the verbose report.
-func (a *analyzer) detail(name, format string, args ...any) {
-	a.details.Add(name, fmt.Sprintf(format, args...))
 }

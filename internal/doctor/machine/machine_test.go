@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/sys/host"
+	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -27,8 +28,9 @@ func newFixture() fixture {
 			Device:     system.Device{Name: "nvme0n1p1", Disk: "nvme0n1", Number: "259:1", Kind: "NVMe", Model: "Samsung"},
 			Durability: system.Durability{State: system.DurabilityAssumed},
 		},
+		Device: &measure.Device{Name: "nvme0n1p1", Busy: 0.2, Writes: 500, WriteSeconds: 0.001}, Interval: 5 * time.Second,
 		Host: host.Facts{
-			At: now, Pressure: &host.Pressure{}, Memory: &host.Memory{Throttle: 1 << 30}, Limits: &system.Limits{},
+			At: now, MemoryPressure: new(0.0), KernelLogRead: true,
 			Disks: []host.Disk{{Name: "nvme0n1", Healthy: new(true)}},
 		},
 	}
@@ -64,7 +66,6 @@ func check(t *testing.T, a diagnosis.Analysis, want, text string) {
 
 func TestAnalyze(t *testing.T) {
 	const ioError = "I/O error, dev nvme0n1, sector 7"
-	busy := system.Pressure{Some10: .6, Some60: .4}
 	for _, tt := range []struct {
 		name       string
 		change     func(fixture)
@@ -78,8 +79,14 @@ func TestAnalyze(t *testing.T) {
 		{"incomplete and read-only", func(f fixture) { f.v.Incomplete, f.v.ReadOnly = true, true }, "failing yes io-error incomplete read-only", ""},
 
 		{"hung volume", func(f fixture) { f.v.Unresponsive = true }, "failing yes slow volume-hung", "/data/js"},
-		{"I/O pressure", func(f fixture) { f.Host.Pressure.IO = busy }, "warning likely slow io-pressure", "40%"},
-		{"past I/O pressure", func(f fixture) { f.Host.Pressure.IO.Some60 = .4 }, "clear none", ""},
+		{"hung device", func(f fixture) { *f.Device = measure.Device{Name: "sda", Busy: 1} }, "failing yes slow volume-hung", "completed no request"},
+		{"saturated device", func(f fixture) { f.Device.Busy, f.Device.WriteSeconds = .99, .25 }, "failing yes slow device-saturated", "write 250 ms"},
+		{"busy device", func(f fixture) { f.Device.Busy, f.Device.WriteSeconds = .6, .03 }, "warning likely slow device-slow", "60% utilization"},
+		{"slow cache flush", func(f fixture) { f.Device.Flushes, f.Device.FlushSeconds = 3, .3 }, "warning likely slow device-slow", "cache flush 300 ms"},
+		{"one slow cache flush", func(f fixture) { f.Device.Flushes, f.Device.FlushSeconds = 1, .1 }, "clear none", ""},
+		{"busy but fast device", func(f fixture) { f.Device.Busy = 1 }, "clear none", "100% utilization"},
+		{"idle device", func(f fixture) { *f.Device = measure.Device{Name: "sda"} }, "clear none", "The disk was not measured"},
+		{"no device", func(f fixture) { f.Device = nil }, "clear none", "The disk was not measured"},
 		{"hung server", func(f fixture) { f.log(host.HungTask, 0, "task nats-server:7 blocked") }, "failing likely slow hung-task", ""},
 		{"hung journal", func(f fixture) { f.log(host.HungTask, 0, "task jbd2/nvme0n1p1-8:3 blocked") }, "failing likely slow hung-task", ""},
 		{"other hung task", func(f fixture) { f.log(host.HungTask, 0, "task rsync:9 blocked") }, "clear none", "rsync"},
@@ -103,26 +110,18 @@ func TestAnalyze(t *testing.T) {
 		{"device warning", func(f fixture) { f.log(host.DeviceNotice, 0, "nvme0n1: odd") }, "clear none device-warning", ""},
 		{"SMART failure", func(f fixture) { f.Host.Disks[0].Healthy = new(false) }, "failing yes io-error disk-failing", ""},
 		{"worn disk", func(f fixture) { f.Host.Disks[0].EnduranceUsed = 1.2 }, "warning yes io-error disk-worn", "120%"},
-		{"RAID", func(f fixture) { f.v.Device.MissingDisks, f.v.Device.Syncing = 1, "recover" }, "warning yes io-error raid-degraded raid-syncing", ""},
 
 		{"not persistent", func(f fixture) { f.v.Durability.State = system.NotDurable }, "warning yes not-persistent not-persistent", ""},
 		{"overlay", func(f fixture) { f.v.FileSystem = "overlay" }, "warning yes not-persistent container-layer", ""},
 
 		{"server killed", func(f fixture) { f.log(host.OutOfMemory, 0, "Killed process 7 (nats-server)") }, "warning none memory oom-kill", ""},
 		{"other process killed", func(f fixture) { f.log(host.OutOfMemory, 0, "Killed process 9 (java)") }, "clear none", ""},
-		{"memory pressure", func(f fixture) { f.Host.Pressure.Memory = busy }, "warning none memory memory-pressure", ""},
+		{"memory pressure", func(f fixture) { *f.Host.MemoryPressure = .4 }, "warning none memory memory-pressure", ""},
 
-		{"CPU pressure", func(f fixture) { f.Host.Pressure.CPU.Some60 = .9 }, "clear none", "CPU 90%"},
 		{"FUSE", func(f fixture) { f.v.FileSystem = "fuse.other" }, "warning yes not-persistent unsupported-file-system", ""},
-		{"root file system", func(f fixture) { f.v.MountPoint = "/" }, "clear none system-volume", ""},
-		{"instance store", func(f fixture) { f.v.Device.Model = "Amazon EC2 NVMe Instance Storage" }, "clear none ephemeral-disk", ""},
-		{"persistent cloud disk", func(f fixture) { f.v.Device.Model = "nvme_card-pd" }, "clear none", ""},
-		{"hard disk", func(f fixture) { f.v.Device.Kind, f.v.Device.Rotational = "SATA disk", new(true) }, "clear none hard-disk", ""},
-		{"virtual disk", func(f fixture) { f.v.Device.Kind, f.v.Device.Rotational = "virtio disk", new(true) }, "clear none", ""},
 		{"iSCSI below", func(f fixture) {
 			f.v.Below = []system.Layer{{Details: &system.Device{Name: "sda", Kind: "iSCSI disk"}}}
 		}, "clear none", "on sda"},
-		{"dirty limit", func(f fixture) { f.Host.Memory.Throttle = 13 << 30 }, "clear none dirty-limit", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture()

@@ -3,11 +3,12 @@ package machine
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/internal/page"
+	"storebench/results/cause"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
@@ -55,12 +56,10 @@ func (a *analyzer) checkSpace() {
 	if v.FreeBytes > v.AvailableBytes {
 		a.details.Add("reserved", fmt.Sprintf("%s are free but not available to users", page.Size(v.FreeBytes-v.AvailableBytes)))
 	}
-	if !v.ReadOnly {
-		a.checkFreeSpace(v.Path, v.FreeSpace())
+	if v.ReadOnly {
+		return
 	}
-}
-
-func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
+	free := v.FreeSpace()
 	if float64(free.Bytes) < lowSpaceFraction*float64(free.Size) {
 		f := nearlyFull
 		if free.Bytes < fullBytes {
@@ -69,14 +68,14 @@ func (a *analyzer) checkFreeSpace(dir string, free system.Free) {
 		if free.Pool != "" {
 			f.Steps = append(f.Steps, enlargePool)
 		}
-		a.report(f, "%s has %s of %s %s (expected: over %s).", dir, page.Size(free.Bytes), page.Size(free.Size), free.Available(), percent(lowSpaceFraction))
+		a.report(f, "%s has %s of %s %s (expected: over %s).", v.Path, page.Size(free.Bytes), page.Size(free.Size), free.Available(), percent(lowSpaceFraction))
 	}
 	if free.InodesKnown && free.Inodes < lowInodes {
 		f := nearlyFull
 		if free.Inodes < fullInodes {
 			f = noInodes
 		}
-		a.report(f, "%s has %s (expected: over %s).", dir, measure.Plural(free.Inodes, "free inode"), measure.Comma(lowInodes))
+		a.report(f, "%s has %s (expected: over %s).", v.Path, measure.Plural(free.Inodes, "free inode"), measure.Comma(lowInodes))
 	}
 }
 
@@ -103,8 +102,9 @@ func (a *analyzer) checkResponse() {
 	}
 }
 
-func (a *analyzer) checkDurability() {
+func (a *analyzer) checkFileSystem() {
 	v := a.Volume
+	a.details.Add("mount options", strings.Join(v.MountOptions, ","))
 	if v.Durability.Reason != "" {
 		a.details.Add("durability", fmt.Sprintf("%s: %s", v.Durability.State.Label(), v.Durability.Reason))
 	}
@@ -117,58 +117,53 @@ func (a *analyzer) checkDurability() {
 	} else if d, ok := v.Unsupported(); ok {
 		a.report(unsupported, "At %s, %s.", v.Path, d.Reason)
 	}
-	if p := v.ThinPool; p.Overcommitted() {
-		a.report(poolOvercommitted, "The pool has %s for %s of volumes. When it is full, writes to all of them block and then fail.", page.Size(p.SizeBytes), page.Size(p.ProvisionedBytes))
-	}
 	if v.FileSystem == "overlay" {
 		a.report(containerLayer, "%s is in a container's writable layer, not on a mounted volume.", v.Path)
 	}
 }
 
-func (a *analyzer) checkFileSystem() {
-	v := a.Volume
-	a.details.Add("mount options", strings.Join(v.MountOptions, ","))
-	for _, l := range v.Below {
-		if l.FileSystem != "" {
-			a.details.Add("backed by", fmt.Sprintf("%s (%s)", l.FileSystem, l.Via))
+// minRequests is the number of requests from which their mean latency counts on a device that is not busy.
+const minRequests = 3
+
+// checkDevice evaluates the utilization and the mean latencies of the volume's device.
+func (a *analyzer) checkDevice() {
+	d := a.Device
+	if d == nil {
+		return
+	}
+	load := []string{fmt.Sprintf("%s utilization over %s", percent(d.Busy), page.Duration(a.Interval.Round(time.Second)))}
+	var slowRequests bool
+	for _, r := range []struct {
+		name    string
+		count   uint64
+		seconds float64
+	}{{"read", d.Reads, d.ReadSeconds}, {"write", d.Writes, d.WriteSeconds}, {"cache flush", d.Flushes, d.FlushSeconds}} {
+		slowRequests = slowRequests || r.count >= minRequests && r.seconds >= cause.DeviceStall
+		if r.count > 0 {
+			load = append(load, fmt.Sprintf("%s %s (mean of %s)", r.name, page.Seconds(r.seconds), measure.Comma(int64(r.count))))
 		}
 	}
-	if v.MountPoint == "/" && v.FileSystem != "overlay" {
-		a.report(advisory("system-volume", "The directory shares the root file system"), "Logs and images compete with %s for space and IOPS. If a volume should be mounted there, it is not.", v.Path)
+	text := strings.Join(load, ", ")
+	a.overview.Add("I/O", text)
+	const slow = "Device %s: %s (expected: under %s each)."
+	saturated, latency := d.Busy >= cause.DeviceSaturated, max(d.ReadSeconds, d.WriteSeconds, d.FlushSeconds)
+	switch {
+	case saturated && d.Reads+d.Writes+d.Flushes == 0:
+		a.report(volumeHung, "Device %s of %s was at %s and completed no request.", d.Name, a.Volume.Path, text)
+	case saturated && latency >= cause.DeviceStall:
+		a.report(deviceSaturated, slow, d.Name, text, page.Seconds(cause.DeviceSlow))
+	case slowRequests, d.Busy >= cause.DeviceBusy && latency >= cause.DeviceSlow:
+		a.report(deviceSlow, slow, d.Name, text, page.Seconds(cause.DeviceSlow))
 	}
 }
 
-// Patterns for the kind and model of a device.
-var (
-	physicalDisk  = regexp.MustCompile(`^(SATA|SAS|SCSI|USB|Fibre Channel|iSCSI) disk$`)
-	virtualDisk   = regexp.MustCompile(`(?i)virt|qemu|vbox|vmware|msft|google|amazon|cloud|PersistentDisk`) // these claim to rotate
-	ephemeralDisk = regexp.MustCompile(`EC2 NVMe Instance Storage|EphemeralDisk|nvme_card\d*$|Microsoft NVMe Direct Disk`)
-)
-
-func (a *analyzer) checkDevices() {
-	for _, d := range devices(a.Volume) {
-		name := deviceName(d)
-		a.details.Add("device", describeDevice(d))
-		if d.MissingDisks > 0 {
-			a.report(raidDegraded, "%s is missing %s.", name, measure.Plural(d.MissingDisks, "disk"))
-		}
-		if d.Syncing != "" {
-			a.report(advisory("raid-syncing", "A RAID check or rebuild competes for the disks"), "%s is running a %s. dev.raid.speed_limit_max limits its rate.", name, d.Syncing)
-		}
-		rotational := d.Rotational != nil && *d.Rotational
-		switch {
-		case ephemeralDisk.MatchString(d.Model):
-			a.report(advisory("ephemeral-disk", "The disk is erased when the instance stops"), "%s is instance storage. Keep replicas in other zones.", name)
-		case rotational && physicalDisk.MatchString(d.Kind) && !virtualDisk.MatchString(d.Model):
-			a.report(advisory("hard-disk", "The device is an HDD"), "%s reports that it rotates. Use an SSD.", name)
-		}
-	}
+func (a *analyzer) checkSMART() {
 	for _, d := range a.Host.Disks {
 		health := measure.Plural(d.Errors, "media error")
 		if d.EnduranceUsed > 0 {
 			health += fmt.Sprintf(", %s of its rated endurance used", percent(d.EnduranceUsed))
 		}
-		a.detail("SMART", "%s (%s): %s", d.Name, d.Model, health)
+		a.overview.Add("SMART", fmt.Sprintf("%s (%s): %s", d.Name, d.Model, health))
 		if d.Healthy != nil && !*d.Healthy {
 			a.report(diskFailing, "%s (%s) fails its SMART health check: %s.", d.Name, d.Model, health)
 		} else if d.Errors > 0 || d.EnduranceUsed >= 1 {
@@ -196,25 +191,4 @@ func deviceName(d system.Device) string {
 		return d.Name
 	}
 	return fmt.Sprintf("%s (%s)", d.Name, description)
-}
-
-// describeDevice lists the known settings of d.
-func describeDevice(d system.Device) string {
-	parts := []string{deviceName(d)}
-	if d.WriteCache != "" {
-		parts = append(parts, d.WriteCache+" cache")
-	}
-	if d.FUA != nil && *d.FUA {
-		parts = append(parts, "FUA")
-	}
-	if d.Scheduler != "" {
-		parts = append(parts, "scheduler "+d.Scheduler)
-	}
-	if d.QueueDepth > 0 {
-		parts = append(parts, fmt.Sprintf("queue depth %d", d.QueueDepth))
-	}
-	if d.LogicalBlock > 0 {
-		parts = append(parts, fmt.Sprintf("block size %d/%d", d.LogicalBlock, d.PhysicalBlock))
-	}
-	return page.JoinNonEmpty(parts...)
 }

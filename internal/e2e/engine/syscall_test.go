@@ -154,10 +154,11 @@ func TestDoctorOnlyReads(t *testing.T) {
 	lines := trace(t, "openat,open,creat,unlink,unlinkat,rename,renameat,renameat2,truncate,ftruncate,write,pwrite64,mkdir,mkdirat,chmod,fchmod,fchmodat,utimensat",
 		"doctor", store, "-o", "json="+filepath.Join(t.TempDir(), "out.json"))
 	storePattern := regexp.QuoteMeta(store)
-	if opened := countMatches(lines, `openat\(.*`+storePattern+`.*O_RDONLY`); opened < 10 {
-		t.Fatalf("only %d files of the store were opened:\n%s", opened, strings.Join(lines, "\n"))
+	if opened := countMatches(lines, `openat\(.*`+storePattern+`.*O_RDONLY`); opened < 3 {
+		t.Fatalf("only %d directories of the store were opened:\n%s", opened, strings.Join(lines, "\n"))
 	}
 	for what, pattern := range map[string]string{
+		"opened":             `openat?\(.*` + storePattern + `[^"]*\.(blk|key|inf|sum|db|dat)"`,
 		"opened for writing": `openat?\(.*` + storePattern + `.*(O_WRONLY|O_RDWR|O_CREAT|O_TRUNC)`,
 		"changed":            `(creat|unlink|unlinkat|rename|renameat2?|f?truncate|p?write(64)?|mkdir(at)?|f?chmod(at)?|utimensat)\([^)]*` + storePattern,
 	} {

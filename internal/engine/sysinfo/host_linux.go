@@ -14,14 +14,10 @@ import (
 
 // Host describes this machine, omitting its hostname.
 func Host() results.Host {
-	facts := host.Counters()
-	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Limits: facts.Limits, Clock: host.Clock(), Writeback: writebackSettings()}
+	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Memory: host.TotalMemory(), Limits: host.Limits(), Clock: host.Clock(), Writeback: writebackSettings()}
 	var uts unix.Utsname
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])
-	}
-	if facts.Memory != nil {
-		h.Memory = facts.Memory.Total
 	}
 	return h
 }

@@ -10,36 +10,25 @@ import (
 	"storebench/results/system"
 )
 
-// limits returns the lowest limits among the cgroups of a process, given as a PID or "self".
-func (m machine) limits(process string) (*system.Limits, error) {
-	groups, err := m.Cgroups(process)
+// limits returns the lowest limits among the cgroups of this process, or nil if they are not readable.
+func (m machine) limits() *system.Limits {
+	groups, err := m.Cgroups()
 	if err != nil {
-		return nil, err
+		return nil
 	}
 	l := &system.Limits{Version: groups.Version}
 	for _, g := range groups.CPU {
 		l.CPUs = lowerLimit(l.CPUs, g.CPUs())
-		if t, _ := g.Throttling(); t.Seconds > l.ThrottledSeconds || l.Periods == 0 {
-			l.Periods, l.Throttled, l.ThrottledSeconds = t.Periods, t.Throttled, t.Seconds
-		}
 	}
-	for _, g := range slices.Backward(groups.Memory) { // ends with the process's own cgroup
-		memory := g.Memory()
-		l.Memory, l.MemoryHigh = lowerLimit(l.Memory, memory.Limit), lowerLimit(l.MemoryHigh, memory.High)
-		l.OOMKills, l.MemoryUsed = max(l.OOMKills, memory.OOMKills), memory.Used
+	for _, g := range groups.Memory {
+		l.Memory = lowerLimit(l.Memory, g.Memory().Limit)
 	}
 	for _, g := range groups.IO {
 		for _, line := range g.IOLimits() {
 			m.addIOLimit(l, line)
 		}
 	}
-	if len(groups.IO) > 0 {
-		l.IOWeight = groups.IO[0].IOWeight()
-		if text := groups.IO[0].IOPressure(); text != "" {
-			l.IOPressure = new(parsePressure(text))
-		}
-	}
-	return l, nil
+	return l
 }
 
 // addIOLimit merges a line of io.max, such as "8:0 rbps=max wiops=100", into l.

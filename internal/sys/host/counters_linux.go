@@ -2,10 +2,7 @@ package host
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
@@ -14,55 +11,30 @@ import (
 	"storebench/results/system"
 )
 
-// Counters returns only the pressure, the memory and this process's cgroup limits. Unlike Inspect, it
-// never blocks.
-func Counters() Facts { return local.counters() }
+// Limits returns the limits of this process's cgroup, or nil if they are not readable.
+func Limits() *system.Limits { return local.limits() }
 
-func (m machine) counters() Facts {
-	f := Facts{At: time.Now().UTC(), Memory: m.memory()}
-	read := func(resource string) string { return linux.ReadString(filepath.Join(m.Proc, "pressure", resource)) }
-	if io := read("io"); io != "" {
-		f.Pressure = &Pressure{CPU: parsePressure(read("cpu")), Memory: parsePressure(read("memory")), IO: parsePressure(io)}
-	} else {
-		f.addUnread("I/O pressure", "/proc/pressure is not readable", "it requires CONFIG_PSI and the boot parameter psi=1")
-	}
-	var err error
-	if f.Limits, err = m.limits("self"); err != nil {
-		f.addUnread("cgroup limits", err.Error(), "")
-	}
-	return f
-}
-
-// parsePressure parses a PSI file and converts its percentages to fractions.
-func parsePressure(text string) (p system.Pressure) {
-	for line := range strings.Lines(text) {
-		var kind string
-		var avg10, avg60, avg300 float64
-		_, err := fmt.Sscanf(line, "%s avg10=%f avg60=%f avg300=%f", &kind, &avg10, &avg60, &avg300)
-		if err == nil && kind == "some" {
-			p.Some10, p.Some60, p.Some300 = avg10/100, avg60/100, avg300/100
-		} else if err == nil {
-			p.Full10, p.Full60, p.Full300 = avg10/100, avg60/100, avg300/100
-		}
-	}
-	return p
-}
-
-// memory returns the total memory and the dirty page counters, or nil if /proc/meminfo is not readable.
-func (m machine) memory() *Memory {
-	fs, err := procfs.NewFS(m.Proc)
+// TotalMemory returns the machine's memory in bytes, or 0 if /proc/meminfo is not readable.
+func TotalMemory() int64 {
+	fs, err := procfs.NewFS(local.Proc)
 	if err != nil {
-		return nil
+		return 0
 	}
 	info, err := fs.Meminfo()
 	if err != nil || info.MemTotalBytes == nil {
-		return nil
+		return 0
 	}
-	pages, size := linux.ReadFields(filepath.Join(m.Proc, "vmstat")), int64(os.Getpagesize())
-	return &Memory{
-		Total: int64(*info.MemTotalBytes), Dirty: pages["nr_dirty"] * size, Writeback: pages["nr_writeback"] * size,
-		Background: pages["nr_dirty_background_threshold"] * size, Throttle: pages["nr_dirty_threshold"] * size,
+	return int64(*info.MemTotalBytes)
+}
+
+// readMemoryPressure stores in f the 60 s average of the first line of /proc/pressure/memory.
+func (m machine) readMemoryPressure(f *Facts) {
+	var avg10, avg60 float64
+	if _, err := fmt.Sscanf(linux.ReadString(filepath.Join(m.Proc, "pressure/memory")), "some avg10=%f avg60=%f", &avg10, &avg60); err != nil {
+		f.addUnread("memory pressure", "/proc/pressure is not readable", "it requires CONFIG_PSI and the boot parameter psi=1")
+		return
 	}
+	f.MemoryPressure = new(avg60 / 100)
 }
 
 // Clock returns the kernel's clock source and its synchronization status (adjtimex).

@@ -1,25 +1,21 @@
-// Package host reads the storage-related state of a machine: pressure, dirty pages, cgroup limits,
+// Package host reads the storage-related state of a machine: memory pressure, cgroup limits,
 // the kernel log and SMART health. It changes nothing.
 //
 // A hung disk can block a read forever. Inspect abandons such goroutines when its
 // context ends, so call it from a worker process.
 package host
 
-import (
-	"time"
-
-	"storebench/results/system"
-)
+import "time"
 
 // Facts describe a machine. What could not be read is empty and listed in ReadFailures.
 type Facts struct {
-	At           time.Time      `json:"at"`
-	Pressure     *Pressure      `json:"pressure,omitempty"`
-	Memory       *Memory        `json:"memory,omitempty"`
-	Limits       *system.Limits `json:"limits,omitempty"`          // of this process
-	Messages     []Message      `json:"kernel_messages,omitempty"` // oldest first
-	Disks        []Disk         `json:"disks,omitempty"`
-	ReadFailures []ReadFailure  `json:"read_failures,omitempty"`
+	At time.Time `json:"at"`
+	// MemoryPressure is the share of the last minute in which some task waited for memory (PSI).
+	MemoryPressure *float64      `json:"memory_pressure,omitempty"`
+	KernelLogRead  bool          `json:"kernel_log_read"`
+	Messages       []Message     `json:"kernel_messages,omitempty"` // oldest first
+	Disks          []Disk        `json:"disks,omitempty"`
+	ReadFailures   []ReadFailure `json:"read_failures,omitempty"`
 }
 
 // ReadFailure describes an item that could not be read, and how to fix that.
@@ -28,23 +24,6 @@ type ReadFailure struct {
 	Reason     string `json:"reason"`
 	Remedy     string `json:"remedy,omitempty"`
 	Incomplete bool   `json:"incomplete,omitempty"` // reading timed out, so a problem may have been missed
-}
-
-// Pressure is the machine's pressure stall information (PSI).
-type Pressure struct {
-	CPU    system.Pressure `json:"cpu"`
-	Memory system.Pressure `json:"memory"`
-	IO     system.Pressure `json:"io"`
-}
-
-// Memory holds sizes in bytes. Background is the amount of dirty pages at which the kernel starts
-// writeback, and Throttle the amount at which it blocks writers; 0 if unknown.
-type Memory struct {
-	Total      int64 `json:"total"`
-	Dirty      int64 `json:"dirty"`
-	Writeback  int64 `json:"writeback"`
-	Background int64 `json:"dirty_background_threshold,omitempty"`
-	Throttle   int64 `json:"dirty_threshold,omitempty"`
 }
 
 // MessageKind classifies a kernel message.

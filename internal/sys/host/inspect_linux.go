@@ -30,14 +30,15 @@ func (m machine) inspect(ctx context.Context, devices []string) Facts {
 		{"kernel log", func(f *Facts) { m.readKernelLog(f, devices) }},
 		{"SMART health", func(f *Facts) { m.readSMART(ctx, f, devices) }},
 	}
-	all := m.counters()
+	all := Facts{At: time.Now().UTC()}
+	m.readMemoryPressure(&all)
 	for i, f := range mapUntilDone(ctx, sources, func(s source) (f Facts) { s.read(&f); return f }) {
 		if f == nil {
 			all.addUnread(sources[i].name, fmt.Sprintf("timed out after %v: a device is hung", time.Since(all.At).Round(time.Second)), "")
 			continue
 		}
 		all.Messages, all.Disks = append(all.Messages, f.Messages...), append(all.Disks, f.Disks...)
-		all.ReadFailures = append(all.ReadFailures, f.ReadFailures...)
+		all.KernelLogRead, all.ReadFailures = all.KernelLogRead || f.KernelLogRead, append(all.ReadFailures, f.ReadFailures...)
 	}
 	return all
 }

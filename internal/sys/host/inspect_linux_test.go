@@ -42,3 +42,11 @@ func TestUnreadableKernelLog(t *testing.T) {
 		t.Errorf("no remedy for the kernel log in %+v", unread)
 	}
 }
+
+func TestMemoryPressure(t *testing.T) {
+	m := fakeMachine(t)
+	writeFiles(t, m.Proc, "pressure/memory", "some avg10=10.00 avg60=25.00 avg300=30.00 total=1\nfull avg10=1.00 avg60=2.00 avg300=3.00 total=1")
+	if got := m.inspect(t.Context(), nil).MemoryPressure; got == nil || *got != .25 {
+		t.Errorf("got %v, want 0.25", got)
+	}
+}

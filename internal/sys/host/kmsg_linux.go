@@ -48,6 +48,7 @@ func (m machine) readKernelLog(f *Facts, devices []string) {
 		f.addUnread("kernel log", fmt.Sprintf("%s: %v", m.kmsg, err), "run as root, or run dmesg on the node; a container needs the device /dev/kmsg and the capability SYSLOG")
 		return
 	}
+	f.KernelLogRead = true
 	f.Messages = parseKernelLog(records, devices, time.Now().Add(-time.Duration(uptime.Nano())).UTC())
 }
 

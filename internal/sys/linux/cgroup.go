@@ -24,9 +24,9 @@ type Cgroup struct {
 	unified bool // cgroup v2
 }
 
-// Cgroups returns the cgroups of a process, given as a PID or "self".
-func (k Kernel) Cgroups(process string) (Cgroups, error) {
-	text, err := os.ReadFile(k.procPath(process, "cgroup"))
+// Cgroups returns the cgroups of this process.
+func (k Kernel) Cgroups() (Cgroups, error) {
+	text, err := os.ReadFile(k.procPath("self", "cgroup"))
 	if err != nil {
 		return Cgroups{}, err
 	}
@@ -99,31 +99,19 @@ func (c Cgroup) CPUs() float64 {
 	return float64(quota) / float64(period)
 }
 
-// Throttling holds a cgroup's cumulative CPU quota statistics: enforcement periods, throttled
-// periods, and throttled time summed over all CPUs.
-type Throttling struct {
-	Periods, Throttled int64
-	Seconds            float64
-}
-
-// Throttling reads cpu.stat. ok is false if the file does not exist.
-func (c Cgroup) Throttling() (t Throttling, ok bool) {
+// ThrottledSeconds returns the cumulative time that the CPU quota throttled the cgroup, summed over
+// all CPUs. ok is false if cpu.stat does not exist.
+func (c Cgroup) ThrottledSeconds() (seconds float64, ok bool) {
 	stat := c.readFields("cpu.stat")
-	return Throttling{
-		Periods: stat["nr_periods"], Throttled: stat["nr_throttled"],
-		Seconds: float64(stat["throttled_usec"])/1e6 + float64(stat["throttled_time"])/1e9, // v2 and v1
-	}, len(stat) > 0
+	return float64(stat["throttled_usec"])/1e6 + float64(stat["throttled_time"])/1e9, len(stat) > 0 // v2 and v1
 }
 
 // Memory describes a cgroup and its descendants, in bytes. A limit of 0 means unlimited.
 type Memory struct {
 	Limit int64
-	// High is the usage above which the kernel throttles processes to reclaim memory (v2 only).
-	High int64
 	// Used includes the page cache. InactiveFile is the inactive page cache, which can be reclaimed at any
 	// time.
 	Used, InactiveFile int64
-	OOMKills           int64 // cumulative
 }
 
 // noLimit is the threshold above which a v1 limit means unlimited.
@@ -134,13 +122,13 @@ func (c Cgroup) Memory() Memory {
 	stat := c.readFields("memory.stat")
 	if c.unified {
 		return Memory{
-			Limit: c.readInt("memory.max"), High: c.readInt("memory.high"), Used: c.readInt("memory.current"),
-			InactiveFile: stat["inactive_file"], OOMKills: c.readFields("memory.events")["oom_kill"],
+			Limit: c.readInt("memory.max"), Used: c.readInt("memory.current"),
+			InactiveFile: stat["inactive_file"],
 		}
 	}
 	m := Memory{
 		Limit: c.readInt("memory.limit_in_bytes"), Used: c.readInt("memory.usage_in_bytes"),
-		InactiveFile: stat["total_inactive_file"], OOMKills: c.readFields("memory.oom_control")["oom_kill"],
+		InactiveFile: stat["total_inactive_file"],
 	}
 	// The lowest limit of any ancestor, including those hidden from a container.
 	if inherited := stat["hierarchical_memory_limit"]; inherited > 0 {
@@ -166,14 +154,3 @@ func (c Cgroup) IOLimits() (lines []string) {
 	}
 	return lines
 }
-
-// IOWeight returns the proportional I/O weight, or 0 if none is set.
-func (c Cgroup) IOWeight() int64 {
-	if c.unified {
-		return parseInt(strings.TrimPrefix(c.readString("io.weight"), "default "))
-	}
-	return c.readInt("blkio.weight")
-}
-
-// IOPressure returns the contents of io.pressure, which exists only in v2.
-func (c Cgroup) IOPressure() string { return c.readString("io.pressure") }

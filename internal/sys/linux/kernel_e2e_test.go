@@ -19,7 +19,7 @@ func TestRealMemoryLimit(t *testing.T) {
 		fmt.Println(Host.AvailableMemory())
 		os.Exit(0)
 	}
-	groups, err := Host.Cgroups("self")
+	groups, err := Host.Cgroups()
 	if err != nil || len(groups.Memory) == 0 {
 		t.Fatalf("find the memory cgroup: %v", err)
 	}

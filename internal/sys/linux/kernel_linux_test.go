@@ -106,7 +106,7 @@ func TestCgroups(t *testing.T) {
 		"hybrid": {"unified/box", "unified"},
 	} {
 		k := fakeKernel(t, tree)
-		groups, err := k.Cgroups("self")
+		groups, err := k.Cgroups()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,8 +117,8 @@ func TestCgroups(t *testing.T) {
 		if !slices.Equal(got, want) || (groups.Version == 2) != (tree == "v2") {
 			t.Errorf("%s: version %d, %q, want %q", tree, groups.Version, got, want)
 		}
-		if throttling, ok := groups.CPU[0].Throttling(); !ok || throttling != (Throttling{Periods: 9, Throttled: 2, Seconds: 1.5}) {
-			t.Errorf("%s: Throttling() = %+v, %v", tree, throttling, ok)
+		if throttling, ok := groups.CPU[0].ThrottledSeconds(); !ok || throttling != 1.5 {
+			t.Errorf("%s: ThrottledSeconds() = %v, %v", tree, throttling, ok)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (k Kernel) AvailableMemory() int64 {
 			available = int64(*info.MemAvailableBytes)
 		}
 	}
-	groups, err := k.Cgroups("self")
+	groups, err := k.Cgroups()
 	if err != nil {
 		return available
 	}

@@ -46,7 +46,7 @@ func TestDeviceStack(t *testing.T) {
 	k := kernel{proc: t.TempDir(), sys: t.TempDir()}
 	k.addDevice(t, "252:1", "virtual/block/dm-1", "dm/uuid", "LVM-abc", "slaves/dm-0/x", "")
 	k.addDevice(t, "252:0", "virtual/block/dm-0", "dm/uuid", "CRYPT-LUKS2-abc", "slaves/md0/x", "")
-	k.addDevice(t, "9:0", "virtual/block/md0", "md/level", "raid1", "md/degraded", "1", "md/sync_action", "recover", "slaves/nvme0n1p2/x", "", "slaves/sda/x", "")
+	k.addDevice(t, "9:0", "virtual/block/md0", "md/level", "raid1", "slaves/nvme0n1p2/x", "", "slaves/sda/x", "")
 	k.addDevice(t, "259:0", "pci0000:00/nvme/nvme0/nvme0n1", "device/transport", "pcie", "device/model", "Amazon Elastic Block Store   ",
 		"queue/rotational", "0", "queue/fua", "1", "queue/write_cache", "write back", "queue/scheduler", "[none] mq-deadline", "queue/nr_requests", "127",
 		"queue/logical_block_size", "512", "queue/physical_block_size", "4096")
@@ -61,7 +61,7 @@ func TestDeviceStack(t *testing.T) {
 	want := []system.Device{
 		{Name: "dm-1", Disk: "dm-1", Number: "252:1", Kind: "LVM volume"},
 		{Name: "dm-0", Disk: "dm-0", Number: "252:0", Kind: "dm-crypt"},
-		{Name: "md0", Disk: "md0", Number: "9:0", Kind: "software RAID (raid1)", MissingDisks: 1, Syncing: "recover"},
+		{Name: "md0", Disk: "md0", Number: "9:0", Kind: "software RAID (raid1)"},
 		disk,
 		{Name: "sda", Disk: "sda", Number: "8:0", Kind: "iSCSI disk", Model: "IBM 2145", Rotational: new(true)},
 	}

@@ -39,10 +39,6 @@ func (k kernel) describe(n deviceNumber) system.Device {
 	device.Disk = kernelName(dir)
 	device.Kind, device.Model = deviceKind(dir), deviceModel(dir)
 	addQueue(&device, filepath.Join(dir, "queue"))
-	device.MissingDisks = readNumber(filepath.Join(dir, "md/degraded"))
-	if action := linux.ReadString(filepath.Join(dir, "md/sync_action")); action != "idle" {
-		device.Syncing = action
-	}
 	return device
 }
 

@@ -1,0 +1,48 @@
+package store
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/doctor/diagnosis"
+)
+
+func TestList(t *testing.T) {
+	dir := t.TempDir()
+	for name, size := range map[string]int{
+		"A/streams/PLAIN/msgs/1.blk": 30, "A/streams/PLAIN/msgs/2.blk": 10, "A/streams/PLAIN/msgs/index.db": 500, "A/streams/PLAIN/obs/C/o.dat": 500,
+		"B/streams/SECRET/msgs/7.blk": 90, "B/streams/SECRET/msgs/7.key": 72,
+		"$SYS/_js_/_meta_/msgs/1.blk": 500, "A/streams/stray": 1, "stray": 1,
+	} {
+		path := filepath.Join(dir, "jetstream", name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, make([]byte, size), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	streams := &Listing{Streams: []Stream{
+		{Account: "B", Name: "SECRET", Blocks: 1, Bytes: 90, LargestBlock: 90, Encrypted: true},
+		{Account: "A", Name: "PLAIN", Blocks: 2, Bytes: 40, LargestBlock: 30},
+	}}
+	for path, want := range map[string]*Listing{dir: streams, filepath.Join(dir, "jetstream"): streams, t.TempDir(): nil} {
+		got, err := list(path, func() {})
+		if diff := cmp.Diff(want, got); diff != "" || err != nil {
+			t.Errorf("%s: %v (-want +got):\n%s", path, err, diff)
+		}
+	}
+}
+
+func TestControlCharactersAreEscaped(t *testing.T) {
+	a := Analyze(&Listing{Streams: []Stream{{Name: "\x1b[31mred\x07\u202e"}}})
+	var text strings.Builder
+	if err := diagnosis.New(diagnosis.Node{Name: "host"}, a).Page(true).Text(&text); err != nil {
+		t.Fatal(err)
+	}
+	if strings.ContainsAny(text.String(), "\x1b\x07\u202e") || !strings.Contains(text.String(), "red") {
+		t.Errorf("got %q", &text)
+	}
+}
