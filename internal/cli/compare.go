@@ -34,8 +34,7 @@ each. An argument is a result file, a directory of them, or a quoted pattern.
 Two files, or two sides separated by --, are the candidates base and new, and
 are compared in fsync p50, write IOPS and write throughput (running clusters: in
 publish ack p50 and each server's erase p50). The report shows the smallest
-change that the runs can detect. Use three runs per side on a noisy volume, and
-report -o benchfmt with benchstat for all other metrics.
+change that the runs can detect. Use three runs per side on a noisy volume.
 
 Other arguments are grouped by volume and ranked. A volume is identified by its
 labels (check --label class=gp3), or else by path, device and host. With
@@ -52,7 +51,7 @@ Guide: docs/benchmark.md`,
   storebench compare runs -o volumes.html
   storebench compare runs --by class --reference gp3
   storebench compare --interference alone -- together`,
-		SuggestFor: []string{"diff", "rank", "benchstat"},
+		SuggestFor: []string{"diff", "rank"},
 		Args:       cobra.MinimumNArgs(1),
 		RunE:       f.run,
 	}

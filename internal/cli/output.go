@@ -73,7 +73,7 @@ const summaryFormat = "summary"
 
 // formatByExtension selects the format of -o FILE.
 var formatByExtension = map[string]string{
-	".html": "html", ".json": "json", ".md": "markdown", ".txt": "text", ".xml": "junit", ".prom": "prometheus",
+	".html": "html", ".json": "json", ".md": "markdown", ".txt": "text", ".xml": "junit",
 }
 
 // extensions returns the file extensions that the command can write, sorted.

@@ -154,7 +154,7 @@ func checkDistinct(groups []Group) error {
 }
 
 // ErrNothingInCommon is returned for runs that have no metric in common.
-var ErrNothingInCommon = errors.New("nothing to compare: the runs share none of the compared metrics, such as fsync.p50; for others use storebench report -o benchfmt with benchstat")
+var ErrNothingInCommon = errors.New("nothing to compare: the runs share none of the compared metrics, such as fsync.p50")
 
 // testAgainstReference moves the reference to the front, tests every other candidate against
 // it, and applies the regression gate.

@@ -8,50 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/jstemmer/go-junit-report/v2/junit"
-	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
-	"github.com/prometheus/common/expfmt"
-	"github.com/prometheus/common/model"
-	"golang.org/x/perf/benchfmt"
 
 	"storebench/results"
 	"storebench/results/evaluate"
 )
-
-// TestPrometheusLints checks the output with Prometheus's linter and parser.
-func TestPrometheusLints(t *testing.T) {
-	for _, fixture := range fixtures {
-		run := fixture.make(t)
-		got := renderRun(t, "prometheus", run)
-		problems, err := promlint.New(bytes.NewReader(got)).Lint()
-		if err != nil {
-			t.Errorf("%s: %v", fixture.name, err)
-		}
-		for _, p := range problems {
-			t.Errorf("%s: %s: %s", fixture.name, p.Metric, p.Text)
-		}
-		parser := expfmt.NewTextParser(model.LegacyValidation)
-		families, err := parser.TextToMetricFamilies(bytes.NewReader(got))
-		if err != nil {
-			t.Fatalf("%s: %v", fixture.name, err)
-		}
-		for _, m := range families["storebench_verdict_status"].GetMetric() {
-			labels := m.GetLabel()
-			current := labels[len(labels)-1].GetValue() == fixture.want.String()
-			if (m.GetGauge().GetValue() == 1) != current {
-				t.Errorf("%s: got %v, want 1 only for status %s", fixture.name, m, fixture.want)
-			}
-		}
-	}
-}
-
-// TestPrometheusLabels checks that a measurement's label cannot replace a reserved one.
-func TestPrometheusLabels(t *testing.T) {
-	got := measurementLabels(map[string]string{"io-semaphore": "6", "step": "mine", "8th": "x"})
-	want := []string{"_8th", "x", "io_semaphore", "6", "label_step", "mine"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("labels (-want +got):\n%s", diff)
-	}
-}
 
 // TestJUnitCounts checks that each finding is a test case with the same outcome.
 func TestJUnitCounts(t *testing.T) {
@@ -89,40 +49,6 @@ func TestJUnitCounts(t *testing.T) {
 		}
 		if diff := cmp.Diff(want, cases); diff != "" || skipped != len(verdict.Skipped) {
 			t.Errorf("%s: %d skipped, cases (-want +got):\n%s", fixture.name, skipped, diff)
-		}
-	}
-}
-
-// TestBenchfmtRoundTrip checks that benchstat's reader finds one result per round with data.
-func TestBenchfmtRoundTrip(t *testing.T) {
-	for _, fixture := range fixtures {
-		run := fixture.make(t)
-		got := renderRun(t, "benchfmt", run)
-		reader, read := benchfmt.NewReader(bytes.NewReader(got), fixture.name), 0
-		for reader.Scan() {
-			switch record := reader.Result().(type) {
-			case *benchfmt.SyntaxError:
-				t.Errorf("%s: %v", fixture.name, record)
-			case *benchfmt.Result:
-				read++
-				if !strings.HasPrefix(record.Name.String(), "Storebench/step=") {
-					t.Errorf("%s: benchmark name %s lacks the prefix Storebench/step=", fixture.name, record.Name)
-				}
-			}
-		}
-		if err := reader.Err(); err != nil {
-			t.Errorf("%s: %v", fixture.name, err)
-		}
-		want := 0
-		for _, m := range run.Measurements() {
-			for _, round := range m.Rounds {
-				if len(benchfmtValues(round, m.Unit)) > 0 {
-					want++
-				}
-			}
-		}
-		if read != want {
-			t.Errorf("%s: %d results, want %d", fixture.name, read, want)
 		}
 	}
 }

@@ -21,14 +21,13 @@ var update = flag.Bool("update", false, "update the golden files")
 
 // extensions maps each format to the extension of its golden files.
 var extensions = map[string]string{
-	"text": ".txt", "brief": ".brief.txt", "summary": ".summary.json", "markdown": ".md", "junit": ".xml", "benchfmt": ".bench",
-	"prometheus": ".prom", "json": ".json", "html": ".html", "github": ".github", "log": ".log",
+	"text": ".txt", "brief": ".brief.txt", "summary": ".summary.json", "markdown": ".md", "junit": ".xml",
+	"json": ".json", "html": ".html", "github": ".github", "log": ".log",
 }
 
 // goldenFiles are the outputs that are compared byte for byte: the text of every fixture, and of
 // the other formats only those that differ in structure. TestFormats checks the rest.
 var goldenFiles = []string{
-	"bench.bench", "malformed.bench", "pass.bench",
 	"fail.brief.txt",
 	"bench.full.txt", "fail.full.txt", "plan.full.txt", "cluster.full.txt", "soak.full.txt",
 	"regression.github", "fail.github", "malformed.github",
@@ -36,7 +35,6 @@ var goldenFiles = []string{
 	"malformed.json", "regression.json",
 	"fail.log",
 	"fail.md", "malformed.md", "plan.md", "regression.md",
-	"bench.prom", "fail.prom", "malformed.prom", "plan.prom",
 	"bench.summary.json", "fail.summary.json", "pass.summary.json", "plan.summary.json",
 	"bench-interrupted.txt", "bench.txt", "empty.txt", "fail.txt",
 	"inconclusive.txt", "malformed.txt", "partial.txt", "pass.txt", "plan.txt", "cluster.txt", "soak.txt", "hung.txt", "workload.txt",
