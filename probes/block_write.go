@@ -91,10 +91,7 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) ([]measure.Measurement, 
 	})
 	stats := sampler.Stop()
 	stats.Semaphore = waits()
-	all, err := mergeOutcomes(outcomes)
-	if err != nil {
-		return nil, err
-	}
+	all := mergeOutcomes(outcomes)
 	start = start.Add(env.Warmup)
 	measured := []measure.Measurement{latencyMetric("store", start, all.Elapsed, stats, all.Response)}
 	if p.Mode == "open" {

@@ -189,7 +189,7 @@ func (e *electionRound) stepDown(ctx context.Context) error {
 	}
 	all := &measure.Distribution{}
 	for _, d := range each {
-		err = errors.Join(err, all.Merge(d))
+		all.Merge(d)
 	}
 	e.results = append(e.results, latencyMetric(SteppedDown, e.start, time.Since(e.start), measure.Context{}, all))
 	return err

@@ -20,7 +20,7 @@ import (
 const grace = 6 * time.Second
 
 // mergeOutcomes combines the outcomes of concurrent loads.
-func mergeOutcomes(outcomes []load.Outcome) (load.Outcome, error) {
+func mergeOutcomes(outcomes []load.Outcome) load.Outcome {
 	all := load.Outcome{Response: &measure.Distribution{}, Service: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}
 	for _, o := range outcomes {
 		all.Done, all.Failed, all.Missed, all.Unfinished = all.Done+o.Done, all.Failed+o.Failed, all.Missed+o.Missed, all.Unfinished+o.Unfinished
@@ -28,16 +28,11 @@ func mergeOutcomes(outcomes []load.Outcome) (load.Outcome, error) {
 		if all.FirstError == nil {
 			all.FirstError = o.FirstError
 		}
-		for sum, one := range map[*measure.Distribution]*measure.Distribution{all.Response: o.Response, all.Service: o.Service, all.SchedDelay: o.SchedDelay} {
-			if one == nil {
-				continue // closed loop
-			}
-			if err := sum.Merge(one); err != nil {
-				return load.Outcome{}, err
-			}
-		}
+		all.Response.Merge(o.Response)
+		all.Service.Merge(o.Service)
+		all.SchedDelay.Merge(o.SchedDelay)
 	}
-	return all, nil
+	return all
 }
 
 // outcomeError returns the first error of an operation, or ErrAborted if some are still in flight.

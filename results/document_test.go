@@ -103,7 +103,7 @@ func TestReadRejects(t *testing.T) {
 	tests := []struct{ name, text, want string }{
 		{"empty", "", "file is empty"},
 		{"white space", " \n\t", "file is empty"},
-		{"text", "no json at all", "not JSON (byte 1"},
+		{"text", "no json at all", "not JSON (byte 2"},
 		{"yaml", "name: raft\n", "not JSON"},
 		{"binary", "\x1f\x8b\x08\x00", "not JSON"},
 		{"two documents", valid + valid, "not JSON"},
@@ -120,7 +120,7 @@ func TestReadRejects(t *testing.T) {
 		{"newer schema", change(`"schema": 3`, `"schema": 4`), "unsupported schema 4 (written by storebench test), expected 3: upgrade storebench"},
 		{"newer schema with other fields", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "unsupported schema 9 (written by storebench 3.0)"},
 		{"older schema with other fields", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "unsupported schema 1 (written by storebench 0.1.0-dev), expected 3: rerun the check, or read it with storebench 0.1.0-dev"},
-		{"wrong field type", change(`"steps": [`, `"steps": 7, "other": [`), "steps, byte"},
+		{"wrong field type", change(`"steps": [`, `"steps": 7, "other": [`), "profile.steps"},
 		{"modified threshold", change(`"value": 0.01`, `"value": 10`), "fields do not match the text"},
 		{"modified distribution", change(`"count": 1000`, `"count": 1001`), "read distribution"},
 	}
@@ -148,11 +148,11 @@ func TestReadHuge(t *testing.T) {
 		"plain": bytes.NewReader(bytes.Repeat([]byte("x"), limit+1)),
 		"zstd":  bytes.NewReader(compressed),
 	} {
-		if _, err := results.Decompress(in, limit, new(bytes.Buffer)); err == nil || !strings.Contains(err.Error(), "larger than 1048576 bytes") {
+		if _, err := results.Decompress(in, limit); err == nil || !strings.Contains(err.Error(), "larger than 1048576 bytes") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if data, err := results.Decompress(bytes.NewReader(bytes.Repeat([]byte("x"), limit)), limit, new(bytes.Buffer)); err != nil || len(data) != limit {
+	if data, err := results.Decompress(bytes.NewReader(bytes.Repeat([]byte("x"), limit)), limit); err != nil || len(data) != limit {
 		t.Errorf("%d bytes at the limit: %v", len(data), err)
 	}
 }

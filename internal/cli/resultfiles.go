@@ -42,7 +42,7 @@ func sendResultFiles(_ context.Context, t readFilesTask, out *worker.Encoder) er
 		out.Send(fileEvent{})
 		f, err := input.File{Name: name, Kind: "result file"}.OpenDirect(func() { out.Send(nil) })
 		if err == nil {
-			_, err = io.Copy(out, io.LimitReader(f, results.MaxFileSize+1)) // the reader rejects a larger file
+			_, err = io.Copy(out, f)
 			err = errors.Join(err, f.Close())
 		}
 		end := fileEvent{End: true}

@@ -45,11 +45,10 @@ func saveRun(ctx context.Context, file string, d results.Document) error {
 // encodeFile returns the output of write, compressed if file ends in .zst.
 func encodeFile(file string, write func(io.Writer) error) ([]byte, error) {
 	var data bytes.Buffer
-	to, err := results.Compressor(file, &data)
-	if err == nil {
-		err = errors.Join(write(to), to.Close())
+	if err := write(&data); err != nil {
+		return nil, err
 	}
-	return data.Bytes(), err
+	return results.Compress(file, data.Bytes())
 }
 
 // errNoHome means that there is no default directory of result files, as in a container.

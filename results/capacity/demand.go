@@ -33,7 +33,7 @@ func stepDemand(run *results.Run, step results.Step) results.Demand {
 	w := run.Profile.Workload
 	d := results.Demand{
 		WriteIOPS: medianValue(step, measure.DemandIOPS), MeanThroughput: medianValue(step, measure.DemandWritten),
-		Fsyncs: medianValue(step, measure.DemandFsyncs), Source: step.Metric(measure.DemandIOPS).Labels[measure.SourceLabel], Fraction: 1,
+		Fsyncs: medianValue(step, measure.DemandFsyncs), Source: step.ByID(measure.WorkloadIOPS).Labels[measure.SourceLabel], Fraction: 1,
 	}
 	d.Throughput = max(d.MeanThroughput, medianValue(step, measure.DemandBuffered)*w.WritebackFactor())
 	if step.Fraction > 0 {

@@ -1,7 +1,6 @@
 package measure
 
 import (
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -166,36 +165,30 @@ func (d *Distribution) Slices() []Slice {
 }
 
 // Merge adds the operations of other. Slices are aligned by their time since the start of the
-// round, so they mean little after merging different rounds. If a count would overflow, it returns
-// an error and leaves d unchanged.
-func (d *Distribution) Merge(other *Distribution) error {
-	if err := d.MergeTotals(other); err != nil || other == nil {
-		return err
+// round, so they mean little after merging different rounds.
+func (d *Distribution) Merge(other *Distribution) {
+	if other != nil {
+		d.MergeTotals(other)
+		d.mergeSlices(other)
 	}
-	d.mergeSlices(other)
-	return nil
 }
 
 // MergeTotals is Merge without the slices.
-func (d *Distribution) MergeTotals(other *Distribution) error {
+func (d *Distribution) MergeTotals(other *Distribution) {
 	if other == nil {
-		return nil
-	}
-	if err := d.canAdd(other); err != nil {
-		return err
+		return
 	}
 	d.mergeHistogram(other)
 	d.AddLost(other)
 	d.Clamped += other.Clamped
 	d.Stalls = longestStalls(append(slices.Clone(d.Stalls), other.Stalls...))
-	return nil
 }
 
 // Merged returns the union of distributions, without the slices.
 func Merged(all []*Distribution) *Distribution {
 	whole := &Distribution{}
 	for _, d := range all {
-		_ = whole.MergeTotals(d) // counts that could overflow are rejected when decoding
+		whole.MergeTotals(d)
 	}
 	return whole
 }
@@ -230,23 +223,6 @@ func (d *Distribution) bins() []int64 {
 	return flat
 }
 
-// canAdd returns an error if adding other would overflow a counter.
-func (d *Distribution) canAdd(other *Distribution) error {
-	for _, pair := range [][2]int64{
-		{d.Count(), other.Count()},
-		{d.sum, other.sum},
-		{d.Failed, other.Failed},
-		{d.Missed, other.Missed},
-		{d.Unfinished, other.Unfinished},
-		{d.Clamped, other.Clamped},
-	} {
-		if pair[0] > math.MaxInt64-pair[1] {
-			return errors.New("merge distributions: count overflow")
-		}
-	}
-	return nil
-}
-
 // record adds n operations of took nanoseconds, at most maxLatency, without updating the slices.
 func (d *Distribution) record(took, n int64) {
 	if d.hist == nil {
@@ -264,7 +240,7 @@ func (d *Distribution) mergeHistogram(other *Distribution) {
 		d.hist = newPacked()
 		d.min = other.min
 	}
-	d.hist.Merge(other.hist) // canAdd has ruled out an overflow
+	d.hist.Merge(other.hist)
 	d.min = min(d.min, other.min)
 	d.max = max(d.max, other.max)
 	d.sum += other.sum

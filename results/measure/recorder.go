@@ -25,8 +25,7 @@ func (r *Recorder) Shard(i int) *Shard { return r.shards[i] }
 func (r *Recorder) Distribution() *Distribution {
 	all := &Distribution{}
 	for _, s := range r.shards {
-		// A recorder cannot live long enough to overflow 63 bits.
-		_ = all.Merge(s.distribution())
+		all.Merge(s.distribution())
 	}
 	return all
 }

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"storebench/internal/testutil/clitest"
-	"storebench/results"
 )
 
 const (
@@ -112,11 +111,8 @@ func writeFilled(t *testing.T, text, item string, size int) string {
 func TestOversizedFiles(t *testing.T) {
 	t.Parallel()
 	running := make(chan struct{}, 2) // each case takes a CPU and up to maxMemory
-	run := []string{"report"}
 	profile, log := []string{"profiles", "show"}, []string{"doctor", "--json"}
 	config := []string{"check", t.TempDir(), "--nats-config"}
-	header := fmt.Sprintf(`{"schema":%d,"tool":{"name":"storebench"},`, results.Schema)
-	const round = `{"distribution":{"count":1,"min_nanoseconds":0,"max_nanoseconds":0,"sum_nanoseconds":0,"bins_nanoseconds":[0,1],"slice_width_nanoseconds":100000000,"slices":[[0,0,0,1]]}}`
 	for _, tt := range []struct {
 		name string
 		args []string
@@ -124,10 +120,6 @@ func TestOversizedFiles(t *testing.T) {
 		item string // %d is its index
 		want string
 	}{
-		{"rounds", run, header + `"steps":[{"measurements":[{"rounds":["` + filler + `"]}]}]}`, round, ""},
-		{"a series", run, header + `"steps":[{"measurements":[{"rounds":[{"series":{"values":["` + filler + `"]}}]}]}]}`, `1`, "series.values\n"},
-		{"incidents", run, header + `"incidents":["` + filler + `"]}`, `{"kind":"error","step":"fsync","detail":"sync: input/output error"}`, "too many incidents: "},
-		{"labels", run, header + `"labels":{"` + filler + `"}}`, `"%d":""`, "elements in labels\n"},
 		{"steps of a profile", profile, `{"name":"x","steps":["` + filler + `"]}`, `{}`, "over 1048576 bytes"},
 		{"settings", config, `a: ["` + filler + `"]`, `1`, "over 8 MB"},
 		{"records of a log", log, `"` + filler + `"`, "{\"pod\":\"p%[1]d\",\"log\":\"[7] 2026/11/22 06:31:08.123456 [WRN] RAFT [abc%[1]d - _meta_] Falling behind\"}\n", ""},

@@ -22,11 +22,8 @@ func ackLatencies(t *testing.T, result clitest.ResultFile, title string) *measur
 	all := &measure.Distribution{}
 	for _, m := range result.Step(title).Measurements {
 		for _, r := range m.Rounds {
-			if m.Metric != "ack" {
-				continue
-			}
-			if err := all.MergeTotals(r.Distribution); err != nil {
-				t.Fatal(err)
+			if m.Metric == "ack" {
+				all.MergeTotals(r.Distribution)
 			}
 		}
 	}

@@ -182,7 +182,7 @@ func (s *series) closeBefore(round int) {
 	}
 	for i, recorder := range s.open {
 		if i < round {
-			_ = s.distribution(i).Merge(recorder.Distribution()) // the counts cannot overflow
+			s.distribution(i).Merge(recorder.Distribution())
 			delete(s.open, i)
 		}
 	}
