@@ -78,8 +78,8 @@ func Read(nameOrPath string) (Source, error) {
 
 // Source is the text of a profile and the name of its file.
 type Source struct {
-	File string `json:"file"`
-	Text []byte `json:"text"`
+	File string
+	Text []byte
 }
 
 // Parse parses and validates the source.

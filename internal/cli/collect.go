@@ -14,7 +14,6 @@ import (
 
 	"storebench/internal/input"
 	"storebench/internal/page/html"
-	"storebench/internal/worker"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
@@ -40,8 +39,8 @@ logs contain no run, 3 a volume fails, 4 a run is inconclusive.`,
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   storebench k8s collect --dir runs gp3.log premium.log`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := worker.Call[any](cmd.Context(), dir, statDirectory, dir); err != nil {
-				return err
+			if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+				return usagef("--dir %s: no such directory", dir)
 			}
 			if err := out.prepare(cmd.Context()); err != nil {
 				return err
@@ -59,17 +58,6 @@ logs contain no run, 3 a volume fails, 4 a run is inconclusive.`,
 	cmd.Flags().StringVar(&dir, "dir", ".", "save the result files in this existing `DIR`")
 	out.addTo(cmd, render.ComparisonNames())
 	return cmd
-}
-
-// statDirectory names the worker handler checkDirectory.
-const statDirectory = "stat-directory"
-
-// checkDirectory runs in a worker and returns an error unless dir is a directory.
-func checkDirectory(_ context.Context, dir string, _ *worker.Encoder) error {
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return usagef("--dir %s: no such directory", dir)
-	}
-	return nil
 }
 
 // collectFrom extracts the runs embedded in the log files, or in stdin if there are no paths.

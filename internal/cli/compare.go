@@ -80,6 +80,9 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	first, unreadable := f.read(ctx, sides[0])
 	second, more := f.read(ctx, sides[1])
+	if ctx.Err() != nil {
+		return codeError(exitInterrupted)
+	}
 	unreadable = append(unreadable, more...)
 	var readErr error
 	for _, file := range unreadable {
@@ -139,7 +142,7 @@ func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]
 		return sides, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
 	}
 	if dash < 0 {
-		if sides[0], err = findRuns(cmd.Context(), args); err != nil {
+		if sides[0], err = findRuns(args); err != nil {
 			return sides, err
 		}
 		twoFiles := len(args) == 2 && slices.Contains(sides[0], args[0]) && slices.Contains(sides[0], args[1])
@@ -148,8 +151,8 @@ func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]
 		}
 		dash = 1
 	}
-	if sides[0], err = findRuns(cmd.Context(), args[:dash]); err == nil {
-		sides[1], err = findRuns(cmd.Context(), args[dash:])
+	if sides[0], err = findRuns(args[:dash]); err == nil {
+		sides[1], err = findRuns(args[dash:])
 	}
 	return sides, err
 }
@@ -165,16 +168,13 @@ type unreadableFile struct {
 // read reads result files and protects them from being overwritten by -o. A file that is not a
 // run, such as an earlier comparison, may be overwritten.
 func (f *compareFlags) read(ctx context.Context, paths []string) (sources []compare.Source, unreadable []unreadableFile) {
-	if len(paths) == 0 {
-		return nil, nil
-	}
-	runs, errs := readRuns(ctx, paths)
-	for i, path := range paths {
-		if errs[i] != nil {
-			unreadable = append(unreadable, unreadableFile{path, errs[i]})
+	for _, path := range paths {
+		run, err := readRun(ctx, path)
+		if err != nil {
+			unreadable = append(unreadable, unreadableFile{path, err})
 			continue
 		}
-		sources, f.out.inputs = append(sources, compare.NewSource(runs[i], path)), append(f.out.inputs, path)
+		sources, f.out.inputs = append(sources, compare.NewSource(run, path)), append(f.out.inputs, path)
 	}
 	return sources, unreadable
 }

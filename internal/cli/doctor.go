@@ -23,7 +23,7 @@ type doctorFlags struct {
 }
 
 func newDoctor() *cobra.Command {
-	out := outputs{private: true, activity: "collecting evidence"}
+	out := outputs{private: true}
 	f := doctorFlags{Options: doctor.Options{WorkerIdle: workerIdle}}
 	cmd := &cobra.Command{
 		Use:   "doctor SOURCE...",

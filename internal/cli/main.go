@@ -21,7 +21,6 @@ func Main() int {
 	worker.OnIdle = printWaiting
 	ctx, stop := signal.NotifyContext(context.Background(), shutdownSignals()...)
 	err := newRoot().ExecuteContext(ctx)
-	statusLine.end()
 	code := exitCode(err)
 	if message := errorText(err); message != "" {
 		fmt.Fprintln(os.Stderr, "storebench: "+message)

@@ -31,7 +31,6 @@ type outputs struct {
 	summary        bool // --json
 	failOn         string
 	failOnLevels   []string          // valid values of --fail-on; nil without that flag
-	activity       string            // text of the spinner
 	private        bool              // new files get privateMode, since they may name accounts and streams
 	flags          *pflag.FlagSet    // all flags of the command
 	baseline       *compare.Baseline // may be nil
@@ -42,7 +41,7 @@ type outputs struct {
 // output is one format and where it goes.
 type output struct {
 	format render.Format
-	destination
+	outputFile
 }
 
 // renderer writes a command's report in a format.
@@ -86,6 +85,8 @@ func (o *outputs) parseSpec(spec string) (format, file string, err error) {
 	format, file, toFile := strings.Cut(spec, "=")
 	ext := strings.ToLower(filepath.Ext(strings.TrimSuffix(spec, ".zst")))
 	switch {
+	case spec == "/dev/stdout":
+		return "text", "", nil
 	case slices.Contains(o.formats, format) && toFile && file == "":
 		return "", "", usagef("-o %s: missing file name after =", spec)
 	case slices.Contains(o.formats, format):
@@ -125,7 +126,6 @@ func (o *outputs) checkFailOn() error {
 // prepare validates the flags and resolves the destinations before anything is measured. Text goes
 // to stdout unless another format does.
 func (o *outputs) prepare(ctx context.Context) error {
-	statusLine.begin(os.Stderr, cmp.Or(o.activity, "reading"))
 	if o.quiet && o.verbose {
 		return usagef("--quiet cannot be used with --verbose")
 	}
@@ -147,18 +147,18 @@ func (o *outputs) prepare(ctx context.Context) error {
 		if err != nil { // not a format of runs; a page.Document needs only the name
 			format = render.Format{Name: name}
 		}
-		to, err := findDestination(ctx, named)
-		out := output{format, to}
+		file, err := resolveOutput(ctx, named)
+		out := output{format, file}
 		if err != nil {
 			return fmt.Errorf("-o: %w", err)
 		}
-		if used[out.file] {
-			return usagef("-o %s: two outputs go to %s", spec, out.destination)
+		if used[out.Path] {
+			return usagef("-o %s: two outputs go to %s", spec, cmp.Or(out.Path, "stdout"))
 		}
-		if o.isInput(out.file, named, "output") {
+		if o.isInput(out.Path, named, "output") {
 			return usagef("-o %s: would overwrite an input file; choose another name", spec)
 		}
-		used[out.file] = true
+		used[out.Path] = true
 		o.parsed = append(o.parsed, out)
 	}
 	if !used[""] {
@@ -172,7 +172,7 @@ func (o *outputs) prepare(ctx context.Context) error {
 }
 
 // isInput reports whether an output file is also an argument, or the value of a flag other than
-// the given one. named is the path as given, and file has its symbolic links resolved.
+// the given one. named is the path as given, and file is the resolved one.
 func (o *outputs) isInput(file, named, flag string) bool {
 	named, _ = filepath.Abs(named) // on error it matches nothing
 	given := slices.Concat(o.flags.Args(), o.inputs)
@@ -194,7 +194,7 @@ func (o *outputs) isInput(file, named, flag string) bool {
 
 // savesResult reports whether an output saves the result as a regular file, which report can read later.
 func (o *outputs) savesResult() bool {
-	return slices.ContainsFunc(o.parsed, func(out output) bool { return out.format.Name == "json" && out.file != "" && out.open == nil })
+	return slices.ContainsFunc(o.parsed, func(out output) bool { return out.format.Name == "json" && out.Regular })
 }
 
 // writeDiagnosis writes d to every output, and returns the exit error of status.
@@ -230,10 +230,9 @@ func (o *outputs) comparisonRenderer(c *compare.Comparison) renderer {
 // write renders every output. stdout is first, because a file may be on a hung volume. Files are
 // saved concurrently, so that their timeouts do not add up.
 func (o *outputs) write(ctx context.Context, stdout io.Writer, renderTo renderer) error {
-	statusLine.end()
 	errs := make([]error, len(o.parsed))
 	for i, out := range o.parsed {
-		if out.file == "" {
+		if out.Path == "" {
 			errs[i] = renderTo(out.format, stdout)
 		}
 	}
@@ -243,17 +242,12 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, renderTo renderer
 	}
 	var wg sync.WaitGroup
 	for i, out := range o.parsed {
-		if out.file == "" {
+		if out.Path == "" {
 			continue
 		}
-		data, err := encodeFile(out.file, func(w io.Writer) error { return renderTo(out.format, w) })
-		switch {
-		case err != nil:
-			errs[i] = err
-		case out.open != nil:
-			errs[i] = out.writeOpen(data)
-		default:
-			wg.Go(func() { errs[i] = save(ctx, out.file, data, mode) })
+		data, err := encodeFile(out.Path, func(w io.Writer) error { return renderTo(out.format, w) })
+		if errs[i] = err; err == nil {
+			wg.Go(func() { errs[i] = save(ctx, out.Path, data, mode) })
 		}
 	}
 	wg.Wait()

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/cmderr"
 	"storebench/internal/engine"
-	"storebench/internal/worker"
 	"storebench/profiles"
 )
 
@@ -92,15 +92,17 @@ func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]
 	return p.YAML()
 }
 
-// readProfile names the worker handler that reads a profile.
-const readProfile = "read-profile"
-
-// readSource returns the unparsed text of a built-in profile or a file. A worker reads the file.
+// readSource returns the unparsed text of a built-in profile or a file, which may be a pipe.
 func readSource(ctx context.Context, name string) (profiles.Source, error) {
-	if slices.Contains(profiles.Names(), name) {
-		return profiles.Read(name)
+	var source profiles.Source
+	err := cmderr.Interruptible(ctx, func() (err error) {
+		source, err = profiles.Read(name)
+		return asUsage(err)
+	})
+	if err != nil {
+		return profiles.Source{}, err
 	}
-	return worker.CallOnFile(ctx, name, readProfile, profiles.Read)
+	return source, nil
 }
 
 // loadProfile parses a built-in profile or a profile file. An invalid one is a usage error.

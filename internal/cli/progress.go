@@ -43,7 +43,6 @@ type progressView struct {
 
 // newProgress starts a progress display with an initial message.
 func newProgress(out *os.File, quiet bool, message string) *progressView {
-	statusLine.end()
 	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{})}
 	if quiet || !page.IsTerminal(out) {
 		return v
@@ -91,7 +90,6 @@ var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !barShown.Load() {
-		statusLine.end() // the message replaces the spinner
 		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.EscapeTerminal(name))
 	}
 }

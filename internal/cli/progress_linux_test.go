@@ -87,27 +87,3 @@ func TestProgressLines(t *testing.T) {
 		}
 	}
 }
-
-// TestSpinner checks that the spinner appears only for a slow command, and is erased at the end.
-func TestSpinner(t *testing.T) {
-	for elapsed, visible := range map[time.Duration]bool{time.Second: false, 5 * time.Second: true} {
-		term := scripttest.OpenTerminal(t)
-		synctest.Test(t, func(t *testing.T) {
-			var line spinner
-			line.begin(term.TTY, "reading")
-			time.Sleep(elapsed)
-			line.end()
-			line.end()
-			fmt.Fprintln(term.TTY, "the report")
-			time.Sleep(time.Minute)
-		})
-		shown := term.Close()
-		onlyReportLeft := shown == "the report\r\n"
-		if visible {
-			onlyReportLeft = strings.HasSuffix(shown, "\r\x1b[Kthe report\r\n")
-		}
-		if strings.Contains(shown, "reading, 4s") != visible || !onlyReportLeft {
-			t.Errorf("after %v: output = %q, want spinner visible = %v and erased", elapsed, shown, visible)
-		}
-	}
-}

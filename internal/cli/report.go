@@ -30,7 +30,7 @@ Output formats and threshold syntax: docs/configuration.md`,
 			if err := out.checkFailOn(); err != nil {
 				return err
 			}
-			path, err := resolveRunPath(cmd.Context(), args)
+			path, err := resolveRunPath(args)
 			if err != nil {
 				return err
 			}

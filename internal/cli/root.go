@@ -119,12 +119,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 // handlers are the worker handlers of this package, by name.
 var handlers = map[string]worker.Handler{
 	task.HandlerName:   task.Serve,
-	findResultFiles:    worker.Handle(sendResultPaths),
-	readResultFiles:    worker.Handle(sendResultFiles),
-	findNewestRun:      worker.Handle(sendNewestRun),
 	findPath:           worker.Handle(sendExists),
-	statDirectory:      worker.Handle(checkDirectory),
-	readProfile:        worker.FileHandler(profiles.Read),
 	readStreamConfig:   worker.FileHandler(profiles.StreamSchema.ReadFile),
 	readConsumerConfig: worker.FileHandler(profiles.ConsumerSchema.ReadFile),
 	readConfig:         worker.FileHandler(config.Read),

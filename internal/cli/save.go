@@ -2,8 +2,11 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -11,8 +14,10 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
+	"time"
 
-	"storebench/internal/engine/outfile"
+	"storebench/internal/engine/task"
 	"storebench/internal/worker"
 	"storebench/results"
 )
@@ -23,11 +28,155 @@ const (
 	privateMode fs.FileMode = 0o600
 )
 
-// save writes a file even if the run was interrupted. A second signal cancels it.
+// saveTimeouts bound the workers that check and save a file, which may be on the volume under test.
+var saveTimeouts = worker.Timeouts{Total: 2 * time.Minute, Idle: task.StallTimeout}
+
+// outputFile is where an output goes. The zero value is stdout.
+type outputFile struct {
+	Path    string // absolute, with the symlinks among its directories resolved
+	Regular bool   // not a pipe, a device or a descriptor from the shell
+}
+
+// resolveOutput checks that file can be written. "" and "-" are stdout.
+func resolveOutput(ctx context.Context, file string) (outputFile, error) {
+	number, inherited := worker.Descriptor(file)
+	switch {
+	case file == "" || file == "-" || inherited && number == 1:
+		return outputFile{}, nil
+	case inherited:
+		_, err := os.Stat(file)
+		return outputFile{Path: "/dev/fd/" + strconv.Itoa(number)}, asUsage(err)
+	}
+	found, err := resolveTask.Call(ctx, file, file, saveTimeouts)
+	if ctx.Err() != nil {
+		return outputFile{}, codeError(exitInterrupted)
+	}
+	return found, asUsage(err)
+}
+
+// resolveTask is the worker side of resolveOutput.
+var resolveTask = task.Define("resolve-output", func(_ context.Context, file string, out task.Out[outputFile]) error {
+	path, err := filepath.Abs(file)
+	if err != nil {
+		return err
+	}
+	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+	if err != nil {
+		return fmt.Errorf("cannot write %s: %w", file, err)
+	}
+	path = filepath.Join(dir, filepath.Base(path))
+	special, err := specialFile(path)
+	out.Send(outputFile{path, special == nil})
+	if special != nil || err != nil {
+		return err
+	}
+	temp, err := createTemp(path, privateMode)
+	if err != nil {
+		return err
+	}
+	return errors.Join(temp.Close(), os.Remove(temp.Name()))
+})
+
+// save writes a file even if the run was interrupted. A second signal cancels it. A descriptor from
+// the shell is written at its offset, so that > and >> work as usual.
 func save(ctx context.Context, file string, data []byte, mode fs.FileMode) error {
+	if number, inherited := worker.Descriptor(file); inherited {
+		f := os.NewFile(uintptr(number), file)
+		_, err := f.Write(data)
+		return errors.Join(err, f.Close())
+	}
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), shutdownSignals()...)
 	defer stop()
-	return outfile.Save(ctx, file, data, mode)
+	_, err := saveTask.Call(ctx, file, saveInput{file, data, mode}, saveTimeouts)
+	if errors.Is(err, worker.ErrTimeout) || err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w; the file was not saved, and %s* may be left beside it", err, tempPrefix)
+	}
+	return err
+}
+
+type saveInput struct {
+	Path string
+	Data []byte
+	Mode fs.FileMode
+}
+
+// saveTask is the worker side of save.
+var saveTask = task.Define("save", func(_ context.Context, in saveInput, _ task.Out[task.None]) error {
+	special, err := specialFile(in.Path)
+	switch {
+	case err != nil:
+		return err
+	case special != nil:
+		return writeInPlace(in.Path, special, in.Data)
+	}
+	return replaceFile(in.Path, in.Data, in.Mode)
+})
+
+// specialFile returns the file at path if it must be written in place: a pipe, a character device,
+// or a file that a container runtime has mounted in /dev, such as the termination log. It returns
+// nil if path can be replaced, and an error for a directory, block device or socket.
+func specialFile(path string) (fs.FileInfo, error) {
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	mode := info.Mode()
+	mounted := mode.IsRegular() && filepath.Dir(path) == "/dev"
+	switch {
+	case mounted || mode&(fs.ModeNamedPipe|fs.ModeCharDevice) != 0:
+		return info, nil
+	case mode.IsRegular() || mode&fs.ModeSymlink != 0:
+		return nil, nil
+	}
+	return nil, fmt.Errorf("%s is a directory, block device or socket; specify a file", path)
+}
+
+// writeInPlace writes to the file that info describes, unless path has come to name another.
+func writeInPlace(path string, info fs.FileInfo, data []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	if opened, err := f.Stat(); err != nil || !os.SameFile(opened, info) {
+		return errors.Join(fmt.Errorf("%s was replaced while it was opened", path), f.Close())
+	}
+	_ = f.Truncate(0) // fails for pipes and devices
+	_, err = f.Write(data)
+	return errors.Join(err, f.Close())
+}
+
+// replaceFile writes a temporary file and renames it to path. A link at path is replaced, not followed.
+func replaceFile(path string, data []byte, mode fs.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	temp, err := createTemp(path, mode)
+	if err != nil {
+		return err
+	}
+	_, err = temp.Write(data)
+	if err = cmp.Or(err, temp.Sync(), temp.Close()); err == nil {
+		err = os.Rename(temp.Name(), path)
+	}
+	if err != nil {
+		_ = os.Remove(temp.Name())
+		return fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
+	}
+	return nil
+}
+
+// tempPrefix begins the name of a file that is being saved.
+const tempPrefix = ".storebench-tmp-"
+
+// createTemp creates a file beside path. Unlike os.CreateTemp, it applies the umask to mode.
+func createTemp(path string, mode fs.FileMode) (*os.File, error) {
+	f, err := os.OpenFile(filepath.Join(filepath.Dir(path), tempPrefix+rand.Text()), os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+	if err != nil {
+		return nil, fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
+	}
+	return f, nil
 }
 
 // saveRun writes a result file.
@@ -82,7 +231,7 @@ func saveInStateDir(ctx context.Context, d results.Document) (string, error) {
 }
 
 // resolveRunPath returns the argument, or without one the newest file in runsDir.
-func resolveRunPath(ctx context.Context, args []string) (string, error) {
+func resolveRunPath(args []string) (string, error) {
 	if len(args) == 1 {
 		return args[0], nil
 	}
@@ -90,17 +239,9 @@ func resolveRunPath(ctx context.Context, args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return worker.Call[string](ctx, dir, findNewestRun, dir)
-}
-
-// findNewestRun names the worker handler sendNewestRun.
-const findNewestRun = "find-newest-run"
-
-// sendNewestRun runs in a worker and sends the path of the newest result file in dir.
-func sendNewestRun(_ context.Context, dir string, out *worker.Encoder) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
+		return "", err
 	}
 	names := []string{}
 	for _, e := range entries {
@@ -109,8 +250,7 @@ func sendNewestRun(_ context.Context, dir string, out *worker.Encoder) error {
 		}
 	}
 	if len(names) == 0 {
-		return usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
+		return "", usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
 	}
-	out.Send(filepath.Join(dir, slices.Max(names))) // names begin with the time
-	return nil
+	return filepath.Join(dir, slices.Max(names)), nil // names begin with the time
 }

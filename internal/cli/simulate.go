@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -16,7 +17,6 @@ import (
 
 	"storebench/internal/page/html"
 	"storebench/internal/simulate/faultfs"
-	"storebench/internal/sys/userfile"
 	"storebench/internal/volumetype"
 	"storebench/results/measure"
 )
@@ -106,15 +106,22 @@ func removeAbandoned(out io.Writer) (removed bool, err error) {
 }
 
 // enterMountPoint changes into dir, so that a later change to its path cannot redirect the mount.
-// dir must be empty: the mount would hide its files, and a server would write new ones to memory.
+// It refuses a symlink in the path, which another user may have made. dir must be empty: the mount
+// would hide its files, and a server would write new ones to memory.
 func enterMountPoint(dir string) error {
-	err := userfile.Chdir(dir)
+	path, err := filepath.Abs(dir)
+	if err == nil {
+		err = os.Chdir(path)
+	}
 	var entries []os.DirEntry
 	if err == nil {
 		entries, err = os.ReadDir(".")
 	}
 	if err != nil {
 		return fmt.Errorf("mount point: %w (expected an empty directory)", err)
+	}
+	if entered, _ := syscall.Getwd(); entered != path {
+		return fmt.Errorf("mount point %s is reached through a symlink: specify %s if that is what you mean", dir, entered)
 	}
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" {

@@ -21,7 +21,6 @@ import (
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 )
 
@@ -98,7 +97,7 @@ var hostPort = regexp.MustCompile(`^([\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5}(/\S*)?$`
 
 // classify determines the type of an argument from its syntax or, in a worker, from the file's contents.
 func classify(ctx context.Context, arg string) (argKind, error) {
-	_, inherited := userfile.Descriptor(arg)
+	_, inherited := worker.Descriptor(arg)
 	switch _, isURL := httpURL(arg); {
 	case arg == "":
 		return "", cmderr.Usagef("an argument is empty")

@@ -1,5 +1,5 @@
-// Package input reads the files that a user names: logs, result files and profiles. They
-// may be on a hung volume, so a worker process reads them under a timeout.
+// Package input reads the logs and heap profiles that a user names. They may be on a hung volume,
+// so a worker process reads them under a timeout.
 package input
 
 import (
@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 )
 
@@ -90,7 +89,7 @@ func (r pipeReader) Close() error {
 // Open opens a file through a worker; kind describes it in errors. A descriptor inherited from the
 // shell is read in this process.
 func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
-	if _, open := userfile.Descriptor(name); open {
+	if _, open := worker.Descriptor(name); open {
 		f, err := os.Open(name)
 		if err != nil {
 			return nil, cmderr.Usagef("open the %s: %w", kind, err)
@@ -103,7 +102,7 @@ func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
 
 // sendFile runs in a worker and streams the file's content to [File.Open].
 func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
-	f, err := t.OpenDirect(func() { out.Send(eventWaiting) })
+	f, err := t.open(func() { out.Send(eventWaiting) })
 	if err != nil {
 		return err
 	}
@@ -113,9 +112,9 @@ func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
 	return err
 }
 
-// OpenDirect opens the file in this process, which should be a worker. For a pipe it calls keepAlive
-// every second, so that a slow writer is not mistaken for a hang.
-func (t File) OpenDirect(keepAlive func()) (*os.File, error) {
+// open opens the file in the worker. For a pipe it calls keepAlive every second, so that a slow
+// writer is not mistaken for a hang.
+func (t File) open(keepAlive func()) (*os.File, error) {
 	if t.Inherited {
 		return os.NewFile(worker.InheritedFD, t.Name), nil
 	}

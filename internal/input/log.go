@@ -15,7 +15,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"storebench/internal/nats/serverlog"
-	"storebench/internal/sys/userfile"
 	"storebench/internal/worker"
 )
 
@@ -87,7 +86,7 @@ func (l Log) read(ctx context.Context, progress func(), add func(serverlog.Event
 // Open opens the log. A worker reads regular files, including a redirected stdin.
 func (l Log) Open(ctx context.Context) (io.ReadCloser, error) {
 	t := File{Name: l.Name, Kind: "log"}
-	number, open := userfile.Descriptor(l.Name)
+	number, open := worker.Descriptor(l.Name)
 	if l.Name != "-" && !open {
 		return t.Open(ctx, l.IdleTimeout)
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/sys/userfile"
 )
 
 // Call runs the named handler in a worker and returns its last event. Errors refer to the worker
@@ -26,7 +25,7 @@ func Call[A any](ctx context.Context, name, handler string, task any) (result A,
 // CallOnFile reads a file through a FileHandler in a worker. A descriptor inherited from the
 // shell, such as /dev/stdin, is read in this process.
 func CallOnFile[A any](ctx context.Context, name, handler string, read func(name string) (A, error)) (A, error) {
-	if _, open := userfile.Descriptor(name); open {
+	if _, open := Descriptor(name); open {
 		result, err := read(name)
 		return result, cmderr.AsUsage(err)
 	}

@@ -214,7 +214,7 @@ func TestOutputOnSlowVolume(t *testing.T) {
 		return clitest.Run(t, "report", run.file, "-o", "json="+file)
 	}
 	slow, hung := filepath.Join(v.Path(), "slow.json"), filepath.Join(v.Path(), "hung.json")
-	expect(t, save(slow, "flush 4s"), run.Code, "waiting for the volume of "+slow)
+	expect(t, save(slow, "flush 4s"), run.Code, "waiting for "+slow)
 	expect(t, clitest.Run(t, "report", slow), run.Code)
 	expect(t, save(hung, "flush 1m"), max(run.Code, 1), hung+": timed out after 10s; the file was not saved")
 }

@@ -1,4 +1,4 @@
-package userfile
+package worker
 
 import (
 	"path/filepath"
