@@ -53,13 +53,7 @@ func evictFile(path string) (*measure.Cache, error) {
 	if err := volume.EvictCache(f); err != nil {
 		return cache, err
 	}
-	if cache.Resident, cache.Pages, err = volume.Resident(f); err != nil {
-		return cache, err
-	}
-	inMetadata, err := volume.IsInlined(f)
-	if inMetadata {
-		cache.InMetadata = 1
-	}
+	cache.Resident, cache.Pages, err = volume.Resident(f)
 	return cache, err
 }
 
@@ -68,8 +62,5 @@ func addCache(sum, add *measure.Cache) *measure.Cache {
 	if sum == nil {
 		return add
 	}
-	return &measure.Cache{
-		Resident: sum.Resident + add.Resident, Pages: sum.Pages + add.Pages, InMetadata: sum.InMetadata + add.InMetadata,
-		Unknown: cmp.Or(sum.Unknown, add.Unknown),
-	}
+	return &measure.Cache{Resident: sum.Resident + add.Resident, Pages: sum.Pages + add.Pages, Unknown: cmp.Or(sum.Unknown, add.Unknown)}
 }

@@ -86,3 +86,12 @@ func TestResolve(t *testing.T) {
 		}
 	}
 }
+
+func mustParseProfile(t *testing.T, text string) *Profile {
+	t.Helper()
+	p, err := Parse("test.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}

@@ -64,8 +64,8 @@ func Read(nameOrPath string) (Source, error) {
 	}
 	if name, version, _ := strings.Cut(nameOrPath, "/"); slices.Contains(Names(), name) && versionNumber.MatchString(version) {
 		source, err := Read(name)
-		if p, parseErr := source.Parse(); err == nil && parseErr == nil && p.versioned() != nameOrPath {
-			return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s", nameOrPath, p.versioned())
+		if p, parseErr := source.Parse(); err == nil && parseErr == nil && p.ID() != nameOrPath {
+			return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s", nameOrPath, p.ID())
 		}
 		return source, err
 	}
@@ -164,7 +164,6 @@ func Parse(file string, data []byte) (*Profile, error) {
 	if len(fieldErrors) > 0 {
 		return nil, locate(file, root, fieldErrors)
 	}
-	p.identify()
 	return p, nil
 }
 

@@ -4,6 +4,7 @@ package profiles
 
 import (
 	"cmp"
+	"fmt"
 
 	"storebench/results/measure"
 )
@@ -12,13 +13,8 @@ import (
 // the caller may modify.
 type Profile struct {
 	Name string `yaml:"name" json:"name"`
-	// Version increases whenever the requirements change, so that ID identifies them. 0 is unversioned.
-	Version int `yaml:"version,omitempty" json:"version,omitempty"`
-	// Hash covers the requirements as written. It is empty if the profile was not parsed.
-	Hash string `yaml:"-" json:"hash,omitempty"`
-	// Changed is set if flags changed the requirements, or if they differ from the published
-	// version that the file names.
-	Changed     bool   `yaml:"-" json:"changed,omitempty"`
+	// Version increases whenever the steps or thresholds change. 0 is unversioned.
+	Version     int    `yaml:"version,omitempty" json:"version,omitempty"`
 	Description string `yaml:"description" json:"description"`
 	// Extends names the built-in profile that supplies what the file omits. The file's values and
 	// workload fields override its, the file's steps replace all of its steps, and thresholds are
@@ -38,6 +34,14 @@ type Profile struct {
 	Rounds     int         `yaml:"rounds" json:"rounds"`
 	Steps      []Step      `yaml:"steps" json:"steps"`
 	Thresholds []Threshold `yaml:"thresholds" json:"thresholds"`
+}
+
+// ID returns the name and version, such as raft/1, or only the name if the profile is unversioned.
+func (p Profile) ID() string {
+	if p.Version == 0 {
+		return p.Name
+	}
+	return fmt.Sprintf("%s/%d", p.Name, p.Version)
 }
 
 // Step is a probe with its parameters, as a profile runs it.

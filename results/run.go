@@ -20,7 +20,7 @@ const Schema = 3
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 16
+const Rules = 17
 
 // Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
 // them. evaluate.Run derives the verdict from it.

@@ -180,9 +180,6 @@ type Verdict struct {
 	OtherMetrics []MetricValue `json:"other_metrics,omitempty"`
 	// Capacity is set for a plan.
 	Capacity *Capacity `json:"capacity,omitempty"`
-	// FirstTouch lists the measurements whose first round was slower. It does not affect the
-	// status.
-	FirstTouch []FirstTouch `json:"first_touch,omitempty"`
 	// ChangePoint is set if the volume got slower and stayed so.
 	ChangePoint *ChangePoint `json:"change_point,omitempty"`
 }
@@ -224,20 +221,6 @@ type ChangePoint struct {
 	// Traffic is the device's I/O until then, which estimates the size of a burst credit.
 	// It is nil if unknown.
 	Traffic *Traffic `json:"traffic,omitempty"`
-}
-
-// FirstTouch is a measurement whose first round was significantly slower than the rest, as on a new
-// cloud volume or a thin one, where the first write to a block is slow. Later rounds mostly reuse
-// blocks.
-type FirstTouch struct {
-	Step   string `json:"step"` // its title
-	Metric string `json:"metric"`
-	// First is the median of the first round, and Later the geometric mean of the later rounds'
-	// medians, in seconds.
-	First float64 `json:"first_seconds"`
-	Later float64 `json:"later_seconds"`
-	// LaterHigh is the upper end of the prediction interval for a later round, in seconds.
-	LaterHigh float64 `json:"later_high_seconds"`
 }
 
 // Names of the findings about the run as a whole that other packages look for.

@@ -177,9 +177,7 @@ func (f *checkFlags) baseRequest(cmd *cobra.Command) (*engine.Request, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}
-	original := *profile
 	req := &engine.Request{Tool: toolInfo(), Host: sysinfo.Host()}
-	req.Original = &original
 	req.Profile, req.Only, req.Skip, req.MaxDuration = profile, resolveProbes(f.probeGlobs), resolveProbes(f.skip), f.maxDuration
 	req.FailFast = f.failFast
 	req.AllowLive, req.Precondition, req.CPUs = f.allowLive, f.precondition, runtime.NumCPU()

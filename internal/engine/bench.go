@@ -72,7 +72,7 @@ func (b *Bench) newJob(req *Request) (*job, error) {
 func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
 	profile := *o.Profile
 	profile.Name, profile.Description, profile.Thresholds = "bench", "probes over a matrix of parameters", nil
-	profile.Version, profile.Hash, profile.Changed = 0, "", false
+	profile.Version = 0
 	profile.Planned, profile.Soak, profile.Rounds, profile.Steps = 0, false, b.Rounds, nil
 	o.Profile = &profile
 	p, matrix := &plan{}, &results.Bench{}

@@ -101,7 +101,6 @@ func canonicalProfile(o Options) (p profiles.Profile, err error) {
 		return p, cmderr.Usagef("profile %s: %w", o.Profile.Name, err)
 	}
 	p = *o.Profile
-	p.Changed = p.Changed || o.changesProfile()
 	p.Thresholds, err = applicableThresholds(o)
 	return p, err
 }

@@ -98,15 +98,13 @@ func expand(o Options, s stepSpec, scale float64) ([]*runner.Step, error) {
 
 // addVariant appends s unless its probe is already there, as with two spellings of one value.
 func addVariant(variants []*runner.Step, s *runner.Step) []*runner.Step {
-	if slices.ContainsFunc(variants, func(other *runner.Step) bool { return sameStep(s, other) }) {
+	same := func(other *runner.Step) bool {
+		return s.Name == other.Name && reflect.DeepEqual(s.Instance, other.Instance)
+	}
+	if slices.ContainsFunc(variants, same) {
 		return variants
 	}
 	return append(variants, s)
-}
-
-// sameStep reports whether a and b have the same name, probe and parameters.
-func sameStep(a, b *runner.Step) bool {
-	return a.Name == b.Name && reflect.DeepEqual(a.Instance, b.Instance)
 }
 
 // nameVariants names the variants of a step by the parameters in which they differ.

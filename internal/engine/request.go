@@ -45,8 +45,6 @@ type Request struct {
 // Options are the part of a Request that determines the steps.
 type Options struct {
 	Profile *profiles.Profile
-	// Original is the profile before flags changed it. If it is nil, changes are not detected.
-	Original *profiles.Profile
 	// Set overrides probe parameters, in order.
 	Set []Override
 	// Semaphores are the values of max_concurrent_io to test; empty if they are unknown.

@@ -32,12 +32,6 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 		return err
 	}
 	profile.Resolve()
-	if original := req.Original; original != nil { // a condition alone is not a change
-		if original.Thresholds, err = applicableThresholds(Options{Profile: original, CPUs: req.CPUs}); err != nil {
-			return err
-		}
-		original.Resolve()
-	}
 	steps, err := evaluatedVariants(req.Options, profile.Steps)
 	if err != nil {
 		return err
@@ -59,7 +53,7 @@ func (req *Request) ApplyCriteria(c Criteria) (err error) {
 
 // forWorkload returns the options that the same flags would give a check of w.
 func (req Request) forWorkload(w profiles.Workload) (Options, error) {
-	req.Profile, req.Original, req.Notes = new(*cmp.Or(req.unresolved, req.Profile)), nil, nil
+	req.Profile, req.Notes = new(*cmp.Or(req.unresolved, req.Profile)), nil
 	req.Profile.Workload, req.criteria.Workload = w, nil
 	req.Set = slices.DeleteFunc(slices.Clone(req.Set), func(o Override) bool { return o.Probe == "" && o.Parameter == "sync" }) // w has it
 	err := req.ApplyCriteria(req.criteria)
@@ -74,7 +68,6 @@ func ApplyThresholds(run *results.Run, overrides []string) (err error) {
 			measured = append(measured, s.Metrics...)
 		}
 	}
-	run.Profile.Changed = run.Profile.Changed || len(overrides) > 0
 	if run.Profile.Thresholds, err = overrideThresholds(run.Profile.Thresholds, overrides, measured); err != nil || run.Plan == nil {
 		return err
 	}

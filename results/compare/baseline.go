@@ -3,6 +3,7 @@ package compare
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ func (b *Baseline) CheckCompatible(run *results.Run) error {
 		return errors.New("the baseline is not a completed check")
 	}
 	var mismatches []string
-	for _, s := range settings {
+	for _, s := range slices.Concat(settings, stepParameters([]*results.Run{b.Run, run})) {
 		if old, now := s.get(b.Run), s.get(run); s.essential && old != now {
 			mismatches = append(mismatches, fmt.Sprintf("%s is %s, was %s", s.name, now, old))
 		}

@@ -209,7 +209,7 @@ func TestDifferences(t *testing.T) {
 	groups := Sides(sources(newRun(t, "a", nil)), sources(newRun(t, "b", nil, func(run *results.Run) {
 		run.Volume.FileSystem, run.Profile.Version, run.Steps[0].Parameters["size"] = "xfs", 2, "8KiB"
 	})))
-	version := Difference{"profile version", map[string][]string{"0/": {"base"}, "2/": {"new"}}}
+	version := Difference{"profile version", map[string][]string{"0": {"base"}, "2": {"new"}}}
 	for detailed, want := range map[bool][]Difference{
 		false: {version},
 		true:  {{"file system", map[string][]string{"ext4": {"base"}, "xfs": {"new"}}}, version, {"fsync.size", map[string][]string{"4KiB": {"base"}, "8KiB": {"new"}}}},
@@ -242,10 +242,12 @@ func TestBaseline(t *testing.T) {
 
 func TestBaselineFits(t *testing.T) {
 	for want, edit := range map[string]func(*results.Run){
-		"<nil>":                 func(run *results.Run) { run.Host.Kernel = "6.13" },
-		"CPU count is 0, was 8": func(run *results.Run) { run.Host.CPUs = 8 },
-		"--rate is 0, was 5000": changeWorkload,
-		"not a completed check": markInterrupted,
+		"<nil>":                                func(run *results.Run) { run.Host.Kernel = "6.13" },
+		"CPU count is 0, was 8":                func(run *results.Run) { run.Host.CPUs = 8 },
+		"--rate is 0, was 5000":                changeWorkload,
+		"not a completed check":                markInterrupted,
+		"size is 4KiB, was 1MiB":               func(run *results.Run) { run.Steps[0].Parameters["size"] = "1MiB" },
+		`is {}, was {"retention":"workqueue"}`: func(run *results.Run) { run.Profile.Workload.Stream.Retention = "workqueue" },
 	} {
 		baseline := &Baseline{Run: newRun(t, "a", nil, edit)}
 		if err := baseline.CheckCompatible(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {

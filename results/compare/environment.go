@@ -2,6 +2,7 @@ package compare
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,8 +49,7 @@ var settings = []setting{
 	{"test cluster peer storage", false, peerFileSystem},
 	{"storebench", false, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", true, func(r *results.Run) any { return r.Profile.Name }},
-	{"profile version", true, func(r *results.Run) any { return fmt.Sprintf("%d/%.8s", r.Profile.Version, r.Profile.Hash) }},
-	{"use of --set, --threshold or workload flags", true, func(r *results.Run) any { return r.Profile.Changed }},
+	{"profile version", true, func(r *results.Run) any { return r.Profile.Version }},
 	{"--rate", true, func(r *results.Run) any { return r.Profile.Workload.Rate }},
 	{"--size", true, func(r *results.Run) any { return r.Profile.Workload.MessageSize }},
 	{"--streams", true, func(r *results.Run) any { return r.Profile.Workload.Streams }},
@@ -58,12 +58,24 @@ var settings = []setting{
 	{"--raft-groups", true, func(r *results.Run) any { return r.Profile.Workload.Groups }},
 	{"--publishers", true, func(r *results.Run) any { return r.Profile.Workload.Publishers }},
 	{"--stored", true, func(r *results.Run) any { return r.Profile.Workload.Stored }},
+	{"--fanout", true, func(r *results.Run) any { return r.Profile.Workload.Fanout }},
+	{"--keys", true, func(r *results.Run) any { return r.Profile.Workload.Keys }},
+	{"--erase-rate", true, func(r *results.Run) any { return r.Profile.Workload.EraseRate }},
+	{"--atomic-batch", true, func(r *results.Run) any { return r.Profile.Workload.AtomicBatch }},
+	{"--kind or --stream-config", true, func(r *results.Run) any { return asJSON(r.Profile.Workload.Stream) }},
+	{"--consumer-config", true, func(r *results.Run) any { return asJSON(r.Profile.Workload.Consumer) }},
 	{"--sync", true, func(r *results.Run) any { return r.Profile.Workload.Sync }},
 	{"--cipher", true, func(r *results.Run) any { return r.Profile.Workload.Cipher }},
 	{"--compression", true, func(r *results.Run) any { return r.Profile.Workload.Compression }},
 	{"--io-semaphore", true, func(r *results.Run) any { return strings.Trim(fmt.Sprint(r.Semaphore.Evaluated), "[]") }},
 	{"--duration", false, func(r *results.Run) any { return fmt.Sprintf("%gs", r.MaxDuration) }},
 	{"--skip", true, func(r *results.Run) any { return strings.Join(r.Skipped, ",") }},
+}
+
+// asJSON formats stream or consumer settings, omitting those at their defaults.
+func asJSON(config any) string {
+	text, _ := json.Marshal(config) // strings and integers only
+	return string(text)
 }
 
 // cgroupLimits formats the CPU, memory and I/O limits of a run's cgroup.
@@ -93,13 +105,17 @@ func peerFileSystem(run *results.Run) any {
 	return ""
 }
 
-// stepParameters returns a setting for each step parameter that all runs have.
+// stepParameters returns a setting for each step parameter that all runs have. Those of a step
+// that measures a compared metric are essential.
 func stepParameters(runs []*results.Run) (all []setting) {
 	for _, step := range runs[0].Steps {
+		compared := slices.ContainsFunc(volumeMetrics, func(x metric) bool {
+			return slices.ContainsFunc(step.Metrics, func(m measure.Metric) bool { return m.ID == x.id })
+		})
 		for _, name := range slices.Sorted(maps.Keys(step.Parameters)) {
 			value := func(r *results.Run) any { return r.Step(step.Title()).Parameters[name] }
 			if !slices.ContainsFunc(runs, func(r *results.Run) bool { return value(r) == "" }) {
-				all = append(all, setting{name: step.Title() + "." + name, value: value})
+				all = append(all, setting{step.Title() + "." + name, compared, value})
 			}
 		}
 	}

@@ -75,7 +75,7 @@ func verdict(run *results.Run, findings []results.Finding) results.Verdict {
 		Durability: durabilityOf(run.Volume, findings),
 	}
 	if run.Cluster == nil {
-		v.NoopSyncTested, v.FirstTouch = noopSyncTested(run), firstTouches(run)
+		v.NoopSyncTested = noopSyncTested(run)
 	}
 	if !run.Hung() { // what was measured before or during a hang is not the volume's capacity
 		addHeadroom(&v, run)

@@ -203,7 +203,7 @@ func (c check) violatingRounds() []measure.Round {
 
 // missingEvidence returns why a value within the bound cannot pass, or an empty code.
 func (c check) missingEvidence() (code results.ReasonCode, detail string) {
-	if detail := cmp.Or(c.warmCache(), c.inlineFiles()); detail != "" {
+	if detail := c.warmCache(); detail != "" {
 		return results.WarmCache, detail
 	}
 	if rounds, _ := c.measuredRounds(); len(rounds) < c.step.RoundsMeasured() {
@@ -221,26 +221,6 @@ func (c check) warmCache() string {
 		if cache := r.Context.Cache; !cache.Cold() {
 			cached := fmt.Sprintf("%s of %s pages were still cached", measure.Comma(cache.Resident), measure.Comma(cache.Pages))
 			return "the page cache may have been warm: " + cmp.Or(cache.Unknown, cached)
-		}
-	}
-	return ""
-}
-
-// inlineFiles returns a reason if one device read per small file would push a maximum over the
-// threshold. btrfs stores such files in its metadata, which cannot be evicted.
-func (c check) inlineFiles() string {
-	if c.threshold.Stat.Name != profiles.StatMax {
-		return ""
-	}
-	for _, r := range c.m.Rounds {
-		cache, device := r.Context.Cache, r.Context.Device
-		if cache == nil || device == nil || r.Distribution == nil {
-			continue
-		}
-		extra := float64(cache.InMetadata) * device.ReadSeconds / float64(max(1, r.Distribution.Count()))
-		if extra > 0 && !c.threshold.Passes(r.Distribution.Max()+extra) {
-			return "small files were cached with the file system's metadata; after a reboot each may need a read, which took " +
-				measure.FormatValue(device.ReadSeconds, measure.Seconds)
 		}
 	}
 	return ""

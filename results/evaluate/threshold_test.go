@@ -46,7 +46,7 @@ func TestOneValueOneBound(t *testing.T) {
 		return one(withLost(latencies(ops(1000, ms)), func(d *measure.Distribution) { d.Censor(4, 4, n) }))
 	}
 	cached := func(r measure.Round, cache measure.Cache) []measure.Round {
-		return one(withContext(r, measure.Context{Cache: &cache, Device: &measure.Device{ReadSeconds: .5}}))
+		return one(withContext(r, measure.Context{Cache: &cache}))
 	}
 	const within, beyond = results.WithinBound, results.BeyondBound
 	for _, tt := range []struct {
@@ -93,7 +93,6 @@ func TestOneValueOneBound(t *testing.T) {
 		{"cold", "max < 10ms", cached(fast, measure.Cache{Pages: 10}), pass, within, 0, false},
 		{"cached", "max < 10ms", cached(fast, measure.Cache{Pages: 10, Resident: 1}), inconclusive, results.WarmCache, 0, false},
 		{"maybe cached", "max < 10ms", cached(fast, measure.Cache{Unknown: "mincore failed"}), inconclusive, results.WarmCache, 0, false},
-		{"cached with metadata", "max < 10ms", cached(fast, measure.Cache{InMetadata: 600}), inconclusive, results.WarmCache, 0, false},
 		{"a few pages cached", "max < 10ms", cached(fast, measure.Cache{Pages: 63240, Resident: 3}), pass, within, 0, false},
 		{"slow although cached", "max < 10ms", cached(slow, measure.Cache{Pages: 10, Resident: 10}), fail, beyond, 0, false},
 

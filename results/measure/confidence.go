@@ -79,19 +79,6 @@ func DifferenceMargin(a, b []float64) float64 {
 	return studentT(n+m-2, Final) * math.Sqrt(pooled*(1/n+1/m))
 }
 
-// PredictionInterval returns the normal prediction interval for one more value (Hahn and Meeker,
-// Statistical Intervals, 1991). The level is 99.9% per side, because a run tests many measurements
-// at once. It is unbounded for fewer than two values.
-func PredictionInterval(values []float64) Interval {
-	deviation, err := stats.StandardDeviationSample(values)
-	if err != nil || len(values) < 2 {
-		return unbounded
-	}
-	mean, n := Mean(values), float64(len(values))
-	half := studentT(n-1, 0.999) * deviation * math.Sqrt(1+1/n)
-	return Interval{mean - half, mean + half}
-}
-
 // studentT returns the critical value of Student's t distribution with df degrees of freedom.
 func studentT(df float64, level Confidence) float64 {
 	return moremath.InvCDF(moremath.TDist{V: df})(float64(level))

@@ -153,8 +153,6 @@ const MaxLogLines = 20
 type Cache struct {
 	Resident int64 `json:"resident_pages"`
 	Pages    int64 `json:"pages"`
-	// InMetadata is the number of files stored inline in file system metadata, which stays cached.
-	InMetadata int64 `json:"files_in_metadata,omitempty"`
 	// Unknown is the reason why the cache could not be dropped or checked.
 	Unknown string `json:"unknown,omitempty"`
 }

@@ -56,7 +56,7 @@ func passRun(t testing.TB) *results.Run {
 			Durability: system.Durability{State: system.DurabilityAssumed, Reason: "no known risk"},
 		},
 		Profile: profiles.Profile{
-			Name: "small", Version: 3, Hash: "4eff06e4cbdc6224", MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
+			Name: "small", Version: 3, MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
 			Workload: profiles.Workload{Rate: 1000, MessageSize: 1 << 10, Streams: 4, Consumers: 43, Groups: 2000, Sync: "default", Cipher: "none", Compression: "none"},
 		},
 		MaxDuration: 15,

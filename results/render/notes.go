@@ -43,9 +43,6 @@ func notes(r Report) []string {
 		}
 	}
 	notes = slices.Concat(notes, mergeStepNotes(run, warnings), timeLimitNotes(r))
-	for _, t := range r.Verdict.FirstTouch {
-		notes = append(notes, t.Step+", "+t.Metric+": "+firstTouchNote(t))
-	}
 	if !run.HasPressure() && run.Cluster == nil {
 		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}
@@ -63,12 +60,6 @@ func confirmingSteps(run *results.Run) (steps []results.Step) {
 		}
 	}
 	return steps
-}
-
-// firstTouchNote explains why the first round of a metric was slower.
-func firstTouchNote(t results.FirstTouch) string {
-	return fmt.Sprintf("the first round was slower: median %s vs. %s in later rounds (up to %s is within noise). The volume may have a first-write penalty; use --precondition to write all blocks beforehand",
-		formatValue(t.First, measure.Seconds), formatValue(t.Later, measure.Seconds), formatValue(t.LaterHigh, measure.Seconds))
 }
 
 // stepNote is a note that applies to one step.

@@ -35,6 +35,7 @@ func TestJSON(t *testing.T) {
 		if !valid {
 			continue
 		}
+		want.Rules = results.Rules // the file has the rules of its verdict
 		if got, err := results.Read("run.json", bytes.NewReader(data)); err != nil {
 			t.Errorf("%s: %v", fixture.name, err)
 		} else if diff := cmp.Diff(want, got); diff != "" {

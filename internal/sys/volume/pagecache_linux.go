@@ -78,18 +78,3 @@ func EvictCache(f *os.File) error {
 	}
 	return nil
 }
-
-// maxInline is the size up to which btrfs stores a file in its metadata (mount option max_inline).
-const maxInline = 2048
-
-// IsInlined reports whether f's contents are inlined in file system metadata, which EvictCache
-// does not evict.
-func IsInlined(f *os.File) (inlined bool, err error) {
-	info, err := f.Stat()
-	if err != nil || info.Size() == 0 || info.Size() > maxInline {
-		return false, err
-	}
-	var fs unix.Statfs_t
-	err = withFD(f, func(fd int) error { return unix.Fstatfs(fd, &fs) })
-	return fs.Type == unix.BTRFS_SUPER_MAGIC, err
-}

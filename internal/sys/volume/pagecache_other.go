@@ -16,6 +16,3 @@ func Resident(f *os.File) (resident, total int64, err error) {
 func EvictCache(f *os.File) error {
 	return fmt.Errorf("evict %s from the page cache: %w", f.Name(), ErrNotSupported)
 }
-
-// IsInlined returns false.
-func IsInlined(*os.File) (bool, error) { return false, nil }
