@@ -49,7 +49,7 @@ linters:
         nats:
           list-mode: lax
           files: ["**/internal/nats/**", "!$test"]
-          allow: [storebench/internal/nats, storebench/internal/sys, storebench/internal/safejson, storebench/results/system]
+          allow: [storebench/internal/nats, storebench/internal/sys, storebench/results/system]
           deny:
             - { pkg: storebench, desc: internal/nats depends only on internal/sys }
         profiles:
@@ -77,7 +77,6 @@ linters:
             - storebench/results
             - storebench/profiles
             - storebench/internal/page
-            - storebench/internal/safejson
             - storebench/internal/sys/linux
             - storebench/internal/volumetype
           deny:

@@ -155,7 +155,7 @@ func (o *outputs) prepare(ctx context.Context) error {
 		if used[out.Path] {
 			return usagef("-o %s: two outputs go to %s", spec, cmp.Or(out.Path, "stdout"))
 		}
-		if o.isInput(out.Path, named, "output") {
+		if o.isInput(out.Path, named) {
 			return usagef("-o %s: would overwrite an input file; choose another name", spec)
 		}
 		used[out.Path] = true
@@ -171,15 +171,15 @@ func (o *outputs) prepare(ctx context.Context) error {
 	return nil
 }
 
-// isInput reports whether an output file is also an argument, or the value of a flag other than
-// the given one. named is the path as given, and file is the resolved one.
-func (o *outputs) isInput(file, named, flag string) bool {
+// isInput reports whether an output file is also an argument, or the value of another flag.
+// named is the path as given, and file is the resolved one.
+func (o *outputs) isInput(file, named string) bool {
 	named, _ = filepath.Abs(named) // on error it matches nothing
 	given := slices.Concat(o.flags.Args(), o.inputs)
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
-		case f.Name == flag:
+		case f.Name == "output":
 		case isList:
 			given = append(given, list.GetSlice()...)
 		default:

@@ -3,15 +3,12 @@
 package page
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"storebench/internal/page/html"
 )
@@ -128,17 +125,10 @@ func Write(w io.Writer, format string, d Document) error {
 	case "html":
 		return d.Page().HTML(w)
 	case "json":
-		if err := JSON(w, d, jsontext.WithIndent("  ")); err != nil {
-			return err
-		}
-		_, err := io.WriteString(w, "\n")
-		return err
+		enc := json.NewEncoder(w)
+		enc.SetEscapeHTML(false)
+		enc.SetIndent("", "  ")
+		return enc.Encode(d)
 	}
 	return fmt.Errorf("format %s is not supported by this command", format)
-}
-
-// JSON encodes v like encoding/json but streams the output, which can be hundreds of megabytes for a
-// large cluster.
-func JSON(w io.Writer, v any, options ...json.Options) error {
-	return json.MarshalWrite(w, v, append([]json.Options{jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false)}, options...)...)
 }

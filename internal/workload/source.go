@@ -86,7 +86,7 @@ func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(s
 	report("sampling streams for %v", SampleInterval)
 	servers, errs := make([]Server, len(endpoints)), make([]error, len(endpoints))
 	var wg sync.WaitGroup
-	for i, s := range monitor.WithSharedBudget(endpoints) {
+	for i, s := range endpoints {
 		wg.Go(func() { servers[i], errs[i] = fromServer(ctx, s) })
 	}
 	wg.Wait()

@@ -1,15 +1,13 @@
 package monitor
 
 import (
-	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go"
-
-	"storebench/internal/safejson"
 )
 
 // AccountStream is a stream as the JetStream API reports it.
@@ -61,13 +59,12 @@ type listResponse struct {
 
 // list requests all pages of a list and concatenates them.
 func (s *Conn) list(ctx context.Context, subject string) (all listResponse, err error) {
-	memory := safejson.NewMemory(maxDecodedBytes)
 	for offset := 0; ; {
 		var page listResponse
 		reply, err := s.nc.RequestWithContext(ctx, s.api+subject, fmt.Appendf(nil, `{"offset":%d}`, offset))
 		switch {
 		case err == nil:
-			if err = memory.Decode(bytes.NewReader(reply.Data), &page); err == nil && page.Error != nil {
+			if err = json.Unmarshal(reply.Data, &page); err == nil && page.Error != nil {
 				err = errors.New(page.Error.Description)
 			}
 		case errors.Is(err, nats.ErrNoResponders):

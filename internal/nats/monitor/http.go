@@ -16,8 +16,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-
-	"storebench/internal/safejson"
 )
 
 // DefaultPort is the conventional monitoring port.
@@ -121,16 +119,12 @@ func fetch(ctx context.Context, u *url.URL, health bool) (io.ReadCloser, error) 
 // proxy, the HTTP status is the reason.
 func failedHealth(resp *http.Response) (io.ReadCloser, error) {
 	var health Health
-	err := safejson.NewMemory(maxHealthBytes).Decode(io.LimitReader(resp.Body, maxResponseBytes), &health)
-	if health.Errors == nil && (err != nil || health.Reasons() == nil) { // a truncated list is sufficient
+	if err := decode(resp.Body, &health); err != nil || health.Reasons() == nil {
 		health = Health{Status: "error", Error: "status " + resp.Status}
 	}
 	body, err := json.Marshal(health)
 	return io.NopCloser(bytes.NewReader(body)), err
 }
-
-// maxHealthBytes limits the decoded errors of a health check to about 20,000.
-const maxHealthBytes = 4 << 20
 
 var (
 	errNotMonitoring  = errors.New("not a nats-server monitoring port (http_port in nats.conf, usually 8222; 4222 is for clients)")

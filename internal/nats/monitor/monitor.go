@@ -5,6 +5,7 @@ package monitor
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +13,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-
-	"storebench/internal/safejson"
 )
 
 // Server is a client for one nats-server. Its methods are safe for concurrent use, return when
@@ -22,8 +21,7 @@ type Server struct {
 	// Name is the address without credentials, or the server name.
 	Name string
 
-	memory *safejson.Memory // budget for decoded responses; nil for maxDecodedBytes per response
-	send   func(context.Context, request) (io.ReadCloser, error)
+	send func(context.Context, request) (io.ReadCloser, error)
 }
 
 // request is an endpoint with its options for HTTP (query) and the system account (body).
@@ -51,46 +49,16 @@ var ErrNoEndpoint = errors.New("no such endpoint (404): check the port")
 const (
 	// maxResponseBytes limits the bytes read from a response. 1,000 Raft groups take under 1 MB.
 	maxResponseBytes = 256 << 20
-	// maxDecodedBytes limits the memory of decoded responses, in bytes. A snapshot of 10,000 replicated
-	// streams with three consumers each takes about 55 MB.
-	maxDecodedBytes = 384 << 20
 	// maxAccounts replaces the default page size of jsz, which is 1,024 accounts.
 	maxAccounts = 100_000
 )
 
-// WithSharedBudget returns copies of servers that share one memory budget for their responses.
-func WithSharedBudget(servers []*Server) []*Server {
-	shared := safejson.NewMemory(maxDecodedBytes)
-	copies := make([]*Server, len(servers))
-	for i, s := range servers {
-		c := *s
-		c.memory = shared
-		copies[i] = &c
-	}
-	return copies
-}
-
-// get decodes the JSON response to req into v.
+// get sends req and decodes the JSON response into v. Errors are of type *RequestError.
 func (s *Server) get(ctx context.Context, req request, v any) error {
-	return s.read(ctx, req, func(body io.Reader) error {
-		memory := s.memory
-		if memory == nil {
-			memory = safejson.NewMemory(maxDecodedBytes)
-		}
-		err := memory.Decode(body, v)
-		if err == nil || errors.As(err, new(*safejson.BudgetError)) {
-			return err
-		}
-		return errNotMonitoring
-	})
-}
-
-// read sends req and passes the size-limited response body to read. Errors are of type *RequestError.
-func (s *Server) read(ctx context.Context, req request, read func(io.Reader) error) error {
 	body, err := s.send(ctx, req)
 	if err == nil {
 		defer body.Close()
-		err = read(io.LimitReader(body, maxResponseBytes))
+		err = decode(body, v)
 	}
 	if ctx.Err() != nil { // the response may be truncated
 		err = context.Cause(ctx)
@@ -99,6 +67,18 @@ func (s *Server) read(ctx context.Context, req request, read func(io.Reader) err
 		return &RequestError{s.Name, req.endpoint, err}
 	}
 	return nil
+}
+
+// decode decodes a JSON response of at most maxResponseBytes into v.
+func decode(body io.Reader, v any) error {
+	limited := &io.LimitedReader{R: body, N: maxResponseBytes}
+	switch err := json.NewDecoder(limited).Decode(v); {
+	case err == nil:
+		return nil
+	case limited.N == 0:
+		return fmt.Errorf("the response is larger than %d MiB", maxResponseBytes>>20)
+	}
+	return errNotMonitoring
 }
 
 // Varz returns general server state. It takes the server lock and, since 2.11, the JetStream lock.

@@ -21,7 +21,7 @@ func (s Sample) Responded() bool { return s.Before.Responded() || s.After.Respon
 // TakeSamples takes two snapshots of each server, interval apart, with timeout for each request. All
 // first snapshots complete before any second one starts.
 func TakeSamples(ctx context.Context, servers []*Server, interval, timeout time.Duration) []Sample {
-	samples, servers := make([]Sample, len(servers)), WithSharedBudget(servers)
+	samples := make([]Sample, len(servers))
 	forEach := func(f func(*Sample, *Server)) {
 		var wg sync.WaitGroup
 		for i, server := range servers {
