@@ -30,7 +30,6 @@ type Run struct {
 	Rules       int               `json:"rules_version,omitempty"`
 	Tool        Tool              `json:"tool"`
 	ID          string            `json:"id"`
-	StartAt     time.Time         `json:"start_at,omitzero"` // --start-at
 	Started     time.Time         `json:"started"`
 	Ended       time.Time         `json:"ended"`
 	Seed        uint64            `json:"seed"`
@@ -103,7 +102,6 @@ type Host struct {
 	Memory int64  `json:"memory_bytes,omitempty"`
 	// Limits are those of the run's own cgroups, as they were at its start.
 	Limits *system.Limits `json:"limits,omitempty"`
-	Clock  *system.Clock  `json:"clock,omitempty"`
 	// Writeback holds the kernel's vm.dirty_* settings by name.
 	Writeback map[string]int64 `json:"writeback,omitempty"`
 }

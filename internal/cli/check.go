@@ -31,7 +31,7 @@ type checkFlags struct {
 	concurrency, semaphores            string
 	cipher, compression, sync          string
 	maxDuration                        time.Duration
-	startAt, powercut                  string
+	powercut                           string
 	memoryLimit, maxFootprint          string
 	allowLive, precondition            bool
 	failFast                           bool
@@ -99,7 +99,6 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.StringArrayVar(&f.targets, "target", nil, "`DIR` on another volume, for another server of the test cluster (repeatable; at most three volumes)")
 	flags.StringVar(&f.role, "role", "", "`LIST` of Raft roles to test for the server on this volume: leader, follower or all")
 	normalizeFlag(cmd, "role", listOf(oneOf("leader", "follower", "all"), "leader,follower"))
-	flags.StringVar(&f.startAt, "start-at", "", "start measuring at `TIME`, to synchronize runs: +30s or 2026-03-01T12:00:00Z; --duration counts from then")
 	flags.BoolVar(&f.failFast, "fail-fast", true, "stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
 	normalizeFlag(cmd, "memory-limit", byteSize)
@@ -113,7 +112,7 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
 	delete(flags.Lookup("creds").Annotations, rareAnnotation)
 	markRare(cmd, "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix")
-	markRare(cmd, "target", "role", "start-at", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition", "skip-if-exists")
+	markRare(cmd, "target", "role", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition", "skip-if-exists")
 	return cmd
 }
 
@@ -189,11 +188,6 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 	req, err := f.baseRequest(cmd)
 	if err != nil {
 		return nil, err
-	}
-	if f.startAt != "" {
-		if req.StartAt, err = parseStart(f.startAt, time.Now()); err != nil {
-			return nil, err
-		}
 	}
 	if f.precondition && f.allowLive {
 		return nil, usagef("--precondition cannot be used with --allow-live: it writes at full speed and would slow down the live store")

@@ -98,7 +98,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 		}
 		sources = append(sources, compare.NewSource(c.Run, path))
 	}
-	groups, warnings := compare.ByVolume(sources, nil, compare.VolumeLabels)
+	groups, warnings := compare.ByVolume(sources, compare.VolumeLabels)
 	if groups = append(groups, damaged...); len(groups) == 0 {
 		return errors.Join(errs...)
 	}

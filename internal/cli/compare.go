@@ -19,7 +19,6 @@ type compareFlags struct {
 	by               []string
 	reference        string
 	failOnRegression string
-	interference     bool
 	out              outputs
 }
 
@@ -49,8 +48,7 @@ Guide: docs/benchmark.md`,
 		Example: `  storebench compare last-month.json today.json
   storebench compare --fail-on-regression 20% base*.json -- new*.json
   storebench compare runs -o volumes.html
-  storebench compare runs --by class --reference gp3
-  storebench compare --interference alone -- together`,
+  storebench compare runs --by class --reference gp3`,
 		SuggestFor: []string{"diff", "rank"},
 		Args:       cobra.MinimumNArgs(1),
 		RunE:       f.run,
@@ -61,14 +59,13 @@ Guide: docs/benchmark.md`,
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "test the other candidates for changes against the one named `NAME`")
 	flags.StringVar(&f.failOnRegression, "fail-on-regression", "", "exit 3 if a latency rose or a rate fell by more than `PERCENT`, such as 20%")
-	flags.BoolVar(&f.interference, "interference", false, "test for a shared backend: compare the runs made alone (before --) with those made concurrently (after --)")
 	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every run")
 	return cmd
 }
 
 func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	ctx := cmd.Context()
-	o := compare.Options{Tool: toolInfo(), Reference: f.reference, Interference: f.interference}
+	o := compare.Options{Tool: toolInfo(), Reference: f.reference}
 	if o.Threshold, err = parseRegression(f.failOnRegression); err != nil {
 		return err
 	}
@@ -94,10 +91,10 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 
 	var groups []compare.Group
 	var warnings []string
-	if sides[1] != nil && !f.interference {
+	if sides[1] != nil {
 		groups = compare.Sides(first, second)
 		o.Reference = groups[0].Name
-	} else if groups, warnings = compare.ByVolume(first, second, f.by); len(groups) < 2 {
+	} else if groups, warnings = compare.ByVolume(first, f.by); len(groups) < 2 {
 		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), readErr)
 	}
 	for _, file := range unreadable {
@@ -126,7 +123,6 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]string, err error) {
 	dash, gated := cmd.ArgsLenAtDash(), f.failOnRegression != ""
 	byVolume := f.reference != "" || cmd.Flags().Changed("by")
-	usesBase := gated || f.reference != ""
 	needsBase := gated && f.reference == ""
 	isPair := !byVolume && len(args) == 2
 	switch {
@@ -134,9 +130,7 @@ func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]
 		return sides, usagef("every argument after -- is a run: put flags before it")
 	case dash == 0 || dash == len(args):
 		return sides, usagef("expected runs on both sides of --")
-	case f.interference && (dash < 0 || usesBase):
-		return sides, usagef("expected --interference ALONE... -- TOGETHER..., without --reference or --fail-on-regression")
-	case dash > 0 && byVolume && !f.interference:
+	case dash > 0 && byVolume:
 		return sides, usagef("--by and --reference do not apply to two sides: remove them or the --")
 	case dash < 0 && needsBase && !isPair:
 		return sides, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")

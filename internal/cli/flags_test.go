@@ -75,7 +75,6 @@ func TestBadInput(t *testing.T) {
 		"check --target=":                         "empty value",
 		"check --set block-write":                 "PROBE.PARAMETER=VALUE",
 		"check --label novalue":                   "KEY=VALUE",
-		"check --start-at 12:00":                  "such as +30s",
 		"check --threshold fsync.pp99<5ms":        "did you mean p99?",
 		"check --fail-on-regression 20%":          "--baseline",
 		"bench --threshold fsync.p99<10ms":        "storebench check",

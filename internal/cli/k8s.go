@@ -36,25 +36,13 @@ func newManifests() *cobra.Command {
 and termination message give the verdict, and its log contains the run for
 storebench k8s collect.
 
-With --together, each job checks its volume twice: alone, and then concurrently
-with all others. storebench compare --interference tests these runs for a
-shared backend, using the steps with five rounds (fsync and write-iops).
-
 Guide: docs/ci.md`,
 		Example: `  # Check two storage classes and rank them
   storebench k8s manifests --storage-class gp3,premium --size 20Gi --image storebench:1.0 | kubectl apply -f -
   kubectl get jobs -l app.kubernetes.io/name=storebench --watch
   mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
-  kubectl delete job -l app.kubernetes.io/name=storebench
-
-  # Test whether two nodes share a storage backend
-  storebench k8s manifests --together --storage-class gp3 --node worker-1,worker-2 --image storebench:1.0 | kubectl apply -f -
-  kubectl wait --for=condition=complete --timeout=1h job -l app.kubernetes.io/component=together
-  mkdir -p alone together
-  kubectl logs --tail=-1 --prefix -c alone -l app.kubernetes.io/component=together | storebench k8s collect --dir alone
-  kubectl logs --tail=-1 --prefix -c together -l app.kubernetes.io/component=together | storebench k8s collect --dir together
-  storebench compare --interference alone -- together`,
+  kubectl delete job -l app.kubernetes.io/name=storebench`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
 				return usagef("unexpected argument %q: flags of storebench check go after --", args[0])
@@ -70,7 +58,7 @@ Guide: docs/ci.md`,
 				return err
 			}
 			if !cmd.Flags().Changed("deadline") {
-				f.Deadline = max(f.Deadline, f.Turn+5*time.Minute)
+				f.Deadline = max(f.Deadline, f.checkTime+5*time.Minute)
 			}
 			jobs, err := f.jobs()
 			if err != nil {
@@ -106,10 +94,10 @@ const allClasses = "all"
 type jobFlags struct {
 	manifest.Options
 	overrides string
-	together  bool
-	startAt   string
 
-	request *engine.Request // the check that each pod runs; set by parseCheckArgs
+	// parseCheckArgs sets these.
+	request   *engine.Request // the check that each pod runs
+	checkTime time.Duration   // the longest that it may take, including startup
 }
 
 // imageEnv is the environment variable with the default of --image.
@@ -124,8 +112,6 @@ func (f *jobFlags) addTo(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.Zones, "zone", nil, "check each class in each zone in this `LIST`")
 	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile")
 	flags.StringVar(&f.overrides, "overrides", "", "merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; the container is named "+manifest.Container)
-	flags.BoolVar(&f.together, "together", false, "check each volume alone and then all concurrently, to detect a shared backend")
-	flags.StringVar(&f.startAt, "start-at", "+5m", "with --together: `TIME` of the first check; all pods must have started by then")
 }
 
 // load validates the flags and reads the overrides.
@@ -135,8 +121,6 @@ func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 		return usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
 	case !slices.Contains(profiles.Names(), f.Profile):
 		return usagef("--profile %q: the image has only the built-in profiles: %s", f.Profile, strings.Join(profiles.Names(), ", "))
-	case cmd.Flags().Changed("start-at") && !f.together:
-		return usagef("--start-at requires --together")
 	case cmd.Flags().Changed("node") && len(f.Nodes) == 0, cmd.Flags().Changed("zone") && len(f.Zones) == 0:
 		return usagef("--node or --zone is empty: pass at least one, or omit the flag")
 	case f.overrides == "":
@@ -174,14 +158,14 @@ var localCheckFlags = []string{
 
 // conflictingCheckFlags are the flags of check that a job rejects because they conflict with
 // its deadline or exit code.
-var conflictingCheckFlags = []string{"start-at", "fail-on", "precondition"}
+var conflictingCheckFlags = []string{"fail-on", "precondition"}
 
 // jobStartupMargin is the time that a job gets for container startup and preflight, on top of the
 // check's maximum duration.
 const jobStartupMargin = 30 * time.Second
 
 // parseCheckArgs validates the flags after "--" as check does in the pod, and sets the request and
-// the schedule. It also rejects the flags named in reserved.
+// its time. It also rejects the flags named in reserved.
 func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err error) {
 	var flags checkFlags
 	check := flags.command()
@@ -193,13 +177,10 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 	if args := check.Flags().Args(); len(args) > 0 {
 		return usagef("after --: unexpected argument %q; the pod checks its own volume", args[0])
 	}
-	if f.together {
-		reserved = conflictingCheckFlags
-	}
 	for _, name := range slices.Concat(localCheckFlags, reserved, []string{"profile"}) {
 		switch {
 		case !check.Flags().Changed(name):
-		case name == "profile", name == "output", name == "fail-on" && !f.together:
+		case name == "profile", name == "output", name == "fail-on":
 			return usagef("--%s is not supported after --: put it before", name)
 		case name == "workload-from":
 			return usagef("--workload-from is not supported after --: pass the flags that storebench plan --requirements --workload-from prints")
@@ -230,14 +211,7 @@ func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err e
 	if err != nil {
 		return asUsage(err)
 	}
-	f.Turn = limit + jobStartupMargin
-	if !f.together {
-		return nil
-	}
-	if f.Start, err = parseStart(f.startAt, time.Now()); err != nil {
-		return err
-	}
-	f.Deadline += time.Until(f.Start)
+	f.checkTime = limit + jobStartupMargin
 	return nil
 }
 

@@ -26,7 +26,6 @@ func TestManifestArguments(t *testing.T) {
 		containers    int
 	}{
 		{"--storage-class gp3 --node a -- --server-version 2.12.4", "check", 1},
-		{"--storage-class gp3 --node a,b --together -- --duration 20s", "check", 2},
 	}
 	for _, test := range tests {
 		out, err := manifests(t, strings.Fields(test.args)...)
@@ -99,20 +98,20 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 	}
 }
 
-// A turn lasts as long as its check may, and variants add to that.
-func TestTurnCoversVariants(t *testing.T) {
-	turn := func(args ...string) time.Duration {
+// A job gets as long as its check may take, and variants add to that.
+func TestCheckTimeCoversVariants(t *testing.T) {
+	checkTime := func(args ...string) time.Duration {
 		f := jobFlags{}
 		f.Profile, f.Args = profiles.Default, args
 		if err := f.parseCheckArgs(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
-		return f.Turn
+		return f.checkTime
 	}
-	if one, three := turn(), turn("--io-semaphore", "4,16,4096"); three < 2*one {
-		t.Errorf("a turn with three semaphore sizes lasts %v, and %v with one", three, one)
+	if one, three := checkTime(), checkTime("--io-semaphore", "4,16,4096"); three < 2*one {
+		t.Errorf("a job with three semaphore sizes lasts %v, and %v with one", three, one)
 	}
-	if got, want := turn("--duration", "2m"), 2*time.Minute+jobStartupMargin; got != want {
-		t.Errorf("a turn with --duration 2m lasts %v, want %v", got, want)
+	if got, want := checkTime("--duration", "2m"), 2*time.Minute+jobStartupMargin; got != want {
+		t.Errorf("a job with --duration 2m lasts %v, want %v", got, want)
 	}
 }

@@ -122,7 +122,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n", html.EscapeTerminal(run), html.EscapeTerminal(client.DeleteCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
-		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel, Together: f.together,
+		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel,
 		StartTimeout: f.wait, Dir: f.dir, Save: saveInDir, ErrorText: errorText,
 	})
 }
@@ -143,21 +143,17 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 	switch {
 	case f.parallel < 1:
 		return usagef("--parallel %d: expected at least 1", f.parallel)
-	case f.together && cmd.Flags().Changed("parallel"):
-		return usagef("--parallel cannot be used with --together, which runs all jobs at once")
 	case f.wait <= 0:
 		return usagef("--wait %v: expected a positive duration", f.wait)
 	}
 	if err := f.load(cmd); err != nil {
 		return err
 	}
-	f.Run, f.TTL, f.Deadline = fmt.Sprintf("%08x", rand.Uint32()), abandonedJobTTL, f.wait
+	f.Run, f.TTL = fmt.Sprintf("%08x", rand.Uint32()), abandonedJobTTL
 	if err := f.parseCheckArgs(cmd.Context(), conflictingCheckFlags); err != nil {
 		return err
 	}
-	if !f.together {
-		f.Deadline += f.Turn
-	}
+	f.Deadline = f.wait + f.checkTime
 	if f.out.failOn == failOnWarn { // it also selects thresholds
 		f.Args = append(f.Args, "--fail-on", failOnWarn)
 	}

@@ -82,9 +82,7 @@ type checkDriver struct {
 
 func newCheckDriver(base profileDriver) *checkDriver {
 	d := &checkDriver{profileDriver: base}
-	// Runs that start together are compared with each other, which needs all rounds of every step.
-	synchronized := !base.req.StartAt.IsZero()
-	if base.req.FailFast && !synchronized {
+	if base.req.FailFast {
 		d.certainFailure = evaluate.CertainFailure
 	}
 	return d

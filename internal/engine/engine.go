@@ -80,7 +80,7 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 			Hints:      runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkloadHint},
 		},
 		result: &results.Run{
-			Tool: req.Tool, Host: req.Host, StartAt: req.StartAt, Seed: req.Seed, Labels: req.Labels, Profile: profile,
+			Tool: req.Tool, Host: req.Host, Seed: req.Seed, Labels: req.Labels, Profile: profile,
 			Semaphore:      results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion, Fixed: req.hasFixedSemaphore()},
 			SkippedMetrics: skippedMetrics(req.Options, p.skipped),
 			Skipped:        p.skipped, Notes: slices.Concat(req.Notes, p.notes),

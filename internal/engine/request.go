@@ -18,10 +18,8 @@ type Request struct {
 	Reserve runner.Reserve
 	// Precondition writes the space that the rounds need once beforehand, outside the time limit.
 	Precondition bool
-	// FailFast ends a check once it is certain to fail. A soak and a run with StartAt ignore it.
+	// FailFast ends a check once it is certain to fail. A soak ignores it.
 	FailFast bool
-	// StartAt synchronizes runs: measurement and the time limit start then. Zero starts immediately.
-	StartAt time.Time
 	// Baseline is an earlier run to compare a check with, or nil.
 	Baseline *compare.Baseline
 	// Durability is the result of a power loss test of the volume, or nil.

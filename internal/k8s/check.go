@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +23,7 @@ import (
 type Cluster interface {
 	Create(ctx context.Context, job manifest.Job) error
 	Status(ctx context.Context, job manifest.Job) (kubectl.Status, error)
-	Log(ctx context.Context, pod, container string) ([]byte, error)
+	Log(ctx context.Context, pod string) ([]byte, error)
 	Delete(ctx context.Context, job manifest.Job) error
 	Command(args ...string) string
 }
@@ -37,11 +36,9 @@ type Check struct {
 	Tool    results.Tool
 	// Parallel is the maximum number of jobs in the cluster, at least 1.
 	Parallel int
-	// Together is set if the jobs are an interference test. They all run at once.
-	Together bool
 	// StartTimeout is how long a pod may be pending.
 	StartTimeout time.Duration
-	// Save saves a run in Dir or a subdirectory of it, and returns the file's path.
+	// Save saves a run in Dir, and returns the file's path.
 	Dir  string
 	Save func(ctx context.Context, dir string, run *results.Run) (path string, err error)
 	// Progress receives each change of a job's state. Calls are not concurrent.
@@ -58,8 +55,8 @@ type jobState struct {
 	job                manifest.Job
 	status             kubectl.Status
 	lastProgress       string
-	runs               map[string]compare.Source // by container
-	failure            kubectl.Problem           // why a run is missing
+	run                *compare.Source // nil until it is fetched
+	failure            kubectl.Problem // why the run is missing
 	saveErr, deleteErr error
 }
 
@@ -77,15 +74,7 @@ const (
 // others; Compare reports it.
 func (c *Check) Run(ctx context.Context) {
 	for _, job := range c.Jobs {
-		c.volumes = append(c.volumes, &jobState{job: job, runs: map[string]compare.Source{}, failure: problemInterrupted})
-	}
-	if c.Together {
-		var wg sync.WaitGroup
-		for _, v := range c.volumes {
-			wg.Go(func() { c.runJob(ctx, v) })
-		}
-		wg.Wait()
-		return
+		c.volumes = append(c.volumes, &jobState{job: job, failure: problemInterrupted})
 	}
 	c.runQueue(ctx, slices.Clone(c.volumes), c.Parallel)
 	if c.Parallel > 1 && len(c.volumes) > 1 {
@@ -124,7 +113,7 @@ func (c *Check) runQueue(ctx context.Context, queue []*jobState, limit int) {
 
 // HasResults reports whether any volume has a run.
 func (c *Check) HasResults() bool {
-	return slices.ContainsFunc(c.volumes, func(v *jobState) bool { return len(v.runs) > 0 })
+	return slices.ContainsFunc(c.volumes, func(v *jobState) bool { return v.run != nil })
 }
 
 // CleanupErr returns an error if Run may have left jobs in the cluster.
@@ -161,7 +150,7 @@ func (c *Check) runJob(ctx context.Context, v *jobState) {
 	v.deleteErr = c.Cluster.Delete(ctx, v.job)
 }
 
-// await polls a job until it has ended or timed out, and fetches its runs. It returns why a run is
+// await polls a job until it has ended or timed out, and fetches its run. It returns why the run is
 // missing, or the zero Problem.
 func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
 	created, lastResponse := time.Now(), time.Now()
@@ -177,7 +166,7 @@ func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
 		case err != nil:
 		case s.State == kubectl.Ended:
 			fetches++
-			if problem, retry := c.fetchRuns(ctx, v); !retry || fetches == maxFetches {
+			if problem, retry := c.fetchRun(ctx, v); !retry || fetches == maxFetches {
 				return problem
 			}
 		case s.State == kubectl.Pending && s.Problem.Permanent:
@@ -226,26 +215,21 @@ func (c *Check) progress(v *jobState, state string) {
 	c.Progress(v.job.Title() + ": " + state)
 }
 
-// fetchRuns extracts and saves the runs in the logs of a finished pod. retry is set if a log could
+// fetchRun extracts and saves the run in the log of a finished pod. retry is set if the log could
 // not be read.
-func (c *Check) fetchRuns(ctx context.Context, v *jobState) (problem kubectl.Problem, retry bool) {
+func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem kubectl.Problem, retry bool) {
 	if v.status.Pod == "" {
 		return cmp.Or(v.status.Problem, kubectl.Problem{Message: "the pod was deleted"}), false
 	}
-	for _, container := range v.job.Containers {
-		if _, fetched := v.runs[container]; fetched {
-			continue
-		}
-		run, err := c.lastRun(ctx, v.status.Pod, container)
-		if err != nil {
-			return c.explainMissingRun(v.status, err), errors.Is(err, errLogUnreadable)
-		}
-		path, err := c.Save(ctx, filepath.Join(c.Dir, strings.TrimPrefix(container, manifest.Container)), run)
-		if err != nil {
-			path, v.saveErr = "", err
-		}
-		v.runs[container] = compare.NewSource(run, path)
+	run, err := c.lastRun(ctx, v.status.Pod)
+	if err != nil {
+		return c.explainMissingRun(v.status, err), errors.Is(err, errLogUnreadable)
 	}
+	path, err := c.Save(ctx, c.Dir, run)
+	if err != nil {
+		path, v.saveErr = "", err
+	}
+	v.run = new(compare.NewSource(run, path))
 	return kubectl.Problem{}, false
 }
 
@@ -254,9 +238,9 @@ var (
 	errLogUnreadable = errors.New("the pod's log cannot be read")
 )
 
-// lastRun returns the last run in the log of a container.
-func (c *Check) lastRun(ctx context.Context, pod, container string) (*results.Run, error) {
-	log, err := c.Cluster.Log(ctx, pod, container)
+// lastRun returns the last run in the log of a pod.
+func (c *Check) lastRun(ctx context.Context, pod string) (*results.Run, error) {
+	log, err := c.Cluster.Log(ctx, pod)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errLogUnreadable, err)
 	}

@@ -72,16 +72,16 @@ func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Sta
 	return s, ctx.Err()
 }
 
-func (c *fakeCluster) Log(_ context.Context, pod, container string) ([]byte, error) {
+func (c *fakeCluster) Log(_ context.Context, pod string) ([]byte, error) {
 	threshold := "disk_write.p50 < 1s"
 	switch {
 	case strings.HasSuffix(pod, "slow"):
 		threshold = "disk_write.p50 < 1us"
-	case strings.HasSuffix(pod, "nolog"), strings.HasSuffix(pod, "half") && container == manifest.TogetherContainer:
+	case strings.HasSuffix(pod, "nolog"):
 		return nil, nil
 	}
 	run := runtest.New(c.t, runtest.Repeat(5, runtest.Latencies(runtest.Ops(1000, time.Millisecond))), threshold)
-	run.ID = pod + container
+	run.ID = pod
 	return evaluate.Document(run).EncodeLog()
 }
 
@@ -97,7 +97,7 @@ func (c *fakeCluster) Delete(ctx context.Context, job manifest.Job) error {
 func TestCheck(t *testing.T) {
 	tests := []struct {
 		name, classes, nodes string
-		parallel             int // 0 is an interference test
+		parallel             int
 		interruptAfter       time.Duration
 		status               results.Status
 		maxJobs              int
@@ -115,15 +115,11 @@ func TestCheck(t *testing.T) {
 		{name: "one job per node", classes: "a b c", nodes: "x y", parallel: 6, status: results.Pass, maxJobs: 2},
 		{name: "quota for one job", classes: "quota1 quota2", parallel: 2, status: results.Pass, maxJobs: 2},
 		{name: "interrupted", classes: "a b c", parallel: 1, interruptAfter: runTime * 3 / 2, status: results.Inconclusive, maxJobs: 1, reasons: map[string]string{"b": "interrupted", "c": "interrupted"}},
-		{name: "no concurrent run", classes: "a half", status: results.Inconclusive, maxJobs: 2, reasons: map[string]string{"half": "no run"}, note: "interference was not tested"},
 	}
 	// One bubble for all cases, because the pooled zstd decoders cannot move between bubbles.
 	synctest.Test(t, func(t *testing.T) {
 		for _, test := range tests {
 			o := manifest.Options{Classes: strings.Fields(test.classes), Nodes: strings.Fields(test.nodes), Image: "storebench", Size: "1Gi", Deadline: 5 * time.Minute}
-			if test.parallel == 0 {
-				o.Start = time.Now()
-			}
 			ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(test.interruptAfter, time.Hour))
 			cluster, c := runCheck(ctx, t, o, test.parallel)
 			cancel()
@@ -153,7 +149,7 @@ func runCheck(ctx context.Context, t *testing.T, o manifest.Options, parallel in
 	}
 	cluster := &fakeCluster{t: t, jobs: map[string]fakeJob{}}
 	check := &Check{
-		Cluster: cluster, Jobs: jobs, Parallel: parallel, Together: !o.Start.IsZero(), StartTimeout: time.Minute,
+		Cluster: cluster, Jobs: jobs, Parallel: parallel, StartTimeout: time.Minute,
 		Classes:  []kubectl.Class{{Metadata: kubectl.Metadata{Name: "retained"}, ReclaimPolicy: "Retain"}},
 		Tool:     results.Tool{Version: "1.0"},
 		Save:     func(_ context.Context, _ string, run *results.Run) (string, error) { return run.ID, nil },

@@ -2,14 +2,11 @@ package k8s
 
 import (
 	"cmp"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"storebench/internal/k8s/kubectl"
-	"storebench/internal/k8s/manifest"
 	"storebench/internal/page/html"
-	"storebench/results"
 	"storebench/results/compare"
 )
 
@@ -29,12 +26,8 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 		if v.saveErr != nil {
 			warnings = append(warnings, "the run of "+g.Name+" was not saved: "+c.ErrorText(v.saveErr))
 		}
-		for container, source := range v.runs {
-			if container == manifest.TogetherContainer {
-				g.Concurrent = append(g.Concurrent, source)
-			} else {
-				g.Runs = append(g.Runs, source)
-			}
+		if source := v.run; source != nil {
+			g.Runs = []compare.Source{*source}
 			if source.File != "" {
 				files = append(files, source.File)
 			}
@@ -44,18 +37,11 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 		}
 		groups = append(groups, g)
 	}
-	comparison, err := compare.New(groups, compare.Options{Tool: c.Tool, Interference: c.Together})
-	if err != nil && c.Together {
-		warnings = append(warnings, "interference was not tested: "+strings.ReplaceAll(c.ErrorText(err), "\n", "; "))
-		comparison, err = compare.New(groups, compare.Options{Tool: c.Tool})
-	}
+	comparison, err := compare.New(groups, compare.Options{Tool: c.Tool})
 	if err != nil {
 		return nil, err
 	}
 	comparison.RequireAll()
-	if c.Together && comparison.Interference == nil {
-		comparison.Status = new(max(*comparison.Status, results.Incomplete))
-	}
 	if err := c.CleanupErr(); err != nil {
 		warnings = append(warnings, strings.Split(c.ErrorText(err), "\n")...)
 	}
@@ -95,11 +81,8 @@ func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 
 // detailsCommand returns the command that shows more about the runs saved in files.
 func (c *Check) detailsCommand(files []string) string {
-	switch {
-	case len(files) == 1:
+	if len(files) == 1 {
 		return html.ShellJoin("storebench", "report", files[0])
-	case c.Together:
-		return html.ShellJoin("storebench", "compare", "-v", "--interference", filepath.Join(c.Dir, manifest.AloneContainer), "--", filepath.Join(c.Dir, manifest.TogetherContainer))
 	}
 	return html.ShellJoin("storebench", "compare", "-v", c.Dir)
 }

@@ -115,10 +115,10 @@ func evaluateAll(candidates []*Candidate) {
 
 // evaluate sets the verdict, headroom and metrics from the candidate's runs.
 func (c *Candidate) evaluate() {
-	for _, run := range allRuns([]Group{c.Group}) {
+	runs := runsOf(c.Runs)
+	for _, run := range runs {
 		c.CPUContention = max(c.CPUContention, measure.MeanCPULost(run.Rounds()))
 	}
-	runs := runsOf(c.Runs)
 	if len(runs) == 0 {
 		return
 	}

@@ -11,8 +11,7 @@ import (
 // while there are too few runs to measure that.
 const runNoise = 1.1
 
-// Change compares one metric of a candidate with its base: the reference, or in an
-// interference test the candidate's own runs alone.
+// Change compares one metric of a candidate with its base, the reference.
 type Change struct {
 	Candidate string `json:"candidate"`
 	// ID is the stable ID of the metric, such as fsync.p50. Name adds the step or server if
@@ -31,8 +30,6 @@ type Change struct {
 	// Status is that of the regression gate, and nil without one: Pass if the metric is worse by at most
 	// the threshold or is CPUBound, Fail if the outcome is Worse, and otherwise Inconclusive.
 	Status *results.Status `json:"status,omitempty"`
-
-	noise float64 // Detectable as a slowdown; 0 if unknown
 }
 
 // Sample summarizes one side of a change.
@@ -93,7 +90,7 @@ func newChange(base, changed *series) Change {
 		c.Outcome = NoiseUnknown
 		return c
 	}
-	c.noise, c.Detectable = noise, new(noise-1)
+	c.Detectable = new(noise - 1)
 	if c.isRate() {
 		c.Detectable = new(1 - 1/noise)
 	}

@@ -20,8 +20,7 @@ type Comparison struct {
 	Schema int          `json:"comparison_schema"`
 	Tool   results.Tool `json:"tool"`
 	// Status of a ranking is the verdict of the recommended candidate, Fail if all fail, and otherwise
-	// Inconclusive; a shared bottleneck turns Pass into Warn. With a reference it is that of the
-	// regression gate, and nil without a gate.
+	// Inconclusive. With a reference it is that of the regression gate, and nil without a gate.
 	Status *results.Status `json:"status"`
 	// Recommended is the best candidate of a ranking, if it is known to sustain the workload.
 	Recommended string `json:"recommended,omitempty"`
@@ -34,9 +33,8 @@ type Comparison struct {
 	// and headrooms are not comparable.
 	MixedWorkloads bool `json:"mixed_workloads,omitempty"`
 	// Changes has the compared metrics of each candidate.
-	Changes      []Change      `json:"changes,omitempty"`
-	Interference *Interference `json:"interference,omitempty"`
-	Differences  []Difference  `json:"differences,omitempty"`
+	Changes     []Change     `json:"changes,omitempty"`
+	Differences []Difference `json:"differences,omitempty"`
 	// Warnings and Hints are set by the caller.
 	Warnings []string `json:"warnings,omitempty"`
 	Hints    []Hint   `json:"hints,omitempty"`
@@ -53,8 +51,6 @@ type Group struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels,omitempty"`
 	Runs   []Source          `json:"runs,omitempty"`
-	// Concurrent are runs of the same volume made while other candidates were also under load.
-	Concurrent []Source `json:"concurrent_runs,omitempty"`
 	// Reason explains why a result is missing, and Fix how to get one.
 	Reason string `json:"reason,omitempty"`
 	Fix    string `json:"fix,omitempty"`
@@ -91,8 +87,6 @@ type Options struct {
 	// Threshold enables the regression gate: a metric that is worse than in the
 	// reference by more than this fraction (0.2 is 20%) is a regression.
 	Threshold *float64
-	// Interference tests each group's Concurrent runs against its Runs. It excludes Reference.
-	Interference bool
 }
 
 // New compares groups. It returns an error if the runs cannot be compared as o requests.
@@ -110,9 +104,6 @@ func New(groups []Group, o Options) (*Comparison, error) {
 		return c, c.testAgainstReference()
 	}
 	c.recommend()
-	if o.Interference {
-		return c, c.testInterference()
-	}
 	return c, nil
 }
 
@@ -135,7 +126,7 @@ func newComparison(groups []Group, o Options) *Comparison {
 
 func allRuns(groups []Group) (runs []*results.Run) {
 	for _, g := range groups {
-		runs = slices.Concat(runs, runsOf(g.Runs), runsOf(g.Concurrent))
+		runs = append(runs, runsOf(g.Runs)...)
 	}
 	return runs
 }

@@ -194,7 +194,7 @@ func TestByVolume(t *testing.T) {
 		for i, edits := range test.runs {
 			runs = append(runs, newRun(t, fmt.Sprint(i), nil, edits...))
 		}
-		groups, warnings := ByVolume(sources(runs...), nil, []string{"class", "node"})
+		groups, warnings := ByVolume(sources(runs...), []string{"class", "node"})
 		var got []string
 		for _, g := range groups {
 			got = append(got, fmt.Sprint(g.Name, ": ", len(g.Runs)))

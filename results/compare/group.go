@@ -23,22 +23,19 @@ func Sides(base, changed []Source) []Group {
 // ByVolume returns a group for each combination of volume and workload. Runs are of the same
 // volume if they agree in the labels named by by; those with none of these labels are
 // distinguished by location. The warnings report runs that were left out or had no such label.
-func ByVolume(runs, concurrent []Source, by []string) (groups []Group, warnings []string) {
+func ByVolume(runs []Source, by []string) (groups []Group, warnings []string) {
 	runs, warnings = usable(runs)
-	concurrent, more := usable(concurrent)
-	warnings = append(warnings, more...)
-	all := slices.Concat(runs, concurrent)
 
-	unlabeled := slices.DeleteFunc(runsOf(all), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
+	unlabeled := slices.DeleteFunc(runsOf(runs), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
 	if len(unlabeled) > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, which cannot distinguish identical machines (use check --label)",
 			measure.Plural(len(unlabeled), "run"), strings.Join(by, "/")))
 	}
 	locations := locationNames(unlabeled)
-	workloads, _ := workloadNumbers(runsOf(all))
+	workloads, _ := workloadNumbers(runsOf(runs))
 	volumeOf := func(s Source) string { return cmp.Or(locations[s.Run], labelText(selectLabels(s.Run, by))) }
 	taken := map[string]bool{}
-	for _, volume := range results.GroupBy(all, volumeOf) {
+	for _, volume := range results.GroupBy(runs, volumeOf) {
 		labels := selectLabels(volume[0].Run, by)
 		name := labelValues(labels, by)
 		if name == "" || taken[name] { // class=a and node=a have the same values
@@ -47,17 +44,9 @@ func ByVolume(runs, concurrent []Source, by []string) (groups []Group, warnings 
 		taken[name] = true
 		byWorkload := results.GroupBy(volume, func(s Source) int { return workloads[s.Run] })
 		for _, sources := range byWorkload {
-			g := Group{Name: name, Labels: labels}
+			g := Group{Name: name, Labels: labels, Runs: sources}
 			if len(byWorkload) > 1 {
 				g.Name += fmt.Sprintf(" (workload %d)", workloads[sources[0].Run])
-			}
-			for _, s := range sources {
-				if slices.Contains(runs, s) {
-					g.Runs = append(g.Runs, s)
-				}
-				if slices.Contains(concurrent, s) {
-					g.Concurrent = append(g.Concurrent, s)
-				}
 			}
 			groups = append(groups, g)
 		}

@@ -199,9 +199,6 @@ func candidateProblem(c *compare.Candidate) string {
 // changeTable returns a row per change, with the medians before and after.
 func changeTable(c Comparison) page.Part {
 	p := page.Part{Title: "Changes", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "#detectable", "outcome"}, KeepTogether: true}
-	if c.Interference != nil {
-		p.Columns[1], p.Columns[2] = "#alone", "#together"
-	}
 	for _, x := range c.Changes {
 		outcome, status := string(x.Outcome), ""
 		if x.Status != nil {
@@ -227,7 +224,7 @@ func formatDetectable(x compare.Change) string {
 
 // changeName names the metric of a change, and its candidate if several were tested.
 func changeName(c Comparison, x compare.Change) string {
-	if c.Interference != nil || len(c.Candidates) > 2 {
+	if len(c.Candidates) > 2 {
 		return x.Candidate + ": " + x.Name
 	}
 	return x.Name
@@ -248,7 +245,7 @@ func formatRatio(ratio *float64) string {
 func runTable(c Comparison) page.Part {
 	p := page.Part{Title: "Runs", Columns: []string{"candidate", "run", "path and labels"}, KeepTogether: true}
 	for _, candidate := range c.Candidates {
-		for _, s := range slices.Concat(candidate.Runs, candidate.Concurrent) {
+		for _, s := range candidate.Runs {
 			labels := map[string]string{}
 			maps.Copy(labels, s.Run.Labels)
 			maps.Copy(labels, candidate.Labels)
@@ -258,13 +255,10 @@ func runTable(c Comparison) page.Part {
 	return p
 }
 
-// conclusion summarizes a comparison in one sentence, preceded by the interference result, if any.
+// conclusion summarizes a comparison in one sentence.
 func conclusion(c Comparison) string {
-	switch {
-	case c.Reference != "":
+	if c.Reference != "" {
 		return changeConclusion(c) + "."
-	case c.Interference != nil:
-		return interferenceConclusion(c.Interference) + ". " + rankingConclusion(c) + "."
 	}
 	return rankingConclusion(c) + "."
 }
@@ -342,16 +336,4 @@ func changeConclusion(c Comparison) string {
 		return "No regression " + over + " was detected, but these runs could have missed one in " + page.JoinNames(names)
 	}
 	return "No regression " + over
-}
-
-func interferenceConclusion(i *compare.Interference) string {
-	switch {
-	case i.Shared != nil && *i.Shared:
-		return "Shared bottleneck: " + page.JoinNames(i.Slower) + " are slower under concurrent load"
-	case i.Shared != nil:
-		return "No interference was seen at this load"
-	case len(i.Inconclusive) > 0:
-		return "Interference is inconclusive: too few consistent rounds without CPU contention for " + page.JoinNames(i.Inconclusive) + " (the default profile runs more than quick)"
-	}
-	return "Interference is inconclusive: only " + i.Slower[0] + " is slower under concurrent load"
 }

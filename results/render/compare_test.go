@@ -58,12 +58,7 @@ func TestComparisonGolden(t *testing.T) {
 	slower.Volume.FileSystem = "xfs"
 	regression := newComparison(t, regressionGate, group("base", scaledRun(t, 1)), group("new", slower))
 
-	a, b := group("a", scaledRun(t, 1)), group("b", scaledRun(t, 1))
-	b.Runs[0].Run.Ended, b.Runs[0].Started = started.Add(2*time.Hour), started.Add(time.Hour)
-	a.Concurrent, b.Concurrent = group("c", scaledRun(t, 2)).Runs, group("d", scaledRun(t, 2)).Runs
-	interference := newComparison(t, compare.Options{Interference: true}, a, b)
-
-	for name, c := range map[string]Comparison{"ranking": ranking, "regression": regression, "interference": interference} {
+	for name, c := range map[string]Comparison{"ranking": ranking, "regression": regression} {
 		for _, formatName := range ComparisonNames() {
 			format, _ := Find(formatName)
 			file := name + extensions[formatName]

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"storebench/internal/page"
 	"storebench/profiles"
@@ -42,20 +41,8 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 	if seconds := run.CanarySeconds(); seconds != 0 {
 		lines.Add("canary", fmt.Sprintf("%.1f s of small synchronous writes between steps", seconds))
 	}
-	lines.Add("start", describeStart(run))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
-}
-
-// describeStart compares the start of a run with the time given by --start-at.
-func describeStart(run *results.Run) string {
-	switch {
-	case run.StartAt.IsZero():
-		return ""
-	case run.Started.Before(run.StartAt):
-		return "the run ended before its scheduled start, " + run.StartAt.Format(time.RFC3339)
-	}
-	return fmt.Sprintf("%s, %v after the scheduled start", run.Started.Format(time.RFC3339), run.Started.Sub(run.StartAt).Round(time.Millisecond))
 }
 
 // describeRaft returns the server version of the test cluster, its running time and where its peers

@@ -58,7 +58,7 @@ func compareJUnit(w io.Writer, c Comparison) error {
 		}
 		add(suiteName(group[0]), cases...)
 	}
-	// An interference test or mixed workloads can decide the status although every candidate passes.
+	// Mixed workloads can decide the status although every candidate passes.
 	if whole := junitStatusCase(c, "storebench", "comparison", *c.Status, conclusion(c)); suites.Failures+suites.Errors == 0 && (whole.Failure != nil || whole.Error != nil) {
 		add("comparison", whole)
 	}

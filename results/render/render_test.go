@@ -38,7 +38,7 @@ var goldenFiles = []string{
 	"bench.summary.json", "fail.summary.json", "pass.summary.json", "plan.summary.json",
 	"bench-interrupted.txt", "bench.txt", "empty.txt", "fail.txt",
 	"inconclusive.txt", "malformed.txt", "partial.txt", "pass.txt", "plan.txt", "cluster.txt", "soak.txt", "hung.txt", "workload.txt",
-	"baseline.txt", "interference.txt", "ranking.txt", "regression.txt", "warn.txt",
+	"baseline.txt", "ranking.txt", "regression.txt", "warn.txt",
 	"fail.xml", "inconclusive.xml", "malformed.xml", "pass.xml",
 }
 

@@ -62,12 +62,3 @@ func (l IOLimit) String() string {
 	}
 	return text
 }
-
-// Clock describes the machine's time source.
-type Clock struct {
-	Source string `json:"source,omitempty"` // the kernel's clock source, such as tsc
-	// Synchronized reports whether NTP or the like disciplines the clock; nil if unknown.
-	Synchronized *bool `json:"synchronized,omitempty"`
-	// MaxError is the kernel's estimate of the max error in seconds; 0 if not synchronized.
-	MaxError float64 `json:"max_error_seconds,omitempty"`
-}

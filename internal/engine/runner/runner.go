@@ -142,7 +142,7 @@ type Runner struct {
 	abortedDirs map[string]string
 }
 
-// New returns a Runner that fills in result. It reads the seed, the start time and the
+// New returns a Runner that fills in result. It reads the seed and the
 // descriptions of the tool and the host from there. The time limit starts now.
 func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 	now := time.Now()
@@ -210,7 +210,6 @@ func (r *Runner) measure(ctx context.Context, d Driver) {
 	if r.Precondition {
 		r.precondition(ctx)
 	}
-	r.awaitStart(ctx)
 	d.Schedule(ctx, r)
 }
 

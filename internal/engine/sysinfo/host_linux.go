@@ -14,7 +14,7 @@ import (
 
 // Host describes this machine, omitting its hostname.
 func Host() results.Host {
-	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Memory: host.TotalMemory(), Limits: host.Limits(), Clock: host.Clock(), Writeback: writebackSettings()}
+	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Memory: host.TotalMemory(), Limits: host.Limits(), Writeback: writebackSettings()}
 	var uts unix.Utsname
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])

@@ -18,8 +18,8 @@ type Status struct {
 	Node     string
 	Volume   string  // the PersistentVolume of the claim
 	Problem  Problem // why the job is pending, or ended abnormally
-	Message  string  // the termination message of the last check
-	ExitCode int     // the exit code of that check
+	Message  string  // the termination message of the check
+	ExitCode int     // the exit code of the check
 }
 
 // State is the phase of a job.
@@ -102,7 +102,7 @@ func (k Kubectl) Status(ctx context.Context, job manifest.Job) (Status, error) {
 	}
 	var s Status
 	if pod != nil {
-		s = podStatus(pod, job.Containers)
+		s = podStatus(pod)
 	}
 	if claim != nil {
 		s.Volume = claim.Spec.VolumeName
@@ -121,23 +121,20 @@ func (k Kubectl) Status(ctx context.Context, job manifest.Job) (Status, error) {
 	return s, nil
 }
 
-// podStatus returns the status of the named containers, which run in sequence. It ignores other
+// podStatus returns the status of the container that runs storebench. It ignores other
 // containers, because an injected sidecar may never exit.
-func podStatus(pod *object, containers []string) Status {
+func podStatus(pod *object) Status {
 	s := Status{Pod: pod.Metadata.Name, Node: pod.Spec.NodeName}
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+	for _, c := range pod.Status.ContainerStatuses {
 		ended := c.State.Terminated
-		if !slices.Contains(containers, c.Name) || c.State.Running == nil && ended == nil {
+		if c.Name != manifest.Container || c.State.Running == nil && ended == nil {
 			continue
 		}
 		s.State = Running
 		if ended == nil {
 			continue
 		}
-		s.Message, s.ExitCode = strings.TrimSpace(ended.Message), ended.ExitCode
-		if c.Name == containers[len(containers)-1] {
-			s.State = Ended
-		}
+		s.State, s.Message, s.ExitCode = Ended, strings.TrimSpace(ended.Message), ended.ExitCode
 		if ended.Reason == "OOMKilled" {
 			s.Problem = Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}
 		}
@@ -174,9 +171,9 @@ func (k Kubectl) Create(ctx context.Context, job manifest.Job) error {
 	return err
 }
 
-// Log returns the complete log of a container.
-func (k Kubectl) Log(ctx context.Context, pod, container string) ([]byte, error) {
-	return k.run(ctx, nil, "logs", "--tail=-1", "-c", container, pod)
+// Log returns the complete log of storebench in a pod.
+func (k Kubectl) Log(ctx context.Context, pod string) ([]byte, error) {
+	return k.run(ctx, nil, "logs", "--tail=-1", "-c", manifest.Container, pod)
 }
 
 // ListRuns returns the IDs of the runs that have jobs in the namespace, whether active or abandoned.

@@ -36,11 +36,7 @@ type Options struct {
 	User, Group int64
 	Run         string        // the run ID for labels and names; optional
 	TTL         time.Duration // ttlSecondsAfterFinished
-	Deadline    time.Duration // activeDeadlineSeconds, excluding the interference schedule
-	// Start, if set, schedules an interference test. From Start, each volume is checked alone for
-	// one Turn. Then all are checked at once.
-	Start time.Time
-	Turn  time.Duration
+	Deadline    time.Duration // activeDeadlineSeconds
 }
 
 // Labels of a job, its pod and its claim.
@@ -49,12 +45,8 @@ const (
 	InstanceLabel = "app.kubernetes.io/instance" // the name of the job
 )
 
-// Container names. The pod of an interference test has the last two instead of the first.
-const (
-	Container         = "storebench"
-	AloneContainer    = "alone"
-	TogetherContainer = "together"
-)
+// Container is the name of the container that runs storebench.
+const Container = "storebench"
 
 // DataDir is where the volume under test is mounted.
 const DataDir = "/data"
@@ -68,8 +60,6 @@ const (
 type Job struct {
 	Class      string
 	Node, Zone string // at most one is set
-	// Containers are the names of the containers that run storebench check, in order.
-	Containers []string
 	// ClaimBytes and MemoryBytes are the size of the claim and the memory limit after the
 	// overrides. MemoryBytes is 0 without a limit.
 	ClaimBytes, MemoryBytes int64
@@ -97,9 +87,6 @@ func Jobs(o Options) ([]Job, error) {
 			jobs = append(jobs, Job{Class: class})
 		}
 	}
-	if !o.Start.IsZero() && len(jobs) < 2 {
-		return nil, errors.New("--together needs at least two nodes, zones or storage classes")
-	}
 	titles := map[string]string{}
 	for i := range jobs {
 		j := &jobs[i]
@@ -110,9 +97,6 @@ func Jobs(o Options) ([]Job, error) {
 			return nil, fmt.Errorf("the jobs for %q and %q have the same name: list each class, node and zone only once", other, j.Title())
 		}
 		titles[j.Object.Name] = j.Title()
-		if !o.Start.IsZero() {
-			o.scheduleInterference(j, i, len(jobs))
-		}
 	}
 	return jobs, nil
 }
@@ -147,12 +131,8 @@ func (o Options) build(j *Job) error {
 		return fmt.Errorf("--overrides: the volume %q must remain mounted at %s", dataVolume, DataDir)
 	}
 
-	component, prefix := "check", "storebench"
-	if !o.Start.IsZero() {
-		component, prefix = "together", "storebench-together"
-	}
-	name := objectName(prefix, o.Run, j.Class, j.Node, j.Zone)
-	labels := map[string]string{"app.kubernetes.io/name": "storebench", "app.kubernetes.io/component": component, InstanceLabel: name}
+	name := objectName("storebench", o.Run, j.Class, j.Node, j.Zone)
+	labels := map[string]string{"app.kubernetes.io/name": "storebench", "app.kubernetes.io/component": "check", InstanceLabel: name}
 	if o.Run != "" {
 		labels[RunLabel] = o.Run
 	}
@@ -178,7 +158,6 @@ func (o Options) build(j *Job) error {
 	}
 	container.Args = append(args, o.Args...)
 
-	j.Containers = []string{Container}
 	j.ClaimBytes, j.MemoryBytes = claim.Spec.Resources.Requests.Storage().Value(), container.Resources.Limits.Memory().Value()
 	if j.MemoryBytes == 0 && pod.Spec.Resources != nil {
 		j.MemoryBytes = pod.Spec.Resources.Limits.Memory().Value()
@@ -272,24 +251,6 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 			{Name: "tmp", VolumeSource: core.VolumeSource{EmptyDir: &core.EmptyDirVolumeSource{SizeLimit: new(resource.MustParse("128Mi"))}}},
 		},
 	}}
-}
-
-// scheduleInterference makes job i of n check its volume twice: alone, and then together with all
-// others. Both checks run in one pod, so they use the same volume whatever its access mode. The
-// second starts only if the first exits with 0, hence --fail-on never.
-func (o Options) scheduleInterference(j *Job, i, n int) {
-	spec := &j.Object.Spec.Template.Spec
-	main := findContainer(spec)
-	inTurn := func(name string, turn int) core.Container {
-		c := main.DeepCopy()
-		start := o.Start.Add(time.Duration(turn) * o.Turn).UTC().Format(time.RFC3339)
-		c.Name, c.Args = name, append(c.Args, "--start-at", start, "--fail-on", "never")
-		return *c
-	}
-	spec.InitContainers = append(spec.InitContainers, inTurn(AloneContainer, i))
-	*main = inTurn(TogetherContainer, n)
-	j.Containers = []string{AloneContainer, TogetherContainer}
-	*j.Object.Spec.ActiveDeadlineSeconds += int64(time.Duration(n+1) * o.Turn / time.Second)
 }
 
 // maxName is the maximum length of a job name, which becomes a label of its pod.

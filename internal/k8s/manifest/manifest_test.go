@@ -5,7 +5,6 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -137,30 +136,6 @@ func TestResources(t *testing.T) {
 	}
 }
 
-// Each volume is checked once alone and once with all others, by containers with the same overrides.
-func TestInterference(t *testing.T) {
-	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	jobs := mustJobs(t, optionsWith(func(o *Options) {
-		o.Classes, o.Start, o.Turn, o.Overrides = []string{"a", "b", "c"}, start, time.Minute, []byte(allOverrides)
-	}))
-	for i, j := range jobs {
-		alone, together := j.Object.Spec.Template.Spec.InitContainers[0], j.Object.Spec.Template.Spec.Containers[0]
-		for turn, args := range map[int][]string{i: alone.Args, len(jobs): together.Args} {
-			want := []string{"--start-at", start.Add(time.Duration(turn) * time.Minute).Format(time.RFC3339), "--fail-on", "never"}
-			if !slices.Equal(args[len(args)-len(want):], want) {
-				t.Errorf("%s: arguments %q do not end with %q", j.Title(), args, want)
-			}
-		}
-		if deadline := *j.Object.Spec.ActiveDeadlineSeconds; deadline != (15+4)*60 || !slices.Equal(j.Containers, []string{alone.Name, together.Name}) {
-			t.Errorf("%s: deadline %d s, containers %q", j.Title(), deadline, j.Containers)
-		}
-		alone.Name, alone.Args = together.Name, together.Args
-		if diff := cmp.Diff(together, alone); diff != "" {
-			t.Errorf("%s: the containers differ (-together +alone):\n%s", j.Title(), diff)
-		}
-	}
-}
-
 func TestInvalid(t *testing.T) {
 	tests := []struct {
 		options Options
@@ -175,7 +150,6 @@ func TestInvalid(t *testing.T) {
 		{optionsWith(func(o *Options) { o.Size = "20GiB" }), "20Gi"},
 		{optionsWith(func(o *Options) { o.Size = "-1Gi" }), "invalid size"},
 		{optionsWith(func(o *Options) { o.Namespace = "A/B" }), "invalid namespace"},
-		{optionsWith(func(o *Options) { o.Start = time.Now() }), "at least two"},
 		{optionsWith(func(o *Options) { o.Args = []string{"--label=a=nats://me:s3cr3t@nats"} }), "password or token"},
 		{optionsWith(func(o *Options) { o.Deadline = 0 }), "at least 1s"},
 		{optionsWithOverrides(``), "not an object"},

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 
 	"github.com/prometheus/procfs"
-	"golang.org/x/sys/unix"
 
 	"storebench/internal/sys/linux"
 	"storebench/results/system"
@@ -35,17 +34,4 @@ func (m machine) readMemoryPressure(f *Facts) {
 		return
 	}
 	f.MemoryPressure = new(avg60 / 100)
-}
-
-// Clock returns the kernel's clock source and its synchronization status (adjtimex).
-func Clock() *system.Clock {
-	c := &system.Clock{Source: linux.ReadString(filepath.Join(local.Sys, "devices/system/clocksource/clocksource0/current_clocksource"))}
-	var state unix.Timex
-	if _, err := unix.Adjtimex(&state); err == nil {
-		c.Synchronized = new(state.Status&unix.STA_UNSYNC == 0)
-		if *c.Synchronized {
-			c.MaxError = float64(state.Maxerror) / 1e6
-		}
-	}
-	return c
 }
