@@ -219,7 +219,7 @@ func (p *Catchup) fit(limits Limits) string {
 	if p.StreamSize == requested {
 		return ""
 	}
-	return fmt.Sprintf("stream reduced to %s from %s to fit memory, free space and the time limit; a larger one needs more time and memory (extrapolate with storebench bench --predict, or set scale=exact)",
+	return fmt.Sprintf("stream reduced to %s from %s to fit memory, free space and the time limit; a larger one needs more time and memory (scale=exact keeps the size)",
 		p.StreamSize.Human(), requested.Human())
 }
 

@@ -258,20 +258,6 @@ func TestUnknownNames(t *testing.T) {
 	}
 }
 
-func TestCanonical(t *testing.T) {
-	p := newProbe(t, "fsync")
-	before, _ := probes.Value(p, "size")
-	if got, err := probes.Canonical(p, "size", "8192B"); got != "8KiB" || err != nil {
-		t.Errorf("Canonical(8192B) = %q, %v, want 8KiB", got, err)
-	}
-	if _, err := probes.Canonical(p, "size", "invalid"); err == nil {
-		t.Error("an invalid size was accepted")
-	}
-	if after, _ := probes.Value(p, "size"); after != before {
-		t.Errorf("Canonical changed size from %s to %s", before, after)
-	}
-}
-
 func TestLimitRate(t *testing.T) {
 	for variant, p := range variants(t, "fsync") {
 		want := variant != "pattern=sequential" // which measures throughput

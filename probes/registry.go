@@ -111,18 +111,6 @@ func Set(p Probe, name, value string) error {
 	return f.set(value)
 }
 
-// Canonical returns the normal form of a parameter value, such as 1KiB for 1024B. It leaves p
-// unchanged.
-func Canonical(p Probe, name, value string) (string, error) {
-	f, err := findField(p, name)
-	if err != nil {
-		return "", err
-	}
-	defer f.value.Set(reflect.ValueOf(f.value.Interface()))
-	err = f.set(value)
-	return f.text(), err
-}
-
 // Value returns the value of a parameter as text, and whether p has that parameter.
 func Value(p Probe, name string) (string, bool) {
 	f, err := findField(p, name)

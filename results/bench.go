@@ -22,8 +22,6 @@ const (
 // combination of that operation's axis values. capacity.Matrices derives the results from them.
 type Bench struct {
 	Operations []BenchOp `json:"operations"`
-	// Target is the value to extrapolate to, or nil.
-	Target *Target `json:"target,omitempty"`
 }
 
 // BenchOp is one probe of a benchmark.
@@ -112,8 +110,7 @@ type Matrix struct {
 	Cells   []Cell    `json:"cells"`
 	Scaling []Scaling `json:"scaling,omitempty"`
 	// Semaphore is nil unless two sizes of the I/O semaphore were measured.
-	Semaphore   *SemaphoreEffect `json:"semaphore,omitempty"`
-	Predictions []Prediction     `json:"predictions,omitempty"`
+	Semaphore *SemaphoreEffect `json:"semaphore,omitempty"`
 }
 
 // Cell is the result for one combination of axis values. Times are in seconds, and a
@@ -139,13 +136,6 @@ func (c Cell) Without(parameter string) map[string]string {
 	rest := maps.Clone(c.At)
 	delete(rest, parameter)
 	return rest
-}
-
-// Estimate is a value with its 95% confidence interval. Unknown parts are nil.
-type Estimate struct {
-	Value *float64 `json:"value,omitempty"`
-	Low   *float64 `json:"low,omitempty"`
-	High  *float64 `json:"high,omitempty"`
 }
 
 // Scaling holds the cells at the two ends of an axis that sets the amount of load.
@@ -204,21 +194,4 @@ func MostAffected(matrices []Matrix) (most *Matrix) {
 		}
 	}
 	return most
-}
-
-// Target is a parameter value beyond the measured range, to which results are extrapolated.
-type Target struct {
-	Parameter string `json:"parameter"`
-	Value     string `json:"value"`
-}
-
-// Prediction is the extrapolated value of a metric.
-type Prediction struct {
-	Metric string            `json:"metric"`
-	Labels map[string]string `json:"labels,omitempty"` // the measurement's labels
-	Unit   measure.Unit      `json:"unit"`
-	At     map[string]string `json:"at"` // the values on the axes
-	// Extrapolated has no value if the cells do not support one.
-	Extrapolated Estimate `json:"extrapolated"`
-	Reason       string   `json:"reason"` // the model and its holdout error, or why there is no value
 }

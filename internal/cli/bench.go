@@ -16,9 +16,9 @@ import (
 // benchFlags are the flags of bench.
 type benchFlags struct {
 	checkFlags
-	vary            []string
-	metric, predict string
-	rounds          int
+	vary   []string
+	metric string
+	rounds int
 }
 
 // benchRejectedFlags are the shared flags that bench rejects, with what to use instead.
@@ -88,11 +88,10 @@ Guide: docs/benchmark.md`,
 	flags.Lookup("duration").Usage = "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)"
 	flags.Lookup("set").Usage = "set a probe parameter, `NAME=VALUE`; see storebench probes show (repeatable)"
 	flags.StringArrayVar(&f.vary, "vary", nil, "vary another probe parameter, `NAME=LIST`; see storebench probes show (repeatable)")
-	flags.StringVar(&f.predict, "predict", "", "extrapolate mean latency and server memory to a larger value of a varied parameter, `NAME=VALUE`; requires a single --probe")
 	flags.StringVar(&f.metric, "metric", "", "`NAME` of the latency metric to report; requires a single --probe")
 	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
 	f.out.addHistogram(cmd)
-	markRare(cmd, "predict", "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from", "fanout", "kind", "stream-config", "stored")
+	markRare(cmd, "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from", "fanout", "kind", "stream-config", "stored")
 	for _, rejected := range benchRejectedFlags {
 		flags.Lookup(rejected[0]).Hidden = true
 	}
@@ -150,15 +149,8 @@ func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
 	if f.concurrency != "" {
 		b.Vary = append(b.Vary, engine.Override{Parameter: results.ConcurrencyAxis, Value: f.concurrency})
 	}
-	if b.Set, err = parseOverrides("set", "block-size=8MiB", f.set); err != nil || f.predict == "" {
-		return b, err
-	}
-	target, err := parseOverrides("predict", "stream-size=9GB", []string{f.predict})
-	if err != nil {
-		return nil, err
-	}
-	b.Predict = &target[0]
-	return b, nil
+	b.Set, err = parseOverrides("set", "block-size=8MiB", f.set)
+	return b, err
 }
 
 // expandProbes resolves function names and globs. A name that matches no probe is kept,

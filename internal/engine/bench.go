@@ -14,7 +14,6 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/capacity"
 	"storebench/results/measure"
 )
 
@@ -32,8 +31,6 @@ type Bench struct {
 	// Metric is the latency to report, if not the probe's default.
 	Metric string
 	Rounds int
-	// Predict is a value of a varied parameter to extrapolate to, or nil.
-	Predict *Override
 }
 
 const (
@@ -115,7 +112,7 @@ func (b *Bench) addSteps(p *plan, matrix *results.Bench, o *Options) error {
 	if len(unused) > 0 {
 		return fmt.Errorf("--%s has no effect on %s", slices.Min(slices.Collect(maps.Values(unused))), strings.Join(names, ", "))
 	}
-	return b.addPrediction(p, matrix)
+	return nil
 }
 
 // check rejects overrides that are malformed or apply to none of the steps.
@@ -123,8 +120,8 @@ func (b *Bench) check(steps []stepSpec) error {
 	if b.Rounds < 1 {
 		return fmt.Errorf("--rounds %d: must be at least 1", b.Rounds)
 	}
-	if len(steps) > 1 && (b.Metric != "" || b.Predict != nil) {
-		return fmt.Errorf("--metric and --predict need a single --probe, not %d", len(steps))
+	if len(steps) > 1 && b.Metric != "" {
+		return fmt.Errorf("--metric needs a single --probe, not %d", len(steps))
 	}
 	given := map[Override]bool{}
 	for i, ov := range slices.Concat(b.Vary, b.Set) {
@@ -260,22 +257,6 @@ func (b *Bench) setDurations(p *plan, o *Options) error {
 	for _, s := range p.specs {
 		s.Duration = profiles.Duration(p.steps[0].Duration)
 		o.Profile.Steps = append(o.Profile.Steps, s.Step)
-	}
-	return nil
-}
-
-// addPrediction adds the value to extrapolate to.
-func (b *Bench) addPrediction(p *plan, matrix *results.Bench) error {
-	if b.Predict == nil {
-		return nil
-	}
-	name := b.Predict.Parameter
-	value, err := probes.Canonical(p.steps[0].Instance, name, b.Predict.Value)
-	if err == nil {
-		matrix.Target, err = capacity.PredictionTarget(matrix.Operations[0], name, value)
-	}
-	if err != nil {
-		return fmt.Errorf("--predict %s=%s: %w", name, b.Predict.Value, err)
 	}
 	return nil
 }

@@ -80,20 +80,19 @@ func TestBenchSchedule(t *testing.T) {
 func TestBenchErrors(t *testing.T) {
 	fsync := []string{"fsync"}
 	for want, b := range map[string]Bench{
-		`did you mean "fsync"`:                           {Probes: []string{"fsnc"}},
-		`unknown parameter "depth"`:                      {Probes: fsync, Vary: parseOverrides("depth=1,2")},
-		"no selected probe has":                          {Vary: parseOverrides("depth=1,2")},
-		"--concurrency has no effect on workload":        {Probes: []string{"workload"}, Vary: parseOverrides("concurrency=1,8")},
-		"given twice":                                    {Vary: parseOverrides("cipher=none,aes"), Set: parseOverrides("cipher=aes")},
-		"use --vary":                                     {Set: parseOverrides("cipher=none,aes")},
-		"--rate has no effect on fsync":                  {Probes: fsync, Workload: map[string]string{"rate": "rate"}},
-		"concurrency 1 cannot drive 3 streams":           {Workload: map[string]string{"streams": "streams"}},
-		"concurrency 256 needs one stream":               {Vary: parseOverrides("concurrency=256")},
-		"burst=2 would run as 1":                         {Set: parseOverrides("burst=2")},
-		"need a single --probe":                          {Metric: "append"},
-		"more than 64 cells":                             {Probes: fsync, Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
-		"--duration 1m0s is too short":                   {Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
-		"--predict concurrency=3: 4 is already measured": {Probes: fsync, Vary: parseOverrides("concurrency=1,2,4"), Predict: &parseOverrides("concurrency=3")[0]},
+		`did you mean "fsync"`:                    {Probes: []string{"fsnc"}},
+		`unknown parameter "depth"`:               {Probes: fsync, Vary: parseOverrides("depth=1,2")},
+		"no selected probe has":                   {Vary: parseOverrides("depth=1,2")},
+		"--concurrency has no effect on workload": {Probes: []string{"workload"}, Vary: parseOverrides("concurrency=1,8")},
+		"given twice":                             {Vary: parseOverrides("cipher=none,aes"), Set: parseOverrides("cipher=aes")},
+		"use --vary":                              {Set: parseOverrides("cipher=none,aes")},
+		"--rate has no effect on fsync":           {Probes: fsync, Workload: map[string]string{"rate": "rate"}},
+		"concurrency 1 cannot drive 3 streams":    {Workload: map[string]string{"streams": "streams"}},
+		"concurrency 256 needs one stream":        {Vary: parseOverrides("concurrency=256")},
+		"burst=2 would run as 1":                  {Set: parseOverrides("burst=2")},
+		"needs a single --probe":                  {Metric: "append"},
+		"more than 64 cells":                      {Probes: fsync, Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
+		"--duration 1m0s is too short":            {Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
 	} {
 		if _, err := planBench(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a usage error with %q", err, want)

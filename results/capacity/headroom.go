@@ -1,5 +1,5 @@
 // Package capacity compares a volume's measured capacity with a workload's demand, finds
-// the limits of a plan among its trials, and derives benchmark matrices and their extrapolation.
+// the limits of a plan among its trials, and derives benchmark matrices.
 package capacity
 
 import (

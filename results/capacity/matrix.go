@@ -18,7 +18,7 @@ func Matrices(run *results.Run) (all []results.Matrix) {
 	}
 	for _, op := range run.Bench.Operations {
 		g := newGrid(run, op)
-		m := results.Matrix{BenchOp: op, Unit: g.unit, Scaling: g.scaling(), Semaphore: g.semaphoreEffect(), Predictions: g.predictions(run)}
+		m := results.Matrix{BenchOp: op, Unit: g.unit, Scaling: g.scaling(), Semaphore: g.semaphoreEffect()}
 		for _, c := range g.cells {
 			m.Cells = append(m.Cells, c.Cell)
 		}

@@ -9,16 +9,12 @@ import (
 	"storebench/results/measure"
 )
 
-// benchConclusions returns what a benchmark shows. Every number in them is in a table, except for
-// extrapolations.
+// benchConclusions returns what a benchmark shows. Every number in them is in a table.
 func benchConclusions(matrices []results.Matrix) (sentences []string) {
 	sentences = []string{semaphoreConclusion(matrices), cpuConclusion(matrices)}
 	for _, m := range matrices {
 		for _, s := range m.Scaling {
 			sentences = append(sentences, scalingConclusion(m, s))
-		}
-		for _, p := range m.Predictions {
-			sentences = append(sentences, predictionConclusion(p))
 		}
 	}
 	return slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
@@ -87,13 +83,4 @@ func scalingConclusion(m results.Matrix, s results.Scaling) string {
 		return fmt.Sprintf("%s at %s %s", value, s.Parameter, c.At[s.Parameter])
 	}
 	return fmt.Sprintf("%s: %s, %s.", withDetail(benchTitle(m), cellName(m, s.Highest, s.Parameter, results.SemaphoreAxis)), at(s.Lowest), at(s.Highest))
-}
-
-// predictionConclusion states an extrapolation, or why there is none.
-func predictionConclusion(p results.Prediction) string {
-	what, e := metricName(measure.Measurement{Metric: p.Metric, Labels: p.Labels})+" at "+joinLabels(p.At), p.Extrapolated
-	if e.Value == nil {
-		return fmt.Sprintf("%s cannot be extrapolated: %s.", what, p.Reason)
-	}
-	return fmt.Sprintf("%s extrapolates to %s (%s to %s), %s.", what, formatOptional(e.Value, p.Unit), formatOptional(e.Low, p.Unit), formatOptional(e.High, p.Unit), p.Reason)
 }

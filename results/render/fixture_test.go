@@ -205,10 +205,9 @@ func clusterRun(t testing.TB) *results.Run {
 	return run
 }
 
-// matrixRun is a benchmark whose throughput scales up to the semaphore size. One cell timed out, and
-// memory is extrapolated to more groups.
+// matrixRun is a benchmark whose throughput scales up to the semaphore size. One cell timed out.
 func matrixRun(t testing.TB) *results.Run {
-	run := benchRun(t, []results.Axis{
+	return benchRun(t, []results.Axis{
 		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "io-semaphore", Values: []string{"4", "16", "64", "4096"}},
 	}, func(at map[string]string) []measure.Round {
 		groups, semaphore := atoi(t, at["groups"]), atoi(t, at["io-semaphore"])
@@ -228,17 +227,6 @@ func matrixRun(t testing.TB) *results.Run {
 		}
 		return rounds
 	})
-	run.Bench.Target = &results.Target{Parameter: "groups", Value: "4096"}
-	for i := range run.Steps {
-		s := &run.Steps[i]
-		groups := float64(atoi(t, s.Labels["groups"]))
-		memory := scalar("memory", measure.Bytes, 50e6+1e5*groups, 51e6+1e5*groups, 49e6+1e5*groups)
-		memory.Kind = measure.Memory
-		if s.Labels["io-semaphore"] != "4" {
-			s.Measurements = append(s.Measurements, memory)
-		}
-	}
-	return run
 }
 
 // interruptedBenchRun has one noisy cell, one with rounds that are too short, and one without data.
