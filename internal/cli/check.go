@@ -31,7 +31,6 @@ type checkFlags struct {
 	concurrency, semaphores            string
 	cipher, compression, sync          string
 	maxDuration                        time.Duration
-	powercut                           string
 	memoryLimit, maxFootprint          string
 	allowLive, precondition            bool
 	failFast                           bool
@@ -102,7 +101,6 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.BoolVar(&f.failFast, "fail-fast", true, "stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
 	normalizeFlag(cmd, "memory-limit", byteSize)
-	flags.StringVar(&f.powercut, "powercut", "", "include the power loss test in `FILE`, from storebench powercut verify -o json")
 	flags.BoolVar(&f.allowLive, "allow-live", false, "run beside live JetStream data, and stop if latency rises: a volume gets only rate-limited steps, and a cluster a gradually rising load")
 	flags.BoolVar(&f.precondition, "precondition", false, "write the scratch space once before measuring, for volumes with a first-write penalty")
 	flags.StringArrayVar(&f.skipIfExists, "skip-if-exists", nil, "exit 0 without a check if `PATH` exists or cannot be looked up, for an init container (repeatable)")
@@ -112,7 +110,7 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
 	delete(flags.Lookup("creds").Annotations, rareAnnotation)
 	markRare(cmd, "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix")
-	markRare(cmd, "target", "role", "fail-fast", "memory-limit", "powercut", "allow-live", "precondition", "skip-if-exists")
+	markRare(cmd, "target", "role", "fail-fast", "memory-limit", "allow-live", "precondition", "skip-if-exists")
 	return cmd
 }
 
@@ -203,9 +201,6 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 		}
 	}
 	if req.Dir, req.Targets, err = f.directories(args, config); err != nil {
-		return nil, err
-	}
-	if err := addPowerLossTest(cmd.Context(), f.powercut, req); err != nil {
 		return nil, err
 	}
 	if err := f.cluster.apply(cmd, &req.Options); err != nil {

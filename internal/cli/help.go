@@ -38,7 +38,7 @@ var flagGroups = []flagGroup{
 	{"Connection", loginFlagNames()},
 	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "compression", "io-semaphore", "nats-server"}},
 	{runGroup, []string{"probe", "skip", "concurrency", "duration", "max-footprint"}},
-	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast", "memory-limit", "powercut"}},
+	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast", "memory-limit"}},
 	{"Output", []string{"output", "json", "histogram", "quiet", "verbose", "label", "help", helpAllFlag}},
 }
 

@@ -204,8 +204,7 @@ the test data.
 Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 4 nothing was tested.`,
 		Example: `  ssh other cat acknowledged.log | storebench powercut verify /data -
-  storebench powercut verify /data acknowledged.log -o json=powercut.json
-  storebench check /data --powercut powercut.json`,
+  storebench powercut verify /data acknowledged.log -o json=powercut.json`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(requireLinux(), out.prepare(cmd.Context())); err != nil {

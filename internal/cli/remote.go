@@ -99,7 +99,7 @@ func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
 func (f *checkFlags) checkCluster(cmd *cobra.Command) error {
 	err := failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
 		"nats-config", "server-version", "cipher", "io-semaphore", "nats-server", "raft-groups", "probe", "skip", "concurrency", "set",
-		"target", "role", "memory-limit", "powercut", "precondition", "memory-dir", "min-free", "seed")
+		"target", "role", "memory-limit", "precondition", "memory-dir", "min-free", "seed")
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	"storebench/internal/input"
 	"storebench/internal/nats/config"
 	"storebench/internal/page/html"
-	"storebench/internal/powerloss"
 	"storebench/internal/worker"
 	"storebench/profiles"
 )
@@ -125,10 +124,8 @@ var handlers = map[string]worker.Handler{
 	readConfig:         worker.FileHandler(config.Read),
 	readServerVersion:  worker.Handle(sendVersion),
 
-	powercutWrite:   worker.Handle(sendPowercut),
-	powercutVerify:  worker.Handle(sendVerification),
-	readPowercut:    worker.FileHandler(powerloss.ReadResult),
-	findFingerprint: worker.Handle(sendFingerprint),
+	powercutWrite:  worker.Handle(sendPowercut),
+	powercutVerify: worker.Handle(sendVerification),
 }
 
 // newWorker returns the hidden command that runs a worker.

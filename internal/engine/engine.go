@@ -60,7 +60,7 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 	r := runner.New(runner.Config{
 		Dir: req.Dir, Targets: req.Targets, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
 		MaxDuration: req.MaxDuration, Reserve: req.Reserve,
-		AllowLive: req.AllowLive, Precondition: req.Precondition, Durability: req.Durability, Observe: req.Observe,
+		AllowLive: req.AllowLive, Precondition: req.Precondition, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
 	if req.Baseline != nil {
 		if err := req.Baseline.CheckCompatible(j.result); err != nil {

@@ -7,7 +7,6 @@ import (
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/system"
 )
 
 // Request describes one run.
@@ -22,8 +21,6 @@ type Request struct {
 	FailFast bool
 	// Baseline is an earlier run to compare a check with, or nil.
 	Baseline *compare.Baseline
-	// Durability is the result of a power loss test of the volume, or nil.
-	Durability *system.Durability
 	// Observe receives progress events; it may be nil.
 	Observe func(runner.Progress)
 

@@ -31,7 +31,7 @@ func Verify(ctx context.Context, dir string, log Log) (*powerloss.Result, error)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return nil, err
 	}
-	r := &powerloss.Result{Format: powerloss.FormatVersion, Verified: v.now.UTC(), Volume: v.volume, InvalidLines: log.InvalidLines}
+	r := &powerloss.Result{Format: powerloss.FormatVersion, Verified: v.now.UTC(), InvalidLines: log.InvalidLines}
 	for _, t := range log.Tests {
 		cut, err := v.verify(ctx, t)
 		if err != nil {

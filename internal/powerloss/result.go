@@ -1,20 +1,10 @@
-// Package powerloss defines the result of power loss tests, which the powercut command writes and
-// check reads.
+// Package powerloss defines the result of power loss tests.
 package powerloss
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"math"
-	"os"
 	"slices"
 	"time"
-
-	"storebench/internal/sys/volume"
-	"storebench/results/measure"
-	"storebench/results/system"
 )
 
 // FormatVersion is the version of the result's JSON format.
@@ -22,11 +12,10 @@ const FormatVersion = 1
 
 // Result is the outcome of verifying all tests in a log.
 type Result struct {
-	Format       int                `json:"powercut"`
-	Verified     time.Time          `json:"verified"`
-	Volume       volume.Fingerprint `json:"volume"`
-	Tests        []TestResult       `json:"tests"`
-	InvalidLines int                `json:"invalid_lines,omitempty"` // of the log
+	Format       int          `json:"powercut"`
+	Verified     time.Time    `json:"verified"`
+	Tests        []TestResult `json:"tests"`
+	InvalidLines int          `json:"invalid_lines,omitempty"` // of the log
 }
 
 // TestResult is the outcome of verifying one test after its power loss.
@@ -86,59 +75,6 @@ type Unsynced struct {
 // WithStatus returns the tests with status s.
 func (r *Result) WithStatus(s Status) []TestResult {
 	return slices.DeleteFunc(slices.Clone(r.Tests), func(c TestResult) bool { return c.Status != s })
-}
-
-// ReadResult reads a result from a JSON file.
-func ReadResult(name string) (*Result, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, fmt.Errorf("open the result of storebench powercut verify: %w", err)
-	}
-	defer f.Close()
-	var r Result
-	err = json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r)
-	if err != nil || r.Format != FormatVersion {
-		return nil, errors.Join(fmt.Errorf("%s is not a result of storebench powercut verify -o json", name), err)
-	}
-	return &r, nil
-}
-
-// maxResultBytes limits the size of a result file. It is enough for thousands of tests.
-const maxResultBytes = 64 << 20
-
-// Durability summarizes the tests for the volume with the given fingerprint. It returns an error if
-// they ran on another volume or were all inconclusive. If the volume cannot be identified, only a
-// loss counts.
-func (r *Result) Durability(fingerprint volume.Fingerprint) (system.Durability, error) {
-	lost, passed := r.WithStatus(Lost), r.WithStatus(Intact)
-	same, known := r.Volume.Same(fingerprint)
-	switch {
-	case !known && len(lost) == 0:
-		return system.Durability{}, errors.New("cannot confirm that the tests ran on this volume: its file system reports no UUID")
-	case known && !same:
-		return system.Durability{}, errors.New("the tests ran on another file system or disk")
-	case len(lost)+len(passed) == 0:
-		return system.Durability{}, errors.New("all tests were inconclusive")
-	}
-	p := system.Durability{State: system.DurabilityTested, Reason: measure.Plural(len(passed), "power loss test") + " passed"}
-	tested := append(lost, passed...)
-	if len(lost) > 0 {
-		p = system.Durability{State: system.NotDurable, Reason: fmt.Sprintf("%d of %s lost acknowledged data", len(lost), measure.Plural(len(tested), "power loss test"))}
-	}
-	last := slices.MaxFunc(tested, func(a, b TestResult) int { return a.Started.Compare(b.Started) })
-	if !last.Started.IsZero() {
-		p.Reason += ", last on " + last.Started.Format(time.DateOnly)
-	}
-	cacheRetained := 0 // such as after a reset
-	for _, c := range passed {
-		if c.Cache == CacheRetained {
-			cacheRetained++
-		}
-	}
-	if cacheRetained > 0 && len(lost) == 0 {
-		p.Reason += fmt.Sprintf("; %d did not test the device cache", cacheRetained)
-	}
-	return p, nil
 }
 
 // confidence is the level of MaxLossProbability and TestsToDetect.

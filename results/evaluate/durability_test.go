@@ -17,26 +17,19 @@ func TestDurabilityLimitsVerdict(t *testing.T) {
 	tooFew := times(1, runtest.Latencies(runtest.Ops(10, time.Millisecond)))
 	for _, tt := range []struct {
 		name, fsType, option string
-		powerCut             system.DurabilityState
 		rounds               []measure.Round
 		want                 results.Status
 		firstProblem         string
 	}{
-		{"block device", "ext4", "", "", enough, results.Pass, ""},
-		{"object store", "fuse.s3fs", "", "", enough, results.Fail, results.RuleDurable},
-		{"network", "nfs4", "hard", "", enough, results.Warn, results.RuleSupported},
-		{"network, inconclusive latency", "nfs4", "hard", "", tooFew, results.Inconclusive, results.RuleSupported},
-		{"nobarrier", "ext4", "nobarrier", "", enough, results.Fail, results.RuleDurable},
-		{"nobarrier, power loss test passed", "ext4", "nobarrier", system.DurabilityTested, enough, results.Pass, ""},
-		{"network, power loss test passed", "cifs", "nostrictsync", system.DurabilityTested, enough, results.Warn, results.RuleSupported},
-		{"power loss test failed", "ext4", "", system.NotDurable, enough, results.Fail, results.RuleDurable},
+		{"block device", "ext4", "", enough, results.Pass, ""},
+		{"object store", "fuse.s3fs", "", enough, results.Fail, results.RuleDurable},
+		{"network", "nfs4", "hard", enough, results.Warn, results.RuleSupported},
+		{"network, inconclusive latency", "nfs4", "hard", tooFew, results.Inconclusive, results.RuleSupported},
+		{"nobarrier", "ext4", "nobarrier", enough, results.Fail, results.RuleDurable},
 	} {
 		run := runtest.New(t, tt.rounds, "disk_write.p99 < 10ms")
 		run.Volume.FileSystem, run.Volume.MountOptions = tt.fsType, []string{tt.option}
 		run.Volume.Durability = system.ClassifyMount(tt.fsType, run.Volume.MountOptions)
-		if tt.powerCut != "" {
-			run.Volume.Durability.State = tt.powerCut
-		}
 		v, first := Run(run), ""
 		if problems := v.Problems(); len(problems) > 0 {
 			first = problems[0].Name

@@ -24,7 +24,7 @@ const (
 // noopSync withholds a pass if fsync cannot have made anything durable: it caused no I/O, or
 // it returned too fast.
 func noopSync(run *results.Run) []results.Finding {
-	if state := run.Volume.Durability.State; state == system.NotDurable || state == system.DurabilityTested { // stronger evidence
+	if run.Volume.Durability.State == system.NotDurable { // stronger evidence
 		return nil
 	}
 	f := results.Finding{

@@ -7,14 +7,10 @@ import (
 
 	"storebench/results"
 	"storebench/results/measure"
-	"storebench/results/system"
 )
 
 // runNotes returns the notes that the summary shows if it has space.
 func runNotes(run *results.Run) (notes []string) {
-	if p := run.Volume.Durability; p.State == system.DurabilityTested {
-		notes = append(notes, "durability "+describeDurability(p))
-	}
 	if run.Volume.ThinPool != nil && run.Volume.ThinPool.FreeBytes != nil { // otherwise the runner has warned
 		notes = append(notes, "thin volume: without the discard mount option, blocks written by this run stay allocated in the pool until fstrim")
 	}

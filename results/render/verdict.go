@@ -192,16 +192,14 @@ func notTested(r Report) string {
 		return clusterNotTested(run)
 	}
 	var items []string
-	if !r.Verdict.NoopSyncTested && r.Verdict.Durability.State != system.DurabilityTested && !run.Volume.InMemory() {
+	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
 		item := "no-op fsync"
 		if run.Volume.Device.Name == "" {
 			item += " (no device or FUSE daemon is visible)"
 		}
 		items = append(items, item)
 	}
-	if run.Volume.Durability.State != system.DurabilityTested {
-		items = append(items, "power loss")
-	}
+	items = append(items, "power loss")
 	if !run.Profile.Soak {
 		items = append(items, "burst credits")
 	}

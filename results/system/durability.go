@@ -16,14 +16,11 @@ type Durability struct {
 	Source string `json:"source,omitempty"`
 }
 
-// DurabilityState classifies a volume. No state claims that data is safe: a power loss test is
-// evidence, not proof.
+// DurabilityState classifies a volume. No state claims that data is safe.
 type DurabilityState string
 
 // The durability states, from best to worst.
 const (
-	// DurabilityTested means that power loss tests of this volume lost nothing.
-	DurabilityTested DurabilityState = "tested"
 	// DurabilityAssumed is a local file system on a block device, with no evidence against it.
 	DurabilityAssumed DurabilityState = "assumed"
 	// DurabilityUnknown means that the underlying storage or its settings are not visible.
@@ -187,8 +184,7 @@ func ClassifyMount(fsType string, options []string) Durability {
 	return Durability{State: DurabilityUnknown, Reason: fmt.Sprintf("it is not known whether %s flushes the device on fsync", cmp.Or(fsType, "the file system"))}
 }
 
-// Unsupported returns why the mount is unsafe for JetStream, whatever a power loss test has shown.
-// ok is false if nothing is known against it.
+// Unsupported returns why the mount is unsafe for JetStream. ok is false if nothing is known against it.
 func (v Volume) Unsupported() (d Durability, ok bool) {
 	for _, rule := range mountRules {
 		if d, ok := rule.classify(v.FileSystem, v.MountOptions); ok && d.State == Unsupported {

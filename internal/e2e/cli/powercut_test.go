@@ -42,7 +42,7 @@ func startWriter(t *testing.T, dir string, lines int) (*exec.Cmd, io.ReadCloser,
 	return cmd, log, logged
 }
 
-// TestPowercut runs write, verify, check and clean around power losses of a simulated disk.
+// TestPowercut runs write, verify and clean around power losses of a simulated disk.
 func TestPowercut(t *testing.T) {
 	t.Parallel()
 	disk := volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30})
@@ -78,9 +78,6 @@ func TestPowercut(t *testing.T) {
 	readOnly(unix.MS_RDONLY) // as after a file system error
 	expect(1, "", "powercut", "verify", dir, log)
 	readOnly(0)
-	checks := []string{"check", dir, "--profile", shortProfile, "--powercut", result, "--verbose", "--fail-on", "never"}
-	expect(0, "tested: 2 power loss tests passed, last on ", checks...)
-	expect(0, "does not apply to this volume", append([]string{"check", clitest.NewVolume(t)}, checks[2:]...)...)
 
 	if err := disk.SetFaults(volumetest.Faults(t, "drop-flushes")...); err != nil {
 		t.Fatal(err)
@@ -90,7 +87,6 @@ func TestPowercut(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(3, "FAIL      acknowledged data was lost in 1 of 3 power loss tests", "powercut", "verify", dir, log, "-o", "text", "-o", "json="+result)
-	expect(3, "1 of 3 power loss tests lost acknowledged data", checks[:len(checks)-2]...)
 
 	kept, err := filepath.Glob(filepath.Join(dir, "storebench-*"))
 	if err != nil || len(kept) != 2 {

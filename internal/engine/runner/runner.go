@@ -17,7 +17,6 @@ import (
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/results"
-	"storebench/results/system"
 )
 
 const (
@@ -63,8 +62,6 @@ type Config struct {
 	AllowLive bool
 	// Precondition writes the space that the rounds need before the first of them.
 	Precondition bool
-	// Durability is the result of a power loss test of the volume, or nil.
-	Durability *system.Durability
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
 }

@@ -202,9 +202,6 @@ func (r *Runner) describeTargets() {
 		}
 	}
 	r.result.LiveData = len(r.primary().LiveStores.Stores) > 0
-	if r.Durability != nil {
-		v.Durability = *r.Durability
-	}
 	if !UsesCluster(r.Steps) {
 		return
 	}
