@@ -10,14 +10,13 @@ import (
 
 // BlockWrite measures StoreMsg on real streams.
 type BlockWrite struct {
-	Mode  string  `param:"mode" choices:"open,closed" help:"open: fixed rate; closed: as fast as possible"`
-	Rate  float64 `param:"rate" min:"0.1" max:"10000000" help:"total msg/s (open loop)"`
-	Burst float64 `param:"burst" min:"1" max:"1000" help:"rate multiplier for the first second of every ten (open loop); 1: no bursts"`
+	Mode string  `param:"mode" choices:"open,closed" help:"open: fixed rate; closed: as fast as possible"`
+	Rate float64 `param:"rate" min:"0.1" max:"10000000" help:"total msg/s (open loop)"`
 	writerParams
 }
 
 var _ = register(func() Probe {
-	return &BlockWrite{Mode: "open", Rate: 1000, Burst: 1, writerParams: defaultWriters()}
+	return &BlockWrite{Mode: "open", Rate: 1000, writerParams: defaultWriters()}
 })
 
 func (p *BlockWrite) takeLoad(l Load) {
@@ -67,15 +66,7 @@ func (p *BlockWrite) Info() Info {
 		Footprint:   p.streamsFootprint(),
 		Overhead:    grace + closeTimeout,
 		NeedsCanary: p.Mode == "open" && p.Sync != "always",
-		RateLimited: p.Mode == "open" && p.Rate*p.Burst <= maxLiveRate,
-	}
-}
-
-// adjust resets parameters that do not apply to the mode.
-func (p *BlockWrite) adjust() {
-	p.writerParams.adjust()
-	if p.Mode == "closed" {
-		p.Burst = 1
+		RateLimited: p.Mode == "open" && p.Rate <= maxLiveRate,
 	}
 }
 
@@ -106,5 +97,5 @@ func (p *BlockWrite) pacer() load.Pacer {
 	if p.Mode == "closed" {
 		return load.Closed{}
 	}
-	return load.Bursts{Rate: p.Rate / float64(p.Streams), Factor: p.Burst}
+	return load.Open{Rate: p.Rate / float64(p.Streams)}
 }

@@ -3,7 +3,6 @@ package probes
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,8 +31,6 @@ type Catchup struct {
 	Cipher         string        `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest"`
 	Compression    string        `param:"compression" choices:"none,s2" help:"compression of full blocks"`
 	Semaphore      int           `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
-	Bandwidth      sizeOrOff     `param:"route-bandwidth" min:"65536" help:"bytes/s in each direction on the routes of the rejoining server, a size or off"`
-	Delay          time.Duration `param:"route-delay" max:"1s" help:"one-way delay on the routes of the rejoining server"`
 	Timeout        time.Duration `param:"timeout" min:"1s" max:"1h" help:"catch-up timeout"`
 	SettleTime     time.Duration `param:"settle-time" max:"1h" help:"idle time after the catch-up, before retained memory is measured"`
 	StartupTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
@@ -154,24 +151,11 @@ func (p *Catchup) Info() Info {
 }
 
 // Run implements Probe.
-func (p *Catchup) Run(ctx context.Context, env *Env) (measured []measure.Measurement, err error) {
-	var link *natscluster.Link // nil if the routes are not throttled
-	if p.Bandwidth > 0 || p.Delay > 0 {
-		if link, err = natscluster.NewLink(target); err != nil {
-			return nil, err
-		}
-		defer func() { err = errors.Join(err, link.Close()) }()
-	}
-	configure := func(o *natscluster.Options) {
-		p.configure(o)
-		if link != nil {
-			o.Route = link.Route
-		}
-	}
-	return p.clusterSpec().withRaft(ctx, env, witness, configure, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+func (p *Catchup) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+	return p.clusterSpec().withRaft(ctx, env, witness, p.configure, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		c := &catchupRound{Catchup: p, raftCluster: rc, link: link, monitor: startMemoryMonitor(ctx, rc.cluster, env.FreeMemory, cancel)}
+		c := &catchupRound{Catchup: p, raftCluster: rc, monitor: startMemoryMonitor(ctx, rc.cluster, env.FreeMemory, cancel)}
 		err := c.run(ctx)
 		c.monitor.stop()
 		return p.sortByMetric(append(c.results, c.monitor.measurements(c.start, c.elapsed, c.stats)...)), err
@@ -232,11 +216,7 @@ func (p *Catchup) serverMemory() int64 {
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
 	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + p.serverMemory()
-	speed := measure.Size(fitSpeed)
-	if p.Bandwidth > 0 {
-		speed = min(speed, measure.Size(p.Bandwidth))
-	}
-	duration := fitOverhead + p.SettleTime + time.Duration(p.StreamSize/speed)*time.Second
+	duration := fitOverhead + p.SettleTime + time.Duration(p.StreamSize/fitSpeed)*time.Second
 	fitsMemory := limits.Memory == 0 || memory <= limits.Memory
 	return info.Footprint.Bytes <= limits.Volume && fitsMemory && duration <= limits.Time
 }

@@ -31,7 +31,7 @@ func (c *catchupRound) recordResult(missed, received uint64, done bool) {
 // countCatchups counts the catch-ups that the other two servers logged. Up to nats-server 2.12.4,
 // the receiver does not log them.
 func (c *catchupRound) countCatchups() int {
-	return c.cluster.Node(witness).CatchupsDone(c.start) + c.cluster.Node(survivor).CatchupsDone(c.start)
+	return c.cluster.Node(witness).CatchupsDone(c.start) + c.cluster.Node(bystander).CatchupsDone(c.start)
 }
 
 // catchupErrors are the log events of a failed catch-up. Most of them make it start over.

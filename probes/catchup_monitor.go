@@ -23,10 +23,10 @@ const (
 )
 
 // serverNames are the roles of the servers in a catch-up.
-var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", survivor: "follower"}
+var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", bystander: "follower"}
 
 // serverRoles explain serverNames in a report.
-var serverRoles = [natscluster.Size]string{target: "catches up", witness: "sends the stream", survivor: "stays current"}
+var serverRoles = [natscluster.Size]string{target: "catches up", witness: "sends the stream", bystander: "stays current"}
 
 // memoryMonitor samples the servers' memory and the leader's route backlog. It stops the round if
 // the machine runs low on memory.

@@ -20,7 +20,6 @@ import (
 type catchupRound struct {
 	*Catchup
 	*raftCluster
-	link      *natscluster.Link // nil if the routes are not throttled
 	monitor   *memoryMonitor
 	lastAcked atomic.Uint64 // highest acknowledged stream sequence
 	start     time.Time     // when the server was restarted; zero until then
@@ -54,7 +53,7 @@ func (c *catchupRound) run(ctx context.Context) error {
 	if err := c.compactLogs(ctx); err != nil {
 		return err
 	}
-	clients, err := c.consume(ctx, c.readers(), 64, witness, survivor)
+	clients, err := c.consume(ctx, c.readers(), 64, witness, bystander)
 	if err != nil {
 		return err
 	}
@@ -159,7 +158,7 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 	if c.Cause == "wal" {
 		return nil
 	}
-	for _, node := range []int{witness, survivor} {
+	for _, node := range []int{witness, bystander} {
 		var reply natsfs.NodeReply
 		err := c.cluster.Node(node).Do(ctx, natsfs.NodeCommand{Op: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.names[0]}, &reply)
 		if err != nil && !errors.Is(err, natscluster.ErrExternal) {
@@ -211,9 +210,6 @@ func (c *catchupRound) measureCatchup(ctx context.Context, clients *jsload.Consu
 	leader, err := c.cluster.Node(witness).Stream(ctx, c.names[0])
 	if err != nil {
 		return err
-	}
-	if c.link != nil {
-		c.link.Throttle(int64(c.Bandwidth), c.Delay)
 	}
 	sampler := c.env.StartSampler(c.pids()...)
 	consumedBefore, read := clients.Delivered.Load(), c.cluster.Node(witness).ReadBytes(ctx)

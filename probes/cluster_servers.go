@@ -46,8 +46,9 @@ func plainStreams(placement placementParams, rate float64, writers writerParams)
 // nats-server's raft.go). On healthy disks, a cluster forms in 0.1 to 8 s.
 const defaultStartupTimeout = 20 * time.Second
 
-// Server indexes. target stores on the volume, and witness is the server that clients connect to.
-const target, witness = 0, 1
+// Server indexes. target stores on the volume, witness is the server that clients connect to, and
+// bystander is the third.
+const target, witness, bystander = 0, 1, 2
 
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
 // leader.
@@ -87,14 +88,12 @@ func (s clusterSpec) info(i Info) Info {
 		formed = Metric{ID: "cluster_startup", Title: "cluster startup"}
 		moved = Metric{ID: "leader_transfer", Title: "leader transfer"}
 		lost = Metric{ID: "leaders_lost", Title: "leaders lost under load"}
-	case "raft-election":
-		lost = Metric{ID: "leaders_lost_election", Title: "leaders lost during other elections"}
 	case "catchup":
 		memoryID = "catchup_volume_server_memory" // the default is taken by the peak of all servers
 	}
 	i.Metrics = append(i.Metrics,
 		Metric{Name: "cluster_formed", ID: formed.ID, Title: formed.Title, Unit: measure.Seconds, Help: "cluster startup time, until there is a meta leader and all servers are current"},
-		Metric{Name: LeadersMoved, ID: moved.ID, Title: moved.Title, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower and in raft-election); also unfinished if the creation of streams or consumers times out"},
+		Metric{Name: LeadersMoved, ID: moved.ID, Title: moved.Title, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower); also unfinished if the creation of streams or consumers times out"},
 		Metric{Name: "leaders_lost", ID: lost.ID, Title: lost.Title, Unit: measure.Count, Help: "unprovoked stream, consumer and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
 		Metric{Name: "memory", ID: memoryID, Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
 		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "sum of the peak resident memory of the three servers"},
@@ -161,7 +160,7 @@ func (s clusterSpec) withRaft(ctx context.Context, env *Env, leader int, configu
 	return measured, joinErrors(err, rc.loggedWriteError(), closed)
 }
 
-// start launches the three servers without waiting for them to form a cluster. configure may be nil.
+// start launches the three servers without waiting for them to form a cluster.
 func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
 	rc := &raftCluster{spec: s, env: env}
 	opts := natscluster.Options{
@@ -171,9 +170,7 @@ func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscl
 	if s.Cipher != "none" {
 		opts.Cipher = s.Cipher
 	}
-	if configure != nil {
-		configure(&opts)
-	}
+	configure(&opts)
 	var err error
 	if opts.Stores, err = s.makeStoreDirs(env); err != nil {
 		return nil, err

@@ -30,9 +30,9 @@ var (
 
 // smallParams make rounds fast on any disk, and small enough to reach max-bytes.
 var smallParams = map[string]string{
-	"max-bytes": "1MiB", "groups": "8", "storm-timeout": "50ms", "dirty": "256KiB", "concurrency": "4",
+	"max-bytes": "1MiB", "groups": "8", "dirty": "256KiB", "concurrency": "4",
 	"blocks": "3", "block-size": "64KiB", "subjects": "10", "deletes": "5",
-	"stored": "256KiB", "consumers": "3", "store-size": "1MiB", "stream-size": "4MiB", "settle-time": "50ms",
+	"consumers": "3", "store-size": "1MiB", "stream-size": "4MiB", "settle-time": "50ms",
 	"startup-timeout": "5m",
 }
 
@@ -64,7 +64,7 @@ func set(t *testing.T, p probes.Probe, name, value string) {
 }
 
 // variantValues select another code path of a probe, although the parameter is not an enumeration.
-var variantValues = map[string]string{"keys": "20", "burst": "10", "replicas": "1"}
+var variantValues = map[string]string{"keys": "20", "replicas": "1"}
 
 // variants returns small instances of a probe: its defaults, each choice of each parameter, and the
 // variantValues.
@@ -230,9 +230,9 @@ func TestInvalidParameters(t *testing.T) {
 func TestParameterRanges(t *testing.T) {
 	for _, tt := range []struct{ probe, parameter, below, min, max, above string }{
 		{"fsync", "concurrency", "0", "1", "1024", "1025"},
-		{"recovery", "block-size", "4095", "4KiB", "8MiB", "9MiB"},
-		{"block-write", "burst", "0.9", "1", "1000", "1000.5"},
-		{"term-vote", "storm-timeout", "999us", "1ms", "1m", "61s"},
+		{"full-state", "block-size", "4095", "4KiB", "8MiB", "9MiB"},
+		{"block-write", "rate", "0.09", "0.1", "10000000", "10000000.5"},
+		{"cluster", "startup-timeout", "999ms", "1s", "5m", "301s"},
 	} {
 		p := newProbe(t, tt.probe)
 		set(t, p, tt.parameter, tt.min)
@@ -275,7 +275,6 @@ func TestRateLimited(t *testing.T) {
 		{"block-write", "rate", "10000", true},
 		{"block-write", "rate", "10001", false},
 		{"block-write", "mode", "closed", false},
-		{"block-write", "burst", "11", false},
 		{"workload", "rate", "10000", true},
 		{"workload", "rate", "10001", false},
 		{"workload", "keys", "1000000", false},
@@ -305,10 +304,6 @@ func TestAdjust(t *testing.T) {
 		{"fsync", map[string]string{"concurrency": "1"}, "concurrency", "1"},
 		{"full-state", map[string]string{"sync": "always"}, "dirty", "0B"},
 		{"full-state", map[string]string{"blocks": "10", "block-size": "4MiB", "dirty": "0"}, "max-bytes", "80MiB"},
-		{"recovery", map[string]string{"scope": "stores"}, "consumers", "0"},
-		{"recovery", map[string]string{"scope": "server"}, "consumers", "43"},
-		{"recovery", map[string]string{"deletes": "10000"}, "stored", "21321066B"},
-		{"block-write", map[string]string{"mode": "closed", "burst": "10"}, "burst", "1"},
 		{"cluster", map[string]string{"replicas": "5"}, "replicas", "3"},
 	}
 	for _, tt := range tests {
@@ -329,7 +324,7 @@ func TestErrorWrapsErrno(t *testing.T) {
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"block-write", "workload", "failover", "full-state", "recovery", "last-checksum", "cluster"} {
+	for _, name := range []string{"block-write", "workload", "failover", "full-state", "last-checksum", "cluster"} {
 		p := newProbe(t, name)
 		_, err := p.Run(t.Context(), newEnv(t, p, dir, time.Second))
 		if !errors.Is(err, syscall.ENOTDIR) || errors.Is(err, probes.ErrAborted) {
@@ -372,12 +367,12 @@ func shouldRun(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
 		return variant == "defaults" || info.Name == "cluster" && slices.Contains([]string{"sync=always", "placement=follower", "replicas=1"}, variant)
+	case info.Name == "failover" && variant == "cipher=chacha": // it restarts an encrypted server
+		return true
 	case info.Name == "workload", info.Name == "failover": // TestReplayKinds covers the others
 		return variant == "defaults" || variant == "replicas=1"
-	case variant == "cipher=aes", variant == "compression=s2":
+	case variant == "cipher=aes", variant == "cipher=chacha", variant == "compression=s2":
 		return info.Name == "block-write"
-	case variant == "cipher=chacha":
-		return info.Name == "block-write" || info.Name == "recovery"
 	}
 	return true
 }
@@ -391,9 +386,6 @@ func runOnce(t *testing.T, p probes.Probe) []string {
 	dir := tempDir(t, "")
 	info := p.Info()
 	e := newEnv(t, p, dir, 100*time.Millisecond)
-	if mode, _ := probes.Value(p, "mode"); mode == "storm" {
-		set(t, p, "storm-timeout", "1m") // only a storm that finishes reports its drain time
-	}
 	used, peers := trackUsage(t, dir), trackUsage(t, e.Raft.Memory)
 	measured, err := p.Run(t.Context(), e)
 	if err != nil && !errors.Is(err, probes.ErrAborted) {

@@ -11,9 +11,7 @@ import (
 // it has its implicit value.
 var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"groups", "1 Raft group", "%s Raft groups", ""},
-	{"role", "", "each a %s", ""},
 	{"rate", "1 msg/s", "%s msg/s", ""},
-	{"burst", "", "%s× bursts for 1 s every 10 s", "1"},
 	{"size", "", "%s writes", ""},
 	{"message-size", "", "%s messages", ""},
 	{"streams", "1 stream", "%s streams", ""},
@@ -27,15 +25,12 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"block-size", "", "%s blocks", ""},
 	{"subjects", "1 subject each", "%s subjects each", ""},
 	{"deletes", "1 interior delete each", "%s interior deletes each", "0"},
-	{"stored", "", "%s each", ""},
 	{"stream-size", "", "%s stream", ""},
 	{"consumers", "1 consumer", "%s consumers", "0"},
 	{"consumer-storage", "", "consumer state in %s", "file"},
 	{"delivery", "", "%s consumers", "pull"},
 	{"pull-batch", "", "pull batch %s", "100"},
 	{"ack-policy", "", "ack policy %s", "explicit"},
-	{"state", "", "state %s", ""},
-	{"cache", "", "page cache %s", ""},
 	{"concurrency", "1 writer", "%s writers", ""},
 	{"queue-depth", "", "queue depth %s", ""},
 	{"writes-per-second", "at most 1 write/s", "at most %s writes/s", "0"},
@@ -44,8 +39,6 @@ var loadPhrases = []struct{ parameter, singular, plural, implicit string }{
 	{"cipher", "", "cipher %s", "none"},
 	{"compression", "", "compression %s", "none"},
 	{"io-semaphore", "", "I/O semaphore %s", "4096"},
-	{"route-bandwidth", "", "route bandwidth %s/s", off},
-	{"route-delay", "", "route delay %s", "0s"},
 }
 
 // DescribeLoad returns a description of the load that p generates with its current parameters.
@@ -64,12 +57,10 @@ func describeParams(parameters map[string]string) string {
 		value, ok := parameters[phrase.parameter]
 		mode := parameters["mode"]
 		switch {
-		case !ok, value == phrase.implicit && mode != "storm":
+		case !ok, value == phrase.implicit:
 		case phrase.parameter == "rate" && mode == "closed":
 			words = append(words, "as fast as possible")
-		case (phrase.parameter == "groups" || phrase.parameter == "role") && mode == "write":
 		case phrase.parameter == "concurrency" && (mode == "alone" || mode == "sync"): // no writers
-		case phrase.parameter == "block-size" && parameters["scope"] == "server": // the server chooses it
 		case phrase.parameter == "concurrency" && parameters["block-size"] != "" && parameters["message-size"] == "": // readers, not writers
 			words = append(words, "concurrency "+measure.FormatParameter(value))
 		case value == "1" && phrase.singular != "":

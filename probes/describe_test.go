@@ -21,16 +21,12 @@ func TestDescribeParams(t *testing.T) {
 		parameters map[string]string
 		want       string
 	}{
-		{"storm", map[string]string{"mode": "storm", "groups": "2000", "role": "voter", "io-semaphore": "4096", "storm-timeout": "4s"}, "2,000 Raft groups, each a voter, I/O semaphore 4,096"},
-		{"write", map[string]string{"mode": "write", "groups": "2000", "role": "voter", "io-semaphore": "4096"}, ""},
+		{"storm", map[string]string{"groups": "2000", "io-semaphore": "4096"}, "2,000 Raft groups"},
 		{"open loop", map[string]string{"mode": "open", "rate": "1000", "message-size": "1KiB", "streams": "1", "concurrency": "4", "sync": "default", "cipher": "none"}, "1,000 msg/s, 1 KiB messages, 1 stream, 4 writers"},
 		{"closed loop", map[string]string{"mode": "closed", "rate": "1000", "sync": "always", "cipher": "aes"}, "as fast as possible, sync always, cipher aes"},
 		{"disk", map[string]string{"size": "2300B", "concurrency": "1"}, "2,300 B writes, 1 writer"},
 		{"reads", map[string]string{"block-size": "2MiB", "concurrency": "64", "io-semaphore": "16"}, "2 MiB blocks, concurrency 64, I/O semaphore 16"},
-		{"server chooses the block size", map[string]string{"scope": "server", "block-size": "4MiB", "streams": "4", "consumers": "43", "state": "clean"}, "4 streams, 43 consumers, state clean"},
-		{"stores have no consumers", map[string]string{"scope": "stores", "block-size": "4MiB", "streams": "4", "consumers": "0"}, "4 streams, 4 MiB blocks"},
 		{"KV bucket", map[string]string{"keys": "20000"}, "20,000 keys"},
-		{"bursts", map[string]string{"mode": "open", "rate": "1000", "burst": "10", "keys": "0", "history": "1"}, "1,000 msg/s, 10× bursts for 1 s every 10 s"},
 		{"non-numeric value", map[string]string{"size": "large", "rate": "0.5"}, "0.5 msg/s, large writes"},
 	}
 	for _, tt := range tests {
@@ -53,8 +49,7 @@ func TestLoop(t *testing.T) {
 		{"workload", nil, measure.OpenLoop},
 		{"fsync", nil, measure.ClosedLoop},
 		{"fsync", map[string]string{"writes-per-second": "100"}, measure.ClosedLoop},
-		{"term-vote", map[string]string{"mode": "storm"}, measure.OpenLoop},
-		{"recovery", nil, measure.Once},
+		{"failover", nil, measure.OpenLoop},
 	} {
 		p, err := newWith(tt.probe, tt.set)
 		if err != nil {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
 
 	"storebench/internal/nats/natsfs"
@@ -30,7 +33,7 @@ const (
 	maxStormGroups      = 8000
 	maxRestartStreams   = 128
 	maxRestartConsumers = 200
-	maxRestartBytes     = 16 * FullBlock
+	maxRestartBytes     = 16 * fullBlock
 )
 
 // crashSampleBytes is the size to which a stream is filled before its crash recovery is timed, so that
@@ -47,7 +50,7 @@ func (p *Failover) takeLoad(l Load) {
 
 // Info implements Probe.
 func (p *Failover) Info() Info {
-	storm, restart := p.storm().Info(), p.restart().Info()
+	groups, restart := p.stormGroups(), p.restart()
 	info := Info{
 		Name:    "failover",
 		Topic:   "elections",
@@ -57,12 +60,16 @@ func (p *Failover) Info() Info {
 			{Name: "election", ID: measure.Election, Title: "election under load, " + measure.Plural(p.Groups, "Raft group"), Unit: measure.Seconds, Kind: measure.Batch, Help: "per group, time from the start of the storm until its term and vote are durable"},
 			{Name: "restart", ID: measure.Restart, Title: "server restart under load", Unit: measure.Seconds, Help: "time until a server has recovered its streams, consumers and Raft groups, with a cold page cache"},
 			{Name: "crash_recovery", ID: measure.CrashRecovery, Title: "crash recovery of " + p.StoreSize.Human() + ", extrapolated", Scalar: true, Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
+			{Name: measure.CrashRecoverySpeed, ID: measure.CrashRecoverySpeed, Unit: measure.BytesPerSecond, Absent: p.StoreSize == 0, Help: "read throughput of that recovery; absent after a timeout"},
 			{Name: measure.DemandSpace, Unit: measure.Bytes, Kind: measure.Demand, Absent: p.StoreSize == 0, Help: "size of the workload's files, scaled to store-size"},
 		},
-		Footprint:  Footprint{Bytes: storm.Footprint.Bytes + restart.Footprint.Bytes, Files: storm.Footprint.Files + restart.Footprint.Files},
-		Overhead:   storm.Overhead + restart.Overhead,
-		ParallelIO: storm.ParallelIO,
+		Footprint:  restart.footprint(),
+		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + restart.overhead(),
+		ParallelIO: min(groups, p.Semaphore),
 	}
+	storm := groupFootprint(int64(groups))
+	info.Footprint.Bytes += storm.Bytes
+	info.Footprint.Files += storm.Files
 	if p.StoreSize > 0 {
 		info.Footprint.Bytes += crashSampleBytes + crashSampleBytes/2
 		info.Overhead += 2 * crashTimeout
@@ -70,28 +77,30 @@ func (p *Failover) Info() Info {
 	return p.replayInfo(info)
 }
 
-// storm returns the part of the election storm that runs.
-func (p *Failover) storm() *TermVote {
-	return &TermVote{Mode: "storm", Groups: min(p.Groups, maxStormGroups), Role: "voter", Semaphore: p.Semaphore, Timeout: minElectionTimeout}
-}
+// stormGroups returns the number of Raft groups in the part of the election storm that runs.
+func (p *Failover) stormGroups() int { return min(p.Groups, maxStormGroups) }
 
 // restart returns the part of the server that is restarted. It keeps the ratio of streams to consumers.
-func (p *Failover) restart() *Recovery {
+func (p *Failover) restart() restartSpec {
 	streamLimit := maxRestartStreams
 	if p.Cipher != "none" { // the whole last block of each stream is read, so it must have its real size
-		streamLimit = maxRestartBytes / FullBlock
+		streamLimit = maxRestartBytes / fullBlock
 	}
 	shrink := max(1, float64(p.Streams)/float64(streamLimit), float64(p.durableConsumers())/maxRestartConsumers)
-	r := &Recovery{
-		Scope: "server", State: "clean", Cache: "cold", Timeout: lostQuorum, Replicas: p.Replicas, storeParams: p.storeParams,
-		Streams: int(math.Ceil(float64(p.Streams) / shrink)), Consumers: int(float64(p.durableConsumers()) / shrink),
+	r := restartSpec{
+		storeParams: p.storeParams, streams: int(math.Ceil(float64(p.Streams) / shrink)), consumers: int(float64(p.durableConsumers()) / shrink),
 	}
-	r.Stored = min(FullBlock, maxRestartBytes/measure.Size(r.Streams))
+	r.stored = min(fullBlock, maxRestartBytes/measure.Size(r.streams))
 	if p.StoreSize > 0 {
-		r.Stored = min(r.Stored, max(4<<10, p.StoreSize/measure.Size(p.Streams)))
+		r.stored = min(r.stored, max(4<<10, p.StoreSize/measure.Size(p.Streams)))
 	}
-	r.localConsumers = !p.consumersReplicated()
-	r.adjust()
+	r.stored = max(r.stored, measure.Size(r.recordSize()))
+	if p.replicated() {
+		r.groups += r.streams
+	}
+	if p.consumersReplicated() {
+		r.groups += r.consumers
+	}
 	return r
 }
 
@@ -131,8 +140,8 @@ func (p *Failover) Run(ctx context.Context, env *Env) (measured []measure.Measur
 
 // prepare creates the Raft groups of the storm and the stopped server, and evicts the server's files
 // from the page cache.
-func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, node *recoveryNode, cache *measure.Cache, err error) {
-	node = &recoveryNode{probe: p.restart(), dir: env.Dir, key: natsfs.NewKey()}
+func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, node *restartNode, cache *measure.Cache, err error) {
+	node = &restartNode{restartSpec: p.restart(), dir: filepath.Join(env.Dir, "server"), key: natsfs.NewKey()}
 	if err := node.build(ctx, env); err != nil {
 		return nil, nil, nil, joinErrors(err, node.close(ctx))
 	}
@@ -140,36 +149,35 @@ func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, n
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, nil, nil, err
 	}
-	if groupDirs, err = prepareGroups(ctx, dir, p.storm().Groups); err != nil {
+	if groupDirs, err = prepareGroups(ctx, dir, p.stormGroups()); err != nil {
 		return nil, nil, nil, err
 	}
-	cache, err = dropPageCache(node.dataDir())
+	cache, err = dropPageCache(node.dir)
 	return groupDirs, node, cache, err
 }
 
 // measureElection runs the storm behind the replay's I/O semaphore.
 func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dirs []string) (measure.Measurement, error) {
-	storm := p.storm()
 	sampler, before, start := env.StartSampler(), r.server.SemaphoreStats(), time.Now()
-	s := runStorm(ctx, r.server.Semaphore(), dirs, storm.votes(), storm.Timeout)
+	s := runStorm(ctx, r.server.Semaphore(), dirs, minElectionTimeout)
 	stats := sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(r.server.SemaphoreStats().Sub(before))
 
-	scale := float64(p.Groups) / float64(storm.Groups)
+	scale := float64(p.Groups) / float64(len(dirs))
 	for i, latency := range s.latencies {
 		s.latencies[i] = scaleTime(latency, scale)
 	}
 	m := latencyMetric("election", start, s.elapsed, stats, s.distribution())
 	if scale > 1 {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups", measure.Number(scale), measure.Comma(int64(storm.Groups))))
+		m.Warnings = append(m.Warnings, fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups", measure.Number(scale), measure.Comma(int64(len(dirs)))))
 	}
 	return m, s.err(ctx)
 }
 
 // measureRestart starts the stopped server, and leaves it running.
-func (p *Failover) measureRestart(ctx context.Context, env *Env, node *recoveryNode, cache *measure.Cache) ([]measure.Measurement, error) {
+func (p *Failover) measureRestart(ctx context.Context, env *Env, node *restartNode, cache *measure.Cache) ([]measure.Measurement, error) {
 	sampler, start := env.StartSampler(), time.Now() // first, so that a timeout takes at least its full time
-	timeoutCtx, cancel := context.WithTimeoutCause(ctx, node.probe.Timeout, ErrAborted)
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, lostQuorum, ErrAborted)
 	defer cancel()
 	err := node.start(timeoutCtx)
 	elapsed, stats := time.Since(start), sampler.Stop()
@@ -179,7 +187,7 @@ func (p *Failover) measureRestart(ctx context.Context, env *Env, node *recoveryN
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
 
-	restarted := node.probe.Streams + node.probe.Consumers
+	restarted := node.streams + node.consumers
 	scale := float64(p.assets()) / float64(restarted)
 	m := latencyMetric("restart", start, elapsed, stats, singleOp(scaleTime(elapsed, scale), !timedOut))
 	if scale > 1 {
@@ -237,10 +245,14 @@ func (p *Failover) measureStore(ctx context.Context, env *Env, r *replay) ([]mea
 	elapsed, stats := time.Since(start), sampler.Stop()
 	stats.Cache = cache
 	// After a timeout the time is a lower bound, and ErrAborted prevents a pass.
-	return []measure.Measurement{
+	measured := []measure.Measurement{
 		valueMetric("crash_recovery", measure.Seconds, start, elapsed, stats, elapsed.Seconds()*float64(p.StoreSize)/float64(stored)),
 		valueMetric(measure.DemandSpace, measure.Bytes, start, elapsed, measure.Context{}, space),
-	}, err
+	}
+	if err != nil {
+		return measured, err
+	}
+	return append(measured, valueMetric(measure.CrashRecoverySpeed, measure.BytesPerSecond, start, elapsed, stats, float64(stored)/elapsed.Seconds())), nil
 }
 
 // fillAndKill reopens the stream and adds messages until it has at least the given bytes. It leaves
@@ -268,9 +280,8 @@ func (s *replayStream) fillAndKill(ctx context.Context, dir string, cfg natsfs.S
 func (p *Failover) scaleSpace(r *replay, dir string, stored int64) (float64, error) {
 	var blocks, smallFiles int64
 	err := eachFile(r.dir, func(path string, size int64) {
-		_, isBlock := blockIndex(path)
 		switch {
-		case !isBlock:
+		case !isBlockFile(path):
 			smallFiles += 2*smallWriteBytes + size // with a share of the directories
 		case filepath.Dir(filepath.Dir(path)) == dir:
 			blocks += max(size, smallWriteBytes)
@@ -282,4 +293,25 @@ func (p *Failover) scaleSpace(r *replay, dir string, stored int64) (float64, err
 		space += min(float64(p.Streams)*2*float64(natsfs.StreamSnapshots.Bytes), float64(p.StoreSize))
 	}
 	return space, err
+}
+
+// eachFile calls visit for each regular file under dir.
+func eachFile(dir string, visit func(path string, size int64)) error {
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil {
+			visit(path, info.Size())
+		}
+		return err
+	})
+}
+
+// isBlockFile reports whether path is a message block or its key file.
+func isBlockFile(path string) bool {
+	ext := filepath.Ext(path)
+	_, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(path), ext))
+	return err == nil && (ext == ".blk" || ext == ".key")
 }

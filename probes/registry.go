@@ -269,7 +269,7 @@ var functionProbes = map[string]string{
 	"syncblocks":       "workload",
 	"writetermvote":    "vote-write",
 	"writestate":       "workload",
-	"recoverfullstate": "recovery",
+	"recoverfullstate": "failover",
 }
 
 // Resolve returns the name of the probe that exercises a nats-server function, such as

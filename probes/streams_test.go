@@ -84,22 +84,17 @@ func TestStormErrors(t *testing.T) {
 			}
 		}
 	})
-	votes := (&TermVote{Role: "voter"}).votes()
-	if s := runStorm(t.Context(), sem, dirs, votes, time.Minute); s.err(t.Context()) != nil || s.finished != 3 {
+	if s := runStorm(t.Context(), sem, dirs, time.Minute); s.err(t.Context()) != nil || s.finished != 3 {
 		t.Errorf("storm = %+v, want 3 finished groups", s)
 	}
 	dirs[1] = filepath.Join(dirs[1], "gone")
-	if s := runStorm(t.Context(), sem, dirs, votes, time.Minute); !errors.Is(s.err(t.Context()), fs.ErrNotExist) || s.failed != 1 {
+	if s := runStorm(t.Context(), sem, dirs, time.Minute); !errors.Is(s.err(t.Context()), fs.ErrNotExist) || s.failed != 1 {
 		t.Errorf("storm with a missing directory = %+v, want 1 failed group", s)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if s := runStorm(ctx, sem, dirs[:1], votes, time.Minute); !errors.Is(s.err(ctx), context.Canceled) {
+	if s := runStorm(ctx, sem, dirs[:1], time.Minute); !errors.Is(s.err(ctx), context.Canceled) {
 		t.Errorf("canceled storm = %+v, want context.Canceled", s)
-	}
-	p := &TermVote{Mode: "capacity", Groups: 1, Role: "voter", Semaphore: natsfs.DefaultConcurrentIO, Timeout: time.Minute}
-	if _, err := p.findCapacity(ctx, &Env{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
-		t.Errorf("findCapacity() = %v, want context.Canceled", err)
 	}
 }
 

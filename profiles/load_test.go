@@ -17,7 +17,7 @@ import (
 )
 
 func TestNames(t *testing.T) {
-	want := []string{"full", "incident-catchup", "incident-slow-storage", "quick", "raft", "soak"}
+	want := []string{"incident-catchup", "incident-slow-storage", "quick", "raft", "soak"}
 	if diff := cmp.Diff(want, profiles.Names()); diff != "" {
 		t.Error(diff)
 	}
@@ -131,8 +131,8 @@ func TestLoadErrors(t *testing.T) {
 		return path
 	}
 	for _, tc := range []struct{ name, path, want string }{
-		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built-in profiles: full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
-		{"unknown name", "gold", `(built-in profiles: full, incident-catchup, incident-slow-storage, quick, raft, soak)`},
+		{"mistyped name", "quik", `profile "quik" is neither built in nor a file (did you mean quick? built-in profiles: incident-catchup, incident-slow-storage, quick, raft, soak)`},
+		{"unknown name", "gold", `(built-in profiles: incident-catchup, incident-slow-storage, quick, raft, soak)`},
 		{"no name", "", `profile "" is neither built in nor a file`},
 		{"no such file", filepath.Join(dir, "none.yaml"), "neither built in nor a file"},
 		{"directory", dir, "is a directory; specify a file"},
@@ -187,7 +187,7 @@ steps:
     set: {mode: open}
     duration: 1s
   - name: storm
-    probe: term-vote
+    probe: failover
     duration: 500ms
 thresholds:
   - fail: block_write.p99 < 10ms

@@ -89,7 +89,7 @@ func TestBenchErrors(t *testing.T) {
 		"--rate has no effect on fsync":           {Probes: fsync, Workload: map[string]string{"rate": "rate"}},
 		"concurrency 1 cannot drive 3 streams":    {Workload: map[string]string{"streams": "streams"}},
 		"concurrency 256 needs one stream":        {Vary: parseOverrides("concurrency=256")},
-		"burst=2 would run as 1":                  {Set: parseOverrides("burst=2")},
+		"replicas=5 would run as 3":               {Probes: []string{"cluster"}, Set: parseOverrides("replicas=5")},
 		"needs a single --probe":                  {Metric: "append"},
 		"more than 64 cells":                      {Probes: fsync, Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
 		"--duration 1m0s is too short":            {Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},

@@ -316,12 +316,12 @@ func runApart(ctx context.Context, r *runner.Runner, steps []*runner.Step, faile
 	return done, incidents
 }
 
-// measureRecovery adds an informative step that times a crash recovery. It runs without the canary,
-// because it saturates the volume.
+// measureRecovery adds an informative step that times the crash recovery of one stream, with a minimal
+// load and failover before it. It runs without the canary, because it saturates the volume.
 func (d *capacityDriver) measureRecovery(ctx context.Context, r *runner.Runner) {
 	spec, err := newStepSpec(profiles.Step{
-		Name: "crash-recovery", Probe: "recovery", Rounds: 1, Informative: true, Duration: profiles.Duration(time.Millisecond),
-		Set: map[string]string{"cache": "cold", "scope": "stores", "state": "killed", "stored": "64MiB", "streams": "1", "timeout": "30s"},
+		Name: "crash-recovery", Probe: "failover", Rounds: 1, Informative: true, Duration: profiles.Duration(time.Millisecond),
+		Set: map[string]string{"store-size": "64MiB", "streams": "1", "consumers": "0", "keys": "0", "groups": "1", "rate": "1", "erase-rate": "0"},
 	})
 	var steps []*runner.Step
 	if err == nil {

@@ -49,7 +49,7 @@ func (v fakeVolume) execute(_ context.Context, s *runner.Step) (err error) {
 	rate, assets := parameter(s, "rate"), parameter(s, "streams")+parameter(s, "consumers")
 	values := map[string]float64{
 		measure.WriteIOPS: v.iops, measure.WriteThroughput: v.throughput, measure.PublishRate: 1e6, measure.Fsync: v.fsync,
-		measure.Restart: max(1e-3, assets*v.restartPerAsset), measure.WorkloadBacklog: 0, "leaders_lost": 0, measure.CrashRecoverySpeed: 1e8,
+		measure.Restart: max(1e-3, assets*v.restartPerAsset), measure.WorkloadBacklog: 0, "leaders_lost": 0, measure.CrashRecoverySpeed: 1e9,
 		measure.WorkloadIOPS: 1 + 10*parameter(s, "consumers"), "workload_" + measure.DemandBuffered: 2 * rate * 1024,
 		measure.CrashRecovery: parameter(s, "store-size") / 1e9, "failover_" + measure.DemandSpace: parameter(s, "store-size"),
 	}

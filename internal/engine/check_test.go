@@ -18,7 +18,7 @@ func scheduleProfile() *profiles.Profile {
 	p.Rounds, p.Planned, p.MaxDuration = 3, 60*second, 90*second
 	p.Steps = []profiles.Step{
 		{Name: "first", Probe: "fsync", Duration: second},
-		{Name: "long", Probe: "term-vote", Duration: 40 * second, Warmup: 4 * second, Rounds: 1},
+		{Name: "long", Probe: "vote-write", Duration: 40 * second, Warmup: 4 * second, Rounds: 1},
 		{Name: "last", Probe: "write-iops", Duration: second},
 	}
 	return p

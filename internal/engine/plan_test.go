@@ -28,8 +28,8 @@ func testProfile() *profiles.Profile {
 		Steps: []profiles.Step{
 			{Name: "floor", Probe: "fsync", Set: map[string]string{"concurrency": "1"}, Duration: profiles.Duration(time.Second)},
 			{Name: "write", Probe: "block-write", Set: map[string]string{"mode": "open"}, Duration: profiles.Duration(time.Second), Warmup: profiles.Duration(200 * time.Millisecond)},
-			{Name: "storm", Probe: "term-vote", Set: map[string]string{"mode": "storm"}, Duration: profiles.Duration(time.Second), Rounds: 3},
-			{Name: "storm-older", Probe: "term-vote", Set: map[string]string{"mode": "storm", "io-semaphore": "2.12.12"}, Duration: profiles.Duration(time.Second), Rounds: 2, Informative: true},
+			{Name: "storm", Probe: "failover", Duration: profiles.Duration(time.Second), Rounds: 3},
+			{Name: "storm-older", Probe: "failover", Set: map[string]string{"io-semaphore": "2.12.12"}, Duration: profiles.Duration(time.Second), Rounds: 2, Informative: true},
 		},
 	}
 }
@@ -67,7 +67,7 @@ func (p *plan) step(t *testing.T, title string) *runner.Step {
 
 func TestPlanSelection(t *testing.T) {
 	queues := testProfile() // with an informative step that does not set the semaphore
-	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"burst": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
+	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"rate": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
 	tests := []struct {
 		name    string
 		options Options
@@ -76,7 +76,7 @@ func TestPlanSelection(t *testing.T) {
 	}{
 		{"all", Options{}, []string{"floor", "write", "storm", "storm-older"}, nil},
 		{"only by name", Options{Only: []string{"storm"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
-		{"only by probe", Options{Only: []string{"term-vote"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
+		{"only by probe", Options{Only: []string{"failover"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
 		{"only by glob", Options{Only: []string{"storm*"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
 		{"two globs", Options{Only: []string{"fsync*", "write"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
 		{"skip", Options{Skip: []string{"storm*"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
@@ -148,21 +148,21 @@ func TestPlanParameters(t *testing.T) {
 			map[string]string{"rate": "500", "message-size": "2KiB", "streams": "3", "mode": "open", "concurrency": "4"},
 			map[string]string{"mode": "open"}},
 		{"groups from the workload", "storm", Options{},
-			map[string]string{"groups": "700", "io-semaphore": "4096"}, map[string]string{"mode": "storm"}},
+			map[string]string{"groups": "700", "io-semaphore": "4096"}, map[string]string{}},
 		{"server version on 6 cores", "storm-older", Options{},
-			map[string]string{"io-semaphore": "6"}, map[string]string{"mode": "storm", "io-semaphore": "6"}},
+			map[string]string{"io-semaphore": "6"}, map[string]string{"io-semaphore": "6"}},
 		{"known semaphore size", "storm", Options{Semaphores: []string{"16"}},
-			map[string]string{"io-semaphore": "16"}, map[string]string{"mode": "storm", "io-semaphore": "16"}},
-		{"set for one probe", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}}},
-			map[string]string{"groups": "9"}, map[string]string{"mode": "storm", "groups": "9"}},
+			map[string]string{"io-semaphore": "16"}, map[string]string{"io-semaphore": "16"}},
+		{"set for one probe", "storm", Options{Set: []Override{{"failover", "groups", "9"}}},
+			map[string]string{"groups": "9"}, map[string]string{"groups": "9"}},
 		{"set for every probe", "write", Options{Set: []Override{{"", "concurrency", "8"}}},
 			map[string]string{"concurrency": "8"}, map[string]string{"mode": "open", "concurrency": "8"}},
 		{"set overrides the step", "write", Options{Set: []Override{{"block-write", "mode", "closed"}}},
 			map[string]string{"mode": "closed"}, map[string]string{"mode": "closed"}},
-		{"set overrides --io-semaphore", "storm", Options{Semaphores: []string{"16"}, Set: []Override{{"term-vote", "io-semaphore", "8"}}},
-			map[string]string{"io-semaphore": "8"}, map[string]string{"mode": "storm", "io-semaphore": "8"}},
-		{"last override wins", "storm", Options{Set: []Override{{"term-vote", "groups", "9"}, {"term-vote", "groups", "10"}}},
-			map[string]string{"groups": "10"}, map[string]string{"mode": "storm", "groups": "10"}},
+		{"set overrides --io-semaphore", "storm", Options{Semaphores: []string{"16"}, Set: []Override{{"failover", "io-semaphore", "8"}}},
+			map[string]string{"io-semaphore": "8"}, map[string]string{"io-semaphore": "8"}},
+		{"last override wins", "storm", Options{Set: []Override{{"failover", "groups", "9"}, {"failover", "groups", "10"}}},
+			map[string]string{"groups": "10"}, map[string]string{"groups": "10"}},
 		{"canonical form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
 			map[string]string{"message-size": "4KiB"}, map[string]string{"mode": "open", "message-size": "4KiB"}},
 		{"rate limit with --allow-live", "floor", Options{AllowLive: true},
@@ -280,9 +280,9 @@ func TestPlanErrors(t *testing.T) {
 		{"malformed glob", Options{Only: []string{"["}}, "syntax error in pattern"},
 		{"all steps skipped", Options{Skip: []string{"*"}}, "no steps to run"},
 		{"no rate-limited step", Options{Only: []string{"storm"}, AllowLive: true}, "no steps to run"},
-		{"misspelled probe", set("term-vot", "groups", "9"), `"term-vot"`},
-		{"probe not in the profile", set("recovery", "state", "killed"), `"recovery"`},
-		{"misspelled parameter", set("term-vote", "group", "9"), "available: mode, groups"},
+		{"misspelled probe", set("failovr", "groups", "9"), `"failovr"`},
+		{"probe not in the profile", set("catchup", "cause", "wipe"), `"catchup"`},
+		{"misspelled parameter", set("failover", "group", "9"), "available: groups, store-size"},
 		{"unknown parameter", set("", "frobs", "9"), `no step of any probe with parameter "frobs"`},
 		{"target without a cluster", Options{Targets: []string{"b"}}, "no selected step runs a cluster"},
 		{"value too small", set("", "concurrency", "0"), "at least 1"},
@@ -290,7 +290,7 @@ func TestPlanErrors(t *testing.T) {
 		{"empty value in a list", set("", "concurrency", "4,"), "not an integer"},
 		{"semaphore too small", Options{Semaphores: []string{"3"}}, "at least 4"},
 		{"semaphore too large", Options{Semaphores: []string{"9000"}}, "at most 8192"},
-		{"unknown server version", set("term-vote", "io-semaphore", "2.13.1"), "2.13"},
+		{"unknown server version", set("failover", "io-semaphore", "2.13.1"), "2.13"},
 		{"negative size", set("block-write", "message-size", "-1KiB"), "negative"},
 		{"invalid choice", set("block-write", "cipher", "rot13"), "none, chacha, aes"},
 	}

@@ -211,7 +211,7 @@ func (s Server) unsupportedReason(threshold profiles.Threshold, steps []probes.I
 		return ""
 	case threshold.Value < probes.MinLoggedPause.Seconds() && slices.Contains(step.LogMetrics, metric):
 		return fmt.Sprintf("nats-server logs only pauses of %v or longer; shorter ones need the embedded server", probes.MinLoggedPause)
-	case s.PicksSuccessor && (metric == probes.LeadersMoved || metric == probes.SteppedDown):
+	case s.PicksSuccessor && metric == probes.LeadersMoved:
 		return fmt.Sprintf("nats-server %s ignores the preferred leader, so leader transfer cannot be timed", s.Version)
 	case s.NoRaftz && slices.Contains(step.RaftzMetrics, metric):
 		return fmt.Sprintf("nats-server %s has no /raftz endpoint to report Raft progress", s.Version)

@@ -118,7 +118,7 @@ func TestSkippedMetrics(t *testing.T) {
 // An installed server cannot evaluate pauses shorter than it logs, leader transfers before 2.11,
 // or anything that needs /raftz before 2.10.18. Each dropped threshold gets a note.
 func TestSupportedThresholds(t *testing.T) {
-	p, err := profiles.Load("full")
+	p, err := profiles.Load("incident-slow-storage")
 	must(t, err)
 	steps, err := evaluatedVariants(Options{Profile: p, CPUs: 2}, p.Steps)
 	must(t, err)
@@ -131,8 +131,7 @@ func TestSupportedThresholds(t *testing.T) {
 		{"readloop_pause < 100ms", Server{}, true},
 		{"readloop_pause < 100ms", installed, false},
 		{"readloop_pause < 2s", installed, true},
-		{"stepdown.max < 4s", installed, true},
-		{"stepdown.max < 4s", Server{Program: "/nats-server", PicksSuccessor: true}, false},
+		{"leader_transfer.max < 4s", installed, true},
 		{"leader_transfer.max < 4s", Server{Program: "/nats-server", PicksSuccessor: true}, false},
 		{"replica_lag < 100", installed, true},
 		{"replica_lag < 100", Server{Program: "/nats-server", NoRaftz: true}, false},

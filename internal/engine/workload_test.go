@@ -95,11 +95,10 @@ func TestLargeWorkloads(t *testing.T) {
 	if got := j.step(t, "failover").Instance.(*probes.Failover).StoreSize; got != 24<<30 {
 		t.Errorf("the crash recovery is for %v, want 24GiB", got)
 	}
-	j = mustPlanCheck(t, "full", "streams=33931,rate=77000", ServerSettings{})
-	for _, s := range j.steps {
-		if p, ok := s.Instance.(*probes.BlockWrite); ok && (p.Streams != 16 || p.Rate != 50_000) {
-			t.Errorf("%s has %d streams and %v msg/s, want them capped", s.Title(), p.Streams, p.Rate)
-		}
+	p, err := probes.ForLoad("block-write", probeLoad(profiles.Workload{Streams: 33931, Rate: 77000, MessageSize: 1, Sync: "default", Cipher: "none", Compression: "none"}), nil)
+	must(t, err)
+	if p := p.(*probes.BlockWrite); p.Streams != 16 || p.Rate != 50_000 {
+		t.Errorf("block-write has %d streams and %v msg/s, want them capped", p.Streams, p.Rate)
 	}
 }
 

@@ -49,26 +49,6 @@ func (r Ramp) Due(n int64) (time.Duration, bool) {
 	return toDuration(atFullRate + ramp/2)
 }
 
-// Bursts is an open loop whose rate is higher during the first second of every ten.
-type Bursts struct {
-	Rate   float64 // operations per second between bursts
-	Factor float64 // rate multiplier during a burst
-}
-
-// Due implements Pacer.
-func (b Bursts) Due(n int64) (time.Duration, bool) {
-	const period, burst = 10, 1 // seconds
-	inBurst := b.Rate * b.Factor * burst
-	each := inBurst + b.Rate*(period-burst)
-	periods := math.Floor(float64(n) / each)
-	left := float64(n) - periods*each
-	at := left / (b.Rate * b.Factor)
-	if left > inBurst {
-		at = burst + (left-inBurst)/b.Rate
-	}
-	return toDuration(periods*period + at)
-}
-
 // toDuration converts seconds, and reports whether the result is non-negative and in range.
 func toDuration(seconds float64) (time.Duration, bool) {
 	if !(seconds >= 0 && seconds < math.MaxInt64/1e9) { // also catches NaN from 0/0

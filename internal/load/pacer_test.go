@@ -16,11 +16,6 @@ func TestDue(t *testing.T) {
 	}{
 		{"closed", Closed{}, 1 << 40, 0, false},
 		{"open", Open{Rate: 1000}, 1500, 1500 * time.Millisecond, false},
-		{"start of a burst", Bursts{Rate: 100, Factor: 10}, 0, 0, false},
-		{"in a burst", Bursts{Rate: 100, Factor: 10}, 500, 500 * time.Millisecond, false},
-		{"after a burst", Bursts{Rate: 100, Factor: 10}, 1100, 2 * time.Second, false},
-		{"third burst", Bursts{Rate: 100, Factor: 10}, 2*1900 + 100, 20100 * time.Millisecond, false},
-		{"bursts, rate 0", Bursts{Factor: 10}, 0, 0, true},
 		{"open, rate 0", Open{}, 0, 0, true},
 		{"open, negative", Open{Rate: -1}, 1, 0, true},
 	}
@@ -34,22 +29,8 @@ func TestDue(t *testing.T) {
 	}
 }
 
-// This includes rates with a fractional number of operations per period.
-func TestBurstsAreMonotonic(t *testing.T) {
-	for _, b := range []Bursts{{Rate: 1000, Factor: 10}, {Rate: 1000. / 3, Factor: 7.7}, {Rate: 0.3, Factor: 1}} {
-		last := time.Duration(0)
-		for n := range int64(100_000) {
-			at, ok := b.Due(n)
-			if maxGap := time.Duration(1.001 / b.Rate * 1e9); !ok || at < last || at > last+maxGap {
-				t.Fatalf("%+v: operation %d is due at %v, the one before it at %v", b, n, at, last)
-			}
-			last = at
-		}
-	}
-}
-
 func TestDueBefore(t *testing.T) {
-	for _, p := range []Pacer{Open{Rate: 7}, Bursts{Rate: 7, Factor: 3}, limitedPacer{Open{Rate: 100}, 42}} {
+	for _, p := range []Pacer{Open{Rate: 7}, Ramp{Rate: 7, Time: 3 * time.Second}, limitedPacer{Open{Rate: 100}, 42}} {
 		want := int64(0)
 		for {
 			if at, ok := p.Due(want); !ok || at >= 3*time.Second {

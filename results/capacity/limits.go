@@ -133,16 +133,9 @@ func MaxStored(run *results.Run) (bytes float64, by results.Resource, speed floa
 	return bytes, by, speed
 }
 
-// recoverySpeed returns the bytes per second that a server recovers after a crash, or 0. If the
-// run extrapolated to its workload, the speed is consistent with that.
+// recoverySpeed returns the bytes per second that a server recovers after a crash, or 0.
 func recoverySpeed(run *results.Run) float64 {
 	value := profiles.Stat{Name: profiles.StatValue}
-	for _, m := range run.Measurements() {
-		times := results.FiniteStats(value, m.Rounds)
-		if m.ID == measure.CrashRecovery && len(times) > 0 && slices.Max(times) > 0 {
-			return float64(run.Profile.Workload.Stored) / slices.Max(times)
-		}
-	}
 	for _, step := range run.Steps {
 		if speeds := results.FiniteStats(value, step.ByID(measure.CrashRecoverySpeed).Rounds); len(speeds) > 0 {
 			return slices.Min(speeds)

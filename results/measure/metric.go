@@ -27,7 +27,6 @@ const (
 	WriteIOPS          = "write_iops"
 	WriteThroughput    = "write_throughput"
 	PublishRate        = "publish_rate"
-	ElectableGroups    = "electable_groups"
 	CrashRecoverySpeed = "crash_recovery_speed"
 )
 

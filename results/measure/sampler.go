@@ -9,12 +9,11 @@ import (
 // ContextSampler samples system statistics between StartContext and Stop. It reads only the
 // kernel's counters and makes no system call on the volume under test.
 type ContextSampler struct {
-	devices   []string
-	pids      []int
-	exitedCPU float64 // CPU seconds of processes that were removed from pids
-	source    machine
-	start     sample
-	onStop    func() // may be nil
+	devices []string
+	pids    []int
+	source  machine
+	start   sample
+	onStop  func() // may be nil
 }
 
 // sample is a snapshot of the counters. A nil field was unavailable.
@@ -80,12 +79,6 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 	}, took
 }
 
-// RemoveProcess removes a process that is about to exit. Its CPU time so far still counts as our own.
-func (c *ContextSampler) RemoveProcess(pid int) {
-	c.exitedCPU += c.source.cpuSecondsOf([]int{pid})
-	c.pids = slices.DeleteFunc(c.pids, func(p int) bool { return p == pid })
-}
-
 // OnStop registers a function for Stop to call.
 func (c *ContextSampler) OnStop(onStop func()) { c.onStop = onStop }
 
@@ -102,7 +95,7 @@ func (c *ContextSampler) sample() sample {
 		servers = monitor.volumeCPU
 	}
 	if s.cpu != nil {
-		s.cpu.own, s.cpu.served = s.cpu.own+c.exitedCPU, servers.seconds()
+		s.cpu.served = servers.seconds()
 	}
 	if slices.Equal(c.devices, []string{""}) {
 		s.downstream = c.source.downstream(servers)

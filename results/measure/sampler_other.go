@@ -10,8 +10,6 @@ type machine struct{}
 
 func localMachine() machine { return machine{} }
 
-func (machine) cpuSecondsOf([]int) float64 { return 0 }
-
 func (machine) downstream(*volumeCPU) *uint64 { return nil }
 
 func (machine) read([]string, []int, *sample) {}

@@ -71,7 +71,7 @@ func TestHangInLongRound(t *testing.T) {
 func TestSlowIsNotHung(t *testing.T) {
 	t.Parallel()
 	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir(), Faults: volumetest.Faults(t, "flush 300ms")})
-	const storm = "probe: term-vote, duration: 1s, set: {mode: storm, groups: 2000, io-semaphore: 4096, storm-timeout: 2s}"
+	const storm = "probe: failover, duration: 1s, set: {groups: 4000, io-semaphore: 4096}"
 	run := runCheck(t, v.Path(), "--profile", writeProfile(t, storm, shortFsync))
 	must(t, v.SetFaults())
 	run.requireCompleted()

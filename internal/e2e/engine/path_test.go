@@ -153,7 +153,7 @@ func swap(scratch, victim string) error {
 
 // After a swap the run keeps writing to the directory that it created, and removes that one.
 func testScratchDirectorySwapped(t *testing.T) {
-	for _, probe := range []string{"term-vote", "full-state", "cluster"} {
+	for _, probe := range []string{"vote-write", "full-state", "cluster"} {
 		t.Run("swapped during "+probe, func(t *testing.T) {
 			t.Parallel()
 			dir, victim := clitest.NewVolume(t), filepath.Join(t.TempDir(), "victim")

@@ -53,28 +53,23 @@ func countMatches(lines []string, pattern string) int {
 }
 
 // A voter writes its term and then its vote, each through an O_SYNC temporary
-// file, a rename and an fsync of the directory; the role candidate does so once.
+// file, a rename and an fsync of the directory.
 func TestElectionStormSyscalls(t *testing.T) {
-	const groups = 50
-	for role, writes := range map[string]int{"voter": 2, "candidate": 1} {
-		t.Run(role, func(t *testing.T) {
-			t.Parallel()
-			step := fmt.Sprintf("probe: term-vote, duration: 300ms, set: {mode: storm, storm-timeout: 1m, groups: %d, role: %s}", groups, role)
-			lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step))
-			storms := countMatches(lines, `openat\(.*S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
-			if storms == 0 {
-				t.Fatal("no storm ran")
-			}
-			for what, pattern := range map[string]string{
-				"O_SYNC temporary files": `openat\(.*/S-R3F-\d+/tav\.idx\.tmp", .*O_SYNC`,
-				"renames":                `rename.*/S-R3F-\d+/tav\.idx\.tmp", .*/S-R3F-\d+/tav\.idx"`,
-				"directory fsyncs":       `fsync\(\d+<.*/S-R3F-\d+>`,
-			} {
-				if got, want := countMatches(lines, pattern), storms*groups*writes; got != want {
-					t.Errorf("%d %s in %d storms, want %d", got, what, storms, want)
-				}
-			}
-		})
+	const groups, writes = 50, 2
+	step := fmt.Sprintf("probe: failover, duration: 300ms, set: {groups: %d}", groups)
+	lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step))
+	storms := countMatches(lines, `openat\(.*/storm/S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
+	if storms == 0 {
+		t.Fatal("no storm ran")
+	}
+	for what, pattern := range map[string]string{
+		"O_SYNC temporary files": `openat\(.*/storm/S-R3F-\d+/tav\.idx\.tmp", .*O_SYNC`,
+		"renames":                `rename.*/storm/S-R3F-\d+/tav\.idx\.tmp", .*/S-R3F-\d+/tav\.idx"`,
+		"directory fsyncs":       `fsync\(\d+<.*/storm/S-R3F-\d+>`,
+	} {
+		if got, want := countMatches(lines, pattern), storms*groups*writes; got != want {
+			t.Errorf("%d %s in %d storms, want %d", got, what, storms, want)
+		}
 	}
 }
 

@@ -167,7 +167,7 @@ func TestCatchup(t *testing.T) {
 		parameters []string
 		missed     float64 // bytes, at least
 	}{
-		"wipe": {[]string{"delivery=push", "ack-policy=all", "cipher=chacha", "route-bandwidth=8MiB", "route-delay=5ms"}, 8 << 20},
+		"wipe": {[]string{"delivery=push", "ack-policy=all", "cipher=chacha"}, 8 << 20},
 		"wal":  {[]string{"ack-policy=none", "pull-batch=10", "go-memory-limit=256MiB", "settle-time=500ms"}, 1.9 * (1 << 20)},
 	} {
 		t.Run(cause, func(t *testing.T) {
@@ -179,9 +179,6 @@ func TestCatchup(t *testing.T) {
 			current := metric(t, measured, "current").Distribution
 			if missing := *metric(t, measured, "missing").Value; current.Count() != 1 || missing != 0 {
 				t.Errorf("missing = %v, current = %+v; want 0 and one finished catch-up", missing, current)
-			}
-			if cause == "wipe" && current.Max() < 0.9 { // the first burst is not limited
-				t.Errorf("8 MiB took %v s at 8 MiB/s, want at least 0.9 s", current.Max())
 			}
 			checkParts(t, measured)
 		})

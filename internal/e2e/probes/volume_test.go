@@ -146,18 +146,15 @@ func TestFullStateWaitsForSync(t *testing.T) {
 	}
 }
 
-// Recovery after a kill reads from the device, not the page cache, and loses no acknowledged message.
-func TestRecoveryAfterKill(t *testing.T) {
+// A restart and a recovery after a kill read from the device, not the page cache.
+func TestRecoveryIsCold(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t, "bandwidth 20MB/s")
-	for _, variant := range [][]string{{"scope=server"}, {"scope=stores", "cipher=chacha", "compression=s2"}} {
-		p := newProbe(t, "recovery", append(variant, "state=killed", "streams=2", "stored=3MB", "block-size=1MiB", "consumers=2")...)
+	for _, variant := range [][]string{nil, {"cipher=chacha", "compression=s2"}} {
+		p := newProbe(t, "failover", append(variant, "groups=2", "rate=10", "streams=2", "store-size=6MB", "consumers=2")...)
 		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
-		restart := metric(t, measured, "restart")
-		requireColdCache(t, restart)
-		if lost := *metric(t, measured, "lost_messages").Value; lost != 0 {
-			t.Errorf("%v: %v messages were lost", variant, lost)
-		}
+		requireColdCache(t, metric(t, measured, "restart"))
+		requireColdCache(t, metric(t, measured, "crash_recovery"))
 	}
 }
 

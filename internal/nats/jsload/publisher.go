@@ -95,7 +95,7 @@ func (p *Publisher) Publish(n int64) (ack []byte, err error) {
 		return nil, errors.New("publish: the stream has no leader")
 	case err != nil:
 		return nil, fmt.Errorf("publish: %w", err)
-	case !IsAck(reply.Data):
+	case !isAck(reply.Data):
 		return nil, fmt.Errorf("publish: %w", responseError(reply.Data))
 	}
 	for r, i := p.routes[stream], first; i < first+p.w.BatchSize(); i++ {
@@ -158,8 +158,8 @@ func (p *Publisher) MaxStreamInFlight() (peak uint64) {
 	return peak
 }
 
-// IsAck reports whether the response to a publish is a success.
-func IsAck(response []byte) bool {
+// isAck reports whether the response to a publish is a success.
+func isAck(response []byte) bool {
 	return bytes.Contains(response, []byte(`"seq"`)) && !bytes.Contains(response, []byte(`"error"`))
 }
 

@@ -55,7 +55,7 @@ type Options struct {
 	// fail. The output is complete once the server has exited.
 	Logs [Size]io.Writer
 	// Route, if set, is called when server from starts and returns the address at which it reaches
-	// server to, so that a proxy can be inserted (see Link). If from equals to, it returns the
+	// server to, so that a proxy can be inserted. If from equals to, it returns the
 	// address that the server advertises.
 	Route func(from, to int, address string) string `json:"-"`
 }

@@ -17,9 +17,6 @@ const (
 	peersFile      = "peers.idx" // peerStateFile in its raft.go
 )
 
-// NoRouteWarning is the warning of a server whose Raft groups have no reachable peers.
-const NoRouteWarning = "[WRN] Waiting for routing to be established..."
-
 // otherPeers are the other members of a group. They do not exist.
 var otherPeers = []string{"storebnB", "storebnC"}
 

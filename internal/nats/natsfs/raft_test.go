@@ -45,7 +45,7 @@ func TestGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range s.Warnings() {
-		if line != NoRouteWarning {
+		if line != "[WRN] Waiting for routing to be established..." { // the groups have no peers
 			t.Errorf("unexpected warning %q", line)
 		}
 	}

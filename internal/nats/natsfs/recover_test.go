@@ -124,8 +124,12 @@ func TestServerRestart(t *testing.T) {
 				if got := reopened.State().Msgs; got != messages {
 					t.Errorf("%d messages were recovered, want %d", got, messages)
 				}
-				if got, err := s.Consumers(t.Context(), cfg.Name); err != nil || got != consumers {
-					t.Errorf("Consumers = %d, %v; want %d", got, err, consumers)
+				stream, err := s.js.Stream(t.Context(), cfg.Name)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got := stream.CachedInfo().State.Consumers; got != consumers {
+					t.Errorf("%d consumers were recovered, want %d", got, consumers)
 				}
 			})
 		}

@@ -33,8 +33,8 @@ func TestWriteTermVote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, v := t.TempDir(), NewVoterTermVotes(7, "S1Nunr6R")
-	for _, want := range [][]byte{v.NewTerm, v.Vote} {
+	dir, newTerm, vote := t.TempDir(), TermVote(7, ""), TermVote(7, "S1Nunr6R")
+	for _, want := range [][]byte{newTerm, vote} {
 		if err := s.WriteTermVote(dir, want); err != nil {
 			t.Fatal(err)
 		}
@@ -46,17 +46,17 @@ func TestWriteTermVote(t *testing.T) {
 			t.Error(diff)
 		}
 	}
-	if len(v.NewTerm) != 8 || binary.LittleEndian.Uint64(v.NewTerm) != 7 {
-		t.Errorf("NewTerm = %x, want term 7", v.NewTerm)
+	if len(newTerm) != 8 || binary.LittleEndian.Uint64(newTerm) != 7 {
+		t.Errorf("NewTerm = %x, want term 7", newTerm)
 	}
-	if len(v.Vote) != 8+PeerIDLen || string(v.Vote[8:]) != "S1Nunr6R" {
-		t.Errorf("Vote = %q, want a vote for S1Nunr6R", v.Vote)
+	if len(vote) != 8+PeerIDLen || string(vote[8:]) != "S1Nunr6R" {
+		t.Errorf("Vote = %q, want a vote for S1Nunr6R", vote)
 	}
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(names) != 1 {
 		t.Errorf("directory contains %q, %v; want only tav.idx", names, err)
 	}
-	if err := s.WriteTermVote(filepath.Join(dir, "none"), v.Vote); err == nil {
+	if err := s.WriteTermVote(filepath.Join(dir, "none"), vote); err == nil {
 		t.Error("WriteTermVote succeeded in a missing directory")
 	}
 }

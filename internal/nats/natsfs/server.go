@@ -235,15 +235,6 @@ func (s *Server) CreateConsumer(ctx context.Context, stream, name string) error 
 	return nil
 }
 
-// Consumers returns the number of consumers of a stream.
-func (s *Server) Consumers(ctx context.Context, stream string) (int, error) {
-	found, err := s.js.Stream(ctx, stream)
-	if err != nil {
-		return 0, fmt.Errorf("find stream %q: %w", stream, err)
-	}
-	return found.CachedInfo().State.Consumers, nil
-}
-
 // clientConfig converts c for the nats.go client.
 func (c StreamConfig) clientConfig() jetstream.StreamConfig {
 	compression := jetstream.NoCompression

@@ -34,16 +34,3 @@ func ParseTermVote(data []byte) (term uint64, vote string, ok bool) {
 	}
 	return binary.LittleEndian.Uint64(data), string(data[8:]), true
 }
-
-// VoterTermVotes are the two writes of a voter in an election: the new term without a vote, and
-// then the vote (processVoteRequest in nats-server's raft.go).
-type VoterTermVotes struct {
-	NewTerm []byte
-	Vote    []byte
-}
-
-// NewVoterTermVotes returns the two writes of a voter for candidate, a name of PeerIDLen
-// bytes, in term.
-func NewVoterTermVotes(term uint64, candidate string) VoterTermVotes {
-	return VoterTermVotes{NewTerm: TermVote(term, ""), Vote: TermVote(term, candidate)}
-}

@@ -1,0 +1,167 @@
+package probes
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"storebench/internal/nats/jsload"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
+)
+
+// lostQuorum is lostQuorumInterval in nats-server's raft.go: how long a leader may go without
+// hearing from a majority.
+const lostQuorum = 10 * time.Second
+
+// fullBlock is the number of bytes that nearly fill the 4 MiB block of a stream with limits.
+const fullBlock = 3900 << 10
+
+// restartSpec describes the data of a server that is restarted.
+type restartSpec struct {
+	storeParams
+	streams, consumers int
+	groups             int          // Raft groups
+	stored             measure.Size // per stream
+}
+
+// recordSize returns the bytes that one message takes in a block.
+func (s restartSpec) recordSize() int64 { return recordBytes(streamSubject(0), s.MessageSize) }
+
+// footprint returns the space for each stream, a block being compressed (at most 8 MB), and a few
+// small files per block and consumer.
+func (s restartSpec) footprint() Footprint {
+	const minBlock, fsBlock = 32000, 4096 // nats-server's smallest block; a file system block
+	stored := int64(s.stored)
+	blocks := stored/minBlock + 4
+	files := int64(s.streams)*(2*blocks+32) + int64(s.consumers)*10 + int64(s.groups)*12 + 64
+	return Footprint{Bytes: int64(s.streams)*(stored+stored/4+min(stored, 8<<20)) + files*fsBlock, Files: files}
+}
+
+// overhead returns the time allowed to build, restart and stop the server.
+func (s restartSpec) overhead() time.Duration {
+	setup := prefillTime(int64(s.streams)*int64(s.stored)) + time.Duration(s.streams+s.consumers+s.groups)*groupSetupTime
+	return setup + lostQuorum + 2*closeTimeout
+}
+
+// restartNode is a server that is filled, stopped cleanly and started again on one directory.
+type restartNode struct {
+	restartSpec
+	dir    string
+	key    natsfs.Key
+	server *natsfs.Server // nil while stopped
+}
+
+// groupCreateConcurrency lets the groups share fsyncs while they are created.
+const groupCreateConcurrency = 32
+
+// build creates the streams, consumers and Raft groups, fills the streams, and stops the server.
+func (n *restartNode) build(ctx context.Context, env *Env) error {
+	if err := n.openServer(ctx); err != nil {
+		return err
+	}
+	var stores []*natsfs.Store
+	for i := range n.streams {
+		store, err := n.server.CreateStream(ctx, n.streamConfig(i))
+		if err != nil {
+			return err
+		}
+		stores = append(stores, store)
+	}
+	for i := range n.consumers {
+		if err := n.server.CreateConsumer(ctx, streamName(i%n.streams), jsload.ConsumerName(i)); err != nil {
+			return err
+		}
+	}
+	if err := n.eachGroup(ctx, groupCreateConcurrency, n.server.CreateGroup); err != nil {
+		return err
+	}
+	if err := n.fill(ctx, stores, newPayload(env.Rand, int(n.MessageSize))); err != nil {
+		return err
+	}
+	return n.close(ctx)
+}
+
+// eachGroup calls fn for each Raft group of the server, at most limit at a time.
+func (n *restartNode) eachGroup(ctx context.Context, limit int, fn func(name string) error) error {
+	return forEach(ctx, n.groups, limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
+}
+
+// forEach calls fn(0) to fn(n-1), at most limit at a time. If ctx is canceled, it returns without
+// waiting for the calls in progress, which may be blocked on the disk.
+func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
+	return await(ctx, func() error {
+		var group errgroup.Group
+		group.SetLimit(limit)
+		for i := range n {
+			group.Go(func() error {
+				if ctx.Err() != nil {
+					return context.Cause(ctx)
+				}
+				return fn(i)
+			})
+		}
+		return group.Wait()
+	})
+}
+
+// streamConfig sizes stream i to hold its messages, and leaves the block size to the server. The
+// duplicate window is short so that no message is in it at a restart. In production, those in the
+// window would be read again.
+func (s restartSpec) streamConfig(i int) natsfs.StreamConfig {
+	return natsfs.StreamConfig{
+		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: 2 * int64(s.stored),
+		Compression: natsfs.Compression(s.Compression), Duplicates: 100 * time.Millisecond,
+	}
+}
+
+// fill stores the messages of each stream.
+func (n *restartNode) fill(ctx context.Context, stores []*natsfs.Store, message []byte) error {
+	for i, store := range stores {
+		for range max(2, int64(n.stored)/n.recordSize()) {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			if _, err := store.StoreMsg(streamSubject(i), nil, message); err != nil {
+				return fmt.Errorf("fill stream %d: %w", i, err)
+			}
+		}
+	}
+	return nil
+}
+
+// start recovers the streams and consumers, and then the Raft groups in sequence.
+func (n *restartNode) start(ctx context.Context) error {
+	if err := n.openServer(ctx); err != nil {
+		return err
+	}
+	return n.eachGroup(ctx, 1, n.server.StartGroup)
+}
+
+// openServer starts the server, which recovers any existing streams.
+func (n *restartNode) openServer(ctx context.Context) error {
+	options := n.serverOptions(n.dir)
+	options.Key = n.key
+	server, err := natsfs.Open(ctx, options)
+	if err != nil {
+		return fmt.Errorf("start the embedded nats-server: %w", err)
+	}
+	n.server = server
+	return nil
+}
+
+// close stops the server. It returns ErrAborted if that takes longer than closeTimeout.
+func (n *restartNode) close(ctx context.Context) error {
+	if n.server == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	defer cancel()
+	if n.server.Close(ctx) != nil {
+		return ErrAborted
+	}
+	n.server = nil
+	return nil
+}
