@@ -65,7 +65,7 @@ func (p *Canary) Info() Info {
 // Run implements Probe. It runs the canary alone.
 func (p *Canary) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
 	var rounds []measure.Round
-	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Devices, func(r measure.Round) { rounds = append(rounds, r) })
+	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Device, func(r measure.Round) { rounds = append(rounds, r) })
 	_ = sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
 	err := h.Stop(false)
 	return CanaryMeasurements(rounds...), errors.Join(context.Cause(ctx), err)
@@ -109,10 +109,10 @@ type CanaryHandle struct {
 	nextPause  time.Duration
 }
 
-// Watch starts writing to file, on a volume backed by devices, until Stop is called or a write
+// Watch starts writing to file, on a volume backed by device, until Stop is called or a write
 // fails. It reports each round as soon as it ends, so a stall is visible before the step finishes.
-func (p *Canary) Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle {
-	return p.WatchVolume(newCanaryTarget(devices, func() error {
+func (p *Canary) Watch(file string, device string, report func(measure.Round)) *CanaryHandle {
+	return p.WatchVolume(newCanaryTarget(device, func() error {
 		_, err := WriteDurably(file, int64(p.Size))
 		return err
 	}), report)
@@ -121,8 +121,8 @@ func (p *Canary) Watch(file string, devices []string, report func(measure.Round)
 // TimeSetup runs prepare, the setup that must precede Watch, and returns its error. A stall that began
 // while no canary was running blocks prepare, so it is reported as a round if it lasts for
 // stallThreshold. Shorter times are ignored, because prepare is more than one write.
-func (p *Canary) TimeSetup(prepare func() error, devices []string, report func(measure.Round)) error {
-	h := &CanaryHandle{probe: *p, target: newCanaryTarget(devices, prepare)}
+func (p *Canary) TimeSetup(prepare func() error, device string, report func(measure.Round)) error {
+	h := &CanaryHandle{probe: *p, target: newCanaryTarget(device, prepare)}
 	start, stopSampler := time.Now(), h.target.Sample()
 	latency, _, err := h.timeWrite(start)
 	if latency >= stallThreshold {
@@ -133,12 +133,9 @@ func (p *Canary) TimeSetup(prepare func() error, devices []string, report func(m
 	return err
 }
 
-// newCanaryTarget returns a target that calls write and reads the counters of the first device.
-func newCanaryTarget(devices []string, write func() error) CanaryTarget {
-	completed := func() (uint64, bool) { return 0, false }
-	if len(devices) > 0 {
-		completed = measure.Completions(devices[0])
-	}
+// newCanaryTarget returns a target that calls write and reads the counters of device.
+func newCanaryTarget(device string, write func() error) CanaryTarget {
+	completed := measure.Completions(device)
 	return CanaryTarget{
 		Write: func() (time.Duration, error) {
 			runtime.LockOSThread() // CPU wait is read per thread
@@ -148,7 +145,7 @@ func newCanaryTarget(devices []string, write func() error) CanaryTarget {
 			return measure.ThreadCPUWait() - before, err
 		},
 		Completed: completed,
-		Sample:    func() func() measure.Context { return measure.StartContext(devices).Stop },
+		Sample:    func() func() measure.Context { return measure.StartContext(device).Stop },
 	}
 }
 

@@ -87,7 +87,7 @@ func (p *Catchup) clusterSpec() clusterSpec {
 	writers.storeParams = storeParams{MessageSize: p.MessageSize, Cipher: p.Cipher, Compression: p.Compression, Semaphore: p.Semaphore}
 	published := min(p.Rate*float64(p.recordSize())*(p.Timeout+requestTimeout).Seconds(), 1<<40)
 	writers.MaxBytes = p.StreamSize + p.StreamSize/8 + measure.Size(published)
-	return plainStreams(placementParams{Placement: "follower", StartupTimeout: p.StartupTimeout}, p.Rate, writers)
+	return plainStreams(p.StartupTimeout, p.Rate, writers)
 }
 
 // readers describes consumers that each read the whole stream.

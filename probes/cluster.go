@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +19,7 @@ import (
 // Cluster runs a workload on a real cluster of three servers, with consumers that read and ack.
 type Cluster struct {
 	workloadParams
-	placementParams
-	Publishers          int           `param:"publishers" min:"1" max:"1024" help:"concurrent publishers that measure max_rate with sync=always"`
+	StartupTimeout      time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
 	MaxStored           measure.Size  `param:"max-stored" min:"1048576" help:"bytes kept in all streams together, at least 1 MiB each; lowers stream-max-bytes"`
 	MaintenanceInterval time.Duration `param:"maintenance-interval" help:"time between forced WriteFullState calls and meta snapshots; 0s: none"`
 }
@@ -30,24 +28,21 @@ var _ = register(func() Probe { return defaultCluster() })
 
 func defaultCluster() *Cluster {
 	return &Cluster{
-		workloadParams: defaultWorkload(), placementParams: defaultPlacement(),
-		Publishers: 64, MaxStored: 32 << 20, MaintenanceInterval: time.Second,
+		workloadParams: defaultWorkload(), StartupTimeout: defaultStartupTimeout,
+		MaxStored: 32 << 20, MaintenanceInterval: time.Second,
 	}
 }
 
 const (
 	// maxRateDuration limits the closed-loop phase, which otherwise takes a third of the duration.
 	maxRateDuration = 20 * time.Second
+	// maxRatePublishers is the number of concurrent publishers in that phase.
+	maxRatePublishers = 64
 	// saturatedCPUs is the CPU utilization from which max_rate is only a lower bound.
 	saturatedCPUs = 0.85
 	// minMaxAge is the lowest max_age that nats-server accepts.
 	minMaxAge = 100 * time.Millisecond
 )
-
-func (p *Cluster) takeLoad(l Load) {
-	p.workloadParams.takeLoad(l)
-	p.Publishers = cmp.Or(l.Publishers, p.Publishers)
-}
 
 // Info implements Probe.
 func (p *Cluster) Info() Info {
@@ -66,7 +61,7 @@ func (p *Cluster) Info() Info {
 			{Name: "lag", ID: "replica_lag", Title: "replica lag in entries", Unit: measure.Count, Help: "max entries that the server on the volume is behind in one Raft group, including publishes that wait for it"},
 			{Name: "pending", ID: "pending_entries", Title: "pending append entries", Unit: measure.Count, Help: "max append entries of one Raft group that the server on the volume has not committed or applied"},
 			{Name: "readloop", ID: "readloop_pause", Title: "readloop pause", Scalar: true, Unit: measure.Seconds, Help: "max readloop pause logged by a server on the volume; the embedded server logs from 100 ms (0 if none), an external one from 2 s (absent if none)"},
-			{Name: "meta_snapshot", ID: "meta_snapshot", Title: "meta snapshot", Unit: measure.Seconds, Help: "meta snapshot latency; embedded server only", Absent: noMaintenance || p.leader() != target},
+			{Name: "meta_snapshot", ID: "meta_snapshot", Title: "meta snapshot", Unit: measure.Seconds, Help: "meta snapshot latency; embedded server only", Absent: noMaintenance},
 			{Name: "full_state", Unit: measure.Seconds, Help: "WriteFullState latency; embedded server only", Absent: noMaintenance},
 		},
 		InvalidReason: p.invalidReason(),
@@ -94,7 +89,7 @@ func (p *Cluster) adjust() {
 func (p *Cluster) spec() clusterSpec {
 	adjusted := *p
 	adjusted.adjust()
-	spec := clusterSpec{workloadParams: adjusted.workloadParams, placementParams: p.placementParams}
+	spec := clusterSpec{workloadParams: adjusted.workloadParams, startupTimeout: p.StartupTimeout}
 	twoBatches := 2 * p.MessageSize * measure.Size(spec.clients().BatchSize())
 	limit := max(p.MaxStored/measure.Size(p.Streams), 1<<20, twoBatches)
 	if spec.MaxBytes == 0 || spec.MaxBytes > limit {
@@ -188,7 +183,7 @@ func (p *Cluster) withCluster(ctx context.Context, env *Env, fn func(context.Con
 		o.SyncInterval = min(p.SyncInterval, max(env.Duration*9/10, time.Second))
 		o.SlowLogThreshold = embeddedMinLoggedPause
 	}
-	measured, err := spec.withRaft(ctx, env, p.leader(), configure, fn)
+	measured, err := spec.withRaft(ctx, env, target, configure, fn)
 	measured = withUnansweredPublish(measured)
 	if len(measured) > 0 {
 		measured[0].Warnings = append(measured[0].Warnings, warnings...)
@@ -274,9 +269,6 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) ([]measu
 
 	ack := latencyMetric("ack", start, out.Elapsed, stats, out.Response)
 	ack.Warnings = rc.publishWarnings(out)
-	if p.Placement == "follower" && p.replicated() {
-		ack.Warnings = append(ack.Warnings, "the volume was under a follower, which publishes do not wait for while the other two servers keep up; the result does not apply once this server becomes the leader")
-	}
 	measured := []measure.Measurement{
 		ack,
 		latencyMetric("ack_sched_delay", start, out.Elapsed, stats, out.SchedDelay),
@@ -291,7 +283,7 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) ([]measu
 
 // measureMaxRate publishes as fast as acks, and erasing deletes, allow.
 func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.Measurement, error) {
-	config := load.Config{Workers: p.Publishers, Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock()}
+	config := load.Config{Workers: maxRatePublishers, Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock()}
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	out, err := load.Run(ctx, config, func(_ int, n int64) error {
 		ack, err := rc.publisher.Publish(n)
@@ -314,7 +306,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 // publishWarnings returns what qualifies the result of a load. It resets the count of failed
 // deletes.
 func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
-	if rc.spec.syncAlways() && rc.followersInMemory() {
+	if rc.spec.syncAlways() && rc.spec.replicated() {
 		warnings = append(warnings, "the followers stored in memory; with three such volumes, a publish also waits for a follower's fsync and takes about twice as long")
 	}
 	if out.FirstError != nil {

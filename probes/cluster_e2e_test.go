@@ -5,7 +5,6 @@ package probes
 import (
 	"context"
 	"maps"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -32,7 +31,7 @@ func TestClusterWorkloads(t *testing.T) {
 		"erase":           {removes: true, set: map[string]string{"erase-rate": "20"}},
 		"atomic batch R1": {removes: true, set: map[string]string{"atomic-batch": "5", "replicas": "1", "erase-rate": "20"}},
 		"atomic batch R3": {set: map[string]string{"atomic-batch": "5"}},
-		"sync always":     {set: map[string]string{"sync": "always", "publishers": "4", "message-size": "16"}},
+		"sync always":     {set: map[string]string{"sync": "always", "message-size": "16"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -40,7 +39,7 @@ func TestClusterWorkloads(t *testing.T) {
 			set := map[string]string{"rate": "100", "streams": "2", "consumers": "4", "startup-timeout": "90s"}
 			maps.Copy(set, test.set)
 			p := clusterWith(t, set)
-			env := &Env{Dir: t.TempDir(), Duration: 2 * time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Raft: RaftEnv{Memory: t.TempDir()}}
+			env := &Env{Dir: t.TempDir(), Duration: 2 * time.Second, Raft: RaftEnv{Memory: t.TempDir()}}
 			var state natscluster.StreamState
 			measured, err := p.withCluster(t.Context(), env, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
 				measured, err := p.measure(ctx, rc)

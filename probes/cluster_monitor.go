@@ -97,11 +97,7 @@ func (m *clusterMonitor) sampleLag(ctx context.Context, _ int) {
 	if err == nil {
 		m.lag.update(own)
 	}
-	var waiting uint64
-	if m.rc.streamLeader() == target {
-		waiting = m.rc.publisher.MaxStreamInFlight()
-	}
-	m.lag.sample(others, waiting)
+	m.lag.sample(others, m.rc.publisher.MaxStreamInFlight())
 }
 
 // lagTracker keeps the max lag and pending entries of the server on the volume, over its Raft
@@ -135,11 +131,11 @@ func (t *lagTracker) sample(others map[string]natscluster.Group, waiting uint64)
 // clampedSub returns a-b, or 0 if b is larger. The counters are not read atomically.
 func clampedSub(a, b uint64) uint64 { return a - min(a, b) }
 
-// maintain writes the state of the next stream and, on the meta leader, takes a meta snapshot.
+// maintain writes the state of the next stream and takes a meta snapshot.
 func (m *clusterMonitor) maintain(ctx context.Context, turn int) {
 	stream := m.rc.names[turn%len(m.rc.names)]
 	m.runCommand(ctx, &m.fullState, time.Now(), natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: natscluster.Account, Stream: stream})
-	if m.rc.leader != target || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return
 	}
 	// Give the meta group something to snapshot, without writing to the streams under load. If that

@@ -41,7 +41,7 @@ func (rc *raftCluster) logLines(since time.Time) []serverLine {
 
 // volumeLines is logLines without the servers that store in memory.
 func (rc *raftCluster) volumeLines(since time.Time) []serverLine {
-	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return !rc.onVolume(l.server) })
+	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return l.server != target })
 }
 
 // logLine converts l for the result file.

@@ -17,29 +17,19 @@ import (
 	"storebench/results/measure"
 )
 
-// placementParams are the parameters of probes that let the user place the servers of a cluster.
-type placementParams struct {
-	Placement      string        `param:"placement" choices:"leader,follower,all" help:"leader: the server on the volume leads the streams; follower: it follows; all: all three servers store on the volume"`
-	StartupTimeout time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
-}
-
-func defaultPlacement() placementParams {
-	return placementParams{Placement: "leader", StartupTimeout: defaultStartupTimeout}
-}
-
 // clusterSpec describes a real cluster of three servers with its streams and consumers. Replicas is
 // 1 or 3, and MaxBytes is set.
 type clusterSpec struct {
 	workloadParams
-	placementParams
+	startupTimeout time.Duration
 }
 
 // plainStreams returns the spec of replicated streams that have only a size limit, and no consumers.
-func plainStreams(placement placementParams, rate float64, writers writerParams) clusterSpec {
+func plainStreams(startupTimeout time.Duration, rate float64, writers writerParams) clusterSpec {
 	w := defaultWorkload()
 	w.Rate, w.Consumers = rate, 0
 	w.Streams, w.Sync, w.MaxBytes, w.storeParams = writers.Streams, writers.Sync, writers.MaxBytes, writers.storeParams
-	return clusterSpec{workloadParams: w, placementParams: placement}
+	return clusterSpec{workloadParams: w, startupTimeout: startupTimeout}
 }
 
 // defaultStartupTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
@@ -77,10 +67,7 @@ func (s clusterSpec) serverFootprint() Footprint {
 func (s clusterSpec) info(i Info) Info {
 	one := s.serverFootprint()
 	i.Raft, i.Footprint, i.PeerFootprint = true, one, one
-	if s.Placement == "all" {
-		i.Footprint, i.PeerFootprint = Footprint{Bytes: natscluster.Size * one.Bytes, Files: natscluster.Size * one.Files}, Footprint{}
-	}
-	i.Overhead += s.StartupTimeout + 3*requestTimeout + grace + closeTimeout
+	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout
 	var formed, moved, lost Metric // their IDs and titles
 	var memoryID string
 	switch i.Name {
@@ -93,7 +80,7 @@ func (s clusterSpec) info(i Info) Info {
 	}
 	i.Metrics = append(i.Metrics,
 		Metric{Name: "cluster_formed", ID: formed.ID, Title: formed.Title, Unit: measure.Seconds, Help: "cluster startup time, until there is a meta leader and all servers are current"},
-		Metric{Name: LeadersMoved, ID: moved.ID, Title: moved.Title, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server with placement=follower); also unfinished if the creation of streams or consumers times out"},
+		Metric{Name: LeadersMoved, ID: moved.ID, Title: moved.Title, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server in catchup); also unfinished if the creation of streams or consumers times out"},
 		Metric{Name: "leaders_lost", ID: lost.ID, Title: lost.Title, Unit: measure.Count, Help: "unprovoked stream, consumer and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
 		Metric{Name: "memory", ID: memoryID, Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
 		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "sum of the peak resident memory of the three servers"},
@@ -123,14 +110,6 @@ type raftCluster struct {
 type term struct {
 	leader string
 	number uint64
-}
-
-// leader returns the server that should lead, according to Placement.
-func (p placementParams) leader() int {
-	if p.Placement == "follower" {
-		return witness
-	}
-	return target
 }
 
 // withRaft forms a cluster, creates its streams and consumers, moves the leaders to one server, and calls fn.
@@ -172,7 +151,7 @@ func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscl
 	}
 	configure(&opts)
 	var err error
-	if opts.Stores, err = s.makeStoreDirs(env); err != nil {
+	if opts.Stores, err = makeStoreDirs(env); err != nil {
 		return nil, err
 	}
 	rc.opts = opts
@@ -191,19 +170,15 @@ func (s clusterSpec) semaphoreFor(version string) int {
 	return s.Semaphore
 }
 
-// makeStoreDirs creates each server's directory: the first on the volume, the others on additional
-// targets or in memory.
-func (s clusterSpec) makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
+// makeStoreDirs creates each server's directory: the first on the volume, the others in memory.
+func makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
+	if env.Raft.Memory == "" {
+		return dirs, errors.New("the other servers of the cluster need a tmpfs directory")
+	}
 	for i := range dirs {
-		base := env.Dir
-		switch {
-		case i == target || s.Placement == "all":
-		case i <= len(env.Raft.Targets):
-			base = env.Raft.Targets[i-1]
-		case env.Raft.Memory != "":
-			base = env.Raft.Memory
-		default:
-			return dirs, errors.New("the other servers of the cluster need a tmpfs directory or additional targets")
+		base := env.Raft.Memory
+		if i == target {
+			base = env.Dir
 		}
 		dirs[i] = filepath.Join(base, fmt.Sprintf("server-%d", i))
 		err = errors.Join(err, os.Mkdir(dirs[i], 0o700))
@@ -284,7 +259,7 @@ func (rc *raftCluster) peakMemory() (all [natscluster.Size]int64) {
 	return all
 }
 
-// close kills the servers. It returns ErrAborted if one on a volume does not exit, since it has
+// close kills the servers. It returns ErrAborted if the one on the volume does not exit, since it has
 // writes in flight. A server in memory that does not exit only lacks CPU.
 func (rc *raftCluster) close(ctx context.Context) error {
 	if rc.consumers != nil {
@@ -295,7 +270,7 @@ func (rc *raftCluster) close(ctx context.Context) error {
 	}
 	err := closeCluster(ctx, rc.cluster)
 	var left *natscluster.StillRunningError
-	if errors.As(err, &left) && slices.ContainsFunc(left.Nodes, rc.onVolume) {
+	if errors.As(err, &left) && slices.Contains(left.Nodes, target) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	return err

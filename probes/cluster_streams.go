@@ -38,7 +38,7 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, e
 		return measure.Measurement{}, err
 	}
 	w := rc.spec.clients()
-	rc.js, rc.publisher = js, jsload.NewPublisher(w, newPayload(rc.env.Rand, int(rc.spec.MessageSize)), js)
+	rc.js, rc.publisher = js, jsload.NewPublisher(w, newPayload(int(rc.spec.MessageSize)), js)
 	for i := range w.Streams {
 		rc.names = append(rc.names, w.StreamName(i))
 	}
@@ -115,19 +115,11 @@ func (rc *raftCluster) eachStream(fn func(i int) error) error {
 	return all.Wait()
 }
 
-// streamLeader returns the server that leads the streams. R1 streams are always on the volume.
-func (rc *raftCluster) streamLeader() int {
-	if rc.spec.replicated() {
-		return rc.leader
-	}
-	return target
-}
-
-// streamConfig returns the settings of stream i. An R1 stream is placed by the tag of its server.
+// streamConfig returns the settings of stream i. An R1 stream is placed on the volume, by the tag of its server.
 func (rc *raftCluster) streamConfig(i int) jetstream.StreamConfig {
 	config := rc.spec.clients().StreamConfig(i)
 	if !rc.spec.replicated() {
-		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(rc.streamLeader()).Name}}
+		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(target).Name}}
 	}
 	return config
 }

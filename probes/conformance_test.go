@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -167,7 +166,7 @@ func TestFootprint(t *testing.T) {
 			if fp := info.Footprint; fp.Bytes <= 0 || fp.Files <= 0 {
 				t.Errorf("%s: footprint %+v, want bytes and files", variant, fp)
 			}
-			peers := p.Info().Raft && variant != "placement=all"
+			peers := p.Info().Raft
 			if fp := info.PeerFootprint; (fp.Bytes > 0) != peers || (fp.Files > 0) != peers {
 				t.Errorf("%s: peer footprint %+v, want non-zero: %v", variant, fp, peers)
 			}
@@ -366,7 +365,7 @@ func TestRun(t *testing.T) {
 func shouldRun(info probes.Info, variant string) bool {
 	switch {
 	case info.Raft:
-		return variant == "defaults" || info.Name == "cluster" && slices.Contains([]string{"sync=always", "placement=follower", "replicas=1"}, variant)
+		return variant == "defaults" || info.Name == "cluster" && slices.Contains([]string{"sync=always", "replicas=1"}, variant)
 	case info.Name == "failover" && variant == "cipher=chacha": // it restarts an encrypted server
 		return true
 	case info.Name == "workload", info.Name == "failover": // TestReplayKinds covers the others
@@ -553,7 +552,7 @@ func newEnv(t *testing.T, p probes.Probe, dir string, duration time.Duration) *p
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))}
+	e := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond}
 	if p.Info().Raft {
 		e.Raft.Memory = procFDPath(t, tempDir(t, memoryDir()))
 	}

@@ -142,7 +142,7 @@ func (p *Failover) Run(ctx context.Context, env *Env) (measured []measure.Measur
 // from the page cache.
 func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, node *restartNode, cache *measure.Cache, err error) {
 	node = &restartNode{restartSpec: p.restart(), dir: filepath.Join(env.Dir, "server"), key: natsfs.NewKey()}
-	if err := node.build(ctx, env); err != nil {
+	if err := node.build(ctx); err != nil {
 		return nil, nil, nil, joinErrors(err, node.close(ctx))
 	}
 	dir := filepath.Join(env.Dir, "storm")

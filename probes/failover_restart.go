@@ -58,7 +58,7 @@ type restartNode struct {
 const groupCreateConcurrency = 32
 
 // build creates the streams, consumers and Raft groups, fills the streams, and stops the server.
-func (n *restartNode) build(ctx context.Context, env *Env) error {
+func (n *restartNode) build(ctx context.Context) error {
 	if err := n.openServer(ctx); err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (n *restartNode) build(ctx context.Context, env *Env) error {
 	if err := n.eachGroup(ctx, groupCreateConcurrency, n.server.CreateGroup); err != nil {
 		return err
 	}
-	if err := n.fill(ctx, stores, newPayload(env.Rand, int(n.MessageSize))); err != nil {
+	if err := n.fill(ctx, stores, newPayload(int(n.MessageSize))); err != nil {
 		return err
 	}
 	return n.close(ctx)

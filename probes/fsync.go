@@ -144,7 +144,7 @@ func (w *fsyncWriter) sustainedRate(elapsed time.Duration) float64 {
 
 // Run implements Probe.
 func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
-	data := newPayload(env.Rand, int(p.Size))
+	data := newPayload(int(p.Size))
 	syncs, appends := measure.NewRecorder(p.Concurrency, env.Duration), measure.NewRecorder(p.Concurrency, env.Duration)
 	writers := make([]*fsyncWriter, p.Concurrency)
 	for i := range writers {

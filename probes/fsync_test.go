@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -36,7 +35,7 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 func TestFsyncNotifiesCanary(t *testing.T) {
 	canary := &CanaryHandle{writing: make(chan struct{}, 1)}
 	p := &Fsync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
-	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2)), Canary: canary})
+	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Canary: canary})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +70,7 @@ func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
 
 func TestFsyncEndsAfterWrites(t *testing.T) {
 	p := &Fsync{Pattern: "append", Size: 100, Concurrency: 3, Writes: 7, MaxBytes: 1 << 20}
-	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: time.Minute, Rand: rand.New(rand.NewPCG(1, 2))})
+	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -113,7 +113,7 @@ func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 // createStores fills Concurrency stores, reopens them into s.stores, and syncs the file system.
 func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
 	const messageSize = 32 << 10
-	message, key := newPayload(env.Rand, messageSize), natsfs.NewKey()
+	message, key := newPayload(messageSize), natsfs.NewKey()
 	config := func(i int) (dir string, cfg natsfs.StoreConfig) {
 		return filepath.Join(env.Dir, "stores", streamName(i)), natsfs.StoreConfig{
 			Name: streamName(i), BlockSize: uint64(p.BlockSize), Cipher: natsfs.Cipher(p.Cipher), Key: key,

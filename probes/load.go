@@ -19,7 +19,6 @@ type Load struct {
 	EraseRate   float64 // msg/s deleted with erasure
 	AtomicBatch int     // messages per batch; 0 for none
 	Groups      int     // Raft groups on one server
-	Publishers  int     // 0 keeps the probe's default
 	Stored      measure.Size
 
 	// Settings of the server.
@@ -47,8 +46,8 @@ type Load struct {
 // capped returns the part of l that a probe of a single operation takes, so that a round fits into
 // seconds and a few CPUs. Parameters that are set explicitly may exceed it.
 func (l Load) capped() Load {
-	const maxRate, maxStreams, maxConsumers, maxGroups = 50_000, 16, 200, 8_000
-	l.Rate, l.Groups = min(l.Rate, maxRate), min(l.Groups, maxGroups)
+	const maxRate, maxStreams, maxConsumers = 50_000, 16, 200
+	l.Rate = min(l.Rate, maxRate)
 	l.Streams, l.Consumers = min(l.Streams, maxStreams), min(l.Consumers, maxConsumers)
 	return l
 }

@@ -2,7 +2,6 @@ package probes
 
 import (
 	"context"
-	"math/rand/v2"
 	"runtime"
 	"testing"
 	"time"
@@ -51,7 +50,7 @@ func peakHeap(t *testing.T, p Probe) int64 {
 // runBriefly runs a 300 ms round, which must succeed.
 func runBriefly(t *testing.T, p Probe) []measure.Measurement {
 	t.Helper()
-	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 300 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))})
+	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 300 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

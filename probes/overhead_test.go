@@ -2,7 +2,6 @@ package probes
 
 import (
 	"context"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"testing"
@@ -64,7 +63,7 @@ func harnessStream(b *testing.B) *streams {
 	}
 	params := defaultWriters()
 	params.Streams, params.Concurrency = 1, 1
-	s, err := params.open(b.Context(), &Env{Dir: dir, Rand: rand.New(rand.NewPCG(1, 2))})
+	s, err := params.open(b.Context(), &Env{Dir: dir})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -72,10 +72,10 @@ const groupSetupTime = 5 * time.Millisecond
 
 // newPayload returns half random bytes and half zeros, which compresses about as well as structured
 // messages.
-func newPayload(random *rand.Rand, size int) []byte {
+func newPayload(size int) []byte {
 	b := make([]byte, size)
 	for i := range size / 2 {
-		b[i] = byte(random.Uint32())
+		b[i] = byte(rand.Uint32())
 	}
 	return b
 }

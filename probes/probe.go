@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -40,8 +39,7 @@ type Info struct {
 	// round.
 	Memory int64
 	Raft   bool // a round runs a real cluster of three servers
-	// PeerFootprint is the footprint of each server that does not store on the volume; zero if there is
-	// none.
+	// PeerFootprint is the footprint of each server that does not store on the volume.
 	PeerFootprint Footprint
 	// InvalidReason is set if no round can run with these parameters.
 	InvalidReason string
@@ -104,8 +102,8 @@ func LimitRate(p Probe) {
 
 // Watcher is a probe that can run in the background of the rounds of others. See Canary.
 type Watcher interface {
-	TimeSetup(prepare func() error, devices []string, report func(measure.Round)) error
-	Watch(file string, devices []string, report func(measure.Round)) *CanaryHandle
+	TimeSetup(prepare func() error, device string, report func(measure.Round)) error
+	Watch(file string, device string, report func(measure.Round)) *CanaryHandle
 }
 
 // ErrAborted is returned with the measurements of a round that ended with writes in flight. The
@@ -173,8 +171,7 @@ type Env struct {
 	Dir      string        // an empty directory on the volume, private to the round
 	Duration time.Duration // how long to measure
 	Warmup   time.Duration // how long to run before measuring
-	Devices  []string      // names in /proc/diskstats of the volumes' block devices, if known
-	Rand     *rand.Rand    // seeded
+	Device   string        // the name in /proc/diskstats of the volume's block device, if known
 	// Canary is the canary that runs alongside the round, or nil.
 	Canary *CanaryHandle
 	// Probe describes the round to the canary.
@@ -193,21 +190,20 @@ type Env struct {
 // The CPU time of the processes in ours counts as the round's own.
 func (env *Env) StartSampler(ours ...int) *measure.ContextSampler {
 	if env.Canary == nil {
-		return measure.StartContext(env.Devices, ours...)
+		return measure.StartContext(env.Device, ours...)
 	}
 	resume := env.Canary.Pause(env.Probe)
-	sampler := measure.StartContext(env.Devices, ours...)
+	sampler := measure.StartContext(env.Device, ours...)
 	sampler.OnStop(resume)
 	return sampler
 }
 
-// RaftEnv selects the servers of a cluster and their storage. Its directories are empty and private
+// RaftEnv selects the servers of a cluster and their storage. Its directory is empty and private
 // to the round.
 type RaftEnv struct {
-	Program string   // path of a nats-server binary; empty for the embedded server
-	Version string   // of Program
-	Memory  string   // a tmpfs directory for servers without a volume; empty if none needs it
-	Targets []string // directories on other volumes for the second and third server
+	Program string // path of a nats-server binary; empty for the embedded server
+	Version string // of Program
+	Memory  string // a tmpfs directory for the second and third server
 }
 
 // Limits are the resources available to one round.

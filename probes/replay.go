@@ -77,7 +77,7 @@ const setupConcurrency = 64
 func (p replayParams) openReplay(ctx context.Context, env *Env, dir string) (*replay, error) {
 	p.workloadParams = p.running()
 	r := &replay{
-		params: p, dir: dir, key: natsfs.NewKey(), payload: newPayloadPool(env.Rand, int(p.MessageSize)),
+		params: p, dir: dir, key: natsfs.NewKey(), payload: newPayloadPool(int(p.MessageSize)),
 		closed: make(chan struct{}), stopLoad: func() {}, latency: newSharedRecorder(p.Streams, env.Duration),
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
@@ -282,10 +282,10 @@ type payloadPool struct {
 // poolBytes exceeds the window of any compressor, and the largest block.
 const poolBytes = 9 << 20
 
-func newPayloadPool(random *rand.Rand, size int) payloadPool {
+func newPayloadPool(size int) payloadPool {
 	var seed [32]byte
 	for i := range seed {
-		seed[i] = byte(random.Uint32())
+		seed[i] = byte(rand.Uint32())
 	}
 	p := payloadPool{data: make([]byte, poolBytes+size), size: size}
 	_, _ = rand.NewChaCha8(seed).Read(p.data) // never fails

@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"math/rand/v2"
 	"path/filepath"
 	"testing"
 	"time"
@@ -16,7 +15,7 @@ const drainTimeout = 2 * time.Minute
 // close it.
 func replayMessages(t *testing.T, p replayParams, n int64) *replay {
 	t.Helper()
-	env := &Env{Dir: t.TempDir(), Duration: time.Second, Rand: rand.New(rand.NewPCG(1, 2))}
+	env := &Env{Dir: t.TempDir(), Duration: time.Second}
 	r, err := p.openReplay(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)

@@ -52,7 +52,7 @@ func defaultWriters() writerParams {
 
 func (p *writerParams) takeLoad(l Load) {
 	p.storeParams.takeLoad(l)
-	p.Streams, p.Sync, p.Concurrency = l.capped().Streams, l.Sync, cmp.Or(l.Publishers, p.Concurrency)
+	p.Streams, p.Sync = l.capped().Streams, l.Sync
 }
 
 func (p writerParams) writerTraits(loop measure.Loop) Traits {
@@ -134,7 +134,7 @@ func (p writerParams) openWith(ctx context.Context, env *Env, key natsfs.Key, ma
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
 	}
-	s := &streams{server: server, payload: newPayload(env.Rand, int(p.MessageSize)), dir: env.Dir}
+	s := &streams{server: server, payload: newPayload(int(p.MessageSize)), dir: env.Dir}
 	for i := range p.Streams {
 		store, err := makeStore(server, i)
 		if err != nil {

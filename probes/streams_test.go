@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -106,7 +105,7 @@ func openStreams(t *testing.T, p writerParams) *streams {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	s, err := p.open(t.Context(), &Env{Dir: dir, Rand: rand.New(rand.NewPCG(1, 2))})
+	s, err := p.open(t.Context(), &Env{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

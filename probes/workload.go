@@ -106,7 +106,7 @@ func (w *workloadRound) run(ctx context.Context, env *Env) ([]measure.Measuremen
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sampler := env.StartSampler()
-	meter, err := startDemandMeter(ctx, w, env.Devices)
+	meter, err := startDemandMeter(ctx, w, env.Device)
 	sampler.Lap() // discards the idle time
 	if err != nil {
 		sampler.Stop()

@@ -53,9 +53,9 @@ type demandMeter struct {
 }
 
 // startDemandMeter observes the idle device, and returns when the load may start.
-func startDemandMeter(ctx context.Context, w *workloadRound, devices []string) (*demandMeter, error) {
+func startDemandMeter(ctx context.Context, w *workloadRound, device string) (*demandMeter, error) {
 	const samplesPerRound = 40
-	m := &demandMeter{round: w, device: measure.StartContext(devices), interval: max(w.duration/samplesPerRound, sampleInterval), samples: []ioCounts{{}}}
+	m := &demandMeter{round: w, device: measure.StartContext(device), interval: max(w.duration/samplesPerRound, sampleInterval), samples: []ioCounts{{}}}
 	idleFor := min(idleTime, w.duration/4)
 	err := sleep(ctx, idleFor)
 	idle, _ := m.device.Lap()

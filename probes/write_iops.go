@@ -3,6 +3,7 @@ package probes
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
@@ -59,7 +60,7 @@ func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires.
 	data, name := make([]byte, directFileSize), filepath.Join(env.Dir, "blocks")
 	for i := range data {
-		data[i] = byte(env.Rand.Uint32()) // incompressible
+		data[i] = byte(rand.Uint32()) // incompressible
 	}
 	// Overwrites allocate nothing, so the file system's journal stays out of the measurement.
 	if err := os.WriteFile(name, data, 0o600); err != nil {

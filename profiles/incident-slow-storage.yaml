@@ -33,8 +33,7 @@ steps:
   - {name: full-state, probe: full-state, duration: 1s, rounds: 3,
      set: {block-size: 64KiB, blocks: 200, deletes: 500, dirty: 256KiB, mode: sync, subjects: 1000}}
   # Real servers under a reduced load, for the meta snapshot and the replica lag.
-  - {name: cluster, probe: cluster, duration: 20s, warmup: 300ms,
-     set: {placement: leader}}
+  - {name: cluster, probe: cluster, duration: 20s, warmup: 300ms}
   # A state file as small as the one of the outage: one block, no subjects, no encryption.
   - {name: full-state-outage, probe: full-state, duration: 700ms, rounds: 3,
      set: {blocks: 1, cipher: none, dirty: 1MiB, mode: sync, subjects: 0}}

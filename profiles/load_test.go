@@ -53,7 +53,7 @@ func TestProfileRoundTrip(t *testing.T) {
 	full := `
 name: full
 description: Every field is set.
-workload: {messages-per-second: 12.5, message-size: 3KiB, streams: 2, consumers: 0, raft-groups: 7, sync: always, cipher: aes, compression: s2, io-semaphore: 16}
+workload: {messages-per-second: 12.5, message-size: 3KiB, streams: 2, consumers: 0, sync: always, cipher: aes, compression: s2, io-semaphore: 16}
 max-duration: 2m
 soak: true
 rounds: 2
@@ -174,7 +174,7 @@ workload:
   message-size: 1KiB
   streams: 1
   consumers: 0
-  raft-groups: 10
+  replicas: 3
   sync: default
   cipher: none
   compression: none
@@ -228,7 +228,6 @@ func TestParseErrors(t *testing.T) {
 		{"message too large", "message-size: 1KiB", "message-size: 1GiB", `m.yaml:5: workload.message-size: must be positive and at most 64MiB`},
 		{"no streams", "streams: 1", "streams: 0", `m.yaml:6: workload.streams: must be 1 or more`},
 		{"negative consumers", "consumers: 0", "consumers: -1", `m.yaml:7: workload.consumers: must be 0 or more`},
-		{"negative groups", "raft-groups: 10", "raft-groups: -1", `m.yaml:8: workload.raft-groups: must be 1 or more, or omitted`},
 		{"unknown sync mode", "sync: default", "sync: allways", `m.yaml:9: workload.sync: must be default or always, not "allways" (did you mean always?)`},
 		{"unknown cipher", "cipher: none", "cipher: rot13", `m.yaml:10: workload.cipher: must be none or chacha or aes, not "rot13"`},
 		{"unknown compression", "compression: none", "compression: zstd", `m.yaml:11: workload.compression: must be none or s2, not "zstd"`},
@@ -347,14 +346,13 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// The number of Raft groups is derived from the workload unless the profile sets it.
+// The number of Raft groups is derived from the workload.
 func TestRaftGroups(t *testing.T) {
 	for text, want := range map[string]int{
-		"streams: 4\n  consumers: 43":                      48,
-		"streams: 20\n  consumers: 0":                      21,
-		"streams: 4\n  consumers: 43\n  raft-groups: 1900": 1900,
+		"streams: 4\n  consumers: 43": 48,
+		"streams: 20\n  consumers: 0": 21,
 	} {
-		p, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, "streams: 1\n  consumers: 0\n  raft-groups: 10", text, 1)))
+		p, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, "streams: 1\n  consumers: 0", text, 1)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,6 @@
 # The steps of raft, shortened.
 name: quick
-version: 3
+version: 4
 description: >-
   A screening test of 30 s: the steps and thresholds of raft, with 8 s of the workload. It
   runs a cluster only with sync always, and can miss writeback and infrequent stalls.
@@ -22,5 +22,4 @@ steps:
   - {name: workload, probe: workload, duration: 8s}
   - {name: failover, probe: failover, duration: 1s}
   # With sync always, real servers decide the message rate.
-  - {name: cluster, probe: cluster, when: sync=always, duration: 3s, warmup: 300ms,
-     set: {placement: leader}}
+  - {name: cluster, probe: cluster, when: sync=always, duration: 3s, warmup: 300ms}

@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 3
+version: 4
 description: >-
   Runs 4 replicated streams at 1,000 msg/s with 43 consumers for 40 s, then an election
   storm and a restart under that load, and a real three-server cluster. It fails on what
@@ -69,7 +69,6 @@ steps:
   # Three real servers. The leader stores on this volume, and the followers in memory.
   - name: cluster
     probe: cluster
-    set: {placement: leader}
     duration: 6s
     warmup: 300ms
 thresholds:

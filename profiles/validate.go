@@ -114,8 +114,6 @@ func (v *validator) workload(w Workload) {
 	v.require(w.Streams >= 1, at+"streams", "must be 1 or more")
 	v.require(w.Consumers >= 0, at+"consumers", "must be 0 or more")
 	v.require(w.Replicas >= 0 && w.Replicas <= maxReplicas, at+"replicas", "must be 1 to %d", maxReplicas)
-	v.require(w.Groups >= 0, at+"raft-groups", "must be 1 or more, or omitted for one per stream and consumer plus the meta group")
-	v.require(w.Publishers >= 0, at+"publishers", "must be 0 or more")
 	v.require(w.Fanout >= 0 && !math.IsInf(w.Fanout, 0), at+"fanout", "must be 0 or more")
 	v.require(w.Keys >= 0, at+"keys", "must be 0 or more")
 	v.require(w.SyncInterval >= 0, at+"sync-interval", "must be positive, such as 2m")

@@ -21,12 +21,10 @@ type Workload struct {
 	// Fanout is the mean number of consumers that receive each message; 0 means 1.
 	Fanout float64 `yaml:"fanout,omitempty" json:"fanout,omitempty"`
 	// Keys is the number of keys, or subjects, over all streams; see EffectiveKeys.
-	Keys       int          `yaml:"keys,omitempty" json:"keys,omitempty"`
-	Replicas   int          `yaml:"replicas,omitempty" json:"replicas,omitempty"`     // per stream and consumer; 0 means 3
-	Groups     int          `yaml:"raft-groups" json:"raft_groups"`                   // on this server; 0 derives it, see RaftGroups
-	Publishers int          `yaml:"publishers,omitempty" json:"publishers,omitempty"` // concurrent; 0 uses each probe's default
-	Stored     measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"`         // over all streams; 0 if unspecified
-	Sync       string       `yaml:"sync" json:"sync"`                                 // default (periodic) or always
+	Keys     int          `yaml:"keys,omitempty" json:"keys,omitempty"`
+	Replicas int          `yaml:"replicas,omitempty" json:"replicas,omitempty"` // per stream and consumer; 0 means 3
+	Stored   measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"`     // over all streams; 0 if unspecified
+	Sync     string       `yaml:"sync" json:"sync"`                             // default (periodic) or always
 	// SyncInterval is the period of the default sync mode; 0 means DefaultSyncInterval.
 	SyncInterval Duration `yaml:"sync-interval,omitempty" json:"sync_interval,omitempty"`
 	// FsyncPerMessage is set if the server is older than 2.15, and so cannot batch the fsyncs of
@@ -176,32 +174,29 @@ func (w Workload) SyncText() string {
 	return Duration(w.SyncPeriod()).String()
 }
 
-// RaftGroups returns the number of Raft groups on the server. The default is the meta group plus
+// RaftGroups returns the number of Raft groups on the server: the meta group plus
 // one per replicated stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go).
 // In a cluster of more than three servers, each has fewer.
 func (w Workload) RaftGroups() int {
 	switch {
 	case !w.Replicated():
-		return cmp.Or(w.Groups, 1)
+		return 1
 	case !w.ConsumersReplicated():
-		return cmp.Or(w.Groups, 1+w.Streams)
+		return 1 + w.Streams
 	}
-	return cmp.Or(w.Groups, 1+w.Streams+w.Consumers)
+	return 1 + w.Streams + w.Consumers
 }
 
-// Scaled returns the whole workload grown or shrunk by factor: its rate, streams, consumers, keys,
-// publishers and stored bytes. The rate has three significant digits, and no count falls to 0.
+// Scaled returns the whole workload grown or shrunk by factor: its rate, streams, consumers, keys
+// and stored bytes. The rate has three significant digits, and no count falls to 0.
 func (w Workload) Scaled(factor float64) Workload {
 	count := func(n int) int { return max(min(n, 1), int(math.Round(float64(n)*factor))) }
 	rate, _ := strconv.ParseFloat(strconv.FormatFloat(w.Rate*factor, 'g', 3, 64), 64) // cannot fail
 	if factor != 1 {
 		w.Rate, w.EraseRate = rate, min(rate, w.EraseRate*factor)
 	}
-	w.Streams, w.Consumers, w.Keys, w.Publishers = count(w.Streams), count(w.Consumers), count(w.EffectiveKeys()), count(w.Publishers)
+	w.Streams, w.Consumers, w.Keys = count(w.Streams), count(w.Consumers), count(w.EffectiveKeys())
 	w.Fanout = min(w.Fanout, float64(w.Consumers))
-	if w.Groups > 0 && w.Replicated() {
-		w.Groups = max(count(w.Groups), w.Streams)
-	}
 	if w.Stored > 0 {
 		w.Stored = max(w.MessageSize, measure.Size(float64(w.Stored)*factor))
 	}

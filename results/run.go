@@ -32,7 +32,6 @@ type Run struct {
 	ID          string            `json:"id"`
 	Started     time.Time         `json:"started"`
 	Ended       time.Time         `json:"ended"`
-	Seed        uint64            `json:"seed"`
 	Labels      map[string]string `json:"labels,omitempty"` // set by the user
 	Host        Host              `json:"host"`
 	Volume      system.Volume     `json:"volume"`
@@ -118,10 +117,9 @@ type Semaphore struct {
 
 // Raft describes the servers of a run's Raft groups and their volumes.
 type Raft struct {
-	Server  string          `json:"nats_server"`       // its version
-	Linked  bool            `json:"linked,omitempty"`  // the server is the one linked into storebench
-	Targets []system.Volume `json:"targets,omitempty"` // additional volumes, one per server
-	Peers   *system.Volume  `json:"peers,omitempty"`   // used by the other servers; in memory if possible
+	Server string         `json:"nats_server"`      // its version
+	Linked bool           `json:"linked,omitempty"` // the server is the one linked into storebench
+	Peers  *system.Volume `json:"peers,omitempty"`  // used by the other servers; in memory if possible
 	// Seconds is the total lifetime of the Raft groups, from server start to the end of each round.
 	// Rounds that hung are not included.
 	Seconds float64 `json:"seconds,omitempty"`
@@ -228,36 +226,6 @@ func (run *Run) Rounds() (all []measure.Round) {
 	return all
 }
 
-// Volumes returns the volumes that a step writes to, including the additional targets of a Raft
-// group.
-func (run *Run) Volumes(step Step) []system.Volume {
-	all := []system.Volume{run.Volume}
-	if step.Raft {
-		all = append(all, run.RaftInfo().Targets...)
-	}
-	return all
-}
-
-// Devices returns the distinct names of the volumes' block devices, with "" for an unknown one.
-func Devices(volumes []system.Volume) []string {
-	var names []string
-	for _, v := range volumes {
-		if !slices.Contains(names, v.Device.Name) {
-			names = append(names, v.Device.Name)
-		}
-	}
-	return names
-}
-
-// FileSystems returns the file system type of each volume.
-func FileSystems(volumes []system.Volume) []string {
-	var names []string
-	for _, v := range volumes {
-		names = append(names, v.FileSystem)
-	}
-	return names
-}
-
 // IncidentKind is what went wrong in a run.
 type IncidentKind string
 
@@ -291,7 +259,6 @@ type Incident struct {
 	Round  int          `json:"round,omitempty"` // from 1
 	At     time.Time    `json:"at"`
 	Detail string       `json:"detail"`
-	Target string       `json:"target,omitempty"` // the additional volume affected, if any
 	Frozen bool         `json:"frozen,omitempty"` // the kernel reported a frozen file system
 }
 

@@ -33,8 +33,8 @@ var benchRejectedFlags = [][2]string{
 // benchParameters maps flags to the probe parameters that they set. A flag that sets several has
 // one of them, by which bench detects that it has no effect on the selected probes.
 var benchParameters = map[string]string{
-	"rate": "rate", "size": "message-size", "streams": "streams", "consumers": "consumers", "replicas": "replicas", "raft-groups": "groups",
-	"fanout": "fanout", "keys": "keys", "erase-rate": "erase-rate", "atomic-batch": "atomic-batch", "publishers": "publishers", "stored": "store-size",
+	"rate": "rate", "size": "message-size", "streams": "streams", "consumers": "consumers", "replicas": "replicas",
+	"fanout": "fanout", "keys": "keys", "erase-rate": "erase-rate", "atomic-batch": "atomic-batch", "stored": "store-size",
 	"kind": "stream-retention", "stream-config": "stream-persist-mode", "consumer-config": "consumer-ack-policy",
 	"sync": "sync", "cipher": "cipher", "compression": "compression", "io-semaphore": "io-semaphore",
 }
@@ -91,7 +91,7 @@ Guide: docs/benchmark.md`,
 	flags.StringVar(&f.metric, "metric", "", "`NAME` of the latency metric to report; requires a single --probe")
 	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
 	f.out.addHistogram(cmd)
-	markRare(cmd, "metric", "rounds", "profile", "consumers", "replicas", "raft-groups", "workload-from", "fanout", "kind", "stream-config", "stored")
+	markRare(cmd, "metric", "rounds", "profile", "consumers", "replicas", "workload-from", "fanout", "kind", "stream-config", "stored")
 	for _, rejected := range benchRejectedFlags {
 		flags.Lookup(rejected[0]).Hidden = true
 	}
@@ -139,9 +139,6 @@ func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
 		if cmd.Flags().Changed(flag) {
 			b.Workload[parameter] = flag
 		}
-	}
-	if cmd.Flags().Changed("publishers") && len(b.Probes) == 0 {
-		return nil, usagef("--publishers: use --concurrency with bench")
 	}
 	if b.Vary, err = parseOverrides("vary", "cipher=none,aes", f.vary); err != nil {
 		return nil, err

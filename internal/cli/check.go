@@ -26,8 +26,7 @@ type checkFlags struct {
 	workload                           map[string]string // values of the workload flags, by name
 	from                               workload.Source   // --workload-from and --creds
 	probeGlobs, skip, set, thresholds  []string
-	targets, skipIfExists              []string
-	role                               string
+	skipIfExists                       []string
 	concurrency, semaphores            string
 	cipher, compression, sync          string
 	maxDuration                        time.Duration
@@ -95,9 +94,6 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	f.addSharedFlags(cmd)
 	flags := cmd.Flags()
 	flags.Lookup("duration").Usage = "total run `TIME`, such as 5m, to which the rounds are scaled (default: set by the profile)"
-	flags.StringArrayVar(&f.targets, "target", nil, "`DIR` on another volume, for another server of the test cluster (repeatable; at most three volumes)")
-	flags.StringVar(&f.role, "role", "", "`LIST` of Raft roles to test for the server on this volume: leader, follower or all")
-	normalizeFlag(cmd, "role", listOf(oneOf("leader", "follower", "all"), "leader,follower"))
 	flags.BoolVar(&f.failFast, "fail-fast", true, "stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
 	flags.StringVar(&f.memoryLimit, "memory-limit", "", "fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup probe)")
 	normalizeFlag(cmd, "memory-limit", byteSize)
@@ -110,7 +106,7 @@ Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
 	flags.Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
 	delete(flags.Lookup("creds").Annotations, rareAnnotation)
 	markRare(cmd, "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst", "js-domain", "inbox-prefix")
-	markRare(cmd, "target", "role", "fail-fast", "memory-limit", "allow-live", "precondition", "skip-if-exists")
+	markRare(cmd, "fail-fast", "memory-limit", "allow-live", "precondition", "skip-if-exists")
 	return cmd
 }
 
@@ -133,9 +129,6 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if err := natsfs.CheckVersion(); err != nil {
-		return err
-	}
-	if err := rejectEmpty(cmd, "target"); err != nil {
 		return err
 	}
 	req, err := f.request(cmd, args)
@@ -200,7 +193,7 @@ func (f *checkFlags) request(cmd *cobra.Command, args []string) (*engine.Request
 			req.Notes = append(req.Notes, config.Assumed...)
 		}
 	}
-	if req.Dir, req.Targets, err = f.directories(args, config); err != nil {
+	if req.Dir, err = targetDir(args, config); err != nil {
 		return nil, err
 	}
 	if err := f.cluster.apply(cmd, &req.Options); err != nil {
@@ -244,17 +237,6 @@ func (f *checkFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 	return &config, err
 }
 
-// directories returns the directory to check and the --target directories on other volumes. If
-// neither an argument nor nats.conf gives the former, it is the first --target.
-func (f *checkFlags) directories(args []string, config *config.Config) (dir string, targets []string, err error) {
-	hasStoreDir := config != nil && config.StoreDir != ""
-	if len(args) == 0 && len(f.targets) > 0 && !hasStoreDir {
-		return f.targets[0], f.targets[1:], nil
-	}
-	dir, err = targetDir(args, config)
-	return dir, f.targets, err
-}
-
 // targetDir returns the directory to check, from the argument or nats.conf.
 func targetDir(args []string, config *config.Config) (string, error) {
 	switch {
@@ -281,9 +263,6 @@ func (f *checkFlags) applySettings(req *engine.Request, config *config.Config) e
 	}
 	if f.concurrency != "" {
 		req.Set = append(req.Set, engine.Override{Parameter: "concurrency", Value: f.concurrency})
-	}
-	if f.role != "" {
-		req.Set = append(req.Set, engine.Override{Parameter: "placement", Value: f.role})
 	}
 	for _, set := range f.set {
 		name, value, _ := strings.Cut(set, "=")

@@ -22,9 +22,9 @@ A directory is removed only if it is named storebench-RUN, contains the marker
 file of that run, and no process of the run is alive. As root, this includes
 the directories of other users.
 
-Runs with a test cluster also write to /dev/shm (or --memory-dir) and to each
---target; clean those separately. Volumes left mounted by a killed storebench
-simulate are always unmounted, wherever they are.
+Runs with a test cluster also write to /dev/shm (or --memory-dir); clean that
+separately. Volumes left mounted by a killed storebench simulate are always
+unmounted, wherever they are.
 
 With nats://HOST or --context, remove the streams that killed checks left in
 that account. They are recognized by their name, subject and metadata.`,

@@ -38,9 +38,7 @@ var workloadFlags = []workloadFlag{
 	{"erase-rate", "total rate of deletes that erase a message in `MSG/S`, at most --rate", messageRate},
 	{"atomic-batch", "publish in atomic batches of `N` messages", count(1, profiles.MaxAtomicBatch)},
 	{"replicas", "`N` replicas per stream and consumer, 1 to 5", count(1, 5)},
-	{"raft-groups", "`N` Raft groups on the server (default: one per replicated stream and consumer, plus one)", count(1, math.MaxInt32)},
 	{"stored", "total `SIZE` of all streams, such as 200GB", byteSize},
-	{"publishers", "`N` concurrent publishers", count(1, maxConcurrency)},
 }
 
 // maxConcurrency is the upper bound of the probes' concurrency parameter.
@@ -68,7 +66,7 @@ func (f *checkFlags) addSharedFlags(cmd *cobra.Command) {
 	f.out.addVerbosityFlags(cmd)
 
 	addHelpAll(cmd)
-	markRare(cmd, "publishers", "keys", "consumer-config", "erase-rate", "atomic-batch", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "seed", "label", "fail-on-regression")
+	markRare(cmd, "keys", "consumer-config", "erase-rate", "atomic-batch", "creds", "compression", "nats-server", "skip", "set", "memory-dir", "min-free", "label", "fail-on-regression")
 }
 
 // addWorkloadFlags adds the flags that change the profile's workload.

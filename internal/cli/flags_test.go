@@ -43,7 +43,6 @@ func TestBadInput(t *testing.T) {
 		"check --streams 0":          "1 or more",
 		"check --consumers -1":       "0 or more",
 		"check --replicas 7":         "from 1 to 5",
-		"check --raft-groups 2":      "at least 4",
 		"check --stored lots":        "expected a size",
 		"check --duration soon":      "such as 90, 90s",
 		"check --duration 1":         "at least 3s",
@@ -63,8 +62,6 @@ func TestBadInput(t *testing.T) {
 		"check --threshold catchup_time.max<1m":                 "is not measured; expected one of",
 		"check --fail-on error":                                 "fail or warn",
 		"check --fail-fast=maybe":                               "true or false",
-		"check --seed x":                                        "whole number",
-		"check --role boss":                                     "leader, follower or all",
 		"check --min-free some":                                 "such as 1GiB",
 		"check --memory-limit 8GiB":                             "incident-catchup",
 		"check --min-free 100%":                                 "between 0% and 100%",
@@ -72,7 +69,6 @@ func TestBadInput(t *testing.T) {
 		"check --skip-if-exists=":                               "empty value",
 		"simulate --fault flsuh":                                "storebench simulate --help",
 		"simulate --fault iops --fault stall":                   "iops",
-		"check --target=":                                       "empty value",
 		"check --set block-write":                               "PROBE.PARAMETER=VALUE",
 		"check --label novalue":                                 "KEY=VALUE",
 		"check --threshold fsync.pp99<5ms":                      "did you mean p99?",
@@ -133,14 +129,14 @@ func TestHelpGroups(t *testing.T) {
 	for _, command := range []string{"check", "plan"} {
 		help, _ := executeRoot(t, command, "--help")
 		rest := help
-		for _, want := range []string{"Workload:", "--raft-groups", "Server:", "max_concurrent_io", "Run:", "--probe", "Gate:", "--threshold", "Output:", "--help-all"} {
+		for _, want := range []string{"Workload:", "--streams", "Server:", "max_concurrent_io", "Run:", "--probe", "Gate:", "--threshold", "Output:", "--help-all"} {
 			var found bool
 			if _, rest, found = strings.Cut(rest, want); !found {
 				t.Fatalf("%s --help lacks %q, or has it out of order:\n%s", command, want, help)
 			}
 		}
-		if all, _ := executeRoot(t, command, "--help-all"); strings.Contains(help, "--publishers") || !strings.Contains(all, "--publishers") {
-			t.Errorf("%s: --publishers must be listed under --help-all only", command)
+		if all, _ := executeRoot(t, command, "--help-all"); strings.Contains(help, "--erase-rate") || !strings.Contains(all, "--erase-rate") {
+			t.Errorf("%s: --erase-rate must be listed under --help-all only", command)
 		}
 	}
 }

@@ -33,7 +33,7 @@ const runGroup = "Run"
 var flagGroups = []flagGroup{
 	{"Workload", []string{
 		"profile", "rate", "size", "streams", "consumers", "fanout", "kind", "keys", "stream-config", "consumer-config",
-		"erase-rate", "atomic-batch", "replicas", "raft-groups", "stored", "publishers", "workload-from",
+		"erase-rate", "atomic-batch", "replicas", "stored", "workload-from",
 	}},
 	{"Connection", loginFlagNames()},
 	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "compression", "io-semaphore", "nats-server"}},

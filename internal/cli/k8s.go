@@ -152,7 +152,7 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 
 // localCheckFlags are the flags of check that name files or servers outside the pod.
 var localCheckFlags = []string{
-	"output", "json", "target", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "workload-from", "creds",
+	"output", "json", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "workload-from", "creds",
 	"skip-if-exists", "max-footprint",
 }
 

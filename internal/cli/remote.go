@@ -98,8 +98,8 @@ func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
 // checkCluster is check for a running cluster.
 func (f *checkFlags) checkCluster(cmd *cobra.Command) error {
 	err := failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
-		"nats-config", "server-version", "cipher", "io-semaphore", "nats-server", "raft-groups", "probe", "skip", "concurrency", "set",
-		"target", "role", "memory-limit", "precondition", "memory-dir", "min-free", "seed")
+		"nats-config", "server-version", "cipher", "io-semaphore", "nats-server", "probe", "skip", "concurrency", "set",
+		"memory-limit", "precondition", "memory-dir", "min-free")
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"strconv"
@@ -24,7 +22,6 @@ import (
 type runFlags struct {
 	minFree string
 	labels  []string
-	seed    uint64
 	cluster clusterFlags
 }
 
@@ -33,12 +30,10 @@ func (f *runFlags) addRunFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.minFree, "min-free", "5%", "free space to leave on the volume: a `SIZE` or a percentage")
 	flags.StringArrayVar(&f.labels, "label", nil, "label the run with `KEY=VALUE` (repeatable)")
-	flags.Uint64Var(&f.seed, "seed", 0, "random seed `N` (default: a new one, recorded in the result file)")
 }
 
-// applyRunFlags sets the seed, the reserve and the labels of req.
+// applyRunFlags sets the reserve and the labels of req.
 func (f *runFlags) applyRunFlags(req *engine.Request) (err error) {
-	req.Seed = cmp.Or(f.seed, rand.Uint64())
 	if req.Reserve, err = parseReserve(f.minFree); err != nil {
 		return err
 	}

@@ -119,7 +119,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	}
 	e.Machine = &machine.Facts{Volume: volume}
 	if volume.Device.Name != "" && !volume.Unresponsive {
-		sampler := measure.StartContext([]string{volume.Device.Name})
+		sampler := measure.StartContext(volume.Device.Name)
 		select {
 		case <-time.After(max(o.Interval, minDeviceInterval)):
 		case <-ctx.Done():

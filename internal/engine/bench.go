@@ -80,7 +80,7 @@ func (b *Bench) plan(o *Options) (*plan, *results.Bench, error) {
 		return nil, nil, cmderr.AsUsage(err)
 	}
 	p.noteUnused(*o)
-	return p, matrix, p.checkTargets(*o)
+	return p, matrix, nil
 }
 
 // addSteps adds an operation and its cells for each probe.
@@ -273,7 +273,7 @@ func (benchDriver) Prepare(*runner.Runner) {}
 // Schedule implements runner.Driver.
 func (d benchDriver) Schedule(ctx context.Context, r *runner.Runner) {
 	for range d.rounds {
-		for _, s := range r.Shuffled(r.Steps) {
+		for _, s := range shuffled(r.Steps) {
 			r.Round(ctx, s)
 		}
 	}

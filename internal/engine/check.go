@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"iter"
+	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"storebench/internal/engine/runner"
@@ -32,7 +34,7 @@ func (Check) newJob(req *Request) (*job, error) {
 		j.policy.Hints.LessSpace = "--profile quick, " + j.policy.Hints.LessSpace
 	}
 	j.policy.Hints.LiveData = "--allow-live runs only rate-limited steps, and stops if latency rises"
-	j.policy.Hints.NoMemoryDir = ", or skip these steps with --skip " + strings.Join(p.peerSteps(), ",")
+	j.policy.Hints.NoMemoryDir = ", or skip these steps with --skip " + strings.Join(p.clusterSteps(), ",")
 	base := profileDriver{req: req, profile: profile}
 	if profile.Soak {
 		j.driver, j.policy = &soakDriver{base}, soakPolicy(j.policy)
@@ -115,7 +117,7 @@ func plannedRounds(r *runner.Runner) iter.Seq[*runner.Step] {
 		for set := 1; set <= sets; set++ {
 			order := r.Steps
 			if set > 1 {
-				order = r.Shuffled(order)
+				order = shuffled(order)
 			}
 			for _, s := range order {
 				if s.Stopped || !isDue(s, set, sets) {
@@ -127,4 +129,11 @@ func plannedRounds(r *runner.Runner) iter.Seq[*runner.Step] {
 			}
 		}
 	}
+}
+
+// shuffled returns steps in random order.
+func shuffled(steps []*runner.Step) []*runner.Step {
+	order := slices.Clone(steps)
+	rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	return order
 }

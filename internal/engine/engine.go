@@ -58,7 +58,7 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 		return nil, nil, err
 	}
 	r := runner.New(runner.Config{
-		Dir: req.Dir, Targets: req.Targets, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
+		Dir: req.Dir, MemoryDir: req.MemoryDir, ServerProgram: req.Server.Program, ServerVersion: req.Server.Version,
 		MaxDuration: req.MaxDuration, Reserve: req.Reserve,
 		AllowLive: req.AllowLive, Precondition: req.Precondition, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
@@ -72,7 +72,6 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 
 // baseJob returns a job with the default policy and no driver. The result file records profile.
 func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
-	profile.Workload.Groups = profile.Workload.RaftGroups() // the result file has the effective number
 	return &job{
 		steps: p.steps,
 		policy: runner.Policy{
@@ -80,7 +79,7 @@ func baseJob(req *Request, profile profiles.Profile, p *plan) *job {
 			Hints:      runner.Hints{LiveData: "measure an empty volume of the same kind", LessSpace: smallerWorkloadHint},
 		},
 		result: &results.Run{
-			Tool: req.Tool, Host: req.Host, Seed: req.Seed, Labels: req.Labels, Profile: profile,
+			Tool: req.Tool, Host: req.Host, Labels: req.Labels, Profile: profile,
 			Semaphore:      results.Semaphore{Source: req.SemaphoreSource, Version: req.ServerVersion, Fixed: req.hasFixedSemaphore()},
 			SkippedMetrics: skippedMetrics(req.Options, p.skipped),
 			Skipped:        p.skipped, Notes: slices.Concat(req.Notes, p.notes),

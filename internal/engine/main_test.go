@@ -24,11 +24,7 @@ func (p *fakeProbe) Info() probes.Info { return p.info }
 
 func (p *fakeProbe) Run(context.Context, *probes.Env) ([]measure.Measurement, error) { return nil, nil }
 
-// raftStep returns a cluster step. With placement "all" it has no servers outside the volume.
-func raftStep(name, placement string) *runner.Step {
-	probe := &fakeProbe{}
-	if placement != "all" {
-		probe.info.PeerFootprint = probes.Footprint{Bytes: 1 << 20, Files: 10}
-	}
-	return &runner.Step{Step: results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": placement}}, Instance: probe}
+// raftStep returns a cluster step.
+func raftStep() *runner.Step {
+	return &runner.Step{Step: results.Step{Name: "raft", Probe: "fake", Raft: true}, Instance: &fakeProbe{}}
 }

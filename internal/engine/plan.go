@@ -139,13 +139,13 @@ func (p *plan) check(o Options) error {
 		return cmderr.Usagef("%s", strings.Join(append([]string{"no steps to run"}, p.notes...), "; "))
 	}
 	p.noteUnused(o)
-	return p.checkTargets(o)
+	return nil
 }
 
 // noteUnused notes the cluster options that have no effect.
 func (p *plan) noteUnused(o Options) {
-	if o.MemoryDir != "" && runner.ServersInMemory(p.steps, len(o.Targets)) == 0 {
-		p.notes = append(p.notes, "--memory-dir is ignored: no selected step runs a server in memory")
+	if o.MemoryDir != "" && !runner.UsesCluster(p.steps) {
+		p.notes = append(p.notes, "--memory-dir is ignored: no selected step runs a cluster")
 	}
 	if o.Server.Program != "" && !runner.UsesCluster(p.steps) {
 		p.notes = append(p.notes, "--nats-server is ignored: no selected step runs a cluster")
@@ -156,29 +156,11 @@ func (p *plan) noteUnused(o Options) {
 	}
 }
 
-// checkTargets rejects extra targets that no server would use.
-func (p *plan) checkTargets(o Options) error {
-	switch {
-	case len(o.Targets) == 0:
-		return nil
-	case len(o.Targets) >= runner.ClusterSize:
-		return cmderr.Usagef("too many directories (%d): the test cluster has %d servers, one per directory", len(o.Targets)+1, runner.ClusterSize)
-	case !runner.UsesCluster(p.steps):
-		return cmderr.Usagef("--target is set, but no selected step runs a cluster: remove it, or select a cluster step")
-	}
-	for _, s := range p.steps {
-		if s.Raft && !s.HasPeers() {
-			return cmderr.Usagef("step %s puts all %d servers on the first volume (placement=all): skip the step, or remove --target", s.Title(), runner.ClusterSize)
-		}
-	}
-	return nil
-}
-
-// peerSteps returns the names of the steps with servers outside the primary volume.
-func (p *plan) peerSteps() []string {
+// clusterSteps returns the names of the steps that run a cluster.
+func (p *plan) clusterSteps() []string {
 	var names []string
 	for _, s := range p.steps {
-		if s.HasPeers() && !slices.Contains(names, s.Name) {
+		if s.Raft && !slices.Contains(names, s.Name) {
 			names = append(names, s.Name)
 		}
 	}

@@ -22,7 +22,7 @@ func testProfile() *profiles.Profile {
 	return &profiles.Profile{
 		Name: "test", MaxDuration: profiles.Duration(20 * time.Second), Rounds: 5,
 		Workload: profiles.Workload{
-			Rate: 500, MessageSize: measure.Size(2 << 10), Streams: 3, Groups: 700,
+			Rate: 500, MessageSize: measure.Size(2 << 10), Streams: 3, Consumers: 3,
 			Sync: "default", Cipher: "none", Compression: "none",
 		},
 		Steps: []profiles.Step{
@@ -148,7 +148,7 @@ func TestPlanParameters(t *testing.T) {
 			map[string]string{"rate": "500", "message-size": "2KiB", "streams": "3", "mode": "open", "concurrency": "4"},
 			map[string]string{"mode": "open"}},
 		{"groups from the workload", "storm", Options{},
-			map[string]string{"groups": "700", "io-semaphore": "4096"}, map[string]string{}},
+			map[string]string{"groups": "7", "io-semaphore": "4096"}, map[string]string{}},
 		{"server version on 6 cores", "storm-older", Options{},
 			map[string]string{"io-semaphore": "6"}, map[string]string{"io-semaphore": "6"}},
 		{"known semaphore size", "storm", Options{Semaphores: []string{"16"}},
@@ -284,7 +284,6 @@ func TestPlanErrors(t *testing.T) {
 		{"probe not in the profile", set("catchup", "cause", "wipe"), `"catchup"`},
 		{"misspelled parameter", set("failover", "group", "9"), "available: groups, store-size"},
 		{"unknown parameter", set("", "frobs", "9"), `no step of any probe with parameter "frobs"`},
-		{"target without a cluster", Options{Targets: []string{"b"}}, "no selected step runs a cluster"},
 		{"value too small", set("", "concurrency", "0"), "at least 1"},
 		{"invalid value in a list", set("", "concurrency", "4,0"), "at least 1"},
 		{"empty value in a list", set("", "concurrency", "4,"), "not an integer"},
@@ -308,35 +307,6 @@ func TestPlanErrors(t *testing.T) {
 	}
 }
 
-// An extra target needs a server that uses it.
-func TestPlanTargets(t *testing.T) {
-	tests := []struct {
-		name    string
-		targets []string
-		steps   []*runner.Step
-		wantErr string // empty if it is accepted
-	}{
-		{"none", nil, nil, ""},
-		{"two", []string{"b", "c"}, []*runner.Step{raftStep("raft", "leader")}, ""},
-		{"three", []string{"b", "c", "d"}, []*runner.Step{raftStep("raft", "leader")}, "too many directories (4)"},
-		{"no cluster", []string{"b"}, nil, "no selected step runs a cluster"},
-		{"all servers on the volume", []string{"b"}, []*runner.Step{raftStep("raft", "leader"), raftStep("raft", "all")}, "placement=all"},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			p := mustPlan(t, Options{})
-			p.steps = append(p.steps, test.steps...)
-			err := p.checkTargets(Options{Targets: test.targets})
-			if test.wantErr == "" && err == nil {
-				return
-			}
-			if test.wantErr == "" || !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.wantErr) {
-				t.Errorf("error %v, want a usage error containing %q", err, test.wantErr)
-			}
-		})
-	}
-}
-
 // Cluster options that have no effect are noted.
 func TestPlanUnused(t *testing.T) {
 	given := Options{MemoryDir: "/mem", Server: Server{Program: "/bin/server", Version: "2.12.4"}}
@@ -346,8 +316,7 @@ func TestPlanUnused(t *testing.T) {
 		notes int
 	}{
 		{"no cluster", mustPlan(t, Options{}).steps[0], 2},
-		{"all servers on the volume", raftStep("raft", "all"), 1},
-		{"both options used", raftStep("raft", "leader"), 0},
+		{"both options used", raftStep(), 0},
 	}
 	for _, test := range tests {
 		p := &plan{steps: []*runner.Step{test.step}}
@@ -405,11 +374,11 @@ func TestPlanFixedSemaphore(t *testing.T) {
 
 // A variant that cannot run is dropped with a note.
 func TestPlanInvalidVariant(t *testing.T) {
-	leader, follower := raftStep("raft", "leader"), raftStep("raft", "follower")
-	follower.Instance.(*fakeProbe).info.InvalidReason = "a follower has nothing to do"
+	valid, invalid := raftStep(), raftStep()
+	invalid.Instance.(*fakeProbe).info.InvalidReason = "it has nothing to do"
 	p := &plan{}
-	if kept := p.filterRunnable(Options{}, "raft", []*runner.Step{leader, follower}); len(kept) != 1 || kept[0] != leader {
-		t.Errorf("%d variants kept, want only the leader", len(kept))
+	if kept := p.filterRunnable(Options{}, "raft", []*runner.Step{valid, invalid}); len(kept) != 1 || kept[0] != valid {
+		t.Errorf("%d variants kept, want only the valid one", len(kept))
 	}
 	if len(p.notes) != 1 {
 		t.Errorf("notes %q, want one", p.notes)

@@ -25,7 +25,6 @@ type Request struct {
 	Observe func(runner.Progress)
 
 	// These fields are recorded in the result file.
-	Seed            uint64
 	Labels          map[string]string
 	Tool            results.Tool
 	Host            results.Host
@@ -55,8 +54,6 @@ type Options struct {
 	AllowLive bool
 	// CPUs is the number of processors that nats-server would see here.
 	CPUs int
-	// Targets are directories on other volumes, for the second and third server of the cluster.
-	Targets []string
 	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
 	MemoryDir string
 	// Server is the nats-server that the cluster runs.

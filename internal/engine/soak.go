@@ -35,11 +35,7 @@ type soakDriver struct{ profileDriver }
 // Schedule implements runner.Driver.
 func (d *soakDriver) Schedule(ctx context.Context, r *runner.Runner) {
 	run := r.Result()
-	var devices []string
-	if name := run.Volume.Device.Name; name != "" {
-		devices = append(devices, name)
-	}
-	sampler, sets, order := measure.StartContext(devices), countSets(r.Steps), r.Steps
+	sampler, sets, order := measure.StartContext(run.Volume.Device.Name), countSets(r.Steps), r.Steps
 	for set, ran := 1, true; ran; set++ {
 		ran = false
 		for _, s := range order {
@@ -48,7 +44,7 @@ func (d *soakDriver) Schedule(ctx context.Context, r *runner.Runner) {
 				recordTraffic(run, sampler)
 			}
 		}
-		order = r.Shuffled(r.Steps)
+		order = shuffled(r.Steps)
 	}
 	d.applyBaseline(r)
 }

@@ -26,7 +26,7 @@ func workloadFlags(w *profiles.Workload) []workloadFlag {
 	return []workloadFlag{
 		{"rate", &w.Rate}, {"size", &w.MessageSize}, {"streams", &w.Streams}, {"consumers", &w.Consumers}, {"fanout", &w.Fanout},
 		{"kind", nil}, {"keys", &w.Keys}, {"stream-config", nil}, {"consumer-config", nil}, {"erase-rate", &w.EraseRate}, {"atomic-batch", &w.AtomicBatch},
-		{"publishers", &w.Publishers}, {"stored", &w.Stored}, {"replicas", &w.Replicas}, {"raft-groups", &w.Groups},
+		{"stored", &w.Stored}, {"replicas", &w.Replicas},
 	}
 }
 
@@ -65,8 +65,6 @@ func ApplyWorkload(w *profiles.Workload, values map[string]string) (err error) {
 		return cmderr.AsUsage(err)
 	}
 	switch {
-	case values["raft-groups"] != "" && w.Replicated() && w.Groups < w.Streams:
-		return cmderr.Usagef("--raft-groups %d: expected at least %d, one per replicated stream", w.Groups, w.Streams)
 	case values["stored"] != "" && w.Stored < w.MessageSize:
 		return cmderr.Usagef("--stored %v: expected at least the message size, %v", w.Stored.Human(), w.MessageSize.Human())
 	case values["fanout"] != "" && w.Fanout > float64(w.Consumers):
@@ -122,7 +120,7 @@ func probeLoad(w profiles.Workload) probes.Load {
 	return probes.Load{
 		Rate: max(0.1, w.Rate), MessageSize: w.MessageSize, EraseRate: w.EraseRate, AtomicBatch: w.AtomicBatch,
 		Streams: w.Streams, Consumers: w.Consumers, Fanout: w.EffectiveFanout(), Keys: w.EffectiveKeys(),
-		Replicas: cmp.Or(w.Replicas, profiles.DefaultReplicas), Groups: w.RaftGroups(), Publishers: w.Publishers, Stored: w.Stored,
+		Replicas: cmp.Or(w.Replicas, profiles.DefaultReplicas), Groups: w.RaftGroups(), Stored: w.Stored,
 
 		Sync: w.Sync, SyncInterval: max(time.Millisecond, w.SyncPeriod()), FsyncPerMessage: w.FsyncPerMessage,
 		Cipher: w.Cipher, Compression: w.Compression, Semaphore: w.Semaphore,

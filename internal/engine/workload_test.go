@@ -121,7 +121,6 @@ func TestWorkloadParameters(t *testing.T) {
 		{"stream-config=num_replicas=1,replicas=5", ServerSettings{}, "replicas", "5"},
 		{"stream-config=persist_mode=async,replicas=1", ServerSettings{Sync: "always"}, "sync", "always"},
 		{"erase-rate=170", ServerSettings{}, "erase-rate", "170"},
-		{"publishers=8", ServerSettings{}, "publishers", "8"},
 		{"", ServerSettings{Sync: "200ms"}, "sync", "default"},
 		{"", ServerSettings{Sync: "200ms"}, "sync-interval", "200ms"},
 		// Messages of replicated streams share fsyncs since nats-server 2.15.0.
@@ -131,11 +130,7 @@ func TestWorkloadParameters(t *testing.T) {
 		req := &Request{Options: Options{Profile: mustLoadProfile(t, "quick"), CPUs: 2}}
 		must(t, req.ApplyServer(tt.server))
 		must(t, ApplyWorkload(&req.Profile.Workload, flagValues(tt.workload)))
-		name := "workload"
-		if tt.parameter == "publishers" {
-			name = "cluster"
-		}
-		probe, err := probes.ForLoad(name, probeLoad(req.Profile.Workload), nil)
+		probe, err := probes.ForLoad("workload", probeLoad(req.Profile.Workload), nil)
 		must(t, err)
 		if got, _ := probes.Value(probe, tt.parameter); got != tt.want {
 			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)
@@ -145,7 +140,6 @@ func TestWorkloadParameters(t *testing.T) {
 
 func TestApplyWorkloadErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"streams=20,raft-groups=4":         "--raft-groups 4: expected at least 20",
 		"fanout=44":                        "at most the number of consumers, 43",
 		"fanout=2,kind=workqueue":          "one consumer",
 		"erase-rate=1001":                  "exceeds the message rate",

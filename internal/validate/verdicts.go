@@ -47,7 +47,7 @@ var (
 	standard   = []string{"--skip", "cluster"}
 	quick      = []string{"--profile", "quick"}
 	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,full-state,last-checksum"}
-	manyGroups = []string{"--skip", "cluster", "--raft-groups", "2000"}
+	manyGroups = []string{"--skip", "cluster", "--set", "failover.groups=2000"}
 )
 
 // oneQueue is a single stream whose messages each wait for an fsync.

@@ -45,16 +45,7 @@ func (f Found) Settings() (all []Setting) {
 		all = append(all, Setting{"size", measure.Size(roundSignificant(max(1, size))).String()})
 	}
 	durable, watchers := f.consumers()
-	w := profiles.Workload{Streams: len(f.Streams), Consumers: cmp.Or(durable, watchers), Replicas: f.replicas(f.At)}
-	w.Consumer = f.mainConsumerConfig(f.mainStreams())
-	all = append(all, Setting{"streams", strconv.Itoa(w.Streams)}, Setting{"consumers", strconv.Itoa(w.Consumers)}, Setting{"replicas", strconv.Itoa(w.Replicas)})
-	groups := max(1, f.Groups)
-	if w.Replicated() {
-		groups = max(groups, w.Streams)
-	}
-	if f.Groups > 0 && groups != w.RaftGroups() {
-		all = append(all, Setting{"raft-groups", strconv.Itoa(groups)})
-	}
+	all = append(all, Setting{"streams", strconv.Itoa(len(f.Streams))}, Setting{"consumers", strconv.Itoa(cmp.Or(durable, watchers))}, Setting{"replicas", strconv.Itoa(f.replicas(f.At))})
 	return append(all, f.configSettings()...)
 }
 
@@ -147,8 +138,7 @@ func formatRate(x float64) string {
 }
 
 // Merge returns the workload that was found, overridden by the user's values. Stream and consumer
-// settings are merged by key. The Raft group count that was found applies only to the streams,
-// consumers and replicas that were found, and the settings of a kind only to that kind.
+// settings are merged by key. The settings of a kind apply only to that kind.
 func Merge(found []Setting, overrides map[string]string) map[string]string {
 	merged := map[string]string{}
 	for _, setting := range found {
@@ -158,15 +148,11 @@ func Merge(found []Setting, overrides map[string]string) map[string]string {
 	userStream, userConsumer := parseValid(overrides["stream-config"]), parseValid(overrides["consumer-config"])
 	if kind := overrides["kind"]; kind != "" && kind != cmp.Or(merged["kind"], profiles.KindStream) {
 		delete(merged, "keys")
-		delete(merged, "raft-groups")
 		delete(stream, "max_msgs_per_subject")
 		clear(consumer)
 	}
 	if userStream["num_replicas"] != "" {
 		delete(merged, "replicas")
-	}
-	if overrides["streams"]+overrides["consumers"]+overrides["replicas"]+userStream["num_replicas"]+userConsumer["num_replicas"] != "" {
-		delete(merged, "raft-groups")
 	}
 	maps.Copy(merged, overrides)
 	maps.Copy(stream, userStream)

@@ -36,9 +36,9 @@ func TestSettings(t *testing.T) {
 		{"standalone server", Server{Streams: streams(4, 1, 10, 250)}, "rate=1000,size=500B,streams=4,consumers=40,replicas=1"},
 		{"current rate above the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: 1234.5}, "rate=1230,size=500B,streams=4,consumers=40,replicas=3"},
 		{"current rate below the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: 10.0}, "rate=10,size=500B,streams=4,consumers=40,replicas=3"},
-		{"mostly replicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3,raft-groups=23"},
-		{"mostly unreplicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1,raft-groups=23"},
-		{"fewer Raft groups than streams", Server{Streams: slices.Concat(streams(1, 3, 0, 100), streams(8, 1, 1, 1)), Groups: 2}, "rate=108,size=500B,streams=9,consumers=8,replicas=3,raft-groups=9"},
+		{"idle server uses the average", Server{Streams: streams(4, 3, 10, 250), Groups: 45, CurrentRate: 0.0}, "rate=1000,size=500B,streams=4,consumers=40,replicas=3"},
+		{"mostly replicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 100), streams(8, 1, 0, 10)), Groups: 23}, "rate=280,size=500B,streams=10,consumers=20,replicas=3"},
+		{"mostly unreplicated writes", Server{Streams: slices.Concat(streams(2, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 23}, "rate=820,size=500B,streams=10,consumers=20,replicas=1"},
 		{"many streams", Server{Streams: streams(500, 3, 2, 1), Groups: 1501}, "rate=500,size=500B,streams=500,consumers=1000,replicas=3"},
 		{"no messages", Server{Streams: []Stream{{Replicas: 1}}}, "streams=1,consumers=0,replicas=1"},
 	} {

@@ -4,8 +4,6 @@
 package cause
 
 import (
-	"slices"
-
 	"storebench/results/measure"
 	"storebench/results/system"
 )
@@ -50,17 +48,17 @@ type Cause struct {
 
 // Case is a violated threshold to be explained.
 type Case struct {
-	FileSystems []string        // kernel type names of all volumes written to
-	Rounds      []measure.Round // those that violate the threshold
-	Kind        measure.Kind
-	Seconds     float64 // the latency; 0 for other metrics
-	Bound       float64 // the threshold on that latency, in seconds
-	Max         bool    // the latency is a maximum
+	FileSystem string          // its kernel type name
+	Rounds     []measure.Round // those that violate the threshold
+	Kind       measure.Kind
+	Seconds    float64 // the latency; 0 for other metrics
+	Bound      float64 // the threshold on that latency, in seconds
+	Max        bool    // the latency is a maximum
 	// Shortfall reports that the volume did not sustain a rate, so the cause cannot be Unknown.
 	Shortfall bool
 	// CPURuledOut reports that the caller has evidence against CPU contention as the cause.
 	CPURuledOut bool
-	// BlockDevice reports that a volume has a block device, observed or not.
+	// BlockDevice reports that the volume has a block device, observed or not.
 	BlockDevice bool
 	// IOLimit describes the cgroup I/O limit that the rounds came close to, if any.
 	IOLimit string
@@ -111,7 +109,7 @@ func Find(c Case) Cause {
 func OfIncident(c Case) Cause {
 	s := observe(c.Rounds)
 	switch {
-	case allOf(c.FileSystems, system.IsNetwork):
+	case system.IsNetwork(c.FileSystem):
 		return Cause{Name: Network}
 	case s.throttled(c):
 		return Cause{Name: Throttle, Evidence: s.evidence(Throttle, c)}
@@ -144,9 +142,9 @@ func (s observation) classify(c Case) Name {
 		return Memory
 	case s.deviceBound(c):
 		return Device
-	case allOf(c.FileSystems, system.IsNetwork):
+	case system.IsNetwork(c.FileSystem):
 		return Network
-	case allOf(c.FileSystems, system.IsUserSpace) && s.noIOWait():
+	case system.IsUserSpace(c.FileSystem) && s.noIOWait():
 		return FileSystem
 	case c.Shortfall:
 		return s.lowestLayer(c)
@@ -159,7 +157,7 @@ func (s observation) lowestLayer(c Case) Name {
 	switch {
 	case s.device != "" || c.BlockDevice:
 		return Device
-	case slices.ContainsFunc(c.FileSystems, system.IsNetwork):
+	case system.IsNetwork(c.FileSystem):
 		return Network
 	}
 	return FileSystem
@@ -197,8 +195,8 @@ func (s observation) throttled(c Case) bool {
 		deviceHadCapacity := c.IOLimitBelow || s.busy < DeviceBusy
 		return deviceHadCapacity && (s.io >= IOPressure || !s.pressure)
 	}
-	// A multipath head may not count its requests, and a hidden or network volume has no counters.
-	counted := s.requestLatency() > 0 && !s.hidden && !slices.ContainsFunc(c.FileSystems, system.IsNetwork)
+	// A multipath head may not count its requests, and a network volume has no counters.
+	counted := s.requestLatency() > 0 && !system.IsNetwork(c.FileSystem)
 	// A wait for I/O ends only when its task runs again, so lost CPU time inflates it.
 	tasksWaited := s.io >= max(IOPressure, 2*s.lost)
 	fast := c.Seconds == 0 || s.requestLatency() < deviceRequest*c.Seconds
@@ -210,7 +208,7 @@ func (s observation) throttled(c Case) bool {
 // One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
 func (s observation) blocked(c Case) bool {
 	stalled := c.Kind == measure.Canary && c.Seconds >= measure.StallSeconds
-	observed := s.device != "" && !s.hidden && s.pressure
+	observed := s.device != "" && s.pressure
 	idle := s.busy < beforeStall && s.io < s.busy+ioIdle
 	otherCause := c.IOLimit != "" || s.requestLatency() >= DeviceStall || s.cpuContended()
 	if !stalled || !observed {
@@ -221,8 +219,3 @@ func (s observation) blocked(c Case) bool {
 
 // noIOWait reports whether PSI shows that no task waited for a block device.
 func (s observation) noIOWait() bool { return s.pressure && s.io < ioIdle }
-
-// allOf reports whether fileSystems is not empty and each one satisfies match.
-func allOf(fileSystems []string, match func(string) bool) bool {
-	return len(fileSystems) > 0 && !slices.ContainsFunc(fileSystems, func(name string) bool { return !match(name) })
-}

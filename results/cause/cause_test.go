@@ -14,7 +14,7 @@ func TestFind(t *testing.T) {
 	}
 	io := func(share float64) *measure.Pressure { return &measure.Pressure{IO: share} }
 	stolen, saturated := &measure.CPU{Steal: .3}, &measure.CPU{Busy: .95, Own: .95}
-	on := func(c Case, fileSystem string) Case { c.FileSystems = []string{fileSystem}; return c }
+	on := func(c Case, fileSystem string) Case { c.FileSystem = fileSystem; return c }
 	var (
 		latency   = Case{Seconds: .1, Bound: .01}
 		stall     = Case{Kind: measure.Canary, Seconds: 3, Bound: 2, Max: true}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"storebench/results/measure"
 )
@@ -15,7 +14,6 @@ type observation struct {
 	busy               float64 // utilization
 	flush, write, read float64 // mean request latency, seconds
 	iops, throughput   float64 // writes and written bytes per second
-	hidden             bool    // the device of another volume was not observed
 	stopped            bool    // operations stopped completing in every round
 	pressure           bool    // PSI is available
 	io, memory         float64 // PSI some
@@ -42,7 +40,6 @@ func observe(rounds []measure.Round) observation {
 				s.iops += float64(d.Writes) / r.Elapsed
 				s.throughput += float64(d.WrittenBytes) / r.Elapsed
 			}
-			s.hidden = s.hidden || d.Hidden
 			if d.Busy > busiest {
 				s.device, busiest = d.Name, d.Busy
 			}
@@ -113,7 +110,7 @@ func (s observation) evidence(name Name, c Case) []string {
 	case Throttle, Blocked:
 		all = slices.Concat(limitEvidence(c), s.ioEvidence(), s.deviceEvidence(c))
 	case Network, FileSystem:
-		all = slices.Concat([]string{"the file system is " + strings.Join(c.FileSystems, " and ")}, s.ioEvidence())
+		all = slices.Concat([]string{"the file system is " + c.FileSystem}, s.ioEvidence())
 	default:
 		all = slices.Concat(s.cpuEvidence(), s.ioEvidence(), s.deviceEvidence(c))
 	}

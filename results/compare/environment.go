@@ -45,7 +45,6 @@ var settings = []setting{
 	{"cgroup limit", true, cgroupLimits},
 	{"nats-server", false, func(r *results.Run) any { return r.Tool.NATSServer }},
 	{"test cluster nats-server", false, func(r *results.Run) any { return r.RaftInfo().Server }},
-	{"test cluster targets", false, func(r *results.Run) any { return len(r.RaftInfo().Targets) }},
 	{"test cluster peer storage", false, peerFileSystem},
 	{"storebench", false, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", true, func(r *results.Run) any { return r.Profile.Name }},
@@ -55,8 +54,6 @@ var settings = []setting{
 	{"--streams", true, func(r *results.Run) any { return r.Profile.Workload.Streams }},
 	{"--consumers", true, func(r *results.Run) any { return r.Profile.Workload.Consumers }},
 	{"--replicas", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Replicas, profiles.DefaultReplicas) }},
-	{"--raft-groups", true, func(r *results.Run) any { return r.Profile.Workload.Groups }},
-	{"--publishers", true, func(r *results.Run) any { return r.Profile.Workload.Publishers }},
 	{"--stored", true, func(r *results.Run) any { return r.Profile.Workload.Stored }},
 	{"--fanout", true, func(r *results.Run) any { return r.Profile.Workload.Fanout }},
 	{"--keys", true, func(r *results.Run) any { return r.Profile.Workload.Keys }},
@@ -97,7 +94,7 @@ func cgroupLimits(run *results.Run) any {
 	return strings.Join(items, ", ")
 }
 
-// peerFileSystem returns the file system of the test cluster's servers that are not on a target.
+// peerFileSystem returns the file system of the test cluster's other servers.
 func peerFileSystem(run *results.Run) any {
 	if peers := run.RaftInfo().Peers; peers != nil {
 		return peers.FileSystem

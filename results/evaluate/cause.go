@@ -9,7 +9,6 @@ import (
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
-	"storebench/results/system"
 )
 
 // findCause returns the most likely cause of a missed threshold.
@@ -51,7 +50,7 @@ func (o outcome) roundsToExplain() []measure.Round {
 
 // causeCase returns the input of cause.Find for some rounds of o's measurement.
 func (o outcome) causeCase(rounds []measure.Round) cause.Case {
-	c := causeCase(o.run, o.step, rounds)
+	c := causeCase(o.run, rounds)
 	c.Kind, c.Max, c.Shortfall = o.m.Kind, o.threshold.Stat.Name == profiles.StatMax, o.isCapacity()
 	if o.unit() == measure.Seconds && !c.Shortfall {
 		c.Bound, c.Seconds = o.threshold.Value, o.threshold.Value
@@ -127,17 +126,11 @@ func capacityFix(c check) string {
 	return backlogFix
 }
 
-// causeCase returns the input of cause.Find for some rounds of a step.
-func causeCase(run *results.Run, step results.Step, rounds []measure.Round) cause.Case {
-	volumes := run.Volumes(step)
-	c := cause.Case{FileSystems: results.FileSystems(volumes), BlockDevice: hasBlockDevice(volumes), Rounds: rounds}
+// causeCase returns the input of cause.Find for some rounds.
+func causeCase(run *results.Run, rounds []measure.Round) cause.Case {
+	c := cause.Case{FileSystem: run.Volume.FileSystem, BlockDevice: run.Volume.Device.Name != "", Rounds: rounds}
 	c.IOLimit, c.IOLimitBelow = reachedIOLimit(run, rounds)
 	return c
-}
-
-// hasBlockDevice reports whether the block device of any volume is known.
-func hasBlockDevice(volumes []system.Volume) bool {
-	return slices.ContainsFunc(volumes, func(v system.Volume) bool { return v.Device.Name != "" })
 }
 
 // largestPart names the largest parts of a value that is too large.

@@ -37,7 +37,7 @@ func changePoint(run *results.Run) []results.Finding {
 		return nil
 	}
 	step := run.Step(s.Step)
-	after := causeCase(run, step, s.slow)
+	after := causeCase(run, s.slow)
 	after.CPURuledOut = true // by detectSlowdown
 	f := results.Finding{
 		Name: "no sustained slowdown", Title: "Sustained slowdown", Status: results.Warn, Code: results.SustainedSlowdown,

@@ -8,37 +8,32 @@ import (
 	"storebench/results/system"
 )
 
-// durabilityFindings fails each volume that is known to lose synced data, and warns of each
+// durabilityFindings fails a volume that is known to lose synced data, and warns of an
 // unsupported mount.
-func durabilityFindings(run *results.Run) (all []results.Finding) {
-	for i, v := range append([]system.Volume{run.Volume}, run.RaftInfo().Targets...) {
-		var f results.Finding
-		d, unsupported := v.Unsupported()
-		switch {
-		case v.Durability.State == system.NotDurable:
-			d, f = v.Durability, results.Finding{
-				Name: results.RuleDurable, Title: "The volume is not durable", Status: results.Fail, Code: results.VolumeNotDurable,
-				Impact: "acknowledged messages, votes and terms can be lost on power loss or reboot",
-			}
-		case unsupported:
-			f = results.Finding{
-				Name: results.RuleSupported, Title: "The file system is not supported for JetStream", Status: results.Warn, Code: results.UnsupportedMount,
-				Impact: "a fault of the file system can stop the store or lose acknowledged messages",
-			}
-		default:
-			continue
+func durabilityFindings(run *results.Run) []results.Finding {
+	v := run.Volume
+	var f results.Finding
+	d, unsupported := v.Unsupported()
+	switch {
+	case v.Durability.State == system.NotDurable:
+		d, f = v.Durability, results.Finding{
+			Name: results.RuleDurable, Title: "The volume is not durable", Status: results.Fail, Code: results.VolumeNotDurable,
+			Impact: "acknowledged messages, votes and terms can be lost on power loss or reboot",
 		}
-		if i > 0 {
-			d.Reason, f.Labels = v.Path+": "+d.Reason, map[string]string{"target": v.Path}
+	case unsupported:
+		f = results.Finding{
+			Name: results.RuleSupported, Title: "The file system is not supported for JetStream", Status: results.Warn, Code: results.UnsupportedMount,
+			Impact: "a fault of the file system can stop the store or lose acknowledged messages",
 		}
-		f.Reasons, f.Fix = []string{d.Reason}, "use ext4 or XFS with default mount options on a persistent block device"
-		if d.Source != "" {
-			f.Reasons = append(f.Reasons, "source: "+d.Source)
-		}
-		f.Cause = &cause.Cause{Name: cause.FileSystem, Evidence: f.Reasons[:1]}
-		all = append(all, f)
+	default:
+		return nil
 	}
-	return all
+	f.Reasons, f.Fix = []string{d.Reason}, "use ext4 or XFS with default mount options on a persistent block device"
+	if d.Source != "" {
+		f.Reasons = append(f.Reasons, "source: "+d.Source)
+	}
+	f.Cause = &cause.Cause{Name: cause.FileSystem, Evidence: f.Reasons[:1]}
+	return []results.Finding{f}
 }
 
 // durabilityOf returns the durability of the volume, downgraded if findings suggest a no-op fsync.

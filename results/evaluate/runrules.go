@@ -10,7 +10,6 @@ import (
 	"storebench/results/capacity"
 	"storebench/results/cause"
 	"storebench/results/measure"
-	"storebench/results/system"
 )
 
 // runRules are the rules about a run as a whole. No profile changes them.
@@ -203,11 +202,7 @@ func incidentCause(run *results.Run, in results.Incident) *cause.Cause {
 	if in.Frozen {
 		return &cause.Cause{Name: cause.Blocked, Evidence: []string{in.Detail}}
 	}
-	volumes, targets := run.Volumes(run.Step(in.Step)), run.RaftInfo().Targets
-	if i := slices.IndexFunc(targets, func(v system.Volume) bool { return in.Target != "" && v.Path == in.Target }); i >= 0 {
-		volumes = targets[i : i+1]
-	}
-	c := cause.Case{FileSystems: results.FileSystems(volumes), BlockDevice: hasBlockDevice(volumes)}
+	c := cause.Case{FileSystem: run.Volume.FileSystem, BlockDevice: run.Volume.Device.Name != ""}
 	if in.Kind == results.Stalled {
 		c.Rounds = run.Rounds()
 		c.IOLimit, _ = reachedIOLimit(run, c.Rounds) // without IOLimitBelow: a hung device is busy too

@@ -54,10 +54,6 @@ func TestRun(t *testing.T) {
 		{"volume not durable", func(_ *testing.T, run *results.Run) {
 			run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}
 		}, results.Fail, false, []string{results.RuleDurable}, results.VolumeNotDurable},
-		{"additional target not durable", func(_ *testing.T, run *results.Run) {
-			memory := system.Volume{Path: "/b", Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs is memory"}}
-			run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/a"}, memory}}
-		}, results.Fail, false, []string{results.RuleDurable}, results.VolumeNotDurable},
 		{"peer servers in memory", func(_ *testing.T, run *results.Run) {
 			run.Raft = &results.Raft{Peers: &system.Volume{Durability: system.Durability{State: system.NotDurable}}}
 		}, results.Pass, false, nil, results.WithinBound},
@@ -229,35 +225,14 @@ func TestHangReportsOneTimeout(t *testing.T) {
 	}
 }
 
-// Additional targets can explain only a Raft step.
-func TestStepVolumes(t *testing.T) {
-	volume := func(path, fileSystem, device string) system.Volume {
-		return system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Name: device}}
-	}
-	run := &results.Run{
-		Volume: volume("/a", "ext4", "sda"),
-		Raft:   &results.Raft{Targets: []system.Volume{volume("/b", "xfs", "sdb"), volume("/c", "nfs4", "")}},
-	}
-	single, group := results.Step{Name: "fsync"}, results.Step{Name: "cluster", Raft: true}
-	for _, tt := range []struct {
-		step                 results.Step
-		devices, fileSystems string
-	}{{single, "sda", "ext4"}, {group, "sda sdb ", "ext4 xfs nfs4"}} {
-		volumes := run.Volumes(tt.step)
-		if got := strings.Join(results.Devices(volumes), " "); got != tt.devices {
-			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.devices)
-		}
-		if got := strings.Join(results.FileSystems(volumes), " "); got != tt.fileSystems {
-			t.Errorf("%s writes to %s, want %s", tt.step.Name, got, tt.fileSystems)
-		}
-	}
-	run.Steps = []results.Step{single, group}
-	for _, tt := range []struct {
-		step, target string
-		want         cause.Name
-	}{{"fsync", "", cause.Device}, {"cluster", "", cause.Device}, {"", "/b", cause.Device}, {"fsync", "/c", cause.Network}} {
-		if got := incidentCause(run, results.Incident{Kind: results.Stalled, Step: tt.step, Target: tt.target, Detail: "timed out"}); got.Name != tt.want {
-			t.Errorf("hang in step %q on target %q: cause = %s, want %s", tt.step, tt.target, got.Name, tt.want)
+// A hang is attributed to the volume's device, or to the network below its file system.
+func TestHangCause(t *testing.T) {
+	for want, v := range map[cause.Name]system.Volume{
+		cause.Device:  {FileSystem: "ext4", Device: system.Device{Name: "sda"}},
+		cause.Network: {FileSystem: "nfs4"},
+	} {
+		if got := incidentCause(&results.Run{Volume: v}, results.Incident{Kind: results.Stalled, Detail: "timed out"}); got.Name != want {
+			t.Errorf("hang on %s: cause = %s, want %s", v.FileSystem, got.Name, want)
 		}
 	}
 }
@@ -267,9 +242,9 @@ func TestReasonsQuoteRecordedText(t *testing.T) {
 	run := runOf(t, times(3, latencies(ops(1000, ms))), "disk_write.p99 < 10ms")
 	run.Steps[0].Measurements[0].Warnings = []string{"test warning"}
 	run.Incidents = []results.Incident{{Kind: results.ToolError, At: started.Add(time.Second), Detail: "test detail"}}
-	run.Raft = &results.Raft{Targets: []system.Volume{{Path: "/b", Durability: system.Durability{State: system.NotDurable, Reason: "test reason"}}}}
+	run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "test reason"}
 	findings := Run(run).Findings
-	for i, want := range []string{"/b: test reason", "after 1s: test detail", "test warning"} {
+	for i, want := range []string{"test reason", "after 1s: test detail", "test warning"} {
 		if got := findings[i].Reason(); !strings.Contains(got, want) {
 			t.Errorf("reason %q, want it to contain %q", got, want)
 		}

@@ -185,8 +185,6 @@ type Device struct {
 	ReadSeconds  float64 `json:"read_seconds"`
 	WriteSeconds float64 `json:"write_seconds"`
 	FlushSeconds float64 `json:"flush_seconds"`
-	// Hidden reports that another volume's device is not visible or counted no requests.
-	Hidden bool `json:"hidden,omitempty"`
 }
 
 // Pressure is the share of the round (0 to 1) in which some task, or for IOFull all tasks, stalled

@@ -2,25 +2,24 @@ package measure
 
 import (
 	"runtime/debug"
-	"slices"
 	"time"
 )
 
 // ContextSampler samples system statistics between StartContext and Stop. It reads only the
 // kernel's counters and makes no system call on the volume under test.
 type ContextSampler struct {
-	devices []string
-	pids    []int
-	source  machine
-	start   sample
-	onStop  func() // may be nil
+	device string
+	pids   []int
+	source machine
+	start  sample
+	onStop func() // may be nil
 }
 
 // sample is a snapshot of the counters. A nil field was unavailable.
 type sample struct {
 	at         time.Time
 	gc         debug.GCStats
-	devices    []*deviceCounters // those of ContextSampler.devices, in order
+	device     *deviceCounters
 	pressure   *pressureCounters
 	cpu        *cpuCounters
 	downstream *uint64
@@ -42,14 +41,14 @@ type cpuCounters struct {
 	total, idle, steal float64 // of all CPUs
 	processors         int
 	own                float64
-	served             float64 // by the volumes' servers
+	served             float64 // by the volume's servers
 	throttled          float64
 }
 
-// StartContext starts sampling. devices are the /proc/diskstats names of the volumes' block
-// devices, "" if unknown. The CPU time of the processes in pids counts as this process's own.
-func StartContext(devices []string, pids ...int) *ContextSampler {
-	c := &ContextSampler{devices: devices, pids: pids, source: localMachine()}
+// StartContext starts sampling. device is the /proc/diskstats name of the volume's block
+// device, "" if unknown. The CPU time of the processes in pids counts as this process's own.
+func StartContext(device string, pids ...int) *ContextSampler {
+	c := &ContextSampler{device: device, pids: pids, source: localMachine()}
 	c.start = c.sample()
 	return c
 }
@@ -71,7 +70,7 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 	took := end.at.Sub(start.at)
 	elapsed := took.Seconds()
 	return Context{
-		Device:             busiestDevice(c.devices, start.devices, end.devices, elapsed),
+		Device:             deviceBetween(c.device, start.device, end.device, elapsed),
 		Pressure:           pressureBetween(start.pressure, end.pressure, elapsed),
 		CPU:                cpuBetween(start.cpu, end.cpu, elapsed),
 		GC:                 gcBetween(&start.gc, &end.gc),
@@ -89,7 +88,7 @@ func (c *ContextSampler) AddProcess(pid int) { c.pids = append(c.pids, pid) }
 func (c *ContextSampler) sample() sample {
 	s := sample{at: time.Now()}
 	debug.ReadGCStats(&s.gc)
-	c.source.read(c.devices, c.pids, &s)
+	c.source.read(c.device, c.pids, &s)
 	var servers *volumeCPU
 	if monitor := activeMonitor.Load(); monitor != nil {
 		servers = monitor.volumeCPU
@@ -97,31 +96,13 @@ func (c *ContextSampler) sample() sample {
 	if s.cpu != nil {
 		s.cpu.served = servers.seconds()
 	}
-	if slices.Equal(c.devices, []string{""}) {
+	if c.device == "" {
 		s.downstream = c.source.downstream(servers)
 	}
 	return s
 }
 
 const sectorBytes = 512 // the unit of /proc/diskstats, whatever the device's sector size
-
-// busiestDevice returns the device with the highest utilization, or nil if none is visible.
-func busiestDevice(names []string, a, b []*deviceCounters, elapsed float64) (top *Device) {
-	hidden := false
-	for i := range min(len(a), len(b)) {
-		d := deviceBetween(names[i], a[i], b[i], elapsed)
-		if d == nil || d.Reads+d.Writes+d.Flushes == 0 {
-			hidden = true
-		}
-		if d != nil && (top == nil || d.Busy > top.Busy) {
-			top = d
-		}
-	}
-	if top != nil {
-		top.Hidden = hidden && len(names) > 1
-	}
-	return top
-}
 
 // deviceBetween returns a device's statistics between two samples that are elapsed seconds apart,
 // or nil if one is missing.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,25 +30,20 @@ func machineAt(kernel linux.Kernel) machine {
 }
 
 // read fills the parts of s that can be read and leaves the others nil.
-func (m machine) read(devices []string, pids []int, s *sample) {
-	s.devices = m.readDevices(devices)
+func (m machine) read(device string, pids []int, s *sample) {
+	s.device = m.readDevice(device)
 	s.pressure = m.readPressure()
 	s.cpu = m.readCPU(pids)
 }
 
-// readDevices returns the counters of each device, nil for one that has none.
-func (m machine) readDevices(names []string) []*deviceCounters {
-	if len(names) == 0 {
+// readDevice returns the counters of a device, or nil if it has none.
+func (m machine) readDevice(name string) *deviceCounters {
+	if name == "" {
 		return nil
 	}
-	all := m.disks()
-	if all == nil {
-		return nil
-	}
-	counters := make([]*deviceCounters, len(names))
-	for _, d := range all {
-		if i := slices.Index(names, d.DeviceName); i >= 0 {
-			counters[i] = &deviceCounters{
+	for _, d := range m.disks() {
+		if d.DeviceName == name {
+			return &deviceCounters{
 				reads: d.ReadIOs, writes: d.WriteIOs, flushes: d.FlushRequestsCompleted,
 				readSectors: d.ReadSectors, writtenSectors: d.WriteSectors,
 				busyMs: d.IOsTotalTicks, readMs: d.ReadTicks, writeMs: d.WriteTicks, flushMs: d.TimeSpentFlushing,
@@ -57,7 +51,7 @@ func (m machine) readDevices(names []string) []*deviceCounters {
 			}
 		}
 	}
-	return counters
+	return nil
 }
 
 // disks returns the counters of all block devices, or nil.
@@ -114,11 +108,10 @@ func (m machine) completions(device string) func() (uint64, bool) {
 	var at time.Time
 	var reads, requested, pending uint64 // the last two in bytes, of this process
 	return func() (uint64, bool) {
-		all, now := m.readDevices([]string{device}), time.Now()
-		if len(all) == 0 || all[0] == nil {
+		d, now := m.readDevice(device), time.Now()
+		if d == nil {
 			return 0, false
 		}
-		d := *all[0]
 		own, known := m.bytesRead()
 		pending += delta(requested, own)
 		readTime, completed := time.Duration(delta(last.readMs, d.readMs))*time.Millisecond, delta(last.reads, d.reads)
@@ -127,7 +120,7 @@ func (m machine) completions(device string) func() (uint64, bool) {
 		if countReads {
 			reads += completed
 		}
-		last, at, requested, pending = d, now, own, delta(sectorBytes*delta(last.readSectors, d.readSectors), pending)
+		last, at, requested, pending = *d, now, own, delta(sectorBytes*delta(last.readSectors, d.readSectors), pending)
 		return reads + d.writes + d.flushes, d.inFlight > 0 && (countReads || completed == 0)
 	}
 }

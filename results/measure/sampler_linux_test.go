@@ -63,9 +63,8 @@ func TestContextFromKernelCounters(t *testing.T) {
 	}
 	kernel := fakeMachine(t, before)
 	m := machineAt(kernel)
-	names := []string{"sda", "nvme0n1", "no-such-disk"}
 	start, end := sample{}, sample{}
-	m.read(names, nil, &start)
+	m.read("nvme0n1", nil, &start)
 	for name, text := range map[string]string{
 		"diskstats":                     diskAfter,
 		"pressure/io":                   psi("1500000"),
@@ -76,14 +75,14 @@ func TestContextFromKernelCounters(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m.read(names, nil, &end)
+	m.read("nvme0n1", nil, &end)
 	wantDevice := &Device{
 		Name: "nvme0n1", Busy: 0.5, Reads: 4, Writes: 50, Flushes: 10,
 		ReadBytes: 32 * 512, WrittenBytes: 800 * 512,
-		ReadSeconds: 0.0005, WriteSeconds: 0.002, FlushSeconds: 0.02, Hidden: true,
+		ReadSeconds: 0.0005, WriteSeconds: 0.002, FlushSeconds: 0.02,
 	}
 	near := cmpopts.EquateApprox(0, 1e-9)
-	if diff := cmp.Diff(wantDevice, busiestDevice(names, start.devices, end.devices, 1), near); diff != "" {
+	if diff := cmp.Diff(wantDevice, deviceBetween("nvme0n1", start.device, end.device, 1), near); diff != "" {
 		t.Error(diff)
 	}
 	if diff := cmp.Diff(&Pressure{IO: 0.5, IOFull: 0.5}, pressureBetween(start.pressure, end.pressure, 1), near); diff != "" {
@@ -117,14 +116,14 @@ func TestThrottledTimeOfCgroupV1(t *testing.T) {
 func TestUnavailableCountersAreNil(t *testing.T) {
 	kernel := fakeMachine(t, nil)
 	s := sample{}
-	machineAt(kernel).read([]string{"sda"}, nil, &s)
-	if s.devices != nil || s.pressure != nil || s.cpu != nil {
+	machineAt(kernel).read("sda", nil, &s)
+	if s.device != nil || s.pressure != nil || s.cpu != nil {
 		t.Errorf("sample = %+v without any counters, want nil fields", s)
 	}
 }
 
 func TestContextOfThisMachine(t *testing.T) {
-	c := StartContext(nil)
+	c := StartContext("")
 	deadline := time.Now().Add(20 * time.Millisecond)
 	for time.Now().Before(deadline) { // use some CPU time
 	}
@@ -138,7 +137,7 @@ func TestContextOfThisMachine(t *testing.T) {
 	if got.GC == nil || got.Device != nil || got.Semaphore != nil {
 		t.Errorf("context %+v, want GC, no device and no semaphore", got)
 	}
-	if got := StartContext([]string{"no-such-device"}).Stop(); got.Device != nil {
+	if got := StartContext("no-such-device").Stop(); got.Device != nil {
 		t.Errorf("Device = %+v for an unknown device, want nil", got.Device)
 	}
 }

@@ -12,7 +12,7 @@ func localMachine() machine { return machine{} }
 
 func (machine) downstream(*volumeCPU) *uint64 { return nil }
 
-func (machine) read([]string, []int, *sample) {}
+func (machine) read(string, []int, *sample) {}
 
 // Completions returns a function that always reports 0: only Linux has the counters.
 func Completions(string) func() (uint64, bool) { return func() (uint64, bool) { return 0, false } }

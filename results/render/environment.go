@@ -29,15 +29,10 @@ func environmentLines(run *results.Run) (lines page.Lines) {
 		lines.Add("semaphore", fmt.Sprintf("max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
 	}
 	if run.Raft != nil {
-		var targets []string
-		for _, v := range run.Raft.Targets {
-			targets = append(targets, v.Path+": "+describeVolume(v)+"; durability: "+describeDurability(v.Durability))
-		}
 		lines.Add("raft", describeRaft(run.Raft))
-		lines.Add("targets", strings.Join(targets, "; "))
 	}
-	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, seed %d, storebench %s", run.ID,
-		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Seed, run.Tool.Version))
+	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, storebench %s", run.ID,
+		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Tool.Version))
 	if seconds := run.CanarySeconds(); seconds != 0 {
 		lines.Add("canary", fmt.Sprintf("%.1f s of small synchronous writes between steps", seconds))
 	}
@@ -56,8 +51,6 @@ func describeRaft(r *results.Raft) string {
 		text += fmt.Sprintf(", %.1f s in total", r.Seconds)
 	}
 	switch {
-	case r.Peers == nil && len(r.Targets) == 0:
-		return text + "; all servers are on the volume"
 	case r.Peers == nil:
 		return text
 	case r.Peers.InMemory():
@@ -163,11 +156,6 @@ var streamNouns = map[string]string{
 // describeWorkload returns the workload in one line, without the settings that have their defaults.
 func describeWorkload(w profiles.Workload) string {
 	parts := []string{formatCount(w.Rate) + " msg/s", measure.FormatParameter(w.MessageSize.String()), describeStreams(w), describeConsumers(w)}
-	derived := w
-	derived.Groups = 0
-	if w.RaftGroups() != derived.RaftGroups() {
-		parts = append(parts, measure.Plural(w.Groups, "Raft group"))
-	}
 	if keys := w.EffectiveKeys(); keys > 0 {
 		parts = append(parts, measure.Plural(keys, "key"))
 	}
@@ -176,9 +164,6 @@ func describeWorkload(w profiles.Workload) string {
 	}
 	if w.AtomicBatch > 0 {
 		parts = append(parts, "atomic batches of "+measure.Comma(int64(w.AtomicBatch)))
-	}
-	if w.Publishers > 0 {
-		parts = append(parts, measure.Plural(w.Publishers, "publisher"))
 	}
 	if w.Stored > 0 {
 		parts = append(parts, formatBytes(int64(w.Stored))+" stored")

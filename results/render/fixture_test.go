@@ -46,7 +46,7 @@ func passRun(t testing.TB) *results.Run {
 	run := &results.Run{
 		Schema: results.Schema, Rules: results.Rules,
 		Tool: results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2", Go: "go1.26.0"},
-		ID:   "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * time.Millisecond), Seed: 42,
+		ID:   "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * time.Millisecond),
 		Labels: map[string]string{"class": "gp3", "zone": "b"},
 		Host:   results.Host{OS: "linux", Arch: "amd64", Kernel: "6.12.0", CPUs: 8, Memory: 32 << 30},
 		Volume: system.Volume{
@@ -57,7 +57,7 @@ func passRun(t testing.TB) *results.Run {
 		},
 		Profile: profiles.Profile{
 			Name: "small", Version: 3, MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
-			Workload: profiles.Workload{Rate: 1000, MessageSize: 1 << 10, Streams: 4, Consumers: 43, Groups: 2000, Sync: "default", Cipher: "none", Compression: "none"},
+			Workload: profiles.Workload{Rate: 1000, MessageSize: 1 << 10, Streams: 4, Consumers: 43, Sync: "default", Cipher: "none", Compression: "none"},
 		},
 		MaxDuration: 15,
 		Semaphore:   results.Semaphore{Evaluated: []int{4096}, Source: "the default of nats-server 2.15.2"},
@@ -188,14 +188,10 @@ func partialRun(t testing.TB) *results.Run {
 	return run
 }
 
-// clusterRun has a test cluster with a second volume, and a step with the I/O semaphore of an older
-// server.
+// clusterRun has a test cluster, and a step with the I/O semaphore of an older server.
 func clusterRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	second := run.Volume
-	second.Path, second.MountPoint, second.Device = "/data-b/jetstream", "/data-b", system.Device{Name: "sdb", Disk: "sdb", Source: "/dev/sdb"}
-	second.Notes = []string{"cannot inspect the backing devices of the second volume"}
-	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Targets: []system.Volume{second}, Peers: &system.Volume{
+	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Peers: &system.Volume{
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
 		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs stores data in memory only"},
 	}}

@@ -23,13 +23,6 @@ func notes(r Report) []string {
 	notes := slices.DeleteFunc(slices.Concat(runNotes(run), run.Volume.Notes), func(note string) bool {
 		return strings.Contains(run.Volume.Durability.Reason, note) // already shown with the volume
 	})
-	if run.Raft != nil {
-		for _, v := range run.Raft.Targets {
-			for _, note := range v.Notes {
-				notes = append(notes, v.Path+": "+note)
-			}
-		}
-	}
 	var warnings []stepNote
 	for _, step := range slices.Concat(run.Steps, confirmingSteps(run)) {
 		for _, m := range step.Measurements {

@@ -35,7 +35,6 @@ func stableScalar(metric string, unit measure.Unit, x float64) measure.Measureme
 func planRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Steps, run.Profile.Thresholds, run.Plan = nil, nil, &results.Plan{Reserve: 25 << 30, MaxRecovery: 300}
-	run.Profile.Workload.Groups = 0
 	addCapacity(t, run, 500, 125e6)
 	run.Steps[len(run.Steps)-1].Duration = 40 * time.Second
 	addStep(run, results.Step{Name: "crash-recovery", Probe: "recovery", Parameters: map[string]string{}}, stableScalar("throughput", measure.BytesPerSecond, 100e6))

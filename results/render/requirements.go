@@ -25,11 +25,10 @@ type Requirements struct {
 // NewRequirements returns the requirements of p; see capacity.Require.
 func NewRequirements(p *profiles.Profile, scratch float64) Requirements {
 	w := p.Workload
-	w.Groups = w.RaftGroups()
 	notes := append([]string{}, w.Assumptions()...)
 	encrypted := w.Cipher != "" && w.Cipher != "none"
-	if w.Publishers > 0 || w.Semaphore > 0 || encrypted {
-		notes = append(notes, "publishers, encryption and the I/O semaphore do not affect the demand; storebench check measures their effect")
+	if w.Semaphore > 0 || encrypted {
+		notes = append(notes, "encryption and the I/O semaphore do not affect the demand; storebench check measures their effect")
 	}
 	if names := w.NotCovered(); names != nil {
 		notes = append(notes, "settings that the demand does not cover: "+strings.Join(names, ", "))

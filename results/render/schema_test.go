@@ -51,7 +51,7 @@ func TestSchemaRejects(t *testing.T) {
 		"wrong schema version":       {`"schema": 3`, `"schema": 1`},
 		"unknown unit":               {`"unit": "seconds"`, `"unit": "milliseconds"`},
 		"unknown status":             {`"status": "pass"`, `"status": "good"`},
-		"number as string":           {`"seed": 42`, `"seed": "42"`},
+		"number as string":           {`"max_duration_seconds": 15`, `"max_duration_seconds": "15"`},
 		"missing start time":         {`"started": `, `"begun": `},
 		"unknown distribution field": {`"min_nanoseconds": `, `"min_milliseconds": `},
 		"negative duration":          {`"max_duration_seconds": 15`, `"max_duration_seconds": -15`},

@@ -1,5 +1,5 @@
 // Package system defines the description of the volume and the machine that a result file records:
-// file system, block devices, durability, cgroup limits and clock. It is plain data and makes no
+// file system, block devices, durability and cgroup limits. It is plain data and makes no
 // system calls.
 package system
 

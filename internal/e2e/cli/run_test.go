@@ -94,7 +94,7 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 
 const soakProfile = `name: short-soak
 description: small durable writes in short rounds
-workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, raft-groups: 1, sync: default, cipher: none, compression: none, io-semaphore: 0}
+workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, sync: default, cipher: none, compression: none, io-semaphore: 0}
 max-duration: 4m
 soak: true
 rounds: 30

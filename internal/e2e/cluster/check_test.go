@@ -47,51 +47,34 @@ func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	}
 }
 
-func TestRoles(t *testing.T) {
+func TestEmbeddedServer(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
-	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--role", "leader,follower", "--verbose")...)
+	_, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold))...)
 	r := result.Raft
 	if r == nil || !r.Linked || r.Server != result.Tool.NATSServer {
 		t.Fatalf("Raft = %+v, want the linked version", r)
 	}
-	if r.Peers == nil || r.Peers.Path != tgt.memory || len(r.Targets) > 0 {
-		t.Errorf("Raft = %+v, want the peers in %s and no targets", r, tgt.memory)
+	if r.Peers == nil || r.Peers.Path != tgt.memory {
+		t.Errorf("Raft = %+v, want the peers in %s", r, tgt.memory)
 	}
-	ackLatencies(t, result, "cluster placement=leader")
-	ackLatencies(t, result, "cluster placement=follower")
-	requireContains(t, o.Stdout, "the result does not apply once this server becomes the leader")
+	ackLatencies(t, result, "cluster")
 }
 
 // An installed nats-server cannot be made to take a meta snapshot, so a threshold on it cannot pass.
-func TestInstalledServerOnThreeTargets(t *testing.T) {
+func TestInstalledServer(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
-	second, third := filepath.Join(tgt.dir, "second"), filepath.Join(tgt.dir, "third")
-	for _, dir := range []string{second, third} {
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := os.Remove(dir); err != nil { // fails unless it is empty
-				t.Error(err)
-			}
-		})
-	}
 	profile := writeProfile(t, clusterStep("1s"), ackThreshold, "meta_snapshot.max < 2s")
-	o, result := run(t, "check", tgt.dir, "--profile", profile, "--target", second, "--target", third, "--nats-server", natstest.Program(t), "--verbose")
+	o, result := run(t, tgt.check(profile, "--nats-server", natstest.Program(t))...)
 	r := result.Raft
-	if r == nil || r.Linked || r.Peers != nil {
-		t.Fatalf("Raft = %+v, want an installed server and no peers in memory", r)
-	}
-	if len(r.Targets) != 2 || r.Targets[0].Path != second || r.Targets[1].Path != third {
-		t.Errorf("targets = %+v, want %s and %s", r.Targets, second, third)
+	if r == nil || r.Linked {
+		t.Fatalf("Raft = %+v, want an installed server", r)
 	}
 	if o.Code == 0 {
 		t.Error("exit code 0 without a meta snapshot")
 	}
 	ackLatencies(t, result, "cluster")
-	requireContains(t, o.Stdout, "are on the same file system")
 }
 
 // fakeServer returns a script that prints version for --version and otherwise runs body.

@@ -36,7 +36,6 @@ func clusterStep(duration string) string {
 	return `
   - name: cluster
     probe: cluster
-    set: {placement: leader}
     warmup: 200ms
     duration: ` + duration
 }
@@ -53,7 +52,6 @@ workload:
   message-size: 1KiB
   streams: 2
   consumers: 4
-  raft-groups: 10
   sync: default
   cipher: none
   compression: none

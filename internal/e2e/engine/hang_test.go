@@ -94,29 +94,26 @@ func TestHungAtStart(t *testing.T) {
 	}
 }
 
-// A hung target fails the check. A hung memory directory is a tool error.
-func TestHungPeerDirectory(t *testing.T) {
+// A hung memory directory is a tool error.
+func TestHungMemoryDirectory(t *testing.T) {
 	t.Parallel()
 	v := newFUSEVolume(t)
 	hang(t, v)
-	target := startCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, raftGroup), "--target", v.Path())
 	memory := startCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, raftGroup), "--memory-dir", v.Path())
-	expect(t, target.wait().Outcome, 3, "the target "+v.Path())
 	expect(t, memory.wait().Outcome, 1, "--memory-dir")
 }
 
-// A target that hangs later does not prevent the cleanup of the other directories.
-func TestTargetHangsLater(t *testing.T) {
+// A volume that hangs later does not prevent the cleanup of the memory directory.
+func TestMemoryCleanedAfterHang(t *testing.T) {
 	t.Parallel()
-	dir, memory, target := clitest.NewVolume(t), clitest.NewVolume(t), newFUSEVolume(t)
-	run := startCheck(t, dir, "--profile", writeProfile(t, raftGroup, "probe: fsync, duration: 5s, set: {writes-per-second: 10}"), "--target", target.Path(), "--memory-dir", memory)
-	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(dir))
-	resume := hang(t, target)
-	expect(t, run.wait().Outcome, 3, "storebench clean "+target.Path())
-	waitForCleanup(t, dir)
+	v, memory := newFUSEVolume(t), clitest.NewVolume(t)
+	run := startCheck(t, v.Path(), "--profile", writeProfile(t, raftGroup, repeatedFsync), "--memory-dir", memory)
+	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
+	resume := hang(t, v)
+	expect(t, run.wait().Outcome, 3, "storebench clean "+v.Path())
 	waitForCleanup(t, memory)
 	resume()
-	waitForCleanup(t, target.Path())
+	waitForCleanup(t, v.Path())
 }
 
 // Preconditioning may take longer than the hang timeout as long as it makes progress.

@@ -70,7 +70,7 @@ func writeProfile(t *testing.T, steps ...string) string {
 	t.Helper()
 	text := `name: test
 description: short rounds
-workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, raft-groups: 8, sync: default, cipher: none, compression: none, io-semaphore: 0}
+workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, sync: default, cipher: none, compression: none, io-semaphore: 0}
 max-duration: 4m
 rounds: 1
 steps:

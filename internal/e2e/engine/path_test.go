@@ -81,19 +81,19 @@ func TestScratchAccess(t *testing.T) {
 	testScratchDirectorySwapped(t)
 }
 
-// Every probe and cluster node writes relative to an open scratch directory, on all volumes.
+// Every probe and cluster node writes relative to an open scratch directory.
 func testProbesUseNoPaths(t *testing.T) {
 	for part := range probeShards {
 		t.Run("probes "+strconv.Itoa(part), func(t *testing.T) {
 			t.Parallel()
-			dir, target, memory := clitest.NewVolume(t), clitest.NewVolume(t), clitest.NewVolume(t)
-			lines := trace(t, mutatingCalls, "check", dir, "--profile", shardProfile(t, part), "--precondition", "--target", target, "--memory-dir", memory)
-			for _, d := range []string{dir, target, memory} {
+			dir, memory := clitest.NewVolume(t), clitest.NewVolume(t)
+			lines := trace(t, mutatingCalls, "check", dir, "--profile", shardProfile(t, part), "--precondition", "--memory-dir", memory)
+			for _, d := range []string{dir, memory} {
 				if countMatches(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
 					t.Errorf("nothing was written to %s", d)
 				}
 			}
-			requireNoPaths(t, lines, dir, target, memory)
+			requireNoPaths(t, lines, dir, memory)
 		})
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -74,7 +73,7 @@ func newEnv(t *testing.T, parent string, duration time.Duration) *probes.Env {
 	if err != nil {
 		t.Fatal(err)
 	}
-	env := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond, Rand: rand.New(rand.NewPCG(1, 2))}
+	env := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond}
 	if env.Raft.Memory, err = os.MkdirTemp("/dev/shm", "storebench-probe-"); err != nil {
 		t.Fatal(err)
 	}

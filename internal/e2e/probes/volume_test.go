@@ -104,11 +104,11 @@ func TestClusterOnSlowVolume(t *testing.T) {
 	}
 }
 
-// An I/O error under a follower fails the round, although the other servers carry on.
-func TestFollowerIOError(t *testing.T) {
+// An I/O error fails the round, although the other servers carry on.
+func TestClusterIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newProbe(t, "cluster", "placement=follower", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
+	wait := start(t, newProbe(t, "cluster", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
 	setFaults(t, volume, "error EIO on flush")
 	_, err := wait()
 	if !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) || !strings.Contains(err.Error(), "nats-server 0: [error] ") {
@@ -116,12 +116,11 @@ func TestFollowerIOError(t *testing.T) {
 	}
 }
 
-// With every server on a volume too slow for an election, the failure to form is a measurement.
+// On a volume too slow for an election, the failure to form is a measurement.
 func TestSlowVotes(t *testing.T) {
 	t.Parallel()
-	env := newEnv(t, newVolume(t, "flush 1500ms").Path(), time.Second)
-	env.Raft.Memory = ""
-	measured, err := newProbe(t, "cluster", "startup-timeout=1s", "placement=all").Run(t.Context(), env)
+	env := newEnv(t, newVolume(t, "flush 5s").Path(), time.Second)
+	measured, err := newProbe(t, "cluster", "startup-timeout=15s").Run(t.Context(), env)
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
@@ -132,7 +131,7 @@ func TestSlowVotes(t *testing.T) {
 		t.Errorf("ack = %+v, want one unfinished operation", d)
 	}
 	warnings := strings.Join(measured[0].Warnings, "; ")
-	if !strings.Contains(warnings, "every election times out") && !strings.Contains(warnings, "blocked in the kernel") {
+	if !strings.Contains(warnings, "because of the volume") {
 		t.Errorf("the warnings do not name the cause: %q", warnings)
 	}
 }
@@ -180,7 +179,7 @@ func requireColdCache(t *testing.T, r measure.Round) {
 func TestWriteIOPSReachesDevice(t *testing.T) {
 	volume := newVolume(t)
 	env := newEnv(t, volume.Path(), time.Second)
-	env.Devices = []string{filepath.Base(volume.Device())}
+	env.Device = filepath.Base(volume.Device())
 	measured := run(t, newProbe(t, "write-iops"), env)
 	r := measured[1].Rounds[0]
 	if done := r.Distribution.Count(); done == 0 || int64(r.Context.Device.Writes) < done || measured[0].Warnings != nil {
@@ -194,7 +193,7 @@ func TestCanaryRecordsStall(t *testing.T) {
 	volume := newVolume(t)
 	var stalled atomic.Bool
 	canary := probes.Canary{Size: probes.CanaryBytes, Interval: 50 * time.Millisecond}
-	watch := canary.Watch(filepath.Join(volume.Path(), "canary"), []string{filepath.Base(volume.Device())}, func(r measure.Round) {
+	watch := canary.Watch(filepath.Join(volume.Path(), "canary"), filepath.Base(volume.Device()), func(r measure.Round) {
 		if r.Distribution != nil && r.Distribution.Max() >= 0.5 {
 			stalled.Store(true)
 		}

@@ -238,7 +238,7 @@ func (c *check) warmup() time.Duration {
 func (c *check) measure(ctx context.Context) error {
 	rate := c.w.PublishRate()
 	config := load.Config{
-		Workers: cmp.Or(c.req.Profile.Workload.Publishers, int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds())))),
+		Workers: int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds()))),
 		Pacer:   load.Open{Rate: rate}, Warmup: c.warmup(), Duration: c.req.MaxDuration, Grace: jsload.PublishTimeout + time.Second, Clock: load.NewTimerClock(),
 	}
 	if c.req.AllowLive {

@@ -8,11 +8,9 @@ package runner
 // over, so it does not add to the I/O that a round measures on a healthy volume.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -104,7 +102,7 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() acti
 // awaitWorker waits until t completes a request of p or of anyone else. It returns an error that
 // matches worker.ErrTimeout if t is hung. others are further workers that use t.
 func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
-	cpu := measure.StartContext(nil)
+	cpu := measure.StartContext("")
 	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
 	cpuLost := cpu.Stop().CPULost()
 	if !hung {
@@ -114,7 +112,7 @@ func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], ot
 	if last.blocked || last.inFlight {
 		err = fmt.Errorf("%w, and writes are %w", err, p.Blocked())
 	}
-	return t.annotate(discountCPUWait(err, cpuLost))
+	return discountCPUWait(err, cpuLost)
 }
 
 // testWrite returns an error if t is hung. A write that fails is a response, and so is not an error.
@@ -147,39 +145,26 @@ var testWriteTask = task.Define("test-write", func(ctx context.Context, dir volu
 	return err
 })
 
-// watchForHang watches volumes while the worker pid uses them, and cancels watched if one hangs. end
-// ends the watch, waits for the outcome of a pending test write, and returns the hang or nil.
-func watchForHang(ctx context.Context, volumes []*target, pid int) (watched context.Context, end func() error) {
+// watchForHang watches t while the worker pid uses it, and cancels watched if it hangs. end ends
+// the watch, waits for the outcome of a pending test write, and returns the hang or nil.
+func watchForHang(ctx context.Context, t *target, pid int) (watched context.Context, end func() error) {
 	watched, cancel := context.WithCancelCause(ctx)
-	hangs := make([]error, len(volumes))
+	var hang error
 	var wg sync.WaitGroup
-	for i, t := range volumes {
-		wg.Go(func() {
-			sample := sampleActivity(t, pid)
-			for awaitStall(watched, sample) {
-				if hangs[i] = testWrite(ctx, t, pid); hangs[i] != nil {
-					cancel(hangs[i])
-					return
-				}
+	wg.Go(func() {
+		sample := sampleActivity(t, pid)
+		for awaitStall(watched, sample) {
+			if hang = testWrite(ctx, t, pid); hang != nil {
+				cancel(hang)
+				return
 			}
-		})
-	}
+		}
+	})
 	return watched, func() error {
 		cancel(nil)
 		wg.Wait()
-		return cmp.Or(hangs...)
+		return hang
 	}
-}
-
-// checkForHang tests volumes in parallel, and returns an error if one is hung.
-func checkForHang(ctx context.Context, volumes []*target) error {
-	hangs := make([]error, len(volumes))
-	var wg sync.WaitGroup
-	for i, t := range volumes {
-		wg.Go(func() { hangs[i] = testWrite(ctx, t) })
-	}
-	wg.Wait()
-	return cmp.Or(hangs...)
 }
 
 // finalHangCheck records a volume that is hung when the rounds are over. Otherwise a hang that
@@ -188,8 +173,7 @@ func (r *Runner) finalHangCheck(ctx context.Context) {
 	if isStall(r.halted) {
 		return
 	}
-	volumes := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return t.role == roleMemory })
-	if hang := checkForHang(ctx, volumes); hang != nil {
+	if hang := testWrite(ctx, r.primary()); hang != nil {
 		r.halt("", 0, hang)
 	}
 }

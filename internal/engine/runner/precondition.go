@@ -2,10 +2,9 @@ package runner
 
 import (
 	"context"
-	"encoding/binary"
+	"crypto/rand"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"time"
@@ -24,17 +23,11 @@ const minPreconditionRate = 2e6
 // distinguishes a slow volume from a hung one.
 const fillChunk = 8 << 20
 
-// precondition writes the space that the rounds need on each volume once, so that they pay no
+// precondition writes the space that the rounds need on the volume once, so that they pay no
 // first-write penalty. It does not count against the time limit.
 func (r *Runner) precondition(ctx context.Context) {
-	for _, t := range r.targets {
-		if t.role == roleMemory {
-			continue
-		}
-		if err := r.preconditionTarget(ctx, t); err != nil {
-			r.halt("", 0, t.annotate(err))
-			return
-		}
+	if err := r.preconditionTarget(ctx, r.primary()); err != nil {
+		r.halt("", 0, err)
 	}
 }
 
@@ -42,8 +35,8 @@ func (r *Runner) precondition(ctx context.Context) {
 func (r *Runner) preconditionTarget(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
-	start, sampler := time.Now(), measure.StartContext(nil)
-	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve, Seed: r.rand.Uint64()}
+	start, sampler := time.Now(), measure.StartContext("")
+	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve}
 	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: task.StallTimeout})
 	elapsed := time.Since(start)
@@ -67,7 +60,6 @@ type fillInput struct {
 	Scratch volume.DirRef
 	Bytes   int64
 	Reserve int64 // bytes that stay free
-	Seed    uint64
 }
 
 var fillTask = task.Define("fill", fill)
@@ -98,9 +90,7 @@ func fill(ctx context.Context, in fillInput, out task.Out[task.None]) error {
 // writeRandom writes in.Bytes of random data to f, with an fsync and a heartbeat after each chunk.
 // It fails with task.ErrReserve before it would use the reserve.
 func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[task.None]) error {
-	var seed [32]byte
-	binary.LittleEndian.PutUint64(seed[:], in.Seed)
-	source, chunk := rand.NewChaCha8(seed), make([]byte, min(in.Bytes, fillChunk))
+	chunk := make([]byte, min(in.Bytes, fillChunk))
 	freeSpace := volume.FreeSpaceFunc(".")
 	for left := in.Bytes; left > 0; left -= int64(len(chunk)) {
 		if ctx.Err() != nil {
@@ -113,7 +103,7 @@ func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[tas
 		if free.Bytes-int64(len(chunk)) < in.Reserve {
 			return fmt.Errorf("%w: %s %s, %s reserved", task.ErrReserve, formatSize(free.Bytes), free.Available(), formatSize(in.Reserve))
 		}
-		_, _ = source.Read(chunk) // never fails
+		_, _ = rand.Read(chunk) // never fails
 		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {
 			return err
 		}

@@ -70,20 +70,21 @@ func (r *Runner) thinPoolAllocation(t *target) (bytes int64) {
 	return min(bytes, t.Facts.AvailableBytes)
 }
 
-// checkDistinct rejects a directory that is given twice, and warns of targets that share storage.
+// checkDistinct rejects a memory directory that is the directory under test, and warns of one that
+// shares its storage.
 func (r *Runner) checkDistinct() error {
-	for i, t := range r.targets {
-		for _, other := range r.targets[:i] {
-			if t.sameDir(other) {
-				return t.duplicateError(other)
-			}
-			if what := t.sharedStorage(other); what != "" {
-				r.warn("%s and %s are on the same %s: they share its performance, and their replicas are not independent", other, t, what)
-			}
-		}
-		if t.role == roleMemory && !t.Facts.InMemory() {
-			r.Note("%s is not in memory (%s), so its disk affects the results of the Raft probes", t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
-		}
+	primary, t := r.primary(), r.memory()
+	if t == nil {
+		return nil
+	}
+	if t.sameDir(primary) {
+		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir", t.Facts.Path)
+	}
+	if what := t.sharedStorage(primary); what != "" {
+		r.warn("%s and %s are on the same %s: they share its performance, and their replicas are not independent", primary, t, what)
+	}
+	if !t.Facts.InMemory() {
+		r.Note("%s is not in memory (%s), so its disk affects the results of the Raft probes", t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
 	}
 	return nil
 }
@@ -91,14 +92,6 @@ func (r *Runner) checkDistinct() error {
 // sameDir reports whether two targets are the same directory, by identity or by path.
 func (t *target) sameDir(other *target) bool {
 	return t.ID.Same(other.ID) || t.Facts.Path == other.Facts.Path
-}
-
-// duplicateError returns the error for two targets that are the same directory.
-func (t *target) duplicateError(other *target) error {
-	if t.role == roleMemory {
-		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir", t.Facts.Path)
-	}
-	return cmderr.Usagef("%s and %s are the same directory: each server of the test cluster needs its own volume", other.dir, t.dir)
 }
 
 // sharedStorage returns what two targets have in common: "file system", "disk" or "".
@@ -259,7 +252,7 @@ func (t *target) lacksInodes(need probes.Footprint) bool {
 func (r *Runner) checkMemorySpace(t *target) error {
 	f, need := t.Facts, r.fileSystemFootprint(t)
 	total := need.Bytes + t.reserve
-	requirement := fmt.Sprintf("the test cluster needs up to %[2]s there for %[1]s", measure.Plural(ServersInMemory(r.Steps, len(r.Targets)), "server"), formatSize(t.need.Bytes+t.reserve))
+	requirement := fmt.Sprintf("the test cluster needs up to %s there for %d servers", formatSize(t.need.Bytes+t.reserve), peerServers)
 	if need != t.need {
 		requirement += fmt.Sprintf(" (%s including this run's other data on that file system)", formatSize(total))
 	}
@@ -279,12 +272,15 @@ func (r *Runner) CheckStep(s *Step) error {
 	if reason := s.Info().InvalidReason; reason != "" {
 		return errors.New(reason)
 	}
+	if s.Raft && r.memory() == nil {
+		return fmt.Errorf("%s would need a memory directory, and the run has none", s.Title())
+	}
 	if err := s.checkMemory(FreeMemory()); err != nil {
 		return err
 	}
 	for _, t := range r.targets {
 		need := r.footprint(t.role, []*Step{s})
-		if t.role == roleMemory && !s.HasPeers() {
+		if t.role == roleMemory && !s.Raft {
 			continue
 		}
 		if free := t.Facts.AvailableBytes - t.reserve; need.Bytes > free {
@@ -312,8 +308,8 @@ type Space struct {
 func (r *Runner) Space() Space {
 	t := r.primary()
 	s := Space{Reserve: r.reserveBytes(t), Usable: t.Facts.AvailableBytes - r.reserveBytes(t), Needed: r.footprint(rolePrimary, r.Steps).Bytes, Thin: t.Facts.ThinPool != nil}
-	if last := r.targets[len(r.targets)-1]; last.role == roleMemory && last.Facts.InMemory() {
-		s.ServersInMemory = ServersInMemory(r.Steps, len(r.Targets))
+	if memory := r.memory(); memory != nil && memory.Facts.InMemory() {
+		s.ServersInMemory = peerServers
 	}
 	return s
 }

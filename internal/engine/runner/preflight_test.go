@@ -47,7 +47,7 @@ func TestCheckSpace(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(Config{}, "/disk", raftStep("raft", "leader", test.peer))
+			r := newTestRunner(Config{}, "/disk", raftStep("raft", test.peer))
 			r.Reserve = test.reserve
 			r.targets[0].inspection, r.targets[1].inspection = test.volume, test.memory
 			err := r.checkSpace()
@@ -66,7 +66,7 @@ func TestCheckSpace(t *testing.T) {
 	}
 }
 
-// Preflight reports storage that two targets share.
+// Preflight reports storage that the volume and the memory directory share.
 func TestCheckDistinct(t *testing.T) {
 	at := func(path string, id volume.Identity, number, disk, fileSystem string) inspection {
 		return inspection{ID: id, Facts: system.Volume{Path: path, FileSystem: fileSystem, Device: system.Device{Number: number, Disk: disk}}}
@@ -74,26 +74,24 @@ func TestCheckDistinct(t *testing.T) {
 	id := func(device, file uint64) volume.Identity { return volume.Identity{Device: device, File: file} }
 	tests := []struct {
 		name    string
-		target  inspection
 		memory  inspection
 		note    string
 		wantErr string
 	}{
-		{"distinct", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", ""},
-		{"same file system", at("/b", id(1, 2), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "the volume and the target /b are on the same file system", ""},
-		{"subvolumes of one file system", at("/b", id(2, 1), "8:1", "sda", "btrfs"), at("/m", id(3, 1), "", "", "tmpfs"), "are on the same file system", ""},
-		{"partitions of one disk", at("/b", id(2, 1), "8:2", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "are on the same disk", ""},
-		{"peers on a disk", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", id(4, 1), "8:4", "sdc", "xfs"), "the memory directory /m is not in memory (xfs)", ""},
-		{"peers on an unknown file system", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/m", volume.Identity{}, "", "", ""), "its file system is unknown", ""},
-		{"same directory", at("/b", id(1, 1), "8:1", "sda", "ext4"), at("/m", id(3, 1), "", "", "tmpfs"), "", "/a and /b are the same directory"},
-		{"same path", at("/a", volume.Identity{}, "", "", ""), at("/m", id(3, 1), "", "", "tmpfs"), "", "are the same directory"},
-		{"memory directory is a target", at("/b", id(2, 1), "8:2", "sdb", "ext4"), at("/n", id(2, 1), "8:2", "sdb", "ext4"), "", "--memory-dir"},
+		{"distinct", at("/m", id(3, 1), "", "", "tmpfs"), "", ""},
+		{"same file system", at("/m", id(1, 2), "8:1", "sda", "ext4"), "the volume and the memory directory /m are on the same file system", ""},
+		{"subvolumes of one file system", at("/m", id(2, 1), "8:1", "sda", "btrfs"), "are on the same file system", ""},
+		{"partitions of one disk", at("/m", id(2, 1), "8:2", "sda", "ext4"), "are on the same disk", ""},
+		{"peers on a disk", at("/m", id(4, 1), "8:4", "sdc", "xfs"), "the memory directory /m is not in memory (xfs)", ""},
+		{"peers on an unknown file system", at("/m", volume.Identity{}, "", "", ""), "its file system is unknown", ""},
+		{"same directory", at("/m", id(1, 1), "8:1", "sda", "ext4"), "", "/m is under test"},
+		{"same path", at("/a", volume.Identity{}, "", "", ""), "", "/a is under test"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(Config{Targets: []string{"/b"}}, "/a", raftStep("raft", "leader", smallPeer))
+			r := newTestRunner(Config{}, "/a", raftStep("raft", smallPeer))
 			r.targets[0].inspection = at("/a", id(1, 1), "8:1", "sda", "ext4")
-			r.targets[1].inspection, r.targets[2].inspection = test.target, test.memory
+			r.targets[1].inspection = test.memory
 			err := r.checkDistinct()
 			switch {
 			case test.wantErr != "" && (!cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.wantErr)):
@@ -123,11 +121,11 @@ func TestRoundFitsInMemory(t *testing.T) {
 
 // Steps need the sum of their space, or the largest if the policy reuses it.
 func TestNeed(t *testing.T) {
-	steps := []*Step{raftStep("a", "leader", smallPeer), raftStep("b", "leader", smallPeer)}
+	steps := []*Step{raftStep("a", smallPeer), raftStep("b", smallPeer)}
 	for reuse, want := range map[bool]int64{false: 2 << 20, true: 1 << 20} {
-		r := New(Config{Targets: []string{"b"}}, Policy{ReuseSpace: reuse}, steps, &results.Run{})
-		if primary, extra := r.targets[0].need.Bytes, r.targets[1].need.Bytes; primary != want || extra != want {
-			t.Errorf("reuse %v: %d and %d bytes, want %d", reuse, primary, extra, want)
+		r := New(Config{}, Policy{ReuseSpace: reuse}, steps, &results.Run{})
+		if got := r.primary().need.Bytes; got != want {
+			t.Errorf("reuse %v: %d bytes, want %d", reuse, got, want)
 		}
 	}
 }

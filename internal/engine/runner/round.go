@@ -71,7 +71,7 @@ func (r *Runner) Round(ctx context.Context, s *Step) bool {
 	return true
 }
 
-// runWorker executes one round in a new worker process, and watches its volumes for a hang until
+// runWorker executes one round in a new worker process, and watches the volume for a hang until
 // that has exited. It returns probes.ErrAborted if the round ended with writes in flight.
 func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	in := r.roundInput(s)
@@ -79,8 +79,7 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	volumes := r.volumesOf(s)
-	watched, endWatch := watchForHang(ctx, volumes, p.PID())
+	watched, endWatch := watchForHang(ctx, r.primary(), p.PID())
 	err = r.awaitRound(watched, p, s)
 	if !r.drain(watched, p, err) {
 		r.warn("process %d of %s is still blocked in the kernel and was abandoned", p.PID(), s.Title())
@@ -88,7 +87,7 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 	}
 	hang := endWatch()
 	if hang == nil && err != nil {
-		hang = checkForHang(ctx, volumes)
+		hang = testWrite(ctx, r.primary())
 	}
 	delete(r.abortedDirs, s.Name)
 	if err != nil {
@@ -99,7 +98,7 @@ func (r *Runner) runWorker(ctx context.Context, s *Step) error {
 
 // awaitRound records the measurements of a round's worker, and returns how the round ended.
 func (r *Runner) awaitRound(ctx context.Context, p *worker.Process[roundEvent], s *Step) error {
-	sampler := measure.StartContext(nil, p.PID())
+	sampler := measure.StartContext("", p.PID())
 	timeout := r.capToDeadline(s.Warmup + s.Duration + s.Info().Overhead + r.MaxOverrun)
 	aborted := false
 	err := p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
@@ -151,11 +150,7 @@ func (r *Runner) roundInput(s *Step) roundInput {
 	in := roundInput{
 		Scratch: r.primary().scratch, Name: fmt.Sprintf("%s-%d-%d", s.Name, r.rounds, s.Done), AbortedDir: r.abortedDirs[s.Name],
 		Probe: probes.Portable{Probe: s.Instance}, Duration: s.Duration, Warmup: s.Warmup,
-		Devices: results.Devices(r.result.Volumes(s.Step)), Seed: r.rand.Uint64(), Cluster: r.clusterInput(s),
-	}
-	for _, t := range r.volumesOf(s) {
-		in.Servers.Processes = append(in.Servers.Processes, t.Servers.Processes...)
-		in.Servers.Threads = append(in.Servers.Threads, t.Servers.Threads...)
+		Device: r.result.Volume.Device.Name, Servers: r.primary().Servers, Cluster: r.clusterInput(s),
 	}
 	if canary := CanaryOf(r.Steps); canary != nil {
 		in.Canary = &probes.Portable{Probe: canary.Instance}
@@ -166,24 +161,12 @@ func (r *Runner) roundInput(s *Step) roundInput {
 	return in
 }
 
-// clusterInput returns the server and the peer directories for a round of s, or nil if s has no cluster.
+// clusterInput returns the server and the memory directory for a round of s, or nil if s has no cluster.
 func (r *Runner) clusterInput(s *Step) *clusterInput {
 	if !s.Raft {
 		return nil
 	}
-	in := &clusterInput{Program: r.ServerProgram, Version: r.ServerVersion}
-	if !s.HasPeers() {
-		return in
-	}
-	for _, t := range r.targets {
-		switch t.role {
-		case roleExtra:
-			in.Targets = append(in.Targets, t.scratch)
-		case roleMemory:
-			in.Memory = &t.scratch
-		}
-	}
-	return in
+	return &clusterInput{Program: r.ServerProgram, Version: r.ServerVersion, Memory: r.memory().scratch}
 }
 
 // record adds measurements to s, which may be nil.

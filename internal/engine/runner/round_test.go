@@ -25,14 +25,14 @@ import (
 // The reserve is enforced on every target.
 func TestSpaceGuardOnEveryTarget(t *testing.T) {
 	const huge = 1 << 62 // exceeds any free space
-	for i, name := range []string{"volume", "target", "memory"} {
+	for i, name := range []string{"volume", "memory"} {
 		t.Run(name, func(t *testing.T) {
-			r := mustOpen(t, newTestRunner(Config{Targets: []string{emptyDir(t)}, MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", "leader", smallPeer)))
+			r := mustOpen(t, newTestRunner(Config{MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", smallPeer)))
 			requireReserveEnforced(t, r, r.targets[i], func(tgt *target) { tgt.reserve = huge }, "available")
 		})
 	}
 	t.Run("inodes", func(t *testing.T) {
-		r := mustOpen(t, newTestRunner(Config{}, emptyDir(t), raftStep("raft", placeAll, smallPeer)))
+		r := mustOpen(t, newTestRunner(Config{MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", smallPeer)))
 		if r.primary().Facts.Inodes == 0 {
 			t.Skip("the file system has no fixed number of inodes")
 		}
@@ -68,14 +68,14 @@ func TestRoundOnTargets(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Chdir(".") // the round enters its scratch directory
 			var scratches []volume.DirRef
-			for range 4 {
+			for range 2 {
 				scratches = append(scratches, createScratch(t, t.TempDir()).DirRef)
 			}
 			probe := &fakeProbe{run: func(env *probes.Env) error {
 				if env.Raft.Program != "/bin/server" || env.Raft.Version != "2.12.4" || filepath.IsAbs(env.Dir) {
 					t.Errorf("environment %+v", env)
 				}
-				for i, dir := range append([]string{env.Dir, env.Raft.Memory}, env.Raft.Targets...) {
+				for i, dir := range []string{env.Dir, env.Raft.Memory} {
 					if left := dirEntries(t, dir); len(left) != 0 {
 						t.Errorf("%s contains %v, want it empty", dir, left)
 					}
@@ -83,13 +83,13 @@ func TestRoundOnTargets(t *testing.T) {
 						t.Errorf("%s is not %s", dir, want)
 					}
 				}
-				if len(env.Locks) != 4 || slices.Contains(env.Locks, nil) {
-					t.Errorf("locks %v, want 4", env.Locks)
+				if len(env.Locks) != 2 || slices.Contains(env.Locks, nil) {
+					t.Errorf("locks %v, want 2", env.Locks)
 				}
 				return test.err
 			}}
 			err := runProbe(t.Context(), roundInput{Scratch: scratches[0], Name: "round",
-				Cluster: &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &scratches[1], Targets: scratches[2:]}}, probe, func(roundEvent) {})
+				Cluster: &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: scratches[1]}}, probe, func(roundEvent) {})
 			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.err != nil && !test.kept) {
 				t.Errorf("error %v", err)
 			}
@@ -109,21 +109,17 @@ func mustIdentify(t *testing.T, dir string) volume.Identity {
 	return id
 }
 
-// A round with all servers on the primary volume gets no other directory.
-func TestRoundWithoutPeers(t *testing.T) {
+// A round without a cluster gets no other directory.
+func TestRoundWithoutCluster(t *testing.T) {
 	t.Chdir(".")
 	s := createScratch(t, t.TempDir())
 	probe := &fakeProbe{run: func(env *probes.Env) error {
-		if env.Raft.Memory != "" || env.Raft.Targets != nil || len(env.Locks) != 1 {
+		if env.Raft.Memory != "" || len(env.Locks) != 1 {
 			t.Errorf("%+v with %d locks", env.Raft, len(env.Locks))
 		}
 		return nil
 	}}
-	for _, raft := range []*clusterInput{nil, {Program: "/bin/server"}} {
-		if err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Cluster: raft}, probe, func(roundEvent) {}); err != nil {
-			t.Error(err)
-		}
-	}
+	must(t, runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round"}, probe, func(roundEvent) {}))
 }
 
 // The cluster time is the sum over all rounds of all cluster steps.
@@ -135,13 +131,13 @@ func TestRaftSeconds(t *testing.T) {
 		}
 		return m
 	}
-	disk, raft, all := &Step{}, raftStep("raft", "leader", smallPeer), raftStep("raft-all", placeAll, probes.Footprint{})
-	r := &Runner{Steps: []*Step{disk, raft, all}, result: &results.Run{Raft: &results.Raft{}}}
+	disk, raft, second := &Step{}, raftStep("raft", smallPeer), raftStep("other", smallPeer)
+	r := &Runner{Steps: []*Step{disk, raft, second}, result: &results.Run{Raft: &results.Raft{}}}
 	other := lifetimes(100)
 	other.Metric = "publish"
 	disk.Measurements = []measure.Measurement{lifetimes(50)}
 	raft.Measurements = []measure.Measurement{lifetimes(1, 2.5), other}
-	all.Measurements = []measure.Measurement{lifetimes(4)}
+	second.Measurements = []measure.Measurement{lifetimes(4)}
 	if got := r.Result().Raft.Seconds; got != 7.5 {
 		t.Errorf("%v s, want 7.5 s", got)
 	}

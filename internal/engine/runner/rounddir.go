@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	"storebench/internal/sys/volume"
@@ -28,36 +27,18 @@ func (d *roundDirs) createPrimary(ctx context.Context, in roundInput) error {
 	return scratch.Chdir()
 }
 
-// prepare creates the other directories and returns the probe's environment.
-func (d *roundDirs) prepare(ctx context.Context, in roundInput) (env *probes.Env, err error) {
-	env = &probes.Env{Dir: d.name, Duration: in.Duration, Warmup: in.Warmup, Devices: in.Devices, Rand: rand.New(rand.NewPCG(in.Seed, 0)), FreeMemory: FreeMemory}
+// prepare creates the directory of a cluster's other servers, and returns the probe's environment.
+func (d *roundDirs) prepare(ctx context.Context, in roundInput) (*probes.Env, error) {
+	env := &probes.Env{Dir: d.name, Duration: in.Duration, Warmup: in.Warmup, Device: in.Device, FreeMemory: FreeMemory}
 	if in.Cluster != nil {
-		if env.Raft, err = d.prepareCluster(ctx, *in.Cluster); err != nil {
+		memory, err := d.create(ctx, in.Cluster.Memory)
+		if err != nil {
 			return nil, err
 		}
+		env.Raft = probes.RaftEnv{Program: in.Cluster.Program, Version: in.Cluster.Version, Memory: memory.StablePath(d.name)}
 	}
 	for _, s := range d.scratches {
 		env.Locks = append(env.Locks, s.File())
-	}
-	return env, nil
-}
-
-// prepareCluster creates the directories of the cluster's other servers.
-func (d *roundDirs) prepareCluster(ctx context.Context, in clusterInput) (env probes.RaftEnv, err error) {
-	env.Program, env.Version = in.Program, in.Version
-	if in.Memory != nil {
-		s, err := d.create(ctx, *in.Memory)
-		if err != nil {
-			return env, err
-		}
-		env.Memory = s.StablePath(d.name)
-	}
-	for _, scratch := range in.Targets {
-		s, err := d.create(ctx, scratch)
-		if err != nil {
-			return env, err
-		}
-		env.Targets = append(env.Targets, s.StablePath(d.name))
 	}
 	return env, nil
 }

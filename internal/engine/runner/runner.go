@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -48,8 +47,6 @@ type Driver interface {
 // Config is the user's input to a Runner.
 type Config struct {
 	Dir string
-	// Targets are directories on other volumes, for the second and third server of a cluster.
-	Targets []string
 	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
 	MemoryDir string
 	// ServerProgram and ServerVersion identify the cluster's nats-server; empty means the embedded one.
@@ -131,28 +128,24 @@ type Runner struct {
 	Execute func(context.Context, *Step) error
 
 	result  *results.Run
-	targets []*target // the primary first
-	rand    *rand.Rand
-	rounds  int   // completed so far
-	halted  error // why no more rounds may start
+	targets []*target // the primary, and then the memory directory if a step runs a cluster
+	rounds  int       // completed so far
+	halted  error     // why no more rounds may start
 	// abortedDirs has, by step name, the directory of the last round if that was aborted.
 	abortedDirs map[string]string
 }
 
-// New returns a Runner that fills in result. It reads the seed and the
+// New returns a Runner that fills in result. It reads the
 // descriptions of the tool and the host from there. The time limit starts now.
 func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 	now := time.Now()
 	result.Schema, result.ID, result.Started, result.MaxDuration = results.Schema, volume.NewRunID("", now), now.UTC(), c.MaxDuration.Seconds()
 	r := &Runner{
 		Config: c, Policy: p, Steps: steps, Deadline: now.Add(c.MaxDuration),
-		result: result, rand: rand.New(rand.NewPCG(result.Seed, 1)), abortedDirs: map[string]string{},
+		result: result, abortedDirs: map[string]string{},
 	}
 	r.targets = []*target{{role: rolePrimary, dir: c.Dir}}
-	for _, dir := range c.Targets {
-		r.targets = append(r.targets, &target{role: roleExtra, dir: dir})
-	}
-	if ServersInMemory(steps, len(c.Targets)) > 0 {
+	if UsesCluster(steps) {
 		r.targets = append(r.targets, &target{role: roleMemory, dir: c.MemoryDir})
 	}
 	r.updateNeeds()
@@ -203,7 +196,7 @@ func (r *Runner) open(ctx context.Context, d Driver) error {
 func (r *Runner) measure(ctx context.Context, d Driver) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r.awaitBaselines(ctx, cancel, r.watchAll(cancel))
+	r.awaitBaseline(ctx, cancel, r.watchAll(cancel))
 	if r.Precondition {
 		r.precondition(ctx)
 	}
@@ -237,13 +230,6 @@ func (r *Runner) clusterSeconds() float64 {
 		}
 	}
 	return total
-}
-
-// Shuffled returns steps in an order that depends on the run's seed.
-func (r *Runner) Shuffled(steps []*Step) []*Step {
-	order := slices.Clone(steps)
-	r.rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-	return order
 }
 
 // capToDeadline limits a timeout to the remaining time plus the grace period.
@@ -303,7 +289,7 @@ func (r *Runner) warn(format string, args ...any) {
 func (r *Runner) addIncident(kind results.IncidentKind, step string, round int, cause error) {
 	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
 	r.result.Incidents = append(r.result.Incidents, results.Incident{
-		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Target: targetPath(cause), Frozen: errors.Is(cause, worker.ErrFrozen),
+		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail, Frozen: errors.Is(cause, worker.ErrFrozen),
 	})
 	r.progress(Progress{Step: step, Round: round, Incident: true, Note: strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")})
 }

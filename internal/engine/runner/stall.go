@@ -66,7 +66,7 @@ func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(whe
 		const samplingError = 2 * worker.PollInterval
 		longest, now := stop()
 		if longest += samplingError; longest >= longWait {
-			r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when)))
+			r.addIncident(results.SlowOperation, "", 0, fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when))
 		}
 		return now+samplingError >= longWait
 	}

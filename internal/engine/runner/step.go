@@ -39,19 +39,11 @@ func (s *Step) Describe() {
 	s.Loop, s.Semaphore, s.Writers = traits.Loop, traits.Semaphore, traits.Writers
 }
 
-// HasPeers reports whether the step runs cluster servers outside the primary volume.
-func (s *Step) HasPeers() bool { return s.Info().PeerFootprint != probes.Footprint{} }
-
 // ClusterSize is the number of servers in a test cluster.
 const ClusterSize = 3
 
-// ServersInMemory returns how many servers store in the memory directory, given the number of extra targets.
-func ServersInMemory(steps []*Step, extraTargets int) int {
-	if !slices.ContainsFunc(steps, (*Step).HasPeers) {
-		return 0
-	}
-	return ClusterSize - 1 - extraTargets
-}
+// peerServers is the number of them that store in the memory directory.
+const peerServers = ClusterSize - 1
 
 // UsesCluster reports whether any step runs a cluster.
 func UsesCluster(steps []*Step) bool {

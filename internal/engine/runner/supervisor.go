@@ -53,9 +53,6 @@ func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
 		return err
 	}
 	t.supervisor, t.scratch = p, locked.Scratch
-	if t.role == roleExtra {
-		t.endWatch = r.watchWaits(t, p, false)
-	}
 	if locked.Lockless {
 		r.Note("%s does not support directory locks: concurrent runs cannot detect each other, and leftovers are not removed automatically", t)
 	}
@@ -67,12 +64,8 @@ func (r *Runner) supervisorInput(t *target) supervisorInput {
 		Dir: volume.DirRef{Path: t.Facts.Path, ID: t.ID}, Interval: pollInterval, Reserve: t.reserve, Shared: t.role == roleMemory,
 		Marker: volume.Marker{Version: r.result.Tool.Version, RunID: r.result.ID, Started: r.result.Started, PID: os.Getpid(), Bytes: t.need.Bytes},
 	}
-	switch {
-	case r.guardsLiveData(t):
+	if r.guardsLiveData(t) {
 		in.Canary, in.Interval = true, livePollInterval
-	case t.role == roleExtra && r.reportsWaits(t):
-		// The canary of the rounds does not write here. On the primary's disk a second one would disturb the measurement.
-		in.Canary = t.sharedStorage(r.primary()) == ""
 	}
 	return in
 }
@@ -96,41 +89,37 @@ func (r *Runner) awaitLock(ctx context.Context, p *worker.Process[supervisorEven
 	return nil, task.RestoreUsage(cmp.Or(err, errors.New("the supervisor exited without locking the scratch directory")))
 }
 
-// watchAll runs watch for every target in the background. The channel receives a value for each live-data baseline.
+// watchAll runs watch for every target in the background. The channel receives a value once the
+// baseline of live data is known.
 func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
-	baselines := make(chan struct{}, len(r.targets))
+	baseline := make(chan struct{}, 1)
 	for _, t := range r.targets {
-		go r.watch(t, cancel, baselines)
+		go r.watch(t, cancel, baseline)
 	}
-	return baselines
+	return baseline
 }
 
-// awaitBaselines delays the load until the idle latency of each live volume is known.
-func (r *Runner) awaitBaselines(ctx context.Context, cancel context.CancelCauseFunc, baselines <-chan struct{}) {
-	timeout := time.After(r.capToDeadline(task.StallTimeout))
-	for _, t := range r.targets {
-		if !r.guardsLiveData(t) {
-			continue
-		}
-		select {
-		case <-baselines:
-		case <-ctx.Done():
-			return
-		case <-timeout:
-			cancel(fmt.Errorf("measuring the baseline fsync latency: %w", worker.ErrTimeout))
-			return
-		}
+// awaitBaseline delays the load until the idle latency of a live volume is known.
+func (r *Runner) awaitBaseline(ctx context.Context, cancel context.CancelCauseFunc, baseline <-chan struct{}) {
+	if !r.AllowLive {
+		return
+	}
+	select {
+	case <-baseline:
+	case <-ctx.Done():
+	case <-time.After(r.capToDeadline(task.StallTimeout)):
+		cancel(fmt.Errorf("measuring the baseline fsync latency: %w", worker.ErrTimeout))
 	}
 }
 
 // watch cancels the run if t reaches its reserve, its live data slows down, or its supervisor fails.
-func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baselines chan<- struct{}) {
+func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baseline chan<- struct{}) {
 	var live liveGuard
 	for m := range t.supervisor.Messages {
 		free, hadBaseline := m.Event.Free, live.baseline > 0
 		switch {
 		case m.Err != nil:
-			cancel(t.annotate(m.Err))
+			cancel(m.Err)
 		case free != nil && free.Bytes < t.reserve:
 			cancel(fmt.Errorf("%w: %s has %s %s, %s is reserved", task.ErrReserve, t.Facts.Path, formatSize(free.Bytes), free.Available(), formatSize(t.reserve)))
 		case free != nil && free.InodesKnown && free.Inodes < t.spareInodes:
@@ -139,7 +128,7 @@ func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baselines chan
 			cancel(fmt.Errorf("%w: median %.1f ms, baseline %.1f ms", errLiveImpact, live.median()*1e3, live.baseline*1e3))
 		}
 		if !hadBaseline && live.baseline > 0 {
-			baselines <- struct{}{}
+			baseline <- struct{}{}
 		}
 	}
 	// This has no effect after the run. Before its end, the target would be unguarded.
@@ -158,12 +147,13 @@ func (r *Runner) close(interrupted bool) {
 	}
 	var wg sync.WaitGroup
 	errs := make([]error, len(r.targets))
+	endWatch := make([]func(when string) bool, len(r.targets))
 	for i, t := range r.targets {
 		if t.supervisor == nil {
 			continue
 		}
-		if t.endWatch == nil && r.halted == nil {
-			t.endWatch = r.watchWaits(t, t.supervisor, false)
+		if r.halted == nil {
+			endWatch[i] = r.watchWaits(t, t.supervisor, false)
 		}
 		wg.Go(func() {
 			errs[i] = t.supervisor.Finish(timeout)
@@ -175,7 +165,8 @@ func (r *Runner) close(interrupted bool) {
 	wg.Wait()
 	for i, err := range errs {
 		t, timedOut := r.targets[i], errors.Is(err, worker.ErrTimeout)
-		mayBeHung := t.stillBlocked() && timedOut
+		stillBlocked := endWatch[i] != nil && endWatch[i]("while the scratch directory was removed")
+		mayBeHung := stillBlocked && timedOut
 		if mayBeHung && r.halted == nil && !interrupted {
 			if hang := awaitWorker(context.Background(), t, t.supervisor); isStall(hang) {
 				r.addIncident(results.Stalled, "", 0, fmt.Errorf("removing the scratch directory: %w", hang))
@@ -188,19 +179,6 @@ func (r *Runner) close(interrupted bool) {
 			r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s", t.scratch.Path, err, t.Facts.Path)
 		}
 	}
-}
-
-// stillBlocked ends the watch on t's supervisor, and reports whether that is in a long wait.
-func (t *target) stillBlocked() bool {
-	end := t.endWatch
-	t.endWatch = nil
-	switch {
-	case end == nil:
-		return false
-	case t.role == roleExtra:
-		return end("during the run")
-	}
-	return end("while the scratch directory was removed")
 }
 
 // supervisorInput is the input of supervisorTask.

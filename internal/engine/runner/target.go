@@ -3,11 +3,9 @@ package runner
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"storebench/internal/cmderr"
@@ -26,7 +24,6 @@ type role int
 
 const (
 	rolePrimary role = iota // the volume under test
-	roleExtra               // another volume, for another server of the cluster
 	roleMemory              // for the servers of the cluster that have no volume
 )
 
@@ -40,20 +37,17 @@ type target struct {
 	spareInodes int64                            // inodes that stay free
 	supervisor  *worker.Process[supervisorEvent] // nil until the scratch directory is locked
 	scratch     volume.DirRef
-	endWatch    func(when string) bool // from watchWaits on the supervisor, or nil
 }
 
 // primary returns the volume under test.
 func (r *Runner) primary() *target { return r.targets[0] }
 
-// volumesOf returns the targets that s writes to, except the memory directory.
-func (r *Runner) volumesOf(s *Step) (all []*target) {
-	for _, t := range r.targets {
-		if t.role == rolePrimary || t.role == roleExtra && s.HasPeers() {
-			all = append(all, t)
-		}
+// memory returns the memory directory, or nil if no step runs a cluster.
+func (r *Runner) memory() *target {
+	if len(r.targets) == 1 {
+		return nil
 	}
-	return all
+	return r.targets[1]
 }
 
 // updateNeeds recomputes the space that the steps need on each target.
@@ -77,8 +71,7 @@ func (r *Runner) footprint(role role, steps []*Step) (need probes.Footprint) {
 		}
 	}
 	if role == roleMemory {
-		servers := int64(ServersInMemory(steps, len(r.Targets)))
-		need = probes.Footprint{Bytes: servers * need.Bytes, Files: servers * need.Files}
+		need = probes.Footprint{Bytes: peerServers * need.Bytes, Files: peerServers * need.Files}
 	}
 	return need
 }
@@ -97,54 +90,22 @@ func (t *target) String() string {
 	switch {
 	case t.role == rolePrimary:
 		return "the volume"
-	case t.role == roleExtra:
-		return "the target " + path
 	case path == "":
 		return "the memory directory"
 	}
 	return "the memory directory " + path
 }
 
-// targetError is an error on an extra target.
-type targetError struct {
-	error
-	path string
-}
-
-// Error names the target, since workers know files only by their names in the scratch directory.
-func (e targetError) Error() string {
-	if text := e.error.Error(); strings.Contains(text, e.path) {
-		return text
-	}
-	return fmt.Sprintf("the target %s: %v", e.path, e.error)
-}
-
-func (e targetError) Unwrap() error { return e.error }
-
-// annotate attributes err to t, if t is an extra target.
-func (t *target) annotate(err error) error {
-	if t.role != roleExtra {
-		return err
-	}
-	return targetError{err, t.Facts.Path}
-}
-
-// targetPath returns the path of the extra target that err is attributed to, or "".
-func targetPath(err error) string {
-	te, _ := errors.AsType[targetError](err)
-	return te.path
-}
-
-// stalledError reports that a volume under test hung before the first round.
+// stalledError reports that the volume under test hung before the first round.
 type stalledError struct{ error }
 
 func (e stalledError) Unwrap() error { return e.error }
 
-// eachTarget calls do for each target until one fails. A timeout on a volume is a stalledError,
+// eachTarget calls do for each target until one fails. A timeout on the volume is a stalledError,
 // unless CPU contention explains it. A hung memory directory is an ordinary error.
 func (r *Runner) eachTarget(activity string, do func(*target) error) error {
 	for _, t := range r.targets {
-		sampler := measure.StartContext(nil)
+		sampler := measure.StartContext("")
 		err := do(t)
 		switch err = discountCPUWait(err, sampler.Stop().CPULost()); {
 		case err == nil:
@@ -153,7 +114,7 @@ func (r *Runner) eachTarget(activity string, do func(*target) error) error {
 		case t.role == roleMemory:
 			return fmt.Errorf("%s %s: %w: choose another --memory-dir", activity, t, err)
 		default:
-			return t.annotate(stalledError{fmt.Errorf("%s %s: %w", activity, t, err)})
+			return stalledError{fmt.Errorf("%s %s: %w", activity, t, err)}
 		}
 	}
 	return nil
@@ -179,7 +140,7 @@ func (r *Runner) inspect(ctx context.Context, t *target) error {
 		err = fmt.Errorf("%s: %w (choose another with --memory-dir)", t, err)
 	}
 	if err == nil && t.FirstCreate >= longWait && r.reportsWaits(t) {
-		r.addIncident(results.SlowOperation, "", 0, t.annotate(fmt.Errorf("creating the first file on %s took %.1f s", t, t.FirstCreate.Seconds())))
+		r.addIncident(results.SlowOperation, "", 0, fmt.Errorf("creating the first file on %s took %.1f s", t, t.FirstCreate.Seconds()))
 	}
 	r.describeTargets()
 	return err
@@ -209,14 +170,8 @@ func (r *Runner) describeTargets() {
 	if r.ServerProgram == "" {
 		raft.Server, raft.Linked = r.result.Tool.NATSServer, true
 	}
-	for _, t := range r.targets[1:] {
-		switch {
-		case t.Facts.Path == "": // not inspected yet
-		case t.role == roleExtra:
-			raft.Targets = append(raft.Targets, t.Facts)
-		default:
-			raft.Peers = &t.Facts
-		}
+	if memory := r.memory(); memory.Facts.Path != "" { // it has been inspected
+		raft.Peers = &memory.Facts
 	}
 	r.result.Raft = raft
 }

@@ -34,16 +34,10 @@ func (p *fakeProbe) Run(_ context.Context, env *probes.Env) ([]measure.Measureme
 	return p.measured, p.run(env)
 }
 
-// placeAll puts all servers of a Raft group on the volume.
-const placeAll = "all"
-
 // raftStep returns a cluster step whose other servers each need the given space.
-func raftStep(name, placement string, peer probes.Footprint) *Step {
-	if placement == placeAll {
-		peer = probes.Footprint{}
-	}
+func raftStep(name string, peer probes.Footprint) *Step {
 	return &Step{
-		Step:     results.Step{Name: name, Probe: "fake", Raft: true, Parameters: map[string]string{"placement": placement}},
+		Step:     results.Step{Name: name, Probe: "fake", Raft: true},
 		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, PeerFootprint: peer}},
 	}
 }
@@ -126,10 +120,10 @@ func requireNote(t *testing.T, r *Runner, want string) {
 
 // Each target gets a locked scratch directory, which rounds use and cleanup removes.
 func TestTargets(t *testing.T) {
-	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
-	r := mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", "leader", smallPeer)))
+	dir, memory := emptyDir(t), emptyDir(t)
+	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", smallPeer)))
 	name := "storebench-" + r.result.ID
-	for _, d := range []string{dir, target, memory} {
+	for _, d := range []string{dir, memory} {
 		if diff := cmp.Diff([]string{name}, dirEntries(t, d)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", d, diff)
 		}
@@ -143,8 +137,7 @@ func TestTargets(t *testing.T) {
 		path := filepath.Join(dir, name)
 		return volume.DirRef{Path: path, ID: mustIdentify(t, path)}
 	}
-	inMemory := at(memory)
-	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: &inMemory, Targets: []volume.DirRef{at(target)}}
+	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: at(memory)}
 	if diff := cmp.Diff(want, r.clusterInput(r.Steps[0])); diff != "" {
 		t.Errorf("cluster input (-want +got):\n%s", diff)
 	}
@@ -152,15 +145,12 @@ func TestTargets(t *testing.T) {
 	if c == nil || c.Server != "2.12.4" || c.Linked {
 		t.Fatalf("Raft = %+v, want an external server 2.12.4", c)
 	}
-	if len(c.Targets) != 1 || c.Targets[0].Path != target {
-		t.Errorf("Targets = %+v, want %s", c.Targets, target)
-	}
 	if c.Peers == nil || c.Peers.Path != memory {
 		t.Errorf("Peers = %+v, want %s", c.Peers, memory)
 	}
 	requireNote(t, r, "are on the same file system")
 	r.close(false)
-	for _, d := range []string{dir, target, memory} {
+	for _, d := range []string{dir, memory} {
 		if left := dirEntries(t, d); len(left) != 0 {
 			t.Errorf("%s contains %v, want it empty", d, left)
 		}
@@ -172,26 +162,21 @@ func TestTargetsOfSteps(t *testing.T) {
 	plain := func() *Step {
 		return &Step{Step: results.Step{Name: "plain"}, Instance: &fakeProbe{info: probes.Info{Footprint: smallPeer}}}
 	}
-	leader := func() *Step { return raftStep("raft", "leader", smallPeer) }
-	all := func() *Step { return raftStep("raft-all", placeAll, smallPeer) }
+	cluster := func() *Step { return raftStep("raft", smallPeer) }
 	tests := []struct {
-		name    string
-		targets []string
-		steps   []*Step
-		roles   []role
-		need    probes.Footprint // of the last target
-		raft    bool
+		name  string
+		steps []*Step
+		roles []role
+		need  probes.Footprint // of the last target
+		raft  bool
 	}{
-		{"no cluster", nil, []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
-		{"all servers on the volume", nil, []*Step{plain(), all()}, []role{rolePrimary}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
-		{"two in memory", nil, []*Step{leader(), all()}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
-		{"memory is sized for the largest step", nil, []*Step{leader(), raftStep("more", "follower", probes.Footprint{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
-		{"one in memory", []string{"b"}, []*Step{leader()}, []role{rolePrimary, roleExtra, roleMemory}, smallPeer, true},
-		{"none in memory", []string{"b", "c"}, []*Step{leader(), leader()}, []role{rolePrimary, roleExtra, roleExtra}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
+		{"no cluster", []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
+		{"two in memory", []*Step{plain(), cluster()}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
+		{"memory is sized for the largest step", []*Step{cluster(), raftStep("more", probes.Footprint{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(Config{Targets: test.targets}, "a", test.steps...)
+			r := newTestRunner(Config{}, "a", test.steps...)
 			var roles []role
 			for _, tgt := range r.targets {
 				roles = append(roles, tgt.role)
@@ -223,55 +208,36 @@ func TestDuplicateDirectory(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip("symbolic links are not supported")
 	}
-	tests := []struct {
-		name     string
-		options  Config
-		contains string
-	}{
-		{"as a target", Config{Targets: []string{dir}}, "are the same directory"},
-		{"as a target through a link", Config{Targets: []string{link}}, "are the same directory"},
-		{"two targets", Config{Targets: []string{emptyDir(t), link}}, "are the same directory"},
-		{"as memory", Config{MemoryDir: link}, "--memory-dir"},
+	err := openUnguarded(t, newTestRunner(Config{MemoryDir: link}, dir, raftStep("raft", smallPeer)))
+	if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--memory-dir") {
+		t.Errorf("error %v, want a usage error that names --memory-dir", err)
 	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(test.options, dir, raftStep("raft", "leader", smallPeer))
-			err := openUnguarded(t, r)
-			if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), test.contains) {
-				t.Errorf("error %v, want a usage error containing %q", err, test.contains)
-			}
-			if left := dirEntries(t, dir); len(left) != 0 {
-				t.Errorf("the volume contains %v, want it empty", left)
-			}
-		})
+	if left := dirEntries(t, dir); len(left) != 0 {
+		t.Errorf("the volume contains %v, want it empty", left)
 	}
 }
 
-// An unusable target is rejected before anything is written.
-func TestBadTargets(t *testing.T) {
+// An unusable memory directory is rejected before anything is written.
+func TestBadMemoryDirectory(t *testing.T) {
 	dir, file := emptyDir(t), filepath.Join(t.TempDir(), "file")
 	must(t, os.WriteFile(file, nil, 0o600))
 	tests := []struct {
 		name     string
 		options  Config
 		peer     probes.Footprint
-		usage    bool
 		contains []string
 	}{
-		{"missing target", Config{Targets: []string{file + "-not"}}, smallPeer, true, []string{"file-not does not exist"}},
-		{"target is a file", Config{Targets: []string{file}}, smallPeer, true, []string{"is not a directory"}},
-		{"missing memory directory", Config{MemoryDir: file + "-not"}, smallPeer, true, []string{"file-not does not exist", "--memory-dir"}},
-		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Footprint{Bytes: 1 << 50, Files: 1}, true,
+		{"file", Config{MemoryDir: file}, smallPeer, []string{"is not a directory"}},
+		{"missing memory directory", Config{MemoryDir: file + "-not"}, smallPeer, []string{"file-not does not exist", "--memory-dir"}},
+		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Footprint{Bytes: 1 << 50, Files: 1},
 			[]string{" available", "2 servers", "up to 2253 TiB", "--memory-dir", "or skip steps"}},
-		{"target too small", Config{Targets: []string{emptyDir(t), emptyDir(t)}}, probes.Footprint{Bytes: 1 << 50, Files: 1}, false,
-			[]string{" available; this run needs up to"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(test.options, dir, raftStep("raft", "leader", test.peer), raftStep("raft-b", "follower", smallPeer), raftStep("raft-b", "leader", smallPeer))
+			r := newTestRunner(test.options, dir, raftStep("raft", test.peer), raftStep("raft-b", smallPeer))
 			err := openUnguarded(t, r)
-			if err == nil || cmderr.IsUsage(err) != test.usage {
-				t.Fatalf("error %v, want a usage error: %v", err, test.usage)
+			if !cmderr.IsUsage(err) {
+				t.Fatalf("error %v, want a usage error", err)
 			}
 			for _, want := range test.contains {
 				if !strings.Contains(err.Error(), want) {
@@ -288,7 +254,7 @@ func TestBadTargets(t *testing.T) {
 // The scratch directories are removed even if their supervisor processes were killed.
 func TestSupervisorKilled(t *testing.T) {
 	dir, memory := emptyDir(t), emptyDir(t)
-	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
+	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", smallPeer)))
 	for _, tgt := range r.targets {
 		process, err := os.FindProcess(tgt.supervisor.PID())
 		must(t, err)
@@ -305,14 +271,14 @@ func TestLeftoversRemovedFromAllTargets(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("directory locks are not supported")
 	}
-	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
-	for _, d := range []string{dir, target, memory} {
+	dir, memory := emptyDir(t), emptyDir(t)
+	for _, d := range []string{dir, memory} {
 		dead := createScratch(t, d)
 		must(t, os.WriteFile(filepath.Join(dead.Path, "data"), []byte("left behind"), 0o600))
 		must(t, dead.Release())
 	}
-	r := mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, raftStep("raft", "leader", smallPeer)))
-	for _, d := range []string{dir, target, memory} {
+	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", smallPeer)))
+	for _, d := range []string{dir, memory} {
 		requireNote(t, r, "removed "+d)
 		if diff := cmp.Diff([]string{"storebench-" + r.result.ID}, dirEntries(t, d)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", d, diff)
@@ -325,10 +291,10 @@ func TestConcurrentRuns(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("directory locks are not supported")
 	}
-	dir, target, memory := emptyDir(t), emptyDir(t), emptyDir(t)
-	step := raftStep("raft", "leader", smallPeer)
+	dir, memory := emptyDir(t), emptyDir(t)
+	step := raftStep("raft", smallPeer)
 	other := createScratch(t, memory)
-	r := mustOpen(t, newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step))
+	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, step))
 	if notes := strings.Join(r.result.Notes, "\n"); strings.Contains(notes, other.Path) {
 		t.Errorf("the live run's directory is reported as a leftover: %s", notes)
 	}
@@ -336,39 +302,31 @@ func TestConcurrentRuns(t *testing.T) {
 	if diff := cmp.Diff([]string{filepath.Base(other.Path)}, dirEntries(t, memory)); diff != "" {
 		t.Errorf("memory (-want +got):\n%s", diff)
 	}
-	createScratch(t, target)
-	r = newTestRunner(Config{Targets: []string{target}, MemoryDir: memory}, dir, step)
+	createScratch(t, dir)
+	r = newTestRunner(Config{MemoryDir: memory}, dir, step)
 	if err := openUnguarded(t, r); err == nil || !strings.Contains(err.Error(), "is locked by run") {
-		t.Errorf("error = %v, want a target locked by another run", err)
+		t.Errorf("error = %v, want the volume locked by another run", err)
 	}
 }
 
-// If one target cannot be locked, the other scratch directories are removed.
+// If the volume cannot be locked, the run leaves nothing behind and keeps the other run's directory.
 func TestLockFails(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("directory locks are not supported")
 	}
-	dir, target := emptyDir(t), emptyDir(t)
-	r := newTestRunner(Config{Targets: []string{target}, MemoryDir: emptyDir(t)}, dir, raftStep("raft", "leader", smallPeer))
+	dir, memory := emptyDir(t), emptyDir(t)
+	r := newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", smallPeer))
 	must(t, errors.Join(r.inspectAll(t.Context()), r.checkDistinct(), r.checkSpace()))
-	late := createScratch(t, target)
+	late := createScratch(t, dir)
 	if err := r.startSupervisors(t.Context()); err == nil || !strings.Contains(err.Error(), "run other") {
 		t.Errorf("error %v, want one that names the other run", err)
 	}
 	r.close(false)
-	if left := dirEntries(t, dir); len(left) != 0 {
-		t.Errorf("the volume contains %v, want it empty", left)
+	if left := dirEntries(t, memory); len(left) != 0 {
+		t.Errorf("the memory directory contains %v, want it empty", left)
 	}
-	if diff := cmp.Diff([]string{filepath.Base(late.Path)}, dirEntries(t, target)); diff != "" {
-		t.Errorf("target (-want +got):\n%s", diff)
-	}
-}
-
-func TestTargetIsNamedOnce(t *testing.T) {
-	for _, text := range []string{"input/output error", "the target /mnt/b: input/output error"} {
-		if got := (targetError{errors.New(text), "/mnt/b"}).Error(); got != "the target /mnt/b: input/output error" {
-			t.Errorf("targetError(%q) = %q, want the target named once", text, got)
-		}
+	if diff := cmp.Diff([]string{filepath.Base(late.Path)}, dirEntries(t, dir)); diff != "" {
+		t.Errorf("volume (-want +got):\n%s", diff)
 	}
 }
 

@@ -26,18 +26,16 @@ type roundInput struct {
 	Duration   time.Duration
 	Warmup     time.Duration
 	MinSlice   time.Duration // downsample to slices of this length; 0 keeps all
-	Devices    []string
-	Seed       uint64
-	Servers    measure.VolumeServers // of the volumes that the round writes to
+	Device     string
+	Servers    measure.VolumeServers // of the volume
 	Cluster    *clusterInput         // nil for a step without a cluster
 	Canary     *probes.Portable      // the probes.Watcher that runs concurrently, or nil
 }
 
-// clusterInput is a cluster's nats-server and its scratch directories outside the primary target.
+// clusterInput is a cluster's nats-server and its scratch directory in memory.
 type clusterInput struct {
 	Program, Version string // empty for the embedded server
-	Memory           *volume.DirRef
-	Targets          []volume.DirRef
+	Memory           volume.DirRef
 }
 
 // roundEvent is a message from a round's worker to the runner.
@@ -120,10 +118,10 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 			send(roundEvent{Canary: probes.CanaryMeasurements(r)})
 		}
 	}
-	if err := canary.TimeSetup(setup, in.Devices, report); err != nil {
+	if err := canary.TimeSetup(setup, in.Device, report); err != nil {
 		return nil, err
 	}
-	return canary.Watch(canaryFile, in.Devices, report), nil
+	return canary.Watch(canaryFile, in.Device, report), nil
 }
 
 // isEnvironmental reports whether err could occur on a healthy volume: no space, a file that

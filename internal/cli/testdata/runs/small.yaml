@@ -1,6 +1,6 @@
 name: small
 description: Two short steps, for the saved runs of the CLI tests.
-workload: {messages-per-second: 1000, message-size: 1KiB, streams: 4, consumers: 43, raft-groups: 2000, sync: default, cipher: none, compression: none, io-semaphore: 0}
+workload: {messages-per-second: 1000, message-size: 1KiB, streams: 4, consumers: 43, sync: default, cipher: none, compression: none, io-semaphore: 0}
 max-duration: 20s
 rounds: 5
 steps:
