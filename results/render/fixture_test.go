@@ -262,13 +262,13 @@ func atoi(t testing.TB, text string) int {
 func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
 	run := passRun(t)
 	run.Steps, run.Profile.Thresholds, run.Semaphore = nil, nil, results.Semaphore{}
-	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "term-vote", Axes: axes, Metric: "election"}}}
+	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "failover", Axes: axes, Metric: "election"}}}
 	set := map[string]string{}
 	for _, axis := range axes {
 		set[axis.Parameter] = strings.Join(axis.Values, ",")
 	}
 	for _, at := range (profiles.Step{Set: set}).Variants() {
-		step := results.Step{Name: "term-vote", Probe: "term-vote", Labels: at, Parameters: maps.Clone(at)}
+		step := results.Step{Name: "failover", Probe: "failover", Labels: at, Parameters: maps.Clone(at)}
 		step.Parameters["mode"], step.Parameters["storm-timeout"] = "storm", "4s"
 		for _, axis := range axes {
 			step.Variant = strings.TrimSpace(step.Variant + " " + axis.Parameter + "=" + at[axis.Parameter])

@@ -37,7 +37,7 @@ func planRun(t testing.TB) *results.Run {
 	run.Steps, run.Profile.Thresholds, run.Plan = nil, nil, &results.Plan{Reserve: 25 << 30, MaxRecovery: 300}
 	addCapacity(t, run, 500, 125e6)
 	run.Steps[len(run.Steps)-1].Duration = 40 * time.Second
-	addStep(run, results.Step{Name: "crash-recovery", Probe: "recovery", Parameters: map[string]string{}}, stableScalar("throughput", measure.BytesPerSecond, 100e6))
+	addStep(run, results.Step{Name: "crash-recovery", Probe: "failover", Parameters: map[string]string{}}, stableScalar("throughput", measure.BytesPerSecond, 100e6))
 	addTrial(run, results.Bracketing, 1.2, "default")
 	addTrial(run, results.Confirming, 0.8, "default")
 	addTrial(run, results.OtherSync, 1, "always")
