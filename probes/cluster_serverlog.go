@@ -77,7 +77,7 @@ func (rc *raftCluster) attachLog(measured []measure.Measurement) {
 	}
 }
 
-// loggedWriteError returns an error if a server on a volume logged a failed write. Its Raft groups
+// loggedWriteError returns an error if the server on the volume logged a failed write. Its Raft groups
 // continue without it, so no metric would show the failure.
 func (rc *raftCluster) loggedWriteError() error {
 	for _, l := range rc.volumeLines(time.Time{}) {

@@ -9,7 +9,7 @@ import (
 	"storebench/internal/sys/linux"
 )
 
-// volumeCPU accumulates the CPU time of the volumes' servers.
+// volumeCPU accumulates the CPU time of the volume's servers.
 type volumeCPU struct {
 	VolumeServers
 
