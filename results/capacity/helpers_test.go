@@ -4,7 +4,4 @@ import (
 	"storebench/internal/testutil/runtest"
 )
 
-var (
-	values  = runtest.Values
-	benchOf = runtest.Bench
-)
+var benchOf = runtest.Bench
