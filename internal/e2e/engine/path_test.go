@@ -19,15 +19,15 @@ import (
 )
 
 // probeShards is the number of profiles over which the probes are spread. The Raft probes are spread
-// separately: they take longest, and each profile needs one, because only they write to all volumes.
-const probeShards = 3
+// separately: they take longest, and each profile needs one, because only they write to the memory directory.
+const probeShards = 2
 
 // shardProfile returns a profile with a short round of each probe in a part.
 func shardProfile(t *testing.T, part int) string {
 	t.Helper()
 	small := map[string]string{
-		"max-bytes": "1MiB", "groups": "8", "storm-timeout": "500ms", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
-		"stored": "256KiB", "consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
+		"max-bytes": "1MiB", "groups": "8", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
+		"consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
 	}
 	var steps []string
 	seen := map[bool]int{}
