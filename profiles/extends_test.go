@@ -17,14 +17,6 @@ func builtinProfile(t *testing.T, name string) *Profile {
 	return mustParseProfile(t, string(source.Text))
 }
 
-// embeddedProfiles returns the built-in profiles.
-func embeddedProfiles(t *testing.T) (all []*Profile) {
-	for _, name := range Names() {
-		all = append(all, builtinProfile(t, name))
-	}
-	return all
-}
-
 const extendsRaft = "name: mine\nextends: raft\n"
 
 func TestExtendsOverridesValues(t *testing.T) {

@@ -10,8 +10,6 @@ import (
 	"io"
 	"strconv"
 	"time"
-
-	"storebench/internal/sys/volume"
 )
 
 // Line is one record of the log. It is encoded as a checksum and JSON, so that a partial line is
@@ -31,10 +29,9 @@ type Line struct {
 
 // Begin describes a test at its start.
 type Begin struct {
-	Version string             `json:"version"` // of storebench
-	Started time.Time          `json:"started"`
-	BootID  string             `json:"boot_id,omitempty"` // empty if the system has none
-	Volume  volume.Fingerprint `json:"volume"`
+	Version string    `json:"version"` // of storebench
+	Started time.Time `json:"started"`
+	BootID  string    `json:"boot_id,omitempty"` // empty if the system has none
 	// Dir is the directory that the user named, and Inode its inode number.
 	Dir   string `json:"dir"`
 	Inode uint64 `json:"inode"`

@@ -2,7 +2,6 @@ package powercut
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -51,12 +50,8 @@ func newBegin(t Task, scratch *volume.Scratch) (*Begin, error) {
 	if err != nil {
 		return nil, err
 	}
-	fingerprint, err := volume.FingerprintOf(scratch.Path)
-	if errors.Is(err, errors.ErrUnsupported) {
-		err = nil
-	}
 	return &Begin{
-		Version: t.Version, Started: scratch.Marker.Started, BootID: scratch.Marker.BootID, Volume: fingerprint,
+		Version: t.Version, Started: scratch.Marker.Started, BootID: scratch.Marker.BootID,
 		Dir: dir, Inode: id.File, ModTime: info.ModTime().UTC(),
-	}, err
+	}, nil
 }

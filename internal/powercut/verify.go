@@ -27,10 +27,6 @@ func Verify(ctx context.Context, dir string, log Log) (*powerloss.Result, error)
 		return nil, err
 	}
 	v := verifier{dir: dir, inode: id.File, modTime: info.ModTime(), boot: volume.BootID(), now: time.Now()}
-	v.volume, err = volume.FingerprintOf(dir)
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		return nil, err
-	}
 	r := &powerloss.Result{Format: powerloss.FormatVersion, Verified: v.now.UTC(), InvalidLines: log.InvalidLines}
 	for _, t := range log.Tests {
 		cut, err := v.verify(ctx, t)
@@ -49,7 +45,6 @@ type verifier struct {
 	modTime time.Time // modification time of dir
 	boot    string
 	now     time.Time
-	volume  volume.Fingerprint
 }
 
 // verify checks one test. Data loss is reported in the result; an error means that the test could
@@ -58,10 +53,6 @@ func (v verifier) verify(ctx context.Context, t *Test) (powerloss.TestResult, er
 	c := powerloss.TestResult{Test: t.ID, Seconds: t.Last, End: t.End}
 	if t.Begin != nil {
 		c.Started = t.Begin.Started
-		if same, known := t.Begin.Volume.Same(v.volume); known && !same {
-			return markInconclusive(c, "%s is not on the tested volume (was %v, now %v): it was reformatted, or another volume is mounted there. If the tested volume no longer mounts, it has lost acknowledged data",
-				v.dir, t.Begin.Volume, v.volume), nil
-		}
 	}
 	if len(t.Durable) == 0 {
 		return markInconclusive(c, "the log has no acknowledged operations for this test"), nil
@@ -105,7 +96,7 @@ func (v verifier) missingScratch(c powerloss.TestResult, t *Test) powerloss.Test
 	case v.now.Before(t.Begin.ModTime):
 		return markInconclusive(c, "the test directory is not in %s, and the system clock is earlier than the test: set the clock, and repeat the test", v.dir)
 	}
-	return markLost(c, "the test directory is missing, although it was synced first and %s has not been modified since", v.dir)
+	return markLost(c, "the test directory is missing, although it was synced first and %s has not been modified since: the data is lost, unless another volume is mounted there", v.dir)
 }
 
 // verify adds the outcome of the kind to c, or for a control to seen.

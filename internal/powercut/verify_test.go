@@ -25,9 +25,8 @@ func newVerifyFixture(t *testing.T) (verifier, *Test) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fingerprint := volume.Fingerprint{UUID: "one", Serials: []string{"disk"}}
 	test := &Test{
-		ID: id, Begin: &Begin{BootID: "before", Volume: fingerprint, Dir: "/data", ModTime: info.ModTime()}, Last: 9,
+		ID: id, Begin: &Begin{BootID: "before", Dir: "/data", ModTime: info.ModTime()}, Last: 9,
 		Durable: map[string]History{}, Written: map[string]History{},
 	}
 	for _, k := range kinds {
@@ -52,7 +51,7 @@ func newVerifyFixture(t *testing.T) (verifier, *Test) {
 	if err := scratch.Release(); err != nil {
 		t.Fatal(err)
 	}
-	return verifier{dir: dir, modTime: info.ModTime(), boot: "after", now: time.Now(), volume: fingerprint}, test
+	return verifier{dir: dir, modTime: info.ModTime(), boot: "after", now: time.Now()}, test
 }
 
 // TestVerify checks the status of each scenario. Interference by others must not count as data loss.
@@ -88,8 +87,6 @@ func TestVerify(t *testing.T) {
 		{"wrong directory", func(t *testing.T, v *verifier, _ *Test) { v.dir, v.inode = t.TempDir(), 1 }, powerloss.Inconclusive, "ran in /data, not in"},
 		{"wrong directory and no log header", func(t *testing.T, v *verifier, test *Test) { v.dir, test.Begin = t.TempDir(), nil }, powerloss.Inconclusive, "specify the directory"},
 		{"no log header", func(_ *testing.T, _ *verifier, test *Test) { test.Begin = nil }, powerloss.Intact, ""},
-		{"reformatted", func(_ *testing.T, v *verifier, _ *Test) { v.volume.UUID = "two" }, powerloss.Inconclusive, "not on the tested volume"},
-		{"copied to another disk", func(_ *testing.T, v *verifier, _ *Test) { v.volume.Serials = []string{"other"} }, powerloss.Inconclusive, "not on the tested volume"},
 		{"empty log", func(_ *testing.T, _ *verifier, test *Test) { test.Durable = nil }, powerloss.Inconclusive, "no acknowledged operation"},
 		{"no restart", func(_ *testing.T, v *verifier, test *Test) { v.boot = volume.BootID(); notCut(test) }, powerloss.Inconclusive, "not restarted"},
 		{"no restart, and files were removed", func(t *testing.T, v *verifier, test *Test) {

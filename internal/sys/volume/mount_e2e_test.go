@@ -194,36 +194,6 @@ func TestCheckTargetOnMounts(t *testing.T) {
 	requireCheckTarget(t, full, "free up space or inodes")
 }
 
-// A fingerprint is independent of the mount point and differs between file systems.
-func TestFingerprint(t *testing.T) {
-	fingerprint := func(uuid string) Fingerprint {
-		t.Helper()
-		p, err := FingerprintOf(mountAt(t, t.TempDir(), "-o", "loop", ext4Image(t, t.TempDir(), "-U", uuid)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	const first, second = "6d2a7c1e-0f5b-4d3a-9c8e-1b2f3a4d5e6f", "00000000-0000-4000-8000-000000000001"
-	original := fingerprint(first)
-	if original.UUID == "" {
-		// Before Linux 6.9 and without udev, there is no UUID and the result is unknown.
-		if same, known := fingerprint(second).Same(original); same || known {
-			t.Errorf("without a UUID: same %v, known %v", same, known)
-		}
-		return
-	}
-	if original.UUID != first {
-		t.Errorf("UUID %q, want %q", original.UUID, first)
-	}
-	if same, known := fingerprint(first).Same(original); !same || !known {
-		t.Errorf("the same file system: %v, %v", same, known)
-	}
-	if same, known := fingerprint(second).Same(original); same || !known {
-		t.Errorf("a new file system: %v, %v", same, known)
-	}
-}
-
 func TestPageCache(t *testing.T) {
 	dir := mountExt4(t, "v", "loop")
 	pages := int64(100)
