@@ -42,7 +42,7 @@ func TestCatchupFits(t *testing.T) {
 		set(t, p, "scale", test.scale)
 		test.change(&limits)
 		note := probes.Fit(p, limits)
-		got, _ := probes.Value(p, "stream-size")
+		got := parameterOf(p, "stream-size")
 		smaller := got != "1GiB"
 		reduced := smaller && got != "16MiB"
 		sizeMatches := got == test.want || test.want == "smaller" && reduced

@@ -72,7 +72,7 @@ func variants(t *testing.T, name string) map[string]probes.Probe {
 	tiny := func() probes.Probe {
 		p := newProbe(t, name)
 		for parameter, value := range smallParams {
-			if _, ok := probes.Value(p, parameter); ok {
+			if probes.Has(p, parameter) {
 				set(t, p, parameter, value)
 			}
 		}
@@ -123,7 +123,7 @@ func TestInfo(t *testing.T) {
 			if m.Help == "" || !slices.Contains(units, m.Unit) {
 				t.Errorf("metric %s: help %q, unit %q", m.Name, m.Help, m.Unit)
 			}
-			if text, ok := probes.Value(newProbe(t, name), m.TimeoutParam); m.TimeoutParam != "" && (!ok || !isDuration(text)) {
+			if text := parameterOf(newProbe(t, name), m.TimeoutParam); m.TimeoutParam != "" && !isDuration(text) {
 				t.Errorf("metric %s: TimeoutParam %q is not a duration parameter", m.Name, m.TimeoutParam)
 			}
 			if isDelay := strings.HasSuffix(m.Name, "_sched_delay"); isDelay != (m.Kind == measure.Harness) {
@@ -188,8 +188,8 @@ func TestParameters(t *testing.T) {
 			}
 			for _, value := range append([]string{parameter.Value}, parameter.Choices...) {
 				set(t, p, parameter.Name, value)
-				if got, ok := probes.Value(p, parameter.Name); !ok || got != value {
-					t.Errorf("%s: set to %q, Value() = %q, %v", parameter.Name, value, got, ok)
+				if got := parameterOf(p, parameter.Name); got != value {
+					t.Errorf("%s: set to %q, got %q", parameter.Name, value, got)
 				}
 			}
 		}
@@ -217,7 +217,7 @@ func TestInvalidParameters(t *testing.T) {
 						t.Errorf("%s=%q: the error does not list %s: %v", parameter.Name, value, choice, err)
 					}
 				}
-				if got, _ := probes.Value(p, parameter.Name); got != parameter.Value {
+				if got := parameterOf(p, parameter.Name); got != parameter.Value {
 					t.Errorf("%s=%q was rejected, but the value is %q, want %q", parameter.Name, value, got, parameter.Value)
 				}
 			}
@@ -252,7 +252,7 @@ func TestUnknownNames(t *testing.T) {
 	if err := probes.Set(p, "no-such-parameter", "1"); !errors.Is(err, probes.ErrUnknown) || !strings.Contains(err.Error(), "size, concurrency, pattern") {
 		t.Errorf("Set: got %v, want ErrUnknown with the list of parameters", err)
 	}
-	if _, ok := probes.Value(p, "no-such-parameter"); ok {
+	if probes.Has(p, "no-such-parameter") {
 		t.Error("an unknown parameter has a value")
 	}
 }
@@ -311,7 +311,7 @@ func TestAdjust(t *testing.T) {
 			set(t, p, parameter, value)
 		}
 		probes.Adjust(p)
-		if got, _ := probes.Value(p, tt.parameter); got != tt.want {
+		if got := parameterOf(p, tt.parameter); got != tt.want {
 			t.Errorf("%s with %v: %s = %s, want %s", tt.probe, tt.set, tt.parameter, got, tt.want)
 		}
 	}
@@ -679,4 +679,14 @@ func TestFullStateSize(t *testing.T) {
 			t.Errorf("20 %s: %v bytes, want at least 20 more than %v", what, got, minimal)
 		}
 	}
+}
+
+// parameterOf returns the value of a probe's parameter, or "" if it has none of that name.
+func parameterOf(p probes.Probe, name string) string {
+	for _, parameter := range probes.Parameters(p) {
+		if parameter.Name == name {
+			return parameter.Value
+		}
+	}
+	return ""
 }

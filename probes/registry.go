@@ -111,15 +111,6 @@ func Set(p Probe, name, value string) error {
 	return f.set(value)
 }
 
-// Value returns the value of a parameter as text, and whether p has that parameter.
-func Value(p Probe, name string) (string, bool) {
-	f, err := findField(p, name)
-	if err != nil {
-		return "", false
-	}
-	return f.text(), true
-}
-
 // Has reports whether p has a parameter.
 func Has(p Probe, name string) bool {
 	_, err := findField(p, name)

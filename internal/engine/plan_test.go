@@ -11,7 +11,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
-	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -175,7 +174,7 @@ func TestPlanParameters(t *testing.T) {
 				if got := s.Parameters[name]; got != want {
 					t.Errorf("%s=%s, want %s", name, got, want)
 				}
-				if got, _ := probes.Value(s.Instance, name); got != want {
+				if got := parameterOf(s.Instance, name); got != want {
 					t.Errorf("the probe has %s=%s, want %s", name, got, want)
 				}
 			}

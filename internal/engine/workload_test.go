@@ -132,7 +132,7 @@ func TestWorkloadParameters(t *testing.T) {
 		must(t, ApplyWorkload(&req.Profile.Workload, flagValues(tt.workload)))
 		probe, err := probes.ForLoad("workload", probeLoad(req.Profile.Workload), nil)
 		must(t, err)
-		if got, _ := probes.Value(probe, tt.parameter); got != tt.want {
+		if got := parameterOf(probe, tt.parameter); got != tt.want {
 			t.Errorf("%s, %+v: %s is %q, want %q", tt.workload, tt.server, tt.parameter, got, tt.want)
 		}
 	}
@@ -163,4 +163,14 @@ func TestFixedSemaphore(t *testing.T) {
 			t.Errorf("version %q: Fixed is %t, want %t", version, got, want)
 		}
 	}
+}
+
+// parameterOf returns the value of a probe's parameter, or "" if it has none of that name.
+func parameterOf(p probes.Probe, name string) string {
+	for _, parameter := range probes.Parameters(p) {
+		if parameter.Name == name {
+			return parameter.Value
+		}
+	}
+	return ""
 }

@@ -182,6 +182,9 @@ func (f Found) describeOmissions() (lines []string) {
 	if others != nil {
 		lines = append(lines, fmt.Sprintf("all streams are run as kind %s; kinds not covered: %s", main.kindName(), strings.Join(others, ", ")))
 	}
+	if f.replicas(f.At) == 1 && f.Groups > 1 {
+		lines = append(lines, fmt.Sprintf("all streams are run with 1 replica; to cover the elections of the others, add --set failover.groups=%d", f.Groups))
+	}
 	if unknown > 0 {
 		lines = append(lines, "cannot read the settings of "+measure.Plural(unknown, "stream")+": use --kind or --stream-config")
 	}

@@ -84,3 +84,13 @@ func TestDescribeRates(t *testing.T) {
 		}
 	}
 }
+
+// A workload with 1 replica has no elections, so those of a server's replicated streams are named as left out.
+func TestDescribeUncoveredElections(t *testing.T) {
+	for replicated, want := range map[int]bool{0: false, 2: true} {
+		found := Found{At: now, Server: Server{Streams: slices.Concat(streams(replicated, 3, 10, 10), streams(8, 1, 0, 100)), Groups: 1 + 11*replicated}}
+		if text := strings.Join(found.Describe(), "\n"); strings.Contains(text, "--set failover.groups=") != want {
+			t.Errorf("%d replicated streams:\n%s", replicated, text)
+		}
+	}
+}

@@ -8,17 +8,11 @@ import (
 	"github.com/montanaflynn/stats"
 )
 
-// Confidence is the one-sided confidence level of an interval, 0 to 1.
-type Confidence float64
-
-// Final is the level of reported intervals: 97.5% per side, or a 95% interval.
-const Final Confidence = 0.975
+// confidence is the one-sided level of reported intervals, which makes them 95% intervals.
+const confidence = 0.975
 
 // Interval is a confidence interval in the unit of its statistic. An unknown end is infinite.
 type Interval struct{ Low, High float64 }
-
-// unbounded is the interval of a statistic with too little data.
-var unbounded = Interval{math.Inf(-1), math.Inf(1)}
 
 // MinSamples returns how many samples the q-quantile (0 to 1, exclusive) needs to have one above it:
 // 100 for p99.
@@ -39,10 +33,10 @@ func (d *Distribution) FractionAbove(threshold float64) Interval {
 func binomialInterval(k, n int64) Interval {
 	i := Interval{0, 1}
 	if k > 0 {
-		i.Low = beta{float64(k), float64(n - k + 1)}.quantile(1 - float64(Final))
+		i.Low = beta{float64(k), float64(n - k + 1)}.quantile(1 - confidence)
 	}
 	if k < n {
-		i.High = beta{float64(k + 1), float64(n - k)}.quantile(float64(Final))
+		i.High = beta{float64(k + 1), float64(n - k)}.quantile(confidence)
 	}
 	return i
 }
@@ -76,10 +70,6 @@ func DifferenceMargin(a, b []float64) float64 {
 		return math.Inf(1)
 	}
 	pooled := (n*varianceA + m*varianceB) / (n + m - 2)
-	return studentT(n+m-2, Final) * math.Sqrt(pooled*(1/n+1/m))
-}
-
-// studentT returns the critical value of Student's t distribution with df degrees of freedom.
-func studentT(df float64, level Confidence) float64 {
-	return moremath.InvCDF(moremath.TDist{V: df})(float64(level))
+	critical := moremath.InvCDF(moremath.TDist{V: n + m - 2})(confidence)
+	return critical * math.Sqrt(pooled*(1/n+1/m))
 }

@@ -40,7 +40,7 @@ func shardProfile(t *testing.T, part int) string {
 		}
 		var set []string
 		for parameter, value := range small {
-			if _, has := probes.Value(probe, parameter); has && probes.Set(probe, parameter, value) == nil {
+			if probes.Has(probe, parameter) && probes.Set(probe, parameter, value) == nil {
 				set = append(set, parameter+": "+value)
 			}
 		}

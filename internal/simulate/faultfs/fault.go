@@ -106,17 +106,12 @@ func BlockForms() []string {
 	}
 }
 
-// Forms returns BlockForms plus the faults that only file volumes support.
-func Forms() []string {
-	return append(BlockForms(),
-		"fsync 20ms: add 20 ms to each fsync (also fsyncdir, open, create, rename, unlink; file volume)",
-		"full after 10MB: fail further writes with ENOSPC (file volume)",
-		"readonly [after 10s]: fail all modifications with EROFS (file volume)",
-		"fsyncdir nothing: make directory fsync a no-op (file volume)",
-	)
-}
-
-// ParseFaults parses faults in the syntax that [Forms] describes.
+// ParseFaults parses the faults of [BlockForms], and those that only file volumes support:
+//
+//	fsync 20ms: add 20 ms to each fsync (also fsyncdir, open, create, rename, unlink)
+//	full after 10MB: fail further writes with ENOSPC
+//	readonly [after 10s]: fail all modifications with EROFS
+//	fsyncdir nothing: make directory fsync a no-op
 func ParseFaults(texts ...string) ([]Fault, error) {
 	faults := make([]Fault, 0, len(texts))
 	for _, text := range texts {

@@ -87,9 +87,12 @@ func TestParseFaultErrors(t *testing.T) {
 	}
 }
 
+// allForms are BlockForms and then the faults that only file volumes support.
+var allForms = append(BlockForms(), "fsync 20ms", "full after 10MB", "readonly [after 10s]", "fsyncdir nothing")
+
 // The examples in the help text must parse.
 func TestFormsParse(t *testing.T) {
-	for i, form := range Forms() {
+	for i, form := range allForms {
 		example, _, _ := strings.Cut(form, ":")
 		short := example
 		for open := strings.IndexByte(short, '['); open >= 0; open = strings.IndexByte(short, '[') {
@@ -354,7 +357,7 @@ func TestSizeRoundTrip(t *testing.T) {
 }
 
 func FuzzParseFault(f *testing.F) {
-	for _, form := range Forms() {
+	for _, form := range allForms {
 		example, _, _ := strings.Cut(form, ":")
 		f.Add(example)
 	}

@@ -10,9 +10,6 @@ func ServeIfChild() {}
 // CanBlock returns ErrUnsupported.
 func CanBlock(string) error { return ErrUnsupported }
 
-// CanFile returns ErrUnsupported.
-func CanFile() error { return ErrUnsupported }
-
 // RemoveOrphans does nothing on this platform.
 func RemoveOrphans() ([]string, error) { return nil, nil }
 

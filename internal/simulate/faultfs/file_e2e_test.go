@@ -203,7 +203,6 @@ func TestFileBacking(t *testing.T) {
 }
 
 func TestNewFileErrors(t *testing.T) {
-	volumetest.Require(t, "fuse", faultfs.CanFile())
 	dir := t.TempDir()
 	for name, config := range map[string]faultfs.FileConfig{
 		"no backing":         {Backing: filepath.Join(dir, "missing")},

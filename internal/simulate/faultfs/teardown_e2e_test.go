@@ -240,7 +240,6 @@ func checkEmpty(dir string) error {
 }
 
 func TestPlainVolumes(t *testing.T) {
-	volumetest.Require(t, "fuse", faultfs.CanFile())
 	for _, tc := range []struct {
 		name string
 		make func(context.Context) (*faultfs.Plain, error)

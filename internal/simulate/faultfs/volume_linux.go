@@ -296,9 +296,6 @@ func CanBlock(fs string) error {
 	return nil
 }
 
-// CanFile returns an error if file volumes cannot be created here.
-func CanFile() error { return fileKind.checkPrerequisites() }
-
 // isStopped reports whether a process is stopped by a signal.
 func isStopped(pid int) bool {
 	p, err := procfs.NewProc(pid)

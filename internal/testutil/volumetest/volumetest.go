@@ -26,7 +26,6 @@ func Block(t testing.TB, config faultfs.BlockConfig) *faultfs.Block {
 // File creates a FUSE volume, by default over a temporary directory, and closes it when the test ends.
 func File(t testing.TB, config faultfs.FileConfig) *faultfs.File {
 	t.Helper()
-	Require(t, "fuse", faultfs.CanFile())
 	if config.Backing == "" {
 		config.Backing = t.TempDir()
 	}
