@@ -147,16 +147,13 @@ func (o *outputs) prepare(ctx context.Context) error {
 		if err != nil { // not a format of runs; a page.Document needs only the name
 			format = render.Format{Name: name}
 		}
-		file, err := resolveOutput(ctx, named)
+		file, err := resolveOutput(ctx, named, o.possibleInputs())
 		out := output{format, file}
 		if err != nil {
 			return fmt.Errorf("-o: %w", err)
 		}
 		if used[out.Path] {
 			return usagef("-o %s: two outputs go to %s", spec, cmp.Or(out.Path, "stdout"))
-		}
-		if o.isInput(out.Path, named) {
-			return usagef("-o %s: would overwrite an input file; choose another name", spec)
 		}
 		used[out.Path] = true
 		o.parsed = append(o.parsed, out)
@@ -171,10 +168,8 @@ func (o *outputs) prepare(ctx context.Context) error {
 	return nil
 }
 
-// isInput reports whether an output file is also an argument, or the value of another flag.
-// named is the path as given, and file is the resolved one.
-func (o *outputs) isInput(file, named string) bool {
-	named, _ = filepath.Abs(named) // on error it matches nothing
+// possibleInputs returns the arguments and the values of the other flags, any of which may name a file.
+func (o *outputs) possibleInputs() []string {
 	given := slices.Concat(o.flags.Args(), o.inputs)
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
@@ -186,10 +181,7 @@ func (o *outputs) isInput(file, named string) bool {
 			given = append(given, f.Value.String())
 		}
 	})
-	return file != "" && slices.ContainsFunc(given, func(name string) bool {
-		path, err := filepath.Abs(name)
-		return err == nil && (path == file || path == named)
-	})
+	return given
 }
 
 // savesResult reports whether an output saves the result as a regular file, which report can read later.

@@ -37,8 +37,8 @@ type outputFile struct {
 	Regular bool   // not a pipe, a device or a descriptor from the shell
 }
 
-// resolveOutput checks that file can be written. "" and "-" are stdout.
-func resolveOutput(ctx context.Context, file string) (outputFile, error) {
+// resolveOutput checks that file can be written, and is none of the inputs. "" and "-" are stdout.
+func resolveOutput(ctx context.Context, file string, inputs []string) (outputFile, error) {
 	number, inherited := worker.Descriptor(file)
 	switch {
 	case file == "" || file == "-" || inherited && number == 1:
@@ -47,35 +47,59 @@ func resolveOutput(ctx context.Context, file string) (outputFile, error) {
 		_, err := os.Stat(file)
 		return outputFile{Path: "/dev/fd/" + strconv.Itoa(number)}, asUsage(err)
 	}
-	found, err := resolveTask.Call(ctx, file, file, saveTimeouts)
-	if ctx.Err() != nil {
+	found, err := resolveTask.Call(ctx, file, resolveInput{file, inputs}, saveTimeouts)
+	switch {
+	case ctx.Err() != nil:
 		return outputFile{}, codeError(exitInterrupted)
+	case found.Regular && errors.Is(err, worker.ErrTimeout): // an input is hung, which the command reports
+		return found, nil
 	}
 	return found, asUsage(err)
 }
 
-// resolveTask is the worker side of resolveOutput.
-var resolveTask = task.Define("resolve-output", func(_ context.Context, file string, out task.Out[outputFile]) error {
-	path, err := filepath.Abs(file)
+type resolveInput struct {
+	File   string
+	Inputs []string
+}
+
+// resolveTask is the worker side of resolveOutput. It sends the output before it touches the inputs.
+var resolveTask = task.Define("resolve-output", func(_ context.Context, in resolveInput, out task.Out[outputFile]) error {
+	found, err := checkWritable(in.File)
 	if err != nil {
 		return err
+	}
+	out.Send(found)
+	existing, _ := os.Stat(found.Path) // nil for a new file
+	isOutput := func(input string) bool {
+		info, err := os.Stat(input)
+		return err == nil && os.SameFile(existing, info)
+	}
+	if found.Regular && existing != nil && slices.ContainsFunc(in.Inputs, isOutput) {
+		return fmt.Errorf("%s would overwrite an input file; choose another name", in.File)
+	}
+	return nil
+})
+
+// checkWritable resolves file. Unless that is special, it tests that a file can be created beside it.
+func checkWritable(file string) (outputFile, error) {
+	path, err := filepath.Abs(file)
+	if err != nil {
+		return outputFile{}, err
 	}
 	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
 	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", file, err)
+		return outputFile{}, fmt.Errorf("cannot write %s: %w", file, err)
 	}
 	path = filepath.Join(dir, filepath.Base(path))
-	special, err := specialFile(path)
-	out.Send(outputFile{path, special == nil})
-	if special != nil || err != nil {
-		return err
+	if special, err := specialFile(path); special != nil || err != nil {
+		return outputFile{Path: path}, err
 	}
 	temp, err := createTemp(path, privateMode)
 	if err != nil {
-		return err
+		return outputFile{}, err
 	}
-	return errors.Join(temp.Close(), os.Remove(temp.Name()))
-})
+	return outputFile{Path: path, Regular: true}, errors.Join(temp.Close(), os.Remove(temp.Name()))
+}
 
 // save writes a file even if the run was interrupted. A second signal cancels it. A descriptor from
 // the shell is written at its offset, so that > and >> work as usual.
@@ -148,9 +172,13 @@ func writeInPlace(path string, info fs.FileInfo, data []byte) error {
 }
 
 // replaceFile writes a temporary file and renames it to path. A link at path is replaced, not followed.
+// The new file has no permission that the old one lacked.
 func replaceFile(path string, data []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
+	}
+	if old, err := os.Stat(path); err == nil {
+		mode &= old.Mode().Perm()
 	}
 	temp, err := createTemp(path, mode)
 	if err != nil {

@@ -57,6 +57,9 @@ func (c Capacity) newJob(req *Request) (*job, error) {
 	req.MaxDuration *= planTimeFactor
 	d.checkDriver = j.driver.(*checkDriver)
 	j.driver, j.result.Plan = d, &d.plan
+	if c.CompareSync && !runner.UsesCluster(j.steps) { // a profile may run its cluster only with sync always
+		j.policy.LaterCluster, j.policy.Hints.NoMemoryDir = true, ", or pass --compare-sync=false"
+	}
 	return j, nil
 }
 

@@ -63,7 +63,7 @@ func newRunner(req Request) (*runner.Runner, runner.Driver, error) {
 		AllowLive: req.AllowLive, Precondition: req.Precondition, Observe: req.Observe,
 	}, j.policy, j.steps, j.result)
 	if req.Baseline != nil {
-		if err := req.Baseline.CheckCompatible(j.result); err != nil {
+		if err := req.Baseline.CheckCompatible(r.Result()); err != nil {
 			return nil, nil, cmderr.AsUsage(err)
 		}
 	}

@@ -55,13 +55,13 @@ var settings = []setting{
 	{"--consumers", true, func(r *results.Run) any { return r.Profile.Workload.Consumers }},
 	{"--replicas", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Replicas, profiles.DefaultReplicas) }},
 	{"--stored", true, func(r *results.Run) any { return r.Profile.Workload.Stored }},
-	{"--fanout", true, func(r *results.Run) any { return r.Profile.Workload.Fanout }},
-	{"--keys", true, func(r *results.Run) any { return r.Profile.Workload.Keys }},
+	{"--fanout", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Fanout, 1) }},
+	{"--keys", true, func(r *results.Run) any { return r.Profile.Workload.EffectiveKeys() }},
 	{"--erase-rate", true, func(r *results.Run) any { return r.Profile.Workload.EraseRate }},
 	{"--atomic-batch", true, func(r *results.Run) any { return r.Profile.Workload.AtomicBatch }},
 	{"--kind or --stream-config", true, func(r *results.Run) any { return asJSON(r.Profile.Workload.Stream) }},
 	{"--consumer-config", true, func(r *results.Run) any { return asJSON(r.Profile.Workload.Consumer) }},
-	{"--sync", true, func(r *results.Run) any { return r.Profile.Workload.Sync }},
+	{"--sync", true, func(r *results.Run) any { return r.Profile.Workload.SyncText() }},
 	{"--cipher", true, func(r *results.Run) any { return r.Profile.Workload.Cipher }},
 	{"--compression", true, func(r *results.Run) any { return r.Profile.Workload.Compression }},
 	{"--io-semaphore", true, func(r *results.Run) any { return strings.Trim(fmt.Sprint(r.Semaphore.Evaluated), "[]") }},
@@ -103,16 +103,17 @@ func peerFileSystem(run *results.Run) any {
 }
 
 // stepParameters returns a setting for each step parameter that all runs have. Those of a step
-// that measures a compared metric are essential.
+// that measures a compared metric are essential, unless a run adapts them to its volume.
 func stepParameters(runs []*results.Run) (all []setting) {
 	for _, step := range runs[0].Steps {
 		compared := slices.ContainsFunc(volumeMetrics, func(x metric) bool {
 			return slices.ContainsFunc(step.Metrics, func(m measure.Metric) bool { return m.ID == x.id })
 		})
 		for _, name := range slices.Sorted(maps.Keys(step.Parameters)) {
+			adapted := name == "wrap" || name == "max-bytes" // on a thin pool
 			value := func(r *results.Run) any { return r.Step(step.Title()).Parameters[name] }
 			if !slices.ContainsFunc(runs, func(r *results.Run) bool { return value(r) == "" }) {
-				all = append(all, setting{step.Title() + "." + name, compared, value})
+				all = append(all, setting{step.Title() + "." + name, compared && !adapted, value})
 			}
 		}
 	}

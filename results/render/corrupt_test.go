@@ -46,6 +46,20 @@ func TestCorruptFields(t *testing.T) {
 	}
 }
 
+// A measurement may lack its rounds while the others of its step have theirs.
+func TestMeasurementWithoutRounds(t *testing.T) {
+	run := workloadRun(t)
+	for _, step := range run.Steps {
+		for i, m := range step.Measurements {
+			step.Measurements[i].Rounds = nil
+			if err := renderCatchingPanic(run); err != nil {
+				t.Errorf("%s of %s: %v", m.Metric, step.Name, err)
+			}
+			step.Measurements[i] = m
+		}
+	}
+}
+
 func marshal(t *testing.T, v any) []byte {
 	t.Helper()
 	data, err := json.Marshal(v)

@@ -26,7 +26,7 @@ func workloadPart(r Report, figures *chartSet) page.Part {
 	for _, series := range []struct{ metric, name string }{
 		{"backlog", "backlog (peaks drain; only what remains counts)"}, {measure.DemandIOPS, "write IOPS"}, {measure.DemandWritten, "write throughput"},
 	} {
-		if m := step.Metric(series.metric); m != nil && m.Rounds[0].Series != nil {
+		if m := step.Metric(series.metric); m != nil && len(m.Rounds) > 0 && m.Rounds[0].Series != nil {
 			charts = append(charts, seriesChart(series.name, m.Unit, m.Rounds[0].Series))
 		}
 	}

@@ -75,6 +75,8 @@ type Policy struct {
 
 	// ReuseSpace requires free space for the largest step instead of for all steps together.
 	ReuseSpace bool
+	// LaterCluster provides a memory directory for a cluster that none of the first steps runs.
+	LaterCluster bool
 
 	// OpenEnded estimates the remaining time from the time limit instead of the planned rounds.
 	OpenEnded bool
@@ -135,8 +137,8 @@ type Runner struct {
 	abortedDirs map[string]string
 }
 
-// New returns a Runner that fills in result. It reads the
-// descriptions of the tool and the host from there. The time limit starts now.
+// New returns a Runner that fills in result. It reads the descriptions of the tool and the host from
+// there. The time limit starts now.
 func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 	now := time.Now()
 	result.Schema, result.ID, result.Started, result.MaxDuration = results.Schema, volume.NewRunID("", now), now.UTC(), c.MaxDuration.Seconds()
@@ -145,7 +147,7 @@ func New(c Config, p Policy, steps []*Step, result *results.Run) *Runner {
 		result: result, abortedDirs: map[string]string{},
 	}
 	r.targets = []*target{{role: rolePrimary, dir: c.Dir}}
-	if UsesCluster(steps) {
+	if UsesCluster(steps) || p.LaterCluster {
 		r.targets = append(r.targets, &target{role: roleMemory, dir: c.MemoryDir})
 	}
 	r.updateNeeds()
