@@ -364,11 +364,11 @@ func TestRaftGroups(t *testing.T) {
 
 // Load accepts the ID that a report prints.
 func TestLoadVersion(t *testing.T) {
-	if p, err := profiles.Load("raft/3"); err != nil || p.ID() != "raft/3" {
-		t.Errorf("Load(raft/3) = %v, %v, want ID raft/3", p, err)
+	if p, err := profiles.Load("raft/4"); err != nil || p.ID() != "raft/4" {
+		t.Errorf("Load(raft/4) = %v, %v, want ID raft/4", p, err)
 	}
-	if _, err := profiles.Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/3") {
-		t.Errorf("Load(raft/999) = %v, want an error that names raft/3", err)
+	if _, err := profiles.Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/4") {
+		t.Errorf("Load(raft/999) = %v, want an error that names raft/4", err)
 	}
 	if _, err := profiles.Load("raft/mine.yaml"); err == nil || !strings.Contains(err.Error(), "neither built in nor a file") {
 		t.Errorf("Load(raft/mine.yaml) = %v, want a not-found error", err)
