@@ -49,27 +49,33 @@ linters:
         nats:
           list-mode: lax
           files: ["**/internal/nats/**", "!$test"]
-          allow: [storebench/internal/nats, storebench/internal/sys, storebench/results/system]
+          allow: [storebench/internal/nats, storebench/internal/sys, storebench/results/system, storebench/profiles/workload]
           deny:
-            - { pkg: storebench, desc: internal/nats depends only on internal/sys }
+            - { pkg: storebench, desc: internal/nats depends only on internal/sys and the workload }
         profiles:
           list-mode: lax
-          files: ["**/profiles/*.go", "!$test"]
-          allow: [storebench/results/measure]
+          files: ["**/profiles/**", "!$test"]
+          allow: [storebench/results/measure, storebench/profiles/workload, storebench/internal/suggest]
           deny:
             - { pkg: storebench, desc: profiles are data }
         probes:
           list-mode: lax
           files: ["**/probes/*.go", "!$test"]
-          allow: [storebench/results/measure, storebench/results/system, storebench/internal/load, storebench/internal/nats, storebench/internal/sys]
+          allow:
+            - storebench/profiles/workload
+            - storebench/results/measure
+            - storebench/results/system
+            - storebench/internal/load
+            - storebench/internal/nats
+            - storebench/internal/sys
           deny:
             - { pkg: storebench, desc: "probes know nothing of profiles, thresholds or the runner" }
         runner:
           files: ["**/internal/engine/runner/*.go", "!$test"]
           deny:
-            - { pkg: storebench/profiles, desc: only drivers know what a run is for }
-            - { pkg: storebench/results/evaluate, desc: only drivers know what a run is for }
-            - { pkg: storebench/results/compare, desc: only drivers know what a run is for }
+            - { pkg: storebench/profiles, desc: the runner does not know what a run is for }
+            - { pkg: storebench/results/evaluate, desc: the runner does not know what a run is for }
+            - { pkg: storebench/results/compare, desc: the runner does not know what a run is for }
         results:
           list-mode: lax
           files: ["**/results/**", "!$test"]

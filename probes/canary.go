@@ -14,17 +14,15 @@ import (
 	"storebench/results/measure"
 )
 
-// Canary makes one small durable write at a time. Run alongside another probe, it detects stalls
-// that the probe does not measure: during setup, cleanup and idle periods.
-type Canary struct {
-	Size     measure.Size  `param:"size" min:"1" max:"1048576" help:"size of each write"`
-	Interval time.Duration `param:"interval" min:"1ms" max:"10s" help:"time between the starts of two writes; on a slow volume, the pause is four times the recent minimum latency"`
-}
+// Canary makes one small durable write at a time. It runs alongside every other probe, and detects the
+// stalls that those do not measure: during setup, cleanup and idle periods.
+type Canary struct{}
 
-// CanaryBytes is the size of a canary write, the same as in the fsync probe.
-const CanaryBytes = 2300
+// SmallWrite is the size of a write of the canary, and of etcd's benchmark; see Fsync.
+const SmallWrite = 2300
 
-var _ = register(func() Probe { return &Canary{Size: CanaryBytes, Interval: 20 * time.Millisecond} })
+// canaryInterval is the time between the starts of two writes on a fast volume.
+const canaryInterval = 20 * time.Millisecond
 
 const (
 	// After a write, the canary pauses for pauseFactor times the minimum latency of the last two
@@ -49,48 +47,27 @@ const (
 )
 
 // Info implements Probe.
-func (p *Canary) Info() Info {
-	return Info{
-		Name:    "canary",
-		Topic:   "device",
-		Summary: "I/O stalls, detected by small durable writes in the background",
-		Why:     "A volume that stalls for seconds blocks its streams and loses their leaders, however fast it is otherwise. No other probe detects a stall between measurements.",
-		Metrics: []Metric{
-			{Name: "write", ID: measure.IOStall, Title: "I/O stall", Unit: measure.Seconds, Kind: measure.Canary, Help: "durable write latency, excluding time in which the device completed other requests; samples are weighted by duration"},
-		},
-		Footprint: Footprint{Bytes: int64(p.Size) + 4096, Files: 1},
-	}
+func (*Canary) Info() Info {
+	return Info{Metrics: []measure.Metric{measure.IOStall}, Footprint: Footprint{Bytes: SmallWrite + 4096, Files: 1}}
 }
 
 // Run implements Probe. It runs the canary alone.
-func (p *Canary) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	var rounds []measure.Round
+func (p *Canary) Run(ctx context.Context, env *Env) (rounds measure.Rounds, _ error) {
 	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Device, func(r measure.Round) { rounds = append(rounds, r) })
 	_ = sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
 	err := h.Stop(false)
-	return CanaryMeasurements(rounds...), errors.Join(context.Cause(ctx), err)
-}
-
-// CanaryMeasurements wraps canary rounds in a measurement. It returns nil if there are none.
-func CanaryMeasurements(rounds ...measure.Round) []measure.Measurement {
-	if len(rounds) == 0 {
-		return nil
-	}
-	measured := []measure.Measurement{{Metric: "write", Unit: measure.Seconds, Rounds: rounds}}
-	new(Canary).Info().Annotate(measured)
-	return measured
+	return rounds, errors.Join(context.Cause(ctx), err)
 }
 
 // CanaryTarget is the canary's interface to a volume, which may be simulated.
 type CanaryTarget struct {
 	Write     func() (cpuWait time.Duration, err error) // makes a small durable write; cpuWait is run-queue time
 	Completed func() (requests uint64, more bool)       // see measure.Completions
-	Sample    func() (stop func() measure.Context)      // samples system statistics until stop is called
+	Sample    func() (stop func() measure.SystemStats)  // samples system statistics until stop is called
 }
 
 // CanaryHandle controls a running canary.
 type CanaryHandle struct {
-	probe   Canary
 	target  CanaryTarget
 	step    atomic.Pointer[Info] // the step that is measuring, or nil
 	writing chan struct{}        // a lock, held during a write
@@ -113,7 +90,7 @@ type CanaryHandle struct {
 // fails. It reports each round as soon as it ends, so a stall is visible before the step finishes.
 func (p *Canary) Watch(file string, device string, report func(measure.Round)) *CanaryHandle {
 	return p.WatchVolume(newCanaryTarget(device, func() error {
-		_, err := WriteDurably(file, int64(p.Size))
+		_, err := WriteDurably(file, SmallWrite)
 		return err
 	}), report)
 }
@@ -121,14 +98,15 @@ func (p *Canary) Watch(file string, device string, report func(measure.Round)) *
 // TimeSetup runs prepare, the setup that must precede Watch, and returns its error. A stall that began
 // while no canary was running blocks prepare, so it is reported as a round if it lasts for
 // stallThreshold. Shorter times are ignored, because prepare is more than one write.
-func (p *Canary) TimeSetup(prepare func() error, device string, report func(measure.Round)) error {
-	h := &CanaryHandle{probe: *p, target: newCanaryTarget(device, prepare)}
+func (*Canary) TimeSetup(prepare func() error, device string, report func(measure.Round)) error {
+	h := &CanaryHandle{target: newCanaryTarget(device, prepare)}
 	start, stopSampler := time.Now(), h.target.Sample()
 	latency, _, err := h.timeWrite(start)
 	if latency >= stallThreshold {
 		recorder, observed := measure.NewRecorder(1, canaryRoundDuration), time.Since(start)
-		recorder.Shard(0).RecordSpan(observed, latency, p.Interval)
-		report(measure.Round{Start: start, Elapsed: observed.Seconds(), Context: stopSampler(), Distribution: recorder.Distribution()})
+		recorder.Shard(0).RecordSpan(observed, latency, canaryInterval)
+		stalls := measure.Latency(measure.IOStall, recorder.Distribution())
+		report(measure.NewRound(start, observed, stopSampler(), stalls))
 	}
 	return err
 }
@@ -145,14 +123,14 @@ func newCanaryTarget(device string, write func() error) CanaryTarget {
 			return measure.ThreadCPUWait() - before, err
 		},
 		Completed: completed,
-		Sample:    func() func() measure.Context { return measure.StartContext(device).Stop },
+		Sample:    func() func() measure.SystemStats { return measure.StartSampler(device).Stop },
 	}
 }
 
 // WatchVolume is like Watch, but writes to v.
-func (p *Canary) WatchVolume(v CanaryTarget, report func(measure.Round)) *CanaryHandle {
+func (*Canary) WatchVolume(v CanaryTarget, report func(measure.Round)) *CanaryHandle {
 	h := &CanaryHandle{
-		probe: *p, target: v, report: report, minLatency: maxCanaryPause / pauseFactor, nextPause: p.Interval,
+		target: v, report: report, minLatency: maxCanaryPause / pauseFactor, nextPause: canaryInterval,
 		writing: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	go h.run()
@@ -233,21 +211,22 @@ func (h *CanaryHandle) runRound() (running bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if h.nextPause = h.probe.Interval; wrote || latency > 0 { // a write that is not recorded still loads the volume
+		if h.nextPause = canaryInterval; wrote || latency > 0 { // a write that is not recorded still loads the volume
 			elapsed := time.Since(began)
 			h.minLatency = min(h.minLatency, elapsed)
-			h.nextPause = max(h.probe.Interval-elapsed, pauseFactor*min(prevMin, h.minLatency))
+			h.nextPause = max(canaryInterval-elapsed, pauseFactor*min(prevMin, h.minLatency))
 		}
 		if !wrote {
 			continue
 		}
 		now := h.sample()
-		recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, h.probe.Interval)
+		recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, canaryInterval)
 		observed += now.at.Sub(h.lastProgress.at)
 		h.lastProgress = now
 	}
 	if observed > 0 {
-		h.report(measure.Round{Start: start, Elapsed: observed.Seconds(), Context: stopSampler(), Distribution: recorder.Distribution()})
+		stalls := measure.Latency(measure.IOStall, recorder.Distribution())
+		h.report(measure.NewRound(start, observed, stopSampler(), stalls))
 	}
 	return running, nil
 }
@@ -316,11 +295,12 @@ func (h *CanaryHandle) timeWrite(since time.Time) (latency time.Duration, known 
 				h.ownRequests = needed
 			}
 			tail := e.at.Sub(last.at)
-			if since := completed - last.requests; since > h.ownRequests { // completion times are unknown: assume even spacing
+			// Completion times are unknown, so assume even spacing.
+			if since := completed - last.requests; since > h.ownRequests {
 				tail /= time.Duration(since - h.ownRequests + 1)
 			}
 			return max(0, max(latency, tail)-e.cpuWait), true, e.err
-		case <-time.After(h.probe.Interval):
+		case <-time.After(canaryInterval):
 		}
 		now := h.sample()
 		switch {

@@ -18,12 +18,16 @@ type fakeVolume struct {
 	noDevice bool // no device statistics
 	requests atomic.Uint64
 	busy     atomic.Int64
-	rounds   []measure.Round
+	rounds   measure.Rounds
+}
+
+func noStats() func() measure.SystemStats {
+	return func() measure.SystemStats { return measure.SystemStats{} }
 }
 
 func (v *fakeVolume) watch() *probes.CanaryHandle {
 	v.start = time.Now()
-	canary := probes.Canary{Size: probes.CanaryBytes, Interval: 20 * time.Millisecond}
+	canary := probes.Canary{}
 	return canary.WatchVolume(probes.CanaryTarget{
 		Write: func() (time.Duration, error) {
 			d := v.latency(time.Since(v.start))
@@ -38,7 +42,7 @@ func (v *fakeVolume) watch() *probes.CanaryHandle {
 			}
 			return 1000 + v.requests.Load(), false
 		},
-		Sample: func() func() measure.Context { return func() measure.Context { return measure.Context{} } },
+		Sample: noStats,
 	}, func(r measure.Round) { v.rounds = append(v.rounds, r) })
 }
 
@@ -71,7 +75,7 @@ func TestCanaryWeighsByTime(t *testing.T) {
 			if err := h.Stop(false); err != nil {
 				t.Fatal(err)
 			}
-			d := measure.MergedRounds(v.rounds)
+			d := v.rounds.Readings(measure.IOStall).Merged()
 			slow, busy := float64(d.CountAbove(.01))/float64(d.Count()), float64(v.busy.Load())/float64(duration)
 			if math.Abs(slow-tt.slow) > .02 || busy > tt.busy {
 				t.Errorf("%s: slow fraction = %.2f of %d writes, duty cycle = %.2f; want %v and at most %v", tt.name, slow, d.Count(), busy, tt.slow, tt.busy)
@@ -105,7 +109,7 @@ func TestCanaryWritesWhenStepStalls(t *testing.T) {
 		const begins, ends = time.Second, 3500 * time.Millisecond
 		v := &fakeVolume{latency: func(at time.Duration) time.Duration { return max(time.Millisecond, ends-at) }, noDevice: true}
 		h := v.watch()
-		resume := h.Pause((&probes.Fsync{Pattern: "append", Size: probes.CanaryBytes, Concurrency: 1}).Info())
+		resume := h.Pause((&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1}).Info())
 		for time.Since(v.start) < begins {
 			time.Sleep(5 * time.Millisecond)
 			h.NoteProgress()
@@ -115,7 +119,7 @@ func TestCanaryWritesWhenStepStalls(t *testing.T) {
 		if err := h.Stop(false); err != nil {
 			t.Fatal(err)
 		}
-		if longest := measure.MergedRounds(v.rounds).Max(); longest < 2.25 || longest > 2.5 {
+		if longest := v.rounds.Readings(measure.IOStall).Merged().Max(); longest < 2.25 || longest > 2.5 {
 			t.Errorf("max latency = %v s, want the 2.5 s stall less its first 0.2 s", longest)
 		}
 	})
@@ -128,8 +132,8 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start, requests := time.Now(), atomic.Uint64{}
 			stuck := func() bool { return time.Since(start) > 500*time.Millisecond }
-			canary := probes.Canary{Size: probes.CanaryBytes, Interval: 20 * time.Millisecond}
-			var all []measure.Round
+			canary := probes.Canary{}
+			var all measure.Rounds
 			h := canary.WatchVolume(probes.CanaryTarget{
 				Write: func() (time.Duration, error) {
 					if stuck() {
@@ -145,13 +149,13 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 					}
 					return 1000 + requests.Load(), stuck()
 				},
-				Sample: func() func() measure.Context { return func() measure.Context { return measure.Context{} } },
+				Sample: noStats,
 			}, func(r measure.Round) { all = append(all, r) })
 			time.Sleep(700 * time.Millisecond)
 			if err := h.Stop(true); err != nil {
 				t.Fatal(err)
 			}
-			d := measure.MergedRounds(all)
+			d := all.Readings(measure.IOStall).Merged()
 			if d.Count() < 10 || d.Min() < .002 || hasStats != (d.Max() >= 3) {
 				t.Errorf("%s: %d writes from %v to %v s", name, d.Count(), d.Min(), d.Max())
 			}

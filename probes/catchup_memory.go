@@ -9,33 +9,31 @@ import (
 	"storebench/results/measure"
 )
 
-// measurements returns each server's peak memory during the catch-up, with its time series and
-// breakdown. It returns nil if the catch-up never started.
-func (mon *memoryMonitor) measurements(start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
-	var all []measure.Measurement
+// addMeasurements adds each server's peak memory during the catch-up r, with its time series and breakdown.
+func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
+	end := r.Start.Add(measure.Duration(r.Elapsed) + monitorInterval)
 	for i, s := range mon.servers {
 		window := slices.DeleteFunc(slices.Clone(s.samples), func(sample memorySample) bool {
-			return sample.at.Before(start) || sample.at.After(start.Add(elapsed+monitorInterval))
+			return sample.at.Before(r.Start) || sample.at.After(end)
 		})
-		peakOf := func(metric string, value func(memorySample) int64) measure.Measurement {
-			m := valueMetric(metric, measure.Bytes, start, elapsed, stats, float64(maxOf(window, value)))
-			m.Rounds[0].Series = newSeries(s.samples, start, value)
+		peakOf := func(metric measure.Metric, value func(memorySample) int64) measure.Measurement {
+			m := measure.Value(metric, float64(maxOf(window, value)))
+			m.Series = newSeries(s.samples, r.Start, value)
 			return m
 		}
-		if start.IsZero() || maxOf(window, memorySample.resident) == 0 {
+		resident := maxOf(window, memorySample.resident)
+		if resident == 0 {
 			continue
 		}
-		peak := peakOf("peak", memorySample.resident)
-		peak.Labels, peak.Description = map[string]string{"server": serverNames[i]}, serverRoles[i]
-		if len(s.profiles) == 0 {
-			peak.Warnings = append(peak.Warnings, fmt.Sprintf("no memory breakdown: the server returned no heap profile (%v)", s.profileErr))
+		peak := peakOf(measure.CatchupMemory, memorySample.resident).Of(serverNames[i])
+		if peak.Parts = s.peakParts(resident); peak.Parts == nil {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("no memory breakdown of %s: it returned no heap profile (%v)",
+				serverNames[i], s.profileErr))
 		}
-		all = append(append(all, peak), s.peakParts(i, peak.Rounds[0])...)
-		if i == witness {
-			all = append(all, peakOf("route_pending", func(sample memorySample) int64 { return sample.pending }))
+		if r.Add(peak); i == witness {
+			r.Add(peakOf(measure.CatchupRoutePending, func(sample memorySample) int64 { return sample.pending }))
 		}
 	}
-	return all
 }
 
 func (sample memorySample) resident() int64 { return sample.memory.Resident }
@@ -86,24 +84,20 @@ func newSeries(samples []memorySample, start time.Time, value func(memorySample)
 const minSeriesFraction = 0.05
 
 // peakParts breaks a server's peak memory down by the heap profile nearest to the peak.
-func (s memoryHistory) peakParts(server int, peak measure.Round) []measure.Measurement {
+func (s memoryHistory) peakParts(peak int64) (all []measure.Part) {
 	if len(s.profiles) == 0 {
 		return nil
 	}
-	nearest := slices.MaxFunc(s.profiles, func(a, b heapSample) int { return cmp.Compare(a.memory.Resident, b.memory.Resident) })
+	nearest := slices.MaxFunc(s.profiles, func(a, b heapSample) int {
+		return cmp.Compare(a.memory.Resident, b.memory.Resident)
+	})
 	byPart := s.partSeries()
-	var all []measure.Measurement
-	for _, part := range nearest.parts(int64(*peak.Value)) {
-		value := float64(part.bytes)
-		m := measure.Measurement{
-			Metric: "peak_part", Unit: measure.Bytes, Kind: measure.Part, Description: part.description, Fix: part.advice,
-			Labels: map[string]string{"server": serverNames[server], measure.PartLabel: part.name},
-			Rounds: []measure.Round{{Start: peak.Start, Elapsed: peak.Elapsed, Value: &value}},
+	for _, part := range nearest.parts(peak) {
+		p := measure.Part{Name: part.name, Description: part.description, Fix: part.advice, Bytes: float64(part.bytes)}
+		if values := byPart[part.name]; len(values) > 0 && slices.Max(values) >= minSeriesFraction*float64(peak) {
+			p.Values = values
 		}
-		if values := byPart[part.name]; len(values) > 0 && slices.Max(values) >= minSeriesFraction**peak.Value {
-			m.Rounds[0].Series = &measure.Series{Interval: peak.Series.Interval, Before: peak.Series.Before, Values: values}
-		}
-		all = append(all, m)
+		all = append(all, p)
 	}
 	return all
 }

@@ -25,9 +25,6 @@ const (
 // serverNames are the roles of the servers in a catch-up.
 var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", bystander: "follower"}
 
-// serverRoles explain serverNames in a report.
-var serverRoles = [natscluster.Size]string{target: "catches up", witness: "sends the stream", bystander: "stays current"}
-
 // memoryMonitor samples the servers' memory and the leader's route backlog. It stops the round if
 // the machine runs low on memory.
 type memoryMonitor struct {
@@ -65,7 +62,9 @@ type heapSample struct {
 
 // startMemoryMonitor calls stop if free, which may be nil, reports too little memory. Sampling and
 // profiling are off until their flags are set.
-func startMemoryMonitor(ctx context.Context, cluster *natscluster.Cluster, free func() int64, stop context.CancelCauseFunc) *memoryMonitor {
+func startMemoryMonitor(
+	ctx context.Context, cluster *natscluster.Cluster, free func() int64, stop context.CancelCauseFunc,
+) *memoryMonitor {
 	ctx, cancel := context.WithCancel(ctx)
 	mon := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
 	if free != nil {
@@ -105,8 +104,8 @@ func (mon *memoryMonitor) checkFreeMemory() error {
 	for _, n := range mon.cluster.Nodes() {
 		all += n.Memory().Resident
 	}
-	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers use %s; reduce stream-size or consumers",
-		measure.Size(free).Human(), measure.Size(all).Human())
+	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers use %s; "+
+		"lower --stored or --consumers", measure.Size(free).Human(), measure.Size(all).Human())
 }
 
 func (mon *memoryMonitor) stop() { mon.cancel(); <-mon.done }

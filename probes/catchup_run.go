@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/serverlog"
 	"storebench/results/measure"
 )
 
@@ -20,60 +22,36 @@ import (
 type catchupRound struct {
 	*Catchup
 	*raftCluster
+	stream    *jsload.Stream
 	monitor   *memoryMonitor
 	lastAcked atomic.Uint64 // highest acknowledged stream sequence
-	start     time.Time     // when the server was restarted; zero until then
-	elapsed   time.Duration // from start until it was current or timed out
-	stats     measure.Context
-	timedOut  bool
-	results   []measure.Measurement
+
+	rounds   measure.Rounds // before the catch-up
+	during   *measure.Round // from the restart until the server was current or timed out; nil until then
+	timedOut bool
 }
 
-// walMissedBytes is how much the server misses with cause=wal. It is well below the 8 MB at which a
-// leader compacts its log (compactSizeMin in nats-server's jetstream_cluster.go).
-const walMissedBytes = 2 << 20
-
-// run fills the stream, killing the server on the volume partway, and then lets it catch up under
-// load.
+// run fills the stream, wiping the server on the volume halfway, and then lets it catch up under load.
 func (c *catchupRound) run(ctx context.Context) error {
-	missed := int64(c.StreamSize) / 2
-	if c.Cause == "wal" {
-		missed = min(missed, walMissedBytes)
+	half := func(ctx context.Context) error { return c.fill(ctx, int64(c.StreamSize)/2) }
+	consume := func(ctx context.Context) error {
+		return c.consume(ctx, &jsload.Consumers{PullBatch: pullBatch, Unfiltered: true}, 64, witness, bystander)
 	}
-	if err := c.fill(ctx, int64(c.StreamSize)-missed); err != nil {
-		return err
+	for _, step := range []func(context.Context) error{
+		half, c.wipeTarget, half, c.compactLogs, consume, c.measureBefore, c.measureCatchup,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
-	kept, err := c.killTarget(ctx)
-	if err != nil {
-		return err
-	}
-	if err := c.fill(ctx, missed); err != nil {
-		return err
-	}
-	if err := c.compactLogs(ctx); err != nil {
-		return err
-	}
-	clients, err := c.consume(ctx, c.readers(), 64, witness, bystander)
-	if err != nil {
-		return err
-	}
-	defer clients.Stop()
-	if err := c.measureBefore(ctx, clients); err != nil {
-		return err
-	}
-	if err := c.measureCatchup(ctx, clients, kept); err != nil {
-		return err
-	}
-	clients.Stop()
-	if err := c.recordMissing(ctx); err != nil {
-		return err
-	}
-	return c.measureSettled(ctx)
+	c.consumers.Stop()
+	return c.recordMissing(ctx)
 }
 
 // fill publishes the given number of bytes as fast as possible.
 func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.fillTimeout(), fmt.Errorf("timed out after %v; reduce stream-size", c.fillTimeout()))
+	timeout := c.fillTimeout()
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v; lower --stored", timeout))
 	defer cancel()
 	const maxPending = 4096
 	js, err := jetstream.New(c.js.Conn(), jetstream.WithPublishAsyncMaxPending(maxPending))
@@ -83,9 +61,10 @@ func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
 	acks := make(chan jetstream.PubAckFuture, maxPending)
 	failed := make(chan error, 1)
 	go func() { failed <- c.awaitAcks(ctx, acks) }()
-	for range max(1, bytes/c.recordSize()) {
+	for range max(1, bytes/recordBytes(c.stream.Subject(0), c.stream.Group.Size)) {
 		var ack jetstream.PubAckFuture
-		if ack, err = js.PublishMsgAsync(c.publisher.Message(0, 0), jetstream.WithStallWait(c.fillTimeout())); err != nil {
+		ack, err = js.PublishMsgAsync(c.publisher.Message(c.stream, 0), jetstream.WithStallWait(timeout))
+		if err != nil {
 			break
 		}
 		select {
@@ -130,37 +109,27 @@ func (c *catchupRound) recordAck(sequence uint64) {
 	}
 }
 
-// killTarget kills the server on the volume and returns the bytes of the stream that it keeps.
-func (c *catchupRound) killTarget(ctx context.Context) (kept uint64, err error) {
-	if c.Cause == "wal" {
-		c.awaitAcked(ctx, c.cluster.Node(target)) // so that it misses only later messages
-	}
-	state, err := c.cluster.Node(target).Stream(ctx, c.names[0])
-	if err != nil {
-		return 0, err
-	}
-	c.savedPeaks = c.peakMemory()
+// wipeTarget kills the server on the volume and empties its store.
+func (c *catchupRound) wipeTarget(ctx context.Context) error {
+	c.savedPeak = c.peakMemory()
 	if err := c.cluster.Node(target).Kill(ctx); err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrAborted, err)
-	}
-	if c.Cause != "wipe" {
-		return state.Bytes, nil
+		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	if err := c.cluster.Node(target).Wipe(); err != nil {
-		return 0, fmt.Errorf("wipe the store of the lagging server: %w", err)
+		return fmt.Errorf("wipe the store of the lagging server: %w", err)
 	}
-	return 0, nil
+	return nil
 }
 
 // compactLogs makes the other servers snapshot the stream, so that their Raft logs no longer hold
 // the missed messages. An external nats-server cannot be asked to, but does so every 8 MB.
 func (c *catchupRound) compactLogs(ctx context.Context) error {
-	if c.Cause == "wal" {
-		return nil
+	snapshot := natsfs.NodeCommand{
+		Op: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.stream.Name,
 	}
 	for _, node := range []int{witness, bystander} {
 		var reply natsfs.NodeReply
-		err := c.cluster.Node(node).Do(ctx, natsfs.NodeCommand{Op: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.names[0]}, &reply)
+		err := c.cluster.Node(node).Do(ctx, snapshot, &reply)
 		if err != nil && !errors.Is(err, natscluster.ErrExternal) {
 			return err
 		}
@@ -168,32 +137,22 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 	return nil
 }
 
-// measureBefore measures publishing and consuming while the server is down.
-func (c *catchupRound) measureBefore(ctx context.Context, clients *jsload.Consumers) error {
+// measureBefore measures publishing while the server is down.
+func (c *catchupRound) measureBefore(ctx context.Context) error {
 	c.monitor.sampling.Store(true)
-	sampler, start := c.env.StartSampler(c.pids()...), time.Now().Add(c.env.Warmup)
-	consumedBefore := clients.Delivered.Load()
-	out, err := load.Run(ctx, c.loadConfig(c.env.Warmup, c.env.Duration), c.publishOne)
+	sampler, start := c.env.StartSampler(c.pids()...), time.Now().Add(baselineWarmup)
+	out, err := load.Run(ctx, c.openLoop(0, baselineWarmup, baselineTime), c.publishOne)
 	stats := sampler.Stop()
-	if err != nil {
-		return err
+	if err == nil {
+		acks := measure.Latency(measure.PublishAckBeforeCatchup, out.Response)
+		c.rounds = append(c.rounds, measure.NewRound(start, out.Elapsed, stats, acks))
 	}
-	c.results = append(c.results, latencyMetric("ack_before", start, out.Elapsed, stats, out.Response))
-	if c.Consumers > 0 {
-		rate := float64(clients.Delivered.Load()-consumedBefore) / time.Since(start.Add(-c.env.Warmup)).Seconds()
-		c.results = append(c.results, valueMetric("consumed_before", measure.PerSecond, start, out.Elapsed, stats, rate))
-	}
-	return nil
-}
-
-// loadConfig returns the open-loop publish load.
-func (c *catchupRound) loadConfig(warmup, duration time.Duration) load.Config {
-	return load.Config{Workers: maxInFlight, Pacer: c.openLoop(), Warmup: warmup, Duration: duration, Grace: grace, Clock: newPublishClock()}
+	return err
 }
 
 // publishOne publishes a message and records its sequence.
 func (c *catchupRound) publishOne(_ int, n int64) error {
-	reply, err := c.publisher.Publish(n)
+	reply, err := c.publisher.Publish(0, n)
 	if err != nil {
 		return err
 	}
@@ -206,46 +165,73 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 }
 
 // measureCatchup restarts the server and measures until it is current or times out.
-func (c *catchupRound) measureCatchup(ctx context.Context, clients *jsload.Consumers, kept uint64) error {
-	leader, err := c.cluster.Node(witness).Stream(ctx, c.names[0])
+func (c *catchupRound) measureCatchup(ctx context.Context) error {
+	leader, err := c.cluster.Node(witness).Stream(ctx, c.stream.Name)
 	if err != nil {
 		return err
 	}
 	sampler := c.env.StartSampler(c.pids()...)
-	consumedBefore, read := clients.Delivered.Load(), c.cluster.Node(witness).ReadBytes(ctx)
-	c.start = time.Now()
+	consumedBefore, readBefore := c.consumers.Delivered.Load(), c.cluster.Node(witness).ReadBytes(ctx)
+	start := time.Now()
 	c.monitor.profiling.Store(true)
 	if err := c.cluster.Node(target).Rejoin(); err != nil {
 		return c.explainExit(ctx, err)
 	}
 	sampler.AddProcess(c.pids()[target])
+
 	loadCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	published := make(chan load.Outcome, 1)
 	go func() {
-		out, _ := load.Run(loadCtx, c.loadConfig(0, c.Timeout+requestTimeout), c.publishOne) // always canceled, by stop
+		out, _ := load.Run(loadCtx, c.openLoop(0, 0, c.timeout()+requestTimeout), c.publishOne) // stop cancels it
 		published <- out
 	}()
-	elapsed, state, err := c.awaitCurrent(ctx)
-	c.elapsed = elapsed
-	read = c.cluster.Node(witness).ReadBytes(ctx).Sub(read)
-	consumed := float64(clients.Delivered.Load()-consumedBefore) / elapsed.Seconds()
+	state, err := c.awaitCurrent(ctx)
+	elapsed := time.Since(start)
+	readAfter := c.cluster.Node(witness).ReadBytes(ctx)
+	consumed := float64(c.consumers.Delivered.Load()-consumedBefore) / elapsed.Seconds()
 	stop()
 	out := <-published
-	c.stats = sampler.Stop()
-	received := state.Bytes - min(kept, state.Bytes)
-	c.recordResult(leader.Bytes-min(kept, leader.Bytes), received, err == nil)
-	c.recordReads(read, received)
-	c.results = append(c.results, latencyMetric("ack", c.start, out.Elapsed, c.stats, out.Response), latencyMetric("ack_sched_delay", c.start, out.Elapsed, c.stats, out.SchedDelay))
-	c.results = append(c.results, c.leaderLosses(ctx, c.start, elapsed, c.stats)...)
-	if c.Consumers > 0 {
-		c.results = append(c.results, valueMetric("consumed", measure.PerSecond, c.start, elapsed, c.stats, consumed))
+
+	speed := float64(state.Bytes) / elapsed.Seconds()
+	c.during = new(measure.NewRound(start, elapsed, sampler.Stop(),
+		measure.Latency(measure.CatchupTime, singleOp(elapsed, err == nil)), measure.Value(measure.CatchupSpeed, speed),
+		measure.Latency(measure.CatchupPublishAck, out.Response), measure.Value(measure.CatchupDeliveryRate, consumed)))
+	c.during.Add(c.leaderLosses(ctx, measure.CatchupLeadersLost)...)
+	c.recordErrors()
+	if readBefore != 0 && readAfter != 0 && state.Bytes > 0 {
+		// The difference is about 0, and may be negative, if all was served from memory.
+		read := max(0, readAfter-readBefore)
+		c.during.Add(measure.Value(measure.CatchupReadAmplification, float64(read)/float64(state.Bytes)))
+	}
+	if err != nil {
+		c.during.Warnings = append(c.during.Warnings, describeProgress(state.Bytes, leader.Bytes, speed))
 	}
 	if errors.Is(err, errCatchupTimeout) {
 		c.timedOut = true
 		return nil // a timeout is a result, not an error
 	}
 	return err
+}
+
+// describeProgress describes a catch-up that was stopped. speed is in bytes per second.
+func describeProgress(received, missed uint64, speed float64) string {
+	text := fmt.Sprintf("received %s of %s before the catch-up was stopped",
+		measure.Size(received).Human(), measure.Size(missed).Human())
+	if left := float64(missed - min(missed, received)); speed > 0 && left > 0 {
+		text += fmt.Sprintf("; the rest would take %v at that rate", measure.Duration(left/speed).Round(time.Second))
+	}
+	return text
+}
+
+// recordErrors counts the log lines about a failed catch-up, most of which make it start over. If there are
+// any, they become the log of the round.
+func (c *catchupRound) recordErrors() {
+	lines := slices.DeleteFunc(c.logLines(c.during.Start), func(l serverLine) bool {
+		return l.Kind != serverlog.CatchupFailed && l.Kind != serverlog.RaftCatchupFailed
+	})
+	c.during.System.Log = firstLogLines(lines)
+	c.during.Add(measure.Value(measure.CatchupErrors, float64(len(lines))))
 }
 
 var errCatchupTimeout = errors.New("catch-up timed out")
@@ -255,26 +241,26 @@ const pollInterval = 50 * time.Millisecond
 
 // awaitCurrent waits until the server holds what the leader held just before, and returns its last
 // known state.
-func (c *catchupRound) awaitCurrent(ctx context.Context) (elapsed time.Duration, state natscluster.StreamState, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, errCatchupTimeout)
+func (c *catchupRound) awaitCurrent(ctx context.Context) (state natscluster.StreamState, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout(), errCatchupTimeout)
 	defer cancel()
 	for {
-		leader, err := c.cluster.Node(witness).Stream(ctx, c.names[0])
+		leader, err := c.cluster.Node(witness).Stream(ctx, c.stream.Name)
 		if err == nil {
 			var now natscluster.StreamState
-			if now, err = c.cluster.Node(target).Stream(ctx, c.names[0]); err == nil {
+			if now, err = c.cluster.Node(target).Stream(ctx, c.stream.Name); err == nil {
 				state = now
 			}
 		}
 		reachedLeader := leader.Last > 0 && state.Last >= leader.Last
 		if err == nil && reachedLeader && missingMessages(state, leader.Last) == 0 {
-			return time.Since(c.start), state, nil
+			return state, nil
 		}
 		if died := c.checkAlive(ctx); died != nil {
-			return time.Since(c.start), state, died
+			return state, died
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
-			return time.Since(c.start), state, err
+			return state, err
 		}
 	}
 }
@@ -300,7 +286,7 @@ func (c *catchupRound) recordMissing(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.results = append(c.results, valueMetric("missing", measure.Count, c.start, time.Since(c.start), c.stats, float64(worst)))
+	c.during.Add(measure.Value(measure.CatchupMissing, float64(worst)))
 	return nil
 }
 
@@ -310,7 +296,7 @@ func (c *catchupRound) awaitAcked(ctx context.Context, n *natscluster.Node) uint
 	last := c.lastAcked.Load()
 	missing := last
 	for end := time.Now().Add(requestTimeout); ; {
-		if state, err := n.Stream(ctx, c.names[0]); err == nil {
+		if state, err := n.Stream(ctx, c.stream.Name); err == nil {
 			missing = missingMessages(state, last)
 		}
 		if missing == 0 || time.Now().After(end) || sleep(ctx, pollInterval) != nil {

@@ -10,7 +10,7 @@ import (
 
 func TestCatchupStopsWhenMemoryIsLow(t *testing.T) {
 	t.Parallel()
-	p := variants(t, "catchup")["defaults"]
+	p := variants()["catchup"]["defaults"]
 	e := newEnv(t, p, tempDir(t, ""), time.Hour)
 	e.FreeMemory = func() int64 { return 100 << 20 }
 	_, err := p.Run(t.Context(), e)
@@ -19,35 +19,45 @@ func TestCatchupStopsWhenMemoryIsLow(t *testing.T) {
 	}
 }
 
-// With scale=fit, the stream shrinks to the tightest limit.
+// The stream shrinks to the tightest limit.
 func TestCatchupFits(t *testing.T) {
 	const huge = 1 << 50
 	ample := probes.Limits{Volume: huge, Memory: huge, ServersInMemory: 2, Time: time.Hour}
 	tests := map[string]struct {
-		scale  string
 		change func(*probes.Limits)
 		want   string
 	}{
-		"ample limits":     {"fit", func(*probes.Limits) {}, "1GiB"},
-		"memory unknown":   {"fit", func(r *probes.Limits) { r.Memory = 0 }, "1GiB"},
-		"small volume":     {"fit", func(r *probes.Limits) { r.Volume = 1 << 30 }, "smaller"},
-		"low memory":       {"fit", func(r *probes.Limits) { r.Memory = 4 << 30 }, "smaller"},
-		"short time limit": {"fit", func(r *probes.Limits) { r.Time = time.Minute }, "smaller"},
-		"exact":            {"exact", func(r *probes.Limits) { r.Volume = 1 << 30 }, "1GiB"},
-		"no space":         {"fit", func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
+		"ample limits":     {func(*probes.Limits) {}, "1GiB"},
+		"memory unknown":   {func(r *probes.Limits) { r.Memory = 0 }, "1GiB"},
+		"small volume":     {func(r *probes.Limits) { r.Volume = 1 << 30 }, "smaller"},
+		"low memory":       {func(r *probes.Limits) { r.Memory = 4 << 30 }, "smaller"},
+		"short time limit": {func(r *probes.Limits) { r.Time = time.Minute }, "smaller"},
+		"no space":         {func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
 	}
 	for name, test := range tests {
-		p, limits := newProbe(t, "catchup"), ample
-		set(t, p, "stream-size", "1GiB")
-		set(t, p, "scale", test.scale)
+		p, limits := &probes.Catchup{Workload: probes.OneGroup(), StreamSize: 1 << 30}, ample
 		test.change(&limits)
-		note := probes.Fit(p, limits)
-		got := parameterOf(p, "stream-size")
+		note := p.Fit(limits)
+		got := p.StreamSize.String()
 		smaller := got != "1GiB"
 		reduced := smaller && got != "16MiB"
 		sizeMatches := got == test.want || test.want == "smaller" && reduced
 		if smaller != (note != "") || !sizeMatches {
-			t.Errorf("%s: stream-size = %s, want %s; note %q", name, got, test.want, note)
+			t.Errorf("%s: stream size = %s, want %s; note %q", name, got, test.want, note)
 		}
+	}
+}
+
+// A catch-up runs one replicated stream, with the messages and consumers of the group with the most bytes.
+func TestCatchupTakesBusiestGroup(t *testing.T) {
+	w := probes.MixedGroups()
+	w.Streams[1].Rate = 200
+	load := (&probes.Catchup{Workload: w, StreamSize: 16 << 20}).Info().Load
+	g := load.Streams[0]
+	if load.StreamCount() != 1 || g.Replicas != 3 || g.Rate != 200 || g.Size != 2048 || g.ConsumerCount() != 2 {
+		t.Errorf("load = %+v, want one R3 stream like those of the group jobs", load)
+	}
+	if g.Config.RemovesOnAck() || g.Config.MaxBytes <= 16<<20 {
+		t.Errorf("config = %+v, want one that keeps every message", g.Config)
 	}
 }

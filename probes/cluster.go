@@ -1,8 +1,8 @@
 package probes
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -13,24 +13,20 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// Cluster runs a workload on a real cluster of three servers, with consumers that read and ack.
+// Cluster runs a workload on a real cluster of three servers, with consumers that read and ack. The
+// leader of all streams stores on the volume.
 type Cluster struct {
-	workloadParams
-	StartupTimeout      time.Duration `param:"startup-timeout" min:"1s" max:"5m" help:"cluster startup timeout"`
-	MaxStored           measure.Size  `param:"max-stored" min:"1048576" help:"bytes kept in all streams together, at least 1 MiB each; lowers stream-max-bytes"`
-	MaintenanceInterval time.Duration `param:"maintenance-interval" help:"time between forced WriteFullState calls and meta snapshots; 0s: none"`
-}
-
-var _ = register(func() Probe { return defaultCluster() })
-
-func defaultCluster() *Cluster {
-	return &Cluster{
-		workloadParams: defaultWorkload(), StartupTimeout: defaultStartupTimeout,
-		MaxStored: 32 << 20, MaintenanceInterval: time.Second,
-	}
+	Workload workload.Workload
+	// MaxStored lowers max_bytes, so that all streams together keep this much, and each at least 1 MiB.
+	MaxStored measure.Size
+	// Maintenance forces a WriteFullState and a meta snapshot every second.
+	Maintenance bool
+	// StartupTimeout limits the formation of the cluster; 0 is defaultStartupTimeout.
+	StartupTimeout time.Duration
 }
 
 const (
@@ -38,64 +34,63 @@ const (
 	maxRateDuration = 20 * time.Second
 	// maxRatePublishers is the number of concurrent publishers in that phase.
 	maxRatePublishers = 64
-	// saturatedCPUs is the CPU utilization from which max_rate is only a lower bound.
+	// saturatedCPUs is the CPU utilization from which the max rate is only a lower bound.
 	saturatedCPUs = 0.85
-	// minMaxAge is the lowest max_age that nats-server accepts.
-	minMaxAge = 100 * time.Millisecond
 )
 
 // Info implements Probe.
 func (p *Cluster) Info() Info {
-	noMaintenance := p.MaintenanceInterval == 0
-	return p.spec().info(Info{
-		Name:    "cluster",
-		Topic:   "Raft group",
-		Summary: "the workload on three real servers, with consumers that read and ack",
-		Why:     "A publish is acknowledged once a majority has it in the Raft log. A server holds locks while it writes, syncs and takes snapshots, so a slow volume under the leader stalls acks, then readloops, and finally causes a leader election.",
-		Metrics: []Metric{
-			{Name: "ack", ID: measure.PublishAck, Title: "publish ack", Unit: measure.Seconds, Help: "ack latency of a publish or an atomic batch, from the scheduled start"},
-			{Name: "ack_sched_delay", Unit: measure.Seconds, Help: schedDelayHelp, Kind: measure.Harness},
-			{Name: "failed", ID: "failed_publishes", Title: "failed publishes", Unit: measure.Count, Help: "publishes that were rejected, timed out or could not be sent in time", Kind: measure.Event},
-			{Name: "delivered", Unit: measure.PerSecond, Help: "total delivery rate to consumers", Absent: p.Consumers == 0},
-			{Name: "max_rate", ID: measure.PublishRate, Title: "max publish rate", Unit: measure.PerSecond, Help: "msg/s of publishers that each wait for their ack; only with sync=always", Absent: !p.syncAlways()},
-			{Name: "lag", ID: "replica_lag", Title: "replica lag in entries", Unit: measure.Count, Help: "max entries that the server on the volume is behind in one Raft group, including publishes that wait for it"},
-			{Name: "pending", ID: "pending_entries", Title: "pending append entries", Unit: measure.Count, Help: "max append entries of one Raft group that the server on the volume has not committed or applied"},
-			{Name: "readloop", ID: "readloop_pause", Title: "readloop pause", Scalar: true, Unit: measure.Seconds, Help: "max readloop pause logged by a server on the volume; the embedded server logs from 100 ms (0 if none), an external one from 2 s (absent if none)"},
-			{Name: "meta_snapshot", ID: "meta_snapshot", Title: "meta snapshot", Unit: measure.Seconds, Help: "meta snapshot latency; embedded server only", Absent: noMaintenance},
-			{Name: "full_state", Unit: measure.Seconds, Help: "WriteFullState latency; embedded server only", Absent: noMaintenance},
-		},
-		InvalidReason: p.invalidReason(),
-		NeedsCanary:   !p.syncAlways(),
-		LogMetrics:    []string{"readloop"},
-		RaftzMetrics:  []string{"lag", "pending"},
-		Overhead:      jsload.CreateTimeout(p.Consumers) + maxRateDuration + grace,
+	w := p.Workload
+	metrics := []measure.Metric{
+		measure.PublishAck, measure.ClientDelay, measure.FailedPublishes, measure.LeadersLost,
+		measure.ReplicaLag, measure.PendingEntries, measure.ReadloopPause,
+	}
+	if w.ConsumerCount() > 0 {
+		metrics = append(metrics, measure.DeliveryRate)
+	}
+	if p.measuresMaxRate() {
+		metrics = append(metrics, measure.PublishRate)
+	}
+	if p.Maintenance {
+		metrics = append(metrics, measure.MetaSnapshot, measure.ServerFullState)
+	}
+	spec := p.spec()
+	return spec.info(Info{
+		Metrics: metrics, Load: &spec.Workload, NeedsCanary: !p.measuresMaxRate(),
+		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
 }
 
-// adjust limits the settings to what a cluster of three servers accepts.
-func (p *Cluster) adjust() {
-	if p.replicated() {
-		p.Replicas = natscluster.Size
-	}
-	if p.ConsumerReplicas > 1 || p.Retention != "limits" { // other policies need the stream's replicas
-		p.ConsumerReplicas = 0
-	}
-	if p.MaxAge > 0 {
-		p.MaxAge = max(p.MaxAge, minMaxAge)
-	}
+// publishesWithFsync reports whether g has publishers whose acks wait for an fsync.
+func (p *Cluster) publishesWithFsync(g workload.StreamGroup) bool {
+	return g.Rate > 0 && p.Workload.Server.WaitsForFsync(g)
 }
 
-// spec returns the cluster to run, with its streams limited to MaxStored.
+// measuresMaxRate reports whether a round ends with a closed loop.
+func (p *Cluster) measuresMaxRate() bool {
+	return slices.ContainsFunc(p.Workload.Streams, p.publishesWithFsync)
+}
+
+// spec returns the cluster to run, with the settings that three servers accept and its streams limited
+// to MaxStored.
 func (p *Cluster) spec() clusterSpec {
-	adjusted := *p
-	adjusted.adjust()
-	spec := clusterSpec{workloadParams: adjusted.workloadParams, startupTimeout: p.StartupTimeout}
-	twoBatches := 2 * p.MessageSize * measure.Size(spec.clients().BatchSize())
-	limit := max(p.MaxStored/measure.Size(p.Streams), 1<<20, twoBatches)
-	if spec.MaxBytes == 0 || spec.MaxBytes > limit {
-		spec.MaxBytes = limit
+	w := p.Workload.Clone()
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		if g.Replicated() {
+			g.Replicas = natscluster.Size
+		}
+		for j := range g.Consumers {
+			// If acks remove messages, consumers need as many replicas as their stream.
+			if c := &g.Consumers[j].Config; c.Replicas > 1 || g.Config.RemovesOnAck() {
+				c.Replicas = 0
+			}
+		}
+		twoBatches := 2 * g.Size * measure.Size(g.BatchSize())
+		limit := max(p.MaxStored/measure.Size(w.StreamCount()), 1<<20, twoBatches)
+		g.Config.MaxBytes = min(limit, cmp.Or(g.Config.MaxBytes, limit))
 	}
-	return spec
+	return clusterSpec{w, cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
 }
 
 // The load per CPU that leaves three servers and their clients about half of that CPU. The
@@ -108,7 +103,7 @@ const (
 	clusterConsumersPerCPU = 4
 	clusterStreamsPerCPU   = 4
 	maxClusterStreams      = 8
-	// With sync=always, a message needs about 40% more CPU. Streams fsync in parallel, so max_rate
+	// With sync always, a message needs about 40% more CPU. Streams fsync in parallel, so the max rate
 	// depends on their number.
 	syncAlwaysMessagesPerCPU = 350
 	syncAlwaysStreamsPerCPU  = 16
@@ -117,43 +112,62 @@ const (
 	assumedCPUs = 2
 )
 
-// fit lowers the load until the servers measure the volume rather than the CPUs. That is expected,
-// so it returns a note only if max_rate is affected.
-func (p *Cluster) fit(limits Limits) string {
-	cpus := limits.CPUs
-	if cpus == 0 {
-		cpus = assumedCPUs
-	}
-	perCPU := func(n float64) int { return int(math.Ceil(n * cpus)) }
-	requested := p.workloadParams
+// Fit implements Fitter. It lowers the load until the servers measure the volume rather than the CPUs.
+// That is expected, so it returns a caveat only if the max rate is affected.
+func (p *Cluster) Fit(limits Limits) string {
+	requested, cpus := p.Workload, cmp.Or(limits.CPUs, assumedCPUs)
+	p.Workload = requested.Clone()
+	p.fitAssets(limits, cpus)
 
-	messagesPerCPU, maxStreams := float64(clusterMessagesPerCPU), min(perCPU(clusterStreamsPerCPU), maxClusterStreams)
-	if p.syncAlways() {
-		messagesPerCPU, maxStreams = syncAlwaysMessagesPerCPU, min(perCPU(syncAlwaysStreamsPerCPU), maxSyncAlwaysStreams)
+	messagesPerCPU := float64(clusterMessagesPerCPU)
+	if requested.WaitsForFsync() {
+		messagesPerCPU = syncAlwaysMessagesPerCPU
 	}
-	p.Streams = min(p.Streams, maxStreams)
-	for {
-		p.Consumers = min(p.Consumers, max(perCPU(clusterConsumersPerCPU), p.Streams))
-		if p.Streams == 1 || p.hasSpace(limits) {
-			break
+	needed := workload.Sum(p.Workload, func(g workload.StreamGroup) float64 {
+		return g.Rate * (1 + readersPerMessage(g)) / min(messagesPerCPU, clusterBytesPerCPU/float64(g.Size))
+	})
+	for i, asked := range requested.Streams {
+		if asked.Rate == 0 {
+			continue
 		}
-		p.Streams--
+		const roundingError = 1e-9
+		g := &p.Workload.Streams[i]
+		g.Rate = min(g.Rate, math.Ceil(g.Rate*cpus/needed-roundingError))
+		if requested.Server.WaitsForFsync(asked) { // a stream must not need more fsyncs than in the workload
+			g.Rate = min(g.Rate, max(0.1, asked.Rate*float64(g.Count)/float64(asked.Count)))
+		}
+		g.EraseRate = min(g.Rate, g.EraseRate*g.Rate/asked.Rate)
+		// Few enough keys that puts replace old values within about a second.
+		g.Keys = min(g.EffectiveKeys(), max(int(g.Rate)/max(1, g.Config.MaxMsgsPerSubject), g.ConsumerCount(), g.Count))
 	}
-
-	fanout := min(max(p.Fanout, 1), math.Ceil(float64(p.Consumers)/float64(p.Streams)))
-	messages := cpus * min(messagesPerCPU, clusterBytesPerCPU/float64(p.MessageSize))
-	p.Rate = min(p.Rate, math.Ceil(messages/(1+fanout)))
-	if p.syncAlways() { // a stream must not need more fsyncs than in the workload
-		p.Rate = min(p.Rate, max(0.1, requested.Rate*float64(p.Streams)/float64(requested.Streams)))
-	}
-	p.EraseRate = min(p.Rate, p.EraseRate*p.Rate/requested.Rate)
-	// Few enough keys that puts replace old values within about a second.
-	p.Keys = min(p.Keys, max(int(p.Rate)/max(1, p.PerSubject), p.Consumers, p.Streams))
-
-	if p.syncAlways() && p.Streams < requested.Streams {
-		return fmt.Sprintf("the max rate is measured with %d of %d streams, to fit this machine; more streams may reach a higher rate", p.Streams, requested.Streams)
+	if streams := p.Workload.StreamCount(); requested.WaitsForFsync() && streams < requested.StreamCount() {
+		return fmt.Sprintf("the max rate is measured with %d of %d streams, to fit this machine; "+
+			"more streams may reach a higher rate", streams, requested.StreamCount())
 	}
 	return ""
+}
+
+// fitAssets lowers the number of streams and consumers. The groups get equal shares, and keep at least
+// one stream each.
+func (p *Cluster) fitAssets(limits Limits, cpus float64) {
+	groups := p.Workload.Streams
+	share := func(perCPU float64, most int) int { return max(1, min(int(math.Ceil(perCPU*cpus)), most)/len(groups)) }
+	maxStreams := share(clusterStreamsPerCPU, maxClusterStreams)
+	if p.Workload.WaitsForFsync() {
+		maxStreams = share(syncAlwaysStreamsPerCPU, maxSyncAlwaysStreams)
+	}
+	for ; ; maxStreams-- {
+		for i := range groups {
+			g := &groups[i]
+			g.Count = min(g.Count, maxStreams)
+			for j, c := range g.Consumers {
+				g.Consumers[j].Count = min(c.Count, max(share(clusterConsumersPerCPU, math.MaxInt), g.Count))
+			}
+		}
+		if maxStreams == 1 || p.hasSpace(limits) {
+			return
+		}
+	}
 }
 
 // hasSpace reports whether the stores fit on the volume and in half of the memory, as far as those
@@ -166,43 +180,37 @@ func (p *Cluster) hasSpace(limits Limits) bool {
 }
 
 // Run implements Probe.
-func (p *Cluster) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+func (p *Cluster) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	return p.withCluster(ctx, env, p.measure)
 }
 
 // withCluster starts the probe's cluster and calls fn. It leaves out, with a warning, the settings
 // that an external nats-server lacks.
-func (p *Cluster) withCluster(ctx context.Context, env *Env, fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
-	if reason := p.invalidReason(); reason != "" {
-		return nil, errors.New(reason)
-	}
+func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (measure.Rounds, error) {
 	spec := p.spec()
 	warnings := spec.dropUnsupported(env.Raft.Version)
 	configure := func(o *natscluster.Options) {
 		// Every store syncs once within the round, even if its last sync took a while.
-		o.SyncInterval = min(p.SyncInterval, max(env.Duration*9/10, time.Second))
+		o.SyncInterval = min(spec.Server.SyncInterval.Period(), max(env.Duration*9/10, time.Second))
 		o.SlowLogThreshold = embeddedMinLoggedPause
 	}
-	measured, err := spec.withRaft(ctx, env, target, configure, fn)
-	measured = withUnansweredPublish(measured)
-	if len(measured) > 0 {
-		measured[0].Warnings = append(measured[0].Warnings, warnings...)
+	rounds, err := spec.withRaft(ctx, env, target, configure, fn)
+	if len(rounds) > 0 {
+		last := &rounds[len(rounds)-1]
+		last.Warnings = append(last.Warnings, warnings...)
+		addUnansweredPublish(last)
 	}
-	return measured, err
+	return rounds, err
 }
 
-// withUnansweredPublish adds an unfinished ack if the setup timed out: a cluster that cannot elect its
-// leaders acknowledges nothing.
-func withUnansweredPublish(measured []measure.Measurement) []measure.Measurement {
-	for _, m := range measured {
-		isSetup := m.Metric == "cluster_formed" || m.Metric == LeadersMoved
-		if isSetup && m.Rounds[0].Distribution.Unfinished > 0 {
-			ack := measure.Measurement{Metric: "ack", Unit: measure.Seconds, Rounds: slices.Clone(m.Rounds)}
-			ack.Warnings = append([]string{"the cluster did not elect its leaders in time, so nothing could be published"}, m.Warnings...)
-			return append([]measure.Measurement{ack}, measured...)
-		}
+// addUnansweredPublish adds an unfinished ack to a round in which the setup timed out: a cluster that
+// cannot elect its leaders acknowledges nothing.
+func addUnansweredPublish(r *measure.Round) {
+	if setupTimedOut(*r) {
+		r.Add(measure.Latency(measure.PublishAck, r.Measurements[0].Latency))
+		const warning = "the cluster did not elect its leaders in time, so nothing could be published"
+		r.Warnings = slices.Insert(r.Warnings, 0, warning)
 	}
-	return measured
 }
 
 // dropUnsupported resets the settings that a nats-server version lacks, and returns a warning for
@@ -212,53 +220,58 @@ func (s *clusterSpec) dropUnsupported(version string) (warnings []string) {
 		return nil
 	}
 	const format = "nats-server %s does not support %s, so the streams ran without it"
-	if s.PersistMode == "async" && !natsfs.HasPersistMode(version) {
-		s.PersistMode = "default"
-		warnings = append(warnings, fmt.Sprintf(format, version, "persist_mode: async"))
+	for i := range s.Streams {
+		g := &s.Streams[i]
+		if g.Async() && !natsfs.HasPersistMode(version) {
+			g.Config.PersistMode = ""
+			warnings = append(warnings, fmt.Sprintf(format, version, "persist_mode: async"))
+		}
+		if g.AtomicBatch > 0 && !natsfs.HasAtomicBatches(version) {
+			g.AtomicBatch = 0
+			warnings = append(warnings, fmt.Sprintf(format, version, "allow_atomic"))
+		}
 	}
-	if s.AtomicBatch > 0 && !natsfs.HasAtomicBatches(version) {
-		s.AtomicBatch = 0
-		warnings = append(warnings, fmt.Sprintf(format, version, "allow_atomic"))
-	}
-	return warnings
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
 }
 
-// measure runs the open loop and then, with sync=always, the closed loop.
-func (p *Cluster) measure(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
-	measured, err := p.measureOpenLoop(ctx, rc)
-	if err != nil || !p.syncAlways() {
-		return measured, err
+// measure runs the open loop and then, with sync always, the closed loop.
+func (p *Cluster) measure(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
+	rounds, err := p.measureOpenLoop(ctx, rc)
+	if err != nil || !p.measuresMaxRate() {
+		return rounds, err
 	}
 	maxRate, err := p.measureMaxRate(ctx, rc)
-	if err != nil {
-		return measured, err
-	}
-	return append(measured, maxRate), nil
+	return append(rounds, maxRate...), err
 }
 
-// measureOpenLoop publishes at the workload's rate while it monitors the server on the volume.
-func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
+// measureOpenLoop publishes at the workload's rates while it monitors the server on the volume.
+func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 	var (
+		w          = rc.spec.Workload
 		publishers sync.WaitGroup
-		out        load.Outcome
+		outcomes   []load.Outcome
 		loadErr    error
 	)
 	publishers.Go(func() {
-		config := load.Config{
-			Workers: maxInFlight, Pacer: rc.openLoop(), Warmup: rc.env.Warmup, Duration: rc.env.Duration, Grace: grace, Clock: newPublishClock(),
-		}
-		out, loadErr = load.Run(ctx, config, func(_ int, n int64) error {
-			ack, err := rc.publisher.Publish(n)
-			if err == nil && p.EraseRate > 0 {
-				go rc.publisher.Erase(n, ack) // not part of the ack latency
+		outcomes, loadErr = runLoads(len(w.Streams), func(i int) (load.Outcome, error) {
+			g := w.Streams[i]
+			if g.Rate == 0 {
+				return load.Outcome{}, nil
 			}
-			return err
+			return load.Run(ctx, rc.openLoop(i, rc.env.Warmup, rc.env.Duration), func(_ int, n int64) error {
+				ack, err := rc.publisher.Publish(i, n)
+				if err == nil && g.EraseRate > 0 {
+					go rc.publisher.Erase(i, n, ack) // not part of the ack latency
+				}
+				return err
+			})
 		})
 	})
 	_ = sleep(ctx, rc.env.Warmup) // the load reports cancellation
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	deliveredBefore := rc.consumers.Delivered.Load()
-	monitor := rc.startMonitor(ctx, p.MaintenanceInterval)
+	monitor := rc.startMonitor(ctx, p.Maintenance)
 	publishers.Wait()
 	delivered := float64(rc.consumers.Delivered.Load()-deliveredBefore) / time.Since(start).Seconds()
 	stats := sampler.Stop()
@@ -267,53 +280,92 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) ([]measu
 		return nil, loadErr
 	}
 
-	ack := latencyMetric("ack", start, out.Elapsed, stats, out.Response)
-	ack.Warnings = rc.publishWarnings(out)
-	measured := []measure.Measurement{
-		ack,
-		latencyMetric("ack_sched_delay", start, out.Elapsed, stats, out.SchedDelay),
-		valueMetric("failed", measure.Count, start, out.Elapsed, stats, float64(out.Response.Lost())),
+	all := mergeOutcomes(outcomes)
+	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(measure.ClientDelay, all.SchedDelay),
+		measure.Value(measure.FailedPublishes, float64(all.Response.Lost())))
+	round.Warnings = rc.publishWarnings(all)
+	for i, out := range outcomes {
+		if out.Response != nil && out.Response.Count()+out.Response.Lost() > 0 { // a quiet group may have had no turn
+			round.Add(measure.Latency(measure.PublishAck, out.Response).Of(w.Subject(i)))
+		}
 	}
-	if p.Consumers > 0 {
-		measured = append(measured, valueMetric("delivered", measure.PerSecond, start, out.Elapsed, stats, delivered))
+	if w.ConsumerCount() > 0 {
+		round.Add(measure.Value(measure.DeliveryRate, delivered))
 	}
-	measured = append(measured, monitor.measurements(out.Elapsed, stats)...)
-	return append(measured, rc.leaderLosses(ctx, start, out.Elapsed, stats)...), monitorErr
+	round.Add(monitor.measurements(all.Elapsed)...)
+	round.Add(rc.leaderLosses(ctx, measure.LeadersLost)...)
+	return measure.Rounds{round}, monitorErr
 }
 
-// measureMaxRate publishes as fast as acks, and erasing deletes, allow.
-func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.Measurement, error) {
-	config := load.Config{Workers: maxRatePublishers, Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock()}
-	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
-	out, err := load.Run(ctx, config, func(_ int, n int64) error {
-		ack, err := rc.publisher.Publish(n)
-		if err == nil && p.EraseRate > 0 {
-			rc.publisher.Erase(n, ack)
+// publishersOfMaxRate divides maxRatePublishers among the groups whose acks wait for an fsync, in proportion to
+// their rates.
+func (p *Cluster) publishersOfMaxRate() (byGroup []int) {
+	syncedRate := func(g workload.StreamGroup) float64 {
+		if !p.publishesWithFsync(g) {
+			return 0
 		}
-		return err
+		return g.Rate
+	}
+	for _, g := range p.Workload.Streams {
+		byGroup = append(byGroup, int(math.Ceil(maxRatePublishers*(syncedRate(g)/workload.Sum(p.Workload, syncedRate)))))
+	}
+	return byGroup
+}
+
+// measureMaxRate publishes as fast as acks, and erasing deletes, allow, to the groups whose acks wait for
+// an fsync.
+func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
+	w := rc.spec.Workload
+	publishers := p.publishersOfMaxRate()
+	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
+	outcomes, err := runLoads(len(w.Streams), func(i int) (load.Outcome, error) {
+		g := w.Streams[i]
+		if publishers[i] == 0 {
+			return load.Outcome{}, nil
+		}
+		config := load.Config{
+			Workers:  publishers[i],
+			Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock(),
+		}
+		return load.Run(ctx, config, func(_ int, n int64) error {
+			ack, err := rc.publisher.Publish(i, n)
+			if err == nil && g.EraseRate > 0 {
+				rc.publisher.Erase(i, n, ack)
+			}
+			return err
+		})
 	})
 	stats := sampler.Stop()
 	if err != nil {
-		return measure.Measurement{}, err
+		return nil, err
 	}
-	rate := float64(out.Done*rc.spec.clients().BatchSize()) / out.Elapsed.Seconds()
-	m := valueMetric("max_rate", measure.PerSecond, start, out.Elapsed, stats, rate)
-	m.Warnings = rc.publishWarnings(out)
-	m.Rounds[0].AtLeast = stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
-	return m, nil
+	all := mergeOutcomes(outcomes)
+	round := measure.NewRound(start, all.Elapsed, stats)
+	round.Warnings = rc.publishWarnings(all)
+	for i, out := range outcomes {
+		if out.Response != nil {
+			rate := measure.Value(measure.PublishRate, float64(out.Done*w.Streams[i].BatchSize())/out.Elapsed.Seconds())
+			rate.AtLeast = stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
+			round.Add(rate.Of(w.Subject(i)))
+		}
+	}
+	return measure.Rounds{round}, nil
 }
 
 // publishWarnings returns what qualifies the result of a load. It resets the count of failed
 // deletes.
 func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
-	if rc.spec.syncAlways() && rc.spec.replicated() {
-		warnings = append(warnings, "the followers stored in memory; with three such volumes, a publish also waits for a follower's fsync and takes about twice as long")
+	if rc.spec.WaitsForFsync() && rc.spec.Replicated() {
+		warnings = append(warnings, "the followers stored in memory; with three such volumes, "+
+			"a publish also waits for a follower's fsync and takes about twice as long")
 	}
 	if out.FirstError != nil {
-		warnings = append(warnings, fmt.Sprintf("%d of %d publishes failed; first error: %v", out.Failed, out.Done+out.Failed, out.FirstError))
+		warnings = append(warnings,
+			fmt.Sprintf("%d of %d publishes failed; first error: %v", out.Failed, out.Done+out.Failed, out.FirstError))
 	}
 	if failed := rc.publisher.FailedErases.Swap(0); failed > 0 {
-		warnings = append(warnings, fmt.Sprintf("%d erasing deletes got no response within %v", failed, jsload.PublishTimeout))
+		warnings = append(warnings,
+			fmt.Sprintf("%d erasing deletes got no response within %v", failed, jsload.PublishTimeout))
 	}
 	return warnings
 }

@@ -3,12 +3,11 @@
 package probes
 
 import (
-	"context"
-	"maps"
+	"slices"
 	"testing"
 	"time"
 
-	"storebench/internal/nats/natscluster"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -16,63 +15,69 @@ import (
 // should.
 func TestClusterWorkloads(t *testing.T) {
 	tests := map[string]struct {
-		set     map[string]string
+		change  Change
 		removes bool
 	}{
 		"default": {},
-		"R1":      {set: map[string]string{"replicas": "1", "cipher": "aes", "compression": "s2"}},
-		"KV with watchers": {removes: true, set: map[string]string{
-			"keys": "20", "stream-max-msgs-per-subject": "1", "fanout": "2",
-			"consumer-ack-policy": "none", "consumer-storage": "memory", "consumer-replicas": "1",
+		"R1":      {change: func(g *group, s *server) { g.Replicas, s.Cipher, g.Config.Compression = 1, "aes", "s2" }},
+		"KV with watchers": {removes: true, change: func(g *group, _ *server) {
+			g.SetKind(workload.KindKV)
+			g.Keys, g.Consumers[0].Fanout = 20, 2
 		}},
-		"work queue":      {removes: true, set: map[string]string{"stream-retention": "workqueue"}},
-		"interest":        {removes: true, set: map[string]string{"stream-retention": "interest", "consumer-ack-policy": "all"}},
-		"async R1":        {set: map[string]string{"replicas": "1", "stream-persist-mode": "async"}},
-		"erase":           {removes: true, set: map[string]string{"erase-rate": "20"}},
-		"atomic batch R1": {removes: true, set: map[string]string{"atomic-batch": "5", "replicas": "1", "erase-rate": "20"}},
-		"atomic batch R3": {set: map[string]string{"atomic-batch": "5"}},
-		"sync always":     {set: map[string]string{"sync": "always", "message-size": "16"}},
+		"work queue": {removes: true, change: func(g *group, _ *server) { g.SetKind(workload.KindWorkQueue) }},
+		"interest": {removes: true, change: func(g *group, _ *server) {
+			g.Config.Retention, g.Consumers[0].Config.AckPolicy = workload.RetentionInterest, workload.AckAll
+		}},
+		"async R1": {change: func(g *group, _ *server) { g.Replicas, g.Config.PersistMode = 1, "async" }},
+		"erase":    {removes: true, change: func(g *group, _ *server) { g.EraseRate = 20 }},
+		"atomic batch R1": {removes: true, change: func(g *group, _ *server) {
+			g.AtomicBatch, g.Replicas, g.EraseRate = 5, 1, 20
+		}},
+		"atomic batch R3": {change: func(g *group, _ *server) { g.AtomicBatch = 5 }},
+		"sync always":     {change: func(g *group, s *server) { s.SyncInterval, g.Size = workload.SyncAlways, 16 }},
 	}
+	small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 100, 2, 4 }
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			set := map[string]string{"rate": "100", "streams": "2", "consumers": "4", "startup-timeout": "90s"}
-			maps.Copy(set, test.set)
-			p := clusterWith(t, set)
-			env := &Env{Dir: t.TempDir(), Duration: 2 * time.Second, Raft: RaftEnv{Memory: t.TempDir()}}
-			var state natscluster.StreamState
-			measured, err := p.withCluster(t.Context(), env, func(ctx context.Context, rc *raftCluster) ([]measure.Measurement, error) {
-				measured, err := p.measure(ctx, rc)
-				if err == nil {
-					state, err = rc.cluster.Node(target).Stream(ctx, rc.names[0])
-				}
-				return measured, err
-			})
-			if err != nil {
-				t.Fatal(err)
+			p := clusterWith(OneGroup(small, test.change))
+			rounds, states := runCluster(t, p, 2*time.Second)
+			var warnings []string
+			for _, r := range rounds {
+				warnings = append(warnings, r.Warnings...)
 			}
-			rounds := map[string]measure.Round{}
-			for _, m := range measured {
-				rounds[m.Metric] = m.Rounds[0]
+			measured, declared := slices.Sorted(slices.Values(rounds.Metrics())), p.Info().Metrics
+			if slices.Sort(declared); !slices.Equal(measured, declared) {
+				t.Fatalf("measured %v, declared %v; warnings %q", measured, declared, warnings)
 			}
-			for _, m := range p.Info().Metrics {
-				if _, ok := rounds[m.Name]; ok == m.Absent {
-					t.Fatalf("%s: measured %v, declared absent %v; warnings %q", m.Name, ok, m.Absent, measured[0].Warnings)
-				}
+			if failed := rounds.Readings(measure.FailedPublishes).Median(); failed > 0 {
+				t.Errorf("%v publishes failed: %q", failed, warnings)
 			}
-			if failed := *rounds["failed"].Value; failed > 0 {
-				t.Errorf("%v publishes failed: %q", failed, measured[0].Warnings)
-			}
-			if *rounds["delivered"].Value == 0 {
+			if rounds.Readings(measure.DeliveryRate).Median() == 0 {
 				t.Error("no message was delivered")
 			}
-			if p.syncAlways() && *rounds["max_rate"].Value == 0 {
-				t.Error("max_rate is 0")
+			if p.Workload.WaitsForFsync() && rounds.Readings(measure.PublishRate).Median() == 0 {
+				t.Error("the max rate is 0")
 			}
 			const published = 100 // per stream, in the open loop
-			if removed := state.Messages < state.Last; state.Last < published || removed != test.removes {
-				t.Errorf("the stream on the volume holds %d of %d messages; want at least %d published, and removals: %v", state.Messages, state.Last, published, test.removes)
+			if s := states[0]; s.Last < published || (s.Messages < s.Last) != test.removes {
+				t.Errorf("the stream holds %d of %d messages; want at least %d published, and removals: %v",
+					s.Messages, s.Last, published, test.removes)
 			}
 		})
+	}
+}
+
+// With sync always, the max rate is measured for each group whose acks wait for an fsync.
+func TestClusterMaxRateOfGroups(t *testing.T) {
+	w := MixedGroups()
+	w.Server.SyncInterval, w.Streams[0].Config.PersistMode = workload.SyncAlways, workload.PersistAsync
+	rounds, _ := runCluster(t, clusterWith(w), time.Second)
+	rates := rounds.Readings(measure.PublishRate)
+	if got, want := rates.Subjects(), []string{"jobs", "sessions"}; !slices.Equal(got, want) {
+		t.Fatalf("max rates of %q, want %q", got, want)
+	}
+	if slices.Contains(rates.Values(), 0) {
+		t.Errorf("max rates = %v, want none to be 0", rates.Values())
 	}
 }

@@ -12,17 +12,20 @@ import (
 	"storebench/results/measure"
 )
 
-// awaitFormation waits for the cluster to form. If the volume prevents that, it returns an
-// unfinished measurement and no error.
-func (rc *raftCluster) awaitFormation(ctx context.Context, start time.Time, sampler *measure.ContextSampler) ([]measure.Measurement, error) {
+// awaitFormation waits for the cluster to form. If the volume prevents that, it returns a round
+// with an unfinished measurement, and no error.
+func (rc *raftCluster) awaitFormation(
+	ctx context.Context, start time.Time, sampler *measure.Sampler,
+) (measure.Rounds, error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.startupTimeout)
 	defer cancel()
 	took, err := rc.cluster.WaitFormed(timeoutCtx)
-	stats := sampler.Stop()
+	startup := measure.Latency(measure.ClusterStartup, singleOp(took, err == nil))
+	round := measure.NewRound(start, took, sampler.Stop(), startup)
 	var formErr *natscluster.FormationError
 	switch {
 	case err == nil:
-		return []measure.Measurement{singleOpMetric("cluster_formed", start, took, stats, true)}, nil
+		return measure.Rounds{round}, nil
 	case !errors.As(err, &formErr):
 		return nil, rc.explainExit(ctx, err)
 	}
@@ -30,9 +33,8 @@ func (rc *raftCluster) awaitFormation(ctx context.Context, start time.Time, samp
 	if reason == "" {
 		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
-	m := singleOpMetric("cluster_formed", start, took, stats, false)
-	m.Warnings = append(m.Warnings, fmt.Sprintf("%v because of the volume: %s", formErr, reason))
-	return []measure.Measurement{m}, nil
+	round.Warnings = []string{fmt.Sprintf("%v because of the volume: %s", formErr, reason)}
+	return measure.Rounds{round}, nil
 }
 
 // diagnoseFormation returns the evidence that the volume kept the cluster from forming, or "" if
@@ -44,7 +46,7 @@ func (rc *raftCluster) diagnoseFormation(ctx context.Context, e *natscluster.For
 	if len(e.Missing) == 1 && e.Missing[0] == target {
 		return "the other servers formed a cluster"
 	}
-	rc.savedPeaks = rc.peakMemory()
+	rc.savedPeak = rc.peakMemory()
 	switch {
 	case errors.Is(rc.close(ctx), ErrAborted):
 		return "a server on the volume is blocked in the kernel"
@@ -82,7 +84,7 @@ func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	var exitErr *natscluster.ExitError
 	crashedAlone := errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node)
 	if crashedAlone && ctx.Err() == nil {
-		rc.savedPeaks = rc.peakMemory()
+		rc.savedPeak = rc.peakMemory()
 		if rc.close(ctx) == nil && rc.formsInMemory(ctx) {
 			return fmt.Errorf("%w: %w", ErrVolume, err)
 		}

@@ -3,15 +3,13 @@ package probes
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/load"
 	"storebench/internal/nats/jsload"
 )
-
-// schedDelayHelp is the help text of the cluster probes' _sched_delay metrics.
-const schedDelayHelp = "scheduling delay of the load generator, excluded from other metrics (open loop)"
 
 // maxInFlight limits the unacknowledged publishes of an open loop. It allows a lag of 256 in
 // each of four stalled streams.
@@ -21,8 +19,13 @@ const maxInFlight = 1024
 // holds a P, which the goroutines that read the acknowledgements need.
 func newPublishClock() load.Clock { return load.NewTimerClock() }
 
-// openLoop returns a pacer of publishes at the configured message rate.
-func (rc *raftCluster) openLoop() load.Pacer { return load.Open{Rate: rc.spec.clients().PublishRate()} }
+// openLoop returns the load that publishes to a group at its rate.
+func (rc *raftCluster) openLoop(group int, warmup, duration time.Duration) load.Config {
+	return load.Config{
+		Workers: max(1, maxInFlight/len(rc.spec.Streams)), Pacer: load.Open{Rate: rc.spec.Streams[group].PublishRate()},
+		Warmup: warmup, Duration: duration, Grace: grace, Clock: newPublishClock(),
+	}
+}
 
 // connect returns a JetStream client of one server.
 func (rc *raftCluster) connect(server int) (jetstream.JetStream, error) {
@@ -33,24 +36,21 @@ func (rc *raftCluster) connect(server int) (jetstream.JetStream, error) {
 	return jetstream.New(nc, jetstream.WithDefaultTimeout(requestTimeout))
 }
 
-// consume creates the consumers of w and reads from them over at most the given number of connections,
-// to the servers in turn. The clients run in this process, so their memory is not counted as a server's.
-func (rc *raftCluster) consume(ctx context.Context, w jsload.Workload, connections int, servers ...int) (*jsload.Consumers, error) {
-	c := &jsload.Consumers{}
-	for i := range min(w.Consumers, connections) {
+// consume creates the consumers of the layout and reads from them with c, over at most the given number of
+// connections to the servers in turn. The clients run in this process, so their memory is not counted as a
+// server's. close stops them.
+func (rc *raftCluster) consume(ctx context.Context, c *jsload.Consumers, connections int, servers ...int) error {
+	rc.consumers = c
+	count := rc.spec.ConsumerCount()
+	for i := range min(count, connections) {
 		js, err := rc.connect(servers[i%len(servers)])
 		if err != nil {
-			c.Stop()
-			return nil, err
+			return err
 		}
 		c.Clients = append(c.Clients, js)
 	}
-	timeout := jsload.CreateTimeout(w.Consumers)
+	timeout := jsload.CreateTimeout(count)
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %v", errRequestTimeout, timeout))
 	defer cancel()
-	if err := c.Start(ctx, w); err != nil {
-		c.Stop()
-		return nil, err
-	}
-	return c, nil
+	return c.Start(ctx, rc.layout)
 }

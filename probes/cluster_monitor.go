@@ -28,6 +28,8 @@ const (
 	// infoInterval is the time between stream info requests, as exporters and operators send them.
 	// They block a read loop on the stream's locks, which is what the server warns about.
 	infoInterval = 100 * time.Millisecond
+	// maintenanceInterval is the time between forced WriteFullState calls and meta snapshots.
+	maintenanceInterval = time.Second
 )
 
 // clusterMonitor watches the server on the volume during a load, and times maintenance that the
@@ -44,9 +46,8 @@ type clusterMonitor struct {
 	err                     error // of a maintenance command
 }
 
-// startMonitor starts a monitor. It forces no maintenance if the interval is 0 or the server is
-// external.
-func (rc *raftCluster) startMonitor(ctx context.Context, maintenanceInterval time.Duration) *clusterMonitor {
+// startMonitor starts a monitor. It can force maintenance only on the embedded server.
+func (rc *raftCluster) startMonitor(ctx context.Context, maintenance bool) *clusterMonitor {
 	ctx, abort := context.WithCancel(ctx)
 	running, stopLoops := context.WithCancel(ctx)
 	m := &clusterMonitor{rc: rc, start: time.Now(), stopLoops: stopLoops, abort: abort}
@@ -59,7 +60,7 @@ func (rc *raftCluster) startMonitor(ctx context.Context, maintenanceInterval tim
 	}
 	repeat(raftzInterval, m.sampleLag)
 	repeat(infoInterval, m.requestStreamInfo)
-	if maintenanceInterval > 0 && rc.env.Raft.Program == "" {
+	if maintenance && rc.env.Raft.Program == "" {
 		repeat(maintenanceInterval, m.maintain)
 	}
 	return m
@@ -75,9 +76,14 @@ func (m *clusterMonitor) stop() error {
 	return m.err
 }
 
+// streamName returns the name of the stream whose turn it is.
+func (m *clusterMonitor) streamName(turn int) string {
+	return m.rc.layout.Streams[turn%len(m.rc.layout.Streams)].Name
+}
+
 // requestStreamInfo requests the info of the next stream, and ignores the reply.
 func (m *clusterMonitor) requestStreamInfo(_ context.Context, turn int) {
-	name := m.rc.names[turn%len(m.rc.names)]
+	name := m.streamName(turn)
 	_ = m.rc.js.Conn().PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil)
 }
 
@@ -133,21 +139,26 @@ func clampedSub(a, b uint64) uint64 { return a - min(a, b) }
 
 // maintain writes the state of the next stream and takes a meta snapshot.
 func (m *clusterMonitor) maintain(ctx context.Context, turn int) {
-	stream := m.rc.names[turn%len(m.rc.names)]
-	m.runCommand(ctx, &m.fullState, time.Now(), natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: natscluster.Account, Stream: stream})
+	stream := m.streamName(turn)
+	command := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: natscluster.Account, Stream: stream}
+	m.runCommand(ctx, &m.fullState, time.Now(), command)
 	if ctx.Err() != nil {
 		return
 	}
 	// Give the meta group something to snapshot, without writing to the streams under load. If that
 	// fails, the snapshot is skipped or unfinished.
 	begin := time.Now()
-	_, _ = m.rc.js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{Name: "STOREBENCH-SMALL", Storage: jetstream.MemoryStorage, Description: strconv.Itoa(turn)})
+	_, _ = m.rc.js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{
+		Name: "STOREBENCH-SMALL", Storage: jetstream.MemoryStorage, Description: strconv.Itoa(turn),
+	})
 	m.runCommand(ctx, &m.metaSnapshot, begin, natsfs.NodeCommand{Op: natsfs.CommandMetaSnapshot})
 }
 
 // runCommand adds the latency of a command to times, as the server measured it. If ctx ends first,
 // the command counts as unfinished since begin.
-func (m *clusterMonitor) runCommand(ctx context.Context, times *commandTimes, begin time.Time, command natsfs.NodeCommand) {
+func (m *clusterMonitor) runCommand(
+	ctx context.Context, times *commandTimes, begin time.Time, command natsfs.NodeCommand,
+) {
 	var reply natsfs.NodeReply
 	err := m.rc.cluster.Node(target).Do(ctx, command, &reply)
 	end := time.Since(m.start)
@@ -189,22 +200,22 @@ func (times commandTimes) distribution(elapsed time.Duration) *measure.Distribut
 }
 
 // measurements returns what a stopped monitor has measured.
-func (m *clusterMonitor) measurements(elapsed time.Duration, stats measure.Context) (all []measure.Measurement) {
+func (m *clusterMonitor) measurements(elapsed time.Duration) (all []measure.Measurement) {
 	if m.lag.sampled {
-		all = append(all, valueMetric("lag", measure.Count, m.start, elapsed, stats, float64(m.lag.lag)))
+		all = append(all, measure.Value(measure.ReplicaLag, float64(m.lag.lag)))
 	}
 	if m.lag.answered {
-		all = append(all, valueMetric("pending", measure.Count, m.start, elapsed, stats, float64(m.lag.pending)))
+		all = append(all, measure.Value(measure.PendingEntries, float64(m.lag.pending)))
 	}
 	// If an external nats-server logged no pause, it is only known to be below MinLoggedPause.
 	if pause := m.maxReadloopPause(); pause > 0 || m.rc.env.Raft.Program == "" {
-		all = append(all, valueMetric("readloop", measure.Seconds, m.start, elapsed, stats, pause.Seconds()))
+		all = append(all, measure.Value(measure.ReadloopPause, pause.Seconds()))
 	}
 	if len(m.metaSnapshot) > 0 {
-		all = append(all, latencyMetric("meta_snapshot", m.start, elapsed, stats, m.metaSnapshot.distribution(elapsed)))
+		all = append(all, measure.Latency(measure.MetaSnapshot, m.metaSnapshot.distribution(elapsed)))
 	}
 	if len(m.fullState) > 0 {
-		all = append(all, latencyMetric("full_state", m.start, elapsed, stats, m.fullState.distribution(elapsed)))
+		all = append(all, measure.Latency(measure.ServerFullState, m.fullState.distribution(elapsed)))
 	}
 	return all
 }

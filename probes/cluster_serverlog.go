@@ -44,11 +44,6 @@ func (rc *raftCluster) volumeLines(since time.Time) []serverLine {
 	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return l.server != target })
 }
 
-// logLine converts l for the result file.
-func (l serverLine) logLine() measure.LogLine {
-	return measure.LogLine{Text: l.String(), Kind: string(l.Kind), Seconds: l.Took.Seconds()}
-}
-
 // severity returns 1 for a severe line and 0 otherwise, as a sort key.
 func severity(l serverLine) int {
 	if l.Severe() {
@@ -58,23 +53,21 @@ func severity(l serverLine) int {
 }
 
 // attachLog adds the most severe log lines since its start to each round that has none yet.
-func (rc *raftCluster) attachLog(measured []measure.Measurement) {
-	for i := range measured {
-		if measured[i].Kind == measure.Part {
-			continue // its parent metric has them
-		}
-		for j := range measured[i].Rounds {
-			round := &measured[i].Rounds[j]
-			if round.Context.Log != nil {
-				continue
-			}
-			for _, l := range rc.volumeLines(round.Start) {
-				if len(round.Context.Log) < measure.MaxLogLines {
-					round.Context.Log = append(round.Context.Log, l.logLine())
-				}
-			}
+func (rc *raftCluster) attachLog(rounds measure.Rounds) {
+	for i, round := range rounds {
+		if round.System.Log == nil {
+			rounds[i].System.Log = firstLogLines(rc.volumeLines(round.Start))
 		}
 	}
+}
+
+// firstLogLines converts as many lines as a round keeps.
+func firstLogLines(lines []serverLine) (converted []measure.LogLine) {
+	for _, l := range lines[:min(len(lines), measure.MaxLogLines)] {
+		line := measure.LogLine{Text: l.String(), Kind: string(l.Kind), Seconds: l.Took.Seconds()}
+		converted = append(converted, line)
+	}
+	return converted
 }
 
 // loggedWriteError returns an error if the server on the volume logged a failed write. Its Raft groups
@@ -121,7 +114,8 @@ func writeErrno(e serverlog.Event) syscall.Errno {
 // errnoIn returns the errno whose message appears in text, or 0.
 func errnoIn(text string) syscall.Errno {
 	for _, errno := range []syscall.Errno{
-		syscall.EIO, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT,
+		syscall.EIO, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS,
+		syscall.ESTALE, syscall.ENODEV, syscall.ENXIO, syscall.ETIMEDOUT,
 		syscall.EACCES, syscall.EPERM, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG,
 	} {
 		if strings.Contains(text, errno.Error()) {

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,22 +15,15 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// clusterSpec describes a real cluster of three servers with its streams and consumers. Replicas is
-// 1 or 3, and MaxBytes is set.
+// clusterSpec describes a real cluster of three servers with its streams and consumers. Each group has
+// 1 or 3 replicas, and a max_bytes.
 type clusterSpec struct {
-	workloadParams
+	workload.Workload
 	startupTimeout time.Duration
-}
-
-// plainStreams returns the spec of replicated streams that have only a size limit, and no consumers.
-func plainStreams(startupTimeout time.Duration, rate float64, writers writerParams) clusterSpec {
-	w := defaultWorkload()
-	w.Rate, w.Consumers = rate, 0
-	w.Streams, w.Sync, w.MaxBytes, w.storeParams = writers.Streams, writers.Sync, writers.MaxBytes, writers.storeParams
-	return clusterSpec{workloadParams: w, startupTimeout: startupTimeout}
 }
 
 // defaultStartupTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
@@ -53,43 +47,29 @@ func (s clusterSpec) serverFootprint() Footprint {
 		compactedLog = 8 << 20
 		perConsumer  = 256 << 10
 	)
-	perStream := int64(s.MaxBytes) + int64(s.MaxBytes)/4 + streamBlock
-	if s.replicated() {
-		perStream += compactedLog + logBlock
+	all := Footprint{Bytes: compactedLog, Files: 256}
+	for _, g := range s.Streams {
+		streams, consumers := int64(g.Count), int64(g.ConsumerCount())
+		perStream := int64(g.Config.MaxBytes)*5/4 + streamBlock
+		if g.Replicated() {
+			perStream += compactedLog + logBlock
+		}
+		all = all.Plus(Footprint{Bytes: streams*perStream + consumers*perConsumer, Files: streams*96 + consumers*24})
 	}
-	return Footprint{
-		Bytes: int64(s.Streams)*perStream + int64(s.Consumers)*perConsumer + compactedLog,
-		Files: int64(s.Streams)*96 + int64(s.Consumers)*24 + 256,
-	}
+	return all
 }
+
+// idleServerMemory covers one server under a light load, in bytes.
+const idleServerMemory = 96 << 20
 
 // info adds what all cluster probes share to i.
 func (s clusterSpec) info(i Info) Info {
-	one := s.serverFootprint()
-	i.Raft, i.Footprint, i.PeerFootprint = true, one, one
+	i.Footprint, i.PeerFootprint = s.serverFootprint(), s.serverFootprint()
+	i.ServerMemory = cmp.Or(i.ServerMemory, natscluster.Size*idleServerMemory)
 	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout
-	var formed, moved, lost Metric // their IDs and titles
-	var memoryID string
-	switch i.Name {
-	case "cluster":
-		formed = Metric{ID: "cluster_startup", Title: "cluster startup"}
-		moved = Metric{ID: "leader_transfer", Title: "leader transfer"}
-		lost = Metric{ID: "leaders_lost", Title: "leaders lost under load"}
-	case "catchup":
-		memoryID = "catchup_volume_server_memory" // the default is taken by the peak of all servers
-	}
-	i.Metrics = append(i.Metrics,
-		Metric{Name: "cluster_formed", ID: formed.ID, Title: formed.Title, Unit: measure.Seconds, Help: "cluster startup time, until there is a meta leader and all servers are current"},
-		Metric{Name: LeadersMoved, ID: moved.ID, Title: moved.Title, Unit: measure.Seconds, Help: "time to transfer all stream leaders and the meta leader to the server on the volume (to another server in catchup); also unfinished if the creation of streams or consumers times out"},
-		Metric{Name: "leaders_lost", ID: lost.ID, Title: lost.Title, Unit: measure.Count, Help: "unprovoked stream, consumer and meta elections; before nats-server 2.10.18, only those that changed the leader", Kind: measure.Event},
-		Metric{Name: "memory", ID: memoryID, Unit: measure.Bytes, Kind: measure.Memory, Help: "peak resident memory of the server on the volume"},
-		Metric{Name: "memory_all", Unit: measure.Bytes, Kind: measure.Memory, Help: "sum of the peak resident memory of the three servers"},
-	)
+	i.Metrics = append(i.Metrics, measure.ClusterStartup, measure.LeaderTransfer, measure.ServerMemory)
 	return i
 }
-
-// LeadersMoved is the metric for the time to move the leaders into place.
-const LeadersMoved = "leaders_moved"
 
 // raftCluster is a running cluster with its streams.
 type raftCluster struct {
@@ -99,11 +79,11 @@ type raftCluster struct {
 	opts         natscluster.Options
 	cluster      *natscluster.Cluster
 	js           jetstream.JetStream // connected to witness; nil until the setup
-	names        []string            // of the streams
+	layout       jsload.Layout
 	publisher    *jsload.Publisher
-	consumers    *jsload.Consumers       // of spec; nil until the streams exist
-	initialTerms map[string]term         // by Raft group, once the leaders were in place
-	savedPeaks   [natscluster.Size]int64 // peak memory, saved before a server is killed
+	consumers    *jsload.Consumers // nil until they are started
+	initialTerms map[string]term   // by Raft group, once the leaders were in place
+	savedPeak    int64             // of peakMemory, before the server is killed
 }
 
 // term is the leader and term number of a Raft group.
@@ -112,10 +92,15 @@ type term struct {
 	number uint64
 }
 
-// withRaft forms a cluster, creates its streams and consumers, moves the leaders to one server, and calls fn.
-// It adds the metrics that all cluster probes share. If the volume keeps the cluster from forming
-// in time, that is a measurement, not an error.
-func (s clusterSpec) withRaft(ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+// clusterFunc measures a cluster that has its streams.
+type clusterFunc func(context.Context, *raftCluster) (measure.Rounds, error)
+
+// withRaft forms a cluster, creates its streams, moves the leaders to one server, and calls fn. It adds
+// the rounds of those steps. If the leader is on the volume, it starts the consumers before the move.
+// If the volume keeps the cluster from forming in time, that is a measurement, not an error.
+func (s clusterSpec) withRaft(
+	ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn clusterFunc,
+) (measure.Rounds, error) {
 	start := time.Now() // precedes the first log line
 	rc, err := s.start(ctx, env, configure)
 	if err != nil {
@@ -124,30 +109,38 @@ func (s clusterSpec) withRaft(ctx context.Context, env *Env, leader int, configu
 	rc.leader = leader
 	interference := rc.cluster.WatchInterference()
 	sampler := env.StartSampler(rc.pids()...)
-	measured, err := rc.awaitFormation(ctx, start, sampler)
-	if err == nil && measured[0].Rounds[0].Distribution.Unfinished == 0 {
-		var found []measure.Measurement
-		found, err = rc.run(ctx, fn)
-		measured = append(found, measured...)
+	rounds, err := rc.awaitFormation(ctx, start, sampler)
+	if err == nil && !setupTimedOut(rounds[0]) {
+		var later measure.Rounds
+		later, err = rc.run(ctx, fn)
+		rounds = append(rounds, later...)
 	}
-	measured = append(measured, rc.memoryMetrics(start)...)
+	if len(rounds) > 0 {
+		rounds[0].Add(measure.Value(measure.ServerMemory, float64(rc.peakMemory())))
+	}
 	if cause := interference(); cause != nil { // its delays would be blamed on the volume
-		measured, err = nil, cause
+		rounds, err = nil, cause
 	}
 	closed := rc.close(ctx) // completes the logs
-	rc.attachLog(measured)
-	return measured, joinErrors(err, rc.loggedWriteError(), closed)
+	rc.attachLog(rounds)
+	return rounds, joinErrors(err, rc.loggedWriteError(), closed)
+}
+
+// setupTimedOut reports whether r is a round of the setup that did not finish.
+func setupTimedOut(r measure.Round) bool {
+	m := r.Measurements[0]
+	return (m.Metric == measure.ClusterStartup || m.Metric == measure.LeaderTransfer) && m.Latency.Unfinished > 0
 }
 
 // start launches the three servers without waiting for them to form a cluster.
 func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
-	rc := &raftCluster{spec: s, env: env}
+	rc := &raftCluster{spec: s, env: env, layout: jsload.NewLayout(s.Workload, streamPrefix, subjectPrefix)}
 	opts := natscluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
-		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Sync == "always",
+		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Server.SyncAlways(),
 	}
-	if s.Cipher != "none" {
-		opts.Cipher = s.Cipher
+	if s.Server.Encrypted() {
+		opts.Cipher = s.Server.Cipher
 	}
 	configure(&opts)
 	var err error
@@ -167,7 +160,7 @@ func (s clusterSpec) semaphoreFor(version string) int {
 	if version != "" && !natsfs.HasMaxConcurrentIO(version) {
 		return 0
 	}
-	return s.Semaphore
+	return s.Server.Semaphore
 }
 
 // makeStoreDirs creates each server's directory: the first on the volume, the others in memory.
@@ -186,11 +179,6 @@ func makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
 	return dirs, err
 }
 
-// singleOpMetric returns the measurement of one operation, censored unless done.
-func singleOpMetric(metric string, start time.Time, elapsed time.Duration, stats measure.Context, done bool) measure.Measurement {
-	return latencyMetric(metric, start, elapsed, stats, singleOp(elapsed, done))
-}
-
 // singleOp returns a distribution of one latency, censored unless done.
 func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
 	r := measure.NewRecorder(1, elapsed+time.Second)
@@ -206,7 +194,7 @@ func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
 
 // run sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
 // unexpectedly, the measurements of fn say nothing about the volume and are discarded.
-func (rc *raftCluster) run(ctx context.Context, fn func(context.Context, *raftCluster) ([]measure.Measurement, error)) ([]measure.Measurement, error) {
+func (rc *raftCluster) run(ctx context.Context, fn clusterFunc) (measure.Rounds, error) {
 	moved, err := rc.setupStreams(ctx)
 	if died := rc.checkAlive(ctx); died != nil {
 		return nil, errors.Join(err, died)
@@ -214,14 +202,15 @@ func (rc *raftCluster) run(ctx context.Context, fn func(context.Context, *raftCl
 	if err != nil {
 		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
-	if moved.Rounds[0].Distribution.Unfinished > 0 {
-		return []measure.Measurement{moved}, nil
+	rounds := measure.Rounds{moved}
+	if setupTimedOut(moved) {
+		return rounds, nil
 	}
 	measured, err := fn(ctx, rc)
 	if died := rc.checkAlive(ctx); died != nil {
-		return []measure.Measurement{moved}, errors.Join(err, died)
+		return rounds, errors.Join(err, died)
 	}
-	return append(measured, moved), err
+	return append(rounds, measured...), err
 }
 
 // checkAlive returns an error if a server has exited unexpectedly.
@@ -242,21 +231,9 @@ func (rc *raftCluster) pids() (all []int) {
 	return all
 }
 
-// memoryMetrics returns the peak memory of the server on the volume and of all three together.
-func (rc *raftCluster) memoryMetrics(start time.Time) []measure.Measurement {
-	peaks, elapsed := rc.peakMemory(), time.Since(start)
-	peak := func(metric string, bytes int64) measure.Measurement {
-		return valueMetric(metric, measure.Bytes, start, elapsed, measure.Context{}, float64(bytes))
-	}
-	return []measure.Measurement{peak("memory", peaks[target]), peak("memory_all", peaks[0]+peaks[1]+peaks[2])}
-}
-
-// peakMemory returns the peak resident memory of each server, including killed processes.
-func (rc *raftCluster) peakMemory() (all [natscluster.Size]int64) {
-	for i, n := range rc.cluster.Nodes() {
-		all[i] = max(rc.savedPeaks[i], n.PeakMemory())
-	}
-	return all
+// peakMemory returns the peak resident memory of the server on the volume, including killed processes.
+func (rc *raftCluster) peakMemory() int64 {
+	return max(rc.savedPeak, rc.cluster.Node(target).PeakMemory())
 }
 
 // close kills the servers. It returns ErrAborted if the one on the volume does not exit, since it has

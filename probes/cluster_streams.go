@@ -30,22 +30,17 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 	return err
 }
 
-// setupStreams creates the streams and consumers, moves the leaders into place, and returns the time
-// of the move.
-func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, error) {
+// setupStreams creates the streams, moves the leaders into place, and returns the time of the move.
+func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) {
 	js, err := rc.connect(witness)
 	if err != nil {
-		return measure.Measurement{}, err
+		return measure.Round{}, err
 	}
-	w := rc.spec.clients()
-	rc.js, rc.publisher = js, jsload.NewPublisher(w, newPayload(int(rc.spec.MessageSize)), js)
-	for i := range w.Streams {
-		rc.names = append(rc.names, w.StreamName(i))
-	}
+	rc.js, rc.publisher = js, jsload.NewPublisher(rc.layout, newPayload, js)
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	err = withRequestTimeout(ctx, rc.createStreams)
-	if err == nil {
-		rc.consumers, err = rc.consume(ctx, w, 1, witness)
+	if err == nil && rc.leader == target {
+		err = rc.consume(ctx, &jsload.Consumers{}, 1, witness)
 	}
 	var took time.Duration
 	if err == nil {
@@ -59,15 +54,16 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Measurement, e
 	if err != nil {
 		took = time.Since(start)
 	}
-	m := latencyMetric(LeadersMoved, start, time.Since(start), sampler.Stop(), singleOp(took, err == nil))
+	transfer := measure.Latency(measure.LeaderTransfer, singleOp(took, err == nil))
+	round := measure.NewRound(start, time.Since(start), sampler.Stop(), transfer)
 	switch {
 	case err == nil:
 		rc.initialTerms, _ = rc.terms(ctx) // without them, leaders_lost is not measured
 	case errors.Is(err, errRequestTimeout):
 		warning, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
-		m.Warnings, err = append(m.Warnings, warning), nil
+		round.Warnings, err = []string{warning}, nil
 	}
-	return m, err
+	return round, err
 }
 
 // createStreams creates the streams while the witness leads the meta group, so that a slow volume
@@ -76,13 +72,13 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 	if _, err := rc.cluster.SetMetaLeader(ctx, witness); err != nil {
 		return err
 	}
-	return rc.eachStream(func(i int) error {
+	return rc.eachStream(func(s *jsload.Stream) error {
 		err := jsload.Retry(ctx, func(ctx context.Context) error {
-			_, err := rc.js.CreateOrUpdateStream(ctx, rc.streamConfig(i))
+			_, err := rc.js.CreateOrUpdateStream(ctx, rc.streamConfig(s))
 			return err
 		})
 		if err != nil {
-			return fmt.Errorf("create a stream with %d replicas: %w", rc.spec.Replicas, err)
+			return fmt.Errorf("create a stream with %d replicas: %w", s.Group.Replicas, err)
 		}
 		return nil
 	})
@@ -91,34 +87,34 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 // moveLeaders makes rc.leader the leader of all streams and then of the meta group. It returns the
 // time of the slowest stream's transfer plus that of the meta group's.
 func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
-	streams := make([]time.Duration, len(rc.names))
-	if rc.spec.replicated() {
-		err := rc.eachStream(func(i int) (err error) {
-			streams[i], err = rc.cluster.SetStreamLeader(ctx, rc.js.Conn(), rc.names[i], rc.leader)
-			return err
-		})
-		if err != nil {
-			return 0, err
+	streams := make([]time.Duration, len(rc.layout.Streams))
+	err := rc.eachStream(func(s *jsload.Stream) (err error) {
+		if s.Group.Replicated() {
+			streams[s.Index], err = rc.cluster.SetStreamLeader(ctx, rc.js.Conn(), s.Name, rc.leader)
 		}
+		return err
+	})
+	if err != nil {
+		return 0, err
 	}
 	meta, err := rc.cluster.SetMetaLeader(ctx, rc.leader)
 	return slices.Max(streams) + meta, err
 }
 
 // eachStream calls fn for all streams, up to 64 at a time.
-func (rc *raftCluster) eachStream(fn func(i int) error) error {
+func (rc *raftCluster) eachStream(fn func(*jsload.Stream) error) error {
 	var all errgroup.Group
 	all.SetLimit(64)
-	for i := range rc.names {
-		all.Go(func() error { return fn(i) })
+	for _, s := range rc.layout.Streams {
+		all.Go(func() error { return fn(s) })
 	}
 	return all.Wait()
 }
 
-// streamConfig returns the settings of stream i. An R1 stream is placed on the volume, by the tag of its server.
-func (rc *raftCluster) streamConfig(i int) jetstream.StreamConfig {
-	config := rc.spec.clients().StreamConfig(i)
-	if !rc.spec.replicated() {
+// streamConfig returns the settings of s. An R1 stream is placed on the volume, by the tag of its server.
+func (rc *raftCluster) streamConfig(s *jsload.Stream) jetstream.StreamConfig {
+	config := s.JetStreamConfig()
+	if !s.Group.Replicated() {
 		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(target).Name}}
 	}
 	return config
@@ -153,21 +149,21 @@ func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 	if err != nil {
 		return nil, err
 	}
-	leaders := make([]string, len(rc.names))
-	_ = rc.eachStream(func(i int) error {
-		leaders[i], _ = rc.cluster.StreamLeader(ctx, rc.js.Conn(), rc.names[i])
+	leaders := make([]string, len(rc.layout.Streams))
+	_ = rc.eachStream(func(s *jsload.Stream) error {
+		leaders[s.Index], _ = rc.cluster.StreamLeader(ctx, rc.js.Conn(), s.Name)
 		return nil
 	})
 	all := map[string]term{"": {leader: meta}} // no stream has this name
-	for i, name := range rc.names {
-		all[name] = term{leader: leaders[i]}
+	for i, s := range rc.layout.Streams {
+		all[s.Name] = term{leader: leaders[i]}
 	}
 	return all, context.Cause(ctx)
 }
 
-// leaderLosses counts the elections since the leaders were moved into place. It returns nil if the
-// servers do not answer.
-func (rc *raftCluster) leaderLosses(ctx context.Context, start time.Time, elapsed time.Duration, stats measure.Context) []measure.Measurement {
+// leaderLosses counts the elections since the leaders were moved into place, as metric. It returns nil if
+// the servers do not answer.
+func (rc *raftCluster) leaderLosses(ctx context.Context, metric measure.Metric) []measure.Measurement {
 	now, err := rc.terms(ctx)
 	if err != nil || rc.initialTerms == nil {
 		return nil
@@ -183,5 +179,5 @@ func (rc *raftCluster) leaderLosses(ctx context.Context, start time.Time, elapse
 			lost++
 		}
 	}
-	return []measure.Measurement{valueMetric("leaders_lost", measure.Count, start, elapsed, stats, lost)}
+	return []measure.Measurement{measure.Value(metric, lost)}
 }

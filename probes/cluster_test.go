@@ -1,50 +1,68 @@
 package probes
 
 import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
 	"testing"
 	"time"
 
 	"storebench/internal/nats/natscluster"
+	"storebench/profiles/workload"
+	"storebench/results/measure"
 )
 
-// clusterWith returns the cluster probe with the given parameters.
-func clusterWith(t *testing.T, parameters map[string]string) *Cluster {
-	t.Helper()
-	p, err := newWith("cluster", parameters)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p.(*Cluster)
+// clusterWith returns the cluster probe for a workload.
+func clusterWith(w workload.Workload) *Cluster {
+	return &Cluster{Workload: w, MaxStored: 32 << 20, Maintenance: true, StartupTimeout: 5 * time.Minute}
 }
 
+// fitted is the size of a stream group after Cluster.Fit.
+type fitted struct {
+	rate, eraseRate          float64
+	streams, consumers, keys int
+}
+
+func sizeOf(g group) fitted { return fitted{g.Rate, g.EraseRate, g.Count, g.ConsumerCount(), g.Keys} }
+
 func TestClusterFit(t *testing.T) {
-	type size struct {
-		rate, eraseRate          float64
-		streams, consumers, keys int
-	}
 	tests := []struct {
 		name     string
-		set      map[string]string
+		change   Change
 		limits   Limits
-		want     size
+		want     fitted
 		wantNote bool
 	}{
-		{"unknown limits", nil, Limits{}, size{500, 0, 4, 8, 0}, false},
-		{"many CPUs", nil, Limits{CPUs: 16}, size{1000, 0, 4, 43, 0}, false},
-		{"CPU quota", nil, Limits{CPUs: 0.5}, size{125, 0, 2, 2, 0}, false},
-		{"large messages", map[string]string{"message-size": "1MiB"}, Limits{}, size{2, 0, 4, 8, 0}, false},
-		{"fan-out", map[string]string{"streams": "2", "fanout": "20"}, Limits{}, size{200, 0, 2, 8, 0}, false},
-		{"keys and deletes", map[string]string{"keys": "1000000", "erase-rate": "100"}, Limits{}, size{500, 50, 4, 8, 500}, false},
-		{"many streams", map[string]string{"streams": "1000"}, Limits{CPUs: 16}, size{1000, 0, 8, 43, 0}, false},
-		{"sync always keeps the rate per stream", map[string]string{"streams": "320", "sync": "always"}, Limits{}, size{100, 0, 32, 32, 0}, true},
-		{"little space", nil, Limits{Volume: 100 << 20}, size{500, 0, 2, 8, 0}, false},
-		{"little memory", nil, Limits{Memory: 400 << 20, ServersInMemory: 2}, size{500, 0, 2, 8, 0}, false},
+		{"unknown limits", nil, Limits{}, fitted{500, 0, 4, 8, 0}, false},
+		{"many CPUs", nil, Limits{CPUs: 16}, fitted{1000, 0, 4, 43, 0}, false},
+		{"CPU quota", nil, Limits{CPUs: 0.5}, fitted{125, 0, 2, 2, 0}, false},
+		{"large messages", func(g *group, _ *server) { g.Size = 1 << 20 }, Limits{}, fitted{2, 0, 4, 8, 0}, false},
+		{
+			"fan-out", func(g *group, _ *server) { g.Count, g.Consumers[0].Fanout = 2, 20 },
+			Limits{}, fitted{200, 0, 2, 8, 0}, false,
+		},
+		{
+			"keys and deletes", func(g *group, _ *server) { g.Keys, g.EraseRate = 1_000_000, 100 },
+			Limits{}, fitted{500, 50, 4, 8, 500}, false,
+		},
+		{
+			"many streams", func(g *group, _ *server) { g.Count = 1000 },
+			Limits{CPUs: 16}, fitted{1000, 0, 8, 43, 0}, false,
+		},
+		{
+			"sync always keeps the rate per stream",
+			func(g *group, s *server) { g.Count, s.SyncInterval = 320, workload.SyncAlways },
+			Limits{}, fitted{100, 0, 32, 32, 0}, true,
+		},
+		{"little space", nil, Limits{Volume: 100 << 20}, fitted{500, 0, 2, 8, 0}, false},
+		{"little memory", nil, Limits{Memory: 400 << 20, ServersInMemory: 2}, fitted{500, 0, 2, 8, 0}, false},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := clusterWith(t, test.set)
-			note := Fit(p, test.limits)
-			if got := (size{p.Rate, p.EraseRate, p.Streams, p.Consumers, p.Keys}); got != test.want {
+			p := clusterWith(OneGroup(test.change))
+			note := p.Fit(test.limits)
+			if got := sizeOf(p.Workload.Streams[0]); got != test.want {
 				t.Errorf("got %+v, want %+v", got, test.want)
 			}
 			if noted := note != ""; noted != test.wantNote {
@@ -54,14 +72,96 @@ func TestClusterFit(t *testing.T) {
 	}
 }
 
+// Every group keeps a stream and its share of the rate, and the caller's workload is not changed.
+func TestClusterFitsGroups(t *testing.T) {
+	w := MixedGroups()
+	p := clusterWith(w)
+	p.Fit(Limits{CPUs: 1})
+	// The 1,500 publishes and deliveries per second need 3 CPUs.
+	for i, want := range []fitted{{134, 0, 1, 2, 0}, {34, 0, 1, 1, 0}, {17, 0, 1, 1, 10}, {0, 0, 1, 1, 0}} {
+		if g := p.Workload.Streams[i]; sizeOf(g) != want {
+			t.Errorf("%s: got %+v, want %+v", g.Name, sizeOf(g), want)
+		}
+	}
+	if !reflect.DeepEqual(w, MixedGroups()) {
+		t.Errorf("Fit changed its caller's workload to %+v", w)
+	}
+}
+
+func TestClusterRunsThreeReplicas(t *testing.T) {
+	w := OneGroup(func(g *group, _ *server) { g.Replicas, g.Consumers[0].Config.Replicas = 5, 5 })
+	if g := clusterWith(w).Info().Load.Streams[0]; g.Replicas != 3 || g.Consumers[0].Config.Replicas != 0 {
+		t.Errorf("the cluster runs %+v, want 3 replicas of the streams and consumers", g)
+	}
+}
+
+// The max rate is measured only if a group that publishes waits for fsyncs.
+func TestClusterDeclaresMaxRate(t *testing.T) {
+	for rate, want := range map[float64]bool{0: false, 10: true} {
+		w := OneGroup(func(g *group, s *server) {
+			g.Replicas, g.Config.PersistMode, s.SyncInterval = 1, workload.PersistAsync, workload.SyncAlways
+		})
+		w.Streams = append(w.Streams, group{Count: 1, Rate: rate, Size: 100, Replicas: 3})
+		info := clusterWith(w).Info()
+		if got := slices.Contains(info.Metrics, measure.PublishRate); got != want || info.NeedsCanary == want {
+			t.Errorf("synced group with %v msg/s: max rate %v, canary %v", rate, got, info.NeedsCanary)
+		}
+	}
+}
+
 func TestClusterDropsUnsupportedSettings(t *testing.T) {
+	w := OneGroup(func(g *group, _ *server) { g.Config.PersistMode, g.AtomicBatch = workload.PersistAsync, 10 })
+	w.Streams = append(w.Streams, w.Streams[0])
 	for version, supported := range map[string]bool{"": true, "2.12.0": true, "2.11.9": false} {
-		spec := clusterWith(t, map[string]string{"stream-persist-mode": "async", "atomic-batch": "10"}).spec()
+		spec := clusterWith(w).spec()
 		warnings := spec.dropUnsupported(version)
-		kept := spec.PersistMode == "async" && spec.AtomicBatch == 10 && len(warnings) == 0
-		dropped := spec.PersistMode == "default" && spec.AtomicBatch == 0 && len(warnings) == 2
-		if kept != supported || dropped == supported {
-			t.Errorf("version %q: persist mode %s, batch %d, warnings %q", version, spec.PersistMode, spec.AtomicBatch, warnings)
+		for _, g := range spec.Streams {
+			kept := g.Async() && g.AtomicBatch == 10 && len(warnings) == 0
+			dropped := !g.Async() && g.AtomicBatch == 0 && len(warnings) == 2
+			if kept != supported || dropped == supported {
+				t.Errorf("version %q: async %v, batch %d, warnings %q", version, g.Async(), g.AtomicBatch, warnings)
+			}
+		}
+	}
+}
+
+// runCluster runs a round, and returns the state of each stream on the volume at its end.
+func runCluster(t *testing.T, p *Cluster, duration time.Duration) (measure.Rounds, []natscluster.StreamState) {
+	t.Helper()
+	env := &Env{Dir: t.TempDir(), Duration: duration, Raft: RaftEnv{Memory: t.TempDir()}}
+	var states []natscluster.StreamState
+	rounds, err := p.withCluster(t.Context(), env, func(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
+		rounds, err := p.measure(ctx, rc)
+		for _, s := range rc.layout.Streams {
+			state, stateErr := rc.cluster.Node(target).Stream(ctx, s.Name)
+			states, err = append(states, state), errors.Join(err, stateErr)
+		}
+		return rounds, err
+	})
+	if err != nil || len(states) == 0 {
+		t.Fatalf("error %v, rounds %+v", err, rounds)
+	}
+	return rounds, states
+}
+
+// Real servers run all groups at once, each with its own rate and settings.
+func TestClusterRunsGroups(t *testing.T) {
+	t.Parallel()
+	rounds, states := runCluster(t, clusterWith(MixedGroups()), time.Second)
+	acks := rounds.Readings(measure.PublishAck)
+	if got := acks.Subjects(); !slices.Equal(got, busyGroups) {
+		t.Fatalf("acks of %q, want %q", got, busyGroups)
+	}
+	for _, g := range MixedGroups().Streams {
+		if d := acks.Of(g.Name).Merged(); d.Count() != int64(g.Rate) || d.Lost() > 0 {
+			t.Errorf("%s: %d acks and %d lost in a second, want %v and 0", g.Name, d.Count(), d.Lost(), g.Rate)
+		}
+	}
+	for i, want := range []uint64{400, 50, 50, 50, 0, 0} {
+		removes := i >= 1 && i <= 3 // the work queues and the bucket
+		if s := states[i]; s.Last != want || (s.Messages < s.Last) != removes {
+			t.Errorf("stream %d holds %d of %d messages, want %d published and removals: %v",
+				i, s.Messages, s.Last, want, removes)
 		}
 	}
 }
@@ -94,5 +194,17 @@ func TestCommandTimesCensorUnfinished(t *testing.T) {
 	}
 	if len(d.Stalls) != 1 || d.Stalls[0].Seconds != 5 {
 		t.Errorf("stalls %v, want one of 5 s", d.Stalls)
+	}
+}
+
+// A group that does not wait for fsync takes no publishers from those that do.
+func TestPublishersOfMaxRate(t *testing.T) {
+	async := workload.StreamConfig{PersistMode: workload.PersistAsync}
+	p := Cluster{Workload: workload.Workload{
+		Server:  workload.Server{SyncInterval: workload.SyncAlways},
+		Streams: []workload.StreamGroup{{Rate: 300}, {Rate: 50_000, Config: async}, {Rate: 100}, {}},
+	}}
+	if got, want := p.publishersOfMaxRate(), []int{48, 0, 16, 0}; !slices.Equal(got, want) {
+		t.Errorf("publishers = %v, want %v", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,24 +9,22 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
 // Failover measures what a server must do after it or a peer has failed. The election storm and the
 // restart run while a replay of the workload loads the volume; the round's duration is the time for
 // which that load runs first.
-type Failover struct {
-	Groups    int          `param:"groups" min:"1" max:"100000000" help:"Raft groups in the election storm"`
-	StoreSize measure.Size `param:"store-size" min:"0" help:"total stream bytes, to which crash recovery and space are scaled; 0: neither is measured"`
-	replayParams
-}
-
-var _ = register(func() Probe { return &Failover{Groups: 48, replayParams: defaultReplay()} })
+//
+// If the workload specifies its stored bytes, it also times a crash recovery and measures the space.
+type Failover struct{ Replay }
 
 // The most that an election storm and a restart cover. Their times are proportional to the number of
 // streams and consumers, and are scaled up to the workload.
@@ -43,75 +42,65 @@ const (
 	crashTimeout     = 30 * time.Second
 )
 
-func (p *Failover) takeLoad(l Load) {
-	p.replayParams.takeLoad(l)
-	p.Groups, p.StoreSize = l.Groups, l.Stored
-}
-
 // Info implements Probe.
 func (p *Failover) Info() Info {
 	groups, restart := p.stormGroups(), p.restart()
 	info := Info{
-		Name:    "failover",
-		Topic:   "elections",
-		Summary: "an election storm and a server restart under the workload's I/O, and crash recovery",
-		Why:     "After a server fails, every Raft group that it led needs durable votes, and its restart needs reads and a durable write per group. Both queue behind the workload, so a volume that is short of IOPS survives the steady load and then misses the failover.",
-		Metrics: []Metric{
-			{Name: "election", ID: measure.Election, Title: "election under load, " + measure.Plural(p.Groups, "Raft group"), Unit: measure.Seconds, Kind: measure.Batch, Help: "per group, time from the start of the storm until its term and vote are durable"},
-			{Name: "restart", ID: measure.Restart, Title: "server restart under load", Unit: measure.Seconds, Help: "time until a server has recovered its streams, consumers and Raft groups, with a cold page cache"},
-			{Name: "crash_recovery", ID: measure.CrashRecovery, Title: "crash recovery of " + p.StoreSize.Human() + ", extrapolated", Scalar: true, Unit: measure.Seconds, Absent: p.StoreSize == 0, Help: "time to recover a stream of the workload after a kill, scaled to store-size"},
-			{Name: measure.CrashRecoverySpeed, ID: measure.CrashRecoverySpeed, Unit: measure.BytesPerSecond, Absent: p.StoreSize == 0, Help: "read throughput of that recovery; absent after a timeout"},
-			{Name: measure.DemandSpace, Unit: measure.Bytes, Kind: measure.Demand, Absent: p.StoreSize == 0, Help: "size of the workload's files, scaled to store-size"},
-		},
-		Footprint:  restart.footprint(),
+		Metrics:    []measure.Metric{measure.Election, measure.Restart},
+		Footprint:  restart.footprint().Plus(groupFootprint(int64(groups))),
 		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + restart.overhead(),
-		ParallelIO: min(groups, p.Semaphore),
+		ParallelIO: min(groups, p.Workload.Server.Semaphore),
 	}
-	storm := groupFootprint(int64(groups))
-	info.Footprint.Bytes += storm.Bytes
-	info.Footprint.Files += storm.Files
-	if p.StoreSize > 0 {
+	if p.Workload.Stored() > 0 {
+		info.Metrics = append(info.Metrics, measure.CrashRecovery, measure.CrashRecoverySpeed, measure.DemandSpace)
 		info.Footprint.Bytes += crashSampleBytes + crashSampleBytes/2
 		info.Overhead += 2 * crashTimeout
 	}
-	return p.replayInfo(info)
+	return p.info(info)
 }
 
 // stormGroups returns the number of Raft groups in the part of the election storm that runs.
-func (p *Failover) stormGroups() int { return min(p.Groups, maxStormGroups) }
+func (p *Failover) stormGroups() int { return min(p.Workload.RaftGroups(), maxStormGroups) }
 
-// restart returns the part of the server that is restarted. It keeps the ratio of streams to consumers.
+// restart returns the part of the server that is restarted. It keeps the ratios of streams, consumers and
+// Raft groups. All its streams have the messages of the group with the most streams.
 func (p *Failover) restart() restartSpec {
-	streamLimit := maxRestartStreams
-	if p.Cipher != "none" { // the whole last block of each stream is read, so it must have its real size
+	w, streamLimit := p.Workload, maxRestartStreams
+	if w.Server.Encrypted() { // the whole last block of each stream is read, so it must have its real size
 		streamLimit = maxRestartBytes / fullBlock
 	}
-	shrink := max(1, float64(p.Streams)/float64(streamLimit), float64(p.durableConsumers())/maxRestartConsumers)
+	streams, consumers := float64(w.StreamCount()), float64(workload.Sum(w, workload.StreamGroup.DurableConsumers))
+	shrink := max(1, streams/float64(streamLimit), consumers/maxRestartConsumers)
+	common := largestGroup(w, func(g workload.StreamGroup) int { return g.Count })
 	r := restartSpec{
-		storeParams: p.storeParams, streams: int(math.Ceil(float64(p.Streams) / shrink)), consumers: int(float64(p.durableConsumers()) / shrink),
+		Stores: Stores{
+			Server:  workload.Server{Cipher: w.Server.Cipher, Semaphore: w.Server.Semaphore},
+			Streams: int(math.Ceil(streams / shrink)), Size: common.Size, Compression: common.Config.Compression,
+		},
+		consumers: int(consumers / shrink),
 	}
-	r.stored = min(fullBlock, maxRestartBytes/measure.Size(r.streams))
-	if p.StoreSize > 0 {
-		r.stored = min(r.stored, max(4<<10, p.StoreSize/measure.Size(p.Streams)))
+	r.groups = int(math.Round(float64(workload.Sum(w, workload.StreamGroup.DurableRaftGroups)) / r.scale(w)))
+	r.stored = min(fullBlock, maxRestartBytes/measure.Size(r.Streams))
+	if w.Stored() > 0 {
+		r.stored = min(r.stored, max(4<<10, w.Stored()/measure.Size(streams)))
 	}
 	r.stored = max(r.stored, measure.Size(r.recordSize()))
-	if p.replicated() {
-		r.groups += r.streams
-	}
-	if p.consumersReplicated() {
-		r.groups += r.consumers
-	}
 	return r
 }
 
+// scale returns how many times more streams and consumers w has than are restarted.
+func (s restartSpec) scale(w workload.Workload) float64 {
+	return float64(workload.Sum(w, assets)) / float64(s.Streams+s.consumers)
+}
+
 // Run implements Probe.
-func (p *Failover) Run(ctx context.Context, env *Env) (measured []measure.Measurement, err error) {
+func (p *Failover) Run(ctx context.Context, env *Env) (rounds measure.Rounds, err error) {
 	// Everything is created before the load starts, and outside of its directory.
 	groupDirs, node, cache, err := p.prepare(ctx, env)
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	r, err := p.openReplay(ctx, env, filepath.Join(env.Dir, "workload"))
+	r, err := p.open(ctx, env, filepath.Join(env.Dir, "workload"))
 	if err != nil {
 		return nil, err
 	}
@@ -121,26 +110,28 @@ func (p *Failover) Run(ctx context.Context, env *Env) (measured []measure.Measur
 	}
 
 	election, err := p.measureElection(ctx, env, r, groupDirs)
-	measured = append(measured, election)
+	rounds = append(rounds, election)
 	if err == nil {
-		var restart []measure.Measurement
+		var restart measure.Rounds
 		restart, err = p.measureRestart(ctx, env, node, cache)
-		measured = append(measured, restart...)
+		rounds = append(rounds, restart...)
 	}
 	err = joinErrors(err, r.err(), r.close(ctx))
 	if !errors.Is(err, ErrAborted) {
 		err = joinErrors(err, node.close(ctx))
 	}
-	if err != nil || p.StoreSize == 0 {
-		return measured, err
+	if err != nil || p.Workload.Stored() == 0 {
+		return rounds, err
 	}
 	stored, err := p.measureStore(ctx, env, r)
-	return append(measured, stored...), err
+	return append(rounds, stored...), err
 }
 
 // prepare creates the Raft groups of the storm and the stopped server, and evicts the server's files
 // from the page cache.
-func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, node *restartNode, cache *measure.Cache, err error) {
+func (p *Failover) prepare(
+	ctx context.Context, env *Env,
+) (groupDirs []string, node *restartNode, cache *measure.Cache, err error) {
 	node = &restartNode{restartSpec: p.restart(), dir: filepath.Join(env.Dir, "server"), key: natsfs.NewKey()}
 	if err := node.build(ctx); err != nil {
 		return nil, nil, nil, joinErrors(err, node.close(ctx))
@@ -157,25 +148,28 @@ func (p *Failover) prepare(ctx context.Context, env *Env) (groupDirs []string, n
 }
 
 // measureElection runs the storm behind the replay's I/O semaphore.
-func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dirs []string) (measure.Measurement, error) {
+func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dirs []string) (measure.Round, error) {
 	sampler, before, start := env.StartSampler(), r.server.SemaphoreStats(), time.Now()
 	s := runStorm(ctx, r.server.Semaphore(), dirs, minElectionTimeout)
 	stats := sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(r.server.SemaphoreStats().Sub(before))
 
-	scale := float64(p.Groups) / float64(len(dirs))
+	scale := float64(p.Workload.RaftGroups()) / float64(len(dirs))
 	for i, latency := range s.latencies {
 		s.latencies[i] = scaleTime(latency, scale)
 	}
-	m := latencyMetric("election", start, s.elapsed, stats, s.distribution())
+	round := measure.NewRound(start, s.elapsed, stats, measure.Latency(measure.Election, s.distribution()))
 	if scale > 1 {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups", measure.Number(scale), measure.Comma(int64(len(dirs)))))
+		round.Warnings = []string{fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups",
+			measure.Number(scale), measure.Comma(int64(len(dirs))))}
 	}
-	return m, s.err(ctx)
+	return round, s.err(ctx)
 }
 
 // measureRestart starts the stopped server, and leaves it running.
-func (p *Failover) measureRestart(ctx context.Context, env *Env, node *restartNode, cache *measure.Cache) ([]measure.Measurement, error) {
+func (p *Failover) measureRestart(
+	ctx context.Context, env *Env, node *restartNode, cache *measure.Cache,
+) (measure.Rounds, error) {
 	sampler, start := env.StartSampler(), time.Now() // first, so that a timeout takes at least its full time
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, lostQuorum, ErrAborted)
 	defer cancel()
@@ -187,16 +181,17 @@ func (p *Failover) measureRestart(ctx context.Context, env *Env, node *restartNo
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
 
-	restarted := node.streams + node.consumers
-	scale := float64(p.assets()) / float64(restarted)
-	m := latencyMetric("restart", start, elapsed, stats, singleOp(scaleTime(elapsed, scale), !timedOut))
+	scale := node.scale(p.Workload)
+	restart := measure.Latency(measure.Restart, singleOp(scaleTime(elapsed, scale), !timedOut))
+	rounds := measure.Rounds{measure.NewRound(start, elapsed, stats, restart)}
 	if scale > 1 {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("the restart time is extrapolated %s× from %s streams and consumers", measure.Number(scale), measure.Comma(int64(restarted))))
+		rounds[0].Warnings = []string{fmt.Sprintf("the restart time is extrapolated %s× from %s streams and consumers",
+			measure.Number(scale), measure.Comma(int64(node.Streams+node.consumers)))}
 	}
 	if timedOut {
-		return []measure.Measurement{m}, ErrAborted
+		return rounds, ErrAborted
 	}
-	return []measure.Measurement{m}, nil
+	return rounds, nil
 }
 
 // maxScaledTime keeps an extrapolated time within the range of a histogram.
@@ -206,10 +201,11 @@ func scaleTime(d time.Duration, scale float64) time.Duration {
 	return time.Duration(min(float64(d)*scale, float64(maxScaledTime)))
 }
 
-// measureStore fills the first stream of a closed replay, and returns the space and the crash recovery
-// time that this implies for StoreSize.
-func (p *Failover) measureStore(ctx context.Context, env *Env, r *replay) ([]measure.Measurement, error) {
-	s := r.streams[0]
+// measureStore fills a stream of a closed replay, from the group that stores the most. It returns the
+// space and the crash recovery time that this implies for the workload's stored bytes.
+func (p *Failover) measureStore(ctx context.Context, env *Env, r *replay) (measure.Rounds, error) {
+	s := slices.MaxFunc(r.groups, func(a, b *replayGroup) int { return cmp.Compare(a.Stored, b.Stored) }).streams[0]
+	total := p.Workload.Stored()
 	dir, cfg := s.store.Dir(), s.storeConfig()
 	cfg.MaxBytes, cfg.MaxMsgs, cfg.MaxAge, cfg.PerSubject = 0, 0, 0, 0
 	cfg.SyncAlways, cfg.AsyncFlush = false, true
@@ -219,7 +215,7 @@ func (p *Failover) measureStore(ctx context.Context, env *Env, r *replay) ([]mea
 	fillCtx, cancel := context.WithTimeoutCause(ctx, crashTimeout, ErrAborted)
 	defer cancel()
 	err := await(fillCtx, func() (err error) {
-		if stored, err = s.fillAndKill(fillCtx, dir, cfg, min(int64(p.StoreSize), crashSampleBytes)); err == nil {
+		if stored, err = s.fillAndKill(fillCtx, dir, cfg, min(int64(total), crashSampleBytes)); err == nil {
 			cache, err = dropPageCache(dir)
 		}
 		return err
@@ -245,27 +241,26 @@ func (p *Failover) measureStore(ctx context.Context, env *Env, r *replay) ([]mea
 	elapsed, stats := time.Since(start), sampler.Stop()
 	stats.Cache = cache
 	// After a timeout the time is a lower bound, and ErrAborted prevents a pass.
-	measured := []measure.Measurement{
-		valueMetric("crash_recovery", measure.Seconds, start, elapsed, stats, elapsed.Seconds()*float64(p.StoreSize)/float64(stored)),
-		valueMetric(measure.DemandSpace, measure.Bytes, start, elapsed, measure.Context{}, space),
+	round := measure.NewRound(start, elapsed, stats, measure.Value(measure.DemandSpace, space),
+		measure.Value(measure.CrashRecovery, elapsed.Seconds()*float64(total)/float64(stored)))
+	if err == nil {
+		round.Add(measure.Value(measure.CrashRecoverySpeed, float64(stored)/elapsed.Seconds()))
 	}
-	if err != nil {
-		return measured, err
-	}
-	return append(measured, valueMetric(measure.CrashRecoverySpeed, measure.BytesPerSecond, start, elapsed, stats, float64(stored)/elapsed.Seconds())), nil
+	return measure.Rounds{round}, err
 }
 
 // fillAndKill reopens the stream and adds messages until it has at least the given bytes. It leaves
 // the state file outdated, as a kill does, and returns the stream's size.
-func (s *replayStream) fillAndKill(ctx context.Context, dir string, cfg natsfs.StoreConfig, bytes int64) (int64, error) {
+func (s *replayStream) fillAndKill(
+	ctx context.Context, dir string, cfg natsfs.StoreConfig, bytes int64,
+) (int64, error) {
 	store, err := natsfs.OpenStore(dir, cfg)
 	if err != nil {
 		return 0, err
 	}
-	missing := max(2, (bytes-int64(store.State().Bytes))/s.params.recordSize())
+	missing := max(2, (bytes-int64(store.State().Bytes))/s.Group.RecordSize())
 	for n := int64(0); n < missing && err == nil; n++ {
-		subject, _ := s.Message(n)
-		_, err = store.StoreMsg(subject, nil, s.payload.message(n))
+		_, err = store.StoreMsg(s.Subject(s.Slot(n)), nil, s.group.payload.message(n))
 		if n == 0 && err == nil {
 			err = store.ForceWriteFullState()
 		}
@@ -275,8 +270,8 @@ func (s *replayStream) fillAndKill(ctx context.Context, dir string, cfg natsfs.S
 	return stored, errors.Join(err, store.Abandon())
 }
 
-// scaleSpace returns the bytes that the workload's files take once its streams hold StoreSize. The
-// stream in dir holds stored bytes.
+// scaleSpace returns the bytes that the workload's files take once its streams are full. The stream
+// in dir holds stored bytes.
 func (p *Failover) scaleSpace(r *replay, dir string, stored int64) (float64, error) {
 	var blocks, smallFiles int64
 	err := eachFile(r.dir, func(path string, size int64) {
@@ -288,11 +283,15 @@ func (p *Failover) scaleSpace(r *replay, dir string, stored int64) (float64, err
 		}
 	})
 	// The user's messages may not compress at all.
-	space := float64(p.StoreSize)*max(1, float64(blocks)/float64(stored)) + float64(smallFiles)/p.Fraction
-	if p.replicated() { // the round is too short for the Raft logs to reach their size
-		space += min(float64(p.Streams)*2*float64(natsfs.StreamSnapshots.Bytes), float64(p.StoreSize))
+	total := float64(p.Workload.Stored())
+	space := total*max(1, float64(blocks)/float64(stored)) + float64(smallFiles)/p.share()
+	logs := 0.0 // the round is too short for the Raft logs to reach their size
+	for _, g := range p.Workload.Streams {
+		if g.Replicated() {
+			logs += float64(g.Count) * 2 * float64(natsfs.StreamSnapshots.Bytes)
+		}
 	}
-	return space, err
+	return space + min(logs, total), err
 }
 
 // eachFile calls visit for each regular file under dir.

@@ -21,14 +21,14 @@ const fullBlock = 3900 << 10
 
 // restartSpec describes the data of a server that is restarted.
 type restartSpec struct {
-	storeParams
-	streams, consumers int
-	groups             int          // Raft groups
-	stored             measure.Size // per stream
+	Stores
+	consumers int
+	groups    int          // Raft groups
+	stored    measure.Size // per stream
 }
 
 // recordSize returns the bytes that one message takes in a block.
-func (s restartSpec) recordSize() int64 { return recordBytes(streamSubject(0), s.MessageSize) }
+func (s restartSpec) recordSize() int64 { return recordBytes(streamSubject(0), s.Size) }
 
 // footprint returns the space for each stream, a block being compressed (at most 8 MB), and a few
 // small files per block and consumer.
@@ -36,13 +36,14 @@ func (s restartSpec) footprint() Footprint {
 	const minBlock, fsBlock = 32000, 4096 // nats-server's smallest block; a file system block
 	stored := int64(s.stored)
 	blocks := stored/minBlock + 4
-	files := int64(s.streams)*(2*blocks+32) + int64(s.consumers)*10 + int64(s.groups)*12 + 64
-	return Footprint{Bytes: int64(s.streams)*(stored+stored/4+min(stored, 8<<20)) + files*fsBlock, Files: files}
+	files := int64(s.Streams)*(2*blocks+32) + int64(s.consumers)*10 + int64(s.groups)*12 + 64
+	return Footprint{Bytes: int64(s.Streams)*(stored+stored/4+min(stored, 8<<20)) + files*fsBlock, Files: files}
 }
 
 // overhead returns the time allowed to build, restart and stop the server.
 func (s restartSpec) overhead() time.Duration {
-	setup := prefillTime(int64(s.streams)*int64(s.stored)) + time.Duration(s.streams+s.consumers+s.groups)*groupSetupTime
+	setup := prefillTime(int64(s.Streams)*int64(s.stored)) +
+		time.Duration(s.Streams+s.consumers+s.groups)*groupSetupTime
 	return setup + lostQuorum + 2*closeTimeout
 }
 
@@ -63,7 +64,7 @@ func (n *restartNode) build(ctx context.Context) error {
 		return err
 	}
 	var stores []*natsfs.Store
-	for i := range n.streams {
+	for i := range n.Streams {
 		store, err := n.server.CreateStream(ctx, n.streamConfig(i))
 		if err != nil {
 			return err
@@ -71,14 +72,14 @@ func (n *restartNode) build(ctx context.Context) error {
 		stores = append(stores, store)
 	}
 	for i := range n.consumers {
-		if err := n.server.CreateConsumer(ctx, streamName(i%n.streams), jsload.ConsumerName(i)); err != nil {
+		if err := n.server.CreateConsumer(ctx, streamName(i%n.Streams), jsload.ConsumerName(i)); err != nil {
 			return err
 		}
 	}
 	if err := n.eachGroup(ctx, groupCreateConcurrency, n.server.CreateGroup); err != nil {
 		return err
 	}
-	if err := n.fill(ctx, stores, newPayload(int(n.MessageSize))); err != nil {
+	if err := n.fill(ctx, stores, newPayload(int(n.Size))); err != nil {
 		return err
 	}
 	return n.close(ctx)
@@ -141,15 +142,9 @@ func (n *restartNode) start(ctx context.Context) error {
 }
 
 // openServer starts the server, which recovers any existing streams.
-func (n *restartNode) openServer(ctx context.Context) error {
-	options := n.serverOptions(n.dir)
-	options.Key = n.key
-	server, err := natsfs.Open(ctx, options)
-	if err != nil {
-		return fmt.Errorf("start the embedded nats-server: %w", err)
-	}
-	n.server = server
-	return nil
+func (n *restartNode) openServer(ctx context.Context) (err error) {
+	n.server, err = startServer(ctx, n.Server, n.dir, n.key)
+	return err
 }
 
 // close stops the server. It returns ErrAborted if that takes longer than closeTimeout.

@@ -13,107 +13,111 @@ import (
 	"storebench/results/measure"
 )
 
-// Fsync appends to plain files and syncs them, which gives a lower bound for any durable operation
-// of nats-server. The append pattern is the benchmark for etcd's write-ahead log: fio with
-// 2,300-byte writes and fdatasync (Olivi and Spreitzer, "Using fio to tell whether your storage is
-// fast enough for etcd").
+// Fsync appends to plain files with an fdatasync after each write, which gives a lower bound for any
+// durable operation of nats-server. With SmallWrite, it is the benchmark for etcd's write-ahead log
+// (Olivi and Spreitzer, "Using fio to tell whether your storage is fast enough for etcd").
 type Fsync struct {
-	Size        measure.Size `param:"size" min:"1" max:"1073741824" help:"size of each write"`
-	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"concurrent writers, one file each"`
-	Pattern     string       `param:"pattern" choices:"append,sequential" help:"append: fdatasync after each write; sequential: fdatasync every 4 MiB"`
-	Rate        float64      `param:"writes-per-second" min:"0" max:"1000000" help:"limit on the total write rate; 0: as fast as possible"`
-	Writes      int          `param:"writes" min:"0" max:"1000000000" help:"end a round early after this many writes, including warm-up; 0: no limit"`
-	MaxBytes    measure.Size `param:"max-bytes" min:"1048576" help:"file size at which a writer wraps around"`
-	Wrap        string       `param:"wrap" choices:"truncate,overwrite" help:"at max-bytes, truncate: empty the file; overwrite: reuse its blocks"`
+	Size        measure.Size // of each write
+	Concurrency int          // writers, with one file each
+	Rate        float64      // the most writes per second of all writers; 0 for no limit
 }
-
-var _ = register(func() Probe {
-	return &Fsync{Size: 2300, Concurrency: 1, Pattern: "append", MaxBytes: 32 << 20, Wrap: "truncate"}
-})
-
-const wrapOverwrite = "overwrite"
 
 // maxSmallWrite is the largest write that every volume counts as one operation.
 const maxSmallWrite = 16 << 10
 
-// sequentialSyncBytes is the amount written between syncs in the sequential pattern, so that it
-// measures the disk rather than the page cache.
-const sequentialSyncBytes = 4 << 20
+// maxFileBytes is the size of all writers' files, at which each starts over.
+const maxFileBytes = 32 << 20
 
-func (p *Fsync) traits() Traits { return Traits{Loop: measure.ClosedLoop, Writers: p.Concurrency} }
-
-func (p *Fsync) limitRate() {
-	if p.Pattern == "append" {
-		p.Rate = 100
-	}
-}
-
-// prepareBench writes messages of the workload's size if the user chose one.
-func (p *Fsync) prepareBench(c *Cell) error {
-	c.Metric = "fdatasync"
-	if !c.chosen("max-bytes") {
-		p.MaxBytes = 8 << 20
-	}
-	if c.Flags["message-size"] && !c.chosen("size") {
-		p.Size, c.Used["message-size"] = c.Load.MessageSize, true
-	}
-	return nil
+func (p *Fsync) files() syncedFiles {
+	return syncedFiles{Fsync: *p, maxBytes: max(maxFileBytes/int64(p.Concurrency), 1<<20)}
 }
 
 // Info implements Probe.
 func (p *Fsync) Info() Info {
-	small := p.Pattern == "append" && p.Size <= maxSmallWrite
-	shortQueue := small && p.Concurrency <= maxCanaryQueueOps
-	shortWrite := p.Concurrency == 1 && p.Size <= maxCanaryQueueBytes
-	info := Info{
-		Name:      "fsync",
-		Operation: measure.Fsync,
-		Topic:     "device",
-		Summary:   "fsync latency and write throughput of plain files, without NATS code",
-		Why:       "Every durable Raft write ends in an fsync. Its latency is a lower bound for terms, votes and snapshots, and for messages with sync_interval: always.",
-		Metrics: []Metric{
-			{Name: "fdatasync", Unit: measure.Seconds, Help: "fdatasync latency (fsync on systems without it)"},
-			{Name: "append", Unit: measure.Seconds, Help: "latency of a write plus its fdatasync"},
-			{Name: "throughput", Unit: measure.BytesPerSecond, Help: "synced write throughput in the second half of the round, since a cache may absorb the first (pattern=sequential)", Absent: p.Pattern != "sequential"},
-		},
-		Footprint:   Footprint{Bytes: int64(p.Concurrency) * (int64(p.MaxBytes) + int64(p.Size)), Files: int64(p.Concurrency)},
-		Overhead:    grace,
-		RateLimited: p.Pattern == "append" && p.Rate > 0,
-
+	small := p.Size <= maxSmallWrite
+	return Info{
+		Metrics: []measure.Metric{measure.Fsync}, Footprint: p.files().footprint(), Overhead: grace,
+		ParallelIO:  p.Concurrency,
+		RateLimited: p.Rate > 0,
 		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
-		NeedsCanary: shortQueue || shortWrite,
+		NeedsCanary: small && p.Concurrency <= maxCanaryQueueOps || p.Concurrency == 1,
 	}
-	latency, throughput := &info.Metrics[0], &info.Metrics[2]
-	switch {
-	case p.Pattern == "sequential":
-		throughput.ID, throughput.Title = measure.WriteThroughput, "write throughput"
-	case p.Concurrency == 1:
-		latency.ID, latency.Title, latency.Kind = measure.Fsync, "fsync", measure.FileSync
-	default:
-		latency.ID, latency.Title = "fsync_parallel", "fsync at concurrency "+measure.Comma(int64(p.Concurrency))
-	}
-	return info
 }
 
-// fit makes the sequential pattern overwrite a small file on a thin volume. A truncated file gets
-// new blocks, so at full throughput it would take gigabytes from the pool.
-func (p *Fsync) fit(limits Limits) string {
-	if !limits.Thin || p.Pattern != "sequential" || p.Wrap == wrapOverwrite {
+// Run implements Probe.
+func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
+	rounds, _, err := p.files().run(ctx, env, measure.Fsync)
+	return rounds, err
+}
+
+// WriteThroughput writes one file sequentially, and syncs it often enough to measure the disk rather
+// than the page cache.
+type WriteThroughput struct {
+	// Overwrite reuses the blocks of a small file, instead of truncating it and getting new ones.
+	Overwrite bool
+}
+
+// sequentialSyncBytes is the amount that WriteThroughput writes between two syncs.
+const sequentialSyncBytes = 4 << 20
+
+func (p *WriteThroughput) files() syncedFiles {
+	files := syncedFiles{
+		Fsync: Fsync{Size: 1 << 20, Concurrency: 1}, syncBytes: sequentialSyncBytes, maxBytes: maxFileBytes,
+	}
+	if p.Overwrite {
+		files.overwrite, files.maxBytes = true, 2*sequentialSyncBytes
+	}
+	return files
+}
+
+// Info implements Probe.
+func (p *WriteThroughput) Info() Info {
+	return Info{
+		Metrics:   []measure.Metric{measure.WriteThroughput, measure.SequentialFsync},
+		Footprint: p.files().footprint(), Overhead: grace, SmallSyncs: true, NeedsCanary: true,
+	}
+}
+
+// Fit implements Fitter. At full throughput, new blocks would take gigabytes from a thin pool.
+func (p *WriteThroughput) Fit(limits Limits) string {
+	if !limits.Thin {
 		return ""
 	}
-	p.Wrap, p.MaxBytes = wrapOverwrite, max(p.Size, min(p.MaxBytes, 2*sequentialSyncBytes))
-	return "overwrites " + p.MaxBytes.Human() + " in place to spare the thin pool, so throughput excludes block allocation"
+	p.Overwrite = true
+	return "overwrites " + measure.Size(p.files().maxBytes).Human() +
+		" in place to spare the thin pool, so throughput excludes block allocation"
+}
+
+// Run implements Probe.
+func (p *WriteThroughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
+	rounds, writers, err := p.files().run(ctx, env, measure.SequentialFsync)
+	if len(rounds) > 0 {
+		rate := writers[0].sustainedRate(measure.Duration(rounds[0].Elapsed))
+		rounds[0].Add(measure.Value(measure.WriteThroughput, rate))
+	}
+	return rounds, err
+}
+
+// syncedFiles is the load of Fsync and WriteThroughput.
+type syncedFiles struct {
+	Fsync
+	syncBytes int64 // written between two syncs; 0 syncs each write
+	maxBytes  int64 // file size at which a writer starts over
+	overwrite bool  // it then keeps the blocks of its file
+}
+
+func (p syncedFiles) footprint() Footprint {
+	return Footprint{Bytes: int64(p.Concurrency) * (p.maxBytes + int64(p.Size)), Files: int64(p.Concurrency)}
 }
 
 // fsyncWriter is the private state of one writer.
 type fsyncWriter struct {
-	file           *os.File
-	offset         int64
-	dirty          int64
-	syncLatency    time.Duration // of the last write; 0 if it was not synced
-	began          time.Time     // of the last write
-	latency        time.Duration // of the last write with its sync
-	shard, appends *measure.Shard
+	file        *os.File
+	offset      int64
+	dirty       int64
+	syncLatency time.Duration // of the last write; 0 if it was not synced
+	began       time.Time     // of the last write
+	shard       *measure.Shard
 
 	written   int64         // bytes since the warm-up
 	synced    int64         // bytes of written that are synced
@@ -128,7 +132,6 @@ func (w *fsyncWriter) observe(end time.Duration, size int, midpoint time.Duratio
 		return
 	}
 	w.shard.Record(end, w.syncLatency)
-	w.appends.Record(end, w.latency)
 	if w.synced = w.written; end <= midpoint {
 		w.midTime, w.midSynced = end, w.written
 	}
@@ -142,75 +145,63 @@ func (w *fsyncWriter) sustainedRate(elapsed time.Duration) float64 {
 	return float64(w.synced-w.midSynced) / (elapsed - w.midTime).Seconds()
 }
 
-// Run implements Probe.
-func (p *Fsync) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
-	data := newPayload(int(p.Size))
-	syncs, appends := measure.NewRecorder(p.Concurrency, env.Duration), measure.NewRecorder(p.Concurrency, env.Duration)
+// run writes for one round, and records the latency of the syncs as metric.
+func (p syncedFiles) run(
+	ctx context.Context, env *Env, metric measure.Metric,
+) (_ measure.Rounds, _ []*fsyncWriter, err error) {
+	data, syncs := newPayload(int(p.Size)), measure.NewRecorder(p.Concurrency, env.Duration)
 	writers := make([]*fsyncWriter, p.Concurrency)
 	for i := range writers {
-		file, err := os.OpenFile(filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		name := filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i))
+		file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i), appends: appends.Shard(i)}
+		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i)}
 	}
-	sampler, start := env.StartSampler(), time.Now()
-	out, runErr := load.Run(ctx, load.Config{
-		Workers: p.Concurrency, MaxOps: int64(p.Writes), Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
-		Observe: func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) },
-	}, func(worker int, _ int64) error {
+
+	config := env.closedLoop(p.Concurrency)
+	config.Observe = func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) }
+	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
+	out, runErr := load.Run(ctx, config, func(worker int, _ int64) error {
 		defer env.Canary.NoteProgress()
 		w := writers[worker]
 		time.Sleep(time.Until(w.began.Add(p.interval())))
 		w.began = time.Now()
-		err := p.write(w, data)
-		w.latency = time.Since(w.began)
-		return err
+		return p.write(w, data)
 	})
 	stats := sampler.Stop()
-	start = start.Add(env.Warmup)
 	outErr := outcomeError(out)
 	if !errors.Is(outErr, ErrAborted) {
 		for _, w := range writers {
 			err = errors.Join(err, w.file.Close())
 		}
 	}
-	return p.measurements(start, out, stats, syncs.Distribution(), appends.Distribution(), writers), joinErrors(runErr, outErr, err)
-}
 
-// measurements returns the metrics of a round. Failed and unfinished operations count against the
-// sync too, because it is unknown whether the write or the sync was slow.
-func (p *Fsync) measurements(start time.Time, out load.Outcome, stats measure.Context, syncs, appends *measure.Distribution, writers []*fsyncWriter) []measure.Measurement {
-	syncs.AddLost(out.Response)
-	if out.Unfinished > 0 {
-		syncs.Stalls = out.Response.Stalls
+	// Failed and unfinished operations count against the sync, because it is unknown whether the write or
+	// the sync was slow.
+	d := syncs.Distribution()
+	if d.AddLost(out.Response); out.Unfinished > 0 {
+		d.Stalls = out.Response.Stalls
 	}
-	all := []measure.Measurement{latencyMetric("fdatasync", start, out.Elapsed, stats, syncs)}
-	if p.Pattern == "append" {
-		appends.AddLost(out.Response)
-		return append(all, latencyMetric("append", start, out.Elapsed, stats, appends))
-	}
-	rate := 0.0
-	for _, w := range writers {
-		rate += w.sustainedRate(out.Elapsed)
-	}
-	return append(all, valueMetric("throughput", measure.BytesPerSecond, start, out.Elapsed, stats, rate))
+	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(metric, d))
+	return measure.Rounds{round}, writers, joinErrors(runErr, outErr, err)
 }
 
 // interval returns the shortest time between the starts of two writes of one writer. A writer that
 // was delayed does not catch up, so a slow period keeps its share of the samples.
-func (p *Fsync) interval() time.Duration {
+func (p syncedFiles) interval() time.Duration {
 	if p.Rate == 0 {
 		return 0
 	}
 	return time.Duration(float64(p.Concurrency) / p.Rate * float64(time.Second))
 }
 
-// write writes data and syncs it as the pattern requires. By default it truncates the file at
-// MaxBytes, so that every write is an append.
-func (p *Fsync) write(w *fsyncWriter, data []byte) error {
-	if w.offset+int64(len(data)) > int64(p.MaxBytes) && w.offset > 0 {
-		if p.Wrap != wrapOverwrite {
+// write writes data, and syncs it if that is due. By default it truncates the file at maxBytes, so that
+// every write is an append.
+func (p syncedFiles) write(w *fsyncWriter, data []byte) error {
+	if w.offset+int64(len(data)) > p.maxBytes && w.offset > 0 {
+		if !p.overwrite {
 			if err := w.file.Truncate(0); err != nil {
 				return err
 			}
@@ -223,7 +214,7 @@ func (p *Fsync) write(w *fsyncWriter, data []byte) error {
 	w.offset += int64(len(data))
 	w.dirty += int64(len(data))
 	w.syncLatency = 0
-	if p.Pattern == "sequential" && w.dirty < sequentialSyncBytes {
+	if w.dirty < p.syncBytes {
 		return nil
 	}
 	begin := time.Now()

@@ -19,7 +19,7 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 		"cache fills":       {[]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond}, size / .8},
 		"cache always full": {[]time.Duration{2 * time.Second}, size / 2},
 	} {
-		w, end := fsyncWriter{shard: measure.NewRecorder(1, time.Second).Shard(0), appends: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
+		w, end := fsyncWriter{shard: measure.NewRecorder(1, time.Second).Shard(0)}, time.Duration(0)
 		for _, latency := range tt.latencies {
 			end += latency
 			w.syncLatency = latency
@@ -34,22 +34,23 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 // Each write holds off the canary, whose own writes would disturb the measured fsyncs.
 func TestFsyncNotifiesCanary(t *testing.T) {
 	canary := &CanaryHandle{writing: make(chan struct{}, 1)}
-	p := &Fsync{Pattern: "append", Size: CanaryBytes, Concurrency: 1, MaxBytes: 1 << 20}
+	p := &Fsync{Size: SmallWrite, Concurrency: 1}
 	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Canary: canary})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if writes, notified := measure.MergedRounds(measured[0].Rounds).Count(), int64(canary.stepOps.Load()); notified < writes {
+	writes, notified := measured.Readings(measure.Fsync).Merged().Count(), int64(canary.stepOps.Load())
+	if writes == 0 || notified < writes {
 		t.Errorf("NoteProgress was called %d times, want at least %d", notified, writes)
 	}
 }
 
 func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
-	p := &Fsync{Size: 1 << 20, Concurrency: 1, Pattern: "sequential", MaxBytes: 32 << 20}
-	if change := Fit(p, Limits{}); change != "" {
+	p := &WriteThroughput{}
+	if change := p.Fit(Limits{}); change != "" {
 		t.Errorf("Fit() on a thick volume = %q, want no change", change)
 	}
-	if change := Fit(p, Limits{Thin: true}); change == "" {
+	if change := p.Fit(Limits{Thin: true}); change == "" {
 		t.Fatal("the probe did not adapt to a thin volume")
 	}
 	file, err := os.Create(filepath.Join(t.TempDir(), "writer"))
@@ -57,24 +58,13 @@ func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	w, data := &fsyncWriter{file: file}, make([]byte, p.Size)
+	w, data := &fsyncWriter{file: file}, make([]byte, p.files().Size)
 	for range 9 {
-		if err := p.write(w, data); err != nil {
+		if err := p.files().write(w, data); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if info, err := file.Stat(); err != nil || info.Size() != 8<<20 {
 		t.Errorf("after 9 MiB of writes: %v, %v; want a file of 8 MiB", info, err)
-	}
-}
-
-func TestFsyncEndsAfterWrites(t *testing.T) {
-	p := &Fsync{Pattern: "append", Size: 100, Concurrency: 3, Writes: 7, MaxBytes: 1 << 20}
-	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := measure.MergedRounds(measured[0].Rounds); d.Count() != 7 || d.Lost() != 0 {
-		t.Errorf("%d writes completed and %d were lost, want 7 and 0", d.Count(), d.Lost())
 	}
 }

@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -10,63 +9,29 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// LastChecksum reads the last checksum of many blocks concurrently, with a cold and a warm page
-// cache.
+// LastChecksum reads the last checksum of many blocks concurrently, with a cold and a warm page cache.
+// At startup each stream and Raft log does so. For those 8 bytes, nats-server reads and decrypts a whole
+// encrypted block while it holds the I/O semaphore.
 type LastChecksum struct {
-	BlockSize   measure.Size `param:"block-size" min:"65536" max:"8388608" help:"block size; nats-server uses 8 or 4 MB, 4 MB for Raft logs, and 2 MB for encrypted streams without limits"`
-	Concurrency int          `param:"concurrency" min:"1" max:"1024" help:"stores read concurrently, one full block each"`
-	Cipher      string       `param:"cipher" choices:"none,chacha,aes" help:"encryption at rest, which makes the call read the whole block"`
-	Semaphore   int          `param:"io-semaphore" min:"4" max:"8192" help:"I/O semaphore size (max_concurrent_io)"`
+	Server      workload.Server
+	Concurrency int // stores, with one full block each
 }
 
-var _ = register(func() Probe {
-	return &LastChecksum{BlockSize: 2 << 20, Concurrency: 4, Cipher: "chacha", Semaphore: natsfs.DefaultConcurrentIO}
-})
-
-func (p *LastChecksum) takeLoad(l Load) {
-	p.Cipher, p.Semaphore = l.Cipher, cmp.Or(l.Semaphore, p.Semaphore)
-}
-
-func (p *LastChecksum) traits() Traits {
-	return Traits{Loop: measure.ClosedLoop, Semaphore: p.Semaphore, Writers: p.Concurrency}
-}
-
-// prepareBench encrypts the blocks unless the user chose otherwise: only then is a whole block read.
-func (p *LastChecksum) prepareBench(c *Cell) error {
-	c.Metric, c.BatchMetric = "cold", "drain" // a round also drops the page cache and reads warm
-	if !c.chosen("cipher") && p.Cipher == "none" {
-		p.Cipher = "chacha"
-	}
-	return nil
-}
+// ChecksumBlockSize is nats-server's largest encrypted block (maximumEncryptedBlockSize in filestore.go).
+const ChecksumBlockSize = 2 << 20
 
 // Info implements Probe.
 func (p *LastChecksum) Info() Info {
-	cold, disk := Metric{}, Metric{ID: "last_checksum_disk_other"}
-	if p.BlockSize <= 2<<20 { // nats-server's largest encrypted block (maximumEncryptedBlockSize in filestore.go)
-		cold = Metric{ID: measure.LastChecksum, Title: "lastChecksum"}
-		concurrentWithoutQueue := p.Concurrency > 1 && p.Concurrency <= p.Semaphore
-		if p.Cipher != "none" && concurrentWithoutQueue {
-			disk = Metric{ID: "last_checksum_disk", Title: "lastChecksum disk time, " + measure.FormatParameter(p.BlockSize.String())}
-		}
-	}
-	stored := int64(p.Concurrency) * int64(p.BlockSize)
+	stored, files := int64(p.Concurrency)*ChecksumBlockSize, int64(p.Concurrency)*16
 	return Info{
-		Name:      "last-checksum",
-		Operation: measure.LastChecksum,
-		Topic:     "restart",
-		Summary:   "concurrent block checksum reads with a cold and a warm page cache (lastChecksum)",
-		Why:       "At startup, each stream and Raft log reads the checksum of its last message. For those 8 bytes, nats-server reads and decrypts a whole encrypted block while holding the I/O semaphore. With thousands of groups and a small semaphore, the reads queue up.",
-		Metrics: []Metric{
-			{Name: "disk", ID: disk.ID, Title: disk.Title, Unit: measure.Seconds, Help: "disk time of a read: cold minus warm latency"},
-			{Name: "cold", ID: cold.ID, Title: cold.Title, Unit: measure.Seconds, Help: "lastChecksum latency with a cold page cache, from the start of all reads"},
-			{Name: "warm", Unit: measure.Seconds, Help: "lastChecksum latency with a warm page cache"},
-			{Name: "drain", Scalar: true, Unit: measure.Seconds, Help: "mean time until all cold reads finish"},
+		Metrics: []measure.Metric{
+			measure.LastChecksum, measure.LastChecksumDisk, measure.LastChecksumWarm, measure.LastChecksumBatch,
 		},
-		Footprint: Footprint{Bytes: stored + int64(p.Concurrency)*(16*4096) + 1<<20, Files: int64(p.Concurrency)*16 + 64},
+		Footprint: Footprint{Bytes: stored + files*4096 + 1<<20, Files: files + 64},
 		Overhead:  2*grace + closeTimeout + prefillTime(stored),
 
 		SmallSyncs:  stored <= sequentialSyncBytes,
@@ -75,13 +40,16 @@ func (p *LastChecksum) Info() Info {
 }
 
 // Run implements Probe. It makes at least one pair of cold and warm reads.
-func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measurement, err error) {
+func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ measure.Rounds, err error) {
 	s, err := p.open(ctx, env)
 	if err != nil {
 		return nil, err
 	}
 	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
-	r := &checksumReader{stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SemaphoreStats, cold: recorder(), warm: recorder(), disk: recorder()}
+	r := &checksumReader{
+		stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SemaphoreStats,
+		cold: recorder(), warm: recorder(), disk: recorder(),
+	}
 	end := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(end) {
 		err = r.readColdAndWarm(ctx, false)
@@ -93,15 +61,17 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ []measure.Measureme
 	}
 	stats := sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(r.waits)
-	return s.attachWarnings(r.measurements(stats)), joinErrors(err, s.close(ctx))
+	round := r.round(stats)
+	round.Warnings = s.warnings()
+	return measure.Rounds{round}, joinErrors(err, s.close(ctx))
 }
 
 // open creates stores of one full block each and reopens them, because the checksum may be read
 // only from a store that has not been written to.
 func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
-	server, err := natsfs.Open(ctx, natsfs.Options{StoreDir: env.Dir, MaxConcurrentIO: p.Semaphore})
+	server, err := startServer(ctx, workload.Server{Semaphore: p.Server.Semaphore}, env.Dir, natsfs.Key{})
 	if err != nil {
-		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
+		return nil, withVolumeError(ctx, env.Dir, err)
 	}
 	s := &streams{server: server, dir: env.Dir, startupWarnings: len(server.Warnings())}
 	if err := p.createStores(ctx, env, s); err != nil {
@@ -116,12 +86,12 @@ func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) e
 	message, key := newPayload(messageSize), natsfs.NewKey()
 	config := func(i int) (dir string, cfg natsfs.StoreConfig) {
 		return filepath.Join(env.Dir, "stores", streamName(i)), natsfs.StoreConfig{
-			Name: streamName(i), BlockSize: uint64(p.BlockSize), Cipher: natsfs.Cipher(p.Cipher), Key: key,
+			Name: streamName(i), BlockSize: ChecksumBlockSize, Cipher: natsfs.Cipher(p.Server.Cipher), Key: key,
 		}
 	}
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
-		if err := fillStore(ctx, s.server, dir, cfg, int64(p.BlockSize), message); err != nil {
+		if err := fillStore(ctx, s.server, dir, cfg, ChecksumBlockSize, message); err != nil {
 			return fmt.Errorf("create store %d: %w", i, err)
 		}
 	}
@@ -165,7 +135,8 @@ func (r *checksumReader) readColdAndWarm(ctx context.Context, measured bool) err
 	cold, err := r.readAll(ctx)
 	if measured {
 		waits := r.counters().Sub(before)
-		waits.Waits, waits.Wait, waits.MaxWait = waits.Waits+r.waits.Waits, waits.Wait+r.waits.Wait, max(waits.MaxWait, r.waits.MaxWait)
+		waits.Waits, waits.Wait = waits.Waits+r.waits.Waits, waits.Wait+r.waits.Wait
+		waits.MaxWait = max(waits.MaxWait, r.waits.MaxWait)
 		r.waits = waits
 	}
 	if err != nil {
@@ -229,24 +200,20 @@ func (r *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 	}
 }
 
-// measurements returns the read latencies, and drain if a pair of reads completed.
-func (r *checksumReader) measurements(stats measure.Context) []measure.Measurement {
-	elapsed := time.Since(r.start)
-	warmStats := stats
-	warmStats.Semaphore = nil
+// round returns the read latencies, and the time of a batch if a pair of reads completed.
+func (r *checksumReader) round(stats measure.SystemStats) measure.Round {
 	stats.Cache = r.cache
-	var measured []measure.Measurement
-	for _, m := range []struct {
-		metric   string
-		recorder *measure.Recorder
-		context  measure.Context
-	}{{"disk", r.disk, stats}, {"cold", r.cold, stats}, {"warm", r.warm, warmStats}} {
-		d := m.recorder.Distribution()
-		d.Censor(elapsed.Seconds(), r.abortedAfter.Seconds(), r.unfinished)
-		measured = append(measured, latencyMetric(m.metric, r.start, elapsed, m.context, d))
+	round := measure.NewRound(r.start, time.Since(r.start), stats)
+	add := func(metric measure.Metric, recorder *measure.Recorder) {
+		d := recorder.Distribution()
+		d.Censor(round.Elapsed, r.abortedAfter.Seconds(), r.unfinished)
+		round.Add(measure.Latency(metric, d))
 	}
+	add(measure.LastChecksum, r.cold)
+	add(measure.LastChecksumDisk, r.disk)
+	add(measure.LastChecksumWarm, r.warm)
 	if r.pairs > 0 {
-		measured = append(measured, valueMetric("drain", measure.Seconds, r.start, elapsed, stats, (r.totalDrain/time.Duration(r.pairs)).Seconds()))
+		round.Add(measure.Value(measure.LastChecksumBatch, r.totalDrain.Seconds()/float64(r.pairs)))
 	}
-	return measured
+	return round
 }

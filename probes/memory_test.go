@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/profiles/workload"
 )
 
 // Info.Memory is an upper bound for the keys of a KV bucket, and within a factor of ten.
 func TestDeclaredMemory(t *testing.T) {
 	bucket := func(keys int) Probe {
-		p := &Workload{defaultReplay()}
-		p.Rate, p.Streams, p.Consumers, p.MessageSize, p.Keys, p.PerSubject = 100, 1, 0, 16, keys, 1
-		return p
+		return &Workload{Replay{Workload: OneGroup(func(g *workload.StreamGroup, _ *workload.Server) {
+			g.Rate, g.Count, g.Consumers, g.Size, g.Keys, g.Config.MaxMsgsPerSubject = 100, 1, nil, 16, keys, 1
+		})}}
 	}
 	base, large := peakHeap(t, bucket(1)), bucket(50_000)
 	if used, declared := peakHeap(t, large)-base, large.Info().Memory; used > declared || used < declared/10 {
@@ -45,14 +45,4 @@ func peakHeap(t *testing.T, p Probe) int64 {
 	runBriefly(t, p)
 	stop()
 	return <-result
-}
-
-// runBriefly runs a 300 ms round, which must succeed.
-func runBriefly(t *testing.T, p Probe) []measure.Measurement {
-	t.Helper()
-	measured, err := p.Run(t.Context(), &Env{Dir: t.TempDir(), Duration: 300 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return measured
 }

@@ -61,9 +61,8 @@ func harnessStream(b *testing.B) *streams {
 	if facts, err := volume.Inspect(dir); err != nil || facts.FileSystem != "tmpfs" {
 		b.Skipf("needs a tmpfs at /dev/shm, which is %q (%v)", facts.FileSystem, err)
 	}
-	params := defaultWriters()
-	params.Streams, params.Concurrency = 1, 1
-	s, err := params.open(b.Context(), &Env{Dir: dir})
+	p := &BlockWrite{Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}}
+	s, err := p.openStreams(b.Context(), &Env{Dir: dir})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -86,15 +85,12 @@ func timeBare(s *streams) (float64, error) {
 	return float64(time.Since(begin)) / harnessOps, nil
 }
 
-// timeHarness returns the nanoseconds per message of block-write's closed loop.
+// timeHarness returns the nanoseconds per message of BlockWrite's closed loop.
 func timeHarness(s *streams, duration time.Duration) (float64, error) {
-	outcomes, err := s.run(context.Background(), func(int) load.Config {
-		return load.Config{Workers: 1, Pacer: load.Closed{}, Duration: duration, Grace: grace}
-	})
+	out, err := load.Run(context.Background(), (&Env{Duration: duration}).closedLoop(1), s.writer(0))
 	if err != nil {
 		return 0, err
 	}
-	out := outcomes[0]
 	return float64(out.Elapsed) / float64(out.Done), out.FirstError
 }
 

@@ -11,7 +11,9 @@ import (
 )
 
 // fillStore creates a store of about the given size and closes it.
-func fillStore(ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, message []byte) error {
+func fillStore(
+	ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, message []byte,
+) error {
 	store, err := server.OpenStore(dir, cfg)
 	if err != nil {
 		return err
@@ -39,32 +41,11 @@ func recordBytes(subject string, payload measure.Size) int64 {
 	return header + int64(len(subject)) + int64(payload) + checksum
 }
 
-// deleteInterior deletes evenly spaced messages, never the first or last, from a store that holds
-// stored messages.
-func deleteInterior(ctx context.Context, store *natsfs.Store, stored, deletes int) error {
-	for d := range deletes {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if _, err := store.RemoveMsg(2 + uint64(d*(stored-2)/deletes)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // prefillTime returns the time allowed to write bytes before a round, on the slowest usable volume.
 func prefillTime(bytes int64) time.Duration {
 	const bytesPerSecond = 20e6
 	return time.Duration(float64(bytes) / bytesPerSecond * float64(time.Second))
 }
-
-// The time allowed on a busy machine to store a message of any size, and to store two and delete
-// one.
-const (
-	storeSetupTime  = 10 * time.Microsecond
-	deleteSetupTime = 2 * storeSetupTime
-)
 
 // groupSetupTime is the time allowed to create and remove a Raft group's directory on a network
 // file system.

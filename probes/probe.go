@@ -4,53 +4,49 @@
 package probes
 
 import (
-	"cmp"
 	"context"
+	"encoding/gob"
 	"errors"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// Probe is one kind of load. Its exported fields with `param:"name"` and `help:"..."` tags are its
-// parameters, and the registered value holds their defaults.
+// Probe is one kind of load: a struct whose exported fields say what it runs.
 type Probe interface {
 	Info() Info
-	// Run runs one round under env.Dir and returns measurements with one Round each. It may return
-	// partial measurements with an error. When ctx is done, it stops as soon as its operations
-	// allow.
-	Run(ctx context.Context, env *Env) ([]measure.Measurement, error)
+	// Run runs the probe once under env.Dir, and returns a round for each phase that it measured. It
+	// may return partial rounds with an error. When ctx is done, it stops as soon as its operations allow.
+	Run(ctx context.Context, env *Env) (measure.Rounds, error)
 }
 
-// Info describes a probe with its current parameters.
+// A Probe is sent to its worker with encoding/gob, which must know the types.
+func init() {
+	for _, p := range []Probe{
+		&Fsync{}, &WriteThroughput{}, &WriteIOPS{}, &DirSync{}, &BlockWrite{}, &LastChecksum{}, &WriteFullState{},
+		&WriteFullStateStall{}, &VoteWrite{}, &Workload{}, &Failover{}, &Cluster{}, &Catchup{},
+	} {
+		gob.Register(p)
+	}
+}
+
+// Info is what a probe measures and needs, given its fields.
 type Info struct {
-	Name string // kebab-case
-	// Operation is the metric ID of the filestore operation that a benchmark of the probe times, if any.
-	Operation string
-	Topic     string // reports group probes by topic
-	Summary   string // one line: what it does
-	Why       string // what breaks in NATS when this is slow
-	Metrics   []Metric
+	Metrics   []measure.Metric
 	Footprint Footprint // on the volume
 	// Memory is the most memory that a round needs, in bytes, beyond the 200 MB allowed to every
 	// round.
 	Memory int64
-	Raft   bool // a round runs a real cluster of three servers
+	// ServerMemory is set if a round runs a real cluster of three servers. It is their peak memory
+	// together, in bytes.
+	ServerMemory int64
 	// PeerFootprint is the footprint of each server that does not store on the volume.
 	PeerFootprint Footprint
-	// InvalidReason is set if no round can run with these parameters.
-	InvalidReason string
 	// ParallelIO is the number of concurrent file operations, if it can be large. Each needs a
 	// thread and descriptors.
 	ParallelIO int
-	// LogMetrics lists the metrics, in seconds, that come from server logs. An external nats-server
-	// logs only values of at least MinLoggedPause.
-	LogMetrics []string
-	// RaftzMetrics lists the metrics that need the servers' /raftz endpoint.
-	RaftzMetrics []string
 	// Overhead is the time that a round may need on a responsive volume beyond its warm-up and
 	// duration, for setup and timeouts.
 	Overhead time.Duration
@@ -66,104 +62,32 @@ type Info struct {
 	// completes nothing for that long is then stalled.
 	SmallSyncs bool
 	// RateLimited is set if the load is light enough to run on a volume with live data.
-	// See LimitRate.
 	RateLimited bool
-}
 
-// Traits describe the load of a probe with its current parameters.
-type Traits struct {
-	// Loop is how it schedules operations: back to back (measure.ClosedLoop), once per round
-	// (measure.Once), or at a rate or all at once (measure.OpenLoop).
-	Loop      measure.Loop
-	Semaphore int // I/O semaphore size; 0 if it runs no nats-server code
-	Writers   int // concurrent writers; 0 if their number is not a parameter
-	// ServerMemory is the peak memory of its cluster's servers together, in bytes; 0 if it is small.
-	ServerMemory int64
-	// Fraction is the share of the workload that runs, and LimitedBy the resource that is too small
-	// for more. Both are zero if all of it runs.
+	// Load is the workload that a cluster runs, which may be less than was asked for; see Cluster.Fit.
+	Load *workload.Workload
+	// Fraction is the share of the workload that a Replay runs, and LimitedBy the resource that is too
+	// small for more. Both are zero if all of it runs.
 	Fraction  float64
-	LimitedBy string
+	LimitedBy measure.Resource
 }
 
-// TraitsOf returns the traits of p.
-func TraitsOf(p Probe) Traits {
-	if t, ok := p.(interface{ traits() Traits }); ok {
-		return t.traits()
-	}
-	return Traits{Loop: measure.Once}
-}
-
-// LimitRate makes the load of p light enough for a volume with live data, if p has such a variant.
-func LimitRate(p Probe) {
-	if l, ok := p.(interface{ limitRate() }); ok {
-		l.limitRate()
-	}
-}
-
-// Watcher is a probe that can run in the background of the rounds of others. See Canary.
-type Watcher interface {
-	TimeSetup(prepare func() error, device string, report func(measure.Round)) error
-	Watch(file string, device string, report func(measure.Round)) *CanaryHandle
-}
+// RunsCluster reports whether a round runs a real cluster.
+func (i Info) RunsCluster() bool { return i.ServerMemory > 0 }
 
 // ErrAborted is returned with the measurements of a round that ended with writes in flight. The
 // worker must exit without removing its directory.
 var ErrAborted = errors.New("aborted with writes in flight")
 
-// Metric declares one thing that a probe measures.
-type Metric struct {
-	Name string // snake_case
-	// ID is the stable name that thresholds and reports use; the default is probe_metric, such as
-	// dir_sync_rename. It may depend on the parameters, and several probes may share one.
-	ID string
-	// Title is the label in reports. Only the details show a metric without one.
-	Title string
-	Unit  measure.Unit // the base unit, such as measure.Seconds
-	Help  string       // one line for "storebench probes show"
-	// Kind classifies the values. The zero value is a latency or a plain value.
-	Kind measure.Kind
-	// Parent is the metric that this one breaks down, if Kind is measure.Part.
-	Parent string
-	// TimeoutParam names the parameter that holds the timeout of the operations, if there is one.
-	TimeoutParam string
-	// Scalar is set for a time that is a single value per round. Other units always are.
-	Scalar bool
-	// Absent is set if the metric is not measured with the current parameters.
-	Absent bool
-}
-
-// MetricID returns the stable ID of one of the probe's metrics.
-func (i Info) MetricID(m Metric) string {
-	return cmp.Or(m.ID, strings.ReplaceAll(i.Name, "-", "_")+"_"+m.Name)
-}
-
-// Expected returns the metrics that a round measures with the current parameters.
-func (i Info) Expected() (all []measure.Metric) {
-	for _, m := range i.Metrics {
-		if !m.Absent {
-			all = append(all, measure.Metric{ID: i.MetricID(m), Title: m.Title, Unit: m.Unit, Scalar: m.Scalar || m.Unit != measure.Seconds})
-		}
-	}
-	return all
-}
-
-// Annotate copies the declarations of the probe's metrics into measured.
-func (i Info) Annotate(measured []measure.Measurement) {
-	for n := range measured {
-		m := &measured[n]
-		declared := Metric{Name: m.Metric}
-		if at := slices.IndexFunc(i.Metrics, func(d Metric) bool { return d.Name == m.Metric }); at >= 0 {
-			declared = i.Metrics[at]
-			m.Kind, m.TimeoutParam, m.PartOf = declared.Kind, declared.TimeoutParam, declared.Parent
-		}
-		m.ID, m.Title = i.MetricID(declared), declared.Title
-	}
-}
-
 // Footprint is an upper bound on the space that a round uses. A run is refused if it is not free.
 type Footprint struct {
 	Bytes int64
 	Files int64 // inodes: files and directories
+}
+
+// Plus returns the space for both footprints.
+func (f Footprint) Plus(other Footprint) Footprint {
+	return Footprint{Bytes: f.Bytes + other.Bytes, Files: f.Files + other.Files}
 }
 
 // Env is the environment of one round.
@@ -188,12 +112,12 @@ type Env struct {
 
 // StartSampler starts sampling system statistics, and pauses the canary until the sampler is stopped.
 // The CPU time of the processes in ours counts as the round's own.
-func (env *Env) StartSampler(ours ...int) *measure.ContextSampler {
+func (env *Env) StartSampler(ours ...int) *measure.Sampler {
 	if env.Canary == nil {
-		return measure.StartContext(env.Device, ours...)
+		return measure.StartSampler(env.Device, ours...)
 	}
 	resume := env.Canary.Pause(env.Probe)
-	sampler := measure.StartContext(env.Device, ours...)
+	sampler := measure.StartSampler(env.Device, ours...)
 	sampler.OnStop(resume)
 	return sampler
 }
@@ -212,18 +136,12 @@ type Limits struct {
 	Memory          int64         // bytes of available memory; 0 if unknown
 	CPUs            float64       // available to the run, quota included; 0 if unknown
 	ServersInMemory int           // number of servers that store in memory
-	Time            time.Duration // time limit
+	Time            time.Duration // planned for the round
 	Thin            bool          // the volume is on a thin pool, so blocks should be reused
 }
 
-// fitter is a probe that can scale itself down.
-type fitter interface{ fit(Limits) string }
-
-// Fit adapts p to limits if it can, and returns a description of the change, or ""
-// if there was none.
-func Fit(p Probe, limits Limits) string {
-	if f, ok := p.(fitter); ok {
-		return f.fit(limits)
-	}
-	return ""
+// Fitter is a probe that can scale itself down.
+type Fitter interface {
+	// Fit adapts the probe to limits. It returns a caveat for the report, or "".
+	Fit(limits Limits) string
 }

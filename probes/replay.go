@@ -1,15 +1,11 @@
 package probes
 
-// A replay is the storage side of one nats-server under a workload: the stores of its streams and
-// consumers and, if they are replicated, a Raft group of one member for each. It does a server's
-// disk I/O for a fraction of the CPU time, because it has no clients, no network and no followers.
-
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,44 +14,29 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// replayParams are the parameters of the probes that run a replay.
-type replayParams struct {
-	workloadParams
-	FsyncPerMessage string  `param:"fsync-per-message" choices:"no,yes" help:"yes: with sync=always a replicated stream also syncs each message, as before nats-server 2.15"`
-	Fraction        float64 `param:"fraction" min:"0.000001" max:"1" help:"share of the rate, streams, consumers and keys to run; check lowers it if the machine is too small"`
-	LimitedBy       string  `param:"limited-by" choices:"none,CPUs,memory,space,setup-time" help:"why fraction is below 1"`
+// Replay is the storage side of one nats-server under a workload: the stores of its streams and
+// consumers and, if they are replicated, a Raft group of one member for each. It does a server's
+// disk I/O for a fraction of the CPU time, because it has no clients, no network and no followers.
+type Replay struct {
+	Workload workload.Workload
+	// Fraction is the share of the rates, streams, consumers and keys that runs; 0 is all. Fit sets it,
+	// and LimitedBy to the resource that is too small for more.
+	Fraction  float64
+	LimitedBy measure.Resource
 }
 
-func defaultReplay() replayParams {
-	return replayParams{workloadParams: defaultWorkload(), FsyncPerMessage: "no", Fraction: 1, LimitedBy: "none"}
-}
-
-func (p *replayParams) takeLoad(l Load) {
-	p.workloadParams.takeLoad(l)
-	if l.FsyncPerMessage {
-		p.FsyncPerMessage = "yes"
-	}
-}
-
-func (p replayParams) traits() Traits {
-	t := p.workloadParams.traits()
-	if p.Fraction < 1 {
-		t.Fraction, t.LimitedBy = p.Fraction, p.LimitedBy
-	}
-	return t
-}
-
-// replay is a running replay.
+// replay is a running Replay.
 type replay struct {
-	params  replayParams // of the part that runs
-	dir     string
-	key     natsfs.Key
-	server  *natsfs.Server
-	streams []*replayStream
-	payload payloadPool
+	workload workload.Workload // the part that runs
+	dir      string
+	key      natsfs.Key
+	server   *natsfs.Server
+	groups   []*replayGroup
+	streams  []*replayStream // of all groups
 
 	start      time.Time
 	stopLoad   context.CancelFunc
@@ -64,7 +45,14 @@ type replay struct {
 	// failure is done, with the error as its cause, once an operation has failed.
 	failure context.Context
 	fail    context.CancelCauseFunc
+}
 
+// replayGroup is one stream group of a replay.
+type replayGroup struct {
+	workload.StreamGroup
+	subject string // of its measurements
+	streams []*replayStream
+	payload payloadPool
 	latency *sharedRecorder // from when a message was due until it was stored
 	// The I/O that the stores were asked for, apart from the Raft logs and the periodic syncs.
 	storedBytes, stateWrites, fsyncs atomic.Int64
@@ -73,22 +61,23 @@ type replay struct {
 // setupConcurrency lets streams and consumers share fsyncs while they are created.
 const setupConcurrency = 64
 
-// openReplay creates the streams and consumers in dir. On an error it closes them.
-func (p replayParams) openReplay(ctx context.Context, env *Env, dir string) (*replay, error) {
-	p.workloadParams = p.running()
+// open creates the streams and consumers in dir. On an error it closes them.
+func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err error) {
 	r := &replay{
-		params: p, dir: dir, key: natsfs.NewKey(), payload: newPayloadPool(int(p.MessageSize)),
-		closed: make(chan struct{}), stopLoad: func() {}, latency: newSharedRecorder(p.Streams, env.Duration),
+		workload: p.running(), dir: dir, key: natsfs.NewKey(), closed: make(chan struct{}), stopLoad: func() {},
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
-	options := p.serverOptions(dir)
-	options.Key, options.SyncAlways = r.key, p.Sync == "always"
-	var err error
-	if r.server, err = natsfs.Open(ctx, options); err != nil {
-		return nil, withVolumeError(ctx, env.Dir, fmt.Errorf("start the embedded nats-server: %w", err))
+	random := newRandomData(r.workload)
+	for i, g := range r.workload.Streams {
+		r.groups = append(r.groups, &replayGroup{
+			StreamGroup: g, subject: r.workload.Subject(i), payload: payloadPool{random, int(g.Size)},
+			latency: newSharedRecorder(g.Count, env.Duration),
+		})
 	}
-
-	timeoutCtx, cancel := context.WithTimeoutCause(ctx, p.setupTimeout(), ErrAborted)
+	if r.server, err = startServer(ctx, r.workload.Server, dir, r.key); err != nil {
+		return nil, withVolumeError(ctx, env.Dir, err)
+	}
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, setupTimeout(r.workload), ErrAborted)
 	defer cancel()
 	err = r.create(timeoutCtx)
 	switch {
@@ -102,24 +91,32 @@ func (p replayParams) openReplay(ctx context.Context, env *Env, dir string) (*re
 
 // create creates the streams and then their consumers.
 func (r *replay) create(ctx context.Context) error {
-	p := r.params
-	for i := range p.Streams {
-		r.streams = append(r.streams, newReplayStream(r, i))
+	var consumers []*replayConsumer
+	for _, stream := range jsload.NewLayout(r.workload, streamPrefix, subjectPrefix).Streams {
+		s := newReplayStream(r, stream)
+		r.streams, s.group.streams = append(r.streams, s), append(s.group.streams, s)
+		consumers = append(consumers, s.consumers...)
 	}
-	if err := forEach(ctx, p.Streams, setupConcurrency, func(i int) error { return r.streams[i].open(ctx) }); err != nil {
+	err := forEach(ctx, len(r.streams), setupConcurrency, func(i int) error { return r.streams[i].open(ctx) })
+	if err != nil {
 		return err
 	}
-	return forEach(ctx, p.Consumers, setupConcurrency, func(i int) error {
-		return r.streams[i%p.Streams].consumers[i/p.Streams].open(ctx, jsload.ConsumerName(i))
-	})
+	return forEach(ctx, len(consumers), setupConcurrency, func(i int) error { return consumers[i].open(ctx) })
 }
 
-// startLoad starts publishing at the workload's rate, until stopLoad is called.
+// active returns the groups that publish.
+func (r *replay) active() []*replayGroup {
+	return slices.DeleteFunc(slices.Clone(r.groups), func(g *replayGroup) bool { return g.Rate == 0 })
+}
+
+// startLoad starts publishing at the workload's rates, until stopLoad is called.
 func (r *replay) startLoad(ctx context.Context) {
 	ctx, r.stopLoad = context.WithCancel(ctx)
 	r.start = time.Now()
-	for _, s := range r.streams {
-		r.publishers.Go(func() { r.check(s.publish(ctx)) })
+	for _, g := range r.active() {
+		for _, s := range g.streams {
+			r.publishers.Go(func() { r.check(s.publish(ctx)) })
+		}
 	}
 }
 
@@ -139,9 +136,9 @@ func (r *replay) err() error { return context.Cause(r.failure) }
 
 // backlog returns the age of the oldest message that is due but not stored, or delivered but not
 // acknowledged.
-func (r *replay) backlog(now time.Time) time.Duration {
-	age := max(0, now.Sub(r.oldestUnstored()))
-	for _, s := range r.streams {
+func (g *replayGroup) backlog(now time.Time) time.Duration {
+	age := max(0, now.Sub(g.oldestUnstored()))
+	for _, s := range g.streams {
 		for _, c := range s.consumers {
 			age = max(age, c.backlog(now))
 		}
@@ -150,8 +147,8 @@ func (r *replay) backlog(now time.Time) time.Duration {
 }
 
 // oldestUnstored returns when the first message that is not stored yet was or will be due.
-func (r *replay) oldestUnstored() (oldest time.Time) {
-	for i, s := range r.streams {
+func (g *replayGroup) oldestUnstored() (oldest time.Time) {
+	for i, s := range g.streams {
 		if due := s.due(s.stored.Load()); i == 0 || due.Before(oldest) {
 			oldest = due
 		}
@@ -159,18 +156,10 @@ func (r *replay) oldestUnstored() (oldest time.Time) {
 	return oldest
 }
 
-// stored returns the number of messages that have been stored.
-func (r *replay) stored() (n int64) {
-	for _, s := range r.streams {
-		n += s.stored.Load()
-	}
-	return n
-}
-
-// groups returns the Raft groups of the consumers, and then those of the streams.
-func (r *replay) groups() (all []*natsfs.Group) {
+// raftGroups returns the Raft groups of the streams' consumers, and then their own.
+func raftGroups(streams []*replayStream) (all []*natsfs.Group) {
 	var ofStreams []*natsfs.Group
-	for _, s := range r.streams {
+	for _, s := range streams {
 		if s.log.group != nil {
 			ofStreams = append(ofStreams, s.log.group)
 		}
@@ -186,7 +175,7 @@ func (r *replay) groups() (all []*natsfs.Group) {
 // close stops the load and leaves the stores as a kill would. It returns ErrAborted if that takes
 // too long.
 func (r *replay) close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.params.closeTimeout())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayCloseTimeout(r.workload))
 	defer cancel()
 	r.stopLoad()
 	close(r.closed)
@@ -194,7 +183,7 @@ func (r *replay) close(ctx context.Context) error {
 		r.publishers.Wait()
 		var all errgroup.Group
 		all.SetLimit(setupConcurrency)
-		for _, g := range r.groups() {
+		for _, g := range raftGroups(r.streams) {
 			all.Go(func() error { g.Stop(); return nil })
 		}
 		_ = all.Wait() // no call returns an error
@@ -282,14 +271,16 @@ type payloadPool struct {
 // poolBytes exceeds the window of any compressor, and the largest block.
 const poolBytes = 9 << 20
 
-func newPayloadPool(size int) payloadPool {
+// newRandomData returns enough data for the payloadPool of any group of w.
+func newRandomData(w workload.Workload) []byte {
 	var seed [32]byte
 	for i := range seed {
 		seed[i] = byte(rand.Uint32())
 	}
-	p := payloadPool{data: make([]byte, poolBytes+size), size: size}
-	_, _ = rand.NewChaCha8(seed).Read(p.data) // never fails
-	return p
+	largest := slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int { return cmp.Compare(a.Size, b.Size) })
+	data := make([]byte, poolBytes+largest.Size)
+	_, _ = rand.NewChaCha8(seed).Read(data) // never fails
+	return data
 }
 
 // message returns the payload of a stream's message n. The caller must not modify it.

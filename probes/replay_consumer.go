@@ -6,18 +6,19 @@ import (
 	"sync"
 	"time"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 )
 
 // replayConsumer is one consumer of a replay, with a client that acknowledges at once.
 type replayConsumer struct {
-	stream    *replayStream
-	filter    string
-	partition int
-	state     *natsfs.Consumer // nil if the state is in memory
-	log       opLog[consumerOp]
-	wake      chan struct{} // signals new messages, or space for more deliveries
-	ackDue    chan struct{} // signals that unacked is not empty
+	jsload.Consumer
+	stream *replayStream
+	state  *natsfs.Consumer // nil if the state is in memory
+	log    opLog[consumerOp]
+	wake   chan struct{} // signals new messages, or space for more deliveries
+	ackDue chan struct{} // signals that unacked is not empty
 
 	mu        sync.Mutex
 	pending   int          // deliveries that are not done
@@ -36,10 +37,9 @@ type consumerOp struct {
 // state write, which they do not on a server.
 const ackDelay = 2 * time.Millisecond
 
-// newReplayConsumer returns consumer n of a stream.
-func newReplayConsumer(s *replayStream, n int) *replayConsumer {
-	c := &replayConsumer{stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
-	c.filter, c.partition = s.Filter(n)
+// newReplayConsumer returns a consumer of s that is not opened yet.
+func newReplayConsumer(s *replayStream, consumer jsload.Consumer) *replayConsumer {
+	c := &replayConsumer{Consumer: consumer, stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
 	c.log.apply = c.apply
 	c.log.encode = func(op consumerOp) []byte {
 		if op.ack {
@@ -51,20 +51,21 @@ func newReplayConsumer(s *replayStream, n int) *replayConsumer {
 }
 
 // open creates the consumer's state and Raft group, if they are on disk, and starts reading.
-func (c *replayConsumer) open(ctx context.Context, name string) (err error) {
-	s, p := c.stream, c.stream.params
-	if p.ConsumerStorage == "file" {
-		if c.state, err = s.store.OpenConsumer(name, p.AckPolicy != "none"); err != nil {
+func (c *replayConsumer) open(ctx context.Context) (err error) {
+	s := c.stream
+	if c.Config.Durable() {
+		if c.state, err = s.store.OpenConsumer(c.Name, c.Config.AckPolicy != workload.AckNone); err != nil {
 			return err
 		}
 	}
-	if c.state != nil && p.consumersReplicated() {
+	if c.state != nil && s.Group.Replicates(c.Config) {
 		c.log.snapshot = c.state.Snapshot
-		if c.log.group, err = s.server.StartSoloGroup(ctx, "C-"+name, natsfs.ConsumerSnapshots, &c.log, s.check); err != nil {
+		c.log.group, err = s.server.StartSoloGroup(ctx, "C-"+c.Name, natsfs.ConsumerSnapshots, &c.log, s.check)
+		if err != nil {
 			return err
 		}
 	}
-	reader := s.store.NewReader(c.filter)
+	reader := s.store.NewReader(c.Filter)
 	go func() { s.check(c.read(reader)) }()
 	go func() { s.check(c.sendAcks()) }()
 	return nil
@@ -108,7 +109,8 @@ func (c *replayConsumer) read(reader *natsfs.Reader) error {
 				break
 			}
 			delivered++
-			ops = append(ops, consumerOp{Delivery: natsfs.Delivery{ConsumerSeq: delivered, StreamSeq: seq, Stored: stored}})
+			delivery := natsfs.Delivery{ConsumerSeq: delivered, StreamSeq: seq, Stored: stored}
+			ops = append(ops, consumerOp{Delivery: delivery})
 		}
 		if len(ops) == limit { // there may be more
 			time.Sleep(ackDelay)
@@ -150,7 +152,7 @@ func (c *replayConsumer) apply(op consumerOp) error {
 	if err := c.updateState(op); err != nil {
 		return fmt.Errorf("update the state of a consumer: %w", err)
 	}
-	needsAck := !op.ack && c.stream.params.AckPolicy != "none"
+	needsAck := !op.ack && c.Config.AckPolicy != workload.AckNone
 	if needsAck {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -159,7 +161,7 @@ func (c *replayConsumer) apply(op consumerOp) error {
 		}
 		return nil
 	}
-	err := c.stream.release(op.StreamSeq, c.partition)
+	err := c.stream.countReaders(op.StreamSeq, -1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending, c.oldest = c.pending-1, op.Stored
@@ -175,7 +177,7 @@ func (c *replayConsumer) updateState(op consumerOp) error {
 	c.mu.Lock()
 	if now := time.Now(); now.After(c.lastWrite) {
 		c.lastWrite = now.Add(max(0, natsfs.StateWriteInterval-now.Sub(c.lastWrite)))
-		c.stream.stateWrites.Add(1)
+		c.stream.group.stateWrites.Add(1)
 	}
 	c.mu.Unlock()
 	if op.ack {

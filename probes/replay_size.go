@@ -7,10 +7,11 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"strconv"
+	"slices"
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -35,139 +36,165 @@ const (
 	cpuPerAsset      = 200e-6 // per second
 )
 
-// running returns the part of the workload that runs.
-func (p replayParams) running() workloadParams {
-	part := p.scaled(p.Fraction)
-	history := cmp.Or(p.PerSubject, 1)
-	part.Keys = min(part.Keys, max(1, min(maxKeyValues, maxKeyBytes/int(part.recordSize()))/history))
-	return part
-}
+// share returns the share of the workload that runs, above 0 and up to 1.
+func (p Replay) share() float64 { return cmp.Or(p.Fraction, 1) }
 
-// recordSize returns an upper bound on the bytes of a message in a block.
-func (p workloadParams) recordSize() int64 { return int64(p.MessageSize) + recordOverhead }
-
-// byteRate returns the bytes per second that the streams store.
-func (p workloadParams) byteRate() float64 { return p.Rate * float64(p.recordSize()) }
-
-// keyBytes returns the size of the values with which the KV buckets are filled.
-func (p workloadParams) keyBytes() int64 {
-	return int64(p.Keys) * int64(cmp.Or(p.PerSubject, 1)) * p.recordSize()
-}
-
-// durableConsumers returns the number of consumers with state on disk.
-func (p workloadParams) durableConsumers() int {
-	if p.ConsumerStorage == "memory" {
-		return 0
+// scaled returns the share of the workload that runs. Each stream and consumer keeps its load, until
+// only one of its group is left.
+func (p Replay) scaled() workload.Workload {
+	const roundingError = 1e-9
+	part := func(n int) int { return int(math.Ceil(float64(n)*p.share() - roundingError)) }
+	w := p.Workload.Clone()
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		g.Rate, g.EraseRate = g.Rate*p.share(), g.EraseRate*p.share()
+		g.Count, g.Keys = part(g.Count), part(g.EffectiveKeys())
+		for j := range g.Consumers {
+			g.Consumers[j].Count = part(g.Consumers[j].Count)
+		}
 	}
-	return p.Consumers
+	return w
 }
 
-// assets returns the number of streams and consumers that have files.
-func (p workloadParams) assets() int { return p.Streams + p.durableConsumers() }
+// running returns the part of the workload that runs: scaled, with no more keys than can be filled in.
+func (p Replay) running() workload.Workload {
+	w := p.scaled()
+	buckets := max(1, workload.Sum(w, func(g workload.StreamGroup) int { return min(1, g.Keys) }))
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		values := min(maxKeyValues, maxKeyBytes/int(g.RecordSize())) / buckets
+		g.Keys = min(g.Keys, max(1, values/cmp.Or(g.Config.MaxMsgsPerSubject, 1)))
+	}
+	return w
+}
 
-// streamBytes returns the size limit of one stream.
-func (p workloadParams) streamBytes() int64 {
-	all := int64(p.byteRate()*retainedTime.Seconds()) + 2*p.keyBytes()
-	bytes := all/int64(p.Streams) + 2*int64(max(1, p.AtomicBatch))*p.recordSize()
-	if p.MaxBytes > 0 {
-		return min(bytes, int64(p.MaxBytes))
+// keyBytes returns the size of the values with which the KV buckets of g are filled.
+func keyBytes(g workload.StreamGroup) int64 {
+	return int64(g.Keys) * int64(cmp.Or(g.Config.MaxMsgsPerSubject, 1)) * g.RecordSize()
+}
+
+// retainedBytes returns the most bytes of new messages that the streams of g keep.
+func retainedBytes(g workload.StreamGroup) int64 { return int64(g.ByteRate() * retainedTime.Seconds()) }
+
+// assets returns the number of streams and consumers of g that have files.
+func assets(g workload.StreamGroup) int { return g.Count + g.DurableConsumers() }
+
+// streamBytes returns the size limit of one stream of g.
+func streamBytes(g workload.StreamGroup) int64 {
+	bytes := (retainedBytes(g)+2*keyBytes(g))/int64(g.Count) + 2*g.BatchSize()*g.RecordSize()
+	if limit := int64(g.Config.MaxBytes); limit > 0 {
+		return min(bytes, limit)
 	}
 	return bytes
 }
 
 // replayFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
 // compacted or removed, and the small files.
-func (p workloadParams) replayFootprint() Footprint {
+func replayFootprint(w workload.Workload) Footprint {
 	const filesPerAsset, bytesPerFile, slack = 24, 4096, 16 << 20
-	perStream := p.streamBytes() + p.streamBytes()/4 + min(2*p.streamBytes(), slack)
-	if p.replicated() {
-		perStream += min(2*int64(p.byteRate()*retainedTime.Seconds())/int64(p.Streams), slack)
+	all := Footprint{Files: 64}
+	for _, g := range w.Streams {
+		streams, stream := int64(g.Count), streamBytes(g)
+		perStream := stream + stream/4 + min(2*stream, slack)
+		if g.Replicated() {
+			perStream += min(2*retainedBytes(g)/streams, slack)
+		}
+		all = all.Plus(Footprint{streams * perStream, int64(assets(g))*filesPerAsset + 2*streams*perStream/(1<<20)})
 	}
-	files := int64(p.assets())*filesPerAsset + 2*int64(p.Streams)*perStream/(1<<20) + 64
-	return Footprint{Bytes: int64(p.Streams)*perStream + files*bytesPerFile, Files: files}
+	all.Bytes += all.Files * bytesPerFile
+	return all
 }
 
-// replayMemory returns the bytes for the block caches, the subject indexes and the Raft groups.
-func (p workloadParams) replayMemory() int64 {
+// replayMemory returns the bytes for the block caches, the subject indexes and the Raft groups of g.
+func replayMemory(g workload.StreamGroup) int64 {
 	const perAsset, perWatcher, perKey = 256 << 10, 16 << 10, 800
-	caches := int64(p.byteRate()*retainedTime.Seconds()) + p.keyBytes()
-	return caches + int64(p.assets())*perAsset + int64(p.Consumers)*(perWatcher+int64(p.MessageSize)) + int64(p.Keys)*perKey
+	consumers := int64(g.ConsumerCount()) * (perWatcher + int64(g.Size))
+	return retainedBytes(g) + keyBytes(g) + int64(assets(g))*perAsset + consumers + int64(g.Keys)*perKey
 }
 
-// replayCPUs returns the number of CPUs that a replay keeps busy.
-func (p workloadParams) replayCPUs() float64 {
-	messages := p.Rate*cpuPerMessage + p.byteRate()*cpuPerByte
-	consumers := p.deliveryRate()*cpuPerDelivery + p.stateWriteRate()*cpuPerStateWrite
-	return messages + consumers + float64(p.assets())*cpuPerAsset
+// replayCPUs returns the number of CPUs that g keeps busy.
+func replayCPUs(g workload.StreamGroup) float64 {
+	messages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte
+	consumers := g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
+	return messages + consumers + float64(assets(g))*cpuPerAsset
 }
 
-// deliveryRate returns the messages per second that all consumers receive.
-func (p workloadParams) deliveryRate() float64 {
-	return p.Rate * min(cmp.Or(p.Fanout, 1), math.Ceil(float64(p.Consumers)/float64(p.Streams)))
+// readersPerMessage returns the most consumers that receive a message of g on average.
+func readersPerMessage(g workload.StreamGroup) (readers float64) {
+	for _, c := range g.Consumers {
+		readers += min(c.EffectiveFanout(), math.Ceil(float64(c.Count)/float64(g.Count)))
+	}
+	return readers
 }
 
-// stateWriteRate returns an upper bound on the consumers' state writes per second.
-func (p workloadParams) stateWriteRate() float64 {
-	return min(2*p.deliveryRate(), float64(p.durableConsumers())/natsfs.StateWriteInterval.Seconds())
+// stateWriteRate returns an upper bound on the state writes per second of the consumers of g.
+func stateWriteRate(g workload.StreamGroup) float64 {
+	return min(2*g.Rate*readersPerMessage(g), float64(g.DurableConsumers())/natsfs.StateWriteInterval.Seconds())
 }
 
 // setupTimeout returns the time allowed to create the streams and consumers.
-func (p workloadParams) setupTimeout() time.Duration {
+func setupTimeout(w workload.Workload) time.Duration {
 	const base, perAsset = 30 * time.Second, 20 * time.Millisecond
-	return base + time.Duration(p.assets())*perAsset + prefillTime(p.keyBytes())
+	return base + time.Duration(workload.Sum(w, assets))*perAsset + prefillTime(workload.Sum(w, keyBytes))
 }
 
-// closeTimeout returns the time allowed to stop them, which includes the writes still in flight.
-func (p workloadParams) closeTimeout() time.Duration {
-	return grace + time.Duration(p.assets())*groupSetupTime
+// replayCloseTimeout returns the time allowed to stop them, which includes the writes still in flight.
+func replayCloseTimeout(w workload.Workload) time.Duration {
+	return grace + time.Duration(workload.Sum(w, assets))*groupSetupTime
 }
 
-// replayInfo adds what a replay needs to i.
-func (p replayParams) replayInfo(i Info) Info {
-	part := p.running()
-	footprint := part.replayFootprint()
-	i.Footprint = Footprint{Bytes: i.Footprint.Bytes + footprint.Bytes, Files: i.Footprint.Files + footprint.Files}
-	i.Memory += part.replayMemory()
-	i.ParallelIO += part.assets()
-	i.Overhead += part.setupTimeout() + part.closeTimeout()
-	i.InvalidReason = p.invalidReason()
+// info adds what a replay needs to i.
+func (p Replay) info(i Info) Info {
+	w := p.running()
+	i.Footprint = i.Footprint.Plus(replayFootprint(w))
+	i.Memory += workload.Sum(w, replayMemory)
+	i.ParallelIO += workload.Sum(w, assets)
+	i.Overhead += setupTimeout(w) + replayCloseTimeout(w)
 	i.NeedsCanary = true
+	i.Fraction, i.LimitedBy = p.Fraction, p.LimitedBy
 	return i
 }
 
-// shortage returns the value of LimitedBy for the first resource that is too small for p, or "".
-func (p workloadParams) shortage(limits Limits) string {
+// shortage returns the first resource that is too small for a replay of w, or "".
+func shortage(w workload.Workload, limits Limits) measure.Resource {
 	const otherSteps = 3 // the run needs space for the other steps too
 	switch {
-	case p.replayCPUs() > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
-		return "CPUs"
-	case limits.Memory > 0 && p.replayMemory() > limits.Memory*3/4:
-		return "memory"
-	case limits.Volume > 0 && p.replayFootprint().Bytes > limits.Volume/otherSteps:
-		return "space"
-	case p.assets() > maxAssets:
-		return "setup-time"
+	case workload.Sum(w, replayCPUs) > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
+		return measure.ResourceCPUs
+	case limits.Memory > 0 && workload.Sum(w, replayMemory) > limits.Memory*3/4:
+		return measure.ResourceMemory
+	case limits.Volume > 0 && replayFootprint(w).Bytes > limits.Volume/otherSteps:
+		return measure.ResourceSpace
+	case workload.Sum(w, assets) > maxAssets:
+		return measure.ResourceSetupTime
 	}
 	return ""
 }
 
-// fit lowers Fraction until the replay is within limits. It returns a note only if there are too many
-// keys, because reports state the fraction with the demand.
-func (p *replayParams) fit(limits Limits) string {
+// Fit implements Fitter. It lowers Fraction until the replay is within limits. It returns a caveat only
+// if there are too many keys, because reports state the fraction with the demand.
+func (p *Replay) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
-	for p.Fraction > minFraction {
-		short := p.running().shortage(limits)
+	for p.share() > minFraction {
+		short := shortage(p.running(), limits)
 		if short == "" {
 			break
 		}
-		p.LimitedBy = short
-		p.Fraction, _ = strconv.ParseFloat(strconv.FormatFloat(step*p.Fraction, 'g', 2, 64), 64) // cannot fail
+		p.Fraction, p.LimitedBy = measure.RoundSignificant(step*p.share(), 2), short
 	}
-	if streams := math.Floor(p.Fraction * float64(p.Streams)); streams >= 1 { // each keeps its full rate
-		p.Fraction = streams / float64(p.Streams)
+	busiest := largestGroup(p.Workload, func(g workload.StreamGroup) float64 { return g.Rate })
+	if streams := math.Floor(p.Fraction * float64(busiest.Count)); streams >= 1 { // each keeps its full rate
+		p.Fraction = streams / float64(busiest.Count)
 	}
-	if keys := p.running().Keys; keys < p.scaled(p.Fraction).Keys {
-		return fmt.Sprintf("ran with %s of the %s keys, to limit the setup time", measure.Comma(int64(keys)), measure.Comma(int64(p.Keys)))
+	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
+	if running := keys(p.running()); running < keys(p.scaled()) {
+		return fmt.Sprintf("ran with %s of the %s keys, to limit the setup time",
+			measure.Comma(running), measure.Comma(keys(p.Workload)))
 	}
 	return ""
+}
+
+// largestGroup returns the first of the groups of w that have the most of a quantity.
+func largestGroup[T cmp.Ordered](w workload.Workload, of func(workload.StreamGroup) T) workload.StreamGroup {
+	return slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int { return cmp.Compare(of(a), of(b)) })
 }

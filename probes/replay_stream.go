@@ -11,41 +11,40 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 )
 
 // replayStream is one stream of a replay.
 type replayStream struct {
 	*replay
-	jsload.Routing
+	*jsload.Stream
+	group     *replayGroup
 	store     *natsfs.Store
 	log       opLog[streamOp]
 	consumers []*replayConsumer
-	readers   [][]*replayConsumer // by partition
-	stored    atomic.Int64        // messages, which are stored in the order of their numbers
+	stored    atomic.Int64 // messages, which are stored in the order of their numbers
 
-	mu   sync.Mutex
-	acks map[uint64]int // by sequence, of messages that wait for more consumers (interest retention)
+	mu      sync.Mutex
+	readers map[uint64]int // by sequence, the consumers that a message waits for if acks remove it
 }
 
 // streamOp stores a message, or removes one if seq is set.
 type streamOp struct {
-	number    int64 // of the message in its stream, from 0
-	subject   string
-	partition int
-	due       time.Time
+	number  int64 // of the message in its stream, from 0
+	slot    int64
+	subject string
+	due     time.Time
 
 	seq   uint64
 	erase bool
 }
 
-// newReplayStream returns stream i with its consumers, none of them opened yet.
-func newReplayStream(r *replay, i int) *replayStream {
-	s := &replayStream{replay: r, Routing: r.params.clients().Routing(i), acks: map[uint64]int{}}
+// newReplayStream returns a stream with its consumers, none of them opened yet.
+func newReplayStream(r *replay, stream *jsload.Stream) *replayStream {
+	s := &replayStream{replay: r, Stream: stream, group: r.groups[stream.GroupIndex], readers: map[uint64]int{}}
 	s.log.encode, s.log.apply = s.encode, s.apply
-	s.readers = make([][]*replayConsumer, len(s.Partitions))
-	for n := range s.Consumers {
-		c := newReplayConsumer(s, n)
-		s.consumers, s.readers[c.partition] = append(s.consumers, c), append(s.readers[c.partition], c)
+	for _, c := range stream.Consumers {
+		s.consumers = append(s.consumers, newReplayConsumer(s, c))
 	}
 	return s
 }
@@ -53,38 +52,36 @@ func newReplayStream(r *replay, i int) *replayStream {
 // storeConfig returns the settings that a server gives the stream's store (addStreamWithAssignment
 // in nats-server's stream.go). Its size is capped, so that the footprint is bounded.
 func (s *replayStream) storeConfig() natsfs.StoreConfig {
-	p := s.params
+	g, c := s.Group, s.Group.Config
 	cfg := natsfs.StoreConfig{
-		Name: streamName(s.Stream), Subjects: []string{streamSubject(s.Stream) + ".>"}, Retention: natsfs.Retention(p.Retention),
-		MaxBytes: int64(p.MaxBytes), MaxMsgs: int64(p.MaxMsgs), MaxAge: p.MaxAge, PerSubject: p.PerSubject,
-		Compression: natsfs.Compression(p.Compression), Cipher: natsfs.Cipher(p.Cipher), Key: s.replay.key,
-		SyncAlways: p.syncAlways(), AsyncFlush: p.replicated() || p.PersistMode == "async",
-		LogBacked: p.replicated() && !p.syncsEachMessage(),
+		Name: s.Name, Subjects: []string{s.Prefix + ".>"}, Retention: natsfs.Retention(c.Retention),
+		MaxBytes: int64(c.MaxBytes), MaxMsgs: int64(c.MaxMsgs), MaxAge: time.Duration(c.MaxAge),
+		PerSubject: c.MaxMsgsPerSubject, Compression: natsfs.Compression(c.Compression),
+		Cipher: natsfs.Cipher(s.workload.Server.Cipher), Key: s.key,
+		SyncAlways: s.waitsForFsync(), AsyncFlush: g.Replicated() || g.Async(),
+		LogBacked: g.Replicated() && !s.syncsEachMessage(),
 	}
 	cfg.BlockSize = natsfs.StreamBlockSize(cfg)
-	cfg.MaxBytes = p.streamBytes()
+	cfg.MaxBytes = streamBytes(g)
 	return cfg
 }
 
-// syncsEachMessage reports whether the store of a stream syncs every write, rather than leaving that
-// to its Raft log or the periodic sync.
-func (p replayParams) syncsEachMessage() bool {
-	return p.syncAlways() && (!p.replicated() || p.FsyncPerMessage == "yes")
-}
+func (s *replayStream) waitsForFsync() bool    { return s.workload.Server.WaitsForFsync(s.Group) }
+func (s *replayStream) syncsEachMessage() bool { return s.workload.Server.SyncsEachMessage(s.Group) }
 
 // open creates the store, fills in its keys, and starts its Raft group.
 func (s *replayStream) open(ctx context.Context) (err error) {
 	if s.Keys > 0 {
 		if err := s.fillKeys(ctx); err != nil {
-			return fmt.Errorf("fill KV bucket %d: %w", s.Stream, err)
+			return fmt.Errorf("fill KV bucket %d: %w", s.Index, err)
 		}
 	}
 	if s.store, err = s.server.OpenStream(s.storeConfig()); err != nil {
 		return err
 	}
-	if s.params.replicated() {
+	if s.Group.Replicated() {
 		s.log.snapshot = s.store.Snapshot
-		s.log.group, err = s.server.StartSoloGroup(ctx, "S-"+streamName(s.Stream), natsfs.StreamSnapshots, &s.log, s.check)
+		s.log.group, err = s.server.StartSoloGroup(ctx, "S-"+s.Name, natsfs.StreamSnapshots, &s.log, s.check)
 	}
 	return err
 }
@@ -98,9 +95,9 @@ func (s *replayStream) fillKeys(ctx context.Context) error {
 		return err
 	}
 	for n := 0; n < s.Keys*cmp.Or(cfg.PerSubject, 1) && err == nil; n++ {
-		subject, _ := s.Key(n % s.Keys)
+		subject := s.Subject(int64(n % s.Keys))
 		if err = context.Cause(ctx); err == nil {
-			_, err = store.StoreMsg(subject, nil, s.payload.message(int64(n)))
+			_, err = store.StoreMsg(subject, nil, s.group.payload.message(int64(n)))
 		}
 	}
 	return errors.Join(err, store.SyncBlocks(), store.Close())
@@ -110,13 +107,13 @@ func (s *replayStream) fillKeys(ctx context.Context) error {
 // apply if each write is synced, because the messages would then share fsyncs.
 const publishTick = 10 * time.Millisecond
 
-// due returns when the stream's message n is due. The streams take turns, one batch at a time.
+// due returns when the stream's message n is due. The streams of a group take turns, one batch at a time.
 func (s *replayStream) due(n int64) time.Time {
-	p := &s.params
-	batch := int64(max(1, p.AtomicBatch))
-	earlier := (n/batch*int64(p.Streams) + int64(s.Stream)) * batch
-	after := time.Duration(float64(earlier) / p.Rate * float64(time.Second))
-	if !p.syncAlways() {
+	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
+	g, batch := s.group, s.group.BatchSize()
+	earlier := (n/batch*int64(g.Count) + int64(s.Position)) * batch
+	after := time.Duration(min(float64(earlier)/g.Rate, never) * float64(time.Second))
+	if !s.waitsForFsync() {
 		after = after.Truncate(publishTick)
 	}
 	return s.start.Add(after)
@@ -131,9 +128,8 @@ const (
 
 // publish submits the stream's messages as they fall due, until ctx is done.
 func (s *replayStream) publish(ctx context.Context) error {
-	p := &s.params
-	batch := int64(max(1, p.AtomicBatch))
-	maxQueued := max(batch, min(maxQueuedMessages, maxQueuedBytes/int64(p.Streams)/int64(p.MessageSize)))
+	batch := s.Group.BatchSize()
+	maxQueued := max(batch, min(maxQueuedMessages, maxQueuedBytes/int64(len(s.streams))/int64(s.Group.Size)))
 	var woke time.Time
 	for next := int64(0); ctx.Err() == nil; {
 		if wait := time.Until(s.due(next)); wait > 0 {
@@ -147,8 +143,8 @@ func (s *replayStream) publish(ctx context.Context) error {
 		}
 		ops := make([]streamOp, batch)
 		for i := range ops {
-			ops[i] = streamOp{number: next, due: s.due(next)}
-			ops[i].subject, ops[i].partition = s.Message(next)
+			slot := s.Slot(next)
+			ops[i] = streamOp{number: next, slot: slot, subject: s.Subject(slot), due: s.due(next)}
 			if woke.After(ops[i].due) { // a late wakeup is not the volume's fault
 				ops[i].due = woke
 			}
@@ -163,16 +159,16 @@ func (s *replayStream) publish(ctx context.Context) error {
 
 // submit stores a message or an atomic batch. A replicated stream stages a batch in memory.
 func (s *replayStream) submit(ops []streamOp) error {
-	if s.params.AtomicBatch == 0 || s.params.replicated() {
+	if s.Group.AtomicBatch == 0 || s.Group.Replicated() {
 		return s.log.submit(ops...)
 	}
 	payloads := make([][]byte, len(ops))
 	for i, op := range ops {
-		payloads[i] = s.payload.message(op.number)
+		payloads[i] = s.group.payload.message(op.number)
 	}
-	s.fsyncs.Add(stagedBatchFsyncs)
-	if s.params.syncAlways() {
-		s.fsyncs.Add(1)
+	s.group.fsyncs.Add(stagedBatchFsyncs)
+	if s.waitsForFsync() {
+		s.group.fsyncs.Add(1)
 	}
 	return s.server.CommitBatch(s.store, payloads, func() error { return s.log.submit(ops...) })
 }
@@ -180,9 +176,9 @@ func (s *replayStream) submit(ops []streamOp) error {
 // encode returns the Raft entry of op.
 func (s *replayStream) encode(op streamOp) []byte {
 	if op.seq > 0 {
-		return natsfs.DeleteEntry(streamName(s.Stream), op.seq, op.erase)
+		return natsfs.DeleteEntry(s.Name, op.seq, op.erase)
 	}
-	return natsfs.MessageEntry(op.subject, s.payload.message(op.number))
+	return natsfs.MessageEntry(op.subject, s.group.payload.message(op.number))
 }
 
 // apply executes op on the store.
@@ -190,34 +186,38 @@ func (s *replayStream) apply(op streamOp) error {
 	if op.seq > 0 {
 		return s.remove(op)
 	}
-	seq, err := s.storeMessage(op)
+	readers := s.CountReaders(op.slot)
+	seq, err := s.storeMessage(op, readers)
 	if err != nil {
-		return fmt.Errorf("store a message in stream %d: %w", s.Stream, err)
+		return fmt.Errorf("store a message in stream %d: %w", s.Index, err)
 	}
 	now := time.Now()
-	s.latency.record(s.Stream, now.Sub(s.start), now.Sub(op.due))
+	s.group.latency.record(s.Position, now.Sub(s.start), now.Sub(op.due))
 	s.stored.Add(1)
-	for _, c := range s.readers[op.partition] {
-		c.notify()
+	if readers > 0 {
+		err = s.countReaders(seq, readers)
 	}
-	if seq > 0 && s.Erases(op.number) {
+	for i := range s.Readers(op.slot) {
+		s.consumers[i].notify()
+	}
+	if err == nil && seq > 0 && s.Erases(op.number) {
 		return s.log.submit(streamOp{seq: seq, erase: true})
 	}
-	return nil
+	return err
 }
 
 // storeMessage returns the sequence of the message, or 0 if interest retention dropped it.
-func (s *replayStream) storeMessage(op streamOp) (uint64, error) {
-	p := &s.params
-	sharesFsync := p.AtomicBatch > 0 && !p.replicated()
-	if p.syncsEachMessage() && !sharesFsync {
-		s.fsyncs.Add(1)
+func (s *replayStream) storeMessage(op streamOp, readers int) (uint64, error) {
+	g := s.group
+	sharesFsync := g.AtomicBatch > 0 && !g.Replicated()
+	if s.syncsEachMessage() && !sharesFsync {
+		g.fsyncs.Add(1)
 	}
-	if p.Retention == "interest" && len(s.readers[op.partition]) == 0 {
+	if g.Config.Retention == workload.RetentionInterest && readers == 0 {
 		return 0, s.store.SkipMsg()
 	}
-	s.storedBytes.Add(recordBytes(op.subject, p.MessageSize))
-	return s.store.StoreMsg(op.subject, nil, s.payload.message(op.number))
+	g.storedBytes.Add(recordBytes(op.subject, g.Size))
+	return s.store.StoreMsg(op.subject, nil, g.payload.message(op.number))
 }
 
 // remove removes or erases a message, if it still exists.
@@ -228,25 +228,25 @@ func (s *replayStream) remove(op streamOp) error {
 	}
 	removed, err := remove(op.seq)
 	if removed && op.erase {
-		s.fsyncs.Add(eraseFsyncs)
+		s.group.fsyncs.Add(eraseFsyncs)
 	}
-	if removed && s.params.syncsEachMessage() { // of its tombstone
-		s.fsyncs.Add(1)
+	if removed && s.syncsEachMessage() { // of its tombstone
+		s.group.fsyncs.Add(1)
 	}
 	return err
 }
 
-// release notes that a consumer is done with a message of a partition, and removes the message if
-// the retention policy requires it.
-func (s *replayStream) release(seq uint64, partition int) error {
-	if s.params.Retention == "limits" {
+// countReaders changes the number of consumers that a message waits for. If acks remove messages, it
+// removes this one once they are all done. A consumer may be done before the message is counted.
+func (s *replayStream) countReaders(seq uint64, change int) error {
+	if !s.Group.Config.RemovesOnAck() {
 		return nil
 	}
 	s.mu.Lock()
-	s.acks[seq]++
-	last := s.acks[seq] == len(s.readers[partition])
+	s.readers[seq] += change
+	last := s.readers[seq] == 0
 	if last {
-		delete(s.acks, seq)
+		delete(s.readers, seq)
 	}
 	s.mu.Unlock()
 	if !last {

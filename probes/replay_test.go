@@ -5,18 +5,18 @@ import (
 	"testing"
 	"time"
 
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
 // drainTimeout only guards against a hang.
 const drainTimeout = 2 * time.Minute
 
-// replayMessages runs a replay until it has stored at least n messages and drained. The caller must
-// close it.
-func replayMessages(t *testing.T, p replayParams, n int64) *replay {
+// replayMessages runs a replay until each group that publishes has stored at least n messages.
+func replayMessages(t *testing.T, w workload.Workload, n int64) *replay {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := p.openReplay(t.Context(), env, env.Dir)
+	r, err := Replay{Workload: w}.open(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,10 +26,19 @@ func replayMessages(t *testing.T, p replayParams, n int64) *replay {
 		}
 	})
 	r.startLoad(t.Context())
-	eventually(t, r, "the messages", func() bool { return r.stored() >= n })
+	for _, g := range r.active() {
+		eventually(t, r, "the messages", func() bool { return storedMessages(g) >= n })
+	}
 	r.stopLoad()
 	r.publishers.Wait()
 	return r
+}
+
+func storedMessages(g *replayGroup) (n int64) {
+	for _, s := range g.streams {
+		n += s.stored.Load()
+	}
+	return n
 }
 
 // eventually waits for a condition, and fails if the replay does.
@@ -44,34 +53,49 @@ func eventually(t *testing.T, r *replay, what string, done func() bool) {
 
 // Each kind of workload leaves the messages, Raft groups and state files that a server would.
 func TestReplayKinds(t *testing.T) {
-	const all = -1
+	const all, always = -1, workload.SyncAlways
 	for name, tt := range map[string]struct {
-		change              func(*replayParams)
+		change              Change
 		kept, groups, files int
 		fsyncs              bool
 	}{
-		"stream":             {func(*replayParams) {}, all, 3, 2, false},
-		"R1":                 {func(p *replayParams) { p.Replicas = 1 }, all, 0, 2, false},
-		"R1 consumers":       {func(p *replayParams) { p.ConsumerReplicas = 1 }, all, 1, 2, false},
-		"encrypted and s2":   {func(p *replayParams) { p.Cipher, p.Compression = "aes", "s2" }, all, 3, 2, false},
-		"max_msgs":           {func(p *replayParams) { p.MaxMsgs = 7 }, 7, 3, 2, false},
-		"work queue":         {func(p *replayParams) { p.Retention = "workqueue" }, 0, 3, 2, false},
-		"interest, fan-out":  {func(p *replayParams) { p.Retention, p.Fanout = "interest", 2 }, 0, 3, 2, false},
-		"interest, no acks":  {func(p *replayParams) { p.Retention, p.AckPolicy = "interest", "none" }, 0, 3, 2, false},
-		"no interest":        {func(p *replayParams) { p.Retention, p.Consumers = "interest", 0 }, 0, 1, 0, false},
-		"KV with watchers":   {func(p *replayParams) { p.Keys, p.PerSubject, p.ConsumerStorage = 5, 2, "memory" }, 10, 1, 0, false},
-		"erasing deletes":    {func(p *replayParams) { p.EraseRate, p.Consumers = p.Rate, 0 }, 0, 1, 0, true},
-		"atomic batches":     {func(p *replayParams) { p.AtomicBatch = 10 }, all, 3, 2, false},
-		"atomic batches, R1": {func(p *replayParams) { p.AtomicBatch, p.Replicas, p.Sync = 10, 1, "always" }, all, 0, 2, true},
-		"sync always, R1":    {func(p *replayParams) { p.Sync, p.Replicas = "always", 1 }, all, 0, 2, true},
-		"async":              {func(p *replayParams) { p.Sync, p.Replicas, p.PersistMode = "always", 1, "async" }, all, 0, 2, false},
+		"stream":       {nil, all, 3, 2, false},
+		"R1":           {func(g *group, _ *server) { g.Replicas = 1 }, all, 0, 2, false},
+		"R1 consumers": {func(g *group, _ *server) { g.Consumers[0].Config.Replicas = 1 }, all, 1, 2, false},
+		"encrypted and s2": {
+			func(g *group, s *server) { s.Cipher, g.Config.Compression = "aes", "s2" }, all, 3, 2, false,
+		},
+		"max_msgs":   {func(g *group, _ *server) { g.Config.MaxMsgs = 7 }, 7, 3, 2, false},
+		"work queue": {func(g *group, _ *server) { g.Config.Retention = "workqueue" }, 0, 3, 2, false},
+		"interest, fan-out": {
+			func(g *group, _ *server) { g.Config.Retention, g.Consumers[0].Fanout = "interest", 2 }, 0, 3, 2, false,
+		},
+		"interest, no acks": {func(g *group, _ *server) {
+			g.Config.Retention, g.Consumers[0].Config.AckPolicy = "interest", "none"
+		}, 0, 3, 2, false},
+		"interest, two consumer groups": {func(g *group, _ *server) {
+			g.Config.Retention, g.Consumers = "interest", append(g.Consumers, workload.ConsumerGroup{Count: 3})
+		}, 0, 6, 5, false},
+		"no interest": {
+			func(g *group, _ *server) { g.Config.Retention, g.Consumers = "interest", nil }, 0, 1, 0, false,
+		},
+		"KV with watchers": {func(g *group, _ *server) {
+			g.Keys, g.Config.MaxMsgsPerSubject, g.Consumers[0].Config.MemStorage = 5, 2, true
+		}, 10, 1, 0, false},
+		"erasing deletes": {func(g *group, _ *server) { g.EraseRate, g.Consumers = g.Rate, nil }, 0, 1, 0, true},
+		"atomic batches":  {func(g *group, _ *server) { g.AtomicBatch = 10 }, all, 3, 2, false},
+		"atomic batches, R1": {
+			func(g *group, s *server) { g.AtomicBatch, g.Replicas, s.SyncInterval = 10, 1, always }, all, 0, 2, true,
+		},
+		"sync always, R1": {func(g *group, s *server) { s.SyncInterval, g.Replicas = always, 1 }, all, 0, 2, true},
+		"async": {func(g *group, s *server) {
+			s.SyncInterval, g.Replicas, g.Config.PersistMode = always, 1, "async"
+		}, all, 0, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := defaultReplay()
-			p.Rate, p.Streams, p.Consumers = 500, 1, 2
-			tt.change(&p)
-			r := replayMessages(t, p, 40)
+			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 500, 1, 2 }
+			r := replayMessages(t, OneGroup(small, tt.change), 40)
 			s := r.streams[0]
 			eventually(t, r, "the retained messages", func() bool {
 				state := s.store.State()
@@ -81,12 +105,12 @@ func TestReplayKinds(t *testing.T) {
 				files, _ := filepath.Glob(filepath.Join(s.store.Dir(), "obs", "*", "o.dat"))
 				return len(files) == tt.files
 			})
-			if got := len(r.groups()); got != tt.groups {
+			if got := len(raftGroups(r.streams)); got != tt.groups {
 				t.Errorf("%d Raft groups, want %d", got, tt.groups)
 			}
 			if tt.fsyncs {
-				eventually(t, r, "an fsync", func() bool { return r.fsyncs.Load() > 0 })
-			} else if n := r.fsyncs.Load(); n > 0 {
+				eventually(t, r, "an fsync", func() bool { return s.group.fsyncs.Load() > 0 })
+			} else if n := s.group.fsyncs.Load(); n > 0 {
 				t.Errorf("%d fsyncs of the stream, want none", n)
 			}
 		})
@@ -96,36 +120,36 @@ func TestReplayKinds(t *testing.T) {
 // A stream's Raft log is compacted by a snapshot once it has 8 MiB.
 func TestReplaySnapshots(t *testing.T) {
 	t.Parallel()
-	p := defaultReplay()
-	p.Rate, p.Streams, p.Consumers, p.MessageSize = 500, 1, 0, 256<<10
-	r := replayMessages(t, p, 40)
-	group := r.streams[0].log.group
-	eventually(t, r, "a snapshot", func() bool { return group.Stats().Snapshots > 0 })
-	if state := group.Log().State(); state.FirstSeq <= 1 {
+	w := OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers, g.Size = 500, 1, nil, 256<<10 })
+	r := replayMessages(t, w, 40)
+	raft := r.streams[0].log.group
+	eventually(t, r, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
+	if state := raft.Log().State(); state.FirstSeq <= 1 {
 		t.Errorf("the log was not compacted: %+v", state)
 	}
 }
 
-func TestRoutingFanout(t *testing.T) {
-	for _, tt := range []struct {
-		consumers int
-		fanout    float64
-		want      float64
-	}{{10, 1, 1}, {10, 5, 5}, {10, 10, 10}, {10, 100, 10}, {10, 0.5, 0.5}, {0, 1, 0}} {
-		p := defaultWorkload()
-		p.Streams, p.Consumers, p.Fanout = 1, tt.consumers, tt.fanout
-		r, deliveries := p.clients().Routing(0), 0
-		const messages = 100
-		for n := range int64(messages) {
-			subject, _ := r.Message(n)
-			for i := range tt.consumers {
-				if filter, _ := r.Filter(i); filter == subject {
-					deliveries++
-				}
-			}
-		}
-		if got := float64(deliveries) / messages; got != tt.want {
-			t.Errorf("%d consumers, fan-out %v: %v deliveries per message, want %v", tt.consumers, tt.fanout, got, tt.want)
+// Each group of a replay has its own messages, retention and Raft groups.
+func TestReplayGroups(t *testing.T) {
+	t.Parallel()
+	r := replayMessages(t, MixedGroups(), 20)
+	events, jobs, sessions, archive := r.groups[0], r.groups[1], r.groups[2], r.groups[3]
+	eventually(t, r, "empty work queues", func() bool {
+		return jobs.streams[0].store.State().Msgs+jobs.streams[1].store.State().Msgs == 0
+	})
+	state, stored := events.streams[0].store.State(), storedMessages(events)
+	if want := stored * recordBytes("storebench.0.0.0", events.Size); int64(state.Bytes) != want {
+		t.Errorf("events: %+v, want %d messages of %d bytes in all", state, stored, want)
+	}
+	if state := sessions.streams[0].store.State(); state.Msgs != 10 || state.LastSeq < 30 {
+		t.Errorf("sessions: %+v, want 10 keys after at least 20 more puts", state)
+	}
+	if n := storedMessages(archive); n > 0 {
+		t.Errorf("archive: %d messages, want none", n)
+	}
+	for i, want := range []int{0, 4, 1, 3} {
+		if g := r.groups[i]; len(raftGroups(g.streams)) != want {
+			t.Errorf("%s: %d Raft groups, want %d", g.Name, len(raftGroups(g.streams)), want)
 		}
 	}
 }
@@ -136,93 +160,35 @@ func TestReplayFit(t *testing.T) {
 		rate      float64
 		consumers int
 		limits    Limits
-		want      string
+		want      measure.Resource
 	}{
-		{1000, 43, Limits{CPUs: 0.5, Memory: 256 << 20, Volume: 1 << 30}, "none"},
-		{500_000, 43, Limits{CPUs: 2}, "CPUs"},
-		{50_000, 43, Limits{CPUs: 64, Memory: 1 << 30}, "memory"},
-		{50_000, 43, Limits{CPUs: 64, Volume: 1 << 30}, "space"},
-		{1000, 50_000, ample, "setup-time"},
+		{1000, 43, Limits{CPUs: 0.5, Memory: 256 << 20, Volume: 1 << 30}, ""},
+		{500_000, 43, Limits{CPUs: 2}, measure.ResourceCPUs},
+		{50_000, 43, Limits{CPUs: 64, Memory: 1 << 30}, measure.ResourceMemory},
+		{50_000, 43, Limits{CPUs: 64, Volume: 1 << 30}, measure.ResourceSpace},
+		{1000, 50_000, ample, measure.ResourceSetupTime},
 	} {
-		p := defaultReplay()
-		p.Rate, p.Consumers = tt.rate, tt.consumers
-		p.fit(tt.limits)
-		if p.LimitedBy != tt.want || (p.Fraction < 1) != (tt.want != "none") || p.running().shortage(tt.limits) != "" {
-			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %s; want %s", tt.rate, tt.consumers, tt.limits, p.Fraction, p.LimitedBy, tt.want)
+		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
+		p := Replay{Workload: w}
+		p.Fit(tt.limits)
+		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || shortage(p.running(), tt.limits) != "" {
+			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %q; want %q",
+				tt.rate, tt.consumers, tt.limits, p.share(), p.LimitedBy, tt.want)
 		}
 	}
 }
 
-// Only a backlog that lasts until the end counts, or one that ends the round.
-func TestFinalBacklog(t *testing.T) {
-	samples := func(at func(seconds float64) float64) (all []float64) {
-		for i := range 40 * time.Second / sampleInterval {
-			all = append(all, at((i * sampleInterval).Seconds()))
+// A replay that is scaled down keeps every group, and the ratios of their rates.
+func TestReplayFitsGroups(t *testing.T) {
+	p := Replay{Workload: MixedGroups()}
+	p.Workload.Streams[0].Rate = 500_000
+	p.Fit(Limits{CPUs: 2})
+	if p.share() == 1 || p.LimitedBy != measure.ResourceCPUs {
+		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.share(), p.LimitedBy)
+	}
+	for i, g := range p.running().Streams {
+		if want := p.Workload.Streams[i].Rate * p.Fraction; g.Rate != want || g.Count < 1 || g.ConsumerCount() < 1 {
+			t.Errorf("%+v, want %v msg/s, a stream and a consumer", g, want)
 		}
-		return all
-	}
-	for name, tt := range map[string]struct {
-		backlogs []float64
-		want     float64
-	}{
-		"a stall at the end": {samples(func(s float64) float64 { return max(0, s-37) }), 0},
-		"growing":            {samples(func(s float64) float64 { return s / 10 }), 3},
-		"ended the round":    {[]float64{0, 0, 0, 5.5}, 5.5},
-	} {
-		if got := (&workloadRound{backlogs: tt.backlogs}).finalBacklog(); got != tt.want {
-			t.Errorf("%s: backlog = %v s, want %v s", name, got, tt.want)
-		}
-	}
-}
-
-// The periodic sync that a round brings forward counts at its real interval.
-func TestSteadyRate(t *testing.T) {
-	m := &demandMeter{
-		round:   &workloadRound{replay: &replay{params: defaultReplay()}, duration: 40 * time.Second},
-		samples: []ioCounts{{}, {seconds: 30, deviceWrites: 3000}, {seconds: 40, deviceWrites: 4000 + 240}},
-	}
-	writes := func(c ioCounts) float64 { return c.deviceWrites }
-	if got := m.steadyRate(writes); got != 102 {
-		t.Errorf("sync interval of 2m: %v writes/s, want 102", got)
-	}
-	m.round.params.SyncInterval = time.Second
-	if got := m.steadyRate(writes); got != 106 {
-		t.Errorf("sync interval of 1s: %v writes/s, want 106", got)
-	}
-}
-
-func TestDeviceAttribution(t *testing.T) {
-	for name, tt := range map[string]struct {
-		idle *measure.Device
-		want bool
-	}{
-		"no device":       {nil, false},
-		"idle":            {&measure.Device{Writes: 3, WrittenBytes: 20_000}, true},
-		"another's IOPS":  {&measure.Device{Writes: 200}, false},
-		"another's bytes": {&measure.Device{Writes: 3, WrittenBytes: 3e6}, false},
-	} {
-		if got := (&demandMeter{idle: tt.idle}).deviceCountsOnlyUs(430, 3.6e6); got != tt.want {
-			t.Errorf("%s: attributed = %v, want %v", name, got, tt.want)
-		}
-	}
-}
-
-// Space and crash recovery time grow with the stored bytes.
-func TestFailoverScalesStore(t *testing.T) {
-	t.Parallel()
-	p := &Failover{Groups: 2, StoreSize: 100 << 30, replayParams: defaultReplay()}
-	p.Streams, p.Consumers, p.MessageSize = 1, 1, 64<<10
-	p.Rate = 10
-	values := map[string]float64{}
-	for _, m := range runBriefly(t, p) {
-		if r := m.Rounds[0]; r.Value != nil {
-			values[m.Metric] = *r.Value / float64(p.StoreSize)
-			if m.Metric == "crash_recovery" && *r.Value < 1000*r.Elapsed {
-				t.Errorf("crash recovery of 100 GiB takes %v s, and that of 64 MiB took %v s", *r.Value, r.Elapsed)
-			}
-		}
-	}
-	if ratio := values[measure.DemandSpace]; ratio < 1 || ratio > 1.1 || values["crash_recovery"] == 0 {
-		t.Errorf("per stored byte: %v, want a space of 1 to 1.1 bytes and a recovery time", values)
 	}
 }

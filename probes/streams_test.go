@@ -11,31 +11,17 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
-	"storebench/results/measure"
 )
 
-func TestWritersAreSpread(t *testing.T) {
-	for writers, want := range map[int][4]int{1: {1, 1, 1, 1}, 4: {1, 1, 1, 1}, 7: {2, 2, 2, 1}, 9: {3, 2, 2, 2}} {
-		p := writerParams{Streams: 4, Concurrency: writers}
-		if got := [4]int{p.writers(0), p.writers(1), p.writers(2), p.writers(3)}; got != want {
-			t.Errorf("%d writers: per stream = %v, want %v", writers, got, want)
-		}
-	}
-}
-
 func TestServerWarnings(t *testing.T) {
-	p := defaultWriters()
-	p.Streams, p.Concurrency = 1, 1
-	s := openStreams(t, p)
-	healthy := s.attachWarnings([]measure.Measurement{{Metric: "store"}})
-	if got := healthy[0].Warnings; len(got) != 0 {
+	s := openStreams(t)
+	if got := s.warnings(); len(got) != 0 {
 		t.Errorf("warnings of a healthy server = %q, want none", got)
 	}
 	breakStore(t, s)
-	broken := s.attachWarnings([]measure.Measurement{{Metric: "store"}, {Metric: "store_service"}})
-	got := broken[0].Warnings
-	if len(got) == 0 || len(got) > maxServerWarnings || len(broken[1].Warnings) != 0 {
-		t.Fatalf("warnings = %q and %q, want some on the first measurement only", got, broken[1].Warnings)
+	got := s.warnings()
+	if len(got) == 0 || len(got) > maxServerWarnings {
+		t.Fatalf("warnings = %q, want 1 to %d", got, maxServerWarnings)
 	}
 	for i, line := range got {
 		if !strings.HasPrefix(line, "nats-server: [") || strings.Contains(line, s.dir) {
@@ -46,9 +32,6 @@ func TestServerWarnings(t *testing.T) {
 				t.Errorf("duplicate warning %q", line)
 			}
 		}
-	}
-	if len(s.attachWarnings(nil)) != 0 {
-		t.Error("attachWarnings(nil) returned a measurement")
 	}
 }
 
@@ -97,15 +80,16 @@ func TestStormErrors(t *testing.T) {
 	}
 }
 
-// openStreams opens streams in a temporary directory.
-func openStreams(t *testing.T, p writerParams) *streams {
+// openStreams opens one stream in a temporary directory.
+func openStreams(t *testing.T) *streams {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "storebench-streams-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	s, err := p.open(t.Context(), &Env{Dir: dir})
+	p := &BlockWrite{Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}}
+	s, err := p.openStreams(t.Context(), &Env{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

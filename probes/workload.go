@@ -10,37 +10,26 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
 // Workload runs a workload on the storage side of one server, and measures whether the volume keeps
 // up and how much I/O that takes. It does not predict publish ack latency, because it has no
 // followers.
-type Workload struct{ replayParams }
-
-var _ = register(func() Probe { return &Workload{defaultReplay()} })
+type Workload struct{ Replay }
 
 // Info implements Probe.
 func (p *Workload) Info() Info {
-	return p.replayInfo(Info{
-		Name:    "workload",
-		Topic:   "workload",
-		Summary: "the whole workload on one server's stores and Raft logs, and the I/O that it needs",
-		Why:     "Raft logs, streams, consumer state, snapshots, writeback and the periodic sync share one volume. If it cannot keep up with all of them, queues grow until publishers time out.",
-		Metrics: []Metric{
-			{Name: "store", ID: measure.BlockWrite, Title: "block write", Unit: measure.Seconds, Help: "time from when a message is due until it is in the Raft log and the stream"},
-			{Name: "backlog", ID: measure.WorkloadBacklog, Title: "workload backlog, sustained", Scalar: true, Unit: measure.Seconds, Kind: measure.Backlog, Help: "age of the oldest message that is not stored or acknowledged, at its lowest in the last quarter of the round; the round ends if it reaches 5 s"},
-			{Name: "sync", ID: measure.PeriodicSync, Title: "periodic sync of a stream", Unit: measure.Seconds, Kind: measure.Marker, Help: "duration of one stream's periodic sync"},
-			{Name: "full_state", ID: measure.WriteFullStateSync, Title: "WriteFullState in sync", Unit: measure.Seconds, Help: "WriteFullState latency during that sync"},
-			{Name: measure.DemandIOPS, ID: measure.WorkloadIOPS, Unit: measure.PerSecond, Kind: measure.Demand, Help: "write IOPS, from the device's counters or else as requested_iops"},
-			{Name: measure.DemandRequestedIOPS, Unit: measure.PerSecond, Kind: measure.Demand, Help: "state writes, fsyncs and writes of 256 KiB per second that the stores asked for"},
-			{Name: measure.DemandWritten, Unit: measure.BytesPerSecond, Kind: measure.Demand, Help: "write throughput, from the device's counters or else from the process's"},
-			{Name: measure.DemandBuffered, Unit: measure.BytesPerSecond, Kind: measure.Demand, Help: "message data that is written without an fsync, and left to writeback"},
-			{Name: measure.DemandFsyncs, Unit: measure.PerSecond, Kind: measure.Demand, Help: "fsyncs and O_SYNC writes per second, from the operations that make them"},
+	return p.info(Info{
+		Metrics: []measure.Metric{
+			measure.BlockWrite, measure.Backlog, measure.PeriodicSync, measure.WriteFullStateSync,
+			measure.DemandDeviceIOPS, measure.DemandProcessIOPS, measure.DemandThroughput, measure.DemandBuffered,
+			measure.DemandFsyncs,
 		},
 		Overhead:       idleTime + syncGrace,
 		MeasuresDemand: true,
-		RateLimited:    p.running().lightEnoughForLiveData(),
+		RateLimited:    lightEnoughForLiveData(p.running()),
 	})
 }
 
@@ -51,14 +40,20 @@ const (
 	maxLiveWritesPerSecond = 1000
 )
 
-// lightEnoughForLiveData reports whether the workload may run beside a live server.
-func (p workloadParams) lightEnoughForLiveData() bool {
-	writes := p.stateWriteRate() + p.EraseRate
-	if p.syncAlways() || p.AtomicBatch > 0 {
-		writes += p.Rate
+// maxLiveRate is the highest msg/s allowed on a volume with live data: about that of a busy server.
+// Few volumes sustain much more, and an open loop that falls behind writes as fast as a closed one.
+const maxLiveRate = 10_000
+
+// lightEnoughForLiveData reports whether w may run beside a live server.
+func lightEnoughForLiveData(w workload.Workload) bool {
+	writes := 0.0
+	for _, g := range w.Streams {
+		if writes += stateWriteRate(g) + g.EraseRate; w.Server.WaitsForFsync(g) || g.AtomicBatch > 0 {
+			writes += g.Rate
+		}
 	}
-	lightMessages := p.Rate <= maxLiveRate && p.byteRate() <= maxLiveBytesPerSecond
-	return lightMessages && writes <= maxLiveWritesPerSecond && p.keyBytes() <= maxCanaryQueueBytes
+	lightMessages := w.Rate() <= maxLiveRate && workload.Sum(w, workload.StreamGroup.ByteRate) <= maxLiveBytesPerSecond
+	return lightMessages && writes <= maxLiveWritesPerSecond && workload.Sum(w, keyBytes) <= maxCanaryQueueBytes
 }
 
 const (
@@ -73,27 +68,26 @@ const (
 )
 
 // Run implements Probe.
-func (p *Workload) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
-	r, err := p.openReplay(ctx, env, env.Dir)
+func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
+	r, err := p.open(ctx, env, env.Dir)
 	if err != nil {
 		return nil, err
 	}
-	w := &workloadRound{replay: r, duration: env.Warmup + env.Duration}
+	w := &workloadRound{replay: r, share: p.share(), duration: env.Warmup + env.Duration}
 	startupWarnings := len(r.server.Warnings())
-	measured, err := w.run(ctx, env)
-	if len(measured) > 0 {
-		for _, line := range serverWarnings(r.server, startupWarnings, env.Dir) {
-			measured[0].Warnings = addWarning(measured[0].Warnings, line)
-		}
+	rounds, err := w.run(ctx, env)
+	if len(rounds) > 0 {
+		rounds[0].Warnings = serverWarnings(r.server, startupWarnings, env.Dir)
 	}
-	return measured, joinErrors(err, r.close(ctx))
+	return rounds, joinErrors(err, r.close(ctx))
 }
 
 // workloadRound is a running round of Workload.
 type workloadRound struct {
 	*replay
+	share    float64 // of the workload, which runs
 	duration time.Duration
-	backlogs []float64 // in seconds, one per sampleInterval
+	backlogs map[*replayGroup]backlogSamples
 
 	syncs, fullStates *sharedRecorder // of the streams
 	syncsLeft         atomic.Int64    // stores that have not had their periodic sync
@@ -102,7 +96,7 @@ type workloadRound struct {
 
 // run runs the load until the round is over and every store has been synced, or the backlog is too
 // large.
-func (w *workloadRound) run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sampler := env.StartSampler()
@@ -125,20 +119,25 @@ func (w *workloadRound) run(ctx context.Context, env *Env) ([]measure.Measuremen
 		return nil, err
 	}
 
-	backlog := valueMetric("backlog", measure.Seconds, w.start, elapsed, stats, w.finalBacklog())
-	backlog.Rounds[0].Series = peakSeries(w.backlogs, sampleInterval)
-	measured := []measure.Measurement{latencyMetric("store", w.start, elapsed, stats, w.storeLatencies(now)), backlog}
+	round := measure.NewRound(w.start, elapsed, stats)
+	for _, g := range w.active() {
+		backlog := measure.Value(measure.Backlog, w.backlogs[g].final()).Of(g.subject)
+		backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
+		round.Add(measure.Latency(measure.BlockWrite, w.storeLatencies(g, now)).Of(g.subject), backlog)
+	}
 	if d := w.syncs.distribution(); d.Count() > 0 {
-		measured = append(measured, latencyMetric("sync", w.start, elapsed, stats, d))
+		round.Add(measure.Latency(measure.PeriodicSync, d))
 	}
 	if d := w.fullStates.distribution(); d.Count() > 0 {
-		measured = append(measured, latencyMetric("full_state", w.start, elapsed, stats, d))
+		round.Add(measure.Latency(measure.WriteFullStateSync, d))
 	}
-	return append(measured, meter.measurements(elapsed, stats)...), err
+	round.Add(meter.measurements()...)
+	return measure.Rounds{round}, err
 }
 
 // watch samples the backlog until the round ends. A backlog that is too large is a result, not an error.
 func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
+	w.backlogs = map[*replayGroup]backlogSamples{}
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for {
@@ -150,14 +149,19 @@ func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
 		case <-tick.C:
 		}
 		now := time.Now()
-		elapsed, backlog := now.Sub(w.start), w.backlog(now)
-		for len(w.backlogs) < int(elapsed/sampleInterval) { // ticks are dropped if this goroutine is late
-			w.backlogs = append(w.backlogs, backlog.Seconds())
+		elapsed, overloaded := now.Sub(w.start), false
+		for _, g := range w.active() {
+			backlog := g.backlog(now)
+			for len(w.backlogs[g]) < int(elapsed/sampleInterval) { // ticks are dropped if this goroutine is late
+				w.backlogs[g] = append(w.backlogs[g], backlog.Seconds())
+			}
+			if backlog >= maxBacklog {
+				w.backlogs[g], overloaded = append(w.backlogs[g], backlog.Seconds()), true
+			}
 		}
 		meter.sampleIfDue(now)
 		switch {
-		case backlog >= maxBacklog:
-			w.backlogs = append(w.backlogs, backlog.Seconds())
+		case overloaded:
 			return nil
 		case elapsed >= w.duration && w.syncsLeft.Load() == 0:
 			return nil
@@ -167,37 +171,42 @@ func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
 	}
 }
 
-// finalBacklog returns the lowest backlog towards the end of the round, in seconds. A stall drains,
-// so only a backlog that lasts is left.
-func (w *workloadRound) finalBacklog() float64 {
-	if len(w.backlogs) == 0 {
+// backlogSamples are the backlog of a group in seconds, one per sampleInterval.
+type backlogSamples []float64
+
+// final returns the lowest backlog towards the end of the round. A stall drains, so only a backlog that
+// lasts is left.
+func (b backlogSamples) final() float64 {
+	if len(b) == 0 {
 		return 0
 	}
-	if last := w.backlogs[len(w.backlogs)-1]; last >= maxBacklog.Seconds() {
+	if last := b[len(b)-1]; last >= maxBacklog.Seconds() {
 		return last
 	}
-	window := max(len(w.backlogs)/4, min(len(w.backlogs)/2, int(minBacklogWindow/sampleInterval)), 1)
-	return slices.Min(w.backlogs[len(w.backlogs)-window:])
+	window := max(len(b)/4, min(len(b)/2, int(minBacklogWindow/sampleInterval)), 1)
+	return slices.Min(b[len(b)-window:])
 }
 
-// storeLatencies returns the latencies of the messages. It waits for those that were due by end, until
-// the oldest has waited for maxBacklog.
-func (w *workloadRound) storeLatencies(end time.Time) *measure.Distribution {
-	due := w.oldestUnstored()
-	for ; due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil; due = w.oldestUnstored() {
+// storeLatencies returns the latencies of a group's messages. It waits for those that were due by end,
+// until the oldest has waited for maxBacklog.
+func (w *workloadRound) storeLatencies(g *replayGroup, end time.Time) *measure.Distribution {
+	due := g.oldestUnstored()
+	for ; due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil; due = g.oldestUnstored() {
 		time.Sleep(time.Millisecond)
 	}
-	d := w.latency.distribution()
+	d := g.latency.distribution()
 	if time.Since(due) >= maxBacklog {
 		d.Censor(time.Since(w.start).Seconds(), time.Since(due).Seconds(), 1)
-		d.Missed = max(0, int64(w.params.Rate*end.Sub(w.start).Seconds())-d.Count()-1)
+		d.Missed = max(0, int64(g.Rate*end.Sub(w.start).Seconds())-d.Count()-1)
 	}
 	return d
 }
 
+func (w *workloadRound) syncPeriod() time.Duration { return w.workload.Server.SyncInterval.Period() }
+
 // syncsOnce reports whether the sync interval is too long for the round. Each store is then synced
 // once, from syncsBegin on.
-func (w *workloadRound) syncsOnce() bool { return w.params.SyncInterval > w.syncsBegin() }
+func (w *workloadRound) syncsOnce() bool { return w.syncPeriod() > w.syncsBegin() }
 
 // syncsBegin returns the start of the round's last quarter.
 func (w *workloadRound) syncsBegin() time.Duration { return w.duration * 3 / 4 }
@@ -207,14 +216,14 @@ func (w *workloadRound) syncsBegin() time.Duration { return w.duration * 3 / 4 }
 func (w *workloadRound) startSyncs(ctx context.Context) {
 	w.syncs, w.fullStates = newSharedRecorder(1, w.duration), newSharedRecorder(1, w.duration)
 	var stores []*natsfs.Store
-	for _, g := range w.groups() {
+	for _, g := range raftGroups(w.streams) {
 		stores = append(stores, g.Log())
 	}
 	logs := len(stores)
 	for _, s := range w.streams {
 		stores = append(stores, s.store)
 	}
-	begin, span := time.Duration(0), w.params.SyncInterval
+	begin, span := time.Duration(0), w.syncPeriod()
 	if w.syncsOnce() {
 		begin, span = w.syncsBegin(), (w.duration-w.syncsBegin())*9/10
 	}
@@ -227,7 +236,9 @@ func (w *workloadRound) startSyncs(ctx context.Context) {
 
 // syncPeriodically syncs a store after first, and then once per sync interval until ctx is done.
 // The first sync coincides with a write of the store's state file.
-func (w *workloadRound) syncPeriodically(ctx context.Context, store *natsfs.Store, first time.Duration, isStream bool) error {
+func (w *workloadRound) syncPeriodically(
+	ctx context.Context, store *natsfs.Store, first time.Duration, isStream bool,
+) error {
 	timed := func(recorder *sharedRecorder, operation func() error) error {
 		begin := time.Now()
 		err := operation()
@@ -237,7 +248,7 @@ func (w *workloadRound) syncPeriodically(ctx context.Context, store *natsfs.Stor
 		return err
 	}
 	synced := store.State().LastSeq
-	for n, wait := 0, first; sleep(ctx, wait) == nil; n, wait = n+1, w.params.SyncInterval {
+	for n, wait := 0, first; sleep(ctx, wait) == nil; n, wait = n+1, w.syncPeriod() {
 		if last := store.State().LastSeq; last > synced {
 			synced = last
 			w.syncFsyncs.Add(1)

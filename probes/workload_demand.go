@@ -6,6 +6,7 @@ import (
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -45,7 +46,7 @@ type ioCounts struct {
 // demandMeter measures the I/O of a workloadRound.
 type demandMeter struct {
 	round         *workloadRound
-	device        *measure.ContextSampler
+	device        *measure.Sampler
 	idle          *measure.Device // during idleTime; nil if there is no device
 	writtenBefore int64           // by the process's system calls, before the load
 	interval      time.Duration
@@ -55,12 +56,16 @@ type demandMeter struct {
 // startDemandMeter observes the idle device, and returns when the load may start.
 func startDemandMeter(ctx context.Context, w *workloadRound, device string) (*demandMeter, error) {
 	const samplesPerRound = 40
-	m := &demandMeter{round: w, device: measure.StartContext(device), interval: max(w.duration/samplesPerRound, sampleInterval), samples: []ioCounts{{}}}
+	m := &demandMeter{
+		round: w, device: measure.StartSampler(device), samples: []ioCounts{{}},
+		interval: max(w.duration/samplesPerRound, sampleInterval),
+	}
 	idleFor := min(idleTime, w.duration/4)
 	err := sleep(ctx, idleFor)
 	idle, _ := m.device.Lap()
 	if d := idle.Device; d != nil {
-		m.idle = &measure.Device{Writes: uint64(float64(d.Writes) / idleFor.Seconds()), WrittenBytes: uint64(float64(d.WrittenBytes) / idleFor.Seconds())}
+		perSecond := func(n uint64) uint64 { return uint64(float64(n) / idleFor.Seconds()) }
+		m.idle = &measure.Device{Writes: perSecond(d.Writes), WrittenBytes: perSecond(d.WrittenBytes)}
 	}
 	m.writtenBefore = linux.Host.WrittenBytes()
 	return m, err
@@ -76,32 +81,46 @@ func (m *demandMeter) sampleIfDue(now time.Time) {
 // sample appends the counts since the start of the load.
 func (m *demandMeter) sample(now time.Time) {
 	r, last := m.round.replay, m.samples[len(m.samples)-1]
-	c := ioCounts{seconds: now.Sub(r.start).Seconds(), messages: float64(r.stored()), deviceWrites: last.deviceWrites, deviceBytes: last.deviceBytes}
+	c := ioCounts{
+		seconds: now.Sub(r.start).Seconds(), fsyncs: float64(m.round.syncFsyncs.Load()),
+		deviceWrites: last.deviceWrites, deviceBytes: last.deviceBytes,
+	}
 	if lap, _ := m.device.Lap(); lap.Device != nil {
 		c.deviceWrites += float64(lap.Device.Writes)
 		c.deviceBytes += float64(lap.Device.WrittenBytes)
 	}
-
-	var appends, logBytes, snapshots float64
-	for _, g := range r.groups() {
-		stats := g.Stats()
-		appends, logBytes, snapshots = appends+float64(stats.Appends), logBytes+float64(stats.Bytes), snapshots+float64(stats.Snapshots)
+	for _, g := range r.groups {
+		c.add(r.workload.Server, g)
 	}
-	stateWrites, streamBytes := float64(r.stateWrites.Load()), float64(r.storedBytes.Load())
-	c.fsyncs = float64(r.fsyncs.Load()+m.round.syncFsyncs.Load()) + snapshots*atomicWriteFsyncs
-	switch {
-	case !r.params.syncAlways():
-		c.smallWrites, c.stateWrites, c.bufferedBytes = stateWrites, stateWrites, streamBytes+logBytes
-	case r.params.syncsEachMessage():
-		c.fsyncs += appends + stateWrites*atomicWriteFsyncs
-	default:
-		c.fsyncs += appends + stateWrites*atomicWriteFsyncs
-		c.bufferedBytes = streamBytes
-	}
-	c.smallWrites += c.fsyncs
+	c.smallWrites = c.stateWrites + c.fsyncs
 	// The kernel's count includes the blocks that are rewritten, but it is known only on Linux.
-	c.bytes = max(streamBytes+logBytes, float64(linux.Host.WrittenBytes()-m.writtenBefore))
+	c.bytes = max(c.bytes, float64(linux.Host.WrittenBytes()-m.writtenBefore))
 	m.samples = append(m.samples, c)
+}
+
+// add adds what the stores of a group have been asked for.
+func (c *ioCounts) add(server workload.Server, g *replayGroup) {
+	var appends, logBytes float64
+	for _, raft := range raftGroups(g.streams) {
+		stats := raft.Stats()
+		appends, logBytes = appends+float64(stats.Appends), logBytes+float64(stats.Bytes)
+		c.fsyncs += float64(stats.Snapshots) * atomicWriteFsyncs
+	}
+	for _, s := range g.streams {
+		c.messages += float64(s.stored.Load())
+	}
+	stateWrites, streamBytes := float64(g.stateWrites.Load()), float64(g.storedBytes.Load())
+	c.fsyncs += float64(g.fsyncs.Load())
+	c.bytes += streamBytes + logBytes
+	if !server.WaitsForFsync(g.StreamGroup) {
+		c.stateWrites += stateWrites
+		c.bufferedBytes += streamBytes + logBytes
+		return
+	}
+	c.fsyncs += appends + stateWrites*atomicWriteFsyncs
+	if server.GroupCommit(g.StreamGroup) {
+		c.bufferedBytes += streamBytes
+	}
 }
 
 // meanRate returns the mean of a count per second.
@@ -125,7 +144,7 @@ func (m *demandMeter) steadyRate(count func(ioCounts) float64) float64 {
 	}
 	rate := count(steady) / steady.seconds
 	added := max(0, count(total)-rate*total.seconds)
-	return rate + added/w.params.SyncInterval.Seconds()
+	return rate + added/w.syncPeriod().Seconds()
 }
 
 // deviceCountsOnlyUs reports whether the device's counters can be attributed to the workload.
@@ -140,44 +159,47 @@ func (m *demandMeter) deviceCountsOnlyUs(iops, throughput float64) bool {
 
 // measurements returns the demand of the whole workload. It is scaled up if only a fraction ran, and
 // if the volume did not keep up.
-func (m *demandMeter) measurements(elapsed time.Duration, stats measure.Context) []measure.Measurement {
-	w := m.round
-	stored := m.samples[len(m.samples)-1].messages
-	if stored == 0 {
+func (m *demandMeter) measurements() []measure.Measurement {
+	w, total := m.round, m.samples[len(m.samples)-1]
+	if total.messages == 0 {
 		return nil
 	}
 	shortfall := 1.0
-	if backlog := w.finalBacklog(); backlog > sampleInterval.Seconds() {
-		shortfall = max(1, w.params.Rate*elapsed.Seconds()/stored)
+	for _, backlog := range w.backlogs {
+		if backlog.final() > sampleInterval.Seconds() {
+			shortfall = max(1, w.workload.Rate()*total.seconds/total.messages)
+		}
 	}
-	scale := shortfall / w.params.Fraction
+	scale := shortfall / w.share
 
 	// More messages do not make a consumer write its state more often than once per interval.
-	maxStateRate := float64(w.params.durableConsumers()) / natsfs.StateWriteInterval.Seconds()
+	consumers := workload.Sum(w.workload, workload.StreamGroup.DurableConsumers)
+	maxStateRate := float64(consumers) / natsfs.StateWriteInterval.Seconds()
 	ownWrites := func(c ioCounts) float64 {
 		excess := max(0, c.stateWrites-maxStateRate*c.seconds/shortfall)
 		return c.smallWrites - excess + c.bytes/requestBytes
 	}
 	ownBytes := func(c ioCounts) float64 { return c.bytes + c.smallWrites*smallWriteBytes }
-	source := measure.SourceDevice
 	writes := func(c ioCounts) float64 { return c.deviceWrites }
 	bytes := func(c ioCounts) float64 { return c.deviceBytes }
+	demand := func(metric measure.Metric, rate float64, over func(ioCounts) float64) measure.Measurement {
+		measured := measure.Value(metric, scale*rate)
+		if over != nil {
+			measured.Series = m.series(over)
+		}
+		return measured
+	}
+
+	all := []measure.Measurement{
+		demand(measure.DemandProcessIOPS, m.steadyRate(ownWrites), ownWrites),
+		demand(measure.DemandBuffered, m.meanRate(func(c ioCounts) float64 { return c.bufferedBytes }), nil),
+		demand(measure.DemandFsyncs, m.steadyRate(func(c ioCounts) float64 { return c.fsyncs }), nil),
+	}
 	if !m.deviceCountsOnlyUs(m.meanRate(writes), m.meanRate(bytes)) {
-		source, writes, bytes = measure.SourceProcess, ownWrites, ownBytes
+		return append(all, demand(measure.DemandThroughput, m.meanRate(ownBytes), ownBytes))
 	}
-	metric := func(name string, unit measure.Unit, value float64) measure.Measurement {
-		return valueMetric(name, unit, w.start, elapsed, stats, scale*value)
-	}
-	iops := metric(measure.DemandIOPS, measure.PerSecond, max(m.steadyRate(writes), m.meanRate(bytes)/requestBytes))
-	iops.Labels, iops.Rounds[0].Series = map[string]string{measure.SourceLabel: source}, m.series(writes)
-	written := metric(measure.DemandWritten, measure.BytesPerSecond, m.meanRate(bytes))
-	written.Rounds[0].Series = m.series(bytes)
-	return []measure.Measurement{
-		iops, written,
-		metric(measure.DemandRequestedIOPS, measure.PerSecond, m.steadyRate(ownWrites)),
-		metric(measure.DemandBuffered, measure.BytesPerSecond, m.meanRate(func(c ioCounts) float64 { return c.bufferedBytes })),
-		metric(measure.DemandFsyncs, measure.PerSecond, m.steadyRate(func(c ioCounts) float64 { return c.fsyncs })),
-	}
+	return append(all, demand(measure.DemandThroughput, m.meanRate(bytes), bytes),
+		demand(measure.DemandDeviceIOPS, max(m.steadyRate(writes), m.meanRate(bytes)/requestBytes), writes))
 }
 
 // series returns a count per second in each interval, for the part of the workload that ran.

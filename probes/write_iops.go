@@ -15,11 +15,10 @@ import (
 
 // WriteIOPS saturates the volume with small writes that bypass the page cache, like fio with
 // --rw=randwrite --bs=4k --direct=1.
-type WriteIOPS struct {
-	QueueDepth int `param:"queue-depth" min:"1" max:"256" help:"writes in flight"`
-}
+type WriteIOPS struct{}
 
-var _ = register(func() Probe { return &WriteIOPS{QueueDepth: 32} })
+// queueDepth is the number of writes in flight.
+const queueDepth = 32
 
 // The file is small, so that a slow volume fills it quickly. Only every other block is written,
 // so that the kernel cannot merge two writes.
@@ -33,30 +32,21 @@ const (
 // flight needs a thread, so on a fast device the CPUs cannot keep the queue full.
 const generatorBusy = 0.5
 
-func (p *WriteIOPS) traits() Traits { return Traits{Loop: measure.ClosedLoop} }
-
 // Info implements Probe.
-func (p *WriteIOPS) Info() Info {
+func (*WriteIOPS) Info() Info {
 	return Info{
-		Name:    "write-iops",
-		Topic:   "device",
-		Summary: "max write IOPS with 4 KiB direct I/O, without NATS code",
-		Why:     "Each active consumer writes its state up to ten times per second. When these writes exceed the volume's IOPS, every fsync queues behind them.",
-		Metrics: []Metric{
-			{Name: "iops", ID: measure.WriteIOPS, Title: "write IOPS", Unit: measure.PerSecond, Help: "write IOPS"},
-			{Name: "write", Unit: measure.Seconds, Help: "write latency, including queueing"},
-		},
+		Metrics:    []measure.Metric{measure.WriteIOPS, measure.DirectWrite},
 		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
 		Overhead:   2*grace + prefillTime(directFileSize),
 		SmallSyncs: true,
 		// A stall barely lowers the median round. Completed writes keep the canary out of the queue.
 		NeedsCanary: true,
-		ParallelIO:  p.QueueDepth,
+		ParallelIO:  queueDepth,
 	}
 }
 
 // Run implements Probe.
-func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, error) {
+func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires.
 	data, name := make([]byte, directFileSize), filepath.Join(env.Dir, "blocks")
 	for i := range data {
@@ -78,16 +68,15 @@ func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 		return nil, errors.Join(err, file.Close())
 	}
 	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
-	out, runErr := load.Run(ctx, load.Config{Workers: p.QueueDepth, Pacer: load.Closed{}, Duration: env.Duration, Warmup: env.Warmup, Grace: grace},
-		func(worker int, n int64) error {
-			defer env.Canary.NoteProgress()
-			const stride = 37 // coprime with directOffsets
-			offset := (int64(worker)*directOffsets/int64(p.QueueDepth) + n*stride) % directOffsets * 2 * directBlock
-			if _, err := file.WriteAt(data[offset:offset+directBlock], offset); err != nil || direct {
-				return err
-			}
-			return volume.SyncData(file)
-		})
+	out, runErr := load.Run(ctx, env.closedLoop(queueDepth), func(worker int, n int64) error {
+		defer env.Canary.NoteProgress()
+		const stride = 37 // coprime with directOffsets
+		offset := (int64(worker)*directOffsets/queueDepth + n*stride) % directOffsets * 2 * directBlock
+		if _, err := file.WriteAt(data[offset:offset+directBlock], offset); err != nil || direct {
+			return err
+		}
+		return volume.SyncData(file)
+	})
 	stats, outErr := sampler.Stop(), outcomeError(out)
 	if !errors.Is(outErr, ErrAborted) {
 		outErr = errors.Join(outErr, file.Close())
@@ -95,10 +84,12 @@ func (p *WriteIOPS) Run(ctx context.Context, env *Env) ([]measure.Measurement, e
 	if out.Response == nil {
 		return nil, joinErrors(runErr, outErr)
 	}
-	iops := valueMetric("iops", measure.PerSecond, start, out.Elapsed, stats, out.Response.Rate(out.Elapsed.Seconds()))
-	iops.Rounds[0].AtLeast = stats.CPU != nil && stats.CPU.Busy >= generatorBusy
+	iops := measure.Value(measure.WriteIOPS, out.Response.Rate(out.Elapsed.Seconds()))
+	iops.AtLeast = stats.CPU != nil && stats.CPU.Busy >= generatorBusy
+	round := measure.NewRound(start, out.Elapsed, stats, iops, measure.Latency(measure.DirectWrite, out.Response))
 	if !direct {
-		iops.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, and the volume may deliver more IOPS"}
+		round.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, " +
+			"and the volume may deliver more IOPS"}
 	}
-	return []measure.Measurement{iops, latencyMetric("write", start, out.Elapsed, stats, out.Response)}, joinErrors(runErr, outErr)
+	return measure.Rounds{round}, joinErrors(runErr, outErr)
 }

@@ -3,6 +3,7 @@ package profiles
 import (
 	"bytes"
 	"cmp"
+	"encoding"
 	"errors"
 	"fmt"
 	"io"
@@ -15,68 +16,28 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/results/measure"
+	"storebench/internal/suggest"
+	"storebench/profiles/workload"
 )
-
-// profileFile is the YAML form of a profile, with thresholds still as text.
-type profileFile struct {
-	Name        string          `yaml:"name"`
-	Version     int             `yaml:"version"`
-	Description string          `yaml:"description"`
-	Extends     string          `yaml:"extends"`
-	Workload    Workload        `yaml:"workload"`
-	MaxDuration Duration        `yaml:"max-duration"`
-	Planned     Duration        `yaml:"expected-duration"`
-	Soak        bool            `yaml:"soak"`
-	Rounds      int             `yaml:"rounds"`
-	Steps       []Step          `yaml:"steps"`
-	Thresholds  []thresholdYAML `yaml:"thresholds"`
-}
-
-// decodeOver decodes a file whose omitted keys take the values of base.
-func decodeOver(base *Profile, root *yaml.Node) (*Profile, []*FieldError, error) {
-	f := profileFile{
-		Workload: base.Workload, MaxDuration: base.MaxDuration, Planned: base.Planned,
-		Soak: base.Soak, Rounds: base.Rounds, Steps: base.Steps,
-	}
-	if err := root.Decode(&f); err != nil {
-		return nil, nil, err
-	}
-	p := &Profile{
-		Name: f.Name, Version: f.Version, Description: strings.TrimSpace(f.Description), Extends: f.Extends,
-		Workload: f.Workload, MaxDuration: f.MaxDuration, Planned: f.Planned, Soak: f.Soak, Rounds: f.Rounds,
-	}
-	for _, s := range f.Steps {
-		if len(s.Set) == 0 {
-			s.Set = nil
-		}
-		p.Steps = append(p.Steps, s)
-	}
-	var v validator
-	p.Thresholds = mergeThresholds(base.Thresholds, v.parseThresholds(f.Thresholds))
-	return p, v.found, nil
-}
 
 // decode reads the only YAML document in data and rejects unknown keys and values of the wrong
 // type. It also returns the syntax tree, which has the line numbers.
-func decode(file string, data []byte) (*profileFile, *yaml.Node, error) {
+func decode(file string, data []byte) (*Profile, *yaml.Node, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(data, &doc); err != nil {
 		return nil, nil, yamlError(file, err)
 	}
 	if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
-		return nil, nil, &fileError{file: file, err: errors.New("the profile is empty; `storebench profiles show raft` prints one to start from")}
+		const empty = "the profile is empty; `storebench profiles show raft` prints one to start from"
+		return nil, nil, &fileError{file: file, err: errors.New(empty)}
 	}
 	root := doc.Content[0]
-	if err := checkSizes(file, root); err != nil {
-		return nil, nil, err
-	}
-	if err := checkIntegers(file, root); err != nil {
+	if err := checkScalars(file, root); err != nil {
 		return nil, nil, err
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
-	var f profileFile
+	var f Profile
 	if err := decoder.Decode(&f); err != nil {
 		return nil, nil, yamlError(file, err)
 	}
@@ -89,42 +50,26 @@ func decode(file string, data []byte) (*profileFile, *yaml.Node, error) {
 	return &f, root, nil
 }
 
-// checkSizes reports an invalid size with its line, which the decoder omits from the errors of
-// an encoding.TextUnmarshaler.
-func checkSizes(file string, root *yaml.Node) error {
-	workload := child(root, "workload")
-	for _, n := range []*yaml.Node{child(workload, "message-size"), child(workload, "stored"), child(child(workload, "stream"), "max_bytes")} {
-		if n == nil || n.Kind != yaml.ScalarNode {
+// checkScalars checks the values under n for which the decoder would report no line, or no error at all:
+// it truncates a fraction for an integer.
+func checkScalars(file string, n *yaml.Node) error {
+	var errs []error
+	for i, value := range n.Content {
+		if n.Kind != yaml.MappingNode || i%2 == 0 || value.Kind != yaml.ScalarNode {
+			errs = append(errs, checkScalars(file, value))
 			continue
 		}
-		if err := new(measure.Size).UnmarshalText([]byte(n.Value)); err != nil {
-			return &fileError{file, n.Line, err}
-		}
-	}
-	return nil
-}
-
-// checkIntegers rejects a fraction for an int field, which the decoder would truncate.
-func checkIntegers(file string, root *yaml.Node) error {
-	var errs []error
-	check := func(section *yaml.Node, t reflect.Type) {
-		for field := range t.Fields() {
-			key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-			n := child(section, key)
-			var x float64
-			wantsInt := n != nil && field.Type.Kind() == reflect.Int
-			if wantsInt && n.Decode(&x) == nil && x != math.Trunc(x) {
-				errs = append(errs, &fileError{file, n.Line, errors.New("expected an integer")})
+		var err error
+		switch field := newField(n.Content[i-1].Value).(type) {
+		case encoding.TextUnmarshaler:
+			err = field.UnmarshalText([]byte(value.Value))
+		case *int:
+			if x := 0.0; value.ShortTag() == "!!float" && value.Decode(&x) == nil && x != math.Trunc(x) {
+				err = errors.New("expected an integer")
 			}
 		}
-	}
-	check(root, reflect.TypeFor[profileFile]())
-	check(child(root, "workload"), reflect.TypeFor[Workload]())
-	check(child(child(root, "workload"), "stream"), reflect.TypeFor[StreamConfig]())
-	check(child(child(root, "workload"), "consumer"), reflect.TypeFor[ConsumerConfig]())
-	if steps := child(root, "steps"); steps != nil {
-		for _, step := range steps.Content {
-			check(step, reflect.TypeFor[Step]())
+		if err != nil {
+			errs = append(errs, &fileError{file, value.Line, err})
 		}
 	}
 	return errors.Join(errs...)
@@ -167,15 +112,15 @@ func (e *fileError) Error() string {
 func (e *fileError) Unwrap() error { return e.err }
 
 // locate adds line numbers to errors and joins them in that order. A missing field has the line of its parent.
-func locate(file string, root *yaml.Node, fieldErrors []*FieldError) error {
-	line := func(f *FieldError) int {
+func locate(file string, root *yaml.Node, fieldErrors []*workload.FieldError) error {
+	line := func(f *workload.FieldError) int {
 		n := root
 		for key := range strings.FieldsFuncSeq(f.Field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
 			n = cmp.Or(child(n, key), n)
 		}
 		return n.Line
 	}
-	slices.SortStableFunc(fieldErrors, func(a, b *FieldError) int { return cmp.Compare(line(a), line(b)) })
+	slices.SortStableFunc(fieldErrors, func(a, b *workload.FieldError) int { return cmp.Compare(line(a), line(b)) })
 	var errs []error
 	for _, f := range fieldErrors {
 		errs = append(errs, &fileError{file, line(f), f})
@@ -205,7 +150,9 @@ func yamlError(file string, err error) error {
 	}
 	typeErr, ok := errors.AsType[*yaml.TypeError](err)
 	if !ok {
-		return at(strings.TrimPrefix(err.Error(), "yaml: "), func(s string) string { return "invalid YAML: " + quoted.ReplaceAllString(s, "…") })
+		return at(strings.TrimPrefix(err.Error(), "yaml: "), func(s string) string {
+			return "invalid YAML: " + quoted.ReplaceAllString(s, "…")
+		})
 	}
 	var errs []error
 	for _, message := range typeErr.Errors {
@@ -218,7 +165,7 @@ func yamlError(file string, err error) error {
 func rewordTypeError(message string) string {
 	if m := unknownField.FindStringSubmatch(message); m != nil {
 		keys := keysOf(m[2])
-		if near := Nearest(m[1], keys); near != "" {
+		if near := suggest.Nearest(m[1], keys); near != "" {
 			return fmt.Sprintf("unknown key %q (did you mean %q?)", m[1], near)
 		}
 		return "unknown key (expected one of " + strings.Join(keys, ", ") + ")"
@@ -239,8 +186,6 @@ func describeType(name string) string {
 		return "a mapping with keys such as " + keys[0]
 	case strings.HasPrefix(name, "[]"):
 		return "a list"
-	case strings.HasPrefix(name, "map["):
-		return "parameters, such as concurrency: 4"
 	case name == "int":
 		return "an integer"
 	case name == "float64":
@@ -251,13 +196,37 @@ func describeType(name string) string {
 	return "a single value"
 }
 
+// sections are the mappings of a profile. The server's comes first, because its version is not an integer.
+var sections = []any{
+	workload.Server{}, Profile{}, thresholdText{}, workload.Workload{}, workload.StreamGroup{},
+	workload.StreamConfig{}, workload.ConsumerGroup{}, workload.ConsumerConfig{},
+}
+
+func keyOf(field reflect.StructField) string {
+	key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+	return key
+}
+
+// newField returns a pointer to a new value for a key, or nil if no section has that key.
+func newField(key string) any {
+	for _, section := range sections {
+		for field := range reflect.TypeOf(section).Fields() {
+			if keyOf(field) == key {
+				return reflect.New(field.Type).Interface()
+			}
+		}
+	}
+	return nil
+}
+
 // keysOf returns the sorted YAML keys of the named struct type.
 func keysOf(name string) (keys []string) {
-	for _, section := range []any{profileFile{}, Workload{}, StreamConfig{}, ConsumerConfig{}, Step{}, thresholdYAML{}} {
+	for _, section := range sections {
 		if t := reflect.TypeOf(section); t.String() == name {
 			for field := range t.Fields() {
-				key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-				keys = append(keys, key)
+				if key := keyOf(field); key != "-" {
+					keys = append(keys, key)
+				}
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package profiles
 
 import (
-	"bytes"
 	"embed"
 	"errors"
 	"fmt"
@@ -10,13 +9,14 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-)
 
-// Default is the name of the default profile.
-const Default = "raft"
+	"storebench/internal/suggest"
+	"storebench/profiles/workload"
+)
 
 //go:embed *.yaml
 var builtin embed.FS
@@ -62,10 +62,12 @@ func Read(nameOrPath string) (Source, error) {
 	if slices.Contains(Names(), nameOrPath) {
 		return readEmbedded(nameOrPath)
 	}
-	if name, version, _ := strings.Cut(nameOrPath, "/"); slices.Contains(Names(), name) && versionNumber.MatchString(version) {
+	name, version, _ := strings.Cut(nameOrPath, "/")
+	if slices.Contains(Names(), name) && versionNumber.MatchString(version) {
 		source, err := Read(name)
 		if p, parseErr := source.Parse(); err == nil && parseErr == nil && p.ID() != nameOrPath {
-			return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s", nameOrPath, p.ID())
+			return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s",
+				nameOrPath, p.ID())
 		}
 		return source, err
 	}
@@ -85,19 +87,6 @@ type Source struct {
 // Parse parses and validates the source.
 func (s Source) Parse() (*Profile, error) { return Parse(s.File, s.Text) }
 
-// YAML returns the profile in the form that Parse reads. It omits inherited thresholds.
-func (p *Profile) YAML() ([]byte, error) {
-	own := *p
-	own.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return t.Inherited })
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	if err := errors.Join(encoder.Encode(own), encoder.Close()); err != nil {
-		return nil, fmt.Errorf("write profile %s: %w", p.Name, err)
-	}
-	return out.Bytes(), nil
-}
-
 var versionNumber = regexp.MustCompile(`^[1-9][0-9]*$`)
 
 // unknownProfile returns an error that wraps fs.ErrNotExist and lists the built-in profiles.
@@ -109,7 +98,7 @@ func unknownProfile(name string) error {
 // profileHint lists the built-in profiles, and suggests the one nearest to name.
 func profileHint(name string) string {
 	all := "built-in profiles: " + strings.Join(Names(), ", ")
-	if near := Nearest(name, Names()); near != "" {
+	if near := suggest.Nearest(name, Names()); near != "" {
 		return "did you mean " + near + "? " + all
 	}
 	return all
@@ -139,43 +128,85 @@ func readFile(path string) (data []byte, err error) {
 	return data, nil
 }
 
-// Parse decodes a profile, merges it into the one it extends, and validates it. It checks the YAML,
-// then the values as Validate does, then that the steps fit into the expected duration. It returns
-// all errors of the first stage that fails, each with its file and line.
+// Parse decodes a profile, merges it into the one that it extends, and validates it. Each error has
+// its file and line.
 func Parse(file string, data []byte) (*Profile, error) {
-	f, root, err := decode(file, data)
+	own, root, err := decode(file, data)
 	if err != nil {
 		return nil, err
 	}
-	inherited, invalid := base(f.Extends)
-	if invalid != nil {
-		return nil, locate(file, root, []*FieldError{invalid})
-	}
-	p, fieldErrors, err := decodeOver(inherited, root)
+	p, err := base(own.Extends)
 	if err != nil {
+		return nil, locate(file, root, []*workload.FieldError{{Field: "extends", Reason: err.Error()}})
+	}
+	inherited := p.Thresholds
+	p.Thresholds = nil
+	if err := root.Decode(p); err != nil {
 		return nil, yamlError(file, err)
 	}
-	if len(fieldErrors) == 0 {
-		fieldErrors = p.fieldErrors()
+	p.Description = strings.TrimSpace(p.Description)
+	omitted := omittedLoad(p.Workload, child(root, "workload"))
+	normalize(&p.Workload, child(root, "workload"))
+	if invalid := append(omitted, p.validate()...); len(invalid) > 0 {
+		return nil, locate(file, root, invalid)
 	}
-	if len(fieldErrors) == 0 {
-		fieldErrors = p.checkDuration()
+	for _, t := range p.Thresholds {
+		if i := slices.IndexFunc(inherited, t.replaces); i >= 0 {
+			inherited[i] = t
+		} else {
+			inherited = append(inherited, t)
+		}
 	}
-	if len(fieldErrors) > 0 {
-		return nil, locate(file, root, fieldErrors)
-	}
+	p.Thresholds = inherited
 	return p, nil
 }
 
-// checkDuration returns an error if the steps take longer than PlannedTime.
-func (p *Profile) checkDuration() []*FieldError {
-	need, field := p.MeasuringTime(), "max-duration"
-	if p.Planned > 0 {
-		field = "expected-duration"
+// normalize normalizes a workload that was decoded from n. A stream count that is written as 0 stays 0, and
+// is thus invalid.
+func normalize(w *workload.Workload, n *yaml.Node) {
+	written := w.Clone()
+	w.Normalize()
+	for i, g := range written.Streams {
+		if child(child(child(n, "streams"), strconv.Itoa(i)), "count") != nil {
+			w.Streams[i].Count = g.Count
+		}
 	}
-	if need <= p.PlannedTime() {
-		return nil
+}
+
+// omittedLoad returns an error for each rate and consumer count that n, the source of w, lacks. As 0 they would
+// understate the load.
+func omittedLoad(w workload.Workload, n *yaml.Node) []*workload.FieldError {
+	var v workload.Validator
+	for i, g := range w.Streams {
+		group, at := child(child(n, "streams"), strconv.Itoa(i)), fmt.Sprintf("workload.streams[%d]", i)
+		if group == nil { // inherited
+			continue
+		}
+		v.Require(g.Rate != 0 || child(group, "rate") != nil, at+".rate", "is required; write 0 for idle streams")
+		for j, c := range g.Consumers {
+			written := child(child(child(group, "consumers"), strconv.Itoa(j)), "count") != nil
+			v.Require(c.Count != 0 || written, fmt.Sprintf("%s.consumers[%d].count", at, j), "is required")
+		}
 	}
-	return []*FieldError{{Field: field, Reason: fmt.Sprintf(
-		"is %s, but the steps take %s; increase it, or use shorter steps or fewer rounds", Duration(p.PlannedTime()), Duration(need))}}
+	return v.Errors
+}
+
+// base returns the built-in profile that a file extends, without its identity and with its thresholds
+// marked as inherited. It is empty if name is.
+func base(name string) (*Profile, error) {
+	if name == "" {
+		return &Profile{}, nil
+	}
+	if !slices.Contains(Names(), name) {
+		return nil, fmt.Errorf("is not a built-in profile (%s)", profileHint(name))
+	}
+	p, err := Load(name)
+	if err != nil {
+		return nil, err
+	}
+	p.Name, p.Version, p.Description = "", 0, ""
+	for i := range p.Thresholds {
+		p.Thresholds[i].Inherited = true
+	}
+	return p, nil
 }

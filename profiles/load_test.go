@@ -1,12 +1,12 @@
 package profiles_test
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/profiles"
+	"storebench/profiles/workload"
 )
 
 func TestNames(t *testing.T) {
@@ -33,66 +34,10 @@ func TestBuiltinProfiles(t *testing.T) {
 			if p.Name != name || p.Description == "" || len(p.Thresholds) == 0 {
 				t.Errorf("name %q, description %q, %d thresholds", p.Name, p.Description, len(p.Thresholds))
 			}
-			// The remaining time is for starting workers and preparing stores.
-			limit := time.Duration(p.MaxDuration) * 3 / 4
-			if p.Soak {
-				limit = time.Duration(p.MaxDuration) * 19 / 20
-			}
-			if got := p.MeasuringTime(); got > limit {
-				t.Errorf("MeasuringTime() = %v of %s, want at most %v", got, p.MaxDuration, limit)
-			}
-			if err := p.Validate(); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-}
-
-// A profile that is shown can be saved, changed and used.
-func TestProfileRoundTrip(t *testing.T) {
-	full := `
-name: full
-description: Every field is set.
-workload: {messages-per-second: 12.5, message-size: 3KiB, streams: 2, consumers: 0, sync: always, cipher: aes, compression: s2, io-semaphore: 16}
-max-duration: 2m
-soak: true
-rounds: 2
-steps:
-  - {name: one, probe: fsync, set: {size: "1KiB,2300B", concurrency: 4, checked: true}, duration: 1s, warmup: 10ms, rounds: 3, informative: true}
-thresholds:
-  - {warn: 'fsync.p99 < 10ms', why: "needs: quotes # in YAML"}
-`
-	tests := map[string]*profiles.Profile{"every field": parse(t, full)}
-	for _, name := range profiles.Names() {
-		p, err := profiles.Load(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		tests[name] = p
-	}
-	for name, p := range tests {
-		t.Run(name, func(t *testing.T) {
-			data, err := p.YAML()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(p, parse(t, string(data))); diff != "" {
-				t.Errorf("yaml: %s", diff)
-			}
-			data, err = json.Marshal(p)
-			if err != nil {
-				t.Fatal(err)
-			}
-			back := &profiles.Profile{}
-			if err := json.Unmarshal(data, back); err != nil {
-				t.Fatal(err)
-			}
-			p.Extends = "" // a result file has the merged profile
-			for i := range p.Thresholds {
-				p.Thresholds[i].Inherited = false
-			}
-			if diff := cmp.Diff(p, back); diff != "" {
-				t.Errorf("json: %s", diff)
+			for _, threshold := range p.Thresholds {
+				if threshold.Why == "" {
+					t.Errorf("%s has no reason", threshold)
+				}
 			}
 		})
 	}
@@ -140,14 +85,14 @@ func TestLoadErrors(t *testing.T) {
 		{"only a comment", file("comment.yaml", "# later\n"), "comment.yaml: the profile is empty"},
 		{"only a document marker", file("mark.yaml", "---\n"), "mark.yaml: the profile is empty"},
 		{"binary", file("binary.yaml", "\x7fELF\x02\x01\x01\x00"), "binary.yaml: invalid YAML: control characters"},
-		{"not YAML", file("bad.yaml", "name: x\nsteps: [a\nrounds: 1\n"), "bad.yaml:"},
+		{"not YAML", file("bad.yaml", "name: x\nsteps: [a\nversion: 1\n"), "bad.yaml:"},
 		{"text", file("text.yaml", "hello\n"), "text.yaml:1: expected a mapping with keys such as description"},
 		{"list", file("list.yaml", "- name: x\n"), "list.yaml:1: expected a mapping with keys"},
 		{"secret as an alias", file("star.yaml", "password: *s3cr3t\n"), "star.yaml: invalid YAML: unknown anchor … referenced"},
 		{"secret as a key", file("env.yaml", "s3cr3t: 1\n"), "env.yaml:1: unknown key (expected one of description,"},
 		{"secret as a duplicate key", file("twice.yaml", "s3cr3t: 1\ns3cr3t: 1\n"), "twice.yaml:2: duplicate key, first defined on line 1"},
-		{"secret as a value", file("value.yaml", "rounds: s3cr3t\n"), "value.yaml:1: expected an integer"},
-		{"secret with a tag", file("tag.yaml", "rounds: !!int s3cr3t\n"), "tag.yaml: invalid YAML"},
+		{"secret as a value", file("value.yaml", "version: s3cr3t\n"), "value.yaml:1: expected an integer"},
+		{"secret with a tag", file("tag.yaml", "version: !!int s3cr3t\n"), "tag.yaml: invalid YAML"},
 		{"two documents", file("two.yaml", validProfile+"---\nname: y\n"), "multiple YAML documents"},
 		{"huge", file("huge.yaml", strings.Repeat("#", 2<<20)), "is it the right file?"},
 	} {
@@ -170,25 +115,22 @@ func TestLoadErrors(t *testing.T) {
 const validProfile = `name: mine
 description: A test.
 workload:
-  messages-per-second: 100
-  message-size: 1KiB
-  streams: 1
-  consumers: 0
-  replicas: 3
-  sync: default
-  cipher: none
-  compression: none
-  io-semaphore: 0
-max-duration: 10s
-rounds: 2
+  server:
+    sync_interval: default
+    cipher: none
+    max_concurrent_io: 0
+  streams:
+    - count: 1
+      rate: 100
+      size: 1KiB
+      replicas: 3
+      config: {compression: none}
+      consumers: [{count: 2}]
+duration: 10s
+version: 2
 steps:
-  - name: write
-    probe: block-write
-    set: {mode: open}
-    duration: 1s
-  - name: storm
-    probe: failover
-    duration: 500ms
+  - fsync
+  - failover
 thresholds:
   - fail: block_write.p99 < 10ms
     why: it breaks
@@ -196,72 +138,75 @@ thresholds:
 
 func TestParseErrors(t *testing.T) {
 	for _, tc := range []struct{ name, old, new, want string }{
-		{"unknown key", "    duration: 1s", "    dureation: 1s", `m.yaml:19: unknown key "dureation" (did you mean "duration"?)`},
-		{"unknown key without a suggestion", "rounds: 2", "rounds: 2\nzzzzzz: 1", `m.yaml:15: unknown key (expected one of description, expected-duration, extends, max-duration, name, rounds, soak, steps, thresholds, version, workload)`},
-		{"unknown key of the workload", "streams: 1", "streamss: 1", `m.yaml:6: unknown key "streamss" (did you mean "streams"?)`},
-		{"duplicate key", "rounds: 2", "rounds: 2\nmax-duration: 11s", `m.yaml:15: duplicate key, first defined on line 13`},
-		{"duplicate parameter", "{mode: open}", "{mode: open, mode: closed}", `m.yaml:18: duplicate key`},
-		{"key that is a list", "rounds: 2", "rounds: 2\n[a]: 1", `m.yaml:15: expected a single value`},
-		{"word for a number", "rounds: 2", "rounds: many", `m.yaml:14: expected an integer`},
-		{"fractional rounds", "rounds: 2", "rounds: 2.5", `m.yaml:14: expected an integer`},
-		{"fractional streams", "streams: 1", "streams: 1.5", `m.yaml:6: expected an integer`},
-		{"fraction in a step", "    duration: 1s", "    duration: 1s\n    rounds: 1.5", `m.yaml:20: expected an integer`},
-		{"number too large", "rounds: 2", "rounds: 99999999999999999999", `m.yaml:14: expected an integer`},
-		{"null for a string", "name: mine", "name:", `m.yaml:1: name: must be lower-case words`},
-		{"list for a string", "name: mine", "name: [a]", `m.yaml:1: expected a single value`},
-		{"duration without a unit", "max-duration: 10s", "max-duration: 10", `m.yaml:13: duration "10" has no unit; use "10s" for seconds`},
-		{"negative size", "message-size: 1KiB", "message-size: -1KiB", `m.yaml:5: size "-1KiB": is negative`},
-		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n", `m.yaml:3: expected a mapping with keys such as atomic-batch`},
-		{"steps is not a list", "steps:\n  - name: write\n    probe: block-write\n    set: {mode: open}\n    duration: 1s\n  - name", "steps:\n    name", `m.yaml:16: expected a list`},
-		{"list for a parameter", "{mode: open}", "{mode: [open, closed]}", `m.yaml:18: expected a single value`},
-		{"invalid boolean", "    duration: 1s", "    duration: 1s\n    informative: maybe", `m.yaml:20: expected true or false`},
+		{"unknown key", "duration:", "dureation:", `15: unknown key "dureation" (did you mean "duration"?)`},
+		{"unknown key without a suggestion", "version: 2", "zzzzzz: 1", "16: unknown key (expected one of " +
+			"description, duration, extends, name, soak, steps, thresholds, version, workload)"},
+		{"unknown key of the workload", "streams:", "streamss:", `8: unknown key "streamss" (did you mean "streams"?)`},
+		{"unknown key of the server", "cipher:", "cypher:", `6: unknown key "cypher" (did you mean "cipher"?)`},
+		{"unknown key of a group", "rate:", "rat:", `10: unknown key "rat" (did you mean "rate"?)`},
+		{"unknown stream setting", "compression: none", "retension: interest",
+			`13: unknown key "retension" (did you mean "retention"?)`},
+		{"unknown key of consumers", "count: 2", "cont: 2", `14: unknown key "cont" (did you mean "count"?)`},
+		{"derived server setting", "cipher: none", "fsync_per_message: true", `6: unknown key (expected`},
+		{"duplicate key", "version: 2", "duration: 11s", `16: duplicate key, first defined on line 15`},
+		{"duplicate setting", "compression: none", "compression: none, compression: s2", `13: duplicate key`},
+		{"key that is a list", "version: 2", "[a]: 1", `16: expected a single value`},
+		{"word for a number", "count: 1", "count: many", `9: expected an integer`},
+		{"fractional streams", "count: 1", "count: 1.5", `9: expected an integer`},
+		{"fractional consumers", "count: 2", "count: 2.5", `14: expected an integer`},
+		{"fractional limit", "compression: none", "max_msgs: 1.5", `13: expected an integer`},
+		{"number too large", "count: 1", "count: 99999999999999999999", `9: expected an integer`},
+		{"null for a string", "name: mine", "name:", `1: name: must be lower-case words`},
+		{"list for a string", "name: mine", "name: [a]", `1: expected a single value`},
+		{"duration without a unit", "10s", "10", `15: duration "10" has no unit; use "10s" for seconds`},
+		{"negative size", "1KiB", "-1KiB", `11: size "-1KiB": is negative`},
+		{"workload is a list", "workload:\n", "workload: []\nworkloda:\n",
+			`3: expected a mapping with keys such as server`},
+		{"steps is not a list", "  - fsync\n  - failover", "  name: fsync", `18: expected a list`},
+		{"mapping for a step", "- fsync", "- {name: fsync}", `18: expected a single value`},
+		{"invalid boolean", "version: 2", "soak: maybe", `16: expected true or false`},
 
-		{"name with a space", "name: mine", "name: my own", `m.yaml:1: name: must be lower-case words with dashes, such as block-write, not "my own"`},
-		{"no name", "name: mine\n", "", `m.yaml:1: name: must be lower-case words`},
-		{"no max-duration", "max-duration: 10s\n", "", `m.yaml:1: max-duration: must be positive, such as 55s`},
-		{"max-duration too short", "max-duration: 10s", "max-duration: 2s", `m.yaml:13: max-duration: is 2s, but the steps take 3s`},
-		{"no rounds", "rounds: 2", "rounds: 0", `m.yaml:14: rounds: must be 1 or more`},
-		{"no rate", "messages-per-second: 100", "messages-per-second: 0", `m.yaml:4: workload.messages-per-second: must be positive`},
-		{"NaN rate", "messages-per-second: 100", "messages-per-second: .nan", `m.yaml:4: workload.messages-per-second: must be positive`},
-		{"infinite rate", "messages-per-second: 100", "messages-per-second: .inf", `m.yaml:4: workload.messages-per-second: must be positive`},
-		{"zero message size", "message-size: 1KiB", "message-size: 0", `m.yaml:5: workload.message-size: must be positive and at most 64MiB`},
-		{"message too large", "message-size: 1KiB", "message-size: 1GiB", `m.yaml:5: workload.message-size: must be positive and at most 64MiB`},
-		{"no streams", "streams: 1", "streams: 0", `m.yaml:6: workload.streams: must be 1 or more`},
-		{"negative consumers", "consumers: 0", "consumers: -1", `m.yaml:7: workload.consumers: must be 0 or more`},
-		{"unknown sync mode", "sync: default", "sync: allways", `m.yaml:9: workload.sync: must be default or always, not "allways" (did you mean always?)`},
-		{"unknown cipher", "cipher: none", "cipher: rot13", `m.yaml:10: workload.cipher: must be none or chacha or aes, not "rot13"`},
-		{"unknown compression", "compression: none", "compression: zstd", `m.yaml:11: workload.compression: must be none or s2, not "zstd"`},
-		{"semaphore too small", "io-semaphore: 0", "io-semaphore: 3", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
-		{"semaphore too large", "io-semaphore: 0", "io-semaphore: 9000", `m.yaml:12: workload.io-semaphore: must be 0 (the server's default), 4 to 8192`},
-		{"semaphore of a step", "{mode: open}", `{io-semaphore: "16,3"}`, `m.yaml:18: steps[0].set.io-semaphore: must be 0 (the server's default), 4 to 8192, or a server's version such as 2.12.12, not "3"`},
-		{"no concurrency", "{mode: open}", "{concurrency: 0}", `m.yaml:18: steps[0].set.concurrency: must be a positive integer, not "0"`},
-		{"no size", "{mode: open}", "{size: 0B}", `m.yaml:18: steps[0].set.size: must be positive`},
-		{"empty value", "{mode: open}", `{mode: "open,,closed"}`, `m.yaml:18: steps[0].set.mode: has an empty value`},
-		{"duplicate value", "{mode: open}", `{mode: "open, open"}`, `m.yaml:18: steps[0].set.mode: has a duplicate value`},
-		{"too many variants", "{mode: open}", `{a: "1,2,3,4,5,6,7,8,9", b: "1,2,3,4,5,6,7,8,9"}`, `m.yaml:18: steps[0].set: expands to 81 variants; the maximum is 64`},
-		{"parameter with an underscore", "{mode: open}", `{message_size: 1KiB}`, `m.yaml:18: steps[0].set.message_size: must be lower-case words with dashes`},
-		{"duplicate step name", "name: storm", "name: write", `m.yaml:20: steps[1].name: "write" is already the name of steps[0]`},
-		{"duplicate step name under overlapping conditions", "name: storm", "name: write\n    when: sync=always", `m.yaml:20: steps[1].name: "write" is already the name of steps[0]`},
-		{"unknown condition of a step", "name: storm", "name: storm\n    when: sync=never", `m.yaml:21: steps[1].when: must be sync=default or sync=always`},
-		{"no duration", "    duration: 1s", "    duration: 0s", `m.yaml:19: steps[0].duration: must be positive, such as 1.5s`},
-		{"negative warmup", "    duration: 1s", "    duration: 1s\n    warmup: -1s", `m.yaml:20: steps[0].warmup: must be 0 or more`},
-		{"negative rounds", "    duration: 1s", "    duration: 1s\n    rounds: -1", `m.yaml:20: steps[0].rounds: must be 0 (the profile's) or more`},
-		{"unknown key of a threshold", "why: it breaks", "why: it breaks\n    whn: sync=always", `m.yaml:26: unknown key "whn" (did you mean`},
-		{"unknown condition of a threshold", "why:", "when: always\n    why:", `m.yaml:25: thresholds[0].when: must be sync=default or`},
-		{"threshold with a typo", "< 10ms", "< 10mz", `m.yaml:24: thresholds[0].fail: unknown unit "mz"; did you mean ms?`},
-		{"threshold without a reason", "    why: it breaks\n", "", `m.yaml:24: thresholds[0].why: is missing`},
-		{"no level", "fail: block_write.p99 < 10ms\n    why", "why", `m.yaml:24: thresholds[0]: needs either fail or warn`},
-		{"two levels", "why:", "warn: fsync.p99 < 1s\n    why:", `m.yaml:24: thresholds[0]: needs either fail or warn`},
-		{"duplicate threshold", "it breaks\n", "it breaks\n  - {fail: block_write.p99<1s, why: again}\n", `m.yaml:26: thresholds[1].fail: block_write.p99 duplicates thresholds[0]`},
-		{"unknown base", "rounds: 2", "rounds: 2\nextends: rafd", `m.yaml:15: extends: "rafd" is not a built-in profile (did you mean raft?`},
-		{"no steps", validProfile[strings.Index(validProfile, "steps:"):], "", `m.yaml:1: steps: must have at least one step`},
+		{"name with a space", "name: mine", "name: my own", `1: name: must be lower-case words with dashes`},
+		{"no name", "name: mine\n", "", `1: name: must be lower-case words`},
+		{"negative version", "version: 2", "version: -1", `16: version: must be 1 or more`},
+		{"no duration", "duration: 10s\n", "", `1: duration: must be at least 3s`},
+		{"duration too short", "10s", "2s", `15: duration: must be at least 3s`},
+		{"no rate", "rate: 100", "rate: 0", `9: workload.streams: must have a group with a rate above zero`},
+		{"NaN rate", "rate: 100", "rate: .nan", `10: workload.streams[0].rate: must be 0 to`},
+		{"infinite rate", "rate: 100", "rate: .inf", `10: workload.streams[0].rate: must be 0 to`},
+		{"zero message size", "1KiB", "0", `11: workload.streams[0].size: must be 1B to 8MiB`},
+		{"message too large", "1KiB", "1GiB", `11: workload.streams[0].size: must be 1B to 8MiB`},
+		{"no streams", "count: 1", "count: 0", `9: workload.streams[0].count: must be 1 to`},
+		{"negative consumers", "count: 2", "count: -1", `14: workload.streams[0].consumers[0].count: must be 0 to`},
+		{"second group without a name", "    - count: 1", "    - {name: a, size: 1}\n    - count: 1",
+			`10: workload.streams[1].name: must be unique`},
+		{"unknown sync mode", "default", "allways", `5: expected default, always, or a duration`},
+		{"unknown cipher", "cipher: none", "cipher: rot13", `6: workload.server.cipher: must be none or chacha or aes`},
+		{"unknown compression", "compression: none", "compression: zstd",
+			`13: workload.streams[0].config.compression: expected none or s2`},
+		{"unknown retention", "compression: none", "retention: queue", `13: workload.streams[0].config.retention:`},
+		{"conflict", "compression: none", "persist_mode: async", `9: workload.streams[0]: persist_mode async needs 1`},
+		{"semaphore too small", "io: 0", "io: 3", `7: workload.server.max_concurrent_io: must be 4 to 8,192`},
+		{"semaphore too large", "io: 0", "io: 9000", `7: workload.server.max_concurrent_io: must be 4 to 8,192`},
+		{"duplicate step", "- failover", "- fsync", `19: steps[1]: is listed twice`},
+		{"unknown key of a threshold", "why: it breaks", "why: it breaks\n    whn: sync=always",
+			`23: unknown key "whn" (did you mean`},
+		{"unknown condition", "why:", "when: always\n    why:", `21: when must be sync=default, sync=always or stored`},
+		{"threshold with a typo", "< 10ms", "< 10mz", `21: unknown unit "mz"; did you mean ms?`},
+		{"unknown metric", "block_write", "blok_write", `21: unknown metric blok_write (did you mean "block_write"?)`},
+		{"no level", "fail: block_write.p99 < 10ms\n    why", "why", `21: a threshold needs either fail or warn`},
+		{"two levels", "why:", "warn: fsync.p99 < 1s\n    why:", `21: a threshold needs either fail or warn`},
+		{"duplicate threshold", "it breaks\n", "it breaks\n  - {fail: block_write.p99<1s, why: again}\n",
+			`23: thresholds[1]: block_write.p99 duplicates thresholds[0]`},
+		{"unknown base", "version: 2", "extends: rafd", `16: extends: is not a built-in profile (did you mean raft?`},
+		{"no steps", validProfile[strings.Index(validProfile, "steps:"):], "", `1: steps: must have at least one step`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if !strings.Contains(validProfile, tc.old) {
 				t.Fatalf("%q is not in the profile", tc.old)
 			}
 			_, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, tc.old, tc.new, 1)))
-			if err == nil || !strings.Contains(err.Error(), tc.want) {
+			if err == nil || !strings.Contains(err.Error(), "m.yaml:"+tc.want) {
 				t.Errorf("error =\n%v\nwant it to contain\n%s", err, tc.want)
 			}
 		})
@@ -269,63 +214,104 @@ func TestParseErrors(t *testing.T) {
 }
 
 func TestParseJoinsErrors(t *testing.T) {
-	data := strings.NewReplacer("rounds: 2", "rounds: two", "    duration: 1s", "    dureation: 1s", "fail:", "fial:").Replace(validProfile)
+	data := strings.NewReplacer("count: 1", "count: two", "duration:", "dureation:", "fail:", "fial:").
+		Replace(validProfile)
 	_, err := profiles.Parse("m.yaml", []byte(data))
-	want := `m.yaml:14: expected an integer
-m.yaml:19: unknown key "dureation" (did you mean "duration"?)
-m.yaml:24: unknown key "fial" (did you mean "fail"?)`
+	want := `m.yaml:9: expected an integer
+m.yaml:15: unknown key "dureation" (did you mean "duration"?)
+m.yaml:21: unknown key "fial" (did you mean "fail"?)`
 	if err == nil || err.Error() != want {
 		t.Errorf("error is\n%v\nwant\n%s", err, want)
 	}
 }
 
-func TestValidateNamesFields(t *testing.T) {
-	p := parse(t, validProfile)
-	p.Workload.Semaphore, p.Steps[1].Duration = 9000, 0
-	err := p.Validate()
-	var fieldErr *profiles.FieldError
-	if !errors.As(err, &fieldErr) || fieldErr.Field != "workload.io-semaphore" {
-		t.Errorf("first FieldError = %v, want workload.io-semaphore", fieldErr)
+const extendsRaft = "name: mine\nextends: raft\n"
+
+// mixedProfile has a busy R1 stream, an R3 work queue and KV buckets.
+const mixedProfile = extendsRaft + `workload:
+  streams:
+    - {name: events, rate: 5000, size: 200B, replicas: 1, config: {retention: limits}}
+    - {name: jobs, count: 2, rate: 100, size: 4KiB, config: {retention: workqueue}, consumers: [{count: 8}]}
+    - name: kv
+      count: 3
+      rate: 0.5
+      size: 1KiB
+      config: {max_msgs_per_subject: 5, max_bytes: 1GiB}
+      consumers: [{count: 9, fanout: 2.5, config: {ack_policy: none, mem_storage: true, num_replicas: 1}}]
+`
+
+// The groups of a file replace the inherited ones, and take none of their settings.
+func TestParseStreamGroups(t *testing.T) {
+	want := []workload.StreamGroup{
+		{Name: "events", Count: 1, Rate: 5000, Size: 200, Replicas: 1},
+		{
+			Name: "jobs", Count: 2, Rate: 100, Size: 4 << 10, Replicas: 3,
+			Config:    workload.StreamConfig{Retention: workload.RetentionWorkQueue},
+			Consumers: []workload.ConsumerGroup{{Count: 8}},
+		},
+		{
+			Name: "kv", Count: 3, Rate: 0.5, Size: 1 << 10, Replicas: 3,
+			Config:    workload.StreamConfig{MaxMsgsPerSubject: 5, MaxBytes: 1 << 30},
+			Consumers: []workload.ConsumerGroup{{Count: 9, Fanout: 2.5, Config: workload.Watcher()}},
+		},
 	}
-	if err == nil || !strings.Contains(err.Error(), "steps[1].duration: must be positive") {
-		t.Errorf("Validate() = %v, want an error for steps[1].duration", err)
+	if diff := cmp.Diff(want, parse(t, mixedProfile).Workload.Streams); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
-func TestStepVariants(t *testing.T) {
-	type set = map[string]string
-	for _, tc := range []struct {
-		name string
-		set  set
-		want []set
-	}{
-		{"no parameters", nil, []set{{}}},
-		{"one value each", set{"mode": "open", "rate": "5"}, []set{{"mode": "open", "rate": "5"}}},
-		{"one list", set{"mode": "open", "io-semaphore": "6, 16"}, []set{{"mode": "open", "io-semaphore": "6"}, {"mode": "open", "io-semaphore": "16"}}},
-		{"two lists", set{"a": "1,2", "b": "3,4"}, []set{{"a": "1", "b": "3"}, {"a": "1", "b": "4"}, {"a": "2", "b": "3"}, {"a": "2", "b": "4"}}},
+func load(t *testing.T, name string) *profiles.Profile {
+	t.Helper()
+	p, err := profiles.Load(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestExtendsOverridesValues(t *testing.T) {
+	const base = "incident-slow-storage"
+	got := parse(t, "name: mine\nextends: "+base+"\nduration: 9m\nworkload: {server: {sync_interval: always}}")
+	want := load(t, base)
+	want.Name, want.Version, want.Description, want.Extends = "mine", 0, "", base
+	want.Duration, want.Workload.Server.SyncInterval = workload.Duration(9*time.Minute), workload.SyncAlways
+	for i := range want.Thresholds {
+		want.Thresholds[i].Inherited = true
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestExtendsReplacesSteps(t *testing.T) {
+	if got := parse(t, extendsRaft+"steps: [fsync]").Steps; !slices.Equal(got, []string{"fsync"}) {
+		t.Errorf("steps %q, want only fsync", got)
+	}
+}
+
+func TestExtendsMergesThresholds(t *testing.T) {
+	raft := load(t, profiles.Default).Thresholds
+	for entry, replaces := range map[string]bool{
+		"fail: restart.max < 1s":                  true,
+		"warn: restart.max < 1s":                  true,
+		"fail: fsync.p50 < 1s, when: sync=always": true,
+		"fail: fsync.p50 < 1s":                    false,
+		"warn: election.max < 1s":                 false,
+		"fail: restart.p50 < 1s":                  false,
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, profiles.Step{Set: tc.set}.Variants()); diff != "" {
-				t.Error(diff)
-			}
-		})
-	}
-}
-
-func TestMeasuringTime(t *testing.T) {
-	p := parse(t, validProfile)
-	p.Steps[0].Set["io-semaphore"] = "4,6,16"
-	p.Steps[0].Warmup = profiles.Duration(100 * time.Millisecond)
-	p.Steps[1].Rounds = 4
-	if got, want := p.MeasuringTime(), 3*2*1100*time.Millisecond+4*500*time.Millisecond; got != want {
-		t.Errorf("MeasuringTime() = %v, want %v", got, want)
+		got := parse(t, extendsRaft+"thresholds: [{"+entry+", why: mine}]").Thresholds
+		own := slices.IndexFunc(got, func(t profiles.Threshold) bool { return !t.Inherited })
+		if got[own].Value != 1 || (len(got) == len(raft)) != replaces {
+			t.Errorf("%s: %d thresholds with %v, from %d", entry, len(got), got[own], len(raft))
+		}
 	}
 }
 
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(validProfile))
+	f.Add([]byte(mixedProfile))
 	f.Add([]byte("a: &a [*a]\n"))
-	f.Add([]byte("steps: &s [{name: a, set: *s}]\n"))
+	f.Add([]byte("workload: {streams: &s [{name: a, consumers: *s}]}\n"))
 	f.Add([]byte("--- !!binary x"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := profiles.Parse("fuzz.yaml", data)
@@ -346,31 +332,37 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// The number of Raft groups is derived from the workload.
-func TestRaftGroups(t *testing.T) {
-	for text, want := range map[string]int{
-		"streams: 4\n  consumers: 43": 48,
-		"streams: 20\n  consumers: 0": 21,
-	} {
-		p, err := profiles.Parse("m.yaml", []byte(strings.Replace(validProfile, "streams: 1\n  consumers: 0", text, 1)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := p.Workload.RaftGroups(); got != want {
-			t.Errorf("%q: RaftGroups() = %d, want %d", text, got, want)
-		}
-	}
-}
-
 // Load accepts the ID that a report prints.
 func TestLoadVersion(t *testing.T) {
-	if p, err := profiles.Load("raft/4"); err != nil || p.ID() != "raft/4" {
-		t.Errorf("Load(raft/4) = %v, %v, want ID raft/4", p, err)
+	current, err := profiles.Load("raft")
+	if err != nil {
+		t.Fatal(err)
 	}
-	if _, err := profiles.Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has raft/4") {
-		t.Errorf("Load(raft/999) = %v, want an error that names raft/4", err)
+	id := current.ID()
+	if p, err := profiles.Load(id); err != nil || p.ID() != id {
+		t.Errorf("Load(%s) = %v, %v, want that profile", id, p, err)
+	}
+	if _, err := profiles.Load("raft/999"); err == nil || !strings.Contains(err.Error(), "which has "+id) {
+		t.Errorf("Load(raft/999) = %v, want an error that names %s", err, id)
 	}
 	if _, err := profiles.Load("raft/mine.yaml"); err == nil || !strings.Contains(err.Error(), "neither built in nor a file") {
 		t.Errorf("Load(raft/mine.yaml) = %v, want a not-found error", err)
+	}
+}
+
+// An omitted rate or consumer count must not become 0.
+func TestOmittedLoad(t *testing.T) {
+	const text = `name: mine
+extends: raft
+workload:
+  streams:
+    - {name: a, rate: 10, size: 1KiB, consumers: [{config: {ack_policy: all}}]}
+    - {name: b, size: 1KiB}
+    - {name: idle, rate: 0, size: 1KiB, consumers: [{count: 0}]}
+`
+	const want = "mine.yaml:5: workload.streams[0].consumers[0].count: is required\n" +
+		"mine.yaml:6: workload.streams[1].rate: is required; write 0 for idle streams"
+	if _, err := profiles.Parse("mine.yaml", []byte(text)); err == nil || err.Error() != want {
+		t.Errorf("error = %v, want %s", err, want)
 	}
 }

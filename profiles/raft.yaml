@@ -1,194 +1,137 @@
 # The default profile.
 name: raft
-version: 4
+version: 5
 description: >-
   Runs 4 replicated streams at 1,000 msg/s with 43 consumers for 40 s, then an election
   storm and a restart under that load, and a real three-server cluster. It fails on what
   breaks nats-server and warns where a healthy volume does better. About 80 s.
 workload:
-  messages-per-second: 1000
-  message-size: 1KiB
-  streams: 4
-  consumers: 43
-  replicas: 3
-  sync: default
-  cipher: none
-  compression: none
-  io-semaphore: 0 # nats-server's current default, 4096
-expected-duration: 78s
-max-duration: 5m
-rounds: 1
-steps:
-  # Small durable writes alongside all other steps, to detect stalls.
-  - name: canary
-    probe: canary
-    background: true
-  # etcd's fio recipe for a log device: one writer, 2300 bytes, fdatasync. The rate is
-  # limited, so that slow periods keep their share of the samples.
-  - name: fsync
-    probe: fsync
-    set: {size: 2300B, concurrency: 1, pattern: append, writes-per-second: 200}
-    duration: 1.6s
-    warmup: 50ms
-    rounds: 5
-  # Checks that directory fsync reaches the disk. It has no threshold, but can warn.
-  - name: dir-sync
-    probe: dir-sync
-    duration: 200ms
-  # Small direct writes that saturate the volume.
-  - name: write-iops
-    probe: write-iops
-    duration: 400ms
-    warmup: 150ms
-    rounds: 5
-  # Write throughput, which writeback, syncs and catch-ups share.
-  - name: fsync-sequential
-    probe: fsync
-    set: {size: 1MiB, pattern: sequential}
-    duration: 1s
-    rounds: 5
-  # lastChecksum of an encrypted block, which reads and decrypts the whole block.
-  - name: last-checksum
-    probe: last-checksum
-    set: {cipher: chacha, block-size: 2MiB, concurrency: 1}
-    duration: 3s
-  # WriteFullState of one stream with no other load.
-  - name: full-state-alone
-    probe: full-state
-    set: {mode: alone, streams: 1, concurrency: 1, message-size: 1KiB, dirty: 0B, max-bytes: 8MiB}
-    duration: 400ms
-  # The workload itself. It outlasts the 30 s after which the kernel writes back dirty
-  # pages, and includes one periodic sync.
-  - name: workload
-    probe: workload
-    duration: 40s
-  # An election storm and a restart while the workload runs.
-  - name: failover
-    probe: failover
-    duration: 1s
-  # Three real servers. The leader stores on this volume, and the followers in memory.
-  - name: cluster
-    probe: cluster
-    duration: 6s
-    warmup: 300ms
+  streams:
+    - count: 4
+      rate: 1000
+      size: 1KiB
+      replicas: 3
+      consumers: [{count: 43}]
+duration: 80s
+steps: [canary, fsync, dir-sync, write-iops, write-throughput, last-checksum, write-full-state, workload,
+        failover, cluster]
 thresholds:
   # Exceeding these breaks nats-server.
   - fail: backlog < 250ms
-    why: >-
-      The volume does not keep up with the workload, so queues grow until publishers time
-      out. A stall that drains does not count; a shortfall of 1% for 40 s does. With 2.9 ms
-      fsyncs, a real server stored 215 of 250 msg/s in one R1 stream with sync always.
+    why: The volume does not keep up with the workload, so queues grow until publishers time out.
+    source: >-
+      A stall that drains does not count; a shortfall of 1% for 40 s does. With 2.9 ms fsyncs, a real server
+      stored 215 of 250 msg/s in one R1 stream with sync always.
   - fail: write_iops > 1x
     when: sync=default
-    why: >-
-      Writes queue at the volume's IOPS limit, so acks are slow and a failover takes too
-      long. Real clusters on saturated volumes, such as 150 IOPS, missed their failover in 7
-      of 8 runs, even where they had survived the steady load.
+    why: Writes queue at the volume's IOPS limit, so acks are slow and a failover takes too long.
+    source: >-
+      Real clusters on saturated volumes, such as 150 IOPS, missed their failover in 7 of 8 runs, even where
+      they had survived the steady load.
   - fail: write_throughput > 1x
-    why: >-
-      Writeback blocks fsync for seconds, so publishers time out and streams can lose
-      quorum. An fsync during writeback waits for up to 30 s of buffered writes, so the
-      demand is 4.5 times their rate. Three real workloads at 0.9 to 1.2 times this line all
-      had stalls of about 2 s or more.
+    why: Writeback blocks fsync for seconds, so publishers time out and streams can lose quorum.
+    source: >-
+      An fsync during writeback waits for up to 30 s of buffered writes, so the demand is 4.5 times their
+      rate. Three real workloads at 0.9 to 1.2 times this line all had stalls of about 2 s or more.
   - fail: io_stall.max < 2s
-    why: >-
-      Every stream and Raft log on the volume stalls, so publishers time out and leaders are
-      lost. In a real cluster, one 3 s fsync blocked publishing for 3 s. nats-server warns
-      at 2 s (readLoopReport in client.go).
+    why: Every stream and Raft log on the volume stalls, so publishers time out and leaders are lost.
+    source: >-
+      In a real cluster, one 3 s fsync blocked publishing for 3 s. nats-server warns at 2 s (readLoopReport in
+      client.go).
   - fail: election.max < 4s
-    why: >-
-      After a server fails, elections time out and streams have no leader. A Raft group that
-      needs over 4 s to persist its vote starts a new election (minElectionTimeout in
-      raft.go). This alone fails a volume with 3 ms flushes, 2,000 groups and an I/O
-      semaphore of 6.
+    why: After a server fails, elections time out and streams have no leader.
+    source: >-
+      A Raft group that needs over 4 s to persist its vote starts a new election (minElectionTimeout in
+      raft.go). This alone fails a volume with 3 ms flushes, 2,000 groups and an I/O semaphore of 6.
   - fail: restart.max < 10s
-    why: >-
-      Restarts leave streams without a spare replica for so long that a second failure stops
-      them. A Raft leader considers its quorum lost after 10 s (lostQuorumInterval in
-      raft.go). This alone fails a volume with 300 ms per read.
+    why: Restarts leave streams without a spare replica for so long that a second failure stops them.
+    source: >-
+      A Raft leader considers its quorum lost after 10 s (lostQuorumInterval in raft.go). This alone fails a
+      volume with 300 ms per read.
   - fail: crash_recovery < 15m
-    why: >-
-      After a crash, Kubernetes kills the server before it has recovered, again and again.
-      The server reads every block, and the startup probe of the NATS Helm chart waits for
-      15 minutes. This alone fails a volume of 125 MB/s that stores over 113 GB.
+    when: stored
+    why: After a crash, Kubernetes kills the server before it has recovered, again and again.
+    source: >-
+      The server reads every block, and the startup probe of the NATS Helm chart waits for 15 minutes. This
+      alone fails a volume of 125 MB/s that stores over 113 GB.
   - fail: fsync.p50 < 150ms
     when: sync=default
-    why: >-
-      Leader transfers time out, and streams reject messages until they have a new leader.
-      With 200 ms per fsync, leaders failed to move to a real server within 15 s in five of
-      eight runs; with 100 ms they always moved.
+    why: Leader transfers time out, and streams reject messages until they have a new leader.
+    source: >-
+      With 200 ms per fsync, leaders failed to move to a real server within 15 s in five of eight runs; with
+      100 ms they always moved.
   - fail: fsync.p50 < 10ms
     when: sync=always
     why: >-
-      Every publish is slow, because with sync_interval: always each message waits for fsync
-      on a majority of servers. etcd, which works the same way, requires 10 ms even at p99.
-      This alone fails a volume with 15 ms flushes under a light workload.
+      Every publish is slow, because with sync_interval: always each message waits for fsync on a majority of
+      servers.
+    source: >-
+      etcd, which works the same way, requires 10 ms even at p99. This alone fails a volume with 15 ms flushes
+      under a light workload.
   - fail: block_write.p99 < 250ms
     when: sync=always
-    why: >-
-      Publishers wait for acks and replicas lag, because every message waits for fsync.
-      Where this p99 was about 300 ms or more, the acks of real clusters took over 2 s (two
-      volumes, one run each).
+    why: Publishers wait for acks and replicas lag, because every message waits for fsync.
+    source: >-
+      Where this p99 was about 300 ms or more, the acks of real clusters took over 2 s (two volumes, one run
+      each).
   - fail: publish_rate > 1x
     when: sync=always
-    why: >-
-      Real servers cannot sustain the message rate, so queues fill and publishers get
-      errors. With 5 ms flushes, a real cluster saturated its volumes at 1,000 msg/s, and
-      acks took up to 2.5 s.
+    why: Real servers cannot sustain the message rate, so queues fill and publishers get errors.
+    source: With 5 ms flushes, a real cluster saturated its volumes at 1,000 msg/s, and acks took up to 2.5 s.
   - fail: publish_ack.max < 2s
-    why: >-
-      Publishes to real servers fail, or stall for seconds and risk client timeouts. This is
-      the failure of a real server itself: on 500 IOPS with 300 consumers, 10% of publishes
-      timed out. nats-server warns at 2 s (readLoopReport in client.go).
+    why: Publishes to real servers fail, or stall for seconds and risk client timeouts.
+    source: >-
+      This is the failure of a real server itself: on 500 IOPS with 300 consumers, 10% of publishes timed out.
+      nats-server warns at 2 s (readLoopReport in client.go).
   - fail: leaders_lost <= 0
-    why: >-
-      Streams lose their leader under normal load and reject publishes until a new one is
-      elected. This is the failure of a real server itself: none was killed, so the one on
-      the volume missed its heartbeats for 4 s or more.
+    why: Streams lose their leader under normal load and reject publishes until a new one is elected.
+    source: >-
+      This is the failure of a real server itself: none was killed, so the one on the volume missed its
+      heartbeats for 4 s or more.
   # A healthy volume passes these.
   - warn: write_throughput > 3.5x
-    why: >-
-      Publishers pause for a second or more when the kernel writes back dirty pages. At this
-      multiple, 30 s of buffered writes take just under 2 s. This alone warns of a volume
-      of 30 MB/s; publishers of a real cluster waited up to 1.9 s at 3.6x (one run).
+    why: Publishers pause for a second or more when the kernel writes back dirty pages.
+    source: >-
+      At this multiple, 30 s of buffered writes take just under 2 s. This alone warns of a volume of 30 MB/s;
+      publishers of a real cluster waited up to 1.9 s at 3.6x (one run).
   - warn: block_write.max < 2s
-    why: >-
-      A stalled write blocks its stream, so publishers risk timeouts. A real cluster on 30
-      MB/s stalled for 3.8 s. It only warns, because the maximum of one run varies twofold
-      or more.
+    why: A stalled write blocks its stream, so publishers risk timeouts.
+    source: >-
+      A real cluster on 30 MB/s stalled for 3.8 s. It only warns, because the maximum of one run varies
+      twofold or more.
   - warn: block_write.p99 < 125ms
     when: sync=always
-    why: >-
-      Messages queue for fsyncs, so a little more load makes acks slow. This is half of the
-      bound for a failure. Near it, the acks of real clusters took up to 0.6 s (two volumes,
-      four runs).
+    why: Messages queue for fsyncs, so a little more load makes acks slow.
+    source: >-
+      This is half of the bound for a failure. Near it, the acks of real clusters took up to 0.6 s (two
+      volumes, four runs).
   - warn: restart.max < 5s
-    why: >-
-      Slow restarts extend the time in which streams have no spare replica. This alone warns of a
-      volume with 25 ms per read.
+    why: Slow restarts extend the time in which streams have no spare replica.
+    source: This alone warns of a volume with 25 ms per read.
   - warn: crash_recovery < 5m
-    why: >-
-      After a crash, streams have no spare replica for minutes. This is a third of the 15
-      minutes for a failure, and alone warns of a volume of 125 MB/s that stores over 38 GB.
+    when: stored
+    why: After a crash, streams have no spare replica for minutes.
+    source: >-
+      This is a third of the 15 minutes for a failure, and alone warns of a volume of 125 MB/s that stores
+      over 38 GB.
   - warn: fsync.p99 < 10ms
-    why: >-
-      Elections, snapshots and periodic syncs are slow, especially with a small
-      max_concurrent_io. etcd recommends 10 ms at p99 for a Raft log. This alone warns of a
-      volume with 15 ms flushes; with 40 ms, the consumers of a real cluster took 20 s to
-      fail over.
+    why: Elections, snapshots and periodic syncs are slow, especially with a small max_concurrent_io.
+    source: >-
+      etcd recommends 10 ms at p99 for a Raft log. This alone warns of a volume with 15 ms flushes; with 40
+      ms, the consumers of a real cluster took 20 s to fail over.
   - warn: publish_rate > 2x
     when: sync=always
-    why: >-
-      Ack latency rises steeply as the load nears the volume's fsync rate. The test's
-      followers store in memory; waiting for their fsyncs too halves the rate. With 5 ms
-      flushes on all three servers, the acks of a real cluster took up to 2.5 s.
+    why: Ack latency rises steeply as the load nears the volume's fsync rate.
+    source: >-
+      The test's followers store in memory; waiting for their fsyncs too halves the rate. With 5 ms flushes on
+      all three servers, the acks of a real cluster took up to 2.5 s.
   - warn: last_checksum.p50 < 100ms
-    why: >-
-      Restarts and WriteFullState are slow for encrypted streams, and other I/O queues
-      behind their reads. nats-server reads a whole encrypted block for an 8-byte checksum,
-      while it holds the I/O semaphore. This alone warns of 100 ms per read with one stream.
+    why: Restarts and WriteFullState are slow for encrypted streams, and other I/O queues behind their reads.
+    source: >-
+      nats-server reads a whole encrypted block for an 8-byte checksum, while it holds the I/O semaphore. This
+      alone warns of 100 ms per read with one stream.
   - warn: write_full_state.p50 < 100ms
     why: >-
-      Stream state files are slow to write even without load, which delays shutdown and
-      occupies the I/O semaphore. On a healthy server the call takes under 100 ms. In one
-      outage it took 66 s for 73 bytes.
+      Stream state files are slow to write even without load, which delays shutdown and occupies the I/O
+      semaphore.
+    source: On a healthy server the call takes under 100 ms. In one outage it took 66 s for 73 bytes.

@@ -1,54 +1,126 @@
 package profiles
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
+	"storebench/internal/suggest"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// thresholdSyntax matches ID[.STAT] OP NUMBER[UNIT]. It accepts any operator and number, so that
+// Threshold is a bound on a statistic of a metric; see ParseThreshold. It applies to each stream group or
+// server that the metric is measured for.
+type Threshold struct {
+	Level  Level
+	Metric measure.Metric
+	Stat   Stat
+	Op     Op
+	Value  float64      // in the base unit
+	Unit   measure.Unit // of the bound as written; empty if it had none
+	When   Condition
+	Why    string // what breaks in NATS
+	Source string // where the bound comes from
+	// Inherited is set if it comes from the profile that is extended. It then applies only if a step
+	// measures its metric.
+	Inherited bool
+}
+
+// Level is the effect of a missed threshold on the verdict.
+type Level string
+
+// The levels of a threshold.
+const (
+	LevelFail Level = "fail"
+	LevelWarn Level = "warn"
+)
+
+// Op compares an observed value with a bound.
+type Op string
+
+// The comparisons.
+const (
+	Less         Op = "<"
+	LessEqual    Op = "<="
+	Greater      Op = ">"
+	GreaterEqual Op = ">="
+)
+
+// HigherIsBetter reports whether o sets a lower bound.
+func (o Op) HigherIsBetter() bool { return o == Greater || o == GreaterEqual }
+
+// Condition restricts a threshold to some workloads. The empty Condition always holds.
+type Condition string
+
+// The conditions that a profile may use.
+const (
+	WhenSyncDefault Condition = "sync=default"
+	WhenSyncAlways  Condition = "sync=always"
+	WhenStored      Condition = "stored" // the workload specifies its stored bytes
+)
+
+// Holds reports whether c applies to w.
+func (c Condition) Holds(w workload.Workload) bool {
+	switch c {
+	case WhenSyncDefault:
+		return !w.WaitsForFsync()
+	case WhenSyncAlways:
+		return w.WaitsForFsync()
+	case WhenStored:
+		return w.Stored() > 0
+	}
+	return true
+}
+
+// thresholdSyntax matches METRIC[.STAT] OP NUMBER[UNIT]. It accepts any operator and number, so that
 // an error can name the part that is wrong.
 var thresholdSyntax = regexp.MustCompile(`^\s*([a-z]\w*)(?:\.([\w.]+))?\s*([<>=!≤≥~]+)\s*([0-9.]*)\s*(\S*)\s*$`)
 
-// thresholdExample is the hint when there is no more specific one.
-const thresholdExample = "expected METRIC.STAT<VALUE, such as fsync.p99<10ms"
-
-// ParseThreshold parses ID[.STAT] OP VALUE, such as fsync.p99 < 10ms.
+// ParseThreshold parses METRIC[.STAT] OP VALUE, such as fsync.p99 < 10ms.
 //
 // STAT is min, mean, max, rate or a percentile such as p99.9, and is omitted for a metric that is a
 // single value. OP is one of < <= > >=. VALUE is a number that is not negative: a duration (ns, us,
 // ms, s, m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, a multiple of the
-// workload's demand (2x), or plain. The result has level fail. See Check for whether the metric exists.
+// workload's demand (2x), or plain. The result has level fail.
 func ParseThreshold(text string) (Threshold, error) {
 	parts := thresholdSyntax.FindStringSubmatch(text)
 	if parts == nil {
-		return Threshold{}, errors.New(thresholdExample)
+		return Threshold{}, errors.New("expected METRIC.STAT<VALUE, such as fsync.p99<10ms")
 	}
 	stat, number, unit := cmp.Or(parts[2], StatValue), parts[4], parts[5]
-	t := Threshold{Level: LevelFail, Metric: parts[1], Op: Op(parts[3])}
+	t := Threshold{Level: LevelFail, Metric: measure.Metric(parts[1]), Op: Op(parts[3])}
 	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") { // as --json writes p99.9
 		stat = "p99." + strings.TrimPrefix(stat, "p99")
 	}
-	if err := t.Stat.UnmarshalText([]byte(stat)); err != nil {
-		return Threshold{}, err
+	var reason, hint string
+	if t.Stat, reason, hint = parseStat(stat); reason != "" {
+		return Threshold{}, fmt.Errorf("%s; %s", reason, hint)
 	}
 	if err := t.checkOp(); err != nil {
 		return Threshold{}, err
 	}
 	if !isDecimal(number) {
-		return Threshold{}, errors.New("invalid value; expected 0 or more with a unit, such as 10ms, 64MiB, 1000/s or 1%")
+		return Threshold{}, errors.New("invalid value; expected 0 or more with a unit, such as 10ms, 64MiB or 1000/s")
+	}
+	if unit == "%" && t.Metric == measure.Undelivered { // its values are percentages
+		unit = ""
 	}
 	var invalid *boundError
 	if t.Value, t.Unit, invalid = parseBound(number, unit); invalid != nil {
 		return Threshold{}, fmt.Errorf("%s; %s", invalid.reason, invalid.hint)
 	}
-	t.Text = t.String()
+	if err := t.checkMetric(); err != nil {
+		return Threshold{}, err
+	}
 	return t, nil
 }
 
@@ -66,17 +138,40 @@ func (t Threshold) checkOp() error {
 	return nil
 }
 
-// StatID returns the stable ID of a statistic of a metric: fsync.p99, or write_throughput for a
-// metric that is a single value.
-func StatID(metric string, stat Stat) string {
-	if stat.Name == StatValue {
-		return metric
+// checkMetric returns an error unless the metric of t exists, and has its statistic and unit. A bound
+// without a unit is a count or a rate.
+func (t Threshold) checkMetric() error {
+	want := t.BaseUnit()
+	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
+	hasDemand := t.IsMessageRate() || t.Metric == measure.WriteIOPS || t.Metric == measure.WriteThroughput
+	switch {
+	case t.Metric.Order() < 0:
+		var known []string
+		for _, d := range measure.Definitions() {
+			known = append(known, string(d.Metric))
+		}
+		return fmt.Errorf("unknown metric %s%s; see docs/reference.md", t.Metric, suggest.Hint(string(t.Metric), known))
+	case !t.Metric.Is(measure.Histogram) && t.Stat.Name != StatValue:
+		return fmt.Errorf("%s is a single value; remove .%s", t.Metric, t.Stat)
+	case t.Metric.Is(measure.Histogram) && t.Stat.Name == StatValue:
+		return fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", t.Metric)
+	case t.Unit != want && !plainNumber && !(t.Relative() && hasDemand):
+		return fmt.Errorf("expected a value with a unit, such as %s", unitExamples[want])
 	}
-	return metric + "." + stat.String()
+	return nil
 }
 
-// ID returns the ID of the statistic that t bounds.
-func (t Threshold) ID() string { return StatID(t.Metric, t.Stat) }
+// unitExamples has a sample value of each unit, for error messages.
+var unitExamples = map[measure.Unit]string{
+	measure.Seconds: "10ms", measure.Bytes: "64MiB", measure.BytesPerSecond: "50MB/s",
+	measure.PerSecond: "1000/s", measure.Count: "1000",
+}
+
+// ID returns the ID of the statistic that t bounds, such as fsync.p99.
+func (t Threshold) ID() string { return t.Stat.ID(t.Metric) }
+
+// BaseUnit returns the unit of the statistic that t bounds.
+func (t Threshold) BaseUnit() measure.Unit { return t.Stat.Unit(t.Metric.Unit()) }
 
 // String returns the canonical text, which ParseThreshold accepts.
 func (t Threshold) String() string {
@@ -96,144 +191,126 @@ func (t Threshold) Passes(x float64) bool {
 	return x >= t.Value
 }
 
-// Check returns an error unless the metric of t is among measured, and has its statistic and unit.
-func (t Threshold) Check(measured []measure.Metric) error {
-	i := slices.IndexFunc(measured, func(m measure.Metric) bool { return m.ID == t.Metric })
-	if i < 0 {
-		return notMeasured(t.Metric, measured)
-	}
-	switch m := measured[i]; {
-	case m.Scalar && t.Stat.Name != StatValue:
-		return fmt.Errorf("%s is a single value; remove .%s", m.ID, t.Stat)
-	case !m.Scalar && t.Stat.Name == StatValue:
-		return fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", m.ID)
-	}
-	return t.checkUnit(measured[i].Unit)
+// Relative reports whether the bound is a multiple of the workload's demand.
+func (t Threshold) Relative() bool { return t.Unit == demandUnit }
+
+// IsMessageRate reports whether t bounds a number of messages per second.
+func (t Threshold) IsMessageRate() bool {
+	return t.Stat.Name == StatRate || t.Metric == measure.PublishRate
 }
 
-// notMeasured returns an error that suggests the nearest ID and lists those that reports show.
-func notMeasured(id string, measured []measure.Metric) error {
-	var all, titled []string
-	for _, m := range measured {
-		all = append(all, m.ID)
-		if m.Title != "" && !slices.Contains(titled, m.ID) {
-			titled = append(titled, m.ID)
+// Absolute returns t with a relative bound multiplied by demand, which is in the base unit, and rounded to
+// three digits.
+func (t Threshold) Absolute(demand float64) Threshold {
+	if !t.Relative() {
+		return t
+	}
+	t.Value, t.Unit = measure.RoundSignificant(t.Value*demand, 3), t.BaseUnit()
+	if t.Unit == measure.BytesPerSecond {
+		t.Value = max(1, math.Trunc(t.Value))
+	}
+	return t
+}
+
+// replaces reports whether t and other differ only in their bound and their texts.
+func (t Threshold) replaces(other Threshold) bool {
+	return t.ID() == other.ID() && t.Level == other.Level && t.When == other.When
+}
+
+// Override returns thresholds with each of overrides in place of those that bound the same statistic in the
+// same direction, at any level. An override takes the position and the Why of the first.
+func Override(thresholds []Threshold, overrides ...Threshold) []Threshold {
+	thresholds = slices.Clone(thresholds)
+	for _, t := range overrides {
+		overridden := func(old Threshold) bool {
+			return old.ID() == t.ID() && old.Op.HigherIsBetter() == t.Op.HigherIsBetter()
 		}
+		at := slices.IndexFunc(thresholds, overridden)
+		if at < 0 {
+			thresholds = append(thresholds, t)
+			continue
+		}
+		t.Why = thresholds[at].Why
+		thresholds = slices.Insert(slices.DeleteFunc(thresholds, overridden), at, t)
 	}
-	if len(titled) == 0 {
-		titled = all
-	}
-	if near := Nearest(id, all); near != "" {
-		id = fmt.Sprintf("%s is not measured (did you mean %s?)", id, near)
-	} else {
-		id += " is not measured"
-	}
-	return fmt.Errorf("%s; expected one of %s", id, strings.Join(titled, ", "))
+	return thresholds
 }
 
-// checkUnit returns an error if the bound is not comparable with a metric in the given unit.
-// A bound without a unit is a count, a ratio or a rate.
-func (t Threshold) checkUnit(metric measure.Unit) error {
-	want := t.Stat.Unit(metric)
-	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
-	ofDemand := t.Relative() && t.hasDemand()
-	if t.Unit == want || plainNumber || ofDemand {
-		return nil
-	}
-	return fmt.Errorf("expected a value with a unit, such as %s", unitExample(want))
+// thresholdText is the form of a threshold in a profile and in a result file. It has either Fail or Warn.
+type thresholdText struct {
+	Fail   string    `yaml:"fail,omitempty" json:"fail,omitempty"`
+	Warn   string    `yaml:"warn,omitempty" json:"warn,omitempty"`
+	When   Condition `yaml:"when,omitempty" json:"when,omitempty"`
+	Why    string    `yaml:"why,omitempty" json:"why,omitempty"`
+	Source string    `yaml:"source,omitempty" json:"source,omitempty"`
 }
 
-// unitExample returns a sample value in unit u, for error messages.
-func unitExample(u measure.Unit) string {
-	switch u {
-	case measure.Seconds:
-		return "10ms"
-	case measure.Bytes:
-		return "64MiB"
-	case measure.BytesPerSecond:
-		return "50MB/s"
-	case measure.PerSecond:
-		return "1000/s"
-	default:
-		return "1000"
+func (t Threshold) text() thresholdText {
+	text := thresholdText{Fail: t.String(), When: t.When, Why: t.Why, Source: t.Source}
+	if t.Level == LevelWarn {
+		text.Fail, text.Warn = "", text.Fail
 	}
+	return text
 }
 
-// Override returns thresholds with t in place of those that bound the same statistic in the same
-// direction, at any level. t takes the position and the rationale of the first.
-func Override(thresholds []Threshold, t Threshold) []Threshold {
-	overridden := func(old Threshold) bool {
-		return old.ID() == t.ID() && old.Op.HigherIsBetter() == t.Op.HigherIsBetter()
+func (text thresholdText) parse() (Threshold, error) {
+	if (text.Fail == "") == (text.Warn == "") {
+		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
-	at := slices.IndexFunc(thresholds, overridden)
-	if at < 0 {
-		return append(slices.Clone(thresholds), t)
+	if !slices.Contains([]Condition{"", WhenSyncDefault, WhenSyncAlways, WhenStored}, text.When) {
+		return Threshold{}, fmt.Errorf("when must be %s, %s or %s", WhenSyncDefault, WhenSyncAlways, WhenStored)
 	}
-	t.Rationale = thresholds[at].Rationale
-	return slices.Insert(slices.DeleteFunc(slices.Clone(thresholds), overridden), at, t)
-}
-
-// UnmarshalJSON rejects a threshold whose text and fields differ, so that a result file cannot
-// show one threshold and apply another.
-func (t *Threshold) UnmarshalJSON(data []byte) error {
-	type plain Threshold // without this method
-	var v plain
-	if err := json.Unmarshal(data, &v); err != nil {
-		return fmt.Errorf("threshold: %w", err)
+	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
+	if text.Warn != "" {
+		t.Level = LevelWarn
 	}
-	if v == (plain{}) {
-		*t = Threshold{}
-		return nil
-	}
-	parsed, err := ParseThreshold(v.Text)
-	if err != nil {
-		return fmt.Errorf("threshold: %w", err)
-	}
-	parsed.Level, parsed.Rationale, parsed.When = v.Level, v.Rationale, v.When
-	v.Text = parsed.Text
-	if Threshold(v) != parsed {
-		return fmt.Errorf("threshold %q: fields do not match the text; the result file was modified", v.Text)
-	}
-	*t = parsed
-	return nil
-}
-
-// thresholdYAML is the form of a threshold in a profile. It has either Fail or Warn.
-type thresholdYAML struct {
-	Fail string    `yaml:"fail,omitempty"`
-	Warn string    `yaml:"warn,omitempty"`
-	When Condition `yaml:"when,omitempty"`
-	Why  string    `yaml:"why"`
+	t.When, t.Why, t.Source = text.When, strings.TrimSpace(text.Why), strings.TrimSpace(text.Source)
+	return t, err
 }
 
 // MarshalYAML implements yaml.Marshaler.
-func (t Threshold) MarshalYAML() (any, error) {
-	if t.Level == LevelWarn {
-		return thresholdYAML{Warn: t.String(), When: t.When, Why: t.Rationale}, nil
+func (t Threshold) MarshalYAML() (any, error) { return t.text(), nil }
+
+// UnmarshalYAML decodes a threshold of a profile. Unlike yaml.Unmarshaler, this form keeps the decoder's
+// check for unknown keys.
+func (t *Threshold) UnmarshalYAML(decode func(any) error) error {
+	var text thresholdText
+	var line lineNumber
+	if err := cmp.Or(decode(&text), decode(&line)); err != nil {
+		return err
 	}
-	return thresholdYAML{Fail: t.String(), When: t.When, Why: t.Rationale}, nil
+	var err error
+	if *t, err = text.parse(); err != nil {
+		return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: %v", line, err)}}
+	}
+	return nil
 }
 
-// parseThresholds returns the thresholds of a file, and records an error for each one that is invalid
-// or a duplicate.
-func (v *validator) parseThresholds(entries []thresholdYAML) (all []Threshold) {
-	for i, entry := range entries {
-		at := fmt.Sprintf("thresholds[%d]", i)
-		level := LevelFail
-		if entry.Warn != "" {
-			level = LevelWarn
-		}
-		t, err := ParseThreshold(cmp.Or(entry.Warn, entry.Fail))
-		t.Level, t.When, t.Rationale = level, entry.When, strings.TrimSpace(entry.Why)
-		v.condition(at+".when", t.When)
-		v.require(t.Rationale != "", at+".why", "is missing; describe what breaks and the source of the value")
-		hasOneLevel := (entry.Fail == "") != (entry.Warn == "")
-		if v.require(hasOneLevel, at, "needs either fail or warn, such as fail: fsync.p99 < 10ms") {
-			earlier := slices.IndexFunc(all, t.replaces)
-			v.require(err == nil, at+"."+string(level), "%v", err)
-			v.require(err != nil || earlier < 0, at+"."+string(level), "%s duplicates thresholds[%d]", t.ID(), earlier)
-		}
-		all = append(all, t)
+// lineNumber decodes any YAML value as its line.
+type lineNumber int
+
+func (l *lineNumber) UnmarshalYAML(n *yaml.Node) error {
+	*l = lineNumber(n.Line)
+	return nil
+}
+
+// MarshalJSON implements json.Marshaler.
+func (t Threshold) MarshalJSON() ([]byte, error) {
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false) // for < and >
+	err := encoder.Encode(t.text())
+	return out.Bytes(), err
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *Threshold) UnmarshalJSON(data []byte) (err error) {
+	var text thresholdText
+	if err = json.Unmarshal(data, &text); err == nil {
+		*t, err = text.parse()
 	}
-	return all
+	if err != nil {
+		return fmt.Errorf("threshold: %w", err)
+	}
+	return nil
 }

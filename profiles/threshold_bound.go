@@ -6,8 +6,12 @@ import (
 	"strconv"
 	"strings"
 
+	"storebench/internal/suggest"
 	"storebench/results/measure"
 )
+
+// demandUnit is the unit of a bound that is a multiple of what the workload needs, as in "write_iops > 1x".
+const demandUnit measure.Unit = "x"
 
 // timeUnit is a unit of a duration: seconds × 10^exponent × times.
 type timeUnit struct {
@@ -102,7 +106,7 @@ func unitHint(unit string) string {
 	}
 	// Any two single letters are one edit apart.
 	if len(unit) > 1 {
-		if near := Nearest(unit, unitWords); near != "" {
+		if near := suggest.Nearest(unit, unitWords); near != "" {
 			return "did you mean " + near + "?"
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -27,11 +28,12 @@ func TestParseThreshold(t *testing.T) {
 		{"catchup_memory<8gib", "catchup_memory < 8GiB", 8 << 30, measure.Bytes},
 		{"write_iops>1.5x", "write_iops > 1.5x", 1.5, "x"},
 		{"leaders_lost<=0", "leaders_lost <= 0", 0, ""},
-		{"ratio<1%", "ratio < 0.01", .01, ""},
+		{"catchup_read_amplification<150%", "catchup_read_amplification < 1.5", 1.5, ""},
+		{"undelivered_percent<2%", "undelivered_percent < 2", 2, ""},
 	} {
 		got := mustParse(t, tt.text)
-		if got.Text != tt.canonical || got.Value != tt.value || got.Unit != tt.unit {
-			t.Errorf("%q: got %q, %v %s", tt.text, got.Text, got.Value, got.Unit)
+		if got.String() != tt.canonical || got.Value != tt.value || got.Unit != tt.unit {
+			t.Errorf("%q: got %q, %v %s", tt.text, got.String(), got.Value, got.Unit)
 		}
 	}
 }
@@ -49,33 +51,11 @@ func TestParseThresholdErrors(t *testing.T) {
 		"fsync.p99 < -1ms":           "invalid value",
 		"fsync.p99 < NaN":            "invalid value",
 		"fsync.p99 < 10mz":           "did you mean ms?",
-		"memory < 9000TiB":           "too large",
+		"server_memory < 9000TiB":    "too large",
 	} {
 		if _, err := profiles.ParseThreshold(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
-	}
-}
-
-func TestStatText(t *testing.T) {
-	for _, text := range []string{"min", "mean", "max", "rate", "value", "p50", "p99", "p99.9", "p99.999", "p0.01", "p7", ""} {
-		t.Run(text, func(t *testing.T) {
-			var s profiles.Stat
-			if err := s.UnmarshalText([]byte(text)); err != nil {
-				t.Fatal(err)
-			}
-			if s.String() != text {
-				t.Errorf("%q prints as %q", text, s)
-			}
-		})
-	}
-	for _, text := range []string{"p", "p-1", "p101", "p1e1", "p.5", "p5.", "P99", "quantile", " max"} {
-		t.Run("rejects "+text, func(t *testing.T) {
-			var s profiles.Stat
-			if err := s.UnmarshalText([]byte(text)); err == nil {
-				t.Errorf("%q parsed as %v, want an error", text, s)
-			}
-		})
 	}
 }
 
@@ -88,21 +68,20 @@ func mustParse(t *testing.T, text string) profiles.Threshold {
 	return th
 }
 
-func TestThresholdCheck(t *testing.T) {
-	measured := []measure.Metric{{ID: "fsync", Unit: measure.Seconds}, {ID: "write_iops", Unit: measure.PerSecond, Scalar: true}}
+func TestThresholdMatchesMetric(t *testing.T) {
 	for text, want := range map[string]string{
 		"fsync.p99 < 10ms":    "",
 		"fsync.rate > 100":    "",
 		"write_iops > 2x":     "",
-		"fsnyc.p99 < 10ms":    "did you mean fsync?",
-		"restart.max < 1s":    "expected one of fsync, write_iops",
+		"fsnyc.p99 < 10ms":    `did you mean "fsync"?`,
+		"latency.max < 1s":    "unknown metric latency",
 		"fsync < 10ms":        "needs a statistic",
 		"write_iops.max < 10": "is a single value",
 		"fsync.p99 < 10":      "such as 10ms",
 		"fsync.p99 < 2x":      "such as 10ms",
 		"fsync.rate > 1MB/s":  "such as 1000/s",
 	} {
-		err := mustParse(t, text).Check(measured)
+		_, err := profiles.ParseThreshold(text)
 		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
@@ -111,13 +90,13 @@ func TestThresholdCheck(t *testing.T) {
 
 func TestOverride(t *testing.T) {
 	warn := mustParse(t, "fsync.p99 < 10ms")
-	warn.Level, warn.Rationale = profiles.LevelWarn, "from etcd"
+	warn.Level, warn.Why = profiles.LevelWarn, "from etcd"
 	median := mustParse(t, "fsync.p50 < 1s")
 	have := []profiles.Threshold{warn, median, mustParse(t, "fsync.p99 < 1s")}
 
 	replacement := mustParse(t, "fsync.p99 < 5ms")
 	got := profiles.Override(have, replacement)
-	replacement.Rationale = warn.Rationale
+	replacement.Why = warn.Why
 	if diff := cmp.Diff([]profiles.Threshold{replacement, median}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -127,26 +106,77 @@ func TestOverride(t *testing.T) {
 	}
 }
 
-func TestThresholdJSONRejectsModifiedFields(t *testing.T) {
-	data, err := json.Marshal(mustParse(t, "fsync.p99 < 10ms"))
-	if err != nil {
-		t.Fatal(err)
+// A threshold is stored as its text alone, so a result file cannot show one and apply another.
+func TestThresholdJSON(t *testing.T) {
+	data, err := mustParse(t, "fsync.p99 < 10ms").MarshalJSON()
+	if want := `{"fail":"fsync.p99 < 10ms"}`; err != nil || strings.TrimSpace(string(data)) != want {
+		t.Errorf("got %s, %v, want %s", data, err, want)
 	}
-	for old, modified := range map[string]string{`"value":0.01`: `"value":1`, `"metric":"fsync"`: `"metric":"restart"`} {
-		if err := json.Unmarshal([]byte(strings.Replace(string(data), old, modified, 1)), new(profiles.Threshold)); err == nil {
-			t.Errorf("%s was accepted", modified)
+	for _, invalid := range []string{
+		`{}`, `{"fail":"fsync.p99"}`, `{"fail":"nothing<1"}`, `{"fail":"backlog<1s","warn":"backlog<1s"}`,
+		`{"fail":"backlog<1s","when":"never"}`,
+	} {
+		if err := json.Unmarshal([]byte(invalid), new(profiles.Threshold)); err == nil {
+			t.Errorf("%s was accepted", invalid)
+		}
+	}
+}
+
+func TestAbsolute(t *testing.T) {
+	for _, tt := range []struct {
+		text   string
+		demand float64
+		want   string
+	}{
+		{"write_iops > 0.5x", 440, "write_iops > 220/s"},
+		{"write_throughput > 2x", 10.08e6, "write_throughput > 20.2MB/s"},
+		{"write_throughput > 1x", 0.3, "write_throughput > 1B/s"},
+		{"publish_rate > 2x", 1000, "publish_rate > 2000/s"},
+		{"block_write.rate > 2x", 1000, "block_write.rate > 2000/s"},
+		{"write_iops > 7/s", 440, "write_iops > 7/s"},
+	} {
+		if got := mustParse(t, tt.text).Absolute(tt.demand).String(); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.text, got, tt.want)
+		}
+	}
+}
+
+func TestConditionHolds(t *testing.T) {
+	always := workload.Server{SyncInterval: workload.SyncAlways}
+	async := workload.StreamGroup{Rate: 1, Config: workload.StreamConfig{PersistMode: workload.PersistAsync}}
+	type groups = []workload.StreamGroup
+	for _, tt := range []struct {
+		name               string
+		w                  workload.Workload
+		syncAlways, stored bool
+	}{
+		{"default", workload.Workload{Streams: groups{{}}}, false, false},
+		{"sync always", workload.Workload{Server: always, Streams: groups{{Rate: 1}}}, true, false},
+		{"only async streams", workload.Workload{Server: always, Streams: groups{async}}, false, false},
+		{"some async streams", workload.Workload{Server: always, Streams: groups{async, {Rate: 1}}}, true, false},
+		{"only idle streams sync", workload.Workload{Server: always, Streams: groups{async, {}}}, false, false},
+		{"stored bytes in one group", workload.Workload{Streams: groups{{}, {Stored: 1}}}, false, true},
+	} {
+		for condition, want := range map[profiles.Condition]bool{
+			"": true, profiles.WhenSyncAlways: tt.syncAlways, profiles.WhenSyncDefault: !tt.syncAlways,
+			profiles.WhenStored: tt.stored,
+		} {
+			if got := condition.Holds(tt.w); got != want {
+				t.Errorf("%s: %q holds: %v, want %v", tt.name, condition, got, want)
+			}
 		}
 	}
 }
 
 func FuzzParseThreshold(f *testing.F) {
-	for _, seed := range []string{"fsync.p99.9<10ms", "write_iops > 1x", "a.rate>=1.5/s", "m<1.5KiB", "\xff<"} {
+	seeds := []string{"fsync.p99.9<10ms", "write_iops > 1x", "fsync.rate>=1.5/s", "state_size<1.5KiB", "\xff<"}
+	for _, seed := range seeds {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		threshold, err := profiles.ParseThreshold(text)
-		if err == nil && mustParse(t, threshold.Text) != threshold {
-			t.Errorf("%q does not parse as %q does", threshold.Text, text)
+		if err == nil && mustParse(t, threshold.String()) != threshold {
+			t.Errorf("%q does not parse as %q does", threshold.String(), text)
 		}
 	})
 }

@@ -14,5 +14,4 @@ var (
 	latencies = runtest.Latencies
 	times     = runtest.Repeat
 	fullRun   = runtest.Full
-	benchOf   = runtest.Bench
 )

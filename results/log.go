@@ -20,10 +20,10 @@ const (
 // logLineLength is the number of base64 characters per line.
 const logLineLength = 120
 
-// EncodeLog encodes the document for a container's log: compressed, in base64, between two
+// EncodeLog encodes the file for a container's log: compressed, in base64, between two
 // delimiter lines. FromLog decodes it.
-func (d Document) EncodeLog() ([]byte, error) {
-	data, err := d.Encode()
+func (f File) EncodeLog() ([]byte, error) {
+	data, err := f.Encode()
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (d Document) EncodeLog() ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// LogResult is a run found in a log. Exactly one field is set.
+// LogResult is a check found in a log. Exactly one field is set.
 type LogResult struct {
 	Run *Run
 	Err error
@@ -105,7 +105,11 @@ func (b *logBlock) decode(name string) (*Run, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: missing or corrupt line: %w", name, ErrInvalidFile, err)
 	}
-	return Read(name, bytes.NewReader(compressed))
+	f, err := Read(name, bytes.NewReader(compressed))
+	if err == nil && f.Check == nil {
+		err = fmt.Errorf("%s: %w: it is not a check", name, ErrInvalidFile)
+	}
+	return f.Check, err
 }
 
 // podPrefix returns the pod prefix that kubectl logs --prefix adds, or "".

@@ -9,17 +9,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/results"
-	"storebench/results/evaluate"
 )
 
 func TestFromLog(t *testing.T) {
 	one, two := fullRun(t), runOf(t, nil)
 	two.ID = "second"
-	first, err := evaluate.Document(one).EncodeLog()
+	first, err := results.File{Check: one}.EncodeLog()
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := evaluate.Document(two).EncodeLog()
+	second, err := results.File{Check: two}.EncodeLog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	bench, err := results.File{Bench: benchRun()}.EncodeLog()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,6 +40,7 @@ func TestFromLog(t *testing.T) {
 		{"truncated", truncated, []string{""}},
 		{"truncated, then complete", truncated + string(second), []string{"", "second"}},
 		{"missing line", text[:len(results.LogBegin)+1] + text[len(results.LogBegin)+1+results.LogLineLength+1:], []string{""}},
+		{"not a check", string(bench), []string{""}},
 		{"none", "VERDICT  PASS\n-----BEGIN CERTIFICATE-----\n", nil},
 		{"end marker only", results.LogEnd + "\n", nil},
 	}
@@ -85,7 +89,7 @@ func interleaveLines(a, b string) string {
 }
 
 func FuzzFromLog(f *testing.F) {
-	text, err := evaluate.Document(&results.Run{Schema: results.Schema, Tool: results.Tool{Name: results.ToolName}}).EncodeLog()
+	text, err := results.File{Check: runOf(f, nil)}.EncodeLog()
 	if err != nil {
 		f.Fatal(err)
 	}

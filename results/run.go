@@ -1,88 +1,66 @@
-// Package results defines the result file: the measurements of a run, the types of its
-// verdict, and how it is read and written. The packages below it evaluate, compare and
-// render results; they need only the file, so they work on any machine.
+// Package results defines the result file: what check, plan and bench measured, and how it is read and
+// written. The packages below it evaluate, compare and render results. They need only the file, so they
+// work on any machine.
 package results
 
 import (
-	"iter"
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-// Schema is the version of the result file. Read rejects any other.
-const Schema = 3
-
-// Rules is the version of the evaluation rules. Increment it with any change that may alter a
-// verdict or headroom. Profiles have their own versions.
-const Rules = 17
-
-// Run holds the measurements of a check, benchmark or plan, and everything needed to interpret
-// them. evaluate.Run derives the verdict from it.
-type Run struct {
-	Schema int `json:"schema"`
-	// Rules is the version of the evaluation rules behind the file's verdict; 0 if unknown.
-	Rules       int               `json:"rules_version,omitempty"`
-	Tool        Tool              `json:"tool"`
-	ID          string            `json:"id"`
-	Started     time.Time         `json:"started"`
-	Ended       time.Time         `json:"ended"`
-	Labels      map[string]string `json:"labels,omitempty"` // set by the user
-	Host        Host              `json:"host"`
-	Volume      system.Volume     `json:"volume"`
-	Profile     profiles.Profile  `json:"profile"` // with all overrides applied
-	MaxDuration float64           `json:"max_duration_seconds"`
-	Steps       []Step            `json:"steps"`             // with their measurements
-	Skipped     []string          `json:"skipped,omitempty"` // steps that the user left out
-	// SkippedMetrics are the IDs of the metrics that those steps would have measured for the verdict.
-	SkippedMetrics []string   `json:"skipped_metrics,omitempty"`
-	Semaphore      Semaphore  `json:"io_semaphore"`
-	Raft           *Raft      `json:"raft,omitempty"`    // set if a step runs a Raft group
-	Bench          *Bench     `json:"bench,omitempty"`   // set if the run is a benchmark
-	Plan           *Plan      `json:"plan,omitempty"`    // set if the run is a plan
-	Cluster        *Cluster   `json:"cluster,omitempty"` // set if the run checks a running cluster
-	Incidents      []Incident `json:"incidents,omitempty"`
-	Notes          []string   `json:"notes,omitempty"` // caveats of the whole run
-	Interrupted    bool       `json:"interrupted,omitempty"`
+// Recording is what one call of the runner measured, and where.
+type Recording struct {
+	ID      string            `json:"id"`
+	Started time.Time         `json:"started"`
+	Ended   time.Time         `json:"ended"`
+	Labels  map[string]string `json:"labels,omitempty"` // set by the user
+	Tool    Tool              `json:"tool"`
+	Host    Host              `json:"host"`
+	Volume  system.Volume     `json:"volume"`
 	// LiveData is set if a JetStream store was found on the volume, or a stream in the cluster's account.
 	LiveData bool `json:"live_data,omitempty"`
-	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not
-	// visible.
+	// TestCluster is set if a step runs real servers.
+	TestCluster *TestCluster   `json:"test_cluster,omitempty"`
+	Steps       []Step         `json:"steps"`
+	Rounds      measure.Rounds `json:"rounds,omitempty"`
+	Incidents   []Incident     `json:"incidents,omitempty"`
+	Notes       []string       `json:"notes,omitempty"` // caveats of the whole run
+	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not visible.
 	Traffic []Traffic `json:"traffic,omitempty"`
 }
 
-// Traffic is a device's cumulative I/O since the start of the run, from all processes.
-type Traffic struct {
-	At         float64 `json:"at_seconds"` // since the start of the run
-	Operations uint64  `json:"operations"` // completed reads and writes
-	Bytes      uint64  `json:"bytes"`      // read and written
+// Run is a check of one workload, with everything that evaluate.Run needs for its verdict.
+type Run struct {
+	Recording
+	Profile  Profile           `json:"profile"`
+	Workload workload.Workload `json:"workload"`
+	// Concurrency is that of the steps that time single operations; 0 for a running cluster.
+	Concurrency int `json:"concurrency,omitempty"`
+	// Thresholds are those of the profile that apply to the workload, with the user's.
+	Thresholds []profiles.Threshold `json:"thresholds"`
+	// StoppedEarly reports that rounds were left out, because a failure was already certain.
+	StoppedEarly bool      `json:"stopped_early,omitempty"`
+	Cluster      *Cluster  `json:"cluster,omitempty"`  // set if the run checks a running cluster
+	Baseline     *Baseline `json:"baseline,omitempty"` // set if it was compared with an earlier run
 }
 
-// Kind is the purpose of a run.
-type Kind int
-
-// The kinds of run.
-const (
-	Check        Kind = iota // evaluates a volume or a running cluster
-	Benchmarking             // measures latency over a matrix of parameters
-	Planning                 // finds the load that a volume sustains
-)
-
-// Kind returns the purpose of the run.
-func (run *Run) Kind() Kind {
-	switch {
-	case run.Bench != nil:
-		return Benchmarking
-	case run.Plan != nil:
-		return Planning
-	}
-	return Check
+// Profile identifies the profile of a run.
+type Profile struct {
+	Name     string            `json:"name"`
+	Version  int               `json:"version,omitempty"`
+	Duration workload.Duration `json:"duration"` // with --duration applied
+	Soak     bool              `json:"soak,omitempty"`
 }
+
+// ID returns the name and version, such as raft/1.
+func (p Profile) ID() string { return (&profiles.Profile{Name: p.Name, Version: p.Version}).ID() }
 
 // Tool identifies the storebench build that produced a run.
 type Tool struct {
@@ -105,125 +83,81 @@ type Host struct {
 	Writeback map[string]int64 `json:"writeback,omitempty"`
 }
 
-// Semaphore holds the max_concurrent_io values at which the run is evaluated.
-type Semaphore struct {
-	Evaluated []int  `json:"evaluated"`
-	Source    string `json:"source"` // where the values come from
-	// Version is the nats-server version that the user specified; empty for the linked one.
-	Version string `json:"nats_server,omitempty"`
-	// Fixed is set if that version lacks max_concurrent_io.
-	Fixed bool `json:"fixed,omitempty"`
+// UsableCPUs returns the number of CPUs that a run may use, which a quota can make fractional.
+func (h Host) UsableCPUs() float64 {
+	if h.Limits != nil && h.Limits.CPUs > 0 {
+		return min(h.Limits.CPUs, float64(h.CPUs))
+	}
+	return float64(h.CPUs)
 }
 
-// Raft describes the servers of a run's Raft groups and their volumes.
-type Raft struct {
-	Server string         `json:"nats_server"`      // its version
-	Linked bool           `json:"linked,omitempty"` // the server is the one linked into storebench
-	Peers  *system.Volume `json:"peers,omitempty"`  // used by the other servers; in memory if possible
-	// Seconds is the total lifetime of the Raft groups, from server start to the end of each round.
-	// Rounds that hung are not included.
-	Seconds float64 `json:"seconds,omitempty"`
+// TestCluster describes the three servers that a step ran.
+type TestCluster struct {
+	Server string         `json:"nats_server,omitempty"` // its version; empty for the embedded one
+	Peers  *system.Volume `json:"peers,omitempty"`       // where the other two stored; in memory if possible
 }
 
-// Step is a probe with its effective parameters and its measurements.
+// Cluster is a running cluster that was checked as a client. Of the run's Volume only Path is set,
+// to the address.
+type Cluster struct {
+	Name    string `json:"name,omitempty"` // empty for a single server
+	Version string `json:"nats_server"`    // of the server that the client connected to
+	// Servers are the names of those that were tested, sorted. A client sees only the servers that get a
+	// replica of its streams.
+	Servers []string `json:"servers"`
+	// Seconds is how long the whole workload ran.
+	Seconds float64 `json:"seconds"`
+	// Footprint is the estimate of the most that the run stored on one server, in bytes.
+	Footprint int64 `json:"footprint_bytes"`
+	// BlockSeconds is set if the footprint made streams delete their blocks before the kernel would have
+	// written them back. It is the shortest lifetime of a block.
+	BlockSeconds float64 `json:"block_seconds,omitempty"`
+	// MaxAckPending is the value that the servers gave the consumers' max_ack_pending; 0 if they have none.
+	MaxAckPending int `json:"max_ack_pending,omitempty"`
+}
+
+// Step is what a step was planned to do. Its measurements are in the rounds with its name.
 type Step struct {
-	Name        string            `json:"name"`
-	Probe       string            `json:"probe"`
-	Variant     string            `json:"variant,omitempty"` // what distinguishes it from other variants
-	Labels      map[string]string `json:"labels,omitempty"`  // the parameters that the profile or the user set
-	Parameters  map[string]string `json:"parameters"`
-	Topic       string            `json:"topic,omitempty"` // the server feature that it concerns, such as elections
-	Load        string            `json:"load,omitempty"`  // description of the relevant parameters
-	Raft        bool              `json:"raft,omitempty"`  // it runs a Raft group
-	Loop        measure.Loop      `json:"loop,omitempty"`
-	Semaphore   int               `json:"io_semaphore,omitempty"` // max_concurrent_io; 0 if it has no such parameter
-	Writers     int               `json:"writers,omitempty"`      // concurrency; 0 if it has no such parameter
-	Informative bool              `json:"informative,omitempty"`  // it does not affect the verdict
-	Background  bool              `json:"background,omitempty"`   // it ran concurrently with all other steps
-	Note        string            `json:"note,omitempty"`         // which servers have this semaphore size
-	Fraction    float64           `json:"fraction,omitempty"`     // the share of the workload that ran; 0 if all of it did
-	LimitedBy   string            `json:"limited_by,omitempty"`   // the resource that was too small for more
-	Rounds      int               `json:"rounds"`                 // as planned
-	Duration    time.Duration     `json:"duration_ns"`
-	Warmup      time.Duration     `json:"warmup_ns,omitempty"`
-	// PeakMemory is the peak RSS of this step's workers, in bytes.
+	Name    string           `json:"name"`
+	Metrics []measure.Metric `json:"metrics"`           // that it is expected to measure
+	Skipped bool             `json:"skipped,omitempty"` // the user left it out
+	Rounds  int              `json:"rounds"`            // 0 for the canary, which runs alongside the others
+	Seconds float64          `json:"round_seconds"`
+	// Fraction is the share of the workload that a replay ran, and LimitedBy the resource that was too
+	// small for more. Both are zero if all of it ran.
+	Fraction  float64          `json:"fraction,omitempty"`
+	LimitedBy measure.Resource `json:"limited_by,omitempty"`
+	// Load is what a test cluster ran, which is less than the workload on a small machine.
+	Load *workload.Workload `json:"load,omitempty"`
+	// PeakMemory is the peak RSS of the step's workers, in bytes.
 	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
-	// Metrics are what the step is expected to measure.
-	Metrics []measure.Metric `json:"metrics,omitempty"`
-	// Measurements are in the order in which the probe first reported them.
-	Measurements []measure.Measurement `json:"measurements,omitempty"`
 }
 
-// Title returns the step's name with its variant, which is unique in a run.
-func (s Step) Title() string {
-	if s.Variant == "" {
-		return s.Name
-	}
-	return s.Name + " " + s.Variant
+// Measures reports whether the step is expected to measure a metric.
+func (s Step) Measures(m measure.Metric) bool { return slices.Contains(s.Metrics, m) }
+
+// UnderLoad reports whether the step's results depend on the size of the workload: it runs the
+// workload, a failover or a cluster, or it is the canary, which watches those.
+func (s Step) UnderLoad() bool {
+	loaded := []measure.Metric{measure.Backlog, measure.Restart, measure.PublishAck, measure.IOStall}
+	return slices.ContainsFunc(loaded, s.Measures)
 }
 
-// LabelsOf returns the labels of the step and of one of its measurements. They match measurements
-// between runs.
-func (s Step) LabelsOf(m measure.Measurement) map[string]string {
-	labels := map[string]string{}
-	maps.Copy(labels, s.Labels)
-	maps.Copy(labels, m.Labels)
-	return labels
+// Traffic is a device's cumulative I/O since the start of the run, from all processes.
+type Traffic struct {
+	At         float64 `json:"at_seconds"` // since the start of the run
+	Operations uint64  `json:"operations"` // completed reads and writes
+	Bytes      uint64  `json:"bytes"`      // read and written
 }
 
-// RoundsMeasured returns the number of rounds that the step measured. A metric may be missing from
-// some, such as the drain time of an aborted storm.
-func (s Step) RoundsMeasured() (n int) {
-	for _, m := range s.Measurements {
-		n = max(n, len(m.Rounds))
-	}
-	return n
-}
-
-// Measurements yields every measurement with its step, in profile order.
-func (run *Run) Measurements() iter.Seq2[Step, measure.Measurement] {
-	return func(yield func(Step, measure.Measurement) bool) {
-		for _, s := range run.Steps {
-			for _, m := range s.Measurements {
-				if !yield(s, m) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// CanarySeconds returns the total seconds that background steps measured.
-func (run *Run) CanarySeconds() (seconds float64) {
-	for step, m := range run.Measurements() {
-		if step.Background {
-			seconds += measure.Elapsed(m.Rounds)
-		}
-	}
-	return seconds
-}
-
-// Measured returns the steps that have measurements.
-func (run *Run) Measured() []Step {
-	return slices.DeleteFunc(slices.Clone(run.Steps), func(s Step) bool { return len(s.Measurements) == 0 })
-}
-
-// Step returns the step with the given title, or the zero value.
-func (run *Run) Step(title string) Step {
-	for _, s := range run.Steps {
-		if s.Title() == title {
-			return s
-		}
-	}
-	return Step{}
-}
-
-// Rounds returns the rounds of all measurements.
-func (run *Run) Rounds() (all []measure.Round) {
-	for _, m := range run.Measurements() {
-		all = append(all, m.Rounds...)
-	}
-	return all
+// Incident is something that went wrong during a run.
+type Incident struct {
+	Kind   IncidentKind `json:"kind"`
+	Step   string       `json:"step,omitempty"`
+	Round  int          `json:"round,omitempty"` // from 1
+	At     time.Time    `json:"at"`
+	Detail string       `json:"detail"`           // the error
+	Frozen bool         `json:"frozen,omitempty"` // the kernel reported a frozen file system
 }
 
 // IncidentKind is what went wrong in a run.
@@ -231,118 +165,60 @@ type IncidentKind string
 
 // The kinds of incidents.
 const (
-	Stalled              IncidentKind = "stalled"               // the volume hung: it completed no I/O for the stall timeout
-	VolumeError          IncidentKind = "error"                 // the volume returned an I/O error, or crashed a server
-	ToolError            IncidentKind = "tool-error"            // another error, not caused by the volume
-	Full                 IncidentKind = "full"                  // free space fell to the reserve, or ran out
-	LiveImpact           IncidentKind = "live-impact"           // the canary's fsyncs slowed on a volume with live data
-	Unresponsive         IncidentKind = "unresponsive"          // a running cluster did not create its streams or consumers in time
-	Rejected             IncidentKind = "rejected"              // a running cluster rejected a publish or a pull request
-	StoreFull            IncidentKind = "store-full"            // a running cluster ran out of storage
-	Interrupted          IncidentKind = "interrupted"           // the user ended the run
-	OutOfTime            IncidentKind = "out-of-time"           // the max duration ended before all rounds had run
-	Aborted              IncidentKind = "aborted"               // a round was aborted with writes in flight
-	SlowOperation        IncidentKind = "slow-operation"        // an unmeasured operation took seconds
-	Regressed            IncidentKind = "regression"            // the run is slower than its baseline
-	BaselineInconclusive IncidentKind = "baseline-inconclusive" // the comparison with the baseline is inconclusive
+	Stalled       IncidentKind = "stalled"        // the volume hung: it completed no I/O for the stall timeout
+	VolumeError   IncidentKind = "error"          // the volume returned an I/O error, or crashed a server
+	ToolError     IncidentKind = "tool-error"     // another error, not caused by the volume
+	Full          IncidentKind = "full"           // free space fell to the reserve, or ran out
+	LiveImpact    IncidentKind = "live-impact"    // the canary's fsyncs slowed on a volume with live data
+	Unresponsive  IncidentKind = "unresponsive"   // a running cluster did not create its streams or consumers in time
+	Rejected      IncidentKind = "rejected"       // a running cluster rejected a publish or a pull request
+	StoreFull     IncidentKind = "store-full"     // a running cluster ran out of storage
+	Interrupted   IncidentKind = "interrupted"    // the user ended the run
+	OutOfTime     IncidentKind = "out-of-time"    // the time limit expired before all rounds had run
+	Aborted       IncidentKind = "aborted"        // a round was aborted with writes in flight
+	SlowOperation IncidentKind = "slow-operation" // an unmeasured operation took seconds
 )
 
-// HasIncident reports whether the run has an incident of one of the kinds.
-func (run *Run) HasIncident(kinds ...IncidentKind) bool {
-	return slices.ContainsFunc(run.Incidents, func(in Incident) bool { return slices.Contains(kinds, in.Kind) })
+// HasIncident reports whether there is an incident of one of the kinds.
+func (r *Recording) HasIncident(kinds ...IncidentKind) bool {
+	return slices.ContainsFunc(r.Incidents, func(in Incident) bool { return slices.Contains(kinds, in.Kind) })
 }
 
-// Incident is something that went wrong during a run.
-type Incident struct {
-	Kind   IncidentKind `json:"kind"`
-	Step   string       `json:"step,omitempty"`  // its title
-	Round  int          `json:"round,omitempty"` // from 1
-	At     time.Time    `json:"at"`
-	Detail string       `json:"detail"`
-	Frozen bool         `json:"frozen,omitempty"` // the kernel reported a frozen file system
-}
-
-// SkippedSteps returns the names of the steps that count toward the verdict and did not run.
-func (run *Run) SkippedSteps() []string {
-	return slices.DeleteFunc(slices.Clone(run.Skipped), func(name string) bool {
-		return slices.ContainsFunc(run.Profile.Steps, func(s profiles.Step) bool { return s.Name == name && s.Informative })
-	})
-}
-
-// Expects reports whether the step is expected to measure the metric with the given ID for the verdict.
-// An informative step never is.
-func (s Step) Expects(id string) bool {
-	return !s.Informative && slices.ContainsFunc(s.Metrics, func(m measure.Metric) bool { return m.ID == id })
-}
-
-// ByID returns the step's measurement of the metric with the given ID, which has no rounds if there is none.
-func (s Step) ByID(id string) measure.Measurement {
-	for _, m := range s.Measurements {
-		if m.ID == id {
-			return m
+// StepOf returns the first step that is expected to measure a metric, or the zero value. It is a skipped
+// one only if no other measures the metric.
+func (r *Recording) StepOf(m measure.Metric) (found Step) {
+	for _, s := range r.Steps {
+		if s.Measures(m) && (found.Name == "" || found.Skipped && !s.Skipped) {
+			found = s
 		}
 	}
-	return measure.Measurement{}
+	return found
 }
 
-// RaftInfo returns run.Raft, or the zero value if it is nil.
-func (run *Run) RaftInfo() Raft {
-	if run.Raft == nil {
-		return Raft{}
+// SkippedSteps returns the names of the steps that the user left out.
+func (r *Recording) SkippedSteps() (names []string) {
+	for _, s := range r.Steps {
+		if s.Skipped {
+			names = append(names, s.Name)
+		}
 	}
-	return *run.Raft
+	return names
 }
 
-// Metric returns a step's measurement of a metric, or nil.
-func (s Step) Metric(name string) *measure.Measurement {
-	i := slices.IndexFunc(s.Measurements, func(m measure.Measurement) bool { return m.Metric == name })
-	if i < 0 || name == "" {
-		return nil
-	}
-	return &s.Measurements[i]
-}
+// Since returns the seconds from the start of the recording until t.
+func (r *Recording) Since(t time.Time) float64 { return t.Sub(r.Started).Seconds() }
 
-// RoundsOf returns the rounds in which the step measured a metric.
-func (s Step) RoundsOf(metric string) []measure.Round {
-	if m := s.Metric(metric); m != nil {
-		return m.Rounds
+// Override applies the user's thresholds; see profiles.Override. It returns an error for one whose metric
+// no step of the run measures.
+func (run *Run) Override(thresholds ...profiles.Threshold) error {
+	for _, t := range thresholds {
+		if run.StepOf(t.Metric).Name == "" {
+			return fmt.Errorf("threshold %q: no step of profile %s measures %s with this workload",
+				t, run.Profile.Name, t.Metric)
+		}
 	}
+	run.Thresholds = profiles.Override(run.Thresholds, thresholds...)
 	return nil
-}
-
-// Same reports whether two steps measured the same thing.
-func (s Step) Same(other Step) bool {
-	return s.Title() == other.Title() && s.Probe == other.Probe && maps.Equal(s.Labels, other.Labels)
-}
-
-// Window returns a copy of the run with only the rounds that started in [from, to), in seconds
-// since its start.
-func (run *Run) Window(from, to float64) *Run {
-	part := *run
-	part.Steps = nil
-	for _, s := range run.Steps {
-		all := s.Measurements
-		s.Measurements = nil
-		for _, m := range all {
-			rounds := m.Rounds
-			m.Rounds = nil
-			for _, r := range rounds {
-				if at := r.Start.Sub(run.Started).Seconds(); from <= at && at < to {
-					m.Rounds = append(m.Rounds, r)
-				}
-			}
-			if len(m.Rounds) > 0 {
-				s.Measurements = append(s.Measurements, m)
-			}
-		}
-		part.Steps = append(part.Steps, s)
-	}
-	return &part
-}
-
-// HasPressure reports whether PSI was available in every round with latencies.
-func (run *Run) HasPressure() bool {
-	return !slices.ContainsFunc(run.Rounds(), func(r measure.Round) bool { return r.Distribution != nil && r.Context.Pressure == nil })
 }
 
 // LabelPairs returns labels as name=value, sorted by name.
@@ -352,23 +228,3 @@ func LabelPairs(labels map[string]string) (all []string) {
 	}
 	return all
 }
-
-// FormatIOLimit formats a cgroup's I/O limit for display, such as "50 write IOPS, 1.0 MiB/s write".
-func FormatIOLimit(l system.IOLimit) string {
-	var parts []string
-	for _, limit := range []struct {
-		n    int64
-		text string
-	}{
-		{l.Reads, measure.Comma(l.Reads) + " read IOPS"}, {l.Writes, measure.Comma(l.Writes) + " write IOPS"},
-		{l.ReadBytes, measure.Size(l.ReadBytes).Human() + "/s read"}, {l.WriteBytes, measure.Size(l.WriteBytes).Human() + "/s write"},
-	} {
-		if limit.n > 0 {
-			parts = append(parts, limit.text)
-		}
-	}
-	return strings.Join(parts, ", ")
-}
-
-// Hung reports whether a volume stopped responding during the run.
-func (run *Run) Hung() bool { return run.HasIncident(Stalled) }

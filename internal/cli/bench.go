@@ -1,42 +1,32 @@
 package cli
 
 import (
-	"path"
+	"cmp"
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"storebench/internal/engine"
-	"storebench/internal/nats/natsfs"
-	"storebench/probes"
 	"storebench/results"
+	"storebench/results/render"
 )
 
 // benchFlags are the flags of bench.
 type benchFlags struct {
-	checkFlags
-	vary   []string
-	metric string
-	rounds int
+	runFlags
+	engine.BenchRequest
 }
 
-// benchRejectedFlags are the shared flags that bench rejects, with what to use instead.
-var benchRejectedFlags = [][2]string{
-	{"threshold", "bench gives no verdict; use storebench check"},
-	{"fail-on", "bench gives no verdict; use storebench check"},
-	{"baseline", "bench gives no verdict; use storebench compare"},
-	{"fail-on-regression", "bench gives no verdict; use storebench compare"},
-	{"skip", "select probes with --probe"},
-}
-
-// benchParameters maps flags to the probe parameters that they set. A flag that sets several has
-// one of them, by which bench detects that it has no effect on the selected probes.
-var benchParameters = map[string]string{
-	"rate": "rate", "size": "message-size", "streams": "streams", "consumers": "consumers", "replicas": "replicas",
-	"fanout": "fanout", "keys": "keys", "erase-rate": "erase-rate", "atomic-batch": "atomic-batch", "stored": "store-size",
-	"kind": "stream-retention", "stream-config": "stream-persist-mode", "consumer-config": "consumer-ack-policy",
-	"sync": "sync", "cipher": "cipher", "compression": "compression", "io-semaphore": "io-semaphore",
+// benchInputs has the inputs that each flag sets, other than groupFlags, which set the workload.
+var benchInputs = map[string]engine.Input{
+	"concurrency": engine.InputConcurrency, "size": engine.InputSize, "cipher": engine.InputCipher,
+	"io-semaphore": engine.InputSemaphore, "server-version": engine.InputSemaphore, "sync": engine.InputSync,
+	"compression": engine.InputCompression, "profile": engine.InputWorkload,
+	"nats-server": engine.InputCluster, "memory-dir": engine.InputCluster,
 }
 
 func newBench() *cobra.Command {
@@ -45,17 +35,17 @@ func newBench() *cobra.Command {
 		Use:   "bench DIR",
 		Short: "Measure latency distributions by concurrency and I/O semaphore size",
 		Long: `Measure fsync, block write, encrypted lastChecksum, WriteFullState and Raft vote
-writes on the volume of DIR, for each combination (cell) of concurrency and I/O
-semaphore size. Print latency percentiles, ops/s, semaphore wait and CPU use per
-cell, then whether the semaphore size mattered and where the CPUs were the limit.
+writes on the volume of DIR, for each combination (cell) of concurrency, I/O
+semaphore size, cipher and message size. Print latency percentiles, ops/s,
+semaphore wait and CPU use per cell, then whether the semaphore size mattered
+and where the CPUs were the limit.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
-Concurrency N is N concurrent operations, each on its own stream or file unless
---streams is given. They run as fast as possible; --rate paces block writes.
-The I/O semaphore is nats-server's limit on concurrent disk I/O; it does not
-apply to the fsync probe. The workload and cluster probes run the workload of
-the workload flags, and have no concurrency.
-Each round measures all cells in random order.
+Concurrency N is N concurrent operations, each on its own stream or file. They
+run as fast as possible. The I/O semaphore is nats-server's limit on concurrent
+disk I/O; it does not apply to the fsync probe. The probes workload, failover,
+cluster and catchup run the workload of the workload flags, and have no
+concurrency. Each round measures all cells.
 
 There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
 2 usage, 3 the volume hung or returned an error, 130 interrupted.
@@ -70,8 +60,8 @@ Guide: docs/benchmark.md`,
   # Latency histograms of two operations
   storebench bench /mnt/new --probe fsync,lastChecksum --histogram
 
-  # Another probe parameter
-  storebench bench /mnt/new --probe block-write --vary sync=default,always
+  # What encryption costs, by message size
+  storebench bench /mnt/new --probe block-write --cipher none,chacha,aes --size 1KiB,64KiB
 
   # A whole workload, by I/O semaphore size
   storebench bench /mnt/new --probe workload --kind workqueue --rate 5k --io-semaphore 4,4096`,
@@ -79,119 +69,61 @@ Guide: docs/benchmark.md`,
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       f.run,
 	}
-	f.addSharedFlags(cmd)
-	flags := cmd.Flags()
-	flags.Lookup("probe").Usage = "`LIST` of probes or nats-server functions; see storebench probes (default: fsync, block-write, lastChecksum, WriteFullState, vote-write)"
-	flags.Lookup("concurrency").Usage = "`LIST` of concurrency levels (default: 1,8,64 unless --vary is given)"
-	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
-	flags.Lookup("verbose").Usage = "also print every measurement and round"
-	flags.Lookup("duration").Usage = "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)"
-	flags.Lookup("set").Usage = "set a probe parameter, `NAME=VALUE`; see storebench probes show (repeatable)"
-	flags.StringArrayVar(&f.vary, "vary", nil, "vary another probe parameter, `NAME=LIST`; see storebench probes show (repeatable)")
-	flags.StringVar(&f.metric, "metric", "", "`NAME` of the latency metric to report; requires a single --probe")
-	flags.IntVar(&f.rounds, "rounds", 3, "measure each cell `N` times")
+	f.addGroupFlags(cmd, "size")
+	f.addVersionAndSync(cmd)
+	f.runFlags.addTo(cmd, "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)",
+		render.BenchFormats)
+	all, byDefault := engine.BenchProbes()
+	addListFlag(cmd, &f.Probes, "probe", nonEmpty, "fsync,lastChecksum",
+		fmt.Sprintf("`LIST` of probes (default: %s; also: %s)",
+			strings.Join(byDefault, ", "), strings.Join(all[len(byDefault):], ", ")))
+	addListFlag(cmd, &f.Concurrency, "concurrency", concurrency, "1,8,64",
+		"`LIST` of concurrency levels (default: 1,8,64)")
+	addListFlag(cmd, &f.Semaphores, "io-semaphore", semaphoreSize, "4,16,4096",
+		"`LIST` of I/O semaphore sizes (max_concurrent_io), 4 to 8192, such as 4,16,4096 (default: 4096)")
+	addListFlag(cmd, &f.Ciphers, "cipher", cipherName, "none,aes",
+		"`LIST` of ciphers: none, chacha or aes (default: chacha for last-checksum, and otherwise none)")
+	addListFlag(cmd, &f.Sizes, "size", messageSize, "512,2KiB",
+		"`LIST` of message sizes, such as 512,2KiB (default: 2300 for fsync, and otherwise 1KiB)")
+	f.Rounds = 3
+	addFlag(cmd, &f.Rounds, "rounds", count(1, 1000), "measure each cell `N` times (default 3)")
 	f.out.addHistogram(cmd)
-	markRare(cmd, "metric", "rounds", "profile", "consumers", "replicas", "workload-from", "fanout", "kind", "stream-config", "stored")
-	for _, rejected := range benchRejectedFlags {
-		flags.Lookup(rejected[0]).Hidden = true
-	}
+	flags := cmd.Flags()
+	flags.Lookup("profile").Usage = "`NAME` or file of the profile with the base workload"
+	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
+	flags.Lookup("verbose").Usage = "also print the other measurements of each cell"
+	markRare(cmd, "rounds", "profile", "consumers", "replicas", "fanout", "kind", "stream-config", "stored")
 	return cmd
 }
 
 func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
-	if err := natsfs.CheckVersion(); err != nil {
+	if err := f.checkEffect(cmd); err != nil {
 		return err
 	}
-	bench, err := f.bench(cmd)
+	base, err := f.volumeRequest(cmd, args)
 	if err != nil {
 		return err
 	}
-	f.set = nil // already applied to bench; request would parse them again
-	req, err := f.request(cmd, args)
-	if err != nil {
-		return err
-	}
-	if f.from.Location != "" && !runsOnlyWorkload(bench) {
-		req.Notes = append(req.Notes, "--workload-from does not set the message rate or stream count of bench: use --rate and --streams")
-	}
-	req.Mode = bench
-	return runAndReport(cmd, *req, &f.out)
+	req := f.BenchRequest
+	req.Workload, req.Duration, req.Runner = base.Profile.Workload, base.Duration, base.Runner
+	return f.runAndReport(cmd, &req.Runner, inspecting, func(ctx context.Context) (results.File, error) {
+		bench, err := engine.Bench(ctx, req)
+		return results.File{Bench: bench}, err
+	})
 }
 
-// runsOnlyWorkload reports whether the only probe of b is one that takes its load from the workload.
-func runsOnlyWorkload(b *engine.Bench) bool {
-	if len(b.Probes) != 1 {
-		return false
-	}
-	p, err := probes.New(b.Probes[0])
-	return err == nil && p.Info().MeasuresDemand
-}
-
-// bench returns the matrix that the flags describe.
-func (f *benchFlags) bench(cmd *cobra.Command) (b *engine.Bench, err error) {
-	for _, rejected := range benchRejectedFlags {
-		if cmd.Flags().Changed(rejected[0]) {
-			return nil, usagef("--%s: %s", rejected[0], rejected[1])
+// checkEffect rejects a flag that affects none of the selected probes.
+func (f *benchFlags) checkEffect(cmd *cobra.Command) error {
+	used, err := engine.BenchInputs(f.Probes)
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		input := benchInputs[flag.Name]
+		if input == 0 && slices.Contains(groupFlagNames(), flag.Name) {
+			input = engine.InputWorkload
 		}
-	}
-	b = &engine.Bench{Probes: expandProbes(f.probeGlobs), Metric: f.metric, Rounds: f.rounds, Workload: map[string]string{}}
-	for flag, parameter := range benchParameters {
-		if cmd.Flags().Changed(flag) {
-			b.Workload[parameter] = flag
+		if err == nil && input != 0 && used&input == 0 {
+			err = usagef("--%s has no effect on %s; it applies to --probe %s", flag.Name,
+				cmp.Or(strings.Join(f.Probes, ", "), "the default probes"), strings.Join(engine.ProbesWith(input), ","))
 		}
-	}
-	if b.Vary, err = parseOverrides("vary", "cipher=none,aes", f.vary); err != nil {
-		return nil, err
-	}
-	if f.concurrency != "" {
-		b.Vary = append(b.Vary, engine.Override{Parameter: results.ConcurrencyAxis, Value: f.concurrency})
-	}
-	b.Set, err = parseOverrides("set", "block-size=8MiB", f.set)
-	return b, err
-}
-
-// expandProbes resolves function names and globs. A name that matches no probe is kept,
-// for the engine to report.
-func expandProbes(names []string) (all []string) {
-	for _, glob := range resolveProbes(names) {
-		matches := slices.DeleteFunc(probes.Names(), func(name string) bool { ok, _ := path.Match(glob, name); return !ok })
-		if len(matches) == 0 {
-			matches = []string{glob}
-		}
-		all = append(all, matches...)
-	}
-	return all
-}
-
-// parseOverrides parses the [PROBE.]NAME=VALUE values of a flag. flag and example appear in errors.
-func parseOverrides(flag, example string, texts []string) ([]engine.Override, error) {
-	var all []engine.Override
-	for _, text := range texts {
-		name, value, ok := strings.Cut(text, "=")
-		probe, parameter, dotted := strings.Cut(name, ".")
-		if !dotted {
-			probe, parameter = "", name
-		}
-		if !ok || parameter == "" || value == "" {
-			return nil, usagef("--%s %q: expected NAME=VALUE, such as %s", flag, text, example)
-		}
-		all = append(all, engine.Override{Probe: probes.Resolve(probe), Parameter: parameter, Value: value})
-	}
-	return all, nil
-}
-
-// addHistogram adds --histogram.
-func (o *outputs) addHistogram(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "print a latency histogram for each benchmark cell")
-}
-
-// benchExitError returns the exit code of a benchmark, which has no verdict.
-func benchExitError(run *results.Run) error {
-	switch {
-	case run.HasIncident(results.Stalled, results.VolumeError):
-		return codeError(exitFail)
-	case run.HasIncident(results.ToolError, results.Full), len(run.Measured()) == 0:
-		return codeError(exitTool)
-	}
-	return nil
+	})
+	return err
 }

@@ -1,30 +1,83 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"storebench/internal/engine"
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results/measure"
 )
 
 // parseCheck returns the engine request for the flags in args, without running it. Messages go
 // to stderr.
-func parseCheck(t *testing.T, stderr io.Writer, args ...string) (*engine.Request, error) {
+func parseCheck(t *testing.T, stderr io.Writer, args ...string) (engine.Request, error) {
 	t.Helper()
-	f, cmd := &checkFlags{}, &cobra.Command{Use: "check"}
-	f.addSharedFlags(cmd)
+	var f checkFlags
+	cmd := f.command()
 	cmd.SetContext(t.Context())
 	cmd.SetErr(stderr)
 	if err := cmd.ParseFlags(args); err != nil {
-		return nil, asUsage(err)
+		return engine.Request{}, asUsage(err)
 	}
-	return f.request(cmd, []string{t.TempDir()})
+	return f.checkRequest(cmd, []string{"/data"}, false)
+}
+
+// prepareCheck returns the check that the flags in line describe.
+func prepareCheck(t *testing.T, line string) *engine.Prepared {
+	t.Helper()
+	req, err := parseCheck(t, io.Discard, strings.Fields(line)...)
+	if err != nil {
+		t.Fatalf("%s: %v", line, err)
+	}
+	check, err := engine.Prepare(req)
+	if err != nil {
+		t.Fatalf("%s: %v", line, err)
+	}
+	return check
+}
+
+// Each workload and server flag changes the steps that run, and leaves no threshold without a step.
+func TestFlagsReachSteps(t *testing.T) {
+	values := map[string]string{
+		"kind": "workqueue", "stream-config": "max_age=1h", "consumer-config": "ack_policy=all", "rate": "5k",
+		"size": workload.MaxMessageSize.String(), "streams": "9", "consumers": "0", "fanout": "3", "replicas": "1",
+		"stored": "50GB", "keys": "100", "erase-rate": "5", "atomic-batch": "10", "compression": "s2",
+		"server-version": "2.11.0", "sync": "always", "cipher": "aes", "io-semaphore": "4", "concurrency": "8",
+		"duration": "5m",
+	}
+	for _, name := range groupFlagNames() {
+		if values[name] == "" {
+			t.Errorf("no value for --%s", name)
+		}
+	}
+	for _, profile := range []string{"--profile raft ", "--profile quick ", "--profile soak "} {
+		base := prepareCheck(t, profile)
+		for name, value := range values {
+			line := profile + "--" + name + " " + value
+			check := prepareCheck(t, line)
+			if reflect.DeepEqual(check.Steps, base.Steps) {
+				t.Errorf("%s changes no step", line)
+			}
+			for _, threshold := range check.Run.Thresholds {
+				if step := check.Run.StepOf(threshold.Metric); step.Name == "" || step.Skipped {
+					t.Errorf("%s: no step measures %s", line, threshold)
+				}
+			}
+			onFsync := func(x profiles.Threshold) bool { return x.Metric == measure.Fsync }
+			if !slices.ContainsFunc(check.Run.Thresholds, onFsync) {
+				t.Errorf("%s has no threshold on fsync", line)
+			}
+		}
+	}
 }
 
 // TestServerSettings checks how flags, nats.conf and the server's version determine the settings
@@ -40,18 +93,18 @@ func TestServerSettings(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--server-version", "2.15.1"}, exitPass, "semaphore=[4096]"},
+		{[]string{"--server-version", "2.15.1"}, exitPass, "semaphore=4096 "},
 		{[]string{"--server-version", "v2.16.0-RC.1"}, exitPass, "2.16 is treated as 2.15"},
-		{[]string{"--server-version", "2.12.4", "--io-semaphore", "6,32"}, exitPass, "semaphore=[6 32] (--io-semaphore)"},
-		{[]string{"--nats-config", semaphore16}, exitPass, "sync=always cipher=none semaphore=[16]"},
-		{[]string{"--nats-config", semaphore16, "--sync", "default", "--io-semaphore", "8"}, exitPass, "sync=default cipher=none semaphore=[8]"},
+		{[]string{"--server-version", "2.12.4", "--io-semaphore", "32"}, exitPass, "semaphore=32 "},
+		{[]string{"--nats-config", semaphore16}, exitPass, "sync=always cipher=none semaphore=16 "},
+		{[]string{"--nats-config", semaphore16, "--sync", "default", "--io-semaphore", "8"}, exitPass, "sync=2m cipher=none semaphore=8 "},
 		{[]string{"--nats-config", semaphore16, "--server-version", "2.12.4"}, exitUsage, "max_concurrent_io"},
 		{[]string{"--nats-config", conf("jetstream { key: $" + canary + ", cipher: aes }")}, exitPass, "cipher=aes"},
 		{[]string{"--nats-config", conf("jetstream { cipher: aes }")}, exitPass, "cipher=none"},
 		{[]string{"--nats-config", conf("jetstream { sync_interval: 2m }")}, exitPass, "sync_interval is not in quotes"},
 		{[]string{"--nats-config", conf("jetstream { max_concurrent_io: $" + canary + " }")}, exitUsage, "nats.conf:2:13"},
 		{[]string{"--nats-config", conf("jetstream {")}, exitUsage, "nats.conf:"},
-		{[]string{"--nats-server", binary("nats-server: v2.12.4")}, exitPass, "nats-server 2.12.4, from --nats-server"},
+		{[]string{"--nats-server", binary("nats-server: v2.12.4")}, exitPass, "version=2.12.4 "},
 		{[]string{"--nats-server", binary("nats-server: v2.9.25")}, exitUsage, "2.10 or newer"},
 		{[]string{"--nats-server", binary("another tool")}, exitUsage, "another tool"},
 	} {
@@ -62,8 +115,9 @@ func TestServerSettings(t *testing.T) {
 		got := errorText(err)
 		if err == nil {
 			profile, _ := json.Marshal(req.Profile)
-			w := req.Profile.Workload
-			got = fmt.Sprintf("sync=%s cipher=%s semaphore=%v (%s) %q %s", w.Sync, w.Cipher, req.Semaphores, req.SemaphoreSource, req.Notes, profile)
+			s := req.Profile.Workload.Server
+			got = fmt.Sprintf("sync=%s cipher=%s semaphore=%d version=%s %q %s",
+				s.SyncInterval, cmp.Or(s.Cipher, workload.CipherNone), s.Semaphore, s.Version, req.Notes, profile)
 		}
 		if exitCode(err) != test.code || !strings.Contains(got, test.want) || strings.Contains(got, canary) {
 			t.Errorf("%q: exit code %d, want %d and %q without the secret:\n%.600s", test.args, exitCode(err), test.code, test.want, got)

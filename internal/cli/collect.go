@@ -16,7 +16,6 @@ import (
 	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/evaluate"
 	"storebench/results/render"
 )
 
@@ -50,13 +49,14 @@ logs contain no run, 3 a volume fails, 4 a run is inconclusive.`,
 				return err
 			}
 			if len(found) == 0 {
-				return usagef("the input contains no run: storebench check -o log writes one, and kubectl logs needs --tail=-1 with a selector")
+				return usagef("the input contains no run: storebench check -o log writes one, " +
+					"and kubectl logs needs --tail=-1 with a selector")
 			}
 			return saveAndRank(cmd, &out, dir, found)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", ".", "save the result files in this existing `DIR`")
-	out.addTo(cmd, render.ComparisonNames())
+	out.addTo(cmd, render.ComparisonFormats)
 	return cmd
 }
 
@@ -89,7 +89,8 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 	var errs []error
 	for i, c := range found {
 		if c.Err != nil {
-			damaged, errs = append(damaged, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(c.Err)}), append(errs, c.Err)
+			damaged = append(damaged, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(c.Err)})
+			errs = append(errs, c.Err)
 			continue
 		}
 		path, err := saveInDir(cmd.Context(), dir, c.Run)
@@ -98,7 +99,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 		}
 		sources = append(sources, compare.NewSource(c.Run, path))
 	}
-	groups, warnings := compare.ByVolume(sources, compare.VolumeLabels)
+	groups, how := compare.ByVolume(sources, compare.VolumeLabels)
 	if groups = append(groups, damaged...); len(groups) == 0 {
 		return errors.Join(errs...)
 	}
@@ -107,11 +108,13 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 		return err
 	}
 	c.RequireAll()
-	c.Warnings = warnings
+	c.Warnings = render.GroupingWarnings(how)
 	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
-		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: html.ShellJoin("storebench", "compare", "-v", dir)}}
+		list := html.ShellJoin("storebench", "compare", "-v", dir)
+		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: list}}
 	}
-	if err := errors.Join(append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), out.comparisonRenderer(c)))...); err != nil {
+	errs = append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), render.Comparison{Comparison: c}))
+	if err := errors.Join(errs...); err != nil {
 		return err
 	}
 	return statusExitError(*c.Status, false)
@@ -130,5 +133,5 @@ func saveInDir(ctx context.Context, dir string, run *results.Run) (string, error
 		name = class + "-" + name
 	}
 	path := filepath.Join(dir, name+".json.zst")
-	return path, saveRun(ctx, path, evaluate.Document(run))
+	return path, saveRun(ctx, path, render.NewCheck(run).File())
 }

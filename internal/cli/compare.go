@@ -5,7 +5,6 @@ import (
 	"errors"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,10 +15,10 @@ import (
 
 // compareFlags are the flags of compare.
 type compareFlags struct {
-	by               []string
-	reference        string
-	failOnRegression string
-	out              outputs
+	by            []string
+	reference     string
+	maxRegression *float64
+	out           outputs
 }
 
 func newCompare() *cobra.Command {
@@ -53,22 +52,20 @@ Guide: docs/benchmark.md`,
 		Args:       cobra.MinimumNArgs(1),
 		RunE:       f.run,
 	}
-	f.out.addTo(cmd, render.ComparisonNames())
+	f.out.addTo(cmd, render.ComparisonFormats)
 	flags := cmd.Flags()
 	flags.Lookup("json").Usage = "print the comparison as JSON instead of the text report"
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "test the other candidates for changes against the one named `NAME`")
-	flags.StringVar(&f.failOnRegression, "fail-on-regression", "", "exit 3 if a latency rose or a rate fell by more than `PERCENT`, such as 20%")
+	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage,
+		"exit 3 if a latency rose or a rate fell by more than `PERCENT`, such as 20%")
 	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every run")
 	return cmd
 }
 
-func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
+func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	ctx := cmd.Context()
-	o := compare.Options{Tool: toolInfo(), Reference: f.reference}
-	if o.Threshold, err = parseRegression(f.failOnRegression); err != nil {
-		return err
-	}
+	o := compare.Options{Tool: toolInfo(), Reference: f.reference, Threshold: f.maxRegression}
 	sides, err := f.findSides(cmd, args)
 	if err != nil {
 		return err
@@ -80,7 +77,14 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if ctx.Err() != nil {
 		return codeError(exitInterrupted)
 	}
-	unreadable = append(unreadable, more...)
+	var ignored []string // a directory of runs may also hold benchmarks
+	unreadable = slices.DeleteFunc(append(unreadable, more...), func(file unreadableFile) bool {
+		ignore := sides[1] == nil && errors.Is(file.err, errBenchmark)
+		if ignore {
+			ignored = append(ignored, file.path+" was left out: it is a benchmark")
+		}
+		return ignore
+	})
 	var readErr error
 	for _, file := range unreadable {
 		readErr = errors.Join(readErr, file.err)
@@ -94,11 +98,16 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if sides[1] != nil {
 		groups = compare.Sides(first, second)
 		o.Reference = groups[0].Name
-	} else if groups, warnings = compare.ByVolume(first, f.by); len(groups) < 2 {
-		return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), readErr)
+	} else {
+		var how compare.Grouping
+		groups, how = compare.ByVolume(first, f.by)
+		if warnings = append(ignored, render.GroupingWarnings(how)...); len(groups) < 2 {
+			return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), readErr)
+		}
 	}
 	for _, file := range unreadable {
-		groups = append(groups, compare.Group{Name: file.path, Reason: strings.TrimPrefix(errorText(file.err), file.path+": ")})
+		reason := strings.TrimPrefix(errorText(file.err), file.path+": ")
+		groups = append(groups, compare.Group{Name: file.path, Reason: reason})
 	}
 	c, err := compare.New(groups, o)
 	if err != nil {
@@ -115,13 +124,13 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if readErr != nil && exitCode(code) != exitFail {
 		code = codeError(exitTool) // the report names each file
 	}
-	return finalError(f.out.write(ctx, cmd.OutOrStdout(), f.out.comparisonRenderer(c)), code)
+	return finalError(f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: c}), code)
 }
 
 // findSides returns the files on both sides of the arguments. The second side is nil if the
 // arguments are a single list of runs to rank.
 func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]string, err error) {
-	dash, gated := cmd.ArgsLenAtDash(), f.failOnRegression != ""
+	dash, gated := cmd.ArgsLenAtDash(), f.maxRegression != nil
 	byVolume := f.reference != "" || cmd.Flags().Changed("by")
 	needsBase := gated && f.reference == ""
 	isPair := !byVolume && len(args) == 2
@@ -161,9 +170,11 @@ type unreadableFile struct {
 
 // read reads result files and protects them from being overwritten by -o. A file that is not a
 // run, such as an earlier comparison, may be overwritten.
-func (f *compareFlags) read(ctx context.Context, paths []string) (sources []compare.Source, unreadable []unreadableFile) {
+func (f *compareFlags) read(
+	ctx context.Context, paths []string,
+) (sources []compare.Source, unreadable []unreadableFile) {
 	for _, path := range paths {
-		run, err := readRun(ctx, path)
+		run, err := readCheck(ctx, path)
 		if err != nil {
 			unreadable = append(unreadable, unreadableFile{path, err})
 			continue
@@ -180,18 +191,4 @@ func tooFewVolumesMessage(sources []compare.Source) string {
 		return message + "; to group them differently, use --by " + strings.Join(labels, ",")
 	}
 	return message + ", or two sides: BASE... -- NEW..."
-}
-
-// parseRegression parses a percentage such as 20% as a fraction. It returns nil for an empty string.
-func parseRegression(text string) (*float64, error) {
-	if text == "" {
-		return nil, nil
-	}
-	number, isPercent := strings.CutSuffix(text, "%")
-	x, err := strconv.ParseFloat(number, 64)
-	inRange := x >= 0 && x < 1e6
-	if err != nil || !isPercent || !inRange {
-		return nil, usagef("--fail-on-regression %q: expected a percentage such as 20%%", text)
-	}
-	return new(x / 100), nil
 }

@@ -2,21 +2,12 @@ package cli
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
-)
 
-func TestParseRegression(t *testing.T) {
-	for text, want := range map[string]float64{"20%": .2, "0%": 0, "2.5%": .025, "150%": 1.5} {
-		if got, err := parseRegression(text); err != nil || *got != want {
-			t.Errorf("parseRegression(%q) = %v, %v, want %v", text, got, err, want)
-		}
-	}
-	for _, text := range []string{"20", "%", "-1%", "NaN%", "1e9%", "a%"} {
-		if _, err := parseRegression(text); exitCode(err) != exitUsage {
-			t.Errorf("%q: got %v, want a usage error", text, err)
-		}
-	}
-}
+	"storebench/internal/testutil/runtest"
+	"storebench/results"
+)
 
 func TestRankingExitCode(t *testing.T) {
 	corpus := filepath.Join(repositoryRoot, "results", "testdata", "corpus")
@@ -31,6 +22,41 @@ func TestRankingExitCode(t *testing.T) {
 	for _, test := range tests {
 		if _, err := executeRoot(t, "compare", "--by", "class", test.a+".json.zst", test.b+".json.zst"); exitCode(err) != test.want {
 			t.Errorf("%s and %s: %v, want exit code %d", test.a, test.b, err, test.want)
+		}
+	}
+}
+
+// savedBench writes the result file of a benchmark to dir, and returns its path.
+func savedBench(t *testing.T, dir string) string {
+	t.Helper()
+	bench := runtest.Bench([]results.Settings{{Concurrency: 1}},
+		func(results.Settings) []float64 { return []float64{100} })
+	path := filepath.Join(dir, "bench.json")
+	if err := saveRun(t.Context(), path, results.File{Bench: bench}); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// A ranking leaves a benchmark out with a warning. As one of two sides or as a baseline, it is an error.
+func TestCompareBenchmark(t *testing.T) {
+	const pass, warn = "testdata/runs/pass.json.zst", "testdata/runs/warn.json.zst"
+	dir := t.TempDir()
+	bench := savedBench(t, dir)
+	out, err := executeRoot(t, "compare", pass, warn, dir)
+	if err != nil || !strings.Contains(out, "bench.json was left out: it is a benchmark") ||
+		strings.Contains(out, "NO RESULT") {
+		t.Errorf("ranking: %v\n%s", err, out)
+	}
+	for _, args := range [][]string{
+		{"compare", pass, dir},
+		{"compare", pass, bench},
+		{"compare", "--fail-on-regression", "20%", pass, "--", warn, bench},
+		{"check", dir, "--baseline", bench},
+	} {
+		_, err := executeRoot(t, args...)
+		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), "benchmark") {
+			t.Errorf("%q: got %v, want a usage error that names the benchmark", args, err)
 		}
 	}
 }

@@ -73,14 +73,16 @@ Guide: docs/troubleshooting.md`,
 				return err
 			}
 			report := newDoctorReport(evidence, out.verbose)
-			writeErr := out.write(ctx, cmd.OutOrStdout(), pageRenderer(report))
+			writeErr := out.write(ctx, cmd.OutOrStdout(), pageReport{report})
 			return finalError(writeErr, statusExitError(report.Severity.Status(), out.failOn == failOnWarn))
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.since, "since", "", "ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
+	flags.StringVar(&f.since, "since", "",
+		"ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
 	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
-	flags.DurationVar(&f.Interval, "interval", 5*time.Second, "`TIME` between the two snapshots of each server, and of a directory's device (at least 2s)")
+	flags.DurationVar(&f.Interval, "interval", 5*time.Second,
+		"`TIME` between the two snapshots of each server, and of a directory's device (at least 2s)")
 	flags.StringVar(&f.rss, "rss", "", "resident memory `SIZE` of the server when the heap profile was taken")
 	flags.BoolVarP(&out.verbose, "verbose", "v", false, "also print all evidence, tables and the timeline")
 	flags.BoolVar(&f.json, "json", false, "print JSON instead of the text report")
@@ -125,12 +127,14 @@ func parseTime(flag, value string, now time.Time) (time.Time, error) {
 	if age, err := time.ParseDuration(value); err == nil && age >= 0 {
 		return now.Add(-age), nil
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+	layouts := []string{time.RFC3339, "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04", time.DateOnly}
+	for _, layout := range layouts {
 		if t, err := time.Parse(layout, value); err == nil {
 			return t, nil
 		}
 	}
-	return time.Time{}, usagef("%s %q: expected a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), or an age such as 2h", flag, value)
+	return time.Time{}, usagef("%s %q: expected a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), "+
+		"or an age such as 2h", flag, value)
 }
 
 // collect gathers the evidence from all sources. It returns when ctx is done, even if a read hangs.

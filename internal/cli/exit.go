@@ -8,6 +8,8 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/render"
 )
 
 // Process exit codes.
@@ -63,23 +65,50 @@ func finalError(writeErr, verdict error) error {
 	return verdict
 }
 
+// runExitError returns the exit code of a check, a plan or a benchmark, or nil for 0.
+func runExitError(report runReport, failOn string) error {
+	var verdict evaluate.Verdict
+	switch r := report.(type) {
+	case render.Bench:
+		return benchExitError(r.Bench)
+	case render.Plan:
+		verdict = r.Verdict
+	case render.Check:
+		verdict = r.Verdict
+	}
+	interruptsTrials := func(f evaluate.Finding) bool { return f.IsIncident(results.Interrupted) }
+	if report.File().Recording().HasIncident(results.Interrupted) ||
+		slices.ContainsFunc(verdict.Findings, interruptsTrials) {
+		return codeError(exitInterrupted)
+	}
+	return verdictExitError(verdict, failOn)
+}
+
 // verdictExitError returns the exit code of a verdict, or nil for 0. With failOnWarn, thresholds at
 // level warn count like those at level fail.
-func verdictExitError(run *results.Run, v results.Verdict, failOn string) error {
+func verdictExitError(v evaluate.Verdict, failOn string) error {
 	switch {
-	case run.Interrupted:
-		return codeError(exitInterrupted)
-	case run.Bench != nil:
-		return benchExitError(run)
 	case failOn == failOnNever:
 		return nil
-	case v.Status == results.Fail, failOn == failOnWarn && slices.ContainsFunc(v.Findings, results.Finding.Warned):
+	case failOn == failOnWarn && len(v.With(evaluate.Warned)) > 0:
 		return codeError(exitFail)
-	case v.Status == results.Inconclusive, v.Status == results.Incomplete:
+	case failOn == failOnWarn && v.Status <= results.Warn && len(v.With(evaluate.Undecided, evaluate.Contended)) > 0:
+		fmt.Fprintln(os.Stderr,
+			"storebench: exit code 4, because --fail-on warn is set and a warn-level threshold is inconclusive")
 		return codeError(exitInconclusive)
-	case failOn == failOnWarn && slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Warn }):
-		fmt.Fprintln(os.Stderr, "storebench: exit code 4, because --fail-on warn is set and a warn-level threshold is inconclusive")
-		return codeError(exitInconclusive)
+	}
+	return statusExitError(v.Status, false)
+}
+
+// benchExitError returns the exit code of a benchmark, which has no verdict.
+func benchExitError(b *results.Bench) error {
+	switch {
+	case b.HasIncident(results.Interrupted):
+		return codeError(exitInterrupted)
+	case b.HasIncident(results.Stalled, results.VolumeError):
+		return codeError(exitFail)
+	case b.HasIncident(results.ToolError, results.Full), len(b.Rounds) == 0:
+		return codeError(exitTool)
 	}
 	return nil
 }

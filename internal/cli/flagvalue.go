@@ -14,51 +14,63 @@ import (
 	"github.com/spf13/pflag"
 
 	"storebench/internal/nats/natsfs"
-	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// normalizer validates the text of a flag and returns its canonical form. Its error
-// states the accepted values.
-type normalizer func(text string) (string, error)
+// parser converts the text of a flag. Its error states the accepted values.
+type parser[T any] func(text string) (T, error)
 
-// normalizedValue is a flag value that is validated while the command line is parsed.
-type normalizedValue struct {
-	pflag.Value
-	normalize normalizer
+// parsedValue is a flag that is parsed with the command line. It keeps its text, which may name a file.
+type parsedValue struct {
+	text string
+	set  func(text string) error
 }
 
-func (v normalizedValue) Set(text string) error {
-	text, err := v.normalize(strings.TrimSpace(text))
+func (v *parsedValue) String() string { return v.text }
+func (v *parsedValue) Type() string   { return "value" }
+
+func (v *parsedValue) Set(text string) error {
+	v.text = strings.TrimSpace(text)
+	return v.set(v.text)
+}
+
+// addFlag adds a flag that sets *value.
+func addFlag[T any](cmd *cobra.Command, value *T, name string, parse parser[T], usage string) {
+	cmd.Flags().Var(&parsedValue{set: func(text string) (err error) {
+		*value, err = parse(text)
+		return err
+	}}, name, usage)
+}
+
+// addRepeatedFlag adds a flag that appends to *values each time that it is given.
+func addRepeatedFlag[T any](cmd *cobra.Command, values *[]T, name string, parse parser[T], usage string) {
+	addFlag(cmd, values, name, func(text string) ([]T, error) {
+		value, err := parse(text)
+		return append(*values, value), err
+	}, usage+" (repeatable)")
+}
+
+// secondsValue is a duration flag that also accepts plain seconds.
+type secondsValue struct{ pflag.Value }
+
+func (v secondsValue) Set(text string) error {
+	d, err := parseDuration(text)
 	if err != nil {
 		return err
 	}
-	return v.Value.Set(text)
+	return v.Value.Set(d.String())
 }
 
-// normalizeFlag passes every value of the named flag through normalize.
-func normalizeFlag(cmd *cobra.Command, name string, normalize normalizer) {
-	f := cmd.Flags().Lookup(name)
-	f.Value = normalizedValue{f.Value, normalize}
-}
-
-// rejectFlags hides shared flags that do not apply to cmd, and makes their use a usage error.
-func rejectFlags(cmd *cobra.Command, reason string, names ...string) {
-	for _, name := range names {
-		cmd.Flags().Lookup(name).Hidden = true
-		normalizeFlag(cmd, name, func(string) (string, error) { return "", errors.New(reason) })
-	}
-}
-
-// normalizeDurations makes every duration flag of cmd and its subcommands accept plain seconds.
-func normalizeDurations(cmd *cobra.Command) {
+// acceptSeconds makes every duration flag of cmd and its subcommands accept plain seconds.
+func acceptSeconds(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if f.Value.Type() == "duration" {
-			normalizeFlag(cmd, f.Name, duration)
+			f.Value = secondsValue{f.Value}
 		}
 	})
 	for _, sub := range cmd.Commands() {
-		normalizeDurations(sub)
+		acceptSeconds(sub)
 	}
 }
 
@@ -119,118 +131,95 @@ func parseSize(text string) (size measure.Size, ok bool) {
 	return size, ok && err == nil && size > 0
 }
 
-// byteSize is the normalizer of a positive size, such as 2KiB.
-func byteSize(text string) (string, error) {
+// byteSize parses a positive size, such as 2KiB.
+func byteSize(text string) (measure.Size, error) {
 	size, ok := parseSize(text)
 	if !ok {
-		return "", errors.New("expected a size in bytes above zero, such as 512, 2KiB, 1MB or 24Gi")
+		return 0, errors.New("expected a size in bytes above zero, such as 512, 2KiB, 1MB or 24Gi")
 	}
-	return size.String(), nil
+	return size, nil
 }
 
-// messageSize is byteSize, up to the largest max_payload of nats-server.
-func messageSize(text string) (string, error) {
-	if size, ok := parseSize(text); ok && size > profiles.MaxMessageSize {
-		return "", fmt.Errorf("expected at most %v, the largest max_payload of nats-server", profiles.MaxMessageSize)
+// messageSize is byteSize, up to the largest message of a workload.
+func messageSize(text string) (measure.Size, error) {
+	size, err := byteSize(text)
+	if size > workload.MaxMessageSize {
+		return 0, fmt.Errorf("expected at most %v, the largest max_payload that nats-server recommends",
+			workload.MaxMessageSize)
 	}
-	return byteSize(text)
+	return size, err
 }
 
 // perSecond matches the optional unit of a message rate.
 var perSecond = regexp.MustCompile(` *(msgs?)?/s(ec)?$`)
 
-// messageRate is the normalizer of a rate in msg/s: "5k msg/s" becomes "5000".
-func messageRate(text string) (string, error) {
+// messageRate parses a rate such as "5k msg/s".
+func messageRate(text string) (float64, error) {
 	x, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
-	if !ok || x == 0 {
-		return "", errors.New("expected msg/s above zero, such as 5000, 5k or 1.5M")
+	if !ok || x == 0 || x > workload.MaxRate {
+		return 0, errors.New("expected msg/s above zero and up to 100M, such as 5000, 5k or 1.5M")
 	}
-	return strconv.FormatFloat(x, 'f', -1, 64), nil
+	return x, nil
 }
 
-// positiveNumber is the normalizer of a number above zero, which may be fractional.
-func positiveNumber(text string) (string, error) {
+// positiveNumber parses a number above zero, which may be fractional.
+func positiveNumber(text string) (float64, error) {
 	x, ok := parseNumber(text)
 	if !ok || x == 0 {
-		return "", errors.New("expected a number above zero, such as 1 or 2.5")
+		return 0, errors.New("expected a number above zero, such as 1 or 2.5")
 	}
-	return strconv.FormatFloat(x, 'f', -1, 64), nil
+	return x, nil
 }
 
-// syncMode accepts a value of sync_interval, or default. As in nats.conf, a bare number is seconds.
-func syncMode(text string) (string, error) {
-	if normalized, err := duration(text); err == nil {
-		if interval, _ := time.ParseDuration(normalized); interval > 0 {
-			return normalized, nil
-		}
+// syncInterval parses a value of sync_interval, or default. As in nats.conf, a bare number is seconds.
+func syncInterval(text string) (*workload.SyncInterval, error) {
+	if d, err := parseDuration(text); err == nil {
+		text = d.String()
 	}
-	mode, err := oneOf("default", "always")(text)
-	if err != nil {
-		return "", errors.New("expected default, always, or a duration above zero, such as 10s")
-	}
-	return mode, nil
+	interval := new(workload.SyncInterval)
+	return interval, interval.UnmarshalText([]byte(strings.ToLower(text)))
 }
 
 // cipherName accepts none, or a value of cipher in nats.conf.
 func cipherName(text string) (string, error) {
 	if strings.EqualFold(text, "chachapoly") {
-		return "chacha", nil
+		return workload.CipherChaCha, nil
 	}
-	return oneOf("none", "chacha", "aes")(text)
+	return oneOf(workload.CipherNone, workload.CipherChaCha, workload.CipherAES)(text)
 }
 
-// inlineSettings matches the start of KEY=VALUE,...
-var inlineSettings = regexp.MustCompile(`^[\w-]+ *=`)
-
-// isSettingsFile reports whether a value of --stream-config or --consumer-config is a path.
-func isSettingsFile(text string) bool { return text != "" && !inlineSettings.MatchString(text) }
-
-// settingsOrFile returns a normalizer that accepts the settings of a schema, or a path.
-func settingsOrFile(schema profiles.Schema) normalizer {
-	return func(text string) (string, error) {
-		if text == "" {
-			return "", errors.New("expected KEY=VALUE or a JSON file")
-		}
-		if isSettingsFile(text) {
-			return text, nil
-		}
-		settings, err := profiles.ParseSettings(text)
-		if err != nil {
-			return "", err
-		}
-		return settings.String(), schema.Apply(&profiles.Workload{}, settings)
-	}
-}
-
-// duration is the normalizer of a duration, such as "5 min". A bare number is seconds.
-func duration(text string) (string, error) {
+// parseDuration parses a duration such as "5 min". A bare number is seconds.
+func parseDuration(text string) (time.Duration, error) {
 	text = strings.NewReplacer(" ", "", "min", "m", "sec", "s").Replace(text)
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		text += "s"
 	}
-	if _, err := time.ParseDuration(text); err != nil {
-		return "", errors.New("expected seconds or a duration with a unit, such as 90, 90s, 5m or 1h")
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, errors.New("expected seconds or a duration with a unit, such as 90, 90s, 5m or 1h")
 	}
-	return text, nil
+	return d, nil
 }
 
-// count returns a normalizer that accepts a whole number from minValue to maxValue.
-func count(minValue, maxValue int) normalizer {
-	return func(text string) (string, error) {
+// count returns a parser of whole numbers from low to high.
+func count(low, high int) parser[int] {
+	return func(text string) (int, error) {
 		x, ok := parseNumber(text)
-		outOfRange := x < float64(minValue) || x > float64(maxValue)
-		if !ok || x != math.Trunc(x) || outOfRange {
-			if maxValue == math.MaxInt32 {
-				return "", fmt.Errorf("expected a whole number, %d or more", minValue)
-			}
-			return "", fmt.Errorf("expected a whole number from %d to %d", minValue, maxValue)
+		if !ok || x != math.Trunc(x) || x < float64(low) || x > float64(high) {
+			return 0, fmt.Errorf("expected a whole number from %d to %s", low, measure.Comma(int64(high)))
 		}
-		return strconv.Itoa(int(x)), nil
+		return int(x), nil
 	}
 }
 
-// oneOf returns a normalizer that accepts one of the choices, ignoring case.
-func oneOf(choices ...string) normalizer {
+// The parsers of a concurrency, and of max_concurrent_io.
+var (
+	concurrency   = count(1, 1024)
+	semaphoreSize = count(workload.MinSemaphore, workload.MaxSemaphore)
+)
+
+// oneOf returns a parser that accepts one of the choices, ignoring case.
+func oneOf(choices ...string) parser[string] {
 	return func(text string) (string, error) {
 		if text = strings.ToLower(text); slices.Contains(choices, text) {
 			return text, nil
@@ -240,26 +229,36 @@ func oneOf(choices ...string) normalizer {
 	}
 }
 
-// listOf returns a normalizer of comma-separated values. It rejects a leading zero, so that
-// 4,096 is not parsed as 4 and 96.
-func listOf(element normalizer, example string) normalizer {
-	return func(text string) (string, error) {
-		values := strings.Split(text, ",")
-		for i, value := range values {
-			value = strings.TrimSpace(value)
-			if len(value) > 1 && value[0] == '0' {
-				return "", fmt.Errorf("expected a list without thousands separators, such as %s", example)
-			}
-			var err error
-			if values[i], err = element(value); err != nil {
-				return "", fmt.Errorf("%w, or a list such as %s", err, example)
-			}
-		}
-		return strings.Join(values, ","), nil
+// nonEmpty rejects an empty value, as from an unset shell variable.
+func nonEmpty(text string) (string, error) {
+	if text == "" {
+		return "", errors.New("empty value; set it or omit the flag")
 	}
+	return text, nil
 }
 
-// serverVersion is the normalizer of a supported nats-server version.
+// thousands matches an element of a list that is really the end of a number, as in 4,096.
+var thousands = regexp.MustCompile(`^0\d`)
+
+// addListFlag adds a flag of comma-separated values. Giving it again appends to them.
+func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, element parser[T], example, usage string) {
+	addFlag(cmd, values, name, func(text string) ([]T, error) {
+		all := *values
+		for item := range strings.SplitSeq(text, ",") {
+			if item = strings.TrimSpace(item); thousands.MatchString(item) {
+				return nil, fmt.Errorf("expected a list without thousands separators, such as %s", example)
+			}
+			value, err := element(item)
+			if err != nil {
+				return nil, fmt.Errorf("%w; a list is written as %s", err, example)
+			}
+			all = append(all, value)
+		}
+		return all, nil
+	}, usage)
+}
+
+// serverVersion accepts a supported nats-server version.
 func serverVersion(text string) (string, error) {
 	if natsfs.ValidateVersion(text) != nil || natsfs.TooOld(text) {
 		return "", errors.New("expected a nats-server version, 2.10 or newer, such as 2.12 or 2.12.14")
@@ -267,27 +266,20 @@ func serverVersion(text string) (string, error) {
 	return text, nil
 }
 
-// semaphoreSize accepts a value of max_concurrent_io, or a server version for its default.
-func semaphoreSize(text string) (string, error) {
-	if _, _, err := natsfs.DefaultSemaphoreSize(text, 1); err == nil {
-		return text, nil
-	}
-	return count(natsfs.MinConcurrentIO, natsfs.MaxConcurrentIO)(text)
-}
-
-// rejectEmpty rejects flags with an empty value, as from an unset shell variable.
-func rejectEmpty(cmd *cobra.Command, names ...string) error {
-	for _, name := range names {
-		flag := cmd.Flags().Lookup(name)
-		given := []string{flag.Value.String()}
-		if list, ok := flag.Value.(interface{ GetSlice() []string }); ok {
-			given = list.GetSlice()
-		}
-		for _, value := range given {
-			if flag.Changed && strings.TrimSpace(value) == "" {
-				return usagef("--%s %q: empty value; set it or omit the flag", name, value)
-			}
-		}
+// failIfGiven returns a usage error if one of the named flags was given.
+func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
+	if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 {
+		return usagef("--%s %s", names[i], reason)
 	}
 	return nil
+}
+
+// percentage parses a percentage such as 20% as a fraction.
+func percentage(text string) (*float64, error) {
+	number, isPercent := strings.CutSuffix(text, "%")
+	x, err := strconv.ParseFloat(number, 64)
+	if inRange := x >= 0 && x < 1e6; err != nil || !isPercent || !inRange {
+		return nil, errors.New("expected a percentage such as 20%")
+	}
+	return new(x / 100), nil
 }

@@ -31,12 +31,9 @@ const runGroup = "Run"
 
 // flagGroups are the help sections of the commands that have --help-all.
 var flagGroups = []flagGroup{
-	{"Workload", []string{
-		"profile", "rate", "size", "streams", "consumers", "fanout", "kind", "keys", "stream-config", "consumer-config",
-		"erase-rate", "atomic-batch", "replicas", "stored", "workload-from",
-	}},
+	{"Workload", slices.Concat([]string{"profile"}, groupFlagNames(), []string{"workload-from"})},
 	{"Connection", loginFlagNames()},
-	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "compression", "io-semaphore", "nats-server"}},
+	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "io-semaphore", "nats-server"}},
 	{runGroup, []string{"probe", "skip", "concurrency", "duration", "max-footprint"}},
 	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast", "memory-limit"}},
 	{"Output", []string{"output", "json", "histogram", "quiet", "verbose", "label", "help", helpAllFlag}},
@@ -44,7 +41,8 @@ var flagGroups = []flagGroup{
 
 // addHelpAll groups the flags in the help of cmd, and adds --help-all to list the rare ones too.
 func addHelpAll(cmd *cobra.Command) {
-	cmd.Flags().BoolFunc(helpAllFlag, "show help, including rarely used flags", func(string) error { return cmd.Flags().Set("help", "true") })
+	cmd.Flags().BoolFunc(helpAllFlag, "show help, including rarely used flags",
+		func(string) error { return cmd.Flags().Set("help", "true") })
 }
 
 // markRare lists the named flags of cmd only under --help-all.

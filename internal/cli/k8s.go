@@ -49,12 +49,13 @@ Guide: docs/ci.md`,
 			}
 			f.Args, f.TTL = args, manifestTTL
 			if slices.Contains(f.Classes, allClasses) {
-				return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), or use storebench k8s check")
+				return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), " +
+					"or use storebench k8s check")
 			}
 			if err := f.load(cmd); err != nil {
 				return err
 			}
-			if err := f.parseCheckArgs(cmd.Context(), nil); err != nil {
+			if err := f.parseCheckArgs(cmd, "fail-on", "precondition"); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("deadline") {
@@ -69,8 +70,9 @@ Guide: docs/ci.md`,
 	}
 	suggestDash(cmd)
 	flags := cmd.Flags()
-	f.addTo(flags)
-	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute, "maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
+	f.addTo(cmd)
+	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute,
+		"maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
 	return cmd
 }
 
@@ -79,7 +81,7 @@ func suggestDash(cmd *cobra.Command) {
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 			name := unknown.GetSpecifiedName()
-			if newCheck().Flags().Lookup(name) != nil && !slices.Contains(localCheckFlags, name) {
+			if slices.Contains(podFlags, name) {
 				return usagef("--%s is a flag of storebench check: put it at the end, after --", name)
 			}
 		}
@@ -96,22 +98,27 @@ type jobFlags struct {
 	overrides string
 
 	// parseCheckArgs sets these.
-	request   *engine.Request // the check that each pod runs
-	checkTime time.Duration   // the longest that it may take, including startup
+	check     *engine.Prepared // the check that each pod runs
+	checkTime time.Duration    // the longest that it may take, including startup
 }
 
 // imageEnv is the environment variable with the default of --image.
 const imageEnv = "STOREBENCH_IMAGE"
 
-func (f *jobFlags) addTo(flags *pflag.FlagSet) {
+func (f *jobFlags) addTo(cmd *cobra.Command) {
+	flags := cmd.Flags()
 	flags.StringSliceVar(&f.Classes, "storage-class", nil, "`LIST` of storage classes to check")
-	flags.StringVar(&f.Image, "image", os.Getenv(imageEnv), "container `IMAGE` with storebench as its entry point (default: $"+imageEnv+")")
+	flags.StringVar(&f.Image, "image", os.Getenv(imageEnv),
+		"container `IMAGE` with storebench as its entry point (default: $"+imageEnv+")")
 	flags.StringVarP(&f.Namespace, "namespace", "n", "", "`NAME` of the namespace (default: that of kubectl's context)")
-	flags.StringVar(&f.Size, "size", "20Gi", "`SIZE` of each claim; use the production size, because it determines the speed of some classes")
+	flags.StringVar(&f.Size, "size", "20Gi",
+		"`SIZE` of each claim; use the production size, because it determines the speed of some classes")
 	flags.StringSliceVar(&f.Nodes, "node", nil, "check each class on each node in this `LIST`")
 	flags.StringSliceVar(&f.Zones, "zone", nil, "check each class in each zone in this `LIST`")
 	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile")
-	flags.StringVar(&f.overrides, "overrides", "", "merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; the container is named "+manifest.Container)
+	addFlag(cmd, &f.overrides, "overrides", nonEmpty,
+		"merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; "+
+			"the container is named "+manifest.Container)
 }
 
 // load validates the flags and reads the overrides.
@@ -120,11 +127,12 @@ func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 	case f.Image == "":
 		return usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
 	case !slices.Contains(profiles.Names(), f.Profile):
-		return usagef("--profile %q: the image has only the built-in profiles: %s", f.Profile, strings.Join(profiles.Names(), ", "))
+		return usagef("--profile %q: the image has only the built-in profiles: %s",
+			f.Profile, strings.Join(profiles.Names(), ", "))
 	case cmd.Flags().Changed("node") && len(f.Nodes) == 0, cmd.Flags().Changed("zone") && len(f.Zones) == 0:
 		return usagef("--node or --zone is empty: pass at least one, or omit the flag")
 	case f.overrides == "":
-		return rejectEmpty(cmd, "overrides")
+		return nil
 	}
 	f.Overrides, err = readOverrides(cmd.Context(), f.overrides)
 	return err
@@ -150,76 +158,78 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 	return data, err
 }
 
-// localCheckFlags are the flags of check that name files or servers outside the pod.
-var localCheckFlags = []string{
-	"output", "json", "memory-dir", "nats-config", "nats-server", "baseline", "fail-on-regression", "workload-from", "creds",
-	"skip-if-exists", "max-footprint",
-}
-
-// conflictingCheckFlags are the flags of check that a job rejects because they conflict with
-// its deadline or exit code.
-var conflictingCheckFlags = []string{"fail-on", "precondition"}
+// podFlags are the flags of check that a job accepts. Any other may name a file or a server outside the pod,
+// or hold a credential, which must not get into a manifest.
+var podFlags = append(groupFlagNames(),
+	"server-version", "sync", "cipher", "io-semaphore", "probe", "skip", "concurrency", "duration",
+	"threshold", "fail-fast", "memory-limit", "min-free", "label", "quiet", "verbose")
 
 // jobStartupMargin is the time that a job gets for container startup and preflight, on top of the
 // check's maximum duration.
 const jobStartupMargin = 30 * time.Second
 
-// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the request and
-// its time. It also rejects the flags named in reserved.
-func (f *jobFlags) parseCheckArgs(ctx context.Context, reserved []string) (err error) {
+// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the check and its time.
+// It accepts podFlags and the named ones.
+func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string) (err error) {
 	var flags checkFlags
-	check := flags.command()
-	check.SetContext(ctx)
-	normalizeDurations(check)
-	if err := check.ParseFlags(f.Args); err != nil {
-		return usagef("after --: %w", flagError(check, err))
+	cmd := flags.command()
+	cmd.SetContext(parent.Context())
+	if err := cmd.ParseFlags(f.Args); err != nil {
+		return usagef("after --: %w", flagError(cmd, err))
 	}
-	if args := check.Flags().Args(); len(args) > 0 {
-		return usagef("after --: unexpected argument %q; the pod checks its own volume", args[0])
+	if cmd.Flags().NArg() > 0 { // it may be a URL with a password, so it is not quoted
+		return usagef("after --: unexpected argument; the pod checks its own volume")
 	}
-	for _, name := range slices.Concat(localCheckFlags, reserved, []string{"profile"}) {
-		switch {
-		case !check.Flags().Changed(name):
-		case name == "profile", name == "output", name == "fail-on":
-			return usagef("--%s is not supported after --: put it before", name)
-		case name == "workload-from":
-			return usagef("--workload-from is not supported after --: pass the flags that storebench plan --requirements --workload-from prints")
-		default:
-			return usagef("--%s is not supported after --", name)
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		if name := flag.Name; err == nil && !slices.Contains(alsoAccepted, name) {
+			err = checkPodFlag(parent, name, flag.Value.String())
 		}
+	})
+	if err != nil {
+		return err
 	}
-	for _, flag := range settingsFlags {
-		if isSettingsFile(flags.workload[flag.name]) {
-			return usagef("--%s FILE is not supported after --: pass the settings as KEY=VALUE", flag.name)
-		}
-	}
-	for _, label := range flags.labels {
-		key, _, _ := strings.Cut(label, "=")
+	for key := range flags.labels {
 		setsNode := key == "node" && f.Nodes != nil
 		setsZone := key == "zone" && f.Zones != nil
 		if key == "storage-class" || setsNode || setsZone {
 			return usagef("after --: the label %q is set by storebench", key)
 		}
 	}
-	if err := check.Flags().Set("profile", f.Profile); err != nil {
-		return err
+	flags.profile = f.Profile
+	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, false)
+	if err == nil {
+		f.check, err = engine.Prepare(req)
 	}
-	if f.request, err = flags.request(check, []string{manifest.DataDir}); err != nil {
+	if err != nil {
 		return usagef("after --: %w", err)
 	}
-	limit, err := engine.TimeLimit(*f.request)
-	if err != nil {
-		return asUsage(err)
-	}
-	f.checkTime = limit + jobStartupMargin
+	f.checkTime = f.check.Runner.TimeLimit + jobStartupMargin
 	return nil
+}
+
+// checkPodFlag returns a usage error unless a pod can use a flag of check with that value. The
+// error never has the value, which may be a credential.
+func checkPodFlag(parent *cobra.Command, name, value string) error {
+	ofParent := slices.Contains([]string{"profile", "output", "json", "fail-on"}, name)
+	switch {
+	case settingsReaders[name] != nil && isSettingsFile(value):
+		return usagef("--%s FILE is not supported after --: pass the settings as KEY=VALUE", name)
+	case slices.Contains(podFlags, name):
+		return nil
+	case ofParent && parent.Flags().Lookup(name) != nil:
+		return usagef("--%s is not supported after --: put it before", name)
+	case name == "workload-from":
+		return usagef("--workload-from is not supported after --: " +
+			"pass the flags that storebench plan --requirements --workload-from prints")
+	}
+	return usagef("--%s is not supported after --", name)
 }
 
 // jobs builds the jobs, and returns a usage error unless the check fits their claims and pods.
 func (f *jobFlags) jobs() ([]manifest.Job, error) {
 	jobs, err := manifest.Jobs(f.Options)
 	if err == nil {
-		err = k8s.CheckFit(jobs[0], *f.request) // all have the same resources
+		err = k8s.CheckFit(jobs[0], f.check) // all have the same resources
 	}
 	if err != nil {
 		return nil, asUsage(err)

@@ -1,16 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"storebench/profiles"
-
+	"github.com/spf13/pflag"
 	batch "k8s.io/api/batch/v1"
 	"sigs.k8s.io/yaml"
+
+	"storebench/profiles"
 )
 
 // manifests runs k8s manifests with a fixed image and returns its stdout.
@@ -81,7 +83,6 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 		"--duraton 20s":             "unknown flag: --duraton",
 		"--probe fsinc":             "fsinc",
 		"--threshold fsync.p99":     "fsync.p99",
-		"--set fsync.nothing=1":     "nothing",
 		"--duration 1s":             "at least 3s",
 		"--stored 100GB":            "a claim of 20Gi is too small for a store of",
 		"--min-free 95%":            "leaves no space",
@@ -89,6 +90,7 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 		"--workload-from nats:8222": "plan --requirements",
 		"--label storage-class=x":   "is set by storebench",
 		"--profile quick":           "put it before",
+		"--stream-config s.json":    "KEY=VALUE",
 		"/var/lib/nats":             "unexpected argument",
 	} {
 		_, err := manifests(t, append([]string{"--storage-class", "gp3", "--"}, strings.Fields(args)...)...)
@@ -98,20 +100,68 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 	}
 }
 
-// A job gets as long as its check may take, and variants add to that.
-func TestCheckTimeCoversVariants(t *testing.T) {
-	checkTime := func(args ...string) time.Duration {
-		f := jobFlags{}
-		f.Profile, f.Args = profiles.Default, args
-		if err := f.parseCheckArgs(t.Context(), nil); err != nil {
+// A job gets as long as its check may take.
+func TestCheckTime(t *testing.T) {
+	for _, line := range []string{"", "--duration 20m", "--concurrency 8 --io-semaphore 4"} {
+		var f jobFlags
+		f.Profile, f.Args = profiles.Default, strings.Fields(line)
+		cmd := newManifests()
+		cmd.SetContext(t.Context())
+		if err := f.parseCheckArgs(cmd); err != nil {
 			t.Fatal(err)
 		}
-		return f.checkTime
+		check := prepareCheck(t, line)
+		want := check.Runner.TimeLimit + jobStartupMargin
+		if f.checkTime != want || want <= time.Duration(check.Run.Profile.Duration)+jobStartupMargin {
+			t.Errorf("%q: a job lasts %v, want %v, beyond the duration %v",
+				line, f.checkTime, want, check.Run.Profile.Duration)
+		}
 	}
-	if one, three := checkTime(), checkTime("--io-semaphore", "4,16,4096"); three < 2*one {
-		t.Errorf("a job with three semaphore sizes lasts %v, and %v with one", three, one)
+}
+
+// Only podFlags get into a job. The error for any other flag of check does not have its value.
+func TestPodFlags(t *testing.T) {
+	t.Setenv("PATH", t.TempDir()) // without kubectl
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	check := newCheck().Flags()
+	for _, name := range podFlags {
+		if check.Lookup(name) == nil || slices.Contains(loginFlagNames(), name) {
+			t.Errorf("podFlags has --%s, which is a connection flag or no flag of check", name)
+		}
 	}
-	if got, want := checkTime("--duration", "2m"), 2*time.Minute+jobStartupMargin; got != want {
-		t.Errorf("a job with --duration 2m lasts %v, want %v", got, want)
+	values := map[string]string{"fail-on": "warn", "fail-on-regression": "20%", "max-footprint": "1GiB"}
+	alsoAccepted := map[string][]string{"manifests": {"fail-on", "precondition"}}
+	for _, command := range []string{"check", "manifests"} {
+		reject := func(want string, args ...string) {
+			t.Helper()
+			line := append([]string{"k8s", command, "--storage-class", "a", "--image", "x", "--"}, args...)
+			out, err := executeRoot(t, line...)
+			text := errorText(err)
+			if exitCode(err) != exitUsage || out != "" || !strings.Contains(text, want) ||
+				strings.Contains(text, canary) {
+				t.Errorf("%q: got %v and %q, want a usage error with %q and without the value", line, err, out, want)
+			}
+			parent, _, _ := newRoot().Find(line[:2])
+			if strings.Contains(text, "put it before") &&
+				parent.Flags().Lookup(strings.TrimPrefix(args[0], "--")) == nil {
+				t.Errorf("%q: %q, but the command has no such flag", line, text)
+			}
+		}
+		check.VisitAll(func(f *pflag.Flag) {
+			flag := "--" + f.Name
+			switch {
+			case slices.Contains(podFlags, f.Name), slices.Contains(alsoAccepted[command], f.Name):
+			case f.Name == helpAllFlag:
+				reject(flag, flag)
+			case f.NoOptDefVal != "":
+				reject(flag+" is not supported", flag)
+			default:
+				reject(flag+" is not supported", flag, cmp.Or(values[f.Name], canary))
+			}
+		})
+		for _, flag := range []string{"--password", "--token", "--user", "--nkey"} {
+			reject(flag+" is not supported", "--rate", "5k", flag+"="+canary)
+		}
+		reject("unexpected argument", "nats://app:"+canary+"@nats:4222")
 	}
 }

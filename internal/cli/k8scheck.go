@@ -19,7 +19,7 @@ import (
 	"storebench/internal/k8s/kubectl"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
-	"storebench/profiles"
+	"storebench/internal/suggest"
 	"storebench/results/compare"
 	"storebench/results/measure"
 	"storebench/results/render"
@@ -65,7 +65,8 @@ Guide: docs/ci.md`,
   storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return usagef("unexpected argument %q: select storage classes with --storage-class, and put flags of storebench check after --", args[0])
+				return usagef("unexpected argument %q: select storage classes with --storage-class, "+
+					"and put flags of storebench check after --", args[0])
 			}
 			f.Args = args
 			return f.run(cmd)
@@ -73,14 +74,16 @@ Guide: docs/ci.md`,
 	}
 	suggestDash(cmd)
 	flags := cmd.Flags()
-	f.addTo(flags)
+	f.addTo(cmd)
 	flags.Lookup("storage-class").Usage += ", or all"
 	flags.StringVar(&f.context, "context", "", "`NAME` of the kubeconfig context (default: the current one)")
 	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: that of kubectl)")
-	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "maximum `TIME` that a pod may wait for a node, its volume and the image")
-	flags.IntVar(&f.parallel, "parallel", 1, "run up to `N` jobs at once, one per --node; volumes on a shared backend slow each other down")
+	flags.DurationVar(&f.wait, "wait", 5*time.Minute,
+		"maximum `TIME` that a pod may wait for a node, its volume and the image")
+	flags.IntVar(&f.parallel, "parallel", 1,
+		"run up to `N` jobs at once, one per --node; volumes on a shared backend slow each other down")
 	flags.StringVar(&f.dir, "dir", "", "save the result files in `DIR` (default: under ~/.local/state/storebench/runs)")
-	f.out.addTo(cmd, render.ComparisonNames())
+	f.out.addTo(cmd, render.ComparisonFormats)
 	f.out.addFailOn(cmd)
 	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print no progress")
 	return cmd
@@ -100,11 +103,12 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	case ctx.Err() != nil:
 		return codeError(exitInterrupted)
 	case errors.Is(err, kubectl.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != allClasses:
-		fmt.Fprintf(os.Stderr, "storebench: cannot verify the storage classes or their reclaim policy: %s\n", errorText(err))
+		fmt.Fprintf(os.Stderr, "storebench: cannot verify the storage classes or their reclaim policy: %s\n",
+			errorText(err))
 	case err != nil:
 		return err
 	case len(f.Classes) == 0:
-		return f.out.write(ctx, cmd.OutOrStdout(), pageRenderer(classList{classes, client.Flags}))
+		return f.out.write(ctx, cmd.OutOrStdout(), pageReport{classList{classes, client.Flags}})
 	default:
 		if f.Classes, err = selectClasses(f.Classes, classes); err != nil {
 			return err
@@ -119,7 +123,8 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 		return err
 	}
 	for _, run := range client.ListRuns(ctx) {
-		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n", html.EscapeTerminal(run), html.EscapeTerminal(client.DeleteCommand(run)))
+		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n",
+			html.EscapeTerminal(run), html.EscapeTerminal(client.DeleteCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
 		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel,
@@ -134,8 +139,10 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 	}
 	if len(f.Classes) == 0 {
 		// An unset variable in a pipeline must not turn the gate into a listing that exits 0.
-		isJUnit := func(o output) bool { return o.format.Name == "junit" }
-		if slices.ContainsFunc([]string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}, cmd.Flags().Changed) || len(f.Args) > 0 || slices.ContainsFunc(f.out.parsed, isJUnit) {
+		isJUnit := func(o output) bool { return o.format == "junit" }
+		ofGate := []string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}
+		hasGateFlags := slices.ContainsFunc(ofGate, cmd.Flags().Changed) || len(f.Args) > 0
+		if hasGateFlags || slices.ContainsFunc(f.out.parsed, isJUnit) {
 			return usagef("--storage-class is missing or empty: pass at least one class, or all")
 		}
 		return nil
@@ -150,11 +157,11 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 		return err
 	}
 	f.Run, f.TTL = fmt.Sprintf("%08x", rand.Uint32()), abandonedJobTTL
-	if err := f.parseCheckArgs(cmd.Context(), conflictingCheckFlags); err != nil {
+	if err := f.parseCheckArgs(cmd); err != nil {
 		return err
 	}
 	f.Deadline = f.wait + f.checkTime
-	if f.out.failOn == failOnWarn { // it also selects thresholds
+	if f.out.failOn == failOnWarn { // so that the exit code of each pod agrees
 		f.Args = append(f.Args, "--fail-on", failOnWarn)
 	}
 	if f.dir == "" {
@@ -193,7 +200,7 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 		}
 		return finalError(check.CleanupErr(), codeError(exitInterrupted))
 	}
-	writeErr := f.out.write(ctx, cmd.OutOrStdout(), f.out.comparisonRenderer(c))
+	writeErr := f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: c})
 	if ctx.Err() != nil {
 		return finalError(writeErr, codeError(exitInterrupted))
 	}
@@ -203,7 +210,8 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 // kubectl returns a client with the user's connection flags.
 func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
 	var k kubectl.Kubectl
-	for _, flag := range [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.Namespace}} {
+	flags := [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.Namespace}}
+	for _, flag := range flags {
 		if flag[1] != "" {
 			k.Flags = append(k.Flags, flag[0]+"="+flag[1])
 		}
@@ -218,7 +226,8 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 		names = append(names, class.Metadata.Name)
 	}
 	if len(names) == 0 {
-		return nil, usagef("the cluster has no storage class: install a provisioner, such as the CSI driver of its provider")
+		return nil, usagef("the cluster has no storage class: install a provisioner, " +
+			"such as the CSI driver of its provider")
 	}
 	if slices.Equal(requested, []string{allClasses}) {
 		return names, nil
@@ -226,10 +235,11 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
 			hint := ""
-			if near := profiles.Nearest(name, names); near != "" {
+			if near := suggest.Nearest(name, names); near != "" {
 				hint = fmt.Sprintf(" (did you mean %q?)", near)
 			}
-			return nil, usagef("the cluster has no storage class %q%s; available: %s", name, hint, page.JoinNames(names))
+			return nil, usagef("the cluster has no storage class %q%s; available: %s",
+				name, hint, page.JoinNames(names))
 		}
 	}
 	return requested, nil
@@ -244,12 +254,15 @@ type classList struct {
 
 // Page lists the classes, and the command that checks them.
 func (l classList) Page() page.Page {
-	p := page.Page{Command: "k8s check", Lines: page.Lines{{Name: "classes", Value: "the cluster has none: install a provisioner"}}}
+	p := page.Page{Command: "k8s check"}
 	if len(l.Classes) == 0 {
+		p.Lines = page.Lines{{Name: "classes", Value: "the cluster has none: install a provisioner"}}
 		return p
 	}
 	var names []string
-	part := page.Part{Title: "Storage classes", Columns: []string{"name", "provisioner", "reclaim policy", "volume binding"}}
+	part := page.Part{
+		Title: "Storage classes", Columns: []string{"name", "provisioner", "reclaim policy", "volume binding"},
+	}
 	for _, c := range l.Classes {
 		names = append(names, c.Metadata.Name)
 		name := c.Metadata.Name
@@ -258,7 +271,9 @@ func (l classList) Page() page.Page {
 		}
 		part.Rows = append(part.Rows, []string{name, c.Provisioner, c.ReclaimPolicy, c.VolumeBindingMode})
 	}
-	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.ShellJoin(slices.Concat([]string{"storebench", "k8s", "check"}, l.flags, []string{"--storage-class", strings.Join(names, ","), "--size", "20Gi"})...) + "`"}}
+	command := append([]string{"storebench", "k8s", "check"}, l.flags...)
+	command = append(command, "--storage-class", strings.Join(names, ","), "--size", "20Gi")
+	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.ShellJoin(command...) + "`"}}
 	p.Parts = []page.Part{part}
 	return p
 }

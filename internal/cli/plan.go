@@ -1,20 +1,21 @@
 package cli
 
 import (
-	"io"
-	"runtime"
+	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
-	"storebench/internal/nats/natsfs"
-	"storebench/results/capacity"
+	"storebench/profiles"
+	"storebench/results"
 	"storebench/results/render"
 )
 
 // planFlags are the flags of plan.
 type planFlags struct {
-	checkFlags
+	runFlags
+	thresholds                []profiles.Threshold
 	requirements, compareSync bool
 }
 
@@ -55,12 +56,15 @@ Guide: docs/capacity-planning.md`,
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       f.run,
 	}
-	f.addSharedFlags(cmd)
-	rejectFlags(cmd, "not supported by plan; use storebench check", "baseline", "fail-on-regression")
-	flags := cmd.Flags()
-	flags.Lookup("duration").Usage = "total run `TIME`, such as 15m, to which the check and the trials are scaled (default: about 5m)"
-	flags.BoolVar(&f.compareSync, "compare-sync", true, "also run the workload with other values of sync_interval; --compare-sync=false saves a third of the time")
-	flags.BoolVar(&f.requirements, "requirements", false, "print the IOPS, throughput and space that the workload needs, without measuring a volume")
+	f.workloadFlags.addTo(cmd)
+	f.runFlags.addTo(cmd,
+		"total run `TIME`, such as 15m, to which the check and the trials are scaled (default: about 5m)",
+		render.PlanFormats)
+	f.out.addVerdictFlags(cmd, &f.thresholds)
+	cmd.Flags().BoolVar(&f.compareSync, "compare-sync", true,
+		"also run the workload with other values of sync_interval; --compare-sync=false saves a third of the time")
+	cmd.Flags().BoolVar(&f.requirements, "requirements", false,
+		"print the IOPS, throughput and space that the workload needs, without measuring a volume")
 	return cmd
 }
 
@@ -68,65 +72,49 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	if f.requirements {
 		return f.printRequirements(cmd, args)
 	}
-	if err := natsfs.CheckVersion(); err != nil {
-		return err
-	}
 	if len(args) == 0 && f.natsConfig == "" {
-		return usagef("missing DIR: pass a directory on the volume, or use --requirements for the disk that the workload needs")
+		return usagef("missing DIR: pass a directory on the volume, " +
+			"or use --requirements for the disk that the workload needs")
 	}
-	req, err := f.request(cmd, args)
+	req, err := f.volumeRequest(cmd, args)
 	if err != nil {
 		return err
 	}
-	req.Mode = engine.Capacity{CompareSync: f.compareSync}
-	return runAndReport(cmd, *req, &f.out)
+	req.Thresholds = f.thresholds
+	return f.runAndReport(cmd, &req.Runner, inspecting, func(ctx context.Context) (results.File, error) {
+		plan, err := engine.Plan(ctx, req, f.compareSync)
+		return results.File{Plan: plan}, err
+	})
 }
 
 // printRequirements implements --requirements: it prints the disk that the workload needs.
 func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
-	for _, name := range []string{"probe", "skip", "set", "concurrency", "duration", "compare-sync"} {
-		if cmd.Flags().Changed(name) {
-			return usagef("--%s: --requirements measures nothing", name)
-		}
+	err := failIfGiven(cmd, "has no effect with --requirements, which measures nothing",
+		"duration", "compare-sync", "nats-server", "memory-dir", "label", "fail-on")
+	if err != nil {
+		return err
 	}
 	if len(args) > 0 {
-		return usagef("--requirements measures nothing: remove %s, or remove --requirements for a report on that volume", args[0])
+		return usagef("--requirements measures nothing: remove %s, "+
+			"or remove --requirements for a report on that volume", args[0])
 	}
-	profile, err := loadProfile(cmd.Context(), f.profile)
+	req, err := f.request(cmd, false)
 	if err != nil {
 		return err
 	}
-	req := engine.Request{Options: engine.Options{Profile: profile, CPUs: runtime.NumCPU()}}
-	if err := f.applyWorkload(cmd, &req); err != nil {
+	req.Thresholds = f.thresholds
+	check, err := engine.Prepare(req)
+	if err != nil {
 		return err
 	}
-	if err := profile.Validate(); err != nil {
-		return asUsage(err)
-	}
-	if len(f.thresholds) > 0 {
-		if err := req.ApplyCriteria(engine.Criteria{Thresholds: f.thresholds}); err != nil {
-			return err
-		}
-	}
-	if req.Reserve, err = parseReserve(f.minFree); err != nil {
-		return err
-	}
-	needs, err := engine.MinimumNeeds(req)
+	scratch, err := check.MinVolumeSize()
 	if err != nil {
 		return asUsage(err)
 	}
-	scratch, err := capacity.ScratchSize(needs.Volume.Bytes, needs.Volume.Files, req.Reserve.Bytes, req.Reserve.Fraction)
-	if err != nil {
-		return asUsage(err)
-	}
-	requirements := render.NewRequirements(profile, scratch)
-	if f.out.formats = pageFormats; f.out.summary {
-		f.out.summary, f.out.specs = false, append(f.out.specs, "json")
-	}
+	f.out.formats = append(slices.Clip(pageFormats), summaryFormat)
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.write(cmd.Context(), cmd.OutOrStdout(), func(format render.Format, w io.Writer) error {
-		return requirements.Write(w, format.Name)
-	})
+	report := render.NewRequirements(check.Run.Workload, check.Run.Thresholds, scratch)
+	return f.out.write(cmd.Context(), cmd.OutOrStdout(), report)
 }

@@ -26,7 +26,8 @@ import (
 )
 
 func newPowercut() *cobra.Command {
-	cmd := newParent("powercut", "Test whether acknowledged writes survive a power loss (Linux)", newPowercutWrite(), newPowercutVerify())
+	cmd := newParent("powercut", "Test whether acknowledged writes survive a power loss (Linux)",
+		newPowercutWrite(), newPowercutVerify())
 	cmd.Long = `Test whether a volume keeps acknowledged writes through a power loss. Run
 powercut write with its log sent to another machine, cut the power, boot the
 machine, and run powercut verify.
@@ -81,7 +82,8 @@ It refuses a volume with JetStream data.`,
 			return writeUntilPowerLoss(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
-	cmd.Flags().DurationVar(&interval, "sync-interval", interval, "`TIME` between syncs of streams with default sync, as sync_interval in nats.conf")
+	cmd.Flags().DurationVar(&interval, "sync-interval", interval,
+		"`TIME` between syncs of streams with default sync, as sync_interval in nats.conf")
 	return cmd
 }
 
@@ -96,15 +98,17 @@ func checkLogOutput(stdout, stderr io.Writer) error {
 	case err != nil:
 		return err
 	case info.Mode()&os.ModeCharDevice != 0:
-		return usagef("pipe the log to another machine: storebench powercut write DIR | ssh other 'cat >>acknowledged.log'")
+		return usagef("pipe the log to another machine: " +
+			"storebench powercut write DIR | ssh other 'cat >>acknowledged.log'")
 	case info.Mode().IsRegular():
-		fmt.Fprintln(stderr, "warning: the log is a local file and will lose its last lines if this machine loses power; cut the power to the volume only")
+		fmt.Fprintln(stderr,
+			"warning: the log is a local file and will lose its last lines if this machine loses power; "+
+				"cut the power to the volume only")
 	}
 	return nil
 }
 
-// powercutWrite names the worker handler sendPowercut.
-const powercutWrite = "powercut-write"
+var powercutWrite = worker.Register("powercut-write", worker.Handle(sendPowercut))
 
 // logTimeout bounds the write of one log line. It is long because ssh may prompt for a password.
 const logTimeout = time.Minute
@@ -214,7 +218,8 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 			if err != nil {
 				return err
 			}
-			r, err := worker.Call[*powerloss.Result](cmd.Context(), "the volume of "+args[0], powercutVerify, verifyTask{args[0], log})
+			r, err := worker.Call[*powerloss.Result](cmd.Context(), "the volume of "+args[0],
+				powercutVerify, verifyTask{args[0], log})
 			if err != nil {
 				return err
 			}
@@ -229,7 +234,8 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 // readPowercutLogs merges the named logs of powercut write. It fails if they contain no test.
 func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
 	for _, name := range names {
-		if err := readPowercutLog(ctx, input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}, &log); err != nil {
+		source := input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}
+		if err := readPowercutLog(ctx, source, &log); err != nil {
 			return log, err
 		}
 	}
@@ -256,8 +262,7 @@ func readPowercutLog(ctx context.Context, file input.Log, log *powercut.Log) err
 	return nil
 }
 
-// powercutVerify names the worker handler sendVerification.
-const powercutVerify = "powercut-verify"
+var powercutVerify = worker.Register("powercut-verify", worker.Handle(sendVerification))
 
 // verifyTask asks a worker to verify the volume of Dir against a powercut log.
 type verifyTask struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"runtime"
 	"slices"
 
@@ -30,10 +31,11 @@ func newProfiles() *cobra.Command {
 					if err != nil {
 						return err
 					}
-					if err := engine.Validate(p); err != nil {
+					if err := validateProfile(p); err != nil {
 						return fmt.Errorf("%s: %w", name, err)
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d thresholds\n", name, len(p.Steps), len(p.Thresholds))
+					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d thresholds\n",
+						name, len(p.Steps), len(p.Thresholds))
 				}
 				return nil
 			},
@@ -43,8 +45,17 @@ func newProfiles() *cobra.Command {
 	return cmd
 }
 
+// validateProfile returns the error that check would give for p before it touches a volume.
+func validateProfile(p *profiles.Profile) error {
+	if _, err := engine.ResolveServer(&p.Workload.Server, runtime.NumCPU()); err != nil {
+		return usagef("workload.server.version: %w", err)
+	}
+	_, err := engine.Prepare(engine.Request{Profile: p})
+	return err
+}
+
 func newShowProfile() *cobra.Command {
-	f := &checkFlags{}
+	f := &workloadFlags{}
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
 		Long: `Print a profile as YAML. Workload and server flags replace its workload. Save
@@ -68,26 +79,26 @@ Guide: docs/configuration.md`,
 			return err
 		},
 	}
-	f.addWorkloadFlags(cmd)
-	f.addServerFlags(cmd)
+	f.addTo(cmd)
 	return cmd
 }
 
 // profileText returns the profile as YAML, with the workload that the flags select.
-func (f *checkFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]byte, error) {
+func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]byte, error) {
 	p, err := source.Parse()
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	original, req := *p, &engine.Request{Options: engine.Options{Profile: p, CPUs: runtime.NumCPU()}}
-	if err := f.applyWorkload(cmd, req); err != nil {
+	original, before := p.ID(), p.Workload.Clone()
+	if _, err := f.apply(cmd, &p.Workload, false); err != nil {
 		return nil, err
 	}
-	if p.Workload == original.Workload {
+	if reflect.DeepEqual(p.Workload, before) {
 		return source.Text, nil
 	}
 	if slices.Contains(profiles.Names(), p.Name) { // a built-in name and version identify the original workload
-		p.Name, p.Version, p.Description = "my-"+p.Name, 1, fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original.ID())
+		p.Name, p.Version = "my-"+p.Name, 1
+		p.Description = fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original)
 	}
 	return p.YAML()
 }

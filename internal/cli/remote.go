@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"regexp"
@@ -11,11 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine"
 	"storebench/internal/engine/remote"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page/html"
-	"storebench/results"
 )
 
 // loginFlags connect to a running cluster. Their names and environment variables are the nats CLI's.
@@ -29,7 +26,10 @@ type loginFlag struct {
 
 func (f *loginFlags) table() []loginFlag {
 	return []loginFlag{
-		{&f.Context, "context", "", "connect with the nats CLI context `NAME`, or a context file; a URL and other flags override it"},
+		{
+			&f.Context, "context", "",
+			"connect with the nats CLI context `NAME`, or a context file; a URL and other flags override it",
+		},
 		{&f.Creds, "creds", "NATS_CREDS", "credentials `FILE` of the cluster"},
 		{&f.NKey, "nkey", "NATS_NKEY", "NKey seed `FILE`"},
 		{&f.User, "user", "NATS_USER", "user `NAME`; without a password, a token"},
@@ -85,39 +85,6 @@ func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, shared ..
 		*flag.value = cmp.Or(*flag.value, os.Getenv(flag.env))
 	}
 	return true, nil
-}
-
-// failIfGiven returns a usage error if one of the named flags was given.
-func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
-	if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 {
-		return usagef("--%s %s", names[i], reason)
-	}
-	return nil
-}
-
-// checkCluster is check for a running cluster.
-func (f *checkFlags) checkCluster(cmd *cobra.Command) error {
-	err := failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
-		"nats-config", "server-version", "cipher", "io-semaphore", "nats-server", "probe", "skip", "concurrency", "set",
-		"memory-limit", "precondition", "memory-dir", "min-free")
-	if err != nil {
-		return err
-	}
-	req, err := f.baseRequest(cmd)
-	if err != nil {
-		return err
-	}
-	if err := f.applyWorkload(cmd, req); err != nil {
-		return err
-	}
-	if req.Baseline, err = f.baseline.read(cmd.Context()); err != nil {
-		return err
-	}
-	f.out.baseline = req.Baseline
-	return runWith(cmd, *req, &f.out, "connecting", func(ctx context.Context, req engine.Request) (*results.Run, error) {
-		footprint, _ := parseSize(f.maxFootprint) // 0 without the flag
-		return remote.Check(ctx, f.login.Login, req, remote.Options{Thresholds: f.thresholds, MaxFootprint: footprint})
-	})
 }
 
 // cleanCluster is clean for a running cluster.

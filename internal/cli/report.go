@@ -1,15 +1,18 @@
 package cli
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine"
+	"storebench/profiles"
+	"storebench/results"
 	"storebench/results/render"
 )
 
 func newReport() *cobra.Command {
 	var out outputs
-	var thresholds []string
+	var thresholds []profiles.Threshold
 	cmd := &cobra.Command{
 		Use:   "report [FILE]",
 		Short: "Evaluate and print a saved run, in any format",
@@ -27,31 +30,62 @@ Output formats and threshold syntax: docs/configuration.md`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := out.checkFailOn(); err != nil {
-				return err
-			}
 			path, err := resolveRunPath(args)
 			if err != nil {
 				return err
 			}
-			run, err := readRun(cmd.Context(), path)
+			file, err := readResult(cmd.Context(), path)
 			if err != nil {
 				return err
 			}
-			if err := engine.ApplyThresholds(run, thresholds); err != nil {
+			if err := adaptToFile(cmd, file, &out, thresholds); err != nil {
 				return err
 			}
 			if err := out.prepare(cmd.Context()); err != nil {
 				return err
 			}
-			report := render.NewReport(run)
-			writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.reportRenderer(report))
-			return finalError(writeErr, verdictExitError(run, report.Verdict, out.failOn))
+			report := newRunReport(file)
+			return finalError(out.write(cmd.Context(), cmd.OutOrStdout(), report), runExitError(report, out.failOn))
 		},
 	}
-	out.addTo(cmd, render.Names())
+	out.addTo(cmd, render.CheckFormats)
 	out.addVerbosityFlags(cmd)
 	out.addHistogram(cmd)
 	out.addVerdictFlags(cmd, &thresholds)
 	return cmd
+}
+
+// adaptToFile rejects the flags and formats that do not apply to a kind of result, and applies the thresholds.
+func adaptToFile(cmd *cobra.Command, file results.File, out *outputs, thresholds []profiles.Threshold) error {
+	run := file.Check
+	switch {
+	case file.Bench != nil:
+		out.formats = render.BenchFormats
+		return failIfGiven(cmd, "does not apply to a benchmark, which has no verdict", "threshold", "fail-on")
+	case file.Plan != nil:
+		out.formats, run = render.PlanFormats, &file.Plan.Check
+		for i := range file.Plan.Trials {
+			for _, t := range thresholds {
+				_ = file.Plan.Trials[i].Run.Override(t) // a short trial may lack the step
+			}
+		}
+	}
+	return cmp.Or(failIfGiven(cmd, "applies only to a benchmark", "histogram"), asUsage(run.Override(thresholds...)))
+}
+
+// runReport is the report of a check, a plan or a benchmark.
+type runReport interface {
+	render.Report
+	File() results.File
+}
+
+// newRunReport evaluates a result.
+func newRunReport(file results.File) runReport {
+	switch {
+	case file.Plan != nil:
+		return render.NewPlan(file.Plan)
+	case file.Bench != nil:
+		return render.NewBench(file.Bench)
+	}
+	return render.NewCheck(file.Check)
 }

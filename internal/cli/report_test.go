@@ -1,10 +1,17 @@
 package cli
 
 import (
+	"encoding/json"
 	"encoding/xml"
+	"maps"
+	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
+
+	"storebench/profiles"
+	"storebench/results/measure"
 )
 
 // For each --fail-on level, the JUnit report has a failure exactly if the exit code is 3, and no
@@ -27,5 +34,78 @@ func TestJUnitMatchesExitCode(t *testing.T) {
 	}
 	if codes[exitPass] == 0 || codes[exitFail] == 0 || codes[exitInconclusive] == 0 {
 		t.Errorf("exit codes %v: want 0, 3 and 4", codes)
+	}
+}
+
+// Every name under metrics, groups and servers in --json is accepted by --threshold, and so is every
+// statistic of a latency.
+func TestMetricNamesAreThresholds(t *testing.T) {
+	bounds := map[measure.Unit]string{
+		measure.Seconds: "<1h", measure.Bytes: "<1TiB", measure.BytesPerSecond: ">1B/s", measure.PerSecond: ">1/s",
+		measure.Count: "<100",
+	}
+	var files []string
+	for _, dir := range []string{"docs/samples", "results/testdata/corpus"} {
+		found, _ := filepath.Glob(filepath.Join(repositoryRoot, dir, "*.json.zst"))
+		files = append(files, found...)
+	}
+	tested := map[measure.Metric]bool{}
+	for _, file := range files {
+		type metrics = map[measure.Metric]any
+		var summary struct {
+			Metrics         metrics
+			Groups, Servers map[string]metrics
+		}
+		out, err := executeRoot(t, "report", file, "--json")
+		if jsonErr := json.Unmarshal([]byte(out), &summary); jsonErr != nil {
+			t.Fatalf("%s: %v, %v", file, err, jsonErr)
+		}
+		all := slices.AppendSeq(slices.Collect(maps.Values(summary.Groups)), maps.Values(summary.Servers))
+		args := []string{"report", file, "--quiet"}
+		for _, values := range append(all, summary.Metrics) {
+			for metric, value := range values {
+				tested[metric] = true
+				if _, isBench := value.([]any); isBench { // it has cells, and takes no thresholds
+					if _, err := profiles.ParseThreshold(string(metric) + ".p99<1h"); err != nil {
+						t.Errorf("%s: %v", file, err)
+					}
+					continue
+				}
+				statistics, isLatency := value.(map[string]any)
+				if !isLatency {
+					args = append(args, "--threshold", string(metric)+bounds[metric.Unit()])
+				}
+				for name := range statistics {
+					if name != "count" && name != "incomplete" {
+						args = append(args, "--threshold", string(metric)+"."+name+"<1h")
+					}
+				}
+			}
+		}
+		if _, err := executeRoot(t, args...); errorText(err) != "" {
+			t.Errorf("%s: %v", file, err)
+		}
+	}
+	if len(tested) < 20 {
+		t.Errorf("found only %d metrics", len(tested))
+	}
+}
+
+// A flag or a format that does not apply to a kind of result is a usage error.
+func TestReportRejectsOtherKinds(t *testing.T) {
+	bench := savedBench(t, t.TempDir())
+	if _, err := executeRoot(t, "report", bench, "--histogram"); err != nil {
+		t.Error(err)
+	}
+	for _, args := range [][]string{
+		{bench, "--threshold", "block_write.max<1s"},
+		{bench, "--fail-on", "warn"},
+		{bench, "-o", "junit"},
+		{"testdata/runs/pass.json.zst", "--histogram"},
+		{"testdata/runs/pass.json.zst", "--threshold", "election.max<1s"},
+	} {
+		if out, err := executeRoot(t, append([]string{"report"}, args...)...); exitCode(err) != exitUsage || out != "" {
+			t.Errorf("%q: got %v and %q, want a usage error", args, err, out)
+		}
 	}
 }

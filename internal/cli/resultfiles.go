@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,9 +13,9 @@ import (
 	"storebench/results"
 )
 
-// readRun reads a result file. A missing or invalid one is a usage error.
-func readRun(ctx context.Context, path string) (*results.Run, error) {
-	var run *results.Run
+// readResult reads a result file. A missing or invalid one is a usage error.
+func readResult(ctx context.Context, path string) (results.File, error) {
+	var file results.File
 	err := cmderr.Interruptible(ctx, func() error { // path may be a pipe
 		f, err := os.Open(path)
 		if err != nil {
@@ -24,13 +25,28 @@ func readRun(ctx context.Context, path string) (*results.Run, error) {
 		if info, err := f.Stat(); err == nil && info.IsDir() {
 			return usagef("%s is a directory; expected a result file", path)
 		}
-		run, err = results.Read(path, f)
+		file, err = results.Read(path, f)
 		return asUsage(err)
 	})
 	if err != nil {
-		return nil, err
+		return results.File{}, err
 	}
-	return run, nil
+	return file, nil
+}
+
+// errBenchmark is wrapped by the error for a benchmark where a check is needed.
+var errBenchmark = errors.New("a benchmark has no verdict, and cannot be compared")
+
+// readCheck reads the result file of a check, or the check of a plan.
+func readCheck(ctx context.Context, path string) (*results.Run, error) {
+	file, err := readResult(ctx, path)
+	switch {
+	case file.Bench != nil:
+		return nil, usagef("%s: %w", path, errBenchmark)
+	case file.Plan != nil:
+		return &file.Plan.Check, nil
+	}
+	return file.Check, err
 }
 
 // resultExtensions are the file extensions of result files.
@@ -45,7 +61,8 @@ func findRuns(args []string) (paths []string, _ error) {
 			return nil, err
 		}
 		if len(found) == 0 {
-			return nil, usagef("%s: no result file found; expected names ending in %s", arg, strings.Join(resultExtensions, " or "))
+			return nil, usagef("%s: no result file found; expected names ending in %s",
+				arg, strings.Join(resultExtensions, " or "))
 		}
 		paths = append(paths, found...)
 	}

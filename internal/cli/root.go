@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,13 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/doctor"
-	"storebench/internal/engine/task"
-	"storebench/internal/input"
-	"storebench/internal/nats/config"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
 	"storebench/internal/page/html"
+	"storebench/internal/suggest"
 	"storebench/internal/worker"
-	"storebench/profiles"
 )
 
 // newRoot returns the storebench command with all subcommands.
@@ -52,12 +49,12 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
 	addGroup(root, "Diagnose an incident:", newDoctor())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
-	addGroup(root, "Other commands:", newSimulate(), newPowercut(), newProbes(), newProfiles(), newClean(), newVersion())
+	addGroup(root, "Other commands:", newSimulate(), newPowercut(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("Other commands:")
 	root.SetCompletionCommandGroupID("Other commands:")
 	root.AddCommand(newWorker(), newRaftServer())
 	wrapArgErrors(root)
-	normalizeDurations(root)
+	acceptSeconds(root)
 	return root
 }
 
@@ -72,7 +69,10 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 
 // newParent returns a command that only has subcommands.
 func newParent(name, short string, commands ...*cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{Use: name, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd := &cobra.Command{
+		Use: name, Short: short, Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
 	cmd.AddCommand(commands...)
 	return cmd
 }
@@ -109,37 +109,32 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 	if !cmd.HasParent() && strings.ContainsRune(args[0], filepath.Separator) {
 		return fmt.Sprintf(" (did you mean %q?)", html.ShellJoin("check", args[0]))
 	}
-	if near := profiles.Nearest(args[0], names); near != "" {
+	if near := suggest.Nearest(args[0], names); near != "" {
 		return fmt.Sprintf(" (did you mean %q?)", near)
 	}
 	return ""
 }
 
-// handlers are the worker handlers of this package, by name.
-var handlers = map[string]worker.Handler{
-	task.HandlerName:   task.Serve,
-	findPath:           worker.Handle(sendExists),
-	readStreamConfig:   worker.FileHandler(profiles.StreamSchema.ReadFile),
-	readConsumerConfig: worker.FileHandler(profiles.ConsumerSchema.ReadFile),
-	readConfig:         worker.FileHandler(config.Read),
-	readServerVersion:  worker.Handle(sendVersion),
-
-	powercutWrite:  worker.Handle(sendPowercut),
-	powercutVerify: worker.Handle(sendVerification),
-}
-
 // newWorker returns the hidden command that runs a worker.
 func newWorker() *cobra.Command {
-	all := maps.Clone(handlers)
-	maps.Copy(all, input.Handlers)
-	maps.Copy(all, doctor.Handlers)
 	return &cobra.Command{
-		Use:       worker.Command + " HANDLER",
-		Hidden:    true,
-		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: slices.Collect(maps.Keys(all)),
+		Use:    worker.Command + " HANDLER",
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			return worker.Serve(all[args[0]], os.Stdin, os.Stdout)
+			return worker.ServeRegistered(args[0], os.Stdin, os.Stdout)
+		},
+	}
+}
+
+// newRaftServer returns the hidden command that runs one node of the test cluster.
+func newRaftServer() *cobra.Command {
+	return &cobra.Command{
+		Use:    natscluster.Command,
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
 		},
 	}
 }

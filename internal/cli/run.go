@@ -1,82 +1,199 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
+	"storebench/internal/engine/sysinfo"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/worker"
+	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/render"
 )
 
-// runFlags are the flags that check, plan and bench share.
+// runFlags are the flags that check, plan and bench share. Each command adds the workload flags that it has.
 type runFlags struct {
-	minFree string
-	labels  []string
-	cluster clusterFlags
+	workloadFlags
+	profile               string
+	duration              time.Duration
+	natsServer, memoryDir string
+	reserve               runner.Reserve
+	labels                map[string]string
+	out                   outputs
 }
 
-func (f *runFlags) addRunFlags(cmd *cobra.Command) {
-	f.cluster.addTo(cmd)
-	flags := cmd.Flags()
-	flags.StringVar(&f.minFree, "min-free", "5%", "free space to leave on the volume: a `SIZE` or a percentage")
-	flags.StringArrayVar(&f.labels, "label", nil, "label the run with `KEY=VALUE` (repeatable)")
+// addTo adds the flags. durationUsage describes --duration, and formats are those of the report.
+func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []string) {
+	f.reserve, f.labels = runner.Reserve{Fraction: 0.05}, map[string]string{}
+	cmd.Flags().StringVar(&f.profile, "profile", profiles.Default,
+		"`NAME` of the profile with the base workload, steps and thresholds: "+
+			strings.Join(profiles.Names(), ", ")+", or a YAML file")
+	addFlag(cmd, &f.duration, "duration", runDuration, durationUsage)
+	addFlag(cmd, &f.natsServer, "nats-server", nonEmpty,
+		"run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")
+	addFlag(cmd, &f.memoryDir, "memory-dir", nonEmpty, "`DIR` for the test cluster's other servers (default: /dev/shm)")
+	addFlag(cmd, &f.reserve, "min-free", parseReserve,
+		"free space to leave on the volume: a `SIZE` or a percentage (default 5%)")
+	cmd.Flags().Var(&parsedValue{set: f.addLabel}, "label", "label the run with `KEY=VALUE` (repeatable)")
+	f.out.addTo(cmd, formats)
+	f.out.addVerbosityFlags(cmd)
+	addHelpAll(cmd)
+	markRare(cmd, "nats-server", "memory-dir", "min-free", "label")
 }
 
-// applyRunFlags sets the reserve and the labels of req.
-func (f *runFlags) applyRunFlags(req *engine.Request) (err error) {
-	if req.Reserve, err = parseReserve(f.minFree); err != nil {
-		return err
+func runDuration(text string) (time.Duration, error) {
+	d, err := parseDuration(text)
+	if err == nil && d < profiles.MinDuration {
+		err = fmt.Errorf("expected at least %v", profiles.MinDuration)
 	}
-	req.Labels, err = parseLabels(f.labels)
-	return err
+	return d, err
 }
 
-// runAndReport runs req, writes the report and saves the result. Its error carries the
-// verdict's exit code.
-func runAndReport(cmd *cobra.Command, req engine.Request, out *outputs) error {
-	return runWith(cmd, req, out, "inspecting the volume", engine.Run)
+// parseReserve parses a size, or a percentage of the volume.
+func parseReserve(text string) (runner.Reserve, error) {
+	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
+		x, err := strconv.ParseFloat(number, 64)
+		if err != nil || !(x > 0 && x < 100) {
+			return runner.Reserve{}, errors.New("expected a percentage between 0% and 100%")
+		}
+		return runner.Reserve{Fraction: x / 100}, nil
+	}
+	size, ok := parseSize(text)
+	if !ok {
+		return runner.Reserve{}, errors.New("expected a size above zero such as 1GiB, or a percentage such as 5%")
+	}
+	return runner.Reserve{Bytes: int64(size)}, nil
 }
 
-// runWith is runAndReport with the function that executes req, and its first progress message.
-func runWith(cmd *cobra.Command, req engine.Request, out *outputs, message string, execute func(context.Context, engine.Request) (*results.Run, error)) error {
-	if err := out.prepare(cmd.Context()); err != nil {
+func (f *runFlags) addLabel(text string) error {
+	key, value, ok := strings.Cut(text, "=")
+	if _, duplicate := f.labels[key]; duplicate {
+		return fmt.Errorf("duplicate key %s", key)
+	} else if !ok || key == "" {
+		return errors.New("expected KEY=VALUE")
+	}
+	f.labels[key] = value
+	return nil
+}
+
+// request returns what the flags say about a run. Its directory is the store_dir of --nats-config, if any.
+// ofCluster is set for a running cluster, which has its own server settings.
+func (f *runFlags) request(cmd *cobra.Command, ofCluster bool) (req engine.Request, err error) {
+	req.Duration, req.Runner = f.duration, runner.Runner{
+		MemoryDir: f.memoryDir, Reserve: f.reserve, Tool: toolInfo(), Host: sysinfo.Host(), Labels: f.labels,
+	}
+	if req.Profile, err = loadProfile(cmd.Context(), f.profile); err != nil {
+		return req, fmt.Errorf("--profile: %w", err)
+	}
+	if f.natsServer != "" {
+		if req.Server, err = findServer(cmd.Context(), f.natsServer); err != nil {
+			return req, err
+		}
+		f.version = cmp.Or(f.version, req.Server.Version)
+	}
+	found, err := f.apply(cmd, &req.Profile.Workload, ofCluster)
+	if req.Dir, req.Notes = found.storeDir, found.notes; err != nil || ofCluster {
+		return req, err
+	}
+	note, err := engine.ResolveServer(&req.Profile.Workload.Server, runtime.NumCPU())
+	if note != "" {
+		req.Notes = append(req.Notes, "I/O semaphore: "+note)
+	}
+	return req, asUsage(err)
+}
+
+// volumeRequest is request for a run on the directory in args.
+func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.Request, err error) {
+	dir := strings.Join(args, "")
+	switch {
+	case strings.Contains(dir, "://"):
+		return req, usagef("expected a directory: only check and clean take a running cluster")
+	case dir == "" && f.natsConfig == "":
+		return req, usagef("missing DIR: pass a directory on the volume, such as /var/lib/nats")
+	}
+	if err := natsfs.CheckVersion(); err != nil {
+		return req, err
+	}
+	if req, err = f.request(cmd, false); err != nil {
+		return req, err
+	}
+	if req.Dir = cmp.Or(dir, req.Dir); req.Dir == "" {
+		return req, usagef("--nats-config has no store_dir: pass the directory to check")
+	}
+	return req, nil
+}
+
+// findServer returns the absolute path and the version of a nats-server binary.
+func findServer(ctx context.Context, binary string) (s runner.Server, err error) {
+	if s.Program, err = filepath.Abs(binary); err != nil {
+		return s, usagef("--nats-server %s: %w", binary, err)
+	}
+	s.Version, err = worker.Call[string](ctx, s.Program, readServerVersion, s.Program)
+	return s, err
+}
+
+// readServerVersion runs a nats-server binary, which is killed when the worker's context is done.
+var readServerVersion = worker.Register("read-server-version",
+	worker.Handle(func(ctx context.Context, path string, out *worker.Encoder) error {
+		version, err := natscluster.ProgramVersion(ctx, path)
+		if err != nil {
+			return usagef("--nats-server: %w", err)
+		}
+		out.Send(version)
+		return nil
+	}))
+
+// inspecting is the first progress message of a run on a volume.
+const inspecting = "inspecting the volume"
+
+// runAndReport calls execute with the progress of r on display, writes the report and saves the result. Its error
+// carries the exit code.
+func (f *runFlags) runAndReport(
+	cmd *cobra.Command, r *runner.Runner, message string, execute func(context.Context) (results.File, error),
+) error {
+	ctx := cmd.Context()
+	if err := f.out.prepare(ctx); err != nil {
 		return err
 	}
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	progress := newProgress(os.Stderr, out.quiet, message)
-	req.Observe = progress.observe
-	run, err := execute(cmd.Context(), req)
+	progress := newProgress(os.Stderr, f.out.quiet, message)
+	r.Observe = progress.observe
+	file, err := execute(ctx)
 	progress.end()
-	if err != nil {
-		if cmd.Context().Err() != nil {
-			return codeError(exitInterrupted)
-		}
+	if err != nil && ctx.Err() != nil {
+		return codeError(exitInterrupted)
+	} else if err != nil {
 		return err
 	}
-	report := render.NewReport(run)
-	writeErr := out.write(cmd.Context(), cmd.OutOrStdout(), out.reportRenderer(report))
-	if writeErr != nil || !out.savesResult() {
-		saveByDefault(cmd.Context(), report.Document)
+	report := newRunReport(file)
+	writeErr := f.out.write(ctx, cmd.OutOrStdout(), report)
+	if writeErr != nil || !f.out.savesResult() {
+		saveByDefault(ctx, report.File())
 	}
-	return finalError(writeErr, verdictExitError(run, report.Verdict, out.failOn))
+	return finalError(writeErr, runExitError(report, f.out.failOn))
 }
 
 // saveByDefault saves the result in the state directory, for when the user's outputs did not.
 // A failure does not affect the exit code, and without a home directory nothing is saved.
-func saveByDefault(ctx context.Context, d results.Document) {
-	path, err := saveInStateDir(ctx, d)
+func saveByDefault(ctx context.Context, file results.File) {
+	path, err := saveInStateDir(ctx, file)
 	switch {
 	case errors.Is(err, errNoHome):
 	case err != nil:
@@ -84,36 +201,4 @@ func saveByDefault(ctx context.Context, d results.Document) {
 	default:
 		fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
 	}
-}
-
-// parseReserve parses --min-free: a size, or a percentage of the volume.
-func parseReserve(text string) (runner.Reserve, error) {
-	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
-		x, err := strconv.ParseFloat(number, 64)
-		if err != nil || !(x > 0 && x < 100) {
-			return runner.Reserve{}, usagef("--min-free %q: expected a percentage between 0%% and 100%%", text)
-		}
-		return runner.Reserve{Fraction: x / 100}, nil
-	}
-	size, ok := parseSize(text)
-	if !ok {
-		return runner.Reserve{}, usagef("--min-free %q: expected a size above zero such as 1GiB, or a percentage such as 5%%", text)
-	}
-	return runner.Reserve{Bytes: int64(size)}, nil
-}
-
-// parseLabels parses the KEY=VALUE values of --label.
-func parseLabels(texts []string) (map[string]string, error) {
-	labels := map[string]string{}
-	for _, text := range texts {
-		key, value, ok := strings.Cut(text, "=")
-		if !ok || key == "" {
-			return nil, usagef("--label %q: expected KEY=VALUE", text)
-		}
-		if _, dup := labels[key]; dup {
-			return nil, usagef("--label %q: duplicate key %s", text, key)
-		}
-		labels[key] = value
-	}
-	return labels, nil
 }

@@ -62,8 +62,10 @@ type resolveInput struct {
 	Inputs []string
 }
 
-// resolveTask is the worker side of resolveOutput. It sends the output before it touches the inputs.
-var resolveTask = task.Define("resolve-output", func(_ context.Context, in resolveInput, out task.Out[outputFile]) error {
+var resolveTask = task.Define("resolve-output", sendResolved)
+
+// sendResolved is the worker side of resolveOutput. It sends the output before it touches the inputs.
+func sendResolved(_ context.Context, in resolveInput, out task.Out[outputFile]) error {
 	found, err := checkWritable(in.File)
 	if err != nil {
 		return err
@@ -78,7 +80,7 @@ var resolveTask = task.Define("resolve-output", func(_ context.Context, in resol
 		return fmt.Errorf("%s would overwrite an input file; choose another name", in.File)
 	}
 	return nil
-})
+}
 
 // checkWritable resolves file. Unless that is special, it tests that a file can be created beside it.
 func checkWritable(file string) (outputFile, error) {
@@ -200,7 +202,8 @@ const tempPrefix = ".storebench-tmp-"
 
 // createTemp creates a file beside path. Unlike os.CreateTemp, it applies the umask to mode.
 func createTemp(path string, mode fs.FileMode) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(filepath.Dir(path), tempPrefix+rand.Text()), os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+	name := filepath.Join(filepath.Dir(path), tempPrefix+rand.Text())
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
 	}
@@ -208,8 +211,8 @@ func createTemp(path string, mode fs.FileMode) (*os.File, error) {
 }
 
 // saveRun writes a result file.
-func saveRun(ctx context.Context, file string, d results.Document) error {
-	data, err := d.Encode()
+func saveRun(ctx context.Context, file string, result results.File) error {
+	data, err := result.Encode()
 	if err != nil {
 		return err
 	}
@@ -249,13 +252,13 @@ func runsDir() (string, error) {
 }
 
 // saveInStateDir saves a result in runsDir and returns its path.
-func saveInStateDir(ctx context.Context, d results.Document) (string, error) {
+func saveInStateDir(ctx context.Context, result results.File) (string, error) {
 	dir, err := runsDir()
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, d.ID+".json.zst")
-	return path, saveRun(ctx, path, d)
+	path := filepath.Join(dir, result.Recording().ID+".json.zst")
+	return path, saveRun(ctx, path, result)
 }
 
 // resolveRunPath returns the argument, or without one the newest file in runsDir.

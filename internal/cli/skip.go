@@ -30,8 +30,7 @@ func skipsCheck(ctx context.Context, out io.Writer, paths []string) (bool, error
 	return false, nil
 }
 
-// findPath names the worker handler sendExists.
-const findPath = "find-path"
+var findPath = worker.Register("find-path", worker.Handle(sendExists))
 
 // sendExists runs in a worker and sends whether path exists. It writes nothing, so it also works
 // on a full or read-only volume.

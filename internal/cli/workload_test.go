@@ -3,20 +3,24 @@ package cli
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"storebench/internal/workload"
+	"storebench/internal/discover"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 )
 
 // startServerWithStreams starts a server named busy with three consumers and two streams of 30
@@ -78,8 +82,8 @@ func blockingProxy(t *testing.T, s *testServer, endpoint string) string {
 // TestWorkloadFrom checks which settings each source provides, that check reports the missing
 // ones, and that flags take precedence. No password is printed.
 func TestWorkloadFrom(t *testing.T) {
-	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
-	workload.SampleInterval = 10 * time.Millisecond
+	defer func(before time.Duration) { discover.SampleInterval = before }(discover.SampleInterval)
+	discover.SampleInterval = 10 * time.Millisecond
 	plain := startServerWithStreams(t)
 	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Client) }
 	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
@@ -93,16 +97,16 @@ func TestWorkloadFrom(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync default --cipher none --server-version " + server.VERSION}},
+		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync 2m --cipher none --server-version " + server.VERSION}},
 		{"monitoring port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
 		{"missing cipher", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
 		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
 		{"jsz denied", []string{blockingProxy(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied (403 Forbidden)"}},
-		{"system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync default"}},
-		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--nats-config"}},
+		{"system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync 2m"}},
+		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--sync always --cipher chacha"}},
 		{"user account without server settings", []string{login("app")}, exitUsage, []string{"the cluster does not report all settings; add --sync default or always (sync_interval), and --cipher"}},
 		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
-		{"flags override the server", []string{port, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --io-semaphore 64"}},
+		{"flags override the server", []string{port, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --server-version " + server.VERSION + " --io-semaphore 64"}},
 		{"message size", []string{port, "--cipher", "none"}, exitPass, []string{"--size 505B" + counts}},
 		{"account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
 		{"unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port)"}},
@@ -127,14 +131,17 @@ func TestWorkloadFrom(t *testing.T) {
 					t.Errorf("%q is missing:\n%s", want, got)
 				}
 			}
+			if err == nil {
+				requireReproduced(t, printed.String(), req.Profile.Workload)
+			}
 		})
 	}
 }
 
 // The printed flags reproduce a KV bucket with a watcher, as a real server reports it.
 func TestWorkloadFromKV(t *testing.T) {
-	defer func(before time.Duration) { workload.SampleInterval = before }(workload.SampleInterval)
-	workload.SampleInterval = 10 * time.Millisecond
+	defer func(before time.Duration) { discover.SampleInterval = before }(discover.SampleInterval)
+	discover.SampleInterval = 10 * time.Millisecond
 	s := startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir()))
 	check := func(err error) {
 		t.Helper()
@@ -160,35 +167,137 @@ func TestWorkloadFromKV(t *testing.T) {
 	found, err := parseCheck(t, &printed, "--workload-from", s.Monitor, "--cipher", "none")
 	check(err)
 	w := found.Profile.Workload
-	if w.Consumers != 1 || w.Consumer != profiles.Watcher() {
-		t.Errorf("found %d consumers like %+v, want one watcher", w.Consumers, w.Consumer)
+	g := w.Streams[0]
+	if !slices.Equal(g.Consumers, []workload.ConsumerGroup{{Count: 1, Config: workload.Watcher()}}) {
+		t.Errorf("found the consumers %+v, want one watcher", g.Consumers)
 	}
-	if w.Stream.MaxMsgsPerSubject != 5 || w.Keys != 3 || len(w.NotCovered()) != 2 {
+	if g.Config.MaxMsgsPerSubject != 5 || g.Keys != 3 || len(w.NotCovered()) != 2 {
 		t.Errorf("found %+v", w)
 	}
-	_, flags, _ := strings.Cut(printed.String(), "\n--")
-	again, err := parseCheck(t, &strings.Builder{}, strings.Fields("--"+flags)...)
-	check(err)
-	if again.Profile.Workload != w {
-		t.Errorf("--%s gives %+v, want %+v", flags, again.Profile.Workload, w)
+	requireReproduced(t, printed.String(), w)
+
+	// Settings are merged by key, and those of a kind apply only to that kind.
+	for flag, want := range map[string]group{
+		"--stream-config=max_msgs=5": {
+			Keys: 3, Config: workload.StreamConfig{MaxMsgsPerSubject: 5, MaxMsgs: 5}, Consumers: g.Consumers,
+		},
+		"--kind=kv": g,
+		"--kind=workqueue": {
+			Config:    workload.StreamConfig{Retention: workload.RetentionWorkQueue},
+			Consumers: []workload.ConsumerGroup{{Count: 1}},
+		},
+	} {
+		printed.Reset()
+		req, err := parseCheck(t, &printed, "--workload-from", s.Monitor, "--cipher", "none", flag)
+		check(err)
+		got := req.Profile.Workload.Streams[0]
+		if got.Config != want.Config || got.Keys != want.Keys || !slices.Equal(got.Consumers, want.Consumers) {
+			t.Errorf("%s gives %+v, want %+v", flag, got, want)
+		}
+		requireReproduced(t, printed.String(), req.Profile.Workload)
+	}
+}
+
+// requireReproduced fails the test unless the line of flags that ends printed gives the workload.
+func requireReproduced(t *testing.T, printed string, want workload.Workload) {
+	t.Helper()
+	lines := strings.Split(strings.TrimSpace(printed), "\n")
+	flags := lines[len(lines)-1]
+	again, err := parseCheck(t, io.Discard, strings.Fields(flags)...)
+	if err != nil {
+		t.Errorf("%s: %v", flags, err)
+	} else if diff := cmp.Diff(want, again.Profile.Workload); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", flags, diff)
+	}
+}
+
+// Every setting survives the flags that --workload-from prints, and the YAML of profiles show.
+func TestWorkloadRoundTrip(t *testing.T) {
+	for _, line := range []string{
+		"--rate 1.5M --size 1000 --streams 2,000 --consumers 1M --fanout 2.5 --stored 1234567890123 --erase-rate 1M",
+		"--rate 0.5 --size 1234 --consumers 0 --replicas 1 --atomic-batch 10 --compression s2",
+		"--kind kv --consumers 0",
+		"--keys 500",
+		"--kind stream --keys 500",
+		"--kind kv --stream-config max_msgs_per_subject=5 " +
+			"--consumer-config ack_policy=explicit,mem_storage=false,num_replicas=0",
+		"--kind workqueue --stream-config max_msgs_per_subject=2,max_bytes=10GiB,max_age=90m,max_msgs=2000000",
+		"--kind interest --consumer-config ack_policy=all,backoff=1s --stream-config mirror=true",
+		"--replicas 1 --stream-config persist_mode=async",
+		"--sync always --cipher aes --server-version 2.11.4",
+		"--sync 90 --io-semaphore 16",
+	} {
+		req, err := parseCheck(t, io.Discard, strings.Fields(line)...)
+		if err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		w := req.Profile.Workload
+		requireReproduced(t, new(workloadFlags).asFlags(w, false), w)
+		text, err := executeRoot(t, append([]string{"profiles", "show", profiles.Default}, strings.Fields(line)...)...)
+		if err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		requireReproduced(t, "--profile "+tempFile(t, "mine.yaml", text), w)
+	}
+}
+
+// The workload flags describe one group, so they cannot change a profile with several. The server flags can.
+func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
+	values := map[string]string{
+		"kind": "kv", "stream-config": "max_age=1h", "consumer-config": "ack_policy=all", "compression": "s2",
+	}
+	for _, streams := range []string{
+		"[{name: a, rate: 10, size: 1KiB, replicas: 1}, {name: b, rate: 20, size: 2KiB}]",
+		"[{rate: 10, size: 1KiB, consumers: [{count: 1}, {count: 2, config: {ack_policy: none}}]}]",
+	} {
+		file := tempFile(t, "groups.yaml", "name: groups\nextends: raft\nworkload: {streams: "+streams+"}\n")
+		dir := t.TempDir()
+		for _, command := range [][]string{
+			{"check", dir, "--profile", file},
+			{"check", "nats://127.0.0.1:1", "--profile", file},
+			{"plan", "--requirements", "--profile", file},
+			{"bench", dir, "--probe", "workload", "--profile", file},
+			{"profiles", "show", file},
+		} {
+			for _, name := range groupFlagNames() {
+				value, ok := values[name]
+				if !ok {
+					value = "2"
+				}
+				_, err := executeRoot(t, append(command, "--"+name, value)...)
+				if exitCode(err) != exitUsage ||
+					!strings.Contains(errorText(err), "--"+name+" describes a single group") {
+					t.Errorf("%q with --%s: got %v, want a usage error that names the flag", command, name, err)
+				}
+			}
+		}
+		p, err := profiles.Load(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := prepareCheck(t, "--sync always --profile "+file).Run.Workload
+		if diff := cmp.Diff(p.Workload.Streams, w.Streams); diff != "" || !w.Server.SyncAlways() {
+			t.Errorf("--sync always gives %+v, and changes the groups (-want +got):\n%s", w.Server, diff)
+		}
 	}
 }
 
 func TestStreamConfigFile(t *testing.T) {
 	file := tempFile(t, "stream.json", `{"config": {"retention": "interest", "num_replicas": 1, "compression": "s2", "mirror": {"name": "`+canary+`"}}}`)
-	for flags, want := range map[string]profiles.Workload{
-		"":                                {Replicas: 1, Compression: "s2"},
-		"--replicas 3 --compression none": {Replicas: 3, Compression: "none"},
+	for flags, want := range map[string]group{
+		"":                                {Replicas: 1, Config: workload.StreamConfig{Compression: "s2"}},
+		"--replicas 3 --compression none": {Replicas: 3},
 	} {
 		req, err := parseCheck(t, &strings.Builder{}, append(strings.Fields(flags), "--stream-config", file)...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := req.Profile.Workload
-		if w.Uncovered != "stream mirror" {
-			t.Errorf("%q: Uncovered = %q, want the stream mirror", flags, w.Uncovered)
+		w := req.Profile.Workload.Streams[0]
+		if !slices.Equal(w.NotCovered, []string{"stream mirror"}) {
+			t.Errorf("%q: NotCovered = %q, want the stream mirror", flags, w.NotCovered)
 		}
-		if w.Replicas != want.Replicas || w.Compression != want.Compression || w.Stream.Kind() != profiles.KindInterest {
+		if w.Replicas != want.Replicas || w.Config.Compression != want.Config.Compression ||
+			w.Config.Kind() != workload.KindInterest {
 			t.Errorf("%q: got %+v", flags, w)
 		}
 	}
@@ -200,7 +309,7 @@ func TestStreamConfigFile(t *testing.T) {
 
 // The error for a timeout names the server and suggests a fix.
 func TestWorkloadFromTimeout(t *testing.T) {
-	err := workload.Source{Location: "nats-0:8222"}.WrapError(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
+	err := discover.Source{Location: "nats-0:8222"}.WrapError(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
 	if !strings.Contains(err.Error(), "nats-0:8222 timed out: try another server") {
 		t.Error(err)
 	}

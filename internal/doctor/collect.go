@@ -30,7 +30,8 @@ type stage func(ctx context.Context, e *Evidence) error
 // It returns an error if nothing could be examined.
 func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 	e := &Evidence{At: time.Now().UTC(), Gaps: slices.Clone(o.hung)}
-	if err := o.run(ctx, e, []stage{o.examineMachine, o.readLogs, o.queryServers, o.listStore, o.readHeaps}); err != nil {
+	stages := []stage{o.examineMachine, o.readLogs, o.queryServers, o.listStore, o.readHeaps}
+	if err := o.run(ctx, e, stages); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {
@@ -119,7 +120,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	}
 	e.Machine = &machine.Facts{Volume: volume}
 	if volume.Device.Name != "" && !volume.Unresponsive {
-		sampler := measure.StartContext(volume.Device.Name)
+		sampler := measure.StartSampler(volume.Device.Name)
 		select {
 		case <-time.After(max(o.Interval, minDeviceInterval)):
 		case <-ctx.Done():
@@ -151,7 +152,9 @@ func (o *Options) queryServers(ctx context.Context, e *Evidence) error {
 	samples, failures := servers.Collect(ctx, o.monitors, o.Interval)
 	e.Servers = samples
 	for _, f := range failures {
-		e.Gaps = append(e.Gaps, Gap{Source: diagnosis.Monitoring, Target: f.Target, Reason: f.Reason, Required: f.Required})
+		e.Gaps = append(e.Gaps, Gap{
+			Source: diagnosis.Monitoring, Target: f.Target, Reason: f.Reason, Required: f.Required,
+		})
 	}
 	return nil
 }

@@ -34,7 +34,4 @@ type Options struct {
 }
 
 // classifyHandler names the worker handler sendKind.
-const classifyHandler = "classify-argument"
-
-// Handlers are the worker handlers that a program using this package must serve.
-var Handlers = map[string]worker.Handler{classifyHandler: worker.Handle(sendKind)}
+var classifyHandler = worker.Register("classify-argument", worker.Handle(sendKind))

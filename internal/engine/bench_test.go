@@ -1,101 +1,224 @@
 package engine
 
 import (
-	"strings"
+	"context"
+	"slices"
 	"testing"
 	"time"
 
-	"storebench/internal/cmderr"
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/engine/runner"
+	"storebench/internal/testutil/runtest"
+	"storebench/probes"
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/measure"
 )
 
-// parseOverrides parses overrides such as "concurrency=1,4".
-func parseOverrides(texts ...string) []Override {
-	var all []Override
-	for _, text := range texts {
-		name, value, _ := strings.Cut(text, "=")
-		all = append(all, Override{Parameter: name, Value: value})
+// withDefaults returns req with three rounds, and with a workload that is not encrypted unless it has one.
+func withDefaults(req BenchRequest) BenchRequest {
+	if req.Rounds = 3; req.Workload.Streams == nil {
+		req.Workload = runtest.Workload()
 	}
-	return all
+	return req
 }
 
-// planBench plans a benchmark over the test profile's workload, which is not encrypted.
-func planBench(b Bench, timeLimit time.Duration, semaphores ...string) (*plan, error) {
-	b.Rounds = 3
-	o := Options{Profile: testProfile(), MaxDuration: timeLimit, CPUs: 6, Semaphores: semaphores}
-	o.Profile.Workload.Cipher = "none"
-	p, _, err := b.plan(&o)
-	return p, err
-}
-
-// The values that a cell shows are the ones that run. In particular, lastChecksum is
-// encrypted by default, and concurrency 1 is not raised.
-func TestBenchParameters(t *testing.T) {
-	given := func(names ...string) map[string]string {
-		flags := map[string]string{}
-		for _, name := range names {
-			flags[name] = name
-		}
-		return flags
+// The values that a cell shows are the ones that run. In particular, lastChecksum is encrypted by default,
+// and concurrency 1 is not raised.
+func TestBenchCells(t *testing.T) {
+	server := func(semaphore int, cipher string) workload.Server {
+		return workload.Server{Semaphore: semaphore, Cipher: cipher}
 	}
-	for _, test := range []struct {
-		bench      Bench
-		cell, want string
+	stores := func(semaphore, streams int) probes.Stores {
+		return probes.Stores{Server: server(semaphore, ""), Streams: streams, Size: 1024}
+	}
+	load := func(semaphore int, size measure.Size) workload.Workload {
+		w := runtest.Workload()
+		w.Server.Semaphore, w.Streams[0].Size = semaphore, size
+		return w
+	}
+	type settings = results.Settings
+	for _, tt := range []struct {
+		req      BenchRequest
+		cell     string
+		settings settings
+		probe    probes.Probe
 	}{
-		{Bench{}, "fsync concurrency=64", "concurrency=64"},
-		{Bench{}, "block-write concurrency=1 io-semaphore=4", "concurrency=1 streams=1 mode=closed cipher=none"},
-		{Bench{}, "block-write concurrency=64 io-semaphore=6", "concurrency=64 streams=64"},
-		{Bench{}, "last-checksum concurrency=1 io-semaphore=4", "concurrency=1 cipher=chacha"},
-		{Bench{}, "full-state concurrency=8 io-semaphore=4", "concurrency=8 streams=8 mode=alone"},
-		{Bench{Workload: given("cipher")}, "last-checksum concurrency=1 io-semaphore=4", "cipher=none"},
-		{Bench{Workload: given("rate")}, "block-write concurrency=1 io-semaphore=4", "mode=open"},
-		{Bench{Workload: given("message-size")}, "fsync concurrency=1", "size=2KiB"},
-		{Bench{Workload: given("streams"), Vary: parseOverrides("concurrency=4,8")}, "block-write concurrency=8 io-semaphore=4", "streams=3"},
-		{Bench{Workload: given("streams"), Vary: parseOverrides("concurrency=4,8")}, "full-state concurrency=8 io-semaphore=4", "streams=8"},
-		{Bench{Vary: parseOverrides("cipher=none,aes")}, "last-checksum cipher=aes io-semaphore=4", "cipher=aes"},
-		{Bench{Probes: []string{"workload"}, Workload: given("rate", "streams")}, "workload io-semaphore=6", "rate=500 streams=3"},
-		{Bench{Probes: []string{"cluster"}, Vary: parseOverrides("rate=100,200")}, "cluster rate=200 io-semaphore=4", "rate=200 message-size=2KiB"},
+		{
+			BenchRequest{}, "fsync concurrency=64",
+			settings{Concurrency: 64, Size: 2300}, &probes.Fsync{Concurrency: 64, Size: 2300},
+		},
+		{
+			BenchRequest{Sizes: []measure.Size{2048}}, "fsync concurrency=1",
+			settings{Concurrency: 1, Size: 2048}, &probes.Fsync{Concurrency: 1, Size: 2048},
+		},
+		{
+			BenchRequest{}, "block-write concurrency=1 io-semaphore=4",
+			settings{Concurrency: 1, Size: 1024, Cipher: "none", Semaphore: 4},
+			&probes.BlockWrite{Stores: stores(4, 1)},
+		},
+		{
+			BenchRequest{}, "block-write concurrency=64 io-semaphore=6",
+			settings{Concurrency: 64, Size: 1024, Cipher: "none", Semaphore: 6},
+			&probes.BlockWrite{Stores: stores(6, 64)},
+		},
+		{
+			BenchRequest{Concurrency: []int{8, 8}}, "write-full-state io-semaphore=4",
+			settings{Concurrency: 8, Size: 1024, Cipher: "none", Semaphore: 4},
+			&probes.WriteFullState{Stores: stores(4, 8)},
+		},
+		{
+			BenchRequest{}, "vote-write concurrency=8 io-semaphore=6",
+			settings{Concurrency: 8, Semaphore: 6}, &probes.VoteWrite{Concurrency: 8, Semaphore: 6},
+		},
+		{
+			BenchRequest{}, "last-checksum concurrency=1 io-semaphore=4",
+			settings{Concurrency: 1, Cipher: "chacha", Semaphore: 4},
+			&probes.LastChecksum{Server: server(4, "chacha"), Concurrency: 1},
+		},
+		{
+			BenchRequest{Ciphers: []string{"none"}}, "last-checksum concurrency=1 io-semaphore=4",
+			settings{Concurrency: 1, Cipher: "none", Semaphore: 4},
+			&probes.LastChecksum{Server: server(4, ""), Concurrency: 1},
+		},
+		{
+			BenchRequest{Ciphers: []string{"none", "aes"}}, "last-checksum concurrency=8 cipher=aes io-semaphore=4",
+			settings{Concurrency: 8, Cipher: "aes", Semaphore: 4},
+			&probes.LastChecksum{Server: server(4, "aes"), Concurrency: 8},
+		},
+		{
+			BenchRequest{Probes: []string{"workload"}}, "workload io-semaphore=6",
+			settings{Size: 1024, Cipher: "none", Semaphore: 6},
+			&probes.Workload{Replay: probes.Replay{Workload: load(6, 1024)}},
+		},
+		{
+			BenchRequest{Probes: []string{"cluster"}, Sizes: []measure.Size{100, 2048}},
+			"cluster size=2KiB io-semaphore=4", settings{Size: 2048, Cipher: "none", Semaphore: 4},
+			&probes.Cluster{Workload: load(4, 2048), MaxStored: benchStored},
+		},
 	} {
-		p, err := planBench(test.bench, 0, "4", "2.12.12")
-		if err != nil {
-			t.Fatalf("%s: %v", test.cell, err)
+		t.Run(tt.cell, func(t *testing.T) {
+			tt.req.Semaphores = []int{4, 6}
+			cells, steps, err := benchSteps(withDefaults(tt.req))
+			must(t, err)
+			if diff := cmp.Diff(tt.probe, stepNamed(t, steps, tt.cell).Probe); diff != "" {
+				t.Errorf("probe (-want +got):\n%s", diff)
+			}
+			cell := cells[slices.Index(namesOf(steps), tt.cell)]
+			if cell.Step != tt.cell || cell.Settings != tt.settings {
+				t.Errorf("cell %+v, want the settings %+v", cell, tt.settings)
+			}
+		})
+	}
+}
+
+// Each group keeps its own size, unless the benchmark varies that.
+func TestBenchOfSeveralGroups(t *testing.T) {
+	w := newRequest(t, profiles.Default, severalGroups).Profile.Workload
+	req := withDefaults(BenchRequest{Probes: []string{"workload"}, Workload: w})
+	cells, steps, err := benchSteps(req)
+	must(t, err)
+	if diff := cmp.Diff(w, workloadOf(steps[0])); diff != "" || len(cells) != 1 || cells[0].Size != 0 {
+		t.Errorf("cells %+v, workload (-want +got):\n%s", cells, diff)
+	}
+	req.Sizes = []measure.Size{512}
+	_, steps, err = benchSteps(req)
+	must(t, err)
+	for i, g := range workloadOf(steps[0]).Streams {
+		if g.Size != 512 || w.Streams[i].Size == 512 {
+			t.Errorf("group %s runs with %v, and the request has %v", g.Name, g.Size, w.Streams[i].Size)
 		}
-		for _, want := range parseOverrides(strings.Fields(test.want)...) {
-			if got := p.step(t, test.cell).Parameters[want.Parameter]; got != want.Value {
-				t.Errorf("%s runs with %s=%s, want %s", test.cell, want.Parameter, got, want.Value)
+	}
+}
+
+func TestBenchDurations(t *testing.T) {
+	for _, tt := range []struct {
+		req   BenchRequest
+		cells int
+		each  time.Duration
+	}{
+		{BenchRequest{Semaphores: []int{4, 16, 4096}}, 39, 400 * ms},
+		{BenchRequest{Semaphores: []int{4, 16, 4096}, Duration: 5 * time.Minute}, 39, 1630 * ms},
+		{BenchRequest{}, 15, 800 * ms},
+		{BenchRequest{Probes: []string{"fsync", "FSYNC"}}, 3, 2 * time.Second},
+	} {
+		cells, steps, err := benchSteps(withDefaults(tt.req))
+		must(t, err)
+		if len(cells) != tt.cells || len(steps) != tt.cells || steps[0].Duration != tt.each {
+			t.Errorf("%+v: %d cells with rounds of %v, want %d of %v",
+				tt.req, len(cells), steps[0].Duration, tt.cells, tt.each)
+		}
+	}
+}
+
+// Every probe measures the metric of its cells. They do not shrink, and all their rounds fit in the time limit.
+func TestBench(t *testing.T) {
+	all, _ := BenchProbes()
+	v := largeVolume()
+	v.simulate(t, func(t *testing.T) {
+		runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
+			planned, _ := runner.PlannedTime(steps)
+			shrinks := slices.ContainsFunc(steps, func(s runner.Step) bool { return s.Shrink })
+			if shrinks || r.TimeLimit <= planned {
+				t.Errorf("a step shrinks: %v; time limit %v for %v", shrinks, r.TimeLimit, planned)
+			}
+			return v.run(r, ctx, steps)
+		}
+		bench, err := Bench(t.Context(), withDefaults(BenchRequest{Probes: all, Concurrency: []int{2}}))
+		must(t, err)
+		if len(bench.Cells) != len(all) {
+			t.Errorf("%d cells, want %d", len(bench.Cells), len(all))
+		}
+		for _, c := range bench.Cells {
+			if n := len(bench.Rounds.OfStep(c.Step).Readings(c.Metric)); n != 3 {
+				t.Errorf("%s has %d rounds of %s, want 3", c.Step, n, c.Metric)
 			}
 		}
-	}
+	})
 }
 
-func TestBenchSchedule(t *testing.T) {
-	for timeLimit, want := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, 5 * time.Minute: 1630 * time.Millisecond} {
-		p, err := planBench(Bench{}, timeLimit, "4", "16", "4096")
-		must(t, err)
-		if len(p.steps) != 39 || p.steps[0].Duration != want {
-			t.Errorf("time limit %v: %d cells with rounds of %v, want 39 of %v", timeLimit, len(p.steps), p.steps[0].Duration, want)
+func TestBenchInputs(t *testing.T) {
+	for _, tt := range []struct {
+		probes []string
+		input  Input
+		want   bool
+	}{
+		{nil, InputSemaphore, true},
+		{nil, InputWorkload, false},
+		{[]string{"fsync"}, InputCipher, false},
+		{[]string{"fsync", "lastChecksum"}, InputCipher, true},
+		{[]string{"workload"}, InputConcurrency, false},
+		{[]string{"workload"}, InputCluster, false},
+		{[]string{"catchup"}, InputWorkload, true},
+	} {
+		if used, err := BenchInputs(tt.probes); err != nil || (used&tt.input != 0) != tt.want {
+			t.Errorf("%+v: inputs %b, error %v", tt, used, err)
 		}
+	}
+	if got := ProbesWith(InputCluster); !slices.Equal(got, []string{"cluster", "catchup"}) {
+		t.Errorf("the probes with a cluster are %q", got)
 	}
 }
 
 func TestBenchErrors(t *testing.T) {
-	fsync := []string{"fsync"}
-	for want, b := range map[string]Bench{
-		`did you mean "fsync"`:                    {Probes: []string{"fsnc"}},
-		`unknown parameter "depth"`:               {Probes: fsync, Vary: parseOverrides("depth=1,2")},
-		"no selected probe has":                   {Vary: parseOverrides("depth=1,2")},
-		"--concurrency has no effect on workload": {Probes: []string{"workload"}, Vary: parseOverrides("concurrency=1,8")},
-		"given twice":                             {Vary: parseOverrides("cipher=none,aes"), Set: parseOverrides("cipher=aes")},
-		"use --vary":                              {Set: parseOverrides("cipher=none,aes")},
-		"--rate has no effect on fsync":           {Probes: fsync, Workload: map[string]string{"rate": "rate"}},
-		"concurrency 1 cannot drive 3 streams":    {Workload: map[string]string{"streams": "streams"}},
-		"concurrency 256 needs one stream":        {Vary: parseOverrides("concurrency=256")},
-		"replicas=5 would run as 3":               {Probes: []string{"cluster"}, Set: parseOverrides("replicas=5")},
-		"needs a single --probe":                  {Metric: "append"},
-		"more than 64 cells":                      {Probes: fsync, Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "size=1,2,3,4,5,6,7,8")},
-		"--duration 1m0s is too short":            {Vary: parseOverrides("concurrency=1,2,3,4,5,6,7,8,9", "cipher=none,aes,chacha")},
+	nine, cluster := []int{1, 2, 3, 4, 5, 6, 7, 8, 9}, []string{"cluster"}
+	r5 := runtest.Workload()
+	r5.Streams[0].Replicas = 5
+	for want, req := range map[string]BenchRequest{
+		"5 replicas would run as 3": {Probes: cluster, Workload: r5},
+		`did you mean "fsync"`:      {Probes: []string{"fsnc"}},
+		"more than 64 cells":        {Concurrency: nine, Sizes: []measure.Size{1, 2, 3, 4, 5, 6, 7, 8}},
+		"--duration 1m0s is too short": {
+			Concurrency: nine, Ciphers: []string{"none", "aes", "chacha"}, Duration: time.Minute,
+		},
+		"workload: must be 1B to 8MiB": {Probes: []string{"workload"}, Sizes: []measure.Size{9 << 20}},
+		"2.12.4 has no max_concurrent_io": {
+			Probes: cluster, Semaphores: []int{4, 16}, Runner: runner.Runner{Server: installed("2.12.4")},
+		},
 	} {
-		if _, err := planBench(b, time.Minute); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want a usage error with %q", err, want)
-		}
+		_, err := Bench(t.Context(), withDefaults(req))
+		wantUsageError(t, err, want)
 	}
 }

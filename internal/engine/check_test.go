@@ -1,119 +1,388 @@
 package engine
 
 import (
-	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"storebench/internal/engine/runner"
+	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
-// scheduleProfile has two short steps of three rounds around a long one. It measures for 50 s.
-func scheduleProfile() *profiles.Profile {
-	const second = profiles.Duration(time.Second)
-	p := testProfile()
-	p.Rounds, p.Planned, p.MaxDuration = 3, 60*second, 90*second
-	p.Steps = []profiles.Step{
-		{Name: "first", Probe: "fsync", Duration: second},
-		{Name: "long", Probe: "vote-write", Duration: 40 * second, Warmup: 4 * second, Rounds: 1},
-		{Name: "last", Probe: "write-iops", Duration: second},
+// fourSteps has one step of each kind that a selection treats differently.
+const fourSteps = "steps: [canary, fsync, write-full-state, workload]"
+
+func TestStepSelection(t *testing.T) {
+	for _, tt := range []struct {
+		name, only, skip string
+		live             bool
+		steps, skipped   string
+	}{
+		{name: "all", steps: "canary fsync write-full-state workload"},
+		{name: "only", only: "fsync", steps: "fsync", skipped: "canary write-full-state workload"},
+		{name: "in any order", only: "workload canary", steps: "canary workload", skipped: "fsync write-full-state"},
+		{name: "by function", only: "WriteFullState", steps: "write-full-state", skipped: "canary fsync workload"},
+		{name: "by metric", skip: "write_full_state", steps: "canary fsync workload", skipped: "write-full-state"},
+		{name: "no canary", skip: "canary", steps: "fsync write-full-state workload", skipped: "canary"},
+		{
+			name: "only and skip", only: "fsync workload", skip: "fsync",
+			steps: "workload", skipped: "canary fsync write-full-state",
+		},
+		{name: "--allow-live", live: true, steps: "fsync workload", skipped: "canary write-full-state"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			req := newRequest(t, profiles.Default, fourSteps)
+			req.Only, req.Skip, req.AllowLive = strings.Fields(tt.only), strings.Fields(tt.skip), tt.live
+			c := mustPrepare(t, req)
+			if diff := cmp.Diff(tt.steps, strings.Join(namesOf(c.Steps), " ")); diff != "" {
+				t.Errorf("steps (-want +got):\n%s", diff)
+			}
+			if diff := cmp.Diff(tt.skipped, strings.Join(c.Run.SkippedSteps(), " ")); diff != "" {
+				t.Errorf("skipped (-want +got):\n%s", diff)
+			}
+		})
 	}
-	return p
 }
 
-// The first set has the profile's order, and every step gets exactly its planned rounds.
-func TestFixedSchedule(t *testing.T) {
-	run, rounds := schedule(t, Request{Options: Options{Profile: scheduleProfile()}}, nil)
-	if len(rounds) != 7 || !slices.Equal(rounds[:3], []string{"first", "long", "last"}) || len(run.Incidents) > 0 {
-		t.Fatalf("rounds %q, incidents %+v", rounds, run.Incidents)
+func TestSelectionErrors(t *testing.T) {
+	for _, tt := range []struct {
+		name, only, skip string
+		live             bool
+		want             string
+	}{
+		{name: "misspelled", only: "fsnc", want: `did you mean "fsync"?`},
+		{name: "unknown", skip: "xyz", want: "expected one of canary, fsync, write-full-state, workload"},
+		{name: "not in the profile", only: "catchup", want: `--probe "catchup": profile mine has no such step`},
+		{name: "all skipped", skip: "canary fsync write-full-state workload", want: "no steps to run"},
+		{name: "only the canary", only: "canary", want: "no steps to run"},
+		{name: "no rate-limited step", only: "write-full-state", live: true, want: "no steps to run"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			req := newRequest(t, profiles.Default, fourSteps)
+			req.Only, req.Skip, req.AllowLive = strings.Fields(tt.only), strings.Fields(tt.skip), tt.live
+			_, err := Prepare(req)
+			wantUsageError(t, err, tt.want)
+		})
 	}
-	for set := range slices.Chunk(rounds[3:], 2) {
-		if !slices.Contains(set, "first") || !slices.Contains(set, "last") {
-			t.Errorf("set %q, want one round of each short step", set)
+	_, err := Prepare(newRequest(t, profiles.Default, "steps: [failovr]"))
+	wantUsageError(t, err, `did you mean "failover"?`)
+}
+
+// A skipped step keeps its thresholds, so the run cannot pass.
+func TestSkippedStepDoesNotPass(t *testing.T) {
+	req := newRequest(t, profiles.Default)
+	req.Skip = []string{"failover"}
+	v := evaluate.Run(largeVolume().check(t, req))
+	var skipped []measure.Metric
+	for _, f := range v.With(evaluate.Skipped) {
+		skipped = append(skipped, f.Metric())
+	}
+	slices.Sort(skipped)
+	if diff := cmp.Diff([]measure.Metric{measure.Election, measure.Restart}, slices.Compact(skipped)); diff != "" {
+		t.Errorf("skipped metrics (-want +got):\n%s", diff)
+	}
+	if v.Status <= results.Warn {
+		t.Errorf("verdict %v", v.Status)
+	}
+}
+
+// A canary has no planned rounds and takes no time from the other steps.
+func TestCanaryTakesNoTime(t *testing.T) {
+	req := newRequest(t, profiles.Default)
+	req.Duration = 40 * time.Second
+	with := mustPrepare(t, req).Steps
+	req.Skip = []string{"canary"}
+	want := stepNamed(t, mustPrepare(t, req).Steps, "workload").Duration
+	got, rounds := stepNamed(t, with, "workload").Duration, stepNamed(t, with, "canary").Rounds
+	if got != want || rounds > 0 {
+		t.Errorf("the workload takes %v beside a canary of %d rounds, want %v and none", got, rounds, want)
+	}
+}
+
+func TestRoundDurations(t *testing.T) {
+	for _, tt := range []struct {
+		name                    string
+		total, duration, warmup time.Duration
+	}{
+		{"default", 0, 400 * ms, 150 * ms},
+		{"planned time", 5 * time.Second, 400 * ms, 150 * ms},
+		{"close to it", 5100 * ms, 400 * ms, 150 * ms},
+		{"shorter, with the same 2.25 s for setup", 3625 * ms, 200 * ms, 75 * ms},
+		{"too short for the setup", 2 * time.Second, 80 * ms, 30 * ms},
+		{"longer, same warm-up", 29_750 * ms, 4 * time.Second, 150 * ms},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			req := newRequest(t, profiles.Default)
+			req.Only, req.Duration = []string{"write-iops"}, tt.total
+			if s := mustPrepare(t, req).Steps[0]; s.Duration != tt.duration || s.Warmup != tt.warmup || s.Rounds != 5 {
+				t.Errorf("%d rounds of %v after %v, want 5 of %v after %v",
+					s.Rounds, s.Duration, s.Warmup, tt.duration, tt.warmup)
+			}
+		})
+	}
+}
+
+// A longer soak has more rounds of the same length. Only extreme durations change the length.
+func TestSoakRounds(t *testing.T) {
+	for _, tt := range []struct {
+		duration time.Duration
+		rounds   int
+		each     time.Duration
+	}{
+		{0, 60, 45 * time.Second},
+		{time.Hour, 60, 45 * time.Second},
+		{30 * time.Minute, 30, 45 * time.Second},
+		{6 * time.Hour, 360, 45 * time.Second},
+		{12 * time.Hour, 360, 90 * time.Second},
+		{6 * time.Minute, 30, 9 * time.Second},
+	} {
+		req := newRequest(t, "soak")
+		req.Duration = tt.duration
+		c := mustPrepare(t, req)
+		if s := stepNamed(t, c.Steps, "workload"); s.Rounds != tt.rounds || s.Duration != tt.each {
+			t.Errorf("%v: %d rounds of %v, want %d of %v", tt.duration, s.Rounds, s.Duration, tt.rounds, tt.each)
 		}
+		if !c.Runner.Soak || c.Runner.TimeLimit != time.Duration(c.Run.Profile.Duration) {
+			t.Errorf("%v: soak %v, time limit %v", tt.duration, c.Runner.Soak, c.Runner.TimeLimit)
+		}
+	}
+}
+
+func TestBuiltinProfilesFillTheirDuration(t *testing.T) {
+	for _, name := range profiles.Names() {
+		for _, factor := range []float64{0, 0.75, 5} {
+			req := newRequest(t, name)
+			req.Duration = scaled(time.Duration(req.Profile.Duration), factor)
+			c := mustPrepare(t, req)
+			want := time.Duration(c.Run.Profile.Duration)
+			if got, _ := runner.PlannedTime(c.Steps); (got-want).Abs() > want/10 || got > c.Runner.TimeLimit {
+				t.Errorf("%s is planned for %v, want %v and at most %v", name, got, want, c.Runner.TimeLimit)
+			}
+		}
+		c := mustPrepare(t, newRequest(t, name, syncAlways))
+		if got, _ := runner.PlannedTime(c.Steps); got > c.Runner.TimeLimit {
+			t.Errorf("%s with sync always is planned for %v, want at most %v", name, got, c.Runner.TimeLimit)
+		}
+	}
+}
+
+func TestBuiltinProfilesFit(t *testing.T) {
+	for name, limit := range map[string]int64{profiles.Default: 2 << 30, "quick": 600 << 20} {
+		steps := mustPrepare(t, newRequest(t, name)).Steps
+		for i := range steps {
+			steps[i].Shrink = false
+		}
+		if need := runner.MinimumNeeds(steps).Volume.Bytes; need > limit {
+			t.Errorf("%s needs %d bytes, want at most %d", name, need, limit)
+		}
+	}
+}
+
+// The stream of a catch-up shrinks to fit a volume.
+func TestMinVolumeSize(t *testing.T) {
+	c := mustPrepare(t, newRequest(t, "incident-catchup"))
+	full := stepNamed(t, c.Steps, "catchup").Probe.Info().Footprint.Bytes
+	size, err := c.MinVolumeSize()
+	if err != nil || full < int64(outageStreamSize) || size <= 0 || size > 2<<30 {
+		t.Errorf("the volume needs %.0f bytes, and the whole stream %d; error %v", size, full, err)
+	}
+}
+
+// thresholdsOn returns the text of the run's thresholds on a metric.
+func thresholdsOn(run *results.Run, metric measure.Metric) (all []string) {
+	for _, t := range run.Thresholds {
+		if t.Metric == metric {
+			all = append(all, t.String())
+		}
+	}
+	return all
+}
+
+// Every built-in profile bounds the filestore operations and stalls, and passes on a fast volume.
+func TestBuiltinThresholds(t *testing.T) {
+	bounded := []measure.Metric{
+		measure.Fsync, measure.BlockWrite, measure.LastChecksum, measure.WriteFullState, measure.IOStall,
+	}
+	v := largeVolume()
+	v.change = func(_ runner.Step, values map[measure.Metric]float64) {
+		values[measure.CatchupMissing], values[measure.CatchupErrors] = 0, 0
+	}
+	for _, name := range profiles.Names() {
+		run := v.check(t, newRequest(t, name))
+		for _, m := range bounded {
+			if len(thresholdsOn(run, m)) == 0 {
+				t.Errorf("%s has no threshold on %s", name, m)
+			}
+		}
+		if verdict := evaluate.Run(run); verdict.Status != results.Pass {
+			t.Errorf("%s: %v, problems %+v", name, verdict.Status, verdict.Problems())
+		}
+	}
+}
+
+func TestThresholds(t *testing.T) {
+	const (
+		fsyncOnly = "steps: [fsync]"
+		stored    = "workload: {streams: [{rate: 10, size: 1KiB, stored: 1GiB}]}"
+		own       = "\nthresholds: [{fail: restart.max < 1s, why: slow}]"
+	)
+	for _, tt := range []struct {
+		name, extends, lines, flag string
+		metric                     measure.Metric
+		want                       []string
+		err                        string
+	}{
+		{
+			name: "inherited and measured", extends: "raft", lines: fsyncOnly,
+			metric: measure.Fsync, want: []string{"fsync.p50 < 150ms", "fsync.p99 < 10ms"},
+		},
+		{name: "inherited and not measured", extends: "raft", lines: fsyncOnly, metric: measure.Election},
+		{name: "absent for the workload", extends: "raft", metric: measure.CrashRecovery},
+		{
+			name: "present for the workload", extends: "raft", lines: stored,
+			metric: measure.CrashRecovery, want: []string{"crash_recovery < 900s", "crash_recovery < 300s"},
+		},
+		{
+			name: "condition", extends: "raft", lines: syncAlways,
+			metric: measure.Fsync, want: []string{"fsync.p50 < 10ms", "fsync.p99 < 10ms"},
+		},
+		{name: "conditional step", extends: "quick", metric: measure.PublishAck},
+		{
+			name: "conditional step that runs", extends: "quick", lines: syncAlways,
+			metric: measure.PublishAck, want: []string{"publish_ack.max < 2s"},
+		},
+		{
+			name: "own", extends: "raft", lines: own,
+			metric: measure.Restart, want: []string{"restart.max < 1s", "restart.max < 5s"},
+		},
+		{name: "own and not measured", extends: "raft", lines: fsyncOnly + own, err: "no step measures restart"},
+		{
+			name: "flag", extends: "raft", flag: "replica_lag<5",
+			metric: measure.ReplicaLag, want: []string{"replica_lag < 5"},
+		},
+		{
+			name: "flag replaces both levels", extends: "raft", flag: "restart.max<20s",
+			metric: measure.Restart, want: []string{"restart.max < 20s"},
+		},
+		{name: "flag and not measured", extends: "raft", flag: "crash_recovery<1m", err: "measures crash_recovery"},
+		{
+			name: "memory limit", extends: "incident-catchup", flag: "catchup_memory<1GiB",
+			metric: measure.CatchupMemory, want: []string{"catchup_memory < 1GiB"},
+		},
+		{name: "no catch-up", extends: "raft", flag: "catchup_memory<1GiB", err: "measures catchup_memory"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			req := newRequest(t, tt.extends, tt.lines)
+			if tt.flag != "" {
+				req.Thresholds = []profiles.Threshold{runtest.Threshold(t, tt.flag, profiles.LevelFail)}
+			}
+			if tt.err != "" {
+				_, err := Prepare(req)
+				wantUsageError(t, err, tt.err)
+			} else if diff := cmp.Diff(tt.want, thresholdsOn(&mustPrepare(t, req).Run, tt.metric)); diff != "" {
+				t.Errorf("thresholds (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+// The concurrency changes the load of a step, but not what it measures.
+func TestConcurrencyKeepsMetricsAndThresholds(t *testing.T) {
+	for _, name := range profiles.Names() {
+		req := newRequest(t, name)
+		one := mustPrepare(t, req).Run
+		req.Concurrency = 8
+		eight := mustPrepare(t, req).Run
+		if one.Concurrency != 1 || eight.Concurrency != 8 {
+			t.Errorf("%s records the concurrencies %d and %d", name, one.Concurrency, eight.Concurrency)
+		}
+		if diff := cmp.Diff(one.Steps, eight.Steps) + cmp.Diff(one.Thresholds, eight.Thresholds); diff != "" {
+			t.Errorf("%s (-1 +8):\n%s", name, diff)
+		}
+	}
+	req := newRequest(t, "quick")
+	req.Concurrency = 8
+	if v := evaluate.Run(largeVolume().check(t, req)); v.Status != results.Pass {
+		t.Errorf("%v, problems %+v", v.Status, v.Problems())
 	}
 }
 
 func TestFailFast(t *testing.T) {
-	for _, test := range []struct {
-		name         string
-		certainAfter int // rounds
-		rounds       int
-		long         time.Duration // duration and warm-up of the long step
-		early        bool
+	for _, tt := range []struct {
+		profile         string
+		fsync           float64
+		failFast, early bool
 	}{
-		{"before the first round", 0, 3, briefRound, true},
-		{"after the first round", 1, 3, briefRound, true},
-		{"after the long round", 2, 3, 44 * time.Second, true},
-		{"in the second set", 4, 4, 44 * time.Second, true},
-		{"after the last round", 7, 7, 44 * time.Second, false},
+		{profiles.Default, 0.2, true, true},
+		{profiles.Default, 0.2, false, false},
+		{profiles.Default, 0.02, true, false}, // only a warning
+		{"soak", 0.2, true, false},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			done := 0
-			certainFailure := func(*results.Run) *results.Finding {
-				if done < test.certainAfter {
-					return nil
-				}
-				return &results.Finding{Status: results.Fail}
-			}
-			run, rounds := scheduleWith(t, Request{Options: Options{Profile: scheduleProfile()}},
-				func(d runner.Driver) { d.(*checkDriver).certainFailure = certainFailure },
-				func(*runner.Step) error { done++; return nil })
-			if len(rounds) != test.rounds || !slices.Equal(rounds[:3], []string{"first", "long", "last"}) {
-				t.Errorf("rounds %q, want %d, and one of each step", rounds, test.rounds)
-			}
-			if long := run.Step("long"); long.Warmup+long.Duration != test.long {
-				t.Errorf("the long step took %v, want %v", long.Warmup+long.Duration, test.long)
-			}
-			if noted := len(run.Notes) > 0; noted != test.early || len(run.Incidents) > 0 {
-				t.Errorf("notes %q, incidents %+v; want an early end: %v", run.Notes, run.Incidents, test.early)
-			}
-		})
-	}
-}
-
-// No cluster is started once a failure is certain.
-func TestFailFastSkipsCluster(t *testing.T) {
-	r, _, err := newRunner(Request{Options: Options{Profile: scheduleProfile(), CPUs: 2}})
-	must(t, err)
-	r.Steps[1].Raft = true
-	r.Execute = func(context.Context, *runner.Step) error { return nil }
-	runUnmeasuredBriefly(t.Context(), r)
-	for _, s := range r.Steps {
-		if ran := s.Done > 0; ran == s.Raft {
-			t.Errorf("step %s had %d rounds", s.Title(), s.Done)
+		v, req := largeVolume(), newRequest(t, tt.profile)
+		v.fsync, req.FailFast = tt.fsync, tt.failFast
+		run := v.check(t, req)
+		if ranAll := len(run.Rounds.OfStep("failover")) > 0; run.StoppedEarly != tt.early || ranAll == tt.early {
+			t.Errorf("%+v: stopped early: %v, ran all steps: %v", tt, run.StoppedEarly, ranAll)
 		}
 	}
 }
 
-// Every round fits into the time limit, whatever its length and the number of variants.
-func TestTimeLimit(t *testing.T) {
-	three := []string{"4", "16", "4096"}
-	for _, test := range []struct {
-		name       string
-		limit      time.Duration
-		semaphores []string
-		rounds     int
-		long       time.Duration // duration of the long step
-	}{
-		{"default", 0, nil, 7, 40 * time.Second},
-		{"variants", 0, three, 9, 40 * time.Second},
-		{"shorter", 35 * time.Second, nil, 7, 20 * time.Second},
-		{"below max-duration", 85 * time.Second, nil, 7, 56 * time.Second},
-		{"above max-duration", 560 * time.Second, nil, 7, 360 * time.Second},
-		{"variants within a limit", 96600 * time.Millisecond, three, 9, 20 * time.Second},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			run, rounds := schedule(t, Request{Options: Options{Profile: scheduleProfile(), MaxDuration: test.limit, Semaphores: test.semaphores}}, nil)
-			if len(rounds) != test.rounds || len(run.Incidents) > 0 {
-				t.Errorf("rounds %q, incidents %+v; want %d rounds", rounds, run.Incidents, test.rounds)
-			}
-			if got := run.Steps[1].Duration; got != test.long {
-				t.Errorf("the long step measures for %v, want %v", got, test.long)
-			}
-		})
+// A skipped step makes the verdict INCOMPLETE, so every kind of workload must be able to run them all. The large
+// ones are those of nats-server issues 3533, 3116 and 8612.
+func TestNoStepIsSkipped(t *testing.T) {
+	type group = workload.StreamGroup
+	sized := func(g *group, streams, consumers int, rate float64, stored measure.Size) {
+		g.Count, g.FirstConsumers().Count, g.Rate, g.Stored = streams, consumers, rate, stored
+	}
+	kinds := map[string]func(*workload.Server, *group){
+		"stream":    func(*workload.Server, *group) {},
+		"workqueue": func(_ *workload.Server, g *group) { g.SetKind(workload.KindWorkQueue) },
+		"interest":  func(_ *workload.Server, g *group) { g.SetKind(workload.KindInterest) },
+		"kv":        func(_ *workload.Server, g *group) { g.SetKind(workload.KindKV) },
+		"kv with watchers": func(_ *workload.Server, g *group) {
+			sized(g, 1, 587, 10, 0)
+			g.SetKind(workload.KindKV)
+			g.FirstConsumers().Fanout = 587
+		},
+		"async R1": func(s *workload.Server, g *group) {
+			s.SyncInterval, g.Config.PersistMode, g.Replicas = workload.SyncAlways, workload.PersistAsync, 1
+		},
+		"erase":          func(_ *workload.Server, g *group) { g.EraseRate = 10 },
+		"atomic batch":   func(_ *workload.Server, g *group) { g.AtomicBatch = 10 },
+		"R1":             func(_ *workload.Server, g *group) { g.Replicas = 1 },
+		"no consumers":   func(_ *workload.Server, g *group) { g.Consumers = nil },
+		"sync always":    func(s *workload.Server, _ *group) { s.SyncInterval = workload.SyncAlways },
+		"cipher":         func(s *workload.Server, _ *group) { s.Cipher = workload.CipherAES },
+		"compression":    func(_ *workload.Server, g *group) { g.Config.Compression = workload.CompressionS2 },
+		"large messages": func(_ *workload.Server, g *group) { g.Count, g.Size = 35_000, workload.MaxMessageSize },
+		"many streams":   func(_ *workload.Server, g *group) { sized(g, 33931, 35443, 1000, 24<<30) },
+		"many consumers": func(_ *workload.Server, g *group) { sized(g, 3, 4150, 200, 0) },
+		"busy queue": func(_ *workload.Server, g *group) {
+			sized(g, 2, 43, 77_000, 61<<30)
+			g.SetKind(workload.KindWorkQueue)
+		},
+	}
+	for _, profile := range profiles.Names() {
+		for name, change := range kinds {
+			t.Run(profile+"/"+name, func(t *testing.T) {
+				req := newRequest(t, profile)
+				w := &req.Profile.Workload
+				change(&w.Server, &w.Streams[0])
+				if invalid := w.Validate(); len(invalid) > 0 {
+					t.Fatal(invalid)
+				}
+				if skipped := mustPrepare(t, req).Run.SkippedSteps(); len(skipped) > 0 {
+					t.Errorf("skipped %q", skipped)
+				}
+			})
+		}
 	}
 }

@@ -2,12 +2,22 @@ package engine
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/testutil/runtest"
 	"storebench/probes"
+	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 func must(t *testing.T, err error) {
@@ -17,14 +27,177 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fakeProbe is a probe with a fixed Info that does no I/O.
-type fakeProbe struct{ info probes.Info }
+func wantUsageError(t *testing.T, err error, want string) {
+	t.Helper()
+	if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want a usage error with %q", err, want)
+	}
+}
 
-func (p *fakeProbe) Info() probes.Info { return p.info }
+// newRequest returns a request for a built-in profile, with the further lines of a file that extends it.
+func newRequest(t *testing.T, name string, lines ...string) Request {
+	t.Helper()
+	p, err := profiles.Load(name)
+	if len(lines) > 0 {
+		p, err = profiles.Parse("mine.yaml", []byte("name: mine\nextends: "+name+"\n"+strings.Join(lines, "\n")))
+	}
+	must(t, err)
+	_, err = ResolveServer(&p.Workload.Server, 6)
+	must(t, err)
+	return Request{Profile: p, Runner: runner.Runner{Host: results.Host{CPUs: 6}}}
+}
 
-func (p *fakeProbe) Run(context.Context, *probes.Env) ([]measure.Measurement, error) { return nil, nil }
+// Lines for newRequest.
+const (
+	syncAlways    = "workload: {server: {sync_interval: always}}"
+	severalGroups = `workload:
+  streams:
+    - {name: events, count: 2, rate: 600, size: 1KiB, replicas: 1, consumers: [{count: 20}]}
+    - {name: jobs, count: 4, rate: 200, size: 4KiB, config: {retention: workqueue}, consumers: [{count: 8}]}
+    - {name: kv, count: 2, rate: 50, size: 100B, keys: 1000, config: {max_msgs_per_subject: 1}}
+    - {name: idle, count: 10, rate: 0, size: 1KiB, consumers: [{count: 10}]}`
+)
 
-// raftStep returns a cluster step.
-func raftStep() *runner.Step {
-	return &runner.Step{Step: results.Step{Name: "raft", Probe: "fake", Raft: true}, Instance: &fakeProbe{}}
+func mustPrepare(t *testing.T, req Request) *Prepared {
+	t.Helper()
+	c, err := Prepare(req)
+	must(t, err)
+	return c
+}
+
+func namesOf(steps []runner.Step) (names []string) {
+	for _, s := range steps {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+func stepNamed(t *testing.T, steps []runner.Step, name string) runner.Step {
+	t.Helper()
+	i := slices.Index(namesOf(steps), name)
+	if i < 0 {
+		t.Fatalf("no step %q in %q", name, namesOf(steps))
+	}
+	return steps[i]
+}
+
+// workloadOf returns the workload of a step that runs one.
+func workloadOf(s runner.Step) workload.Workload {
+	switch p := s.Probe.(type) {
+	case *probes.Workload:
+		return p.Workload
+	case *probes.Failover:
+		return p.Workload
+	case *probes.Cluster:
+		return p.Workload
+	case *probes.Catchup:
+		return p.Workload
+	}
+	return workload.Workload{}
+}
+
+// fakeVolume stands in for the runner, with measurements that follow from its limits.
+type fakeVolume struct {
+	iops, throughput float64
+	restartPerAsset  float64 // seconds
+	fsync            float64 // seconds
+	cpus             int
+	// change, if set, may alter the values of a round.
+	change func(s runner.Step, values map[measure.Metric]float64)
+	// trialIncident, if set, ends each step of a plan's trials. trialError prevents them.
+	trialIncident results.IncidentKind
+	trialError    error
+}
+
+// largeVolume returns a volume and a machine that limit none of the tests' workloads.
+func largeVolume() fakeVolume { return fakeVolume{iops: 1e6, throughput: 1e11, fsync: 1e-3, cpus: 256} }
+
+// simulate calls f in virtual time, with v in place of the runner.
+func (v fakeVolume) simulate(t *testing.T, f func(*testing.T)) {
+	t.Helper()
+	runSteps = v.run
+	defer func() { runSteps = runner.Runner.Run }()
+	synctest.Test(t, f)
+}
+
+func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
+	if err := errors.Join(ctx.Err(), v.trialError); err != nil && r.Searched {
+		return nil, err
+	}
+	rec := &results.Recording{Started: time.Now(), Host: r.Host, Notes: r.Notes, Volume: system.Volume{
+		SizeBytes: 100 << 30, AvailableBytes: 100 << 30, Durability: system.Durability{State: system.DurabilityAssumed},
+	}}
+	for _, s := range steps {
+		if fitter, ok := s.Probe.(probes.Fitter); ok && s.Shrink {
+			fitter.Fit(probes.Limits{Volume: rec.Volume.AvailableBytes, CPUs: float64(v.cpus), Time: s.Duration})
+		}
+		rec.Steps = append(rec.Steps, s.Describe())
+	}
+	for _, s := range steps {
+		if r.Failed != nil && r.Failed(rec) {
+			break
+		}
+		if r.Searched && v.trialIncident != "" {
+			rec.Incidents = append(rec.Incidents, results.Incident{Kind: v.trialIncident, Step: s.Name, Detail: "E1"})
+			continue
+		}
+		rec.Rounds = append(rec.Rounds, runtest.Repeat(max(1, s.Rounds), v.round(s))...)
+		time.Sleep(time.Duration(s.Rounds) * (s.Setup + s.Warmup + s.Duration))
+	}
+	rec.Ended = time.Now()
+	return rec, nil
+}
+
+// round returns one round of s.
+func (v fakeVolume) round(s runner.Step) measure.Round {
+	w := workloadOf(s)
+	consumers, stored := float64(w.ConsumerCount()), float64(w.Stored())
+	values := map[measure.Metric]float64{
+		measure.WriteIOPS: v.iops, measure.WriteThroughput: v.throughput, measure.PublishRate: 1e6,
+		measure.Fsync: v.fsync, measure.DirSync: v.fsync, measure.Backlog: 0, measure.LeadersLost: 0,
+		measure.Restart:          max(1e-3, (float64(w.StreamCount())+consumers)*v.restartPerAsset),
+		measure.DemandDeviceIOPS: 1 + 10*consumers, measure.DemandBuffered: 2 * w.Rate() * 1024,
+		measure.CrashRecoverySpeed: 1e9, measure.CrashRecovery: stored / 1e9, measure.DemandSpace: stored,
+	}
+	if v.change != nil {
+		v.change(s, values)
+	}
+	round := measure.NewRound(time.Now(), time.Second, measure.SystemStats{})
+	round.Step = s.Name
+	for _, m := range s.Probe.Info().Metrics {
+		x, known := values[m]
+		if !known {
+			x = 1e-3
+		}
+		if m.Is(measure.Histogram) {
+			round.Add(measure.Latency(m, runtest.Distribution(runtest.Ops(200, measure.Duration(x)))))
+		} else {
+			round.Add(measure.Value(m, x))
+		}
+	}
+	return round
+}
+
+// check returns the result of a check on v.
+func (v fakeVolume) check(t *testing.T, req Request) (run *results.Run) {
+	t.Helper()
+	req.Host.CPUs = v.cpus
+	v.simulate(t, func(t *testing.T) {
+		var err error
+		run, err = Check(t.Context(), req)
+		must(t, err)
+	})
+	return run
+}
+
+// plan returns the result of a plan on v.
+func (v fakeVolume) plan(t *testing.T, req Request, compareSync bool) (plan *results.Plan) {
+	t.Helper()
+	req.Host.CPUs = v.cpus
+	v.simulate(t, func(t *testing.T) {
+		var err error
+		plan, err = Plan(t.Context(), req, compareSync)
+		must(t, err)
+	})
+	return plan
 }

@@ -1,178 +1,372 @@
 package engine
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"math"
 	"slices"
-	"strconv"
-	"strings"
+	"time"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
 	"storebench/probes"
 	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
-// plan is a profile expanded into the steps of a run.
-type plan struct {
-	specs   []stepSpec // all steps of the profile
-	steps   []*runner.Step
-	skipped []string // names of the steps that the user skipped
-	notes   []string // caveats
-}
+const (
+	// planTimeFactor is the time of a plan as a multiple of its check's, both as planned and as a limit.
+	planTimeFactor = 4
+	// A short trial runs the workload and the cluster for these shares of their time in the check, and for
+	// at least minTrial, in which a rate can be measured.
+	shortWorkload, shortCluster, minTrial = 0.2, 0.5, 3 * time.Second
+	// The most trials for each boundary, for the confirmation, and for each other sync mode.
+	maxBracketTrials, maxConfirmations, maxSyncTrials = 5, 3, 3
+	// shortSyncInterval stands for the values of sync_interval between the default and always.
+	shortSyncInterval = workload.SyncInterval(time.Second)
+)
 
-// stepSpec is a step as the profile defines it.
-type stepSpec struct {
-	profiles.Step
-	probe probes.Probe // with its defaults
-}
-
-func newStepSpec(step profiles.Step) (stepSpec, error) {
-	probe, err := probes.New(step.Probe)
+// Plan checks the workload of req, and then runs trials with multiples of it. compareSync adds trials with
+// other values of sync_interval. req.Duration is the time of the whole plan. An error means that the check
+// has no result.
+func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, error) {
+	if req.Profile.Soak {
+		return nil, cmderr.Usagef("profile %s is a soak test: choose another --profile for plan", req.Profile.Name)
+	}
+	began, limit := time.Now(), req.Duration
+	req.Duration /= planTimeFactor
+	check, err := Prepare(req)
 	if err != nil {
-		return stepSpec{}, cmderr.Usagef("step %s: %w", step.Name, err)
-	}
-	return stepSpec{step, probe}, nil
-}
-
-// newPlan expands a profile's steps into variants and checks every name and
-// value, so that a typo is found before anything is written.
-func newPlan(o Options) (*plan, error) {
-	p, err := newScaledPlan(o, 1)
-	if err != nil || o.MaxDuration <= 0 {
-		return p, err
-	}
-	return newScaledPlan(o, p.durationFactor(o))
-}
-
-// newScaledPlan is newPlan with the length of the rounds multiplied by scale.
-func newScaledPlan(o Options, scale float64) (*plan, error) {
-	p := &plan{}
-	for _, step := range o.Profile.Steps {
-		spec, err := newStepSpec(step)
-		if err != nil {
-			return nil, err
-		}
-		if _, watches := spec.probe.(probes.Watcher); step.Background && !watches {
-			return nil, cmderr.Usagef("step %s: probe %s cannot run in the background", step.Name, step.Probe)
-		}
-		p.specs = append(p.specs, spec)
-	}
-	for _, step := range p.specs {
-		if !isSelected(o, step.Step) {
-			p.skipped = append(p.skipped, step.Name)
-			continue
-		}
-		if step.Informative && step.Set[semaphoreParameter] != "" && len(o.Semaphores) > 0 {
-			continue // it covers a semaphore size that is now known
-		}
-		variants, err := expand(o, step, scale)
-		if err != nil {
-			return nil, fmt.Errorf("step %s: %w", step.Name, err)
-		}
-		if step.Background && len(variants) > 1 {
-			return nil, cmderr.Usagef("step %s runs in the background: each of its parameters must have a single value", step.Name)
-		}
-		variants = p.filterRunnable(o, step.Name, variants)
-		if len(variants) == 0 {
-			p.skipped = append(p.skipped, step.Name)
-		}
-		p.steps = append(p.steps, variants...)
-	}
-	if err := p.check(o); err != nil {
 		return nil, err
 	}
-	return p, nil
+	p := &planner{req: req, deadline: began.Add(cmp.Or(limit, planTimeFactor*check.Runner.TimeLimit))}
+	p.later = (planTimeFactor - 1) * time.Duration(check.Run.Profile.Duration)
+	check.Runner.Observe = p.observer("")
+	run, err := check.run(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	p.plan = results.Plan{Check: *run, Reserve: req.Reserve.On(run.Volume), MaxRecovery: maxRecovery(req)}
+	p.runTrials(ctx, compareSync, time.Since(began))
+	p.plan.Ended = time.Now().UTC()
+	return &p.plan, nil
 }
 
-// filterRunnable drops the variants of a step that cannot run with these options, and notes why.
-func (p *plan) filterRunnable(o Options, step string, variants []*runner.Step) []*runner.Step {
-	if o.AllowLive {
-		variants = slices.DeleteFunc(variants, func(s *runner.Step) bool { return !s.Info().RateLimited })
-	}
-	reason := ""
-	variants = slices.DeleteFunc(variants, func(s *runner.Step) bool {
-		invalid := s.Info().InvalidReason
-		if invalid != "" {
-			reason = invalid
-		}
-		return invalid != ""
-	})
-	switch {
-	case reason == "":
-	case len(variants) == 0:
-		p.notes = append(p.notes, fmt.Sprintf("step %s was skipped: %s", step, reason))
-	default:
-		p.notes = append(p.notes, fmt.Sprintf("step %s was partly skipped: %s", step, reason))
-	}
-	return variants
+// planner runs the trials of a plan.
+type planner struct {
+	req      Request
+	plan     results.Plan
+	deadline time.Time
+	later    time.Duration // the estimated time of the trials that have not begun
+	// confirmTime is what a full-length trial needs.
+	confirmTime time.Duration
 }
 
-// evaluatedSemaphores returns the I/O semaphore sizes that the verdict is for. It omits the fixed size of
-// the cluster's server unless the user chose that too.
-func (p *plan) evaluatedSemaphores(o Options) []int {
-	var all []int
-	for _, s := range p.steps {
-		imposed := o.Server.FixedSemaphore > 0 && s.Raft
-		if imposed && !slices.Contains(o.Semaphores, strconv.Itoa(s.Semaphore)) {
-			continue
-		}
-		if s.Semaphore > 0 && !s.Informative {
-			all = append(all, s.Semaphore)
-		}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
-// check rejects an empty plan, and overrides and globs that match no step, since those are typos.
-func (p *plan) check(o Options) error {
-	if err := checkGlobs(o); err != nil {
-		return err
-	}
-	if err := p.checkOverrides(o); err != nil {
-		return err
-	}
-	if canary := runner.CanaryOf(p.steps); canary != nil && len(p.steps) == 1 {
-		return cmderr.Usagef("step %s runs in the background: select at least one other step", canary.Name)
-	}
-	if len(p.steps) == 0 {
-		return cmderr.Usagef("%s", strings.Join(append([]string{"no steps to run"}, p.notes...), "; "))
-	}
-	p.noteUnused(o)
-	return nil
-}
-
-// noteUnused notes the cluster options that have no effect.
-func (p *plan) noteUnused(o Options) {
-	if o.MemoryDir != "" && !runner.UsesCluster(p.steps) {
-		p.notes = append(p.notes, "--memory-dir is ignored: no selected step runs a cluster")
-	}
-	if o.Server.Program != "" && !runner.UsesCluster(p.steps) {
-		p.notes = append(p.notes, "--nats-server is ignored: no selected step runs a cluster")
+// runTrials runs all trials, unless the check has shown that they would be of no use.
+func (p *planner) runTrials(ctx context.Context, compareSync bool, checkTime time.Duration) {
+	check := &p.plan.Check
+	v, c := capacity.OfPlan(&p.plan)
+	blocked := c.Blocker != nil && c.Blocker.Outcome == evaluate.Failed
+	complete := v.Demand != nil && len(check.SkippedSteps()) == 0
+	if blocked || !complete || check.HasIncident(endingIncidents...) {
 		return
 	}
-	if p.ignoresSemaphores(o) {
-		p.notes = append(p.notes, fmt.Sprintf("nats-server %s does not support max_concurrent_io: cluster steps run once, with its fixed I/O semaphore size of %d", o.Server.Version, o.Server.FixedSemaphore))
-	}
-}
-
-// clusterSteps returns the names of the steps that run a cluster.
-func (p *plan) clusterSteps() []string {
-	var names []string
-	for _, s := range p.steps {
-		if s.Raft && !slices.Contains(names, s.Name) {
-			names = append(names, s.Name)
+	p.confirmTime = checkTime
+	for _, s := range check.Steps {
+		if !s.UnderLoad() {
+			p.confirmTime -= measure.Duration(float64(s.Rounds) * s.Seconds)
 		}
 	}
-	return names
+	p.findLimit(ctx, check.Workload, c.Trials)
+	if compareSync {
+		for _, other := range otherSyncModes(check.Workload) {
+			p.trySyncMode(ctx, other)
+		}
+	}
+	p.measureRecovery(ctx)
 }
 
-// Validate returns a usage error if a profile has an invalid probe, parameter or threshold.
-func Validate(p *profiles.Profile) error {
-	o := Options{Profile: p, CPUs: 1}
-	if _, err := newPlan(o); err != nil {
-		return err
+// endingIncidents are those after which no trial may run. Any other may be the effect of an overload.
+var endingIncidents = []results.IncidentKind{results.Stalled, results.VolumeError, results.Full, results.Interrupted}
+
+// maxRecovery returns the longest crash recovery that passes, in seconds, or 0 if any does.
+func maxRecovery(req Request) (seconds float64) {
+	for _, t := range profiles.Override(req.Profile.Thresholds, req.Thresholds...) {
+		if t.Metric == measure.CrashRecovery {
+			seconds = min(t.Value, cmp.Or(seconds, t.Value))
+		}
 	}
-	_, err := applicableThresholds(o)
-	return err
+	return seconds
+}
+
+// findLimit brackets the highest load that passes and the limit, and confirms the load to recommend.
+// trials has the result of the check.
+func (p *planner) findLimit(ctx context.Context, w workload.Workload, trials []capacity.Trial) {
+	largest, limitedBy := p.largestLoad(w)
+	s := search{trials: trials, max: largest}
+	for _, miss := range []results.Status{results.Warn, results.Fail} {
+		for range maxBracketTrials {
+			factor := s.next(miss)
+			timeForConfirmation := time.Until(p.deadline) > 2*p.confirmTime
+			if factor == 0 || !timeForConfirmation || !p.try(ctx, &s, results.Bracketing, w, factor) {
+				break
+			}
+		}
+	}
+	below, above := capacity.Bracket(s.trials, results.Fail)
+	if above == nil && below != nil && s.max <= below.Factor*searchOffset {
+		p.plan.MachineLimit = limitedBy
+	}
+	factor := math.Inf(1)
+	for range maxConfirmations {
+		if passing := capacity.Limits(s.trials).Passing; passing != nil {
+			factor = min(factor, passing.Factor)
+		}
+		if math.IsInf(factor, 1) {
+			return
+		}
+		factor = roundDownLoad(w, factor*(1-capacity.Reserve))
+		if !p.try(ctx, &s, results.Confirming, w, factor) {
+			return
+		}
+		if recommended := capacity.Limits(s.trials).Recommended; recommended != nil && recommended.Factor >= factor {
+			return
+		}
+	}
+}
+
+// roundDownLoad lowers factor until the rate of w has two significant digits.
+func roundDownLoad(w workload.Workload, factor float64) float64 {
+	rate := w.Rate() * factor
+	unit := math.Pow(10, math.Floor(math.Log10(rate))-1)
+	return math.Floor(rate/unit+1e-9) * unit / w.Rate()
+}
+
+// otherSyncModes returns w with each sync_interval of the comparison that it does not have. An interval
+// of the user's takes the place of the short one.
+func otherSyncModes(w workload.Workload) (others []workload.Workload) {
+	with := func(interval workload.SyncInterval) workload.Workload {
+		other := w
+		other.Server.SyncInterval = interval
+		return other
+	}
+	switch always := with(workload.SyncAlways); {
+	case w.Server.SyncAlways():
+		return []workload.Workload{with(0), with(shortSyncInterval)}
+	case !always.WaitsForFsync(): // all streams are async
+		return nil
+	case w.Server.SyncInterval != 0:
+		return []workload.Workload{always, with(0)}
+	default:
+		return []workload.Workload{always, with(shortSyncInterval)}
+	}
+}
+
+// trySyncMode runs w as given, and then looks for the highest load that passes.
+func (p *planner) trySyncMode(ctx context.Context, w workload.Workload) {
+	var s search
+	s.max, _ = p.largestLoad(w)
+	for factor := 1.0; factor > 0 && len(s.trials) < maxSyncTrials; factor = s.next(results.Warn) {
+		if !p.try(ctx, &s, results.OtherSync, w, factor) {
+			return
+		}
+		for _, f := range s.trials[len(s.trials)-1].Problems {
+			if f.Outcome == evaluate.Failed && f.Metric() == measure.Fsync { // no load changes it
+				return
+			}
+		}
+	}
+}
+
+// largestLoad returns the largest multiple of w that this machine can run in full, and the resource
+// that allows no more.
+func (p *planner) largestLoad(w workload.Workload) (factor float64, limitedBy measure.Resource) {
+	low, high := 1e-5, 1e5
+	for high > low*1.01 {
+		middle := math.Sqrt(low * high)
+		if short := p.shortage(w.Scaled(middle)); short != "" {
+			high, limitedBy = middle, short
+		} else {
+			low = middle
+		}
+	}
+	return roundDownLoad(w, low), limitedBy
+}
+
+// shortage returns the resource of the machine that is too small for a short trial of all of w, or "".
+func (p *planner) shortage(w workload.Workload) measure.Resource {
+	c, err := p.prepare(results.Bracketing, w, false)
+	if err != nil {
+		return "" // the trial reports it
+	}
+	limits := runner.Limits(&p.plan.Check.Recording, p.req.Reserve)
+	for _, s := range c.Steps {
+		if fitter, ok := s.Probe.(probes.Fitter); ok {
+			limits.Time = s.Duration
+			fitter.Fit(limits)
+		}
+		switch info := s.Probe.Info(); {
+		case info.Fraction > 0:
+			return info.LimitedBy
+		case info.Footprint.Bytes > limits.Volume:
+			return measure.ResourceSpace
+		}
+	}
+	return ""
+}
+
+// prepare returns a check of w that runs only the steps under load, and has the rounds of the others from
+// the plan's check. A short trial needs real servers only where they decide the rate, or for needsAcks.
+func (p *planner) prepare(purpose results.Purpose, w workload.Workload, needsAcks bool) (*Prepared, error) {
+	req, profile := p.req, *p.req.Profile
+	req.Profile, profile.Workload = &profile, w
+	// With another sync mode, a step may be absent. Its thresholds then do not apply.
+	profile.Thresholds, req.Thresholds = slices.Clone(profile.Thresholds), nil
+	for i := range profile.Thresholds {
+		profile.Thresholds[i].Inherited = true
+	}
+	c, err := Prepare(req)
+	if err != nil {
+		return nil, err
+	}
+	needsCluster := purpose == results.Confirming || w.WaitsForFsync() || needsAcks
+	all := c.Steps
+	c.Steps, c.Run.Steps = nil, nil
+	for _, s := range all {
+		described, isCluster := s.Describe(), s.Probe.Info().RunsCluster()
+		switch {
+		case !described.UnderLoad():
+			c.Run.Steps = append(c.Run.Steps, described)
+			c.Run.Rounds = append(c.Run.Rounds, p.plan.Check.Rounds.OfStep(s.Name)...)
+			continue
+		case isCluster && !needsCluster:
+			continue
+		case purpose == results.Confirming:
+		case isCluster:
+			s.Duration = shorten(s.Duration, shortCluster)
+		case described.Measures(measure.Backlog):
+			s.Duration = shorten(s.Duration, shortWorkload)
+		}
+		c.Steps, c.Run.Steps = append(c.Steps, s), append(c.Run.Steps, s.Describe())
+	}
+	c.Run.Thresholds = profiles.Override(c.Run.Thresholds, p.req.Thresholds...)
+	c.Run.Thresholds = slices.DeleteFunc(c.Run.Thresholds, func(t profiles.Threshold) bool {
+		return c.Run.StepOf(t.Metric).Name == ""
+	})
+	return c, nil
+}
+
+func shorten(d time.Duration, share float64) time.Duration {
+	return max(min(d, minTrial), scaled(d, share))
+}
+
+// try runs a trial at factor times w, and adds it to the plan and to s. It reports whether it did.
+func (p *planner) try(
+	ctx context.Context, s *search, purpose results.Purpose, w workload.Workload, factor float64,
+) bool {
+	w = w.Scaled(factor)
+	name := fmt.Sprintf("at %s msg/s", measure.FormatValue(w.Rate(), measure.Count))
+	if purpose == results.OtherSync {
+		name += " with sync_interval=" + w.Server.SyncInterval.String()
+	}
+	c, err := p.prepare(purpose, w, purpose == results.OtherSync && factor == 1)
+	if err != nil {
+		p.note("the trial %s did not run: %v", name, err)
+		return false
+	}
+	run := p.run(ctx, c, name)
+	if run == nil {
+		return false
+	}
+	trial := results.Trial{Purpose: purpose, Factor: factor, Run: *run}
+	result := capacity.OfTrial(trial)
+	if run.HasIncident(results.OutOfTime) && result.Status != results.Fail {
+		p.note("the trial %s did not fit in the time limit", name)
+		return false
+	}
+	if result.Partial && factor <= s.max { // free memory has changed
+		s.max = factor * (1 - capacity.Reserve)
+	}
+	p.plan.Trials, s.trials = append(p.plan.Trials, trial), append(s.trials, result)
+	return true
+}
+
+// run runs a trial until its first certain failure. It returns nil, after a note if that is news, if the
+// trial has no result or an incident has ended the plan.
+func (p *planner) run(ctx context.Context, c *Prepared, name string) *results.Run {
+	left := time.Until(p.deadline)
+	if len(p.plan.Incidents) > 0 {
+		return nil
+	} else if planned, _ := runner.PlannedTime(c.Steps); left < planned {
+		p.note("the trial %s did not fit in the time limit", name)
+		return nil
+	}
+	c.Runner.TimeLimit, c.Runner.Searched, c.Runner.Observe, c.Runner.Notes = left, true, p.observer(name), nil
+	run, err := c.run(ctx, true)
+	p.later = max(p.confirmTime/2, p.later-(left-time.Until(p.deadline)))
+	if err != nil && ctx.Err() != nil {
+		interrupted := results.Incident{Kind: results.Interrupted, At: time.Now().UTC(), Detail: ctx.Err().Error()}
+		p.plan.Incidents = append(p.plan.Incidents, interrupted)
+	}
+	if err != nil {
+		p.note("the trial %s did not run: %v", name, err)
+		return nil
+	}
+	for _, in := range run.Incidents {
+		if slices.Contains(endingIncidents, in.Kind) {
+			p.plan.Incidents = append(p.plan.Incidents, in)
+		} else if in.Kind == results.ToolError {
+			p.note("the trial %s had an error: %s", name, in.Detail)
+		}
+	}
+	if len(p.plan.Incidents) > 0 {
+		p.note("the run ended before the trial %s had finished", name)
+		return nil
+	}
+	return run
+}
+
+// measureRecovery sets the speed of a crash recovery. Unless the check has measured that, it times the
+// recovery of one stream, after a minimal load and failover. The canary does not watch that, because it
+// saturates the volume.
+func (p *planner) measureRecovery(ctx context.Context) {
+	run := &p.plan.Check
+	if run.Workload.Stored() == 0 {
+		size := run.Workload.Streams[0].Size
+		one := workload.StreamGroup{Count: 1, Rate: 1, Replicas: 1, Size: size, Stored: 64 << 20}
+		w := workload.Workload{Server: run.Workload.Server, Streams: []workload.StreamGroup{one}}
+		probe := &probes.Failover{Replay: probes.Replay{Workload: w}}
+		step := runner.Step{Name: "crash-recovery", Probe: probe, Rounds: 1, Duration: ms}
+		c := &Prepared{Runner: p.req.Runner, Steps: []runner.Step{step}}
+		c.Run.Steps, p.later, p.confirmTime = []results.Step{step.Describe()}, 0, 0
+		if run = p.run(ctx, c, "of a crash recovery"); run == nil {
+			return
+		}
+	}
+	if p.plan.RecoverySpeed = run.Rounds.Readings(measure.CrashRecoverySpeed).Median(); p.plan.RecoverySpeed == 0 {
+		p.note("crash recovery was not measured")
+	}
+}
+
+// observer returns a function that reports the progress of one run as that of the whole plan.
+func (p *planner) observer(trial string) func(runner.Progress) {
+	return func(progress runner.Progress) {
+		if trial != "" && progress.Step != "" {
+			progress.Step += " " + trial
+		}
+		progress.Remaining = min(progress.Remaining+p.later, time.Until(p.deadline))
+		repeatsWarning := trial != "" && progress.Note != "" && slices.Contains(p.plan.Check.Notes, progress.Note)
+		if observe := p.req.Observe; observe != nil && !repeatsWarning {
+			observe(progress)
+		}
+	}
+}
+
+func (p *planner) note(format string, args ...any) {
+	p.plan.Notes = append(p.plan.Notes, fmt.Sprintf(format, args...))
 }

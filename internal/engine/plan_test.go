@@ -1,385 +1,305 @@
 package engine
 
 import (
-	"maps"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// testProfile has one step of each kind that planning treats differently.
-func testProfile() *profiles.Profile {
-	return &profiles.Profile{
-		Name: "test", MaxDuration: profiles.Duration(20 * time.Second), Rounds: 5,
-		Workload: profiles.Workload{
-			Rate: 500, MessageSize: measure.Size(2 << 10), Streams: 3, Consumers: 3,
-			Sync: "default", Cipher: "none", Compression: "none",
-		},
-		Steps: []profiles.Step{
-			{Name: "floor", Probe: "fsync", Set: map[string]string{"concurrency": "1"}, Duration: profiles.Duration(time.Second)},
-			{Name: "write", Probe: "block-write", Set: map[string]string{"mode": "open"}, Duration: profiles.Duration(time.Second), Warmup: profiles.Duration(200 * time.Millisecond)},
-			{Name: "storm", Probe: "failover", Duration: profiles.Duration(time.Second), Rounds: 3},
-			{Name: "storm-older", Probe: "failover", Set: map[string]string{"io-semaphore": "2.12.12"}, Duration: profiles.Duration(time.Second), Rounds: 2, Informative: true},
-		},
-	}
-}
-
-// mustPlan returns the plan for o, which defaults to testProfile on 6 CPUs.
-func mustPlan(t *testing.T, o Options) *plan {
+// capacityOf returns the verdict and the capacity of a plan on v, without other sync modes.
+func (v fakeVolume) capacityOf(t *testing.T, req Request) (evaluate.Verdict, *capacity.Capacity) {
 	t.Helper()
-	if o.Profile == nil {
-		o.Profile = testProfile()
-	}
-	if o.CPUs == 0 {
-		o.CPUs = 6
-	}
-	p, err := newPlan(o)
-	must(t, err)
-	return p
+	return capacity.OfPlan(v.plan(t, req, false))
 }
 
-func stepTitles(p *plan) []string {
-	var all []string
-	for _, s := range p.steps {
-		all = append(all, s.Title())
-	}
-	return all
-}
-
-func (p *plan) step(t *testing.T, title string) *runner.Step {
-	t.Helper()
-	i := slices.IndexFunc(p.steps, func(s *runner.Step) bool { return s.Title() == title })
-	if i < 0 {
-		t.Fatalf("no step %q in %q", title, stepTitles(p))
-	}
-	return p.steps[i]
-}
-
-func TestPlanSelection(t *testing.T) {
-	queues := testProfile() // with an informative step that does not set the semaphore
-	queues.Steps = append(queues.Steps, profiles.Step{Name: "queues", Probe: "block-write", Set: map[string]string{"rate": "10"}, Duration: profiles.Duration(time.Second), Informative: true})
-	tests := []struct {
-		name    string
-		options Options
-		steps   []string
-		skipped []string
-	}{
-		{"all", Options{}, []string{"floor", "write", "storm", "storm-older"}, nil},
-		{"only by name", Options{Only: []string{"storm"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
-		{"only by probe", Options{Only: []string{"failover"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
-		{"only by glob", Options{Only: []string{"storm*"}}, []string{"storm", "storm-older"}, []string{"floor", "write"}},
-		{"two globs", Options{Only: []string{"fsync*", "write"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
-		{"skip", Options{Skip: []string{"storm*"}}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
-		{"only and skip", Options{Only: []string{"storm*"}, Skip: []string{"*-older"}}, []string{"storm"}, []string{"floor", "write", "storm-older"}},
-		{"known semaphore size drops the informational step", Options{Semaphores: []string{"16"}}, []string{"floor", "write", "storm"}, nil},
-		{"known semaphore size keeps other informational steps", Options{Profile: queues, Semaphores: []string{"16"}}, []string{"floor", "write", "storm", "queues"}, nil},
-		{"two semaphore sizes", Options{Semaphores: []string{"6", "4096"}}, []string{
-			"floor", "write io-semaphore=6", "write io-semaphore=4096", "storm io-semaphore=6", "storm io-semaphore=4096",
-		}, nil},
-		{"duplicate semaphore size", Options{Semaphores: []string{"6", " 6"}}, []string{"floor", "write", "storm"}, nil},
-		{"--allow-live", Options{AllowLive: true}, []string{"floor", "write"}, []string{"storm", "storm-older"}},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			p := mustPlan(t, test.options)
-			if diff := cmp.Diff(test.steps, stepTitles(p)); diff != "" {
-				t.Errorf("steps (-want +got):\n%s", diff)
-			}
-			if diff := cmp.Diff(test.skipped, p.skipped); diff != "" {
-				t.Errorf("skipped (-want +got):\n%s", diff)
-			}
-		})
-	}
-}
-
-// A canary has no planned rounds and takes no time from the other steps.
-func TestPlanCanary(t *testing.T) {
-	without := mustPlan(t, Options{MaxDuration: 5 * time.Second}).step(t, "floor").Duration
-	profile := testProfile()
-	profile.Steps = append(profile.Steps, profiles.Step{Name: "watch", Probe: "canary", Background: true})
-	p := mustPlan(t, Options{Profile: profile, MaxDuration: 5 * time.Second, Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms"}}})
-	if s := p.step(t, "watch"); s.Rounds != 0 || runner.CanaryOf(p.steps) != s || s.Parameters["interval"] != "10ms" {
-		t.Errorf("%d rounds, parameters %v; want a canary with no rounds, every 10ms", s.Rounds, s.Parameters)
-	}
-	if with := p.step(t, "floor").Duration; with != without {
-		t.Errorf("round duration with a canary = %v, want %v", with, without)
-	}
-	if p := mustPlan(t, Options{Profile: profile, Skip: []string{"canary"}}); runner.CanaryOf(p.steps) != nil {
-		t.Error("a skipped canary is in the plan")
-	}
-	if p := mustPlan(t, Options{Profile: profile, AllowLive: true}); runner.CanaryOf(p.steps) != nil {
-		t.Error("the canary step is in the plan with --allow-live")
-	}
-	for _, o := range []Options{{Only: []string{"watch"}}, {Set: []Override{{Probe: "canary", Parameter: "interval", Value: "10ms,20ms"}}}} {
-		if o.Profile = profile; !cmderr.IsUsage(planError(o)) {
-			t.Errorf("%+v: %v, want a usage error", o, planError(o))
+// Whatever limits a volume, check passes at the loads that plan and its own headroom call passing, and
+// fails at the limit.
+func TestPlanAgreesWithCheck(t *testing.T) {
+	random := rand.New(rand.NewPCG(66, 0))
+	draw := func(low, high float64) float64 { return low * math.Pow(high/low, random.Float64()) }
+	for i := range 8 {
+		v, w := largeVolume(), runtest.Workload()
+		g := &w.Streams[0]
+		g.Rate, g.Count, g.Consumers[0].Count = math.Round(draw(100, 2000)), int(draw(2, 10)), int(draw(40, 100))
+		want := []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.Restart, evaluate.FreeSpace}[i%4]
+		switch growth := draw(0.4, 8); want {
+		case measure.WriteIOPS:
+			v.iops = growth * 10 * float64(g.ConsumerCount())
+		case measure.WriteThroughput:
+			v.throughput = growth * g.Rate * 10e3
+		case measure.Restart:
+			v.restartPerAsset = 10 / growth / float64(g.Count+g.ConsumerCount())
+		default:
+			g.Stored = measure.Size(75 << 30 / growth)
 		}
-	}
-	profile.Steps[0].Background = true
-	if err := planError(Options{Profile: profile}); !cmderr.IsUsage(err) {
-		t.Errorf("background fsync: %v, want a usage error", err)
-	}
-}
-
-func planError(o Options) error {
-	_, err := newPlan(o)
-	return err
-}
-
-// Parameters come from the workload, the step, --io-semaphore and --set, in increasing priority.
-func TestPlanParameters(t *testing.T) {
-	tests := []struct {
-		name, step string
-		options    Options
-		parameters map[string]string // a subset
-		labels     map[string]string // the complete set
-	}{
-		{"workload and step", "write", Options{},
-			map[string]string{"rate": "500", "message-size": "2KiB", "streams": "3", "mode": "open", "concurrency": "4"},
-			map[string]string{"mode": "open"}},
-		{"groups from the workload", "storm", Options{},
-			map[string]string{"groups": "7", "io-semaphore": "4096"}, map[string]string{}},
-		{"server version on 6 cores", "storm-older", Options{},
-			map[string]string{"io-semaphore": "6"}, map[string]string{"io-semaphore": "6"}},
-		{"known semaphore size", "storm", Options{Semaphores: []string{"16"}},
-			map[string]string{"io-semaphore": "16"}, map[string]string{"io-semaphore": "16"}},
-		{"set for one probe", "storm", Options{Set: []Override{{"failover", "groups", "9"}}},
-			map[string]string{"groups": "9"}, map[string]string{"groups": "9"}},
-		{"set for every probe", "write", Options{Set: []Override{{"", "concurrency", "8"}}},
-			map[string]string{"concurrency": "8"}, map[string]string{"mode": "open", "concurrency": "8"}},
-		{"set overrides the step", "write", Options{Set: []Override{{"block-write", "mode", "closed"}}},
-			map[string]string{"mode": "closed"}, map[string]string{"mode": "closed"}},
-		{"set overrides --io-semaphore", "storm", Options{Semaphores: []string{"16"}, Set: []Override{{"failover", "io-semaphore", "8"}}},
-			map[string]string{"io-semaphore": "8"}, map[string]string{"io-semaphore": "8"}},
-		{"last override wins", "storm", Options{Set: []Override{{"failover", "groups", "9"}, {"failover", "groups", "10"}}},
-			map[string]string{"groups": "10"}, map[string]string{"groups": "10"}},
-		{"canonical form", "write", Options{Set: []Override{{"block-write", "message-size", "4096B"}}},
-			map[string]string{"message-size": "4KiB"}, map[string]string{"mode": "open", "message-size": "4KiB"}},
-		{"rate limit with --allow-live", "floor", Options{AllowLive: true},
-			map[string]string{"writes-per-second": "100"}, map[string]string{"concurrency": "1"}},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			s := mustPlan(t, test.options).step(t, test.step)
-			for name, want := range test.parameters {
-				if got := s.Parameters[name]; got != want {
-					t.Errorf("%s=%s, want %s", name, got, want)
-				}
-				if got := parameterOf(s.Instance, name); got != want {
-					t.Errorf("the probe has %s=%s, want %s", name, got, want)
+		t.Run(fmt.Sprint(i, " ", want), func(t *testing.T) {
+			scaled := func(factor float64) Request {
+				req := newRequest(t, profiles.Default)
+				req.Profile.Workload = w.Scaled(factor)
+				return req
+			}
+			_, c := v.capacityOf(t, scaled(1))
+			if c.Recommended == nil || c.LimitAtLeast || c.Bottleneck != want {
+				t.Fatalf("capacity %+v, want a recommended load and a limit by %s", c, want)
+			}
+			if c.Recommended.Factor > (1-capacity.Reserve)*c.Passing.Factor*1.001 || len(c.Trials) > 9 {
+				t.Errorf("recommended %+v and passing %+v after %d trials", c.Recommended, c.Passing, len(c.Trials))
+			}
+			headroom := evaluate.Run(v.check(t, scaled(1))).Headroom.Ratio
+			if ratio := c.Passing.Factor / headroom; ratio < 0.85 || ratio > 1.1 {
+				t.Errorf("the highest passing load is %g×, and the headroom %g×", c.Passing.Factor, headroom)
+			}
+			for _, tt := range []struct {
+				factor      float64
+				best, worst results.Status
+			}{
+				{c.Recommended.Factor, results.Pass, results.Pass},
+				{0.9 * headroom, results.Pass, results.Pass},
+				{1.1 * headroom, results.Warn, results.Fail},
+				{c.Limit.Factor / 1.2, results.Pass, results.Warn},
+				{c.Limit.Factor, results.Fail, results.Fail},
+			} {
+				if got := evaluate.Run(v.check(t, scaled(tt.factor))).Status; got < tt.best || got > tt.worst {
+					t.Errorf("check at %g×: %v, want %v to %v", tt.factor, got, tt.best, tt.worst)
 				}
 			}
-			if diff := cmp.Diff(test.labels, s.Labels); diff != "" {
-				t.Errorf("labels (-want +got):\n%s", diff)
-			}
 		})
 	}
 }
 
-func TestPlanVariants(t *testing.T) {
-	p := mustPlan(t, Options{Only: []string{"write"}, Set: []Override{{"", "concurrency", "3,4"}, {"block-write", "message-size", "1KiB,64KiB"}}})
-	want := []string{
-		"write concurrency=3 message-size=1KiB", "write concurrency=3 message-size=64KiB",
-		"write concurrency=4 message-size=1KiB", "write concurrency=4 message-size=64KiB",
-	}
-	if diff := cmp.Diff(want, stepTitles(p)); diff != "" {
-		t.Errorf("variants (-want +got):\n%s", diff)
-	}
-	seen := map[string]bool{}
-	for _, s := range p.steps {
-		key := strings.Join(slices.Sorted(maps.Values(s.Labels)), " ")
-		if seen[key] {
-			t.Errorf("%s: another variant has the same labels", s.Title())
+// A load that only a full-length trial shows to be too high is not recommended.
+func TestPlanLowersAnUnconfirmedLoad(t *testing.T) {
+	v := largeVolume()
+	v.iops = 4000
+	v.change = func(s runner.Step, values map[measure.Metric]float64) {
+		if s.Duration >= 40*time.Second && workloadOf(s).Rate() > 6000 {
+			values[measure.BlockWrite] = 3
 		}
-		seen[key] = true
+	}
+	_, c := v.capacityOf(t, newRequest(t, profiles.Default))
+	if r := c.Recommended; r == nil || r.Rate > 6000 || r.Factor > (1-capacity.Reserve)*c.Passing.Factor {
+		t.Errorf("recommended %+v and passing %+v, want at most 6,000 msg/s with a reserve", r, c.Passing)
 	}
 }
 
-func TestPlanSemaphoreNote(t *testing.T) {
-	p := mustPlan(t, Options{CPUs: 64})
-	s := p.step(t, "storm-older")
-	if !s.Informative || s.Parameters["io-semaphore"] != "32" || !strings.Contains(s.Note, "2.12.12") {
-		t.Errorf("informative %v, semaphore size %s, note %q", s.Informative, s.Parameters["io-semaphore"], s.Note)
+// If the restart time grows faster than the load, the headroom of a plan follows its trials.
+func TestPlanCorrectsTheHeadroom(t *testing.T) {
+	v := largeVolume()
+	v.change = func(s runner.Step, values map[measure.Metric]float64) {
+		values[measure.Restart] = 0.55 * math.Pow(workloadOf(s).Rate()/1000, 2) // 5 s at 3,000 msg/s
 	}
-	if note := p.step(t, "storm").Note; note != "" {
-		t.Errorf("a step without a version has the note %q", note)
+	verdict, c := v.capacityOf(t, newRequest(t, profiles.Default))
+	for name, factor := range map[string]float64{"headroom": verdict.Headroom.Ratio, "passing load": c.Passing.Factor} {
+		if factor < 2.6 || factor > 3.05 {
+			t.Errorf("the %s is %g×, want about 3×", name, factor)
+		}
 	}
 }
 
-func TestPlanDurations(t *testing.T) {
-	tests := []struct {
-		name             string
-		timeLimit        time.Duration
-		duration, warmup time.Duration
+func TestPlanBeyondTheMachine(t *testing.T) {
+	v, req := largeVolume(), newRequest(t, profiles.Default)
+	v.cpus, v.iops = 2, 43_100
+	plan := v.plan(t, req, false)
+	_, c := capacity.OfPlan(plan)
+	if !c.LimitAtLeast || plan.MachineLimit != "CPUs" || c.Recommended == nil {
+		t.Fatalf("capacity %+v, limited by %q; want a lower bound", c, plan.MachineLimit)
+	}
+	if slices.ContainsFunc(c.Trials, func(t capacity.Trial) bool { return t.Partial }) {
+		t.Errorf("a trial ran only in part: %+v", c.Trials)
+	}
+	if c.ExtrapolatedLimit < 90_000 || c.ExtrapolatedLimit > 110_000 {
+		t.Errorf("extrapolated limit %g msg/s, want about 100,000", c.ExtrapolatedLimit)
+	}
+
+	// A workload that the machine runs only in part is not among the loads that ran.
+	req.Profile.Workload = req.Profile.Workload.Scaled(20)
+	if _, c := v.capacityOf(t, req); c.Recommended == nil || !c.LimitAtLeast || c.Limit.Factor >= 1 {
+		t.Errorf("capacity %+v, want loads below the workload", c)
+	}
+}
+
+func TestPlanOutcomes(t *testing.T) {
+	inTrials := func(kind results.IncidentKind) func(*fakeVolume) {
+		return func(v *fakeVolume) { v.trialIncident = kind }
+	}
+	for _, tt := range []struct {
+		name               string
+		change             func(*fakeVolume)
+		want               results.Status
+		recommended, noted bool
 	}{
-		{"default", 0, time.Second, 200 * time.Millisecond},
-		{"planned time", 20 * time.Second, time.Second, 200 * time.Millisecond},
-		{"shorter, with the same 4 s for setup", 12 * time.Second, 500 * time.Millisecond, 100 * time.Millisecond},
-		{"too short for the setup", 4 * time.Second, 100 * time.Millisecond, 20 * time.Millisecond},
-		{"longer, same warm-up", 200 * time.Second, 10 * time.Second, 200 * time.Millisecond},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			p := mustPlan(t, Options{MaxDuration: test.timeLimit})
-			s := p.step(t, "write")
-			if s.Duration != test.duration || s.Warmup != test.warmup {
-				t.Errorf("duration %v, warm-up %v; want %v and %v", s.Duration, s.Warmup, test.duration, test.warmup)
+		{"a warning at any load", func(v *fakeVolume) { v.fsync = 0.02 }, results.Warn, true, false},
+		{"a failure at any load", func(v *fakeVolume) { v.fsync = 0.2 }, results.Fail, false, false},
+		{"a failure at a higher load", func(*fakeVolume) {}, results.Pass, true, false},
+		{"every trial times out", inTrials(results.Aborted), results.Inconclusive, false, false},
+		{"no trial fits in the time", inTrials(results.OutOfTime), results.Inconclusive, false, false},
+		{"a step of a trial cannot run", inTrials(results.ToolError), results.Inconclusive, false, true},
+		{"no preflight", func(v *fakeVolume) { v.trialError = errors.New("E1") }, results.Inconclusive, false, true},
+		{"a trial hangs", inTrials(results.Stalled), results.Fail, false, false},
+		{"an I/O error in a trial", inTrials(results.VolumeError), results.Fail, false, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			v := largeVolume()
+			v.iops = 1000
+			tt.change(&v)
+			plan := v.plan(t, newRequest(t, profiles.Default), false)
+			if status := evaluate.Run(&plan.Check).Status; v.fsync == largeVolume().fsync && status != results.Pass {
+				t.Errorf("the check before the trials is %v, want pass", status)
 			}
-			if s.Rounds != 5 || p.step(t, "storm").Rounds != 3 {
-				t.Errorf("rounds %d and %d, want 5 and 3", s.Rounds, p.step(t, "storm").Rounds)
+			if noted := strings.Contains(fmt.Sprint(plan.Notes), "E1"); noted != tt.noted {
+				t.Errorf("notes %q", plan.Notes)
+			}
+			if got, c := capacity.OfPlan(plan); got.Status != tt.want || (c.Recommended != nil) != tt.recommended {
+				t.Errorf("%v, recommended %+v; want %v, a recommendation: %v",
+					got.Status, c.Recommended, tt.want, tt.recommended)
 			}
 		})
 	}
 }
 
-func TestBuiltinPlansFit(t *testing.T) {
-	maxBytes := map[string]int64{"raft": 2 << 30, "quick": 600 << 20}
-	for _, name := range profiles.Names() {
-		for _, sync := range []string{"default", "always"} {
-			profile, err := profiles.Load(name)
+// Nothing more is written to a volume that has hung, failed or filled up.
+func TestPlanEndsAtIncident(t *testing.T) {
+	for _, kind := range endingIncidents {
+		v, runs := largeVolume(), 0
+		v.trialIncident = kind
+		v.simulate(t, func(t *testing.T) {
+			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
+				runs++
+				return v.run(r, ctx, steps)
+			}
+			plan, err := Plan(t.Context(), newRequest(t, profiles.Default), true)
 			must(t, err)
-			profile.Workload.Sync = sync
-			profile.Resolve()
-			p := mustPlan(t, Options{Profile: profile})
-			need := runner.New(runner.Config{}, runner.Policy{}, p.steps, &results.Run{}).Space().Needed
-			if limit, has := maxBytes[name]; has && sync == "default" && need > limit {
-				t.Errorf("%s needs %d bytes, want at most %d", name, need, limit)
-			}
-			var took time.Duration
-			for _, s := range p.steps {
-				took += time.Duration(s.Rounds) * (s.Duration + s.Warmup + runner.RoundOverhead)
-			}
-			if timeLimit := time.Duration(profile.MaxDuration) - runner.CleanupTime; took > timeLimit {
-				t.Errorf("%s with sync %s: rounds take %v, want at most %v", name, sync, took, timeLimit)
-			}
-		}
-	}
-}
-
-func TestPlanErrors(t *testing.T) {
-	set := func(probe, parameter, value string) Options {
-		return Options{Set: []Override{{probe, parameter, value}}}
-	}
-	tests := []struct {
-		name    string
-		options Options
-		wantErr string
-	}{
-		{"misspelled glob", Options{Only: []string{"stom"}}, `did you mean "storm"?`},
-		{"glob without a match", Options{Skip: []string{"xyz*"}}, "expected one of floor, write, storm, storm-older"},
-		{"malformed glob", Options{Only: []string{"["}}, "syntax error in pattern"},
-		{"all steps skipped", Options{Skip: []string{"*"}}, "no steps to run"},
-		{"no rate-limited step", Options{Only: []string{"storm"}, AllowLive: true}, "no steps to run"},
-		{"misspelled probe", set("failovr", "groups", "9"), `"failovr"`},
-		{"probe not in the profile", set("catchup", "cause", "wipe"), `"catchup"`},
-		{"misspelled parameter", set("failover", "group", "9"), "available: groups, store-size"},
-		{"unknown parameter", set("", "frobs", "9"), `no step of any probe with parameter "frobs"`},
-		{"value too small", set("", "concurrency", "0"), "at least 1"},
-		{"invalid value in a list", set("", "concurrency", "4,0"), "at least 1"},
-		{"empty value in a list", set("", "concurrency", "4,"), "not an integer"},
-		{"semaphore too small", Options{Semaphores: []string{"3"}}, "at least 4"},
-		{"semaphore too large", Options{Semaphores: []string{"9000"}}, "at most 8192"},
-		{"unknown server version", set("failover", "io-semaphore", "2.13.1"), "2.13"},
-		{"negative size", set("block-write", "message-size", "-1KiB"), "negative"},
-		{"invalid choice", set("block-write", "cipher", "rot13"), "none, chacha, aes"},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			test.options.Profile, test.options.CPUs = testProfile(), 2
-			_, err := newPlan(test.options)
-			if !cmderr.IsUsage(err) {
-				t.Fatalf("error %v, want a usage error", err)
-			}
-			if !strings.Contains(err.Error(), test.wantErr) {
-				t.Errorf("error %q, want it to contain %q", err, test.wantErr)
+			if runs != 2 || len(plan.Trials) > 0 || len(plan.Incidents) == 0 {
+				t.Errorf("%s: %d runs, %d trials, incidents %+v", kind, runs, len(plan.Trials), plan.Incidents)
 			}
 		})
 	}
 }
 
-// Cluster options that have no effect are noted.
-func TestPlanUnused(t *testing.T) {
-	given := Options{MemoryDir: "/mem", Server: Server{Program: "/bin/server", Version: "2.12.4"}}
-	tests := []struct {
-		name  string
-		step  *runner.Step
-		notes int
-	}{
-		{"no cluster", mustPlan(t, Options{}).steps[0], 2},
-		{"both options used", raftStep(), 0},
+// A trial must not pass for a load whose failover never ran, or raise the load beside live data.
+func TestPlanHasNoTrialsAfterSkippedSteps(t *testing.T) {
+	req := newRequest(t, profiles.Default)
+	req.AllowLive = true
+	plan := largeVolume().plan(t, req, true)
+	if _, c := capacity.OfPlan(plan); len(plan.Trials) > 0 || c.Recommended != nil || plan.RecoverySpeed > 0 {
+		t.Errorf("%d trials, recommended %+v, recovery at %g B/s", len(plan.Trials), c.Recommended, plan.RecoverySpeed)
 	}
-	for _, test := range tests {
-		p := &plan{steps: []*runner.Step{test.step}}
-		if p.noteUnused(given); len(p.notes) != test.notes {
-			t.Errorf("%s: notes %q, want %d", test.name, p.notes, test.notes)
+}
+
+// Each sync mode is evaluated with its own thresholds: 20 ms fsyncs fail only with always.
+func TestPlanComparesSyncModes(t *testing.T) {
+	for sync, want := range map[string][]string{
+		"default": {"2m pass", "1s pass", "always fail"},
+		"10s":     {"2m pass", "10s pass", "always fail"},
+	} {
+		v := largeVolume()
+		v.iops, v.fsync = 1000, 0.02
+		req := newRequest(t, profiles.Default, "workload: {server: {sync_interval: "+sync+"}}")
+		_, c := capacity.OfPlan(v.plan(t, req, true))
+		var got []string
+		for _, mode := range c.SyncModes {
+			got = append(got, fmt.Sprint(mode.Interval, " ", mode.AtWorkload.Status))
+			if (mode.Passing == nil) != (mode.Interval == workload.SyncAlways) {
+				t.Errorf("sync %s: %v has the passing load %+v", sync, mode.Interval, mode.Passing)
+			}
 		}
-		p.notes = nil
-		if p.noteUnused(Options{}); len(p.notes) > 0 {
-			t.Errorf("%s: notes without options = %q, want none", test.name, p.notes)
+		if !slices.Equal(got, want) {
+			t.Errorf("sync %s: modes %q, want %q", sync, got, want)
 		}
 	}
 }
 
-// A server without max_concurrent_io keeps its fixed semaphore size, whatever the other steps use.
-func TestPlanFixedSemaphore(t *testing.T) {
-	profile := testProfile()
-	profile.Steps = append(profile.Steps, profiles.Step{Name: "raft", Probe: "cluster", Duration: profiles.Duration(time.Second)})
-	disk := []string{"floor", "write io-semaphore=4", "write io-semaphore=4096", "storm io-semaphore=4", "storm io-semaphore=4096"}
-	older := Server{Program: "/bin/server", Version: "2.12.4", FixedSemaphore: 6}
-	sizes := []string{"4", "4096"}
-	tests := []struct {
-		name      string
-		options   Options
-		steps     []string
-		raftSize  string // semaphore size of the step raft, if it has no variants
-		evaluated []int
-		notes     int
-	}{
-		{"server with max_concurrent_io", Options{Semaphores: sizes, Server: Server{Program: "/bin/server", Version: "2.15.2"}},
-			append(slices.Clone(disk), "raft io-semaphore=4", "raft io-semaphore=4096"), "", []int{4, 4096}, 0},
-		{"server without max_concurrent_io", Options{Semaphores: sizes, Server: older}, append(slices.Clone(disk), "raft"), "6", []int{4, 4096}, 1},
-		{"fixed size requested", Options{Semaphores: []string{"6"}, Server: older}, []string{"floor", "write", "storm", "raft"}, "6", []int{6}, 0},
-		{"no size requested", Options{Only: []string{"raft"}, Server: older}, []string{"raft"}, "6", nil, 0},
-		{"set for the probe", Options{Only: []string{"raft"}, Semaphores: []string{"6"}, Server: older, Set: []Override{{"cluster", semaphoreParameter, "8,16"}}}, []string{"raft"}, "6", []int{6}, 1},
+// A threshold on a metric that only sync always has does not keep the other modes from running.
+func TestPlanComparesSyncModesWithOwnThresholds(t *testing.T) {
+	req := newRequest(t, "quick", syncAlways, "thresholds: [{warn: replica_lag < 100, why: slow}]")
+	req.Thresholds = []profiles.Threshold{
+		runtest.Threshold(t, "publish_rate > 1000/s", profiles.LevelFail),
+		runtest.Threshold(t, "restart.max < 3s", profiles.LevelFail),
 	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			test.options.Profile = profile
-			p := mustPlan(t, test.options)
-			if diff := cmp.Diff(test.steps, stepTitles(p)); diff != "" {
-				t.Errorf("steps (-want +got):\n%s", diff)
-			}
-			if diff := cmp.Diff(test.evaluated, p.evaluatedSemaphores(test.options)); diff != "" {
-				t.Errorf("evaluated semaphore sizes (-want +got):\n%s", diff)
-			}
-			if test.raftSize != "" && p.step(t, "raft").Parameters[semaphoreParameter] != test.raftSize {
-				t.Errorf("semaphore size = %s, want %s", p.step(t, "raft").Parameters[semaphoreParameter], test.raftSize)
-			}
-			if len(p.notes) != test.notes {
-				t.Errorf("notes %q, want %d", p.notes, test.notes)
-			}
-		})
+	v := largeVolume()
+	v.iops = 1000
+	plan := v.plan(t, req, true)
+	if _, c := capacity.OfPlan(plan); len(c.SyncModes) != 3 {
+		t.Errorf("%d sync modes, want 3; notes %q", len(c.SyncModes), plan.Notes)
+	}
+	for _, trial := range plan.Trials {
+		if got := thresholdsOn(&trial.Run, measure.Restart); !slices.Equal(got, []string{"restart.max < 3s"}) {
+			t.Errorf("the trial at %g× has the thresholds %q", trial.Factor, got)
+		}
 	}
 }
 
-// A variant that cannot run is dropped with a note.
-func TestPlanInvalidVariant(t *testing.T) {
-	valid, invalid := raftStep(), raftStep()
-	invalid.Instance.(*fakeProbe).info.InvalidReason = "it has nothing to do"
-	p := &plan{}
-	if kept := p.filterRunnable(Options{}, "raft", []*runner.Step{valid, invalid}); len(kept) != 1 || kept[0] != valid {
-		t.Errorf("%d variants kept, want only the valid one", len(kept))
+func TestPlanScalesAllGroups(t *testing.T) {
+	v, req := largeVolume(), newRequest(t, profiles.Default, severalGroups)
+	given, rates := req.Profile.Workload.Clone(), map[float64]bool{}
+	v.iops = 2000
+	v.change = func(s runner.Step, _ map[measure.Metric]float64) {
+		if w := workloadOf(s); s.Name == "workload" && len(w.Streams) == len(given.Streams) {
+			rates[w.Rate()] = true
+		}
 	}
-	if len(p.notes) != 1 {
-		t.Errorf("notes %q, want one", p.notes)
+	plan := v.plan(t, req, false)
+	if _, c := capacity.OfPlan(plan); c.Recommended == nil || c.Recommended.Factor < 2 || c.LimitAtLeast {
+		t.Fatalf("capacity %+v, want a limit well above the workload", c)
 	}
+	for _, trial := range plan.Trials {
+		if !rates[trial.Run.Workload.Rate()] {
+			t.Errorf("no step ran all groups at %g×", trial.Factor)
+		}
+		for i, base := range given.Streams {
+			g := trial.Run.Workload.Streams[i]
+			near := func(got, base int) bool { return math.Abs(float64(got)-float64(base)*trial.Factor) <= 0.5 }
+			sameRate := math.Abs(g.Rate-base.Rate*trial.Factor) <= g.Rate/100
+			sameCounts := near(g.Count, base.Count) && near(g.ConsumerCount(), base.ConsumerCount())
+			if !sameRate || !sameCounts || !near(g.Keys, base.Keys) || g.Name != base.Name || g.Size != base.Size {
+				t.Errorf("%+v is not %g times %+v", g, trial.Factor, base)
+			}
+		}
+	}
+	if got := plan.Check.Workload; got.Rate() != given.Rate() || got.ConsumerCount() != given.ConsumerCount() {
+		t.Errorf("the trials changed the check's workload to %+v", got)
+	}
+}
+
+// The speed of a crash recovery comes from the check if that has stored bytes, and otherwise from a run of its own.
+func TestPlanMeasuresRecovery(t *testing.T) {
+	for _, stored := range []measure.Size{0, 10 << 30} {
+		v, req := largeVolume(), newRequest(t, profiles.Default)
+		v.iops, req.Profile.Workload.Streams[0].Stored = 1000, stored
+		if plan := v.plan(t, req, false); plan.RecoverySpeed != 1e9 || plan.MaxRecovery != 300 {
+			t.Errorf("stored %v: %g B/s for at most %g s", stored, plan.RecoverySpeed, plan.MaxRecovery)
+		}
+	}
+}
+
+func TestPlanKeepsItsDuration(t *testing.T) {
+	for _, duration := range []time.Duration{2 * time.Minute, 5 * time.Minute, time.Hour} {
+		v, req := largeVolume(), newRequest(t, profiles.Default)
+		v.iops, req.Duration = 4000, duration
+		plan := v.plan(t, req, true)
+		_, c := capacity.OfPlan(plan)
+		if took := plan.Ended.Sub(plan.Check.Started); took > duration || c.Recommended == nil {
+			t.Errorf("a plan of %v took %v and recommends %+v; notes %q", duration, took, c.Recommended, plan.Notes)
+		}
+	}
+}
+
+func TestPlanRejectsSoak(t *testing.T) {
+	_, err := Plan(t.Context(), newRequest(t, "soak"), false)
+	wantUsageError(t, err, "is a soak test")
 }

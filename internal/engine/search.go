@@ -6,6 +6,7 @@ import (
 
 	"storebench/results"
 	"storebench/results/capacity"
+	"storebench/results/evaluate"
 )
 
 const (
@@ -20,8 +21,8 @@ const (
 // search chooses the loads of a plan's trials, as multiples of the workload. It brackets a boundary
 // like MLRsearch (draft-ietf-bmwg-mlrsearch), but starts where the last trials' headroom predicts it.
 type search struct {
-	trials []results.TrialResult // so far, of one sync mode
-	max    float64               // the largest load that the machine can run
+	trials []capacity.Trial // so far, of one sync mode
+	max    float64          // the largest load that the machine can run
 }
 
 // next returns the load to try in order to find where the verdict becomes miss, which is Warn or Fail.
@@ -52,7 +53,7 @@ func (s search) next(miss results.Status) float64 {
 
 // guess returns where the trials at the ends of a bracket predict the boundary, or 0. Latencies grow faster
 // than the load, so that each end alone overshoots; with both, their headroom is interpolated.
-func guess(below, above *results.TrialResult, miss results.Status) float64 {
+func guess(below, above *capacity.Trial, miss results.Status) float64 {
 	var fromBelow, fromAbove float64
 	if below != nil {
 		fromBelow = predict(*below, miss)
@@ -93,7 +94,9 @@ func isWithin(x, low, high float64) bool { return low < x && x < high }
 // undecidedAbove returns the lowest load above low that was inconclusive, or infinity. The first
 // inconclusive trial of a search does not count, so that a moment of CPU contention does not end it.
 func (s search) undecidedAbove(low float64) float64 {
-	undecided := slices.DeleteFunc(slices.Clone(s.trials), func(t results.TrialResult) bool { return t.Status != results.Inconclusive })
+	undecided := slices.DeleteFunc(slices.Clone(s.trials), func(t capacity.Trial) bool {
+		return t.Status != results.Inconclusive
+	})
 	lowest := math.Inf(1)
 	for _, t := range undecided {
 		if len(undecided) > 1 && t.Factor > low {
@@ -105,8 +108,10 @@ func (s search) undecidedAbove(low float64) float64 {
 
 // predict returns the load at which the resources of a trial would give the verdict miss, or 0 if they
 // do not show that.
-func predict(t results.TrialResult, miss results.Status) float64 {
-	resources := slices.DeleteFunc(slices.Clone(t.Resources), func(h results.Headroom) bool { return h.IsTime() && h.AtLeast }) // it timed out
+func predict(t capacity.Trial, miss results.Status) float64 {
+	resources := slices.DeleteFunc(slices.Clone(t.Resources), func(h evaluate.Headroom) bool {
+		return h.IsTime() && h.AtLeast // it timed out
+	})
 	first := capacity.FirstToFail(resources)
 	switch {
 	case first == nil:

@@ -33,7 +33,7 @@ const (
 )
 
 // readFile names the worker handler sendFile.
-const readFile = "read-file"
+var readFile = worker.Register("read-file", worker.Handle(sendFile))
 
 // Open starts a worker that reads the file. Reading ends when ctx is done or the worker is idle for
 // idleTimeout.
@@ -138,6 +138,3 @@ func (t File) open(keepAlive func()) (*os.File, error) {
 	}
 	return f, err
 }
-
-// Handlers are the worker handlers that a program using this package must serve.
-var Handlers = map[string]worker.Handler{readFile: worker.Handle(sendFile)}

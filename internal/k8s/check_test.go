@@ -16,7 +16,7 @@ import (
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/evaluate"
+	"storebench/results/render"
 )
 
 // fakeCluster runs each job for runTime. The name of a job's class selects its outcome.
@@ -73,16 +73,16 @@ func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Sta
 }
 
 func (c *fakeCluster) Log(_ context.Context, pod string) ([]byte, error) {
-	threshold := "disk_write.p50 < 1s"
+	threshold := "fsync.p50 < 1s"
 	switch {
 	case strings.HasSuffix(pod, "slow"):
-		threshold = "disk_write.p50 < 1us"
+		threshold = "fsync.p50 < 1us"
 	case strings.HasSuffix(pod, "nolog"):
 		return nil, nil
 	}
 	run := runtest.New(c.t, runtest.Repeat(5, runtest.Latencies(runtest.Ops(1000, time.Millisecond))), threshold)
 	run.ID = pod
-	return evaluate.Document(run).EncodeLog()
+	return render.NewCheck(run).File().EncodeLog()
 }
 
 func (c *fakeCluster) Delete(ctx context.Context, job manifest.Job) error {

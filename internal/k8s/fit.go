@@ -8,33 +8,34 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/manifest"
 	"storebench/results/capacity"
 )
 
-// CheckFit returns an error if req is invalid, or if it does not fit the claim or the memory limit
-// of job. The error states the required sizes.
-func CheckFit(job manifest.Job, req engine.Request) error {
-	needs, err := engine.MinimumNeeds(req)
+// CheckFit returns an error if a check does not fit the claim or the memory limit of job. The error
+// states the required sizes.
+func CheckFit(job manifest.Job, check *engine.Prepared) error {
+	needs, w := runner.MinimumNeeds(check.Steps), check.Run.Workload
+	scratch, err := check.MinVolumeSize()
 	if err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}
-	scratch, err := capacity.ScratchSize(needs.Volume.Bytes, needs.Volume.Files, req.Reserve.Bytes, req.Reserve.Fraction)
-	if err != nil {
-		return fmt.Errorf("after --: %w", err)
-	}
-	stored := capacity.StoreSize(req.Profile.Workload)
+	stored := capacity.StoreSize(w)
 
 	var errs []error
 	if claim := roundUp(max(scratch, stored)); job.ClaimBytes < claim {
 		purpose := "this check"
 		if stored > scratch {
-			purpose = "a store of " + req.Profile.Workload.Stored.Human() + " (--stored)"
+			purpose = "a store of " + w.Stored().Human() + " (--stored)"
 		}
-		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s", formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))
+		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
+			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))
 	}
 	if memory := roundUp(float64(needs.Memory)); job.MemoryBytes > 0 && job.MemoryBytes < memory {
-		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: set resources.limits.memory to at least %s with --overrides", formatQuantity(job.MemoryBytes), formatQuantity(memory)))
+		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: "+
+			"set resources.limits.memory to at least %s with --overrides",
+			formatQuantity(job.MemoryBytes), formatQuantity(memory)))
 	}
 	return errors.Join(errs...)
 }
@@ -50,7 +51,8 @@ func roundUp(bytes float64) int64 {
 
 // formatQuantity formats bytes as Kubernetes does, with the shorter of a binary and a decimal suffix.
 func formatQuantity(bytes int64) string {
-	binary, decimal := resource.NewQuantity(bytes, resource.BinarySI).String(), resource.NewQuantity(bytes, resource.DecimalSI).String()
+	binary := resource.NewQuantity(bytes, resource.BinarySI).String()
+	decimal := resource.NewQuantity(bytes, resource.DecimalSI).String()
 	if len(decimal) < len(binary) {
 		return decimal
 	}

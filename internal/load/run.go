@@ -29,8 +29,6 @@ type Config struct {
 	Workers  int           // goroutines, at least 1
 	Pacer    Pacer         // nil means Closed{}
 	Duration time.Duration // how long to measure, after the warm-up
-	// MaxOps, if positive, ends a closed loop early, after this many operations including the warm-up's.
-	MaxOps int64
 	// Warmup is how long to run before measuring. An operation is measured if it was due after the
 	// warm-up. In closed loop, one that spans the end of the warm-up is also measured in full. One
 	// that never returns always counts as unfinished.
@@ -64,9 +62,6 @@ type Outcome struct {
 	// SchedDelay holds the delays from waking an idle worker late. The machine causes them, so they are
 	// excluded from Response. It is nil in closed loop.
 	SchedDelay *measure.Distribution
-	// Service holds the latencies from the actual start. It is nil in closed loop, where it would
-	// equal Response.
-	Service *measure.Distribution
 	// FirstError is the earliest error of an operation.
 	FirstError error
 }
@@ -128,8 +123,8 @@ func (cfg *Config) validate() error {
 		return fmt.Errorf("load needs at least 1 worker, not %d", cfg.Workers)
 	}
 	if cfg.Duration <= 0 || cfg.Warmup < 0 || cfg.Grace < 0 {
-		return fmt.Errorf("load needs a positive duration and a non-negative warm-up and grace period: duration %v, warm-up %v, grace %v",
-			cfg.Duration, cfg.Warmup, cfg.Grace)
+		return fmt.Errorf("load needs a positive duration and a non-negative warm-up and grace period: "+
+			"duration %v, warm-up %v, grace %v", cfg.Duration, cfg.Warmup, cfg.Grace)
 	}
 	if _, ok := cfg.Pacer.Due(0); !ok {
 		return errors.New("load schedules no operations: the rate must be positive")
@@ -140,8 +135,8 @@ func (cfg *Config) validate() error {
 // outcome combines the workers' results. It must be called after abandon.
 func (r *run) outcome(now time.Duration) Outcome {
 	out := Outcome{Response: r.response.Distribution()}
-	if r.service != nil {
-		out.Service, out.SchedDelay = r.service.Distribution(), r.schedDelay.Distribution()
+	if !r.closed {
+		out.SchedDelay = r.schedDelay.Distribution()
 	}
 	lastEnd, errorAt, reachedEnd := r.warmup, time.Duration(0), false
 	early := int64(0) // unfinished operations that were due in the warm-up
@@ -159,27 +154,21 @@ func (r *run) outcome(now time.Duration) Outcome {
 			if w.due < r.warmup {
 				early++
 			}
-			out.censor(now-r.warmup, now-w.from, now-w.started)
+			out.censor(now-r.warmup, now-w.from)
 			lastEnd = now
 		}
 	}
 	out.Missed = r.missed(out.Done + out.Failed + out.Unfinished - early)
 	out.Elapsed = max(lastEnd, r.measuredEnd(now, reachedEnd)) - r.warmup
 	out.Response.Failed, out.Response.Missed = out.Failed, out.Missed
-	if out.Service != nil {
-		out.Service.Failed = out.Failed // missed operations have no service time
-	}
 	return out
 }
 
 // censor records an operation that is still running. Its latency is only a lower bound, so it
 // counts as a stall but is in no quantile.
-func (out *Outcome) censor(at, response, service time.Duration) {
+func (out *Outcome) censor(at, response time.Duration) {
 	out.Unfinished++
 	out.Response.Censor(at.Seconds(), response.Seconds(), 1)
-	if out.Service != nil {
-		out.Service.Censor(at.Seconds(), service.Seconds(), 1)
-	}
 }
 
 // missed returns the number of measured operations that were due before cancellation but not

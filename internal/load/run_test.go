@@ -39,8 +39,8 @@ func TestClosedLoop(t *testing.T) {
 		if out.Done != 200 || out.Response.Count() != 200 {
 			t.Errorf("done %d, recorded %d, want 200 of each", out.Done, out.Response.Count())
 		}
-		if out.Service != nil {
-			t.Error("Service is set in closed loop, want nil")
+		if out.SchedDelay != nil {
+			t.Error("SchedDelay is set in closed loop, want nil")
 		}
 		if out.Elapsed != time.Second || out.Response.Quantile(0.5) != 0.01 {
 			t.Errorf("elapsed %v, median %v s; want 1s and 0.01", out.Elapsed, out.Response.Quantile(0.5))
@@ -93,10 +93,10 @@ func TestManyWorkersShareShards(t *testing.T) {
 	r := newRun(Config{Workers: 1024, Pacer: Open{Rate: 1}, Duration: time.Second, Clock: NewTimerClock()}, sleepOp(0))
 	shards := map[*measure.Shard]bool{}
 	for _, w := range r.workers {
-		shards[w.response], shards[w.service], shards[w.schedDelay] = true, true, true
+		shards[w.response], shards[w.schedDelay] = true, true
 	}
-	if len(shards) != 3*maxShards {
-		t.Errorf("%d shards, want %d", len(shards), 3*maxShards)
+	if len(shards) != 2*maxShards {
+		t.Errorf("%d shards, want %d", len(shards), 2*maxShards)
 	}
 	const n = 50_000
 	out, err := Run(t.Context(), Config{Workers: 1024, Pacer: limitedPacer{Open{Rate: 1e9}, n}, Duration: time.Minute}, func(int, int64) error { return nil })
@@ -105,8 +105,7 @@ func TestManyWorkersShareShards(t *testing.T) {
 	}
 }
 
-// A 1 s stall at 100 operations per second queues a hundred operations. Service time shows one slow
-// operation, and response time shows all.
+// A 1 s stall at 100 operations per second queues a hundred operations. Response time shows them all.
 func TestNoCoordinatedOmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: 10 * time.Second}
@@ -119,9 +118,6 @@ func TestNoCoordinatedOmission(t *testing.T) {
 		})
 		if out.Done != 1000 {
 			t.Errorf("done %d, want 1000", out.Done)
-		}
-		if service := out.Service.Quantile(0.99); service > 0.002 {
-			t.Errorf("service p99 %v s, want it unaffected by one slow operation", service)
 		}
 		if response := out.Response.Quantile(0.99); response < 0.8 {
 			t.Errorf("response p99 %v s, want it to include queueing", response)
@@ -137,10 +133,10 @@ func TestMissedOperations(t *testing.T) {
 		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Grace: 2050 * ms}
 		out := mustRun(t, t.Context(), cfg, sleepOp(100*ms))
 		time.Sleep(time.Second) // let the abandoned operation return
-		wrongMissed := out.Missed != 69 || out.Response.Missed != 69 || out.Service.Missed != 0
+		wrongMissed := out.Missed != 69 || out.Response.Missed != 69
 		if out.Done != 30 || out.Unfinished != 1 || wrongMissed {
-			t.Errorf("done %d, missed %d (response %d, service %d); want 30, 69, 69, 0 and one unfinished",
-				out.Done, out.Missed, out.Response.Missed, out.Service.Missed)
+			t.Errorf("done %d, missed %d (response %d); want 30, 69, 69 and one unfinished",
+				out.Done, out.Missed, out.Response.Missed)
 		}
 	})
 }

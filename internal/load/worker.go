@@ -27,7 +27,7 @@ type run struct {
 	cfg     Config
 	workers []*worker
 
-	response, service, schedDelay *measure.Recorder
+	response, schedDelay *measure.Recorder
 
 	canceledAt atomic.Int64 // MaxInt64 until ctx is done
 	running    atomic.Int64 // workers that have not returned
@@ -54,15 +54,14 @@ type worker struct {
 	id    int
 	state atomic.Int64
 
-	// The running operation's scheduled start, the start of its response time, and its actual
-	// start.
-	due, from, started time.Duration
+	// The running operation's scheduled start, and the start of its response time.
+	due, from time.Duration
 
 	woke  time.Duration // when the worker last woke from waiting for an operation
 	taken int64         // operations started, in closed loop
 
-	response, service, schedDelay *measure.Shard
-	shardMu                       *sync.Mutex // guards the shards if they are shared; otherwise nil
+	response, schedDelay *measure.Shard
+	shardMu              *sync.Mutex // guards the shards if they are shared; otherwise nil
 
 	done, failed        int64
 	consecutiveFailures int
@@ -74,8 +73,8 @@ type worker struct {
 
 func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	r := &run{
-		clock: cfg.Clock, op: op, observe: cfg.Observe, warmup: cfg.Warmup, end: cfg.Warmup + cfg.Duration, deadline: math.MaxInt64,
-		cfg: cfg, finished: make(chan struct{}),
+		clock: cfg.Clock, op: op, observe: cfg.Observe, cfg: cfg, finished: make(chan struct{}),
+		warmup: cfg.Warmup, end: cfg.Warmup + cfg.Duration, deadline: math.MaxInt64,
 	}
 	if cfg.Grace > 0 {
 		r.deadline = r.end + cfg.Grace
@@ -86,15 +85,14 @@ func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	shards := min(cfg.Workers, maxShards)
 	r.response = measure.NewRecorder(shards, cfg.Duration)
 	if !r.closed {
-		r.service = measure.NewRecorder(shards, cfg.Duration)
 		r.schedDelay = measure.NewRecorder(shards, cfg.Duration)
 	}
 	locks := make([]sync.Mutex, shards)
 	for i := range cfg.Workers {
 		shard := i % shards
 		w := &worker{run: r, id: i, response: r.response.Shard(shard)}
-		if r.service != nil {
-			w.service, w.schedDelay = r.service.Shard(shard), r.schedDelay.Shard(shard)
+		if !r.closed {
+			w.schedDelay = r.schedDelay.Shard(shard)
 		}
 		if cfg.Workers > shards {
 			w.shardMu = &locks[shard]
@@ -118,9 +116,6 @@ func (w *worker) work(ctx context.Context) {
 	defer w.exit()
 	for now := w.now(); !w.stopped.Load(); {
 		n := w.nextOp()
-		if w.cfg.MaxOps > 0 && n >= w.cfg.MaxOps {
-			return
-		}
 		start, ok := w.begin(ctx, n, now)
 		if !ok {
 			return
@@ -130,7 +125,7 @@ func (w *worker) work(ctx context.Context) {
 		if !w.state.CompareAndSwap(int64(start)+1, owned) {
 			return
 		}
-		w.record(start, now, err)
+		w.record(now, err)
 		if w.consecutiveFailures >= maxFailures {
 			return
 		}
@@ -182,7 +177,7 @@ func (w *worker) begin(ctx context.Context, n int64, now time.Duration) (time.Du
 	}
 	// A late wakeup is caused by the machine, also for the operations that became due during it. It
 	// counts as scheduling delay, not as response time.
-	w.due, w.from, w.started = due, max(due, w.woke), now
+	w.due, w.from = due, max(due, w.woke)
 	w.state.Store(int64(now) + 1)
 	return now, true
 }
@@ -195,7 +190,7 @@ func (w *worker) measured(end time.Duration) bool {
 }
 
 // record counts a finished operation, and records its latency if it succeeded after the warm-up.
-func (w *worker) record(start, end time.Duration, err error) {
+func (w *worker) record(end time.Duration, err error) {
 	measured := w.measured(end)
 	if measured {
 		w.lastEnd = end
@@ -210,21 +205,20 @@ func (w *worker) record(start, end time.Duration, err error) {
 	}
 	w.done++
 	since := end - w.warmup
-	w.recordLatency(since, end-start)
+	w.recordLatency(since)
 	if w.observe != nil {
 		w.observe(w.id, w.from-w.warmup, since)
 	}
 }
 
 // recordLatency records an operation that ended at since, relative to the end of the warm-up.
-func (w *worker) recordLatency(since, service time.Duration) {
+func (w *worker) recordLatency(since time.Duration) {
 	if w.shardMu != nil {
 		w.shardMu.Lock()
 		defer w.shardMu.Unlock()
 	}
 	w.response.Record(since, since+w.warmup-w.from)
-	if w.service != nil {
-		w.service.Record(since, service)
+	if !w.closed {
 		w.schedDelay.Record(since, w.from-w.due)
 	}
 }

@@ -20,16 +20,16 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/probes"
-	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/evaluate"
+	"storebench/results/capacity"
 	"storebench/results/measure"
 )
 
 // clusterCase is a throttled volume, and a workload of which plan finds the recommended load and the limit.
 type clusterCase struct {
 	faults     []string
-	workload   workload
+	workload   clusterLoad
 	syncAlways bool
 }
 
@@ -40,8 +40,8 @@ func drawClusterCases(seed uint64, n int) (cells []clusterCase) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(low, high int) int { return low + random.IntN(high-low+1) }
 	for i := range n {
-		kinds := []string{profiles.KindStream, profiles.KindWorkQueue, profiles.KindKV}
-		c := clusterCase{workload: workload{kind: kinds[i/3%3], streams: between(2, 4), size: 256 << between(0, 3)}}
+		kinds := []string{workload.KindStream, workload.KindWorkQueue, workload.KindKV}
+		c := clusterCase{workload: clusterLoad{kind: kinds[i/3%3], streams: between(2, 4), size: 256 << between(0, 3)}}
 		w := &c.workload
 		switch i % 3 {
 		case 0: // each consumer writes its state 10 times per second
@@ -49,7 +49,7 @@ func drawClusterCases(seed uint64, n int) (cells []clusterCase) {
 			c.faults, w.consumers = []string{fmt.Sprintf("iops %d", iops)}, iops*between(5, 9)/100
 			w.rate = float64(w.consumers * between(6, 10))
 			if w.watches() { // watchers write nothing
-				w.kind = profiles.KindStream
+				w.kind = workload.KindStream
 			}
 		case 1:
 			megabytes := between(8, 16)
@@ -84,9 +84,9 @@ func (c clusterCase) flags() string {
 }
 
 // spec returns the cluster that runs w, which is a multiple of the case's workload.
-func (c clusterCase) spec(w profiles.Workload) clusterSpec {
+func (c clusterCase) spec(w workload.Workload) clusterSpec {
 	scaled := c.workload
-	scaled.rate, scaled.streams, scaled.consumers, scaled.keys = w.Rate, w.Streams, w.Consumers, w.Keys
+	scaled.rate, scaled.streams, scaled.consumers, scaled.keys = w.Rate(), w.StreamCount(), w.ConsumerCount(), w.Streams[0].Keys
 	return clusterSpec{workload: scaled, syncAlways: c.syncAlways}
 }
 
@@ -135,7 +135,7 @@ type clusterOptions struct {
 
 // plan returns the plan of the case: from dir if it is there, and otherwise a new one, which it saves
 // unless dir is empty.
-func (c clusterCase) plan(ctx context.Context, r *runner, t trial, dir string) (*results.Run, error) {
+func (c clusterCase) plan(ctx context.Context, r *runner, t trial, dir string) (results.File, error) {
 	path := filepath.Join(dir, t.name+".json.zst")
 	if saved, err := os.ReadFile(path); dir != "" && err == nil {
 		return results.Read(path, bytes.NewReader(saved))
@@ -155,8 +155,7 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 	if err != nil {
 		return observation{}, err
 	}
-	v := evaluate.Run(run)
-	plan := v.Capacity
+	v, plan := capacity.OfPlan(run.Plan)
 	if plan.Recommended == nil {
 		return observation{}, fmt.Errorf("plan recommends no load: %s", describeVerdict(v.Status, v.Findings))
 	}
@@ -165,7 +164,7 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 		limit = "at least " + limit
 	}
 	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s (%s).",
-		run.Ended.Sub(run.Started).Seconds(), plan.Recommended.Rate, limit, plan.Bottleneck)}
+		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit, plan.Bottleneck)}
 	for _, load := range []struct {
 		name      string
 		factor    float64
@@ -178,7 +177,7 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 		{"Overload", overload * plan.Limit.Factor, c.faults, false, missRepeats, o.duration},
 		{"Control", overload * plan.Limit.Factor, nil, true, 0, o.duration / 2},
 	} {
-		spec := c.spec(run.Profile.Workload.Scaled(load.factor))
+		spec := c.spec(run.Plan.Check.Workload.Scaled(load.factor))
 		for n, runs := 0, 1; n < runs; n++ {
 			result, err := r.observeCluster(ctx, t, spec, load.faults, load.duration)
 			if err != nil {
@@ -318,13 +317,14 @@ func (c *cluster) streamLeaders(ctx context.Context, timeout time.Duration) ([]i
 	if err != nil {
 		return nil, err
 	}
-	leaders := make([]int, c.workload.streams)
+	streams := c.workload.layout().Streams
+	leaders := make([]int, len(streams))
 	for s := range leaders {
 		err := jsload.Retry(ctx, func(ctx context.Context) error {
-			name, err := c.StreamLeader(ctx, js.Conn(), c.workload.clients().StreamName(s))
+			name, err := c.StreamLeader(ctx, js.Conn(), streams[s].Name)
 			leaders[s] = slices.IndexFunc(c.Nodes(), func(n *natscluster.Node) bool { return n.Name == name })
 			if err == nil && leaders[s] < 0 {
-				return fmt.Errorf("stream %s has no leader", c.workload.clients().StreamName(s))
+				return fmt.Errorf("stream %s has no leader", streams[s].Name)
 			}
 			return err
 		})

@@ -16,23 +16,36 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/results/capacity"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
 // demandCases are one workload of each kind, light enough for three traced servers on two CPUs.
-var demandCases = []struct{ name, flags string }{
-	{"streams", "--rate 300 --streams 2 --consumers 12"},
-	{"work queue", "--kind workqueue --rate 300 --streams 2 --consumers 4"},
-	{"interest", "--kind interest --rate 200 --streams 2 --consumers 8 --fanout 2"},
-	{"KV with watchers", "--kind kv --rate 100 --streams 1 --keys 200 --consumers 20 --fanout 20"},
-	{"async", "--stream-config persist_mode=async --replicas 1 --rate 1000 --streams 1 --consumers 0"},
-	{"erasing deletes", "--rate 100 --erase-rate 100 --size 200 --replicas 1 --streams 1 --consumers 0"},
-	{"atomic batches, R1", "--atomic-batch 10 --rate 200 --replicas 1 --streams 1 --consumers 1"},
-	{"atomic batches, sync always", "--atomic-batch 10 --sync always --rate 200 --streams 1 --consumers 0"},
-	{"streams, sync always", "--sync always --rate 50 --streams 1 --consumers 1"},
-	{"work queue, R1, sync always", "--kind workqueue --sync always --replicas 1 --rate 50 --streams 1 --consumers 1"},
+var demandCases = []struct{ name, flags, streams string }{
+	{name: "streams", flags: "--rate 300 --streams 2 --consumers 12"},
+	{name: "work queue", flags: "--kind workqueue --rate 300 --streams 2 --consumers 4"},
+	{name: "interest", flags: "--kind interest --rate 200 --streams 2 --consumers 8 --fanout 2"},
+	{name: "KV with watchers", flags: "--kind kv --rate 100 --streams 1 --keys 200 --consumers 20 --fanout 20"},
+	{name: "async", flags: "--stream-config persist_mode=async --replicas 1 --rate 1000 --streams 1 --consumers 0"},
+	{name: "erasing deletes", flags: "--rate 100 --erase-rate 100 --size 200 --replicas 1 --streams 1 --consumers 0"},
+	{name: "atomic batches, R1", flags: "--atomic-batch 10 --rate 200 --replicas 1 --streams 1 --consumers 1"},
+	{name: "atomic batches, sync always", flags: "--atomic-batch 10 --sync always --rate 200 --streams 1 --consumers 0"},
+	{name: "streams, sync always", flags: "--sync always --rate 50 --streams 1 --consumers 1"},
+	{name: "work queue, R1, sync always", flags: "--kind workqueue --sync always --replicas 1 --rate 50 --streams 1 --consumers 1"},
+	{name: "mixed: R1 stream, R3 work queue and KV", streams: mixedStreams},
 }
+
+const mixedStreams = `
+    - {name: events, count: 1, rate: 1000, size: 1KiB, replicas: 1, consumers: [{count: 2}]}
+    - {name: jobs, count: 1, rate: 100, size: 512B, config: {retention: workqueue}, consumers: [{count: 4}]}
+    - name: sessions
+      count: 1
+      rate: 50
+      size: 256B
+      keys: 200
+      config: {max_msgs_per_subject: 1}
+      consumers: [{count: 5, fanout: 5, config: {ack_policy: none, mem_storage: true, num_replicas: 1}}]
+`
 
 // Two rates agree within demandTolerance, or within minOperations small writes per second.
 const (
@@ -61,9 +74,13 @@ func newDemandCmd(r *runner) *cobra.Command {
 	cmd := r.command("demand", "Compare the measured demand with the I/O of a real server (root; needs strace; 40 s per case)",
 		func(context.Context) (cases []testCase, _ error) {
 			for _, c := range demandCases {
-				args := append(strings.Fields(c.flags), "--rounds", "1", "--duration", duration.String(), "--set", "sync-interval="+syncInterval.String())
+				args := []string{"--rounds", "1", "--duration", duration.String(), "--sync", syncInterval.String()}
 				cases = append(cases, testCase{c.name, "within 15% or 5 operations/s", func(ctx context.Context, t trial) (observation, error) {
-					return r.compareDemand(ctx, t, args)
+					profile, err := t.profileFlags(c.streams)
+					if err != nil {
+						return observation{}, err
+					}
+					return r.compareDemand(ctx, t, slices.Concat(args, profile, strings.Fields(c.flags)))
 				}})
 			}
 			return cases, nil
@@ -85,7 +102,7 @@ func (r *runner) compareDemand(ctx context.Context, t trial, args []string) (_ o
 	if err != nil {
 		return observation{}, err
 	}
-	demand := capacity.Demand(run)
+	demand := evaluate.DemandOf(run.Recording(), run.Bench.Workload.Server)
 	if demand == nil {
 		return observation{}, errors.New("the workload probe measured no demand")
 	}
@@ -99,20 +116,19 @@ func (r *runner) compareDemand(ctx context.Context, t trial, args []string) (_ o
 func (r *runner) measureServerIO(ctx context.Context, t trial, dir string, args []string) (ioRates, error) {
 	trace := filepath.Join(t.dir, "trace")
 	strace := []string{"strace", "-f", "--seccomp-bpf", "-ttt", "-y", "-z", "-e", "trace=fsync,fdatasync,openat", "-o", trace}
-	bench := []string{"bench", dir, "--probe", "cluster", "--set", "maintenance-interval=0s", "--set", "max-stored=256MiB"}
-	run, err := r.measure(ctx, t, strace, slices.Concat(bench, args)...)
+	run, err := r.measure(ctx, t, strace, append([]string{"bench", dir, "--probe", "cluster"}, args...)...)
 	if err != nil {
 		return ioRates{}, err
 	}
-	rounds := run.Steps[0].RoundsOf("ack")
-	if len(rounds) == 0 || rounds[0].Context.Device == nil {
+	rounds := run.Bench.Rounds.Readings(measure.PublishAck).Rounds()
+	if len(rounds) == 0 || rounds[0].System.Device == nil {
 		return ioRates{}, errors.New("the cluster probe measured no device I/O")
 	}
 	round := rounds[0]
 	text, err := os.ReadFile(trace)
 	return ioRates{
-		writes: float64(round.Context.Device.Writes) / round.Elapsed,
-		bytes:  float64(round.Context.Device.WrittenBytes) / round.Elapsed,
+		writes: float64(round.System.Device.Writes) / round.Elapsed,
+		bytes:  float64(round.System.Device.WrittenBytes) / round.Elapsed,
 		fsyncs: float64(countSyncs(string(text), dir, round)) / round.Elapsed,
 	}, err
 }

@@ -22,17 +22,18 @@ import (
 // an fdatasync after each, as etcd recommends for testing a disk. A second run of fio is the
 // control, which shows how much two runs of one program differ on this disk.
 type fioCase struct {
-	name    string
-	dir     string   // empty for --dir
-	wrapper []string // executes both programs
-	turns   int      // a multiple of 3, so that each program has each position equally often
-	writes  int64    // per program and turn
+	name     string
+	dir      string   // empty for --dir
+	wrapper  []string // executes both programs
+	turns    int      // a multiple of 3, so that each program has each position equally often
+	writes   int64    // of fio, per turn
+	duration string   // of bench, whose one round then makes about as many
 }
 
 var fioCases = []fioCase{
-	{name: "plain disk", turns: 36, writes: 1000},
+	{name: "plain disk", turns: 36, writes: 1000, duration: "3s"},
 	// strace adds the same delay to both programs. A tmpfs adds no noise of its own.
-	{name: "fdatasync of 10 ms", dir: "/dev/shm", turns: 15, writes: 100, wrapper: []string{
+	{name: "fdatasync of 10 ms", dir: "/dev/shm", turns: 15, writes: 100, duration: "5s", wrapper: []string{
 		"strace", "-f", "-qq", "-o", "/dev/null", "--seccomp-bpf", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_exit=10000", "--",
 	}},
 }
@@ -87,8 +88,8 @@ func (c fioCase) run(ctx context.Context, r *runner, t trial) (observation, erro
 			if err != nil {
 				return observation{}, err
 			}
-			if d.Count() != c.writes {
-				return observation{}, fmt.Errorf("a run measured %d fdatasync calls instead of %d", d.Count(), c.writes)
+			if d.Count() < measure.MinSamples(0.99) {
+				return observation{}, fmt.Errorf("a run measured only %d fdatasync calls", d.Count())
 			}
 			latencies[i] = d
 		}
@@ -98,7 +99,7 @@ func (c fioCase) run(ctx context.Context, r *runner, t trial) (observation, erro
 		p50, p99 = append(p50, at(0.5)), append(p99, at(0.99))
 	}
 	a, err := evaluateFio(p50, p99)
-	a.observed = fmt.Sprintf("%d turns of %s writes; %s", c.turns, measure.Comma(c.writes), a.observed)
+	a.observed = fmt.Sprintf("%d turns of about %s writes; %s", c.turns, measure.Comma(c.writes), a.observed)
 	return a, err
 }
 
@@ -151,16 +152,11 @@ func evaluateFio(p50, p99 []fioTurn) (observation, error) {
 // runStorebench returns the fdatasync latencies of one round of the fsync probe.
 func (c fioCase) runStorebench(ctx context.Context, r *runner, t trial) (*measure.Distribution, error) {
 	run, err := r.measure(ctx, t, c.wrapper, "bench", c.dir, "--probe", "fsync", "--concurrency", "1", "--rounds", "1",
-		"--set", fmt.Sprint("writes=", c.writes), "--duration", "5m") // the writes end the round
+		"--duration", c.duration)
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range run.Measurements() {
-		if m.Metric == "fdatasync" {
-			return measure.MergedRounds(m.Rounds), nil
-		}
-	}
-	return nil, errors.New("storebench measured no fdatasync")
+	return run.Bench.Rounds.Readings(measure.Fsync).Merged(), nil
 }
 
 // runFio returns the fdatasync latencies of one run of fio.

@@ -5,7 +5,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,16 +15,17 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/engine"
 	"storebench/internal/load"
 	"storebench/internal/nats/jsload"
-	"storebench/profiles"
+	"storebench/internal/nats/natscluster"
+	"storebench/profiles/workload"
+	"storebench/results/measure"
 )
 
-// workload is the load on a cluster. Streams have three replicas. Each consumer reads its
+// clusterLoad is the load on a cluster. Streams have three replicas. Each consumer reads its
 // own subjects, so each message is delivered once.
-type workload struct {
-	kind      string // a profiles.Kind; empty is a stream with limits retention
+type clusterLoad struct {
+	kind      string // a workload.Kind; empty is a stream with limits retention
 	keys      int    // of all KV buckets together
 	streams   int
 	consumers int     // of all streams together; at least one per stream
@@ -35,17 +35,18 @@ type workload struct {
 	maxBytes  int64
 }
 
-// clients returns the workload as its clients create it, with pull consumers.
-func (w workload) clients() jsload.Workload {
-	described := profiles.Workload{Rate: w.rate, Streams: w.streams, Consumers: w.consumers, Keys: w.keys}
-	_ = described.SetKind(cmp.Or(w.kind, profiles.KindStream)) // the cases use valid kinds
-	clients := engine.Clients(described)
-	clients.Name, clients.Subject, clients.PullBatch, clients.Stream.MaxBytes = "ORDERS", "orders", 100, w.maxBytes
-	return clients
+// layout returns the streams and consumers of the load.
+func (w clusterLoad) layout() jsload.Layout {
+	g := workload.StreamGroup{
+		Count: w.streams, Rate: w.rate, Size: measure.Size(cmp.Or(w.size, 1<<10)), Replicas: natscluster.Size, Keys: w.keys,
+	}
+	g.SetKind(w.kind)
+	g.Config.MaxBytes, g.FirstConsumers().Count = measure.Size(w.maxBytes), w.consumers
+	return jsload.NewLayout(workload.Workload{Streams: []workload.StreamGroup{g}}, "ORDERS", "orders")
 }
 
 // watches reports whether the consumers are KV watchers.
-func (w workload) watches() bool { return w.kind == profiles.KindKV }
+func (w clusterLoad) watches() bool { return w.kind == workload.KindKV }
 
 // client returns a JetStream client of one server. It is closed when ctx ends.
 func (c *cluster) client(ctx context.Context, server int) (jetstream.JetStream, error) {
@@ -63,13 +64,12 @@ func (c *cluster) createStreams(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := c.workload.clients()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(8)
-	for s := range w.Streams {
+	for _, s := range c.workload.layout().Streams {
 		group.Go(func() error {
 			return jsload.Retry(ctx, func(ctx context.Context) error {
-				_, err := js.CreateStream(ctx, w.StreamConfig(s))
+				_, err := js.CreateStream(ctx, s.JetStreamConfig())
 				return err
 			})
 		})
@@ -99,27 +99,25 @@ type loadStats struct {
 // startLoad creates the consumers and starts the workload, with clients on the given servers. It runs
 // until Close.
 func (c *cluster) startLoad(ctx context.Context, servers []int) (*runningLoad, error) {
-	w := c.workload.clients()
-	l := &runningLoad{lastAcked: make([]time.Time, w.Streams), lastDelivered: make([]time.Time, w.Consumers)}
+	w, layout := c.workload, c.workload.layout()
+	l := &runningLoad{lastAcked: make([]time.Time, w.streams), lastDelivered: make([]time.Time, w.consumers)}
 	ctx, l.stop = context.WithCancel(ctx)
-	for s := range w.Streams {
+	for s := range w.streams {
 		js, err := c.client(ctx, servers[s%len(servers)])
 		if err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
 		l.consumers.Clients = append(l.consumers.Clients, js)
 	}
-	l.consumers.Observe = l.received
+	l.consumers.Observe, l.consumers.PullBatch = l.received, 100
 	setup, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
-	if err := l.consumers.Start(setup, w); err != nil {
+	if err := l.consumers.Start(setup, layout); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	payload := make([]byte, cmp.Or(c.workload.size, 1<<10))
-	_, _ = rand.Read(payload) // incompressible; it never fails
-	l.clients.Go(func() { l.publish(ctx, jsload.NewPublisher(w, payload, l.consumers.Clients...), w.Rate) })
+	l.clients.Go(func() { l.publish(ctx, layout) })
 	for i := range c.workload.churners {
-		l.clients.Go(func() { churn(ctx, l.consumers.Clients[i%w.Streams], w.StreamName(i%w.Streams), i) })
+		l.clients.Go(func() { churn(ctx, l.consumers.Clients[i%w.streams], layout.Streams[i%w.streams].Name, i) })
 	}
 	return l, nil
 }
@@ -133,15 +131,16 @@ func (l *runningLoad) Close() error {
 }
 
 // publish runs an open loop with enough workers that no message waits for one, until ctx ends.
-func (l *runningLoad) publish(ctx context.Context, publisher *jsload.Publisher, rate float64) {
+func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout) {
+	publisher, rate := jsload.NewPublisher(layout, jsload.RandomPayload, l.consumers.Clients...), layout.Workload.Rate()
 	var start time.Time
 	pacer := load.Open{Rate: rate}
 	config := load.Config{Workers: 1 + int(rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour, Clock: load.NewTimerClock()}
 	config.Started = func(now time.Time) { start = now }
 	_, _ = load.Run(ctx, config, func(_ int, n int64) error { // it ends with the error of ctx
 		offset, _ := pacer.Due(n)
-		stream, _ := publisher.Locate(n)
-		_, err := publisher.Publish(n)
+		stream, _ := layout.Locate(0, n)
+		_, err := publisher.Publish(0, n)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if due := start.Add(offset); err != nil {
@@ -149,20 +148,20 @@ func (l *runningLoad) publish(ctx context.Context, publisher *jsload.Publisher, 
 		} else {
 			l.stats.acked++
 			l.stats.maxLatency = max(l.stats.maxLatency, time.Since(due))
-			if due.After(l.lastAcked[stream]) {
-				l.lastAcked[stream] = due
+			if due.After(l.lastAcked[stream.Index]) {
+				l.lastAcked[stream.Index] = due
 			}
 		}
 		return nil // a worker would stop after repeated errors
 	})
 }
 
-// received counts a delivery to consumer i.
-func (l *runningLoad) received(i int, _ []byte) {
+// received counts a delivery.
+func (l *runningLoad) received(c jsload.Consumer, _ []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.delivered++
-	l.lastDelivered[i] = time.Now()
+	l.lastDelivered[c.Index] = time.Now()
 }
 
 // churn creates and deletes consumers, which loads the meta group.

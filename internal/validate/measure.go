@@ -12,51 +12,49 @@ import (
 	"strings"
 
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // measure runs storebench with args and returns its result file. A wrapper is a command
 // that executes storebench, such as strace. The exit code is the verdict's, so it is an
 // error only if there is no result file.
-func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ...string) (*results.Run, error) {
+func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ...string) (results.File, error) {
 	storebench, err := r.storebenchPath(ctx)
 	if err != nil {
-		return nil, err
+		return results.File{}, err
 	}
 	path := filepath.Join(t.dir, "result.json")
 	if err := os.RemoveAll(path); err != nil {
-		return nil, err
+		return results.File{}, err
 	}
 	cmd := command(ctx, slices.Concat(wrapper, []string{storebench}, args, []string{"-o", "json=" + path})...)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.dir) // keeps the run out of the user's history
 	_, runErr := output(cmd)
 	run, err := readResult(path)
 	if err != nil {
-		return nil, errors.Join(runErr, err)
+		return results.File{}, errors.Join(runErr, err)
 	}
 	return run, nil
 }
 
 // readResult reads a result file.
-func readResult(path string) (*results.Run, error) {
+func readResult(path string) (results.File, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return results.File{}, err
 	}
 	defer file.Close()
 	return results.Read(path, file)
 }
 
 // describeVerdict returns a verdict with the thresholds that led to it, such as "FAIL: fsync.p50 (device)".
-func describeVerdict(status results.Status, findings []results.Finding) string {
+func describeVerdict(status results.Status, findings []evaluate.Finding) string {
 	var reasons []string
 	for _, f := range findings {
-		if f.Status != status || status == results.Pass {
+		if f.Outcome.Status() != status || status == results.Pass {
 			continue
 		}
-		reason := f.ID
-		if reason == "" {
-			reason = f.Name
-		}
+		reason := f.ID()
 		if f.Cause != nil {
 			reason += fmt.Sprintf(" (%s)", f.Cause.Name)
 		}
@@ -68,4 +66,15 @@ func describeVerdict(status results.Status, findings []results.Finding) string {
 		reasons = append(reasons[:3], fmt.Sprintf("%d more", len(reasons)-3))
 	}
 	return strings.TrimSuffix(strings.ToUpper(status.String())+": "+strings.Join(reasons, ", "), ": ")
+}
+
+// profileFlags saves a profile that extends raft with other stream groups, and returns the flags that select it.
+// They are none if streams is empty.
+func (t trial) profileFlags(streams string) ([]string, error) {
+	if streams == "" {
+		return nil, nil
+	}
+	path := filepath.Join(t.dir, "profile.yaml")
+	text := "name: validation\nextends: raft\nworkload:\n  streams:" + streams
+	return []string{"--profile", path}, os.WriteFile(path, []byte(text), 0o644)
 }

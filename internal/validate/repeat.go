@@ -14,7 +14,6 @@ import (
 
 	"storebench/results"
 	"storebench/results/capacity"
-	"storebench/results/compare"
 	"storebench/results/evaluate"
 )
 
@@ -24,7 +23,7 @@ var benchArgs = []string{"--concurrency", "1,8,64", "--io-semaphore", "4,16,4096
 func newBenchCmd(r *runner) *cobra.Command {
 	var dir, saveDir string
 	cmd := r.command("bench", "Test whether bench's conclusion on the I/O semaphore repeats (root; 2 min per case)", func(context.Context) ([]testCase, error) {
-		expect := func(name string, want results.SemaphoreOutcome, measure func(context.Context, trial) (*results.Run, error)) testCase {
+		expect := func(name string, want capacity.SemaphoreOutcome, measure func(context.Context, trial) (results.File, error)) testCase {
 			return testCase{name, string(want), func(ctx context.Context, t trial) (observation, error) {
 				run, err := measure(ctx, t)
 				if err == nil {
@@ -33,14 +32,14 @@ func newBenchCmd(r *runner) *cobra.Command {
 				if err != nil {
 					return observation{}, err
 				}
-				return observeSemaphore(run, want)
+				return observeSemaphore(run.Bench, want)
 			}}
 		}
 		return []testCase{
-			expect("healthy disk", results.SemaphoreIrrelevant, func(ctx context.Context, t trial) (*results.Run, error) {
+			expect("healthy disk", capacity.SemaphoreIrrelevant, func(ctx context.Context, t trial) (results.File, error) {
 				return r.measure(ctx, t, nil, append([]string{"bench", dir}, benchArgs...)...)
 			}),
-			expect("flush 20 ms", results.SemaphoreMatters, func(ctx context.Context, t trial) (*results.Run, error) {
+			expect("flush 20 ms", capacity.SemaphoreMatters, func(ctx context.Context, t trial) (results.File, error) {
 				return r.measureVolume(ctx, t, faulty("flush 20ms"), "bench", benchArgs...)
 			}),
 		}, nil
@@ -51,13 +50,12 @@ func newBenchCmd(r *runner) *cobra.Command {
 }
 
 // observeSemaphore returns the largest effect of the I/O semaphore in a benchmark.
-func observeSemaphore(run *results.Run, want results.SemaphoreOutcome) (observation, error) {
-	m := results.MostAffected(capacity.Matrices(run))
-	if m == nil {
+func observeSemaphore(run *results.Bench, want capacity.SemaphoreOutcome) (observation, error) {
+	e := capacity.MostAffected(capacity.Tables(run))
+	if e == nil {
 		return observation{}, fmt.Errorf("run %s compared no semaphore sizes", run.ID)
 	}
-	e := m.Semaphore
-	observed := fmt.Sprintf("%s: %s", e.Outcome, m.Probe)
+	observed := fmt.Sprintf("%s: %s", e.Outcome, e.Small.Probe)
 	if e.Small.Mean != nil && e.Large.Mean != nil {
 		observed += fmt.Sprintf(", %.0f and %.0f ms", 1e3**e.Small.Mean, 1e3**e.Large.Mean)
 	}
@@ -113,10 +111,6 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 			return observation{}, err
 		}
 	}
-	base, err := readResult(path)
-	if err != nil {
-		return observation{}, err
-	}
 	run, err := r.measureVolume(ctx, t, faulty(c.after...), "check", slices.Concat(quick, []string{"--baseline", path, "--fail-on-regression", "20%"})...)
 	if err == nil {
 		err = t.save(run, saveDir)
@@ -124,11 +118,7 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 	if err != nil {
 		return observation{}, err
 	}
-	comparison, err := (&compare.Baseline{Run: base, Threshold: .2}).Compare(run)
-	if err != nil {
-		return observation{}, err
-	}
-	status := evaluate.Run(run).Status
+	comparison, status := run.Check.Baseline, evaluate.Run(run.Check).Status
 	observed := strings.ToUpper(status.String())
 	for _, x := range comparison.Changes {
 		observed += fmt.Sprintf("; %s %+.0f%%", x.ID, 100*(x.New.Median/x.Base.Median-1))
@@ -139,6 +129,6 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 	if c.regressed == "" {
 		return observation{observed, slices.Contains(qualifies, status)}, nil
 	}
-	named := slices.ContainsFunc(comparison.ChangesWith(results.Fail), func(x compare.Change) bool { return x.ID == c.regressed })
+	named := slices.ContainsFunc(comparison.Changes, func(x results.Change) bool { return x.ID == c.regressed && *x.Status == results.Fail })
 	return observation{observed, status == results.Fail && named}, nil
 }

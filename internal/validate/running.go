@@ -52,8 +52,8 @@ func slowFlushes(c *netcluster.Cluster) error { return c.SetFaults(2, "flush 60m
 
 var runningCases = []runningCase{
 	{name: "healthy"},
-	{name: "one slow volume", inject: slowVolumes(1), cause: cause.Storage, servers: "nats-1"},
-	{name: "all volumes slow", inject: slowVolumes(0, 1, 2), cause: cause.Storage, servers: "nats-0, nats-1, nats-2"},
+	{name: "one slow volume", inject: slowVolumes(1), cause: cause.Device, servers: "nats-1"},
+	{name: "all volumes slow", inject: slowVolumes(0, 1, 2), cause: cause.Device, servers: "nats-0, nats-1, nats-2"},
 	// A replica of the default workload receives over 8 Mbit/s.
 	{name: "slow link", inject: func(c *netcluster.Cluster) error { return c.Throttle(2, "6mbit") }, cause: cause.NetworkOrCPU, servers: "nats-2"},
 	{name: "server killed midway", cause: cause.Unavailable, servers: "nats-0", inject: func(c *netcluster.Cluster) error {
@@ -62,13 +62,13 @@ var runningCases = []runningCase{
 	}},
 	{name: "30 ms routes", rtt: 30 * time.Millisecond},
 	{name: "60 ms routes", rtt: 60 * time.Millisecond},
-	{name: "30 ms routes, slow flushes", rtt: 30 * time.Millisecond, inject: slowFlushes, cause: cause.Storage, servers: "nats-2"},
-	{name: "60 ms routes, slow flushes", rtt: 60 * time.Millisecond, inject: slowFlushes, cause: cause.Storage, servers: "nats-2"},
+	{name: "30 ms routes, slow flushes", rtt: 30 * time.Millisecond, inject: slowFlushes, cause: cause.Device, servers: "nats-2"},
+	{name: "60 ms routes, slow flushes", rtt: 60 * time.Millisecond, inject: slowFlushes, cause: cause.Device, servers: "nats-2"},
 	{name: "TLS with credentials", secure: true},
 	{name: "2.10, healthy", version: "v2.10.29"},
-	{name: "2.10, one slow volume", version: "v2.10.29", inject: slowVolumes(1), cause: cause.Storage, servers: "nats-1"},
+	{name: "2.10, one slow volume", version: "v2.10.29", inject: slowVolumes(1), cause: cause.Device, servers: "nats-1"},
 	{name: "2.12, healthy", version: "v2.12.4"},
-	{name: "2.12, one slow volume", version: "v2.12.4", inject: slowVolumes(1), cause: cause.Storage, servers: "nats-1"},
+	{name: "2.12, one slow volume", version: "v2.12.4", inject: slowVolumes(1), cause: cause.Device, servers: "nats-1"},
 }
 
 func newRunningCmd(r *runner) *cobra.Command {
@@ -88,7 +88,7 @@ func newRunningCmd(r *runner) *cobra.Command {
 					if err != nil {
 						return observation{}, err
 					}
-					return c.observe(run), nil
+					return c.observe(run.Check), nil
 				}})
 			}
 			return cases, nil
@@ -99,13 +99,13 @@ func newRunningCmd(r *runner) *cobra.Command {
 }
 
 // check starts the cluster of the case, injects its fault and runs storebench.
-func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []string) (_ *results.Run, err error) {
+func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []string) (file results.File, err error) {
 	config := netcluster.Config{Dir: t.dir, RouteRTT: c.rtt}
 	if c.rtt > 0 {
 		flags = append(flags, "--rate", "50", "--streams", "3", "--consumers", "6", "--duration", "10s")
 	}
 	if _, err := r.storebenchPath(ctx); err != nil { // no build may run beside the cluster
-		return nil, err
+		return file, err
 	}
 	if c.version == "" {
 		config.Program, err = r.natsServerPath(ctx)
@@ -119,16 +119,16 @@ func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []stri
 		flags = append(flags, "--creds", filepath.Join(t.dir, "user.creds"), "--tlsca", filepath.Join(t.dir, "cert.pem"))
 	}
 	if err != nil {
-		return nil, err
+		return file, err
 	}
 	cluster, err := netcluster.Start(ctx, config)
 	if err != nil {
-		return nil, err
+		return file, err
 	}
 	defer closeInto(&err, cluster)
 	if c.inject != nil {
 		if err := c.inject(cluster); err != nil {
-			return nil, err
+			return file, err
 		}
 	}
 	return r.measure(ctx, t, nil, slices.Concat([]string{"check", cluster.URL(0)}, flags)...)
@@ -139,12 +139,12 @@ func (c runningCase) observe(run *results.Run) observation {
 	v := evaluate.Run(run)
 	text, correct := strings.ToUpper(v.Status.String()), c.cause == "" && v.Status == results.Pass
 	if problems := v.Problems(); len(problems) > 0 {
-		found := cmp.Or(problems[0].Cause, &cause.Cause{Name: cause.Name(problems[0].Title)})
+		found := cmp.Or(problems[0].Cause, &cause.Cause{Name: cause.Name(problems[0].ID())})
 		servers := strings.Join(found.Servers, ", ")
 		text += fmt.Sprintf(": %s (%s)", found.Name, servers)
 		correct = found.Name == c.cause && servers == c.servers && v.Status != results.Inconclusive
 	}
-	acks := measure.MergedRounds(run.ServerRounds(measure.PublishAck, ""))
+	acks := run.Rounds.Readings(measure.PublishAck).Merged()
 	text += fmt.Sprintf("; max ack %.2f s, %d failed, %.0f s", acks.AtLeast().Max(), acks.Lost(), run.Ended.Sub(run.Started).Seconds())
 	return observation{text, correct}
 }

@@ -20,7 +20,7 @@ var allServers = []int{0, 1, 2}
 
 // clusterSpec describes three stock nats-servers, each on its own simulated volume.
 type clusterSpec struct {
-	workload     workload
+	workload     clusterLoad
 	volumeSize   int64 // of server 0; 0 is volumeSize
 	mountOptions []string
 	ioSemaphore  int // max_concurrent_io; 0 is the server's default
@@ -31,7 +31,7 @@ type clusterSpec struct {
 // cluster is a running clusterSpec.
 type cluster struct {
 	*natscluster.Cluster
-	workload workload
+	workload clusterLoad
 	volumes  [natscluster.Size]*faultfs.Block
 	logs     [natscluster.Size]string // files
 	proxy    *routeProxy              // nil unless proxied

@@ -5,7 +5,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,16 +18,18 @@ import (
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // verdictCase is a volume with a known fault, and the expected verdict for it.
 type verdictCase struct {
-	name   string
-	volume volumeSpec
-	args   []string         // of storebench check
-	want   []results.Status // any of these
-	metric string           // if set, a threshold on this metric must have the verdict's status
-	cause  cause.Name       // if set, that threshold must have this cause
+	name    string
+	volume  volumeSpec
+	args    []string         // of storebench check
+	streams string           // in YAML, in place of those of the default profile
+	want    []results.Status // any of these
+	metric  measure.Metric   // if set, a threshold on this metric must have the verdict's status
+	cause   cause.Name       // if set, that threshold must have this cause
 }
 
 // The sets of verdicts that a case can accept.
@@ -46,9 +47,14 @@ var (
 var (
 	standard   = []string{"--skip", "cluster"}
 	quick      = []string{"--profile", "quick"}
-	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,full-state,last-checksum"}
-	manyGroups = []string{"--skip", "cluster", "--set", "failover.groups=2000"}
+	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,write-full-state,last-checksum"}
 )
+
+// manyGroups is the default workload with idle consumers, for 2,000 Raft groups in all.
+const manyGroups = `
+    - {name: busy, count: 4, rate: 1000, size: 1KiB, consumers: [{count: 43}]}
+    - {name: idle, count: 1, rate: 0, size: 1KiB, consumers: [{count: 1951, config: {mem_storage: true}}]}
+`
 
 // oneQueue is a single stream whose messages each wait for an fsync.
 var oneQueue = []string{"--profile", "quick", "--sync", "always", "--replicas", "1", "--kind", "workqueue", "--streams", "1", "--consumers", "1", "--rate", "250"}
@@ -77,8 +83,8 @@ var verdictCases = []verdictCase{
 	// Leadership moves to a real server with 50 ms flushes, and mostly does not with 100 ms.
 	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
-	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: manyGroups, want: fail, metric: "election", cause: cause.Device},
-	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, manyGroups...),
+	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, streams: manyGroups, want: fail, metric: "election", cause: cause.Device},
+	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), streams: manyGroups,
 		want: fail, metric: "election", cause: cause.Semaphore},
 	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard, want: warnOrFail},
 
@@ -90,7 +96,7 @@ var verdictCases = []verdictCase{
 	// The default workload needs 440 write IOPS, mostly for its consumer state.
 	{name: "500 IOPS", volume: faulty("iops 500"), args: standard, want: pass},
 	{name: "100 IOPS, quick", volume: faulty("iops 100"), args: quick, want: fail, metric: "write_iops", cause: cause.Device},
-	{name: "burst credit runs out", volume: faulty("iops 300 after 20000"), args: manyGroups, want: neverPass},
+	{name: "burst credit runs out", volume: faulty("iops 300 after 20000"), args: standard, streams: manyGroups, want: neverPass},
 	{name: "cgroup limit of 50 IOPS, sync always", volume: volumeSpec{throttle: faultfs.Throttle{ReadIOPS: 50, WriteIOPS: 50}},
 		args: syncAlways, want: fail, metric: "block_write", cause: cause.Throttle},
 
@@ -126,7 +132,7 @@ var verdictCases = []verdictCase{
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
 		args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 300 ms, quota of 0.5 CPU, 2,000 groups", volume: volumeSpec{faults: []string{"flush 300ms"}, cpuQuota: 0.5},
-		args: manyGroups, want: fail, metric: "election", cause: cause.Device},
+		args: standard, streams: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "stall of 3 s every 40 s, 4 CPU burners", volume: volumeSpec{faults: []string{"stall 3s every 40s"}, delay: 30 * time.Second, burners: 4},
 		args: standard, want: fail},
 }
@@ -165,8 +171,11 @@ func (c verdictCase) expected() string {
 
 // run checks the case's volume and compares the verdict and its cause with the expected ones.
 func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	args := c.args
-	if c.metric != "" { // the first threshold to fail may be another one
+	args, err := t.profileFlags(c.streams)
+	if err != nil {
+		return observation{}, err
+	}
+	if args = append(args, c.args...); c.metric != "" { // the first threshold to fail may be another one
 		args = append([]string{"--fail-fast=false"}, args...)
 	}
 	run, err := r.measureVolume(ctx, t, c.volume, "check", args...)
@@ -176,50 +185,50 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	if err != nil {
 		return observation{}, err
 	}
-	verdict := evaluate.Run(run)
+	verdict := evaluate.Run(run.Check)
 	status := verdict.Measured() // skipped steps would make a pass INCOMPLETE
-	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f results.Finding) bool {
-		hasStatus := f.Status == status && !f.Undecided
+	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f evaluate.Finding) bool {
+		hasStatus := f.Outcome.Status() == status && f.Outcome != evaluate.Undecided
 		hasCause := f.Cause != nil && f.Cause.Name == c.cause
-		return f.Metric == c.metric && hasStatus && hasCause
+		return f.Metric() == c.metric && hasStatus && hasCause
 	})
 	return observation{describeVerdict(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
 }
 
 // measureVolume runs a storebench command, such as check, on a new volume.
-func (r *runner) measureVolume(ctx context.Context, t trial, spec volumeSpec, command string, args ...string) (_ *results.Run, err error) {
+func (r *runner) measureVolume(ctx context.Context, t trial, spec volumeSpec, command string, args ...string) (file results.File, err error) {
 	// Build first, because the clock of a timed fault starts when the volume is mounted.
 	if _, err := r.storebenchPath(ctx); err != nil {
-		return nil, err
+		return file, err
 	}
 	v, err := spec.mount(ctx)
 	if err != nil {
-		return nil, err
+		return file, err
 	}
 	defer closeInto(&err, v)
 	return r.measure(ctx, t, v.wrapper, append([]string{command, v.dir}, args...)...)
 }
 
 // save keeps the trial's run in dir, which is the value of --save and may be empty.
-func (t trial) save(run *results.Run, dir string) error {
+func (t trial) save(file results.File, dir string) error {
 	if dir == "" {
 		return nil
 	}
-	return saveResult(run, filepath.Join(dir, t.name+".json.zst"))
+	return saveResult(file, filepath.Join(dir, t.name+".json.zst"))
 }
 
-// saveResult writes a run without its verdict and with a neutral mount point, so that it
-// can be committed as test data.
-func saveResult(run *results.Run, path string) error {
-	data, err := json.Marshal(run)
+// saveResult writes a result with a neutral mount point, so that it can
+// be committed as test data.
+func saveResult(file results.File, path string) error {
+	data, err := file.Encode()
 	if err != nil {
 		return err
 	}
 	placeholder := "/mnt/volume"
-	if run.Cluster != nil {
+	if file.Check != nil && file.Check.Cluster != nil {
 		placeholder = "nats://nats:4222"
 	}
-	data, err = results.Compress(path, bytes.ReplaceAll(data, []byte(run.Volume.Path), []byte(placeholder)))
+	data, err = results.Compress(path, bytes.ReplaceAll(data, []byte(file.Recording().Volume.Path), []byte(placeholder)))
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/profiles"
+	"storebench/internal/suggest"
 	"storebench/results/measure"
 )
 
@@ -83,7 +83,7 @@ func Find(name string) (Type, error) {
 		}
 	}
 	hint := ""
-	if near := profiles.Nearest(name, names()); near != "" {
+	if near := suggest.Nearest(name, names()); near != "" {
 		hint = "did you mean " + near + "? "
 	}
 	return Type{}, fmt.Errorf("unknown volume type %q (%savailable: %s)", name, hint, strings.Join(names(), ", "))
@@ -93,7 +93,8 @@ func Find(name string) (Type, error) {
 func (t Type) At(size int64) (Limits, error) {
 	last := t.Tiers[len(t.Tiers)-1]
 	if size < int64(t.MinSize) || size > int64(last.MaxSize) {
-		return Limits{}, fmt.Errorf("%s supports sizes from %v to %v, not %v", t.Name, t.MinSize, last.MaxSize, measure.Size(size))
+		return Limits{}, fmt.Errorf("%s supports sizes from %v to %v, not %v",
+			t.Name, t.MinSize, last.MaxSize, measure.Size(size))
 	}
 	at := slices.IndexFunc(t.Tiers, func(s Tier) bool { return size <= int64(s.MaxSize) })
 	limits := t.Tiers[at].limits(float64(size))

@@ -7,11 +7,32 @@ import (
 	"fmt"
 	"io"
 	"sync"
+
+	"storebench/internal/cmderr"
 )
 
 // Handler runs a task in the worker. Its context is canceled when the parent stops waiting. An
 // error other than *Error is reported as an internal error.
 type Handler func(ctx context.Context, task json.RawMessage, out *Encoder) error
+
+// handlers is the registry of all handlers, by name.
+var handlers = map[string]Handler{}
+
+// Register adds a handler under a unique name, and returns the name. Call it in a package-level
+// declaration, so that the worker process registers it too.
+func Register(name string, handle Handler) string {
+	handlers[name] = handle
+	return name
+}
+
+// ServeRegistered is Serve for the handler that was registered under name.
+func ServeRegistered(name string, stdin io.Reader, stdout io.Writer) error {
+	handle, known := handlers[name]
+	if !known {
+		return cmderr.Usagef("unknown handler %q (this command is internal to storebench)", name)
+	}
+	return Serve(handle, stdin, stdout)
+}
 
 // Serve is the main function of a worker: it reads one task from stdin, runs handle on it, and
 // writes messages to stdout. It returns an error only if the task cannot be read.

@@ -16,7 +16,10 @@ import (
 // TestMain makes the test binary a worker as well.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == worker.Command {
-		if err := worker.Serve(handlers[os.Args[2]], os.Stdin, os.Stdout); err != nil {
+		for name, handle := range handlers {
+			worker.Register(name, handle)
+		}
+		if err := worker.ServeRegistered(os.Args[2], os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

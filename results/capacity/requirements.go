@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strconv"
 
 	"storebench/internal/volumetype"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -23,8 +23,9 @@ const (
 	bytesPerInode   = 16 << 10 // ext4
 )
 
-// appendWrites is the device writes per append of the fsync probe: its data and a journal commit.
-const appendWrites = 3
+// What the steps of check need: the fsync step appends 200 times per second, with three device writes each for
+// the data and a journal commit, and the last-checksum step reads a block of 2 MiB.
+const fsyncStepIOPS, checksumBlockSize = 200 * 3, 2 << 20
 
 // Requirements is what a volume needs so that check passes without a warning. It comes from the
 // demand formula and the thresholds of a profile, and involves no measurement.
@@ -99,7 +100,7 @@ type Shortfall struct {
 
 // StoreSize returns the size of the smallest new volume that holds the store of w, or 0 if w does
 // not specify the stored bytes.
-func StoreSize(w profiles.Workload) float64 {
+func StoreSize(w workload.Workload) float64 {
 	space := w.Demand().Space
 	if space == 0 {
 		return 0
@@ -120,10 +121,10 @@ func ScratchSize(bytes, files, reserveBytes int64, reserveFraction float64) (flo
 	return max(float64(bytes+reserveBytes+JournalSize), float64(files)*bytesPerInode) / usable, nil
 }
 
-// Require returns the requirements of p, which may or may not be resolved. scratch is the volume size
-// that check needs for its own files.
-func Require(p *profiles.Profile, scratch float64) Requirements {
-	s := sizing{p, p.Workload.Demand()}
+// Require returns what w needs to pass the thresholds that apply to it. scratch is the volume size that check
+// needs for its own files.
+func Require(w workload.Workload, thresholds []profiles.Threshold, scratch float64) Requirements {
+	s := sizing{w, thresholds, w.Demand()}
 	r := Requirements{Throughput: s.throughput(), Size: s.size(scratch), FsyncLatency: s.fsyncLatency()}
 	r.IOPS = s.iops(r.Throughput.Required)
 
@@ -178,27 +179,29 @@ func largest(needs ...Need) Requirement {
 	return Requirement{decides.Required, decides.Purpose, needs}
 }
 
-// sizing derives needs from a profile and the demand of its workload.
+// sizing derives needs from a workload and its thresholds.
 type sizing struct {
-	profile *profiles.Profile
-	demand  profiles.Demand
+	workload   workload.Workload
+	thresholds []profiles.Threshold
+	demand     workload.Demand
 }
 
 // need returns the need of the thresholds with the given ID. rate returns the rate at which a volume
 // just meets a bound, which is absolute.
 func (s sizing) need(purpose Purpose, demand float64, id string, rate func(bound float64) float64) Need {
 	n := Need{Purpose: purpose, Demand: demand}
-	for _, t := range s.profile.Thresholds {
-		if t.ID() != id || !t.When.Holds(s.profile.Workload) || t.Value == 0 {
+	relativeTo := map[measure.Metric]float64{
+		measure.WriteIOPS:       s.demand.WriteIOPS,
+		measure.WriteThroughput: s.demand.Throughput,
+		measure.PublishRate:     s.workload.Rate(),
+	}
+	for _, t := range s.thresholds {
+		if t.ID() != id || t.Value == 0 {
 			continue
 		}
-		absolute := t.WithDemand(s.demand.WriteIOPS, s.demand.Throughput)
-		if absolute.Relative() {
-			absolute.Value *= s.profile.Workload.Rate
-		}
-		x := rate(absolute.Value)
+		x := rate(t.Absolute(relativeTo[t.Metric]).Value)
 		if required := withMargin(x); required > n.Required {
-			n.Required, n.Threshold = required, t.Text
+			n.Required, n.Threshold = required, t.String()
 		}
 		if t.Level == profiles.LevelFail {
 			n.Limit = max(n.Limit, x)
@@ -233,35 +236,29 @@ func underLoad(load, work float64) func(seconds float64) float64 {
 	}
 }
 
-// parameter returns a parameter of the first step that runs probe, or "".
-func (s sizing) parameter(probe, name string) string {
-	for _, step := range s.profile.Steps {
-		if value := step.Set[name]; step.Probe == probe && value != "" {
-			return value
-		}
+// atRate returns the workload with its total rate changed, and nothing else.
+func (s sizing) atRate(rate float64) workload.Workload {
+	w := s.workload.Clone()
+	for i := range w.Streams {
+		w.Streams[i].Rate *= rate / s.workload.Rate()
 	}
-	return ""
+	return w
 }
 
 func (s sizing) iops(throughput float64) Requirement {
 	load := s.demand.WriteIOPS
-	atRate := func(rate float64) float64 {
-		w := s.profile.Workload
-		w.Rate = rate
-		return w.Demand().WriteIOPS
-	}
-	steadyLoad := s.need(ForSteadyLoad, load, measure.WriteIOPS, identity)
+	atRate := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
+	steadyLoad := s.need(ForSteadyLoad, load, "write_iops", identity)
 	if steadyLoad.Required < load {
 		steadyLoad = steady(load)
 	}
-	appends, _ := strconv.ParseFloat(s.parameter("fsync", "writes-per-second"), 64) // 0 without a fixed rate
 	return largest(
 		steadyLoad,
-		s.need(ForPublishRate, load, measure.PublishRate, atRate),
-		s.need(ForElection, load, measure.Election+".max", underLoad(load, s.demand.ElectionWrites)),
-		s.need(ForRestart, load, measure.Restart+".max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
-		s.need(ForFsync, 0, measure.Fsync+".p99", func(float64) float64 { return appends * appendWrites }),
-		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / profiles.RequestSize)},
+		s.need(ForPublishRate, load, "publish_rate", atRate),
+		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
+		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
+		s.need(ForFsync, 0, "fsync.p99", func(float64) float64 { return fsyncStepIOPS }),
+		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / workload.RequestSize)},
 	)
 }
 
@@ -272,38 +269,33 @@ func (s sizing) restartReadShare() float64 {
 }
 
 func (s sizing) throughput() Requirement {
-	var block measure.Size
-	_ = block.UnmarshalText([]byte(s.parameter("last-checksum", "block-size"))) // 0 without one block size
+	load := s.demand.MeanThroughput
 	return largest(
-		steady(s.demand.MeanThroughput),
-		s.need(ForWriteback, s.demand.Throughput, measure.WriteThroughput, identity),
-		s.need(ForRestart, s.demand.MeanThroughput, measure.Restart+".max", underLoad(s.demand.MeanThroughput, s.demand.RestartBytes)),
-		s.need(ForCrashRecovery, 0, measure.CrashRecovery, underLoad(0, s.demand.RecoveryReads)),
-		s.need(ForLastChecksum, 0, measure.LastChecksum+".p50", underLoad(0, float64(block))),
+		steady(load),
+		s.need(ForWriteback, s.demand.Throughput, "write_throughput", identity),
+		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartBytes)),
+		s.need(ForCrashRecovery, 0, "crash_recovery", underLoad(0, s.demand.RecoveryReads)),
+		s.need(ForLastChecksum, 0, "last_checksum.p50", underLoad(0, checksumBlockSize)),
 	)
 }
 
 func (s sizing) size(scratch float64) Requirement {
 	const gib = 1 << 30
 	wholeGiB := func(bytes float64) float64 { return math.Ceil(bytes/gib) * gib }
-	store := StoreSize(s.profile.Workload)
+	store := StoreSize(s.workload)
 	return largest(
-		Need{Purpose: ForStore, Demand: float64(s.profile.Workload.Stored), Required: wholeGiB(store), Limit: store},
+		Need{Purpose: ForStore, Demand: float64(s.workload.Stored()), Required: wholeGiB(store), Limit: store},
 		Need{Purpose: ForScratch, Required: wholeGiB(scratch)},
 	)
 }
 
 // fsyncLatency finds the required rate of consecutive fsyncs, and returns its inverse.
 func (s sizing) fsyncLatency() Requirement {
-	w := s.profile.Workload
-	atRate := func(rate float64) float64 {
-		faster := w
-		faster.Rate = rate
-		return faster.SerialFsyncs()
-	}
-	needs := []Need{steady(w.SerialFsyncs()), s.need(ForPublishRate, 0, measure.PublishRate, atRate)}
-	if w.SyncAlways() {
-		needs = append(needs, s.need(ForFsync, 0, measure.Fsync+".p50", inverse))
+	w := s.workload
+	atRate := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
+	needs := []Need{steady(w.SerialFsyncs()), s.need(ForPublishRate, 0, "publish_rate", atRate)}
+	if w.WaitsForFsync() {
+		needs = append(needs, s.need(ForFsync, 0, "fsync.p50", inverse))
 	}
 	r := largest(needs...)
 	r.Required = inverse(r.Required)

@@ -1,6 +1,5 @@
 // Package cause names the most likely cause of a missed threshold from what was measured at the
-// same time. A rule applies only if its evidence was observed. If none does, the cause is
-// Unknown and the evidence lists what was observed.
+// same time. A rule applies only if its evidence was observed. If none does, the cause is Unknown.
 package cause
 
 import (
@@ -8,67 +7,70 @@ import (
 	"storebench/results/system"
 )
 
-// Name identifies a cause.
+// Name identifies a cause. Each has a different fix.
 type Name string
 
-// The causes. Throttle is an I/O limit above the device, such as a cgroup's. Blocked is a stall
-// while the device is idle, as on a frozen file system.
+// The causes.
 const (
-	Semaphore  Name = "io-semaphore"
-	Device     Name = "device"
-	Throttle   Name = "throttle"
-	Blocked    Name = "blocked"
-	CPU        Name = "CPU"
-	Memory     Name = "memory"
-	FileSystem Name = "file system"
-	Network    Name = "network"
+	Device     Name = "device"       // the storage is slow
+	Semaphore  Name = "io-semaphore" // operations queue for max_concurrent_io
+	Throttle   Name = "throttle"     // an I/O limit above the device, such as a cgroup's
+	Blocked    Name = "blocked"      // a stall while the device is idle, as on a frozen file system
+	FileSystem Name = "file system"  // one on a network, in user space, or that is not durable
 	ThinPool   Name = "thin pool"
-	Part       Name = "largest part" // the largest component of a value, if its parts are known
-	Unknown    Name = "unknown"
-)
+	// CPU is contention on the machine that ran the test, which makes a miss inconclusive.
+	CPU     Name = "CPU"
+	Memory  Name = "memory"       // pressure on that machine
+	Part    Name = "largest part" // of a server's memory
+	Unknown Name = "unknown"
 
-// The causes in a running cluster, besides Unknown. The first three name servers.
-const (
-	Storage      Name = "storage"
-	NetworkOrCPU Name = "network or CPU"
+	// These occur only in a running cluster.
+	NetworkOrCPU Name = "network or CPU" // of the servers
 	Unavailable  Name = "server unavailable"
 	ServerError  Name = "server error"
-	Client       Name = "this client"
 )
-
-// OfTester reports whether the cause lies with the machine that ran the test, which makes a miss inconclusive.
-func (n Name) OfTester() bool { return n == CPU || n == Client }
 
 // Cause is the most likely cause of a finding, with its evidence.
 type Cause struct {
-	Name     Name     `json:"name"`
-	Servers  []string `json:"servers,omitempty"`
-	Evidence []string `json:"evidence,omitempty"`
+	Name    Name     `json:"name"`
+	Servers []string `json:"servers,omitempty"` // of a running cluster
+
+	// On a volume, Stats are the system's statistics at the time, if they were observed. IOLimit is the
+	// cgroup's limit that the I/O came close to, if any.
+	Stats   *Stats          `json:"-"`
+	IOLimit *system.IOLimit `json:"-"`
+	// In a running cluster, Sign is what was observed, and Value its size. Delay is that of the slowest server.
+	Sign  Sign         `json:"-"`
+	Value float64      `json:"-"`
+	Delay *ServerDelay `json:"-"`
 }
 
-// Case is a violated threshold to be explained.
+// Case is a missed threshold to be explained.
 type Case struct {
-	FileSystem string          // its kernel type name
-	Rounds     []measure.Round // those that violate the threshold
-	Kind       measure.Kind
-	Seconds    float64 // the latency; 0 for other metrics
-	Bound      float64 // the threshold on that latency, in seconds
-	Max        bool    // the latency is a maximum
+	Volume   system.Volume
+	Limits   *system.Limits   // of the run's cgroups; may be nil
+	Readings measure.Readings // those that miss the threshold
+
+	Seconds float64 // the latency; 0 for other metrics
+	Bound   float64 // the threshold on that latency, in seconds
+	Max     bool    // the latency is a maximum
 	// Shortfall reports that the volume did not sustain a rate, so the cause cannot be Unknown.
 	Shortfall bool
 	// CPURuledOut reports that the caller has evidence against CPU contention as the cause.
 	CPURuledOut bool
-	// BlockDevice reports that the volume has a block device, observed or not.
-	BlockDevice bool
-	// IOLimit describes the cgroup I/O limit that the rounds came close to, if any.
-	IOLimit string
-	// IOLimitBelow reports that the limit is on an underlying device, so the observed device looks busy.
-	IOLimitBelow bool
+
+	// Find sets these from Limits: the I/O limit that the readings came close to, and whether that is on an
+	// underlying device, so that the observed device looks busy.
+	ioLimit      *system.IOLimit
+	ioLimitBelow bool
 }
+
+// is reports whether c is about the given metric.
+func (c Case) is(m measure.Metric) bool { return len(c.Readings) > 0 && c.Readings[0].Metric == m }
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
 // between slow volumes and busy machines, in which no rule applies (see docs/methodology.md).
-// Those for CPU time are with measure.Context.CPULost.
+// Those for CPU time are with measure.SystemStats.CPULost.
 const (
 	MemoryPressure = 0.2  // PSI memory some
 	IOPressure     = 0.25 // PSI io some
@@ -76,6 +78,8 @@ const (
 	// DeviceSaturated is the utilization of a device that is hardly ever idle. A multi-queue device
 	// may still have spare capacity.
 	DeviceSaturated = 0.9
+	// CPUSaturated is the utilization of all CPUs, including our own servers, that leaves none to spare.
+	CPUSaturated = 0.9
 	// DeviceSlow is the mean request latency of a slow device, in seconds: twice etcd's p99
 	// threshold for fsync.
 	DeviceSlow = 0.02
@@ -86,7 +90,6 @@ const (
 
 // Thresholds that only this package uses.
 const (
-	cpuSaturated   = 0.9  // utilization of all CPUs, including our own servers
 	semaphoreShare = 0.5  // of the latency, spent waiting for the I/O semaphore
 	deviceRequest  = 0.1  // of the latency, spent in one request
 	deviceIdle     = 0.1  // utilization
@@ -99,38 +102,73 @@ const (
 // Find returns the cause of a missed threshold. It is CPU only if the rounds had CPU
 // contention and the device was not slow, which makes the miss inconclusive. Load never explains data loss.
 func Find(c Case) Cause {
-	s := observe(c.Rounds)
-	name := s.classify(c)
-	return Cause{Name: name, Evidence: s.evidence(name, c)}
+	s := observe(c.Readings)
+	c.ioLimit, c.ioLimitBelow = c.reachedIOLimit()
+	return Cause{Name: s.classify(c), Stats: &s, IOLimit: c.ioLimit}
 }
 
-// OfIncident returns the layer that hung or returned an error: the network, a throttle that the
-// rounds before it show, the block device if there is one, or else the file system.
+// OfIncident returns the layer that hung or returned an error: a throttle that the readings before it
+// show, the block device if there is one, or else the file system.
 func OfIncident(c Case) Cause {
-	s := observe(c.Rounds)
+	s := observe(c.Readings)
+	c.ioLimit, _ = c.reachedIOLimit() // a hung device is busy too
 	switch {
-	case system.IsNetwork(c.FileSystem):
-		return Cause{Name: Network}
+	case system.IsNetwork(c.Volume.FileSystem):
 	case s.throttled(c):
-		return Cause{Name: Throttle, Evidence: s.evidence(Throttle, c)}
-	case c.BlockDevice:
+		return Cause{Name: Throttle, Stats: &s, IOLimit: c.ioLimit}
+	case c.Volume.Device.Name != "":
 		return Cause{Name: Device}
 	}
 	return Cause{Name: FileSystem}
 }
 
-// SlowDevice reports whether the mean request latency of rounds reached DeviceSlow.
-func SlowDevice(rounds []measure.Round) bool { return observe(rounds).deviceSlow(Case{}) }
+// SlowDevice reports whether the mean request latency of the readings' rounds reached DeviceSlow.
+func SlowDevice(readings measure.Readings) bool { return observe(readings).deviceSlow(Case{}) }
+
+// reachedIOLimit returns the cgroup I/O limit that a round came close to, if any. below reports that it is
+// on an underlying device: systemd sets it on the disk below a logical volume.
+func (c Case) reachedIOLimit() (limit *system.IOLimit, below bool) {
+	// Rounds have idle moments, so half of a limit is close. On an underlying device only a close
+	// match distinguishes the limit from a saturated disk.
+	const nearShare, nearShareBelow = 0.5, 0.9
+	for _, r := range c.Readings {
+		d := r.System.Device
+		if d == nil {
+			continue
+		}
+		names := []string{d.Name}
+		if d.Name == c.Volume.Device.Name {
+			names = c.Volume.Devices()
+		}
+		for _, name := range names {
+			share := nearShare
+			if name != d.Name {
+				share = nearShareBelow
+			}
+			near := func(done uint64, maxRate int64) bool {
+				return maxRate > 0 && float64(done) >= share*float64(maxRate)*r.Elapsed
+			}
+			if l := c.Limits.IOLimitOn(name); l != nil {
+				nearIOPS := near(d.Reads, l.Reads) || near(d.Writes, l.Writes)
+				nearThroughput := near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)
+				if nearIOPS || nearThroughput {
+					return l, name != d.Name
+				}
+			}
+		}
+	}
+	return nil, false
+}
 
 // classify returns the first cause whose rule applies. The semaphore comes before the device,
 // because a queue in front of a slow disk makes it look idle.
-func (s observation) classify(c Case) Name {
+func (s Stats) classify(c Case) Name {
 	switch {
-	case c.Kind == measure.Integrity:
+	case c.is(measure.CatchupMissing):
 		return s.lowestLayer(c)
 	case s.cpuContended() && !s.deviceSlow(c) && !c.CPURuledOut:
 		return CPU
-	case s.total > 0 && s.waited/s.total >= semaphoreShare:
+	case s.Total > 0 && s.Waited/s.Total >= semaphoreShare:
 		return Semaphore
 	case s.throttled(c):
 		return Throttle
@@ -138,13 +176,11 @@ func (s observation) classify(c Case) Name {
 		return Blocked
 	case s.deviceSlow(c):
 		return Device
-	case s.memory >= MemoryPressure:
+	case s.Memory >= MemoryPressure:
 		return Memory
 	case s.deviceBound(c):
 		return Device
-	case system.IsNetwork(c.FileSystem):
-		return Network
-	case system.IsUserSpace(c.FileSystem) && s.noIOWait():
+	case system.IsNetwork(c.Volume.FileSystem), system.IsUserSpace(c.Volume.FileSystem) && s.noIOWait():
 		return FileSystem
 	case c.Shortfall:
 		return s.lowestLayer(c)
@@ -153,25 +189,22 @@ func (s observation) classify(c Case) Name {
 }
 
 // lowestLayer returns the lowest layer of the volume that is known.
-func (s observation) lowestLayer(c Case) Name {
-	switch {
-	case s.device != "" || c.BlockDevice:
+func (s Stats) lowestLayer(c Case) Name {
+	if s.Device != "" || c.Volume.Device.Name != "" {
 		return Device
-	case system.IsNetwork(c.FileSystem):
-		return Network
 	}
 	return FileSystem
 }
 
 // cpuContended reports whether CPU time was lost to other tasks, a quota or the hypervisor, or the
 // machine had none to spare.
-func (s observation) cpuContended() bool {
-	return s.lost >= measure.CPUContentionHigh || s.cpuBusy >= cpuSaturated
+func (s Stats) cpuContended() bool {
+	return s.Lost >= measure.CPUContentionHigh || s.CPUBusy >= CPUSaturated
 }
 
 // deviceSlow reports whether the mean request latency reached DeviceSlow or half of a latency bound.
 // A durable operation needs two requests: a write, then a flush.
-func (s observation) deviceSlow(c Case) bool {
+func (s Stats) deviceSlow(c Case) bool {
 	if c.Bound > 0 {
 		return s.requestLatency() >= min(DeviceSlow, c.Bound/2)
 	}
@@ -180,37 +213,37 @@ func (s observation) deviceSlow(c Case) bool {
 
 // deviceBound reports whether operations waited for a busy device. Utilization alone does not show
 // that, since a multi-queue device serves requests in parallel.
-func (s observation) deviceBound(c Case) bool {
+func (s Stats) deviceBound(c Case) bool {
 	longRequests := s.requestLatency() >= deviceRequest*c.Seconds
-	queued := c.Max || s.busy >= DeviceSaturated
-	tasksWaited := queued && s.io >= IOPressure
-	delayed := longRequests || tasksWaited || s.stopped
-	return s.busy >= DeviceBusy && delayed
+	queued := c.Max || s.Busy >= DeviceSaturated
+	tasksWaited := queued && s.IO >= IOPressure
+	delayed := longRequests || tasksWaited || s.Stopped
+	return s.Busy >= DeviceBusy && delayed
 }
 
 // throttled reports whether a cgroup or driver held requests back: they came close to a known limit,
 // or tasks waited for block I/O while the device was idle and fast.
-func (s observation) throttled(c Case) bool {
-	if c.IOLimit != "" {
-		deviceHadCapacity := c.IOLimitBelow || s.busy < DeviceBusy
-		return deviceHadCapacity && (s.io >= IOPressure || !s.pressure)
+func (s Stats) throttled(c Case) bool {
+	if c.ioLimit != nil {
+		deviceHadCapacity := c.ioLimitBelow || s.Busy < DeviceBusy
+		return deviceHadCapacity && (s.IO >= IOPressure || !s.HasPressure)
 	}
 	// A multipath head may not count its requests, and a network volume has no counters.
-	counted := s.requestLatency() > 0 && !system.IsNetwork(c.FileSystem)
+	counted := s.requestLatency() > 0 && !system.IsNetwork(c.Volume.FileSystem)
 	// A wait for I/O ends only when its task runs again, so lost CPU time inflates it.
-	tasksWaited := s.io >= max(IOPressure, 2*s.lost)
+	tasksWaited := s.IO >= max(IOPressure, 2*s.Lost)
 	fast := c.Seconds == 0 || s.requestLatency() < deviceRequest*c.Seconds
-	idleAndFast := s.busy < deviceIdle && fast
+	idleAndFast := s.Busy < deviceIdle && fast
 	return counted && tasksWaited && idleAndFast
 }
 
 // blocked reports whether a small write stalled while the device was idle and no task waited for it.
 // One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
-func (s observation) blocked(c Case) bool {
-	stalled := c.Kind == measure.Canary && c.Seconds >= measure.StallSeconds
-	observed := s.device != "" && s.pressure
-	idle := s.busy < beforeStall && s.io < s.busy+ioIdle
-	otherCause := c.IOLimit != "" || s.requestLatency() >= DeviceStall || s.cpuContended()
+func (s Stats) blocked(c Case) bool {
+	stalled := c.is(measure.IOStall) && c.Seconds >= measure.StallSeconds
+	observed := s.Device != "" && s.HasPressure
+	idle := s.Busy < beforeStall && s.IO < s.Busy+ioIdle
+	otherCause := c.ioLimit != nil || s.requestLatency() >= DeviceStall || s.cpuContended()
 	if !stalled || !observed {
 		return false
 	}
@@ -218,4 +251,4 @@ func (s observation) blocked(c Case) bool {
 }
 
 // noIOWait reports whether PSI shows that no task waited for a block device.
-func (s observation) noIOWait() bool { return s.pressure && s.io < ioIdle }
+func (s Stats) noIOWait() bool { return s.HasPressure && s.IO < ioIdle }

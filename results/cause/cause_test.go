@@ -4,22 +4,30 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 func TestFind(t *testing.T) {
-	type context = measure.Context
+	type context = measure.SystemStats
 	device := func(busy, request float64) *measure.Device {
 		return &measure.Device{Name: "vdb", Busy: busy, Writes: 100, WriteSeconds: request}
 	}
 	io := func(share float64) *measure.Pressure { return &measure.Pressure{IO: share} }
 	stolen, saturated := &measure.CPU{Steal: .3}, &measure.CPU{Busy: .95, Own: .95}
-	on := func(c Case, fileSystem string) Case { c.FileSystem = fileSystem; return c }
+	on := func(c Case, fileSystem string) Case { c.Volume.FileSystem = fileSystem; return c }
+	of := func(m measure.Metric) measure.Readings {
+		return measure.Readings{{Measurement: measure.Measurement{Metric: m}}}
+	}
 	var (
 		latency   = Case{Seconds: .1, Bound: .01}
-		stall     = Case{Kind: measure.Canary, Seconds: 3, Bound: 2, Max: true}
+		stall     = Case{Readings: of(measure.IOStall), Seconds: 3, Bound: 2, Max: true}
 		shortfall = Case{Shortfall: true}
-		limited   = Case{Seconds: .1, Bound: .05, IOLimit: "50 write IOPS"}
+		limited   = Case{Seconds: .1, Bound: .05,
+			Limits: &system.Limits{IO: []system.IOLimit{{Name: "vdb", Writes: 100}}}}
+		dataLoss = Case{Readings: of(measure.CatchupMissing)}
+		onDevice = Case{Shortfall: true, Volume: system.Volume{Device: system.Device{Name: "vdb"}}}
 	)
 	for name, tt := range map[string]struct {
 		c       Case
@@ -42,22 +50,43 @@ func TestFind(t *testing.T) {
 		"busy device near an I/O limit":   {limited, context{Device: device(.9, .02), Pressure: io(.6)}, Device},
 		"frozen file system":              {stall, context{Device: device(.05, .03), Pressure: io(0)}, Blocked},
 		"stalled request":                 {stall, context{Device: device(.05, .5), Pressure: io(0)}, Device},
-		"NFS":                             {on(latency, "nfs4"), context{}, Network},
+		"NFS":                             {on(latency, "nfs4"), context{}, FileSystem},
 		"FUSE":                            {on(latency, "fuse.bindfs"), context{Pressure: io(0)}, FileSystem},
-		"data loss, CPU contention":       {Case{Kind: measure.Integrity}, context{CPU: stolen, Device: device(0, 0)}, Device},
-		"data loss without a device":      {Case{Kind: measure.Integrity}, context{}, FileSystem},
+		"data loss, CPU contention":       {dataLoss, context{CPU: stolen, Device: device(0, 0)}, Device},
+		"data loss without a device":      {dataLoss, context{}, FileSystem},
 		"shortfall on a fast device":      {shortfall, context{Device: device(.3, .001)}, Device},
-		"shortfall, unobserved device":    {Case{Shortfall: true, BlockDevice: true}, context{}, Device},
-		"shortfall on NFS":                {on(shortfall, "nfs4"), context{}, Network},
+		"shortfall, unobserved device":    {onDevice, context{}, Device},
+		"shortfall on NFS":                {on(shortfall, "nfs4"), context{}, FileSystem},
 		"shortfall without a device":      {on(shortfall, "zfs"), context{}, FileSystem},
 	} {
 		recorder := measure.NewRecorder(1, time.Second)
 		for range 100 {
 			recorder.Shard(0).Record(time.Second, 100*time.Millisecond)
 		}
-		tt.c.Rounds = []measure.Round{{Elapsed: 1, Context: tt.context, Distribution: recorder.Distribution()}}
-		if got := Find(tt.c); got.Name != tt.want || len(got.Evidence) == 0 {
-			t.Errorf("%s: %+v, want %s with evidence", name, got, tt.want)
+		metric := measure.Fsync
+		if len(tt.c.Readings) > 0 {
+			metric = tt.c.Readings[0].Metric
+		}
+		round := measure.NewRound(time.Time{}, time.Second, tt.context,
+			measure.Latency(metric, recorder.Distribution()))
+		tt.c.Readings = measure.Rounds{round}.Readings(metric)
+		if got := Find(tt.c); got.Name != tt.want || got.Stats == nil {
+			t.Errorf("%s: %+v, want %s with statistics", name, got, tt.want)
+		}
+	}
+}
+
+// The semaphore's waits are those of all stream groups, so the latency of one does not explain them.
+func TestSemaphoreWaitsOfSeveralGroups(t *testing.T) {
+	ops := func(n int) measure.Measurement {
+		return measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(n, 100*time.Millisecond)))
+	}
+	for waited, want := range map[float64]Name{2: Unknown, 60: Semaphore} {
+		round := runtest.Round(ops(1000).Of("busy"), ops(10).Of("quiet"))
+		round.System.Semaphore = &measure.SemaphoreWaits{Size: 4, Seconds: waited}
+		quiet := measure.Rounds{round}.Readings(measure.BlockWrite).Of("quiet")
+		if got := Find(Case{Readings: quiet, Seconds: .1, Bound: .01}).Name; got != want {
+			t.Errorf("%v s of waits: %s, want %s", waited, got, want)
 		}
 	}
 }

@@ -18,24 +18,28 @@ import (
 type Candidate struct {
 	Group
 	// Verdict is that of the rounds of all Runs together, and at best Incomplete if one of them
-	// skipped steps or was interrupted. It is nil without runs, or if one is not a check.
+	// skipped steps or was interrupted. It is nil without runs.
 	Verdict *results.Status `json:"verdict"`
 	// FileSystem and Durability are those of the least durable of Runs.
-	FileSystem string            `json:"file_system,omitempty"`
-	Durability system.Durability `json:"durability,omitzero"`
+	FileSystem string                 `json:"file_system,omitempty"`
+	Durability system.DurabilityState `json:"durability,omitempty"`
 	// Headroom is that of the scarcest resource, or nil if it was not measured.
-	Headroom *results.Headroom `json:"headroom"`
+	Headroom *evaluate.Headroom `json:"headroom"`
 	// Tied reports that the candidate has the same verdict as the first of a ranking, and a
 	// headroom within 10% of it. It is set on the first, too.
 	Tied bool `json:"tied,omitempty"`
 	// Problem is the most severe finding that did not pass.
-	Problem *results.Finding `json:"problem,omitempty"`
-	// Metrics has the latencies of a check's latency table by metric ID, over all Runs.
-	Metrics map[string]results.Percentiles `json:"metrics,omitempty"`
+	Problem *evaluate.Finding `json:"problem,omitempty"`
+	// Metrics has the latencies of a check's latency table by metric, over all Runs.
+	Metrics map[measure.Metric]measure.Percentiles `json:"metrics,omitempty"`
 	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
 	// Unmatched are the metrics and steps that were measured for only one of this candidate and the reference.
 	Unmatched []string `json:"unmatched,omitempty"`
+
+	// Merged has the rounds of all Runs, and Findings are its evaluation.
+	Merged   *results.Run       `json:"-"`
+	Findings []evaluate.Finding `json:"-"`
 }
 
 // byRank orders candidates from best to worst: by the evidence against their durability, then by
@@ -46,7 +50,7 @@ func byRank(a, b *Candidate) int {
 		if c.Verdict == nil {
 			return math.MaxInt
 		}
-		return c.Durability.State.Risk()
+		return c.Durability.Risk()
 	}
 	return cmp.Or(
 		cmp.Compare(risk(a), risk(b)),
@@ -66,10 +70,12 @@ func (c *Candidate) ratio() float64 {
 
 // margin returns the margin of the worst problem for sorting; an unknown one is the lowest.
 func (c *Candidate) margin() float64 {
-	if c.Problem == nil || c.Problem.Margin == nil {
-		return 0
+	if c.Problem != nil {
+		if margin, known := c.Problem.Margin(); known {
+			return margin
+		}
 	}
-	return *c.Problem.Margin
+	return 0
 }
 
 // Sustains reports whether the candidate is known to sustain its workload.
@@ -92,7 +98,7 @@ func (c *Comparison) recommend() {
 			if !other.Sustains() {
 				continue
 			}
-			sameOutcome := *other.Verdict == *best.Verdict && other.Durability.State.Risk() == best.Durability.State.Risk()
+			sameOutcome := *other.Verdict == *best.Verdict && other.Durability.Risk() == best.Durability.Risk()
 			if sameOutcome && runNoise*other.ratio() >= best.ratio() {
 				best.Tied, other.Tied = true, true
 			}
@@ -115,41 +121,32 @@ func evaluateAll(candidates []*Candidate) {
 
 // evaluate sets the verdict, headroom and metrics from the candidate's runs.
 func (c *Candidate) evaluate() {
-	runs := runsOf(c.Runs)
-	for _, run := range runs {
-		c.CPUContention = max(c.CPUContention, measure.MeanCPULost(run.Rounds()))
-	}
-	if len(runs) == 0 {
+	if len(c.Runs) == 0 {
 		return
 	}
-	if slices.ContainsFunc(runs, func(run *results.Run) bool { return run.Kind() == results.Benchmarking }) {
-		c.Reason = "a benchmark has no verdict"
-		return
-	}
-	var all results.Document
+	var v evaluate.Verdict
 	best := results.Pass
-	for i, run := range runs {
-		all = evaluate.Document(run)
-		c.Runs[i].Verdict = new(all.Verdict.Status)
-		if d := all.Verdict.Durability; i == 0 || d.State.Risk() > c.Durability.State.Risk() {
-			c.FileSystem, c.Durability = run.Volume.FileSystem, d
+	for i, run := range runsOf(c.Runs) {
+		c.Merged, v = run, evaluate.Run(run)
+		c.Runs[i].Verdict, c.CPUContention = new(v.Status), max(c.CPUContention, run.Rounds.CPULost())
+		if i == 0 || v.Durability.Risk() > c.Durability.Risk() {
+			c.FileSystem, c.Durability = run.Volume.FileSystem, v.Durability
 		}
-		if run.Interrupted || all.Verdict.Status == results.Incomplete || len(all.Verdict.Skipped) > 0 {
+		if run.HasIncident(results.Interrupted) || len(run.SkippedSteps()) > 0 {
 			best = results.Incomplete
 		}
 	}
-	if len(runs) > 1 {
-		all.Run, all.Verdict = evaluate.Merged(runs)
+	if len(c.Runs) > 1 {
+		c.Merged, v = evaluate.Merged(runsOf(c.Runs))
 	}
-	all.Verdict.Status = max(all.Verdict.Status, best)
-	c.Verdict, c.Headroom = new(all.Verdict.Status), all.Verdict.Headroom
-	if problems := all.Verdict.Problems(); len(problems) > 0 {
+	c.Verdict, c.Headroom, c.Findings = new(max(v.Status, best)), v.Headroom, v.Findings
+	if problems := v.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]
 	}
-	c.Metrics = map[string]results.Percentiles{}
-	for _, op := range all.Operations() {
-		if op.Count > 0 {
-			c.Metrics[op.ID] = op.Percentiles
+	c.Metrics = map[measure.Metric]measure.Percentiles{}
+	for _, metric := range c.Merged.Rounds.Metrics() {
+		if metric.Is(measure.Operation) {
+			c.Metrics[metric] = c.Merged.Rounds.Readings(metric).Percentiles()
 		}
 	}
 }

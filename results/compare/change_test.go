@@ -25,8 +25,8 @@ func compareWithGate(t *testing.T, base, changed []Source) *Comparison {
 // withSteal returns an edit that sets the CPU steal share of every round.
 func withSteal(steal float64) func(*results.Run) {
 	return func(run *results.Run) {
-		for i := range run.Steps[0].Measurements[0].Rounds {
-			run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Steal: steal}
+		for i := range run.Rounds {
+			run.Rounds[i].System.CPU = &measure.CPU{Steal: steal}
 		}
 	}
 }
@@ -41,8 +41,8 @@ func TestRegressionGate(t *testing.T) {
 		return all
 	}
 	timedOut := func(run *results.Run) {
-		for _, r := range run.Steps[0].Measurements[0].Rounds {
-			r.Distribution.Censor(4, 4, 9000)
+		for _, r := range run.Rounds.Readings(measure.Fsync) {
+			r.Latency.Censor(4, 4, 9000)
 		}
 	}
 	withIncident := func(kind results.IncidentKind) func(*results.Run) {
@@ -51,41 +51,44 @@ func TestRegressionGate(t *testing.T) {
 		}
 	}
 	ioError := withIncident(results.VolumeError)
-	addIOPS := func(run *results.Run) {
-		iops := measure.Measurement{Metric: "iops", ID: measure.WriteIOPS, Unit: measure.PerSecond, Rounds: runtest.Values(1000)}
-		run.Steps[0].Measurements = append(run.Steps[0].Measurements, iops)
-	}
+	addIOPS := func(run *results.Run) { run.Rounds[0].Add(measure.Value(measure.WriteIOPS, 1000)) }
+	regressed := func(run *results.Run) { run.Baseline = &results.Baseline{Status: results.Fail} }
 	base, noisy := side(1, 3, 10), sources(newRun(t, "noisy", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))))
 	drifting := func(ms float64) []Source { return slices.Concat(side(1, 3, .7*ms), side(1, 3, ms), side(1, 3, 1.4*ms)) }
 	for _, test := range []struct {
 		name          string
 		base, changed []Source
-		outcome       Outcome // of fsync.p50
+		outcome       results.ChangeOutcome // of fsync.p50
 		status        results.Status
 	}{
-		{"equal", base, side(1, 3, 10), WithinNoise, results.Pass},
-		{"faster", base, side(1, 3, 5), Better, results.Pass},
-		{"twice as slow", base, side(1, 3, 20), Worse, results.Fail},
-		{"just above the threshold", base, side(1, 3, 12.2), Worse, results.Fail},
-		{"just below the threshold", base, side(1, 3, 11.8), Worse, results.Pass},
-		{"a small change between single runs", base, side(1, 3, 10.8), WithinNoise, results.Pass},
-		{"a small change between three runs per side", side(3, 3, 10), side(3, 3, 10.8), Worse, results.Pass},
-		{"one slow round", base, sources(newRun(t, "x", append(latencies(2, 10), latencies(1, 40)...))), WithinNoise, results.Pass},
-		{"above the threshold in noisy rounds", base, noisy, WithinNoise, results.Inconclusive},
-		{"above the threshold in noisy runs", drifting(10), drifting(14), WithinNoise, results.Inconclusive},
-		{"one round after an early stop", base, side(1, 1, 50), Worse, results.Fail},
-		{"one round on each side", side(1, 1, 10), side(1, 1, 50), NoiseUnknown, results.Inconclusive},
-		{"a tool error", base, side(1, 3, 10, withIncident(results.ToolError)), WithinNoise, results.Inconclusive},
-		{"an interrupt", base, side(1, 3, 10, markInterrupted), WithinNoise, results.Inconclusive},
-		{"both skip a step", side(1, 3, 10, addSkippedStep), side(1, 3, 10, addSkippedStep), WithinNoise, results.Inconclusive},
-		{"a metric is missing", side(1, 3, 10, addIOPS), side(1, 3, 10), WithinNoise, results.Inconclusive},
-		{"an I/O error after a failed base", side(1, 3, 2000), side(1, 3, 2000, ioError), WithinNoise, results.Fail},
-		{"an earlier regression", base, side(1, 3, 10, withIncident(results.Regressed)), WithinNoise, results.Pass},
-		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), Contended, results.Inconclusive},
-		{"CPU contention in both runs", side(1, 3, 10, withSteal(.3)), side(1, 3, 30, withSteal(.3)), Worse, results.Fail},
-		{"timeouts count as slow", base, side(1, 3, 10, timedOut), Worse, results.Fail},
-		{"a step is missing", side(1, 3, 10, addExtraStep), side(1, 3, 10), WithinNoise, results.Inconclusive},
-		{"an I/O error", base, side(1, 3, 10, ioError), WithinNoise, results.Fail},
+		{"equal", base, side(1, 3, 10), results.WithinNoise, results.Pass},
+		{"faster", base, side(1, 3, 5), results.Better, results.Pass},
+		{"twice as slow", base, side(1, 3, 20), results.Worse, results.Fail},
+		{"just above the threshold", base, side(1, 3, 12.2), results.Worse, results.Fail},
+		{"just below the threshold", base, side(1, 3, 11.8), results.Worse, results.Pass},
+		{"a small change between single runs", base, side(1, 3, 10.8), results.WithinNoise, results.Pass},
+		{"a small change between three runs per side", side(3, 3, 10), side(3, 3, 10.8), results.Worse, results.Pass},
+		{"one slow round", base, sources(newRun(t, "x", append(latencies(2, 10), latencies(1, 40)...))),
+			results.WithinNoise, results.Pass},
+		{"above the threshold in noisy rounds", base, noisy, results.WithinNoise, results.Inconclusive},
+		{"above the threshold in noisy runs", drifting(10), drifting(14), results.WithinNoise, results.Inconclusive},
+		{"one round after an early stop", base, side(1, 1, 50), results.Worse, results.Fail},
+		{"one round on each side", side(1, 1, 10), side(1, 1, 50), results.NoiseUnknown, results.Inconclusive},
+		{"a tool error", base, side(1, 3, 10, withIncident(results.ToolError)), results.WithinNoise,
+			results.Inconclusive},
+		{"an interrupt", base, side(1, 3, 10, markInterrupted), results.WithinNoise, results.Inconclusive},
+		{"both skip a step", side(1, 3, 10, addSkippedStep), side(1, 3, 10, addSkippedStep), results.WithinNoise,
+			results.Inconclusive},
+		{"a metric is missing", side(1, 3, 10, addIOPS), side(1, 3, 10), results.WithinNoise, results.Inconclusive},
+		{"an I/O error after a failed base", side(1, 3, 2000), side(1, 3, 2000, ioError), results.WithinNoise,
+			results.Fail},
+		{"an earlier regression", base, side(1, 3, 10, regressed), results.WithinNoise, results.Pass},
+		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), results.Contended, results.Inconclusive},
+		{"CPU contention in both runs", side(1, 3, 10, withSteal(.3)), side(1, 3, 30, withSteal(.3)), results.Worse,
+			results.Fail},
+		{"timeouts count as slow", base, side(1, 3, 10, timedOut), results.Worse, results.Fail},
+		{"a step is missing", side(1, 3, 10, addExtraStep), side(1, 3, 10), results.WithinNoise, results.Inconclusive},
+		{"an I/O error", base, side(1, 3, 10, ioError), results.WithinNoise, results.Fail},
 	} {
 		c := compareWithGate(t, test.base, test.changed)
 		if got := c.Changes[0]; got.Outcome != test.outcome || *c.Status != test.status {
@@ -103,7 +106,13 @@ func TestReferenceAmongMany(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Candidates[0].Name != "b" || *c.Status != results.Fail || c.ChangesWith(results.Fail)[0].Candidate != "c" {
+	var regressed []string
+	for _, change := range c.Changes {
+		if *change.Status == results.Fail {
+			regressed = append(regressed, change.Candidate)
+		}
+	}
+	if c.Candidates[0].Name != "b" || *c.Status != results.Fail || !slices.Equal(regressed, []string{"c"}) {
 		t.Errorf("got %+v, want a regression of c", c)
 	}
 	c, err = New([]Group{group("a", 5), group("b", 10), {Name: "none"}}, o)
@@ -117,9 +126,9 @@ func TestReferenceAmongMany(t *testing.T) {
 
 // rateRun returns a run with a round of write IOPS for each value.
 func rateRun(t *testing.T, id string, values ...float64) []Source {
-	run := runtest.New(t, runtest.Values(values...))
-	m := &run.Steps[0].Measurements[0]
-	run.ID, m.ID, m.Unit = id, measure.WriteIOPS, measure.PerSecond
+	run := runtest.Empty(t)
+	run.ID = id
+	runtest.AddStep(run, "write-iops", runtest.Values(measure.WriteIOPS, values...)...)
 	return sources(run)
 }
 
@@ -134,7 +143,7 @@ func TestGateOnRates(t *testing.T) {
 
 // A change just beyond the printed smallest one is detected, and one just short of it is not.
 func TestDetectable(t *testing.T) {
-	change := func(factor float64) Change {
+	change := func(factor float64) results.Change {
 		return compareWithGate(t, rateRun(t, "a", 900, 1000, 1100), rateRun(t, "b", 900*factor, 1000*factor, 1100*factor)).Changes[0]
 	}
 	// The logarithms have a deviation of 0.1004, so the margin is 2.776 × 0.1004 × √(2/3) = 0.2276.
@@ -142,7 +151,8 @@ func TestDetectable(t *testing.T) {
 	if want := 1 - math.Exp(-0.2276); math.Abs(detectable-want) > 0.001 {
 		t.Fatalf("detectable change = %.4f, want %.4f", detectable, want)
 	}
-	if below, above := change(1.01-detectable), change(0.99-detectable); below.Outcome != WithinNoise || above.Outcome != Worse {
+	below, above := change(1.01-detectable), change(0.99-detectable)
+	if below.Outcome != results.WithinNoise || above.Outcome != results.Worse {
 		t.Errorf("outcomes around the detectable change: %s and %s", below.Outcome, above.Outcome)
 	}
 }
@@ -176,7 +186,7 @@ func TestGateOnCPUBoundRate(t *testing.T) {
 	} {
 		changed := rateRun(t, "b", test.iops...)
 		for i := range test.iops {
-			changed[0].Run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Busy: test.own, Own: test.own}
+			changed[0].Run.Rounds[i].System.CPU = &measure.CPU{Busy: test.own, Own: test.own}
 		}
 		if c := compareWithGate(t, rateRun(t, "a", 26100, 32700, 34200), changed); *c.Status != test.want {
 			t.Errorf("%+v: got %s", test, c.Status)

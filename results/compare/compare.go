@@ -13,7 +13,7 @@ import (
 )
 
 // schemaVersion is the version of a comparison's JSON encoding.
-const schemaVersion = 4
+const schemaVersion = 5
 
 // Comparison is the result of comparing any number of candidates.
 type Comparison struct {
@@ -33,8 +33,8 @@ type Comparison struct {
 	// and headrooms are not comparable.
 	MixedWorkloads bool `json:"mixed_workloads,omitempty"`
 	// Changes has the compared metrics of each candidate.
-	Changes     []Change     `json:"changes,omitempty"`
-	Differences []Difference `json:"differences,omitempty"`
+	Changes     []results.Change     `json:"changes,omitempty"`
+	Differences []results.Difference `json:"differences,omitempty"`
 	// Warnings and Hints are set by the caller.
 	Warnings []string `json:"warnings,omitempty"`
 	Hints    []Hint   `json:"hints,omitempty"`
@@ -114,10 +114,7 @@ func newComparison(groups []Group, o Options) *Comparison {
 		g.Runs = slices.Clone(g.Runs)
 		for i, s := range g.Runs { // an earlier comparison with a baseline is no property of the volume
 			run := *s.Run
-			run.Incidents = slices.DeleteFunc(slices.Clone(run.Incidents), func(in results.Incident) bool {
-				return in.Kind == results.Regressed || in.Kind == results.BaselineInconclusive
-			})
-			g.Runs[i].Run = &run
+			run.Baseline, g.Runs[i].Run = nil, &run
 		}
 		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
@@ -145,7 +142,8 @@ func checkDistinct(groups []Group) error {
 }
 
 // ErrNothingInCommon is returned for runs that have no metric in common.
-var ErrNothingInCommon = errors.New("nothing to compare: the runs share none of the compared metrics, such as fsync.p50")
+var ErrNothingInCommon = errors.New(
+	"nothing to compare: the runs share none of the compared metrics, such as fsync.p50")
 
 // testAgainstReference moves the reference to the front, tests every other candidate against
 // it, and applies the regression gate.
@@ -167,10 +165,11 @@ func (c *Comparison) testAgainstReference() error {
 		if len(candidate.Runs) > 0 {
 			candidate.Unmatched = unmatched(reference.Runs, candidate.Runs)
 		}
+		partial := slices.ContainsFunc(slices.Concat(reference.Runs, candidate.Runs), isPartial)
 		switch {
 		case candidate.Fails() && !reference.Fails(), slices.ContainsFunc(candidate.Runs, hadVolumeFault):
 			status = results.Fail
-		case len(candidate.Runs) == 0, len(candidate.Unmatched) > 0, slices.ContainsFunc(slices.Concat(reference.Runs, candidate.Runs), isPartial):
+		case len(candidate.Runs) == 0, len(candidate.Unmatched) > 0, partial:
 			status = max(status, results.Inconclusive)
 		}
 	}
@@ -179,7 +178,7 @@ func (c *Comparison) testAgainstReference() error {
 	}
 	if c.Threshold != nil {
 		for i, change := range c.Changes {
-			c.Changes[i].Status = new(change.gate(*c.Threshold))
+			c.Changes[i].Status = new(gate(change, *c.Threshold))
 			status = max(status, *c.Changes[i].Status)
 		}
 		c.Status = &status
@@ -193,24 +192,25 @@ func hadVolumeFault(s Source) bool { return s.Run.HasIncident(results.Stalled, r
 // isPartial reports whether a run skipped steps, or could not finish one.
 func isPartial(s Source) bool {
 	run := s.Run
-	return run.Interrupted || len(run.SkippedSteps()) > 0 || run.HasIncident(results.ToolError, results.Full, results.LiveImpact, results.Unresponsive)
+	return len(run.SkippedSteps()) > 0 ||
+		run.HasIncident(results.Interrupted, results.ToolError, results.Full, results.LiveImpact, results.Unresponsive)
 }
 
-// unmatched returns the compared metrics and the steps that were measured on only one of two sides,
-// ignoring steps that cannot affect a verdict.
+// unmatched returns the compared metrics and the steps that were measured on only one of two sides.
 func unmatched(a, b []Source) (names []string) {
 	for _, sides := range [][2][]Source{{a, b}, {b, a}} {
 		others := seriesOf(sides[1])
 		for _, s := range seriesOf(sides[0]) {
-			if !slices.ContainsFunc(others, func(other *series) bool { return other.key == s.key }) {
-				names = append(names, s.id)
+			if !slices.ContainsFunc(others, func(other *series) bool { return other.name == s.name }) {
+				names = append(names, s.name)
 			}
 		}
 		for _, run := range runsOf(sides[0]) {
-			for _, step := range run.Measured() {
-				measures := func(other Source) bool { return len(other.Run.Step(step.Title()).Measurements) > 0 }
-				if !step.Background && !step.Informative && !slices.ContainsFunc(sides[1], measures) {
-					names = append(names, step.Title())
+			for _, step := range run.Steps {
+				measures := func(other Source) bool { return len(other.Run.Rounds.OfStep(step.Name)) > 0 }
+				measured := step.Rounds > 0 && len(run.Rounds.OfStep(step.Name)) > 0
+				if measured && !slices.ContainsFunc(sides[1], measures) {
+					names = append(names, step.Name)
 				}
 			}
 		}
@@ -219,18 +219,21 @@ func unmatched(a, b []Source) (names []string) {
 	return slices.Compact(names)
 }
 
-// Insensitive returns the names of the changes in which the runs could have missed a regression beyond
-// the threshold, which must be set.
-func (c *Comparison) Insensitive() (names []string) {
-	for _, x := range c.Changes {
-		if x.Detectable == nil || *x.Detectable > *c.Threshold {
-			names = append(names, x.Name)
-		}
+// RequireAll turns a ranking into a gate that every candidate must pass: its status becomes that of
+// the worst candidate instead of the best.
+func (c *Comparison) RequireAll() {
+	for _, candidate := range c.Candidates {
+		c.Status = new(max(*c.Status, candidate.GateStatus()))
 	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// ChangesWith returns the changes to which the regression gate gave a status.
-func (c *Comparison) ChangesWith(status results.Status) []Change {
-	return slices.DeleteFunc(slices.Clone(c.Changes), func(x Change) bool { return x.Status == nil || *x.Status != status })
+// GateStatus returns the candidate's verdict, or at best Inconclusive if any of its results is missing.
+func (c *Candidate) GateStatus() results.Status {
+	switch {
+	case c.Verdict == nil:
+		return results.Inconclusive
+	case c.Reason != "":
+		return max(*c.Verdict, results.Inconclusive)
+	}
+	return *c.Verdict
 }

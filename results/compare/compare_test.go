@@ -11,6 +11,7 @@ import (
 
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -33,12 +34,7 @@ func newRun(t *testing.T, id string, latencies []time.Duration, edits ...func(*r
 		rounds = append(rounds, runtest.Latencies(runtest.Ops(1000, d)))
 	}
 	run := runtest.New(t, rounds, "fsync.p50 < 1s")
-	run.ID, run.Profile.Steps = id, []profiles.Step{{Name: "fsync", Probe: "fsync"}}
-	run.Steps[0].Name, run.Steps[0].Probe = "fsync", "fsync"
-	run.Steps[0].Metrics[0].ID = measure.Fsync
-	for i := range run.Steps[0].Measurements {
-		run.Steps[0].Measurements[i].Metric, run.Steps[0].Measurements[i].ID = "fdatasync", measure.Fsync
-	}
+	run.ID = id
 	for _, edit := range edits {
 		edit(run)
 	}
@@ -62,50 +58,51 @@ func withLabels(pairs ...string) func(*results.Run) {
 	}
 }
 
-var workload = profiles.Workload{Rate: 1000, MessageSize: 1024, Streams: 4, Consumers: 43, Replicas: 3}
-
-// withIOPS returns an edit that adds a workload and measured capacities, with write IOPS as the
+// withIOPS returns an edit that adds a demand and measured capacities, with write IOPS as the
 // bottleneck.
 func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 	return func(run *results.Run) {
-		run.Profile.Workload = workload
 		runtest.AddDemand(run, runtest.Demand{IOPS: 440, Written: 2e6})
-		runtest.AddScalar(run, measure.WriteIOPS, measure.PerSecond, iops)
-		runtest.AddScalar(run, measure.WriteThroughput, measure.BytesPerSecond, 1e12)
+		runtest.AddScalar(run, measure.WriteIOPS, iops)
+		runtest.AddScalar(run, measure.WriteThroughput, 1e12)
 		for _, text := range []string{"write_iops > 0.1x", "write_throughput > 0.1x"} {
-			run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
+			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 		}
 	}
 }
 
-func markInterrupted(run *results.Run) { run.Interrupted = true }
+func markInterrupted(run *results.Run) {
+	run.Incidents = []results.Incident{{Kind: results.Interrupted}}
+}
 
-func changeWorkload(run *results.Run) { run.Profile.Workload.Rate = 5000 }
+func changeWorkload(run *results.Run) { run.Workload.Streams[0].Rate = 5000 }
+
+// addGroup returns an edit that adds a second stream group with a rate.
+func addGroup(rate float64) func(*results.Run) {
+	return func(run *results.Run) {
+		run.Workload.Streams = append(run.Workload.Streams, workload.StreamGroup{Name: "kv", Count: 1, Rate: rate})
+	}
+}
 
 // addSkippedStep adds a step with a fail-level threshold and marks it as skipped.
 func addSkippedStep(run *results.Run) {
-	run.Skipped, run.Profile.Steps = []string{"tape"}, append(run.Profile.Steps, profiles.Step{Name: "tape", Probe: "tape"})
-	run.SkippedMetrics = []string{"tape_write"}
-	threshold, _ := profiles.ParseThreshold("tape_write.max < 1s")
-	threshold.Level = profiles.LevelFail
-	run.Profile.Thresholds = append(run.Profile.Thresholds, threshold)
+	run.Steps = append(run.Steps, results.Step{Name: "tape", Metrics: []measure.Metric{measure.DirSync}, Skipped: true})
+	threshold, _ := profiles.ParseThreshold("dir_sync.max < 1s")
+	run.Thresholds = append(run.Thresholds, threshold)
 }
 
-// addExtraStep adds a copy of the first step under another name.
-func addExtraStep(run *results.Run) {
-	run.Steps = append(run.Steps, run.Steps[0])
-	run.Steps[1].Name = "extra"
-}
+// addExtraStep adds a step whose metric is not compared.
+func addExtraStep(run *results.Run) { runtest.AddScalar(run, measure.ReplicaLag, 1) }
 
 func TestRanking(t *testing.T) {
 	group := func(name string, ms float64, edits ...func(*results.Run)) Group {
 		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, withIOPS(t, 1e6/ms))...))}
 	}
 	warns := func(run *results.Run) {
-		run.Profile.Thresholds = append(run.Profile.Thresholds, runtest.Threshold(t, "fsync.p50 < 1ms", profiles.LevelWarn))
+		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "fsync.p50 < 1ms", profiles.LevelWarn))
 	}
 	with := func(g, more Group) Group { return Group{Name: g.Name, Runs: slices.Concat(g.Runs, more.Runs)} }
-	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil, func(run *results.Run) { run.Profile.Workload = workload }))}
+	none, empty := Group{Name: "none", Reason: "no pod"}, Group{Name: "empty", Runs: sources(newRun(t, "empty", nil))}
 	for _, test := range []struct {
 		name        string
 		groups      []Group // from best to worst
@@ -120,7 +117,8 @@ func TestRanking(t *testing.T) {
 		{"skipped steps", []Group{group("partial", 1, addSkippedStep)}, results.Inconclusive, ""},
 		{"one of two runs skipped steps", []Group{with(group("a", 1, addSkippedStep), group("b", 1))}, results.Inconclusive, ""},
 		{"one of two runs was interrupted", []Group{with(group("a", 1, markInterrupted), group("b", 1))}, results.Inconclusive, ""},
-		{"a benchmark", []Group{group("a", 1, func(run *results.Run) { run.Bench = &results.Bench{} })}, results.Inconclusive, ""},
+		{"different second groups", []Group{group("a", 10, addGroup(5)), group("b", 50, addGroup(6))},
+			results.Inconclusive, ""},
 		{"different workloads", []Group{group("a", 10), group("b", 50, changeWorkload)}, results.Inconclusive, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -176,43 +174,55 @@ func TestCandidateOfSeveralRuns(t *testing.T) {
 func TestByVolume(t *testing.T) {
 	type edits = []func(*results.Run)
 	for _, test := range []struct {
-		name    string
-		runs    []edits
-		want    []string // name and number of runs
-		warning string
+		name       string
+		runs       []edits
+		want       []string // name and number of runs
+		unlabeled  int
+		duplicates [][2]string
 	}{
-		{"labels", []edits{{withLabels("class", "gp3", "node", "a", "rack", "1")}, {withLabels("class", "gp3", "node", "a")}, {withLabels("class", "io2")}}, []string{"gp3 a: 2", "io2: 1"}, ""},
-		{"equal values of different labels", []edits{{withLabels("class", "a")}, {withLabels("node", "a")}}, []string{"a: 1", "node=a: 1"}, ""},
-		{"workloads", []edits{{withLabels("class", "a")}, {withLabels("class", "a"), changeWorkload}}, []string{"a (workload 1): 1", "a (workload 2): 1"}, ""},
-		{"paths", []edits{{}, {}, {func(r *results.Run) { r.Volume.Path = "/mnt" }}, {withLabels("class", "a")}}, []string{"/data: 2", "/mnt: 1", "a: 1"}, "3 runs without a class/node label"},
-		{"hosts", []edits{{}, {func(r *results.Run) { r.Host.CPUs = 8 }}}, []string{"/data 0 CPUs: 1", "/data 8 CPUs: 1"}, "2 runs without"},
-		{"other labels", []edits{{withLabels("rack", "1")}, {withLabels("rack", "2")}}, []string{"/data rack=1: 1", "/data rack=2: 1"}, "2 runs without"},
-		{"a duplicate", []edits{{withLabels("class", "a")}, {func(r *results.Run) { r.ID = "0" }}}, []string{"a: 1"}, "the same run"},
-		{"a benchmark", []edits{{withLabels("class", "a")}, {func(r *results.Run) { r.Bench = &results.Bench{} }}}, []string{"a: 1"}, "1.json is ignored"},
+		{"labels", []edits{{withLabels("class", "gp3", "node", "a", "rack", "1")},
+			{withLabels("class", "gp3", "node", "a")}, {withLabels("class", "io2")}}, []string{"gp3 a: 2", "io2: 1"}, 0,
+			nil},
+		{"equal values of different labels", []edits{{withLabels("class", "a")}, {withLabels("node", "a")}},
+			[]string{"a: 1", "node=a: 1"}, 0, nil},
+		{"workloads", []edits{{withLabels("class", "a")}, {withLabels("class", "a"), changeWorkload}},
+			[]string{"a (workload 1): 1", "a (workload 2): 1"}, 0, nil},
+		{"paths", []edits{{}, {}, {func(r *results.Run) { r.Volume.Path = "/mnt" }}, {withLabels("class", "a")}},
+			[]string{"/data: 2", "/mnt: 1", "a: 1"}, 3, nil},
+		{"hosts", []edits{{}, {func(r *results.Run) { r.Host.CPUs = 8 }}},
+			[]string{"/data 0 CPUs: 1", "/data 8 CPUs: 1"}, 2, nil},
+		{"other labels", []edits{{withLabels("rack", "1")}, {withLabels("rack", "2")}},
+			[]string{"/data rack=1: 1", "/data rack=2: 1"}, 2, nil},
+		{"a duplicate", []edits{{withLabels("class", "a")}, {func(r *results.Run) { r.ID = "0" }}}, []string{"a: 1"}, 0,
+			[][2]string{{"0.json", "0.json"}}},
 	} {
 		var runs []*results.Run
 		for i, edits := range test.runs {
 			runs = append(runs, newRun(t, fmt.Sprint(i), nil, edits...))
 		}
-		groups, warnings := ByVolume(sources(runs...), []string{"class", "node"})
+		groups, how := ByVolume(sources(runs...), []string{"class", "node"})
 		var got []string
 		for _, g := range groups {
 			got = append(got, fmt.Sprint(g.Name, ": ", len(g.Runs)))
 		}
-		if text := strings.Join(warnings, ""); !slices.Equal(got, test.want) || !strings.Contains(text, test.warning) || (text == "") != (test.warning == "") {
-			t.Errorf("%s: got %q and warnings %q, want %q and %q", test.name, got, warnings, test.want, test.warning)
+		if !slices.Equal(got, test.want) || how.Unlabeled != test.unlabeled ||
+			!slices.Equal(how.Duplicates, test.duplicates) {
+			t.Errorf("%s: got %q and %+v, want %q", test.name, got, how, test.want)
 		}
 	}
 }
 
 func TestDifferences(t *testing.T) {
 	groups := Sides(sources(newRun(t, "a", nil)), sources(newRun(t, "b", nil, func(run *results.Run) {
-		run.Volume.FileSystem, run.Profile.Version, run.Steps[0].Parameters["size"] = "xfs", 2, "8KiB"
+		run.Volume.FileSystem, run.Profile.Version, run.Workload.Streams[0].Size = "xfs", 2, 8<<10
 	})))
-	version := Difference{"profile version", map[string][]string{"0": {"base"}, "2": {"new"}}}
-	for detailed, want := range map[bool][]Difference{
-		false: {version},
-		true:  {{"file system", map[string][]string{"ext4": {"base"}, "xfs": {"new"}}}, version, {"fsync.size", map[string][]string{"4KiB": {"base"}, "8KiB": {"new"}}}},
+	differs := func(setting, base, changed string) results.Difference {
+		return results.Difference{Setting: setting, Values: map[string][]string{base: {"base"}, changed: {"new"}}}
+	}
+	version, size := differs("profile version", "0", "2"), differs("streams.size", "1KiB", "8KiB")
+	for detailed, want := range map[bool][]results.Difference{
+		false: {version, size},
+		true:  {differs("file system", "ext4", "xfs"), version, size},
 	} {
 		if diff := cmp.Diff(want, differences(groups, detailed)); diff != "" {
 			t.Errorf("detailed %v (-want +got):\n%s", detailed, diff)
@@ -234,20 +244,24 @@ func TestBaseline(t *testing.T) {
 		{"no data", newRun(t, "b", nil), results.Inconclusive},
 	} {
 		baseline.Apply(test.run)
-		if v := evaluate.Run(test.run); v.Status != test.want || (len(test.run.Incidents) == 0) != (test.want == results.Pass) {
-			t.Errorf("%s: verdict %s, want %s; incidents %v", test.name, v.Status, test.want, test.run.Incidents)
+		if v := evaluate.Run(test.run); v.Status != test.want || test.run.Baseline.Status != test.want {
+			t.Errorf("%s: verdict %s, want %s; baseline %+v", test.name, v.Status, test.want, test.run.Baseline)
 		}
 	}
 }
 
 func TestBaselineFits(t *testing.T) {
 	for want, edit := range map[string]func(*results.Run){
-		"<nil>":                                func(run *results.Run) { run.Host.Kernel = "6.13" },
-		"CPU count is 0, was 8":                func(run *results.Run) { run.Host.CPUs = 8 },
-		"--rate is 0, was 5000":                changeWorkload,
-		"not a completed check":                markInterrupted,
-		"size is 4KiB, was 1MiB":               func(run *results.Run) { run.Steps[0].Parameters["size"] = "1MiB" },
-		`is {}, was {"retention":"workqueue"}`: func(run *results.Run) { run.Profile.Workload.Stream.Retention = "workqueue" },
+		"<nil>":                          func(run *results.Run) { run.Host.Kernel = "6.13" },
+		"CPU count is 0, was 8":          func(run *results.Run) { run.Host.CPUs = 8 },
+		"--concurrency is 1, was 8":      func(run *results.Run) { run.Concurrency = 8 },
+		"streams.rate is 1000, was 5000": changeWorkload,
+		"streams[1].rate is none, was 5": addGroup(5),
+		"not a completed check":          markInterrupted,
+		"size is 1KiB, was 1MiB":         func(run *results.Run) { run.Workload.Streams[0].Size = 1 << 20 },
+		"retention is none, was workqueue": func(run *results.Run) {
+			run.Workload.Streams[0].Config.Retention = workload.RetentionWorkQueue
+		},
 	} {
 		baseline := &Baseline{Run: newRun(t, "a", nil, edit)}
 		if err := baseline.CheckCompatible(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {

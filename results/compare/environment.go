@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -8,17 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
-
-// Difference is a setting or a property of the environment in which the runs differ.
-type Difference struct {
-	Setting string `json:"setting"`
-	// Values has, for each value, the candidates that have a run with it.
-	Values map[string][]string `json:"values"`
-}
 
 // setting is something other than the volume's speed that can make runs differ.
 type setting struct {
@@ -32,7 +27,8 @@ type setting struct {
 // get returns the setting's value in run as text.
 func (s setting) get(run *results.Run) string { return cmp.Or(fmt.Sprint(s.value(run)), "none") }
 
-// settings are compared between runs, to report differences and to validate a baseline.
+// settings are compared between runs, to report differences and to validate a baseline. So are those of
+// the workloads; see settingsOf.
 var settings = []setting{
 	{"file system", false, func(r *results.Run) any { return r.Volume.FileSystem }},
 	{"mount options", false, func(r *results.Run) any { return strings.Join(r.Volume.MountOptions, ",") }},
@@ -43,36 +39,77 @@ var settings = []setting{
 	{"CPU count", true, func(r *results.Run) any { return r.Host.CPUs }},
 	{"memory", false, func(r *results.Run) any { return measure.Size(r.Host.Memory).Human() }},
 	{"cgroup limit", true, cgroupLimits},
-	{"nats-server", false, func(r *results.Run) any { return r.Tool.NATSServer }},
-	{"test cluster nats-server", false, func(r *results.Run) any { return r.RaftInfo().Server }},
-	{"test cluster peer storage", false, peerFileSystem},
+	{"nats-server", false, func(r *results.Run) any { return cmp.Or(r.Workload.Server.Version, r.Tool.NATSServer) }},
+	{"test cluster nats-server", false, func(r *results.Run) any { return testCluster(r).Server }},
+	{"test cluster peer storage", false, func(r *results.Run) any {
+		return cmp.Or(testCluster(r).Peers, &system.Volume{}).FileSystem
+	}},
 	{"storebench", false, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", true, func(r *results.Run) any { return r.Profile.Name }},
 	{"profile version", true, func(r *results.Run) any { return r.Profile.Version }},
-	{"--rate", true, func(r *results.Run) any { return r.Profile.Workload.Rate }},
-	{"--size", true, func(r *results.Run) any { return r.Profile.Workload.MessageSize }},
-	{"--streams", true, func(r *results.Run) any { return r.Profile.Workload.Streams }},
-	{"--consumers", true, func(r *results.Run) any { return r.Profile.Workload.Consumers }},
-	{"--replicas", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Replicas, profiles.DefaultReplicas) }},
-	{"--stored", true, func(r *results.Run) any { return r.Profile.Workload.Stored }},
-	{"--fanout", true, func(r *results.Run) any { return cmp.Or(r.Profile.Workload.Fanout, 1) }},
-	{"--keys", true, func(r *results.Run) any { return r.Profile.Workload.EffectiveKeys() }},
-	{"--erase-rate", true, func(r *results.Run) any { return r.Profile.Workload.EraseRate }},
-	{"--atomic-batch", true, func(r *results.Run) any { return r.Profile.Workload.AtomicBatch }},
-	{"--kind or --stream-config", true, func(r *results.Run) any { return asJSON(r.Profile.Workload.Stream) }},
-	{"--consumer-config", true, func(r *results.Run) any { return asJSON(r.Profile.Workload.Consumer) }},
-	{"--sync", true, func(r *results.Run) any { return r.Profile.Workload.SyncText() }},
-	{"--cipher", true, func(r *results.Run) any { return r.Profile.Workload.Cipher }},
-	{"--compression", true, func(r *results.Run) any { return r.Profile.Workload.Compression }},
-	{"--io-semaphore", true, func(r *results.Run) any { return strings.Trim(fmt.Sprint(r.Semaphore.Evaluated), "[]") }},
-	{"--duration", false, func(r *results.Run) any { return fmt.Sprintf("%gs", r.MaxDuration) }},
-	{"--skip", true, func(r *results.Run) any { return strings.Join(r.Skipped, ",") }},
+	{"--duration", false, func(r *results.Run) any { return r.Profile.Duration }},
+	{"--concurrency", true, func(r *results.Run) any { return r.Concurrency }},
+	{"--skip", true, func(r *results.Run) any { return strings.Join(r.SkippedSteps(), ",") }},
 }
 
-// asJSON formats stream or consumer settings, omitting those at their defaults.
-func asJSON(config any) string {
-	text, _ := json.Marshal(config) // strings and integers only
-	return string(text)
+func testCluster(r *results.Run) *results.TestCluster {
+	return cmp.Or(r.TestCluster, &results.TestCluster{})
+}
+
+// settingsOf returns settings, and an essential one for each field that the workload of any run has.
+func settingsOf(runs ...*results.Run) []setting {
+	all, fields, names := slices.Clone(settings), map[*results.Run]map[string]string{}, map[string]string{}
+	for _, run := range runs {
+		fields[run] = workloadSettings(run.Workload)
+		maps.Copy(names, fields[run])
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		all = append(all, setting{name, true, func(r *results.Run) any { return fields[r][name] }})
+	}
+	return all
+}
+
+// workloadSettings returns every field of w that affects a run, by its path in a profile. The path within
+// the only stream group, or consumer group, omits that.
+func workloadSettings(w workload.Workload) map[string]string {
+	w = w.Clone()
+	w.Server.Version, w.Server.FixedSemaphore = "", false // they act through the other settings
+	w.Server.FsyncPerMessage = w.Server.FsyncPerMessage && w.WaitsForFsync()
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		g.Keys, g.NotCovered = g.EffectiveKeys(), nil
+		for j, c := range g.Consumers {
+			g.Consumers[j].Fanout = c.EffectiveFanout()
+		}
+	}
+	data, _ := json.Marshal(w) // a validated workload has no NaN
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	var tree any
+	_ = decoder.Decode(&tree)
+	fields := map[string]string{}
+	flatten(fields, "", tree)
+	return fields
+}
+
+// flatten adds the values under a node of decoded JSON to fields.
+func flatten(fields map[string]string, path string, node any) {
+	switch node := node.(type) {
+	case map[string]any:
+		for key, child := range node {
+			flatten(fields, strings.TrimPrefix(path+"."+key, "."), child)
+		}
+	case []any:
+		for i, child := range node {
+			if len(node) == 1 {
+				flatten(fields, path, child)
+			} else {
+				flatten(fields, fmt.Sprintf("%s[%d]", path, i), child)
+			}
+		}
+	default:
+		fields[path] = fmt.Sprint(node)
+	}
 }
 
 // cgroupLimits formats the CPU, memory and I/O limits of a run's cgroup.
@@ -94,40 +131,10 @@ func cgroupLimits(run *results.Run) any {
 	return strings.Join(items, ", ")
 }
 
-// peerFileSystem returns the file system of the test cluster's other servers.
-func peerFileSystem(run *results.Run) any {
-	if peers := run.RaftInfo().Peers; peers != nil {
-		return peers.FileSystem
-	}
-	return ""
-}
-
-// stepParameters returns a setting for each step parameter that all runs have. Those of a step
-// that measures a compared metric are essential, unless a run adapts them to its volume.
-func stepParameters(runs []*results.Run) (all []setting) {
-	for _, step := range runs[0].Steps {
-		compared := slices.ContainsFunc(volumeMetrics, func(x metric) bool {
-			return slices.ContainsFunc(step.Metrics, func(m measure.Metric) bool { return m.ID == x.id })
-		})
-		for _, name := range slices.Sorted(maps.Keys(step.Parameters)) {
-			adapted := name == "wrap" || name == "max-bytes" // on a thin pool
-			value := func(r *results.Run) any { return r.Step(step.Title()).Parameters[name] }
-			if !slices.ContainsFunc(runs, func(r *results.Run) bool { return value(r) == "" }) {
-				all = append(all, setting{step.Title() + "." + name, compared && !adapted, value})
-			}
-		}
-	}
-	return all
-}
-
 // differences returns the essential settings in which the runs of groups differ, or all such
 // settings if detailed is set.
-func differences(groups []Group, detailed bool) (all []Difference) {
-	candidates := settings
-	if runs := allRuns(groups); detailed && len(runs) > 0 {
-		candidates = slices.Concat(settings, stepParameters(runs))
-	}
-	for _, s := range candidates {
+func differences(groups []Group, detailed bool) (all []results.Difference) {
+	for _, s := range settingsOf(allRuns(groups)...) {
 		values := map[string][]string{}
 		for _, g := range groups {
 			for _, value := range distinctValues(allRuns([]Group{g}), s.get) {
@@ -135,7 +142,7 @@ func differences(groups []Group, detailed bool) (all []Difference) {
 			}
 		}
 		if len(values) > 1 && (detailed || s.essential) {
-			all = append(all, Difference{s.name, values})
+			all = append(all, results.Difference{Setting: s.name, Values: values})
 		}
 	}
 	return all

@@ -20,17 +20,22 @@ func Sides(base, changed []Source) []Group {
 	return []Group{{Name: "base", Runs: base}, {Name: "new", Runs: changed}}
 }
 
+// Grouping is what the user should know about how ByVolume grouped the runs.
+type Grouping struct {
+	// Duplicates has the file of each run that was left out because it was given twice, and that of the first.
+	Duplicates [][2]string
+	// Unlabeled is the number of runs that have none of the labels By.
+	Unlabeled int
+	By        []string
+}
+
 // ByVolume returns a group for each combination of volume and workload. Runs are of the same
 // volume if they agree in the labels named by by; those with none of these labels are
-// distinguished by location. The warnings report runs that were left out or had no such label.
-func ByVolume(runs []Source, by []string) (groups []Group, warnings []string) {
-	runs, warnings = usable(runs)
-
+// distinguished by location.
+func ByVolume(runs []Source, by []string) (groups []Group, how Grouping) {
+	runs, how.Duplicates = distinct(runs)
 	unlabeled := slices.DeleteFunc(runsOf(runs), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
-	if len(unlabeled) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, which cannot distinguish identical machines (use check --label)",
-			measure.Plural(len(unlabeled), "run"), strings.Join(by, "/")))
-	}
+	how.Unlabeled, how.By = len(unlabeled), by
 	locations := locationNames(unlabeled)
 	workloads, _ := workloadNumbers(runsOf(runs))
 	volumeOf := func(s Source) string { return cmp.Or(locations[s.Run], labelText(selectLabels(s.Run, by))) }
@@ -51,30 +56,26 @@ func ByVolume(runs []Source, by []string) (groups []Group, warnings []string) {
 			groups = append(groups, g)
 		}
 	}
-	return groups, warnings
+	return groups, how
 }
 
-// usable drops duplicates and runs that are not checks, with a warning for each.
-func usable(sources []Source) (kept []Source, warnings []string) {
-	files := map[string]string{}
-	for _, s := range sources {
-		switch first, duplicate := files[s.ID]; {
-		case s.Run.Kind() != results.Check:
-			warnings = append(warnings, s.File+" is ignored: only runs of storebench check can be ranked")
-		case duplicate:
-			warnings = append(warnings, s.File+" is ignored: it is the same run as "+first)
-		default:
-			files[s.ID], kept = s.File, append(kept, s)
+// distinct drops the runs that are given again, and returns their files with that of the first.
+func distinct(sources []Source) (kept []Source, duplicates [][2]string) {
+	for _, same := range results.GroupBy(sources, func(s Source) string { return s.ID }) {
+		kept = append(kept, same[0])
+		for _, s := range same[1:] {
+			duplicates = append(duplicates, [2]string{s.File, same[0].File})
 		}
 	}
-	return kept, warnings
+	return kept, duplicates
 }
 
 // VaryingLabels returns the names of the labels in which the runs differ, sorted.
 func VaryingLabels(sources []Source) (names []string) {
 	for _, s := range sources {
 		for name, value := range s.Run.Labels {
-			if !slices.Contains(names, name) && slices.ContainsFunc(sources, func(o Source) bool { return o.Run.Labels[name] != value }) {
+			varies := slices.ContainsFunc(sources, func(o Source) bool { return o.Run.Labels[name] != value })
+			if varies && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -137,17 +138,8 @@ func locationNames(runs []*results.Run) map[*results.Run]string {
 
 // workloadNumbers numbers the different workloads of runs from 1, and returns each run's number.
 func workloadNumbers(runs []*results.Run) (numbers map[*results.Run]int, count int) {
-	// A run records no I/O semaphore size if none of its steps uses the semaphore.
-	var semaphore []int
-	if i := slices.IndexFunc(runs, func(run *results.Run) bool { return len(run.Semaphore.Evaluated) > 0 }); i >= 0 {
-		semaphore = runs[i].Semaphore.Evaluated
-	}
 	groups := results.GroupBy(runs, func(run *results.Run) string {
-		sizes := run.Semaphore.Evaluated
-		if len(sizes) == 0 {
-			sizes = semaphore
-		}
-		return fmt.Sprintf("%s %+v %v", run.Profile.Name, run.Profile.Workload, sizes)
+		return fmt.Sprint(run.Profile.Name, run.Concurrency, workloadSettings(run.Workload))
 	})
 	numbers = map[*results.Run]int{}
 	for i, group := range groups {

@@ -1,10 +1,8 @@
 package compare
 
 import (
-	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"storebench/profiles"
 	"storebench/results"
@@ -18,7 +16,7 @@ var (
 
 // metric is a statistic that is compared between runs.
 type metric struct {
-	id   string
+	measure.Metric
 	stat profiles.Stat
 }
 
@@ -32,13 +30,12 @@ var (
 
 // series is one metric across the runs of a candidate.
 type series struct {
-	key  string // equal for the same series of different candidates
 	id   string // stable ID, such as fsync.p50
-	step string // the title of its step, or the name of its server
+	name string // id with the subject, if there is one; equal for the same series of different candidates
 	unit measure.Unit
 	// runs has the value of each round of each run.
 	runs   [][]float64
-	rounds []measure.Round
+	rounds measure.Rounds
 }
 
 // minRuns is the number of runs from which their medians are the samples rather than their rounds.
@@ -70,40 +67,55 @@ const generatorShare = 0.25
 
 // cpuBound reports whether the probe's own CPU use limited every round.
 func (s *series) cpuBound() bool {
-	return !slices.ContainsFunc(s.rounds, func(r measure.Round) bool { return r.Context.CPU == nil || r.Context.CPU.Own < generatorShare })
+	return !slices.ContainsFunc(s.rounds, func(r measure.Round) bool {
+		return r.System.CPU == nil || r.System.CPU.Own < generatorShare
+	})
 }
 
 // summary returns the series as one side of a change.
-func (s *series) summary() Sample {
-	return Sample{Runs: len(s.runs), Rounds: len(s.rounds), Median: measure.Median(s.samples()), CPUContention: measure.MeanCPULost(s.rounds)}
+func (s *series) summary() results.Sample {
+	return results.Sample{
+		Runs: len(s.runs), Rounds: len(s.rounds),
+		Median: measure.Median(s.samples()), CPUContention: s.rounds.CPULost(),
+	}
 }
 
 // seriesOf returns the series of some runs.
 func seriesOf(sources []Source) (all []*series) {
-	byKey := map[string]*series{}
+	byName := map[string]*series{}
 	for _, run := range runsOf(sources) {
 		metrics := volumeMetrics
 		if run.Cluster != nil {
 			metrics = clusterMetrics
 		}
-		for step, m := range run.Measurements() {
-			i := slices.IndexFunc(metrics, func(x metric) bool { return x.id == m.ID })
-			if i < 0 {
-				continue
+		for _, m := range metrics {
+			readings := run.Rounds.Readings(m.Metric)
+			for _, subject := range readings.Subjects() {
+				found := newSeries(m, readings.Of(subject))
+				switch s := byName[found.name]; {
+				case len(found.runs[0]) == 0:
+				case s == nil:
+					byName[found.name], all = found, append(all, found)
+				default:
+					s.runs, s.rounds = append(s.runs, found.runs...), append(s.rounds, found.rounds...)
+				}
 			}
-			stat := metrics[i].stat
-			values := results.FiniteStats(stat, m.Rounds)
-			if len(values) == 0 {
-				continue
-			}
-			key := strings.Join([]string{step.Name, m.ID, labelText(step.LabelsOf(m))}, "\x00")
-			s := byKey[key]
-			if s == nil {
-				s = &series{key: key, id: profiles.StatID(m.ID, stat), step: cmp.Or(labelValues(m.Labels, []string{"server"}), step.Title()), unit: m.Unit}
-				byKey[key], all = s, append(all, s)
-			}
-			s.runs, s.rounds = append(s.runs, values), append(s.rounds, m.Rounds...)
 		}
 	}
 	return all
+}
+
+// newSeries returns the series of the readings of one run and subject.
+func newSeries(m metric, readings measure.Readings) *series {
+	id := m.stat.ID(m.Metric)
+	s := &series{id: id, name: id, unit: m.Unit(), runs: make([][]float64, 1), rounds: readings.Rounds()}
+	if subject := readings[0].Subject; subject != "" {
+		s.name += " (" + subject + ")"
+	}
+	for _, r := range readings {
+		if x, ok := m.stat.Of(r); ok && measure.Finite(x) != nil {
+			s.runs[0] = append(s.runs[0], x)
+		}
+	}
+	return s
 }

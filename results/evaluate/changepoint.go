@@ -2,10 +2,8 @@ package evaluate
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"storebench/results"
@@ -29,69 +27,62 @@ const (
 	minFastSlices, minSlowSlices = 3, 10
 )
 
-// changePoint warns if latency rose and stayed high. It fails the volume if the rounds after
+// Slowdown is a lasting rise in the latency of a metric.
+type Slowdown struct {
+	At     float64        `json:"at_seconds"` // since the start of the run
+	Metric measure.Metric `json:"metric"`     // whose latency rose most
+	Before float64        `json:"before_seconds"`
+	After  float64        `json:"after_seconds"` // median latency
+	// Traffic is the device's I/O until then, which estimates the size of a burst credit. It is nil if unknown.
+	Traffic *results.Traffic `json:"traffic,omitempty"`
+	// Failures are the thresholds that the rounds after it fail.
+	Failures []Finding `json:"-"`
+
+	lastFast float64          // when the last fast slice ended
+	slow     measure.Readings // those with slices after the change
+	rounds   int              // of the metric
+}
+
+// sustainedSlowdown warns if latency rose and stayed high. It fails the volume if the rounds after
 // the change fail a threshold, since a server runs longer than any burst credit lasts.
-func changePoint(run *results.Run) []results.Finding {
+func sustainedSlowdown(run *results.Run) []Finding {
 	s, ok := findSlowdown(run)
 	if !ok {
 		return nil
 	}
-	step := run.Step(s.Step)
 	after := causeCase(run, s.slow)
 	after.CPURuledOut = true // by detectSlowdown
-	f := results.Finding{
-		Name: "no sustained slowdown", Title: "Sustained slowdown", Status: results.Warn, Code: results.SustainedSlowdown,
-		Step: s.Step, Load: step.Load, Unit: measure.Seconds, Observed: results.Finite(s.After),
-		Cause:  new(cause.Find(after)),
-		Impact: "this is typical of exhausted burst credits; a long-running server sees the lower performance",
-		Fix:    "use a volume whose baseline performance is sufficient without burst credits",
-	}
-	rose := fmt.Sprintf("median %s latency of %s rose from %s to %s", s.Metric, s.Step, measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds))
-	f.Reasons = []string{fmt.Sprintf("%s at %s, %s into the run, and did not recover",
-		rose, run.Started.Add(duration(s.At)).UTC().Format("15:04:05 UTC"), duration(s.At).Truncate(time.Second))}
-	if s.Traffic != nil {
-		f.Reasons = append(f.Reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: the size of the burst credit, if that is what ran out",
-			measure.Size(s.Traffic.Bytes).Human(), measure.Comma(int64(s.Traffic.Operations))))
-	}
-	var failed []string
-	later := evaluateThresholds(run.Window(s.At, math.Inf(1)))
-	for _, g := range later.findings {
-		if g.Status == results.Fail {
-			failed, f.Status, f.Cause = append(failed, g.Title), results.Fail, g.Cause
-		}
-	}
-	if len(failed) > 0 {
-		f.Reasons = append(f.Reasons, "thresholds failed after the slowdown: "+strings.Join(failed, "; "))
-	}
-	return []results.Finding{f}
-}
+	f := Finding{Rule: RuleSlowdown, Outcome: Warned, Value: &s.After, Slowdown: &s, Cause: new(cause.Find(after))}
 
-// slowdown is a lasting rise in the latency of one measurement.
-type slowdown struct {
-	results.ChangePoint
-	lastFast float64         // when the last fast slice ended; At is when the first slow one began
-	slow     []measure.Round // the rounds with slices after the change
-	rounds   int             // of the measurement
+	later := *run
+	later.Rounds = run.Rounds.Between(run.Started.Add(measure.Duration(s.At)), run.Started.Add(math.MaxInt64))
+	for _, failure := range (Verdict{Findings: applyThresholds(&later)}).With(Failed) {
+		s.Failures, f.Outcome, f.Cause = append(s.Failures, failure), Failed, failure.Cause
+	}
+	return []Finding{f}
 }
 
 // findSlowdown returns the largest slowdown of a run.
-func findSlowdown(run *results.Run) (slowdown, bool) {
-	var lasting []slowdown
-	for step, m := range run.Measurements() {
+func findSlowdown(run *results.Run) (Slowdown, bool) {
+	var lasting []Slowdown
+	for _, metric := range run.Rounds.Metrics() {
 		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
-		closedLoop := step.Loop != measure.OpenLoop && !step.Background
-		volumeLatency := m.Unit == measure.Seconds && m.Kind != measure.Harness && !step.Informative
-		if !volumeLatency || !closedLoop && !run.Profile.Soak {
+		if metric == measure.ClientDelay || !metric.Is(measure.Isolated) && !run.Profile.Soak {
 			continue
 		}
-		if s, ok := detectSlowdown(step, m, run.Started); ok {
-			lasting = append(lasting, s)
+		readings := run.Rounds.Readings(metric)
+		for _, subject := range readings.Subjects() {
+			if s, ok := detectSlowdown(readings.Of(subject), run.Started); ok {
+				lasting = append(lasting, s)
+			}
 		}
 	}
 	if lasting = significantSlowdowns(lasting); len(lasting) == 0 {
-		return slowdown{}, false
+		return Slowdown{}, false
 	}
-	largest := slices.MaxFunc(lasting, func(a, b slowdown) int { return cmp.Compare(a.After/a.Before, b.After/b.Before) })
+	largest := slices.MaxFunc(lasting, func(a, b Slowdown) int {
+		return cmp.Compare(a.After/a.Before, b.After/b.Before)
+	})
 	for _, s := range lasting { // steps take turns, so another one may have seen it first
 		if s.At >= largest.lastFast {
 			largest.At = min(largest.At, s.At)
@@ -105,9 +96,9 @@ func findSlowdown(run *results.Run) (slowdown, bool) {
 // significantSlowdowns drops the slowdowns that may be a bad period at the end of the run. Of n rounds,
 // √n and at least 2 must be slow, which approximates the 1% level of Pettitt's test. One fewer
 // suffices if a second step slowed down too.
-func significantSlowdowns(all []slowdown) []slowdown {
-	confirmed := slices.ContainsFunc(all, func(s slowdown) bool { return s.Step != all[0].Step })
-	return slices.DeleteFunc(all, func(s slowdown) bool {
+func significantSlowdowns(all []Slowdown) []Slowdown {
+	confirmed := slices.ContainsFunc(all, func(s Slowdown) bool { return s.slow[0].Step != all[0].slow[0].Step })
+	return slices.DeleteFunc(all, func(s Slowdown) bool {
 		needed := max(2, int(math.Sqrt(float64(s.rounds))))
 		if confirmed {
 			needed--
@@ -123,9 +114,9 @@ type sliceLatency struct {
 	round      int
 }
 
-// detectSlowdown looks for a change point in the slices of m. Times count from origin.
-func detectSlowdown(step results.Step, m measure.Measurement, origin time.Time) (s slowdown, ok bool) {
-	samples := sliceLatencies(m.Rounds, origin)
+// detectSlowdown looks for a change point in the slices of one metric. Times count from origin.
+func detectSlowdown(readings measure.Readings, origin time.Time) (s Slowdown, ok bool) {
+	samples := sliceLatencies(readings, origin)
 	latencies := make([]float64, len(samples))
 	for i, x := range samples {
 		latencies[i] = x.latency
@@ -134,18 +125,19 @@ func detectSlowdown(step results.Step, m measure.Measurement, origin time.Time) 
 	if !ok {
 		return s, false
 	}
-	s = slowdown{lastFast: samples[at-1].end, rounds: len(m.Rounds), ChangePoint: results.ChangePoint{
-		At: samples[at].start, Step: step.Title(), Metric: m.Metric, Before: measure.Median(latencies[:at]), After: measure.Median(latencies[at:]),
-	}}
-	var fast []measure.Round
-	for i, r := range m.Rounds {
+	s = Slowdown{
+		At: samples[at].start, Metric: readings[0].Metric, lastFast: samples[at-1].end, rounds: len(readings),
+		Before: measure.Median(latencies[:at]), After: measure.Median(latencies[at:]),
+	}
+	var fast measure.Readings
+	for i, r := range readings {
 		if slices.ContainsFunc(samples[at:], func(x sliceLatency) bool { return x.round == i }) {
 			s.slow = append(s.slow, r)
 		} else {
 			fast = append(fast, r)
 		}
 	}
-	return s, !contentionExplains(measure.MeanCPULost(fast), measure.MeanCPULost(s.slow), s.After/s.Before)
+	return s, !contentionExplains(fast.Rounds().CPULost(), s.slow.Rounds().CPULost(), s.After/s.Before)
 }
 
 // contentionExplains reports whether a rise in the share of lost CPU time explains a slowdown:
@@ -156,12 +148,12 @@ func contentionExplains(lostBefore, lostAfter, ratio float64) bool {
 
 // sliceLatencies returns the slices of rounds in order of time. It skips the last partial slice of
 // each round, which holds mostly slow operations.
-func sliceLatencies(rounds []measure.Round, origin time.Time) (all []sliceLatency) {
+func sliceLatencies(rounds measure.Readings, origin time.Time) (all []sliceLatency) {
 	for i, r := range rounds {
-		if r.Distribution == nil {
+		if r.Latency == nil {
 			continue
 		}
-		for _, s := range r.Distribution.Slices() {
+		for _, s := range r.Latency.Slices() {
 			if start := r.Start.Sub(origin).Seconds() + s.Start; s.Start+s.Width <= r.Elapsed {
 				all = append(all, sliceLatency{start, start + s.Width, s.Median, i})
 			}
@@ -194,8 +186,9 @@ func splitPoint(latencies []float64) (at int, ok bool) {
 		return 0, false
 	}
 	before, after = measure.Median(latencies[:at]), measure.Median(latencies[at:])
-	consistent := float64(at-slowBefore) >= minAgreement*float64(at) && float64(slow-slowBefore) >= minAgreement*float64(later)
-	return at, consistent && before > 0 && after >= max(minSlowSeconds, minSlowdown*before)
+	fastBefore := float64(at-slowBefore) >= minAgreement*float64(at)
+	slowAfter := float64(slow-slowBefore) >= minAgreement*float64(later)
+	return at, fastBefore && slowAfter && before > 0 && after >= max(minSlowSeconds, minSlowdown*before)
 }
 
 // pettitt returns the index before which values rise most clearly, or 0 if they never do
@@ -224,7 +217,9 @@ func trafficAt(run *results.Run, at float64) *results.Traffic {
 		}
 		share := (at - last.At) / (t.At - last.At)
 		interpolate := func(a, b uint64) uint64 { return a + uint64(share*float64(b-a)) }
-		return &results.Traffic{At: at, Operations: interpolate(last.Operations, t.Operations), Bytes: interpolate(last.Bytes, t.Bytes)}
+		return &results.Traffic{
+			At: at, Operations: interpolate(last.Operations, t.Operations), Bytes: interpolate(last.Bytes, t.Bytes),
+		}
 	}
 	return nil
 }

@@ -25,11 +25,10 @@ func closedLoopRun(t *testing.T, rounds int, latency func(run, round float64) ti
 			at += took
 			recorder.Shard(0).Record(at, took)
 		}
-		all = append(all, measure.Round{
-			Start: begin.Add(time.Duration(start) * time.Second), Elapsed: at.Seconds(), Distribution: recorder.Distribution(),
-		})
+		syncs := measure.Latency(measure.Fsync, recorder.Distribution())
+		all = append(all, measure.NewRound(begin.Add(measure.Duration(start)), at, measure.SystemStats{}, syncs))
 	}
-	run := runOf(t, all, "disk_write.p50 < 10s")
+	run := runOf(t, all, "fsync.p50 < 10s")
 	run.Started = begin
 	return run
 }
@@ -50,12 +49,14 @@ func soakRun(t *testing.T, minutes int, seed uint64, latency func(minute float64
 			took := time.Duration(float64(latency(float64(i)+at/60)) * math.Exp(noise+0.4*rng.NormFloat64()))
 			recorder.Shard(0).Record(time.Duration(at*float64(time.Second))+took, took)
 		}
-		all = append(all, measure.Round{Start: begin.Add(time.Duration(i) * time.Minute), Elapsed: 10, Distribution: recorder.Distribution()})
+		start := begin.Add(time.Duration(i) * time.Minute)
+		writes := measure.Latency(measure.BlockWrite, recorder.Distribution())
+		all = append(all, measure.NewRound(start, 10*time.Second, measure.SystemStats{}, writes))
 		traffic = append(traffic, results.Traffic{At: float64(60 * (i + 1)), Operations: uint64(1000 * (i + 1)), Bytes: uint64(i+1) << 20})
 	}
-	run := runOf(t, all, "disk_write.p90 < 100ms")
+	run := thresholdRun(t, "block_write.p90 < 100ms", all)
 	run.Started, run.Ended, run.Traffic = begin, begin.Add(time.Duration(minutes)*time.Minute), traffic
-	run.Profile.Soak, run.Steps[0].Loop = true, measure.OpenLoop
+	run.Profile.Soak = true
 	return run
 }
 
@@ -81,10 +82,18 @@ func TestChangePointInShortRun(t *testing.T) {
 	inRound := func(begin float64) func(_, round float64) time.Duration {
 		return func(_, round float64) time.Duration { return slowDuring(12*ms, begin, never)(round) }
 	}
+	measuring := func(metric measure.Metric) func(*results.Run) {
+		return func(run *results.Run) {
+			run.Steps[0].Metrics[0], run.Thresholds[0].Metric = metric, metric
+			for _, r := range run.Rounds {
+				r.Measurements[0].Metric = metric
+			}
+		}
+	}
 	steal := func(shares ...float64) func(*results.Run) {
 		return func(run *results.Run) {
 			for i, share := range shares {
-				run.Steps[0].Measurements[0].Rounds[i].Context.CPU = &measure.CPU{Steal: share}
+				run.Rounds[i].System.CPU = &measure.CPU{Steal: share}
 			}
 		}
 	}
@@ -102,8 +111,9 @@ func TestChangePointInShortRun(t *testing.T) {
 		}, nil, 20},
 		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), 15},
 		{"in the last round of two steps", slowBetween(35, never), func(run *results.Run) {
-			run.Steps = append(run.Steps, run.Steps[0])
-			run.Steps[1].Variant = "other"
+			other := closedLoopRun(t, 5, slowBetween(35, never))
+			measuring(measure.DirSync)(other)
+			runtest.AddStep(run, "dir-sync", other.Rounds...)
 		}, 35},
 
 		{"in the last round of one step", slowBetween(35, never), nil, 0},
@@ -113,8 +123,8 @@ func TestChangePointInShortRun(t *testing.T) {
 		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, 0},
 		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), 0},
 		{"available CPU dropped tenfold", slowBetween(15, never), steal(.6, .6, .96, .96, .96), 0},
-		{"open loop", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Loop = measure.OpenLoop }, 0},
-		{"the canary", slowBetween(15, never), func(run *results.Run) { run.Steps[0].Background = true }, 0},
+		{"open loop", slowBetween(15, never), measuring(measure.BlockWrite), 0},
+		{"the canary", slowBetween(15, never), measuring(measure.IOStall), 0},
 	} {
 		run, want := closedLoopRun(t, 5, tt.latency), results.Pass
 		if tt.change != nil {
@@ -125,10 +135,10 @@ func TestChangePointInShortRun(t *testing.T) {
 		}
 		switch v := Run(run); {
 		case v.Status != want:
-			t.Errorf("%s: %v (%s), want %v", tt.name, v.Status, v.Findings[0].Code, want)
+			t.Errorf("%s: %v (%s), want %v", tt.name, v.Status, v.Findings[0].Rule, want)
 		case tt.at == 0:
-		case v.Findings[0].Code != results.SustainedSlowdown || math.Abs(v.ChangePoint.At-tt.at) > 1:
-			t.Errorf("%s: %s with change point %+v, want a slowdown at %v s", tt.name, v.Findings[0].Code, v.ChangePoint, tt.at)
+		case v.Findings[0].Rule != RuleSlowdown || math.Abs(v.Findings[0].Slowdown.At-tt.at) > 1:
+			t.Errorf("%s: %+v, want a slowdown at %v s", tt.name, v.Findings[0].Slowdown, tt.at)
 		}
 	}
 }
@@ -150,13 +160,15 @@ func TestChangePointInSoak(t *testing.T) {
 		{"only twice as slow", 60, slowDuring(4*ms, 30, never), 0, 0},
 	} {
 		run := soakRun(t, tt.minutes, 1, tt.latency)
-		v := Run(run)
-		switch p := v.ChangePoint; {
+		f := Run(run).Findings[0]
+		switch p := f.Slowdown; {
 		case (p == nil) != (tt.at == 0):
 			t.Errorf("%s: change point %+v", tt.name, p)
 		case p == nil:
-		case math.Abs(p.At/60-tt.at) > 1 || math.Abs(float64(p.Traffic.Operations)/1000-tt.at) > 1 || v.Findings[0].Status != tt.want:
-			t.Errorf("%s: %v: %s", tt.name, v.Findings[0].Status, v.Findings[0].Reason())
+		case math.Abs(p.At/60-tt.at) > 1 || math.Abs(float64(p.Traffic.Operations)/1000-tt.at) > 1:
+			t.Errorf("%s: at %.0f s after %+v", tt.name, p.At, p.Traffic)
+		case f.Outcome.Status() != tt.want || (len(p.Failures) > 0) != (tt.want == fail):
+			t.Errorf("%s: %v with %d failures, want %v", tt.name, f.Outcome, len(p.Failures), tt.want)
 		}
 	}
 }
@@ -176,7 +188,7 @@ func TestChangePointFalseAlarms(t *testing.T) {
 // The volume may recover, so a change point must not end a run early.
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := closedLoopRun(t, 5, slowBetween(25, never))
-	run.Profile.Thresholds = runOf(t, nil, "disk_write.p50 < 10ms").Profile.Thresholds
+	run.Thresholds = runOf(t, nil, "fsync.p50 < 10ms").Thresholds
 	if failure := CertainFailure(run); failure != nil || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
 	}

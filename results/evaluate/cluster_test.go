@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -19,25 +20,17 @@ type serverProbes struct{ roundTrip, write, fsync, silence, lag, distance float6
 // the given probes. In the first, server c has slow storage, which must not count.
 func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *results.Run {
 	t.Helper()
-	threshold, err := profiles.ParseThreshold("publish_ack.max < 2s")
-	if err != nil {
-		t.Fatal(err)
-	}
-	start := time.Unix(1e9, 0)
-	step := results.Step{Name: "workload"}
-	add := func(id, server string, millis ...float64) {
-		m := measure.Measurement{Metric: id, ID: id, Unit: measure.Seconds, Labels: map[string]string{results.ServerLabel: server}}
-		for i, x := range millis {
-			round := measure.Round{Start: start.Add(time.Duration(i) * 10 * time.Second), Elapsed: 10, Value: new(x / 1e3)}
-			if len(millis) > 1 {
-				recorder := measure.NewRecorder(1, 10*time.Second)
-				recorder.Shard(0).Record(time.Second, duration(x/1e3))
-				round.Value, round.Distribution = nil, recorder.Distribution()
+	rounds, totals := []measure.Round{runtest.Round(), runtest.Round()}, runtest.Round()
+	rounds[1].Start, totals.Elapsed = started.Add(time.Second), 2
+	add := func(metric measure.Metric, server string, millis ...float64) {
+		switch {
+		case millis[len(millis)-1] == 0:
+		case len(millis) == 1:
+			totals.Add(measure.Value(metric, millis[0]/1e3).Of(server))
+		default:
+			for i, x := range millis {
+				rounds[i].Add(measure.Latency(metric, runtest.Distribution(ops(1, measure.Duration(x/1e3)))).Of(server))
 			}
-			m.Rounds = append(m.Rounds, round)
-		}
-		if millis[len(millis)-1] > 0 {
-			step.Measurements = append(step.Measurements, m)
 		}
 	}
 	add(measure.PublishAck, "", 5, 3000)
@@ -50,10 +43,11 @@ func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *resu
 		add(measure.ServerSilence, names[i], s.silence)
 		add(measure.FollowerLag, names[i], s.lag)
 	}
-	return &results.Run{
-		Started: start, Cluster: &results.Cluster{Servers: names}, Steps: []results.Step{step},
-		Profile: profiles.Profile{Thresholds: []profiles.Threshold{threshold}},
-	}
+	run := runtest.Empty(t, "publish_ack.max < 2s")
+	run.Cluster = &results.Cluster{Servers: names, Seconds: 2}
+	runtest.AddStep(run, "workload", rounds...)
+	runtest.AddStep(run, "totals", totals)
+	return run
 }
 
 func TestClusterCause(t *testing.T) {
@@ -67,25 +61,25 @@ func TestClusterCause(t *testing.T) {
 		want        cause.Name
 		wantServers []string
 	}{
-		{"one slow volume", 1, [3]serverProbes{fast, slowDisk, fast}, cause.Storage, []string{"b"}},
-		{"all volumes slow", 1, [3]serverProbes{slowDisk, slowDisk, slowDisk}, cause.Storage, []string{"a", "b", "c"}},
+		{"one slow volume", 1, [3]serverProbes{fast, slowDisk, fast}, cause.Device, []string{"b"}},
+		{"all volumes slow", 1, [3]serverProbes{slowDisk, slowDisk, slowDisk}, cause.Device, []string{"a", "b", "c"}},
 		{"distant servers", 1, [3]serverProbes{far, far, far}, cause.NetworkOrCPU, []string{"a", "b", "c"}},
-		{"distant servers and a slow volume", 1, [3]serverProbes{far, farSlowDisk, far}, cause.Storage, []string{"b"}},
+		{"distant servers and a slow volume", 1, [3]serverProbes{far, farSlowDisk, far}, cause.Device, []string{"b"}},
 		{"distant servers and a stall", 1, [3]serverProbes{far, {roundTrip: 62, write: 500, fsync: 3, distance: 120}, far}, cause.Unknown, []string{"b"}},
 		{"busy CPU", 1, [3]serverProbes{{roundTrip: 40, write: 90, fsync: 30}, fast, fast}, cause.NetworkOrCPU, []string{"a"}},
 		{"slow link", 1, [3]serverProbes{fast, fast, slowLink}, cause.NetworkOrCPU, []string{"c"}},
 		{"killed server", 1, [3]serverProbes{{silence: 9000}, slowLink, fast}, cause.Unavailable, []string{"a"}},
-		{"late client", 500, [3]serverProbes{slowLink, slowLink, slowLink}, cause.Client, nil},
-		{"busy client and slow volume", 30, [3]serverProbes{fast, slowDisk, fast}, cause.Storage, []string{"b"}},
-		{"follower that loses elections", 1, [3]serverProbes{fast, {lag: 4}, fast}, cause.Storage, []string{"b"}},
+		{"late client", 500, [3]serverProbes{slowLink, slowLink, slowLink}, cause.CPU, nil},
+		{"busy client and slow volume", 30, [3]serverProbes{fast, slowDisk, fast}, cause.Device, []string{"b"}},
+		{"follower that loses elections", 1, [3]serverProbes{fast, {lag: 4}, fast}, cause.Device, []string{"b"}},
 		{"lagging follower that loses elections", 1, [3]serverProbes{fast, {lag: 2000}, fast}, cause.Unknown, nil},
-		{"hung volume", 1, [3]serverProbes{fast, {roundTrip: 5, write: 5000}, fast}, cause.Storage, []string{"b"}},
+		{"hung volume", 1, [3]serverProbes{fast, {roundTrip: 5, write: 5000}, fast}, cause.Device, []string{"b"}},
 		{"slow volume and slow link", 1, [3]serverProbes{{roundTrip: 100, write: 400, fsync: 600}, fast, fast}, cause.Unknown, []string{"a"}},
 		{"fast probes", 1, [3]serverProbes{fast, fast, fast}, cause.Unknown, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v, wantStatus := Run(stalledCluster(t, tt.client, tt.servers)), results.Fail
-			if tt.want == cause.Client {
+			if tt.want == cause.CPU {
 				wantStatus = results.Inconclusive
 			}
 			if v.Status != wantStatus {
@@ -103,7 +97,10 @@ func TestUndeliveredWithAckLimit(t *testing.T) {
 	fast := serverProbes{roundTrip: 1, write: 3, fsync: 3}
 	for limit, want := range map[int]cause.Name{1: cause.ServerError, 1000: cause.Unknown} {
 		run := stalledCluster(t, 1, [3]serverProbes{fast, fast, fast})
-		run.Cluster.MaxAckPending, run.Profile.Thresholds[0].Metric, run.Steps[0].Measurements[0].ID = limit, measure.Undelivered, measure.Undelivered
+		run.Cluster.MaxAckPending = limit
+		run.Thresholds[0] = newThreshold(t, "undelivered_percent <= 2", profiles.LevelFail)
+		run.Rounds[2].Add(measure.Value(measure.Undelivered, 50))
+		run.Rounds[0].Measurements = nil // a total covers both rounds
 		if found := Run(run).Problems()[0].Cause; found.Name != want {
 			t.Errorf("max_ack_pending %d: got %+v, want %s", limit, found, want)
 		}
@@ -114,18 +111,28 @@ func TestUndeliveredWithAckLimit(t *testing.T) {
 func TestCongestedRoutesAreNotStorage(t *testing.T) {
 	remote := serverProbes{roundTrip: 300, write: 2000, fsync: 100}
 	run := stalledCluster(t, 1, [3]serverProbes{{roundTrip: 1, write: 500, fsync: 150}, remote, remote})
-	if found := causeAmong(run, []string{"a"}, run.ServerRounds(measure.PublishAck, "")[1:]); found.Name != cause.NetworkOrCPU {
+	found := cause.InCluster(run, measure.FsyncDelay, "a", run.Rounds.Readings(measure.FsyncDelay).Of("a")[1:])
+	if found.Name != cause.NetworkOrCPU || !slices.Equal(found.Servers, []string{"a"}) {
 		t.Errorf("got %+v", found)
 	}
 }
 
-// A publish that failed at once is quoted, although the probes show nothing.
-func TestFailedPublishIsQuoted(t *testing.T) {
+// A publish that failed at once is a server error, although the probes show nothing.
+func TestFailedPublishIsServerError(t *testing.T) {
 	fast := serverProbes{roundTrip: 1, write: 3, fsync: 3}
 	run := stalledCluster(t, 1, [3]serverProbes{fast, fast, fast})
-	acks := &run.Steps[0].Measurements[0]
-	acks.Rounds[1].Distribution.Failed, acks.Warnings = 1, []string{"first error: publish: the stream has no leader"}
-	if found := Run(run).Problems()[0].Cause; found.Name != cause.ServerError || !slices.Equal(found.Evidence, acks.Warnings) {
+	run.Rounds.Readings(measure.PublishAck)[1].Latency.Failed = 1
+	if found := Run(run).Problems()[0].Cause; found.Name != cause.ServerError || found.Sign != cause.FailedPublishes {
 		t.Errorf("got %+v", found)
+	}
+}
+
+func TestServerWithoutProbeDoesNotPass(t *testing.T) {
+	fast := serverProbes{roundTrip: 1, write: 3, fsync: 3}
+	run := stalledCluster(t, 1, [3]serverProbes{fast, {lag: 4}, fast})
+	run.Thresholds[0] = newThreshold(t, "fsync_delay.max < 1s", profiles.LevelWarn)
+	want := []string{"a: passed", "b: not-measured, device", "c: passed"}
+	if v := Run(run); v.Status != inconclusive || !slices.Equal(summaries(v.Findings), want) {
+		t.Errorf("%v with %q, want inconclusive with %q", v.Status, summaries(v.Findings), want)
 	}
 }

@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"storebench/internal/testutil/runtest"
@@ -50,14 +51,29 @@ func TestCorpus(t *testing.T) {
 			}
 
 			// A kernel that exposes less may make the verdict inconclusive, but must not make it wrong.
-			for _, m := range run.Measurements() {
-				for i := range m.Rounds {
-					m.Rounds[i].Context.Pressure = nil
-				}
+			for i := range run.Rounds {
+				run.Rounds[i].System.Pressure = nil
 			}
 			if got := Run(run).Status; got != tt.truth && got != inconclusive {
 				t.Errorf("%v without PSI, want %v or inconclusive", got, tt.truth)
 			}
 		})
+	}
+}
+
+func TestRecordedChecks(t *testing.T) {
+	for file, want := range map[string][]string{
+		"check":   nil,
+		"cluster": nil,
+		"slow":    {"write_iops: device", "restart.max: device"},
+	} {
+		v := Run(runtest.Read(t, "../../docs/samples/"+file+".json.zst"))
+		var got []string
+		for _, f := range v.With(Failed) {
+			got = append(got, f.ID()+": "+string(f.Cause.Name))
+		}
+		if !slices.Equal(got, want) || (v.Status == pass) != (want == nil) {
+			t.Errorf("%s: %v with the failures %q, want %q", file, v.Status, got, want)
+		}
 	}
 }

@@ -1,4 +1,5 @@
-// Package evaluate turns a run into a verdict. It is a pure function of the result file.
+// Package evaluate turns a run into a verdict. It is a pure function of the result file, and returns
+// only data.
 //
 // Three rules apply to thresholds:
 //
@@ -7,181 +8,153 @@
 //     No sample is discarded.
 //  3. A certain failure ends the run early (CertainFailure).
 //
-// Rules about the run as a whole are a table (runrules.go). The verdict is the
-// worst finding.
+// Rules about the run as a whole are in rules.go. The verdict is the worst finding.
 package evaluate
 
 import (
 	"slices"
 
-	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/capacity"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
-// Run returns the verdict of a run. For a benchmark it also reports whether every cell was measured.
-func Run(run *results.Run) results.Verdict {
-	v := verdict(run, slices.Concat(runFindings(run), benchFindings(run)))
-	if run.Plan != nil {
-		addPlan(&v, run)
+// Rules is the version of the evaluation rules. Increment it with any change that may alter a
+// verdict or headroom. Profiles have their own versions.
+const Rules = 18
+
+// Verdict is the result of a run, with all findings.
+type Verdict struct {
+	Status   results.Status
+	Findings []Finding
+	// Durability is that of the volume, or suspect if the measurements suggest a no-op fsync.
+	Durability system.DurabilityState
+	// NoopSyncTested reports that fsyncs could be compared with the I/O requests that they caused.
+	NoopSyncTested bool
+	// Demand is nil if no step ran the workload, or the volume hung.
+	Demand *Demand
+	// Resources are those that were measured, the scarcest first. Headroom is the first of them. Unless that
+	// is already short, it is nil if a resource was not measured or the workload missed a threshold.
+	Resources []Headroom
+	Headroom  *Headroom
+}
+
+// Run returns the verdict of a run.
+func Run(run *results.Run) Verdict { return verdict(run, applyRules(run)) }
+
+// verdict adds the thresholds to the findings about the run as a whole.
+func verdict(run *results.Run, findings []Finding) Verdict {
+	v := Verdict{Findings: append(findings, applyThresholds(run)...), Durability: run.Volume.Durability.State}
+	blameThinPool(run.Volume, v.Findings)
+	if v.Has(RuleNoopSync) && v.Durability.Risk() == 0 {
+		v.Durability = system.DurabilitySuspect
 	}
-	if s, ok := findSlowdown(run); ok && run.Cluster == nil {
-		v.ChangePoint = &s.ChangePoint
+	v.NoopSyncTested = noopSyncTested(run)
+	if !run.HasIncident(results.Stalled) { // what was measured before or during a hang is not the volume's capacity
+		v.Demand = DemandOf(&run.Recording, run.Workload.Server)
+		v.Resources, v.Headroom = headrooms(run, v.Findings)
+	}
+	if v.Status = v.Measured(); len(run.SkippedSteps()) > 0 {
+		v.Status = max(v.Status, results.Incomplete)
 	}
 	return v
 }
 
-// Document returns a run with its verdict and, for a benchmark, its matrices.
-func Document(run *results.Run) results.Document {
-	return results.Document{Run: run, Rules: results.Rules, Matrices: capacity.Matrices(run), Verdict: Run(run)}
+// Measured returns the status of the steps that ran, ignoring any that were skipped. Without an
+// evaluated threshold a run cannot pass.
+func (v Verdict) Measured() results.Status {
+	status, evaluated := results.Pass, false
+	for _, f := range v.Findings {
+		status = max(status, f.Outcome.Status())
+		evaluated = evaluated || f.Threshold != nil && f.Outcome != Skipped && f.Outcome != Contended
+	}
+	if !evaluated {
+		return max(status, results.Inconclusive)
+	}
+	return status
+}
+
+// Has reports whether a rule has a finding.
+func (v Verdict) Has(rule Rule) bool {
+	return slices.ContainsFunc(v.Findings, func(f Finding) bool { return f.Rule == rule })
+}
+
+// With returns the findings that have one of the outcomes.
+func (v Verdict) With(outcomes ...Outcome) []Finding {
+	return slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool {
+		return !slices.Contains(outcomes, f.Outcome)
+	})
+}
+
+// Problems returns the findings that keep the run from passing, the most important first.
+func (v Verdict) Problems() []Finding {
+	all := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return !f.IsProblem() })
+	slices.SortStableFunc(all, BySeverity)
+	return all
+}
+
+// Deciding returns the most severe threshold of each metric and subject, in the order of a report.
+func (v Verdict) Deciding() (deciding []Finding) {
+	type row struct {
+		metric  measure.Metric
+		subject string
+	}
+	for _, same := range results.GroupBy(v.Findings, func(f Finding) row { return row{f.Metric(), f.Subject} }) {
+		if same[0].Threshold != nil {
+			deciding = append(deciding, slices.MinFunc(same, BySeverity))
+		}
+	}
+	slices.SortStableFunc(deciding, func(a, b Finding) int { return a.Metric().Order() - b.Metric().Order() })
+	return deciding
 }
 
 // CertainFailure returns a failure of a run in progress that later rounds cannot reasonably reverse,
 // or nil.
-func CertainFailure(run *results.Run) *results.Finding {
-	var findings []results.Finding
-	for _, rule := range runRules {
-		if rule.appliesTo(run) && !rule.finalOnly {
-			findings = append(findings, rule.find(run)...)
-		}
-	}
-	findings = slices.Concat(findings, benchFindings(run), evaluateThresholds(run).findings)
-	slices.SortStableFunc(findings, results.BySeverity)
-	for _, f := range findings {
-		if f.Status == results.Fail && irreversible(f, run.Step(f.Step)) {
+func CertainFailure(run *results.Run) *Finding {
+	for _, f := range (Verdict{Findings: append(applyRules(run), applyThresholds(run)...)}).Problems() {
+		if f.Outcome == Failed && irreversible(run, f) {
 			return &f
 		}
 	}
 	return nil
 }
 
-// irreversible reports whether a failure would stand after the remaining rounds of its step.
-func irreversible(f results.Finding, step results.Step) bool {
-	if f.Threshold == nil || worstRoundDecides(f.Threshold, f.Unit) {
-		return true
-	}
-	if step.Rounds > 0 && step.RoundsMeasured() >= step.Rounds {
-		return true
-	}
-	return step.RoundsMeasured() >= 2 && f.Code != results.RateDropped // a drop counts only in the last round
-}
-
-// verdict adds the thresholds to the findings about the run as a whole.
-func verdict(run *results.Run, findings []results.Finding) results.Verdict {
-	t := evaluateThresholds(run)
-	v := results.Verdict{
-		Findings: blameThinPool(run.Volume.ThinPool, slices.Concat(findings, t.findings)), Informative: t.informative, Skipped: t.skipped,
-		Durability: durabilityOf(run.Volume, findings),
-	}
-	if run.Cluster == nil {
-		v.NoopSyncTested = noopSyncTested(run)
-	}
-	if !run.Hung() { // what was measured before or during a hang is not the volume's capacity
-		addHeadroom(&v, run)
-	}
-	v.OtherMetrics = otherMetrics(run)
-	v.Findings = withDistinctTitles(v.Findings)
-	v.Status = v.Measured()
-	if len(run.SkippedSteps()) > 0 {
-		v.Status = max(v.Status, results.Incomplete)
-	}
-	return v
-}
-
-// addHeadroom sets the demand and the headroom of v.
-func addHeadroom(v *results.Verdict, run *results.Run) {
-	var complete bool
-	v.Demand = capacity.Demand(run)
-	v.Resources, complete = capacity.Headrooms(run, v.Findings)
-	// Spare capacity means nothing if the workload cannot even keep its size.
-	missed := slices.ContainsFunc(v.Findings, func(f results.Finding) bool {
-		if f.Threshold == nil || f.NoData {
-			return false
-		}
-		fellBehind := f.Metric == measure.WorkloadBacklog && f.Status != results.Pass
-		warnedUnderLoad := f.Warned() && run.Step(f.Step).UnderLoad()
-		return f.Status == results.Fail || fellBehind || warnedUnderLoad
-	})
-	hasSpare := complete && !missed
-	if len(v.Resources) > 0 && (hasSpare || v.Resources[0].Ratio < 1) {
-		v.Headroom = &v.Resources[0]
-	}
-}
-
-// benchFindings returns the findings of a benchmark, and nil for other runs.
-func benchFindings(run *results.Run) []results.Finding {
-	if run.Kind() == results.Benchmarking {
-		return capacity.BenchFindings(run)
-	}
-	return nil
-}
-
-// thresholdResults is what the evaluation of one or more thresholds yields.
-type thresholdResults struct {
-	findings, informative []results.Finding
-	skipped               []string // thresholds whose steps the user skipped
-}
-
-// evaluateThresholds evaluates all thresholds of the run's profile.
-func evaluateThresholds(run *results.Run) (all thresholdResults) {
-	demand := capacity.Demand(run)
-	for _, threshold := range run.Profile.Thresholds {
-		if demand != nil {
-			threshold = threshold.WithDemand(demand.WriteIOPS, demand.Throughput)
-		}
-		var t thresholdResults
-		if threshold.Relative() {
-			t = withoutDemand(run, &threshold)
-		} else {
-			t = evaluateThreshold(run, &threshold)
-		}
-		all.findings, all.informative = append(all.findings, t.findings...), append(all.informative, t.informative...)
-		all.skipped = append(all.skipped, t.skipped...)
-	}
-	return all
-}
-
-// withoutDemand returns the result of a threshold that is relative to a demand that was not measured.
-func withoutDemand(run *results.Run, threshold *profiles.Threshold) thresholdResults {
-	if slices.Contains(run.SkippedMetrics, measure.WorkloadIOPS) || slices.Contains(run.SkippedMetrics, threshold.Metric) {
-		return thresholdResults{skipped: []string{threshold.Text}}
-	}
-	var step results.Step
-	if i := slices.IndexFunc(run.Steps, func(s results.Step) bool { return s.Expects(threshold.Metric) }); i >= 0 {
-		step = run.Steps[i]
-	}
-	return thresholdResults{findings: []results.Finding{noData(threshold, step, "the workload did not run, so its demand is unknown")}}
-}
-
-// evaluateThreshold evaluates one threshold on every measurement of its metric. Unless its steps
-// were skipped, a threshold without a measurement is inconclusive.
-func evaluateThreshold(run *results.Run, threshold *profiles.Threshold) (t thresholdResults) {
-	expected, reason := results.Step{}, "no step measured this metric"
-	for _, step := range run.Steps {
-		for _, m := range step.Measurements {
-			if m.ID != threshold.Metric {
-				continue
-			}
-			if f := explain(decide(check{run: run, step: step, m: m, threshold: threshold})); step.Informative {
-				t.informative = append(t.informative, f)
-			} else {
-				t.findings = append(t.findings, f)
-			}
-		}
-		if step.Expects(threshold.Metric) {
-			expected, reason = step, "the step ended before measuring this metric"
-			if len(step.Measurements) == 0 {
-				t.findings = append(t.findings, noData(threshold, step, "the step completed no rounds"))
-			}
-		}
-	}
+// irreversible reports whether a failure would stand after the remaining rounds.
+func irreversible(run *results.Run, f Finding) bool {
 	switch {
-	case len(t.findings) > 0:
-	case slices.Contains(run.SkippedMetrics, threshold.Metric):
-		t.skipped = []string{threshold.Text}
-	default:
-		t.findings = []results.Finding{noData(threshold, expected, reason)}
+	case f.Rule == RuleSlowdown:
+		return false
+	case f.Threshold == nil, worstRoundDecides(f.Threshold):
+		return true
 	}
-	return t
+	step := run.StepOf(f.Metric())
+	done := roundsMeasured(run, step)
+	finished := step.Rounds > 0 && done >= step.Rounds
+	onlyLastRound := f.Reason == RateDropped && f.Threshold.Passes(f.Bound)
+	return finished || done >= 2 && !onlyLastRound
+}
+
+// Merged evaluates several runs of one volume as one. It returns the newest with the rounds of all.
+// Thresholds use those rounds. The other rules apply to each run, and an inconclusive one counts only if
+// every run has it.
+func Merged(runs []*results.Run) (*results.Run, Verdict) {
+	runs = slices.SortedStableFunc(slices.Values(runs), func(a, b *results.Run) int {
+		return a.Started.Compare(b.Started)
+	})
+	merged := *runs[len(runs)-1]
+	merged.Rounds = nil
+	var rules []Finding
+	runsWith := map[string]int{} // by ID
+	for _, run := range runs {
+		merged.Rounds = append(merged.Rounds, run.Rounds...)
+		found := applyRules(run)
+		rules = append(rules, found...)
+		for _, same := range results.GroupBy(found, Finding.ID) {
+			runsWith[same[0].ID()]++
+		}
+	}
+	rules = slices.DeleteFunc(rules, func(f Finding) bool {
+		return f.Outcome == Inconclusive && runsWith[f.ID()] < len(runs)
+	})
+	return &merged, verdict(&merged, rules)
 }

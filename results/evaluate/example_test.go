@@ -17,20 +17,18 @@ func ExampleRun() {
 		return
 	}
 	defer in.Close()
-	run, err := results.Read(name, in)
+	file, err := results.Read(name, in)
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	verdict := evaluate.Run(run)
+	verdict := evaluate.Run(file.Check)
 	fmt.Println(verdict.Status)
-	for _, f := range verdict.Findings {
-		if f.Status == results.Fail {
-			fmt.Printf("%s: %s\n", f.Title, f.Cause.Name)
-		}
+	for _, f := range verdict.With(evaluate.Failed) {
+		fmt.Printf("%s: %s\n", f.ID(), f.Cause.Name)
 	}
 	// Output:
 	// fail
-	// election, 48 Raft groups, max: device
-	// write throughput: device
+	// election.max: device
+	// write_throughput: device
 }

@@ -15,7 +15,8 @@ var (
 	ops          = runtest.Ops
 	latencies    = runtest.Latencies
 	withLost     = runtest.WithDistribution
-	withContext  = runtest.WithContext
+	withSystem   = runtest.WithSystem
+	latenciesOf  = runtest.LatenciesOf
 	values       = runtest.Values
 	times        = runtest.Repeat
 )

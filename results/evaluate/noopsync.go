@@ -1,11 +1,9 @@
 package evaluate
 
 import (
-	"fmt"
 	"slices"
 
 	"storebench/results"
-	"storebench/results/cause"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
@@ -23,37 +21,29 @@ const (
 
 // noopSync withholds a pass if fsync cannot have made anything durable: it caused no I/O, or
 // it returned too fast.
-func noopSync(run *results.Run) []results.Finding {
+func noopSync(run *results.Run) []Finding {
 	if run.Volume.Durability.State == system.NotDurable { // stronger evidence
 		return nil
 	}
-	f := results.Finding{
-		Name: results.RuleNoopSync, Title: "The volume may not be durable", Status: results.Warn, Unit: measure.Seconds,
-		Impact: "acknowledged messages, votes and terms may be lost on power loss",
-		Fix:    "test the volume with storebench powercut, and find out which cache acknowledges writes: the hypervisor's, a controller's, or one that a mount option enables",
+	files, directories := run.Rounds.Readings(measure.Fsync), run.Rounds.Readings(measure.DirSync)
+	writers := float64(max(1, run.Concurrency))
+	if f, found := syncsWithoutIO(run, files, writers); found {
+		f.Outcome, f.Reason = Inconclusive, FileSyncWithoutIO // the kernel may not count the path to the storage
+		return []Finding{f}
 	}
-	sync, rename := medianLatency(run, measure.FileSync), medianLatency(run, measure.DirSync)
-	files, directories := syncsWithoutIO(run, measure.FileSync, "fdatasync"), syncsWithoutIO(run, measure.DirSync, "directory sync")
-	var reason string
-	switch {
-	case files != "": // not a failure: the kernel may not count the path to the storage
-		f.Code = results.FileSyncWithoutIO
-		f.Status, f.Fix = results.Inconclusive, results.FixFor(cause.FileSystem)+", and do not let a container suppress fsync"
-		reason = files + ": the file system, or a container around this process, seems to ignore them"
-	case directories != "":
-		f.Code = results.DirSyncWithoutIO
-		f.Fix, reason = results.FixFor(cause.FileSystem), directories+": directory fsync does nothing"
+	f, found := syncsWithoutIO(run, directories, 1)
+	switch sync, rename := files.Merged().Quantile(0.5), directories.Merged().Quantile(0.5); {
+	case found:
+		f.Reason = DirSyncWithoutIO
 	case sync < syscallSeconds:
-		f.Code, f.Observed = results.FileSyncTooFast, &sync
-		reason = fmt.Sprintf("fdatasync p50 is %.1f µs, the cost of a system call alone: it does not wait for the disk", sync*1e6)
-	case rename*noopRatio < sync && run.Host.OS != "windows":
-		f.Code, f.Observed = results.DirSyncTooFast, &rename
-		reason = fmt.Sprintf("fdatasync p50 is %.2f ms, but a rename with a directory fsync takes only %.0f µs: directory fsync does nothing", sync*1e3, rename*1e6)
+		f.Reason, f.Value = FileSyncTooFast, &sync
+	case rename*noopRatio < sync/writers && run.Host.OS != "windows": // concurrent fsyncs may queue
+		f.Reason, f.Value, f.Bound = DirSyncTooFast, &rename, sync
 	default:
 		return nil
 	}
-	f.Reasons = []string{reason}
-	return []results.Finding{f}
+	f.Rule, f.Outcome = RuleNoopSync, Warned
+	return []Finding{f}
 }
 
 // noopSyncTested reports whether the fsyncs of the run could be compared with a count of I/O requests.
@@ -62,52 +52,33 @@ func noopSyncTested(run *results.Run) bool {
 	if run.Volume.Durability.State == system.DurabilityUnknown && run.Volume.Device.Name != "" {
 		return false // a device in software may drop the requests that it counts
 	}
-	for _, m := range run.Measurements() {
-		counted := func(r measure.Round) bool { return r.Context.Device != nil || r.Context.DownstreamRequests != nil }
-		if m.Kind == measure.FileSync && slices.ContainsFunc(m.Rounds, counted) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(run.Rounds.Readings(measure.Fsync), func(r measure.Reading) bool {
+		return r.System.Device != nil || r.System.DownstreamRequests != nil
+	})
 }
 
-// syncsWithoutIO describes the first round with over twice as many fsyncs as I/O requests, if
-// any. Each fsync of a single writer needs a request. One round is enough, since other programs
-// may have made the requests in the others.
-func syncsWithoutIO(run *results.Run, kind measure.Kind, what string) string {
+// syncsWithoutIO finds the first round in which each writer made over twice as many fsyncs as there were
+// I/O requests. Each fsync of one writer needs a request, which others may share. One round is enough,
+// since other programs may have made the requests in the others.
+func syncsWithoutIO(run *results.Run, readings measure.Readings, writers float64) (_ Finding, found bool) {
 	dax := slices.Contains(run.Volume.MountOptions, "dax") || slices.Contains(run.Volume.MountOptions, "dax=always")
-	for _, m := range run.Measurements() {
-		for _, r := range m.Rounds {
-			if m.Kind != kind || r.Distribution == nil {
-				continue
-			}
-			var requests int64
-			var text string
-			switch d := r.Context.Device; {
-			case r.Context.DownstreamRequests != nil:
-				requests, text = int64(*r.Context.DownstreamRequests), "the host issued %s to any disk or network"
-			// A file system may span devices, so one device's count is evidence only if fsync was
-			// instant. Persistent memory (dax) needs no requests.
-			case d != nil && !dax && r.Distribution.Quantile(0.5) < syscallSeconds:
-				requests, text = int64(d.Writes+d.Flushes), "the volume's device received %s"
-			default:
-				continue
-			}
-			if syncs := r.Distribution.Count(); syncs >= minSyncs && 2*requests < syncs {
-				return "during " + measure.Plural(syncs, what) + " " + fmt.Sprintf(text, measure.Plural(requests, "request"))
-			}
+	for _, r := range readings {
+		var requests float64
+		switch d := r.System.Device; {
+		case r.Latency == nil:
+			continue
+		case r.System.DownstreamRequests != nil:
+			requests = float64(*r.System.DownstreamRequests)
+		// A file system may span devices, so one device's count is evidence only if fsync was
+		// instant. Persistent memory (dax) needs no requests.
+		case d != nil && !dax && r.Latency.Quantile(0.5) < syscallSeconds:
+			requests = float64(d.Writes + d.Flushes)
+		default:
+			continue
+		}
+		if syncs := float64(r.Latency.Count()); syncs >= minSyncs && 2*requests < syncs/writers {
+			return Finding{Rule: RuleNoopSync, Value: &requests, Bound: syncs, Missed: measure.Readings{r}}, true
 		}
 	}
-	return ""
-}
-
-// medianLatency returns the median of all operations of a kind in seconds, or NaN if there are none.
-func medianLatency(run *results.Run, kind measure.Kind) float64 {
-	var rounds []measure.Round
-	for _, m := range run.Measurements() {
-		if m.Kind == kind {
-			rounds = append(rounds, m.Rounds...)
-		}
-	}
-	return measure.MergedRounds(rounds).Quantile(0.5)
+	return Finding{}, false
 }

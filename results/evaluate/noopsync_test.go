@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -14,12 +15,7 @@ import (
 func syncRun(t *testing.T, fdatasync, rename time.Duration) *results.Run {
 	t.Helper()
 	run := runOf(t, times(3, latencies(ops(1000, fdatasync))), "fsync.p99 < 10s")
-	syncs := measure.Measurement{Metric: "fdatasync", ID: measure.Fsync, Unit: measure.Seconds, Kind: measure.FileSync, Rounds: run.Steps[0].Measurements[0].Rounds}
-	renames := measure.Measurement{Metric: "rename", Unit: measure.Seconds, Kind: measure.DirSync, Rounds: times(3, latencies(ops(1000, rename)))}
-	run.Steps = []results.Step{
-		{Name: "fsync", Probe: "fsync", Rounds: 3, Parameters: map[string]string{"pattern": "append", "concurrency": "1"}, Measurements: []measure.Measurement{syncs}},
-		{Name: "dir-sync", Probe: "dir-sync", Rounds: 3, Parameters: map[string]string{"concurrency": "1"}, Measurements: []measure.Measurement{renames}},
-	}
+	runtest.AddStep(run, "dir-sync", times(3, latenciesOf(measure.DirSync, ops(1000, rename)))...)
 	return run
 }
 
@@ -30,15 +26,16 @@ func TestNoopSync(t *testing.T) {
 		notDurable        bool
 		os                string
 		want              results.Status
-		code              results.ReasonCode
+		code              Reason
 	}{
 		{"a disk", 200 * time.Microsecond, 250 * time.Microsecond, false, "linux", results.Pass, ""},
 		{"a fast disk", 12 * time.Microsecond, 10 * time.Microsecond, false, "linux", results.Pass, ""},
 		{"a journal that makes renames cheap", 200 * time.Microsecond, 60 * time.Microsecond, false, "linux", results.Pass, ""},
-		{"no-op fsync", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, results.FileSyncTooFast},
-		{"no-op directory fsync", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, results.DirSyncTooFast},
+		{"no-op fsync", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, FileSyncTooFast},
+		{"no-op directory fsync", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, DirSyncTooFast},
 		{"Windows has no directory fsync", 10 * ms, 30 * time.Microsecond, false, "windows", results.Pass, ""},
-		{"already known not to be durable", 2 * time.Microsecond, 8 * time.Microsecond, true, "linux", results.Fail, results.VolumeNotDurable},
+		{"already known not to be durable", 2 * time.Microsecond, 8 * time.Microsecond, true, "linux", results.Fail,
+			""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -48,10 +45,10 @@ func TestNoopSync(t *testing.T) {
 				run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the device is RAM-backed"}
 			}
 			v := Run(run)
-			var got results.ReasonCode
+			var got Reason
 			for _, f := range v.Findings {
 				if f.Threshold == nil {
-					got += f.Code
+					got += f.Reason
 				}
 			}
 			if v.Status != tt.want || got != tt.code {
@@ -66,26 +63,26 @@ func TestSyncsWithoutIO(t *testing.T) {
 		name               string
 		files, directories []uint64 // I/O requests per round of 1,000 fsyncs
 		want               results.Status
-		code               results.ReasonCode
+		code               Reason
 	}{
 		{"not counted", nil, nil, results.Pass, ""},
 		{"one request for each sync", []uint64{1000, 1000, 1000}, []uint64{1000, 1000, 1000}, results.Pass, ""},
-		{"none", []uint64{0, 0, 0}, []uint64{0, 0, 0}, results.Inconclusive, results.FileSyncWithoutIO},
-		{"unrelated writes in two rounds", []uint64{5000, 300, 2000}, nil, results.Inconclusive, results.FileSyncWithoutIO},
-		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, results.Warn, results.DirSyncWithoutIO},
+		{"none", []uint64{0, 0, 0}, []uint64{0, 0, 0}, results.Inconclusive, FileSyncWithoutIO},
+		{"unrelated writes in two rounds", []uint64{5000, 300, 2000}, nil, results.Inconclusive, FileSyncWithoutIO},
+		{"none for directories", []uint64{4000, 4000, 4000}, []uint64{8, 2, 0}, results.Warn, DirSyncWithoutIO},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			run := syncRun(t, 200*time.Microsecond, 250*time.Microsecond)
 			for step, counts := range [][]uint64{tt.files, tt.directories} {
 				for round := range counts {
-					run.Steps[step].Measurements[0].Rounds[round].Context.DownstreamRequests = &counts[round]
+					run.Rounds[3*step+round].System.DownstreamRequests = &counts[round]
 				}
 			}
 			v := Run(run)
-			var got results.ReasonCode
-			if at := slices.IndexFunc(v.Findings, results.Finding.AboutDurability); at >= 0 {
-				got = v.Findings[at].Code
+			var got Reason
+			if at := slices.IndexFunc(v.Findings, Finding.AboutDurability); at >= 0 {
+				got = v.Findings[at].Reason
 			}
 			if v.Status != tt.want || got != tt.code {
 				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.code)
@@ -110,9 +107,28 @@ func TestSuppressedSyncs(t *testing.T) {
 	} {
 		run := syncRun(t, tt.took, 250*time.Microsecond)
 		run.Volume.MountOptions = []string{tt.option}
-		run.Steps[0].Measurements[0].Rounds[0].Context.Device = &measure.Device{Writes: tt.requests}
+		run.Rounds[0].System.Device = &measure.Device{Writes: tt.requests}
 		if got := Run(run).Status; got != tt.want {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
+		}
+	}
+}
+
+// Concurrent fsyncs share I/O requests and queue for each other. Neither is a sign of a no-op.
+func TestConcurrentSyncs(t *testing.T) {
+	for _, tt := range []struct {
+		concurrency int
+		fdatasync   time.Duration
+		requests    uint64 // per round of 1,000 fsyncs
+		want        results.Status
+	}{
+		{8, ms, 125, pass}, {1, ms, 125, inconclusive}, {8, ms, 10, inconclusive},
+		{64, 10 * ms, 1000, pass}, {1, 10 * ms, 1000, warn},
+	} {
+		run := syncRun(t, tt.fdatasync, 250*time.Microsecond)
+		run.Concurrency, run.Rounds[0].System.DownstreamRequests = tt.concurrency, &tt.requests
+		if v := Run(run); v.Status != tt.want || !v.NoopSyncTested {
+			t.Errorf("%+v: %s, tested %v", tt, v.Status, v.NoopSyncTested)
 		}
 	}
 }

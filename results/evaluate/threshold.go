@@ -1,227 +1,285 @@
 package evaluate
 
 import (
-	"cmp"
-	"fmt"
 	"math"
 	"slices"
 
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
 )
 
-// check is one threshold on one measurement.
+// applyThresholds evaluates each threshold of the run for each subject of its metric.
+func applyThresholds(run *results.Run) (all []Finding) {
+	demand := DemandOf(&run.Recording, run.Workload.Server)
+	for _, t := range run.Thresholds {
+		readings := run.Rounds.Readings(t.Metric)
+		for _, subject := range subjects(run, t.Metric, readings) {
+			c := check{run: run, pooled: readings}
+			c.Finding = Finding{Rule: RuleThreshold, Subject: subject, Readings: readings.Of(subject)}
+			c.Threshold = new(withDemand(t, loadOf(run, t).Only(subject), demand))
+			c.decide()
+			all = append(all, c.Finding)
+		}
+	}
+	return all
+}
+
+// subjects returns those that a threshold on a metric is evaluated for: at least one, so that it cannot
+// pass on no data. In a running cluster, a server without a probe must not pass either.
+func subjects(run *results.Run, metric measure.Metric, readings measure.Readings) []string {
+	switch {
+	case run.Cluster != nil && metric == measure.FsyncDelay && run.Cluster.Seconds > 0 && len(run.Cluster.Servers) > 0:
+		return run.Cluster.Servers
+	case len(readings) == 0:
+		return []string{""}
+	}
+	return readings.Subjects()
+}
+
+// loadOf returns the workload that a relative bound of t refers to. A test cluster may run less than the run's,
+// and then cannot complete operations at a higher rate.
+func loadOf(run *results.Run, t profiles.Threshold) workload.Workload {
+	if load := run.StepOf(t.Metric).Load; load != nil && t.Stat.Name == profiles.StatRate {
+		return *load
+	}
+	return run.Workload
+}
+
+// withDemand makes the bound of t absolute if it is relative to the rate of w, or to a demand that is known.
+func withDemand(t profiles.Threshold, w workload.Workload, demand *Demand) profiles.Threshold {
+	switch {
+	case t.IsMessageRate():
+		return t.Absolute(w.Rate())
+	case demand == nil:
+		return t
+	case t.Metric == measure.WriteIOPS:
+		return t.Absolute(demand.WriteIOPS)
+	}
+	return t.Absolute(demand.Throughput)
+}
+
+// check is a finding about a threshold while it is being decided.
 type check struct {
-	run       *results.Run
-	step      results.Step
-	m         measure.Measurement
-	threshold *profiles.Threshold
+	Finding
+	run    *results.Run
+	pooled measure.Readings // of all subjects
+	values []float64        // the statistic of each of Readings
 }
 
-// outcome is the result of a check.
-type outcome struct {
-	check
-	status  results.Status // Pass, Inconclusive or Fail, whatever the threshold's level
-	code    results.ReasonCode
-	value   *float64 // nil if unknown
-	atLeast bool     // value is a lower bound
-	detail  string   // supports code, if not empty
-	cause   *cause.Cause
-}
-
-// unit returns the unit of the threshold's statistic.
-func (c check) unit() measure.Unit { return c.threshold.Stat.Unit(c.m.Unit) }
-
-// format formats a value of the threshold's statistic.
-func (c check) format(x float64) string { return measure.FormatValue(x, c.unit()) }
-
-// isRate reports whether t requires a minimum rate or throughput. unit is that of its statistic.
-func isRate(t *profiles.Threshold, unit measure.Unit) bool {
+// isRate reports whether t requires a minimum rate or throughput.
+func isRate(t *profiles.Threshold) bool {
+	unit := t.BaseUnit()
 	return t.Op.HigherIsBetter() && (unit == measure.PerSecond || unit == measure.BytesPerSecond)
 }
 
 // worstRoundDecides reports whether a miss in one round is a miss of t: for a maximum, and for a
 // single value other than a rate.
-func worstRoundDecides(t *profiles.Threshold, unit measure.Unit) bool {
-	return t.Stat.Name == profiles.StatMax || timeBased(t.Stat) && !isRate(t, unit)
-}
-
-// timeBased reports whether stat is computed per round rather than over operations.
-func timeBased(stat profiles.Stat) bool {
-	return stat.Name == profiles.StatRate || stat.Name == profiles.StatValue
+func worstRoundDecides(t *profiles.Threshold) bool {
+	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t)
 }
 
 // decide compares the measured value with the bound. It then withholds a pass that lacks evidence,
-// and makes a miss inconclusive if CPU contention is its cause.
-func decide(c check) outcome {
-	o := c.compare()
+// makes a miss inconclusive if CPU contention is its cause, and applies the threshold's level.
+func (c *check) decide() {
+	c.compare()
 	switch {
-	case o.status == results.Pass:
-		if code, detail := c.missingEvidence(); code != "" {
-			o.status, o.code, o.detail = results.Inconclusive, code, detail
+	case c.Outcome == Passed:
+		c.requireEvidence()
+	case c.Outcome == Failed:
+		if c.Missed, c.Cause = c.violating(), new(c.findCause()); c.Cause.Name == cause.CPU {
+			c.Outcome, c.Reason = Inconclusive, CPUContention
 		}
-	case o.status == results.Fail:
-		o.cause = new(findCause(o))
-		if o.cause.Name.OfTester() {
-			o.status, o.code = results.Inconclusive, results.CPUContention
-		}
-	case o.code == results.NotMeasured && c.run.Cluster != nil:
-		o.cause = new(findCause(o))
-	case o.code == results.TooFewSamples || o.code == results.GeneratorLimited:
-		if found := findCause(o); found.Name == cause.CPU {
-			o.cause = &found
+	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "":
+		c.Cause = new(c.findCause())
+	case c.Reason == TooFewSamples || c.Reason == GeneratorLimited:
+		if found := c.findCause(); found.Name == cause.CPU {
+			c.Cause = &found
 		}
 	}
-	return o
+	switch contended := c.Cause != nil && c.Cause.Name == cause.CPU; {
+	case c.Threshold.Level != profiles.LevelWarn:
+	case c.Outcome == Failed:
+		c.Outcome = Warned
+	case c.Outcome == Inconclusive && contended && c.run.Cluster == nil:
+		c.Outcome = Contended
+	case c.Outcome == Inconclusive:
+		c.Outcome = Undecided
+	}
 }
 
 // compare computes the threshold's statistic and compares it with the bound.
-func (c check) compare() outcome {
-	rounds, values := c.measuredRounds()
-	switch {
-	case len(rounds) == 0:
-		return outcome{check: c, status: results.Inconclusive, code: results.NotMeasured}
-	case isRate(c.threshold, c.unit()):
-		return c.compareRate(rounds, values)
-	case timeBased(c.threshold.Stat):
-		return c.compareWorstRound(values)
-	case c.threshold.Stat.Name == profiles.StatQuantile:
-		return c.compareQuantile(measure.MergedRounds(rounds))
-	}
-	return c.comparePooled(measure.MergedRounds(rounds))
-}
-
-// measuredRounds returns the rounds that have the threshold's statistic, and its value in each.
-func (c check) measuredRounds() (rounds []measure.Round, values []float64) {
-	for _, r := range c.m.Rounds {
-		if x, ok := results.StatOf(c.threshold.Stat, r); ok {
-			rounds, values = append(rounds, r), append(values, x)
+func (c *check) compare() {
+	t := c.Threshold
+	c.Readings = c.Readings.Where(func(r measure.Reading) bool {
+		x, ok := t.Stat.Of(r)
+		if ok {
+			c.values = append(c.values, x)
 		}
+		return ok
+	})
+	skipped := len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped // merged runs may have skipped different steps
+	switch {
+	case skipped, t.Relative() && c.run.StepOf(measure.Backlog).Skipped:
+		c.Outcome = Skipped
+	case t.Relative():
+		c.Outcome, c.Reason = NotMeasured, NoDemand
+	case len(c.Readings) == 0:
+		c.Outcome = NotMeasured
+	case isRate(t):
+		c.compareRate()
+	case t.Stat.PerRound() && t.Op.HigherIsBetter():
+		c.compareValue(slices.Min(c.values))
+	case t.Stat.PerRound():
+		c.compareValue(slices.Max(c.values))
+	case t.Stat.Name == profiles.StatQuantile:
+		c.compareQuantile(c.Readings.Merged())
+	default:
+		c.comparePooled(c.Readings.Merged())
 	}
-	return rounds, values
 }
 
 // compareValue compares x with the bound. NaN is a miss.
-func (c check) compareValue(x float64) outcome {
-	if !math.IsNaN(x) && c.threshold.Passes(x) {
-		return outcome{check: c, status: results.Pass, code: results.WithinBound, value: results.Finite(x)}
+func (c *check) compareValue(x float64) {
+	if c.Outcome, c.Value = Failed, measure.Finite(x); !math.IsNaN(x) && c.Threshold.Passes(x) {
+		c.Outcome = Passed
 	}
-	return outcome{check: c, status: results.Fail, code: results.BeyondBound, value: results.Finite(x)}
-}
-
-// compareWorstRound compares the worst of the rounds' single values.
-func (c check) compareWorstRound(values []float64) outcome {
-	if c.threshold.Op.HigherIsBetter() {
-		return c.compareValue(slices.Min(values))
-	}
-	return c.compareValue(slices.Max(values))
 }
 
 // compareRate compares the median round, or the last one if the rate had dropped by then.
-func (c check) compareRate(rounds []measure.Round, rates []float64) outcome {
-	median, last := measure.Median(rates), rates[len(rates)-1]
-	o := c.compareValue(median)
-	if last < median/minSlowdown {
-		passedBefore := o.status == results.Pass
-		o = c.compareValue(last)
-		o.detail = fmt.Sprintf("the last round counts, since it fell from a median of %s: a cache filled or a burst credit ran out", c.format(median))
-		if passedBefore && o.status == results.Fail {
-			o.code = results.RateDropped
-		}
+func (c *check) compareRate() {
+	rate := measure.Median(c.values)
+	if last := c.values[len(c.values)-1]; last < rate/minSlowdown {
+		c.Reason, c.Bound, rate = RateDropped, rate, last
 	}
-	for i, r := range rounds { // a faster round does not affect the value
-		if r.AtLeast && rates[i] <= *o.value {
-			o.atLeast = true
-		}
+	c.compareValue(rate)
+	for i, r := range c.Readings { // a faster round does not affect the value
+		c.AtLeast = c.AtLeast || r.AtLeast && c.values[i] <= rate
 	}
-	if o.status == results.Fail && o.atLeast && !cause.SlowDevice(c.violatingRounds()) {
-		o.status, o.code = results.Inconclusive, results.GeneratorLimited
+	if c.Outcome == Failed && c.AtLeast && !cause.SlowDevice(c.violating()) {
+		c.Outcome, c.Reason = Inconclusive, GeneratorLimited
 	}
-	return o
 }
 
 // comparePooled compares the max, mean or min of all operations. One that failed exceeds every
 // bound, and an unfinished one took at least as long as it had been running.
-func (c check) comparePooled(all *measure.Distribution) outcome {
-	x, _ := results.StatOf(c.threshold.Stat, measure.Round{Distribution: all})
-	o := c.compareValue(x)
+func (c *check) comparePooled(all *measure.Distribution) {
+	x, _ := c.Threshold.Stat.Of(measure.Reading{Measurement: measure.Measurement{Latency: all}})
+	c.compareValue(x)
 	failed := all.Failed+all.Missed+all.Clamped > 0
-	o.atLeast = failed || all.Unfinished > 0
-	reachedBound := x >= c.threshold.Value
+	c.AtLeast = failed || all.Unfinished > 0
+	reachedBound := x >= c.Threshold.Value
 	switch {
 	case failed, all.Unfinished > 0 && reachedBound:
-		o.status, o.code = results.Fail, results.BeyondBound
+		c.Outcome = Failed
 	case all.Unfinished > 0:
-		o.status, o.code = results.Inconclusive, results.Unfinished
+		c.Outcome, c.Reason = Inconclusive, Unfinished
 	}
-	return o
 }
 
 // compareQuantile compares a quantile of all operations, among which those without a latency rank
-// as the slowest. With too few samples it cannot pass, and it is a miss only if the binomial
-// interval of the fraction above the bound lies above the allowed fraction.
-func (c check) compareQuantile(all *measure.Distribution) outcome {
-	q, bound := c.threshold.Stat.Quantile, c.threshold.Value
+// as the slowest. With too few samples it is a miss only if the binomial interval of the fraction above
+// the bound lies above the allowed fraction. It then passes only for a quiet stream group whose operations
+// all passed, beside others that have enough samples.
+func (c *check) compareQuantile(all *measure.Distribution) {
+	q, bound := c.Threshold.Stat.Quantile, c.Threshold.Value
 	x, atLeast := all.QuantileOfAll(q)
-	o := c.compareValue(x)
-	if atLeast {
-		o.status, o.code, o.atLeast = results.Fail, results.BeyondBound, true
+	if c.compareValue(x); atLeast {
+		c.Outcome, c.AtLeast = Failed, true
 	}
-
 	samples, needed := all.Count()+all.Lost(), measure.MinSamples(q)
-	if samples < needed {
-		if o.status == results.Pass || all.FractionAbove(bound).Low <= 1-q {
-			o.status, o.code = results.Inconclusive, results.TooFewSamples
-			o.detail = fmt.Sprintf("%v needs %s samples, got %s", c.threshold.Stat, measure.Comma(needed), measure.Comma(samples))
+	if samples >= needed {
+		certainMiss := float64(all.CertainlyAbove(bound)) > (1-q)*float64(samples)
+		if c.Outcome == Failed && all.Unfinished > 0 && !certainMiss {
+			c.Outcome, c.Reason = Inconclusive, Unfinished
 		}
-		return o
+		return
 	}
-	certainMiss := float64(all.CertainlyAbove(bound)) > (1-q)*float64(samples)
-	if o.status == results.Fail && all.Unfinished > 0 && !certainMiss {
-		o.status, o.code = results.Inconclusive, results.Unfinished
+	quietGroup := !c.Metric().Is(measure.PerServer) && c.pooled.Merged().Count() >= needed
+	switch {
+	case quietGroup && all.Lost() == 0 && c.Threshold.Passes(all.Max()):
+	case c.Outcome == Passed, all.FractionAbove(bound).Low <= 1-q:
+		c.Outcome, c.Reason = Inconclusive, TooFewSamples
 	}
-	return o
 }
 
-// violatingRounds returns the rounds that violate the threshold on their own, or all if none does.
-func (c check) violatingRounds() []measure.Round {
-	var violating []measure.Round
-	rounds, values := c.measuredRounds()
-	for i, r := range rounds {
-		lost := r.Distribution != nil && r.Distribution.Lost() > 0
-		if lost || !c.threshold.Passes(values[i]) {
+// violating returns the readings that miss the threshold on their own, or all if none does.
+func (c *check) violating() (violating measure.Readings) {
+	for i, r := range c.Readings {
+		if lost := r.Latency != nil && r.Latency.Lost() > 0; lost || !c.Threshold.Passes(c.values[i]) {
 			violating = append(violating, r)
 		}
 	}
 	if len(violating) == 0 {
-		return c.m.Rounds
+		return c.Readings
 	}
 	return violating
 }
 
-// missingEvidence returns why a value within the bound cannot pass, or an empty code.
-func (c check) missingEvidence() (code results.ReasonCode, detail string) {
-	if detail := c.warmCache(); detail != "" {
-		return results.WarmCache, detail
+// requireEvidence makes a value within the bound inconclusive if it may not show the worst.
+func (c *check) requireEvidence() {
+	rounds := roundsMeasured(c.run, c.run.StepOf(c.Metric()))
+	quietGroup := c.Subject != "" && !c.Metric().Is(measure.PerServer) // it need not publish in every round
+	longestStall := c.Metric() == measure.IOStall && c.Threshold.Stat.Name == profiles.StatMax
+	switch {
+	case slices.ContainsFunc(c.Readings, func(r measure.Reading) bool { return !r.System.Cache.Cold() }):
+		c.Outcome, c.Reason = Inconclusive, WarmCache
+	case len(c.Readings) < rounds && !quietGroup:
+		c.Outcome, c.Reason, c.Bound = Inconclusive, MissingRounds, float64(rounds)
+	case longestStall && c.run.HasIncident(results.Stalled):
+		c.Outcome, c.Reason = Inconclusive, Hung
 	}
-	if rounds, _ := c.measuredRounds(); len(rounds) < c.step.RoundsMeasured() {
-		return results.MissingRounds, fmt.Sprintf("measured in only %d of %d rounds", len(rounds), c.step.RoundsMeasured())
-	}
-	if c.run.Hung() && c.m.Kind == measure.Canary && c.threshold.Stat.Name == profiles.StatMax { // the write that hung was never recorded
-		return results.Hung, "the volume hung for longer than any completed write shows"
-	}
-	return "", ""
 }
 
-// warmCache returns a reason if the page cache may have served reads that had to be cold.
-func (c check) warmCache() string {
-	for _, r := range c.m.Rounds {
-		if cache := r.Context.Cache; !cache.Cold() {
-			cached := fmt.Sprintf("%s of %s pages were still cached", measure.Comma(cache.Resident), measure.Comma(cache.Pages))
-			return "the page cache may have been warm: " + cmp.Or(cache.Unknown, cached)
+// roundsMeasured returns the most rounds in which a step measured any one thing. A metric may be missing
+// from some, such as the restart after an aborted election storm.
+func roundsMeasured(run *results.Run, step results.Step) (most int) {
+	counts := map[[2]string]int{}
+	for _, r := range run.Rounds.OfStep(step.Name) {
+		for _, m := range r.Measurements {
+			key := [2]string{string(m.Metric), m.Subject}
+			counts[key]++
+			most = max(most, counts[key])
 		}
 	}
-	return ""
+	return most
+}
+
+// findCause returns the most likely cause of a miss.
+func (c *check) findCause() cause.Cause {
+	missed := c.violating()
+	if c.run.Cluster != nil {
+		return cause.InCluster(c.run, c.Metric(), c.Subject, missed)
+	}
+	if c.Metric().Is(measure.Memory) { // neither the volume nor the CPUs explain memory use
+		if peak, _ := c.Readings.Peak(); len(peak.Parts) > 0 {
+			return cause.Cause{Name: cause.Part}
+		}
+		return cause.Cause{Name: cause.Unknown}
+	}
+	found := c.causeOf(missed)
+	if found.Name != cause.CPU || !worstRoundDecides(c.Threshold) {
+		return found
+	}
+	// One round is enough for a miss, so CPU contention must explain each of them.
+	for _, r := range missed {
+		if other := c.causeOf(measure.Readings{r}); other.Name != cause.CPU {
+			return other
+		}
+	}
+	return found
+}
+
+// causeOf returns the cause that the system's statistics show during some readings.
+func (c *check) causeOf(readings measure.Readings) cause.Cause {
+	t, in := c.Threshold, causeCase(c.run, readings)
+	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity()
+	if t.BaseUnit() == measure.Seconds && !in.Shortfall {
+		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {
+			in.Seconds = max(*c.Value, t.Value)
+		}
+	}
+	return cause.Find(in)
 }

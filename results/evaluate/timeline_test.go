@@ -4,18 +4,7 @@ import (
 	"math"
 	"testing"
 	"time"
-
-	"storebench/results"
-	"storebench/results/measure"
 )
-
-// workloadSoak returns a soak run that measures the block write latency.
-func workloadSoak(t *testing.T, minutes int, latency func(minute float64) time.Duration) *results.Run {
-	t.Helper()
-	run := soakRun(t, minutes, 1, latency)
-	run.Steps[0].Measurements[0].ID = measure.BlockWrite
-	return run
-}
 
 func TestTimeline(t *testing.T) {
 	t.Parallel()
@@ -32,31 +21,30 @@ func TestTimeline(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			run := workloadSoak(t, tc.minutes, slowDuring(0, 1e9, 1e9))
+			run := soakRun(t, tc.minutes, 1, slowDuring(0, 1e9, 1e9))
 			run.Ended = run.Ended.Add(time.Second) // cleanup time, without measurements
-			timeline := NewTimeline(run, 30)
-			if len(timeline.Intervals) != tc.rows {
-				t.Fatalf("%d intervals, want %d", len(timeline.Intervals), tc.rows)
+			intervals := Timeline(run, 30)
+			if len(intervals) != tc.rows {
+				t.Fatalf("%d intervals, want %d", len(intervals), tc.rows)
 			}
-			for i, s := range timeline.Intervals {
-				if s.At != float64(i)*tc.width || s.Metrics[0] == nil {
+			for i, s := range intervals {
+				if s.At != float64(i)*tc.width || len(s.Rounds) == 0 {
 					t.Errorf("interval %d: %+v", i, s)
 				}
 			}
 		})
 	}
-	run := workloadSoak(t, 30, slowDuring(0, 1e9, 1e9))
-	run.Profile.Soak = false
-	if timeline := NewTimeline(run, 30); timeline != nil {
-		t.Errorf("NewTimeline() = %+v for a run that is not a soak, want nil", timeline)
+	if intervals := Timeline(runOf(t, nil), 30); intervals != nil {
+		t.Errorf("%d intervals of a run without rounds", len(intervals))
 	}
 }
 
 // One minute of 3 s writes in an hour is a stalled share of 1/60.
 func TestTimelineStalled(t *testing.T) {
-	timeline := NewTimeline(workloadSoak(t, 60, slowDuring(3*time.Second, 30, 31)), 60)
+	run := soakRun(t, 60, 1, slowDuring(3*time.Second, 30, 31))
+	intervals, share := Timeline(run, 60), StalledShare(run.Rounds)
 	stalled := 0
-	for _, s := range timeline.Intervals {
+	for _, s := range intervals {
 		if s.Stalled > 0 {
 			stalled++
 			if s.At != 30*60 || s.Stalled < 0.4 {
@@ -64,7 +52,7 @@ func TestTimelineStalled(t *testing.T) {
 			}
 		}
 	}
-	if stalled != 1 || math.Abs(timeline.Stalled-1./60) > 0.01 {
-		t.Errorf("%d minutes with stalls, %v of the time", stalled, timeline.Stalled)
+	if stalled != 1 || math.Abs(share-1./60) > 0.01 {
+		t.Errorf("%d minutes with stalls, %v of the time", stalled, share)
 	}
 }

@@ -5,14 +5,13 @@ import "time"
 // downsampleBits gives a downsampled histogram 32 buckets per octave, a resolution of 3%.
 const downsampleBits = 5
 
-// Downsample shrinks the measurements of a long run. Time slices become at least
-// width long, and latencies are rounded up by at most 3%. Count, min, max and mean stay exact.
-func Downsample(all []Measurement, width time.Duration) {
-	for _, m := range all {
-		for i := range m.Rounds {
-			r := &m.Rounds[i]
-			if r.Distribution != nil {
-				r.Distribution.downsample(int64(width))
+// Downsample shrinks the rounds of a long run. Time slices become at least width long, and latencies
+// are rounded up by at most 3%. Count, min, max and mean stay exact.
+func (rounds Rounds) Downsample(width time.Duration) {
+	for _, r := range rounds {
+		for _, m := range r.Measurements {
+			if m.Latency != nil {
+				m.Latency.downsample(int64(width))
 			}
 		}
 	}

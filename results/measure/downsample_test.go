@@ -20,8 +20,8 @@ func TestDownsample(t *testing.T) {
 		recorder.Shard(0).Record(time.Duration(i)*time.Millisecond, took)
 	}
 	fine, coarse := recorder.Distribution(), recorder.Distribution()
-	all := []Measurement{{Rounds: []Round{{Distribution: coarse}, {}}}}
-	Downsample(all, 750*time.Millisecond)
+	rounds := Rounds{{Measurements: []Measurement{Latency(Fsync, coarse), Value(Backlog, 1)}}, {}}
+	rounds.Downsample(750 * time.Millisecond)
 
 	sameRange := coarse.Min() == fine.Min() && coarse.Max() == fine.Max()
 	if coarse.Count() != fine.Count() || !sameRange || coarse.Mean() != fine.Mean() {

@@ -134,3 +134,16 @@ func FormatParameter(value string) string {
 	}
 	return digits + " " + strings.TrimLeft(value, "0123456789.")
 }
+
+// RoundSignificant rounds x to the given number of significant digits.
+func RoundSignificant(x float64, digits int) float64 {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64) // FormatFloat wrote it
+	return rounded
+}
+
+// RoundDown rounds a positive x down to two significant digits.
+func RoundDown(x float64) float64 {
+	const roundingError = 1e-9
+	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
+	return math.Floor(x/unit+roundingError) * unit
+}

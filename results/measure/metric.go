@@ -1,59 +1,259 @@
 package measure
 
-// Metric is something that a step measures.
-type Metric struct {
-	// ID is stable and in snake_case. Thresholds and --json refer to the metric by it.
-	ID string `json:"id"`
-	// Title is the label in reports. Only the details show a metric without one.
-	Title string `json:"title,omitempty"`
-	Unit  Unit   `json:"unit"`
-	// Scalar is set if each round has a single value and not a distribution.
-	Scalar bool `json:"scalar,omitempty"`
+import "slices"
+
+// Metric names something that is measured. The name is the same in thresholds, in JSON and in the
+// reference. To add a metric, add a constant and a row to definitions.
+type Metric string
+
+// The filestore operations.
+const (
+	Fsync               Metric = "fsync"
+	BlockWrite          Metric = "block_write"
+	LastChecksum        Metric = "last_checksum"
+	WriteFullState      Metric = "write_full_state"
+	WriteFullStateSync  Metric = "write_full_state_sync"
+	WriteFullStateStall Metric = "write_full_state_stall"
+	VoteWrite           Metric = "vote_write"
+	PeriodicSync        Metric = "periodic_sync"
+	LastChecksumDisk    Metric = "last_checksum_disk"
+	LastChecksumWarm    Metric = "last_checksum_warm"
+	LastChecksumBatch   Metric = "last_checksum_batch"
+	StoreLockWait       Metric = "store_lock_wait"
+	StateSize           Metric = "state_size"
+)
+
+// The device, without nats-server's code.
+const (
+	WriteIOPS       Metric = "write_iops"
+	WriteThroughput Metric = "write_throughput"
+	IOStall         Metric = "io_stall"
+	DirSync         Metric = "dir_sync"
+	DirectWrite     Metric = "direct_write"
+	SequentialFsync Metric = "sequential_fsync"
+)
+
+// The workload, its demand and its failover.
+const (
+	Backlog            Metric = "backlog"
+	Election           Metric = "election"
+	Restart            Metric = "restart"
+	CrashRecovery      Metric = "crash_recovery"
+	CrashRecoverySpeed Metric = "crash_recovery_speed"
+	DemandDeviceIOPS   Metric = "demand_device_iops"
+	DemandProcessIOPS  Metric = "demand_process_iops"
+	DemandThroughput   Metric = "demand_throughput"
+	DemandBuffered     Metric = "demand_buffered"
+	DemandFsyncs       Metric = "demand_fsyncs"
+	DemandSpace        Metric = "demand_space"
+)
+
+// Real servers: the test cluster, or a running one.
+const (
+	PublishAck      Metric = "publish_ack"
+	PublishRate     Metric = "publish_rate"
+	FailedPublishes Metric = "failed_publishes"
+	LeadersLost     Metric = "leaders_lost"
+	DeliveryRate    Metric = "delivery_rate"
+	ReplicaLag      Metric = "replica_lag"
+	PendingEntries  Metric = "pending_entries"
+	ReadloopPause   Metric = "readloop_pause"
+	MetaSnapshot    Metric = "meta_snapshot"
+	ServerFullState Metric = "server_write_full_state"
+	ClusterStartup  Metric = "cluster_startup"
+	LeaderTransfer  Metric = "leader_transfer"
+	ServerMemory    Metric = "server_memory"
+	ClientDelay     Metric = "client_delay"
+)
+
+// A catch-up.
+const (
+	CatchupTime              Metric = "catchup_time"
+	CatchupMemory            Metric = "catchup_memory"
+	CatchupMissing           Metric = "catchup_missing"
+	CatchupErrors            Metric = "catchup_errors"
+	CatchupPublishAck        Metric = "catchup_publish_ack"
+	CatchupSpeed             Metric = "catchup_speed"
+	CatchupRoutePending      Metric = "catchup_route_pending"
+	CatchupReadAmplification Metric = "catchup_read_amplification"
+	CatchupLeadersLost       Metric = "catchup_leaders_lost"
+	CatchupDeliveryRate      Metric = "catchup_delivery_rate"
+	PublishAckBeforeCatchup  Metric = "publish_ack_before_catchup"
+)
+
+// A running cluster, as its clients see it.
+const (
+	Delivery        Metric = "delivery"
+	Undelivered     Metric = "undelivered_percent"
+	ConsumerBacklog Metric = "consumer_backlog"
+	Disconnected    Metric = "disconnected"
+	ServerSilence   Metric = "server_silence"
+	RoundTrip       Metric = "round_trip"
+	ReplicatedWrite Metric = "replicated_write"
+	Erase           Metric = "erase"
+	FsyncDelay      Metric = "fsync_delay"
+	LeaderAck       Metric = "leader_ack"
+	FollowerLag     Metric = "follower_lag"
+)
+
+// Unit is the base unit of a metric.
+type Unit string
+
+// The units that metrics use.
+const (
+	Seconds        Unit = "seconds"
+	Bytes          Unit = "bytes"
+	BytesPerSecond Unit = "bytes_per_second"
+	PerSecond      Unit = "per_second"
+	Count          Unit = "count"
+)
+
+// Trait is a set of properties of a metric.
+type Trait int
+
+// The traits of a metric.
+const (
+	// Histogram marks a latency distribution. Any other metric has one value per round.
+	Histogram Trait = 1 << iota
+	// Operation marks a row of the latency table.
+	Operation
+	// Isolated marks operations that run back to back with no other load, so that a change in their
+	// latency is a change of the volume.
+	Isolated
+	// Batch marks operations that take long by design, or wait for each other. They are not stalls.
+	Batch
+	// PerServer marks a metric whose subjects are servers. Those of any other are stream groups.
+	PerServer
+	// Memory marks the servers' memory use, which does not depend on the volume.
+	Memory
+)
+
+// Definition describes a metric.
+type Definition struct {
+	Metric Metric
+	Title  string // the label in reports
+	Unit   Unit
+	Traits Trait
+	Help   string // one line for the reference
 }
 
-// IDs of the metrics in a report's latency table. The first four are the filestore
-// operations that every built-in profile measures.
-const (
-	Fsync              = "fsync"
-	BlockWrite         = "block_write"
-	LastChecksum       = "last_checksum"
-	WriteFullState     = "write_full_state"
-	WriteFullStateSync = "write_full_state_sync"
-	PublishAck         = "publish_ack"
-)
+// definitions has every metric, in the order of a report.
+var definitions = []Definition{
+	{Fsync, "fsync", Seconds, Histogram | Operation | Isolated, "fdatasync after a small append"},
+	{BlockWrite, "block write", Seconds, Histogram | Operation,
+		"storing a message; under the workload, from when it is due until it is in the Raft log and the stream"},
+	{LastChecksum, "lastChecksum", Seconds, Histogram | Operation | Isolated,
+		"reading the last checksum of a block with a cold page cache"},
+	{WriteFullState, "WriteFullState", Seconds, Histogram | Operation,
+		"writing a stream's state file with no other load"},
+	{WriteFullStateSync, "WriteFullState in sync", Seconds, Histogram | Operation,
+		"the same during the stream's periodic sync, under the workload"},
+	{PublishAck, "publish ack", Seconds, Histogram | Operation,
+		"ack of a publish or an atomic batch, from its scheduled start"},
+	{Delivery, "delivery", Seconds, Histogram | Operation, "from a publish until a consumer has the message"},
+	{VoteWrite, "vote write", Seconds, Histogram | Isolated, "durable write of a Raft term and vote"},
 
-// IDs of the metrics that measure a volume's capacity at saturation.
-const (
-	WriteIOPS          = "write_iops"
-	WriteThroughput    = "write_throughput"
-	PublishRate        = "publish_rate"
-	CrashRecoverySpeed = "crash_recovery_speed"
-)
+	{Backlog, "workload backlog, sustained", Seconds, 0,
+		"age of the oldest message that is not stored or acknowledged, at its lowest in the last quarter of the round"},
+	{WriteIOPS, "write IOPS", PerSecond, 0, "4 KiB direct writes at queue depth 32"},
+	{WriteThroughput, "write throughput", BytesPerSecond, 0,
+		"synced sequential writes in the second half of a round, since a cache may absorb the first"},
+	{PublishRate, "max publish rate", PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
+	{Election, "election under load", Seconds, Histogram | Batch,
+		"per Raft group, from the start of the storm until its term and vote are durable"},
+	{Restart, "server restart under load", Seconds, Histogram,
+		"recovering the streams, consumers and Raft groups with a cold page cache"},
+	{CrashRecovery, "crash recovery, extrapolated", Seconds, 0,
+		"recovering a stream after a kill, scaled to the stored bytes"},
+	{IOStall, "I/O stall", Seconds, Histogram,
+		"a small durable write, without the time in which the device completed other requests; weighted by duration"},
+	{FailedPublishes, "failed publishes", Count, 0, "publishes that were rejected, timed out or could not be sent"},
+	{LeadersLost, "leaders lost under load", Count, 0, "elections that storebench did not provoke"},
+	{Undelivered, "undelivered at the end, %", Count, 0, "deliveries that were still missing 2 s after the load"},
+	{ConsumerBacklog, "consumer backlog, max messages", Count, 0, "most deliveries that were due at one time"},
+	{ServerSilence, "time without contact", Seconds, PerServer, "longest time in which a server answered no leader"},
+	{FsyncDelay, "fsync delay", Seconds, Histogram | PerServer, "erase minus the replicated_write before it"},
 
-// IDs of other metrics that evaluation or reports refer to.
-const (
-	WorkloadBacklog = "backlog"
-	WorkloadIOPS    = "workload_write_iops" // the demand
-	PeriodicSync    = "periodic_sync"
-	Election        = "election"
-	Restart         = "restart"
-	CrashRecovery   = "crash_recovery"
-	IOStall         = "io_stall" // the canary's write latency
-	CatchupMemory   = "catchup_memory"
-)
+	{WriteFullStateStall, "WriteFullState behind a sync", Seconds, Histogram,
+		"slowest of repeated calls during the sync of 1 MiB, for a stream of one block"},
+	{MetaSnapshot, "meta snapshot", Seconds, Histogram, "a forced snapshot of the meta group; embedded server only"},
+	{ReadloopPause, "readloop pause", Seconds, 0,
+		"longest pause that the server on the volume logged: from 100 ms, or with --nats-server from 2 s"},
+	{ReplicaLag, "replica lag in entries", Count, 0,
+		"most entries that the server on the volume was behind in one Raft group, including waiting publishes"},
+	{PendingEntries, "pending append entries", Count, 0,
+		"most entries of one Raft group that the server on the volume had not committed or applied"},
+	{ClusterStartup, "cluster startup", Seconds, Histogram, "until there is a meta leader and all servers are current"},
+	{LeaderTransfer, "leader transfer", Seconds, Histogram,
+		"moving all leaders into place; unfinished also if creating the streams or consumers times out"},
+	{ServerFullState, "WriteFullState of a server", Seconds, Histogram, "a forced call; embedded server only"},
+	{DeliveryRate, "delivery rate", PerSecond, 0, "messages that all consumers received"},
+	{ServerMemory, "peak server memory", Bytes, Memory, "peak resident memory of the server on the volume"},
 
-// IDs of the metrics of a running cluster. From RoundTrip on, there is one measurement per server.
-const (
-	Delivery        = "delivery" // from the publish until a consumer has the message
-	ConsumerBacklog = "consumer_backlog"
-	Undelivered     = "undelivered_percent"
-	ClientDelay     = "client_delay" // how late the timers of storebench itself ran
-	Disconnected    = "disconnected" // how long it had no connection
-	RoundTrip       = "round_trip"
-	ReplicatedWrite = "replicated_write" // a publish to an otherwise idle stream
-	Erase           = "erase"            // an erasing delete, which is replicated too, and fsyncs
-	FsyncDelay      = "fsync_delay"      // how much longer an Erase took than the ReplicatedWrite before it
-	LeaderAck       = "leader_ack"       // PublishAck of the streams that the server leads
-	FollowerLag     = "follower_lag"     // the median time by which it was behind the leaders
-	ServerSilence   = "server_silence"   // the longest time in which it answered no leader
-)
+	{CatchupTime, "catch-up from an empty store", Seconds, Histogram, "from the restart until the server is current"},
+	{CatchupMemory, "peak server memory during catch-up", Bytes, PerServer | Memory,
+		"resident memory, with its breakdown"},
+	{CatchupMissing, "messages missing after catch-up", Count, 0, "acknowledged messages, on the worst server"},
+	{CatchupErrors, "stalled or failed catch-ups", Count, 0, "log lines about a stalled, aborted or failed catch-up"},
+	{CatchupPublishAck, "publish ack during catch-up", Seconds, Histogram, "from the scheduled start"},
+	{PublishAckBeforeCatchup, "publish ack before catch-up", Seconds, Histogram, "the same with two servers"},
+	{CatchupSpeed, "catch-up throughput", BytesPerSecond, 0, "stream bytes that the server received"},
+	{CatchupRoutePending, "route backlog during catch-up", Bytes, 0, "most bytes that the leader had queued"},
+	{CatchupReadAmplification, "read amplification on the leader", Count, 0,
+		"bytes that the leader read, for consumers too, per byte that the server received"},
+	{CatchupLeadersLost, "leaders lost during catch-up", Count, 0, "elections that storebench did not provoke"},
+	{CatchupDeliveryRate, "delivery rate during catch-up", PerSecond, 0, "messages that all consumers received"},
+
+	{DemandDeviceIOPS, "demand: IOPS on the device", PerSecond, 0,
+		"the workload's write requests; absent if the device is not visible, or other programs write to it"},
+	{DemandProcessIOPS, "demand: IOPS requested", PerSecond, 0,
+		"state writes, fsyncs and writes of 256 KiB that the stores asked for"},
+	{DemandThroughput, "demand: throughput", BytesPerSecond, 0, "from the device's counters, or else the process's"},
+	{DemandBuffered, "demand: buffered writes", BytesPerSecond, 0, "message data that is left to writeback"},
+	{DemandFsyncs, "demand: fsyncs", PerSecond, 0, "fsyncs and O_SYNC writes, from the operations that make them"},
+	{DemandSpace, "demand: space", Bytes, 0, "size of the workload's files, scaled to the stored bytes"},
+	{CrashRecoverySpeed, "crash recovery throughput", BytesPerSecond, 0, "absent after a timeout"},
+
+	{PeriodicSync, "periodic sync of a stream", Seconds, Histogram | Batch, "syncing the blocks of one stream"},
+	{StoreLockWait, "store lock wait", Seconds, Histogram, "of a reader that arrives with write_full_state_stall"},
+	{StateSize, "state file size", Bytes, 0, "of the largest index.db"},
+	{LastChecksumDisk, "lastChecksum disk time", Seconds, Histogram | Isolated, "cold minus warm latency"},
+	{LastChecksumWarm, "lastChecksum, cached", Seconds, Histogram | Isolated, "with a warm page cache"},
+	{LastChecksumBatch, "lastChecksum of all stores", Seconds, 0, "mean time until all concurrent cold reads finish"},
+	{DirSync, "directory fsync", Seconds, Histogram | Isolated, "a rename and the fsync of its directory"},
+	{DirectWrite, "direct write", Seconds, Histogram | Isolated, "one write of write_iops, including queueing"},
+	{SequentialFsync, "fsync of 4 MiB", Seconds, Histogram | Isolated, "one fdatasync of write_throughput"},
+
+	{RoundTrip, "round trip", Seconds, Histogram | PerServer, "a publish that the leader rejects at once"},
+	{ReplicatedWrite, "replicated write", Seconds, Histogram | PerServer, "a publish to an otherwise idle stream"},
+	{Erase, "erase", Seconds, Histogram | PerServer, "an erasing delete, which is replicated too, and fsyncs"},
+	{LeaderAck, "publish ack by leader", Seconds, Histogram | PerServer, "of the streams that the server leads"},
+	{FollowerLag, "follower lag", Seconds, PerServer, "median time by which the server was behind the leaders"},
+	{Disconnected, "time without a connection", Seconds, 0, "of storebench's publishers"},
+	{ClientDelay, "client delay", Seconds, Histogram | Batch, "how late the timers of storebench itself ran"},
+}
+
+// Definitions returns the definitions of all metrics, in the order of a report.
+func Definitions() []Definition { return slices.Clone(definitions) }
+
+// Order returns the position of m in a report, or -1 if m is not a metric.
+func (m Metric) Order() int {
+	return slices.IndexFunc(definitions, func(d Definition) bool { return d.Metric == m })
+}
+
+// definition returns the row of m. An unknown metric is a count with its name as the title.
+func (m Metric) definition() Definition {
+	if i := m.Order(); i >= 0 {
+		return definitions[i]
+	}
+	return Definition{Metric: m, Title: string(m), Unit: Count}
+}
+
+// Title returns the label of m in reports.
+func (m Metric) Title() string { return m.definition().Title }
+
+// Unit returns the base unit of m.
+func (m Metric) Unit() Unit { return m.definition().Unit }
+
+// Is reports whether m has a trait.
+func (m Metric) Is(t Trait) bool { return m.definition().Traits&t != 0 }

@@ -49,16 +49,16 @@ func TestStartMonitor(t *testing.T) {
 func TestCPULost(t *testing.T) {
 	pressure := &Pressure{CPU: .8}
 	for name, tt := range map[string]struct {
-		context Context
+		context SystemStats
 		want    float64
 	}{
-		"unobserved":                {Context{}, 0},
-		"steal and quota":           {Context{CPU: &CPU{Steal: .1, Throttled: .2}}, .3},
-		"other processes":           {Context{CPU: &CPU{Busy: 1}, Pressure: pressure}, .8},
-		"our own load":              {Context{CPU: &CPU{Busy: 1, Own: 1}, Pressure: pressure}, 0},
-		"the volume's servers":      {Context{CPU: &CPU{Busy: 1, Volume: 1}, Pressure: pressure}, 0},
-		"no PSI, busy machine":      {Context{CPU: &CPU{Busy: 1, Own: .1}}, .9},
-		"no PSI, half-idle machine": {Context{CPU: &CPU{Busy: .5}}, 0},
+		"unobserved":                {SystemStats{}, 0},
+		"steal and quota":           {SystemStats{CPU: &CPU{Steal: .1, Throttled: .2}}, .3},
+		"other processes":           {SystemStats{CPU: &CPU{Busy: 1}, Pressure: pressure}, .8},
+		"our own load":              {SystemStats{CPU: &CPU{Busy: 1, Own: 1}, Pressure: pressure}, 0},
+		"the volume's servers":      {SystemStats{CPU: &CPU{Busy: 1, Volume: 1}, Pressure: pressure}, 0},
+		"no PSI, busy machine":      {SystemStats{CPU: &CPU{Busy: 1, Own: .1}}, .9},
+		"no PSI, half-idle machine": {SystemStats{CPU: &CPU{Busy: .5}}, 0},
 	} {
 		if got := tt.context.CPULost(); math.Abs(got-tt.want) > 1e-9 {
 			t.Errorf("%s: CPULost() = %v, want %v", name, got, tt.want)

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// ContextSampler samples system statistics between StartContext and Stop. It reads only the
+// Sampler samples system statistics between StartSampler and Stop. It reads only the
 // kernel's counters and makes no system call on the volume under test.
-type ContextSampler struct {
+type Sampler struct {
 	device string
 	pids   []int
 	source machine
@@ -45,17 +45,17 @@ type cpuCounters struct {
 	throttled          float64
 }
 
-// StartContext starts sampling. device is the /proc/diskstats name of the volume's block
+// StartSampler starts sampling. device is the /proc/diskstats name of the volume's block
 // device, "" if unknown. The CPU time of the processes in pids counts as this process's own.
-func StartContext(device string, pids ...int) *ContextSampler {
-	c := &ContextSampler{device: device, pids: pids, source: localMachine()}
+func StartSampler(device string, pids ...int) *Sampler {
+	c := &Sampler{device: device, pids: pids, source: localMachine()}
 	c.start = c.sample()
 	return c
 }
 
-// Stop returns the statistics since StartContext or the last Lap. Fields that this machine does not
+// Stop returns the statistics since StartSampler or the last Lap. Fields that this machine does not
 // expose are nil, and so is Semaphore, which only a server knows.
-func (c *ContextSampler) Stop() Context {
+func (c *Sampler) Stop() SystemStats {
 	stats, _ := c.Lap()
 	if c.onStop != nil {
 		c.onStop()
@@ -64,12 +64,12 @@ func (c *ContextSampler) Stop() Context {
 }
 
 // Lap returns the same statistics and the interval that they cover, and starts a new interval.
-func (c *ContextSampler) Lap() (Context, time.Duration) {
+func (c *Sampler) Lap() (SystemStats, time.Duration) {
 	start, end := c.start, c.sample()
 	c.start = end
 	took := end.at.Sub(start.at)
 	elapsed := took.Seconds()
-	return Context{
+	return SystemStats{
 		Device:             deviceBetween(c.device, start.device, end.device, elapsed),
 		Pressure:           pressureBetween(start.pressure, end.pressure, elapsed),
 		CPU:                cpuBetween(start.cpu, end.cpu, elapsed),
@@ -79,13 +79,13 @@ func (c *ContextSampler) Lap() (Context, time.Duration) {
 }
 
 // OnStop registers a function for Stop to call.
-func (c *ContextSampler) OnStop(onStop func()) { c.onStop = onStop }
+func (c *Sampler) OnStop(onStop func()) { c.onStop = onStop }
 
-// AddProcess adds a process that was started after StartContext.
-func (c *ContextSampler) AddProcess(pid int) { c.pids = append(c.pids, pid) }
+// AddProcess adds a process that was started after StartSampler.
+func (c *Sampler) AddProcess(pid int) { c.pids = append(c.pids, pid) }
 
 // sample reads all counters.
-func (c *ContextSampler) sample() sample {
+func (c *Sampler) sample() sample {
 	s := sample{at: time.Now()}
 	debug.ReadGCStats(&s.gc)
 	c.source.read(c.device, c.pids, &s)

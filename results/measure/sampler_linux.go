@@ -64,7 +64,7 @@ func (m machine) disks() []blockdevice.Diskstats {
 	return all
 }
 
-// downstream returns the cumulative counter behind Context.DownstreamRequests. It returns nil if no
+// downstream returns the cumulative counter behind SystemStats.DownstreamRequests. It returns nil if no
 // process serves the volume, its network is not visible, or no disk shows a write, as in a sandbox.
 func (m machine) downstream(servers *volumeCPU) *uint64 {
 	fs, err := procfs.NewFS(m.Proc)

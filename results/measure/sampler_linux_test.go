@@ -123,7 +123,7 @@ func TestUnavailableCountersAreNil(t *testing.T) {
 }
 
 func TestContextOfThisMachine(t *testing.T) {
-	c := StartContext("")
+	c := StartSampler("")
 	deadline := time.Now().Add(20 * time.Millisecond)
 	for time.Now().Before(deadline) { // use some CPU time
 	}
@@ -137,7 +137,7 @@ func TestContextOfThisMachine(t *testing.T) {
 	if got.GC == nil || got.Device != nil || got.Semaphore != nil {
 		t.Errorf("context %+v, want GC, no device and no semaphore", got)
 	}
-	if got := StartContext("no-such-device").Stop(); got.Device != nil {
+	if got := StartSampler("no-such-device").Stop(); got.Device != nil {
 		t.Errorf("Device = %+v for an unknown device, want nil", got.Device)
 	}
 }

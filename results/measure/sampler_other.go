@@ -4,7 +4,7 @@ package measure
 
 import "time"
 
-// machine is a stub: only Linux exposes these statistics without privileges, so a Context holds
+// machine is a stub: only Linux exposes these statistics without privileges, so a SystemStats holds
 // only GC.
 type machine struct{}
 

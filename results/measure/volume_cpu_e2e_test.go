@@ -12,7 +12,7 @@ import (
 func TestVolumeServerCPU(t *testing.T) {
 	stop := StartMonitor(VolumeServers{Processes: []int{os.Getpid()}, Threads: []string{"no-such-device"}})
 	defer stop()
-	c := StartContext("")
+	c := StartSampler("")
 	used := ownCPUSeconds()
 	for began := time.Now(); time.Since(began) < 250*time.Millisecond; { // spin
 	}

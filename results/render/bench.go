@@ -3,7 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"maps"
+	"io"
 	"math"
 	"slices"
 	"strconv"
@@ -11,44 +11,55 @@ import (
 
 	"storebench/internal/page"
 	"storebench/results"
+	"storebench/results/capacity"
 	"storebench/results/measure"
 )
 
-func benchTitle(m results.Matrix) string { return cmp.Or(results.OperationTitle(m.ID), m.Probe) }
+// Bench is the report of a benchmark.
+type Bench struct {
+	*results.Bench
+	tables []capacity.Table
+}
 
-// benchPage lays out a benchmark: a table per operation, and the conclusions. These come first, except
-// on a terminal, where they stay next to the prompt.
-func benchPage(r Report, figures *chartSet, terminal bool) page.Page {
-	run := r.Run
-	p := page.Page{Command: run.Volume.Path}
+// NewBench summarizes the cells of b.
+func NewBench(b *results.Bench) Bench { return Bench{b, capacity.Tables(b)} }
+
+// File returns the result file.
+func (r Bench) File() results.File { return results.File{Bench: r.Bench} }
+
+// Write implements Report for BenchFormats.
+func (r Bench) Write(w io.Writer, format string, o Options) error {
+	switch format {
+	case "json":
+		return writeFile(w, r.File())
+	case "summary":
+		return writeJSON(w, r.summary())
+	}
+	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o, format == "text") })
+}
+
+// page has a table per probe, and the conclusions. These come first, except on a terminal, where they stay
+// next to the prompt.
+func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
+	p := page.Page{Command: r.Volume.Path, Lines: r.header()}
 	if figures != nil {
-		p.Lines.Add("Benchmark", "Latency distributions of nats-server's storage operations")
+		title := page.Line{Name: "Benchmark", Value: "Latency distributions of nats-server's storage operations"}
+		p.Lines = slices.Insert(p.Lines, 0, title)
 	}
-	p.Lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability.State))
-	p.Lines.Add("Server", "nats-server "+serverVersion(run)+", "+measure.Plural(run.Host.CPUs, "CPU"))
-	if len(run.Steps) > 0 {
-		s := run.Steps[0]
-		p.Lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Plural(len(run.Steps), "cell"), measure.Plural(s.Rounds, "round"), s.Duration, run.Ended.Sub(run.Started).Seconds()))
-	}
-	p.Lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
-	p.Lines.Add("", "CPUs = CPUs used, with * if they were the limit")
-	for _, m := range r.Matrices {
-		part := benchTable(run, m)
-		part.Figure = figures.add(benchCharts(m)...)
-		if r.Histogram {
-			part.Code = histograms(run, m)
-		}
-		if r.Detail != Brief {
+	if o.Detail != Brief || !terminal {
+		for _, t := range r.tables {
+			part := benchTable(t)
+			if part.Figure = figures.add(benchCharts(t)...); o.Histogram {
+				part.Code = r.histograms(t)
+			}
 			p.Parts = append(p.Parts, part)
 		}
+		p.Parts = append(p.Parts, compositionParts(&r.Recording, figures)...)
+		for _, t := range r.tables {
+			p.Parts = append(p.Parts, folded(r.otherMeasurements(t))...)
+		}
 	}
-	if r.Detail != Brief {
-		p.Parts = append(p.Parts, compositionParts(run, figures)...)
-	}
-	if r.Detail == Full {
-		p.Parts = append(p.Parts, roundsPart(run))
-	}
-	conclusions, notes := page.BulletList("Conclusions", benchConclusions(r.Matrices)...), page.BulletList("Notes", benchNotes(r)...)
+	conclusions, notes := page.BulletList("Conclusions", r.conclusions()...), page.BulletList("Notes", r.notes()...)
 	if terminal {
 		p.Parts = append(p.Parts, notes, conclusions)
 	} else {
@@ -57,48 +68,158 @@ func benchPage(r Report, figures *chartSet, terminal bool) page.Page {
 	return p
 }
 
-// benchTable returns a table with one row per cell.
-func benchTable(run *results.Run, m results.Matrix) page.Part {
-	p := page.Part{Title: benchHeading(run, m)}
-	for _, axis := range m.Axes {
-		p.Columns = append(p.Columns, "#"+axisName(axis.Parameter))
-	}
-	rate, hasSemaphore := "#ops/s", m.Values(results.SemaphoreAxis) != nil
-	if m.Unit != measure.PerSecond {
-		rate = "#throughput"
-	}
-	p.Columns = append(p.Columns, "#p50", "#p99", "#p99.9", "#max", rate, "#mean")
-	if hasSemaphore {
-		p.Columns = append(p.Columns, "#wait")
-	}
-	p.Columns = append(p.Columns, "#CPUs")
-	for _, c := range m.Cells {
-		var row []string
-		for _, axis := range m.Axes {
-			row = append(row, c.At[axis.Parameter])
-		}
-		row = append(append(row, percentileCells(c.Latency)[:4]...), cellThroughput(m, c), formatOptionalMillis(c.Mean))
-		if hasSemaphore {
-			row = append(row, formatOptionalMillis(c.SemaphoreWait))
-		}
-		p.Rows = append(p.Rows, append(row, cellCPUs(c)))
+// otherMeasurements returns what the cells of t measured besides their latency.
+func (r Bench) otherMeasurements(t capacity.Table) page.Part {
+	p := measurementsPart(benchTitle(t)+": other measurements", axisHeaders(columnsOf(t))...)
+	for _, row := range t.Rows {
+		inTable := func(m measure.Metric) bool { return m == t.Metric }
+		addMeasurements(&p, r.Rounds.OfStep(row.Step), inTable, axisCells(columnsOf(t), row)...)
 	}
 	return p
 }
 
-// cellCPUs formats the CPUs that a cell used, with a star if they were its limit.
-func cellCPUs(c results.Cell) string {
-	switch {
-	case c.CPUs == nil:
-		return missing
-	case c.CPUBound:
-		return fmt.Sprintf("*%.1f", *c.CPUs)
+// cell returns the cell that a step measured, or the zero value.
+func (r Bench) cell(step string) results.Cell {
+	if i := slices.IndexFunc(r.Cells, func(c results.Cell) bool { return c.Step == step }); i >= 0 {
+		return r.Cells[i]
 	}
-	return fmt.Sprintf("%.1f", *c.CPUs)
+	return results.Cell{}
 }
 
-// axisName shortens a parameter name for a column header.
-func axisName(parameter string) string { return strings.TrimPrefix(parameter, "io-") }
+func (r Bench) header() (lines page.Lines) {
+	s := r.Workload.Server
+	lines.Add("Volume", volumeLine(r.Volume, r.Volume.Durability.State))
+	lines.Add("Server", fmt.Sprintf("nats-server %s, sync_interval=%s, %s",
+		cmp.Or(s.Version, r.Tool.NATSServer), s.SyncInterval, measure.Plural(r.Host.CPUs, "CPU")))
+	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Concurrency == 0 }) { // it runs the workload
+		lines = append(lines, workloadLines(r.Workload)...)
+	}
+	if len(r.Steps) > 0 {
+		lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Plural(len(r.Steps), "cell"),
+			measure.Plural(r.Steps[0].Rounds, "round"), measure.Duration(r.Steps[0].Seconds), r.Since(r.Ended)))
+	}
+	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
+	lines.Add("", "CPUs = CPUs used, with * if they were the limit")
+	return lines
+}
+
+// axis is one of the settings of a cell.
+type axis struct {
+	name   string
+	text   func(results.Settings) string // "" if the setting does not affect the probe
+	number func(results.Settings) int    // nil for a setting that no chart has on its x axis
+}
+
+func numericAxis(name string, number func(results.Settings) int) axis {
+	text := func(s results.Settings) string { return strings.TrimPrefix(strconv.Itoa(number(s)), "0") }
+	return axis{name, text, number}
+}
+
+var axes = []axis{
+	numericAxis("concurrency", func(s results.Settings) int { return s.Concurrency }),
+	{name: "size", text: func(s results.Settings) string {
+		if s.Size == 0 {
+			return ""
+		}
+		return formatSize(s.Size)
+	}},
+	{name: "cipher", text: func(s results.Settings) string { return s.Cipher }},
+	numericAxis("semaphore", func(s results.Settings) int { return s.Semaphore }),
+}
+
+// varies reports whether the rows of t differ in a.
+func (a axis) varies(t capacity.Table) bool {
+	return slices.ContainsFunc(t.Rows, func(r capacity.Row) bool {
+		return a.text(r.Settings) != a.text(t.Rows[0].Settings)
+	})
+}
+
+// columnsOf returns the axes that are columns of t: those that vary, concurrency and the semaphore.
+func columnsOf(t capacity.Table) []axis {
+	return slices.DeleteFunc(slices.Clone(axes), func(a axis) bool {
+		return a.text(t.Rows[0].Settings) == "" || a.number == nil && !a.varies(t)
+	})
+}
+
+func axisHeaders(columns []axis) (headers []string) {
+	for _, a := range columns {
+		headers = append(headers, "#"+a.name)
+	}
+	return headers
+}
+
+func axisCells(columns []axis, row capacity.Row) (cells []string) {
+	for _, a := range columns {
+		cells = append(cells, a.text(row.Settings))
+	}
+	return cells
+}
+
+// cellName returns the settings in which a row differs from the others, such as "concurrency 4, semaphore 16",
+// except for the named ones.
+func cellName(t capacity.Table, row capacity.Row, except ...string) string {
+	var values []string
+	for _, a := range axes {
+		if a.varies(t) && !slices.Contains(except, a.name) {
+			values = append(values, a.name+" "+a.text(row.Settings))
+		}
+	}
+	return strings.Join(values, ", ")
+}
+
+// benchTitle names the operation of a table.
+func benchTitle(t capacity.Table) string {
+	if t.Metric == measure.BlockWrite && t.Rows[0].Concurrency == 0 {
+		return "block write under the workload"
+	}
+	return t.Metric.Title()
+}
+
+// benchTable returns a table with one row per cell. Its title has the settings that they share.
+func benchTable(t capacity.Table) page.Part {
+	var shared []string
+	for _, a := range axes {
+		if value := a.text(t.Rows[0].Settings); value != "" && a.number == nil && !a.varies(t) {
+			shared = append(shared, a.name+" "+value)
+		}
+	}
+	if t.Metric == measure.LastChecksum {
+		shared = append(shared, "cold cache")
+	}
+	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(shared, ", "))}
+	columns, hasSemaphore := columnsOf(t), t.Rows[0].Semaphore > 0
+	if p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean"); hasSemaphore {
+		p.Columns = append(p.Columns, "#wait")
+	}
+	p.Columns = append(p.Columns, "#CPUs")
+	for _, r := range t.Rows {
+		row := append(axisCells(columns, r), percentileCells(r.Latency)[:4]...)
+		row = append(row, rateCell(r), formatOptionalMillis(r.Mean))
+		if hasSemaphore {
+			row = append(row, formatOptionalMillis(r.SemaphoreWait))
+		}
+		p.Rows = append(p.Rows, append(row, cpuCell(r)))
+	}
+	return p
+}
+
+// cpuCell formats the CPUs that a cell used, with a star if they were its limit.
+func cpuCell(r capacity.Row) string {
+	switch {
+	case r.CPUs == nil:
+		return missing
+	case r.CPUBound:
+		return fmt.Sprintf("*%.1f", *r.CPUs)
+	}
+	return fmt.Sprintf("%.1f", *r.CPUs)
+}
+
+func rateCell(r capacity.Row) string {
+	if r.Rate == nil {
+		return missing
+	}
+	return measure.Number(*r.Rate)
+}
 
 func formatOptionalMillis(seconds *float64) string {
 	switch {
@@ -110,140 +231,144 @@ func formatOptionalMillis(seconds *float64) string {
 	return formatMillis(*seconds)
 }
 
-// cellThroughput formats a cell's throughput. Operation rates get no unit.
-func cellThroughput(m results.Matrix, c results.Cell) string {
-	switch {
-	case c.Throughput == nil:
-		return missing
-	case m.Unit != measure.PerSecond:
-		return formatOptional(c.Throughput, m.Unit)
-	}
-	return measure.Number(*c.Throughput)
-}
-
-// benchHeading returns the table title: the operation and the parameters common to all its cells.
-// Minor parameters appear only if the user set them.
-func benchHeading(run *results.Run, m results.Matrix) string {
-	if len(m.Cells) == 0 {
-		return benchTitle(m)
-	}
-	step := run.Step(m.Cells[0].Step)
-	fixed, userSet := maps.Clone(step.Parameters), maps.Clone(step.Labels)
-	for _, c := range m.Cells {
-		other := run.Step(c.Step).Parameters
-		maps.DeleteFunc(fixed, func(name, value string) bool { return other[name] != value })
-	}
-	var settings []string
-	add := func(name, format string, show bool) {
-		if value, has := fixed[name]; has && show && m.Values(name) == nil {
-			settings = append(settings, strings.Replace(format, "%s", measure.FormatParameter(value), 1))
-			delete(userSet, name)
-		}
-	}
-	add("size", "%s writes", true)
-	add("message-size", "%s messages", true)
-	add("block-size", "%s block", m.ID == measure.LastChecksum)
-	add("cipher", "cipher %s", true)
-	add("sync", "sync %s", true)
-	add("rate", "%s msg/s", fixed["mode"] != "closed" && fixed["mode"] != "alone")
-	add("mode", "%s loop", fixed["mode"] == "closed" || fixed["mode"] == "open")
-	add("streams", "streams %s", true)
-	for _, name := range slices.Sorted(maps.Keys(userSet)) {
-		add(name, name+" %s", true)
-	}
-	switch {
-	case m.ID == measure.LastChecksum && m.Metric == "cold":
-		settings = append(settings, "cold cache")
-	case !slices.Contains([]string{"", "fdatasync", "store", "alone", "write"}, m.Metric):
-		settings = append(settings, m.Metric)
-	}
-	return withDetail(benchTitle(m), strings.Join(settings, ", "))
-}
-
-// cellName returns a cell's coordinates, such as "concurrency 4, semaphore 16". It omits
-// single-valued axes and those in except.
-func cellName(m results.Matrix, c results.Cell, except ...string) string {
-	var values []string
-	for _, axis := range m.Axes {
-		if len(axis.Values) > 1 && !slices.Contains(except, axis.Parameter) {
-			values = append(values, axisName(axis.Parameter)+" "+c.At[axis.Parameter])
-		}
-	}
-	return strings.Join(values, ", ")
-}
-
-// benchNotes lists errors, missing cells and caveats, each once.
-func benchNotes(r Report) []string {
-	run, notes := r.Run, slices.Clone(r.Run.Notes)
+// notes lists errors, missing cells and caveats, each once.
+func (r Bench) notes() []string {
+	notes := slices.Clone(r.Notes)
 	add := func(note string) { notes = append(notes, note) }
-	if lost := measure.MeanCPULost(run.Rounds()); lost >= measure.CPUContentionHigh {
+	if lost := r.Rounds.CPULost(); lost >= measure.CPUContentionHigh {
 		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated latencies: rerun on an idle host.", 100*lost))
 	}
-	for _, in := range run.Incidents {
+	for _, in := range r.Incidents {
 		switch in.Kind {
-		case results.OutOfTime:
-			add("Some rounds were skipped to stay within --duration.")
+		case results.OutOfTime: // see stepNotes
 		case results.Aborted:
 			add(in.Step + ": operations timed out; values marked > are lower bounds")
 		default:
 			add(strings.TrimPrefix(in.Step+": "+in.Detail, ": "))
 		}
 	}
-	for _, m := range r.Matrices {
-		for _, c := range m.Cells {
-			if c.Latency.Count == 0 {
+	warm := func(r measure.Round) bool { return !r.System.Cache.Cold() }
+	for _, t := range r.tables {
+		for _, row := range t.Rows {
+			if row.Latency.Count == 0 {
 				add("Rows of dashes were not measured.")
-			}
-			if c.Latency.Count > 0 && c.Latency.P99 == nil {
+			} else if row.Latency.P99 == nil {
 				add("p99 needs 100 samples and p99.9 needs 1,000: increase --duration to get the missing values.")
 			}
-			for _, round := range run.Step(c.Step).RoundsOf(m.Metric) {
-				if !round.Context.Cache.Cold() {
-					add(fmt.Sprintf("The page cache could not be dropped: %s read cached data.", benchTitle(m)))
-				}
+			if slices.ContainsFunc(r.Rounds.OfStep(row.Step), warm) {
+				add(fmt.Sprintf("The page cache could not be dropped: %s read cached data.", row.Probe))
 			}
 		}
 	}
-	for step, m := range run.Measurements() {
-		for _, warning := range m.Warnings {
-			add(step.Probe + ": " + warning)
-		}
-	}
-	return unique(notes)
+	return unique(append(notes, stepNotes(&r.Recording, func(step string) string { return r.cell(step).Probe })...))
 }
 
-// benchCharts plots p50 and p99 (max if a cell has too few samples) against the first
-// numeric axis that varies, with one line per combination of the other axes.
-func benchCharts(m results.Matrix) (charts []chart) {
-	i := slices.IndexFunc(m.Axes, func(a results.Axis) bool {
-		return len(a.Values) > 1 && !slices.ContainsFunc(a.Values, func(v string) bool { x, _ := strconv.ParseFloat(v, 64); return logAxisValue(x) == nil })
-	})
+// conclusions returns what a benchmark shows. Every number in them is in a table.
+func (r Bench) conclusions() []string {
+	sentences := []string{r.semaphoreConclusion(), r.cpuConclusion()}
+	at := func(row capacity.Row) string {
+		if row.Latency.Incomplete > 0 {
+			return fmt.Sprint("timeouts at concurrency ", row.Concurrency)
+		}
+		return fmt.Sprintf("%s ops/s at concurrency %d", rateCell(row), row.Concurrency)
+	}
+	for _, t := range r.tables {
+		for _, ends := range t.Scaling {
+			name := withDetail(benchTitle(t), cellName(t, ends[1], "concurrency", "semaphore"))
+			sentences = append(sentences, fmt.Sprintf("%s: %s, %s.", name, at(ends[0]), at(ends[1])))
+		}
+	}
+	return unique(sentences)
+}
+
+// semaphoreConclusion states whether the size of the I/O semaphore mattered. If so, the largest effect is
+// the evidence.
+func (r Bench) semaphoreConclusion() string {
+	e := capacity.MostAffected(r.tables)
+	if e == nil {
+		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Semaphore > 0 }) {
+			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."
+		}
+		return ""
+	}
+	t := r.tables[slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == e.Small.Probe })]
+	mean := func(row capacity.Row) string {
+		if row.Mean == nil || row.Latency.Incomplete > 0 {
+			return fmt.Sprint("unknown (timeouts) with ", row.Semaphore)
+		}
+		return fmt.Sprintf("%s ms with %d", formatMillis(*row.Mean), row.Semaphore)
+	}
+	subject := withDetail("the mean latency of "+benchTitle(t), cellName(t, e.Small, "semaphore"))
+	evidence := fmt.Sprintf("%s is %s, and %s", subject, mean(e.Small), mean(e.Large))
+	const inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
+	switch {
+	case e.Small.Latency.Count == 0:
+		return inconclusive + "cells of " + benchTitle(t) + " were not measured."
+	case e.Outcome == capacity.SemaphoreInconclusive:
+		return inconclusive + evidence + ", but the rounds show no repeated wait for the semaphore. " +
+			"Rerun with more `--rounds`."
+	case e.Outcome == capacity.SemaphoreMatters:
+		return fmt.Sprintf("The I/O semaphore size matters: %s. Keep `max_concurrent_io` at %d or more; "+
+			"it defaults to 4096 from nats-server 2.12.14 and 2.14.4.", evidence, e.Large.Semaphore)
+	}
+	return fmt.Sprintf("The I/O semaphore size does not matter to a server at this concurrency. Rows may differ, "+
+		"but not by enough to delay Raft: no mean latency is both %d× as long and %s longer with %d than with %d.",
+		capacity.MinSemaphoreFactor, formatValue(capacity.MinSemaphoreDelay, measure.Seconds),
+		e.Small.Semaphore, e.Large.Semaphore)
+}
+
+// cpuConclusion names the operations whose cells are mostly CPU-bound.
+func (r Bench) cpuConclusion() string {
+	var names []string
+	for _, t := range r.tables {
+		bound := slices.DeleteFunc(slices.Clone(t.Rows), func(row capacity.Row) bool { return !row.CPUBound })
+		if 2*len(bound) > len(t.Rows) {
+			names = append(names, benchTitle(t))
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return "The CPUs, not the volume, limited " + page.JoinNames(names) + " (rows marked *)."
+}
+
+// benchCharts plots p50 and p99 (max if a cell has too few samples) against the first numeric axis that
+// varies, with one line per combination of the other axes.
+func benchCharts(t capacity.Table) (charts []chart) {
+	i := slices.IndexFunc(axes, func(a axis) bool { return a.number != nil && a.varies(t) })
 	if i < 0 {
 		return nil
 	}
-	axis, tail := m.Axes[i], "p99"
-	if slices.ContainsFunc(m.Cells, func(c results.Cell) bool { return c.Latency.P99 == nil && c.Latency.Max != nil }) {
-		tail = "max"
+	x, tail := axes[i], "p99"
+	var xs []float64
+	for _, row := range t.Rows {
+		if xs = append(xs, float64(x.number(row.Settings))); row.Latency.P99 == nil && row.Latency.Max != nil {
+			tail = "max"
+		}
 	}
+	xs = slices.Compact(slices.Sorted(slices.Values(xs)))
 	for _, stat := range []string{"p50", tail} {
 		c := chart{
-			Kind: "load", Unit: measure.Seconds, caption: fmt.Sprintf("%s %s by %s", benchTitle(m), stat, axis.Parameter), xLabel: axis.Parameter,
-			formatX: measure.Number, Data: make([][]*float64, 1), Load: &referenceLines{Unit: measure.Count},
+			Kind: "load", Unit: measure.Seconds, Data: make([][]*float64, 1),
+			Load:    &referenceLines{Unit: measure.Count},
+			caption: fmt.Sprintf("%s %s by %s", benchTitle(t), stat, x.name), xLabel: x.name,
+			formatX: measure.Number,
 		}
-		for _, value := range axis.Values {
-			x, _ := strconv.ParseFloat(value, 64)
-			c.Data[0] = append(c.Data[0], &x)
+		for i := range xs {
+			c.Data[0] = append(c.Data[0], &xs[i])
 		}
-		for _, cell := range m.Cells {
-			y := map[string]*float64{"p50": cell.Latency.P50, "p99": cell.Latency.P99, "max": cell.Latency.Max}[stat]
-			name, at := cmp.Or(cellName(m, cell, axis.Parameter), stat), slices.Index(axis.Values, cell.At[axis.Parameter])
-			if y == nil || at < 0 {
-				continue
+		lineName := func(row capacity.Row) string { return cellName(t, row, x.name) }
+		for _, line := range results.GroupBy(t.Rows, lineName) {
+			ys := make([]*float64, len(xs))
+			for _, row := range line {
+				l := row.Latency
+				if y := map[string]*float64{"p50": l.P50, "p99": l.P99, "max": l.Max}[stat]; y != nil {
+					ys[slices.Index(xs, float64(x.number(row.Settings)))] = logAxisValue(*y)
+				}
 			}
-			if !slices.Contains(c.Series, name) {
-				c.Series, c.Data = append(c.Series, name), append(c.Data, make([]*float64, len(axis.Values)))
+			if maxOptional(ys) != nil {
+				c.Series, c.Data = append(c.Series, cmp.Or(lineName(line[0]), stat)), append(c.Data, ys)
 			}
-			c.Data[1+slices.Index(c.Series, name)][at] = logAxisValue(*y)
 		}
 		if len(c.Series) > 0 {
 			charts = append(charts, c)
@@ -254,19 +379,20 @@ func benchCharts(m results.Matrix) (charts []chart) {
 
 // histograms draws each cell's latency distribution as one line of bars, on a logarithmic
 // axis that all cells share. A bar's height is relative to the largest bucket.
-func histograms(run *results.Run, m results.Matrix) string {
+func (r Bench) histograms(t capacity.Table) string {
 	const width = 60
 	var names []string
 	var cells []*measure.Distribution
 	low, high := math.Inf(1), math.Inf(-1) // in powers of ten
-	for _, c := range m.Cells {
-		if d := measure.MergedRounds(run.Step(c.Step).RoundsOf(m.Metric)); d.Count() > 0 {
+	decade := func(seconds float64) float64 { return math.Floor(math.Log10(max(seconds, 1e-6))) }
+	for _, row := range t.Rows {
+		if d := r.Rounds.OfStep(row.Step).Readings(t.Metric).Merged(); d.Count() > 0 {
 			var name string
-			for _, axis := range m.Axes {
-				name += fmt.Sprintf("%5s", c.At[axis.Parameter]) + " "
+			for _, a := range columnsOf(t) {
+				name += fmt.Sprintf("%5s ", a.text(row.Settings))
 			}
 			names, cells = append(names, name), append(cells, d)
-			low, high = min(low, math.Floor(math.Log10(max(d.Min(), 1e-6)))), max(high, math.Floor(math.Log10(max(d.Max(), 1e-6)))+1)
+			low, high = min(low, decade(d.Min())), max(high, decade(d.Max())+1)
 		}
 	}
 	if len(cells) == 0 {
@@ -283,9 +409,9 @@ func histograms(run *results.Run, m results.Matrix) string {
 		out += fmt.Sprintf("%*s│%s│\n", indent, names[i], row.Bar())
 	}
 	out += strings.Repeat(" ", indent+1)
-	for decade := low; decade < high; decade++ {
-		label := measure.Number(math.Pow(10, decade+3))
-		if decade == high-1 {
+	for exponent := low; exponent < high; exponent++ {
+		label := measure.Number(math.Pow(10, exponent+3))
+		if exponent == high-1 {
 			label += " ms"
 		}
 		out += fmt.Sprintf("%-*s", perDecade, label)
@@ -293,39 +419,33 @@ func histograms(run *results.Run, m results.Matrix) string {
 	return strings.TrimRight(out, " ")
 }
 
-// benchSummary returns the --json summary: a list of cells per operation. Times are in seconds.
-func benchSummary(r Report) any {
-	metrics := map[string][]map[string]any{}
-	for _, m := range r.Matrices {
-		id, rate := cmp.Or(m.ID, strings.ReplaceAll(m.Probe, "-", "_")), "ops_per_second"
-		if m.Unit == measure.BytesPerSecond {
-			rate = "bytes_per_second"
-		}
-		for _, c := range m.Cells {
-			l := c.Latency
-			cell := map[string]any{"count": l.Count, "incomplete": l.Incomplete, "cpu_bound": c.CPUBound}
-			for name, x := range map[string]*float64{"p50": l.P50, "p99": l.P99, "p999": l.P999, "max": l.Max, "mean": c.Mean, rate: c.Throughput, "semaphore_wait": c.SemaphoreWait, "cpus": c.CPUs} {
-				if cell[name] = x; x != nil {
-					cell[name] = roundForJSON(*x)
-				}
-			}
-			for name, value := range c.At {
-				name = strings.ReplaceAll(name, "-", "_")
-				if n, err := strconv.Atoi(value); err == nil {
-					cell[name] = n
-				} else {
-					cell[name] = value
-				}
-			}
-			metrics[id] = append(metrics[id], cell)
+// cellJSON is a cell in the output of --json. Times are in seconds.
+type cellJSON struct {
+	Probe string `json:"probe"`
+	results.Settings
+	measure.Percentiles
+	Mean          *float64 `json:"mean"`
+	Rate          *float64 `json:"ops_per_second"`
+	SemaphoreWait *float64 `json:"semaphore_wait"`
+	CPUs          *float64 `json:"cpus"`
+	CPUBound      bool     `json:"cpu_bound"`
+}
+
+// summary returns the output of --json, which has a list of cells per metric.
+func (r Bench) summary() any {
+	metrics := map[measure.Metric][]cellJSON{}
+	for _, t := range r.tables {
+		for _, c := range t.Rows {
+			cell := cellJSON{c.Probe, c.Settings, c.Latency, c.Mean, c.Rate, c.SemaphoreWait, c.CPUs, c.CPUBound}
+			metrics[t.Metric] = append(metrics[t.Metric], cell)
 		}
 	}
-	var semaphore *results.SemaphoreOutcome
-	if m := results.MostAffected(r.Matrices); m != nil {
-		semaphore = &m.Semaphore.Outcome
+	var semaphore *capacity.SemaphoreOutcome
+	if e := capacity.MostAffected(r.tables); e != nil {
+		semaphore = &e.Outcome
 	}
 	return map[string]any{
-		"volume": r.Run.Volume.Path, "metrics": metrics, "io_semaphore": semaphore,
-		"conclusions": append([]string{}, benchConclusions(r.Matrices)...), "notes": benchNotes(r),
+		"volume": r.Volume.Path, "metrics": metrics, "io_semaphore": semaphore,
+		"conclusions": r.conclusions(), "notes": r.notes(),
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"storebench/internal/page/html"
 	"storebench/results"
@@ -21,7 +22,7 @@ type chart struct {
 	Data   [][]*float64    `json:"data"`
 	Stalls [][2]float64    `json:"stalls,omitempty"` // start and end x of each stall
 	Syncs  []float64       `json:"syncs,omitempty"`  // x of each dashed vertical line
-	Rounds [][2]float64    `json:"rounds,omitempty"` // the x of each round, and its start in seconds since the run began
+	Rounds [][2]float64    `json:"rounds,omitempty"` // the x of each round, and its start in seconds into the run
 	Load   *referenceLines `json:"load,omitempty"`
 
 	caption string
@@ -33,45 +34,22 @@ type chart struct {
 // latencySeries is one line of a latency chart.
 type latencySeries struct {
 	label        string
-	measurement  measure.Measurement
-	distribution *measure.Distribution
+	readings     measure.Readings
+	distribution *measure.Distribution // of all readings
 }
 
-// operationCharts plots the operations of the latency table.
-func operationCharts(r Report) []chart {
+// operationCharts plots the operations of the latency table, by percentile and over time.
+func (r Check) operationCharts() []chart {
 	var lines []latencySeries
-	for _, op := range r.Operations() {
-		lines = append(lines, latencySeries{operationTitle(op), op.Measurement, measure.MergedRounds(op.Measurement.Rounds)})
-	}
-	return latencyCharts(r.Run, lines, nil)
-}
-
-// stepCharts plots the latencies and compositions of a step.
-func stepCharts(run *results.Run, step results.Step) []chart {
-	var lines []latencySeries
-	var syncs []measure.Round
-	for _, m := range step.Measurements {
-		if m.Unit == measure.Seconds {
-			lines = append(lines, latencySeries{metricName(m), m, measure.MergedRounds(m.Rounds)})
-		}
-		if m.Kind == measure.Marker {
-			syncs = append(syncs, m.Rounds...)
+	for _, op := range r.operations() {
+		if d := op.readings.Merged(); d.Count() > 0 {
+			lines = append(lines, latencySeries{strings.TrimSuffix(op.title, "*"), op.readings, d})
 		}
 	}
-	charts := latencyCharts(run, lines, syncs)
-	for i := range charts {
-		charts[i].caption += ", " + step.Title()
-	}
-	return charts
-}
-
-// latencyCharts plots the lines that have samples, by percentile and over time.
-func latencyCharts(run *results.Run, lines []latencySeries, syncs []measure.Round) []chart {
-	lines = slices.DeleteFunc(lines, func(l latencySeries) bool { return l.distribution.Count() == 0 })
 	if len(lines) == 0 {
 		return nil
 	}
-	return []chart{percentileChart(lines), timeChart(run, lines, syncs)}
+	return []chart{percentileChart(lines), timeChart(r.Run, lines, nil)}
 }
 
 // pointsPerDecade is the resolution of a percentile curve.
@@ -81,7 +59,8 @@ const pointsPerDecade = 12
 func percentileChart(lines []latencySeries) chart {
 	c := chart{
 		Kind: "percentile", Unit: measure.Seconds, caption: "Latency by percentile", xLabel: "percentile",
-		formatX: func(x float64) string { return fmt.Sprintf("%.6g%%", 100*(1-1/x)) }, Data: make([][]*float64, len(lines)+1),
+		formatX: func(x float64) string { return fmt.Sprintf("%.6g%%", 100*(1-1/x)) },
+		Data:    make([][]*float64, len(lines)+1),
 	}
 	for _, l := range lines {
 		c.Series = append(c.Series, l.label)
@@ -144,12 +123,13 @@ func roundForJSON(x float64) *float64 {
 }
 
 // timeChart plots the max latency of each time slice. Rounds are placed side by side, without the
-// time between them. Stalls are marked, and so are the operations of the rounds in syncs.
-func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) chart {
+// time between them. Stalls are marked, and so are the operations of syncs.
+func timeChart(run *results.Run, lines []latencySeries, syncs measure.Readings) chart {
 	axis := newTimeAxis(run, lines)
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Max latency over time", xLabel: "elapsed time",
-		formatX: func(x float64) string { return formatSeconds(axis.runTime(x)) }, Data: make([][]*float64, len(lines)+1),
+		formatX: func(x float64) string { return formatSeconds(axis.runTime(x)) },
+		Data:    make([][]*float64, len(lines)+1),
 	}
 	rows := map[float64][]*float64{}
 	row := func(x float64) []*float64 {
@@ -160,16 +140,16 @@ func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) c
 	}
 	for i, l := range lines {
 		c.Series = append(c.Series, l.label)
-		for _, r := range l.measurement.Rounds {
-			start := axis.position(sinceStart(run, r))
+		for _, r := range l.readings {
+			start := axis.position(run.Since(r.Start))
 			row(start + r.Elapsed + roundGap) // an empty row breaks the line between two rounds
-			if r.Distribution == nil {
+			if r.Latency == nil {
 				continue
 			}
-			for _, s := range r.Distribution.Slices() {
+			for _, s := range r.Latency.Slices() {
 				row(roundToTenth(start + s.Start))[i] = logAxisValue(s.Max)
 			}
-			for _, s := range r.Distribution.Stalls {
+			for _, s := range r.Latency.Stalls {
 				c.Stalls = append(c.Stalls, [2]float64{start + max(0, s.At-s.Seconds), start + s.At})
 			}
 		}
@@ -188,9 +168,9 @@ func timeChart(run *results.Run, lines []latencySeries, syncs []measure.Round) c
 		c.marks = append(c.marks, legendMark{"stall", "an operation took ≥ 0.5 s"})
 	}
 	for _, r := range syncs {
-		if r.Distribution != nil {
-			for _, s := range r.Distribution.Slices() {
-				c.Syncs = append(c.Syncs, axis.position(sinceStart(run, r))+s.Start+s.Width/2)
+		if r.Latency != nil {
+			for _, s := range r.Latency.Slices() {
+				c.Syncs = append(c.Syncs, axis.position(run.Since(r.Start))+s.Start+s.Width/2)
 			}
 		}
 	}
@@ -209,8 +189,8 @@ type timeAxis []roundPosition
 func newTimeAxis(run *results.Run, lines []latencySeries) timeAxis {
 	durations := map[float64]float64{}
 	for _, l := range lines {
-		for _, r := range l.measurement.Rounds {
-			start := roundToTenth(sinceStart(run, r))
+		for _, r := range l.readings {
+			start := roundToTenth(run.Since(r.Start))
 			durations[start] = max(durations[start], r.Elapsed)
 		}
 	}
@@ -259,11 +239,6 @@ func mergeIntervals(spans [][2]float64) [][2]float64 {
 		merged = append(merged, s)
 	}
 	return merged
-}
-
-// sinceStart returns the start of a round in seconds since the run began.
-func sinceStart(run *results.Run, r measure.Round) float64 {
-	return r.Start.Sub(run.Started).Seconds()
 }
 
 // roundToTenth rounds to 0.1 s, so that the metrics of a round, whose clocks start slightly apart,

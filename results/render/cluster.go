@@ -7,48 +7,40 @@ import (
 
 	"storebench/internal/page"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// clusterHeader is headerLines for a running cluster.
-func clusterHeader(r Report) (lines page.Lines) {
-	c := r.Run.Cluster
-	lines.Add("Cluster", withDetail(r.Run.Volume.Path, page.JoinNonEmpty(c.Name, measure.Plural(len(c.Servers), "server")+" tested", "nats-server "+c.Version)))
-	lines.Add("Workload", fmt.Sprintf("%s, %.0f s", describeWorkload(r.Run.Profile.Workload), c.Seconds))
-	lines.Add("Footprint", "up to "+measure.Size(c.Footprint).Human()+" on each server")
+// clusterHeader is Check.header for a running cluster.
+func clusterHeader(run *results.Run) (lines page.Lines) {
+	c := run.Cluster
+	tested := measure.Plural(len(c.Servers), "server") + " tested"
+	lines.Add("Cluster", withDetail(run.Volume.Path, page.JoinNonEmpty(c.Name, tested, "nats-server "+c.Version)))
+	lines = append(lines, workloadLines(run.Workload)...)
+	lines.Add("Footprint", fmt.Sprintf("up to %s on each server, in %.0f s",
+		measure.Size(c.Footprint).Human(), c.Seconds))
 	return lines
 }
 
 // clusterNotTested lists what the check of a running cluster did not cover.
-func clusterNotTested(run *results.Run) string {
-	items, w := []string{"failover", "burst credits"}, run.Profile.Workload
-	if !w.SyncAlways() && run.Cluster.Seconds < w.SyncPeriod().Seconds() {
+func clusterNotTested(run *results.Run) []string {
+	items, server := []string{"failover", "burst credits"}, run.Workload.Server
+	if !server.SyncAlways() && run.Cluster.Seconds < server.SyncInterval.Period().Seconds() {
 		items = append(items, "a periodic sync")
 	}
 	if lifetime := run.Cluster.BlockSeconds; lifetime > 0 {
-		items = slices.Insert(items, 0, fmt.Sprintf("disk throughput (blocks were deleted after %.0f s, before writeback: raise --max-footprint)", lifetime))
+		const format = "disk throughput (blocks were deleted after %.0f s, before writeback: raise --max-footprint)"
+		items = slices.Insert(items, 0, fmt.Sprintf(format, lifetime))
 	}
 	items = append(items, "durability and filestore latencies (use storebench check DIR)")
-	return strings.Join(append(items, w.NotCovered()...), ", ") + "."
+	return append(items, run.Workload.NotCovered()...)
 }
 
 // serverMetrics are the columns of the table of servers.
-var serverMetrics = []string{measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck}
-
-// serverLatencies returns the percentiles of serverMetrics by server and metric ID.
-func serverLatencies(run *results.Run) map[string]map[string]results.Percentiles {
-	all := map[string]map[string]results.Percentiles{}
-	for _, name := range run.Cluster.Servers {
-		all[name] = map[string]results.Percentiles{}
-		for _, id := range serverMetrics {
-			all[name][id] = results.PercentilesOf(run.ServerRounds(id, name))
-		}
-	}
-	return all
-}
+var serverMetrics = []measure.Metric{measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck}
 
 // serversPart returns the latencies with each server as the leader. It is empty for a volume.
-func serversPart(r Report) page.Part {
+func (r Check) serversPart() page.Part {
 	if r.Run.Cluster == nil {
 		return page.Part{}
 	}
@@ -57,18 +49,18 @@ func serversPart(r Report) page.Part {
 		Columns:      []string{"LEADER (p50/max, ms)", "#round trip", "#write", "#fsync delay", "#publish ack"},
 		Rest:         "Fsync delay is what an fsync on the leader adds to a replicated write.",
 	}
-	latencies := serverLatencies(r.Run)
 	for _, name := range r.Run.Cluster.Servers {
-		worst := results.Finding{NoData: true}
-		if own := slices.DeleteFunc(slices.Clone(r.Verdict.Findings), func(f results.Finding) bool { return f.Labels[results.ServerLabel] != name }); len(own) > 0 {
-			worst = slices.MinFunc(own, results.BySeverity)
+		worst := evaluate.NotMeasured
+		other := func(f evaluate.Finding) bool { return f.Subject != name || !f.Metric().Is(measure.PerServer) }
+		if own := slices.DeleteFunc(r.rows(), other); len(own) > 0 {
+			worst = slices.MinFunc(own, evaluate.BySeverity).Outcome
 		}
-		row := []string{statusSymbol(worst) + " " + name}
-		for _, id := range serverMetrics {
-			cells := percentileCells(latencies[name][id])
+		row := []string{symbols[outcomeLabel(worst)] + " " + name}
+		for _, m := range serverMetrics {
+			cells := percentileCells(r.Run.Rounds.Readings(m).Of(name).Percentiles())
 			row = append(row, strings.TrimPrefix(cells[0]+"/"+cells[3], missing+"/"))
 		}
-		p.Rows, p.RowStatus = append(p.Rows, row), append(p.RowStatus, worst.Status.String())
+		p.Rows, p.RowStatus = append(p.Rows, row), append(p.RowStatus, worst.Status().String())
 	}
 	return p
 }

@@ -8,30 +8,63 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/compare"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// metricColumns are the latency columns of the candidate table, with headers short enough for 80 columns.
-var metricColumns = []struct{ id, header, title string }{
-	{measure.Fsync, "fsync", "fsync"},
-	{measure.BlockWrite, "write", "block write"},
-	{measure.LastChecksum, "checksum", "lastChecksum"},
-	{measure.WriteFullState, "state", "WriteFullState"},
-	{measure.PublishAck, "ack", "publish ack"},
+// Comparison is the report of a comparison.
+type Comparison struct{ *compare.Comparison }
+
+// Write implements Report for ComparisonFormats.
+func (c Comparison) Write(w io.Writer, format string, o Options) error {
+	switch format {
+	case "json", "summary":
+		return writeJSON(w, c.Comparison)
+	case "junit":
+		return c.writeJUnit(w, o)
+	case "github":
+		return c.writeAnnotations(w)
+	case "text":
+		return c.writeText(w, o)
+	}
+	return writePage(w, format, o, func(*chartSet) page.Page { return c.page() })
 }
 
-// compareText writes the conclusion last, next to the prompt.
-func compareText(w io.Writer, c Comparison) error {
-	p := comparePage(c)
-	body := page.Page{Lines: p.Lines[1:], Parts: p.Parts}
-	if c.Detail != Full {
-		body = body.WithoutDetails()
+// GroupingWarnings describes the runs that compare.ByVolume left out or could not tell apart.
+func GroupingWarnings(how compare.Grouping) (warnings []string) {
+	for _, files := range how.Duplicates {
+		warnings = append(warnings, fmt.Sprintf("%s was left out: it is the same run as %s", files[0], files[1]))
 	}
-	if err := body.Text(w); err != nil {
+	if how.Unlabeled > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, "+
+			"which cannot distinguish identical machines (use check --label)",
+			measure.Plural(how.Unlabeled, "run"), strings.Join(how.By, "/")))
+	}
+	return warnings
+}
+
+// metricColumns are the latency columns of the candidate table, with headers short enough for 80 columns.
+var metricColumns = []struct {
+	id     measure.Metric
+	header string
+}{
+	{measure.Fsync, "fsync"},
+	{measure.BlockWrite, "write"},
+	{measure.LastChecksum, "checksum"},
+	{measure.WriteFullState, "state"},
+	{measure.PublishAck, "ack"},
+}
+
+// writeText writes the conclusion last, next to the prompt.
+func (c Comparison) writeText(w io.Writer, o Options) error {
+	p := c.page()
+	body := func(*chartSet) page.Page { return page.Page{Lines: p.Lines[1:], Parts: p.Parts} }
+	if err := writePage(w, "text", o, body); err != nil {
 		return err
 	}
 	if _, err := io.WriteString(w, "\n"); err != nil {
@@ -40,17 +73,17 @@ func compareText(w io.Writer, c Comparison) error {
 	return page.Page{Status: p.Status, Lines: p.Lines[:1]}.Text(w)
 }
 
-// comparePage lays out a comparison. Its first line is the conclusion.
-func comparePage(c Comparison) page.Page {
-	p := page.Page{Command: "compare", Lines: page.Lines{{Name: "Result", Value: conclusion(c)}}}
+// page lays out a comparison. Its first line is the conclusion.
+func (c Comparison) page() page.Page {
+	p := page.Page{Command: "compare", Lines: page.Lines{{Name: "Result", Value: c.conclusion()}}}
 	if c.Status != nil {
 		p.Status, p.Lines[0].Name = c.Status.String(), strings.ToUpper(c.Status.String())
 	}
 	if runs := c.Candidates[0].Runs; c.MixedWorkloads {
 		p.Lines.Add("Workload", "differs between the runs")
-	} else if len(runs) > 0 && runs[0].Run.Kind() == results.Check {
-		profile := runs[0].Run.Profile
-		p.Lines.Add("Workload", describeWorkload(profile.Workload)+"; profile "+profile.Name)
+	} else if len(runs) > 0 {
+		p.Lines = append(p.Lines, workloadLines(runs[0].Run.Workload)...)
+		p.Lines.Add("Profile", runs[0].Run.Profile.Name)
 	}
 
 	var problems []string
@@ -59,34 +92,48 @@ func comparePage(c Comparison) page.Page {
 			problems = append(problems, candidate.Name+": "+problem)
 		}
 	}
-	p.Parts = []page.Part{candidateTable(c), page.BulletList("Problems", problems...), changeTable(c), compareWarnings(c)}
+	p.Parts = []page.Part{c.candidateTable(), page.BulletList("Problems", problems...), c.changeTable(), c.warnings()}
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
-	p.Parts = append(p.Parts, markFolded([]page.Part{runTable(c)})...)
+	p.Parts = append(p.Parts, folded(c.runTable())...)
 	return p
 }
 
 // baselineParts returns the section of a check's report that compares it with its baseline.
-func baselineParts(r Report) []page.Part {
-	if r.Baseline == nil {
+func (r Check) baselineParts() []page.Part {
+	b := r.Run.Baseline
+	if b == nil {
 		return nil
 	}
-	c := Comparison{Comparison: r.Baseline}
-	changes := changeTable(c)
-	changes.Title, changes.Text = "Baseline", conclusion(c)
-	return []page.Part{changes, compareWarnings(c)}
+	sides := []*compare.Candidate{
+		{Group: compare.Group{Name: "base"}}, {Group: compare.Group{Name: "new"}, Unmatched: b.Unmatched},
+	}
+	c := Comparison{&compare.Comparison{
+		Reference: "base", Threshold: &b.Threshold, Status: &b.Status, Candidates: sides, Changes: b.Changes,
+		Differences: b.Differences,
+	}}
+	changes := c.changeTable()
+	changes.Title, changes.Text = "Baseline of "+b.Started.Format(time.DateOnly), c.conclusion()
+	return []page.Part{changes, c.warnings()}
 }
 
-// compareWarnings lists the caveats of a comparison.
-func compareWarnings(c Comparison) page.Part {
+// describeChange returns a text such as "fsync.p50 is 3 ms, was 1 ms (3.00×)".
+func describeChange(name string, x results.Change) string {
+	now, before := formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit)
+	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatRatio(x.Ratio))
+}
+
+// warnings lists the caveats of a comparison.
+func (c Comparison) warnings() page.Part {
 	var warnings, contended []string
 	for _, candidate := range c.Candidates {
 		if candidate.CPUContention >= measure.CPUContentionLow {
 			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
 		if steps := candidate.Unmatched; len(steps) > 0 {
-			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s", c.Reference, candidate.Name, page.JoinNames(steps)))
+			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s",
+				c.Reference, candidate.Name, page.JoinNames(steps)))
 		}
 	}
 	for _, d := range c.Differences {
@@ -104,16 +151,15 @@ func compareWarnings(c Comparison) page.Part {
 
 // candidateTable returns a row per candidate, with a latency column for each metric that any of them
 // measured.
-func candidateTable(c Comparison) page.Part {
-	p := page.Part{Title: "Candidates", Columns: []string{"candidate", "durability", "verdict", "#headroom"}, KeepTogether: true}
+func (c Comparison) candidateTable() page.Part {
+	p := page.Part{
+		Title: "Candidates", Columns: []string{"candidate", "durability", "verdict", "#headroom"}, KeepTogether: true,
+	}
 	for _, candidate := range c.Candidates {
 		durability, verdict, status, bar := missing, "NO RESULT", "", math.NaN()
-		switch {
-		case candidate.Verdict != nil:
-			durability, status = candidate.Durability.State.Label(), candidate.Verdict.String()
+		if candidate.Verdict != nil {
+			durability, status = candidate.Durability.Label(), candidate.Verdict.String()
 			verdict = strings.ToUpper(status)
-		case len(candidate.Runs) > 0:
-			verdict = missing
 		}
 		if candidate.Headroom != nil {
 			bar = candidate.Headroom.Ratio
@@ -122,19 +168,24 @@ func candidateTable(c Comparison) page.Part {
 		p.RowStatus, p.Headroom = append(p.RowStatus, status), append(p.Headroom, bar)
 	}
 	var titles []string
+	var footnote string
 	for _, column := range metricColumns {
-		if !slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return c.Metrics[column.id].Count > 0 }) {
+		measured := func(c *compare.Candidate) bool { return c.Metrics[column.id].Count > 0 }
+		if !slices.ContainsFunc(c.Candidates, measured) {
 			continue
 		}
-		p.Columns, titles = append(p.Columns, "#"+column.header), append(titles, column.title)
+		p.Columns, titles = append(p.Columns, "#"+column.header), append(titles, column.id.Title())
 		for i, candidate := range c.Candidates {
 			m := candidate.Metrics[column.id]
-			m.P99 = cmp.Or(m.P99, m.Max) // the p99 of fewer than 100 samples is their maximum
-			p.Rows[i] = append(p.Rows[i], percentileCells(m)[1])
+			cell := percentileCells(m)[1]
+			if m.P99 == nil && m.Max != nil {
+				cell, footnote = percentileCells(m)[3]+"*", "; * the max, since p99 needs 100 samples"
+			}
+			p.Rows[i] = append(p.Rows[i], cell)
 		}
 	}
 	if len(titles) > 0 {
-		p.Rest = "p99 in ms: " + strings.Join(titles, ", ")
+		p.Rest = "p99 in ms: " + strings.Join(titles, ", ") + footnote
 	}
 	return p
 }
@@ -161,6 +212,19 @@ func formatFactor(x float64) string {
 	return ">1e6×"
 }
 
+// runOf returns the run that a finding of a candidate is about. Only thresholds are about all of its runs.
+func runOf(c *compare.Candidate, f evaluate.Finding) *results.Run {
+	same := func(other evaluate.Finding) bool {
+		return other.ID() == f.ID() && (f.Incident == nil || other.Incident != nil && *other.Incident == *f.Incident)
+	}
+	for _, s := range c.Runs {
+		if f.Threshold == nil && slices.ContainsFunc(evaluate.Run(s.Run).Findings, same) {
+			return s.Run
+		}
+	}
+	return c.Merged
+}
+
 // candidateProblem returns why a candidate did not pass; empty if it did.
 func candidateProblem(c *compare.Candidate) string {
 	var reasons []string
@@ -168,15 +232,14 @@ func candidateProblem(c *compare.Candidate) string {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
 	case f != nil && f.AboutDurability():
-		reasons = append(reasons, f.Reasons[0])
+		reasons = append(reasons, describe(runOf(c, *f), *f).reasons[0])
 	case f != nil:
-		reason := describeFinding(*f)
-		if f.Threshold != nil && outcomeLabel(*f) == "inconclusive" {
-			reason += " is inconclusive"
+		d := describe(runOf(c, *f), *f)
+		if reasons = append(reasons, d.withValue()); f.Threshold != nil && outcomeLabel(f.Outcome) == "inconclusive" {
+			reasons[0] += " is inconclusive"
 		}
-		reasons = append(reasons, reason)
-		if f.Cause != nil {
-			reasons = append(reasons, "cause: "+strings.TrimPrefix(describeCause(*f, 0), "cause "))
+		if d.cause != "" {
+			reasons = append(reasons, "cause: "+d.cause)
 		}
 	case c.Verdict != nil && !c.Sustains():
 		reasons = append(reasons, "no threshold was evaluated")
@@ -197,8 +260,12 @@ func candidateProblem(c *compare.Candidate) string {
 }
 
 // changeTable returns a row per change, with the medians before and after.
-func changeTable(c Comparison) page.Part {
-	p := page.Part{Title: "Changes", Columns: []string{"metric", "#" + c.Reference, "#new", "#change", "#detectable", "outcome"}, KeepTogether: true}
+func (c Comparison) changeTable() page.Part {
+	p := page.Part{
+		Title:        "Changes",
+		Columns:      []string{"metric", "#" + c.Reference, "#new", "#change", "#detectable", "outcome"},
+		KeepTogether: true,
+	}
 	for _, x := range c.Changes {
 		outcome, status := string(x.Outcome), ""
 		if x.Status != nil {
@@ -207,7 +274,10 @@ func changeTable(c Comparison) page.Part {
 		if status == results.Fail.String() {
 			outcome = "regression"
 		}
-		p.Rows = append(p.Rows, []string{changeName(c, x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit), formatRatio(x.Ratio), formatDetectable(x), outcome})
+		p.Rows = append(p.Rows, []string{
+			c.changeName(x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit),
+			formatRatio(x.Ratio), formatDetectable(x), outcome,
+		})
 		p.RowStatus = append(p.RowStatus, status)
 	}
 	p.Rest = "detectable: the smallest slowdown that these runs can tell from noise"
@@ -215,7 +285,7 @@ func changeTable(c Comparison) page.Part {
 }
 
 // formatDetectable formats the smallest detectable change, rounded up.
-func formatDetectable(x compare.Change) string {
+func formatDetectable(x results.Change) string {
 	if x.Detectable == nil {
 		return missing
 	}
@@ -223,7 +293,7 @@ func formatDetectable(x compare.Change) string {
 }
 
 // changeName names the metric of a change, and its candidate if several were tested.
-func changeName(c Comparison, x compare.Change) string {
+func (c Comparison) changeName(x results.Change) string {
 	if len(c.Candidates) > 2 {
 		return x.Candidate + ": " + x.Name
 	}
@@ -242,29 +312,31 @@ func formatRatio(ratio *float64) string {
 }
 
 // runTable lists the runs behind each candidate.
-func runTable(c Comparison) page.Part {
+func (c Comparison) runTable() page.Part {
 	p := page.Part{Title: "Runs", Columns: []string{"candidate", "run", "path and labels"}, KeepTogether: true}
 	for _, candidate := range c.Candidates {
 		for _, s := range candidate.Runs {
 			labels := map[string]string{}
 			maps.Copy(labels, s.Run.Labels)
 			maps.Copy(labels, candidate.Labels)
-			p.Rows = append(p.Rows, []string{candidate.Name, cmp.Or(s.File, s.ID), strings.TrimSpace(s.Path + " " + joinLabels(labels))})
+			p.Rows = append(p.Rows, []string{
+				candidate.Name, cmp.Or(s.File, s.ID), strings.TrimSpace(s.Path + " " + joinLabels(labels)),
+			})
 		}
 	}
 	return p
 }
 
 // conclusion summarizes a comparison in one sentence.
-func conclusion(c Comparison) string {
+func (c Comparison) conclusion() string {
 	if c.Reference != "" {
-		return changeConclusion(c) + "."
+		return c.changeConclusion() + "."
 	}
-	return rankingConclusion(c) + "."
+	return c.rankingConclusion() + "."
 }
 
 // rankingConclusion reports which candidates sustain the workload and which ranks first.
-func rankingConclusion(c Comparison) string {
+func (c Comparison) rankingConclusion() string {
 	best, qualified := c.Candidates[0], 0
 	var tied []string
 	for _, candidate := range c.Candidates {
@@ -279,8 +351,8 @@ func rankingConclusion(c Comparison) string {
 	if best.Problem != nil {
 		details = ", with warnings"
 	}
-	if best.Durability.State.Risk() > 0 {
-		details += ", but its durability is " + best.Durability.State.Label()
+	if best.Durability.Risk() > 0 {
+		details += ", but its durability is " + best.Durability.Label()
 	}
 	if best.Headroom != nil {
 		details += fmt.Sprintf(" (%s headroom on %s)", formatHeadroom(best), resourceNames[best.Headroom.Resource])
@@ -297,43 +369,56 @@ func rankingConclusion(c Comparison) string {
 	case len(c.Candidates) == 1:
 		return best.Name + " sustains the workload" + details
 	case tied != nil:
-		return fmt.Sprintf("%d of %d candidates sustain the workload, and %s tie for first place%s", qualified, len(c.Candidates), page.JoinNames(tied), details)
+		return fmt.Sprintf("%d of %d candidates sustain the workload, and %s tie for first place%s",
+			qualified, len(c.Candidates), page.JoinNames(tied), details)
 	case qualified == 1:
-		return fmt.Sprintf("Of %d candidates, only %s is known to sustain the workload%s", len(c.Candidates), best.Name, details)
+		return fmt.Sprintf("Of %d candidates, only %s is known to sustain the workload%s",
+			len(c.Candidates), best.Name, details)
 	}
-	return fmt.Sprintf("%d of %d candidates sustain the workload, and %s ranks first%s", qualified, len(c.Candidates), best.Name, details)
+	return fmt.Sprintf("%d of %d candidates sustain the workload, and %s ranks first%s",
+		qualified, len(c.Candidates), best.Name, details)
 }
 
 // changeConclusion summarizes the changes and regressions relative to the reference candidate.
-func changeConclusion(c Comparison) string {
-	list := func(changes []compare.Change) string {
+func (c Comparison) changeConclusion() string {
+	list := func(changes []results.Change) string {
 		var items []string
 		for _, x := range changes {
-			items = append(items, changeName(c, x)+" "+formatRatio(x.Ratio))
+			items = append(items, c.changeName(x)+" "+formatRatio(x.Ratio))
 		}
 		return strings.Join(items, ", ")
 	}
 	if c.Threshold == nil {
-		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(x compare.Change) bool { return x.Outcome == compare.WithinNoise || x.Outcome == compare.CPUBound })
+		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(x results.Change) bool {
+			return x.Outcome == results.WithinNoise || x.Outcome == results.CPUBound
+		})
 		if len(changed) == 0 {
 			return "No change from " + c.Reference + " beyond the noise"
 		}
 		return "Differences from " + c.Reference + ": " + list(changed)
 	}
 	over := fmt.Sprintf("of more than %g%% from %s", 100**c.Threshold, c.Reference)
-	regressions, undecided := c.ChangesWith(results.Fail), c.ChangesWith(results.Inconclusive)
+	regressions, undecided := changesWith(c.Changes, results.Fail), changesWith(c.Changes, results.Inconclusive)
 	switch {
 	case len(regressions) > 0:
 		return "Regression " + over + ": " + list(regressions)
 	case *c.Status == results.Fail:
 		return "A candidate has a failure outside the compared metrics"
 	case len(undecided) > 0:
-		return "Possible regression " + over + ": " + list(undecided) + ". Noise or CPU contention can explain it: rerun, or compare three runs per side"
+		return "Possible regression " + over + ": " + list(undecided) +
+			". Noise or CPU contention can explain it: rerun, or compare three runs per side"
 	case *c.Status != results.Pass:
 		return "No regression " + over + " was measured, but a run is incomplete"
 	}
-	if names := c.Insensitive(); names != nil {
-		return "No regression " + over + " was detected, but these runs could have missed one in " + page.JoinNames(names)
+	var names []string // in which the runs could have missed a regression
+	for _, x := range c.Changes {
+		if x.Detectable == nil || *x.Detectable > *c.Threshold {
+			names = append(names, x.Name)
+		}
+	}
+	if names = unique(names); len(names) > 0 {
+		return "No regression " + over + " was detected, but these runs could have missed one in " +
+			page.JoinNames(names)
 	}
 	return "No regression " + over
 }

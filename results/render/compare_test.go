@@ -1,29 +1,36 @@
 package render
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"storebench/profiles"
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/compare"
+	"storebench/results/measure"
 )
 
 // scaledRun returns a healthy run with five rounds of fsyncs whose latency is multiplied by factor.
-func scaledRun(t *testing.T, factor int) *results.Run {
-	run := passRun(t)
-	run.Steps, run.Profile.Thresholds = run.Steps[:1], run.Profile.Thresholds[1:]
-	m := run.Steps[0].Measurements[0]
-	m.Rounds = nil
+func scaledRun(t testing.TB, factor int) *results.Run {
+	run := baseRun(t)
+	var all []measure.Round
 	for i := range 5 {
-		latency := time.Duration(factor*(400+10*i)) * time.Microsecond
-		m.Rounds = append(m.Rounds, round(i, latency, 2*latency, 1000))
+		latency := time.Duration(factor*(400+10*i)) * us
+		all = append(all, round(measure.Fsync, i, latency, 2*latency, 1000))
 	}
-	run.Steps[0].Measurements = append(run.Steps[0].Measurements[:0], m)
+	runtest.AddStep(run, "fsync", all...)
+	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")
+	return run
+}
+
+// baselineRun is three times as slow as its baseline.
+func baselineRun(t testing.TB) *results.Run {
+	baseline, run := &compare.Baseline{Run: scaledRun(t, 1), Threshold: .2}, scaledRun(t, 3)
+	run.ID = "later"
+	baseline.Apply(run)
 	return run
 }
 
@@ -49,8 +56,11 @@ func newComparison(t *testing.T, o compare.Options, groups ...compare.Group) Com
 var regressionGate = compare.Options{Reference: "base", Threshold: new(.2)}
 
 func TestComparisonGolden(t *testing.T) {
+	slow := failRun(t)
+	slow.Workload = runtest.Workload()
 	ranking := newComparison(t, compare.Options{},
-		group("<b>*slow*</b>\x1b[31m", failRun(t)), group("gp3", passRun(t), passRun(t)), group("io2", warnRun(t)), group("local-path", partialRun(t)),
+		group("<b>*slow*</b>\x1b[31m", slow), group("gp3", passRun(t), passRun(t)),
+		group("io2", warnRun(t)), group("local-path", partialRun(t)),
 		compare.Group{Name: "nfs", Reason: "exceeded quota", Fix: "request less with --size"})
 	ranking.Hints = []compare.Hint{{Purpose: "For details", Command: "storebench compare -v runs"}}
 
@@ -59,28 +69,18 @@ func TestComparisonGolden(t *testing.T) {
 	regression := newComparison(t, regressionGate, group("base", scaledRun(t, 1)), group("new", slower))
 
 	for name, c := range map[string]Comparison{"ranking": ranking, "regression": regression} {
-		for _, formatName := range ComparisonNames() {
-			format, _ := Find(formatName)
-			file := name + extensions[formatName]
-			var out bytes.Buffer
-			if err := format.Compare(&out, c); err != nil {
-				t.Fatalf("%s: %v", file, err)
-			}
-			got := out.String()
-			compareGolden(t, file, out.Bytes())
-			for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
-				if strings.Contains(got, bad) {
-					t.Errorf("%s contains %q", file, bad)
-				}
-			}
+		for _, formatName := range ComparisonFormats {
+			file, got := name+extensions[formatName], output(t, c, formatName)
+			compareGolden(t, file, got)
+			checkText(t, file, got)
 			switch formatName {
 			case "html", "markdown":
 				if strings.Contains(got, "<b>*slow") {
 					t.Errorf("%s does not escape a name", file)
 				}
 			case "json":
-				if _, err := results.Read(file, &out); !errors.Is(err, results.ErrInvalidFile) {
-					t.Errorf("%s was read as a result file: error = %v, want ErrDocument", file, err)
+				if _, err := results.Read(file, strings.NewReader(got)); !errors.Is(err, results.ErrInvalidFile) {
+					t.Errorf("%s was read as a result file: error = %v, want ErrInvalidFile", file, err)
 				}
 			case "text":
 				checkWidth(t, got)
@@ -93,9 +93,10 @@ func TestConclusion(t *testing.T) {
 	base, none := group("base", scaledRun(t, 2)), compare.Group{Name: "none"}
 	changed := func(factor int) compare.Group { return group("new", scaledRun(t, factor)) }
 	other := passRun(t)
-	other.Profile.Workload.Rate++
+	other.Workload.Streams[0].Rate++
 	measured := passRun(t)
-	addCapacity(t, measured, 500, 125e6)
+	removeStep(measured, "write-throughput")
+	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
 		"a sustains the workload (1.14× headroom":               newComparison(t, compare.Options{}, group("a", measured)),
 		"Of 2 candidates, only a is known to sustain":           newComparison(t, compare.Options{}, none, group("a", passRun(t))),
@@ -108,7 +109,7 @@ func TestConclusion(t *testing.T) {
 		"could have missed one in fsync.p50":                    newComparison(t, compare.Options{Reference: "base", Threshold: new(.05)}, base, changed(2)),
 		"a run is incomplete":                                   newComparison(t, regressionGate, base, changed(2), none),
 	} {
-		if got := conclusion(c); !strings.Contains(got, want) {
+		if got := c.conclusion(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -118,7 +119,7 @@ func TestConclusion(t *testing.T) {
 func TestCandidateProblemNamesFailedRun(t *testing.T) {
 	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
 	for _, s := range g.Runs {
-		s.Run.Profile.Thresholds[0] = newThreshold(t, "fsync.p50 < 2ms", profiles.LevelFail, "")
+		failUnless(t, s.Run, "fsync.p50 < 2ms", "")
 	}
 	c := newComparison(t, compare.Options{}, g)
 	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails when evaluated alone") {
@@ -126,19 +127,29 @@ func TestCandidateProblemNamesFailedRun(t *testing.T) {
 	}
 }
 
+// A finding about one run is described with that run, not with the candidate's newest.
+func TestCandidateProblemOfEarlierRun(t *testing.T) {
+	later := passRun(t)
+	later.Started = started.Add(time.Hour)
+	c := newComparison(t, compare.Options{}, group("a", hungRun(t), later))
+	checkContains(t, candidateProblem(c.Candidates[0]), "nobarrier")
+	checkContains(t, output(t, c, "junit"), "in step failover after 9s")
+}
+
 func TestBaselineSection(t *testing.T) {
-	baseline, run := &compare.Baseline{Run: scaledRun(t, 1), Threshold: .2}, scaledRun(t, 3)
-	run.ID = "later"
-	baseline.Apply(run)
-	report := NewReport(run)
-	var err error
-	if report.Baseline, err = baseline.Compare(run); err != nil {
-		t.Fatal(err)
-	}
-	compareGolden(t, "baseline.txt", renderReport(t, "text", report))
 	for _, format := range []string{"summary", "markdown", "html"} {
-		if got := string(renderReport(t, format, report)); !strings.Contains(got, "fsync.p50") || !strings.Contains(got, "detectable") {
+		got := output(t, NewCheck(baselineRun(t)), format)
+		if !strings.Contains(got, "fsync.p50") || !strings.Contains(got, "detectable") {
 			t.Errorf("%s lacks the comparison", format)
 		}
 	}
+}
+
+func TestGroupingWarnings(t *testing.T) {
+	if got := GroupingWarnings(compare.Grouping{By: []string{"class"}}); got != nil {
+		t.Errorf("got %q, want no warning", got)
+	}
+	how := compare.Grouping{Duplicates: [][2]string{{"b.json", "a.json"}}, Unlabeled: 3, By: []string{"class", "node"}}
+	checkContains(t, strings.Join(GroupingWarnings(how), "\n"),
+		"b.json was left out: it is the same run as a.json", "3 runs without a class/node label")
 }

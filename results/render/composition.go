@@ -2,46 +2,19 @@ package render
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"storebench/internal/page"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// composition breaks the peak memory of a step's servers down into factors.
+// composition breaks the peak memory of a step's servers down into factors. Each column is a server in the
+// round in which its memory was highest. It has no parts if the server returned no heap profile.
 type composition struct {
 	title   string
-	columns []compositionColumn
-}
-
-// compositionColumn is one server in the round in which its memory was highest.
-type compositionColumn struct {
-	measure.Measurement
-	peak    *measure.Round
-	factors []results.Part // largest first; none if the server returned no heap profile
-}
-
-func (c compositionColumn) name() string { return cmp.Or(labelValues(c.Labels), c.Metric) }
-
-// compositions returns a composition for each memory metric of step whose factors were measured.
-func compositions(step results.Step) (all []composition) {
-	totals := slices.DeleteFunc(slices.Clone(step.Measurements), func(m measure.Measurement) bool {
-		return m.Kind == measure.Part || m.Unit != measure.Bytes || results.PeakRound(m) == nil
-	})
-	for _, group := range results.GroupBy(totals, func(m measure.Measurement) string { return m.Metric }) {
-		c := composition{title: step.Title() + ": " + cmp.Or(group[0].Title, group[0].Metric) + ", by factor (MiB)"}
-		for _, m := range group {
-			c.columns = append(c.columns, compositionColumn{m, results.PeakRound(m), step.PartsOf(m)})
-		}
-		if slices.ContainsFunc(c.columns, func(c compositionColumn) bool { return len(c.factors) > 0 }) {
-			all = append(all, c)
-		}
-	}
-	return all
+	columns measure.Readings
 }
 
 // compositionRow is one factor on all servers.
@@ -57,9 +30,9 @@ func wholeMiB(bytes float64) int64 { return int64(math.Round(bytes / (1 << 20)))
 func (c composition) rows() (rows []compositionRow) {
 	remainder := compositionRow{"Smaller factors and rounding", make([]int64, len(c.columns))}
 	for i, column := range c.columns {
-		remainder.mib[i] = wholeMiB(*column.peak.Value)
-		for _, factor := range column.factors {
-			name, mib := factorName(factor), wholeMiB(factor.Value)
+		remainder.mib[i] = wholeMiB(*column.Value)
+		for _, factor := range column.Parts {
+			name, mib := factorName(factor), wholeMiB(factor.Bytes)
 			if mib == 0 {
 				continue
 			}
@@ -71,17 +44,25 @@ func (c composition) rows() (rows []compositionRow) {
 			remainder.mib[i] -= mib
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b compositionRow) int { return cmp.Compare(slices.Max(b.mib), slices.Max(a.mib)) })
+	slices.SortStableFunc(rows, func(a, b compositionRow) int {
+		return cmp.Compare(slices.Max(b.mib), slices.Max(a.mib))
+	})
 	return append(rows, remainder)
 }
 
-func factorName(p results.Part) string { return cmp.Or(p.Description, p.Name) }
+func factorName(p measure.Part) string { return cmp.Or(p.Description, p.Name) }
 
-// compositionParts returns a table for each composition of each step. figures is nil for a format
-// without charts.
-func compositionParts(run *results.Run, figures *chartSet) (parts []page.Part) {
-	for _, step := range run.Measured() {
-		for _, c := range compositions(step) {
+// compositionParts returns a table for each step that has measured the factors of its servers' memory.
+func compositionParts(rec *results.Recording, figures *chartSet) (parts []page.Part) {
+	for _, step := range rec.Steps {
+		readings := rec.Rounds.OfStep(step.Name).Readings(measure.CatchupMemory)
+		c := composition{title: step.Name + ": " + measure.CatchupMemory.Title() + ", by factor (MiB)"}
+		for _, server := range readings.Subjects() {
+			if peak, ok := readings.Of(server).Peak(); ok {
+				c.columns = append(c.columns, peak)
+			}
+		}
+		if slices.ContainsFunc(c.columns, func(r measure.Reading) bool { return len(r.Parts) > 0 }) {
 			parts = append(parts, c.part(figures))
 		}
 	}
@@ -91,23 +72,25 @@ func compositionParts(run *results.Run, figures *chartSet) (parts []page.Part) {
 // part renders the composition as a table with a total row, and each server's memory over time as a
 // chart or else a sparkline.
 func (c composition) part(figures *chartSet) page.Part {
-	p, totals := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Rest: c.legend()}, []string{"Total"}
+	p := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Rest: compositionLegend}
+	totals := []string{"Total"}
 	var charts []chart
 	for _, column := range c.columns {
-		p.Columns, totals = append(p.Columns, "#"+column.name()), append(totals, measure.Comma(wholeMiB(*column.peak.Value)))
+		p.Columns = append(p.Columns, "#"+column.Subject)
+		totals = append(totals, measure.Comma(wholeMiB(*column.Value)))
 		switch {
-		case column.peak.Series == nil:
+		case column.Series == nil:
 		case figures == nil:
-			p.Lines.Add(column.name(), sparkline(*column.peak))
+			p.Lines.Add(column.Subject, sparkline(column))
 		default:
-			charts = append(charts, column.stackChart())
+			charts = append(charts, stackChart(column))
 		}
 	}
 	for _, row := range c.rows() {
 		cells := []string{row.name}
 		for i, mib := range row.mib {
 			cell := missing
-			if len(c.columns[i].factors) > 0 {
+			if len(c.columns[i].Parts) > 0 {
 				cell = measure.Comma(mib)
 			}
 			cells = append(cells, cell)
@@ -118,29 +101,13 @@ func (c composition) part(figures *chartSet) page.Part {
 	return p
 }
 
-// legend explains the columns and where their values come from.
-func (c composition) legend() string {
-	var sentences []string
-	for _, column := range c.columns {
-		if column.Description != "" {
-			sentences = append(sentences, column.name()+": "+column.Description+".")
-		}
-	}
-	return strings.Join(append(sentences, "Each column is that server's highest resident memory in any round.",
-		"Factors are estimated from a heap profile near that peak, so a difference can be negative."), " ")
-}
-
-// labelValues joins the values of labels in the order of their names.
-func labelValues(labels map[string]string) string {
-	var values []string
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		values = append(values, labels[name])
-	}
-	return strings.Join(values, " ")
-}
+// compositionLegend explains the columns, and where their values come from.
+const compositionLegend = "Each column is that server's highest resident memory in any round; " +
+	"behind is the one that catches up, on the volume. " +
+	"Factors are estimated from a heap profile near that peak, so a difference can be negative."
 
 // sparkline draws the time series of a round, scaled from zero to its maximum.
-func sparkline(round measure.Round) string {
+func sparkline(round measure.Reading) string {
 	const maxWidth = 30
 	series := round.Series.Within(round.Elapsed)
 	if len(series) == 0 || slices.Max(series) <= 0 {
@@ -156,18 +123,17 @@ func sparkline(round measure.Round) string {
 }
 
 // stackChart stacks the largest factors from the bottom up, and the remainder on top.
-func (column compositionColumn) stackChart() chart {
+func stackChart(round measure.Reading) chart {
 	const maxFactors = 5 // the palette has one more color, for the remainder
-	round := column.peak
 	c := chart{
-		Kind: "stack", Unit: column.Unit, caption: withDetail("Memory", labelValues(column.Labels)) + " over time, by factor",
-		xLabel: "elapsed time", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed}, marks: []legendMark{{"sync", "start and end of the round"}},
+		Kind: "stack", Unit: measure.Bytes, caption: withDetail("Memory", round.Subject) + " over time, by factor",
+		xLabel: "elapsed time", formatX: formatSeconds, Syncs: []float64{0, round.Elapsed},
+		marks: []legendMark{{"sync", "start and end of the round"}},
 	}
 	var series [][]float64
-	for _, p := range column.factors {
-		sameLength := p.Series != nil && len(p.Series.Values) == len(round.Series.Values)
-		if sameLength && len(series) < maxFactors {
-			c.Series, series = append(c.Series, factorName(p)), append(series, p.Series.Values)
+	for _, p := range round.Parts {
+		if len(p.Values) == len(round.Series.Values) && len(series) < maxFactors {
+			c.Series, series = append(c.Series, factorName(p)), append(series, p.Values)
 		}
 	}
 	c.Series, c.Data = append(c.Series, "Other"), make([][]*float64, len(series)+2)

@@ -6,30 +6,40 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 
 	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/system"
 )
 
-// TestCorruptFields removes each field of a result file in turn, and gives each number an absurd
-// value. The file is then rejected or rendered, without a panic.
+// TestCorruptFields removes each field of a result file in turn, empties it, and gives each number absurd
+// values. The file is then rejected or rendered, without a panic.
 func TestCorruptFields(t *testing.T) {
-	for name, run := range map[string]*results.Run{"check": failRun(t), "plan": planRun(t), "bench": matrixRun(t)} {
-		t.Run(name, func(t *testing.T) {
+	names := []string{"fail", "groups", "cluster", "running-cluster", "catchup", "baseline", "soak", "plan", "bench"}
+	for _, fixture := range fixtures {
+		if !slices.Contains(names, fixture.name) {
+			continue
+		}
+		t.Run(fixture.name, func(t *testing.T) {
 			t.Parallel()
-			var tree any
-			if err := json.Unmarshal(marshal(t, run), &tree); err != nil {
+			file, tree, rendered := fixture.make(t), any(nil), 0
+			report, _ := reportOf(file)
+			if err := json.Unmarshal([]byte(output(t, report, "json")), &tree); err != nil {
 				t.Fatal(err)
 			}
-			rendered := 0
-			for path, isNumber := range fieldPaths(tree, "") {
-				values := []any{nil}
-				if isNumber {
-					values = append(values, -1, int64(9e15))
+			for path, value := range fieldPaths(tree, "") {
+				// The host, the tool and the volume are the same in all fixtures.
+				if sharedField.MatchString(path) && fixture.name != "fail" {
+					continue
 				}
-				for _, value := range values {
-					corrupt, err := results.Read(name, bytes.NewReader(marshal(t, replaceField(tree, "", path, value))))
+				for _, value := range corruptions(value) {
+					data := marshal(t, replaceField(tree, "", path, value))
+					corrupt, err := results.Read(fixture.name, bytes.NewReader(data))
 					if err != nil {
 						continue
 					}
@@ -46,16 +56,47 @@ func TestCorruptFields(t *testing.T) {
 	}
 }
 
-// A measurement may lack its rounds while the others of its step have theirs.
-func TestMeasurementWithoutRounds(t *testing.T) {
-	run := workloadRun(t)
-	for _, step := range run.Steps {
-		for i, m := range step.Measurements {
-			step.Measurements[i].Rounds = nil
-			if err := renderCatchingPanic(run); err != nil {
-				t.Errorf("%s of %s: %v", m.Metric, step.Name, err)
+var sharedField = regexp.MustCompile(`/(host|tool|volume|peers|labels)/`)
+
+// corruptions returns the values to try in place of a decoded JSON value.
+func corruptions(v any) []any {
+	switch v.(type) {
+	case float64:
+		return []any{nil, -1, int64(9e15)}
+	case []any:
+		return []any{nil, []any{}}
+	}
+	return []any{nil}
+}
+
+// The findings of a trial are described with the plan's check, which a damaged file need not match.
+func TestTrialUnlikeCheck(t *testing.T) {
+	for name, change := range map[string]func(*results.Run){
+		"baseline": func(run *results.Run) { run.Baseline = &results.Baseline{Status: results.Fail} },
+		"cluster":  func(run *results.Run) { *run = *runningClusterRun(t) },
+		"thin pool": func(run *results.Run) {
+			run.Volume.ThinPool, run.Incidents = &system.ThinPoolInfo{}, []results.Incident{{Kind: results.Stalled}}
+		},
+	} {
+		plan := planRun(t)
+		change(&plan.Trials[1].Run)
+		if err := renderCatchingPanic(results.File{Plan: plan}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// A measurement may lack its result while the others of its round have theirs.
+func TestMeasurementWithoutResult(t *testing.T) {
+	for _, run := range []*results.Run{workloadRun(t), groupsRun(t), runningClusterRun(t), catchupRun(t)} {
+		for _, r := range run.Rounds {
+			for i, m := range r.Measurements {
+				r.Measurements[i].Latency, r.Measurements[i].Value = nil, nil
+				if err := renderCatchingPanic(results.File{Check: run}); err != nil {
+					t.Errorf("%s of %s: %v", m.Metric, r.Step, err)
+				}
+				r.Measurements[i] = m
 			}
-			step.Measurements[i] = m
 		}
 	}
 }
@@ -69,10 +110,9 @@ func marshal(t *testing.T, v any) []byte {
 	return data
 }
 
-// fieldPaths returns the paths in decoded JSON, such as /steps/*/name, and whether each is a number.
-func fieldPaths(v any, path string) map[string]bool {
-	_, isNumber := v.(float64)
-	paths := map[string]bool{path: isNumber}
+// fieldPaths returns the paths in decoded JSON, such as /steps/*/name, with a value of each.
+func fieldPaths(v any, path string) map[string]any {
+	paths := map[string]any{path: v}
 	switch v := v.(type) {
 	case map[string]any:
 		for key, field := range v {
@@ -111,17 +151,23 @@ func replaceField(v any, path, target string, value any) any {
 	return v
 }
 
-// renderCatchingPanic evaluates and renders run. It returns an error only for a panic.
-func renderCatchingPanic(run *results.Run) (err error) {
+// renderCatchingPanic evaluates and renders file. It returns an error only for a panic.
+func renderCatchingPanic(file results.File) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
 		}
 	}()
-	r := NewReport(run)
-	r.Detail, r.Histogram = Full, true
-	for _, name := range []string{"text", "html", "summary"} {
-		_ = formats[name].Render(io.Discard, r)
+	r, _ := reportOf(file)
+	for _, format := range []string{"text", "html", "summary", "junit"} {
+		_ = r.Write(io.Discard, format, Options{Detail: Full, Histogram: true})
+	}
+	if file.Check != nil {
+		other := *file.Check
+		groups := []compare.Group{group("base", file.Check), group("new", &other)}
+		if c, err := compare.New(groups, regressionGate); err == nil {
+			_ = Comparison{c}.Write(io.Discard, "text", Options{Detail: Full})
+		}
 	}
 	return nil
 }

@@ -8,55 +8,66 @@ import (
 	"strings"
 
 	"storebench/internal/page"
-	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-// environmentLines describes the volume, host, workload and run.
-func environmentLines(run *results.Run) (lines page.Lines) {
-	v := run.Volume
+// header returns the volume, the workload and the server settings that a report begins with.
+func (r Check) header() (lines page.Lines) {
+	run, s := r.Run, r.Run.Workload.Server
 	if run.Cluster != nil {
-		return page.Lines{{Name: "client", Value: describeHost(run)}, {Name: "run", Value: page.JoinNonEmpty(run.ID, "storebench "+run.Tool.Version, joinLabels(run.Labels))}}
+		return clusterHeader(run)
 	}
-	lines.Add("volume", withDetail(v.Path+": "+describeVolume(v), strings.Join(v.MountOptions, ",")))
-	lines.Add("durability", describeDurability(v.Durability))
-	lines.Add("workload", run.Profile.ID()+": "+describeWorkload(run.Profile.Workload))
-	lines.Add("host", describeHost(run))
-	lines.Add("writeback", describeWriteback(run.Host.Writeback))
-	if len(run.Semaphore.Evaluated) > 0 {
-		lines.Add("semaphore", fmt.Sprintf("max_concurrent_io %s (%s)", joinInts(run.Semaphore.Evaluated), run.Semaphore.Source))
+	server := fmt.Sprintf("nats-server %s, sync_interval=%s, I/O semaphore %d",
+		serverVersion(run), s.SyncInterval, s.Semaphore)
+	if s.Encrypted() {
+		server += ", cipher " + s.Cipher
 	}
-	if run.Raft != nil {
-		lines.Add("raft", describeRaft(run.Raft))
+	lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability))
+	lines = append(lines, workloadLines(run.Workload)...)
+	lines.Add("Server", server)
+	lines.Add("Demand", describeDemand(r.Verdict.Demand))
+	return lines
+}
+
+// environment describes what the header leaves out of the volume, the host and the run.
+func environment(run *results.Run) (lines page.Lines) {
+	if v := run.Volume; run.Cluster == nil {
+		lines.Add("volume", withDetail(v.Path, strings.Join(v.MountOptions, ",")))
+		lines.Add("durability", strings.TrimSuffix(v.Durability.State.Label()+": "+withSource(v.Durability), ": "))
+		lines.Add("writeback", describeWriteback(run.Host.Writeback))
+		lines.Add("cluster", describeTestCluster(run))
 	}
-	lines.Add("run", fmt.Sprintf("%s, %.1f s of %.0f s, storebench %s", run.ID,
-		run.Ended.Sub(run.Started).Seconds(), run.MaxDuration, run.Tool.Version))
-	if seconds := run.CanarySeconds(); seconds != 0 {
-		lines.Add("canary", fmt.Sprintf("%.1f s of small synchronous writes between steps", seconds))
+	h, memory := run.Host, ""
+	if h.Memory > 0 {
+		memory = formatBytes(h.Memory) + " memory"
 	}
+	platform := strings.TrimSpace(h.OS + "/" + h.Arch + " " + h.Kernel)
+	lines.Add("host", page.JoinNonEmpty(platform, measure.Plural(h.CPUs, "CPU"), memory))
+	lines.Add("run", fmt.Sprintf("%s, profile %s, storebench %s", run.ID, run.Profile.ID(), run.Tool.Version))
 	lines.Add("labels", joinLabels(run.Labels))
 	return lines
 }
 
-// describeRaft returns the server version of the test cluster, its running time and where its peers
-// stored data.
-func describeRaft(r *results.Raft) string {
-	text := "nats-server " + r.Server + " (--nats-server)"
-	if r.Linked {
-		text = "nats-server " + r.Server + " (embedded)"
+// describeTestCluster returns the server version of the test cluster, and where its peers stored data.
+func describeTestCluster(run *results.Run) string {
+	c := run.TestCluster
+	if c == nil {
+		return ""
 	}
-	if r.Seconds > 0 {
-		text += fmt.Sprintf(", %.1f s in total", r.Seconds)
+	text := "nats-server " + c.Server + " (--nats-server)"
+	if c.Server == "" {
+		text = "nats-server " + run.Tool.NATSServer + " (embedded)"
 	}
 	switch {
-	case r.Peers == nil:
+	case c.Peers == nil:
 		return text
-	case r.Peers.InMemory():
-		return text + "; other servers in memory: " + r.Peers.Path
+	case c.Peers.InMemory():
+		return text + "; other servers in memory: " + c.Peers.Path
 	}
-	return text + "; other servers on disk: " + r.Peers.Path
+	return text + "; other servers on disk: " + c.Peers.Path
 }
 
 // describeVolume returns the file system, device and free space.
@@ -69,22 +80,18 @@ func describeVolume(v system.Volume) string {
 		facts = append(facts, device)
 	}
 	if !v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes {
-		free := measure.FormatValue(float64(v.AvailableBytes), measure.Bytes) + " " + strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
-		facts = append(facts, free)
+		free := strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
+		facts = append(facts, measure.FormatValue(float64(v.AvailableBytes), measure.Bytes)+" "+free)
 	}
 	return page.JoinNonEmpty(facts...)
 }
 
-// describeDurability returns the durability state with its reason and source.
-func describeDurability(d system.Durability) string {
-	text := d.State.Label()
-	if d.Reason != "" {
-		text += ": " + d.Reason
+// withSource returns the reason for a durability, and where that is documented.
+func withSource(d system.Durability) string {
+	if d.Source == "" {
+		return d.Reason
 	}
-	if d.Source != "" {
-		text += fmt.Sprintf(" (source: %s)", d.Source)
-	}
-	return text
+	return withDetail(d.Reason, "source: "+d.Source)
 }
 
 // describeWriteback lists the nonzero vm.* writeback sysctls.
@@ -96,36 +103,6 @@ func describeWriteback(settings map[string]int64) string {
 		}
 	}
 	return strings.Join(all, ", ")
-}
-
-func describeHost(run *results.Run) string {
-	h := run.Host
-	var memory string
-	if h.Memory > 0 {
-		memory = formatBytes(int64(h.Memory)) + " memory"
-	}
-	return page.JoinNonEmpty(strings.TrimSpace(h.OS+"/"+h.Arch+" "+h.Kernel), measure.Plural(h.CPUs, "CPU"), memory, "nats-server "+run.Tool.NATSServer)
-}
-
-// headerLines returns the volume, workload and server settings that a report begins with.
-func headerLines(r Report) page.Lines {
-	run, w := r.Run, r.Run.Profile.Workload
-	if run.Cluster != nil {
-		return clusterHeader(r)
-	}
-	server := fmt.Sprintf("nats-server %s, sync_interval=%s", serverVersion(run), w.SyncText())
-	if len(run.Semaphore.Evaluated) > 0 {
-		server += ", I/O semaphore " + joinInts(run.Semaphore.Evaluated)
-	}
-	if w.Cipher != "none" {
-		server += ", cipher " + w.Cipher
-	}
-	if w.Compression != "none" {
-		server += ", compression " + w.Compression
-	}
-	lines := page.Lines{{Name: "Volume", Value: volumeLine(run.Volume, r.Verdict.Durability.State)}, {Name: "Workload", Value: describeWorkload(w)}, {Name: "Server", Value: server}}
-	lines.Add("Demand", describeDemand(r.Verdict.Demand))
-	return lines
 }
 
 // volumeLine returns the path, file system, device, free space and durability. A long path is truncated.
@@ -143,60 +120,72 @@ func serverVersion(run *results.Run) string {
 	if run.Cluster != nil {
 		return run.Cluster.Version
 	}
-	return cmp.Or(run.Semaphore.Version, run.Tool.NATSServer)
+	return cmp.Or(run.Workload.Server.Version, run.Tool.NATSServer)
 }
 
 func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Device.Name) }
 
 // streamNouns name a stream of each kind.
 var streamNouns = map[string]string{
-	profiles.KindStream: "stream", profiles.KindWorkQueue: "work queue", profiles.KindInterest: "interest stream", profiles.KindKV: "KV bucket",
+	workload.KindStream: "stream", workload.KindWorkQueue: "work queue", workload.KindInterest: "interest stream",
+	workload.KindKV: "KV bucket",
 }
 
-// describeWorkload returns the workload in one line, without the settings that have their defaults.
-func describeWorkload(w profiles.Workload) string {
-	parts := []string{formatCount(w.Rate) + " msg/s", measure.FormatParameter(w.MessageSize.String()), describeStreams(w), describeConsumers(w)}
-	if keys := w.EffectiveKeys(); keys > 0 {
+// workloadLines returns a line for each stream group, without the settings that have their defaults.
+func workloadLines(w workload.Workload) (lines page.Lines) {
+	name := "Workload"
+	for i, g := range w.Streams {
+		lines.Add(name, strings.TrimPrefix(w.Subject(i)+": ", ": ")+describeGroup(g))
+		name = ""
+	}
+	return lines
+}
+
+func describeGroup(g workload.StreamGroup) string {
+	details := fmt.Sprint("R", g.Replicas)
+	if g.Async() {
+		details += ", async"
+	}
+	if g.Config.Compression != "" {
+		details += ", " + g.Config.Compression
+	}
+	streams := withDetail(measure.Plural(g.Count, streamNouns[g.Config.Kind()]), details)
+	parts := []string{formatRate(g.Rate), formatSize(g.Size), streams}
+	for _, c := range g.Consumers {
+		parts = append(parts, describeConsumers(g, c))
+	}
+	if len(g.Consumers) == 0 {
+		parts = append(parts, "0 consumers")
+	}
+	if keys := g.EffectiveKeys(); keys > 0 {
 		parts = append(parts, measure.Plural(keys, "key"))
 	}
-	if w.EraseRate > 0 {
-		parts = append(parts, formatCount(w.EraseRate)+" erases/s")
+	if g.EraseRate > 0 {
+		parts = append(parts, formatCount(g.EraseRate)+" erases/s")
 	}
-	if w.AtomicBatch > 0 {
-		parts = append(parts, "atomic batches of "+measure.Comma(int64(w.AtomicBatch)))
+	if g.AtomicBatch > 0 {
+		parts = append(parts, "atomic batches of "+measure.Comma(int64(g.AtomicBatch)))
 	}
-	if w.Stored > 0 {
-		parts = append(parts, formatBytes(int64(w.Stored))+" stored")
+	if g.Stored > 0 {
+		parts = append(parts, formatBytes(int64(g.Stored))+" stored")
 	}
 	return strings.Join(parts, ", ")
 }
 
-// describeStreams returns a text such as "4 work queues (R1, async)".
-func describeStreams(w profiles.Workload) string {
-	details := fmt.Sprintf("R%d", cmp.Or(w.Replicas, profiles.DefaultReplicas))
-	if w.Async() {
-		details += ", async"
-	}
-	return fmt.Sprintf("%s (%s)", measure.Plural(w.Streams, streamNouns[w.Stream.Kind()]), details)
-}
-
 // describeConsumers returns a text such as "43 consumers (fan-out 1, ack all)".
-func describeConsumers(w profiles.Workload) string {
-	details := fmt.Sprintf("fan-out %g", w.EffectiveFanout())
-	switch {
-	case w.Consumers == 0:
-		return "0 consumers"
-	case w.Consumer == profiles.Watcher():
-		return fmt.Sprintf("%s (%s)", measure.Plural(w.Consumers, "watcher"), details)
+func describeConsumers(g workload.StreamGroup, c workload.ConsumerGroup) string {
+	details := fmt.Sprintf("fan-out %g", c.EffectiveFanout())
+	if c.Config == workload.Watcher() {
+		return withDetail(measure.Plural(c.Count, "watcher"), details)
 	}
-	if w.Replicated() && w.Consumer.Replicas > 0 {
-		details += fmt.Sprintf(", R%d", w.Consumer.Replicas)
+	if g.Replicated() && c.Config.Replicas > 0 {
+		details += fmt.Sprintf(", R%d", c.Config.Replicas)
 	}
-	if w.Consumer.MemStorage {
+	if c.Config.MemStorage {
 		details += ", in memory"
 	}
-	if policy := cmp.Or(w.Consumer.AckPolicy, profiles.AckExplicit); policy != profiles.AckExplicit {
-		details += ", ack " + policy
+	if c.Config.AckPolicy != "" {
+		details += ", ack " + c.Config.AckPolicy
 	}
-	return fmt.Sprintf("%s (%s)", measure.Plural(w.Consumers, "consumer"), details)
+	return withDetail(measure.Plural(c.Count, "consumer"), details)
 }

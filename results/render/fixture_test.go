@@ -1,125 +1,177 @@
 package render
 
 import (
-	"cmp"
-	"maps"
-	"strconv"
-	"strings"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-// started is the start of every fixture. Reports must not read the clock.
-var started = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+const us, ms = time.Microsecond, time.Millisecond
 
-// fixtures together cover everything that a report can show.
-var fixtures = []struct {
+// started is the start of every fixture. Reports must not read the clock.
+var started = runtest.Started
+
+// fixture is a result file. A benchmark has no verdict.
+type fixture struct {
 	name string
 	want results.Status
-	make func(t testing.TB) *results.Run
-}{
-	{"pass", results.Pass, passRun},
-	{"fail", results.Fail, failRun},
-	{"hung", results.Fail, hungRun},
-	{"warn", results.Warn, warnRun},
-	{"inconclusive", results.Inconclusive, inconclusiveRun},
-	{"partial", results.Incomplete, partialRun},
-	{"cluster", results.Pass, clusterRun},
-	{"running-cluster", results.Pass, func(t testing.TB) *results.Run { return runtest.Read(t, "../../docs/samples/cluster.json.zst") }},
-	{"workload", results.Pass, workloadRun},
-	{"bench", results.Pass, matrixRun},
-	{"bench-interrupted", results.Inconclusive, interruptedBenchRun},
-	{"plan", results.Pass, planRun},
-	{"soak", results.Warn, soakRun},
-	{"empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }},
-	{"malformed", results.Inconclusive, malformedRun},
+	make func(testing.TB) results.File
 }
 
-// passRun is a run on a fast volume.
-func passRun(t testing.TB) *results.Run {
-	run := &results.Run{
-		Schema: results.Schema, Rules: results.Rules,
-		Tool: results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2", Go: "go1.26.0"},
-		ID:   "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * time.Millisecond),
+// fixtures together cover everything that a report can show.
+var fixtures = []fixture{
+	checkFixture("pass", results.Pass, passRun),
+	checkFixture("fail", results.Fail, failRun),
+	checkFixture("hung", results.Fail, hungRun),
+	checkFixture("warn", results.Warn, warnRun),
+	checkFixture("inconclusive", results.Inconclusive, inconclusiveRun),
+	checkFixture("partial", results.Incomplete, partialRun),
+	checkFixture("cluster", results.Pass, clusterRun),
+	checkFixture("running-cluster", results.Fail, runningClusterRun),
+	checkFixture("workload", results.Pass, workloadRun),
+	checkFixture("groups", results.Fail, groupsRun),
+	checkFixture("catchup", results.Fail, catchupRun),
+	checkFixture("baseline", results.Fail, baselineRun),
+	checkFixture("soak", results.Warn, soakRun),
+	checkFixture("empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }),
+	checkFixture("malformed", results.Inconclusive, malformedRun),
+	{"plan", results.Pass, func(t testing.TB) results.File { return results.File{Plan: planRun(t)} }},
+	{name: "bench", make: func(t testing.TB) results.File { return results.File{Bench: matrixRun(t)} }},
+	{name: "bench-interrupted", make: func(t testing.TB) results.File {
+		return results.File{Bench: interruptedBenchRun(t)}
+	}},
+}
+
+func checkFixture(name string, want results.Status, run func(testing.TB) *results.Run) fixture {
+	return fixture{name, want, func(t testing.TB) results.File { return results.File{Check: run(t)} }}
+}
+
+// baseRun is a run without steps or thresholds.
+func baseRun(t testing.TB) *results.Run {
+	run := runtest.Empty(t)
+	run.Profile = results.Profile{Name: "small", Version: 3, Duration: workload.Duration(15 * time.Second)}
+	run.Recording = results.Recording{
+		ID: "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * ms),
+		Tool:   results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2", Go: "go1.26.0"},
 		Labels: map[string]string{"class": "gp3", "zone": "b"},
 		Host:   results.Host{OS: "linux", Arch: "amd64", Kernel: "6.12.0", CPUs: 8, Memory: 32 << 30},
 		Volume: system.Volume{
 			Path: "/data/jetstream", MountPoint: "/data", FileSystem: "ext4", MountOptions: []string{"rw", "relatime"},
 			SizeBytes: 500 << 30, FreeBytes: 480 << 30, AvailableBytes: 460 << 30, BlockSizeBytes: 4096,
-			Device:     system.Device{Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back"},
+			Device: system.Device{
+				Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back",
+			},
 			Durability: system.Durability{State: system.DurabilityAssumed, Reason: "no known risk"},
 		},
-		Profile: profiles.Profile{
-			Name: "small", Version: 3, MaxDuration: profiles.Duration(15 * time.Second), Rounds: 3,
-			Workload: profiles.Workload{Rate: 1000, MessageSize: 1 << 10, Streams: 4, Consumers: 43, Sync: "default", Cipher: "none", Compression: "none"},
-		},
-		MaxDuration: 15,
-		Semaphore:   results.Semaphore{Evaluated: []int{4096}, Source: "the default of nats-server 2.15.2"},
 	}
-	addStep(run, results.Step{Name: "fsync", Probe: "fsync", Topic: "device", Load: "writes of 2,300 B, 1 writer", Parameters: map[string]string{"size": "2300B", "concurrency": "1"}},
-		latency("fdatasync", 500*time.Microsecond, 800*time.Microsecond, 1000), scalar("throughput", measure.BytesPerSecond, 210<<20, 190<<20, 205<<20))
-	addStep(run, failoverStep("failover", "4096"), latency("election", 300*time.Millisecond, 350*time.Millisecond, 2000), scalar("crash_recovery", measure.Seconds, 41, 38, 40.2))
-	run.Profile.Thresholds = []profiles.Threshold{
-		newThreshold(t, "election.max < 4s", profiles.LevelFail, "An election that takes over 4 s times out and restarts."),
-		newThreshold(t, "fsync.max < 2s", profiles.LevelFail, "A stalled fsync blocks every writer waiting for the lock."),
-		newThreshold(t, "fsync.rate > 500/s", profiles.LevelFail, "The workload requires this rate."),
-		newThreshold(t, "fsync.p99 < 10ms", profiles.LevelWarn, "A rule of thumb for any Raft log."),
-	}
+	return run
+}
+
+// passRun is a run on a fast volume.
+func passRun(t testing.TB) *results.Run {
+	run := baseRun(t)
+	runtest.AddStep(run, "fsync", rounds(measure.Fsync, 500*us, 800*us, 1000)...)
+	runtest.AddStep(run, "write-throughput", runtest.Values(measure.WriteThroughput, 220e6, 199e6, 215e6)...)
+	runtest.AddStep(run, "failover", rounds(measure.Election, 300*ms, 350*ms, 2000)...)
+	failUnless(t, run, "election.max < 4s", "An election that takes over 4 s times out and restarts.")
+	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")
+	failUnless(t, run, "fsync.rate > 500/s", "The workload requires this rate.")
+	warnUnless(t, run, "fsync.p99 < 10ms", "Every vote and snapshot waits for slow fsyncs.")
+	run.Thresholds[3].Source = "A rule of thumb for any Raft log."
 	return run
 }
 
 // workloadRun also ran the workload, saturated the volume, and ran a cluster.
 func workloadRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Steps[0].Measurements = run.Steps[0].Measurements[:1]
-	addCapacity(t, run, 3000, 125e6)
-	workload := run.Steps[len(run.Steps)-1]
-	run.Steps = run.Steps[:len(run.Steps)-1]
-	store, backlog := latency("store", time.Millisecond, 9*time.Millisecond, 2000), scalar("backlog", measure.Seconds, .002)
-	store.Rounds, workload.Metrics = store.Rounds[:1], nil
-	measured := append(workload.Measurements, backlog)
-	for _, m := range measured {
-		x := *m.Rounds[0].Value
-		m.Rounds[0].Series = &measure.Series{Interval: .5, Values: []float64{x / 2, x}}
+	removeStep(run, "write-throughput")
+	addCapacity(t, run, 3000, 125e6, 1)
+	r := &run.Rounds[len(run.Rounds)-1]
+	r.Measurements[0] = measure.Value(measure.Backlog, .002)
+	for i, m := range r.Measurements {
+		if m.Value != nil {
+			r.Measurements[i].Series = &measure.Series{Interval: .5, Values: []float64{*m.Value / 2, *m.Value}}
+		}
 	}
-	addStep(run, workload, append(measured, store)...)
-	addStep(run, results.Step{Name: "cluster", Probe: "cluster", Parameters: map[string]string{}}, scalar("lag", measure.Count, 12))
-	run.Profile.Thresholds = append(run.Profile.Thresholds, newThreshold(t, "backlog < 250ms", profiles.LevelFail, "Queues grow."))
+	runtest.AddStep(run, "cluster", runtest.Values(measure.ReplicaLag, 12)...)
+	failUnless(t, run, "backlog < 250ms", "Queues grow.")
 	return run
+}
+
+// addCapacity adds the steps and thresholds that measure a volume's IOPS and throughput, and last the workload,
+// whose demand and block write latency are in proportion to load.
+func addCapacity(t testing.TB, run *results.Run, iops, throughput, load float64) {
+	failUnless(t, run, "write_iops > 1x", "Publishers time out.")
+	failUnless(t, run, "write_throughput > 1x", "Writeback blocks fsync.")
+	runtest.AddStep(run, "write-iops", runtest.Values(measure.WriteIOPS, iops, 1.01*iops, .99*iops)...)
+	runtest.AddScalar(run, measure.WriteThroughput, throughput)
+	step := runtest.AddDemand(run, runtest.Demand{IOPS: 439 * load, Written: 2.24e6 * load, Buffered: 2.24e6 * load})
+	step.Seconds, step.Metrics = 40, append(step.Metrics, measure.BlockWrite)
+	run.Rounds[len(run.Rounds)-1].Add(latency(measure.BlockWrite, 0, ms, time.Duration(load*9e6), 2000))
+}
+
+// groupsRun has three stream groups, of which the work queue falls behind.
+func groupsRun(t testing.TB) *results.Run {
+	run := passRun(t)
+	run.Workload.Streams = []workload.StreamGroup{
+		{Name: "events", Count: 1, Rate: 5000, Size: 512, Replicas: 1},
+		{Name: "jobs", Count: 2, Rate: 200, Size: 4 << 10, Replicas: 3,
+			Consumers: []workload.ConsumerGroup{{Count: 2}}},
+		{Name: "sessions", Count: 1, Rate: 100, Size: 256, Replicas: 3,
+			Consumers: []workload.ConsumerGroup{{Count: 4}}},
+	}
+	run.Workload.Streams[1].SetKind(workload.KindWorkQueue)
+	run.Workload.Streams[2].SetKind(workload.KindKV)
+	r := runtest.Round(
+		latency(measure.BlockWrite, 0, 200*us, 2*ms, 5000).Of("events"), measure.Value(measure.Backlog, 0).Of("events"),
+		latency(measure.BlockWrite, 0, 9*ms, 450*ms, 200).Of("jobs"), measure.Value(measure.Backlog, .4).Of("jobs"),
+		latency(measure.BlockWrite, 0, ms, 4*ms, 100).Of("sessions"), measure.Value(measure.Backlog, 0).Of("sessions"))
+	r.System = slowDevice()
+	runtest.AddStep(run, "workload", r)
+	failUnless(t, run, "backlog < 250ms", "Queues grow until publishers time out.")
+	warnUnless(t, run, "block_write.p99 < 100ms", "Acks are slow.")
+	return run
+}
+
+// slowDevice returns the statistics of a busy device whose flushes take 30 ms.
+func slowDevice() measure.SystemStats {
+	return measure.SystemStats{
+		Device: &measure.Device{
+			Name: "nvme1n1", Busy: .98, Writes: 4000, WrittenBytes: 16e6, Flushes: 900, FlushSeconds: .03,
+			WriteSeconds: .002,
+		},
+		Pressure: &measure.Pressure{IO: .55, IOFull: .5}, CPU: &measure.CPU{Busy: .1},
+	}
 }
 
 // failRun has fsyncs of 30 ms and a small I/O semaphore.
 func failRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	device := &measure.Device{Name: "nvme1n1", Busy: .98, Writes: 4000, Flushes: 900, FlushSeconds: .03, WriteSeconds: .002}
-	fsyncs, elections := run.Steps[0].Measurements[0].Rounds, run.Steps[1].Measurements
-	for i := range fsyncs {
-		r := &fsyncs[i]
-		*r = round(i, 30*time.Millisecond, 45*time.Millisecond, 400)
-		r.Context = measure.Context{Device: device, Pressure: &measure.Pressure{IO: .55, IOFull: .5}, CPU: &measure.CPU{Busy: .1}}
-	}
-	aborted := round(0, 2*time.Second, 3900*time.Millisecond, 700)
-	aborted.Distribution.Censor(4, 4, 1300)
-	aborted.Elapsed = 4
-	aborted.Context = measure.Context{Device: device, Pressure: &measure.Pressure{}, Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}}
-	elections[0].Rounds = []measure.Round{aborted}
-	run.Steps = run.Steps[:1]
-	addStep(run, failoverStep("failover", "6"), elections[0])
-	run.Steps[1].Rounds = 1
+	run.Workload.Server.Semaphore = 6
+	setRounds(run, "fsync", withSystem(slowDevice(), rounds(measure.Fsync, 30*ms, 45*ms, 400))...)
+	aborted := round(measure.Election, 0, 2*time.Second, 3900*ms, 700)
+	aborted.Measurements[0].Latency.Censor(4, 4, 1300)
+	aborted.Elapsed, aborted.System.Device = 4, slowDevice().Device
+	aborted.System.Semaphore = &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}
+	setRounds(run, "failover", aborted)
 	return run
 }
 
 // hungRun is a volume that hangs and does not persist data.
 func hungRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Steps[1].Measurements = nil
-	run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the mount option nobarrier disables cache flushes"}
+	setRounds(run, "failover")
+	run.Volume.Durability = system.Durability{
+		State: system.NotDurable, Reason: "the mount option nobarrier disables cache flushes",
+	}
 	run.Incidents = []results.Incident{{
 		Kind: results.Stalled, Step: "failover", Round: 1, At: started.Add(9 * time.Second),
 		Detail: "process 4711 timed out; it is blocked in the kernel and could not be killed",
@@ -130,223 +182,222 @@ func hungRun(t testing.TB) *results.Run {
 // warnRun exceeds only a warning threshold.
 func warnRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	fsyncs := run.Steps[0].Measurements[0].Rounds
-	for i := range fsyncs {
-		fsyncs[i] = round(i, 1*time.Millisecond, 25*time.Millisecond, 1000)
-	}
+	setRounds(run, "fsync", rounds(measure.Fsync, ms, 25*ms, 1000)...)
 	return run
 }
 
 // inconclusiveRun has too few samples, CPU contention and an interruption.
 func inconclusiveRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	fsyncs, elections := &run.Steps[0].Measurements[0], &run.Steps[1].Measurements[0]
-	fsyncs.Rounds = []measure.Round{round(0, 500*time.Microsecond, 800*time.Microsecond, 60)}
-	fsyncs.Rounds[0].Elapsed = .1
-	fsyncs.Warnings = []string{"the first round was cold"}
-	elections.Kind = measure.Batch
-	for i := range elections.Rounds {
-		r := &elections.Rounds[i]
-		*r = round(i, 3*time.Second, 5*time.Second, 2000)
-		r.Context.CPU, r.Context.Device = &measure.CPU{Busy: .99, Steal: .4}, nil
+	short := round(measure.Fsync, 0, 500*us, 800*us, 60)
+	short.Elapsed, short.Warnings = .1, []string{"the first round was cold"}
+	setRounds(run, "fsync", short)
+	contended := measure.SystemStats{CPU: &measure.CPU{Busy: .99, Steal: .4}, Pressure: &measure.Pressure{}}
+	setRounds(run, "failover", withSystem(contended, rounds(measure.Election, 3*time.Second, 5*time.Second, 2000))...)
+	const cut = "1 of 3 rounds completed within the time limit of 15s"
+	at := started.Add(12 * time.Second)
+	run.Incidents = []results.Incident{
+		{Kind: results.OutOfTime, Step: "fsync", Round: 2, At: at, Detail: cut},
+		{Kind: results.OutOfTime, Step: "failover", Round: 2, At: at, Detail: cut},
+		{Kind: results.Interrupted, Step: "fsync", Round: 2, At: at, Detail: "interrupted by the user"},
 	}
-	for _, step := range []string{"fsync", "failover"} {
-		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step, Round: 2, At: started.Add(12 * time.Second), Detail: "1 of 3 rounds completed within the time limit of 15s"})
-	}
-	run.Incidents = append(run.Incidents, results.Incident{Kind: results.Interrupted, Step: "fsync", Round: 2, At: started.Add(12 * time.Second), Detail: "interrupted by the user"})
-	run.Interrupted = true
 	return run
 }
 
 // soakRun lasts 30 minutes on a volume whose burst credits run out after 20.
 func soakRun(t testing.TB) *results.Run {
-	run := passRun(t)
-	run.Ended, run.MaxDuration = started.Add(30*time.Minute), 1800
-	run.Profile.Soak = true
-	run.Profile.Thresholds = run.Profile.Thresholds[1:2]
-	run.Steps, run.Steps[0].Measurements = run.Steps[:1], run.Steps[0].Measurements[:1]
-	rounds := &run.Steps[0].Measurements[0].Rounds
-	*rounds = nil
-	for minute := range 30 {
-		r := round(0, 500*time.Microsecond, 800*time.Microsecond, 60)
+	run := baseRun(t)
+	run.Ended, run.Profile.Soak = started.Add(30*time.Minute), true
+	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")
+	var all []measure.Round
+	for minute := range uint64(30) {
+		r := round(measure.Fsync, 0, 500*us, 800*us, 60)
 		if minute >= 20 {
-			r = round(0, 12*time.Millisecond, 700*time.Millisecond, 60)
+			r = round(measure.Fsync, 0, 12*ms, 700*ms, 60)
 		}
 		r.Start = started.Add(time.Duration(minute) * time.Minute)
-		*rounds = append(*rounds, r)
-		run.Traffic = append(run.Traffic, results.Traffic{At: float64(60*minute + 1), Operations: uint64(1500 * minute), Bytes: uint64(minute) * 50e6})
+		all = append(all, r)
+		run.Traffic = append(run.Traffic,
+			results.Traffic{At: float64(60*minute + 1), Operations: 1500 * minute, Bytes: minute * 50e6})
 	}
+	runtest.AddStep(run, "fsync", all...)
 	return run
 }
 
 // partialRun skipped a step.
 func partialRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Profile.Steps = []profiles.Step{{Name: "fsync", Probe: "fsync"}, {Name: "failover", Probe: "failover"}}
-	run.Skipped, run.SkippedMetrics = []string{"failover"}, []string{measure.Election}
-	run.Steps = run.Steps[:1]
+	setRounds(run, "failover")
+	run.Steps[2].Skipped = true
 	return run
 }
 
-// clusterRun has a test cluster, and a step with the I/O semaphore of an older server.
+// clusterRun has a test cluster that ran half of the workload.
 func clusterRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	run.Raft = &results.Raft{Server: "2.12.4", Seconds: 21.37, Peers: &system.Volume{
-		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, FreeBytes: 16 << 30, AvailableBytes: 16 << 30, BlockSizeBytes: 4096,
+	run.TestCluster = &results.TestCluster{Server: "2.12.4", Peers: &system.Volume{
+		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, AvailableBytes: 16 << 30,
 		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs stores data in memory only"},
 	}}
-	older := failoverStep("failover-older", "8")
-	older.Informative, older.Note = true, "nats-server 2.12.12: 4 to 16, depending on the CPU count"
-	addStep(run, older, latency("election", 3*time.Second, 6*time.Second, 2000))
+	r := round(measure.PublishAck, 0, 2*ms, 15*ms, 500)
+	r.Add(measure.Value(measure.LeadersLost, 0), measure.Value(measure.ReplicaLag, 12))
+	runtest.AddStep(run, "cluster", r).Load = new(run.Workload.Scaled(.5))
+	failUnless(t, run, "publish_ack.max < 2s", "Publishers time out.")
+	failUnless(t, run, "leaders_lost <= 0", "Publishes fail during an election.")
+	return run
+}
+
+// runningClusterRun is the check of a running cluster in which server n2 has slow storage.
+func runningClusterRun(t testing.TB) *results.Run {
+	run := baseRun(t)
+	run.Volume, run.Concurrency = system.Volume{Path: "nats://n1:4222"}, 0
+	run.Cluster = &results.Cluster{
+		Name: "east", Version: "2.15.2", Servers: []string{"n1", "n2", "n3"}, Seconds: 10, Footprint: 64 << 20,
+	}
+	r := runtest.Round(latency(measure.PublishAck, 0, 3*ms, 2500*ms, 1000),
+		latency(measure.Delivery, 0, 4*ms, 2600*ms, 1000),
+		measure.Value(measure.FailedPublishes, 0))
+	for i, fsync := range []time.Duration{3 * ms, 900 * ms, 3 * ms} {
+		name := run.Cluster.Servers[i]
+		r.Add(latency(measure.RoundTrip, 0, ms, 2*ms, 20).Of(name),
+			latency(measure.FsyncDelay, 0, fsync, fsync, 20).Of(name),
+			latency(measure.ReplicatedWrite, 0, 3*ms, 5*ms, 20).Of(name),
+			measure.Value(measure.FollowerLag, .004).Of(name))
+	}
+	runtest.AddStep(run, "workload", r)
+	failUnless(t, run, "publish_ack.max < 2s", "Publishers time out.")
+	failUnless(t, run, "failed_publishes <= 0", "Clients must retry.")
+	warnUnless(t, run, "fsync_delay.p50 < 20ms", "Elections are slow.")
+	return run
+}
+
+// catchupRun has a server that uses too much memory while it catches up.
+func catchupRun(t testing.TB) *results.Run {
+	run := passRun(t)
+	runtest.AddStep(run, "catchup", memoryOfServers()...)
+	failUnless(t, run, "catchup_memory < 1GiB", "The server can be killed for lack of memory.")
 	return run
 }
 
 // matrixRun is a benchmark whose throughput scales up to the semaphore size. One cell timed out.
-func matrixRun(t testing.TB) *results.Run {
-	return benchRun(t, []results.Axis{
-		{Parameter: "groups", Values: []string{"8", "64", "512"}}, {Parameter: "io-semaphore", Values: []string{"4", "16", "64", "4096"}},
-	}, func(at map[string]string) []measure.Round {
-		groups, semaphore := atoi(t, at["groups"]), atoi(t, at["io-semaphore"])
-		elapsed := time.Duration(1+groups/min(groups, semaphore)) * 25 * time.Millisecond
-		if groups == 512 && semaphore == 4 {
-			aborted := round(0, time.Second, 4*time.Second, 300)
-			aborted.Elapsed, aborted.Context.Semaphore = 4, &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
-			aborted.Distribution.Censor(4, 4, 212)
+func matrixRun(t testing.TB) *results.Bench {
+	return benchRun(t, []int{8, 64, 512}, []int{4, 16, 64, 4096}, func(concurrency, semaphore int) []measure.Round {
+		elapsed := time.Duration(1+concurrency/min(concurrency, semaphore)) * 25 * ms
+		if concurrency == 512 && semaphore == 4 {
+			aborted := round(measure.VoteWrite, 0, time.Second, 4*time.Second, 300)
+			aborted.Elapsed = 4
+			aborted.System.Semaphore = &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
+			aborted.Measurements[0].Latency.Censor(4, 4, 212)
 			return []measure.Round{aborted}
 		}
-		var rounds []measure.Round
-		for i := range 3 {
-			r := round(i, elapsed/2, elapsed, groups)
-			r.Elapsed = elapsed.Seconds() * []float64{1, 1.01, .99}[i] * (1 + float64(groups%7+semaphore%5+i%2)/500)
-			r.Context.Semaphore = &measure.SemaphoreWaits{Size: semaphore, Waits: uint64(max(0, groups-semaphore)), Seconds: float64(max(0, groups-semaphore)) * elapsed.Seconds() / 3}
-			rounds = append(rounds, r)
+		all, waits := rounds(measure.VoteWrite, elapsed/2, elapsed, concurrency), max(0, concurrency-semaphore)
+		for i, noise := range []float64{1, 1.01, .99} {
+			all[i].Elapsed = elapsed.Seconds() * noise * (1 + float64(concurrency%7+semaphore%5+i%2)/500)
+			all[i].System.Semaphore = &measure.SemaphoreWaits{
+				Size: semaphore, Waits: uint64(waits), Seconds: float64(waits) * elapsed.Seconds() / 3,
+			}
+			if concurrency == 8 {
+				all[i].Add(measure.Value(measure.StateSize, 2048))
+			}
 		}
-		return rounds
+		return all
 	})
 }
 
-// interruptedBenchRun has one noisy cell, one with rounds that are too short, and one without data.
-func interruptedBenchRun(t testing.TB) *results.Run {
-	run := benchRun(t, []results.Axis{{Parameter: "io-semaphore", Values: []string{"4", "16", "64"}}}, func(at map[string]string) []measure.Round {
-		if at["io-semaphore"] == "64" {
+// interruptedBenchRun has two cells that the time limit cut short, and one without data.
+func interruptedBenchRun(t testing.TB) *results.Bench {
+	b := benchRun(t, []int{1}, []int{4, 16, 64}, func(_, semaphore int) []measure.Round {
+		if semaphore == 64 {
 			return nil
 		}
-		var rounds []measure.Round
-		for i := range 3 {
-			r := round(i, 20*time.Millisecond, 80*time.Millisecond, 40)
-			r.Elapsed *= 1 + float64(i*atoi(t, at["io-semaphore"]))/40
-			rounds = append(rounds, r)
+		all := rounds(measure.VoteWrite, 20*ms, 80*ms, 40)
+		for i := range all {
+			all[i].Elapsed, all[i].Warnings = 1+float64(i*semaphore)/40, []string{"a warning in every cell"}
 		}
-		return rounds
+		return all
 	})
-	run.Notes = []string{"a note"}
-	run.Steps[1].Loop = measure.ClosedLoop
-	run.Steps[1].Duration = 50 * time.Millisecond // too short
-	for _, step := range run.Steps[:2] {
-		step.Measurements[0].Warnings = []string{"a warning in every cell"}
-		run.Incidents = append(run.Incidents, results.Incident{Kind: results.OutOfTime, Step: step.Title(), Round: 4, At: started.Add(12 * time.Second), Detail: "3 of 5 rounds completed within the time limit of 15s"})
+	b.Notes = []string{"a note"}
+	at := started.Add(12 * time.Second)
+	for _, step := range b.Steps[:2] {
+		b.Incidents = append(b.Incidents, results.Incident{
+			Kind: results.OutOfTime, Step: step.Name, Round: 4, At: at,
+			Detail: "3 of 5 rounds completed within the time limit of 15s",
+		})
 	}
-	run.Interrupted = true
-	return run
+	b.Incidents = append(b.Incidents,
+		results.Incident{Kind: results.Interrupted, At: at, Detail: "interrupted by the user"})
+	return b
 }
 
-func atoi(t testing.TB, text string) int {
-	n, err := strconv.Atoi(text)
-	if err != nil && t != nil {
-		t.Fatal(err)
-	}
-	return n
-}
-
-// benchRun returns a benchmark of election storms with a cell for each combination of the axes' values.
-func benchRun(t testing.TB, axes []results.Axis, rounds func(at map[string]string) []measure.Round) *results.Run {
-	run := passRun(t)
-	run.Steps, run.Profile.Thresholds, run.Semaphore = nil, nil, results.Semaphore{}
-	run.Bench = &results.Bench{Operations: []results.BenchOp{{Probe: "failover", Axes: axes, Metric: "election"}}}
-	set := map[string]string{}
-	for _, axis := range axes {
-		set[axis.Parameter] = strings.Join(axis.Values, ",")
-	}
-	for _, at := range (profiles.Step{Set: set}).Variants() {
-		step := results.Step{Name: "failover", Probe: "failover", Labels: at, Parameters: maps.Clone(at)}
-		step.Parameters["mode"], step.Parameters["storm-timeout"] = "storm", "4s"
-		for _, axis := range axes {
-			step.Variant = strings.TrimSpace(step.Variant + " " + axis.Parameter + "=" + at[axis.Parameter])
-		}
-		if measured := rounds(at); measured != nil {
-			addStep(run, step, measure.Measurement{Metric: "election", Unit: measure.Seconds, Rounds: measured})
-		} else {
-			addStep(run, step)
+// benchRun returns a benchmark of vote writes with a cell for each concurrency and semaphore size.
+func benchRun(t testing.TB, concurrencies, semaphores []int, measured func(int, int) []measure.Round) *results.Bench {
+	run := baseRun(t)
+	var cells []results.Cell
+	for _, concurrency := range concurrencies {
+		for _, semaphore := range semaphores {
+			cell := results.Cell{
+				Step: fmt.Sprint("vote ", len(cells)+1), Probe: "vote", Metric: measure.VoteWrite,
+				Settings: results.Settings{Concurrency: concurrency, Semaphore: semaphore},
+			}
+			step := runtest.AddStep(run, cell.Step, measured(concurrency, semaphore)...)
+			step.Metrics, step.Rounds, cells = []measure.Metric{cell.Metric}, 3, append(cells, cell)
 		}
 	}
-	return run
+	return &results.Bench{Recording: run.Recording, Workload: run.Workload, Cells: cells}
 }
 
 // malformedRun has what an untrusted result file may contain: empty rounds, operations without a latency,
-// extreme values and control characters.
+// extreme values, an unknown metric and control characters.
 func malformedRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	lost := measure.Round{Start: started, Elapsed: 1, Distribution: &measure.Distribution{Failed: 7, Missed: 8}}
 	run.Volume.Path = "/data/\x1b[31mred\nand a second line"
 	run.Volume.Notes = []string{"cannot inspect the backing devices"}
-	addStep(run, results.Step{Name: "odd", Variant: "size=8KiB", Probe: "odd", Parameters: map[string]string{"size": "8KiB"}},
-		measure.Measurement{Metric: "lost", Unit: measure.Seconds, Rounds: []measure.Round{lost, {}}},
-		measure.Measurement{Metric: "nothing", Unit: measure.Count, Rounds: nil},
-		measure.Measurement{Metric: "lag", Unit: measure.Count, Rounds: []measure.Round{{Value: new(3.)}, {Value: new(1200.)}, {Value: new(2.)}}},
-		scalar("huge", measure.Bytes, 1e300, 1e-300, 0))
-	run.Profile.Thresholds = append(run.Profile.Thresholds,
-		newThreshold(t, "odd_lost.rate > 1/s", profiles.LevelWarn, "No impact."),
-		newThreshold(t, "odd_huge < 1KiB", profiles.LevelWarn, "No impact."),
-		newThreshold(t, "odd_missing.p99.9 < 1s", profiles.LevelFail, "No impact."))
+	lost := runtest.Round(measure.Latency(measure.DirSync, &measure.Distribution{Failed: 7, Missed: 8}))
+	empty := runtest.Round(measure.Measurement{Metric: measure.DirSync},
+		measure.Measurement{Metric: measure.ReplicaLag})
+	runtest.AddStep(run, "odd", slices.Concat([]measure.Round{lost, empty, {}},
+		runtest.Values("un\x1bknown", 3, 1200, 2), runtest.Values(measure.StateSize, 1e300, 1e-300, 0))...)
+	warnUnless(t, run, "dir_sync.rate > 1/s", "No impact.")
+	warnUnless(t, run, "state_size < 1KiB", "No impact.")
+	failUnless(t, run, "restart.p99.9 < 1s", "No impact.")
 	return run
 }
 
-func failoverStep(name, semaphore string) results.Step {
-	return results.Step{
-		Name: name, Probe: "failover", Labels: map[string]string{"io-semaphore": semaphore}, Semaphore: atoi(nil, semaphore),
-		Topic: "elections", Load: "2,000 Raft groups as voters, I/O semaphore " + measure.FormatParameter(semaphore),
-		Parameters: map[string]string{"groups": "2000", "io-semaphore": semaphore},
+// setRounds replaces the rounds of a step.
+func setRounds(run *results.Run, step string, all ...measure.Round) {
+	run.Rounds = slices.DeleteFunc(run.Rounds, func(r measure.Round) bool { return r.Step == step })
+	for _, r := range all {
+		r.Step = step
+		run.Rounds = append(run.Rounds, r)
 	}
 }
 
-// declarations has the ID and title of the fixtures' metrics by probe_metric, which is the ID of any other.
-var declarations = map[string]measure.Metric{
-	"fsync_fdatasync":         {ID: measure.Fsync, Title: "fsync"},
-	"fsync_throughput":        {ID: measure.WriteThroughput, Title: "write throughput"},
-	"write_iops_iops":         {ID: measure.WriteIOPS, Title: "write IOPS"},
-	"workload_store":          {ID: measure.BlockWrite, Title: "block write"},
-	"workload_backlog":        {ID: measure.WorkloadBacklog, Title: "workload backlog"},
-	"failover_election":       {ID: measure.Election, Title: "election under load, 2,000 Raft groups"},
-	"failover_crash_recovery": {ID: measure.CrashRecovery, Title: "crash recovery, extrapolated"},
-	"recovery_throughput":     {ID: measure.CrashRecoverySpeed},
-	"cluster_lag":             {ID: "replica_lag", Title: "replica lag in entries"},
+func removeStep(run *results.Run, name string) {
+	setRounds(run, name)
+	run.Steps = slices.DeleteFunc(run.Steps, func(s results.Step) bool { return s.Name == name })
 }
 
-// addStep adds a step with its measurements, which it declares as a probe would.
-func addStep(run *results.Run, s results.Step, measured ...measure.Measurement) {
-	for i, m := range measured {
-		name := strings.ReplaceAll(s.Probe, "-", "_") + "_" + m.Metric
-		declared := cmp.Or(declarations[name], measure.Metric{ID: name})
-		declared.Unit, declared.Scalar = m.Unit, measure.IsScalar(m.Rounds)
-		measured[i].ID, measured[i].Title = declared.ID, declared.Title
-		s.Metrics = append(s.Metrics, declared)
+func withSystem(stats measure.SystemStats, all []measure.Round) []measure.Round {
+	for i := range all {
+		all[i].System = stats
 	}
-	s.Rounds, s.Duration, s.Measurements = 3, time.Second, measured
-	run.Steps = append(run.Steps, s)
+	return all
 }
 
-// latency returns three rounds of n operations with latencies between from and to.
-func latency(metric string, from, to time.Duration, n int) measure.Measurement {
-	m := measure.Measurement{Metric: metric, Unit: measure.Seconds}
-	for i := range 3 {
-		m.Rounds = append(m.Rounds, round(i, from, to, n))
-	}
-	return m
+// rounds returns the three rounds of a step; see latency.
+func rounds(m measure.Metric, from, to time.Duration, n int) []measure.Round {
+	return []measure.Round{round(m, 0, from, to, n), round(m, 1, from, to, n), round(m, 2, from, to, n)}
 }
 
-// round returns round i of a step, which spreads n operations over a second. 90% have the latency from, and the rest up to the
-// latency to.
-func round(i int, from, to time.Duration, n int) measure.Round {
+// round returns round i of a step; see latency.
+func round(m measure.Metric, i int, from, to time.Duration, n int) measure.Round {
+	start, idle := started.Add(time.Duration(i)*4*time.Second), measure.SystemStats{Pressure: &measure.Pressure{}}
+	return measure.NewRound(start, time.Second, idle, latency(m, i, from, to, n))
+}
+
+// latency spreads n operations over a second. 90% have the latency from, and every tenth from number i on
+// has up to the latency to.
+func latency(m measure.Metric, i int, from, to time.Duration, n int) measure.Measurement {
 	recorder := measure.NewRecorder(1, time.Second)
 	for k := range n {
 		elapsed := from
@@ -355,27 +406,18 @@ func round(i int, from, to time.Duration, n int) measure.Round {
 		}
 		recorder.Shard(0).Record(time.Duration(k+1)*time.Second/time.Duration(n), elapsed)
 	}
-	return measure.Round{
-		Start: started.Add(time.Duration(i) * 4 * time.Second), Elapsed: 1, Distribution: recorder.Distribution(),
-		Context: measure.Context{Pressure: &measure.Pressure{}},
-	}
+	return measure.Latency(m, recorder.Distribution())
 }
 
-// scalar returns a measurement with one round per value.
-func scalar(metric string, unit measure.Unit, values ...float64) measure.Measurement {
-	m := measure.Measurement{Metric: metric, Unit: unit}
-	for i, x := range values {
-		m.Rounds = append(m.Rounds, measure.Round{Start: started.Add(time.Duration(i) * 4 * time.Second), Elapsed: 1, Value: &x})
-	}
-	return m
-}
-
-func newThreshold(t testing.TB, text string, level profiles.Level, why string) profiles.Threshold {
+func failUnless(t testing.TB, run *results.Run, text, why string) {
 	t.Helper()
-	l, err := profiles.ParseThreshold(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Level, l.Rationale = level, why
-	return l
+	threshold := runtest.Threshold(t, text, profiles.LevelFail)
+	threshold.Why = why
+	run.Thresholds = append(run.Thresholds, threshold)
+}
+
+func warnUnless(t testing.TB, run *results.Run, text, why string) {
+	t.Helper()
+	failUnless(t, run, text, why)
+	run.Thresholds[len(run.Thresholds)-1].Level = profiles.LevelWarn
 }

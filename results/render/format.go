@@ -30,7 +30,7 @@ func formatMillis(seconds float64) string {
 }
 
 // percentileCells returns p50, p99, p99.9 and max in milliseconds, and the sample count.
-func percentileCells(p results.Percentiles) []string {
+func percentileCells(p measure.Percentiles) []string {
 	cell := func(seconds *float64, q float64) string {
 		switch {
 		case seconds == nil:
@@ -62,22 +62,16 @@ func formatOptional(x *float64, unit measure.Unit) string {
 	return formatValue(*x, unit)
 }
 
-// formatMax formats the maximum of d, as a lower bound if operations did not finish.
-func formatMax(d *measure.Distribution, unit measure.Unit) string {
-	if d.Unfinished > 0 {
-		return "> " + formatValue(d.Max(), unit)
-	}
-	return formatValue(d.Max(), unit)
-}
-
 func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
 func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
 
-// metricName returns the metric of m with its labels in parentheses.
-func metricName(m measure.Measurement) string {
-	return withDetail(m.Metric, joinLabels(m.Labels))
-}
+func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }
+
+func formatRate(rate float64) string { return formatCount(rate) + " msg/s" }
+
+// formatSize formats the size of a message exactly, such as "1 KiB" or "2,300 B".
+func formatSize(s measure.Size) string { return measure.FormatParameter(s.String()) }
 
 // withDetail appends detail to text in parentheses, unless it is empty.
 func withDetail(text, detail string) string {
@@ -92,7 +86,8 @@ func capitalize(s string) string {
 	if s == "" {
 		return ""
 	}
-	return strings.ToUpper(s[:1]) + s[1:]
+	first, n := utf8.DecodeRuneInString(s)
+	return string(unicode.ToUpper(first)) + s[n:]
 }
 
 // uncapitalize starts s with a lower-case letter, unless it starts with an acronym.
@@ -110,14 +105,6 @@ func withPeriod(s string) string {
 		return ""
 	}
 	return strings.TrimSuffix(s, ".") + "."
-}
-
-func joinInts(values []int) string {
-	var texts []string
-	for _, n := range values {
-		texts = append(texts, fmt.Sprint(n))
-	}
-	return strings.Join(texts, ", ")
 }
 
 func joinLabels(labels map[string]string) string {

@@ -10,8 +10,6 @@ import (
 	"storebench/results"
 )
 
-var _ = register(Format{Name: "github", Render: renderGitHub, Compare: compareGitHub})
-
 // annotation is a GitHub Actions workflow command. GitHub shows only ten per level and step, so the
 // most severe are written first.
 type annotation struct{ level, title, message string }
@@ -31,49 +29,47 @@ var (
 
 func writeAnnotations(w io.Writer, annotations []annotation) error {
 	for _, a := range annotations {
-		if _, err := fmt.Fprintf(w, "::%s title=%s::%s\n", a.level, ghProperty.Replace(sanitize(a.title)), ghMessage.Replace(sanitize(a.message))); err != nil {
+		title, message := ghProperty.Replace(sanitize(a.title)), ghMessage.Replace(sanitize(a.message))
+		if _, err := fmt.Fprintf(w, "::%s title=%s::%s\n", a.level, title, message); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// renderGitHub annotates each problem, and the verdict if there is none or the run is incomplete.
-func renderGitHub(w io.Writer, r Report) error {
-	subject := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path)
-	title := "storebench " + verdictLabel(r.Verdict)
+// writeAnnotations annotates each problem, and the verdict if there is none or the run is incomplete. A
+// finding that causes a nonzero exit code is an error.
+func (r Check) writeAnnotations(w io.Writer, o Options) error {
+	subject, status := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path), r.Verdict.Status
+	title := "storebench " + statusLabel(status)
 	var annotations []annotation
 	for _, f := range r.Verdict.Problems() {
-		annotations = append(annotations, annotation{annotationLevel(r, f), title, subject + ": " + findingTitle(f) + ": " + findingSummary(f)})
+		d, level := describe(r.Run, f), ghError
+		if f.Outcome.Status() == results.Warn && !o.WarningsFail {
+			level = ghWarning
+		}
+		annotations = append(annotations, annotation{level, title, subject + ": " + d.title + ": " + d.oneLine()})
 	}
-	if len(annotations) == 0 || r.Verdict.Status == results.Incomplete {
+	if len(annotations) == 0 || status == results.Incomplete {
 		level := ghNotice
-		if r.Verdict.Status != results.Pass {
+		if status != results.Pass {
 			level = ghError
 		}
-		annotations = slices.Insert(annotations, 0, annotation{level, title, subject + ": " + describeVerdict(r)})
+		annotations = slices.Insert(annotations, 0, annotation{level, title, subject + ": " + r.describeVerdict()})
 	}
 	return writeAnnotations(w, annotations)
 }
 
-// annotationLevel returns ghError for a finding that causes a nonzero exit code.
-func annotationLevel(r Report, f results.Finding) string {
-	if f.Status == results.Warn && !r.WarningsFail {
-		return ghWarning
-	}
-	return ghError
-}
-
-// compareGitHub annotates the conclusion, as an error if the regression gate did not pass, and
+// writeAnnotations annotates the conclusion, as an error if the regression gate did not pass, and
 // then each regression.
-func compareGitHub(w io.Writer, c Comparison) error {
+func (c Comparison) writeAnnotations(w io.Writer) error {
 	const title = "storebench compare"
-	annotations := []annotation{{ghNotice, title, conclusion(c)}}
+	annotations := []annotation{{ghNotice, title, c.conclusion()}}
 	if c.Threshold != nil && *c.Status != results.Pass {
 		annotations[0].level = ghError
 	}
-	for _, x := range c.ChangesWith(results.Fail) {
-		annotations = append(annotations, annotation{ghError, title, fmt.Sprintf("%s is %s, was %s (%s)", changeName(c, x), formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit), formatRatio(x.Ratio))})
+	for _, x := range changesWith(c.Changes, results.Fail) {
+		annotations = append(annotations, annotation{ghError, title, describeChange(c.changeName(x), x)})
 	}
 	return writeAnnotations(w, annotations)
 }

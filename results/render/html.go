@@ -1,23 +1,8 @@
 package render
 
 import (
-	"io"
-
 	"storebench/internal/page/html"
 )
-
-var _ = register(Format{Name: "html", Render: renderHTML, Compare: compareHTML})
-
-func renderHTML(w io.Writer, r Report) error {
-	figures := &chartSet{}
-	p := reportPage(r.withDetails(), figures)
-	if len(figures.charts) > 0 {
-		p.Script = html.Figure{Template: "charts.js", Data: figures.charts}
-	}
-	return p.HTML(w)
-}
-
-func compareHTML(w io.Writer, c Comparison) error { return comparePage(c).HTML(w) }
 
 // chartSet collects the charts of a page. A chart's index is its ID.
 type chartSet struct{ charts []chart }
@@ -43,8 +28,19 @@ func (s *chartSet) add(charts ...chart) html.Figure {
 	}
 	var figures []htmlChart
 	for _, c := range charts {
-		figures = append(figures, htmlChart{ID: len(s.charts), Caption: c.caption, Legend: c.Series, Areas: c.Kind == "stack", Marks: c.marks, Table: c.table()})
+		figures = append(figures, htmlChart{
+			ID: len(s.charts), Caption: c.caption, Legend: c.Series, Areas: c.Kind == "stack", Marks: c.marks,
+			Table: c.table(),
+		})
 		s.charts = append(s.charts, c)
 	}
 	return html.Figure{Template: "charts", Data: figures}
+}
+
+// script returns the script that draws the charts, or nothing if there are none.
+func (s *chartSet) script() html.Figure {
+	if len(s.charts) == 0 {
+		return html.Figure{}
+	}
+	return html.Figure{Template: "charts.js", Data: s.charts}
 }

@@ -1,25 +1,24 @@
 package render
 
 import (
-	"bytes"
-	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
 	"storebench/internal/page/html"
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
 const maxPageBytes = 1500 << 10
 
-// largestRun exceeds any built-in profile, even with --duration 10m: 16 steps with 4 latencies and 10
-// rounds of 25 s each. Latencies drift over time and have outliers of 100×.
+// largestRun exceeds any built-in profile, even with --duration 10m: every latency has 10 rounds of 25 s each.
+// They drift over time and have outliers of 100×.
 func largestRun(t testing.TB) *results.Run {
-	run := passRun(t)
-	run.Steps = nil
-	var rounds []measure.Round
+	run := baseRun(t)
+	var all []measure.Round
 	for i := range 10 {
 		recorder := measure.NewRecorder(1, 25*time.Second)
 		const operations = 25000
@@ -30,21 +29,21 @@ func largestRun(t testing.TB) *results.Run {
 			}
 			recorder.Shard(0).Record(time.Duration(k+1)*25*time.Second/operations, took)
 		}
-		rounds = append(rounds, measure.Round{Start: started.Add(time.Duration(i) * time.Minute), Elapsed: 25, Distribution: recorder.Distribution()})
-	}
-	for s := range 16 {
-		var measured []measure.Measurement
-		for m := range 4 {
-			measured = append(measured, measure.Measurement{Metric: fmt.Sprint("metric_", m), Unit: measure.Seconds, Rounds: rounds})
+		r, d := measure.Round{Start: started.Add(time.Duration(i) * time.Minute), Elapsed: 25}, recorder.Distribution()
+		for _, definition := range measure.Definitions() {
+			if definition.Metric.Is(measure.Histogram) {
+				r.Add(measure.Latency(definition.Metric, d))
+			}
 		}
-		addStep(run, results.Step{Name: fmt.Sprint("step-", s), Probe: "fsync", Parameters: map[string]string{"size": "2300B"}}, measured...)
+		all = append(all, r)
 	}
+	runtest.AddStep(run, "all", all...)
 	return run
 }
 
 // TestPageSize keeps the largest page small enough to attach to a ticket.
 func TestPageSize(t *testing.T) {
-	got := renderRun(t, "html", largestRun(t))
+	got := output(t, NewCheck(largestRun(t)), "html")
 	t.Logf("%d bytes", len(got))
 	if len(got) > maxPageBytes {
 		t.Errorf("the page has %d bytes, want at most %d", len(got), maxPageBytes)
@@ -53,18 +52,18 @@ func TestPageSize(t *testing.T) {
 
 // TestPageIsSelfContained checks that the page embeds uPlot with its license and loads nothing.
 func TestPageIsSelfContained(t *testing.T) {
-	got := renderRun(t, "html", passRun(t))
+	got := output(t, NewCheck(passRun(t)), "html")
 	for _, name := range []string{"uplot/uPlot.iife.min.js", "uplot/LICENSE", "charts.js"} {
 		text, err := html.Asset(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Contains(got, []byte(text)) {
+		if !strings.Contains(got, text) {
 			t.Errorf("%s is not embedded unchanged", name)
 		}
 	}
 	for _, outside := range []string{"src=\"http", "href=\"http", "@import", "url(http"} {
-		if bytes.Contains(got, []byte(outside)) {
+		if strings.Contains(got, outside) {
 			t.Errorf("the page loads an external resource: %s", outside)
 		}
 	}

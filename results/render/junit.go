@@ -14,30 +14,88 @@ import (
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
-var _ = register(Format{Name: "junit", Render: renderJUnit, Compare: compareJUnit})
-
-// renderJUnit writes a test suite per step and a test case per threshold. A failed threshold is a
+// writeJUnit writes a test suite per step and a test case per finding. A failed threshold is a
 // failure and an inconclusive one an error. A warning passes unless it also fails the exit code.
-func renderJUnit(w io.Writer, r Report) error {
-	suites := junit.Testsuites{Name: "storebench " + r.Run.Profile.Name}
-	for _, group := range results.GroupBy(r.Verdict.Findings, func(f results.Finding) string { return f.Step }) {
-		suites.AddSuite(junitSuite(r, group))
+func (r Check) writeJUnit(w io.Writer, o Options) error {
+	run, class := r.Run, "storebench."+r.Run.Profile.Name
+	suites := junit.Testsuites{Name: "storebench " + run.Profile.Name}
+	for _, group := range results.GroupBy(r.Verdict.Findings, r.stepOf) {
+		suite, seconds := r.newJUnitSuite(r.stepOf(group[0])), 0.0
+		for _, f := range group {
+			suite.AddTestcase(r.junitCase(class, f, o))
+			seconds = max(seconds, f.Readings.Elapsed())
+		}
+		suite.ID, suite.Time = len(suites.Suites), junitTime(seconds)
+		suites.AddSuite(suite)
 	}
-	if len(r.Verdict.Skipped) > 0 {
-		suites.AddSuite(junitSkipped(r))
+	// A run may not pass although no test case fails.
+	status := r.Verdict.Status
+	if status > results.Warn && suites.Failures+suites.Errors == 0 || status == results.Incomplete {
+		suite := r.newJUnitSuite("run")
+		suite.ID, suite.Time = len(suites.Suites), "0"
+		suite.AddTestcase(junitStatusCase(class, "all thresholds were evaluated", status, r.describeVerdict(), o))
+		suites.AddSuite(suite)
 	}
-	if len(r.Verdict.Findings) == 0 || r.Verdict.Status == results.Incomplete {
-		suites.AddSuite(junitRunError(r))
-	}
-	return writeJUnit(w, suites)
+	return writeSuites(w, suites)
 }
 
-// compareJUnit writes a test suite per storage class, or per candidate without that label. A test
+// stepOf returns the name of the step that a finding is about, or "overall".
+func (r Check) stepOf(f evaluate.Finding) string {
+	return cmp.Or(r.Run.StepOf(f.Metric()).Name, "overall")
+}
+
+func (r Check) newJUnitSuite(name string) junit.Testsuite {
+	run, suite := r.Run, junit.Testsuite{Name: sanitize(name), Package: "storebench"}
+	suite.SetTimestamp(run.Started.UTC())
+	for _, p := range [][2]string{
+		{"run", run.ID},
+		{"verdict", statusLabel(r.Verdict.Status)},
+		{"profile", run.Profile.ID()},
+		{"volume", run.Volume.Path},
+		{"file-system", run.Volume.FileSystem},
+		{"nats-server", run.Tool.NATSServer},
+		{"labels", joinLabels(run.Labels)},
+	} {
+		if p[1] != "" {
+			suite.AddProperty(p[0], sanitize(p[1]))
+		}
+	}
+	return suite
+}
+
+// junitCase returns the test case of a finding. CI systems group it by class and step.
+func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Testcase {
+	d := describe(r.Run, f)
+	c := junit.Testcase{
+		Name: sanitize(d.title), Classname: sanitize(class + "." + r.stepOf(f)), Time: junitTime(f.Readings.Elapsed()),
+	}
+	if f.Threshold != nil && f.Threshold.Level == profiles.LevelWarn { // the fail level may have the same title
+		c.Name += " (warn level)"
+	}
+	details := d.title + "\n"
+	for _, line := range d.lines() {
+		details += line.Name + ": " + line.Value + "\n"
+	}
+	status := f.Outcome.Status()
+	result := &junit.Result{Message: sanitize(d.oneLine()), Type: status.String(), Data: sanitize(details)}
+	switch {
+	case f.Outcome == evaluate.Skipped:
+		c.Skipped = &junit.Result{Message: "step skipped"}
+	case f.Outcome == evaluate.Failed, f.Outcome == evaluate.Warned && o.WarningsFail:
+		c.Failure = result
+	case status == results.Inconclusive, status == results.Warn && o.WarningsFail:
+		c.Error = result
+	case status == results.Warn:
+		c.SystemOut = &junit.Output{Data: "WARN " + result.Data}
+	}
+	return c
+}
+
+// writeJUnit writes a test suite per storage class, or per candidate without that label. A test
 // against a reference is one test case.
-func compareJUnit(w io.Writer, c Comparison) error {
+func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 	suites := junit.Testsuites{Name: "storebench"}
 	add := func(name string, cases ...junit.Testcase) {
 		suite := junit.Testsuite{Name: sanitize(name), Package: "storebench", ID: len(suites.Suites), Time: "0"}
@@ -47,54 +105,37 @@ func compareJUnit(w io.Writer, c Comparison) error {
 		suites.AddSuite(suite)
 	}
 	if c.Reference != "" {
-		add("regressions", junitStatusCase(c, "storebench", "no regression", *cmp.Or(c.Status, new(results.Pass)), conclusion(c)))
-		return writeJUnit(w, suites)
+		status := *cmp.Or(c.Status, new(results.Pass))
+		add("regressions", junitStatusCase("storebench", "no regression", status, c.conclusion(), o))
+		return writeSuites(w, suites)
 	}
 	suiteName := func(c *compare.Candidate) string { return cmp.Or(c.Labels["storage-class"], c.Name) }
 	for _, group := range results.GroupBy(c.Candidates, suiteName) {
 		var cases []junit.Testcase
 		for _, candidate := range group {
-			cases = append(cases, junitCandidateCases(c, candidate)...)
+			class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
+			cases = append(cases,
+				junitStatusCase(class, "verdict", candidate.GateStatus(), candidateProblem(candidate), o))
+			for _, f := range candidate.Findings {
+				cases = append(cases, Check{Run: runOf(candidate, f)}.junitCase(class, f, o))
+			}
 		}
 		add(suiteName(group[0]), cases...)
 	}
 	// Mixed workloads can decide the status although every candidate passes.
-	if whole := junitStatusCase(c, "storebench", "comparison", *c.Status, conclusion(c)); suites.Failures+suites.Errors == 0 && (whole.Failure != nil || whole.Error != nil) {
+	whole := junitStatusCase("storebench", "comparison", *c.Status, c.conclusion(), o)
+	if suites.Failures+suites.Errors == 0 && (whole.Failure != nil || whole.Error != nil) {
 		add("comparison", whole)
 	}
-	return writeJUnit(w, suites)
-}
-
-// junitCandidateCases returns a test case for the verdict, which is an error if the result is
-// missing, and one for each threshold.
-func junitCandidateCases(c Comparison, candidate *compare.Candidate) []junit.Testcase {
-	class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
-	cases := []junit.Testcase{junitStatusCase(c, class, "verdict", candidate.GateStatus(), candidateProblem(candidate))}
-	if candidate.Verdict == nil {
-		return cases
-	}
-	var runs []*results.Run
-	for _, source := range candidate.Runs {
-		runs = append(runs, source.Run)
-	}
-	r := NewReport(runs[0])
-	if r.WarningsFail = c.WarningsFail; len(runs) > 1 {
-		r.Run, r.Verdict = evaluate.Merged(runs)
-	}
-	for _, f := range r.Verdict.Findings {
-		testcase := junitCase(r, f)
-		testcase.Classname = sanitize(strings.TrimSuffix(class+"."+strings.ReplaceAll(f.Step, " ", "."), "."))
-		cases = append(cases, testcase)
-	}
-	return cases
+	return writeSuites(w, suites)
 }
 
 // junitStatusCase returns a test case that passes if status gives the exit code 0.
-func junitStatusCase(c Comparison, class, name string, status results.Status, message string) junit.Testcase {
+func junitStatusCase(class, name string, status results.Status, message string, o Options) junit.Testcase {
 	testcase := junit.Testcase{Name: name, Classname: sanitize(class), Time: "0"}
 	outcome := &junit.Result{Message: sanitize(message), Type: status.String()}
 	switch {
-	case status == results.Fail, status == results.Warn && c.WarningsFail:
+	case status == results.Fail, status == results.Warn && o.WarningsFail:
 		testcase.Failure = outcome
 	case status == results.Warn:
 		testcase.SystemOut = &junit.Output{Data: "WARN " + outcome.Message}
@@ -104,7 +145,7 @@ func junitStatusCase(c Comparison, class, name string, status results.Status, me
 	return testcase
 }
 
-func writeJUnit(w io.Writer, suites junit.Testsuites) error {
+func writeSuites(w io.Writer, suites junit.Testsuites) error {
 	out := bytes.NewBufferString(xml.Header)
 	if err := suites.WriteXML(out); err != nil {
 		return err
@@ -113,111 +154,4 @@ func writeJUnit(w io.Writer, suites junit.Testsuites) error {
 	return err
 }
 
-func newJUnitSuite(r Report, name string) junit.Testsuite {
-	suite := junit.Testsuite{Name: sanitize(name), Package: "storebench"}
-	suite.SetTimestamp(r.Run.Started.UTC())
-	for _, p := range [][2]string{
-		{"run", r.Run.ID}, {"verdict", verdictLabel(r.Verdict)}, {"profile", r.Run.Profile.ID()}, {"volume", r.Run.Volume.Path},
-		{"file-system", r.Run.Volume.FileSystem}, {"nats-server", r.Run.Tool.NATSServer}, {"labels", joinLabels(r.Run.Labels)},
-	} {
-		if p[1] != "" {
-			suite.AddProperty(p[0], sanitize(p[1]))
-		}
-	}
-	return suite
-}
-
-// junitSuite returns the test suite for the findings of one step.
-func junitSuite(r Report, group []results.Finding) junit.Testsuite {
-	suite := newJUnitSuite(r, findingStep(group[len(group)-1]))
-	suite.Time = junitTime(stepSeconds(r.Run.Step(group[0].Step)))
-	for _, f := range group {
-		suite.AddTestcase(junitCase(r, f))
-	}
-	return suite
-}
-
 func junitTime(seconds float64) string { return fmt.Sprintf("%.3f", seconds) }
-
-// stepSeconds returns the measured time of a step over all rounds.
-func stepSeconds(step results.Step) float64 {
-	seconds := 0.0
-	for _, m := range step.Measurements {
-		seconds = max(seconds, measure.Elapsed(m.Rounds))
-	}
-	return seconds
-}
-
-func junitCase(r Report, f results.Finding) junit.Testcase {
-	c := junit.Testcase{Name: sanitize(findingTitle(f)), Classname: junitClass(r, f.Step), Time: junitTime(f.MeasuredSeconds)}
-	if f.Threshold != nil && f.Threshold.Level == profiles.LevelWarn { // the fail level may have the same title
-		c.Name += " (warn level)"
-	}
-	outcome := &junit.Result{Message: sanitize(findingSummary(f)), Type: f.Status.String(), Data: sanitize(findingDetails(f))}
-	switch {
-	case f.Status == results.Fail, f.Warned() && r.WarningsFail:
-		c.Failure = outcome
-	case f.Status == results.Inconclusive, f.Status == results.Warn && r.WarningsFail:
-		c.Error = outcome
-	case f.Status == results.Warn:
-		c.SystemOut = &junit.Output{Data: "WARN " + outcome.Data}
-	}
-	return c
-}
-
-// junitClass returns the class name by which CI systems group test cases.
-func junitClass(r Report, step string) string {
-	name := "storebench." + r.Run.Profile.Name
-	if step != "" {
-		name += "." + strings.ReplaceAll(step, " ", ".")
-	}
-	return sanitize(name)
-}
-
-// junitSkipped returns a suite of the thresholds that were not evaluated.
-func junitSkipped(r Report) junit.Testsuite {
-	suite := newJUnitSuite(r, "skipped")
-	for _, name := range r.Verdict.Skipped {
-		suite.AddTestcase(junit.Testcase{
-			Name: sanitize(name), Classname: junitClass(r, ""), Time: "0",
-			Skipped: &junit.Result{Message: "step skipped"},
-		})
-	}
-	return suite
-}
-
-// junitRunError returns a suite with one error, for a run that did not pass although no test case
-// failed.
-func junitRunError(r Report) junit.Testsuite {
-	suite := newJUnitSuite(r, "overall")
-	suite.AddTestcase(junit.Testcase{
-		Name: "all thresholds were evaluated", Classname: junitClass(r, ""), Time: "0",
-		Error: &junit.Result{Message: describeVerdict(r), Type: r.Verdict.Status.String()},
-	})
-	return suite
-}
-
-// findingSummary returns the value, threshold and cause of a finding on one line.
-func findingSummary(f results.Finding) string {
-	items := []string{f.Reason()}
-	if f.Observed != nil {
-		items[0] = "observed " + formatObserved(f)
-	}
-	if f.Threshold != nil {
-		items = append(items, fmt.Sprintf("threshold %s %s", f.Threshold.Stat, formatThreshold(f)))
-	}
-	if f.Cause != nil {
-		items = append(items, "cause "+string(f.Cause.Name))
-	}
-	return strings.Join(items, ", ")
-}
-
-// findingDetails returns findingLines as plain text.
-func findingDetails(f results.Finding) string {
-	var out strings.Builder
-	fmt.Fprintln(&out, findingTitle(f))
-	for _, line := range findingLines(f) {
-		fmt.Fprintf(&out, "%s: %s\n", line.Name, line.Value)
-	}
-	return out.String()
-}

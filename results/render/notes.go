@@ -2,90 +2,188 @@ package render
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// runNotes returns the notes that the summary shows if it has space.
-func runNotes(run *results.Run) (notes []string) {
-	if run.Volume.ThinPool != nil && run.Volume.ThinPool.FreeBytes != nil { // otherwise the runner has warned
-		notes = append(notes, "thin volume: without the discard mount option, blocks written by this run stay allocated in the pool until fstrim")
+// mainNotes returns the caveats that the summary of a run shows.
+func (r Check) mainNotes() (notes []string) {
+	run := r.Run
+	if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil { // otherwise the runner has warned
+		notes = append(notes, "thin volume: without the discard mount option, "+
+			"blocks written by this run stay allocated in the pool until fstrim")
 	}
-	return append(notes, run.Notes...)
+	if run.StoppedEarly {
+		notes = append(notes, "stopped early because failure was certain; use --fail-fast=false to run to the end")
+	}
+	if run.Cluster == nil {
+		notes = append(notes, assumptions(run.Workload)...)
+	}
+	return unique(append(notes, run.Notes...))
 }
 
-// notes returns the caveats of a run, without duplicates.
-func notes(r Report) []string {
+// allNotes adds the caveats of the volume and of single steps to mainNotes.
+func (r Check) allNotes() []string {
 	run := r.Run
-	notes := slices.DeleteFunc(slices.Concat(runNotes(run), run.Volume.Notes), func(note string) bool {
+	notes := slices.DeleteFunc(slices.Concat(r.mainNotes(), run.Volume.Notes), func(note string) bool {
 		return strings.Contains(run.Volume.Durability.Reason, note) // already shown with the volume
 	})
-	var warnings []stepNote
-	for _, step := range slices.Concat(run.Steps, confirmingSteps(run)) {
-		for _, m := range step.Measurements {
-			for _, warning := range m.Warnings {
-				warnings = append(warnings, stepNote{step.Title(), warning})
-			}
-		}
-	}
-	notes = slices.Concat(notes, mergeStepNotes(run, warnings), timeLimitNotes(r))
-	if !run.HasPressure() && run.Cluster == nil {
-		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from CPU utilization; on Linux, enable it with the kernel parameter psi=1")
+	notes = append(notes, stepNotes(&run.Recording, func(step string) string { return step })...)
+	hasPressure := slices.ContainsFunc(run.Rounds, func(r measure.Round) bool { return r.System.Pressure != nil })
+	if !hasPressure && run.Cluster == nil && len(run.Rounds) > 0 {
+		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from "+
+			"CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}
 	return unique(notes)
 }
 
-// confirmingSteps returns the steps of a plan's last full-length trial, which is that of the recommended load.
-func confirmingSteps(run *results.Run) (steps []results.Step) {
-	if run.Plan == nil {
-		return nil
-	}
-	for _, t := range run.Plan.Trials {
-		if t.Purpose == results.Confirming {
-			steps = t.Steps
+// stepNotes returns the warnings of the rounds and what the time limit cut short, each text once with the
+// names of its steps.
+func stepNotes(rec *results.Recording, name func(step string) string) (lines []string) {
+	type note struct{ step, text string }
+	var all []note
+	for _, r := range rec.Rounds {
+		for _, warning := range r.Warnings {
+			all = append(all, note{name(r.Step), warning})
 		}
 	}
-	return steps
-}
-
-// stepNote is a note that applies to one step.
-type stepNote struct{ step, text string }
-
-// mergeStepNotes returns a line per distinct text with its steps. For a benchmark it only counts them.
-func mergeStepNotes(run *results.Run, notes []stepNote) (lines []string) {
-	for _, group := range results.GroupBy(unique(notes), func(n stepNote) string { return n.text }) {
+	for _, in := range rec.Incidents {
+		if in.Kind == results.OutOfTime {
+			all = append(all, note{name(in.Step), in.Detail})
+		}
+	}
+	for _, same := range results.GroupBy(unique(all), func(n note) string { return n.text }) {
 		var steps []string
-		for _, n := range group {
+		for _, n := range same {
 			steps = append(steps, n.step)
 		}
-		if run.Kind() == results.Benchmarking && len(steps) > 1 {
-			steps = []string{measure.Plural(len(steps), "cell")}
-		}
-		lines = append(lines, strings.Join(steps, ", ")+": "+group[0].text)
+		lines = append(lines, strings.Join(steps, ", ")+": "+same[0].text)
 	}
 	return lines
 }
 
-// timeLimitNotes lists the steps that the time limit cut short, or counts them in a default report.
-func timeLimitNotes(r Report) []string {
-	var notes []stepNote
-	steps := map[string]bool{}
-	for _, in := range r.Run.Incidents {
-		if in.Kind == results.OutOfTime {
-			notes, steps[in.Step] = append(notes, stepNote{in.Step, in.Detail}), true
+// assumptions returns what a run of w assumes that the user may not expect.
+func assumptions(w workload.Workload) (notes []string) {
+	unfiltered, fanout := w.Clone(), 0.0
+	for i, g := range w.Streams {
+		add := func(format string, args ...any) {
+			notes = append(notes, strings.TrimPrefix(w.Subject(i)+": ", ": ")+fmt.Sprintf(format, args...))
+		}
+		for j, c := range g.Consumers {
+			perStream := float64(c.Count) / float64(g.Count)
+			if c.Fanout == 0 && g.Config.Retention != workload.RetentionWorkQueue {
+				fanout = max(1, math.Floor(perStream))
+				unfiltered.Streams[i].Consumers[j].Fanout = fanout
+			}
+			if most := math.Ceil(perStream); c.Fanout > most {
+				add("fan-out %g exceeds the %s of one stream: a run delivers each message to at most that many",
+					c.Fanout, measure.Plural(int(most), "consumer"))
+			}
+		}
+		if g.Config.Compression == workload.CompressionS2 {
+			add("messages are assumed to be incompressible, so compression saves no I/O or space")
+		}
+		if g.Replicas > workload.DefaultReplicas || g.Replicas == 2 {
+			add("%d replicas are modeled and tested as 3: this server stores one of each stream", g.Replicas)
 		}
 	}
-	lines := mergeStepNotes(r.Run, notes)
-	if r.Detail != Full && r.Run.Kind() == results.Check && len(lines) > 1 {
-		return []string{fmt.Sprintf("%s had fewer rounds than planned: the time limit of %.0f s was reached (see --verbose)", measure.Plural(len(steps), "step"), r.Run.MaxDuration)}
+	if iops := unfiltered.Demand().WriteIOPS; iops > 1.2*w.Demand().WriteIOPS {
+		condition := "if consumers are unfiltered"
+		if len(w.Streams) == 1 && len(w.Streams[0].Consumers) == 1 {
+			condition += fmt.Sprintf(" (--fanout %.0f)", fanout)
+		}
+		note := fmt.Sprintf("fan-out 1 is assumed; %s, the workload needs about %s write IOPS",
+			condition, formatCount(iops))
+		notes = slices.Insert(notes, 0, note)
 	}
-	return lines
+	return notes
 }
 
-// unique returns the first occurrence of each element, in order, without zero values.
+// notTested lists the risks that the run did not cover, such as power loss.
+func (r Check) notTested() string {
+	run := r.Run
+	if run.Cluster != nil {
+		return strings.Join(append(clusterNotTested(run), quietGroups(run)...), ", ") + "."
+	}
+	items := quietGroups(run)
+	if !r.ranWorkload() {
+		items = append(items, "the workload")
+	}
+	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
+		item := "no-op fsync"
+		if run.Volume.Device.Name == "" {
+			item += " (no device or FUSE daemon is visible)"
+		}
+		items = append(items, item)
+	}
+	items = append(items, "power loss")
+	if !run.Profile.Soak {
+		items = append(items, "burst credits")
+	}
+	if run.TestCluster == nil {
+		items = append(items, "a cluster")
+	} else {
+		items = append(items, "network")
+	}
+	return strings.Join(append(items, run.Workload.NotCovered()...), ", ") + "."
+}
+
+// quietGroups names the operations that were measured for some stream groups, but not for one whose rate is
+// too low for a message to be due.
+func quietGroups(run *results.Run) (items []string) {
+	for _, m := range []measure.Metric{measure.BlockWrite, measure.PublishAck} {
+		readings := run.Rounds.Readings(m)
+		for i, g := range run.Workload.Streams {
+			if g.Rate > 0 && len(readings) > 0 && len(readings.Of(run.Workload.Subject(i))) == 0 {
+				items = append(items, withDetail(m.Title()+" of "+g.Name, "no message was due"))
+			}
+		}
+	}
+	return items
+}
+
+// caveats explains what the check of a volume cannot show, whatever its verdict.
+func caveats(run *results.Run) []string {
+	if run.Cluster != nil {
+		return nil // the summary lists them all
+	}
+	longer := "--duration 10m"
+	if run.Profile.Soak {
+		longer = "a longer --duration"
+	}
+	took := run.Ended.Sub(run.Started).Round(100 * time.Millisecond)
+	all := []string{
+		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
+		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
+	}
+	var written measure.Size
+	canary := run.StepOf(measure.IOStall).Name // it saw the same bytes
+	for _, r := range run.Rounds {
+		if d := r.System.Device; d != nil && r.Step != canary {
+			written += measure.Size(d.WrittenBytes)
+		}
+	}
+	if written > 0 && !run.Profile.Soak {
+		all = append(all,
+			"performance after a cache larger than "+written.Human()+" fills: the run wrote only that much")
+	}
+	if run.Volume.Device.Name == "" {
+		all = append(all, "causes below the file system: this volume has no block device in /proc/diskstats")
+	}
+	if run.TestCluster != nil {
+		return append(all,
+			"the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
+	}
+	return append(all, "Raft replication: this run used only nats-server's filestore code, without a test cluster")
+}
+
+// unique returns the first occurrence of each element, in order, without zero values. It is never nil.
 func unique[T comparable](all []T) []T {
 	var zero T
 	seen := map[T]bool{zero: true}

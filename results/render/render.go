@@ -1,32 +1,37 @@
-// Package render writes reports from a saved run, with one file per format.
+// Package render writes reports. It is the only package that turns findings into sentences.
 package render
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
-	"strings"
 
+	"storebench/internal/page"
 	"storebench/results"
-	"storebench/results/compare"
-	"storebench/results/evaluate"
 )
 
-// Report is an evaluated run with the options for rendering it.
-type Report struct {
-	results.Document
-	Detail Detail // of the text formats
+// Report is the result of a command, ready to be written.
+type Report interface {
+	// Write writes the report in one of the formats of its type.
+	Write(w io.Writer, format string, o Options) error
+}
+
+// The formats of each type of report. json is the result file if there is one, and summary is for jq.
+var (
+	CheckFormats      = []string{"brief", "github", "html", "json", "junit", "log", "markdown", "summary", "text"}
+	PlanFormats       = []string{"github", "html", "json", "junit", "markdown", "summary", "text"}
+	BenchFormats      = []string{"html", "json", "markdown", "summary", "text"}
+	ComparisonFormats = []string{"github", "html", "json", "junit", "markdown", "summary", "text"}
+)
+
+// Options select what a report contains.
+type Options struct {
+	Detail Detail // of the text format; the others can fold their details
 	// Histogram adds the latency distribution of each cell of a benchmark.
 	Histogram bool
 	// WarningsFail makes JUnit and GitHub annotations count a warning as a failure, like the exit code.
 	WarningsFail bool
-	// Baseline is the comparison of the run with its baseline, if it has one.
-	Baseline *compare.Comparison
 }
-
-// NewReport evaluates run.
-func NewReport(run *results.Run) Report { return Report{Document: evaluate.Document(run)} }
 
 // Detail is the verbosity of a text report.
 type Detail int
@@ -35,57 +40,49 @@ type Detail int
 const (
 	Normal Detail = iota
 	Brief         // only the verdict
-	Full          // every measurement, and the rationale of every threshold
+	Full          // also the reasons, and every measurement
 )
 
-// withDetails overrides Brief for the formats that can collapse their details instead.
-func (r Report) withDetails() Report {
-	if r.Detail == Brief {
-		r.Detail = Normal
+// writePage writes the page that layout returns as html, markdown or text. layout adds its charts to
+// figures, which is nil for a format without them.
+func writePage(w io.Writer, format string, o Options, layout func(figures *chartSet) page.Page) error {
+	switch format {
+	case "html":
+		figures := &chartSet{}
+		p := layout(figures)
+		p.Script = figures.script()
+		return p.HTML(w)
+	case "markdown":
+		return layout(nil).Markdown(w)
+	case "text":
+		if o.Detail == Full {
+			return layout(nil).Text(w)
+		}
+		return layout(nil).WithoutDetails().Text(w)
 	}
-	return r
+	return fmt.Errorf("format %s is not supported by this report", format)
 }
 
-// Comparison is a comparison with the level of detail for its text format.
-type Comparison struct {
-	*compare.Comparison
-	Detail Detail
-	// WarningsFail is as in Report.
-	WarningsFail bool
-}
-
-// Format writes reports. Compare is nil for a format that cannot write comparisons.
-type Format struct {
-	Name    string
-	Render  func(w io.Writer, r Report) error
-	Compare func(w io.Writer, c Comparison) error
-}
-
-// formats holds every format by name; each format's file adds its own.
-var formats = map[string]Format{}
-
-// register adds a format. It returns a value so that a format's file can call
-// it in a variable declaration.
-func register(f Format) struct{} {
-	formats[f.Name] = f
-	return struct{}{}
-}
-
-// Names returns the sorted names of the formats for reports.
-func Names() []string { return formatNames(func(f Format) bool { return f.Render != nil }) }
-
-func formatNames(keep func(Format) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(formats)), func(name string) bool { return !keep(formats[name]) })
-}
-
-// ComparisonNames returns the sorted names of the formats for comparisons.
-func ComparisonNames() []string { return formatNames(func(f Format) bool { return f.Compare != nil }) }
-
-// Find returns the named format, or an error that lists the valid names.
-func Find(name string) (Format, error) {
-	f, ok := formats[name]
-	if !ok {
-		return Format{}, fmt.Errorf("unknown output format %q (available: %s)", name, strings.Join(Names(), ", "))
+// writeFile writes a result file, which storebench report can read.
+func writeFile(w io.Writer, f results.File) error {
+	data, err := f.Encode()
+	if err == nil {
+		_, err = w.Write(data)
 	}
-	return f, nil
+	return err
+}
+
+func writeJSON(w io.Writer, data any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", " ")
+	return enc.Encode(data)
+}
+
+// folded marks parts as details.
+func folded(parts ...page.Part) []page.Part {
+	for i := range parts {
+		parts[i].Folded = true
+	}
+	return parts
 }

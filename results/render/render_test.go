@@ -1,9 +1,9 @@
 package render
 
 import (
-	"bytes"
 	"errors"
 	"flag"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/results"
+	"storebench/results/compare"
 )
 
 var update = flag.Bool("update", false, "update the golden files")
@@ -30,6 +31,7 @@ var extensions = map[string]string{
 var goldenFiles = []string{
 	"fail.brief.txt",
 	"bench.full.txt", "fail.full.txt", "plan.full.txt", "cluster.full.txt", "soak.full.txt",
+	"running-cluster.full.txt",
 	"regression.github", "fail.github", "malformed.github",
 	"bench.html", "fail.html", "ranking.html",
 	"malformed.json", "regression.json",
@@ -37,20 +39,22 @@ var goldenFiles = []string{
 	"fail.md", "malformed.md", "plan.md", "regression.md",
 	"bench.summary.json", "fail.summary.json", "pass.summary.json", "plan.summary.json",
 	"bench-interrupted.txt", "bench.txt", "empty.txt", "fail.txt",
-	"inconclusive.txt", "malformed.txt", "partial.txt", "pass.txt", "plan.txt", "cluster.txt", "soak.txt", "hung.txt", "workload.txt",
+	"inconclusive.txt", "malformed.txt", "partial.txt", "pass.txt", "plan.txt", "cluster.txt",
+	"soak.txt", "hung.txt", "workload.txt",
 	"baseline.txt", "ranking.txt", "regression.txt", "warn.txt",
+	"catchup.txt", "running-cluster.txt", "groups.txt", "groups.summary.json", "groups.xml",
 	"fail.xml", "inconclusive.xml", "malformed.xml", "pass.xml",
 }
 
 // compareGolden compares got with the named golden file, if goldenFiles lists it.
-func compareGolden(t *testing.T, name string, got []byte) {
+func compareGolden(t *testing.T, name, got string) {
 	t.Helper()
 	if !slices.Contains(goldenFiles, name) {
 		return
 	}
 	golden := filepath.Join("testdata", name)
 	if *update {
-		if err := os.WriteFile(golden, got, 0o644); err != nil {
+		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -58,8 +62,8 @@ func compareGolden(t *testing.T, name string, got []byte) {
 	if err != nil {
 		t.Fatalf("%v; run go test ./results/render -update", err)
 	}
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s (-want +got):\n%s\nrun go test ./results/render -update to accept the change", golden, diff)
+	if diff := cmp.Diff(string(want), got); diff != "" {
+		t.Errorf("%s (-want +got):\n%s\nrun go test ./results/render -update to accept it", golden, diff)
 	}
 }
 
@@ -69,32 +73,39 @@ var encodedRun = regexp.MustCompile(`(?m)(^-----BEGIN .*$\n)(?:[A-Za-z0-9+/=]+\n
 const libraryStart = "<script>\n/*\nThe MIT License"
 
 // elideBlobs removes the embedded result file of a log and the uPlot library of an HTML page.
-func elideBlobs(data []byte) []byte {
-	if before, rest, ok := bytes.Cut(data, []byte(libraryStart)); ok {
-		return slices.Concat(before, []byte(libraryStart+"…\n"), rest[bytes.Index(rest, []byte("</script>")):])
+func elideBlobs(text string) string {
+	if before, rest, ok := strings.Cut(text, libraryStart); ok {
+		return before + libraryStart + "…\n" + rest[strings.Index(rest, "</script>"):]
 	}
-	if bytes.Contains(data, []byte("-----BEGIN ")) {
-		return encodedRun.ReplaceAll(data, []byte("${1}…\n${2}"))
+	if strings.Contains(text, "-----BEGIN ") {
+		return encodedRun.ReplaceAllString(text, "${1}…\n${2}")
 	}
-	return data
+	return text
 }
 
-func renderRun(t *testing.T, name string, run *results.Run) []byte {
-	t.Helper()
-	return renderReport(t, name, NewReport(run))
+// reportOf returns the report of a result file, and its formats.
+func reportOf(file results.File) (Report, []string) {
+	switch {
+	case file.Plan != nil:
+		return NewPlan(file.Plan), PlanFormats
+	case file.Bench != nil:
+		return NewBench(file.Bench), BenchFormats
+	}
+	return NewCheck(file.Check), CheckFormats
 }
 
-func renderReport(t *testing.T, name string, r Report) []byte {
+func output(t *testing.T, r Report, format string) string {
 	t.Helper()
-	format, err := Find(name)
-	if err != nil {
+	return outputWith(t, r, format, Options{})
+}
+
+func outputWith(t *testing.T, r Report, format string, o Options) string {
+	t.Helper()
+	var out strings.Builder
+	if err := r.Write(&out, format, o); err != nil {
 		t.Fatal(err)
 	}
-	var out bytes.Buffer
-	if err := format.Render(&out, r); err != nil {
-		t.Fatal(err)
-	}
-	return out.Bytes()
+	return out.String()
 }
 
 // TestFormats renders every fixture in every format. The output must be valid, repeatable text that
@@ -103,37 +114,55 @@ func TestFormats(t *testing.T) {
 	for _, fixture := range fixtures {
 		t.Run(fixture.name, func(t *testing.T) {
 			t.Parallel()
-			run := fixture.make(t)
-			first, second := NewReport(run), NewReport(run)
-			if first.Verdict.Status != fixture.want {
-				t.Errorf("verdict %s, want %s", first.Verdict.Status, fixture.want)
+			file := fixture.make(t)
+			first, formats := reportOf(file)
+			second, _ := reportOf(file)
+			if got := first.(interface{ File() results.File }).File().Verdict; got != nil && *got != fixture.want {
+				t.Errorf("verdict %s, want %s", got, fixture.want)
 			}
-			for _, name := range Names() {
-				got := renderReport(t, name, first)
-				if len(got) == 0 || !utf8.Valid(got) || !bytes.HasSuffix(got, []byte("\n")) {
-					t.Errorf("%s: got %d bytes, want valid UTF-8 that ends with a newline", name, len(got))
-				}
-				text := elideBlobs(got)
-				compareGolden(t, fixture.name+extensions[name], text)
-				for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
-					if at := bytes.Index(text, []byte(bad)); at >= 0 {
-						t.Errorf("%s output contains %q: …%s…", name, bad, text[max(0, at-40):at+len(bad)])
-					}
-				}
-				if !bytes.Equal(got, renderReport(t, name, second)) {
-					t.Errorf("%s: output is not deterministic", name)
+			for _, format := range formats {
+				got := output(t, first, format)
+				checkText(t, format, elideBlobs(got))
+				compareGolden(t, fixture.name+extensions[format], elideBlobs(got))
+				if got != output(t, second, format) {
+					t.Errorf("%s: output is not deterministic", format)
 				}
 			}
-			checkWidth(t, renderToText(t, first))
-			if run.Kind() == results.Check {
-				checkSummary(t, first)
+			checkWidth(t, output(t, first, "text"))
+			if check, ok := first.(Check); ok {
+				checkSummary(t, check)
 			}
-			first.Detail = Full
-			compareGolden(t, fixture.name+".full.txt", renderReport(t, "text", first))
-			if diff := cmp.Diff(fixture.make(t), run); diff != "" {
+			full := outputWith(t, first, "text", Options{Detail: Full})
+			checkText(t, "verbose text", full)
+			compareGolden(t, fixture.name+".full.txt", full)
+			if diff := cmp.Diff(fixture.make(t), file); diff != "" {
 				t.Errorf("rendering changed the run (-before +after):\n%s", diff)
 			}
 		})
+	}
+}
+
+// checkText asserts that text is lines of UTF-8, without formatting errors or terminal escapes.
+func checkText(t *testing.T, name, text string) {
+	t.Helper()
+	if !utf8.ValidString(text) || !strings.HasSuffix(text, "\n") {
+		t.Errorf("%s: got %d bytes, want valid UTF-8 that ends with a newline", name, len(text))
+	}
+	for _, bad := range []string{"NaN", "Inf", "%!", "<nil>", "\x1b"} {
+		if at := strings.Index(text, bad); at >= 0 {
+			t.Errorf("%s contains %q: …%s…", name, bad, text[max(0, at-40):at+len(bad)])
+		}
+	}
+}
+
+// checkContains asserts that text contains each of want, however its lines are wrapped.
+func checkContains(t *testing.T, text string, want ...string) {
+	t.Helper()
+	unwrapped := strings.Join(strings.Fields(text), " ")
+	for _, w := range want {
+		if !strings.Contains(unwrapped, w) {
+			t.Errorf("%q is not in:\n%.5000s", w, text)
+		}
 	}
 }
 
@@ -153,14 +182,14 @@ func checkWidth(t *testing.T, text string) {
 // TestNoMeasurements renders runs that ended before anything was measured.
 func TestNoMeasurements(t *testing.T) {
 	for _, fixture := range fixtures {
-		run := fixture.make(t)
-		for i := range run.Steps {
-			run.Steps[i].Measurements = nil
+		file := fixture.make(t)
+		file.Recording().Rounds = nil
+		r, _ := reportOf(file)
+		for _, format := range []string{"text", "markdown", "html"} {
+			checkText(t, fixture.name+extensions[format], elideBlobs(output(t, r, format)))
 		}
-		for _, name := range []string{"text", "markdown", "html"} {
-			if got := renderRun(t, name, run); len(got) == 0 {
-				t.Errorf("%s output for %s is empty", name, fixture.name)
-			}
+		if got := r.(interface{ File() results.File }).File().Verdict; got != nil && *got <= results.Warn {
+			t.Errorf("%s without measurements is %s", fixture.name, got)
 		}
 	}
 }
@@ -173,34 +202,42 @@ func (failingWriter) Write([]byte) (int, error) { return 0, errWrite }
 
 // TestWriteError checks that every format returns its writer's error.
 func TestWriteError(t *testing.T) {
-	for _, name := range Names() {
-		format, err := Find(name)
-		if err != nil {
-			t.Fatal(err)
+	check := func(r Report, formats []string) {
+		for _, format := range formats {
+			if err := r.Write(failingWriter{}, format, Options{}); !errors.Is(err, errWrite) {
+				t.Errorf("%s of %T: error = %v, want %v", format, r, err, errWrite)
+			}
 		}
-		if err := format.Render(failingWriter{}, NewReport(passRun(t))); !errors.Is(err, errWrite) {
-			t.Errorf("%s: error = %v, want %v", name, err, errWrite)
+		if err := r.Write(io.Discard, "pdf", Options{}); err == nil || !strings.Contains(err.Error(), "pdf") {
+			t.Errorf("pdf of %T: error = %v, want one that names the format", r, err)
+		}
+	}
+	check(NewCheck(passRun(t)), CheckFormats)
+	check(NewPlan(planRun(t)), PlanFormats)
+	check(NewBench(matrixRun(t)), BenchFormats)
+	check(newComparison(t, compare.Options{}, group("a", passRun(t))), ComparisonFormats)
+}
+
+func TestMarkdownEscaping(t *testing.T) {
+	run := passRun(t)
+	run.Volume.Path = "/data/<img src=x>|`a`*b*@team\n# x"
+	run.Labels["a|b"] = "</details><script>"
+	got := output(t, NewCheck(run), "markdown")
+	for _, bad := range []string{"<img", "<script", "@team", "\n# x", "a|b", "*b*"} {
+		if strings.Contains(got, bad) {
+			t.Errorf("output contains %q:\n%s", bad, got)
 		}
 	}
 }
 
-// TestDescribeVerdictFail checks that the volume is not blamed if only server memory fails.
-func TestDescribeVerdictFail(t *testing.T) {
-	memory, fsync := results.Finding{Status: results.Fail, IsMemory: true}, results.Finding{Status: results.Fail}
-	for want, findings := range map[string][]results.Finding{
-		"A server uses more memory than the threshold allows.": {memory, {Status: results.Warn}, memory},
-		"This volume cannot sustain the workload.":             {memory, fsync},
-	} {
-		r := Report{Document: results.Document{Run: passRun(t), Verdict: results.Verdict{Status: results.Fail, Findings: findings}}}
-		if got := describeVerdict(r); got != want {
-			t.Errorf("describeVerdict() = %q, want %q", got, want)
-		}
+func TestLogRoundTrip(t *testing.T) {
+	run := passRun(t)
+	got := output(t, NewCheck(run), "log")
+	found, err := results.FromLog("log", strings.NewReader(got))
+	if err != nil || len(found) != 1 || found[0].Err != nil {
+		t.Fatalf("FromLog() = %+v, %v; want one run", found, err)
 	}
-}
-
-func TestFindUnknown(t *testing.T) {
-	_, err := Find("pdf")
-	if err == nil || !strings.Contains(err.Error(), `unknown output format "pdf"`) || !strings.Contains(err.Error(), "json, ") {
-		t.Errorf("Find(pdf) error = %v, want one that lists the formats", err)
+	if diff := cmp.Diff(run, found[0].Run); diff != "" {
+		t.Errorf("run mismatch (-want +got):\n%s", diff)
 	}
 }

@@ -2,11 +2,11 @@ package render
 
 import (
 	"encoding/json"
-	"strings"
+	"slices"
 	"testing"
-	"unicode/utf8"
 
 	"storebench/profiles"
+	"storebench/profiles/workload"
 )
 
 func TestRequirementsReport(t *testing.T) {
@@ -14,27 +14,15 @@ func TestRequirementsReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Workload.Sync, p.Workload.Replicas, p.Workload.Stored = "always", 1, 100e9
-	write := func(format string) string {
-		var out strings.Builder
-		if err := NewRequirements(p, 1<<30).Write(&out, format); err != nil {
-			t.Fatal(err)
-		}
-		return out.String()
-	}
+	w := p.Workload
+	w.Server.SyncInterval, w.Streams[0].Replicas, w.Streams[0].Stored = workload.SyncAlways, 1, 100e9
+	thresholds := slices.DeleteFunc(p.Thresholds, func(t profiles.Threshold) bool { return !t.When.Holds(w) })
+	write := func(format string) string { return output(t, NewRequirements(w, thresholds, 1<<30), format) }
 	for _, format := range []string{"text", "markdown", "html"} {
-		got := strings.Join(strings.Fields(write(format)), " ")
-		for _, want := range []string{"MB/s (for crash recovery)", "136 GiB (for store)", "fsync latency of at most", "hard disk: 12 ms", "instance type"} {
-			if !strings.Contains(got, want) {
-				t.Errorf("%s: %q is not in:\n%s", format, want, got)
-			}
-		}
+		checkContains(t, write(format), "MB/s (for crash recovery)", "136 GiB (for store)", "fsync latency of at most",
+			"hard disk: 12 ms", "instance type")
 	}
-	for line := range strings.Lines(write("text")) {
-		if line = strings.TrimSuffix(line, "\n"); utf8.RuneCountInString(line) > 80 {
-			t.Errorf("line is wider than 80 columns: %q", line)
-		}
-	}
+	checkWidth(t, write("text"))
 	var decoded Requirements
 	if err := json.Unmarshal([]byte(write("json")), &decoded); err != nil {
 		t.Fatal(err)

@@ -16,45 +16,67 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 var schemaFile = filepath.Join("..", "..", "docs", "run.schema.json")
 
 // TestJSON checks that the json format of every fixture matches the published schema and reads back
-// as the same run. The empty run has no schema version and must be rejected.
+// as the same run. The empty run has no workload, which the schema requires.
 func TestJSON(t *testing.T) {
 	t.Parallel()
 	schema := compileSchema(t)
 	for _, fixture := range fixtures {
 		want, valid := fixture.make(t), fixture.name != "empty"
-		data := renderRun(t, "json", want)
+		report, _ := reportOf(want)
+		data := []byte(output(t, report, "json"))
 		if err := schema.Validate(decodeJSON(t, data)); (err == nil) != valid {
 			t.Errorf("%s: %v", fixture.name, err)
 		}
 		if !valid {
 			continue
 		}
-		want.Rules = results.Rules // the file has the rules of its verdict
-		if got, err := results.Read("run.json", bytes.NewReader(data)); err != nil {
-			t.Errorf("%s: %v", fixture.name, err)
-		} else if diff := cmp.Diff(want, got); diff != "" {
+		got, err := results.Read("run.json", bytes.NewReader(data))
+		if err != nil {
+			t.Fatalf("%s: %v", fixture.name, err)
+		}
+		if want.Schema, want.Tool = results.Schema, want.Recording().Tool; want.Bench == nil {
+			want.Verdict, want.Rules = &fixture.want, evaluate.Rules
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", fixture.name, diff)
+		}
+	}
+}
+
+// Recorded files have the fields that only real probes set.
+func TestRecordedFilesMatchSchema(t *testing.T) {
+	t.Parallel()
+	schema := compileSchema(t)
+	for _, name := range []string{"check", "catchup", "election"} {
+		data, err := runtest.ReadFile(t, "../../docs/samples/"+name+".json.zst").Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := schema.Validate(decodeJSON(t, data)); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
 func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
-	data := renderRun(t, "json", passRun(t))
+	data := []byte(output(t, NewCheck(passRun(t)), "json"))
 	for name, change := range map[string][2]string{
-		"wrong schema version":       {`"schema": 3`, `"schema": 1`},
-		"unknown unit":               {`"unit": "seconds"`, `"unit": "milliseconds"`},
-		"unknown status":             {`"status": "pass"`, `"status": "good"`},
-		"number as string":           {`"max_duration_seconds": 15`, `"max_duration_seconds": "15"`},
+		"wrong schema version":       {`"schema": 4`, `"schema": 1`},
+		"threshold without a level":  {`"fail": `, `"source": `},
+		"unknown status":             {`"verdict": "pass"`, `"verdict": "good"`},
+		"number as string":           {`"round_seconds": 1`, `"round_seconds": "1"`},
 		"missing start time":         {`"started": `, `"begun": `},
 		"unknown distribution field": {`"min_nanoseconds": `, `"min_milliseconds": `},
-		"negative duration":          {`"max_duration_seconds": 15`, `"max_duration_seconds": -15`},
+		"negative duration":          {`"round_seconds": 1`, `"round_seconds": -1`},
 	} {
 		broken := bytes.Replace(data, []byte(change[0]), []byte(change[1]), 1)
 		if bytes.Equal(broken, data) {
@@ -124,14 +146,7 @@ func TestSchemaIsComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	walker := schemaWalker{defs: root.Defs}
-	for name, typ := range map[string]reflect.Type{"verdict": reflect.TypeFor[results.Verdict](), "matrices": reflect.TypeFor[[]results.Matrix]()} {
-		if root.Properties[name] == nil {
-			t.Fatalf("the schema has no %s", name)
-		}
-		walker.compare(name, typ, *root.Properties[name])
-		delete(root.Properties, name) // written alongside the run, not part of it
-	}
-	walker.compare("run", reflect.TypeFor[results.Run](), root)
+	walker.compare("file", reflect.TypeFor[results.File](), root)
 	for _, difference := range walker.differences {
 		t.Error(difference)
 	}
@@ -163,12 +178,16 @@ var (
 
 // compare walks a type and its schema in parallel. It stops at types with their own marshaler.
 func (w *schemaWalker) compare(path string, t reflect.Type, n schemaNode) {
-	if name, isRef := strings.CutPrefix(n.Ref, "#/$defs/"); isRef {
+	for n.Ref != "" { // a definition may extend another
+		name := strings.TrimPrefix(n.Ref, "#/$defs/")
 		if w.defs[name] == nil {
 			w.differences = append(w.differences, fmt.Sprintf("%s: %s is not defined", path, n.Ref))
 			return
 		}
+		own := n
 		n = *w.defs[name]
+		n.Required, n.Properties = slices.Concat(n.Required, own.Required), maps.Collect(maps.All(n.Properties))
+		maps.Copy(n.Properties, own.Properties)
 	}
 	if ptr := reflect.PointerTo(t); ptr.Implements(textMarshaler) || ptr.Implements(jsonMarshaler) {
 		return
@@ -190,12 +209,12 @@ func (w *schemaWalker) compare(path string, t reflect.Type, n schemaNode) {
 func (w *schemaWalker) compareStruct(path string, t reflect.Type, n schemaNode) {
 	w.structs++
 	fields, required := map[string]reflect.Type{}, []string(nil)
-	for i := range t.NumField() {
-		name, options, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-		if name == "-" || !t.Field(i).IsExported() {
+	for _, field := range reflect.VisibleFields(t) {
+		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "-" || field.Anonymous || !field.IsExported() {
 			continue
 		}
-		fields[name] = t.Field(i).Type
+		fields[name] = field.Type
 		if !strings.Contains(options, "omit") {
 			required = append(required, name)
 		}

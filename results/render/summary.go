@@ -1,27 +1,24 @@
 package render
 
 import (
-	"io"
+	"slices"
 	"time"
 
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/capacity"
 	"storebench/results/cause"
-	"storebench/results/compare"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-var _ = register(Format{Name: "summary", Render: renderSummary, Compare: compareJSON})
-
 // summaryJSON is what --json prints: a few kB for jq, unlike the result file. Latencies are in
 // seconds, and a value that is not known is null.
 type summaryJSON struct {
-	Verdict  results.Status    `json:"verdict"`
-	Cause    string            `json:"cause,omitempty"`
-	Impact   string            `json:"impact,omitempty"`
-	Fix      string            `json:"fix,omitempty"`
-	Also     string            `json:"also,omitempty"` // further faults
+	Verdict results.Status `json:"verdict"`
+	explanation
 	ID       string            `json:"id"`
 	Started  time.Time         `json:"started"`
 	Duration float64           `json:"duration"`
@@ -29,21 +26,31 @@ type summaryJSON struct {
 	Labels   map[string]string `json:"labels,omitempty"`
 	Volume   volumeJSON        `json:"volume,omitzero"`
 	Cluster  *clusterJSON      `json:"cluster,omitempty"` // in place of Volume
-	Workload profiles.Workload `json:"workload"`
-	Server   serverJSON        `json:"server"`
+	Workload workload.Workload `json:"workload"`
 	// Headroom is the lowest of Resources. Only a plan has Capacity.
-	Headroom  *results.Headroom  `json:"headroom"`
-	Resources []results.Headroom `json:"resources"`
-	Demand    *results.Demand    `json:"demand"`
-	Capacity  *results.Capacity  `json:"capacity,omitempty"`
-	Notes     []string           `json:"notes"`
-	// Metrics has the rows of the latency table by metric ID.
-	Metrics      map[string]results.Percentiles `json:"metrics"`
-	Thresholds   []thresholdJSON                `json:"thresholds"`
-	OtherMetrics []results.MetricValue          `json:"other_metrics"` // those without a threshold
-	SkippedSteps []string                       `json:"skipped_steps"`
-	// Baseline has the shape of storebench compare --json.
-	Baseline *compare.Comparison `json:"baseline,omitempty"`
+	Headroom  *evaluate.Headroom  `json:"headroom"`
+	Resources []evaluate.Headroom `json:"resources"`
+	Demand    *evaluate.Demand    `json:"demand"`
+	Capacity  *capacity.Capacity  `json:"capacity,omitempty"`
+	Notes     []string            `json:"notes"`
+	// Metrics has the measurements of the whole run, and Groups and Servers those of each subject.
+	Metrics      metricsJSON            `json:"metrics"`
+	Groups       map[string]metricsJSON `json:"groups,omitempty"`
+	Servers      map[string]metricsJSON `json:"servers,omitempty"`
+	Thresholds   []thresholdJSON        `json:"thresholds"`
+	SkippedSteps []string               `json:"skipped_steps"`
+	Baseline     *results.Baseline      `json:"baseline,omitempty"`
+}
+
+// metricsJSON has the measure.Percentiles of each latency, and the median of each other metric.
+type metricsJSON map[measure.Metric]any
+
+func (all metricsJSON) add(m measure.Metric, readings measure.Readings) {
+	if m.Is(measure.Histogram) {
+		all[m] = readings.Percentiles()
+	} else if len(readings.Values()) > 0 {
+		all[m] = readings.Median()
+	}
 }
 
 type volumeJSON struct {
@@ -57,69 +64,102 @@ type volumeJSON struct {
 }
 
 type clusterJSON struct {
-	Address string `json:"address"`
-	Name    string `json:"name"`
-	// Servers has the latencies by server and metric ID, and Cause is that of the most severe problem.
-	Servers map[string]map[string]results.Percentiles `json:"servers"`
-	Cause   *cause.Cause                              `json:"cause"`
-}
-
-type serverJSON struct {
-	Version     string `json:"version"`
-	IOSemaphore []int  `json:"io_semaphore"`
+	Address string       `json:"address"`
+	Name    string       `json:"name"`
+	Cause   *cause.Cause `json:"cause"` // of the most severe problem
 }
 
 // thresholdJSON passes if "Value Op Warn" and "Value Op Fail" hold with confidence.
 type thresholdJSON struct {
-	ID      string         `json:"id"`
-	Status  results.Status `json:"status"`
-	Value   *float64       `json:"value"`
-	AtLeast bool           `json:"at_least,omitempty"` // Value is a lower bound
-	Unit    measure.Unit   `json:"unit,omitempty"`
-	Op      profiles.Op    `json:"op"`
-	Warn    *float64       `json:"warn"`
-	Fail    *float64       `json:"fail"`
-	Step    string         `json:"step,omitempty"`
+	ID      string           `json:"id"`
+	Subject string           `json:"subject,omitempty"`
+	Outcome evaluate.Outcome `json:"outcome"`
+	Cause   cause.Name       `json:"cause,omitempty"`
+	Value   *float64         `json:"value"`
+	AtLeast bool             `json:"at_least,omitempty"` // Value is a lower bound
+	Unit    measure.Unit     `json:"unit"`
+	Op      profiles.Op      `json:"op"`
+	Warn    *float64         `json:"warn"`
+	Fail    *float64         `json:"fail"`
 }
 
-func renderSummary(w io.Writer, r Report) error {
-	if r.Run.Kind() == results.Benchmarking {
-		return writeJSON(w, benchSummary(r))
-	}
-	run, v := r.Run, r.Run.Volume
+func (r Check) summary() summaryJSON {
+	run, v := r.Run, r.Verdict
 	s := summaryJSON{
-		Verdict: r.Verdict.Status, ID: run.ID, Started: run.Started, Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
-		Profile: run.Profile.Name, Labels: run.Labels, Workload: run.Profile.Workload, Server: serverJSON{serverVersion(run), run.Semaphore.Evaluated},
-		Volume:  volumeJSON{v.Path, v.FileSystem, deviceName(v), v.AvailableBytes, r.Verdict.Durability.State, r.Verdict.Durability.Reason, r.Verdict.NoopSyncTested},
-		Metrics: map[string]results.Percentiles{}, Thresholds: []thresholdJSON{}, SkippedSteps: append([]string{}, run.SkippedSteps()...),
-		Headroom: r.Verdict.Headroom, Resources: append([]results.Headroom{}, r.Verdict.Resources...), Demand: r.Verdict.Demand,
-		Capacity: r.Verdict.Capacity, Notes: append([]string{}, runNotes(run)...), Baseline: r.Baseline,
+		Verdict: v.Status, explanation: r.explain(), ID: run.ID, Started: run.Started,
+		Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
+		Profile:  run.Profile.Name, Labels: run.Labels, Workload: run.Workload,
+		Headroom: v.Headroom, Resources: append([]evaluate.Headroom{}, v.Resources...), Demand: v.Demand,
+		Notes: r.mainNotes(), Thresholds: thresholdsJSON(v), SkippedSteps: unique(run.SkippedSteps()),
+		Baseline: run.Baseline,
 	}
-	s.OtherMetrics = append([]results.MetricValue{}, r.Verdict.OtherMetrics...)
+	s.Workload.Server.Version = serverVersion(run)
+	s.addMetrics(run.Rounds)
 	if run.Cluster != nil {
-		s.Volume, s.Cluster = volumeJSON{}, &clusterJSON{Address: v.Path, Name: run.Cluster.Name, Servers: serverLatencies(run)}
-		if problems := r.Verdict.Problems(); len(problems) > 0 {
+		s.Cluster = &clusterJSON{Address: run.Volume.Path, Name: run.Cluster.Name}
+		if problems := v.Problems(); len(problems) > 0 {
 			s.Cluster.Cause = problems[0].Cause
 		}
+		return s
 	}
-	s.Workload.Fanout = s.Workload.EffectiveFanout()
-	for _, line := range explanation(r) {
-		switch line.Name {
-		case "Cause":
-			s.Cause = line.Value
-		case "Impact":
-			s.Impact = line.Value
-		case "Fix":
-			s.Fix = line.Value
-		case "Also":
-			s.Also = line.Value
+	s.Volume = volumeJSON{
+		run.Volume.Path, run.Volume.FileSystem, deviceName(run.Volume), run.Volume.AvailableBytes,
+		v.Durability, run.Volume.Durability.Reason, v.NoopSyncTested,
+	}
+	for _, f := range v.Findings {
+		if f.Rule == evaluate.RuleNoopSync && v.Durability != run.Volume.Durability.State {
+			s.Volume.DurabilityReason = describe(run, f).reasons[0]
 		}
 	}
-	for _, op := range r.Operations() {
-		s.Metrics[op.ID] = op.Percentiles
+	return s
+}
+
+// addMetrics sets Metrics, Groups and Servers. The latencies of the subjects are also pooled.
+func (s *summaryJSON) addMetrics(rounds measure.Rounds) {
+	s.Metrics, s.Groups, s.Servers = metricsJSON{}, map[string]metricsJSON{}, map[string]metricsJSON{}
+	for _, m := range rounds.Metrics() {
+		readings, bySubject := rounds.Readings(m), s.Groups
+		if m.Is(measure.PerServer) {
+			bySubject = s.Servers
+		}
+		subjects := unique(readings.Subjects())
+		if len(subjects) == 0 || m.Is(measure.Histogram) {
+			s.Metrics.add(m, readings)
+		}
+		for _, subject := range subjects {
+			if bySubject[subject] == nil {
+				bySubject[subject] = metricsJSON{}
+			}
+			bySubject[subject].add(m, readings.Of(subject))
+		}
 	}
-	for _, t := range r.Verdict.Thresholds() {
-		s.Thresholds = append(s.Thresholds, thresholdJSON{t.ID, t.Status, t.Observed, t.AtLeast, t.Threshold.Unit, t.Threshold.Op, t.Warn, t.Fail, t.Step})
+}
+
+// thresholdsJSON has an element for each statistic and subject that has a threshold.
+func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
+	all := []thresholdJSON{}
+	for _, same := range results.GroupBy(v.Findings, statisticOf) {
+		f := slices.MinFunc(same, evaluate.BySeverity)
+		if f.Threshold == nil || f.Outcome == evaluate.Skipped {
+			continue
+		}
+		t := thresholdJSON{
+			ID: f.ID(), Subject: f.Subject, Outcome: f.Outcome, Value: f.Value, AtLeast: f.AtLeast,
+			Unit: f.Threshold.BaseUnit(), Op: f.Threshold.Op,
+		}
+		if f.Cause != nil {
+			t.Cause = f.Cause.Name
+		}
+		for _, other := range same {
+			switch {
+			case other.Threshold.Relative(): // the bound is unknown
+			case other.Threshold.Level == profiles.LevelWarn:
+				t.Warn = &other.Threshold.Value
+			default:
+				t.Fail = &other.Threshold.Value
+			}
+		}
+		all = append(all, t)
 	}
-	return writeJSON(w, s)
+	return all
 }

@@ -11,72 +11,79 @@ import (
 )
 
 // The maximum number of intervals in the table and in the chart of a soak test.
-const (
-	maxTableIntervals = 30
-	maxChartIntervals = 180
-)
+const maxTableIntervals, maxChartIntervals = 30, 180
 
-func toDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+// timelineColumns are the latencies that a soak test shows over time. A quantile of 1 is the maximum.
+var timelineColumns = []struct {
+	title    string
+	metric   measure.Metric
+	quantile float64
+}{
+	{"fsync p50", measure.Fsync, .5},
+	{"fsync p99", measure.Fsync, .99},
+	{"block write p99", measure.BlockWrite, .99},
+	{"block write max", measure.BlockWrite, 1},
+}
+
+// clock returns the time of day at some seconds into a run.
+func clock(run *results.Run, seconds float64) string {
+	return page.Clock(run.Started.Add(measure.Duration(seconds)).UTC())
+}
 
 // timelinePart returns a row per interval of a soak test, and one for the whole run.
-func timelinePart(r Report, timeline *evaluate.Timeline, figures *chartSet) page.Part {
-	clock := func(seconds float64) string { return page.Clock(r.Run.Started.Add(toDuration(seconds)).UTC()) }
-	stalled := func(share float64) string {
-		if share == 0 {
-			return ""
-		}
-		return fmt.Sprintf("%.2g%%", 100*share)
+func (r Check) timelinePart(figures *chartSet) page.Part {
+	p := page.Part{Title: "Results over time", Columns: []string{"start (UTC)"}}
+	for _, c := range timelineColumns {
+		p.Columns = append(p.Columns, "#"+c.title)
 	}
-	p, total := page.Part{Title: "Results over time", Columns: []string{"start (UTC)"}}, []string{"overall"}
-	for _, f := range timeline.Metrics {
-		p.Columns, total = append(p.Columns, "#"+f.Title), append(total, formatMetricValue(f))
-	}
-	for _, interval := range timeline.Intervals {
-		row := []string{clock(interval.At)}
-		for _, f := range interval.Metrics {
-			if f == nil {
-				row = append(row, "")
-				continue
+	p.Columns = append(p.Columns, "#stalled")
+	addRow := func(name string, rounds measure.Rounds) {
+		row := []string{name}
+		for _, c := range timelineColumns {
+			x, atLeast := rounds.Readings(c.metric).Merged().QuantileOfAll(c.quantile)
+			if row = append(row, formatValue(x, measure.Seconds)); atLeast {
+				row[len(row)-1] = "> " + row[len(row)-1]
 			}
-			row = append(row, formatMetricValue(*f))
 		}
-		p.Rows = append(p.Rows, append(row, stalled(interval.Stalled)))
+		var stalled string
+		if share := evaluate.StalledShare(rounds); share > 0 {
+			stalled = fmt.Sprintf("%.2g%%", 100*share)
+		}
+		p.Rows = append(p.Rows, append(row, stalled))
 	}
-	p.Columns, p.Rows = append(p.Columns, "#stalled"), append(p.Rows, append(total, stalled(timeline.Stalled)))
+	for _, interval := range evaluate.Timeline(r.Run, maxTableIntervals) {
+		addRow(clock(r.Run, interval.At), interval.Rounds)
+	}
+	addRow("overall", r.Run.Rounds)
+
 	c := timelineChart(r.Run)
-	if r.Verdict.ChangePoint != nil {
-		label := "degraded from " + clock(r.Verdict.ChangePoint.At)
-		p.Text = capitalize(label) + "."
-		c.Syncs, c.marks = []float64{r.Verdict.ChangePoint.At}, []legendMark{{"sync", label}}
+	for _, f := range r.Verdict.Findings {
+		if s := f.Slowdown; s != nil {
+			label := "degraded from " + clock(r.Run, s.At)
+			p.Text, c.Syncs, c.marks = capitalize(label)+".", []float64{s.At}, []legendMark{{"sync", label}}
+		}
 	}
 	p.Figure = figures.add(c)
 	return p
 }
 
-// timelineChart plots the latency metrics of a soak test over time.
+// timelineChart plots the latencies of a soak test over time.
 func timelineChart(run *results.Run) chart {
-	timeline := evaluate.NewTimeline(run, maxChartIntervals)
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", xLabel: "elapsed time",
-		formatX: func(x float64) string { return toDuration(x).Round(time.Second).String() }, Data: make([][]*float64, 1),
+		formatX: func(x float64) string { return measure.Duration(x).Round(time.Second).String() },
+		Data:    make([][]*float64, 1+len(timelineColumns)),
 	}
-	for _, s := range timeline.Intervals {
-		c.Data[0] = append(c.Data[0], roundForJSON(s.At))
-		c.Rounds = append(c.Rounds, [2]float64{s.At, s.At})
+	for _, column := range timelineColumns {
+		c.Series = append(c.Series, column.title)
 	}
-	for i, f := range timeline.Metrics {
-		if f.Unit != measure.Seconds {
-			continue
+	for _, interval := range evaluate.Timeline(run, maxChartIntervals) {
+		c.Data[0] = append(c.Data[0], roundForJSON(interval.At))
+		c.Rounds = append(c.Rounds, [2]float64{interval.At, interval.At})
+		for i, column := range timelineColumns {
+			x, _ := interval.Rounds.Readings(column.metric).Merged().QuantileOfAll(column.quantile)
+			c.Data[1+i] = append(c.Data[1+i], logAxisValue(x))
 		}
-		var column []*float64
-		for _, s := range timeline.Intervals {
-			var y *float64
-			if s.Metrics[i] != nil {
-				y = logAxisValue(s.Metrics[i].Value)
-			}
-			column = append(column, y)
-		}
-		c.Series, c.Data = append(c.Series, f.Title), append(c.Data, column)
 	}
 	return c
 }

@@ -8,206 +8,164 @@ import (
 	"time"
 
 	"storebench/internal/page"
+	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/cause"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
 	"storebench/results/system"
 )
 
-// verdictLabel returns the verdict in capitals, such as PASS.
-func verdictLabel(v results.Verdict) string { return strings.ToUpper(v.Status.String()) }
+// statusLabel returns a verdict in capitals, such as PASS.
+func statusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
 
 // describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
-func describeVerdict(r Report) string {
-	v, subject := r.Verdict, r.Run.Subject()
+func (r Check) describeVerdict() string {
+	v, subject := r.Verdict, target(r.Run)
+	onlyFailure := func(is func(evaluate.Finding) bool) bool {
+		other := func(f evaluate.Finding) bool { return !is(f) }
+		return v.Status == results.Fail && !slices.ContainsFunc(v.With(evaluate.Failed), other)
+	}
 	switch {
-	case v.Durability.State == system.NotDurable:
+	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but steps were skipped: the volume is not qualified."
-	case v.Status == results.Fail && onlyMemoryFailed(v):
+	case onlyFailure(func(f evaluate.Finding) bool { return f.Metric().Is(measure.Memory) }):
 		return "A server uses more memory than the threshold allows."
-	case v.SlowerThanBaseline():
+	case onlyFailure(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
 		return "This " + subject + " is slower than in the baseline."
 	case v.Status == results.Fail:
 		return "This " + subject + " cannot sustain the workload."
-	case v.Status == results.Inconclusive && v.Durability.State.Risk() > 0:
+	case v.Status == results.Inconclusive && v.Durability.Risk() > 0:
 		return "This volume may not be safe for JetStream, and is not qualified."
 	case v.Status == results.Inconclusive:
 		return "This run does not show whether the " + subject + " sustains the workload."
-	case slices.ContainsFunc(v.Findings, results.Finding.AboutDurability):
+	case slices.ContainsFunc(v.Findings, evaluate.Finding.AboutDurability):
 		return "This volume is fast enough, but may not be safe for JetStream."
+	case !r.ranWorkload():
+		return "This volume fails no threshold of the profile, which does not run the workload."
 	case v.Status == results.Warn:
 		return "This " + subject + " can sustain the workload, with warnings."
-	case r.Run.Profile.Name == "quick":
+	case r.Run.Cluster == nil && profiles.Screening(r.Run.Profile.Duration):
 		return "This volume can sustain the workload. (Screening test only.)"
 	}
 	return "This " + subject + " can sustain the workload."
 }
 
+// ranWorkload reports whether a step of the run puts the workload on the volume or the cluster.
+func (r Check) ranWorkload() bool {
+	return r.Run.StepOf(measure.Backlog).Name != "" || r.Run.StepOf(measure.PublishAck).Name != ""
+}
+
 // describeContention lists the warning thresholds that are inconclusive only because of CPU contention.
-func describeContention(v results.Verdict) string {
-	var titles []string
-	for _, t := range decidingThresholds(v) {
-		if t.Contended {
-			titles = append(titles, t.ID)
+func (r Check) describeContention() string {
+	var ids []string
+	for _, f := range r.rows() {
+		if f.Outcome == evaluate.Contended {
+			ids = append(ids, withDetail(f.ID(), f.Subject))
 		}
 	}
 	// A failed run stops early, which is the likelier reason for an undecided threshold.
-	if len(titles) == 0 || v.Status == results.Fail {
+	if len(ids) == 0 || r.Verdict.Status == results.Fail {
 		return ""
 	}
-	return fmt.Sprintf("Inconclusive due to CPU contention: %s.", strings.Join(titles, ", "))
+	return fmt.Sprintf("Inconclusive due to CPU contention: %s.", strings.Join(unique(ids), ", "))
 }
 
-// onlyMemoryFailed reports whether server memory is all that failed, which is not the volume's fault.
-func onlyMemoryFailed(v results.Verdict) bool {
-	return !slices.ContainsFunc(v.Findings, func(f results.Finding) bool { return f.Status == results.Fail && !f.IsMemory })
-}
-
-// thresholdCounts counts the rows of a report by outcome and gives the duration of the run.
-func thresholdCounts(r Report) string {
-	count := map[string]int{"skipped": len(r.Verdict.Skipped)}
-	for _, t := range decidingThresholds(r.Verdict) {
-		count[outcomeLabel(t.Finding)]++
+// thresholdCounts counts the rows of a report by outcome, and gives the duration of the run.
+func (r Check) thresholdCounts() string {
+	count := map[string]int{}
+	for _, f := range r.Verdict.Deciding() {
+		count[outcomeLabel(f.Outcome)]++
 	}
 	var counts []string
-	for _, word := range slices.Concat(outcomes, []string{"skipped"}) {
-		if count[word] > 0 {
-			counts = append(counts, fmt.Sprint(count[word], " ", word))
+	for _, label := range outcomeLabels {
+		if count[label] > 0 {
+			counts = append(counts, fmt.Sprint(count[label], " ", label))
 		}
 	}
 	elapsed := r.Run.Ended.Sub(r.Run.Started).Round(time.Second).String()
-	if r.Run.Interrupted {
+	if r.Run.HasIncident(results.Interrupted) {
 		elapsed += ", interrupted"
 	}
 	return fmt.Sprintf("Thresholds: %s (%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed)
 }
 
-// outcomeLabel returns "passed", "warned", "failed", "inconclusive" or "not measured".
-func outcomeLabel(f results.Finding) string {
-	switch {
-	case f.NoData:
-		return "not measured"
-	case f.Status == results.Fail:
-		return "failed"
-	case f.Warned():
-		return "warned"
-	case f.Status == results.Pass:
-		return "passed"
-	}
-	return "inconclusive"
+// explanation is the most severe problem of a run, in sentences. It is empty for a pass.
+type explanation struct {
+	Cause  string `json:"cause,omitempty"`
+	Impact string `json:"impact,omitempty"`
+	Fix    string `json:"fix,omitempty"`
+	Also   string `json:"also,omitempty"` // further faults
 }
 
-// explanation returns the cause, impact and fix of the most severe problem; nothing for a pass.
-func explanation(r Report) (lines page.Lines) {
-	problems := r.Verdict.Problems()
-	switch {
-	case r.Verdict.Status == results.Incomplete && !slices.ContainsFunc(problems, results.Finding.AboutDurability):
-		lines.Add("Cause", "Skipped: "+strings.Join(r.Run.SkippedSteps(), ", ")+".")
-		lines.Add("Impact", "The volume may fail a threshold that was not evaluated.")
-		lines.Add("Fix", "Run all steps, without --probe, --skip or --allow-live.")
-	case len(problems) > 0:
-		f := problems[0]
-		why := describeCause(f, 2)
-		if (why == "" || f.AboutDurability()) && len(f.Reasons) > 0 {
-			why = f.Reasons[0]
-		}
-		impact, _, _ := strings.Cut(f.Impact, ". ") // the rest is the source of the threshold
-		if f.Threshold != nil && !f.Warned() && f.Status != results.Fail {
-			impact = "unknown; if the threshold is exceeded: " + uncapitalize(impact)
-		}
-		lines.Add("Cause", withPeriod(joinCause(f, why)))
-		lines.Add("Impact", withPeriod(capitalize(impact)))
-		lines.Add("Fix", withPeriod(capitalize(f.Advice())))
-		lines.Add("Also", describeOtherFaults(r.Run, problems))
-	case r.Verdict.Status == results.Inconclusive:
-		lines.Add("Cause", "No threshold was evaluated.")
-		lines.Add("Impact", "Nothing is known about this volume.")
-		lines.Add("Fix", "Use a profile with thresholds, or add one with --threshold.")
-	}
+func (e explanation) lines() (lines page.Lines) {
+	lines.Add("Cause", e.Cause)
+	lines.Add("Impact", e.Impact)
+	lines.Add("Fix", e.Fix)
+	lines.Add("Also", e.Also)
 	return lines
 }
 
-// describeOtherFaults lists the failures and warnings after the first problem, one per metric. A hang
-// explains all of them.
-func describeOtherFaults(run *results.Run, problems []results.Finding) string {
-	if run.Hung() {
-		return ""
+func (r Check) explain() explanation {
+	problems := r.Verdict.Problems()
+	switch {
+	case r.Verdict.Status == results.Incomplete && !slices.ContainsFunc(problems, evaluate.Finding.AboutDurability):
+		return explanation{
+			Cause:  "Skipped: " + strings.Join(r.Run.SkippedSteps(), ", ") + ".",
+			Impact: "The volume may fail a threshold that was not evaluated.",
+			Fix:    "Run all steps, without --probe, --skip or --allow-live.",
+		}
+	case len(problems) == 0 && r.Verdict.Status == results.Inconclusive:
+		return explanation{
+			Cause: "No threshold was evaluated.", Impact: "Nothing is known about this volume.",
+			Fix: "Use a profile with thresholds, or add one with --threshold.",
+		}
+	case len(problems) == 0:
+		return explanation{}
 	}
+	d := describe(r.Run, problems[0])
+	if d.Threshold != nil && !isFault(d.Finding) && d.impact != "" {
+		d.impact = "unknown; if the threshold is exceeded: " + uncapitalize(d.impact)
+	}
+	return explanation{
+		withPeriod(d.summary()), withPeriod(capitalize(d.impact)), withPeriod(capitalize(d.fix)),
+		r.otherFaults(problems),
+	}
+}
+
+func isFault(f evaluate.Finding) bool {
+	return f.Outcome == evaluate.Failed || f.Outcome == evaluate.Warned
+}
+
+// rowOf is the same for the findings about one metric and subject, or of one other rule.
+func rowOf(f evaluate.Finding) [2]string {
+	return [2]string{cmp.Or(string(f.Metric()), f.ID()), f.Subject}
+}
+
+// statisticOf is like rowOf, but tells the statistics of a metric apart.
+func statisticOf(f evaluate.Finding) [2]string { return [2]string{f.ID(), f.Subject} }
+
+// firstOfEach keeps the first of the findings with the same key.
+func firstOfEach(findings []evaluate.Finding, key func(evaluate.Finding) [2]string) (first []evaluate.Finding) {
+	for _, same := range results.GroupBy(findings, key) {
+		first = append(first, same[0])
+	}
+	return first
+}
+
+// otherFaults lists the failures and warnings after the first problem. A hang explains all that are about speed.
+func (r Check) otherFaults(problems []evaluate.Finding) string {
+	hung := r.Run.HasIncident(results.Stalled)
 	var faults []string
-	listed := map[string]bool{cmp.Or(problems[0].Metric, problems[0].Name): true}
-	for _, f := range problems[1:] {
-		key := cmp.Or(f.Metric, f.Name)
-		if isFault := f.Status == results.Fail || f.Warned(); isFault && !listed[key] {
-			listed[key] = true
-			faults = append(faults, strings.TrimSuffix(findingTitle(f)+": "+formatObserved(f), ": "))
+	for _, f := range firstOfEach(problems, rowOf)[1:] {
+		switch {
+		case !isFault(f), hung && !f.AboutDurability() && !f.IsIncident(results.Stalled):
+		case f.Threshold != nil:
+			faults = append(faults, thresholdTitle(f)+": "+formatObserved(f))
+		default:
+			faults = append(faults, describe(r.Run, f).title)
 		}
 	}
 	return withPeriod(strings.Join(faults, "; "))
-}
-
-// joinCause joins a finding and its explanation. A durability reason may begin with the name
-// of a file system, which must keep its case.
-func joinCause(f results.Finding, why string) string {
-	if f.AboutDurability() {
-		return describeFinding(f) + ": " + why
-	}
-	return withPeriod(describeFinding(f)) + " " + capitalize(why)
-}
-
-// describeFinding returns a finding's title with its value and threshold, if it has them.
-func describeFinding(f results.Finding) string {
-	if f.Threshold == nil || f.Observed == nil {
-		return findingTitle(f)
-	}
-	return fmt.Sprintf("%s: %s (threshold %s)", findingTitle(f), formatObserved(f), formatThreshold(f))
-}
-
-// causeNames holds display names for the causes whose own name is too terse.
-var causeNames = map[cause.Name]string{
-	cause.Semaphore: "I/O semaphore", cause.Throttle: "I/O throttling", cause.Blocked: "I/O blocked above the device",
-	cause.CPU: "CPU contention", cause.Memory: "memory pressure", cause.Unknown: "cause unknown",
-}
-
-// describeCause returns a finding's cause with at most limit items of evidence; empty if it has none.
-func describeCause(f results.Finding, limit int) string {
-	if f.Cause == nil {
-		return ""
-	}
-	evidence := f.Cause.Evidence[:min(limit, len(f.Cause.Evidence))]
-	name, text := cmp.Or(causeNames[f.Cause.Name], string(f.Cause.Name)), strings.Join(evidence, "; ")
-	if len(f.Cause.Servers) > 0 && f.Cause.Name != cause.Unavailable {
-		name += " on " + strings.Join(f.Cause.Servers, ", ")
-	}
-	if strings.HasPrefix(text, name+" ") {
-		return text
-	}
-	return strings.TrimSuffix(name+": "+text, ": ")
-}
-
-// notTested lists the risks that the run did not cover, such as power loss.
-func notTested(r Report) string {
-	run := r.Run
-	if run.Cluster != nil {
-		return clusterNotTested(run)
-	}
-	var items []string
-	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
-		item := "no-op fsync"
-		if run.Volume.Device.Name == "" {
-			item += " (no device or FUSE daemon is visible)"
-		}
-		items = append(items, item)
-	}
-	items = append(items, "power loss")
-	if !run.Profile.Soak {
-		items = append(items, "burst credits")
-	}
-	if run.Raft == nil {
-		items = append(items, "a cluster")
-	} else {
-		items = append(items, "network")
-	}
-	items = append(items, run.Profile.Workload.NotCovered()...)
-	return strings.Join(items, ", ") + "."
 }

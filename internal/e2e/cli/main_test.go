@@ -37,7 +37,7 @@ const (
 // repositoryRoot is relative to this package.
 const repositoryRoot = "../../.."
 
-// shortProfile measures for half a second. Scripts have it as $PROFILE.
+// shortProfile measures fsync for 3 s. Scripts have it as $PROFILE.
 const shortProfile = "testdata/short.yaml"
 
 // waitTimeout is the timeout of every wait for another process. It detects hangs, not slowness.
@@ -164,7 +164,15 @@ func interruptAfter(cmd *exec.Cmd, text string) error {
 // its monitoring port.
 func startServer(t *testing.T, name string) string {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{ServerName: name, Host: "127.0.0.1", Port: -1, HTTPHost: "127.0.0.1", HTTPPort: -1, NoLog: true, NoSigs: true})
+	return runServer(t, &server.Options{ServerName: name}).MonitorAddr().String()
+}
+
+// runServer runs a nats-server on free local ports in this process until the test ends.
+func runServer(t *testing.T, opts *server.Options) *server.Server {
+	t.Helper()
+	opts.Host, opts.Port, opts.HTTPHost, opts.HTTPPort = "127.0.0.1", -1, "127.0.0.1", -1
+	opts.NoLog, opts.NoSigs = true, true
+	s, err := server.NewServer(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +181,7 @@ func startServer(t *testing.T, name string) string {
 	if !s.ReadyForConnections(waitTimeout) {
 		t.Fatal("the server did not start")
 	}
-	return s.MonitorAddr().String()
+	return s
 }
 
 // tempFile writes text to a new file and returns its path.

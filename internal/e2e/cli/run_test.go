@@ -22,7 +22,7 @@ import (
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/testutil/volumetest"
-	"storebench/results"
+	"storebench/results/measure"
 )
 
 // TestQuickStart runs the README's first command on a loop device, with a shorter duration.
@@ -52,23 +52,25 @@ func TestQuickStart(t *testing.T) {
 func TestPlanGrowingQueue(t *testing.T) {
 	t.Parallel()
 	dir := volumetest.File(t, faultfs.FileConfig{Faults: volumetest.Faults(t, "flush 20ms")}).Path()
-	o := clitest.Run(t, "plan", dir, "--probe", "workload", "--duration", "15s",
+	profile := tempFile(t, "workload.yaml", "name: workload\nextends: raft\nsteps: [workload]\n")
+	doc := filepath.Join(t.TempDir(), "plan.json")
+	o := clitest.Run(t, "plan", dir, "--profile", profile, "--duration", "15s", "-o", "text", "-o", "json="+doc,
 		"--sync", "always", "--rate", "80", "--streams", "1", "--replicas", "1", "--consumers", "0")
 	if o.Code != exitFail && o.Code != exitInconclusive {
-		t.Errorf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+		t.Fatalf("exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	}
+	if f := clitest.ReadResult(t, doc).Finding(t, "backlog"); f.Value == nil || !f.IsProblem() {
+		t.Errorf("backlog is %s, want a measured miss\n%s%s", f.Outcome, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)
 }
 
 const capacityProfile = `name: capacity
 description: only the steps that measure capacity and demand
-workload: {messages-per-second: 1000, message-size: 1KiB, streams: 1, consumers: 40, sync: default, cipher: none, compression: none}
-max-duration: 4m
-rounds: 1
-steps:
-  - {name: write-iops, probe: write-iops, duration: 500ms, warmup: 200ms, rounds: 3}
-  - {name: sequential, probe: fsync, set: {size: 1MiB, pattern: sequential}, duration: 300ms}
-  - {name: workload, probe: workload, duration: 2s}
+workload:
+  streams: [{count: 1, rate: 1000, size: 1KiB, consumers: [{count: 40}]}]
+duration: 13s
+steps: [write-iops, write-throughput, workload]
 thresholds:
   - {fail: write_iops > 1x, why: publishers time out}
   - {fail: write_throughput > 0.01x, why: publishers time out}
@@ -82,11 +84,11 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 	doc := filepath.Join(t.TempDir(), "plan.json")
 	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "--compare-sync=false", "-o", "text", "-o", "json="+doc)
 	clitest.RequireCode(t, o, exitFail)
-	v := clitest.ReadResult(t, doc).Verdict
-	if h := v.Headroom; h == nil || h.Resource != results.WriteIOPS || h.Measured > 230 {
+	result := clitest.ReadResult(t, doc)
+	if h := result.Verdict.Headroom; h == nil || h.Resource != measure.WriteIOPS || h.Measured > 230 {
 		t.Errorf("headroom = %+v, want at most 230 write IOPS\n%s%s", h, o.Stdout, o.Stderr)
 	}
-	if c := v.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || c.Bottleneck != results.WriteIOPS {
+	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || c.Bottleneck != measure.WriteIOPS {
 		t.Errorf("capacity = %+v, want at most half of the consumers, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)
@@ -94,12 +96,11 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 
 const soakProfile = `name: short-soak
 description: small durable writes in short rounds
-workload: {messages-per-second: 50, message-size: 1KiB, streams: 1, consumers: 1, sync: default, cipher: none, compression: none, io-semaphore: 0}
-max-duration: 4m
+workload:
+  streams: [{count: 1, rate: 50, size: 1KiB}]
+duration: 1m
 soak: true
-rounds: 30
-steps:
-  - {name: fsync, probe: fsync, set: {size: 2300B, concurrency: "1", pattern: append, writes-per-second: "50"}, duration: 200ms}
+steps: [fsync]
 thresholds:
   - {fail: fsync.max < 10s, why: every write waits}
 `
@@ -113,7 +114,7 @@ func TestSoakInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	clitest.WaitFor(t, "the third round", waitTimeout, func() bool {
-		rounds, _ := filepath.Glob(filepath.Join(dir, "storebench-*", "fsync-*[3-9]"))
+		rounds, _ := filepath.Glob(filepath.Join(dir, "storebench-*", "round-*[3-9]"))
 		return len(rounds) > 0
 	})
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
@@ -122,7 +123,7 @@ func TestSoakInterrupted(t *testing.T) {
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
 		t.Errorf("%v, want exit code %d", err, exitInterrupted)
 	}
-	if f := clitest.ReadResult(t, doc).Finding(t, "fsync.max", "fsync"); f.Observed == nil {
+	if f := clitest.ReadResult(t, doc).Finding(t, "fsync.max"); f.Value == nil {
 		t.Errorf("not evaluated: %+v", f)
 	}
 	clitest.RequireEmpty(t, dir)

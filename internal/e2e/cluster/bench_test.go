@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/clitest"
-	"storebench/results"
 	"storebench/results/capacity"
 )
 
@@ -14,10 +13,11 @@ import (
 func TestBenchShowsSemaphoreQueue(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t, "flush 50ms")
-	o, result := run(t, "bench", tgt.dir, "--probe", "vote-write", "--concurrency", "32", "--io-semaphore", "4,4096", "--rounds", "1")
+	o, result := run(t, "bench", tgt.dir, "--probe", "vote-write",
+		"--concurrency", "32", "--io-semaphore", "4,4096", "--rounds", "1")
 	clitest.RequireCode(t, o, 0)
-	effect := capacity.Matrices(&result.Run)[0].Semaphore
-	if effect == nil || effect.Small.SemaphoreWait == nil || *effect.Small.SemaphoreWait < results.MinSemaphoreDelay {
+	effect := capacity.Tables(result.File.Bench)[0].Semaphore
+	if effect == nil || effect.Small.SemaphoreWait == nil || *effect.Small.SemaphoreWait < capacity.MinSemaphoreDelay {
 		t.Fatalf("semaphore effect = %+v, want a long queue at size 4", effect)
 	}
 	if wait := effect.Large.SemaphoreWait; wait != nil && *wait > 0 {

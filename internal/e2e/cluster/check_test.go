@@ -16,19 +16,12 @@ import (
 	"storebench/results/measure"
 )
 
-// ackLatencies returns the publish ack latencies of a step.
-func ackLatencies(t *testing.T, result clitest.ResultFile, title string) *measure.Distribution {
+// ackLatencies returns the publish ack latencies of a run, and fails the test if there are none.
+func ackLatencies(t *testing.T, result clitest.ResultFile) *measure.Distribution {
 	t.Helper()
-	all := &measure.Distribution{}
-	for _, m := range result.Step(title).Measurements {
-		for _, r := range m.Rounds {
-			if m.Metric == "ack" {
-				all.MergeTotals(r.Distribution)
-			}
-		}
-	}
+	all := result.Rounds.Readings(measure.PublishAck).Merged()
 	if all.Count() == 0 {
-		t.Fatalf("step %q has no publish ack", title)
+		t.Fatal("the run has no publish ack")
 	}
 	return all
 }
@@ -37,12 +30,12 @@ func ackLatencies(t *testing.T, result clitest.ResultFile, title string) *measur
 func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t, "flush 30ms")
-	profile := writeProfile(t, clusterStep("2s"), "publish_ack.p50 < 15ms")
+	profile := writeProfile(t, "duration: 6500ms", "publish_ack.p50 < 15ms")
 	o, result := run(t, tgt.check(profile, "--sync", "always")...)
 	if status := result.Verdict.Status; o.Code == 0 || status != results.Fail && status != results.Inconclusive {
 		t.Errorf("verdict %s with exit code %d, want FAIL, or INCONCLUSIVE under CPU contention", status, o.Code)
 	}
-	if p50 := ackLatencies(t, result, "cluster").Quantile(0.5); p50 < 0.030 {
+	if p50 := ackLatencies(t, result).Quantile(0.5); p50 < 0.030 {
 		t.Errorf("ack p50 = %v s, want at least one fsync (30ms)", p50)
 	}
 }
@@ -50,31 +43,31 @@ func TestSlowVolumeUnderLeaderNeverPasses(t *testing.T) {
 func TestEmbeddedServer(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
-	_, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold))...)
-	r := result.Raft
-	if r == nil || !r.Linked || r.Server != result.Tool.NATSServer {
-		t.Fatalf("Raft = %+v, want the linked version", r)
+	_, result := run(t, tgt.check(writeProfile(t, short, ackThreshold))...)
+	r := result.TestCluster
+	if r == nil || r.Server != "" || result.Tool.NATSServer == "" {
+		t.Fatalf("test cluster = %+v, want the linked version", r)
 	}
 	if r.Peers == nil || r.Peers.Path != tgt.memory {
-		t.Errorf("Raft = %+v, want the peers in %s", r, tgt.memory)
+		t.Errorf("test cluster = %+v, want the peers in %s", r, tgt.memory)
 	}
-	ackLatencies(t, result, "cluster")
+	ackLatencies(t, result)
 }
 
 // An installed nats-server cannot be made to take a meta snapshot, so a threshold on it cannot pass.
 func TestInstalledServer(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
-	profile := writeProfile(t, clusterStep("1s"), ackThreshold, "meta_snapshot.max < 2s")
+	profile := writeProfile(t, short, ackThreshold, "meta_snapshot.max < 2s")
 	o, result := run(t, tgt.check(profile, "--nats-server", natstest.Program(t))...)
-	r := result.Raft
-	if r == nil || r.Linked {
-		t.Fatalf("Raft = %+v, want an installed server", r)
+	r := result.TestCluster
+	if r == nil || r.Server == "" {
+		t.Fatalf("test cluster = %+v, want an installed server", r)
 	}
 	if o.Code == 0 {
 		t.Error("exit code 0 without a meta snapshot")
 	}
-	ackLatencies(t, result, "cluster")
+	ackLatencies(t, result)
 }
 
 // fakeServer returns a script that prints version for --version and otherwise runs body.
@@ -93,7 +86,7 @@ const supportedVersion = "nats-server: v2.12.4"
 func TestServerCrashIsToolError(t *testing.T) {
 	tgt := newTarget(t)
 	server := fakeServer(t, supportedVersion, `echo "panic: a broken build" >&2; exit 2`)
-	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--nats-server", server)...)
+	o, result := run(t, tgt.check(writeProfile(t, short, ackThreshold), "--nats-server", server)...)
 	clitest.RequireCode(t, o, 4)
 	if len(result.Incidents) != 1 || result.Incidents[0].Kind != results.ToolError {
 		t.Fatalf("incidents = %+v, want one tool error", result.Incidents)
@@ -101,14 +94,17 @@ func TestServerCrashIsToolError(t *testing.T) {
 	requireContains(t, result.Incidents[0].Detail, "exit status 2", "panic: a broken build")
 }
 
-// A round that --duration cuts short is not evidence of a hung volume.
+// A round that the time limit cuts short is not evidence of a hung volume.
 func TestTruncatedRoundIsInconclusive(t *testing.T) {
 	tgt := newTarget(t)
 	server := fakeServer(t, supportedVersion, "exec sleep 60")
-	o, result := run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--nats-server", server, "--duration", "5s")...)
+	o, result := run(t, tgt.check(writeProfile(t, shortSoak, ackThreshold), "--nats-server", server)...)
 	clitest.RequireCode(t, o, 4)
 	if result.Verdict.Status != results.Inconclusive || strings.Contains(o.Stdout, "I/O hang") {
 		t.Errorf("verdict %s, want INCONCLUSIVE without a hang", result.Verdict.Status)
+	}
+	if !result.HasIncident(results.OutOfTime) {
+		requireContains(t, o.Stderr, "timed out under CPU contention")
 	}
 }
 
@@ -118,7 +114,8 @@ func TestUnusableServerIsRejected(t *testing.T) {
 		"some other tool":      "is not a nats-server",
 		"nats-server: v2.9.25": "the Raft probes need 2.10 or newer",
 	} {
-		o := clitest.Run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold), "--nats-server", fakeServer(t, version, ""))...)
+		server := fakeServer(t, version, "")
+		o := clitest.Run(t, tgt.check(writeProfile(t, short, ackThreshold), "--nats-server", server)...)
 		clitest.RequireCode(t, o, 2)
 		requireContains(t, o.Stderr, want)
 	}
@@ -134,7 +131,7 @@ func TestSmallMemoryDirIsRejected(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	o := clitest.Run(t, tgt.check(writeProfile(t, clusterStep("1s"), ackThreshold))...)
+	o := clitest.Run(t, tgt.check(writeProfile(t, short, ackThreshold))...)
 	clitest.RequireCode(t, o, 2)
 	requireContains(t, o.Stderr, measure.Size(size).Human()+" available", "--memory-dir")
 	clitest.RequireEmpty(t, tgt.memory)

@@ -31,35 +31,28 @@ const hangTimeout = 2 * time.Minute
 // ackThreshold is the threshold of the tests that are not about a verdict.
 const ackThreshold = "publish_ack.max < 2s"
 
-// clusterStep returns a profile step that publishes to a cluster for the given time.
-func clusterStep(duration string) string {
-	return `
-  - name: cluster
-    probe: cluster
-    warmup: 200ms
-    duration: ` + duration
-}
+// The lengths of a profile. The short one publishes for about a second, and the long one lasts until the
+// test ends the run. A soak is the only kind of run whose duration is also its time limit.
+const short, long, shortSoak = "duration: 5s", "duration: 2m", "duration: 5s\nsoak: true"
 
-// writeProfile writes a profile with a light workload and returns its path.
-func writeProfile(t *testing.T, steps string, thresholds ...string) string {
+// writeProfile writes a profile that runs a light workload on a cluster, and returns its path.
+func writeProfile(t *testing.T, length string, thresholds ...string) string {
 	t.Helper()
 	text := `name: cluster
-description: Raft steps only
-max-duration: 4m
-rounds: 1
 workload:
-  messages-per-second: 100
-  message-size: 1KiB
-  streams: 2
-  consumers: 4
-  sync: default
-  cipher: none
-  compression: none
-steps:` + steps + "\nthresholds:\n"
+  streams: [{count: 2, rate: 100, size: 1KiB, consumers: [{count: 4}]}]
+steps: [cluster]
+` + length + "\nthresholds:\n"
 	for _, threshold := range thresholds {
 		text += fmt.Sprintf("  - fail: %s\n    why: test\n", threshold)
 	}
-	path := filepath.Join(t.TempDir(), "cluster.yaml")
+	return writeFile(t, "cluster.yaml", text)
+}
+
+// writeFile writes a temporary file and returns its path.
+func writeFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -102,14 +103,16 @@ func TestRunningClusterVerdicts(t *testing.T) {
 		if problems := doc.Verdict.Problems(); len(problems) > 0 {
 			t.Errorf("problems: %+v", problems)
 		}
-		count := func(id string) int64 { return measure.MergedRounds(doc.ServerRounds(id, "")).Count() }
+		count := func(m measure.Metric) int64 { return doc.Rounds.Readings(m).Merged().Count() }
 		if acks, deliveries := count(measure.PublishAck), count(measure.Delivery); acks != 1000 || deliveries == 0 {
 			t.Errorf("%d acks and %d deliveries, want 1,000 and some", acks, deliveries)
 		}
 		for i := range netcluster.Size {
-			for _, id := range []string{measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck} {
-				if len(doc.ServerRounds(id, netcluster.Name(i))) == 0 {
-					t.Errorf("no %s with %s as the leader", id, netcluster.Name(i))
+			for _, m := range []measure.Metric{
+				measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck,
+			} {
+				if len(doc.Rounds.Readings(m).Of(netcluster.Name(i))) == 0 {
+					t.Errorf("no %s with %s as the leader", m, netcluster.Name(i))
 				}
 			}
 		}
@@ -127,12 +130,82 @@ func TestRunningClusterVerdicts(t *testing.T) {
 		if len(problems) == 0 || problems[0].Cause == nil {
 			t.Fatalf("no problem with a cause: %+v", problems)
 		}
-		if found := problems[0].Cause; found.Name != cause.Storage || !slices.Equal(found.Servers, []string{"nats-1"}) {
+		if found := problems[0].Cause; found.Name != cause.Device || !slices.Equal(found.Servers, []string{"nats-1"}) {
 			t.Errorf("the cause is %+v, want the storage of nats-1", found)
 		}
 		must(t, c.SetFaults(1))
 	})
 	clitest.WaitFor(t, "the streams to be removed", hangTimeout, func() bool { return len(c.streamNames(t)) == 0 })
+}
+
+// groupsProfile has a busy R1 stream, an R3 work queue and a KV bucket. Its first group publishes more than
+// the footprint allows, so that the limits of the streams matter.
+const groupsProfile = `name: groups
+extends: raft
+workload:
+  streams:
+    - {name: events, rate: 400, size: 16KiB, replicas: 1, consumers: [{count: 2}]}
+    - {name: jobs, count: 2, rate: 50, size: 1KiB, config: {retention: workqueue}, consumers: [{count: 2}]}
+    - name: sessions
+      rate: 20
+      size: 256
+      keys: 50
+      config: {max_msgs_per_subject: 1}
+      consumers: [{count: 2, fanout: 2, config: {ack_policy: none, mem_storage: true, num_replicas: 1}}]
+`
+
+// The stream groups of a profile run at once, each with its own settings, rate and rows, in one footprint.
+func TestRunningClusterStreamGroups(t *testing.T) {
+	const seconds, footprint = 10, 48 * mib
+	c := startRunningCluster(t, netcluster.Config{}, 1024*mib)
+	var o clitest.Outcome
+	var doc clitest.ResultFile
+	type settings struct {
+		Replicas   int
+		Retention  jetstream.RetentionPolicy
+		PerSubject int64
+	}
+	seen := map[string]settings{} // of the streams with consumers
+	growth := c.growthDuring(t, func() {
+		repeatDuring(time.Second, func() {
+			o, doc = run(t, "check", c.url, "--profile", writeFile(t, "groups.yaml", groupsProfile),
+				"--duration", fmt.Sprint(seconds), "--max-footprint", fmt.Sprint(footprint))
+		}, func() {
+			for info := range c.js.ListStreams(t.Context()).Info() {
+				if s := info.Config; info.State.Consumers > 0 {
+					seen[s.Name] = settings{s.Replicas, s.Retention, max(0, s.MaxMsgsPerSubject)}
+				}
+			}
+		})
+	})
+	clitest.RequireCode(t, o, 0)
+	streams := map[settings]int{}
+	for _, s := range seen {
+		streams[s]++
+	}
+	if want := map[settings]int{
+		{1, jetstream.LimitsPolicy, 0}: 1, {3, jetstream.WorkQueuePolicy, 0}: 2, {3, jetstream.LimitsPolicy, 1}: 1,
+	}; !maps.Equal(streams, want) {
+		t.Errorf("streams by settings = %+v, want %+v", streams, want)
+	}
+	for group, rate := range map[string]int64{"events": 400, "jobs": 50, "sessions": 20} {
+		count := func(m measure.Metric) int64 { return doc.Rounds.Readings(m).Of(group).Merged().Count() }
+		if acks, read := count(measure.PublishAck), count(measure.Delivery); acks != rate*seconds || read == 0 {
+			t.Errorf("%s: %d acks and %d deliveries, want %d and some", group, acks, read, rate*seconds)
+		}
+		for _, m := range []measure.Metric{measure.PublishAck, measure.Delivery} {
+			requireContains(t, o.Stdout, fmt.Sprintf("%s (%s)", m.Title(), group))
+		}
+	}
+	t.Logf("a volume grew by %.1f MiB, with a footprint of %.1f MiB",
+		float64(growth)/mib, float64(doc.Cluster.Footprint)/mib)
+	// A busy machine deletes blocks late. Without limits, the first group alone would store 75 MiB.
+	if doc.Cluster.Footprint > footprint || growth > footprint*5/4 {
+		t.Errorf("the run exceeded its footprint of %d MiB", footprint/mib)
+	}
+	if left := c.streamNames(t); len(left) > 0 {
+		t.Errorf("streams were left behind: %v", left)
+	}
 }
 
 // However a check ends, the account ends up with only the user's stream, which has not changed.

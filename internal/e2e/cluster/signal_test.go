@@ -19,7 +19,7 @@ import (
 
 // longCheck returns the arguments of a check that is still running when it is signaled.
 func longCheck(t *testing.T, tgt target, more ...string) []string {
-	return tgt.check(writeProfile(t, clusterStep("2m"), ackThreshold), more...)
+	return tgt.check(writeProfile(t, long, ackThreshold), more...)
 }
 
 func TestInterruptStopsServers(t *testing.T) {
@@ -138,7 +138,8 @@ func TestCleanAfterKill(t *testing.T) {
 		{"check --precondition", func(t *testing.T, tgt target) []string { return longCheck(t, tgt, "--precondition") }, hasScratchFiles},
 		{"bench", func(_ *testing.T, tgt target) []string { return []string{"bench", tgt.dir, "--probe", "fsync"} }, hasScratchFiles},
 		{"plan", func(t *testing.T, tgt target) []string {
-			return []string{"plan", tgt.dir, "--memory-dir", tgt.memory, "--profile", writeProfile(t, clusterStep("2s"), ackThreshold)}
+			profile := writeProfile(t, short, ackThreshold)
+			return []string{"plan", tgt.dir, "--memory-dir", tgt.memory, "--profile", profile}
 		}, hasScratchFiles},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -163,7 +164,7 @@ func TestNextRunRemovesLeftovers(t *testing.T) {
 	if !exists(tgt.dir, "storebench-*") || !exists(tgt.memory, "storebench-*") {
 		t.Fatal("the kill left no scratch directories to remove")
 	}
-	run(t, tgt.check(writeProfile(t, clusterStep("500ms"), ackThreshold))...) // newTarget verifies the result
+	run(t, tgt.check(writeProfile(t, "duration: 3s", ackThreshold))...) // newTarget verifies the result
 }
 
 func TestCleanUnmountsKilledSimulate(t *testing.T) {

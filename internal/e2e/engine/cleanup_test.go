@@ -25,7 +25,7 @@ import (
 func TestKilledRun(t *testing.T) {
 	t.Parallel()
 	v := newFUSEVolume(t)
-	run := startCheck(t, v.Path(), "--profile", writeProfile(t, "probe: fsync, duration: 2m"))
+	run := startCheck(t, v.Path(), "--profile", writeProfile(t, longFsync))
 	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
 	scratch := waitForFile(t, v.Path(), "storebench-*")
 	must(t, v.SetFaults(volumetest.Faults(t, "fsync 5m")...))
@@ -53,12 +53,13 @@ func TestKilledRun(t *testing.T) {
 
 func TestInterruptKeepsMeasurements(t *testing.T) {
 	dir := clitest.NewVolume(t)
-	run := startCheck(t, dir, "--profile", writeProfile(t, repeatedFsync))
-	waitForFile(t, dir, "storebench-*", "step0-[1-9]*") // any round but the first
+	run := startCheck(t, dir, "--profile", writeProfile(t, repeatedFsync), "--duration", "12s")
+	waitForFile(t, dir, "storebench-*", "round-[2-9]") // any round but the first
 	must(t, run.cmd.Process.Signal(os.Interrupt))
 	expect(t, run.wait().Outcome, 130)
-	if r := run.result(); len(r.Measured()) == 0 || !r.Interrupted || r.Verdict.Status == results.Pass {
-		t.Errorf("%d steps were measured, interrupted %v, verdict %v", len(r.Measured()), r.Interrupted, r.Verdict.Status)
+	r := run.result()
+	if len(r.Rounds) == 0 || !r.HasIncident(results.Interrupted) || r.Verdict.Status == results.Pass {
+		t.Errorf("%d rounds were measured, incidents %+v, verdict %v", len(r.Rounds), r.Incidents, r.Verdict.Status)
 	}
 	waitForCleanup(t, dir)
 }
@@ -101,14 +102,14 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 // A run counts the space that another run on the volume has claimed, and stops when another
 // process uses up the reserve.
 func TestReserve(t *testing.T) {
-	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 256 << 20, Dir: t.TempDir()}).Path()
+	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 80 << 20, Dir: t.TempDir()}).Path()
 	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
 	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
-	large := writeProfile(t, "probe: fsync, duration: 2m, set: {max-bytes: 130MiB, writes-per-second: 10}")
-	first := startCheck(t, a, "--profile", large)
+	flags := []string{"--profile", writeProfile(t, longFsync), "--min-free", "12MiB"} // each claims 32 MiB
+	first := startCheck(t, a, flags...)
 	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(a))
 	id := strings.TrimPrefix(filepath.Base(waitForFile(t, a, "storebench-*")), "storebench-")
-	expect(t, runCheck(t, b, "--profile", large).Outcome, 1, id)
+	expect(t, runCheck(t, b, flags...).Outcome, 1, id)
 	clitest.RequireEmpty(t, b)
 
 	free, err := volume.FreeSpace(root)
@@ -131,13 +132,13 @@ func TestStoreTooLarge(t *testing.T) {
 
 // --precondition writes the scratch area once before the rounds.
 func TestPrecondition(t *testing.T) {
-	const area = 64 << 20
+	const area = 32 << 20
 	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-	slow := writeProfile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 64MiB, writes-per-second: 10}")
+	short := writeProfile(t, shortFsync)
 	written := func(flag string) uint64 {
 		before, err := v.Counts()
 		must(t, err)
-		runCheck(t, v.Path(), "--profile", slow, flag).requireCompleted()
+		runCheck(t, v.Path(), "--profile", short, flag).requireCompleted()
 		after, err := v.Counts()
 		must(t, err)
 		clitest.RequireEmpty(t, v.Path())

@@ -8,9 +8,7 @@ import (
 	"testing"
 
 	"storebench/internal/simulate/faultfs"
-	"storebench/internal/testutil/runtest"
 	"storebench/internal/testutil/volumetest"
-	"storebench/results/capacity"
 )
 
 // The formula behind plan --requirements agrees with the demand that check measures. The loads are
@@ -21,19 +19,30 @@ func TestDemandFormula(t *testing.T) {
 		// A short round counts the first write of each file, and a journal commit or two.
 		slackIOPS, slackBytes = 10, 100e3
 	)
-	for _, tt := range []struct{ name, flags string }{
-		{"stream", "--rate 500 --streams 2 --consumers 20"},
-		{"workqueue", "--kind workqueue --rate 500 --streams 2 --consumers 10"},
-		{"interest", "--kind interest --rate 500 --streams 2 --consumers 10 --fanout 2"},
-		{"kv", "--kind kv --rate 1000 --streams 4 --keys 10000 --consumers 100 --fanout 25"},
-		{"sync always", "--sync always --rate 40 --streams 1 --consumers 1"},
-		{"sync always, R1 workqueue", "--sync always --kind workqueue --replicas 1 --rate 40 --streams 1 --consumers 1"},
+	for _, tt := range []struct {
+		name, flags string
+		groups      []string
+	}{
+		{"stream", "--rate 500 --streams 2 --consumers 20", nil},
+		{"workqueue", "--kind workqueue --rate 500 --streams 2 --consumers 10", nil},
+		{"interest", "--kind interest --rate 500 --streams 2 --consumers 10 --fanout 2", nil},
+		{"kv", "--kind kv --rate 1000 --streams 4 --keys 10000 --consumers 100 --fanout 25", nil},
+		{"sync always", "--sync always --rate 40 --streams 1 --consumers 1", nil},
+		{
+			"sync always, R1 workqueue",
+			"--sync always --kind workqueue --replicas 1 --rate 40 --streams 1 --consumers 1", nil,
+		},
+		{"several groups", "", []string{
+			"{name: events, rate: 500, size: 2KiB, replicas: 1, consumers: [{count: 5}]}",
+			"{name: jobs, count: 2, rate: 200, size: 1KiB, config: {retention: workqueue}, consumers: [{count: 4}]}",
+			"{name: sessions, rate: 200, size: 256, keys: 1000, config: {max_msgs_per_subject: 1}}",
+		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			volume := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-			flags := append(strings.Fields(tt.flags), "--size", "1KiB", "--profile", writeProfile(t, "probe: workload, duration: 6s", shortFsync))
-			run := runtest.Read(t, runCheck(t, volume.Path(), flags...).file)
-			measured, formula := capacity.Demand(run), run.Profile.Workload.Demand()
+			profile := writeProfile(t, "steps: [workload], duration: 10s", tt.groups...)
+			run := runCheck(t, volume.Path(), append(strings.Fields(tt.flags), "--profile", profile)...).result()
+			measured, formula := run.Verdict.Demand, run.Workload.Demand()
 			if measured == nil {
 				t.Fatal("the run measured no demand")
 			}

@@ -50,12 +50,11 @@ func TestVolumeServers(t *testing.T) {
 	if processes, threads := volume.Daemons(facts); len(processes) != 1 || !slices.Contains(threads, facts.Device.Name) {
 		t.Errorf("processes %v and threads %v, want one process and the threads of %s", processes, threads, facts.Device.Name)
 	}
-	run := runCheck(t, newFUSEVolume(t, "fsync cpu 100ms").Path(), "--profile", writeProfile(t, "probe: fsync, duration: 1s"))
+	run := runCheck(t, newFUSEVolume(t, "fsync cpu 100ms").Path(), "--profile", writeProfile(t, shortFsync))
 	run.requireCompleted()
-	result := run.result()
-	for _, m := range result.Measurements() {
-		if cpu := m.Rounds[0].Context.CPU; cpu.Volume == 0 {
-			t.Errorf("%s: no CPU time is attributed to the volume: %+v", m.Metric, cpu)
+	for i, r := range run.result().Rounds {
+		if cpu := r.System.CPU; cpu.Volume == 0 {
+			t.Errorf("round %d: no CPU time is attributed to the volume: %+v", i+1, cpu)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestHangInLongRound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			v := mount(t)
-			run := startCheck(t, v.Path(), "--profile", writeProfile(t, "probe: fsync, duration: 200s, set: {max-bytes: 1MiB, writes-per-second: 10}"))
+			run := startCheck(t, v.Path(), "--profile", writeProfile(t, longFsync))
 			clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
 			must(t, v.Stop())
 			t.Cleanup(func() { _ = v.Continue() }) // it may be running already
@@ -71,12 +71,12 @@ func TestHangInLongRound(t *testing.T) {
 func TestSlowIsNotHung(t *testing.T) {
 	t.Parallel()
 	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir(), Faults: volumetest.Faults(t, "flush 300ms")})
-	const storm = "probe: failover, duration: 1s, set: {groups: 4000, io-semaphore: 4096}"
-	run := runCheck(t, v.Path(), "--profile", writeProfile(t, storm, shortFsync))
+	profile := writeProfile(t, "steps: [failover, fsync], duration: 8s"+anyFsync, withRaftGroups(4000))
+	run := runCheck(t, v.Path(), "--profile", profile)
 	must(t, v.SetFaults())
 	run.requireCompleted()
 	run.incident(results.Aborted)
-	if result := run.result(); len(result.Step("step1").Measurements) == 0 {
+	if result := run.result(); len(result.Rounds.OfStep("fsync")) == 0 {
 		t.Error("the step after the storm was not measured")
 	}
 	waitForCleanup(t, v.Path())
@@ -107,7 +107,8 @@ func TestHungMemoryDirectory(t *testing.T) {
 func TestMemoryCleanedAfterHang(t *testing.T) {
 	t.Parallel()
 	v, memory := newFUSEVolume(t), clitest.NewVolume(t)
-	run := startCheck(t, v.Path(), "--profile", writeProfile(t, raftGroup, repeatedFsync), "--memory-dir", memory)
+	profile := writeProfile(t, "steps: [cluster, fsync], duration: 10s"+anyFsync)
+	run := startCheck(t, v.Path(), "--profile", profile, "--memory-dir", memory)
 	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(v.Path()))
 	resume := hang(t, v)
 	expect(t, run.wait().Outcome, 3, "storebench clean "+v.Path())
@@ -119,7 +120,7 @@ func TestMemoryCleanedAfterHang(t *testing.T) {
 // Preconditioning may take longer than the hang timeout as long as it makes progress.
 func TestPreconditionTimeout(t *testing.T) {
 	t.Parallel()
-	flags := []string{"--profile", writeProfile(t, "probe: fsync, duration: 300ms, set: {max-bytes: 32MiB}"), "--precondition"}
+	flags := []string{"--profile", writeProfile(t, shortFsync), "--precondition"}
 	slow, hung := newFUSEVolume(t, "fsync 3s"), newFUSEVolume(t, "fsync 3s")
 	slowRun, hungRun := startCheck(t, slow.Path(), flags...), startCheck(t, hung.Path(), flags...)
 	waitForFile(t, hung.Path(), "storebench-*", "precondition")
@@ -138,8 +139,12 @@ func TestTimeLimitDuringRound(t *testing.T) {
 	t.Parallel()
 	server := filepath.Join(t.TempDir(), "server")
 	must(t, os.WriteFile(server, []byte("#!/bin/sh\n[ \"$1\" = --version ] && exec echo nats-server: v2.15.3\nexec sleep 60\n"), 0o700))
-	run := runCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, raftGroup), "--nats-server", server, "--duration", "15s")
+	profile := writeProfile(t, raftGroup+", soak: true") // its duration is also its time limit
+	run := runCheck(t, clitest.NewVolume(t), "--profile", profile, "--nats-server", server, "--duration", "15s")
 	expect(t, run.Outcome, 4)
+	if r := run.result(); !r.HasIncident(results.OutOfTime) {
+		expect(t, run.Outcome, 4, "timed out under CPU contention")
+	}
 	if strings.Contains(run.Stdout, "I/O hang") {
 		t.Error("the report blames the volume")
 	}

@@ -6,6 +6,7 @@ package engine_test
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -57,34 +58,31 @@ func serveNATS(args []string) error {
 // hangTimeout bounds waits that only a hang would exceed, even on a busy machine.
 const hangTimeout = time.Minute
 
-// Steps for profile. The repeated one lasts until the test ends the run.
+// Profiles for writeProfile. Any volume passes their thresholds. The rounds of repeatedFsync last until the
+// test ends the run, and a single one of longFsync outlasts the timeout of wait.
 const (
-	shortFsync    = "probe: fsync, duration: 300ms, set: {max-bytes: 1MiB}"
-	repeatedFsync = shortFsync + ", rounds: 200"
-	raftGroup     = "probe: cluster, duration: 1s"
+	anyFsync      = `, thresholds: [{fail: "fsync.max < 1h", why: test}]`
+	shortFsync    = "steps: [fsync], duration: 3s" + anyFsync
+	repeatedFsync = "steps: [fsync], duration: 1m" + anyFsync
+	longFsync     = "steps: [fsync], duration: 20m" + anyFsync
+	raftGroup     = "steps: [cluster], duration: 5s"
 )
 
-// writeProfile writes a profile and returns its path. Its steps have one round by default, and its
-// only threshold applies if a step runs the fsync probe.
-func writeProfile(t *testing.T, steps ...string) string {
+// writeProfile writes a profile with the given fields, and returns its path. Its workload is a light one, unless
+// it has stream groups of its own.
+func writeProfile(t *testing.T, fields string, groups ...string) string {
 	t.Helper()
-	text := `name: test
-description: short rounds
-workload: {messages-per-second: 100, message-size: 1KiB, streams: 2, consumers: 2, sync: default, cipher: none, compression: none, io-semaphore: 0}
-max-duration: 4m
-rounds: 1
-steps:
-`
-	thresholds := ""
-	for i, step := range steps {
-		text += fmt.Sprintf("  - {name: step%d, %s}\n", i, step)
-		if strings.HasPrefix(step, "probe: fsync,") {
-			thresholds = `{fail: "fsync.max < 1h", why: "Any volume passes."}`
-		}
-	}
+	streams := cmp.Or(strings.Join(groups, ", "), "{count: 2, rate: 100, size: 1KiB, consumers: [{count: 2}]}")
+	text := fmt.Sprintf("{name: test, workload: {streams: [%s]}, %s}\n", streams, fields)
 	file := filepath.Join(t.TempDir(), "test.yaml")
-	must(t, os.WriteFile(file, []byte(text+"thresholds: ["+thresholds+"]\n"), 0o600))
+	must(t, os.WriteFile(file, []byte(text), 0o600))
 	return file
+}
+
+// withRaftGroups returns a stream group with which a server has n Raft groups, but few files.
+func withRaftGroups(n int) string {
+	const metaAndStream = 2
+	return fmt.Sprintf("{rate: 100, size: 1KiB, consumers: [{count: %d, config: {mem_storage: true}}]}", n-metaAndStream)
 }
 
 func must(t *testing.T, err error) {
@@ -112,7 +110,7 @@ func hang(t *testing.T, v *faultfs.File) (resume func()) {
 	return func() { must(t, v.Continue()) }
 }
 
-// check is a run of storebench check.
+// check is a run of storebench check, or of bench.
 type check struct {
 	clitest.Outcome // set by wait
 	t               *testing.T
@@ -124,8 +122,15 @@ type check struct {
 // startCheck starts storebench check on dir, with a text report and a result file.
 func startCheck(t *testing.T, dir string, flags ...string) *check {
 	t.Helper()
+	return start(t, "check", dir, flags...)
+}
+
+// start is startCheck for any command that measures a volume.
+func start(t *testing.T, command, dir string, flags ...string) *check {
+	t.Helper()
 	c := &check{t: t, file: filepath.Join(t.TempDir(), "run.json")}
-	c.cmd = clitest.Command(t, clitest.Path, append([]string{"check", dir, "-o", "text", "-o", "json=" + c.file}, flags...)...)
+	args := append([]string{command, dir, "-o", "text", "-o", "json=" + c.file}, flags...)
+	c.cmd = clitest.Command(t, clitest.Path, args...)
 	c.cmd.Stdout, c.cmd.Stderr = &c.stdout, &c.stderr
 	c.cmd.WaitDelay = 0 // wait must hang if a stuck worker inherited the output pipes
 	must(t, c.cmd.Start())
@@ -173,8 +178,8 @@ func (c *check) incident(kind results.IncidentKind) results.Incident {
 func (c *check) requireCompleted() {
 	c.t.Helper()
 	run := c.result()
-	if len(run.Measured()) == 0 || slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return in.Kind == results.Stalled }) {
-		c.t.Errorf("%d steps were measured, incidents %+v", len(run.Measured()), run.Incidents)
+	if len(run.Rounds) == 0 || run.HasIncident(results.Stalled) {
+		c.t.Errorf("%d rounds were measured, incidents %+v", len(run.Rounds), run.Incidents)
 	}
 }
 

@@ -10,43 +10,29 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
+	"storebench/internal/engine"
 	"storebench/internal/testutil/clitest"
-	"storebench/probes"
 )
 
-// probeShards is the number of profiles over which the probes are spread. The Raft probes are spread
-// separately: they take longest, and each profile needs one, because only they write to the memory directory.
-const probeShards = 2
-
-// shardProfile returns a profile with a short round of each probe in a part.
-func shardProfile(t *testing.T, part int) string {
+// everyProbe returns the flags of a check and of a benchmark that together run each probe briefly. Both run a
+// cluster, because only that writes to the memory directory. The benchmark takes the catch-up, of which a
+// check has several rounds.
+func everyProbe(t *testing.T) map[string][]string {
 	t.Helper()
-	small := map[string]string{
-		"max-bytes": "1MiB", "groups": "8", "dirty": "256KiB", "blocks": "3", "block-size": "64KiB", "subjects": "10",
-		"consumers": "3", "store-size": "4MiB", "stream-size": "2MiB", "rate": "100", "streams": "2",
+	steps := slices.DeleteFunc(engine.StepNames(), func(name string) bool { return name == "catchup" })
+	others, _ := engine.BenchProbes()
+	others = slices.DeleteFunc(others, func(name string) bool { return slices.Contains(steps, name) })
+	profile := writeProfile(t, fmt.Sprintf("steps: [%s], duration: 6s", strings.Join(steps, ", ")))
+	return map[string][]string{
+		"check": {"--profile", profile, "--stored", "4MiB", "--precondition"},
+		"bench": {
+			"--profile", profile, "--stored", "2MiB", "--probe", strings.Join(others, ","),
+			"--concurrency", "2", "--rounds", "1", "--duration", "4s",
+		},
 	}
-	var steps []string
-	seen := map[bool]int{}
-	for _, name := range probes.Names() {
-		probe, err := probes.New(name)
-		must(t, err)
-		raft := probe.Info().Raft
-		if seen[raft]++; seen[raft]%probeShards != part {
-			continue
-		}
-		var set []string
-		for parameter, value := range small {
-			if probes.Has(probe, parameter) && probes.Set(probe, parameter, value) == nil {
-				set = append(set, parameter+": "+value)
-			}
-		}
-		steps = append(steps, fmt.Sprintf("probe: %s, duration: 300ms, set: {%s}", name, strings.Join(set, ", ")))
-	}
-	return writeProfile(t, steps...)
 }
 
 // mutatingCalls are the system calls that create, write, rename or remove a file by name.
@@ -83,11 +69,19 @@ func TestScratchAccess(t *testing.T) {
 
 // Every probe and cluster node writes relative to an open scratch directory.
 func testProbesUseNoPaths(t *testing.T) {
-	for part := range probeShards {
-		t.Run("probes "+strconv.Itoa(part), func(t *testing.T) {
+	for command, flags := range everyProbe(t) {
+		t.Run("probes of "+command, func(t *testing.T) {
 			t.Parallel()
 			dir, memory := clitest.NewVolume(t), clitest.NewVolume(t)
-			lines := trace(t, mutatingCalls, "check", dir, "--profile", shardProfile(t, part), "--precondition", "--memory-dir", memory)
+			file := filepath.Join(t.TempDir(), "run.json")
+			args := append([]string{command, dir, "--memory-dir", memory, "-o", file}, flags...)
+			lines := trace(t, mutatingCalls, args...)
+			run := clitest.ReadResult(t, file)
+			for _, s := range run.Steps {
+				if len(run.Rounds.OfStep(s.Name)) == 0 {
+					t.Errorf("%s did not run; incidents %+v", s.Name, run.Incidents)
+				}
+			}
 			for _, d := range []string{dir, memory} {
 				if countMatches(lines, `openat\(AT_FDCWD<`+regexp.QuoteMeta(d)+`/storebench-[^>]*>, .*O_CREAT`) == 0 {
 					t.Errorf("nothing was written to %s", d)
@@ -102,7 +96,7 @@ func testProbesUseNoPaths(t *testing.T) {
 func testCommandsUseNoPaths(t *testing.T) {
 	for name, command := range map[string]string{
 		"bench": `"$0" bench "$1" --probe fsync --concurrency 1,2 --rounds 1`,
-		"plan":  `"$0" plan "$1" --profile quick --probe fsync,write-iops --duration 15s`,
+		"plan":  `"$0" plan "$1" --profile "$2"`,
 		"clean": `"$0" clean "$1"`,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -111,7 +105,8 @@ func testCommandsUseNoPaths(t *testing.T) {
 			if name == "clean" {
 				abandonScratch(t, dir)
 			}
-			lines := traceCommand(t, mutatingCalls, "sh", "-c", command, clitest.Path, dir)
+			profile := writeProfile(t, "steps: [fsync, write-iops], duration: 4s"+anyFsync)
+			lines := traceCommand(t, mutatingCalls, "sh", "-c", command, clitest.Path, dir, profile)
 			if countMatches(lines, `unlinkat\(\d+<`+regexp.QuoteMeta(dir)+`[^>]*>, "storebench-`) == 0 {
 				t.Errorf("no scratch directory was removed:\n%s", strings.Join(lines[max(0, len(lines)-20):], "\n"))
 			}
@@ -153,13 +148,17 @@ func swap(scratch, victim string) error {
 
 // After a swap the run keeps writing to the directory that it created, and removes that one.
 func testScratchDirectorySwapped(t *testing.T) {
-	for _, probe := range []string{"vote-write", "full-state", "cluster"} {
+	for probe, flags := range map[string][]string{
+		"vote-write":       {"--concurrency", "8"},
+		"write-full-state": {"--concurrency", "2"},
+		"cluster":          {"--profile", writeProfile(t, raftGroup), "--stored", "4MiB"},
+	} {
 		t.Run("swapped during "+probe, func(t *testing.T) {
 			t.Parallel()
 			dir, victim := clitest.NewVolume(t), filepath.Join(t.TempDir(), "victim")
 			must(t, os.WriteFile(victim, []byte("original"), 0o600))
-			run := startCheck(t, dir, "--profile", writeProfile(t, "probe: "+probe+", duration: 1s, rounds: 2"))
-			waitForFile(t, dir, "storebench-*", "step0-*", "*")
+			run := start(t, "bench", dir, append(flags, "--probe", probe, "--rounds", "2", "--duration", "5500ms")...)
+			waitForFile(t, dir, "storebench-*", "round-*", "*")
 			must(t, swap(waitForFile(t, dir, "storebench-*"), victim))
 			run.wait()
 			if got, err := os.ReadFile(victim); err != nil || string(got) != "original" {

@@ -3,7 +3,6 @@
 package engine_test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,12 +16,25 @@ import (
 
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
+	"storebench/probes"
+	"storebench/results/measure"
 )
 
 // trace runs storebench under strace -y and returns the given system calls, one per line.
 func trace(t *testing.T, calls string, args ...string) []string {
 	t.Helper()
 	return traceCommand(t, calls, append([]string{clitest.Path}, args...)...)
+}
+
+// traceProbe traces one short round of a probe with one caller, and also returns what it measured.
+func traceProbe(t *testing.T, calls, probe string, flags ...string) ([]string, measure.Rounds) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "run.json")
+	lines := trace(t, calls, append([]string{
+		"bench", clitest.NewVolume(t), "--probe", probe, "--concurrency", "1", "--rounds", "1", "--duration", "3s",
+		"-o", file,
+	}, flags...)...)
+	return lines, clitest.ReadResult(t, file).Rounds
 }
 
 // traceCommand is like trace for any command.
@@ -56,8 +68,8 @@ func countMatches(lines []string, pattern string) int {
 // file, a rename and an fsync of the directory.
 func TestElectionStormSyscalls(t *testing.T) {
 	const groups, writes = 50, 2
-	step := fmt.Sprintf("probe: failover, duration: 300ms, set: {groups: %d}", groups)
-	lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step))
+	profile := writeProfile(t, "steps: [failover], duration: 4s", withRaftGroups(groups))
+	lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", profile)
 	storms := countMatches(lines, `openat\(.*/storm/S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
 	if storms == 0 {
 		t.Fatal("no storm ran")
@@ -79,20 +91,10 @@ func TestBlockWriteSyscalls(t *testing.T) {
 	for mode, perMessage := range map[string]int{"always": 1, "default": 0} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			file := filepath.Join(t.TempDir(), "run.json")
-			step := "probe: block-write, duration: 500ms, set: {mode: open, sync: " + mode + "}"
-			lines := trace(t, "pwrite64,write,fsync", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step), "-o", "json="+file)
+			lines, rounds := traceProbe(t, "pwrite64,write,fsync", "block-write", "--sync", mode, "--size", "64")
 			writes := countMatches(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := countMatches(lines, `fsync\(\d+<[^>]*\.blk>`)
-			stored := int64(0)
-			run := clitest.ReadResult(t, file)
-			for _, m := range run.Measurements() {
-				for _, r := range m.Rounds {
-					if m.Metric == "store" {
-						stored += r.Distribution.Count()
-					}
-				}
-			}
+			stored := rounds.Readings(measure.BlockWrite).Merged().Count()
 			if stored == 0 || int64(writes) < stored {
 				t.Errorf("%d messages measured and %d writes traced, want at least one write per message", stored, writes)
 			}
@@ -105,7 +107,7 @@ func TestBlockWriteSyscalls(t *testing.T) {
 
 // lastChecksum reads a whole block if it is encrypted and 8 bytes if not, both with a cold page cache.
 func TestLastChecksumSyscalls(t *testing.T) {
-	const block = 1 << 20
+	const block = probes.ChecksumBlockSize
 	blockRead := regexp.MustCompile(`(read|pread64)\(\d+<[^>]*\.blk>.* = (\d+)$`)
 	for cipher, want := range map[string]struct {
 		call     string
@@ -113,10 +115,9 @@ func TestLastChecksumSyscalls(t *testing.T) {
 	}{"chacha": {"read", block * 9 / 10, block}, "none": {"pread64", 8, 8}} {
 		t.Run(cipher, func(t *testing.T) {
 			t.Parallel()
-			file := filepath.Join(t.TempDir(), "run.json")
-			step := "probe: last-checksum, duration: 500ms, set: {block-size: 1MiB, concurrency: 1, cipher: " + cipher + "}"
-			reads, rounds := 0, 0
-			for _, line := range trace(t, "read,pread64", "check", clitest.NewVolume(t), "--profile", writeProfile(t, step), "-o", "json="+file) {
+			lines, rounds := traceProbe(t, "read,pread64", "last-checksum", "--cipher", cipher)
+			reads, cold := 0, rounds.Readings(measure.LastChecksum)
+			for _, line := range lines {
 				if got := blockRead.FindStringSubmatch(line); got != nil {
 					reads++
 					if bytes, _ := strconv.Atoi(got[2]); got[1] != want.call || bytes < want.min || bytes > want.max {
@@ -124,20 +125,16 @@ func TestLastChecksumSyscalls(t *testing.T) {
 					}
 				}
 			}
-			run := clitest.ReadResult(t, file)
-			for _, m := range run.Measurements() {
-				if c := m.Rounds[0].Context; m.Metric == "cold" {
-					rounds++
-					if c.Cache == nil || !c.Cache.Cold() || c.Cache.Pages == 0 {
-						t.Errorf("the page cache was not dropped: %+v", c.Cache)
-					}
-					if c.Device == nil || c.Device.Reads == 0 {
-						t.Errorf("the blocks did not come from the disk: %+v", c.Device)
-					}
+			for _, r := range cold {
+				if c := r.System.Cache; c == nil || !c.Cold() || c.Pages == 0 {
+					t.Errorf("the page cache was not dropped: %+v", c)
+				}
+				if d := r.System.Device; d == nil || d.Reads == 0 {
+					t.Errorf("the blocks did not come from the disk: %+v", d)
 				}
 			}
-			if reads == 0 || rounds == 0 {
-				t.Errorf("%d block reads in %d cold rounds", reads, rounds)
+			if reads == 0 || len(cold) == 0 {
+				t.Errorf("%d block reads in %d cold rounds", reads, len(cold))
 			}
 		})
 	}

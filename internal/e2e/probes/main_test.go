@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 	"storebench/probes"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -43,26 +43,35 @@ func TestMain(m *testing.M) {
 // timeout only guards against a hang.
 const timeout = 2 * time.Minute
 
-// newProbe returns the named probe with parameters given as "name=value".
-func newProbe(t *testing.T, name string, parameters ...string) probes.Probe {
-	t.Helper()
-	p, err := probes.New(name)
-	if err != nil {
-		t.Fatal(err)
+// startupTimeout lets a cluster form on a busy machine.
+const startupTimeout = 90 * time.Second
+
+// The settings of a server that most tests use.
+var (
+	syncDefault = workload.Server{Semaphore: natsfs.DefaultConcurrentIO}
+	syncAlways  = workload.Server{Semaphore: natsfs.DefaultConcurrentIO, SyncInterval: workload.SyncAlways}
+)
+
+// newWorkload returns 4 replicated streams with 4 consumers.
+func newWorkload(server workload.Server, rate float64) workload.Workload {
+	return workload.Workload{Server: server, Streams: []workload.StreamGroup{
+		{Count: 4, Rate: rate, Size: 1 << 10, Replicas: 3, Consumers: []workload.ConsumerGroup{{Count: 4}}},
+	}}
+}
+
+// newCluster returns a cluster with a light load, since the tests share the CPUs.
+func newCluster(server workload.Server) *probes.Cluster {
+	return &probes.Cluster{
+		Workload: newWorkload(server, 200), MaxStored: 32 << 20, Maintenance: true, StartupTimeout: startupTimeout,
 	}
-	if p.Info().Raft {
-		parameters = append([]string{"startup-timeout=90s"}, parameters...)
-	}
-	if name == "cluster" { // the tests share the CPUs
-		parameters = append([]string{"rate=200", "consumers=4"}, parameters...)
-	}
-	for _, parameter := range parameters {
-		name, value, _ := strings.Cut(parameter, "=")
-		if err := probes.Set(p, name, value); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return p
+}
+
+func newReplay(w workload.Workload) *probes.Workload {
+	return &probes.Workload{Replay: probes.Replay{Workload: w}}
+}
+
+func newStores(server workload.Server, streams int) probes.Stores {
+	return probes.Stores{Server: server, Streams: streams, Size: 1 << 10}
 }
 
 // newEnv returns the environment of one round in a new directory below parent. Servers
@@ -96,7 +105,7 @@ func setFaults(t *testing.T, volume *faultfs.Block, faults ...string) {
 }
 
 // run runs one round, which must succeed.
-func run(t *testing.T, p probes.Probe, env *probes.Env) []measure.Measurement {
+func run(t *testing.T, p probes.Probe, env *probes.Env) measure.Rounds {
 	t.Helper()
 	measured, err := p.Run(t.Context(), env)
 	if err != nil {
@@ -107,9 +116,9 @@ func run(t *testing.T, p probes.Probe, env *probes.Env) []measure.Measurement {
 
 // start runs a round in the background and returns once it has stored messages. The
 // returned function waits for the round to end.
-func start(t *testing.T, p probes.Probe, env *probes.Env) (wait func() ([]measure.Measurement, error)) {
+func start(t *testing.T, p probes.Probe, env *probes.Env) (wait func() (measure.Rounds, error)) {
 	t.Helper()
-	var measured []measure.Measurement
+	var measured measure.Rounds
 	var err error
 	var done atomic.Bool
 	go func() {
@@ -122,7 +131,7 @@ func start(t *testing.T, p probes.Probe, env *probes.Env) (wait func() ([]measur
 		}
 		return hasMessages(env.Dir)
 	})
-	return func() ([]measure.Measurement, error) {
+	return func() (measure.Rounds, error) {
 		t.Helper()
 		await(t, "the end of the round", done.Load)
 		return measured, err
@@ -151,18 +160,13 @@ func await(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-func hasMetric(measured []measure.Measurement, name string) bool {
-	return slices.ContainsFunc(measured, func(m measure.Measurement) bool { return m.Metric == name })
-}
+func hasMetric(measured measure.Rounds, m measure.Metric) bool { return len(measured.Readings(m)) > 0 }
 
-// metric returns the round of the named metric, which must have been measured.
-func metric(t *testing.T, measured []measure.Measurement, name string) measure.Round {
+// metric returns the first reading of a metric, which must have been measured.
+func metric(t *testing.T, measured measure.Rounds, m measure.Metric) measure.Reading {
 	t.Helper()
-	for _, m := range measured {
-		if m.Metric == name {
-			return m.Rounds[0]
-		}
+	if !hasMetric(measured, m) {
+		t.Fatalf("%s was not measured, only %v", m, measured.Metrics())
 	}
-	t.Fatalf("%s was not measured: %v", name, measured)
-	return measure.Round{}
+	return measured.Readings(m)[0]
 }

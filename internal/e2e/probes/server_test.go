@@ -18,6 +18,7 @@ import (
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/testutil/natstest"
 	"storebench/probes"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -47,12 +48,14 @@ func TestServerOnVolumeNeverStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
 	injectFault(t, env, "/server-0", "exec sleep 1000")
-	r := metric(t, run(t, newProbe(t, "cluster", "startup-timeout=15s"), env), "cluster_formed")
-	if d := r.Distribution; d.Unfinished != 1 || d.Count() != 0 {
+	p := newCluster(syncDefault)
+	p.StartupTimeout = 15 * time.Second
+	r := metric(t, run(t, p, env), measure.ClusterStartup)
+	if d := r.Latency; d.Unfinished != 1 || d.Count() != 0 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
-	if want := "nats-server 0: [warning] "; len(r.Context.Log) == 0 || !strings.HasPrefix(r.Context.Log[0].Text, want) {
-		t.Errorf("log %+v, want a line %q", r.Context.Log, want)
+	if want := "nats-server 0: [warning] "; len(r.System.Log) == 0 || !strings.HasPrefix(r.System.Log[0].Text, want) {
+		t.Errorf("log %+v, want a line %q", r.System.Log, want)
 	}
 }
 
@@ -61,7 +64,9 @@ func TestNoServerStarts(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), time.Second)
 	injectFault(t, env, ".", "exec sleep 1000")
-	_, err := newProbe(t, "cluster", "startup-timeout=2s").Run(t.Context(), env)
+	p := newCluster(syncDefault)
+	p.StartupTimeout = 2 * time.Second
+	_, err := p.Run(t.Context(), env)
 	if _, ok := errors.AsType[*natscluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
 		t.Errorf("got %v, want a FormationError with the server's log", err)
 	}
@@ -74,11 +79,11 @@ func TestServerCrashes(t *testing.T) {
 		t.Run(pattern, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
 			injectFault(t, env, pattern, "exit 2")
-			measured, err := newProbe(t, "cluster").Run(t.Context(), env)
+			measured, err := newCluster(syncDefault).Run(t.Context(), env)
 			if _, ok := errors.AsType[*natscluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
 				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
 			}
-			if hasMetric(measured, "ack") {
+			if hasMetric(measured, measure.PublishAck) {
 				t.Errorf("measured %v with a dead server", measured)
 			}
 		})
@@ -92,7 +97,7 @@ func TestServerSignaled(t *testing.T) {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
 			env := newEnv(t, t.TempDir(), 3*time.Second)
-			wait := start(t, newProbe(t, "cluster"), env)
+			wait := start(t, newCluster(syncDefault), env)
 			pids := serversUsing(env.Dir)
 			if len(pids) != 1 {
 				t.Fatalf("servers on the volume: %v, want one", pids)
@@ -104,7 +109,7 @@ func TestServerSignaled(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) {
 				t.Errorf("got %v, want %q and no ErrVolume", err, want)
 			}
-			if hasMetric(measured, "ack") {
+			if hasMetric(measured, measure.PublishAck) {
 				t.Errorf("measured %v, want no latencies", measured)
 			}
 		})
@@ -142,7 +147,9 @@ func TestLoggedPause(t *testing.T) {
 		t.Run(server, func(t *testing.T) {
 			env := newEnv(t, t.TempDir(), 2*time.Second)
 			injectFault(t, env, server, repeatLine(slowLine))
-			log := metric(t, run(t, newProbe(t, "cluster", "rate=100"), env), "ack").Context.Log
+			p := newCluster(syncDefault)
+			p.Workload.Streams[0].Rate = 100
+			log := metric(t, run(t, p, env), measure.PublishAck).System.Log
 			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Seconds == 2.5 }); got != want {
 				t.Errorf("log %+v, want the pause: %v", log, want)
 			}
@@ -155,29 +162,29 @@ func TestServerResourceLimit(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, t.TempDir(), 500*time.Millisecond)
 	injectFault(t, env, "/server-0", repeatLine("[1] 2025/01/01 00:00:00.000000 [ERR] RAFT [a - g] Critical write error: write 1.blk: file too large"))
-	if _, err := newProbe(t, "cluster").Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
+	if _, err := newCluster(syncDefault).Run(t.Context(), env); !errors.Is(err, syscall.EFBIG) {
 		t.Errorf("got %v, want EFBIG", err)
 	}
 }
 
-// A server catches up from a snapshot or from the Raft log, and ends up with every message.
+// A server catches up from a snapshot, and ends up with every message.
 func TestCatchup(t *testing.T) {
 	t.Parallel()
-	for cause, test := range map[string]struct {
-		parameters []string
-		missed     float64 // bytes, at least
-	}{
-		"wipe": {[]string{"delivery=push", "ack-policy=all", "cipher=chacha"}, 8 << 20},
-		"wal":  {[]string{"ack-policy=none", "pull-batch=10", "go-memory-limit=256MiB", "settle-time=500ms"}, 1.9 * (1 << 20)},
-	} {
-		t.Run(cause, func(t *testing.T) {
-			p := newProbe(t, "catchup", append(test.parameters, "cause="+cause, "stream-size=8MiB", "consumers=2", "rate=100")...)
-			measured := run(t, p, newEnv(t, t.TempDir(), 200*time.Millisecond))
-			if missed := *metric(t, measured, "missed").Value; missed < test.missed {
-				t.Errorf("the server missed %.0f bytes, want at least %.0f", missed, test.missed)
+	const streamSize = 8 << 20
+	for ackPolicy, cipher := range map[string]string{workload.AckAll: workload.CipherChaCha, workload.AckNone: ""} {
+		t.Run("ack "+ackPolicy, func(t *testing.T) {
+			w := newWorkload(syncDefault, 100)
+			w.Server.Cipher = cipher
+			w.Streams[0].Consumers[0] = workload.ConsumerGroup{
+				Count: 2, Config: workload.ConsumerConfig{AckPolicy: ackPolicy},
 			}
-			current := metric(t, measured, "current").Distribution
-			if missing := *metric(t, measured, "missing").Value; current.Count() != 1 || missing != 0 {
+			p := &probes.Catchup{Workload: w, StreamSize: streamSize, StartupTimeout: startupTimeout}
+			measured := run(t, p, newEnv(t, t.TempDir(), 200*time.Millisecond))
+			if speed := metric(t, measured, measure.CatchupSpeed); *speed.Value*speed.Elapsed < streamSize {
+				t.Errorf("the server received %.0f bytes, want at least %d", *speed.Value*speed.Elapsed, streamSize)
+			}
+			current := metric(t, measured, measure.CatchupTime).Latency
+			if missing := *metric(t, measured, measure.CatchupMissing).Value; current.Count() != 1 || missing != 0 {
 				t.Errorf("missing = %v, current = %+v; want 0 and one finished catch-up", missing, current)
 			}
 			checkParts(t, measured)
@@ -186,23 +193,19 @@ func TestCatchup(t *testing.T) {
 }
 
 // checkParts checks that the parts of each server's peak memory add up.
-func checkParts(t *testing.T, measured []measure.Measurement) {
+func checkParts(t *testing.T, measured measure.Rounds) {
 	t.Helper()
-	peaks, parts := map[string]float64{}, map[string]float64{}
-	for _, m := range measured {
-		switch m.Metric {
-		case "peak":
-			peaks[m.Labels["server"]] = *m.Rounds[0].Value
-		case "peak_part":
-			parts[m.Labels["server"]] += *m.Rounds[0].Value
+	peaks := measured.Readings(measure.CatchupMemory)
+	if len(peaks.Subjects()) != 3 {
+		t.Errorf("peaks of %v, want three servers", peaks.Subjects())
+	}
+	for _, peak := range peaks {
+		sum := 0.0
+		for _, part := range peak.Parts {
+			sum += part.Bytes
 		}
-	}
-	if len(peaks) != 3 {
-		t.Errorf("peaks = %v, want three servers", peaks)
-	}
-	for server, bytes := range peaks {
-		if math.Abs(parts[server]-bytes) > 1 {
-			t.Errorf("%s: parts sum to %.0f bytes, want the peak of %.0f", server, parts[server], bytes)
+		if math.Abs(sum-*peak.Value) > 1 {
+			t.Errorf("%s: parts sum to %.0f bytes, want the peak of %.0f", peak.Subject, sum, *peak.Value)
 		}
 	}
 }

@@ -4,7 +4,9 @@ package probes_test
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -12,51 +14,64 @@ import (
 	"time"
 
 	"storebench/probes"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
 // A round on a hung volume ends with ErrAborted and counts the operations that never finished.
 func TestHungVolume(t *testing.T) {
 	t.Parallel()
-	for probe, latency := range map[string]string{"block-write": "store", "workload": "store", "cluster": "ack"} {
-		t.Run(probe, func(t *testing.T) {
+	w := newWorkload(syncAlways, 1000)
+	w.Streams[0].Consumers[0].Count = 43
+	for name, test := range map[string]struct {
+		probe   probes.Probe
+		latency measure.Metric
+	}{
+		"block-write": {&probes.BlockWrite{Stores: newStores(syncAlways, 4)}, measure.BlockWrite},
+		"workload":    {newReplay(w), measure.BlockWrite},
+		"cluster":     {newCluster(syncAlways), measure.PublishAck},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			volume := newVolume(t)
-			wait := start(t, newProbe(t, probe, "sync=always"), newEnv(t, volume.Path(), 4*time.Second))
+			wait := start(t, test.probe, newEnv(t, volume.Path(), 4*time.Second))
 			setFaults(t, volume, "hang after 1s for 10m")
 			measured, err := wait()
 			setFaults(t, volume)
 			await(t, "the servers to exit", func() bool { return len(serversUsing(volume.Path())) == 0 })
-			requireAborted(t, measured, err, latency)
+			requireAborted(t, measured, err, test.latency)
 		})
 	}
 }
 
-// The same holds for a hang during a periodic sync. Syncing 256 blocks with slow flushes takes
-// about a minute, so the hang begins before the sync ends.
+// The same holds for a hang during a periodic sync. Syncing two streams takes several slow flushes,
+// so the hang begins before the syncs end.
 func TestHangDuringSync(t *testing.T) {
 	t.Parallel()
-	const slow = "flush 200ms"
+	const slow, streams, dirtyBytes = "flush 1s", 2, 1 << 20
 	volume := newVolume(t, slow)
 	env := newEnv(t, volume.Path(), 4*time.Second)
-	wait := start(t, newProbe(t, "full-state", "mode=sync", "streams=1", "subjects=1", "block-size=4KiB", "message-size=3KiB", "dirty=768KiB"), env)
+	wait := start(t, &probes.WriteFullStateStall{Stores: newStores(syncDefault, streams)}, env)
 	await(t, "the last dirty block", func() bool {
-		found, _ := filepath.Glob(filepath.Join(env.Dir, "stores", "*", "msgs", "256.blk"))
-		return len(found) > 0
+		blocks, _ := filepath.Glob(filepath.Join(env.Dir, "stores", "*", "msgs", "1.blk"))
+		return len(blocks) == streams && !slices.ContainsFunc(blocks, func(path string) bool {
+			info, err := os.Stat(path)
+			return err != nil || info.Size() < dirtyBytes
+		})
 	})
 	setFaults(t, volume, slow, "hang after 1s for 10m")
 	measured, err := wait()
 	setFaults(t, volume)
-	requireAborted(t, measured, err, "during")
+	requireAborted(t, measured, err, measure.WriteFullStateStall)
 }
 
 // requireAborted checks that a round was aborted, and that a latency metric has lost operations.
-func requireAborted(t *testing.T, measured []measure.Measurement, err error, latency string) {
+func requireAborted(t *testing.T, measured measure.Rounds, err error, latency measure.Metric) {
 	t.Helper()
 	if !errors.Is(err, probes.ErrAborted) {
 		t.Errorf("got %v, want ErrAborted", err)
 	}
-	if d := metric(t, measured, latency).Distribution; d.Lost() == 0 {
+	if d := metric(t, measured, latency).Latency; d.Lost() == 0 {
 		t.Errorf("%d operations finished and none was lost, want some lost", d.Count())
 	}
 }
@@ -64,12 +79,13 @@ func requireAborted(t *testing.T, measured []measure.Measurement, err error, lat
 // A volume that cannot keep up ends the round with a backlog, which is a result and not an error.
 func TestWorkloadOnSlowVolume(t *testing.T) {
 	t.Parallel()
-	p := newProbe(t, "workload", "sync=always", "replicas=1", "streams=1", "consumers=0", "rate=1000")
-	measured := run(t, p, newEnv(t, newVolume(t, "flush 10ms").Path(), time.Hour))
-	if backlog := *metric(t, measured, "backlog").Value; backlog < 5 {
+	w := newWorkload(syncAlways, 1000)
+	w.Streams[0].Count, w.Streams[0].Replicas, w.Streams[0].Consumers = 1, 1, nil
+	measured := run(t, newReplay(w), newEnv(t, newVolume(t, "flush 10ms").Path(), time.Hour))
+	if backlog := *metric(t, measured, measure.Backlog).Value; backlog < 5 {
 		t.Errorf("backlog = %v s, want at least 5 s", backlog)
 	}
-	if fsyncs := *metric(t, measured, "fsyncs").Value; fsyncs < 900 {
+	if fsyncs := *metric(t, measured, measure.DemandFsyncs).Value; fsyncs < 900 {
 		t.Errorf("demand = %v fsync/s, want one for each of the 1,000 msg/s", fsyncs)
 	}
 }
@@ -78,7 +94,7 @@ func TestWorkloadOnSlowVolume(t *testing.T) {
 func TestWorkloadIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newProbe(t, "workload", "sync=always", "consumers=4"), newEnv(t, volume.Path(), time.Hour))
+	wait := start(t, newReplay(newWorkload(syncAlways, 1000)), newEnv(t, volume.Path(), time.Hour))
 	setFaults(t, volume, "error EIO on flush")
 	if _, err := wait(); !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
 		t.Errorf("got %v, want the volume's error", err)
@@ -89,17 +105,19 @@ func TestWorkloadIOError(t *testing.T) {
 func TestClusterOnSlowVolume(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newProbe(t, "cluster", "sync=always", "rate=400"), newEnv(t, volume.Path(), 4*time.Second))
+	p := newCluster(syncAlways)
+	p.Workload.Streams[0].Rate = 400
+	wait := start(t, p, newEnv(t, volume.Path(), 4*time.Second))
 	setFaults(t, volume, "flush 1s")
 	measured, err := wait()
 	setFaults(t, volume)
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
-	if ack := metric(t, measured, "ack").Distribution; ack.Max() < 1 && ack.Lost() == 0 {
+	if ack := metric(t, measured, measure.PublishAck).Latency; ack.Max() < 1 && ack.Lost() == 0 {
 		t.Errorf("max ack latency is %v s and no publish failed, want at least 1 s or a failure", ack.Max())
 	}
-	if lag := *metric(t, measured, "lag").Value; lag < 50 {
+	if lag := *metric(t, measured, measure.ReplicaLag).Value; lag < 50 {
 		t.Errorf("lag is %v, want at least 50", lag)
 	}
 }
@@ -108,7 +126,7 @@ func TestClusterOnSlowVolume(t *testing.T) {
 func TestClusterIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newProbe(t, "cluster", "sync=always"), newEnv(t, volume.Path(), 3*time.Second))
+	wait := start(t, newCluster(syncAlways), newEnv(t, volume.Path(), 3*time.Second))
 	setFaults(t, volume, "error EIO on flush")
 	_, err := wait()
 	if !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) || !strings.Contains(err.Error(), "nats-server 0: [error] ") {
@@ -120,14 +138,16 @@ func TestClusterIOError(t *testing.T) {
 func TestSlowVotes(t *testing.T) {
 	t.Parallel()
 	env := newEnv(t, newVolume(t, "flush 5s").Path(), time.Second)
-	measured, err := newProbe(t, "cluster", "startup-timeout=15s").Run(t.Context(), env)
+	p := newCluster(syncDefault)
+	p.StartupTimeout = 15 * time.Second
+	measured, err := p.Run(t.Context(), env)
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
-	if d := metric(t, measured, "cluster_formed").Distribution; d.Unfinished != 1 {
+	if d := metric(t, measured, measure.ClusterStartup).Latency; d.Unfinished != 1 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
-	if d := metric(t, measured, "ack").Distribution; d.Unfinished != 1 {
+	if d := metric(t, measured, measure.PublishAck).Latency; d.Unfinished != 1 {
 		t.Errorf("ack = %+v, want one unfinished operation", d)
 	}
 	warnings := strings.Join(measured[0].Warnings, "; ")
@@ -139,8 +159,9 @@ func TestSlowVotes(t *testing.T) {
 // A WriteFullState that overlaps a sync waits for that sync's fsyncs.
 func TestFullStateWaitsForSync(t *testing.T) {
 	t.Parallel()
-	measured := run(t, newProbe(t, "full-state", "mode=sync"), newEnv(t, newVolume(t, "flush 300ms").Path(), 2*time.Second))
-	if got := metric(t, measured, "during").Distribution.Max(); got <= 0.25 {
+	p := &probes.WriteFullStateStall{Stores: newStores(syncDefault, 4)}
+	measured := run(t, p, newEnv(t, newVolume(t, "flush 300ms").Path(), 2*time.Second))
+	if got := metric(t, measured, measure.WriteFullStateStall).Latency.Max(); got <= 0.25 {
 		t.Errorf("max latency during a sync is %.3f s, want about one flush or more", got)
 	}
 }
@@ -149,28 +170,33 @@ func TestFullStateWaitsForSync(t *testing.T) {
 func TestRecoveryIsCold(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t, "bandwidth 20MB/s")
-	for _, variant := range [][]string{nil, {"cipher=chacha", "compression=s2"}} {
-		p := newProbe(t, "failover", append(variant, "groups=2", "rate=10", "streams=2", "store-size=6MB", "consumers=2")...)
+	for cipher, compression := range map[string]string{"": "", workload.CipherChaCha: workload.CompressionS2} {
+		w := newWorkload(syncDefault, 10)
+		g := &w.Streams[0]
+		g.Count, g.Stored, g.Consumers[0].Count = 2, 6e6, 2
+		w.Server.Cipher, g.Config.Compression = cipher, compression
+		p := &probes.Failover{Replay: probes.Replay{Workload: w}}
 		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
-		requireColdCache(t, metric(t, measured, "restart"))
-		requireColdCache(t, metric(t, measured, "crash_recovery"))
+		requireColdCache(t, metric(t, measured, measure.Restart))
+		requireColdCache(t, metric(t, measured, measure.CrashRecovery))
 	}
 }
 
 // Cold reads queue behind the I/O semaphore.
 func TestLastChecksumWaitsForSemaphore(t *testing.T) {
 	t.Parallel()
-	p := newProbe(t, "last-checksum", "concurrency=16", "io-semaphore=4", "block-size=128KiB", "cipher=chacha")
+	p := &probes.LastChecksum{Server: workload.Server{Cipher: workload.CipherChaCha, Semaphore: 4}, Concurrency: 16}
 	measured := run(t, p, newEnv(t, newVolume(t, "read 100ms").Path(), time.Millisecond))
-	requireColdCache(t, metric(t, measured, "disk"))
-	if drain := metric(t, measured, "drain"); *drain.Value < 0.39 || drain.Context.Semaphore.Seconds == 0 {
-		t.Errorf("16 reads of 100 ms, 4 at a time, took %.3f s and waited %.3f s", *drain.Value, drain.Context.Semaphore.Seconds)
+	requireColdCache(t, metric(t, measured, measure.LastChecksumDisk))
+	batch := metric(t, measured, measure.LastChecksumBatch)
+	if waited := batch.System.Semaphore.Seconds; *batch.Value < 0.39 || waited == 0 {
+		t.Errorf("16 reads of 100 ms, 4 at a time, took %.3f s and waited %.3f s", *batch.Value, waited)
 	}
 }
 
-func requireColdCache(t *testing.T, r measure.Round) {
+func requireColdCache(t *testing.T, r measure.Reading) {
 	t.Helper()
-	if c := r.Context.Cache; c == nil || !c.Cold() || c.Pages == 0 {
+	if c := r.System.Cache; c == nil || !c.Cold() || c.Pages == 0 {
 		t.Fatalf("the page cache was not dropped: %+v", c)
 	}
 }
@@ -180,10 +206,9 @@ func TestWriteIOPSReachesDevice(t *testing.T) {
 	volume := newVolume(t)
 	env := newEnv(t, volume.Path(), time.Second)
 	env.Device = filepath.Base(volume.Device())
-	measured := run(t, newProbe(t, "write-iops"), env)
-	r := measured[1].Rounds[0]
-	if done := r.Distribution.Count(); done == 0 || int64(r.Context.Device.Writes) < done || measured[0].Warnings != nil {
-		t.Errorf("%d writes, of which the device saw %d; warnings: %q", done, r.Context.Device.Writes, measured[0].Warnings)
+	r := metric(t, run(t, &probes.WriteIOPS{}, env), measure.DirectWrite)
+	if done := r.Latency.Count(); done == 0 || int64(r.System.Device.Writes) < done || r.Warnings != nil {
+		t.Errorf("%d writes, of which the device saw %d; warnings: %q", done, r.System.Device.Writes, r.Warnings)
 	}
 }
 
@@ -192,9 +217,9 @@ func TestCanaryRecordsStall(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
 	var stalled atomic.Bool
-	canary := probes.Canary{Size: probes.CanaryBytes, Interval: 50 * time.Millisecond}
+	canary := probes.Canary{}
 	watch := canary.Watch(filepath.Join(volume.Path(), "canary"), filepath.Base(volume.Device()), func(r measure.Round) {
-		if r.Distribution != nil && r.Distribution.Max() >= 0.5 {
+		if (measure.Rounds{r}).Readings(measure.IOStall).Merged().Max() >= 0.5 {
 			stalled.Store(true)
 		}
 	})

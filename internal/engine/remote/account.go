@@ -80,7 +80,9 @@ func closedError(nc *nats.Conn) error {
 
 func permissionError(err error) error {
 	_, operation, _ := strings.Cut(strings.ToLower(err.Error()), "violation for ")
-	return fmt.Errorf("the user has no permission: %s (it must publish to %s>, $JS.API.> and $JS.ACK.>, and subscribe to its inbox)", err.Error()[len(err.Error())-len(operation):], subjectPrefix)
+	return fmt.Errorf("the user has no permission: %s "+
+		"(it must publish to %s>, $JS.API.> and $JS.ACK.>, and subscribe to its inbox)",
+		err.Error()[len(err.Error())-len(operation):], subjectPrefix)
 }
 
 // accountInfo returns the limits and the usage of the account, which only a meta leader can confirm.
@@ -94,9 +96,11 @@ func accountInfo(ctx context.Context, js jetstream.JetStream) (*jetstream.Accoun
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount):
 		return nil, errors.New("JetStream is not enabled for this account")
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabled):
-		return nil, fmt.Errorf("no server responds to %s>: enable JetStream, or check --js-domain", jsload.APIPrefix(js))
+		return nil, fmt.Errorf("no server responds to %s>: enable JetStream, or check --js-domain",
+			jsload.APIPrefix(js))
 	case errors.Is(err, context.DeadlineExceeded), jsload.APIError(err).ErrorCode == codeUnavailable:
-		return nil, errors.New("JetStream is unavailable: the cluster has no meta leader, as when a majority of its servers is down")
+		return nil, errors.New("JetStream is unavailable: the cluster has no meta leader, " +
+			"as when a majority of its servers is down")
 	}
 	return nil, err
 }
@@ -115,7 +119,9 @@ const (
 
 // withLimit adds the name of the setting behind a server's refusal to create a stream or a consumer.
 func withLimit(err error) error {
-	limits := map[jetstream.ErrorCode]string{codeMaxConsumers: "max_consumers", codeMaxStreams: "max_streams", codeNoResources: "max_ha_assets"}
+	limits := map[jetstream.ErrorCode]string{
+		codeMaxConsumers: "max_consumers", codeMaxStreams: "max_streams", codeNoResources: "max_ha_assets",
+	}
 	if name, ok := limits[jsload.APIError(err).ErrorCode]; ok {
 		return fmt.Errorf("%s is too low for the workload: %w", name, err)
 	}
@@ -134,12 +140,17 @@ func (c *check) preflight(ctx context.Context) error {
 	}
 	c.run.LiveData = info.Streams > 0
 	if c.run.LiveData && !c.req.AllowLive {
-		return cmderr.Usagef("the account has %s: use an empty one, or --allow-live to raise the load gradually and stop when acks slow down (storebench clean removes the streams of a killed run)", measure.Plural(info.Streams, "stream"))
+		return cmderr.Usagef("the account has %s: use an empty one, or --allow-live to raise the load gradually "+
+			"and stop when acks slow down (storebench clean removes the streams of a killed run)",
+			measure.Plural(info.Streams, "stream"))
 	}
 	// The server checks the permission for a subject even if nothing listens to it. No stream ever gets this name,
 	// because the server may handle these requests after later ones.
-	nc, api, name := c.js.Conn(), jsload.APIPrefix(c.js), c.w.Name+"-permissions"
-	for _, subject := range []string{api + "STREAM.NAMES", api + "STREAM.DELETE." + name, api + "STREAM.MSG.DELETE." + name, "$JS.ACK." + name + ".consumer-0.1.1.1.1.0"} {
+	nc, api, name := c.js.Conn(), jsload.APIPrefix(c.js), c.name+"-permissions"
+	for _, subject := range []string{
+		api + "STREAM.NAMES", api + "STREAM.DELETE." + name, api + "STREAM.MSG.DELETE." + name,
+		"$JS.ACK." + name + ".consumer-0.1.1.1.1.0",
+	} {
 		err = cmp.Or(err, nc.Publish(subject, nil))
 	}
 	if err := cmp.Or(err, nc.FlushTimeout(accountTimeout)); err != nil {
@@ -149,22 +160,29 @@ func (c *check) preflight(ctx context.Context) error {
 		return permissionError(nc.LastError())
 	}
 	if size := c.messageSize(); int64(size) > nc.MaxPayload() {
-		return cmderr.Usagef("a message has %d bytes, and the server's max_payload is %d: lower --size", size, nc.MaxPayload())
+		return cmderr.Usagef("a message has %d bytes, and the server's max_payload is %d: lower --size",
+			size, nc.MaxPayload())
 	}
 	// In a supercluster, a stream that does not fit would otherwise go to another cluster.
-	if enabled, _ := nc.ConnectedServerJetStream(); enabled && api == jetstream.DefaultAPIPrefix && nc.ConnectedClusterName() != "" {
-		c.w.Stream.Placement = &jetstream.Placement{Cluster: nc.ConnectedClusterName()}
+	enabled, _ := nc.ConnectedServerJetStream()
+	if enabled && api == jetstream.DefaultAPIPrefix && nc.ConnectedClusterName() != "" {
+		c.placement = &jetstream.Placement{Cluster: nc.ConnectedClusterName()}
 	}
 	return c.fitAccount(info, nc.ConnectedClusterName() != "")
 }
 
 // messageSize returns the most bytes of payload and headers in a message of the workload.
-func (c *check) messageSize() int {
+func (c *check) messageSize() (size int) {
 	const batchHeaders = 90
-	if c.w.AtomicBatch > 0 {
-		return len(c.publisher.Payload) + batchHeaders
+	for _, g := range c.groups {
+		size = max(size, int(g.Size)+min(1, g.AtomicBatch)*batchHeaders)
 	}
-	return len(c.publisher.Payload)
+	return size
+}
+
+// replicas returns the most replicas that a stream of the workload has.
+func (c *check) replicas() int {
+	return slices.MaxFunc(c.groups, func(a, b *group) int { return a.Replicas - b.Replicas }).Replicas
 }
 
 // refuseListeners returns an error if anything would receive the messages of the run. The server knows the
@@ -172,7 +190,7 @@ func (c *check) messageSize() int {
 // Shorter subjects are tried too, because a stream on *.* would store the deliveries, and one on *.*.*.* the
 // advisories. No stream stores these requests: they are addressed to another.
 func (c *check) refuseListeners(ctx context.Context) error {
-	levels := strings.Split(c.w.Subject+".0.0.0", ".")
+	levels := strings.Split(c.subject+".0.0.0", ".")
 	for n := 2; n <= len(levels); n++ {
 		subject := strings.Join(levels[:n], ".")
 		request, cancel := context.WithTimeout(ctx, listenerTimeout)
@@ -182,7 +200,8 @@ func (c *check) refuseListeners(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err == nil, errors.Is(err, context.DeadlineExceeded): // a listener need not reply
-			return fmt.Errorf("a stream or a subscriber listens on %s, possibly behind a leaf node, and would get the test messages: use a different account", subject)
+			return fmt.Errorf("a stream or a subscriber listens on %s, possibly behind a leaf node, "+
+				"and would get the test messages: use a different account", subject)
 		case !errors.Is(err, nats.ErrNoResponders):
 			return fmt.Errorf("look for listeners on %s: %w", subject, err)
 		}
@@ -198,6 +217,8 @@ func misaddressed(subject string) *nats.Msg {
 // createStream creates a stream with c.reserve as its max_bytes, and then lowers that. The meta leader therefore
 // places it only on servers where that much is neither used nor reserved, by any account.
 func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig) (*stream, error) {
+	config.Metadata, config.Placement = map[string]string{ownerKey: c.token}, c.placement
+	config.MaxAge = min(cmp.Or(config.MaxAge, maxAge), maxAge)
 	large, unanswered := config, false
 	large.MaxBytes, c.created = c.reserve, append(c.created, config.Name)
 	s, err := configure(ctx, large, func(ctx context.Context, config jetstream.StreamConfig) (jetstream.Stream, error) {
@@ -207,12 +228,14 @@ func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig)
 	})
 	if err != nil {
 		if unanswered { // a meta leader without a quorum may commit the request later
-			c.leftover = fmt.Errorf("the cluster did not answer the creation of %s, which may still appear: %s", config.Name, cleanAdvice)
+			c.leftover = fmt.Errorf("the cluster did not answer the creation of %s, which may still appear: %s",
+				config.Name, cleanAdvice)
 		}
 		return nil, err
 	}
-	if s.CachedInfo().Cluster == nil && c.MaxFootprint == 0 {
-		return nil, cmderr.Usagef("a single server grants reservations whatever it already stores: if %s are free on its volume and below its max_file_store, confirm with --max-footprint %v",
+	if s.CachedInfo().Cluster == nil && c.maxFootprint == 0 {
+		return nil, cmderr.Usagef("a single server grants reservations whatever it already stores: "+
+			"if %s are free on its volume and below its max_file_store, confirm with --max-footprint %v",
 			(reserveFactor * DefaultFootprint).Human(), DefaultFootprint)
 	}
 	_, err = configure(ctx, config, c.js.UpdateStream)
@@ -224,7 +247,10 @@ const cleanAdvice = "run storebench clean once JetStream is available"
 // configure creates or updates a stream. A request outlasts ctx, because the stream could otherwise appear after its
 // removal. It is repeated: a cluster that has just started drops some, and the meta leader may be the last to
 // learn of a new stream or of released storage.
-func configure(ctx context.Context, config jetstream.StreamConfig, send func(context.Context, jetstream.StreamConfig) (jetstream.Stream, error)) (_ *stream, err error) {
+func configure(
+	ctx context.Context, config jetstream.StreamConfig,
+	send func(context.Context, jetstream.StreamConfig) (jetstream.Stream, error),
+) (_ *stream, err error) {
 	for attempt := 0; attempt < createAttempts && ctx.Err() == nil; attempt++ {
 		request, cancel := context.WithTimeout(context.WithoutCancel(ctx), accountTimeout)
 		var created jetstream.Stream
@@ -244,9 +270,12 @@ func configure(ctx context.Context, config jetstream.StreamConfig, send func(con
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, jetstream.ErrStreamNotFound):
 		return nil, fmt.Errorf("create a stream: %w %d times", errSetup, createAttempts)
 	case code == codeNoSpace, code == codeNoPeers && strings.Contains(err.Error(), "insufficient storage"):
-		return nil, fmt.Errorf("the servers cannot reserve %s of max_file_store, and the check requires %d times --max-footprint: free up storage, or lower that flag if df shows enough free space", measure.Size(config.MaxBytes).Human(), reserveFactor)
+		return nil, fmt.Errorf("the servers cannot reserve %s of max_file_store, and the check requires %d times "+
+			"--max-footprint: free up storage, or lower that flag if df shows enough free space",
+			measure.Size(config.MaxBytes).Human(), reserveFactor)
 	case code == codeNoPeers, code == codeNotClustered:
-		return nil, fmt.Errorf("too few servers can take %d replicas: start more, raise their max_ha_assets, or lower --replicas (%w)", config.Replicas, err)
+		return nil, fmt.Errorf("too few servers can take %d replicas: "+
+			"start more, raise their max_ha_assets, or lower --replicas (%w)", config.Replicas, err)
 	}
 	return nil, withLimit(fmt.Errorf("create a stream: %w", err))
 }
@@ -254,7 +283,8 @@ func configure(ctx context.Context, config jetstream.StreamConfig, send func(con
 // removeStreams deletes the named streams with their consumers, even if ctx is done. It succeeds only once the
 // meta leader no longer lists them: without a quorum, it answers "not found" for a delete that may never commit.
 func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout+time.Duration(len(names))*100*time.Millisecond)
+	timeout := removeTimeout + time.Duration(len(names))*100*time.Millisecond
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	for len(names) > 0 {
 		var all errgroup.Group
@@ -271,7 +301,8 @@ func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) 
 			names = slices.DeleteFunc(listed, func(name string) bool { return !slices.Contains(names, name) })
 		}
 		if len(names) > 0 && ctx.Err() != nil {
-			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): %s", measure.Plural(len(names), "stream"), namePrefix, cleanAdvice)
+			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): %s",
+				measure.Plural(len(names), "stream"), namePrefix, cleanAdvice)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -328,7 +359,9 @@ func Clean(ctx context.Context, login monitor.Login) (removed, active []string, 
 
 // listRuns returns, by token, the streams of each run and a number that grows while it is active. A stream
 // belongs to a run only if its name, its metadata and its subject agree, which those of a copy do not.
-func listRuns(ctx context.Context, js jetstream.JetStream) (streams map[string][]string, activity map[string]uint64, _ error) {
+func listRuns(
+	ctx context.Context, js jetstream.JetStream,
+) (streams map[string][]string, activity map[string]uint64, _ error) {
 	request, cancel := context.WithTimeout(ctx, jsload.RequestTimeout)
 	defer cancel()
 	streams, activity = map[string][]string{}, map[string]uint64{}
@@ -344,7 +377,8 @@ func listRuns(ctx context.Context, js jetstream.JetStream) (streams map[string][
 		}
 	}
 	if err = cmp.Or(context.Cause(ctx), err, list.Err()); err == nil && len(silent) > 0 {
-		err = fmt.Errorf("stream %s does not respond, so nothing was removed: try again once its servers are back", silent[0])
+		err = fmt.Errorf("stream %s does not respond, so nothing was removed: try again once its servers are back",
+			silent[0])
 	}
 	return streams, activity, err
 }

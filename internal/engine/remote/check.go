@@ -12,9 +12,11 @@ import (
 	"net/url"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine"
@@ -22,7 +24,8 @@ import (
 	"storebench/internal/load"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/sys/volume"
+	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -32,7 +35,7 @@ const (
 	MinDuration = 10 * time.Second
 	// minRounds is what a comparison with a baseline needs, and roundLength the usual length of one.
 	minRounds, roundLength = 5, 10 * time.Second
-	// quickDuration is that of the profile quick.
+	// quickDuration is that of a screening profile, such as quick.
 	quickDuration = 20 * time.Second
 	// warmupTime is not measured. On a live account it is rampTime, over which the load rises.
 	warmupTime, rampTime = 2 * time.Second, 20 * time.Second
@@ -63,21 +66,21 @@ type incident struct {
 	kind results.IncidentKind
 }
 
-// Options are the settings that only the check of a cluster has.
-type Options struct {
-	Thresholds []string // added to the built-in ones
-	// MaxFootprint limits the bytes that the run stores on one server; 0 is DefaultFootprint.
-	MaxFootprint measure.Size
-}
-
 // check is one run.
 type check struct {
-	Options
-	req   engine.Request
-	run   *results.Run
-	w     jsload.Workload
-	login monitor.Login
-	abort context.CancelCauseFunc
+	req engine.Request
+	// maxFootprint limits the bytes that the run stores on one server; 0 is DefaultFootprint.
+	maxFootprint measure.Size
+	login        monitor.Login
+	run          *results.Run
+	abort        context.CancelCauseFunc
+	duration     time.Duration // of the measured load
+
+	// token is random. It is part of name and subject, with which those of all streams begin.
+	token, name, subject string
+	layout               jsload.Layout
+	groups               []*group
+	placement            *jetstream.Placement
 
 	js        jetstream.JetStream // for the API and the probes, which must not queue behind the workload
 	publisher *jsload.Publisher
@@ -94,14 +97,28 @@ type check struct {
 	totals totals
 }
 
-// Check runs the workload of req on a cluster. It uses the workload, MaxDuration, AllowLive, FailFast, Baseline,
-// Observe and the recorded fields of req. An error means that the load did not run; a cluster that is slow or
-// stops responding is a result.
-func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Options) (*results.Run, error) {
-	c := &check{Options: opts, req: req, login: login, servers: map[string]*server{}}
-	if err := c.plan(); err != nil {
+// group is a stream group of the workload, with its measurements.
+type group struct {
+	workload.StreamGroup
+	index    int
+	maxBytes int64 // of each stream; see fitFootprint
+
+	ack, delivery series
+	delivered     atomic.Int64
+	leadersLost   int // guarded by check.mu
+}
+
+// Check runs the workload of req on a cluster, and stores at most maxFootprint on each server; 0 is
+// DefaultFootprint. The cluster has thresholds of its own, to which those of the profile and the user are added. An
+// error means that the load did not run; a cluster that is slow or stops responding is a result.
+func Check(
+	ctx context.Context, login monitor.Login, req engine.Request, maxFootprint measure.Size,
+) (*results.Run, error) {
+	c, err := newCheck(req, maxFootprint)
+	if err != nil {
 		return nil, err
 	}
+	c.login = login
 	running, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	c.abort = abort
@@ -109,10 +126,11 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Op
 	if err := c.connect(running); err != nil {
 		return nil, err
 	}
-	err := c.setUp(running)
+	err = c.setUp(running)
 	if err == nil {
-		c.req.Observe(runner.Progress{Note: fmt.Sprintf("Footprint: up to %s on each server, Raft logs included. The servers could reserve %s.",
-			measure.Size(c.run.Cluster.Footprint).Human(), measure.Size(c.reserve).Human())})
+		note := fmt.Sprintf("Footprint: up to %s on each server, Raft logs included. The servers could reserve %s.",
+			measure.Size(c.run.Cluster.Footprint).Human(), measure.Size(c.reserve).Human())
+		c.req.Observe(runner.Progress{Note: note})
 		err = c.measure(running)
 	}
 	// A request fails on a closed connection before the handler of that connection reports why.
@@ -132,7 +150,7 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Op
 	switch {
 	case err == nil:
 	case ctx.Err() != nil && c.run.Cluster.Seconds > 0:
-		c.run.Interrupted = true
+		c.addIncident(results.Interrupted, errors.New("the load had not ended"))
 	case errors.Is(err, errFailed):
 		c.run.Notes = append(c.run.Notes, err.Error())
 	case errors.As(err, &stop):
@@ -143,7 +161,7 @@ func Check(ctx context.Context, login monitor.Login, req engine.Request, opts Op
 		return nil, err
 	}
 	c.run.Ended = time.Now().UTC()
-	if req.Baseline != nil && !c.run.Interrupted {
+	if req.Baseline != nil {
 		req.Baseline.Apply(c.run)
 	}
 	return c.run, nil
@@ -153,48 +171,47 @@ func (c *check) addIncident(kind results.IncidentKind, err error) {
 	c.run.Incidents = append(c.run.Incidents, results.Incident{Kind: kind, At: time.Now().UTC(), Detail: err.Error()})
 }
 
-// plan fills in what is known before connecting.
-func (c *check) plan() error {
-	req, w := &c.req, c.req.Profile.Workload
+// newCheck returns a check with what is known before connecting.
+func newCheck(req engine.Request, maxFootprint measure.Size) (*check, error) {
+	w := req.Profile.Workload
+	c := &check{req: req, maxFootprint: maxFootprint, duration: req.Duration, servers: map[string]*server{}}
 	switch {
-	case req.MaxDuration > 0:
+	case c.duration > 0:
 	case req.Profile.Soak:
-		req.MaxDuration = time.Duration(req.Profile.MaxDuration)
-	case req.Profile.Name == "quick":
-		req.MaxDuration = quickDuration
+		c.duration = time.Duration(req.Profile.Duration)
+	case profiles.Screening(req.Profile.Duration):
+		c.duration = quickDuration
 	default:
-		req.MaxDuration = w.SyncPeriod() + roundLength
+		c.duration = w.Server.SyncInterval.Period() + roundLength
 	}
-	if req.MaxDuration < MinDuration {
-		return cmderr.Usagef("--duration %v: expected at least %v for a cluster", req.MaxDuration, MinDuration)
+	if c.duration < MinDuration {
+		return nil, cmderr.Usagef("--duration %v: expected at least %v for a cluster", c.duration, MinDuration)
 	}
-	if w.Rate*req.MaxDuration.Seconds() < float64(2*w.Streams*max(1, w.AtomicBatch)) {
-		return cmderr.Usagef("--rate %g does not reach all %d streams in %v: raise it, or --duration", w.Rate, w.Streams, req.MaxDuration)
+	reachesItsStreams := func(g workload.StreamGroup) bool {
+		return g.PublishRate()*c.duration.Seconds() >= float64(2*g.Count)
 	}
-	c.w = engine.Clients(w)
-	token := rand.Text()[:8]
-	c.w.Name, c.w.Subject, c.w.PullBatch = namePrefix+token, subjectOf(token), pullBatch
-	c.w.Stream.Metadata = map[string]string{ownerKey: token}
-	c.w.Stream.MaxAge, c.w.Consumer.InactiveThreshold = min(cmp.Or(c.w.Stream.MaxAge, maxAge), maxAge), maxAge
-	now := time.Now().UTC()
-	c.run = &results.Run{
-		Schema: results.Schema, Rules: results.Rules, Tool: req.Tool, ID: volume.NewRunID("", now), Started: now, Labels: req.Labels, Host: req.Host,
-		Cluster: &results.Cluster{Servers: []string{}}, MaxDuration: req.MaxDuration.Seconds(), Notes: req.Notes,
+	if !slices.ContainsFunc(w.Streams, reachesItsStreams) {
+		return nil, cmderr.Usagef("--rate %g does not reach all %d streams in %v: raise it, or --duration",
+			w.Rate(), w.StreamCount(), c.duration)
 	}
-	if err := describe(c.run, w); err != nil {
-		return err
+	c.token = rand.Text()[:8]
+	c.name, c.subject = namePrefix+c.token, subjectOf(c.token)
+	c.layout = jsload.NewLayout(w, c.name, c.subject)
+	for i, g := range w.Streams {
+		c.groups = append(c.groups, &group{StreamGroup: g, index: i})
 	}
-	if err := engine.ApplyThresholds(c.run, c.Thresholds); err != nil || req.Baseline == nil {
-		return err
+	c.publisher = jsload.NewPublisher(c.layout, jsload.RandomPayload)
+	c.publisher.Timestamps, c.consumers.PullBatch, c.consumers.InactiveThreshold = true, pullBatch, maxAge
+
+	var err error
+	if c.run, err = newRun(req, c.duration); err == nil && req.Baseline != nil {
+		err = req.Baseline.CheckCompatible(c.run)
 	}
-	return cmderr.AsUsage(req.Baseline.CheckCompatible(c.run))
+	return c, cmderr.AsUsage(err)
 }
 
 // connect opens one connection each for the API, the publishers and the consumers.
 func (c *check) connect(ctx context.Context) (err error) {
-	c.publisher = jsload.NewPublisher(c.w, make([]byte, c.req.Profile.Workload.MessageSize))
-	c.publisher.Timestamps = true
-	_, _ = rand.Read(c.publisher.Payload) // incompressible; it never fails
 	if c.js, err = connect(ctx, c.login, c.abort); err != nil {
 		return err
 	}
@@ -236,30 +253,25 @@ func (c *check) warmup() time.Duration {
 
 // measure runs the workload and the probes, and adds their measurements to the run.
 func (c *check) measure(ctx context.Context) error {
-	rate := c.w.PublishRate()
-	config := load.Config{
-		Workers: int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds()))),
-		Pacer:   load.Open{Rate: rate}, Warmup: c.warmup(), Duration: c.req.MaxDuration, Grace: jsload.PublishTimeout + time.Second, Clock: load.NewTimerClock(),
-	}
-	if c.req.AllowLive {
-		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}
-	}
 	watching, stop := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
-	var begin time.Time
-	config.Started = func(now time.Time) {
-		begin, c.rounds = now, newSchedule(now, config.Warmup, config.Duration)
-		c.watchServers(watching, &watchers)
-		watchers.Go(func() { c.supervise(watching) })
+	var first sync.Once
+	started := func(now time.Time) {
+		first.Do(func() {
+			c.rounds = newSchedule(now, c.warmup(), c.duration)
+			c.watchServers(watching, &watchers)
+			watchers.Go(func() { c.supervise(watching) })
+		})
 	}
-	out, err := load.Run(ctx, config, func(_ int, n int64) error {
-		due, _ := config.Pacer.Due(n)
-		c.publish(n, begin.Add(due))
-		return nil // a worker would stop after repeated errors
-	})
-	c.run.Cluster.Seconds = min(max(0, time.Since(c.rounds.start)), config.Duration).Seconds()
-	if err == nil {
-		c.totals.addUnsent(&c.rounds, out.Missed+out.Unfinished)
+	var publishers errgroup.Group
+	for _, g := range c.groups {
+		if g.Rate > 0 {
+			publishers.Go(func() error { return c.publishAll(ctx, g, started) })
+		}
+	}
+	err := publishers.Wait()
+	if !c.rounds.start.IsZero() {
+		c.run.Cluster.Seconds = min(max(0, time.Since(c.rounds.start)), c.duration).Seconds()
 	}
 	// Even a run that was stopped drains, or messages in flight would count as lost.
 	for end := time.Now().Add(drainTime); c.backlog() > 0 && time.Now().Before(end); {
@@ -272,32 +284,67 @@ func (c *check) measure(ctx context.Context) error {
 	return err
 }
 
-// publish sends publish n, and records its latency from the time at which it was due.
-func (c *check) publish(n int64, due time.Time) {
+// publishAll runs the load of one group. It calls started before the first publish.
+func (c *check) publishAll(ctx context.Context, g *group, started func(time.Time)) error {
+	rate := g.PublishRate()
+	config := load.Config{
+		Workers: int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds()))),
+		Pacer:   load.Open{Rate: rate}, Clock: load.NewTimerClock(),
+		Warmup: c.warmup(), Duration: c.duration, Grace: jsload.PublishTimeout + time.Second,
+	}
+	if c.req.AllowLive {
+		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}
+	}
+	var begin time.Time
+	config.Started = func(now time.Time) {
+		begin = now
+		started(now)
+	}
+	out, err := load.Run(ctx, config, func(_ int, n int64) error {
+		due, _ := config.Pacer.Due(n)
+		c.publish(g, n, begin.Add(due))
+		return nil // a worker would stop after repeated errors
+	})
+	if err == nil {
+		g.ack.addUnsent(&c.rounds, out.Missed+out.Unfinished)
+	}
+	return err
+}
+
+// publish sends publish n of a group, and records its latency from the time at which it was due.
+func (c *check) publish(g *group, n int64, due time.Time) {
 	if c.req.AllowLive {
 		slow := time.AfterFunc(maxLiveAck, func() { c.stopLiveLoad("one took over " + maxLiveAck.String()) })
 		defer slow.Stop()
 	}
-	index, _ := c.publisher.Locate(n)
-	leader := c.streams[index].leader.Load()
-	ack, err := c.publisher.Publish(n)
+	to, _ := c.layout.Locate(g.index, n)
+	leader := c.streams[to.Index].leader.Load()
+	ack, err := c.publisher.Publish(g.index, n)
 	if jsload.IsRejection(err) {
 		c.stopForRejection(err)
 	} else if err != nil && c.req.AllowLive {
 		c.stopLiveLoad(err.Error())
 	}
+	g.ack.add(&c.rounds, due, time.Since(due), err)
 	c.totals.addPublish(&c.rounds, due, err)
 	if leader != nil {
 		leader.ack.add(&c.rounds, due, time.Since(due), err)
 	}
-	if err == nil && c.w.EraseRate > 0 {
-		go c.publisher.Erase(n, ack)
+	if err == nil && g.EraseRate > 0 {
+		go c.publisher.Erase(g.index, n, ack)
 	}
 }
 
 // backlog returns the deliveries that are still due for the acknowledged messages.
-func (c *check) backlog() int64 {
-	return max(0, c.publisher.Deliveries.Load()-c.consumers.Delivered.Load())
+func (c *check) backlog() (due int64) {
+	for _, g := range c.groups {
+		due += c.backlogOf(g)
+	}
+	return due
+}
+
+func (c *check) backlogOf(g *group) int64 {
+	return max(0, c.publisher.Deliveries(g.index)-g.delivered.Load())
 }
 
 // supervise reports progress and samples the backlog every second, and ends the load when it must not
@@ -305,8 +352,9 @@ func (c *check) backlog() int64 {
 func (c *check) supervise(ctx context.Context) {
 	fastest, failedFor := time.Duration(math.MaxInt64/liveSlowdown), time.Duration(0)
 	for range ticks(ctx, time.Second) {
-		c.req.Observe(runner.Progress{Step: "workload", Round: 1, Rounds: 1, Remaining: time.Until(c.rounds.start) + c.req.MaxDuration + drainTime})
-		if slices.ContainsFunc(c.publisher.Clients, func(js jetstream.JetStream) bool { return !js.Conn().IsConnected() }) {
+		remaining := time.Until(c.rounds.start) + c.duration + drainTime
+		c.req.Observe(runner.Progress{Step: "workload", Round: 1, Rounds: 1, Remaining: remaining})
+		if !c.publisher.Clients[0].Conn().IsConnected() {
 			c.totals.disconnected += time.Second
 		}
 		mean, failed := c.totals.lap(c.backlog())
@@ -319,8 +367,10 @@ func (c *check) supervise(ctx context.Context) {
 		c.guardStorage(ctx, failed)
 		switch {
 		case c.req.AllowLive && mean > max(minSlowAck, liveSlowdown*fastest):
-			c.stopLiveLoad(fmt.Sprintf("their mean rose from %v to %v", fastest.Round(100*time.Microsecond), mean.Round(time.Millisecond)))
-		case c.req.FailFast && failedFor > roundLength: // long enough for an election, and for the probes to show the cause
+			c.stopLiveLoad(fmt.Sprintf("their mean rose from %v to %v",
+				fastest.Round(100*time.Microsecond), mean.Round(time.Millisecond)))
+		case c.req.FailFast && failedFor > roundLength:
+			// That is long enough for an election, and for the probes to show the cause.
 			c.abort(errFailed)
 		}
 	}
@@ -329,5 +379,6 @@ func (c *check) supervise(ctx context.Context) {
 // stopLiveLoad ends the load on a live account, and notes the rate that it had reached.
 func (c *check) stopLiveLoad(why string) {
 	share := min(1, 1-time.Until(c.rounds.start).Seconds()/rampTime.Seconds())
-	c.abort(incident{fmt.Errorf("acks slowed down at %.0f msg/s: %s", share*c.w.Rate, why), results.LiveImpact})
+	err := fmt.Errorf("acks slowed down at %.0f msg/s: %s", share*c.run.Workload.Rate(), why)
+	c.abort(incident{err, results.LiveImpact})
 }

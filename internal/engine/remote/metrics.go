@@ -6,12 +6,16 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"storebench/internal/engine"
+	"storebench/internal/sys/volume"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -19,105 +23,160 @@ import (
 // thresholds fail a cluster by the steady-state criterion of docs/validation.md, and warn of a server
 // that would be a poor leader.
 var thresholds = []struct {
-	level     profiles.Level
-	text, why string
+	level             profiles.Level
+	text, why, source string
 }{
-	{profiles.LevelFail, "failed_publishes <= 0", "Publishers get errors, or no ack within 5 s. That is the default timeout of JetStream clients."},
-	{profiles.LevelFail, "publish_ack.max < 2s", "Publishes fail, or stall for seconds and risk client timeouts. nats-server warns at 2 s (readLoopReport in client.go)."},
-	{profiles.LevelFail, "leader_changes <= 0", "Streams lose their leader under normal load, and reject publishes until a new one is elected."},
-	{profiles.LevelFail, "undelivered_percent <= 2", "Consumers fall behind the publishers. This is the share of the deliveries that were still missing 2 s after the load."},
-	{profiles.LevelWarn, "server_silence < 4s", "Streams have no spare replica while a server is unavailable. After 4 s its groups elect new leaders (minElectionTimeout in raft.go)."},
-	{profiles.LevelWarn, "fsync_delay.p50 < 100ms", "Elections, snapshots and periodic syncs are slow on this server. With 40 ms flushes, the consumers of a real cluster took 20 s to fail over."},
+	{
+		profiles.LevelFail, "failed_publishes <= 0", "Publishers get errors, or no ack within 5 s.",
+		"That is the default timeout of JetStream clients.",
+	},
+	{
+		profiles.LevelFail, "publish_ack.max < 2s", "Publishes fail, or stall for seconds and risk client timeouts.",
+		"nats-server warns at 2 s (readLoopReport in client.go).",
+	},
+	{
+		profiles.LevelFail, "leaders_lost <= 0",
+		"Streams lose their leader under normal load, and reject publishes until a new one is elected.", "",
+	},
+	{
+		profiles.LevelFail, "undelivered_percent <= 2", "Consumers fall behind the publishers.",
+		"This is the share of the deliveries that were still missing 2 s after the load.",
+	},
+	{
+		profiles.LevelWarn, "server_silence < 4s", "Streams have no spare replica while a server is unavailable.",
+		"After 4 s its groups elect new leaders (minElectionTimeout in raft.go).",
+	},
+	{
+		profiles.LevelWarn, "fsync_delay.p50 < 100ms",
+		"Elections, snapshots and periodic syncs are slow on this server.",
+		"With 40 ms flushes, the consumers of a real cluster took 20 s to fail over.",
+	},
 }
 
-// describe sets the profile of a run and the metrics of its steps.
-func describe(run *results.Run, w profiles.Workload) error {
-	run.Profile = profiles.Profile{Name: "cluster", Version: 1, Description: "The workload on a running cluster.", Workload: w, Rounds: 1, Steps: []profiles.Step{}}
+// The steps of a run. They overlap, and differ in their rounds: the totals have one, a slow probe may miss
+// some, and no threshold depends on the evidence.
+const stepWorkload, stepTotals, stepServers, stepEvidence = "workload", "totals", "servers", "evidence"
+
+// newRun returns the result of a check before its load has run.
+func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
+	now, w := time.Now().UTC(), req.Profile.Workload
+	latencies := []measure.Metric{measure.PublishAck}
+	if w.ConsumerCount() > 0 {
+		latencies = append(latencies, measure.Delivery)
+	}
+	rounds := newSchedule(now, 0, duration)
+	step := func(name string, metrics ...measure.Metric) results.Step {
+		return results.Step{Name: name, Metrics: metrics, Rounds: rounds.count, Seconds: rounds.length.Seconds()}
+	}
+	totals := step(stepTotals, measure.FailedPublishes, measure.LeadersLost, measure.Undelivered,
+		measure.ConsumerBacklog, measure.ServerSilence, measure.FollowerLag, measure.Disconnected)
+	totals.Rounds, totals.Seconds = 1, duration.Seconds()
+	run := &results.Run{
+		Profile:  results.Profile{Name: "cluster", Version: 2, Duration: workload.Duration(duration)},
+		Workload: w, Cluster: &results.Cluster{Servers: []string{}},
+		Recording: results.Recording{
+			ID: volume.NewRunID("", now), Started: now, Tool: req.Tool, Host: req.Host,
+			Labels: req.Labels, Notes: req.Notes,
+			Steps: []results.Step{
+				step(stepWorkload, latencies...), totals,
+				step(stepServers, measure.RoundTrip, measure.ReplicatedWrite, measure.Erase, measure.FsyncDelay),
+				step(stepEvidence, measure.LeaderAck, measure.ClientDelay),
+			},
+		},
+	}
 	for _, row := range thresholds {
 		t, err := profiles.ParseThreshold(row.text)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		t.Level, t.Rationale = row.level, row.why
-		run.Profile.Thresholds = append(run.Profile.Thresholds, t)
+		t.Level, t.Why, t.Source = row.level, row.why, row.source
+		run.Thresholds = append(run.Thresholds, t)
 	}
-	latency := func(id, title string) measure.Metric {
-		return measure.Metric{ID: id, Title: title, Unit: measure.Seconds}
-	}
-	count := func(id, title string) measure.Metric {
-		return measure.Metric{ID: id, Title: title, Unit: measure.Count, Scalar: true}
-	}
-	period := func(id, title string) measure.Metric {
-		return measure.Metric{ID: id, Title: title, Unit: measure.Seconds, Scalar: true}
-	}
-	add := func(name string, metrics ...measure.Metric) {
-		run.Steps = append(run.Steps, results.Step{Name: name, Probe: "client", Parameters: map[string]string{}, Metrics: metrics})
-	}
-	add("workload", latency(measure.PublishAck, "publish ack"))
-	if w.Consumers > 0 {
-		run.Steps[0].Metrics = append(run.Steps[0].Metrics, latency(measure.Delivery, "delivery"))
-	}
-	add("totals", count("failed_publishes", "failed publishes"), count("leader_changes", "leader changes"),
-		count(measure.Undelivered, "undelivered at the end, %"), count(measure.ConsumerBacklog, "consumer backlog, max messages"),
-		period(measure.ServerSilence, "time without contact"))
-	add("servers", latency(measure.RoundTrip, ""), latency(measure.ReplicatedWrite, ""), latency(measure.Erase, ""), latency(measure.FsyncDelay, "fsync delay"))
-	add("evidence", latency(measure.LeaderAck, ""), latency(measure.ClientDelay, ""),
-		period(measure.FollowerLag, ""), period(measure.Disconnected, ""))
-	run.Steps[3].Informative = true
-	return nil
+	addThresholds(run, req.Profile)
+	return run, run.Override(req.Thresholds...)
 }
 
-// record adds the measurements to the steps that describe declared.
-func (c *check) record() {
-	add := func(id, server string, rounds ...measure.Round) {
-		for i, step := range c.run.Steps {
-			at := slices.IndexFunc(step.Metrics, func(m measure.Metric) bool { return m.ID == id })
-			if at < 0 || len(rounds) == 0 && id != measure.FsyncDelay { // a server without a probe must not pass
-				continue
-			}
-			m := measure.Measurement{Metric: id, ID: id, Title: step.Metrics[at].Title, Unit: step.Metrics[at].Unit, Rounds: append([]measure.Round{}, rounds...)}
-			if server != "" {
-				m.Labels = map[string]string{results.ServerLabel: server}
-			}
-			if step.Informative {
-				m.Kind = measure.Harness
-			}
-			if id == measure.PublishAck && c.totals.firstError != nil {
-				m.Warnings = []string{"first error: " + c.totals.firstError.Error()}
-			}
-			c.run.Steps[i].Measurements, c.run.Steps[i].Rounds = append(step.Measurements, m), max(step.Rounds, len(rounds))
+// addThresholds adds those that a user's profile sets itself, and notes the ones that a client cannot measure.
+func addThresholds(run *results.Run, p *profiles.Profile) {
+	var unmeasured []string
+	for _, t := range p.Thresholds {
+		same := func(old profiles.Threshold) bool { return old.String() == t.String() && old.Level == t.Level }
+		switch {
+		case t.Inherited, !t.When.Holds(p.Workload), slices.ContainsFunc(run.Thresholds, same):
+		case run.StepOf(t.Metric).Name == "":
+			unmeasured = append(unmeasured, t.ID())
+		default:
+			replaced := func(old profiles.Threshold) bool { return old.ID() == t.ID() && old.Level == t.Level }
+			run.Thresholds = append(slices.DeleteFunc(run.Thresholds, replaced), t)
 		}
 	}
-	total := func(x float64) measure.Round {
-		return measure.Round{Start: c.rounds.start.UTC(), Elapsed: c.run.Cluster.Seconds, Value: &x}
+	if unmeasured != nil && !slices.Contains(profiles.Names(), p.Name) {
+		slices.Sort(unmeasured)
+		run.Notes = append(slices.Clip(run.Notes), "the profile's thresholds on these were not evaluated, because a "+
+			"client cannot measure them: "+strings.Join(slices.Compact(unmeasured), ", "))
 	}
+}
+
+// record adds the measurements to the run.
+func (c *check) record() {
 	if c.run.Cluster.Seconds == 0 {
 		return
 	}
 	t := &c.totals
 	t.mu.Lock() // publishes that were abandoned may still return
 	defer t.mu.Unlock()
-	acks, backlog := t.ack.rounds(&c.rounds), total(slices.Max(append(t.backlog, 0)))
-	backlog.Series = &measure.Series{Interval: 1, Before: c.rounds.warmup.Seconds(), Values: append(t.backlog, float64(c.backlog()))}
-	add(measure.PublishAck, "", acks...)
-	add(measure.Delivery, "", t.delivery.rounds(&c.rounds)...)
-	add(measure.ClientDelay, "", t.clientDelay.rounds(&c.rounds)...)
-	add("failed_publishes", "", total(float64(measure.MergedRounds(acks).Lost())))
-	add("leader_changes", "", total(float64(t.leaderChanges)))
-	add(measure.Undelivered, "", total(100*float64(c.backlog())/float64(max(1, c.publisher.Deliveries.Load()))))
-	add(measure.ConsumerBacklog, "", backlog)
-	add(measure.Disconnected, "", total(t.disconnected.Seconds()))
+	backlog := measure.Value(measure.ConsumerBacklog, slices.Max(append(t.backlog, 0)))
+	backlog.Series = &measure.Series{
+		Interval: 1, Before: c.rounds.warmup.Seconds(), Values: append(t.backlog, float64(c.backlog())),
+	}
+	totals := measure.Round{Step: stepTotals, Start: c.rounds.start.UTC(), Elapsed: c.run.Cluster.Seconds}
+	totals.Add(backlog, measure.Value(measure.Disconnected, t.disconnected.Seconds()))
+	for _, g := range c.groups {
+		subject := c.run.Workload.Subject(g.index)
+		c.recordSeries(stepWorkload, measure.PublishAck, subject, &g.ack)
+		c.recordSeries(stepWorkload, measure.Delivery, subject, &g.delivery)
+		acks := c.run.Rounds.Readings(measure.PublishAck).Of(subject)
+		undelivered := 100 * float64(c.backlogOf(g)) / float64(max(1, c.publisher.Deliveries(g.index)))
+		totals.Add(measure.Value(measure.LeadersLost, float64(g.leadersLost)).Of(subject))
+		if len(acks) > 0 { // a quiet group may have had no publish
+			totals.Add(measure.Value(measure.FailedPublishes, float64(acks.Merged().Lost())).Of(subject))
+			totals.Add(measure.Value(measure.Undelivered, undelivered).Of(subject))
+		}
+	}
+	if t.firstError != nil && len(c.run.Rounds) > 0 {
+		c.run.Rounds[0].Warnings = []string{"first error: " + t.firstError.Error()}
+	}
+	c.recordSeries(stepEvidence, measure.ClientDelay, "", &t.clientDelay)
 	for _, name := range c.run.Cluster.Servers {
 		s := c.servers[name]
-		add(measure.ServerSilence, name, total(s.silence.Seconds()))
+		totals.Add(measure.Value(measure.ServerSilence, s.silence.Seconds()).Of(name))
 		if len(s.lag) > 0 && s.probe != nil { // it explains a probe that did not move
-			add(measure.FollowerLag, name, total(measure.Median(s.lag)))
+			totals.Add(measure.Value(measure.FollowerLag, measure.Median(s.lag)).Of(name))
 		}
-		add(measure.RoundTrip, name, s.roundTrip.rounds(&c.rounds)...)
-		add(measure.ReplicatedWrite, name, s.write.rounds(&c.rounds)...)
-		add(measure.Erase, name, s.erase.rounds(&c.rounds)...)
-		add(measure.FsyncDelay, name, s.fsync.rounds(&c.rounds)...)
-		add(measure.LeaderAck, name, s.ack.rounds(&c.rounds)...)
+		c.recordSeries(stepServers, measure.RoundTrip, name, &s.roundTrip)
+		c.recordSeries(stepServers, measure.ReplicatedWrite, name, &s.write)
+		c.recordSeries(stepServers, measure.Erase, name, &s.erase)
+		c.recordSeries(stepServers, measure.FsyncDelay, name, &s.fsync)
+		c.recordSeries(stepEvidence, measure.LeaderAck, name, &s.ack)
+	}
+	c.run.Rounds = append(c.run.Rounds, totals)
+	slices.SortStableFunc(c.run.Rounds, func(a, b measure.Round) int { return a.Start.Compare(b.Start) })
+}
+
+// recordSeries adds the latencies of s to the rounds of a step.
+func (c *check) recordSeries(step string, metric measure.Metric, subject string, s *series) {
+	byRound := s.take(&c.rounds)
+	for _, round := range slices.Sorted(maps.Keys(byRound)) {
+		start := c.rounds.startOf(round).UTC()
+		i := slices.IndexFunc(c.run.Rounds, func(r measure.Round) bool {
+			return r.Step == step && r.Start.Equal(start)
+		})
+		if i < 0 {
+			i = len(c.run.Rounds)
+			added := measure.Round{Step: step, Start: start, Elapsed: c.rounds.length.Seconds()}
+			c.run.Rounds = append(c.run.Rounds, added)
+		}
+		c.run.Rounds[i].Add(measure.Latency(metric, byRound[round]).Of(subject))
 	}
 }
 
@@ -155,7 +214,8 @@ func (s *series) add(rounds *schedule, due time.Time, took time.Duration, err er
 	switch {
 	case err == nil && s.open[round] == nil:
 		s.closeBefore(round - 1)
-		s.open[round] = measure.NewRecorder(1, rounds.length*time.Duration(rounds.count)) // the time resolution of one long round
+		// It has the time resolution of one long round.
+		s.open[round] = measure.NewRecorder(1, rounds.length*time.Duration(rounds.count))
 		fallthrough
 	case err == nil:
 		s.open[round].Shard(0).Record(end, took)
@@ -188,23 +248,29 @@ func (s *series) closeBefore(round int) {
 	}
 }
 
-// rounds returns a copy of the rounds that have operations.
-func (s *series) rounds(rounds *schedule) (all []measure.Round) {
+// addUnsent records publishes that were due, but got no turn before the end.
+func (s *series) addUnsent(rounds *schedule, n int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n > 0 {
+		s.distribution(rounds.count - 1).Missed += n
+	}
+}
+
+// take removes and returns the latencies of each round that has operations.
+func (s *series) take(rounds *schedule) map[int]*measure.Distribution {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closeBefore(rounds.count)
-	for _, i := range slices.Sorted(maps.Keys(s.closed)) {
-		all = append(all, measure.Round{Start: rounds.startOf(i).UTC(), Elapsed: rounds.length.Seconds(), Distribution: s.closed[i]})
-	}
+	byRound := s.closed
 	s.closed = nil
-	return all
+	return byRound
 }
 
 // totals are the measurements of the cluster as a whole.
 type totals struct {
-	ack, delivery, clientDelay series
-	disconnected               time.Duration // only the supervisor writes it
-	leaderChanges              int           // guarded by check.mu
+	clientDelay  series
+	disconnected time.Duration // only the supervisor writes it
 
 	mu         sync.Mutex
 	backlog    []float64 // one sample per lap
@@ -215,21 +281,11 @@ type totals struct {
 
 // addPublish records a publish that ends now.
 func (t *totals) addPublish(rounds *schedule, due time.Time, err error) {
-	t.ack.add(rounds, due, time.Since(due), err)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lapAcks, t.lapLatency = t.lapAcks+1, t.lapLatency+time.Since(due)
 	if !due.Before(rounds.start) {
 		t.firstError = cmp.Or(t.firstError, err)
-	}
-}
-
-// addUnsent records publishes that were due, but got no turn before the end.
-func (t *totals) addUnsent(rounds *schedule, n int64) {
-	t.ack.mu.Lock()
-	defer t.ack.mu.Unlock()
-	if n > 0 {
-		t.ack.distribution(rounds.count - 1).Missed += n
 	}
 }
 

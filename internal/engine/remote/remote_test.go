@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -24,6 +25,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
@@ -79,17 +81,37 @@ accounts {
 	return monitor.Login{URL: s.ClientURL(), User: "app", Password: "hunter2"}, client(t, monitor.Login{URL: s.ClientURL(), User: "admin", Password: "admin"})
 }
 
-// confirmed has the footprint that a single server requires.
-var confirmed = Options{MaxFootprint: 4 << 20}
+// confirmed is the footprint that a single server requires.
+const confirmed measure.Size = 4 << 20
 
 // request returns a request for two R1 streams.
 func request(t *testing.T) engine.Request {
 	t.Helper()
 	profile, err := profiles.Load(profiles.Default)
 	must(t, err)
-	w := &profile.Workload
-	w.Rate, w.Streams, w.Consumers, w.Replicas = 100, 2, 4, 1
-	return engine.Request{Options: engine.Options{Profile: profile, MaxDuration: MinDuration}, Observe: func(runner.Progress) {}}
+	g := &profile.Workload.Streams[0]
+	g.Rate, g.Count, g.Consumers[0].Count, g.Replicas = 100, 2, 4, 1
+	quiet := runner.Runner{Observe: func(runner.Progress) {}}
+	return engine.Request{Profile: profile, Duration: MinDuration, Runner: quiet}
+}
+
+// mustCheck returns a check that has not connected.
+func mustCheck(t *testing.T, req engine.Request) *check {
+	t.Helper()
+	c, err := newCheck(req, 0)
+	must(t, err)
+	return c
+}
+
+// defaultRequest returns a request for the default profile, with the given groups if there are any.
+func defaultRequest(t *testing.T, groups ...workload.StreamGroup) engine.Request {
+	t.Helper()
+	profile, err := profiles.Load(profiles.Default)
+	must(t, err)
+	if len(groups) > 0 {
+		profile.Workload.Streams = groups
+	}
+	return engine.Request{Profile: profile}
 }
 
 func streamNames(t *testing.T, js jetstream.JetStream) (names []string) {
@@ -106,23 +128,23 @@ func streamNames(t *testing.T, js jetstream.JetStream) (names []string) {
 func TestCheckRefuses(t *testing.T) {
 	for _, tt := range []struct {
 		name, server, jetStream, limits, permissions string
-		change                                       func(*monitor.Login, *profiles.Workload)
+		change                                       func(*monitor.Login, *workload.StreamGroup)
 		want                                         string
 	}{
-		{name: "password", change: func(l *monitor.Login, _ *profiles.Workload) { l.Password += "x" }, want: "rejected the credentials"},
-		{name: "seed for a file name", change: func(l *monitor.Login, _ *profiles.Workload) { l.NKey = "SUhunter2" }, want: "cannot read the NKey file"},
-		{name: "domain", change: func(l *monitor.Login, _ *profiles.Workload) { l.Domain = "edge" }, want: "check --js-domain"},
-		{name: "replicas", change: func(l *monitor.Login, w *profiles.Workload) { l.Domain, w.Replicas, w.Rate = "hub", 3, 10 }, want: "too few servers can take 3 replicas"},
-		{name: "payload", change: func(_ *monitor.Login, w *profiles.Workload) { w.MessageSize = 2 << 20 }, want: "max_payload"},
-		{name: "footprint", change: func(_ *monitor.Login, w *profiles.Workload) { w.Rate = 1000 }, want: "needs a footprint of 14 MiB on each server, and --max-footprint allows 4.0 MiB"},
-		{name: "batch headers", server: "max_payload: 1024", change: func(_ *monitor.Login, w *profiles.Workload) { w.AtomicBatch = 4 }, want: "max_payload is 1024"},
+		{name: "password", change: func(l *monitor.Login, _ *workload.StreamGroup) { l.Password += "x" }, want: "rejected the credentials"},
+		{name: "seed for a file name", change: func(l *monitor.Login, _ *workload.StreamGroup) { l.NKey = "SUhunter2" }, want: "cannot read the NKey file"},
+		{name: "domain", change: func(l *monitor.Login, _ *workload.StreamGroup) { l.Domain = "edge" }, want: "check --js-domain"},
+		{name: "replicas", change: func(l *monitor.Login, g *workload.StreamGroup) { l.Domain, g.Replicas, g.Rate = "hub", 3, 10 }, want: "too few servers can take 3 replicas"},
+		{name: "payload", change: func(_ *monitor.Login, g *workload.StreamGroup) { g.Size = 2 << 20 }, want: "max_payload"},
+		{name: "footprint", change: func(_ *monitor.Login, g *workload.StreamGroup) { g.Rate = 1000 }, want: "needs a footprint of 14 MiB on each server, and --max-footprint allows 4.0 MiB"},
+		{name: "batch headers", server: "max_payload: 1024", change: func(_ *monitor.Login, g *workload.StreamGroup) { g.AtomicBatch = 4 }, want: "max_payload is 1024"},
 		{name: "list", permissions: `publish: {deny: "$JS.API.STREAM.NAMES"}`, want: `no permission: Publish to "$JS.API.STREAM.NAMES`},
 		{name: "streams", limits: "max_streams: 2", want: "max_streams allows 2 more streams"},
 		{name: "storage", limits: "max_file: 2MB", want: "the account's max_file allows"},
 		{name: "storage per stream", limits: "disk_max_stream_bytes: 1MB", want: "disk_max_stream_bytes allows"},
 		{name: "server storage", jetStream: "max_file_store: 15MB", want: "cannot reserve 16.0 MiB of max_file_store"},
 		{name: "consumers", limits: "max_consumers: 1", want: "max_consumers is too low"},
-		{name: "control line", server: "max_control_line: 200", change: func(l *monitor.Login, _ *profiles.Workload) { l.InboxPrefix = strings.Repeat("x", 200) }, want: "maximum control line"},
+		{name: "control line", server: "max_control_line: 200", change: func(l *monitor.Login, _ *workload.StreamGroup) { l.InboxPrefix = strings.Repeat("x", 200) }, want: "maximum control line"},
 		{name: "publish", permissions: `publish: {deny: "storebench.>"}`, want: `no permission: Publish to "storebench.`},
 		{name: "ack", permissions: `publish: {deny: "$JS.ACK.>"}`, want: `no permission: Publish to "$JS.ACK.`},
 		{name: "delete", permissions: `publish: {deny: "$JS.API.STREAM.DELETE.*"}`, want: `no permission: Publish to "$JS.API.STREAM.DELETE.`},
@@ -134,7 +156,7 @@ func TestCheckRefuses(t *testing.T) {
 			login, js := startServer(t, settings{tt.server, tt.jetStream, tt.limits, tt.permissions})
 			req := request(t)
 			if tt.change != nil {
-				tt.change(&login, &req.Profile.Workload)
+				tt.change(&login, &req.Profile.Workload.Streams[0])
 			}
 			_, err := Check(t.Context(), login, req, confirmed)
 			if text := fmt.Sprint(err); !strings.Contains(text, tt.want) || strings.Contains(text, "\n") || strings.Contains(text, "hunter2") {
@@ -151,7 +173,7 @@ func TestCheckRefuses(t *testing.T) {
 func TestSingleServerNeedsFootprint(t *testing.T) {
 	t.Parallel()
 	login, js := startServer(t, settings{})
-	if _, err := Check(t.Context(), login, request(t), Options{}); !strings.Contains(fmt.Sprint(err), "confirm with --max-footprint") {
+	if _, err := Check(t.Context(), login, request(t), 0); !strings.Contains(fmt.Sprint(err), "confirm with --max-footprint") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 	if left := streamNames(t, js); len(left) > 0 {
@@ -166,7 +188,7 @@ func TestNoStreamIsDeletedBeforeItsCreation(t *testing.T) {
 	login, js := startServer(t, settings{})
 	requests, err := js.Conn().SubscribeSync("$JS.API.STREAM.*.*")
 	must(t, cmp.Or(err, js.Conn().Flush()))
-	_, _ = Check(t.Context(), login, request(t), Options{}) // refused after its first stream
+	_, _ = Check(t.Context(), login, request(t), 0) // refused after its first stream
 	var deleted []string
 	for {
 		m, err := requests.NextMsg(time.Minute)
@@ -233,23 +255,21 @@ func TestFitAccount(t *testing.T) {
 		{name: "the default workload", rate: 1000, info: unlimited, footprint: 128, reserve: 512},
 		{name: "all that is published", rate: 100, info: unlimited, footprint: 37, reserve: 512},
 		{name: "Raft logs alone are too large", rate: 5000, info: unlimited},
-		{name: "with the flag", rate: 5000, change: func(c *check) { c.MaxFootprint = 300 * mib }, info: unlimited, footprint: 300, reserve: 1200, cached: true},
-		{name: "--stored does not raise it", rate: 1000, change: func(c *check) { c.req.Profile.Workload.Stored = 1 << 40 }, info: unlimited, footprint: 128, reserve: 512},
-		{name: "small streams are the workload", rate: 1000, change: func(c *check) { c.w.Stream.MaxBytes = mib }, info: unlimited, footprint: 119, reserve: 512},
+		{name: "with the flag", rate: 5000, change: func(c *check) { c.maxFootprint = 300 * mib }, info: unlimited, footprint: 300, reserve: 1200, cached: true},
+		{name: "--stored does not raise it", rate: 1000, change: func(c *check) { c.groups[0].Stored = 1 << 40 }, info: unlimited, footprint: 128, reserve: 512},
+		{name: "small streams are the workload", rate: 1000, change: func(c *check) { c.groups[0].Config.MaxBytes = mib }, info: unlimited, footprint: 119, reserve: 512},
 		{name: "account limit, for three copies", rate: 100, info: jetstream.AccountInfo{Tier: halfUsed}, footprint: 37, reserve: 400},
 		{name: "account limit too low", rate: 1000, info: jetstream.AccountInfo{Tier: halfUsed}},
 		{name: "tier", rate: 1000, info: jetstream.AccountInfo{Tiers: map[string]jetstream.Tier{"R3": halfUsed}}, footprint: 128, reserve: 512},
 		{name: "limit per stream", rate: 100, info: jetstream.AccountInfo{Tier: limits(-1, 200*mib)}, footprint: 37, reserve: 200},
 	} {
-		profile, err := profiles.Load(profiles.Default)
-		must(t, err)
-		profile.Workload.Rate = tt.rate
-		c := &check{req: engine.Request{Options: engine.Options{Profile: profile}}, publisher: &jsload.Publisher{Payload: make([]byte, 1024)}}
-		must(t, c.plan())
+		req := defaultRequest(t)
+		req.Profile.Workload.Streams[0].Rate = tt.rate
+		c := mustCheck(t, req)
 		if tt.change != nil {
 			tt.change(c)
 		}
-		err = c.fitAccount(&tt.info, true)
+		err := c.fitAccount(&tt.info, true)
 		if tt.footprint == 0 && err != nil {
 			continue
 		}
@@ -266,7 +286,8 @@ func TestCheckWithUnusualLimits(t *testing.T) {
 	login, _ := startServer(t, settings{jetStream: "limits { max_request_batch: 100, max_ack_pending: 50, duplicate_window: 1s }", limits: "max_bytes_required: true"})
 	run, err := Check(t.Context(), login, request(t), confirmed)
 	must(t, err)
-	if deliveries := measure.MergedRounds(run.ServerRounds(measure.Delivery, "")).Count(); deliveries == 0 || len(run.Incidents) > 0 || run.Cluster.MaxAckPending != 50 {
+	deliveries := run.Rounds.Readings(measure.Delivery).Merged().Count()
+	if deliveries == 0 || len(run.Incidents) > 0 || run.Cluster.MaxAckPending != 50 {
 		t.Errorf("%d deliveries, incidents %+v, %+v", deliveries, run.Incidents, run.Cluster)
 	}
 }
@@ -306,7 +327,7 @@ func TestServerErrorIsTheCause(t *testing.T) {
 			t.Parallel()
 			login, js := startServer(t, settings{jetStream: "max_file_store: 32MB"})
 			req, seconds := request(t), 0
-			req.MaxDuration, req.Profile.Workload.Rate = time.Minute, 20
+			req.Duration, req.Profile.Workload.Streams[0].Rate = time.Minute, 20
 			req.Observe = func(p runner.Progress) {
 				if p.Step != "workload" {
 					return
@@ -320,12 +341,10 @@ func TestServerErrorIsTheCause(t *testing.T) {
 			}
 			run, err := Check(t.Context(), login, req, confirmed)
 			must(t, err)
-			report := render.NewReport(run)
+			report := render.NewCheck(run)
 			for _, name := range []string{"text", "summary"} {
 				var out strings.Builder
-				format, err := render.Find(name)
-				must(t, err)
-				must(t, format.Render(&out, report))
+				must(t, report.Write(&out, name, render.Options{}))
 				for _, want := range tt.want {
 					if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 						t.Errorf("no %q in:\n%s", want, &out)
@@ -334,7 +353,7 @@ func TestServerErrorIsTheCause(t *testing.T) {
 			}
 			for _, f := range report.Verdict.Problems() {
 				if f.Cause != nil && f.Cause.Name != cause.ServerError {
-					t.Errorf("%s has the cause %+v", f.Title, f.Cause)
+					t.Errorf("%s has the cause %+v", f.ID(), f.Cause)
 				}
 			}
 			if left := streamNames(t, js); len(left) > 0 || report.Verdict.Status != results.Fail || run.Cluster.Seconds >= 60 {
@@ -370,7 +389,8 @@ func TestRoundTripReportsFullStore(t *testing.T) {
 func TestGuardStorage(t *testing.T) {
 	for behind, stops := range map[time.Duration]bool{0: false, 10 * time.Second: false, 10 * time.Minute: true} {
 		ctx, abort := context.WithCancelCause(t.Context())
-		c := &check{abort: abort, reserve: 512 << 20, w: jsload.Workload{Rate: 1000}, publisher: &jsload.Publisher{Payload: make([]byte, 1024)}, streams: []*stream{{}}}
+		c := mustCheck(t, defaultRequest(t))
+		c.abort, c.reserve, c.streams = abort, 512<<20, []*stream{{}}
 		if behind > 0 {
 			c.streams[0].degraded = time.Now().Add(-behind)
 		}
@@ -418,8 +438,8 @@ func TestCleanKeepsRunningCheck(t *testing.T) {
 	}
 	run, err := Check(ctx, login, req, confirmed)
 	must(t, err)
-	if v := evaluate.Run(run); !run.Interrupted || v.Status < results.Inconclusive {
-		t.Errorf("interrupted: %v, verdict %v", run.Interrupted, v.Status)
+	if v := evaluate.Run(run); !run.HasIncident(results.Interrupted) || v.Status < results.Inconclusive {
+		t.Errorf("incidents %+v, verdict %v", run.Incidents, v.Status)
 	}
 	if left := streamNames(t, js); len(left) > 0 {
 		t.Errorf("streams were left behind: %v", left)
@@ -428,6 +448,8 @@ func TestCleanKeepsRunningCheck(t *testing.T) {
 
 func TestSupervise(t *testing.T) {
 	failure := errors.New("no leader")
+	unconnected, err := jetstream.New(&nats.Conn{})
+	must(t, err)
 	for _, tt := range []struct {
 		name   string
 		live   bool
@@ -444,7 +466,9 @@ func TestSupervise(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, abort := context.WithCancelCause(t.Context())
 			defer abort(nil)
-			c := &check{req: request(t), abort: abort, publisher: &jsload.Publisher{}, rounds: newSchedule(time.Now().Add(-time.Second), 0, time.Minute)}
+			c := mustCheck(t, request(t))
+			c.abort, c.rounds = abort, newSchedule(time.Now().Add(-time.Second), 0, time.Minute)
+			c.publisher.Clients = []jetstream.JetStream{unconnected}
 			c.req.AllowLive, c.req.FailFast = tt.live, true
 			go c.supervise(ctx)
 			for _, latency := range tt.millis {
@@ -470,12 +494,14 @@ func TestSeries(t *testing.T) {
 		s.add(&rounds, begin.Add(44*time.Second), time.Second, errors.New("rejected"))
 		s.add(&rounds, begin.Add(2*time.Second), 43*time.Second, nil)
 		s.add(&rounds, begin.Add(2*time.Second), 5*time.Second, nats.ErrTimeout)
-		all := s.rounds(&rounds)
+		c := &check{run: &results.Run{}, rounds: rounds}
+		c.recordSeries(stepWorkload, measure.PublishAck, "", &s)
+		all := c.run.Rounds.Readings(measure.PublishAck)
 		if len(all) != 2 || all[1].Start.Sub(all[0].Start) != 40*time.Second {
 			t.Fatalf("got %+v, want the first and the last of five rounds", all)
 		}
-		first, last := all[0].Distribution, all[1].Distribution
-		if first.Max() != 43 || first.Unfinished != 1 || last.Failed != 1 || measure.MergedRounds(all).Count() != 2 {
+		first, last := all[0].Latency, all[1].Latency
+		if first.Max() != 43 || first.Unfinished != 1 || last.Failed != 1 || all.Merged().Count() != 2 {
 			t.Errorf("first round %+v, last round %+v", first, last)
 		}
 	})
@@ -486,7 +512,7 @@ func TestLostConnectionIsNoListener(t *testing.T) {
 	t.Parallel()
 	_, js := startServer(t, settings{})
 	js.Conn().Close()
-	c := &check{js: js, w: jsload.Workload{Subject: subjectOf("TOKEN")}}
+	c := &check{js: js, subject: subjectOf("TOKEN")}
 	if err := c.refuseListeners(t.Context()); !errors.Is(err, nats.ErrConnectionClosed) {
 		t.Errorf("got %v, want the connection's error", err)
 	}
@@ -542,7 +568,7 @@ func TestLiveLoadStopsAtFailure(t *testing.T) {
 	t.Parallel()
 	login, js := startServer(t, settings{})
 	req := request(t)
-	req.AllowLive, req.Profile.Workload.Consumers = true, 0 // they would report their deletion
+	req.AllowLive, req.Profile.Workload.Streams[0].Consumers = true, nil // they would report their deletion
 	req.Observe = func(p runner.Progress) {
 		if p.Step != "workload" {
 			return
@@ -555,5 +581,160 @@ func TestLiveLoadStopsAtFailure(t *testing.T) {
 	must(t, err)
 	if len(run.Incidents) != 1 || run.Incidents[0].Kind != results.LiveImpact || evaluate.Run(run).Status < results.Inconclusive {
 		t.Errorf("incidents %+v, verdict %v", run.Incidents, evaluate.Run(run).Status)
+	}
+}
+
+// mixedRequest returns a request for an idle group, a stream, a work queue and a KV bucket, all R1.
+func mixedRequest(t *testing.T) engine.Request {
+	t.Helper()
+	req := request(t)
+	req.Profile.Workload.Streams = []workload.StreamGroup{
+		{Name: "idle", Count: 2, Size: 1, Replicas: 1, Consumers: []workload.ConsumerGroup{{Count: 2}}},
+		{
+			Name: "events", Count: 2, Rate: 60, Size: 2 << 10, Replicas: 1,
+			Consumers: []workload.ConsumerGroup{{Count: 4, Fanout: 2}, {Count: 2}},
+		},
+		{
+			Name: "jobs", Count: 1, Rate: 20, Size: 100, Replicas: 1, Consumers: []workload.ConsumerGroup{{Count: 2}},
+			Config: workload.StreamConfig{Retention: workload.RetentionWorkQueue},
+		},
+		{Name: "kv", Count: 1, Rate: 10, Size: 100, Replicas: 1, Config: workload.StreamConfig{MaxMsgsPerSubject: 1}},
+	}
+	if invalid := req.Profile.Workload.Validate(); len(invalid) > 0 {
+		t.Fatal(invalid)
+	}
+	return req
+}
+
+// Each group that publishes has its own measurements and findings. An idle group has its streams and consumers.
+func TestCheckWithSeveralGroups(t *testing.T) {
+	t.Parallel()
+	login, js := startServer(t, settings{})
+	req, consumers := mixedRequest(t), 0
+	req.Observe = func(p runner.Progress) {
+		if p.Step != "workload" || consumers > 0 {
+			return
+		}
+		for info := range js.ListStreams(t.Context()).Info() {
+			consumers += info.State.Consumers
+			if limit := info.Config.MaxBytes; limit <= 0 || limit > int64(confirmed) || info.Config.MaxAge != maxAge {
+				t.Errorf("stream %s has max_bytes %d and max_age %v", info.Config.Name, limit, info.Config.MaxAge)
+			}
+		}
+	}
+	run, err := Check(t.Context(), login, req, confirmed)
+	must(t, err)
+	if left := streamNames(t, js); len(left) > 0 || len(run.Incidents) > 0 || consumers != 10 {
+		t.Errorf("%d consumers, incidents %+v, streams left: %v", consumers, run.Incidents, left)
+	}
+
+	publishing, findings := []string{"events", "jobs", "kv"}, evaluate.Run(run).Findings
+	for _, metric := range []measure.Metric{measure.PublishAck, measure.FailedPublishes, measure.Undelivered} {
+		var evaluated []string
+		for _, f := range findings {
+			if f.Metric() == metric && f.Value != nil {
+				evaluated = append(evaluated, f.Subject)
+			}
+		}
+		if slices.Sort(evaluated); !slices.Equal(evaluated, publishing) {
+			t.Errorf("%s was evaluated for %q, want %q", metric, evaluated, publishing)
+		}
+	}
+	for _, f := range findings {
+		if f.Outcome == evaluate.NotMeasured {
+			t.Errorf("%s of %q was not measured", f.ID(), f.Subject)
+		}
+	}
+	if got := run.Rounds.Readings(measure.Delivery).Subjects(); !slices.Equal(got, []string{"events", "jobs"}) {
+		t.Errorf("deliveries for %q, want the groups with messages and consumers", got)
+	}
+	for _, g := range run.Workload.Streams {
+		acks := run.Rounds.Readings(measure.PublishAck).Of(g.Name).Merged()
+		got, want := float64(acks.Count()+acks.Failed+acks.Missed), g.Rate*MinDuration.Seconds()
+		if math.Abs(got-want) > want/10 {
+			t.Errorf("group %s had %g publishes, want %g", g.Name, got, want)
+		}
+	}
+}
+
+// A miss names the group that had it, and no other.
+func TestMissNamesItsGroup(t *testing.T) {
+	t.Parallel()
+	login, js := startServer(t, settings{})
+	req, sealed := mixedRequest(t), false
+	req.Observe = func(p runner.Progress) {
+		if p.Step != "workload" || p.Remaining > MinDuration || sealed { // wait for the end of the warm-up
+			return
+		}
+		for info := range js.ListStreams(t.Context()).Info() {
+			if config := info.Config; config.Retention == jetstream.WorkQueuePolicy {
+				config.MaxMsgSize, sealed = 10, true
+				if _, err := js.UpdateStream(t.Context(), config); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+	}
+	run, err := Check(t.Context(), login, req, confirmed)
+	must(t, err)
+	var failed []string
+	for _, f := range evaluate.Run(run).With(evaluate.Failed) {
+		if f.Metric() == measure.FailedPublishes {
+			failed = append(failed, f.Subject)
+		}
+	}
+	if left := streamNames(t, js); !slices.Equal(failed, []string{"jobs"}) || len(left) > 0 {
+		t.Errorf("publishes failed in %q, want only jobs; streams left: %v", failed, left)
+	}
+}
+
+// A check is not mistaken for a dead one if its first group is idle.
+func TestCleanKeepsCheckWithIdleGroup(t *testing.T) {
+	t.Parallel()
+	login, _ := startServer(t, settings{})
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	req, kept := mixedRequest(t), 0
+	req.Observe = func(p runner.Progress) {
+		if p.Step == "workload" && ctx.Err() == nil {
+			removed, active, err := Clean(ctx, login)
+			if kept = len(active); len(removed) > 0 || err != nil {
+				t.Errorf("removed %v, error %v", removed, err)
+			}
+			interrupt()
+		}
+	}
+	_, err := Check(ctx, login, req, confirmed)
+	if want := req.Profile.Workload.StreamCount() + 1; err != nil || kept != want {
+		t.Errorf("kept %d streams, want %d; error %v", kept, want, err)
+	}
+}
+
+// A group that publishes in only some rounds is evaluated, and one that publishes in none neither passes nor
+// delays the end.
+func TestCheckWithQuietGroups(t *testing.T) {
+	t.Parallel()
+	login, _ := startServer(t, settings{})
+	req := request(t)
+	req.Profile.Workload.Streams = []workload.StreamGroup{
+		{Name: "busy", Count: 1, Rate: 50, Size: 100, Replicas: 1},
+		{Name: "rare", Count: 1, Rate: 0.2, Size: 100, Replicas: 1},
+		{Name: "daily", Count: 1, Rate: 1e-5, Size: 100, Replicas: 1},
+	}
+	run, err := Check(t.Context(), login, req, confirmed)
+	must(t, err)
+	var rare []measure.Metric
+	for _, f := range evaluate.Run(run).Findings {
+		switch {
+		case f.Outcome == evaluate.NotMeasured, f.Reason == evaluate.MissingRounds:
+			t.Errorf("%s of %q is %s (%s)", f.ID(), f.Subject, f.Outcome, f.Reason)
+		case f.Subject == "daily" && f.Metric() != measure.LeadersLost:
+			t.Errorf("%s of a group without publishes is %s", f.ID(), f.Outcome)
+		case f.Subject == "rare":
+			rare = append(rare, f.Metric())
+		}
+	}
+	if !slices.Contains(rare, measure.PublishAck) || !slices.Contains(rare, measure.FailedPublishes) {
+		t.Errorf("the group rare was evaluated on %q", rare)
 	}
 }

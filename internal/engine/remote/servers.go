@@ -54,7 +54,8 @@ type server struct {
 type stream struct {
 	jetstream.Stream
 	name    string
-	subject string                 // of a probe; empty for the workload
+	subject string                 // of a probe
+	group   *group                 // nil for a probe
 	leader  atomic.Pointer[server] // nil if unknown
 	// degraded is since when the leader or a follower has been missing or behind; guarded by check.mu.
 	degraded time.Time
@@ -102,42 +103,51 @@ func (c *check) setUp(ctx context.Context) error {
 		}
 	}
 
-	timeout := jsload.CreateTimeout(c.w.Consumers)
+	timeout := jsload.CreateTimeout(c.run.Workload.ConsumerCount())
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c.consumers.Observe = func(_ int, payload []byte) {
+	c.consumers.Observe = func(consumer jsload.Consumer, payload []byte) {
+		g := c.groups[consumer.Group]
+		g.delivered.Add(1)
 		if sent, ok := jsload.SentAt(payload); ok {
-			c.totals.delivery.add(&c.rounds, sent, time.Since(sent), nil)
+			g.delivery.add(&c.rounds, sent, time.Since(sent), nil)
 		}
 	}
 	c.consumers.Rejected = c.stopForRejection
-	err := c.consumers.Start(ctx, c.w)
+	err := c.consumers.Start(ctx, c.layout)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("create %d consumers: %w after %v", c.w.Consumers, errSetup, timeout)
+		return fmt.Errorf("create %d consumers: %w after %v", c.run.Workload.ConsumerCount(), errSetup, timeout)
 	}
 	return withLimit(err)
 }
 
 // createWorkload creates the streams of the workload, and notes the servers that hold them.
 func (c *check) createWorkload(ctx context.Context) error {
-	for i := range c.w.Streams {
-		s, err := c.createStream(ctx, c.w.StreamConfig(i))
+	for i, planned := range c.layout.Streams {
+		g, config := c.groups[planned.GroupIndex], planned.JetStreamConfig()
+		config.MaxBytes = g.maxBytes
+		s, err := c.createStream(ctx, config)
 		if err != nil {
 			return err
 		}
+		s.group = g
 		if c.streams = append(c.streams, s); i == 0 {
 			go c.heartbeat(ctx)
 		}
 		info := s.CachedInfo()
 		// The connected server may be a leaf node with another version. Since 2.11, the metadata has the right one.
-		if version := cmp.Or(info.Config.Metadata["_nats.ver"], "2.10"); !strings.HasPrefix(c.run.Cluster.Version, version) {
+		version := cmp.Or(info.Config.Metadata["_nats.ver"], "2.10")
+		if !strings.HasPrefix(c.run.Cluster.Version, version) {
 			c.run.Cluster.Version = version
 		}
 		if info.Config.Metadata[ownerKey] == "" {
 			return errOldServer
 		}
-		if info.Config.AllowAtomicPublish != (c.w.AtomicBatch > 0) || info.Config.PersistMode != c.w.Stream.PersistMode { // older servers ignore them
-			return fmt.Errorf("atomic batches and persist_mode need nats-server 2.12, and the cluster has %s", c.run.Cluster.Version)
+		// Older servers ignore these.
+		applied := info.Config
+		if applied.AllowAtomicPublish != config.AllowAtomicPublish || applied.PersistMode != config.PersistMode {
+			return fmt.Errorf("atomic batches and persist_mode need nats-server 2.12, and the cluster has %s",
+				c.run.Cluster.Version)
 		}
 		c.addServers(c.peers(info))
 		if info.Cluster != nil {
@@ -150,13 +160,14 @@ func (c *check) createWorkload(ctx context.Context) error {
 // tryMessageSize returns an error if only small messages reach a stream. A leaf node's hub may have a lower max_payload
 // than the connected server, and would close their link for each message of the load.
 func (c *check) tryMessageSize() error {
-	nc, m := c.js.Conn(), misaddressed(c.w.Subject+".0.setup")
+	nc, m := c.js.Conn(), misaddressed(c.subject+".0.setup")
 	if _, err := nc.RequestMsg(m, accountTimeout); err != nil {
 		return nil // the load shows why
 	}
 	m.Data = make([]byte, max(0, c.messageSize()-(m.Size()-len(m.Subject))))
 	if _, err := nc.RequestMsg(m, accountTimeout); err != nil {
-		return fmt.Errorf("a message of %d bytes does not reach the streams, although an empty one does: check the max_payload of each server on the way (%w)", c.messageSize(), err)
+		return fmt.Errorf("a message of %d bytes does not reach the streams, although an empty one does: "+
+			"check the max_payload of each server on the way (%w)", c.messageSize(), err)
 	}
 	return nil
 }
@@ -165,7 +176,7 @@ func (c *check) tryMessageSize() error {
 // Clean that the setup is running.
 func (c *check) heartbeat(ctx context.Context) {
 	for range ticks(ctx, probeInterval/2) {
-		_ = c.js.Conn().Publish(c.w.Subject+".0.setup", nil) // the next one may succeed
+		_ = c.js.Conn().Publish(c.subject+".0.setup", nil) // the next one may succeed
 	}
 }
 
@@ -173,7 +184,7 @@ func (c *check) heartbeat(ctx context.Context) {
 // more streams than servers. The meta leader prefers servers with few streams, so it also finds servers without
 // a replica of the workload.
 func (c *check) createProbes(ctx context.Context) error {
-	replicas := max(c.w.Stream.Replicas, natscluster.Size) // a single replica could not be moved
+	replicas := max(c.replicas(), natscluster.Size) // a single replica could not be moved
 	if c.run.Cluster.Name == "" {
 		replicas = 1
 	}
@@ -182,18 +193,18 @@ func (c *check) createProbes(ctx context.Context) error {
 	for n := 0; placed < len(c.servers) && n < maxProbesPerServer*len(c.servers); n++ {
 		suffix := fmt.Sprint("probe-", n)
 		config := jetstream.StreamConfig{
-			Name: c.w.Name + "-" + suffix, Subjects: []string{c.w.Subject + "." + suffix + ".>"}, Metadata: c.w.Stream.Metadata,
-			Placement: c.w.Stream.Placement, Replicas: replicas, MaxBytes: probeBytes, MaxAge: maxAge,
+			Name: c.name + "-" + suffix, Subjects: []string{c.subject + "." + suffix + ".>"},
+			Replicas: replicas, MaxBytes: probeBytes,
 		}
 		s, err := c.createStream(ctx, config)
-		if err != nil && replicas > c.w.Stream.Replicas {
-			refusal, replicas, config.Replicas = err, c.w.Stream.Replicas, c.w.Stream.Replicas
+		if err != nil && replicas > c.replicas() {
+			refusal, replicas, config.Replicas = err, c.replicas(), c.replicas()
 			s, err = c.createStream(ctx, config)
 		}
 		if err != nil {
 			return err
 		}
-		s.subject = c.w.Subject + "." + suffix + ".probe"
+		s.subject = c.subject + "." + suffix + ".probe"
 		peers := c.peers(s.CachedInfo())
 		c.addServers(peers)
 		for _, name := range slices.Insert(peers, 0, c.leaderOf(s.CachedInfo())) { // the leader needs no move
@@ -228,15 +239,16 @@ func (c *check) responds(ctx context.Context, s *server) bool {
 		return p.Name == s.name && p.Active > 0 && p.Active < transferTimeout
 	}
 	for _, candidate := range candidates {
-		if group := c.group(ctx, candidate); group != nil && (group.Leader == s.name || slices.ContainsFunc(group.Replicas, answered)) {
+		group := c.raftGroup(ctx, candidate)
+		if group != nil && (group.Leader == s.name || slices.ContainsFunc(group.Replicas, answered)) {
 			return true
 		}
 	}
 	return false
 }
 
-// group returns the current leader and replicas of a stream, or nil if it does not respond.
-func (c *check) group(ctx context.Context, s *stream) *jetstream.ClusterInfo {
+// raftGroup returns the current leader and replicas of a stream, or nil if it does not respond.
+func (c *check) raftGroup(ctx context.Context, s *stream) *jetstream.ClusterInfo {
 	ctx, cancel := context.WithTimeout(ctx, 2*probeInterval)
 	defer cancel()
 	if current, err := c.js.Stream(ctx, s.name); err == nil {
@@ -271,11 +283,12 @@ func (c *check) moveLeaders(ctx context.Context) {
 	group.SetLimit(4 * c.consumers.Concurrency)
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout+time.Duration(len(targets))*100*time.Millisecond)
 	defer cancel()
+	nc, api := c.js.Conn(), jsload.APIPrefix(c.js)
 	for s, name := range targets {
 		group.Go(func() error {
 			if c.leaderOf(s.CachedInfo()) == name {
 				s.leader.Store(c.servers[name])
-			} else if _, err := natscluster.MoveStreamLeader(ctx, c.js.Conn(), jsload.APIPrefix(c.js), s.name, name); err == nil {
+			} else if _, err := natscluster.MoveStreamLeader(ctx, nc, api, s.name, name); err == nil {
 				s.leader.Store(c.servers[name])
 			}
 			return nil
@@ -339,7 +352,8 @@ func (c *check) keepLeader(ctx context.Context, probe *stream, s *server) {
 	for range ticks(ctx, transferTimeout/3) {
 		if probe.leader.Load() != s {
 			attempt, cancel := context.WithTimeout(ctx, probeInterval)
-			_, _ = natscluster.MoveStreamLeader(attempt, c.js.Conn(), jsload.APIPrefix(c.js), probe.name, s.name) // watchLeader sees the outcome
+			// watchLeader sees the outcome.
+			_, _ = natscluster.MoveStreamLeader(attempt, c.js.Conn(), jsload.APIPrefix(c.js), probe.name, s.name)
 			cancel()
 		}
 	}
@@ -401,7 +415,7 @@ func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Durati
 			return
 		case <-time.After(wait):
 		}
-		group, now := c.group(ctx, s), time.Now()
+		group, now := c.raftGroup(ctx, s), time.Now()
 		c.mu.Lock()
 		s.degraded = cmp.Or(s.degraded, now)
 		if group == nil || c.servers[group.Leader] == nil {
@@ -409,11 +423,11 @@ func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Durati
 			continue
 		}
 		leader := c.servers[group.Leader]
-		if !slices.ContainsFunc(group.Replicas, c.isBehind) {
+		if !slices.ContainsFunc(group.Replicas, s.isBehind) {
 			s.degraded = time.Time{}
 		}
-		if before != nil && before != leader && s.subject == "" {
-			c.totals.leaderChanges++
+		if before != nil && before != leader && s.group != nil {
+			s.group.leadersLost++
 		}
 		s.leader.Store(leader)
 		before, leader.lastSeen = leader, now
@@ -426,20 +440,26 @@ func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Durati
 				peer.lastSeen = seen
 			}
 			peer.silence = max(peer.silence, now.Sub(peer.lastSeen))
-			if s.subject == "" {
-				peer.lag = append(peer.lag, c.lagSeconds(p))
+			if s.group != nil {
+				peer.lag = append(peer.lag, s.lagSeconds(p))
 			}
 		}
 		c.mu.Unlock()
 	}
 }
 
-// lagSeconds returns the time in which the workload adds the Raft entries that a follower lacks.
-func (c *check) lagSeconds(p *jetstream.PeerInfo) float64 {
-	return float64(p.Lag) * float64(c.w.Streams) / c.w.PublishRate()
+// lagSeconds returns the time in which the stream gets the Raft entries that a follower lacks. A probe
+// and a quiet stream count as getting minEntryRate per second.
+func (s *stream) lagSeconds(p *jetstream.PeerInfo) float64 {
+	const minEntryRate = 10
+	rate := 0.0
+	if s.group != nil {
+		rate = s.group.PublishRate() / float64(s.group.Count)
+	}
+	return float64(p.Lag) / max(rate, minEntryRate)
 }
 
 // isBehind reports whether a follower has missed two heartbeats, or lacks over a second of messages.
-func (c *check) isBehind(p *jetstream.PeerInfo) bool {
-	return p.Active > 2*time.Second || c.lagSeconds(p) > 1
+func (s *stream) isBehind(p *jetstream.PeerInfo) bool {
+	return p.Active > 2*time.Second || s.lagSeconds(p) > 1
 }

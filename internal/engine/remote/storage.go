@@ -10,6 +10,7 @@ import (
 	"math"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,32 +50,36 @@ const writebackDelay = 35 * time.Second
 
 // fitAccount refuses an account whose limits are too low, and fits the run into what they allow.
 func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
-	tier, copies := info.Tier, int64(c.w.Stream.Replicas)
-	if len(info.Tiers) > 0 { // the limits of a tier count each byte once
-		var ok bool
-		if tier, ok = info.Tiers[fmt.Sprint("R", copies)]; !ok {
-			return fmt.Errorf("the account has no storage for streams with %d replicas: change --replicas", copies)
+	allowed, limit := int64(cmp.Or(c.maxFootprint, DefaultFootprint)), "--max-footprint"
+	for _, g := range c.groups { // the tier of each must have space for the whole run
+		tier, copies := info.Tier, int64(g.Replicas)
+		if len(info.Tiers) > 0 { // the limits of a tier count each byte once
+			var ok bool
+			if tier, ok = info.Tiers[fmt.Sprint("R", copies)]; !ok {
+				return fmt.Errorf("the account has no storage for streams with %d replicas: change --replicas", copies)
+			}
+			copies = 1
+		} else if clustered {
+			copies = max(copies, natscluster.Size) // as the probes have
 		}
-		copies = 1
-	} else if clustered {
-		copies = max(copies, natscluster.Size) // as the probes have
-	}
-	limits, needed := tier.Limits, c.w.Streams+c.w.Stream.Replicas
-	if free := limits.MaxStreams - tier.Streams; limits.MaxStreams > 0 && free < needed+min(needed, info.Streams) {
-		return fmt.Errorf("the account's max_streams allows %d more streams: the check needs %d, and leaves some for an account in use", free, needed)
-	}
-	allowed, limit := int64(cmp.Or(c.MaxFootprint, DefaultFootprint)), "--max-footprint"
-	free := (limits.MaxStore - max(int64(tier.Store), int64(tier.ReservedStore)*copies)) / copies
-	if share := free / (reserveFactor + 1); limits.MaxStore >= 0 && share < allowed { // the streams exist beside the reservation
-		allowed, limit = max(0, share), "the account's max_file"
-	}
-	if share := limits.StoreMaxStreamBytes / reserveFactor; limits.StoreMaxStreamBytes > 0 && share < allowed {
-		allowed, limit = share, "the account's disk_max_stream_bytes"
+		limits, needed := tier.Limits, len(c.layout.Streams)+c.replicas()
+		if free := limits.MaxStreams - tier.Streams; limits.MaxStreams > 0 && free < needed+min(needed, info.Streams) {
+			return fmt.Errorf("the account's max_streams allows %d more streams: the check needs %d, "+
+				"and leaves some for an account in use", free, needed)
+		}
+		// The streams exist beside the reservation.
+		free := (limits.MaxStore - max(int64(tier.Store), int64(tier.ReservedStore)*copies)) / copies
+		if share := free / (reserveFactor + 1); limits.MaxStore >= 0 && share < allowed {
+			allowed, limit = max(0, share), "the account's max_file"
+		}
+		if share := limits.StoreMaxStreamBytes / reserveFactor; limits.StoreMaxStreamBytes > 0 && share < allowed {
+			allowed, limit = share, "the account's disk_max_stream_bytes"
+		}
 	}
 	c.reserve = reserveFactor * allowed
 	if least := c.fitFootprint(allowed); least > allowed {
-		return cmderr.Usagef("the workload needs a footprint of %d MiB on each server, and %s allows %s: raise it, or lower --rate, --streams or --duration",
-			least>>20+1, limit, measure.Size(allowed).Human())
+		return cmderr.Usagef("the workload needs a footprint of %d MiB on each server, and %s allows %s: "+
+			"raise it, or lower --rate, --streams or --duration", least>>20+1, limit, measure.Size(allowed).Human())
 	}
 	return nil
 }
@@ -82,39 +87,75 @@ func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
 // fitFootprint limits the streams so that a server with a replica of each stores at most allowed bytes. It returns
 // the footprint, which is larger if even the smallest streams do not fit.
 func (c *check) fitFootprint(allowed int64) int64 {
-	w, workload := &c.w, c.req.Profile.Workload
-	streams, size := float64(w.Streams), float64(len(c.publisher.Payload))
-	seconds := (c.warmup() + c.req.MaxDuration).Seconds()
-	messages, probes := w.Rate*seconds, natscluster.Size
-	logs := float64(assetBytes*(w.Streams+w.Consumers+probes)) + min(seconds*probeBytesPerSecond, float64(probes*consumerLogBytes))
-	if workload.Replicated() {
-		logs += min(messages*(size+entryOverhead), streams*streamLogBytes)
+	seconds, probes := (c.warmup() + c.duration).Seconds(), float64(natscluster.Size)
+	used := probes*assetBytes + min(seconds*probeBytesPerSecond, probes*consumerLogBytes)
+	for _, g := range c.groups {
+		used += g.overhead(seconds) + float64(g.Count)*g.streamFootprint(g.leastBytes(), seconds)
 	}
-	if workload.ConsumersReplicated() {
-		logs += min(messages*workload.EffectiveFanout()*deliveryBytes, float64(w.Consumers)*consumerLogBytes)
+	// Beyond their least, the streams share the rest equally, and the busy ones get what the others leave.
+	streams := float64(len(c.layout.Streams))
+	byThroughput := func(a, b *group) int { return cmp.Compare(a.throughput(), b.throughput()) }
+	for _, g := range slices.SortedStableFunc(slices.Values(c.groups), byThroughput) {
+		count, least := float64(g.Count), g.leastBytes()
+		smallest := g.streamFootprint(least, seconds)
+		share := smallest + (float64(allowed)-used)/streams
+		limit := min(g.throughput()*seconds, orUnlimited(g.Stored)/count, orUnlimited(g.Config.MaxBytes))
+		if g.Rate > 0 && g.streamFootprint(limit, seconds) > share {
+			limit = min(limit, max(least, share-blockBytes))
+			if lifetime := (limit + blockBytes) / g.throughput(); lifetime < writebackDelay.Seconds() {
+				c.run.Cluster.BlockSeconds = min(lifetime, cmp.Or(c.run.Cluster.BlockSeconds, lifetime))
+			}
+		}
+		g.maxBytes = int64(max(least, limit))
+		used += count * (g.streamFootprint(float64(g.maxBytes), seconds) - smallest)
+		streams -= count
 	}
+	c.run.Cluster.Footprint = int64(used)
+	return c.run.Cluster.Footprint
+}
 
-	// The rest is per stream. A smaller one than least would drop messages before a healthy consumer has them.
-	record := size + recordOverhead
-	throughput, published := w.Rate*record/streams, messages*record/streams
-	least := max(throughput*jsload.PublishTimeout.Seconds(), 2*record*float64(w.BatchSize()))
-	wanted := min(published, cmp.Or(float64(workload.Stored)/streams, math.Inf(1)), cmp.Or(float64(w.Stream.MaxBytes), math.Inf(1)))
-	limit := wanted
-	if share := (float64(allowed) - logs) / streams; min(published, wanted+blockBytes) > share {
-		limit = min(wanted, max(least, share-blockBytes))
-		if lifetime := (limit + blockBytes) / throughput; lifetime < writebackDelay.Seconds() {
-			c.run.Cluster.BlockSeconds = lifetime
+// orUnlimited returns a limit in bytes, which is infinite for 0.
+func orUnlimited(limit measure.Size) float64 { return cmp.Or(float64(limit), math.Inf(1)) }
+
+// leastBytes returns the lowest max_bytes for a stream of g, unless the workload has a lower one. A smaller stream
+// would drop messages before a healthy consumer has them.
+func (g *group) leastBytes() float64 {
+	batch := float64(g.Size+recordOverhead) * float64(g.BatchSize())
+	return min(orUnlimited(g.Config.MaxBytes), max(g.throughput()*jsload.PublishTimeout.Seconds(), 2*batch))
+}
+
+// streamFootprint returns the most bytes in the blocks of one stream of g, for a load of the given length.
+func (g *group) streamFootprint(maxBytes, seconds float64) float64 {
+	return min(g.throughput()*seconds, maxBytes+blockBytes)
+}
+
+// throughput returns the bytes per second that one stream of g stores.
+func (g *group) throughput() float64 {
+	return g.Rate * float64(g.Size+recordOverhead) / float64(g.Count)
+}
+
+// logRate returns the bytes per second that the streams of g add to their Raft logs, if they have any.
+func (g *group) logRate() float64 { return g.Rate * float64(g.Size+entryOverhead) }
+
+// overhead returns the bytes that g needs besides its messages, for a load of the given length.
+func (g *group) overhead(seconds float64) float64 {
+	bytes := float64(assetBytes * (g.Count + g.ConsumerCount()))
+	if g.Replicated() {
+		bytes += min(g.logRate()*seconds, float64(g.Count)*streamLogBytes)
+	}
+	for _, c := range g.Consumers {
+		if g.Replicates(c.Config) {
+			bytes += min(g.Rate*seconds*c.EffectiveFanout()*deliveryBytes, float64(c.Count)*consumerLogBytes)
 		}
 	}
-	w.Stream.MaxBytes = min(cmp.Or(w.Stream.MaxBytes, math.MaxInt64), int64(max(least, limit)))
-	c.run.Cluster.Footprint = int64(logs + streams*min(published, float64(w.Stream.MaxBytes+blockBytes)))
-	return c.run.Cluster.Footprint
+	return bytes
 }
 
 // isStoreFull reports whether a publish was rejected because a server, its volume or the account is full.
 func isStoreFull(err error) bool {
 	response := jsload.APIError(err)
-	return response.ErrorCode == codeNoResources || response.ErrorCode == codeAccountFull || strings.Contains(response.Description, "no space left")
+	return response.ErrorCode == codeNoResources || response.ErrorCode == codeAccountFull ||
+		strings.Contains(response.Description, "no space left")
 }
 
 // stopForRejection ends the load because a server answered with an error.
@@ -139,9 +180,12 @@ func (c *check) guardStorage(ctx context.Context, failed bool) {
 			degraded = max(degraded, time.Since(s.degraded))
 		}
 	}
-	failed = failed || c.totals.leaderChanges > 0
+	logRate := 0.0
+	for _, g := range c.groups {
+		failed, logRate = failed || g.leadersLost > 0, logRate+g.logRate()
+	}
 	c.mu.Unlock()
-	if growth := degraded.Seconds() * c.w.Rate * float64(len(c.publisher.Payload)+entryOverhead); growth > float64(c.reserve/2) {
+	if growth := degraded.Seconds() * logRate; growth > float64(c.reserve/2) {
 		c.abort(incident{fmt.Errorf("a replica was missing or behind for %.0f s", degraded.Seconds()), results.Full})
 	}
 	if degraded == 0 && !failed {
@@ -150,7 +194,8 @@ func (c *check) guardStorage(ctx context.Context, failed bool) {
 	for _, address := range c.addresses {
 		go func() {
 			if name, enabled, err := greeting(ctx, address); err == nil && !enabled && c.servers[name] != nil {
-				c.abort(incident{errors.New(name + " turned JetStream off, as it does when its volume is full"), results.StoreFull})
+				off := errors.New(name + " turned JetStream off, as it does when its volume is full")
+				c.abort(incident{off, results.StoreFull})
 			}
 		}()
 	}

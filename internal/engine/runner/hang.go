@@ -102,7 +102,7 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() acti
 // awaitWorker waits until t completes a request of p or of anyone else. It returns an error that
 // matches worker.ErrTimeout if t is hung. others are further workers that use t.
 func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
-	cpu := measure.StartContext("")
+	cpu := measure.StartSampler("")
 	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
 	cpuLost := cpu.Stop().CPULost()
 	if !hung {
@@ -132,7 +132,9 @@ func testWrite(ctx context.Context, t *target, workers ...int) error {
 }
 
 // testWriteTask makes a small synced write in a scratch directory.
-var testWriteTask = task.Define("test-write", func(ctx context.Context, dir volume.DirRef, _ task.Out[task.None]) error {
+var testWriteTask = task.Define("test-write", writeOnce)
+
+func writeOnce(ctx context.Context, dir volume.DirRef, _ task.Out[task.None]) error {
 	scratch, err := volume.Join(ctx, dir)
 	if err != nil {
 		return err
@@ -141,9 +143,9 @@ var testWriteTask = task.Define("test-write", func(ctx context.Context, dir volu
 	if err := scratch.Chdir(); err != nil {
 		return err
 	}
-	_, err = probes.WriteDurably("test-write", probes.CanaryBytes)
+	_, err = probes.WriteDurably("test-write", probes.SmallWrite)
 	return err
-})
+}
 
 // watchForHang watches t while the worker pid uses it, and cancels watched if it hangs. end ends
 // the watch, waits for the outcome of a pending test write, and returns the hang or nil.
@@ -169,7 +171,7 @@ func watchForHang(ctx context.Context, t *target, pid int) (watched context.Cont
 
 // finalHangCheck records a volume that is hung when the rounds are over. Otherwise a hang that
 // began in one of the last rounds would look like poor performance.
-func (r *Runner) finalHangCheck(ctx context.Context) {
+func (r *session) finalHangCheck(ctx context.Context) {
 	if isStall(r.halted) {
 		return
 	}

@@ -25,23 +25,23 @@ const fillChunk = 8 << 20
 
 // precondition writes the space that the rounds need on the volume once, so that they pay no
 // first-write penalty. It does not count against the time limit.
-func (r *Runner) precondition(ctx context.Context) {
+func (r *session) precondition(ctx context.Context) {
 	if err := r.preconditionTarget(ctx, r.primary()); err != nil {
 		r.halt("", 0, err)
 	}
 }
 
 // preconditionTarget writes t's scratch area once, and extends the deadline by the time that takes.
-func (r *Runner) preconditionTarget(ctx context.Context, t *target) error {
+func (r *session) preconditionTarget(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
-	start, sampler := time.Now(), measure.StartContext("")
+	start, sampler := time.Now(), measure.StartSampler("")
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve}
 	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: task.StallTimeout})
 	elapsed := time.Since(start)
 	err = discountCPUWait(err, sampler.Stop().CPULost())
-	r.Deadline = r.Deadline.Add(elapsed)
+	r.deadline = r.deadline.Add(elapsed)
 	if slices.Contains(t.Facts.MountOptions, "discard") {
 		r.warn("%s is mounted with discard, so preconditioning may have no effect", t)
 	}
@@ -51,7 +51,8 @@ func (r *Runner) preconditionTarget(ctx context.Context, t *target) error {
 	case err != nil:
 		return fmt.Errorf("preconditioning: %w", err)
 	}
-	r.Note("preconditioned the scratch area on %s (%s) in %v", t, formatSize(bytes), elapsed.Round(100*time.Millisecond))
+	r.note("preconditioned the scratch area on %s (%s) in %v",
+		t, formatSize(bytes), elapsed.Round(100*time.Millisecond))
 	return nil
 }
 
@@ -101,7 +102,8 @@ func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[tas
 			return err
 		}
 		if free.Bytes-int64(len(chunk)) < in.Reserve {
-			return fmt.Errorf("%w: %s %s, %s reserved", task.ErrReserve, formatSize(free.Bytes), free.Available(), formatSize(in.Reserve))
+			return fmt.Errorf("%w: %s %s, %s reserved",
+				task.ErrReserve, formatSize(free.Bytes), free.Available(), formatSize(in.Reserve))
 		}
 		_, _ = rand.Read(chunk) // never fails
 		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {

@@ -3,7 +3,6 @@ package runner
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +16,7 @@ import (
 )
 
 // preflight checks that the run may write to its targets.
-func (r *Runner) preflight(ctx context.Context) error {
+func (r *session) preflight(ctx context.Context) error {
 	if err := r.checkDistinct(); err != nil {
 		return err
 	}
@@ -39,20 +38,24 @@ func (r *Runner) preflight(ctx context.Context) error {
 
 // checkThinPools warns of overcommitted pools, and of the space that the run takes from a pool
 // whose free space is unknown. It rejects a run that is larger than the whole pool.
-func (r *Runner) checkThinPools() error {
+func (r *session) checkThinPools() error {
 	for _, t := range r.targets {
 		pool := t.Facts.ThinPool
 		if pool.Overcommitted() {
-			r.warn("the thin pool of %s is overcommitted: it has %s for %s of volumes", t, formatSize(pool.SizeBytes), formatSize(pool.ProvisionedBytes))
+			r.warn("the thin pool of %s is overcommitted: it has %s for %s of volumes",
+				t, formatSize(pool.SizeBytes), formatSize(pool.ProvisionedBytes))
 		}
 		if pool == nil || pool.FreeBytes != nil {
 			continue
 		}
 		bytes := r.thinPoolAllocation(t)
 		if pool.SizeBytes > 0 && bytes > pool.SizeBytes {
-			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: extend the pool, or run fewer steps with --probe", t.Facts.Path, formatSize(pool.SizeBytes), formatSize(bytes))
+			return fmt.Errorf("%s is on a thin pool of %s, and this run may allocate %s: "+
+				"extend the pool, or run fewer steps with --probe",
+				t.Facts.Path, formatSize(pool.SizeBytes), formatSize(bytes))
 		}
-		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); this run allocates up to %s, which stays allocated until fstrim", t, formatSize(bytes))
+		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); "+
+			"this run allocates up to %s, which stays allocated until fstrim", t, formatSize(bytes))
 	}
 	return nil
 }
@@ -60,31 +63,34 @@ func (r *Runner) checkThinPools() error {
 // thinPoolAllocation estimates the bytes that the run takes from a thin pool, which does not get freed
 // blocks back without discard. The rounds of a step reuse blocks or stay well within its footprint:
 // a quick check allocated a tenth of the estimate on ext4. A soak may touch every free block.
-func (r *Runner) thinPoolAllocation(t *target) (bytes int64) {
-	if r.result.Profile.Soak {
+func (r *session) thinPoolAllocation(t *target) (bytes int64) {
+	if r.Soak {
 		return t.Facts.AvailableBytes
 	}
-	for _, s := range r.Steps {
-		bytes += r.footprint(t.role, []*Step{s}).Bytes
+	for _, s := range r.steps {
+		bytes += footprint(t.role, []*step{s}).Bytes
 	}
 	return min(bytes, t.Facts.AvailableBytes)
 }
 
 // checkDistinct rejects a memory directory that is the directory under test, and warns of one that
 // shares its storage.
-func (r *Runner) checkDistinct() error {
+func (r *session) checkDistinct() error {
 	primary, t := r.primary(), r.memory()
 	if t == nil {
 		return nil
 	}
 	if t.sameDir(primary) {
-		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir", t.Facts.Path)
+		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir",
+			t.Facts.Path)
 	}
 	if what := t.sharedStorage(primary); what != "" {
-		r.warn("%s and %s are on the same %s: they share its performance, and their replicas are not independent", primary, t, what)
+		r.warn("%s and %s are on the same %s: they share its performance, and their replicas are not independent",
+			primary, t, what)
 	}
 	if !t.Facts.InMemory() {
-		r.Note("%s is not in memory (%s), so its disk affects the results of the Raft probes", t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
+		r.note("%s is not in memory (%s), so its disk affects the results of the Raft probes",
+			t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
 	}
 	return nil
 }
@@ -112,7 +118,7 @@ func (t *target) sameFileSystem(other *target) bool {
 }
 
 // checkLiveData refuses to load a file system that has a live JetStream store.
-func (r *Runner) checkLiveData(guard volume.StoreSearch) error {
+func (r *session) checkLiveData(guard volume.StoreSearch) error {
 	if len(guard.Stores) == 0 {
 		return nil
 	}
@@ -122,7 +128,8 @@ func (r *Runner) checkLiveData(guard volume.StoreSearch) error {
 	}
 	where := strings.Join(stores[:min(3, len(stores))], "; ")
 	if !r.AllowLive {
-		return fmt.Errorf("found JetStream data on the same volume: %s. A full run would slow that server down; %s", where, r.Hints.LiveData)
+		return fmt.Errorf("found JetStream data on the same volume: %s. A full run would slow that server down; "+
+			"measure an empty volume of the same kind, or use check --allow-live for only rate-limited steps", where)
 	}
 	r.warn("running alongside live JetStream data: %s", where)
 	return nil
@@ -131,7 +138,7 @@ func (r *Runner) checkLiveData(guard volume.StoreSearch) error {
 // removeLeftovers removes this user's dead scratch directories. One that must stay is an error
 // on a volume, because a live run would disturb this one; in memory it only uses space. Those of
 // other users are never an error, or any user could block a run.
-func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
+func (r *session) removeLeftovers(ctx context.Context, t *target) error {
 	removed := false
 	for _, old := range t.Leftovers {
 		exiting := old.Locked && old.Dead
@@ -159,8 +166,8 @@ func (r *Runner) removeLeftovers(ctx context.Context, t *target) error {
 }
 
 // checkSpace sets each target's reserve, and checks that the steps fit in the remaining space.
-func (r *Runner) checkSpace() error {
-	for _, s := range r.Steps {
+func (r *session) checkSpace() error {
+	for _, s := range r.steps {
 		if err := cmp.Or(s.checkMemory(FreeMemory()), s.checkResourceLimits()); err != nil {
 			return err
 		}
@@ -181,9 +188,10 @@ func (r *Runner) checkSpace() error {
 }
 
 // checkMemory returns an error if a round needs more than free bytes of memory; 0 means unknown.
-func (s *Step) checkMemory(free int64) error {
-	if need := s.Info().Memory; free > 0 && need > free {
-		return cmderr.Usagef("step %s needs up to %s of memory, but only %s is available to this process: reduce the load (%s)", s.Title(), formatSize(need), formatSize(free), s.Load)
+func (s *step) checkMemory(free int64) error {
+	if need := s.Probe.Info().Memory; free > 0 && need > free {
+		return cmderr.Usagef("step %s needs up to %s of memory, but only %s is available to this process: "+
+			"reduce the load", s.Name, formatSize(need), formatSize(free))
 	}
 	return nil
 }
@@ -192,42 +200,43 @@ func (s *Step) checkMemory(free int64) error {
 const memorySlack = 0.1
 
 // reserveBytes returns the bytes that must stay free on t.
-func (r *Runner) reserveBytes(t *target) int64 {
-	switch {
-	case t.role == roleMemory && t.Facts.InMemory():
+func (r *session) reserveBytes(t *target) int64 {
+	if t.role == roleMemory && t.Facts.InMemory() {
 		return int64(memorySlack * float64(t.need.Bytes))
-	case r.Reserve.Bytes > 0:
-		return r.Reserve.Bytes
 	}
-	return int64(r.Reserve.Fraction * float64(t.Facts.SizeBytes))
+	return r.Reserve.On(t.Facts)
 }
 
 // fileSystemFootprint returns the space that t and the other targets on its file system need together.
-func (r *Runner) fileSystemFootprint(t *target) probes.Footprint {
+func (r *session) fileSystemFootprint(t *target) probes.Footprint {
 	need := t.need
 	for _, other := range r.targets {
 		if other != t && t.sameFileSystem(other) {
-			need = addFootprints(need, other.need)
+			need = need.Plus(other.need)
 		}
 	}
 	return need
 }
 
 // checkVolumeSpace returns an error if t has too few free bytes or inodes for the run and the reserve.
-func (r *Runner) checkVolumeSpace(t *target) error {
+func (r *session) checkVolumeSpace(t *target) error {
 	f, need := t.Facts, r.fileSystemFootprint(t)
 	if f.AvailableBytes-need.Bytes < t.reserve {
-		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: free up space, or reduce the workload (%s)", f.Path, formatSize(f.AvailableBytes), f.FreeSpace().Available(), formatSize(need.Bytes), formatSize(t.reserve), r.Hints.LessSpace)
+		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: "+
+			"free up space, reduce the load, or lower --min-free",
+			f.Path, formatSize(f.AvailableBytes), f.FreeSpace().Available(),
+			formatSize(need.Bytes), formatSize(t.reserve))
 	}
 	if t.lacksInodes(need) {
-		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: remove files, or reduce the workload (%s)", f.Path, f.InodesFree, need.Files, r.Hints.LessSpace)
+		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: remove files, or reduce the load",
+			f.Path, f.InodesFree, need.Files)
 	}
 	return nil
 }
 
 // checkSharedSpace adds the needs of other runs on the same file system. What they have already
 // written counts twice, since they may remove and rewrite it.
-func (r *Runner) checkSharedSpace(t *target, others []volume.Marker) error {
+func (r *session) checkSharedSpace(t *target, others []volume.Marker) error {
 	var otherBytes int64
 	var owners []string
 	for _, other := range others {
@@ -237,8 +246,10 @@ func (r *Runner) checkSharedSpace(t *target, others []volume.Marker) error {
 		}
 	}
 	if need := r.fileSystemFootprint(t).Bytes; otherBytes > 0 && t.Facts.AvailableBytes-otherBytes-need < t.reserve {
-		return fmt.Errorf("%s has %s %s; this run needs up to %s, other runs need up to %s (%s), and %s is reserved: wait for them to finish, free up space, or reduce the workload (%s)",
-			t.Facts.Path, formatSize(t.Facts.AvailableBytes), t.Facts.FreeSpace().Available(), formatSize(need), formatSize(otherBytes), strings.Join(owners, "; "), formatSize(t.reserve), r.Hints.LessSpace)
+		return fmt.Errorf("%s has %s %s; this run needs up to %s, other runs need up to %s (%s), and %s is reserved: "+
+			"wait for them to finish, free up space, or reduce the load",
+			t.Facts.Path, formatSize(t.Facts.AvailableBytes), t.Facts.FreeSpace().Available(),
+			formatSize(need), formatSize(otherBytes), strings.Join(owners, "; "), formatSize(t.reserve))
 	}
 	return nil
 }
@@ -249,69 +260,29 @@ func (t *target) lacksInodes(need probes.Footprint) bool {
 
 // checkMemorySpace checks the space for the servers that have no volume. A tmpfs may report more
 // free space than the machine has memory.
-func (r *Runner) checkMemorySpace(t *target) error {
+func (r *session) checkMemorySpace(t *target) error {
 	f, need := t.Facts, r.fileSystemFootprint(t)
 	total := need.Bytes + t.reserve
-	requirement := fmt.Sprintf("the test cluster needs up to %s there for %d servers", formatSize(t.need.Bytes+t.reserve), peerServers)
+	requirement := fmt.Sprintf("the test cluster needs up to %s there for %d servers",
+		formatSize(t.need.Bytes+t.reserve), peerServers)
 	if need != t.need {
 		requirement += fmt.Sprintf(" (%s including this run's other data on that file system)", formatSize(total))
 	}
 	switch {
 	case f.AvailableBytes < total:
-		return cmderr.Usagef("%s has %s available, and %s: enlarge it (in a container, mount an emptyDir with medium: Memory, or raise --shm-size), or choose a larger --memory-dir%s", f.Path, formatSize(f.AvailableBytes), requirement, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s has %s available, and %s: "+
+			"enlarge it (in a container, mount an emptyDir with medium: Memory, or raise --shm-size), "+
+			"or choose a larger --memory-dir",
+			f.Path, formatSize(f.AvailableBytes), requirement)
 	case t.lacksInodes(need):
-		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: choose another --memory-dir%s", f.Path, f.InodesFree, requirement, need.Files, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: choose another --memory-dir",
+			f.Path, f.InodesFree, requirement, need.Files)
 	case t.FreeMemory > 0 && t.FreeMemory < total:
-		return cmderr.Usagef("%s is in memory, only %s of memory is available, and %s: add memory, or choose a --memory-dir on a disk%s", f.Path, formatSize(t.FreeMemory), requirement, r.Hints.NoMemoryDir)
+		return cmderr.Usagef("%s is in memory, only %s of memory is available, and %s: "+
+			"add memory, or choose a --memory-dir on a disk",
+			f.Path, formatSize(t.FreeMemory), requirement)
 	}
 	return nil
-}
-
-// CheckStep returns an error if a step that is added after preflight cannot run, or does not fit.
-func (r *Runner) CheckStep(s *Step) error {
-	if reason := s.Info().InvalidReason; reason != "" {
-		return errors.New(reason)
-	}
-	if s.Raft && r.memory() == nil {
-		return fmt.Errorf("%s would need a memory directory, and the run has none", s.Title())
-	}
-	if err := s.checkMemory(FreeMemory()); err != nil {
-		return err
-	}
-	for _, t := range r.targets {
-		need := r.footprint(t.role, []*Step{s})
-		if t.role == roleMemory && !s.Raft {
-			continue
-		}
-		if free := t.Facts.AvailableBytes - t.reserve; need.Bytes > free {
-			return fmt.Errorf("%s would need %s, and %s has %s free beyond the reserve", s.Title(), formatSize(need.Bytes), t.Facts.Path, formatSize(max(0, free)))
-		}
-		if t.lacksInodes(need) {
-			return fmt.Errorf("%s would need %d inodes, and %s has %d free", s.Title(), need.Files, t.Facts.Path, t.Facts.InodesFree)
-		}
-	}
-	return nil
-}
-
-// Space describes the primary volume to a driver.
-type Space struct {
-	Reserve int64 // bytes that stay free
-	Usable  int64 // free bytes beyond the reserve
-	Needed  int64 // bytes that the steps need
-	// Thin reports that the volume is on a thin pool, where freed blocks stay allocated.
-	Thin bool
-	// ServersInMemory is the number of cluster servers whose stores use this machine's memory.
-	ServersInMemory int
-}
-
-// Space returns the free and required space of the primary volume. It is valid from Driver.Prepare on.
-func (r *Runner) Space() Space {
-	t := r.primary()
-	s := Space{Reserve: r.reserveBytes(t), Usable: t.Facts.AvailableBytes - r.reserveBytes(t), Needed: r.footprint(rolePrimary, r.Steps).Bytes, Thin: t.Facts.ThinPool != nil}
-	if memory := r.memory(); memory != nil && memory.Facts.InMemory() {
-		s.ServersInMemory = peerServers
-	}
-	return s
 }
 
 func formatSize(n int64) string { return measure.Size(n).Human() }

@@ -7,7 +7,6 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/sys/volume"
 	"storebench/probes"
-	"storebench/results"
 	"storebench/results/system"
 )
 
@@ -35,7 +34,8 @@ func TestCheckSpace(t *testing.T) {
 		{"enough space", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Fraction: 0.05}, false, nil},
 		{"free memory unknown", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},
 		{"small /dev/shm", disk(500*mib, 1), memory(64*mib, 900*mib), peer, Reserve{}, true,
-			[]string{"/mem has 64.0 MiB available", "for 2 servers", "needs up to 110 MiB there", "emptyDir with medium: Memory", "--memory-dir", "or skip steps"}},
+			[]string{"/mem has 64.0 MiB available", "for 2 servers", "needs up to 110 MiB there",
+				"emptyDir with medium: Memory", "--memory-dir"}},
 		{"low memory", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
 			[]string{"only 109 MiB of memory", "110 MiB", "--memory-dir"}},
 		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Footprint{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
@@ -47,7 +47,7 @@ func TestCheckSpace(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(Config{}, "/disk", raftStep("raft", test.peer))
+			r := newTestSession(Runner{}, "/disk", clusterStep("raft", test.peer))
 			r.Reserve = test.reserve
 			r.targets[0].inspection, r.targets[1].inspection = test.volume, test.memory
 			err := r.checkSpace()
@@ -89,7 +89,7 @@ func TestCheckDistinct(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(Config{}, "/a", raftStep("raft", smallPeer))
+			r := newTestSession(Runner{}, "/a", clusterStep("raft", smallPeer))
 			r.targets[0].inspection = at("/a", id(1, 1), "8:1", "sda", "ext4")
 			r.targets[1].inspection = test.memory
 			err := r.checkDistinct()
@@ -109,7 +109,7 @@ func TestCheckDistinct(t *testing.T) {
 
 // A step is rejected if it needs more memory than is known to be free.
 func TestRoundFitsInMemory(t *testing.T) {
-	s := &Step{Instance: &fakeProbe{info: probes.Info{Memory: 200 << 20}}}
+	s := &step{Step: Step{Probe: &fakeProbe{info: probes.Info{Memory: 200 << 20}}}}
 	for free, fits := range map[int64]bool{0: true, 199 << 20: false, 200 << 20: true} {
 		err := s.checkMemory(free)
 		refused := err != nil && cmderr.IsUsage(err) && strings.Contains(err.Error(), "200 MiB")
@@ -119,15 +119,16 @@ func TestRoundFitsInMemory(t *testing.T) {
 	}
 }
 
-// Steps need the sum of their space, or the largest if the policy reuses it.
-func TestNeed(t *testing.T) {
-	steps := []*Step{raftStep("a", smallPeer), raftStep("b", smallPeer)}
-	for reuse, want := range map[bool]int64{false: 2 << 20, true: 1 << 20} {
-		r := New(Config{}, Policy{ReuseSpace: reuse}, steps, &results.Run{})
-		if got := r.primary().need.Bytes; got != want {
-			t.Errorf("reuse %v: %d bytes, want %d", reuse, got, want)
-		}
+// A run refuses a volume with live data unless that is allowed.
+func TestCheckLiveData(t *testing.T) {
+	found := volume.StoreSearch{Stores: []volume.LiveStore{{Path: "/disk/jetstream"}}}
+	err := newTestSession(Runner{}, "/disk").checkLiveData(found)
+	if err == nil || !strings.Contains(err.Error(), "/disk/jetstream") {
+		t.Errorf("error %v, want one that names the store", err)
 	}
+	r := newTestSession(Runner{AllowLive: true}, "/disk")
+	must(t, r.checkLiveData(found))
+	requireNote(t, r, "running alongside live JetStream data: /disk/jetstream")
 }
 
 func TestCheckThinPools(t *testing.T) {
@@ -141,11 +142,10 @@ func TestCheckThinPools(t *testing.T) {
 		"free space unknown": {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30}, note: "allocates up to 30"},
 		"pool too small":     {pool: &system.ThinPoolInfo{SizeBytes: 20 << 20}, err: "may allocate 30"},
 	} {
-		s := &Step{Instance: &fakeProbe{info: probes.Info{Footprint: probes.Footprint{Bytes: 30 << 20}}}}
-		run := &results.Run{}
-		r := New(Config{}, Policy{}, []*Step{s}, run)
+		s := Step{Probe: &fakeProbe{info: probes.Info{Footprint: probes.Footprint{Bytes: 30 << 20}}}}
+		r := newTestSession(Runner{}, "/disk", s)
 		r.primary().Facts = system.Volume{AvailableBytes: 1 << 30, ThinPool: tt.pool}
-		err, notes := r.checkThinPools(), strings.Join(run.Notes, "; ")
+		err, notes := r.checkThinPools(), strings.Join(r.result.Notes, "; ")
 		if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 			t.Errorf("%s: error %v, want %q", name, err, tt.err)
 		}

@@ -19,8 +19,8 @@ const (
 )
 
 // checkResourceLimits returns an error if a limit of this process would make a round of s fail.
-func (s *Step) checkResourceLimits() error {
-	parallel := uint64(s.Info().ParallelIO) // each holds a file, its directory and a thread
+func (s *step) checkResourceLimits() error {
+	parallel := uint64(s.Probe.Info().ParallelIO) // each holds a file, its directory and a thread
 	for _, l := range []struct {
 		resource   int
 		need       uint64
@@ -35,12 +35,13 @@ func (s *Step) checkResourceLimits() error {
 		exempt := l.resource == unix.RLIMIT_NPROC && os.Geteuid() == 0
 		if unix.Getrlimit(l.resource, &limit) == nil && limit.Cur < l.need && !exempt {
 			return cmderr.Usagef("step %s needs %d %s, but the limit is %d: raise it, for example with ulimit %s %d",
-				s.Title(), l.need, l.what, limit.Cur, l.flag, l.need/l.unit)
+				s.Name, l.need, l.what, limit.Cur, l.flag, l.need/l.unit)
 		}
 	}
 	if limit := maxTasks(); limit < baseThreads+parallel {
-		return cmderr.Usagef("step %s needs %d threads, but the cgroup's pids.max is %d: raise it (podPidsLimit, --pids-limit or TasksMax)",
-			s.Title(), baseThreads+parallel, limit)
+		return cmderr.Usagef("step %s needs %d threads, but the cgroup's pids.max is %d: "+
+			"raise it (podPidsLimit, --pids-limit or TasksMax)",
+			s.Name, baseThreads+parallel, limit)
 	}
 	return nil
 }

@@ -3,4 +3,4 @@
 package runner
 
 // checkResourceLimits is implemented on Linux only.
-func (*Step) checkResourceLimits() error { return nil }
+func (*step) checkResourceLimits() error { return nil }

@@ -27,12 +27,13 @@ func TestSpaceGuardOnEveryTarget(t *testing.T) {
 	const huge = 1 << 62 // exceeds any free space
 	for i, name := range []string{"volume", "memory"} {
 		t.Run(name, func(t *testing.T) {
-			r := mustOpen(t, newTestRunner(Config{MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", smallPeer)))
+			r := mustOpen(t, newTestSession(Runner{MemoryDir: emptyDir(t)}, emptyDir(t),
+				clusterStep("raft", smallPeer)))
 			requireReserveEnforced(t, r, r.targets[i], func(tgt *target) { tgt.reserve = huge }, "available")
 		})
 	}
 	t.Run("inodes", func(t *testing.T) {
-		r := mustOpen(t, newTestRunner(Config{MemoryDir: emptyDir(t)}, emptyDir(t), raftStep("raft", smallPeer)))
+		r := mustOpen(t, newTestSession(Runner{MemoryDir: emptyDir(t)}, emptyDir(t), clusterStep("raft", smallPeer)))
 		if r.primary().Facts.Inodes == 0 {
 			t.Skip("the file system has no fixed number of inodes")
 		}
@@ -41,7 +42,7 @@ func TestSpaceGuardOnEveryTarget(t *testing.T) {
 }
 
 // requireReserveEnforced checks that the run is canceled after raiseReserve has raised a target's reserve.
-func requireReserveEnforced(t *testing.T, r *Runner, tgt *target, raiseReserve func(*target), contains string) {
+func requireReserveEnforced(t *testing.T, r *session, tgt *target, raiseReserve func(*target), contains string) {
 	t.Helper()
 	raiseReserve(tgt)
 	ctx, stop := context.WithCancelCause(t.Context())
@@ -88,8 +89,9 @@ func TestRoundOnTargets(t *testing.T) {
 				}
 				return test.err
 			}}
-			err := runProbe(t.Context(), roundInput{Scratch: scratches[0], Name: "round",
-				Cluster: &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: scratches[1]}}, probe, func(roundEvent) {})
+			cluster := &clusterInput{Server: Server{Program: "/bin/server", Version: "2.12.4"}, Memory: scratches[1]}
+			in := roundInput{Scratch: scratches[0], Name: "round", Cluster: cluster}
+			err := runProbe(t.Context(), in, probe, func(roundEvent) {})
 			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.err != nil && !test.kept) {
 				t.Errorf("error %v", err)
 			}
@@ -122,34 +124,6 @@ func TestRoundWithoutCluster(t *testing.T) {
 	must(t, runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round"}, probe, func(roundEvent) {}))
 }
 
-// The cluster time is the sum over all rounds of all cluster steps.
-func TestRaftSeconds(t *testing.T) {
-	lifetimes := func(seconds ...float64) measure.Measurement {
-		m := measure.Measurement{Metric: lifetimeMetric}
-		for _, s := range seconds {
-			m.Rounds = append(m.Rounds, measure.Round{Elapsed: s})
-		}
-		return m
-	}
-	disk, raft, second := &Step{}, raftStep("raft", smallPeer), raftStep("other", smallPeer)
-	r := &Runner{Steps: []*Step{disk, raft, second}, result: &results.Run{Raft: &results.Raft{}}}
-	other := lifetimes(100)
-	other.Metric = "publish"
-	disk.Measurements = []measure.Measurement{lifetimes(50)}
-	raft.Measurements = []measure.Measurement{lifetimes(1, 2.5), other}
-	second.Measurements = []measure.Measurement{lifetimes(4)}
-	if got := r.Result().Raft.Seconds; got != 7.5 {
-		t.Errorf("%v s, want 7.5 s", got)
-	}
-	if again := r.Result().Raft.Seconds; again != 7.5 {
-		t.Errorf("second call: %v s, want 7.5 s", again)
-	}
-	r.result.Raft = nil
-	if run := r.Result(); run.Raft != nil {
-		t.Errorf("Raft = %+v without a cluster, want nil", run.Raft)
-	}
-}
-
 // A round that ends in an error is recorded with its cause, and no run without data passes.
 func TestRoundErrors(t *testing.T) {
 	for _, test := range []struct {
@@ -172,27 +146,21 @@ func TestRoundErrors(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			threshold, err := profiles.ParseThreshold("fsync.max < 1s")
 			must(t, err)
-			threshold.Level = profiles.LevelFail
-			profile := profiles.Profile{Name: "test", Thresholds: []profiles.Threshold{threshold}}
-			var steps []*Step
+			var steps []Step
 			for _, name := range []string{"first", "second"} {
-				profile.Steps = append(profile.Steps, profiles.Step{Name: name, Probe: "fsync"})
-				steps = append(steps, &Step{Step: results.Step{Name: name, Probe: "fsync", Rounds: 3}, Instance: &fakeProbe{}})
+				probe := &fakeProbe{info: probes.Info{Metrics: []measure.Metric{measure.Fsync}}}
+				steps = append(steps, Step{Name: name, Probe: probe, Rounds: 3})
 			}
 			synctest.Test(t, func(t *testing.T) {
 				rounds := 0
-				r := New(Config{MaxDuration: time.Minute}, Policy{}, steps, &results.Run{Profile: profile})
-				r.Execute = func(context.Context, *Step) error {
+				r := newSession(Runner{TimeLimit: time.Minute}, steps)
+				r.execute = func(context.Context, *step) error {
 					rounds++
 					time.Sleep(time.Second)
 					return test.err
 				}
-				for _, s := range steps {
-					for range s.Rounds {
-						r.Round(t.Context(), s)
-					}
-				}
-				run := r.Result()
+				r.schedule(t.Context())
+				run := &results.Run{Recording: *r.recording(), Thresholds: []profiles.Threshold{threshold}}
 				if len(run.Incidents) == 0 || run.Incidents[0].Kind != test.incident {
 					t.Errorf("incidents %+v, want %s", run.Incidents, test.incident)
 				}

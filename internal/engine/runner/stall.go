@@ -27,7 +27,8 @@ var errCPUContention = errors.New("timed out under CPU contention")
 // does not if the worker was blocked in the kernel, where it needs no CPU.
 func discountCPUWait(err error, cpuLost float64) error {
 	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUContentionHigh {
-		return fmt.Errorf("%w (%.0f%% of the time), so the cause may be the volume or the CPU (%w)", errCPUContention, 100*cpuLost, err)
+		return fmt.Errorf("%w (%.0f%% of the time), so the cause may be the volume or the CPU (%w)",
+			errCPUContention, 100*cpuLost, err)
 	}
 	return err
 }
@@ -42,16 +43,13 @@ func isStall(err error) bool {
 // asleep or its server under CPU contention.
 const longWait = 2 * time.Second
 
-// reportsWaits reports whether a long I/O wait on t outside the rounds is recorded as an incident.
-func (r *Runner) reportsWaits(t *target) bool { return r.ReportWaits && t.role != roleMemory }
-
 // watchWaits watches a worker for long waits on t. The function that it returns records an
 // incident if there was one, and reports whether the wait continues.
 //
 // With onlyIfBusy, a wait counts only while the device has a request in flight. That is for a
 // worker that also waits for others' data, which may be moving on another device.
-func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(when string) (continues bool)) {
-	if !r.reportsWaits(t) {
+func (r *session) watchWaits(t *target, p process, onlyIfBusy bool) (end func(when string) (continues bool)) {
+	if t.role == roleMemory {
 		return func(string) bool { return false }
 	}
 	completed, idle := measure.Completions(t.Facts.Device.Name), uint64(0)
@@ -66,7 +64,8 @@ func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(whe
 		const samplingError = 2 * worker.PollInterval
 		longest, now := stop()
 		if longest += samplingError; longest >= longWait {
-			r.addIncident(results.SlowOperation, "", 0, fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when))
+			r.addIncident(results.SlowOperation, "", 0,
+				fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when))
 		}
 		return now+samplingError >= longWait
 	}
@@ -74,8 +73,8 @@ func (r *Runner) watchWaits(t *target, p process, onlyIfBusy bool) (end func(whe
 
 // finalSync detects failed background writes: most messages and consumer states are never
 // fsynced. It also writes out the dirty pages of others, so it is skipped on a volume with live data.
-func (r *Runner) finalSync(ctx context.Context) {
-	if r.halted != nil || !r.FinalSync || r.AllowLive {
+func (r *session) finalSync(ctx context.Context) {
+	if r.halted != nil || r.AllowLive {
 		return
 	}
 	p, err := syncTask.Start("final sync", r.primary().Facts.Path)

@@ -50,7 +50,7 @@ func TestStallOutsideRounds(t *testing.T) {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
-			r, want := newTestRunner(Config{}, v.Path()), results.SlowOperation
+			r, want := newTestSession(Runner{}, v.Path()), results.SlowOperation
 			t.Cleanup(func() {
 				for _, tgt := range r.targets {
 					if tgt.supervisor != nil {
@@ -91,7 +91,7 @@ func TestStallInFinalSync(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-			r := mustOpen(t, newTestRunner(Config{}, v.Path()))
+			r := mustOpen(t, newTestSession(Runner{}, v.Path()))
 			if !visible {
 				r.primary().Facts.Device.Name = ""
 			}
@@ -117,12 +117,12 @@ func TestStallBetweenRounds(t *testing.T) {
 	send := func(ev roundEvent) {
 		mu.Lock()
 		defer mu.Unlock()
-		for _, canary := range ev.Canary {
-			longest = max(longest, measure.MergedRounds(canary.Rounds).Max())
+		for _, canary := range ev.Canary.Readings(measure.IOStall) {
+			longest = max(longest, canary.Latency.Max())
 		}
 	}
 	idle := &fakeProbe{run: func(*probes.Env) error { return nil }}
-	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.DirRef, Name: "round", Canary: &probes.Portable{Probe: &probes.Canary{Size: probes.CanaryBytes, Interval: 20 * time.Millisecond}}}, idle, send))
+	must(t, runProbe(t.Context(), roundInput{Scratch: scratch.DirRef, Name: "round", Canary: true}, idle, send))
 	if longest < duration.Seconds()/2 {
 		t.Errorf("the canary measured %.3fs of a stall of %v", longest, duration)
 	}
@@ -133,7 +133,7 @@ func TestStallBetweenRounds(t *testing.T) {
 func TestHungAfterLastRound(t *testing.T) {
 	t.Parallel()
 	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
-	r := mustOpen(t, newTestRunner(Config{}, v.Path()))
+	r := mustOpen(t, newTestSession(Runner{}, v.Path()))
 	if r.finalHangCheck(t.Context()); r.halted != nil {
 		t.Fatalf("halted before the hang: %v", r.halted)
 	}
@@ -147,7 +147,7 @@ func TestHungAfterLastRound(t *testing.T) {
 // A failed background write is a volume error, although no system call of a step failed.
 func TestWritebackError(t *testing.T) {
 	v := volumetest.Block(t, faultfs.BlockConfig{Size: 32 << 20, Dir: t.TempDir()})
-	r := newTestRunner(Config{}, v.Path())
+	r := newTestSession(Runner{}, v.Path())
 	r.primary().Facts.Path = v.Path()
 	f, err := os.Create(v.Path() + "/state")
 	must(t, err)
@@ -167,7 +167,8 @@ func TestWritebackError(t *testing.T) {
 
 // Preconditioning checks the reserve before each chunk, since others may write meanwhile.
 func TestPreconditionKeepsReserve(t *testing.T) {
-	r := mustOpen(t, newTestRunner(Config{}, volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
+	r := mustOpen(t, newTestSession(Runner{},
+		volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20, Dir: t.TempDir()}).Path()))
 	tgt := r.primary()
 	tgt.reserve, tgt.need.Bytes = 20<<20, 1<<30
 	err := r.preconditionTarget(t.Context(), tgt)

@@ -1,80 +1,77 @@
 package runner
 
 import (
-	"maps"
-	"slices"
+	"fmt"
 	"time"
 
 	"storebench/probes"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
-// Step is a probe with one set of parameters, and the state of its rounds.
+// Step is a probe with the number and the length of its rounds. A probes.Canary needs neither: it runs
+// alongside the rounds of all other steps.
 type Step struct {
-	results.Step
-	Instance probes.Probe // with the parameters applied
-
-	// The Runner maintains these fields.
-	Done         int           // rounds started
-	MaxRoundTime time.Duration // of its rounds, including setup
-	Stopped      bool          // no more rounds: it was aborted, failed, or ran out of time
+	Name     string // unique in a run
+	Probe    probes.Probe
+	Rounds   int
+	Duration time.Duration // for which a round measures
+	Warmup   time.Duration // before that
+	// Setup is the time that a round needs on a healthy volume beyond what every round does.
+	Setup time.Duration
+	// Shrink lets a probes.Fitter adapt to the machine and the volume. Run then modifies Probe.
+	Shrink bool
 }
 
-// Info describes the step's probe.
-func (s *Step) Info() probes.Info { return s.Instance.Info() }
-
-// Describe updates what the result file records about the step's probe. Call it whenever that changes.
-func (s *Step) Describe() {
-	s.Parameters = map[string]string{}
-	for _, parameter := range probes.Parameters(s.Instance) {
-		s.Parameters[parameter.Name] = parameter.Value
+// Describe returns what a result file records about s.
+func (s Step) Describe() results.Step {
+	info := s.Probe.Info()
+	return results.Step{
+		Name: s.Name, Metrics: info.Metrics, Rounds: s.Rounds, Seconds: s.Duration.Seconds(),
+		Fraction: info.Fraction, LimitedBy: info.LimitedBy, Load: info.Load,
 	}
-	for name := range s.Labels {
-		s.Labels[name] = s.Parameters[name]
+}
+
+// roundTime returns how long a round takes on a healthy volume.
+func (s Step) roundTime() time.Duration { return roundOverhead + s.Setup + s.Warmup + s.Duration }
+
+// PlannedTime returns how long the steps take on a healthy volume, and the part of that in which they
+// warm up and measure.
+func PlannedTime(steps []Step) (total, measuring time.Duration) {
+	total = cleanupTime
+	for _, s := range steps {
+		total += time.Duration(s.Rounds) * s.roundTime()
+		measuring += time.Duration(s.Rounds) * (s.Warmup + s.Duration)
 	}
-	info, traits := s.Info(), probes.TraitsOf(s.Instance)
-	s.Topic, s.Raft, s.Load = info.Topic, info.Raft, probes.DescribeLoad(s.Instance)
-	s.Metrics, s.Fraction, s.LimitedBy = info.Expected(), traits.Fraction, traits.LimitedBy
-	s.Loop, s.Semaphore, s.Writers = traits.Loop, traits.Semaphore, traits.Writers
+	return total, measuring
 }
 
-// ClusterSize is the number of servers in a test cluster.
-const ClusterSize = 3
-
-// peerServers is the number of them that store in the memory directory.
-const peerServers = ClusterSize - 1
-
-// UsesCluster reports whether any step runs a cluster.
-func UsesCluster(steps []*Step) bool {
-	return slices.ContainsFunc(steps, func(s *Step) bool { return s.Raft })
+// step is a Step with the state of its rounds.
+type step struct {
+	Step
+	done         int           // rounds started
+	maxRoundTime time.Duration // of its rounds, including setup
+	stopped      bool          // no more rounds: it was aborted, failed, or ran out of time
+	peakMemory   int64         // of its workers, in bytes
 }
 
-// CanaryOf returns the step that runs concurrently with the rounds of all others, or nil.
-func CanaryOf(steps []*Step) *Step {
-	if i := slices.IndexFunc(steps, func(s *Step) bool { return s.Background }); i >= 0 {
-		return steps[i]
+func newSteps(steps []Step) (all []*step) {
+	for _, s := range steps {
+		all = append(all, &step{Step: s})
+	}
+	return all
+}
+
+func (s *step) runsCluster() bool { return s.Probe.Info().RunsCluster() }
+
+// kind identifies the type of the step's probe. The steps of one kind reuse each other's space.
+func (s *step) kind() string { return fmt.Sprintf("%T", s.Probe) }
+
+// canary returns the step that runs alongside the rounds of all others, or nil.
+func (r *session) canary() *step {
+	for _, s := range r.steps {
+		if _, isCanary := s.Probe.(*probes.Canary); isCanary {
+			return s
+		}
 	}
 	return nil
-}
-
-// merge adds a round's measurements to the step's.
-func (s *Step) merge(measured []measure.Measurement) {
-	for _, m := range measured {
-		maps.DeleteFunc(m.Labels, func(name, value string) bool { return s.Labels[name] == value })
-		i := slices.IndexFunc(s.Measurements, func(have measure.Measurement) bool {
-			return have.Metric == m.Metric && maps.Equal(have.Labels, m.Labels)
-		})
-		if i < 0 {
-			s.Measurements = append(s.Measurements, m)
-			continue
-		}
-		have := &s.Measurements[i]
-		have.Rounds = append(have.Rounds, m.Rounds...)
-		for _, w := range m.Warnings {
-			if !slices.Contains(have.Warnings, w) {
-				have.Warnings = append(have.Warnings, w)
-			}
-		}
-	}
 }

@@ -28,19 +28,19 @@ const (
 	// livePollInterval, and times an fsync at each poll.
 	pollInterval     = 200 * time.Millisecond
 	livePollInterval = 50 * time.Millisecond
-	// shortCleanupTimeout bounds cleanup after Ctrl-C or a hang.
-	shortCleanupTimeout = 2 * time.Second
-	// minCleanupTimeout bounds cleanup if the scratch directory could not be created.
-	minCleanupTimeout = 700 * time.Millisecond
+	// shortcleanupTimeout bounds cleanup after Ctrl-C or a hang.
+	shortcleanupTimeout = 2 * time.Second
+	// mincleanupTimeout bounds cleanup if the scratch directory could not be created.
+	mincleanupTimeout = 700 * time.Millisecond
 )
 
 // startSupervisors starts a supervisor for each target, and returns when every scratch directory is locked.
-func (r *Runner) startSupervisors(ctx context.Context) error {
+func (r *session) startSupervisors(ctx context.Context) error {
 	return r.eachTarget("creating the scratch directory on", func(t *target) error { return r.startSupervisor(ctx, t) })
 }
 
 // startSupervisor starts the worker that creates and locks t's scratch directory, and waits for the lock.
-func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
+func (r *session) startSupervisor(ctx context.Context, t *target) error {
 	p, err := supervisorTask.Start("the volume of "+t.Facts.Path, r.supervisorInput(t))
 	if err != nil {
 		return err
@@ -49,20 +49,25 @@ func (r *Runner) startSupervisor(ctx context.Context, t *target) error {
 	locked, err := r.awaitLock(ctx, p)
 	endWatch("while the scratch directory was created")
 	if err != nil {
-		_ = p.Finish(minCleanupTimeout) // it removes whatever it created
+		_ = p.Finish(mincleanupTimeout) // it removes whatever it created
 		return err
 	}
 	t.supervisor, t.scratch = p, locked.Scratch
 	if locked.Lockless {
-		r.Note("%s does not support directory locks: concurrent runs cannot detect each other, and leftovers are not removed automatically", t)
+		r.note("%s does not support directory locks: "+
+			"concurrent runs cannot detect each other, and leftovers are not removed automatically", t)
 	}
 	return r.checkSharedSpace(t, locked.Others)
 }
 
-func (r *Runner) supervisorInput(t *target) supervisorInput {
+func (r *session) supervisorInput(t *target) supervisorInput {
 	in := supervisorInput{
-		Dir: volume.DirRef{Path: t.Facts.Path, ID: t.ID}, Interval: pollInterval, Reserve: t.reserve, Shared: t.role == roleMemory,
-		Marker: volume.Marker{Version: r.result.Tool.Version, RunID: r.result.ID, Started: r.result.Started, PID: os.Getpid(), Bytes: t.need.Bytes},
+		Dir:      volume.DirRef{Path: t.Facts.Path, ID: t.ID},
+		Interval: pollInterval, Reserve: t.reserve, Shared: t.role == roleMemory,
+		Marker: volume.Marker{
+			Version: r.result.Tool.Version, RunID: r.result.ID, Started: r.result.Started,
+			PID: os.Getpid(), Bytes: t.need.Bytes,
+		},
 	}
 	if r.guardsLiveData(t) {
 		in.Canary, in.Interval = true, livePollInterval
@@ -71,13 +76,14 @@ func (r *Runner) supervisorInput(t *target) supervisorInput {
 }
 
 // guardsLiveData reports whether a slowdown of t ends the run.
-func (r *Runner) guardsLiveData(t *target) bool { return r.AllowLive && t.role != roleMemory }
+func (r *session) guardsLiveData(t *target) bool { return r.AllowLive && t.role != roleMemory }
 
 // awaitLock waits for a supervisor's first event.
-func (r *Runner) awaitLock(ctx context.Context, p *worker.Process[supervisorEvent]) (locked *lockedScratch, err error) {
+func (r *session) awaitLock(ctx context.Context, p *worker.Process[supervisorEvent]) (*lockedScratch, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	err = p.Await(ctx, r.setupTimeouts(), func(m worker.Message[supervisorEvent]) {
+	var locked *lockedScratch
+	err := p.Await(ctx, r.setupTimeouts(), func(m worker.Message[supervisorEvent]) {
 		if locked == nil {
 			locked = m.Event.Locked
 			cancel()
@@ -86,12 +92,13 @@ func (r *Runner) awaitLock(ctx context.Context, p *worker.Process[supervisorEven
 	if locked != nil {
 		return locked, nil
 	}
-	return nil, task.RestoreUsage(cmp.Or(err, errors.New("the supervisor exited without locking the scratch directory")))
+	err = cmp.Or(err, errors.New("the supervisor exited without locking the scratch directory"))
+	return nil, task.RestoreUsage(err)
 }
 
 // watchAll runs watch for every target in the background. The channel receives a value once the
 // baseline of live data is known.
-func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
+func (r *session) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
 	baseline := make(chan struct{}, 1)
 	for _, t := range r.targets {
 		go r.watch(t, cancel, baseline)
@@ -100,7 +107,7 @@ func (r *Runner) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
 }
 
 // awaitBaseline delays the load until the idle latency of a live volume is known.
-func (r *Runner) awaitBaseline(ctx context.Context, cancel context.CancelCauseFunc, baseline <-chan struct{}) {
+func (r *session) awaitBaseline(ctx context.Context, cancel context.CancelCauseFunc, baseline <-chan struct{}) {
 	if !r.AllowLive {
 		return
 	}
@@ -113,7 +120,7 @@ func (r *Runner) awaitBaseline(ctx context.Context, cancel context.CancelCauseFu
 }
 
 // watch cancels the run if t reaches its reserve, its live data slows down, or its supervisor fails.
-func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baseline chan<- struct{}) {
+func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan<- struct{}) {
 	var live liveGuard
 	for m := range t.supervisor.Messages {
 		free, hadBaseline := m.Event.Free, live.baseline > 0
@@ -121,11 +128,14 @@ func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baseline chan<
 		case m.Err != nil:
 			cancel(m.Err)
 		case free != nil && free.Bytes < t.reserve:
-			cancel(fmt.Errorf("%w: %s has %s %s, %s is reserved", task.ErrReserve, t.Facts.Path, formatSize(free.Bytes), free.Available(), formatSize(t.reserve)))
+			cancel(fmt.Errorf("%w: %s has %s %s, %s is reserved",
+				task.ErrReserve, t.Facts.Path, formatSize(free.Bytes), free.Available(), formatSize(t.reserve)))
 		case free != nil && free.InodesKnown && free.Inodes < t.spareInodes:
-			cancel(fmt.Errorf("%w: %s has %d inodes free, %d are reserved", task.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
+			cancel(fmt.Errorf("%w: %s has %d inodes free, %d are reserved",
+				task.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
 		case r.guardsLiveData(t) && live.observe(m.Event.Fsync):
-			cancel(fmt.Errorf("%w: median %.1f ms, baseline %.1f ms", errLiveImpact, live.median()*1e3, live.baseline*1e3))
+			cancel(fmt.Errorf("%w: median %.1f ms, baseline %.1f ms",
+				errLiveImpact, live.median()*1e3, live.baseline*1e3))
 		}
 		if !hadBaseline && live.baseline > 0 {
 			baseline <- struct{}{}
@@ -137,13 +147,13 @@ func (r *Runner) watch(t *target, cancel context.CancelCauseFunc, baseline chan<
 
 // close ends the supervisors, in parallel so that a hung one does not use up the others' time.
 // One that times out is left to remove its scratch directory when the volume recovers.
-func (r *Runner) close(interrupted bool) {
+func (r *session) close(interrupted bool) {
 	timeout := task.StallTimeout
 	switch {
 	case interrupted, isStall(r.halted):
-		timeout = shortCleanupTimeout
+		timeout = shortcleanupTimeout
 	case r.halted == nil:
-		timeout = r.MaxOverrun
+		timeout = r.maxOverrun()
 	}
 	var wg sync.WaitGroup
 	errs := make([]error, len(r.targets))
@@ -157,8 +167,10 @@ func (r *Runner) close(interrupted bool) {
 		}
 		wg.Go(func() {
 			errs[i] = t.supervisor.Finish(timeout)
-			if errs[i] != nil && !errors.Is(errs[i], worker.ErrTimeout) { // it was killed, or the error may be transient
-				errs[i] = leftover.Remove(context.Background(), volume.Leftover{Path: t.scratch.Path}, volume.ClearOptions{}, timeout)
+			if errs[i] != nil && !errors.Is(errs[i], worker.ErrTimeout) {
+				// It was killed, or the error may be transient.
+				scratch := volume.Leftover{Path: t.scratch.Path}
+				errs[i] = leftover.Remove(context.Background(), scratch, volume.ClearOptions{}, timeout)
 			}
 		})
 	}
@@ -174,9 +186,11 @@ func (r *Runner) close(interrupted bool) {
 		}
 		switch {
 		case timedOut:
-			r.warn("the scratch directory %s will be removed when the volume responds, or run: storebench clean %s", t.scratch.Path, t.Facts.Path)
+			r.warn("the scratch directory %s will be removed when the volume responds, or run: storebench clean %s",
+				t.scratch.Path, t.Facts.Path)
 		case err != nil:
-			r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s", t.scratch.Path, err, t.Facts.Path)
+			r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s",
+				t.scratch.Path, err, t.Facts.Path)
 		}
 	}
 }
@@ -206,9 +220,11 @@ type lockedScratch struct {
 	Others   []volume.Marker // runs in other directories of the same file system
 }
 
-// supervisorTask is the worker side of a supervisor. It removes its scratch directory even if the
+var supervisorTask = task.Define("supervise", supervise)
+
+// supervise is the worker side of a supervisor. It removes its scratch directory even if the
 // parent was killed, or the volume recovers much later.
-var supervisorTask = task.Define("supervise", func(ctx context.Context, in supervisorInput, out task.Out[supervisorEvent]) error {
+func supervise(ctx context.Context, in supervisorInput, out task.Out[supervisorEvent]) error {
 	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
 	create := volume.CreateScratch
 	if in.Shared {
@@ -222,7 +238,7 @@ var supervisorTask = task.Define("supervise", func(ctx context.Context, in super
 		out.Fail(err) // now, since the removal may hang
 	}
 	return leftover.RemoveOwn(scratch)
-})
+}
 
 // poll reports the lock, and then the free space and the canary's latency until ctx ends.
 func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out task.Out[supervisorEvent]) error {
@@ -234,7 +250,9 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 	if err != nil {
 		return err
 	}
-	out.Send(supervisorEvent{Locked: &lockedScratch{Scratch: scratch.DirRef, Lockless: scratch.Lockless, Others: others}})
+	out.Send(supervisorEvent{Locked: &lockedScratch{
+		Scratch: scratch.DirRef, Lockless: scratch.Lockless, Others: others,
+	}})
 	freeSpace := volume.FreeSpaceFunc(".")
 	for {
 		free, err := freeSpace()
@@ -243,7 +261,7 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 		}
 		event := supervisorEvent{Free: &free}
 		if in.Canary {
-			fsync, err := probes.WriteDurably(canaryFile, probes.CanaryBytes)
+			fsync, err := probes.WriteDurably(canaryFile, probes.SmallWrite)
 			if err != nil {
 				return err
 			}

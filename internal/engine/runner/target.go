@@ -40,48 +40,14 @@ type target struct {
 }
 
 // primary returns the volume under test.
-func (r *Runner) primary() *target { return r.targets[0] }
+func (r *session) primary() *target { return r.targets[0] }
 
 // memory returns the memory directory, or nil if no step runs a cluster.
-func (r *Runner) memory() *target {
+func (r *session) memory() *target {
 	if len(r.targets) == 1 {
 		return nil
 	}
 	return r.targets[1]
-}
-
-// updateNeeds recomputes the space that the steps need on each target.
-func (r *Runner) updateNeeds() {
-	for _, t := range r.targets {
-		t.need = r.footprint(t.role, r.Steps)
-	}
-}
-
-// footprint returns the space that steps need on a target with the given role.
-func (r *Runner) footprint(role role, steps []*Step) (need probes.Footprint) {
-	add := addFootprints
-	if r.ReuseSpace || role == roleMemory {
-		add = maxFootprint
-	}
-	for _, s := range steps {
-		if role == rolePrimary {
-			need = add(need, s.Info().Footprint)
-		} else {
-			need = add(need, s.Info().PeerFootprint)
-		}
-	}
-	if role == roleMemory {
-		need = probes.Footprint{Bytes: peerServers * need.Bytes, Files: peerServers * need.Files}
-	}
-	return need
-}
-
-func addFootprints(a, b probes.Footprint) probes.Footprint {
-	return probes.Footprint{Bytes: a.Bytes + b.Bytes, Files: a.Files + b.Files}
-}
-
-func maxFootprint(a, b probes.Footprint) probes.Footprint {
-	return probes.Footprint{Bytes: max(a.Bytes, b.Bytes), Files: max(a.Files, b.Files)}
 }
 
 // String names the target in messages.
@@ -103,9 +69,9 @@ func (e stalledError) Unwrap() error { return e.error }
 
 // eachTarget calls do for each target until one fails. A timeout on the volume is a stalledError,
 // unless CPU contention explains it. A hung memory directory is an ordinary error.
-func (r *Runner) eachTarget(activity string, do func(*target) error) error {
+func (r *session) eachTarget(activity string, do func(*target) error) error {
 	for _, t := range r.targets {
-		sampler := measure.StartContext("")
+		sampler := measure.StartSampler("")
 		err := do(t)
 		switch err = discountCPUWait(err, sampler.Stop().CPULost()); {
 		case err == nil:
@@ -121,17 +87,18 @@ func (r *Runner) eachTarget(activity string, do func(*target) error) error {
 }
 
 // setupTimeouts bound the inspection of a target and the creation of its scratch directory.
-func (r *Runner) setupTimeouts() worker.Timeouts {
-	return worker.Timeouts{Total: r.capToDeadline(MaxStallTimeout), Idle: r.capToDeadline(task.StallTimeout)}
+func (r *session) setupTimeouts() worker.Timeouts {
+	return worker.Timeouts{Total: r.capToDeadline(maxStallTimeout), Idle: r.capToDeadline(task.StallTimeout)}
 }
 
-func (r *Runner) inspectAll(ctx context.Context) error {
+func (r *session) inspectAll(ctx context.Context) error {
 	return r.eachTarget("inspecting", func(t *target) error { return r.inspect(ctx, t) })
 }
 
 // inspect fills in t.inspection. Only the worker resolves a relative directory.
-func (r *Runner) inspect(ctx context.Context, t *target) error {
-	found, err := inspectTask.Call(ctx, "the volume of "+t.dir, inspectInput{Dir: t.dir, Memory: t.role == roleMemory}, r.setupTimeouts())
+func (r *session) inspect(ctx context.Context, t *target) error {
+	in := inspectInput{Dir: t.dir, Memory: t.role == roleMemory, Searched: r.Searched}
+	found, err := inspectTask.Call(ctx, "the volume of "+t.dir, in, r.setupTimeouts())
 	if found != nil {
 		t.inspection = *found
 	}
@@ -139,15 +106,16 @@ func (r *Runner) inspect(ctx context.Context, t *target) error {
 	if t.role == roleMemory && cmderr.IsUsage(err) {
 		err = fmt.Errorf("%s: %w (choose another with --memory-dir)", t, err)
 	}
-	if err == nil && t.FirstCreate >= longWait && r.reportsWaits(t) {
-		r.addIncident(results.SlowOperation, "", 0, fmt.Errorf("creating the first file on %s took %.1f s", t, t.FirstCreate.Seconds()))
+	if err == nil && t.FirstCreate >= longWait && t.role != roleMemory {
+		r.addIncident(results.SlowOperation, "", 0,
+			fmt.Errorf("creating the first file on %s took %.1f s", t, t.FirstCreate.Seconds()))
 	}
 	r.describeTargets()
 	return err
 }
 
 // describeTargets copies what is known of the targets to the result.
-func (r *Runner) describeTargets() {
+func (r *session) describeTargets() {
 	v := &r.result.Volume
 	*v = r.primary().Facts
 	if v.Path == "" { // it did not respond
@@ -163,23 +131,19 @@ func (r *Runner) describeTargets() {
 		}
 	}
 	r.result.LiveData = len(r.primary().LiveStores.Stores) > 0
-	if !UsesCluster(r.Steps) {
-		return
+	if memory := r.memory(); memory != nil {
+		r.result.TestCluster = &results.TestCluster{Server: r.Server.Version}
+		if memory.Facts.Path != "" { // it has been inspected
+			r.result.TestCluster.Peers = &memory.Facts
+		}
 	}
-	raft := &results.Raft{Server: r.ServerVersion}
-	if r.ServerProgram == "" {
-		raft.Server, raft.Linked = r.result.Tool.NATSServer, true
-	}
-	if memory := r.memory(); memory.Facts.Path != "" { // it has been inspected
-		raft.Peers = &memory.Facts
-	}
-	r.result.Raft = raft
 }
 
 // inspectInput is the input of inspectTask.
 type inspectInput struct {
-	Dir    string
-	Memory bool // Dir is the memory directory; if it is empty, the worker selects one
+	Dir      string
+	Searched bool // for live data
+	Memory   bool // Dir is the memory directory; if it is empty, the worker selects one
 }
 
 // inspection is the result of inspectTask.
@@ -209,7 +173,7 @@ var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInp
 	}
 	if in.Memory && found.Facts.InMemory() {
 		found.FreeMemory = FreeMemory()
-	} else {
+	} else if !in.Searched {
 		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
 		defer cancel()
 		if found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path); err != nil {

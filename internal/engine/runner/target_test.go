@@ -14,32 +14,28 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/probes"
-	"storebench/results"
 	"storebench/results/measure"
 )
 
-// fakeProbe is a probe with a fixed Info and fixed measurements. Run calls run.
+// fakeProbe is a probe with a fixed Info and fixed rounds. Run calls run.
 type fakeProbe struct {
 	info     probes.Info
 	run      func(env *probes.Env) error
-	measured []measure.Measurement
+	measured measure.Rounds
 }
 
 func (p *fakeProbe) Info() probes.Info { return p.info }
 
-func (p *fakeProbe) Run(_ context.Context, env *probes.Env) ([]measure.Measurement, error) {
+func (p *fakeProbe) Run(_ context.Context, env *probes.Env) (measure.Rounds, error) {
 	return p.measured, p.run(env)
 }
 
-// raftStep returns a cluster step whose other servers each need the given space.
-func raftStep(name string, peer probes.Footprint) *Step {
-	return &Step{
-		Step:     results.Step{Name: name, Probe: "fake", Raft: true},
-		Instance: &fakeProbe{info: probes.Info{Name: "fake", Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, PeerFootprint: peer}},
-	}
+// clusterStep returns a cluster step whose other servers each need the given space.
+func clusterStep(name string, peer probes.Footprint) Step {
+	info := probes.Info{Footprint: probes.Footprint{Bytes: 1 << 20, Files: 10}, PeerFootprint: peer, ServerMemory: 1}
+	return Step{Name: name, Probe: &fakeProbe{info: info}}
 }
 
 // smallPeer is the footprint of a peer server that fits on any test machine.
@@ -60,16 +56,17 @@ func emptyDir(t *testing.T) string {
 	return dir
 }
 
-// newTestRunner returns a Runner that has done nothing yet.
-func newTestRunner(c Config, dir string, steps ...*Step) *Runner {
-	c.Dir, c.MaxDuration = dir, time.Minute
-	policy := Policy{MaxOverrun: task.StallTimeout, ReportWaits: true, FinalSync: true, Hints: Hints{NoMemoryDir: ", or skip steps"}}
-	return New(c, policy, steps, &results.Run{Tool: results.Tool{Version: "test", NATSServer: "2.15.3"}})
+// newTestSession returns a session that knows the needs of its steps, and has done nothing else yet.
+func newTestSession(config Runner, dir string, steps ...Step) *session {
+	config.Dir, config.TimeLimit = dir, time.Minute
+	r := newSession(config, steps)
+	r.setNeeds()
+	return r
 }
 
 // openUnguarded opens the targets without the live-data guard, since other tests keep stores on
 // the same file systems.
-func openUnguarded(t *testing.T, r *Runner) error {
+func openUnguarded(t *testing.T, r *session) error {
 	t.Helper()
 	t.Cleanup(func() { r.close(false) })
 	if err := r.inspectAll(t.Context()); err != nil {
@@ -85,7 +82,7 @@ func openUnguarded(t *testing.T, r *Runner) error {
 }
 
 // mustOpen opens the targets until the test ends.
-func mustOpen(t *testing.T, r *Runner) *Runner {
+func mustOpen(t *testing.T, r *session) *session {
 	t.Helper()
 	must(t, openUnguarded(t, r))
 	return r
@@ -111,7 +108,7 @@ func dirEntries(t *testing.T, dir string) []string {
 	return names
 }
 
-func requireNote(t *testing.T, r *Runner, want string) {
+func requireNote(t *testing.T, r *session, want string) {
 	t.Helper()
 	if !slices.ContainsFunc(r.result.Notes, func(note string) bool { return strings.Contains(note, want) }) {
 		t.Errorf("no note contains %q: %q", want, r.result.Notes)
@@ -121,7 +118,8 @@ func requireNote(t *testing.T, r *Runner, want string) {
 // Each target gets a locked scratch directory, which rounds use and cleanup removes.
 func TestTargets(t *testing.T) {
 	dir, memory := emptyDir(t), emptyDir(t)
-	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory, ServerProgram: "/bin/server", ServerVersion: "2.12.4"}, dir, raftStep("raft", smallPeer)))
+	server := Server{Program: "/bin/server", Version: "2.12.4"}
+	r := mustOpen(t, newTestSession(Runner{MemoryDir: memory, Server: server}, dir, clusterStep("raft", smallPeer)))
 	name := "storebench-" + r.result.ID
 	for _, d := range []string{dir, memory} {
 		if diff := cmp.Diff([]string{name}, dirEntries(t, d)); diff != "" {
@@ -137,13 +135,13 @@ func TestTargets(t *testing.T) {
 		path := filepath.Join(dir, name)
 		return volume.DirRef{Path: path, ID: mustIdentify(t, path)}
 	}
-	want := &clusterInput{Program: "/bin/server", Version: "2.12.4", Memory: at(memory)}
-	if diff := cmp.Diff(want, r.clusterInput(r.Steps[0])); diff != "" {
+	want := &clusterInput{Server: server, Memory: at(memory)}
+	if diff := cmp.Diff(want, r.clusterInput(r.steps[0])); diff != "" {
 		t.Errorf("cluster input (-want +got):\n%s", diff)
 	}
-	c := r.result.Raft
-	if c == nil || c.Server != "2.12.4" || c.Linked {
-		t.Fatalf("Raft = %+v, want an external server 2.12.4", c)
+	c := r.result.TestCluster
+	if c == nil || c.Server != "2.12.4" {
+		t.Fatalf("TestCluster = %+v, want an external server 2.12.4", c)
 	}
 	if c.Peers == nil || c.Peers.Path != memory {
 		t.Errorf("Peers = %+v, want %s", c.Peers, memory)
@@ -159,24 +157,27 @@ func TestTargets(t *testing.T) {
 
 // A run has only the targets that its steps need.
 func TestTargetsOfSteps(t *testing.T) {
-	plain := func() *Step {
-		return &Step{Step: results.Step{Name: "plain"}, Instance: &fakeProbe{info: probes.Info{Footprint: smallPeer}}}
+	plain := func() Step {
+		return Step{Name: "plain", Probe: &fakeProbe{info: probes.Info{Footprint: smallPeer}}}
 	}
-	cluster := func() *Step { return raftStep("raft", smallPeer) }
+	cluster := func() Step { return clusterStep("raft", smallPeer) }
 	tests := []struct {
 		name  string
-		steps []*Step
+		steps []Step
 		roles []role
 		need  probes.Footprint // of the last target
 		raft  bool
 	}{
-		{"no cluster", []*Step{plain()}, []role{rolePrimary}, smallPeer, false},
-		{"two in memory", []*Step{plain(), cluster()}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
-		{"memory is sized for the largest step", []*Step{cluster(), raftStep("more", probes.Footprint{Bytes: 5 << 20, Files: 5})}, []role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
+		{"no cluster", []Step{plain()}, []role{rolePrimary}, smallPeer, false},
+		{"two in memory", []Step{plain(), cluster()}, []role{rolePrimary, roleMemory},
+			probes.Footprint{Bytes: 2 << 20, Files: 20}, true},
+		{"memory is sized for the largest step",
+			[]Step{cluster(), clusterStep("more", probes.Footprint{Bytes: 5 << 20, Files: 5})},
+			[]role{rolePrimary, roleMemory}, probes.Footprint{Bytes: 10 << 20, Files: 20}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(Config{}, "a", test.steps...)
+			r := newTestSession(Runner{}, "a", test.steps...)
 			var roles []role
 			for _, tgt := range r.targets {
 				roles = append(roles, tgt.role)
@@ -188,12 +189,11 @@ func TestTargetsOfSteps(t *testing.T) {
 				t.Errorf("footprint of the last target (-want +got):\n%s", diff)
 			}
 			r.describeTargets()
-			linked := r.result.Raft != nil && r.result.Raft.Linked && r.result.Raft.Server == "2.15.3"
-			if (r.result.Raft != nil) != test.raft || test.raft && !linked {
-				t.Errorf("Raft = %+v, want it set: %v", r.result.Raft, test.raft)
+			if c := r.result.TestCluster; (c != nil) != test.raft || c != nil && c.Server != "" {
+				t.Errorf("TestCluster = %+v, want the embedded server: %v", c, test.raft)
 			}
-			for _, s := range r.Steps {
-				if in := r.clusterInput(s); (in != nil) != s.Raft {
+			for _, s := range r.steps {
+				if in := r.clusterInput(s); (in != nil) != s.runsCluster() {
 					t.Errorf("step %s has cluster input %+v", s.Name, in)
 				}
 			}
@@ -208,7 +208,7 @@ func TestDuplicateDirectory(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip("symbolic links are not supported")
 	}
-	err := openUnguarded(t, newTestRunner(Config{MemoryDir: link}, dir, raftStep("raft", smallPeer)))
+	err := openUnguarded(t, newTestSession(Runner{MemoryDir: link}, dir, clusterStep("raft", smallPeer)))
 	if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "--memory-dir") {
 		t.Errorf("error %v, want a usage error that names --memory-dir", err)
 	}
@@ -223,18 +223,19 @@ func TestBadMemoryDirectory(t *testing.T) {
 	must(t, os.WriteFile(file, nil, 0o600))
 	tests := []struct {
 		name     string
-		options  Config
+		options  Runner
 		peer     probes.Footprint
 		contains []string
 	}{
-		{"file", Config{MemoryDir: file}, smallPeer, []string{"is not a directory"}},
-		{"missing memory directory", Config{MemoryDir: file + "-not"}, smallPeer, []string{"file-not does not exist", "--memory-dir"}},
-		{"too little memory", Config{MemoryDir: emptyDir(t)}, probes.Footprint{Bytes: 1 << 50, Files: 1},
-			[]string{" available", "2 servers", "up to 2253 TiB", "--memory-dir", "or skip steps"}},
+		{"file", Runner{MemoryDir: file}, smallPeer, []string{"is not a directory"}},
+		{"missing memory directory", Runner{MemoryDir: file + "-not"}, smallPeer,
+			[]string{"file-not does not exist", "--memory-dir"}},
+		{"too little memory", Runner{MemoryDir: emptyDir(t)}, probes.Footprint{Bytes: 1 << 50, Files: 1},
+			[]string{" available", "2 servers", "up to 2253 TiB", "--memory-dir"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			r := newTestRunner(test.options, dir, raftStep("raft", test.peer), raftStep("raft-b", smallPeer))
+			r := newTestSession(test.options, dir, clusterStep("raft", test.peer), clusterStep("raft-b", smallPeer))
 			err := openUnguarded(t, r)
 			if !cmderr.IsUsage(err) {
 				t.Fatalf("error %v, want a usage error", err)
@@ -254,7 +255,7 @@ func TestBadMemoryDirectory(t *testing.T) {
 // The scratch directories are removed even if their supervisor processes were killed.
 func TestSupervisorKilled(t *testing.T) {
 	dir, memory := emptyDir(t), emptyDir(t)
-	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", smallPeer)))
+	r := mustOpen(t, newTestSession(Runner{MemoryDir: memory}, dir, clusterStep("raft", smallPeer)))
 	for _, tgt := range r.targets {
 		process, err := os.FindProcess(tgt.supervisor.PID())
 		must(t, err)
@@ -277,7 +278,7 @@ func TestLeftoversRemovedFromAllTargets(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dead.Path, "data"), []byte("left behind"), 0o600))
 		must(t, dead.Release())
 	}
-	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", smallPeer)))
+	r := mustOpen(t, newTestSession(Runner{MemoryDir: memory}, dir, clusterStep("raft", smallPeer)))
 	for _, d := range []string{dir, memory} {
 		requireNote(t, r, "removed "+d)
 		if diff := cmp.Diff([]string{"storebench-" + r.result.ID}, dirEntries(t, d)); diff != "" {
@@ -292,9 +293,9 @@ func TestConcurrentRuns(t *testing.T) {
 		t.Skip("directory locks are not supported")
 	}
 	dir, memory := emptyDir(t), emptyDir(t)
-	step := raftStep("raft", smallPeer)
+	step := clusterStep("raft", smallPeer)
 	other := createScratch(t, memory)
-	r := mustOpen(t, newTestRunner(Config{MemoryDir: memory}, dir, step))
+	r := mustOpen(t, newTestSession(Runner{MemoryDir: memory}, dir, step))
 	if notes := strings.Join(r.result.Notes, "\n"); strings.Contains(notes, other.Path) {
 		t.Errorf("the live run's directory is reported as a leftover: %s", notes)
 	}
@@ -303,7 +304,7 @@ func TestConcurrentRuns(t *testing.T) {
 		t.Errorf("memory (-want +got):\n%s", diff)
 	}
 	createScratch(t, dir)
-	r = newTestRunner(Config{MemoryDir: memory}, dir, step)
+	r = newTestSession(Runner{MemoryDir: memory}, dir, step)
 	if err := openUnguarded(t, r); err == nil || !strings.Contains(err.Error(), "is locked by run") {
 		t.Errorf("error = %v, want the volume locked by another run", err)
 	}
@@ -315,7 +316,7 @@ func TestLockFails(t *testing.T) {
 		t.Skip("directory locks are not supported")
 	}
 	dir, memory := emptyDir(t), emptyDir(t)
-	r := newTestRunner(Config{MemoryDir: memory}, dir, raftStep("raft", smallPeer))
+	r := newTestSession(Runner{MemoryDir: memory}, dir, clusterStep("raft", smallPeer))
 	must(t, errors.Join(r.inspectAll(t.Context()), r.checkDistinct(), r.checkSpace()))
 	late := createScratch(t, dir)
 	if err := r.startSupervisors(t.Context()); err == nil || !strings.Contains(err.Error(), "run other") {
@@ -333,7 +334,7 @@ func TestLockFails(t *testing.T) {
 // The result records that the volume holds a store only if one was found.
 func TestLiveData(t *testing.T) {
 	for _, stores := range [][]volume.LiveStore{nil, {{}}} {
-		r := newTestRunner(Config{AllowLive: true}, emptyDir(t))
+		r := newTestSession(Runner{AllowLive: true}, emptyDir(t))
 		r.primary().LiveStores.Stores = stores
 		r.describeTargets()
 		if want := len(stores) > 0; r.result.LiveData != want {

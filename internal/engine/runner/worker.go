@@ -3,7 +3,10 @@ package runner
 // This file is the worker's side of a round.
 
 import (
+	"bytes"
 	"context"
+	"encoding/gob"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,28 +25,49 @@ type roundInput struct {
 	Scratch    volume.DirRef // on the primary target
 	Name       string        // of the round's directory in each scratch directory
 	AbortedDir string        // directory of an aborted round, to remove first
-	Probe      probes.Portable
+	Probe      portable
 	Duration   time.Duration
 	Warmup     time.Duration
 	MinSlice   time.Duration // downsample to slices of this length; 0 keeps all
 	Device     string
 	Servers    measure.VolumeServers // of the volume
 	Cluster    *clusterInput         // nil for a step without a cluster
-	Canary     *probes.Portable      // the probes.Watcher that runs concurrently, or nil
+	Canary     bool                  // run the canary alongside the probe
+}
+
+// portable is a probe that can be sent to another process. JSON alone would lose its type.
+type portable struct{ Probe probes.Probe }
+
+// MarshalJSON implements json.Marshaler.
+func (p portable) MarshalJSON() ([]byte, error) {
+	var encoded bytes.Buffer
+	if err := gob.NewEncoder(&encoded).Encode(&p.Probe); err != nil {
+		return nil, err
+	}
+	return json.Marshal(encoded.Bytes())
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (p *portable) UnmarshalJSON(data []byte) error {
+	var encoded []byte
+	if err := json.Unmarshal(data, &encoded); err != nil {
+		return err
+	}
+	return gob.NewDecoder(bytes.NewReader(encoded)).Decode(&p.Probe)
 }
 
 // clusterInput is a cluster's nats-server and its scratch directory in memory.
 type clusterInput struct {
-	Program, Version string // empty for the embedded server
-	Memory           volume.DirRef
+	Server
+	Memory volume.DirRef
 }
 
 // roundEvent is a message from a round's worker to the runner.
 type roundEvent struct {
-	Measurements []measure.Measurement
-	Canary       []measure.Measurement
-	Aborted      bool  // the round ended with writes in flight
-	PeakMemory   int64 // the worker's peak RSS in bytes
+	Rounds     measure.Rounds
+	Canary     measure.Rounds
+	Aborted    bool  // the round ended with writes in flight
+	PeakMemory int64 // the worker's peak RSS in bytes
 }
 
 // roundTask runs one round of a probe in a worker.
@@ -75,12 +99,11 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 		measured = nil
 	}
 	if in.MinSlice > 0 {
-		measure.Downsample(measured, in.MinSlice)
+		measured.Downsample(in.MinSlice)
 	}
 	// Send the measurements first, in case the removal hangs.
 	aborted := errors.Is(err, probes.ErrAborted)
-	probe.Info().Annotate(measured)
-	send(roundEvent{Measurements: measured, Aborted: aborted, PeakMemory: peakMemory()})
+	send(roundEvent{Rounds: measured, Aborted: aborted, PeakMemory: peakMemory()})
 	if aborted {
 		err = nil // writes are in flight; the directories are removed later
 	} else {
@@ -92,10 +115,11 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 // suspendedFor returns the longest time for which this process was suspended. Tests replace it.
 var suspendedFor = measure.LongestPause
 
-// checkSuspended returns an error if this process was checkSuspended during the round.
+// checkSuspended returns an error if this process was suspended during the round.
 func checkSuspended() error {
 	if d := suspendedFor(); d > 0 {
-		return fmt.Errorf("storebench was suspended for %.1f s; its container or machine may have been paused", d.Seconds())
+		return fmt.Errorf("storebench was suspended for %.1f s; its container or machine may have been paused",
+			d.Seconds())
 	}
 	return nil
 }
@@ -106,16 +130,13 @@ const canaryFile = "canary"
 
 // startCanary calls setup. If the round has a canary, that times setup and then starts writing.
 func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*probes.CanaryHandle, error) {
-	if in.Canary == nil {
+	if !in.Canary {
 		return nil, setup()
 	}
-	canary, ok := in.Canary.Probe.(probes.Watcher)
-	if !ok {
-		return nil, fmt.Errorf("probe %s cannot run in the background", in.Canary.Info().Name)
-	}
+	var canary probes.Canary
 	report := func(r measure.Round) {
 		if checkSuspended() == nil {
-			send(roundEvent{Canary: probes.CanaryMeasurements(r)})
+			send(roundEvent{Canary: measure.Rounds{r}})
 		}
 	}
 	if err := canary.TimeSetup(setup, in.Device, report); err != nil {
@@ -128,6 +149,6 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 // someone removed, or a resource limit of this process.
 func isEnvironmental(err error) bool {
 	is := func(other error) bool { return errors.Is(err, other) }
-	return task.Classify(err) != task.KindVolume &&
-		(task.IsFull(err) || slices.ContainsFunc([]error{fs.ErrNotExist, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG}, is))
+	causes := []error{fs.ErrNotExist, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG}
+	return task.Classify(err) != task.KindVolume && (task.IsFull(err) || slices.ContainsFunc(causes, is))
 }

@@ -15,12 +15,16 @@ import (
 	"storebench/results/measure"
 )
 
+var election = measure.Rounds{{Measurements: []measure.Measurement{{Metric: measure.Election}}}}
+
 // Failed operations count against a volume, so a round that failed for another reason sends none.
 func TestEnvironmentalErrorsDropMeasurements(t *testing.T) {
 	t.Chdir(".") // the round enters its scratch directory
 	s := createScratch(t, t.TempDir())
 	for probeErr, wantSent := range map[error]bool{syscall.EMFILE: false, syscall.EFBIG: false, syscall.ENOSPC: false, syscall.ENOENT: false, syscall.EIO: true, syscall.ENOTSUP: true} {
-		probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return fmt.Errorf("19 of 48 groups failed: %w", probeErr) }}
+		probe := &fakeProbe{measured: election, run: func(*probes.Env) error {
+			return fmt.Errorf("19 of 48 groups failed: %w", probeErr)
+		}}
 		var sent strings.Builder
 		send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
 		if err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round"}, probe, send); !errors.Is(err, probeErr) || strings.Contains(sent.String(), "election") != wantSent {
@@ -35,10 +39,10 @@ func TestSuspendedRound(t *testing.T) {
 	s := createScratch(t, t.TempDir())
 	suspendedFor = func() time.Duration { return 5 * time.Second }
 	defer func() { suspendedFor = measure.LongestPause }()
-	probe := &fakeProbe{measured: []measure.Measurement{{Metric: "election"}}, run: func(*probes.Env) error { return probes.ErrAborted }}
+	probe := &fakeProbe{measured: election, run: func(*probes.Env) error { return probes.ErrAborted }}
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
-	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: &probes.Portable{Probe: &probes.Canary{Size: probes.CanaryBytes, Interval: 10 * time.Second}}}, probe, send)
+	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: true}, probe, send)
 	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "suspended for 5.0 s") {
 		t.Errorf("runProbe() = %v, want a tool error about the suspension", err)
 	}
@@ -47,24 +51,49 @@ func TestSuspendedRound(t *testing.T) {
 	}
 }
 
-// A worker runs the probe that was planned, including the parameters of embedded structs.
+// A worker runs the probe that was planned, with all its fields.
 func TestProbeReachesWorker(t *testing.T) {
-	for _, name := range probes.Names() {
-		probe, err := probes.New(name)
-		must(t, err)
-		for _, parameter := range probes.Parameters(probe) {
-			for _, value := range append(parameter.Choices, "0.5", "3", "7", "1234567", "17000001", "1.5s") {
-				if probes.Set(probe, parameter.Name, value) != nil {
-					continue
-				}
-				data, err := json.Marshal(roundInput{Probe: probes.Portable{Probe: probe}})
-				must(t, err)
-				var in roundInput
-				must(t, json.Unmarshal(data, &in))
-				if !reflect.DeepEqual(in.Probe.Probe, probe) {
-					t.Fatalf("%s: sent %+v, received %+v", name, probe, in.Probe.Probe)
-				}
+	for _, probe := range []probes.Probe{
+		&probes.Fsync{}, &probes.WriteThroughput{}, &probes.WriteIOPS{}, &probes.DirSync{}, &probes.BlockWrite{},
+		&probes.LastChecksum{}, &probes.WriteFullState{}, &probes.WriteFullStateStall{}, &probes.VoteWrite{},
+		&probes.Workload{}, &probes.Failover{}, &probes.Cluster{}, &probes.Catchup{},
+	} {
+		t.Run(fmt.Sprintf("%T", probe), func(t *testing.T) {
+			setAllFields(t, reflect.ValueOf(probe).Elem())
+			data, err := json.Marshal(roundInput{Probe: portable{probe}})
+			must(t, err)
+			var in roundInput
+			must(t, json.Unmarshal(data, &in))
+			if !reflect.DeepEqual(in.Probe.Probe, probe) {
+				t.Errorf("sent %+v, received %+v", probe, in.Probe.Probe)
 			}
+		})
+	}
+}
+
+// setAllFields sets v and everything in it to a value other than zero.
+func setAllFields(t *testing.T, v reflect.Value) {
+	t.Helper()
+	switch {
+	case !v.CanSet():
+		t.Fatalf("a field of type %s is unexported, so a worker does not receive it", v.Type())
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			setAllFields(t, v.Field(i))
 		}
+	case v.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		setAllFields(t, v.Index(0))
+		setAllFields(t, v.Index(1))
+	case v.Kind() == reflect.String:
+		v.SetString("text")
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.CanInt():
+		v.SetInt(17_000_001)
+	case v.CanFloat():
+		v.SetFloat(0.5)
+	default:
+		t.Fatalf("cannot set a field of type %s", v.Type())
 	}
 }

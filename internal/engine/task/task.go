@@ -14,9 +14,6 @@ import (
 	"storebench/internal/worker"
 )
 
-// HandlerName is the name under which the worker command must run Serve.
-const HandlerName = "engine"
-
 // StallTimeout is how long a volume may be unresponsive before it counts as stalled. After
 // 10 s a Raft leader considers its quorum lost (lostQuorumInterval in nats-server's raft.go).
 const StallTimeout = 10 * time.Second
@@ -30,42 +27,20 @@ type Task[In, E any] struct{ name string }
 // None is the event of a task that returns no data. Sending one shows that the task is alive.
 type None struct{}
 
-// handlers are the worker sides of all tasks, by name.
-var handlers = map[string]worker.Handler{}
-
-// Define registers the worker side of a task under a unique name. Call it in a package-level
-// declaration, so that the worker process registers it too.
+// Define registers the worker side of a task under a unique name; see worker.Register. Its error is
+// classified for the parent process.
 func Define[In, E any](name string, handle func(context.Context, In, Out[E]) error) Task[In, E] {
-	handlers[name] = func(ctx context.Context, text json.RawMessage, out *worker.Encoder) error {
+	serve := func(ctx context.Context, text json.RawMessage, out *worker.Encoder) error {
 		var in In
 		if err := json.Unmarshal(text, &in); err != nil {
 			return fmt.Errorf("read the task: %w", err)
 		}
-		return handle(ctx, in, Out[E]{out})
+		if err := handle(ctx, in, Out[E]{out}); err != nil {
+			return toWorkerError(err)
+		}
+		return nil
 	}
-	return Task[In, E]{name}
-}
-
-// envelope is the JSON form of a task on the worker's stdin: its name and its input.
-type envelope[In any] struct {
-	Name  string `json:"name"`
-	Input In     `json:"input"`
-}
-
-// Serve runs one task in the worker process and classifies its error.
-func Serve(ctx context.Context, text json.RawMessage, out *worker.Encoder) error {
-	var t envelope[json.RawMessage]
-	if err := json.Unmarshal(text, &t); err != nil {
-		return fmt.Errorf("read the task: %w", err)
-	}
-	handle := handlers[t.Name]
-	if handle == nil {
-		return fmt.Errorf("unknown task %q", t.Name)
-	}
-	if err := handle(ctx, t.Input, out); err != nil {
-		return toWorkerError(err)
-	}
-	return nil
+	return Task[In, E]{worker.Register(name, serve)}
 }
 
 // Out sends a task's events to the parent process.
@@ -79,7 +54,7 @@ func (o Out[E]) Fail(err error) { o.out.Fail(toWorkerError(err)) }
 
 // Start starts a worker for the task. Errors refer to it by label.
 func (t Task[In, E]) Start(label string, in In) (*worker.Process[E], error) {
-	return worker.Start[E](label, HandlerName, envelope[In]{t.name, in})
+	return worker.Start[E](label, t.name, in)
 }
 
 // Call runs the task and returns the last event that it sent, even if it then failed.

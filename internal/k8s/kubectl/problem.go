@@ -33,19 +33,19 @@ var knownProblems = []struct {
 	{regexp.MustCompile(`(pods|persistentvolumeclaims) "[^"]*" is (forbidden|invalid)|admission webhook .* denied`),
 		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Permanent: true}},
 	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`),
-		Problem{Fix: "check --overrides, and that storebench is the entry point of the image", Permanent: true}},
+		Problem{Fix: "verify --overrides, and that storebench is the entry point of the image", Permanent: true}},
 	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: "reduce resources.limits with --overrides, or raise --wait", OutOfResources: true}},
 	{regexp.MustCompile(noNodes + `didn't find available persistent volumes to bind`),
 		Problem{Fix: "create a PersistentVolume of this class and size, or use a class with a provisioner"}},
 	{regexp.MustCompile(`(?i)waiting for a volume to be created`), Problem{Fix: "check that the provisioner is running: `kubectl get csidrivers,csinodes`"}},
 	{regexp.MustCompile(`ProvisioningFailed|FailedAttachVolume|FailedMount`), Problem{}},
 	{regexp.MustCompile(noNodes + `(untolerated taint|didn't match Pod's node affinity/selector)`),
-		Problem{Fix: "add tolerations with --overrides, or check --node, --zone and the nodeSelector"}},
+		Problem{Fix: "add tolerations with --overrides, or verify --node, --zone and the nodeSelector"}},
 }
 
 const (
 	noNodes  = `\d+/\d+ nodes are available: .*`
-	imageFix = "check --image; for a private registry, add imagePullSecrets with --overrides"
+	imageFix = "verify --image; for a private registry, add imagePullSecrets with --overrides"
 )
 
 // diagnose returns the known problem with the highest priority, or else the first message.

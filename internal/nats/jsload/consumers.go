@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
+
+	"storebench/profiles/workload"
 )
 
 // Consumers are the clients that read the consumers of a workload. Set the fields, then call Start.
@@ -20,8 +22,14 @@ type Consumers struct {
 	Clients []jetstream.JetStream
 	// Concurrency is how many consumers are created at a time; 0 is 8.
 	Concurrency int
+	// PullBatch is the messages per pull request; 0 selects push consumers.
+	PullBatch int
+	// Unfiltered makes each consumer read its whole stream.
+	Unfiltered bool
+	// InactiveThreshold is the idle time after which the servers remove a consumer; 0 is never.
+	InactiveThreshold time.Duration
 	// Observe, if set, is called for the first delivery of each message to each consumer.
-	Observe func(consumer int, payload []byte)
+	Observe func(c Consumer, payload []byte)
 	// Delivered counts those deliveries.
 	Delivered atomic.Int64
 	// Rejected, if set, is called with the server's reason for each pull request that it rejects.
@@ -29,7 +37,6 @@ type Consumers struct {
 	// MaxAckPending is the value that the servers gave the consumers' max_ack_pending; 0 if they have none.
 	MaxAckPending atomic.Int64
 
-	w       Workload
 	reading context.Context
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
@@ -40,45 +47,44 @@ func CreateTimeout(n int) time.Duration {
 	return RequestTimeout + time.Duration(n)*500*time.Millisecond
 }
 
-// ConsumerName returns the name of consumer i.
-func ConsumerName(i int) string { return fmt.Sprintf("consumer-%d", i) }
-
-// Start creates the consumers of w before ctx is done, and reads from them until Stop, which must
+// Start creates the consumers of l before ctx is done, and reads from them until Stop, which must
 // also be called after an error.
-func (c *Consumers) Start(ctx context.Context, w Workload) error {
-	c.w = w
+func (c *Consumers) Start(ctx context.Context, l Layout) error {
 	c.reading, c.cancel = context.WithCancel(context.Background())
-	routes := w.routings()
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(cmp.Or(c.Concurrency, 8))
-	for i := 0; i < w.Consumers && groupCtx.Err() == nil; i++ {
-		config := w.Consumer
-		config.Durable = ConsumerName(i)
-		if !w.Unfiltered {
-			config.FilterSubject, _ = routes[i%w.Streams].Filter(i / w.Streams)
+	for _, stream := range l.Streams {
+		for _, consumer := range stream.Consumers {
+			if groupCtx.Err() != nil {
+				break
+			}
+			group.Go(func() error {
+				return Retry(groupCtx, func(ctx context.Context) error { return c.start(ctx, stream.Name, consumer) })
+			})
 		}
-		group.Go(func() error {
-			return Retry(groupCtx, func(ctx context.Context) error { return c.start(ctx, i, config) })
-		})
 	}
 	if err := group.Wait(); err != nil || ctx.Err() != nil {
-		return fmt.Errorf("create %d consumers: %w", w.Consumers, cmp.Or(context.Cause(ctx), err))
+		return fmt.Errorf("create %d consumers: %w", l.Workload.ConsumerCount(), cmp.Or(context.Cause(ctx), err))
 	}
 	return nil
 }
 
-// start creates consumer i and starts reading from it.
-func (c *Consumers) start(ctx context.Context, i int, config jetstream.ConsumerConfig) error {
-	js, stream, receive := c.Clients[i%len(c.Clients)], c.w.StreamName(i%c.w.Streams), c.receiver(i)
+// start creates a consumer and starts reading from it.
+func (c *Consumers) start(ctx context.Context, stream string, reader Consumer) error {
+	js, receive, config := c.Clients[reader.Index%len(c.Clients)], c.receiver(reader), reader.JetStreamConfig()
+	if config.InactiveThreshold = c.InactiveThreshold; c.Unfiltered {
+		config.FilterSubject = ""
+	}
 	switch {
-	case config.AckPolicy == jetstream.AckNonePolicy && config.MemoryStorage && config.Replicas == 1:
+	case reader.Config == workload.Watcher():
 		// A KV watcher is an ordered push consumer, which the client creates again if its server is lost.
 		legacy, err := js.Conn().JetStream(nats.APIPrefix(APIPrefix(js)))
 		if err == nil {
-			_, err = legacy.Subscribe(config.FilterSubject, func(m *nats.Msg) { c.count(i, m.Data) }, nats.BindStream(stream), nats.OrderedConsumer())
+			count := func(m *nats.Msg) { c.count(reader, m.Data) }
+			_, err = legacy.Subscribe(config.FilterSubject, count, nats.BindStream(stream), nats.OrderedConsumer())
 		}
 		return err
-	case c.w.PullBatch > 0:
+	case c.PullBatch > 0:
 		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
 		if err == nil {
 			c.MaxAckPending.Store(int64(max(0, consumer.CachedInfo().Config.MaxAckPending)))
@@ -95,11 +101,13 @@ func (c *Consumers) start(ctx context.Context, i int, config jetstream.ConsumerC
 }
 
 // transientPullErrors end a pull request while a server or a leader is being replaced.
-var transientPullErrors = []error{jetstream.ErrConsumerLeadershipChanged, jetstream.ErrServerShutdown, nats.ErrNoResponders}
+var transientPullErrors = []error{
+	jetstream.ErrConsumerLeadershipChanged, jetstream.ErrServerShutdown, nats.ErrNoResponders,
+}
 
 // pull fetches batches until Stop. While the consumer has no leader it receives nothing.
 func (c *Consumers) pull(consumer jetstream.Consumer, receive jetstream.MessageHandler) {
-	size := min(c.w.PullBatch, cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.w.PullBatch))
+	size := min(c.PullBatch, cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.PullBatch))
 	for c.reading.Err() == nil {
 		batch, err := consumer.Fetch(size, jetstream.FetchMaxWait(time.Second))
 		if err == nil {
@@ -117,21 +125,20 @@ func (c *Consumers) pull(consumer jetstream.Consumer, receive jetstream.MessageH
 	}
 }
 
-// receiver returns the handler of consumer i, which acknowledges messages as the policy requires. A
+// receiver returns the handler of a consumer, which acknowledges messages as the policy requires. A
 // failed acknowledgement only causes a redelivery.
-func (c *Consumers) receiver(i int) jetstream.MessageHandler {
-	received := 0
+func (c *Consumers) receiver(reader Consumer) jetstream.MessageHandler {
 	return func(m jetstream.Msg) {
-		if received++; c.w.Consumer.AckPolicy != jetstream.AckNonePolicy && received%max(1, c.w.AckEvery) == 0 {
+		if reader.Config.AckPolicy != workload.AckNone {
 			_ = m.Ack()
 		}
 		if meta, err := m.Metadata(); err == nil && meta.NumDelivered == 1 {
-			c.count(i, m.Data())
+			c.count(reader, m.Data())
 		}
 	}
 }
 
-func (c *Consumers) count(consumer int, payload []byte) {
+func (c *Consumers) count(consumer Consumer, payload []byte) {
 	c.Delivered.Add(1)
 	if c.Observe != nil {
 		c.Observe(consumer, payload)

@@ -3,8 +3,12 @@ package jsload
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
+
+	"storebench/profiles/workload"
+	"storebench/results/measure"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -13,16 +17,23 @@ import (
 
 // Every kind of consumer receives what the publisher counts as due, with the time at which it was sent.
 func TestDeliveries(t *testing.T) {
-	watcher := jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, MemoryStorage: true, Replicas: 1}
+	type consumers = []workload.ConsumerGroup
+	watchers := workload.ConsumerGroup{Count: 6, Fanout: 3, Config: workload.Watcher()}
 	for name, tt := range map[string]struct {
-		w    Workload
-		want int64 // of 12 publishes
+		groups    []workload.StreamGroup
+		pullBatch int
+		want      []int // deliveries of 12 publishes, by group
 	}{
-		"push":           {Workload{Consumers: 4}, 12},
-		"pull":           {Workload{Consumers: 4, Fanout: 2, PullBatch: 5}, 24},
-		"watchers":       {Workload{Consumers: 6, Fanout: 3, Keys: 100, Consumer: watcher}, 36},
-		"batches":        {Workload{Consumers: 2, AtomicBatch: 10}, 120},
-		"an idle stream": {Workload{Consumers: 1}, 6},
+		"push":           {[]workload.StreamGroup{{Consumers: consumers{{Count: 4}}}}, 0, []int{12}},
+		"pull":           {[]workload.StreamGroup{{Consumers: consumers{{Count: 4, Fanout: 2}}}}, 5, []int{24}},
+		"watchers":       {[]workload.StreamGroup{{Keys: 100, Consumers: consumers{watchers}}}, 0, []int{36}},
+		"batches":        {[]workload.StreamGroup{{AtomicBatch: 10, Consumers: consumers{{Count: 2}}}}, 0, []int{120}},
+		"an idle stream": {[]workload.StreamGroup{{Consumers: consumers{{Count: 1}}}}, 0, []int{6}},
+		"several groups": {[]workload.StreamGroup{
+			{Keys: 100, Consumers: consumers{{Count: 4}, watchers}},
+			{},
+			{Config: workload.StreamConfig{Retention: workload.RetentionWorkQueue}, Consumers: consumers{{Count: 4}}},
+		}, 0, []int{48, 0, 12}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -40,29 +51,51 @@ func TestDeliveries(t *testing.T) {
 			must(err)
 			js, err := jetstream.New(nc)
 			must(err)
-			w, start := tt.w, time.Now()
-			w.Name, w.Subject, w.Streams, w.Rate = "TEST", "test", 2, 1
+			w, start := workload.Workload{Streams: tt.groups}, time.Now()
 			for i := range w.Streams {
-				_, err := js.CreateStream(t.Context(), w.StreamConfig(i))
+				g := &w.Streams[i]
+				g.Count, g.Rate, g.Replicas, g.Size = 2, 1, 1, measure.Size(1+100*i)
+			}
+			layout := NewLayout(w, "TEST", "test")
+			for _, stream := range layout.Streams {
+				_, err := js.CreateStream(t.Context(), stream.JetStreamConfig())
 				must(err)
 			}
-			received := make(chan []byte, 1000)
-			consumers := Consumers{Clients: []jetstream.JetStream{js}, Observe: func(_ int, payload []byte) { received <- payload }}
-			defer consumers.Stop()
-			must(consumers.Start(t.Context(), w))
-			p := NewPublisher(w, []byte("x"), js)
+			type delivery struct {
+				group   int
+				payload []byte
+			}
+			received := make(chan delivery, 1000)
+			readers := Consumers{
+				Clients: []jetstream.JetStream{js}, PullBatch: tt.pullBatch,
+				Observe: func(c Consumer, payload []byte) { received <- delivery{c.Group, payload} },
+			}
+			defer readers.Stop()
+			must(readers.Start(t.Context(), layout))
+			p, due := NewPublisher(layout, RandomPayload, js), 0
 			p.Timestamps = true
-			for n := range int64(12) {
-				_, err := p.Publish(n)
-				must(err)
+			for group, want := range tt.want {
+				for n := range int64(12) {
+					_, err := p.Publish(group, n)
+					must(err)
+				}
+				if due += want; p.Deliveries(group) != int64(want) {
+					t.Fatalf("%d deliveries are due in group %d, want %d", p.Deliveries(group), group, want)
+				}
 			}
-			if got := p.Deliveries.Load(); got != tt.want {
-				t.Fatalf("%d deliveries are due, want %d", got, tt.want)
-			}
-			for range tt.want {
-				if sent, ok := SentAt(<-received); !ok || sent.Before(start) || sent.After(time.Now()) {
+			got := make([]int, len(tt.want))
+			for range due {
+				d := <-received
+				got[d.group]++
+				if sent, ok := SentAt(d.payload); !ok || sent.Before(start) || sent.After(time.Now()) {
 					t.Fatalf("sent at %v, in a test that began at %v", sent, start)
 				}
+				if want := max(timestampSize, int(w.Streams[d.group].Size)); len(d.payload) != want {
+					t.Fatalf("group %d: a payload of %d bytes, want %d", d.group, len(d.payload), want)
+				}
+			}
+			if !slices.Equal(got, tt.want) {
+				t.Errorf("deliveries by group = %v, want %v", got, tt.want)
 			}
 		})
 	}
@@ -88,9 +121,10 @@ func TestStartReturnsCause(t *testing.T) {
 	if err := errors.Join(subscribeErr, err); err != nil {
 		t.Fatal(err)
 	}
-	consumers := Consumers{Clients: []jetstream.JetStream{js}}
+	consumers := Consumers{Clients: []jetstream.JetStream{js}, PullBatch: 1}
+	w := workload.Workload{Streams: []workload.StreamGroup{{Count: 1, Consumers: []workload.ConsumerGroup{{Count: 1}}}}}
 	defer consumers.Stop()
-	if err := consumers.Start(ctx, Workload{Name: "TEST", Subject: "test", Streams: 1, Consumers: 1, Rate: 1, PullBatch: 1}); !errors.Is(err, timeout) {
+	if err := consumers.Start(ctx, NewLayout(w, "TEST", "test")); !errors.Is(err, timeout) {
 		t.Errorf("got %v, want the cause", err)
 	}
 }

@@ -3,6 +3,7 @@ package jsload
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -19,38 +20,47 @@ import (
 // PublishTimeout is the default of JetStream clients.
 const PublishTimeout = 5 * time.Second
 
-// Publisher sends the messages of a workload. Its methods are safe for concurrent use.
+// Publisher sends the messages of a workload. Each stream group numbers its own publishes from 0. Its
+// methods are safe for concurrent use.
 type Publisher struct {
 	// Clients are used in turn: stream i uses number i%len(Clients).
 	Clients []jetstream.JetStream
-	Payload []byte
 	// Timestamps replaces the first 8 bytes of each payload with the time at which it is sent.
 	Timestamps bool
-	// Deliveries counts the deliveries that the acknowledged messages call for, other than those
-	// that are erased.
-	Deliveries atomic.Int64
 	// FailedErases counts the erasing deletes that got no response.
 	FailedErases atomic.Int64
 
-	w        Workload
-	routes   []Routing      // by stream
-	inFlight []atomic.Int64 // unacknowledged publishes, by stream
-	batchMu  sync.Mutex     // held while an atomic batch is sent
-	batches  int64          // atomic batches sent; guarded by batchMu
+	layout     Layout
+	payloads   [][]byte       // by group
+	deliveries []atomic.Int64 // by group
+	inFlight   []atomic.Int64 // unacknowledged publishes, by stream
+
+	batchMu sync.Mutex // held while an atomic batch is sent
+	batches int64      // atomic batches sent; guarded by batchMu
 }
 
-// NewPublisher returns a publisher for the streams of w.
-func NewPublisher(w Workload, payload []byte, clients ...jetstream.JetStream) *Publisher {
-	return &Publisher{Clients: clients, Payload: payload, w: w, routes: w.routings(), inFlight: make([]atomic.Int64, w.Streams)}
+// NewPublisher returns a publisher for the streams of l. payload returns a message of the given size.
+func NewPublisher(l Layout, payload func(size int) []byte, clients ...jetstream.JetStream) *Publisher {
+	p := &Publisher{Clients: clients, layout: l, inFlight: make([]atomic.Int64, len(l.Streams))}
+	p.deliveries = make([]atomic.Int64, len(l.Workload.Streams))
+	for _, g := range l.Workload.Streams {
+		p.payloads = append(p.payloads, payload(int(g.Size)))
+	}
+	return p
 }
 
-// Locate returns the stream of publish n, and the number of its first message in that stream.
-func (p *Publisher) Locate(n int64) (stream int, first int64) {
-	streams := int64(p.w.Streams)
-	return int(n % streams), n / streams * p.w.BatchSize()
+// Deliveries returns the deliveries that the acknowledged messages of a group call for, other than those that
+// are erased.
+func (p *Publisher) Deliveries(group int) int64 { return p.deliveries[group].Load() }
+
+// RandomPayload returns a message that cannot be compressed.
+func RandomPayload(size int) []byte {
+	payload := make([]byte, size)
+	_, _ = rand.Read(payload) // it never fails
+	return payload
 }
 
-func (p *Publisher) client(stream int) jetstream.JetStream { return p.Clients[stream%len(p.Clients)] }
+func (p *Publisher) client(s *Stream) jetstream.JetStream { return p.Clients[s.Index%len(p.Clients)] }
 
 // epoch is the origin of timestamps, which only this process reads.
 var epoch = time.Now()
@@ -58,12 +68,12 @@ var epoch = time.Now()
 const timestampSize = 8
 
 // Message returns a stream's message n.
-func (p *Publisher) Message(stream int, n int64) *nats.Msg {
-	m := &nats.Msg{Data: p.Payload}
-	m.Subject, _ = p.routes[stream].Message(n)
+func (p *Publisher) Message(s *Stream, n int64) *nats.Msg {
+	payload := p.payloads[s.GroupIndex]
+	m := &nats.Msg{Subject: s.Subject(s.Slot(n)), Data: payload}
 	if p.Timestamps {
-		m.Data = make([]byte, max(timestampSize, len(p.Payload)))
-		copy(m.Data, p.Payload)
+		m.Data = make([]byte, max(timestampSize, len(payload)))
+		copy(m.Data, payload)
 		binary.BigEndian.PutUint64(m.Data, uint64(time.Since(epoch)))
 	}
 	return m
@@ -77,14 +87,14 @@ func SentAt(payload []byte) (at time.Time, ok bool) {
 	return epoch.Add(time.Duration(binary.BigEndian.Uint64(payload))), true
 }
 
-// Publish sends message or atomic batch n and returns the acknowledgement, which arrives once a
+// Publish sends a group's message or atomic batch n and returns the acknowledgement, which arrives once a
 // quorum has it. It waits for at most PublishTimeout, and does not retry.
-func (p *Publisher) Publish(n int64) (ack []byte, err error) {
-	stream, first := p.Locate(n)
-	p.inFlight[stream].Add(1)
-	defer p.inFlight[stream].Add(-1)
+func (p *Publisher) Publish(group int, n int64) (ack []byte, err error) {
+	stream, first := p.layout.Locate(group, n)
+	p.inFlight[stream.Index].Add(1)
+	defer p.inFlight[stream.Index].Add(-1)
 	var request *nats.Msg
-	if p.w.AtomicBatch == 0 {
+	if stream.Group.AtomicBatch == 0 {
 		request = p.Message(stream, first)
 	} else if request, err = p.stageBatch(stream, first); err != nil {
 		return nil, fmt.Errorf("publish: %w", err)
@@ -98,9 +108,9 @@ func (p *Publisher) Publish(n int64) (ack []byte, err error) {
 	case !isAck(reply.Data):
 		return nil, fmt.Errorf("publish: %w", responseError(reply.Data))
 	}
-	for r, i := p.routes[stream], first; i < first+p.w.BatchSize(); i++ {
-		if !r.Erases(i) {
-			p.Deliveries.Add(int64(ShareOf(r.Consumers, len(r.Partitions), r.partitionOf(i))))
+	for i := first; i < first+stream.Group.BatchSize(); i++ {
+		if !stream.Erases(i) {
+			p.deliveries[group].Add(int64(stream.CountReaders(stream.Slot(i))))
 		}
 	}
 	return reply.Data, nil
@@ -108,7 +118,7 @@ func (p *Publisher) Publish(n int64) (ack []byte, err error) {
 
 // stageBatch sends an atomic batch except for its last message, which it returns. That one commits
 // the batch. Batches are sent one at a time, because a stream accepts only 50 open ones.
-func (p *Publisher) stageBatch(stream int, first int64) (commit *nats.Msg, err error) {
+func (p *Publisher) stageBatch(stream *Stream, first int64) (commit *nats.Msg, err error) {
 	p.batchMu.Lock()
 	defer p.batchMu.Unlock()
 	p.batches++
@@ -118,7 +128,7 @@ func (p *Publisher) stageBatch(stream int, first int64) (commit *nats.Msg, err e
 		m.Header = nats.Header{"Nats-Batch-Id": {id}, "Nats-Batch-Sequence": {strconv.FormatInt(i+1, 10)}}
 		return m
 	}
-	last := p.w.BatchSize() - 1
+	last := stream.Group.BatchSize() - 1
 	for i := range last {
 		if err := p.client(stream).Conn().PublishMsg(message(i)); err != nil {
 			return nil, err
@@ -129,22 +139,23 @@ func (p *Publisher) stageBatch(stream int, first int64) (commit *nats.Msg, err e
 	return commit, nil
 }
 
-// Erase deletes, with erasure, the messages of publish n that the routing selects. A rejection is
+// Erase deletes, with erasure, the messages of a group's publish n that the routing selects. A rejection is
 // ignored, since an ack or a limit may have removed the message already.
-func (p *Publisher) Erase(n int64, ack []byte) {
+func (p *Publisher) Erase(group int, n int64, ack []byte) {
 	last, err := AckSequence(ack)
 	if err != nil {
 		p.FailedErases.Add(1)
 		return
 	}
-	stream, first := p.Locate(n)
-	js, size := p.client(stream), p.w.BatchSize()
+	stream, first := p.layout.Locate(group, n)
+	js, size := p.client(stream), stream.Group.BatchSize()
 	for i := range size {
-		if !p.routes[stream].Erases(first + i) {
+		if !stream.Erases(first + i) {
 			continue
 		}
 		request := fmt.Appendf(nil, `{"seq":%d}`, last-uint64(size-1-i))
-		if _, err := js.Conn().Request(APIPrefix(js)+"STREAM.MSG.DELETE."+p.w.StreamName(stream), request, PublishTimeout); err != nil {
+		subject := APIPrefix(js) + "STREAM.MSG.DELETE." + stream.Name
+		if _, err := js.Conn().Request(subject, request, PublishTimeout); err != nil {
 			p.FailedErases.Add(1)
 		}
 	}

@@ -12,14 +12,11 @@ import (
 
 // AccountStream is a stream as the JetStream API reports it.
 type AccountStream struct {
-	Config struct {
-		Name string `json:"name"`
-		StreamConfig
-	} `json:"config"`
-	Created   time.Time   `json:"created"`
-	State     StreamState `json:"state"`
-	Cluster   *Cluster    `json:"cluster"` // nil on a standalone server
-	Consumers []Consumer  `json:"-"`
+	Config    StreamConfig `json:"config"`
+	Created   time.Time    `json:"created"`
+	State     StreamState  `json:"state"`
+	Cluster   *Cluster     `json:"cluster"` // nil on a standalone server
+	Consumers []Consumer   `json:"-"`
 }
 
 // ConnectedServer returns the name and version of the connected server.

@@ -2,6 +2,8 @@ package monitor
 
 import (
 	"cmp"
+	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 )
@@ -98,30 +100,21 @@ type Stream struct {
 	Group     string        `json:"stream_raft_group,omitempty"`
 }
 
-// StreamConfig is the subset of a stream's configuration that affects storage.
+// StreamConfig is a stream's configuration.
 type StreamConfig struct {
-	Replicas    int           `json:"num_replicas"`
-	Storage     string        `json:"storage"`
-	MaxAge      time.Duration `json:"max_age,omitempty"`
-	Retention   string        `json:"retention,omitempty"`
-	Compression string        `json:"compression,omitempty"`
-	PersistMode string        `json:"persist_mode,omitempty"`
+	Name      string        `json:"name,omitempty"`
+	Replicas  int           `json:"num_replicas"`
+	Storage   string        `json:"storage"`
+	MaxAge    time.Duration `json:"max_age,omitempty"`
+	Retention string        `json:"retention,omitempty"`
+	// Settings has all its keys as the server sent them. They can name other accounts, so they are never encoded.
+	Settings map[string]json.RawMessage `json:"-"`
+}
 
-	MaxMsgsPerSubject int64 `json:"max_msgs_per_subject,omitempty"`
-	MaxMsgs           int64 `json:"max_msgs,omitempty"`
-	MaxBytes          int64 `json:"max_bytes,omitempty"`
-
-	// Only the presence of these matters. Their content can name other accounts.
-	Mirror    *struct{}   `json:"mirror,omitempty"`
-	Sources   *[]struct{} `json:"sources,omitempty"`
-	Republish *struct{}   `json:"republish,omitempty"`
-
-	AllowMsgTTL       bool          `json:"allow_msg_ttl,omitempty"`
-	DeleteMarkerTTL   time.Duration `json:"subject_delete_marker_ttl,omitempty"`
-	AllowMsgCounter   bool          `json:"allow_msg_counter,omitempty"`
-	AllowMsgSchedules bool          `json:"allow_msg_schedules,omitempty"`
-	AllowAtomic       bool          `json:"allow_atomic,omitempty"`
-	AllowBatched      bool          `json:"allow_batched,omitempty"`
+// UnmarshalJSON implements json.Unmarshaler.
+func (c *StreamConfig) UnmarshalJSON(data []byte) error {
+	type fields StreamConfig // without this method
+	return errors.Join(json.Unmarshal(data, (*fields)(c)), json.Unmarshal(data, &c.Settings))
 }
 
 // StreamState describes the messages in one replica of a stream.

@@ -42,8 +42,6 @@ type Options struct {
 	// 2 minutes.
 	SyncAlways   bool
 	SyncInterval time.Duration
-	// MaxOutstandingCatchup is max_outstanding_catchup in bytes; 0 means the default of 64 MB.
-	MaxOutstandingCatchup int64
 	// Environment lists extra environment variables, such as GOMEMLIMIT=2GiB.
 	Environment []string
 	// Profiled enables the profiling port; see Node.HeapProfile.
@@ -152,7 +150,8 @@ func (c *Cluster) Connect(i int, system bool, options ...nats.Option) (*nats.Con
 	}
 	options = append([]nats.Option{
 		nats.UserInfo(user, c.password), nats.Name("storebench"), nats.NoEcho(), nats.IgnoreDiscoveredServers(),
-		nats.MaxReconnects(-1), nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(requestTimeout),
+		nats.MaxReconnects(-1), nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(0, 0),
+		nats.Timeout(requestTimeout),
 	}, options...)
 	nc, err := nats.Connect(fmt.Sprintf("nats://%s:%d", loopback, c.nodes[i].ports.Load().client), options...)
 	if err != nil {

@@ -105,9 +105,6 @@ func (c *Cluster) storeConfig() string {
 	if c.opts.MaxConcurrentIO > 0 {
 		fmt.Fprintf(&b, "  max_concurrent_io: %d\n", c.opts.MaxConcurrentIO)
 	}
-	if c.opts.MaxOutstandingCatchup > 0 {
-		fmt.Fprintf(&b, "  max_outstanding_catchup: %d\n", c.opts.MaxOutstandingCatchup)
-	}
 	if c.opts.Cipher != "" {
 		fmt.Fprintf(&b, "  cipher: %s\n  key: %q\n", c.opts.Cipher, c.key)
 	}

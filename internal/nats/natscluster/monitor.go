@@ -22,7 +22,9 @@ func (n *Node) MonitorURL() string {
 }
 
 // query makes a monitoring request with requestTimeout.
-func query[T any](ctx context.Context, n *Node, request func(*monitor.Server, context.Context) (T, error)) (response T, err error) {
+func query[T any](
+	ctx context.Context, n *Node, request func(*monitor.Server, context.Context) (T, error),
+) (response T, err error) {
 	server, err := monitor.NewServer(n.MonitorURL())
 	if err != nil {
 		return response, err
@@ -42,7 +44,9 @@ func (n *Node) MetaRaftz(ctx context.Context) (map[string]Group, error) { return
 
 // raftz returns the Raft groups of account, or the meta group if account is empty.
 func (n *Node) raftz(ctx context.Context, account string) (map[string]Group, error) {
-	groups, err := query(ctx, n, func(s *monitor.Server, ctx context.Context) (map[string]Group, error) { return s.Raftz(ctx, account) })
+	groups, err := query(ctx, n, func(s *monitor.Server, ctx context.Context) (map[string]Group, error) {
+		return s.Raftz(ctx, account)
+	})
 	if errors.Is(err, monitor.ErrNoEndpoint) {
 		return nil, ErrNoRaftz
 	}
@@ -113,38 +117,14 @@ type Memory struct {
 	Files    int64 // file-backed part of Resident, which is only the executable
 }
 
-// Reads counts the bytes that a server has read. The zero value means unknown.
-type Reads struct {
-	Files  int64 // from files, page cache included
-	Device int64 // the part of Files that came from a device
-}
-
-// Sub returns the difference, or the zero value if either operand is unknown.
-func (r Reads) Sub(before Reads) Reads {
-	if r == (Reads{}) || before == (Reads{}) {
-		return Reads{}
-	}
-	return Reads{r.Files - before.Files, r.Device - before.Device}
-}
-
 // HeapProfile returns a heap profile of a Profiled server, in pprof format or as text that ends
 // with the runtime's MemStats.
-func (n *Node) HeapProfile(ctx context.Context, text bool) ([]byte, error) {
+func (n *Node) HeapProfile(ctx context.Context, text bool) (profile []byte, err error) {
+	host := fmt.Sprintf("%s:%d", loopback, n.ports.Load().profile)
+	u := &url.URL{Scheme: "http", Host: host, Path: "/debug/pprof/heap"}
 	if text {
-		return n.fetchHeap(ctx, "debug=1")
+		u.RawQuery = "debug=1"
 	}
-	return n.fetchHeap(ctx, "")
-}
-
-// CollectGarbage runs a garbage collection in a Profiled server and waits for it.
-func (n *Node) CollectGarbage(ctx context.Context) error {
-	_, err := n.fetchHeap(ctx, "gc=1")
-	return err
-}
-
-// fetchHeap fetches /debug/pprof/fetchHeap with the given query string.
-func (n *Node) fetchHeap(ctx context.Context, query string) (profile []byte, err error) {
-	u := &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", loopback, n.ports.Load().profile), Path: "/debug/pprof/heap", RawQuery: query}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	err = monitor.Fetch(ctx, u, func(response io.Reader) error {

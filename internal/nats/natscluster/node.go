@@ -126,9 +126,15 @@ func (n *Node) spawn() (*process, io.Reader, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, nil, err
 	}
-	p := &process{cmd: cmd, stdin: stdin, replies: make(chan []byte, 1), supervised: c.opts.Program != "", stderrDone: make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{})}
+	p := &process{
+		cmd: cmd, stdin: stdin, replies: make(chan []byte, 1), supervised: c.opts.Program != "",
+		stderrDone: make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{}),
+	}
 	go p.readReplies(stdout)
-	t := serverSpec{Config: n.config(), SlowLogThreshold: c.opts.SlowLogThreshold, Program: c.opts.Program, Inherited: len(c.opts.Inherit)}
+	t := serverSpec{
+		Config: n.config(), SlowLogThreshold: c.opts.SlowLogThreshold,
+		Program: c.opts.Program, Inherited: len(c.opts.Inherit),
+	}
 	go func() { _ = json.NewEncoder(stdin).Encode(t) }() // start detects a process that does not read it
 	return p, stderr, nil
 }
@@ -181,11 +187,12 @@ func (n *Node) readLog(p *process, stderr io.Reader) {
 	if n.logWriter != nil {
 		stderr = io.TeeReader(stderr, n.logWriter)
 	}
-	_ = serverlog.Parser{Server: true}.Read(stderr, func(e serverlog.Event) { // a read error means that the server exited
+	// A read error means that the server exited.
+	_ = serverlog.Parser{Server: true}.Read(stderr, func(e serverlog.Event) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		e.Text = redact.Replace(e.Text)
-		if e.Storage() || e.Kind == serverlog.CatchupDone {
+		if e.Storage() {
 			n.log = appendEvent(n.log, logEntry{e, time.Now()})
 		}
 		n.lines = appendLine(n.lines, FormatEvent(e))
@@ -231,24 +238,11 @@ func (n *Node) Log(since time.Time) []serverlog.Event {
 	defer n.mu.Unlock()
 	var events []serverlog.Event
 	for _, l := range n.log {
-		if l.Storage() && !l.at.Before(since) {
+		if !l.at.Before(since) {
 			events = append(events, l.Event)
 		}
 	}
 	return events
-}
-
-// CatchupsDone returns the number of completed stream catch-ups logged since the given time. The
-// source of a catch-up logs it too.
-func (n *Node) CatchupsDone(since time.Time) (done int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, l := range n.log {
-		if l.Kind == serverlog.CatchupDone && !l.at.Before(since) {
-			done++
-		}
-	}
-	return done
 }
 
 // lastLines returns the latest warnings and errors, or the latest lines if there are none.

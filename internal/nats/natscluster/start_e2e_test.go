@@ -166,7 +166,7 @@ func TestPortInUse(t *testing.T) {
 func TestOptions(t *testing.T) {
 	routes := map[[2]int]string{}
 	c := formCluster(t, testOptions(t, Options{
-		MaxConcurrentIO: 7, Cipher: "aes", SyncInterval: 1500 * time.Millisecond, MaxOutstandingCatchup: 1 << 20, Profiled: true,
+		MaxConcurrentIO: 7, Cipher: "aes", SyncInterval: 1500 * time.Millisecond, Profiled: true,
 		Route: func(from, to int, address string) string {
 			routes[[2]int{from, to}] = address
 			return address
@@ -185,7 +185,7 @@ func TestOptions(t *testing.T) {
 		t.Errorf("key files = %v, %v; want one for an encrypted store", found, err)
 	}
 	config := c.Node(0).config()
-	for _, want := range []string{"max_concurrent_io: 7\n", "max_outstanding_catchup: 1048576\n", "prof_port: ", "no_advertise: true\n"} {
+	for _, want := range []string{"max_concurrent_io: 7\n", "prof_port: ", "no_advertise: true\n"} {
 		if !strings.Contains(config, want) {
 			t.Errorf("no %q in the configuration", want)
 		}

@@ -36,18 +36,18 @@ func (n *Node) WrittenBytes() int64 {
 	return int64(io.WriteBytes)
 }
 
-// ReadBytes returns the bytes that the server has read. File reads are estimated as rchar in
-// /proc/PID/io minus the message bytes received, so they include protocol overhead.
-func (n *Node) ReadBytes(ctx context.Context) Reads {
+// ReadBytes returns the bytes that the server has read from files, page cache included, or 0 if unknown.
+// They are estimated as rchar in /proc/PID/io minus the message bytes received, so they include protocol overhead.
+func (n *Node) ReadBytes(ctx context.Context) int64 {
 	io, err := readProc(n, procfs.Proc.IO)
 	if err != nil {
-		return Reads{}
+		return 0
 	}
 	server, err := query(ctx, n, (*monitor.Server).Varz)
 	if err != nil {
-		return Reads{}
+		return 0
 	}
-	return Reads{Files: int64(io.RChar) - server.InBytes, Device: int64(io.ReadBytes)}
+	return int64(io.RChar) - server.InBytes
 }
 
 // stopped reports whether the server is stopped by a signal.

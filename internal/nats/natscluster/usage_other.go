@@ -12,6 +12,6 @@ func (n *Node) Memory() Memory { return Memory{} }
 
 func (n *Node) WrittenBytes() int64 { return 0 }
 
-func (n *Node) ReadBytes(context.Context) Reads { return Reads{} }
+func (n *Node) ReadBytes(context.Context) int64 { return 0 }
 
 func (n *Node) stopped() bool { return false }

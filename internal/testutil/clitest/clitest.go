@@ -4,12 +4,12 @@ package clitest
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,9 +17,12 @@ import (
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/simulate/faultfs"
+	"storebench/internal/testutil/runtest"
 	"storebench/internal/testutil/scripttest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/evaluate"
 )
 
 // Path is the path of the storebench binary under test. Main sets it.
@@ -97,36 +100,39 @@ func Finish(t *testing.T, cmd *exec.Cmd) Outcome {
 	return Outcome{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String(), time.Since(begin)}
 }
 
-// ResultFile is a result file with its verdict.
+// ResultFile is a result file with its evaluation. Run is the check, or that of a plan. For a benchmark,
+// it has only the recording and the workload, and the verdict is zero.
 type ResultFile struct {
 	results.Run
-	Verdict results.Verdict `json:"verdict"`
+	File     results.File
+	Verdict  evaluate.Verdict
+	Capacity *capacity.Capacity // set for a plan
 }
 
-// ReadResult reads a result file.
+// ReadResult reads and evaluates a result file.
 func ReadResult(t *testing.T, path string) ResultFile {
 	t.Helper()
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
+	file := runtest.ReadFile(t, path)
+	switch {
+	case file.Bench != nil:
+		return ResultFile{Run: results.Run{Recording: file.Bench.Recording, Workload: file.Bench.Workload}, File: file}
+	case file.Plan != nil:
+		verdict, limits := capacity.OfPlan(file.Plan)
+		return ResultFile{Run: file.Plan.Check, File: file, Verdict: verdict, Capacity: limits}
 	}
-	var doc ResultFile
-	if err := json.Unmarshal(data, &doc); err != nil {
-		t.Fatal(err)
-	}
-	return doc
+	return ResultFile{Run: *file.Check, File: file, Verdict: evaluate.Run(file.Check)}
 }
 
-// Finding returns the first finding of step with the given name prefix, or fails the test.
-func (d ResultFile) Finding(t *testing.T, name, step string) results.Finding {
+// Finding returns the most severe finding whose ID, such as fsync.max, has the prefix, or fails the test.
+func (d ResultFile) Finding(t *testing.T, prefix string) evaluate.Finding {
 	t.Helper()
-	for _, f := range d.Verdict.Findings {
-		if strings.HasPrefix(f.Name, name) && f.Step == step {
-			return f
-		}
+	found := slices.DeleteFunc(slices.Clone(d.Verdict.Findings), func(f evaluate.Finding) bool {
+		return !strings.HasPrefix(f.ID(), prefix)
+	})
+	if len(found) == 0 {
+		t.Fatalf("no finding %q", prefix)
 	}
-	t.Fatalf("no finding %q of step %q", name, step)
-	return results.Finding{}
+	return slices.MinFunc(found, evaluate.BySeverity)
 }
 
 // RequireCode fails the test, printing the whole output, unless the exit code is want.

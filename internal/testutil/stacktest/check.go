@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // timeout bounds a check, in case the stack hangs.
@@ -78,7 +79,7 @@ type Result struct {
 	Mountinfo string `json:"-"` // the volume's line in the pod's /proc/self/mountinfo
 	File      []byte `json:"-"` // the result file
 
-	findings []results.Finding
+	findings []evaluate.Finding
 }
 
 // Check starts the stack, runs "storebench check /data --json" with args as an unprivileged
@@ -121,10 +122,12 @@ func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string
 	if r.File, err = os.ReadFile(filepath.Join(dir, "result.json")); err != nil {
 		return r, err
 	}
-	var file struct{ Verdict results.Verdict }
-	err = json.Unmarshal(r.File, &file)
-	r.ExitCode, r.Mountinfo, r.findings = cmd.ProcessState.ExitCode(), string(mountinfo), file.Verdict.Findings
-	return r, err
+	file, err := results.Read("result.json", bytes.NewReader(r.File))
+	if err != nil {
+		return r, err
+	}
+	r.ExitCode, r.Mountinfo, r.findings = cmd.ProcessState.ExitCode(), string(mountinfo), evaluate.Run(file.Check).Findings
+	return r, nil
 }
 
 // checkPrerequisites returns an error unless the stack's programs are installed and the process is
@@ -155,11 +158,11 @@ func (s Stack) Expected() string {
 // machine.
 func (s Stack) Verify(r Result) error {
 	namesCause := strings.Contains(strings.ToLower(r.Cause), s.Cause)
-	tooSlow := slices.ContainsFunc(r.findings, func(f results.Finding) bool { return f.Threshold != nil && f.Status == results.Fail })
+	tooSlow := slices.ContainsFunc(r.findings, func(f evaluate.Finding) bool { return f.Threshold != nil && f.Outcome == evaluate.Failed })
 	switch {
 	case r.Volume.FileSystem != s.FileSystem || r.Volume.Durability != s.Durability:
 		return fmt.Errorf("want %s, %s", s.FileSystem, s.Durability)
-	case s.Durability == assumed && slices.ContainsFunc(r.findings, results.Finding.AboutDurability):
+	case s.Durability == assumed && slices.ContainsFunc(r.findings, evaluate.Finding.AboutDurability):
 		return errors.New("want no file system finding")
 	case s.Durability == notDurable && (r.Verdict != results.Fail || r.ExitCode != 3):
 		return errors.New("want FAIL, exit 3")

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="storebench small" tests="7" errors="1">
-	<testsuite name="failover: 2,000 Raft groups as voters, I/O semaphore 4,096" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="failover" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -10,9 +10,9 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="election under load, 2,000 Raft groups, max" classname="storebench.small.failover" time="3.000"></testcase>
+		<testcase name="election under load, max" classname="storebench.small.failover" time="3.000"></testcase>
 	</testsuite>
-	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync" tests="3" failures="0" errors="0" id="1" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -23,10 +23,10 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="fsync, max" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync, rate" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="fsync, p99 (warn level)" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
-	<testsuite name="odd size=8KiB" tests="2" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="odd" tests="2" failures="0" errors="0" id="2" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -36,10 +36,9 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="odd_lost (warn level)" classname="storebench.small.odd.size=8KiB" time="1.000">
-			<system-out><![CDATA[WARN odd_lost
-Threshold: odd_lost.rate > 1/s
-Step: odd size=8KiB
+		<testcase name="directory fsync, rate (warn level)" classname="storebench.small.odd" time="1.000">
+			<system-out><![CDATA[WARN directory fsync, rate
+Threshold: dir_sync.rate > 1/s
 Result: 0/s, measured for 1 s
 Reason: below the threshold
 Cause: device: neither PSI nor block device statistics are available
@@ -47,19 +46,18 @@ Impact: No impact.
 Fix: use a volume with more IOPS or throughput, or lower the message rate
 ]]></system-out>
 		</testcase>
-		<testcase name="odd_huge (warn level)" classname="storebench.small.odd.size=8KiB" time="3.000">
-			<system-out><![CDATA[WARN odd_huge
-Threshold: odd_huge < 1KiB
-Step: odd size=8KiB
+		<testcase name="state file size (warn level)" classname="storebench.small.odd" time="3.000">
+			<system-out><![CDATA[WARN state file size
+Threshold: state_size < 1KiB
 Result: 4194304 TiB, measured for 3 s
-Reason: above the threshold in the worst of 3 rounds
-Cause: cause unknown: neither PSI nor block device statistics are available
+Reason: above the threshold in 1 of 3 rounds
+Cause: unknown: neither PSI nor block device statistics are available
 Impact: No impact.
 Fix: rerun with a longer --duration, and see every measurement with --verbose
 ]]></system-out>
 		</testcase>
 	</testsuite>
-	<testsuite name="overall" tests="1" failures="0" errors="1" id="0" package="storebench" time="0.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="overall" tests="1" failures="0" errors="1" id="3" package="storebench" time="0.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -69,11 +67,10 @@ Fix: rerun with a longer --duration, and see every measurement with --verbose
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="odd_missing, p99.9" classname="storebench.small" time="0.000">
-			<error message="no data: no step measured this metric, threshold p99.9 &lt; 1 s" type="inconclusive"><![CDATA[odd_missing, p99.9
-Threshold: odd_missing.p99.9 < 1s
-Step: overall
-Reason: no data: no step measured this metric
+		<testcase name="server restart under load, p99.9" classname="storebench.small.overall" time="0.000">
+			<error message="no data: no round measured this metric, threshold &lt; 1 s" type="inconclusive"><![CDATA[server restart under load, p99.9
+Threshold: restart.p99.9 < 1s
+Reason: no data: no round measured this metric
 Impact: No impact.
 Fix: rerun; if it stays inconclusive, see the reasons with --verbose
 ]]></error>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="storebench small" tests="4">
-	<testsuite name="failover: 2,000 Raft groups as voters, I/O semaphore 4,096" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="failover" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="PASS"></property>
@@ -10,9 +10,9 @@
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="election under load, 2,000 Raft groups, max" classname="storebench.small.failover" time="3.000"></testcase>
+		<testcase name="election under load, max" classname="storebench.small.failover" time="3.000"></testcase>
 	</testsuite>
-	<testsuite name="fsync: writes of 2,300 B, 1 writer" tests="3" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync" tests="3" failures="0" errors="0" id="1" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="PASS"></property>
@@ -23,7 +23,7 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="fsync, max" classname="storebench.small.fsync" time="3.000"></testcase>
-		<testcase name="fsync" classname="storebench.small.fsync" time="3.000"></testcase>
+		<testcase name="fsync, rate" classname="storebench.small.fsync" time="3.000"></testcase>
 		<testcase name="fsync, p99 (warn level)" classname="storebench.small.fsync" time="3.000"></testcase>
 	</testsuite>
 </testsuites>

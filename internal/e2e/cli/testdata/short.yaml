@@ -1,9 +1,8 @@
 name: short
-description: One round of fsync. A long max-duration avoids timeouts on a busy machine.
-workload: {messages-per-second: 1000, message-size: 1KiB, streams: 4, consumers: 4, replicas: 3, sync: default, cipher: none, compression: none}
-max-duration: 10m
-rounds: 1
-steps:
-  - {name: fsync, probe: fsync, set: {concurrency: 1}, duration: 500ms}
+description: The shortest run of fsync.
+workload:
+  streams: [{count: 4, rate: 1000, size: 1KiB, consumers: [{count: 4}]}]
+duration: 3s
+steps: [fsync]
 thresholds:
   - {fail: fsync.max < 1h, why: Any volume passes this.}

@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+// printed returns a parser that prints the value of parse.
+func printed[T any](parse parser[T]) parser[string] {
+	return func(text string) (string, error) {
+		value, err := parse(text)
+		if err != nil {
+			return "", err
+		}
+		return fmt.Sprint(value), nil
+	}
+}
+
+func concurrencyList(text string) (values []int, _ error) {
+	cmd := &cobra.Command{}
+	addListFlag(cmd, &values, "list", concurrency, "1,8", "")
+	err := cmd.Flags().Set("list", text)
+	return values, err
+}
+
+func TestPercentage(t *testing.T) {
+	for text, want := range map[string]float64{"20%": .2, "0%": 0, "2.5%": .025, "150%": 1.5} {
+		if got, err := percentage(text); err != nil || *got != want {
+			t.Errorf("percentage(%q) = %v, %v, want %v", text, got, err, want)
+		}
+	}
+	for _, text := range []string{"20", "%", "-1%", "NaN%", "1e9%", "a%"} {
+		if _, err := percentage(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
+
+func TestFlagNotation(t *testing.T) {
+	for _, test := range []struct {
+		parse parser[string]
+		want  map[string]string // empty for an error
+	}{
+		{printed(messageRate), map[string]string{
+			"5k": "5000", "1.5M": "1.5e+06", "10,000": "10000", "10_000": "10000", "5000/s": "5000", "5k msg/s": "5000", "0.5": "0.5",
+			"1,5": "", "0": "", "-1": "", "5G": "", "5m": "", "NaN": "",
+		}},
+		{printed(byteSize), map[string]string{
+			"512": "512B", "1kb": "1KB", "1K": "1KB", "2KiB": "2KiB", "1 MiB": "1MiB", "9GB": "9GB", "24Gi": "24GiB", "1,024": "1KiB",
+			"0": "", "2km": "", "200Gb": "", "1Mib": "", "1.5": "", "": "",
+		}},
+		{printed(parseDuration), map[string]string{"90": "1m30s", "1.5": "1.5s", "5m": "5m0s", "5 min": "5m0s", "200ms": "200ms", "soon": "", "inf": "", "": ""}},
+		{printed(concurrencyList), map[string]string{"1,8,64": "[1 8 64]", "8, 128": "[8 128]", "1k": "[1000]", "1,024": "", "1,": "", "1.5": ""}},
+		{printed(semaphoreSize), map[string]string{"4096": "4096", "2.12.4": "", "3": "", "9000": ""}},
+	} {
+		for text, want := range test.want {
+			if got, err := test.parse(text); got != want || (err != nil) != (want == "") {
+				t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
+			}
+		}
+	}
+}
+
+// TestBadInput checks that a bad value gets one line with the flag and the accepted values,
+// exits 2, and writes nothing.
+func TestBadInput(t *testing.T) {
+	for line, want := range map[string]string{
+		"check --rate fast":                       "such as 5000, 5k",
+		"check --size 2km":                        "such as 512, 2KiB",
+		"check --size 10GiB":                      "at most 8MiB",
+		"plan --size 9MiB":                        "at most 8MiB",
+		"bench --size 1KiB,9MiB":                  "at most 8MiB",
+		"check --streams 0":                       "from 1 to",
+		"check --consumers -1":                    "from 0 to",
+		"check --replicas 7":                      "from 1 to 5",
+		"check --stored lots":                     "expected a size",
+		"check --duration soon":                   "such as 90, 90s",
+		"check --duration 1":                      "at least 3s",
+		"check --cipher rot13":                    "none, chacha or aes",
+		"check --sync never":                      "default, always, or a duration",
+		"check --compression zip":                 "none or s2",
+		"check --io-semaphore 2":                  "from 4 to 8,192",
+		"bench --io-semaphore 4,096":              "list",
+		"check --io-semaphore 4,16":               "a whole number",
+		"check --concurrency 4,16":                "a whole number",
+		"check --concurrency many":                "from 1 to 1,024",
+		"check --server-version latest":           "such as 2.12",
+		"check --profile rafts":                   "quick",
+		"check --probe fsinc":                     "expected one of",
+		"check --skip fsinc":                      "expected one of",
+		"check --threshold fsync":                 "METRIC.STAT<VALUE",
+		"check --threshold fsync.p99<10":          "such as 10ms",
+		"check --threshold catchup_time.max<1m":   "no step of profile raft measures",
+		"check --fail-on error":                   "fail, warn or never",
+		"check --fail-on-regression 20":           "such as 20%",
+		"check --max-footprint 1GiB":              "only to a running cluster",
+		"bench --probe fsinc":                     "expected one of",
+		"check --fail-fast=maybe":                 "true or false",
+		"check --min-free some":                   "such as 1GiB",
+		"check --memory-limit 8GiB":               "incident-catchup",
+		"check --min-free 100%":                   "between 0% and 100%",
+		"check --probe=":                          "empty value",
+		"check --skip-if-exists=":                 "empty value",
+		"simulate --fault flsuh":                  "storebench simulate --help",
+		"simulate --fault iops --fault stall":     "iops",
+		"check --label novalue":                   "KEY=VALUE",
+		"check --threshold fsync.pp99<5ms":        "did you mean p99?",
+		"check --fail-on-regression 20%":          "--baseline",
+		"bench --threshold fsync.p99<10ms":        "storebench bench --help",
+		"bench --io-semaphore 4,16 --probe fsync": "has no effect",
+		"bench --concurrency 4 --probe workload":  "has no effect",
+		"plan --baseline old.json":                "storebench plan --help",
+		"plan --duration 5m --requirements":       "measures nothing",
+		"check --threshold dir_sync_fsinc.max<1s": "unknown metric",
+	} {
+		t.Run(line, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Setenv("XDG_STATE_HOME", dir)
+			args := strings.Fields(line)
+			out, err := executeRoot(t, append(args, dir)...)
+			flag, _, _ := strings.Cut(args[1], "=")
+			text := errorText(err)
+			if flag == "--threshold" { // one that no step measures has the same error in a profile
+				flag = "threshold"
+			}
+			explained := strings.Contains(text, flag) && strings.Contains(text, want)
+			if exitCode(err) != exitUsage || strings.Contains(text, "\n") || !explained {
+				t.Errorf("exit code %d, %q; want 2 and one line with %s and %q", exitCode(err), text, flag, want)
+			}
+			if entries, _ := os.ReadDir(dir); len(entries) > 0 || out != "" {
+				t.Errorf("wrote %v and %q", entries, out)
+			}
+		})
+	}
+}

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+func TestHelpWidth(t *testing.T) {
+	var visit func(cmd *cobra.Command)
+	visit = func(cmd *cobra.Command) {
+		flag := "--help"
+		if cmd.Flags().Lookup(helpAllFlag) != nil {
+			flag = "--help-all"
+		}
+		help, err := executeRoot(t, append(strings.Fields(cmd.CommandPath())[1:], flag)...)
+		if err != nil || !strings.Contains(help, "Usage:") {
+			t.Errorf("%s %s: %v\n%s", cmd.CommandPath(), flag, err, help)
+		}
+		for line := range strings.SplitSeq(help, "\n") {
+			if tooWide(line) {
+				t.Errorf("%s: line over %d columns: %s", cmd.CommandPath(), helpWidth, line)
+			}
+		}
+		for _, sub := range cmd.Commands() {
+			if !sub.Hidden {
+				visit(sub)
+			}
+		}
+	}
+	visit(newRoot())
+}
+
+func TestHelpGroups(t *testing.T) {
+	for _, command := range []string{"check", "plan"} {
+		help, _ := executeRoot(t, command, "--help")
+		rest := help
+		for _, want := range []string{"Workload:", "--streams", "Server:", "max_concurrent_io", "Run:", "--duration", "Gate:", "--threshold", "Output:", "--help-all"} {
+			var found bool
+			if _, rest, found = strings.Cut(rest, want); !found {
+				t.Fatalf("%s --help lacks %q, or has it out of order:\n%s", command, want, help)
+			}
+		}
+		if all, _ := executeRoot(t, command, "--help-all"); strings.Contains(help, "--erase-rate") || !strings.Contains(all, "--erase-rate") {
+			t.Errorf("%s: --erase-rate must be listed under --help-all only", command)
+		}
+	}
+}

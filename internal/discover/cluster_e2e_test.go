@@ -1,0 +1,159 @@
+//go:build e2e && linux
+
+package discover
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/nats/monitor"
+	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/testutil/volumetest"
+)
+
+// TestMain also lets the test binary run as a server of the test cluster.
+func TestMain(m *testing.M) {
+	if slices.Contains(os.Args, natscluster.Command) {
+		if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
+	os.Exit(volumetest.Run(m.Run))
+}
+
+type counts struct{ Streams, Consumers, Groups int }
+
+func (s Server) counts() counts {
+	durable, watchers := s.consumers()
+	return counts{len(s.Streams), durable + watchers, s.Groups}
+}
+
+// TestCluster checks that monitoring and the account API give the exact counts for three
+// real servers with different streams.
+func TestCluster(t *testing.T) {
+	c := startCluster(t)
+	nc, err := c.Connect(0, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	js, err := jetstream.New(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	on := func(node int) *jetstream.Placement { return &jetstream.Placement{Tags: []string{c.Node(node).Name}} }
+	want := []counts{{Groups: 1}, {Groups: 1}, {Groups: 1}} // the meta group
+	for _, stream := range []struct {
+		config    jetstream.StreamConfig
+		consumers int
+		nodes     []int
+	}{
+		{jetstream.StreamConfig{Name: "ORDERS", Replicas: 3}, 3, []int{0, 1, 2}},
+		{jetstream.StreamConfig{Name: "EVENTS", Replicas: 3}, 2, []int{0, 1, 2}},
+		{jetstream.StreamConfig{Name: "LOGS", Replicas: 1, Placement: on(1)}, 4, []int{1}},
+		{jetstream.StreamConfig{Name: "AUDIT", Replicas: 1, Placement: on(1)}, 0, []int{1}},
+		{jetstream.StreamConfig{Name: "CACHE", Replicas: 1, Placement: on(2), Storage: jetstream.MemoryStorage}, 1, nil},
+		{jetstream.StreamConfig{Name: "SESSIONS", Replicas: 3, Storage: jetstream.MemoryStorage}, 1, []int{0, 1, 2}},
+	} {
+		stream.config.Subjects = []string{strings.ToLower(stream.config.Name)}
+		waitUntilOK(t, func() error { _, err := js.CreateStream(t.Context(), stream.config); return err })
+		for i := range stream.consumers {
+			waitUntilOK(t, func() error {
+				_, err := js.CreateConsumer(t.Context(), stream.config.Name, jetstream.ConsumerConfig{Durable: fmt.Sprintf("C%d", i)})
+				return err
+			})
+		}
+		for _, node := range stream.nodes {
+			if stream.config.Storage == jetstream.FileStorage {
+				want[node].Streams++
+				want[node].Consumers += stream.consumers
+			}
+			if stream.config.Replicas > 1 {
+				want[node].Groups += 1 + stream.consumers
+			}
+		}
+	}
+
+	client, err := monitor.Connect(monitor.Login{URL: fmt.Sprintf("nats://%s:%s@%s", nc.Opts.User, nc.Opts.Password, nc.ConnectedAddr())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	streams, missing, err := client.Streams(t.Context(), true)
+	if err != nil || missing != nil {
+		t.Fatalf("Streams() missing = %v, error = %v", missing, err)
+	}
+	servers := map[string]Server{}
+	for _, s := range accountServers("", "", streams, streams, time.Second) {
+		servers[s.Name] = s
+	}
+
+	for i, node := range c.Nodes() {
+		at, err := monitor.NewServer(node.MonitorURL())
+		if err != nil {
+			t.Fatal(err)
+		}
+		varz, err := at.Varz(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		jsz, err := at.Jsz(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(want[i], fromMonitoring(varz, jsz, jsz).counts()); diff != "" {
+			t.Errorf("%s, from monitoring (-want +got):\n%s", node.Name, diff)
+		}
+		if diff := cmp.Diff(want[i], servers[node.Name].counts()); diff != "" {
+			t.Errorf("%s, from the account API (-want +got):\n%s", node.Name, diff)
+		}
+	}
+}
+
+func startCluster(t *testing.T) *natscluster.Cluster {
+	t.Helper()
+	var dirs [3]string
+	for i := range dirs {
+		dirs[i] = t.TempDir()
+	}
+	c, err := natscluster.Start(t.Context(), natscluster.Options{Stores: dirs})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+		defer stop()
+		if err := c.Close(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	if _, err := c.WaitFormed(ctx); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// waitUntilOK calls do until it succeeds, which it does once the servers have discovered each other.
+func waitUntilOK(t *testing.T, do func() error) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	err := do()
+	for ; err != nil && time.Now().Before(deadline); err = do() {
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,91 @@
+package runner
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/probes"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/system"
+)
+
+// otherProbe is a second kind of probe.
+type otherProbe struct{ fakeProbe }
+
+// Steps of one kind reuse their space. The memory directory holds one cluster at a time.
+func TestFootprint(t *testing.T) {
+	const mib = 1 << 20
+	fake := func(bytes, files int64) fakeProbe {
+		f := probes.Footprint{Bytes: bytes, Files: files}
+		return fakeProbe{info: probes.Info{Footprint: f, PeerFootprint: f}}
+	}
+	steps := newSteps([]Step{
+		{Probe: new(fake(mib, 30))}, {Probe: new(fake(2*mib, 10))}, {Probe: &otherProbe{fake(4*mib, 5)}},
+	})
+	for role, want := range map[role]probes.Footprint{
+		rolePrimary: {Bytes: 6 * mib, Files: 35},
+		roleMemory:  {Bytes: 2 * 4 * mib, Files: 2 * 30},
+	} {
+		if got := footprint(role, steps); got != want {
+			t.Errorf("role %d: %+v, want %+v", role, got, want)
+		}
+	}
+}
+
+// catchupStep returns a step whose stream has 9 GB.
+func catchupStep(shrink bool) Step {
+	w := workload.Workload{Streams: []workload.StreamGroup{{Count: 1, Rate: 1000, Size: 1024, Replicas: 3}}}
+	probe := &probes.Catchup{Workload: w, StreamSize: 9e9}
+	return Step{Name: "catchup", Probe: probe, Rounds: 1, Duration: time.Hour, Shrink: shrink}
+}
+
+// A step shrinks to the free space beyond the reserve, with a note, but only if it may.
+func TestShrinkSteps(t *testing.T) {
+	const usable, reserve = 1 << 30, 4 << 30
+	for _, shrink := range []bool{true, false} {
+		r := newTestSession(Runner{Reserve: Reserve{Bytes: reserve}}, "/disk", catchupStep(shrink))
+		r.result.Volume.AvailableBytes = usable + reserve
+		before := r.primary().need.Bytes
+		r.shrinkSteps()
+		r.setNeeds()
+		after, notes := r.primary().need.Bytes, r.result.Notes
+		if !shrink {
+			if after != before || len(notes) > 0 {
+				t.Errorf("a fixed step needs %d bytes, want %d; notes %q", after, before, notes)
+			}
+			continue
+		}
+		if before <= usable || after > usable {
+			t.Errorf("the step needs %d bytes before and %d after, want it to shrink to %d", before, after, usable)
+		}
+		if len(notes) != 1 || !strings.HasPrefix(notes[0], "catchup: ") || !strings.Contains(notes[0], "from 8.4 GiB") {
+			t.Errorf("notes %q", notes)
+		}
+	}
+}
+
+func TestMinimumNeeds(t *testing.T) {
+	fixed, least := MinimumNeeds([]Step{catchupStep(false)}), MinimumNeeds([]Step{catchupStep(true)})
+	if fixed.Volume.Bytes < 9e9 || fixed.Memory < peerServers*9e9 {
+		t.Errorf("a stream of 9 GB needs %+v, want it on the volume and in the memory of each peer", fixed)
+	}
+	if least.Volume.Bytes > 1<<30 || least.Memory <= baseMemory || least.Memory >= fixed.Memory {
+		t.Errorf("the smallest stream needs %+v", least)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	for fileSystem, inMemory := range map[string]int{"tmpfs": peerServers, "ext4": 0} {
+		got := Limits(&results.Recording{
+			Host:        results.Host{CPUs: 8, Limits: &system.Limits{CPUs: 1.5}},
+			Volume:      system.Volume{SizeBytes: 1000, AvailableBytes: 600, ThinPool: &system.ThinPoolInfo{}},
+			TestCluster: &results.TestCluster{Peers: &system.Volume{FileSystem: fileSystem}},
+		}, Reserve{Fraction: 0.1})
+		want := probes.Limits{Volume: 500, Memory: got.Memory, CPUs: 1.5, ServersInMemory: inMemory, Thin: true}
+		if got != want {
+			t.Errorf("peers on %s: %+v, want %+v", fileSystem, got, want)
+		}
+	}
+}

@@ -1,0 +1,17 @@
+package worker_test
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/cmderr"
+	"storebench/internal/worker"
+)
+
+func TestServeUnknownHandler(t *testing.T) {
+	var out strings.Builder
+	err := worker.ServeRegistered("missing", strings.NewReader("{}"), &out)
+	if !cmderr.IsUsage(err) || out.Len() > 0 {
+		t.Errorf("got %v and the output %q, want only a usage error", err, &out)
+	}
+}

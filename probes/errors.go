@@ -1,0 +1,136 @@
+package probes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"storebench/internal/load"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
+)
+
+// grace is how long operations may continue after their round. It is long enough to measure a 5 s
+// stall in full, and shorter than the 10 s after which a Raft leader loses its quorum.
+const grace = 6 * time.Second
+
+// runLoads runs n loads at once, so that a stall of one does not stop the others.
+func runLoads(n int, run func(i int) (load.Outcome, error)) ([]load.Outcome, error) {
+	outcomes := make([]load.Outcome, n)
+	var group errgroup.Group
+	for i := range n {
+		group.Go(func() (err error) {
+			outcomes[i], err = run(i)
+			return err
+		})
+	}
+	return outcomes, group.Wait()
+}
+
+// closedLoop returns the load of workers that never pause, for the time of a round.
+func (env *Env) closedLoop(workers int) load.Config {
+	return load.Config{Workers: workers, Duration: env.Duration, Warmup: env.Warmup, Grace: grace}
+}
+
+// mergeOutcomes combines the outcomes of concurrent loads.
+func mergeOutcomes(outcomes []load.Outcome) load.Outcome {
+	all := load.Outcome{Response: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}
+	for _, o := range outcomes {
+		all.Done, all.Failed = all.Done+o.Done, all.Failed+o.Failed
+		all.Missed, all.Unfinished = all.Missed+o.Missed, all.Unfinished+o.Unfinished
+		all.Elapsed = max(all.Elapsed, o.Elapsed)
+		if all.FirstError == nil {
+			all.FirstError = o.FirstError
+		}
+		all.Response.Merge(o.Response)
+		all.SchedDelay.Merge(o.SchedDelay)
+	}
+	return all
+}
+
+// outcomeError returns the first error of an operation, or ErrAborted if some are still in flight.
+func outcomeError(o load.Outcome) error {
+	switch {
+	case o.FirstError != nil:
+		return fmt.Errorf("%d operations failed; first error: %w", max(1, o.Failed), o.FirstError)
+	case o.Unfinished > 0:
+		return ErrAborted
+	}
+	return nil
+}
+
+// joinErrors is like errors.Join, but keeps ErrAborted only if there is no other error, so that it
+// cannot hide a failure of the volume.
+func joinErrors(errs ...error) error {
+	aborted := false
+	var rest []error
+	for _, err := range errs {
+		if errors.Is(err, ErrAborted) {
+			aborted = true
+		} else {
+			rest = append(rest, err)
+		}
+	}
+	if err := errors.Join(rest...); err != nil || !aborted {
+		return err
+	}
+	return ErrAborted
+}
+
+// withVolumeError recovers the errno behind an error from nats-server's log or API, which carry
+// only text. It writes and syncs a small file in dir and, if that fails too, wraps both errors. It
+// skips the check once ctx is done: that explains err, and a hung volume would block another
+// thread.
+func withVolumeError(ctx context.Context, dir string, err error) error {
+	if ctx.Err() != nil {
+		return err
+	}
+	if volumeErr := writeAndSync(filepath.Join(dir, "cause")); volumeErr != nil {
+		return fmt.Errorf("%w; a test write also failed: %w", err, volumeErr)
+	}
+	return err
+}
+
+// writeAndSync creates, syncs and removes a small file.
+func writeAndSync(name string) error {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(make([]byte, 4096))
+	return errors.Join(err, f.Sync(), f.Close(), os.Remove(name))
+}
+
+// maxServerWarnings limits the nats-server log lines in a round's warnings.
+const maxServerWarnings = 5
+
+// serverWarnings returns the first distinct warnings of a server after the first skip, with dir elided
+// from paths.
+func serverWarnings(server *natsfs.Server, skip int, dir string) (warnings []string) {
+	const separator = string(filepath.Separator)
+	lines := server.Warnings()
+	for _, line := range lines[min(skip, len(lines)):] {
+		line = "nats-server: " + strings.ReplaceAll(line, dir+separator, "…"+separator)
+		if len(warnings) < maxServerWarnings && !slices.Contains(warnings, line) {
+			warnings = append(warnings, line)
+		}
+	}
+	return warnings
+}
+
+// sleep waits for d. It returns the cause of ctx if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}

@@ -1,0 +1,252 @@
+package workload
+
+// Demand is what a workload requires of the volume of one server, on ext4. Rates are per second
+// and sizes in bytes.
+type Demand struct {
+	WriteIOPS float64 `json:"write_iops"`
+	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.
+	StateWrites float64 `json:"consumer_state_writes"`
+	// MeanThroughput is the mean rate of all writes. Throughput is at least that: the kernel writes
+	// back buffered messages in bursts.
+	MeanThroughput float64 `json:"mean_throughput"`
+	Throughput     float64 `json:"throughput"`
+	Fsyncs         float64 `json:"fsyncs"`
+	// ElectionWrites is the operations with which all Raft groups vote once.
+	ElectionWrites float64 `json:"election_writes"`
+	// RestartReads and RestartWrites are the operations of one clean restart, and RestartBytes their size.
+	RestartReads  float64 `json:"restart_reads"`
+	RestartWrites float64 `json:"restart_writes"`
+	RestartBytes  float64 `json:"restart_bytes"`
+	// Space is the volume size, and RecoveryReads what a server reads after a crash. Both are 0
+	// if the workload does not specify the stored bytes.
+	Space         float64 `json:"space"`
+	RecoveryReads float64 `json:"recovery_reads"`
+}
+
+// Costs of nats-server 2.15 on ext4.
+const (
+	// With 1,000 msg/s of 1 KiB, a leader writes 2.25 MB/s (raft-propose.written).
+	recordOverhead = 64  // bytes per message in a stream: header, subject and checksum
+	entryOverhead  = 138 // bytes per entry in a Raft log
+	// MaxStateWriteRate is per consumer (consumerFileStore.flushLoop in filestore.go). Below it, each
+	// delivery and each ack is one write.
+	MaxStateWriteRate = 10.0
+	blockSize         = 4096 // of the file system: the cost of a small write
+	// RequestSize is the largest request that cloud volumes count as one operation.
+	RequestSize = 256 << 10
+	// A stream with new messages has a sync, a state file and a snapshot per sync interval.
+	maintenanceWrites, maintenanceFsyncs = 20, 4
+	// The kernel writes back data when it is dirtyAge seconds old (vm.dirty_expire_centisecs), and an
+	// fsync waits for that burst. At 4.5 times the mean rate it takes burstTime, and publishers of a
+	// real cluster began to time out.
+	dirtyAge, burstTime = 30.0, 6.7
+	// A journal commit takes commitWrites writes of commitBytes in all. Concurrent fsyncs share one, and so
+	// do the entries of one Raft log with group commit; the model allows 1 ms per commit and 10 ms per batch.
+	commitWrites, commitBytes, maxCommitRate, maxBatchRate = 2, 20 << 10, 1000, 100
+	// An erase rewrites its block to a new file, with an fsync (msgBlock.eraseMsg in filestore.go), and a
+	// drained queue replaces its block. newFileBytes is what such a file adds to a commit: 170 erases per
+	// second of messages that were alone in their blocks wrote 6.27 MB/s.
+	newFileBytes = 12 << 10
+	// The largest blocks of a stream with limits retention, and of the other kinds
+	// (autoTuneFileStorageBlockSize in stream.go).
+	largeBlock, mediumBlock = 8_000_000, 4_000_000
+	// An R1 stream stages each atomic batch in a temporary store, which syncs its files in every
+	// sync mode (newBatchStore in jetstream_batching.go). 200 batches made 600 fsyncs and 400 O_SYNC writes.
+	stagingFsyncs = 5
+	// electionWrites is per Raft group, on a volume at its IOPS limit, where votes share journal commits.
+	electionWrites = 2.2
+	// The device operations of a restart, and the bytes of its small files and journal commits, as
+	// the failover probe counts them for 100 streams and for 200 consumers.
+	streamReads, consumerReads, groupReads, groupWrites = 5.5, 2.1, 5, 7.5
+	consumerRestartBytes, groupRestartBytes             = 8 << 10, 150 << 10
+	// A restart reads the last block of each stream. The failover probe fills lastBlock bytes in each
+	// of a few streams, or spreads restartSample bytes over up to restartStreams unless they are encrypted.
+	lastBlock, restartSample, restartStreams = 4 << 20, 64 << 20, 128
+	// A stream needs up to streamSlack for its Raft log and for blocks that are being written or
+	// compacted, and each stream and consumer needs assetSize for its small files.
+	streamSlack, assetSize = 24 << 20, 64 << 10
+	// StoreShare is the part of a volume that JetStream uses by default (diskAvailable in nats-server).
+	StoreShare = 0.75
+)
+
+// updateRate returns the updates per second to the stored state of one consumer of c.
+func (g StreamGroup) updateRate(c ConsumerGroup) float64 {
+	if c.Config.MemStorage {
+		return 0
+	}
+	updates := 2.0 // per message: its delivery and its ack
+	if c.Config.AckPolicy == AckNone {
+		updates = 1
+	}
+	return updates * g.Rate * c.EffectiveFanout() / float64(max(1, c.Count))
+}
+
+// RecordSize returns an upper bound on the bytes that a message takes in a block.
+func (g StreamGroup) RecordSize() int64 { return int64(g.Size) + recordOverhead }
+
+// ByteRate returns the bytes per second that the streams store.
+func (g StreamGroup) ByteRate() float64 { return g.Rate * float64(g.RecordSize()) }
+
+// ackRemovals returns the messages per second that acks remove.
+func (g StreamGroup) ackRemovals() float64 {
+	if g.Config.RemovesOnAck() && g.ConsumerCount() > 0 {
+		return g.Rate
+	}
+	return 0
+}
+
+// erasedBlockSize returns the mean size of the block that an erase rewrites. A block is deleted
+// with its last message, so it stays small if every message is removed at once. Otherwise it is
+// half full on average.
+func (g StreamGroup) erasedBlockSize() float64 {
+	record := float64(g.RecordSize())
+	if g.EraseRate >= g.Rate || g.ackRemovals() > 0 {
+		return record
+	}
+	full := float64(mediumBlock)
+	if g.Config.Kind() == KindStream {
+		full = largeBlock
+	}
+	if limit := float64(g.Config.MaxBytes); limit > 0 {
+		full = min(full, limit)
+	}
+	return max(record, full/2)
+}
+
+// stagedBatches returns the atomic batches per second that are staged on the volume. A replicated
+// stream stages them in memory.
+func (g StreamGroup) stagedBatches() float64 {
+	if g.AtomicBatch == 0 || g.Replicated() {
+		return 0
+	}
+	return g.PublishRate()
+}
+
+// commitRate returns the appends of g per second that need an fsync with sync always, before group
+// commit. The messages of an atomic batch share one since nats-server 2.15.
+func (s Server) commitRate(g StreamGroup) float64 {
+	if s.FsyncPerMessage {
+		return g.Rate
+	}
+	return g.PublishRate()
+}
+
+// SerialFsyncs returns the most fsyncs per second that any stream waits for one at a time.
+func (w Workload) SerialFsyncs() (most float64) {
+	for _, g := range w.Streams {
+		serial := g.EraseRate + g.stagedBatches()*stagingFsyncs
+		if w.Server.SyncsEachMessage(g) {
+			serial += w.Server.commitRate(g) + g.ackRemovals()
+		}
+		most = max(most, serial/float64(g.Count))
+	}
+	return most
+}
+
+// writes are the steady I/O of a workload per second, by kind.
+type writes struct {
+	small, state   float64 // writes of one block, and those of them that save a consumer's state
+	data, buffered float64 // bytes of messages and Raft entries, and those of them left to writeback
+	fsyncs         float64
+	synced         float64 // writes that are followed by an fsync
+	newFiles       float64
+}
+
+// add adds the I/O of a stream group on server s.
+func (io *writes) add(s Server, g StreamGroup) {
+	streams, stateWrites, consumerCommits := float64(g.Count), 0.0, 0.0
+	for _, c := range g.Consumers {
+		stateWrites += float64(c.Count) * min(MaxStateWriteRate, g.updateRate(c))
+		if g.Replicates(c.Config) {
+			consumerCommits += float64(c.Count) * min(g.updateRate(c), maxBatchRate)
+		}
+	}
+	streamBytes, logBytes := g.ByteRate(), 0.0
+	if g.Replicated() {
+		logBytes = g.Rate * (float64(g.Size) + entryOverhead)
+	}
+	stagedBytes := g.stagedBatches() * float64(g.BatchSize()*g.RecordSize())
+	io.data += streamBytes + logBytes + stagedBytes + g.EraseRate*g.erasedBlockSize()
+	maintenance := min(streams/s.SyncInterval.Period().Seconds(), g.Rate) // streams per second
+	io.state += stateWrites
+	io.small += stateWrites + maintenance*maintenanceWrites
+	io.fsyncs += maintenance * maintenanceFsyncs
+
+	// Erases and staged batches are synced in every mode.
+	io.synced += g.EraseRate + g.stagedBatches()*stagingFsyncs
+	io.newFiles += g.EraseRate
+	switch {
+	case !s.WaitsForFsync(g):
+		io.buffered += streamBytes + logBytes
+		return
+	case s.GroupCommit(g):
+		io.synced += min(s.commitRate(g), streams*maxBatchRate)
+		io.buffered += streamBytes
+	case g.Replicated(): // the Raft log, then the stream
+		io.synced += 2*s.commitRate(g) + g.ackRemovals()
+		io.newFiles += g.ackRemovals()
+	default:
+		io.synced += s.commitRate(g) + g.ackRemovals()
+		io.newFiles += g.ackRemovals()
+	}
+	io.synced += consumerCommits // their Raft logs
+	io.fsyncs += 2 * stateWrites // a state's file and its directory
+	io.small += stateWrites
+}
+
+// addRestart adds the reads, writes and bytes of one clean restart.
+func (d *Demand) addRestart(w Workload) {
+	for _, g := range w.Streams {
+		streams, consumers, groups := float64(g.Count), float64(g.DurableConsumers()), float64(g.DurableRaftGroups())
+		block := float64(lastBlock)
+		if !w.Server.Encrypted() {
+			block = min(block, restartSample/float64(min(w.StreamCount(), restartStreams)))
+		}
+		if g.Stored > 0 {
+			block = min(block, float64(g.Stored)/streams)
+		}
+		d.RestartReads += streams*streamReads + consumers*consumerReads + groups*groupReads
+		d.RestartWrites += groups * groupWrites
+		d.RestartBytes += streams*block + consumers*consumerRestartBytes + groups*groupRestartBytes
+	}
+}
+
+// DurableRaftGroups returns the number of Raft groups of g that keep their logs on the volume.
+func (g StreamGroup) DurableRaftGroups() int {
+	if !g.Replicated() {
+		return 0
+	}
+	return g.Count + g.CountConsumers(func(c ConsumerConfig) bool { return c.Durable() && g.Replicates(c) })
+}
+
+// Demand returns the I/O and space that w requires. No rate decreases as a group's rate grows.
+func (w Workload) Demand() Demand {
+	var io writes
+	for _, g := range w.Streams {
+		io.add(w.Server, g)
+	}
+	d := Demand{StateWrites: io.state, Fsyncs: io.fsyncs + io.synced}
+	small, commits := io.small+io.synced, 0.0
+	if io.synced > 0 {
+		commits = min(d.Fsyncs, maxCommitRate)
+	}
+	d.WriteIOPS = small + commits*commitWrites + io.data/RequestSize
+	d.MeanThroughput = io.data + small*blockSize + commits*commitBytes + io.newFiles*newFileBytes
+	d.Throughput = max(d.MeanThroughput, io.buffered*w.Server.WritebackFactor())
+	if w.Replicated() {
+		d.ElectionWrites = float64(w.RaftGroups()) * electionWrites
+	}
+	d.addRestart(w)
+	if stored := float64(w.Stored()); stored > 0 {
+		slack := min(float64(w.StreamCount())*streamSlack, stored+streamSlack)
+		d.RecoveryReads = stored
+		d.Space = (stored + slack + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
+	}
+	return d
+}
+
+// WritebackFactor returns the throughput that a volume needs, as a multiple of the mean rate of buffered
+// writes. It is 4.5, or less with a sync interval below 30 s.
+func (s Server) WritebackFactor() float64 {
+	return min(dirtyAge, s.SyncInterval.Period().Seconds()) / burstTime
+}

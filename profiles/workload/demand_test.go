@@ -1,0 +1,135 @@
+package workload
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+)
+
+// The ranges come from the device counters of real servers, and for sync always and restarts from
+// those of the probes on a volume without limits.
+func TestDemand(t *testing.T) {
+	// with returns the demand of the default workload after a change.
+	with := func(change func(*StreamGroup, *ConsumerGroup)) Demand {
+		g := defaultGroup()
+		change(&g, g.FirstConsumers())
+		return of(Server{}, g).Demand()
+	}
+	sized := func(streams, consumers int) Demand {
+		return with(func(g *StreamGroup, c *ConsumerGroup) { g.Count, c.Count = streams, consumers })
+	}
+	fannedOut := func(fanout float64) Demand {
+		return with(func(g *StreamGroup, c *ConsumerGroup) {
+			g.Count, g.Rate, g.Size, c.Count, c.Fanout = 3, 200, 650, 4150, fanout
+		})
+	}
+	watched := with(func(g *StreamGroup, c *ConsumerGroup) {
+		g.Count, g.Rate, c.Count, c.Fanout = 1, 10, 587, 587
+		g.SetKind(KindKV)
+	})
+	// single returns the demand of one R1 stream.
+	single := func(s Server, g StreamGroup) Demand {
+		g.Count, g.Replicas, g.Size = 1, 1, 200
+		return of(s, g).Demand()
+	}
+	erasing := single(Server{}, StreamGroup{Rate: 170, EraseRate: 170})
+	async := single(syncAlways, StreamGroup{Rate: 2000, Config: StreamConfig{PersistMode: PersistAsync}})
+	queue := single(syncAlways, StreamGroup{
+		Rate: 100, Config: StreamConfig{Retention: RetentionWorkQueue}, Consumers: []ConsumerGroup{{Count: 1}},
+	})
+	plain := of(Server{}, defaultGroup()).Demand()
+	unreplicated := with(func(g *StreamGroup, _ *ConsumerGroup) { g.Replicas = 1 })
+	shortInterval := of(Server{SyncInterval: SyncInterval(time.Second)}, defaultGroup()).Demand()
+	large := with(func(g *StreamGroup, _ *ConsumerGroup) { g.Stored = 61 << 30 })
+	many := with(func(g *StreamGroup, _ *ConsumerGroup) { g.Count, g.Stored = 33_931, 24<<30 })
+	for _, tt := range []struct {
+		name           string
+		got, low, high float64
+	}{
+		{"default IOPS", plain.WriteIOPS, 425, 455},
+		{"default mean throughput", plain.MeanThroughput, 3.8e6, 4.4e6},
+		{"default peak throughput", plain.Throughput, 9.5e6, 10.5e6},
+		{"150 consumers", sized(4, 150).WriteIOPS, 1500, 1520},
+		{"filtered consumers", fannedOut(0).WriteIOPS, 400, 500},
+		{"unfiltered consumers", fannedOut(1383).WriteIOPS, 41_500, 41_600},
+		{"no consumers", sized(4, 0).WriteIOPS, 1, 20},
+		{"sync always", of(syncAlways, defaultGroup()).Demand().WriteIOPS, 4200, 7000},
+		{"one replica", unreplicated.Throughput / plain.Throughput, 0.45, 0.55},
+		{"restart reads", sized(100, 0).RestartReads, 950, 1150},
+		{"restart writes", sized(2, 200).RestartWrites, 1300, 1600},
+		{"restart bytes", sized(100, 0).RestartBytes, 75e6, 90e6},
+		{"watcher IOPS", watched.WriteIOPS, 0, 5},
+		{"watcher election writes", watched.ElectionWrites, 4, 8},
+		{"async", async.WriteIOPS, 1, 10},
+		{"erase fsyncs", erasing.Fsyncs, 165, 175},
+		{"erase throughput", erasing.MeanThroughput, 5.9e6, 6.7e6},
+		{"synced removals", queue.Fsyncs, 200, 230},
+		{"200 staged batches", single(Server{}, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 990, 1010},
+		{"200 synced batches", single(syncAlways, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 1190, 1210},
+		{"serial fsyncs", of(syncAlways, StreamGroup{Rate: 2324, Replicas: 1}).SerialFsyncs(), 2324, 2324},
+		{"serial fsyncs of the busiest stream", of(syncAlways, mixed().Streams...).SerialFsyncs(), 5000, 5000},
+		{"a short sync interval has no burst", shortInterval.Throughput, 4e6, 5e6},
+		{"space for 61 GiB", large.Space, 80 << 30, 85 << 30},
+		{"space for many small streams", many.Space, 32 << 30, 70 << 30},
+	} {
+		if !(tt.got >= tt.low && tt.got <= tt.high) {
+			t.Errorf("%s: %.4g, want %.4g to %.4g", tt.name, tt.got, tt.low, tt.high)
+		}
+	}
+}
+
+func TestDemandGrowsWithRate(t *testing.T) {
+	for _, w := range []Workload{
+		of(Server{}, StreamGroup{}),
+		of(syncAlways, StreamGroup{Replicas: 1}),
+		of(syncAlways, StreamGroup{}),
+		of(Server{SyncInterval: SyncAlways, FsyncPerMessage: true}, StreamGroup{}),
+		of(Server{}, StreamGroup{Config: StreamConfig{MaxMsgsPerSubject: 1}}),
+		of(Server{}, StreamGroup{Replicas: 1, AtomicBatch: 10}),
+		mixed(),
+	} {
+		g := &w.Streams[0]
+		g.Size, g.Count, g.FirstConsumers().Count = 1024, 500, 900
+		var before Demand
+		for g.Rate = 0.01; g.Rate < 1e7; g.Rate *= 1.5 {
+			d := w.Demand()
+			if d.WriteIOPS <= before.WriteIOPS || d.Throughput <= before.Throughput {
+				t.Fatalf("%+v: Demand() = %+v, want more than %+v", w, d, before)
+			}
+			before = d
+		}
+	}
+}
+
+// The demand does not depend on how the same streams are divided into groups.
+func TestDemandOfSplitGroup(t *testing.T) {
+	half := StreamGroup{Count: 20, Rate: 500, Size: 1024, Stored: 1 << 30, Consumers: []ConsumerGroup{{Count: 30}}}
+	for _, s := range []Server{{}, syncAlways, {Cipher: CipherAES}} {
+		want, got := of(s, half).Scaled(2).Demand(), of(s, half, half).Demand()
+		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(1e-9, 0)); diff != "" {
+			t.Errorf("%+v (-one group +two groups):\n%s", s, diff)
+		}
+	}
+}
+
+// Each group adds its own writes, and an idle one adds only to a failover.
+func TestDemandOfSeveralGroups(t *testing.T) {
+	w := mixed()
+	d, sum := w.Demand(), 0.0
+	for _, g := range w.Streams {
+		sum += w.Only(g.Name).Demand().WriteIOPS
+	}
+	if math.Abs(d.WriteIOPS-sum) > 1e-6 {
+		t.Errorf("%v IOPS, want %v as for the groups alone", d.WriteIOPS, sum)
+	}
+	idle := of(Server{}, append(w.Streams, StreamGroup{Count: 100, Size: 1024})...).Demand()
+	if idle.WriteIOPS != d.WriteIOPS || idle.Throughput != d.Throughput {
+		t.Errorf("idle streams changed the steady demand from %+v to %+v", d, idle)
+	}
+	if idle.ElectionWrites <= d.ElectionWrites || idle.RestartReads <= d.RestartReads {
+		t.Errorf("idle streams added nothing to a failover: %+v and %+v", d, idle)
+	}
+}

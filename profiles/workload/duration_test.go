@@ -1,0 +1,116 @@
+package workload_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"storebench/profiles/workload"
+)
+
+func TestDurationText(t *testing.T) {
+	for _, tc := range []struct {
+		text string
+		want time.Duration
+	}{
+		{"1.5s", 1500 * time.Millisecond},
+		{"300ms", 300 * time.Millisecond},
+		{"2m", 2 * time.Minute},
+		{"1h", time.Hour},
+		{"1h30m", 90 * time.Minute},
+		{"1h0m5s", time.Hour + 5*time.Second},
+		{"10s", 10 * time.Second},
+		{"0s", 0},
+		{"-4s", -4 * time.Second},
+	} {
+		t.Run(tc.text, func(t *testing.T) {
+			var d workload.Duration
+			if err := d.UnmarshalText([]byte(tc.text)); err != nil {
+				t.Fatal(err)
+			}
+			if time.Duration(d) != tc.want || d.String() != tc.text {
+				t.Errorf("got %v, printed as %s; want %v", time.Duration(d), d, tc.want)
+			}
+		})
+	}
+}
+
+func TestDurationErrors(t *testing.T) {
+	for _, tc := range []struct{ name, text, want string }{
+		{"plain number", "55", `use "55s" for seconds`},
+		{"plain fraction", "1.5", `has no unit`},
+		{"zero", "0", `has no unit`},
+		{"word", "soon", "such as 1.5s"},
+		{"infinite", "inf", "such as 1.5s"},
+		{"empty", "", "such as 1.5s"},
+		{"unknown unit", "5sec", "such as 1.5s"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			d := workload.Duration(time.Hour)
+			err := d.UnmarshalText([]byte(tc.text))
+			if err == nil || !strings.Contains(err.Error(), tc.want) {
+				t.Errorf("error = %v, want it to contain %q", err, tc.want)
+			}
+			if d != workload.Duration(time.Hour) {
+				t.Errorf("invalid text changed the duration to %s", d)
+			}
+		})
+	}
+}
+
+func TestDurationEncoding(t *testing.T) {
+	type doc struct {
+		D workload.Duration `json:"d" yaml:"d"`
+	}
+	in := doc{workload.Duration(1500 * time.Millisecond)}
+	for _, tc := range []struct {
+		name      string
+		marshal   func(any) ([]byte, error)
+		unmarshal func([]byte, any) error
+		want      string
+	}{
+		{"json", json.Marshal, json.Unmarshal, `{"d":"1.5s"}`},
+		{"yaml", yaml.Marshal, yaml.Unmarshal, "d: 1.5s\n"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			data, err := tc.marshal(in)
+			if err != nil || string(data) != tc.want {
+				t.Fatalf("marshal: %s, %v", data, err)
+			}
+			var out doc
+			if err := tc.unmarshal(data, &out); err != nil || out != in {
+				t.Errorf("unmarshal: %v, %v", out, err)
+			}
+		})
+	}
+	if err := json.Unmarshal([]byte(`{"d":55}`), &doc{}); err == nil {
+		t.Error("a JSON number was accepted as a duration")
+	}
+}
+
+func TestSyncIntervalText(t *testing.T) {
+	for text, want := range map[string]struct {
+		interval workload.SyncInterval
+		printed  string
+		period   time.Duration
+	}{
+		"default": {0, "2m", 2 * time.Minute},
+		"120s":    {0, "2m", 2 * time.Minute},
+		"always":  {workload.SyncAlways, "always", 2 * time.Minute},
+		"10s":     {workload.SyncInterval(10 * time.Second), "10s", 10 * time.Second},
+	} {
+		s := workload.SyncInterval(time.Hour)
+		err := s.UnmarshalText([]byte(text))
+		if err != nil || s != want.interval || s.String() != want.printed || s.Period() != want.period {
+			t.Errorf("%q: got %v with a period of %v, %v; want %+v", text, s, s.Period(), err, want)
+		}
+	}
+	for _, text := range []string{"", "0", "10", "-1ns", "999us", "never"} {
+		if err := new(workload.SyncInterval).UnmarshalText([]byte(text)); err == nil {
+			t.Errorf("%q was accepted", text)
+		}
+	}
+}

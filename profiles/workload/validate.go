@@ -1,0 +1,153 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/suggest"
+	"storebench/results/measure"
+)
+
+// Bounds of a workload, from nats-server v2.15.3. Flags, profiles and probes all have these.
+const (
+	MaxReplicas  = 5    // StreamMaxReplicas in stream.go
+	MinSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
+	MaxSemaphore = 8192 // and maxConcurrentIOs
+	// MinMaxAge is the shortest max_age (checkStreamCfg in stream.go).
+	MinMaxAge = Duration(100 * time.Millisecond)
+	// MaxAtomicBatch is in messages (streamDefaultMaxAtomicBatchSize in stream.go).
+	MaxAtomicBatch = 1000
+	// MaxMessageSize is the largest max_payload that a server accepts without a warning
+	// (MAX_PAYLOAD_MAX_SIZE in const.go).
+	MaxMessageSize measure.Size = 8 << 20
+)
+
+// Bounds that keep the estimates of a run within their number types.
+const (
+	MaxRate  = 100_000_000 // msg/s of a group
+	MaxCount = 10_000_000  // streams or consumers of a group
+	MaxKeys  = 1_000_000_000
+)
+
+// FieldError is an invalid value in a workload or a profile.
+type FieldError struct {
+	Field  string // its path, such as "streams[2].rate"
+	Reason string // what is wrong and what to write instead
+}
+
+// Error returns the field and the reason.
+func (e *FieldError) Error() string { return e.Field + ": " + e.Reason }
+
+// Validator collects invalid fields.
+type Validator struct{ Errors []*FieldError }
+
+// Require records an error unless ok is set.
+func (v *Validator) Require(ok bool, field, format string, args ...any) {
+	if !ok {
+		v.Errors = append(v.Errors, &FieldError{Field: field, Reason: fmt.Sprintf(format, args...)})
+	}
+}
+
+// Choice records an error unless value is empty or one of the known values.
+func (v *Validator) Choice(field, value string, known ...string) {
+	v.Require(value == "" || slices.Contains(known, value), field,
+		"must be %s%s", strings.Join(known, " or "), suggest.Hint(value, known))
+}
+
+// between records an error unless low <= x <= high.
+func between[T int | float64](v *Validator, field string, x, low, high T) {
+	v.Require(x >= low && x <= high, field, "must be %s to %s", measure.Comma(int64(low)), measure.Comma(int64(high)))
+}
+
+var groupName = regexp.MustCompile(`^[\w.-]{1,32}$`)
+
+// Validate returns the invalid fields of a normalized workload.
+func (w Workload) Validate() []*FieldError {
+	var v Validator
+	v.Choice("server.cipher", w.Server.Cipher, CipherNone, CipherChaCha, CipherAES)
+	if w.Server.Semaphore != 0 {
+		between(&v, "server.max_concurrent_io", w.Server.Semaphore, MinSemaphore, MaxSemaphore)
+	}
+	for i, g := range w.Streams {
+		at := fmt.Sprintf("streams[%d]", i)
+		if len(w.Streams) > 1 || g.Name != "" {
+			taken := slices.ContainsFunc(w.Streams[:i], func(other StreamGroup) bool { return other.Name == g.Name })
+			v.Require(groupName.MatchString(g.Name) && !taken, at+".name",
+				"must be unique, with up to 32 letters, digits, dots, dashes or underscores")
+		}
+		before := len(v.Errors)
+		if v.group(at+".", g); len(v.Errors) == before {
+			conflict := g.conflict()
+			v.Require(conflict == "", at, "%s", conflict)
+		}
+	}
+	v.Require(len(v.Errors) > 0 || w.Rate() > 0, "streams", "must have a group with a rate above zero")
+	return v.Errors
+}
+
+// group records an error for each field of g that is out of range. at is the prefix of their paths.
+func (v *Validator) group(at string, g StreamGroup) {
+	between(v, at+"count", g.Count, 1, MaxCount)
+	between(v, at+"rate", g.Rate, 0, MaxRate)
+	v.Require(g.Size > 0 && g.Size <= MaxMessageSize, at+"size", "must be 1B to %s", MaxMessageSize)
+	between(v, at+"replicas", g.Replicas, 1, MaxReplicas)
+	between(v, at+"keys", g.Keys, 0, MaxKeys)
+	between(v, at+"erase_rate", g.EraseRate, 0, MaxRate)
+	between(v, at+"atomic_batch", g.AtomicBatch, 0, MaxAtomicBatch)
+
+	v.settings(at+"config.", StreamSchema, g.Config)
+	for i, consumers := range g.Consumers {
+		at := fmt.Sprintf("%sconsumers[%d].", at, i)
+		between(v, at+"count", consumers.Count, 0, MaxCount)
+		between(v, at+"fanout", consumers.Fanout, 0, MaxCount)
+		v.settings(at+"config.", ConsumerSchema, consumers.Config)
+	}
+}
+
+// settings records an error for each field of config that its schema rejects.
+func (v *Validator) settings(at string, s Schema, config any) {
+	fields := jsonFields(config)
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		err := s.applied[key](&StreamGroup{}, fields[key])
+		v.Require(err == nil, at+key, "%v", err)
+	}
+}
+
+// conflict describes settings of g that contradict each other, or that nats-server rejects together. It
+// returns "" if there are none.
+func (g StreamGroup) conflict() string {
+	workQueue := g.Config.Retention == RetentionWorkQueue
+	switch {
+	case g.Async() && g.Replicated():
+		return fmt.Sprintf("persist_mode async needs 1 replica, not %d", g.Replicas)
+	case g.Async() && g.AtomicBatch > 0:
+		return "a stream with persist_mode async does not accept atomic batches"
+	case g.EraseRate > g.Rate:
+		return fmt.Sprintf("the erase rate, %v/s, exceeds the message rate, %v/s", g.EraseRate, g.Rate)
+	case g.Stored > 0 && g.Stored < g.Size:
+		return fmt.Sprintf("the stored size, %s, is less than one message", g.Stored.Human())
+	case workQueue && len(g.Consumers) > 1:
+		return "a work queue delivers each message to one consumer, so it has one consumer group"
+	}
+	for _, c := range g.Consumers {
+		switch replicas := cmp.Or(c.Config.Replicas, g.Replicas); {
+		case workQueue && c.Fanout > 1:
+			return fmt.Sprintf("fan-out %v: a work queue delivers each message to one consumer", c.Fanout)
+		case c.Fanout > float64(c.Count):
+			return fmt.Sprintf("fan-out %v exceeds the number of consumers, %d", c.Fanout, c.Count)
+		case workQueue && c.Config.AckPolicy != "":
+			return "the consumers of a work queue need ack_policy explicit"
+		case replicas > g.Replicas:
+			return fmt.Sprintf("consumers cannot have more replicas (%d) than their stream (%d)", replicas, g.Replicas)
+		case replicas < g.Replicas && g.Config.RemovesOnAck():
+			return fmt.Sprintf("with retention %s, consumers need as many replicas as their stream (%d)",
+				g.Config.Retention, g.Replicas)
+		}
+	}
+	return ""
+}

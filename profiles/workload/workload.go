@@ -1,0 +1,344 @@
+// Package workload describes the load on one nats-server. Workload is its only form, from flags and
+// profiles to the probes, the load generator and the result file.
+package workload
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"storebench/results/measure"
+)
+
+// Workload is what one nats-server stores and how it is configured. All its stream groups run at once.
+type Workload struct {
+	Server  Server        `yaml:"server,omitempty" json:"server"`
+	Streams []StreamGroup `yaml:"streams" json:"streams"`
+}
+
+// StreamGroup is a number of streams with the same settings, over which its load is spread evenly. The
+// workload flags describe one group. Rates, keys and sizes other than Size are totals of the group.
+type StreamGroup struct {
+	// Name identifies the group in reports. It is required if there are several.
+	Name     string       `yaml:"name,omitempty" json:"name,omitempty"`
+	Count    int          `yaml:"count" json:"count"`
+	Rate     float64      `yaml:"rate" json:"rate"` // msg/s; 0 for idle streams
+	Size     measure.Size `yaml:"size" json:"size"` // of a payload
+	Replicas int          `yaml:"replicas" json:"replicas"`
+	// Keys is the number of keys, or subjects; see EffectiveKeys.
+	Keys   int          `yaml:"keys,omitempty" json:"keys,omitempty"`
+	Stored measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"` // 0 if unspecified
+	// EraseRate is the messages per second that clients delete with erasure, at most Rate.
+	EraseRate float64 `yaml:"erase_rate,omitempty" json:"erase_rate,omitempty"`
+	// AtomicBatch is the number of messages per atomic batch; 0 means no batches.
+	AtomicBatch int             `yaml:"atomic_batch,omitempty" json:"atomic_batch,omitempty"`
+	Config      StreamConfig    `yaml:"config,omitempty" json:"config,omitzero"`
+	Consumers   []ConsumerGroup `yaml:"consumers,omitempty" json:"consumers,omitempty"`
+	// NotCovered names the given settings that affect storage I/O but are not run, such as "stream mirror".
+	NotCovered []string `yaml:"not_covered,omitempty" json:"not_covered,omitempty"`
+}
+
+// StreamConfig has the settings of nats-server's StreamConfig that a run applies to each stream.
+// The zero value is the server's default, and a limit of 0 means unlimited.
+type StreamConfig struct {
+	Retention         string       `yaml:"retention,omitempty" json:"retention,omitempty"`
+	MaxMsgsPerSubject int          `yaml:"max_msgs_per_subject,omitempty" json:"max_msgs_per_subject,omitempty"`
+	MaxBytes          measure.Size `yaml:"max_bytes,omitempty" json:"max_bytes,omitempty"`
+	MaxMsgs           int          `yaml:"max_msgs,omitempty" json:"max_msgs,omitempty"`
+	MaxAge            Duration     `yaml:"max_age,omitempty" json:"max_age,omitempty"`
+	PersistMode       string       `yaml:"persist_mode,omitempty" json:"persist_mode,omitempty"`
+	Compression       string       `yaml:"compression,omitempty" json:"compression,omitempty"`
+}
+
+// ConsumerGroup is a number of consumers with the same settings, spread evenly over the streams of a group.
+type ConsumerGroup struct {
+	Count int `yaml:"count" json:"count"`
+	// Fanout is the mean number of these consumers that receive each message; see EffectiveFanout.
+	Fanout float64        `yaml:"fanout,omitempty" json:"fanout,omitempty"`
+	Config ConsumerConfig `yaml:"config,omitempty" json:"config,omitzero"`
+}
+
+// ConsumerConfig has the settings of nats-server's ConsumerConfig that a run applies to each
+// consumer. The zero value is a durable consumer that acknowledges each message.
+type ConsumerConfig struct {
+	AckPolicy  string `yaml:"ack_policy,omitempty" json:"ack_policy,omitempty"`
+	MemStorage bool   `yaml:"mem_storage,omitempty" json:"mem_storage,omitempty"`
+	Replicas   int    `yaml:"num_replicas,omitempty" json:"num_replicas,omitempty"` // 0: as many as its stream
+}
+
+// Server has the settings of nats-server that affect storage.
+type Server struct {
+	Version      string       `yaml:"version,omitempty" json:"version,omitempty"` // empty for the linked one
+	SyncInterval SyncInterval `yaml:"sync_interval,omitempty" json:"sync_interval"`
+	Cipher       string       `yaml:"cipher,omitempty" json:"cipher,omitempty"`
+	// Semaphore is max_concurrent_io. Before a run, 0 is replaced by the default of Version.
+	Semaphore int `yaml:"max_concurrent_io" json:"max_concurrent_io,omitempty"`
+
+	// These follow from Version, and are set before a run. FsyncPerMessage reports that the server cannot
+	// batch the fsyncs of a replicated stream, and FixedSemaphore that it lacks max_concurrent_io.
+	FsyncPerMessage bool `yaml:"-" json:"fsync_per_message,omitempty"`
+	FixedSemaphore  bool `yaml:"-" json:"fixed_semaphore,omitempty"`
+}
+
+// The values of the settings. The first of each line is the default, which Normalize replaces by "".
+const (
+	RetentionLimits, RetentionInterest, RetentionWorkQueue = "limits", "interest", "workqueue"
+	PersistDefault, PersistAsync                           = "default", "async"
+	CompressionNone, CompressionS2                         = "none", "s2"
+	AckExplicit, AckAll, AckNone                           = "explicit", "all", "none"
+	CipherNone, CipherChaCha, CipherAES                    = "none", "chacha", "aes"
+)
+
+// Defaults of a Workload.
+const (
+	DefaultReplicas     = 3
+	DefaultKeys         = 10_000
+	DefaultSyncInterval = 2 * time.Minute // defaultSyncInterval in nats-server's filestore.go
+)
+
+// Clone returns a copy of w that shares nothing with it.
+func (w Workload) Clone() Workload {
+	w.Streams = slices.Clone(w.Streams)
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		g.Consumers, g.NotCovered = slices.Clone(g.Consumers), slices.Clone(g.NotCovered)
+	}
+	return w
+}
+
+// Normalize gives each setting one spelling, so that equal workloads compare as equal. It fills in the
+// counts that a file may omit, and removes empty consumer groups.
+func (w *Workload) Normalize() {
+	if w.Server.Cipher == CipherNone {
+		w.Server.Cipher = ""
+	}
+	if w.Server.SyncInterval == SyncInterval(DefaultSyncInterval) {
+		w.Server.SyncInterval = 0
+	}
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		g.Count, g.Replicas = cmp.Or(g.Count, 1), cmp.Or(g.Replicas, DefaultReplicas)
+		StreamSchema.normalize(g, g.Config)
+		for j, c := range g.Consumers {
+			ConsumerSchema.normalize(&StreamGroup{Consumers: g.Consumers[j:]}, c.Config)
+		}
+		g.Consumers = slices.DeleteFunc(g.Consumers, func(c ConsumerGroup) bool { return c.Count == 0 })
+		if len(g.Consumers) == 0 {
+			g.Consumers = nil
+		}
+		if g.AtomicBatch > 0 {
+			g.setNotCovered("stream allow_atomic", false)
+		}
+	}
+}
+
+// Sum adds up a quantity over the stream groups of w.
+func Sum[T ~int | ~int64 | ~float64](w Workload, of func(StreamGroup) T) (total T) {
+	for _, g := range w.Streams {
+		total += of(g)
+	}
+	return total
+}
+
+// Rate returns the msg/s of all streams.
+func (w Workload) Rate() float64 { return Sum(w, func(g StreamGroup) float64 { return g.Rate }) }
+
+// StreamCount returns the number of streams.
+func (w Workload) StreamCount() int { return Sum(w, func(g StreamGroup) int { return g.Count }) }
+
+// ConsumerCount returns the number of consumers.
+func (w Workload) ConsumerCount() int { return Sum(w, StreamGroup.ConsumerCount) }
+
+// Stored returns the size of all streams, or 0 if no group specifies it.
+func (w Workload) Stored() measure.Size {
+	return Sum(w, func(g StreamGroup) measure.Size { return g.Stored })
+}
+
+// RaftGroups returns the number of Raft groups on the server: the meta group plus one per replicated
+// stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go). In a cluster of more
+// than three servers, each has fewer.
+func (w Workload) RaftGroups() int {
+	return 1 + Sum(w, func(g StreamGroup) int {
+		if !g.Replicated() {
+			return 0
+		}
+		return g.Count + g.CountConsumers(g.Replicates)
+	})
+}
+
+// Replicated reports whether any stream has replicas.
+func (w Workload) Replicated() bool { return slices.ContainsFunc(w.Streams, StreamGroup.Replicated) }
+
+// WaitsForFsync reports whether the acks of any message wait for an fsync.
+func (w Workload) WaitsForFsync() bool {
+	return slices.ContainsFunc(w.Streams, func(g StreamGroup) bool { return g.Rate > 0 && w.Server.WaitsForFsync(g) })
+}
+
+// Subject returns the measure.Measurement.Subject of group i: its name, or "" if it is the only one.
+func (w Workload) Subject(i int) string {
+	if len(w.Streams) == 1 {
+		return ""
+	}
+	return w.Streams[i].Name
+}
+
+// Only returns the part of w that a subject refers to: the group of that name, or else all of w.
+func (w Workload) Only(subject string) Workload {
+	if i := slices.IndexFunc(w.Streams, func(g StreamGroup) bool { return g.Name == subject }); i >= 0 {
+		w.Streams = w.Streams[i : i+1]
+	}
+	return w
+}
+
+// NotCovered returns the settings of all groups that affect storage I/O but are not run, sorted.
+func (w Workload) NotCovered() (names []string) {
+	for _, g := range w.Streams {
+		names = append(names, g.NotCovered...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Scaled returns the whole workload grown or shrunk by factor: its rates, streams, consumers, keys
+// and stored bytes. Each rate has three significant digits, and no count falls to 0.
+func (w Workload) Scaled(factor float64) Workload {
+	if w = w.Clone(); factor == 1 {
+		return w
+	}
+	count := func(n int) int { return max(min(n, 1), int(math.Round(float64(n)*factor))) }
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		g.Rate = measure.RoundSignificant(g.Rate*factor, 3)
+		g.EraseRate = min(g.Rate, g.EraseRate*factor)
+		g.Count, g.Keys = count(g.Count), count(g.EffectiveKeys())
+		for j := range g.Consumers {
+			c := &g.Consumers[j]
+			c.Count = count(c.Count)
+			c.Fanout = min(c.Fanout, float64(c.Count))
+		}
+		if g.Stored > 0 {
+			g.Stored = max(g.Size, measure.Size(float64(g.Stored)*factor))
+		}
+	}
+	return w
+}
+
+// Replicated reports whether the streams have replicas, and thus Raft groups.
+func (g StreamGroup) Replicated() bool { return g.Replicas > 1 }
+
+// Replicates reports whether consumers with the settings c have replicas, and thus Raft groups.
+func (g StreamGroup) Replicates(c ConsumerConfig) bool { return g.Replicated() && c.Replicas != 1 }
+
+// Async reports whether the streams acknowledge a message before they write it.
+func (g StreamGroup) Async() bool { return g.Config.PersistMode == PersistAsync }
+
+// BatchSize returns the messages per publish.
+func (g StreamGroup) BatchSize() int64 { return int64(max(1, g.AtomicBatch)) }
+
+// PublishRate returns the publishes per second, each of which is a message or an atomic batch.
+func (g StreamGroup) PublishRate() float64 { return g.Rate / float64(g.BatchSize()) }
+
+// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys.
+func (g StreamGroup) EffectiveKeys() int {
+	if g.Config.MaxMsgsPerSubject > 0 {
+		return cmp.Or(g.Keys, DefaultKeys)
+	}
+	return g.Keys
+}
+
+// CountConsumers returns the number of consumers whose settings match.
+func (g StreamGroup) CountConsumers(match func(ConsumerConfig) bool) (n int) {
+	for _, c := range g.Consumers {
+		if match(c.Config) {
+			n += c.Count
+		}
+	}
+	return n
+}
+
+// ConsumerCount returns the number of consumers of all streams of g.
+func (g StreamGroup) ConsumerCount() int {
+	return g.CountConsumers(func(ConsumerConfig) bool { return true })
+}
+
+// DurableConsumers returns the number of consumers that keep their state on the volume.
+func (g StreamGroup) DurableConsumers() int { return g.CountConsumers(ConsumerConfig.Durable) }
+
+// FirstConsumers returns the consumer group that the consumer flags describe. It adds an empty one if
+// g has none.
+func (g *StreamGroup) FirstConsumers() *ConsumerGroup {
+	if len(g.Consumers) == 0 {
+		g.Consumers = []ConsumerGroup{{}}
+	}
+	return &g.Consumers[0]
+}
+
+// EffectiveFanout returns the number of consumers that receive each message. The default is 1.
+func (c ConsumerGroup) EffectiveFanout() float64 { return min(cmp.Or(c.Fanout, 1), float64(c.Count)) }
+
+// Durable reports whether the consumer keeps its state on the volume.
+func (c ConsumerConfig) Durable() bool { return !c.MemStorage }
+
+// Watcher returns the settings of a KV watcher, which is an ordered consumer.
+func Watcher() ConsumerConfig {
+	return ConsumerConfig{AckPolicy: AckNone, MemStorage: true, Replicas: 1}
+}
+
+// The kinds of stream, which are shorthands for stream and consumer settings.
+const (
+	KindStream    = "stream"    // limits retention
+	KindWorkQueue = "workqueue" // an ack removes the message
+	KindInterest  = "interest"  // the ack of the last consumer removes the message
+	KindKV        = "kv"        // a message replaces an earlier value of its key
+)
+
+// RemovesOnAck reports whether acks remove messages from the stream.
+func (c StreamConfig) RemovesOnAck() bool {
+	return c.Retention == RetentionWorkQueue || c.Retention == RetentionInterest
+}
+
+// Kind returns the kind that describes c best.
+func (c StreamConfig) Kind() string {
+	switch {
+	case c.Retention == RetentionWorkQueue:
+		return KindWorkQueue
+	case c.Retention == RetentionInterest:
+		return KindInterest
+	case c.MaxMsgsPerSubject > 0:
+		return KindKV
+	}
+	return KindStream
+}
+
+// SetKind replaces the retention, the limit per subject and the consumer settings with those of a kind.
+func (g *StreamGroup) SetKind(kind string) {
+	consumers := &g.FirstConsumers().Config
+	g.Config.Retention, g.Config.MaxMsgsPerSubject, *consumers = "", 0, ConsumerConfig{}
+	switch kind {
+	case KindWorkQueue:
+		g.Config.Retention = RetentionWorkQueue
+	case KindInterest:
+		g.Config.Retention = RetentionInterest
+	case KindKV:
+		g.Config.MaxMsgsPerSubject, *consumers = 1, Watcher()
+	}
+}
+
+// Encrypted reports whether the server encrypts its store.
+func (s Server) Encrypted() bool { return s.Cipher != "" && s.Cipher != CipherNone }
+
+// SyncAlways reports whether sync_interval is always.
+func (s Server) SyncAlways() bool { return s.SyncInterval == SyncAlways }
+
+// WaitsForFsync reports whether the acks of g wait for an fsync. An async stream ignores SyncAlways.
+func (s Server) WaitsForFsync(g StreamGroup) bool { return s.SyncAlways() && !g.Async() }
+
+// GroupCommit reports whether concurrent messages of a stream of g share an fsync of its Raft log.
+func (s Server) GroupCommit(g StreamGroup) bool {
+	return s.WaitsForFsync(g) && g.Replicated() && !s.FsyncPerMessage
+}
+
+// SyncsEachMessage reports whether a stream of g syncs every write to its store, rather than leaving
+// that to its Raft log or the periodic sync.
+func (s Server) SyncsEachMessage(g StreamGroup) bool { return s.WaitsForFsync(g) && !s.GroupCommit(g) }

@@ -1,0 +1,210 @@
+package evaluate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// TestRun modifies a passing run and checks the verdict.
+func TestRun(t *testing.T) {
+	type edit = func(*results.Run)
+	incident := func(kind results.IncidentKind) edit {
+		return func(run *results.Run) {
+			run.Incidents = []results.Incident{{Kind: kind, Step: "fsync", Round: 2, At: started.Add(time.Second)}}
+		}
+	}
+	rounds := func(all ...measure.Round) edit {
+		return func(run *results.Run) { run.Rounds = runOf(t, all).Rounds }
+	}
+	threshold := func(text string) edit {
+		return func(run *results.Run) {
+			run.Thresholds = append(run.Thresholds, newThreshold(t, text, profiles.LevelFail))
+		}
+	}
+	skippedStep := func(m measure.Metric) edit {
+		return func(run *results.Run) {
+			run.Steps = slices.Insert(run.Steps, 0,
+				results.Step{Name: "other", Metrics: []measure.Metric{m}, Skipped: true})
+		}
+	}
+	baseline := func(status results.Status) edit {
+		return func(run *results.Run) { run.Baseline = &results.Baseline{Status: status} }
+	}
+	slowRound := latencies(ops(1000, 50*ms))
+	var (
+		slow         = rounds(slowRound)
+		contended    = rounds(withSystem(slowRound, measure.SystemStats{CPU: &measure.CPU{Steal: .7}}))
+		few, noData  = rounds(latencies(ops(20, ms))), rounds()
+		outOfTime    = incident(results.OutOfTime)
+		warning      = func(run *results.Run) { run.Thresholds[0].Level = profiles.LevelWarn }
+		noThresholds = func(run *results.Run) { run.Thresholds = nil }
+		notDurable   = func(run *results.Run) { run.Volume.Durability.State = system.NotDurable }
+		soak         = func(run *results.Run) { run.Profile.Soak = true }
+		skipAll      = func(run *results.Run) { run.Steps[0].Skipped, run.Rounds = true, nil }
+	)
+	const passed = "fsync.p99 passed"
+	for _, tt := range []struct {
+		name     string
+		edits    []edit
+		want     results.Status
+		findings []string // ID, outcome and reason
+	}{
+		{"unchanged", nil, pass, []string{passed}},
+		{"stalled", []edit{incident(results.Stalled)}, fail, []string{"stalled failed", passed}},
+		{"an I/O error", []edit{incident(results.VolumeError)}, fail, []string{"error failed", passed}},
+		{"tool error", []edit{incident(results.ToolError)}, inconclusive, []string{"tool-error inconclusive", passed}},
+		{"the reserve was reached", []edit{incident(results.Full)}, inconclusive,
+			[]string{"full inconclusive", passed}},
+		{"impact on live data", []edit{incident(results.LiveImpact)}, inconclusive,
+			[]string{"live-impact inconclusive", passed}},
+		{"a stall outside the measurements", []edit{incident(results.SlowOperation)}, inconclusive,
+			[]string{"slow-operation inconclusive", passed}},
+		{"aborted", []edit{incident(results.Aborted)}, inconclusive, []string{"aborted inconclusive", passed}},
+		{"interrupted", []edit{incident(results.Interrupted)}, inconclusive,
+			[]string{"interrupted inconclusive", passed}},
+		{"an interrupted soak", []edit{incident(results.Interrupted), soak}, pass, []string{passed}},
+		{"unknown incident kind", []edit{incident("flood")}, inconclusive, []string{"flood inconclusive", passed}},
+		{"out of time with enough data", []edit{outOfTime}, pass, []string{passed}},
+		{"out of time without data", []edit{outOfTime, noData}, inconclusive, []string{"fsync.p99 not-measured"}},
+		{"out of time with too little data", []edit{outOfTime, few}, inconclusive,
+			[]string{"fsync.p99 inconclusive too-few-samples"}},
+		{"volume not durable", []edit{notDurable}, fail, []string{"durable failed", passed}},
+		{"peer servers in memory", []edit{func(run *results.Run) {
+			peers := &system.Volume{Durability: system.Durability{State: system.NotDurable}}
+			run.TestCluster = &results.TestCluster{Peers: peers}
+		}}, pass, []string{passed}},
+		{"no thresholds", []edit{noThresholds}, inconclusive, nil},
+		{"no thresholds, volume not durable", []edit{noThresholds, notDurable}, fail, []string{"durable failed"}},
+		{"an empty run", []edit{func(run *results.Run) { *run = results.Run{} }}, inconclusive, nil},
+		{"as fast as the baseline", []edit{baseline(pass)}, pass, []string{passed}},
+		{"slower than the baseline", []edit{baseline(fail)}, fail, []string{"baseline failed", passed}},
+		{"maybe slower", []edit{baseline(inconclusive)}, inconclusive, []string{"baseline inconclusive", passed}},
+
+		{"a warning", []edit{warning, slow}, warn, []string{"fsync.p99 warned"}},
+		{"a warning that stays undecided", []edit{warning, few}, warn, []string{"fsync.p99 undecided too-few-samples"}},
+		{"a warning without data", []edit{warning, noData}, inconclusive, []string{"fsync.p99 not-measured"}},
+		{"warning caused by CPU contention", []edit{warning, contended, threshold("fsync.max < 2s")}, pass,
+			[]string{"fsync.p99 contended cpu-contention", "fsync.max passed"}},
+		{"only threshold undecided due to CPU contention", []edit{warning, contended}, inconclusive,
+			[]string{"fsync.p99 contended cpu-contention"}},
+
+		{"fail over inconclusive", []edit{slow, incident(results.ToolError)}, fail,
+			[]string{"tool-error inconclusive", "fsync.p99 failed"}},
+		{"inconclusive over warn", []edit{warning, slow, incident(results.ToolError)}, inconclusive,
+			[]string{"tool-error inconclusive", "fsync.p99 warned"}},
+
+		{"the step was skipped", []edit{skippedStep(measure.DirSync), threshold("dir_sync.p99 < 10ms")},
+			results.Incomplete,
+			[]string{passed, "dir_sync.p99 skipped"}},
+		{"a step without thresholds was skipped", []edit{skippedStep(measure.DirSync)}, results.Incomplete,
+			[]string{passed}},
+		{"all steps were skipped", []edit{skipAll}, inconclusive, []string{"fsync.p99 skipped"}},
+		{"the skipped step measures another metric", []edit{noData, skippedStep(measure.DirSync)}, inconclusive,
+			[]string{"fsync.p99 not-measured"}},
+		{"skipped step does not hide a step without data", []edit{noData, skippedStep(measure.Fsync)}, inconclusive,
+			[]string{"fsync.p99 not-measured"}},
+		{"skipped step does not hide a failure", []edit{slow, skippedStep(measure.Fsync)}, fail,
+			[]string{"fsync.p99 failed"}},
+
+		{"value missing from some rounds", []edit{threshold("last_checksum_batch < 4s"), func(run *results.Run) {
+			run.Steps[0].Metrics = append(run.Steps[0].Metrics, measure.LastChecksumBatch)
+			run.Rounds[0].Add(measure.Value(measure.LastChecksumBatch, 1))
+		}}, inconclusive, []string{passed, "last_checksum_batch inconclusive missing-rounds"}},
+		{"a round's warning does not prevent a pass", []edit{func(run *results.Run) {
+			run.Rounds[0].Warnings = []string{"the cache was warm"}
+		}}, pass, []string{passed}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			run := runOf(t, times(3, latencies(ops(1000, ms))), "fsync.p99 < 10ms")
+			for _, change := range tt.edits {
+				change(run)
+			}
+			v := Run(run)
+			var got []string
+			for _, f := range v.Findings {
+				got = append(got, strings.TrimSpace(fmt.Sprint(f.ID(), " ", f.Outcome, " ", f.Reason)))
+			}
+			if v.Status != tt.want || !slices.Equal(got, tt.findings) {
+				t.Errorf("%s with %q, want %s with %q", v.Status, got, tt.want, tt.findings)
+			}
+		})
+	}
+}
+
+func TestMerged(t *testing.T) {
+	newRun := func(latency time.Duration, kinds ...results.IncidentKind) *results.Run {
+		run := runOf(t, one(latencies(ops(60, latency))), "fsync.p99 < 10ms")
+		for _, kind := range kinds {
+			run.Incidents = append(run.Incidents, results.Incident{Kind: kind})
+		}
+		return run
+	}
+	skipped := runtest.Empty(t, "fsync.p99 < 10ms")
+	skipped.Steps = []results.Step{{Name: "fsync", Metrics: []measure.Metric{measure.Fsync}, Skipped: true}}
+	for _, tt := range []struct {
+		name         string
+		older, newer *results.Run
+		want         results.Status
+	}{
+		{"enough samples together", newRun(ms), newRun(ms), pass},
+		{"one slow run", newRun(50 * ms), newRun(ms), fail},
+		{"an I/O error in one run", newRun(ms, results.VolumeError), newRun(ms), fail},
+		{"a tool error in one run", newRun(ms), newRun(ms, results.ToolError), pass},
+		{"a tool error in each run", newRun(ms, results.ToolError), newRun(ms, results.ToolError), inconclusive},
+		{"the newer run skipped the step that failed", newRun(50 * ms), skipped, fail},
+	} {
+		tt.newer.Started = started.Add(time.Hour)
+		merged, v := Merged([]*results.Run{tt.newer, tt.older})
+		if v.Status != tt.want || !merged.Started.Equal(tt.newer.Started) {
+			t.Errorf("%s: %v for the run of %v, want %v for the newer", tt.name, v.Status, merged.Started, tt.want)
+		}
+	}
+}
+
+func TestCertainFailure(t *testing.T) {
+	slow := latencies(ops(1000, 50*ms))
+	contended := withSystem(slow, measure.SystemStats{CPU: &measure.CPU{Steal: .5}})
+	for _, tt := range []struct {
+		name, threshold string
+		rounds          []measure.Round
+		planned         int
+		want            bool
+	}{
+		{"not started", "fsync.max < 10ms", nil, 5, false},
+		{"passes", "fsync.max < 1s", one(slow), 5, false},
+		{"first round", "fsync.max < 10ms", one(slow), 5, true},
+		{"CPU contention", "fsync.max < 10ms", one(contended), 1, false},
+		{"first round", "backlog < 1s", values(measure.Backlog, 2), 5, true},
+		{"first round", "fsync.p99 < 10ms", one(slow), 5, false},
+		{"second round", "fsync.p99 < 10ms", times(2, slow), 5, true},
+		{"only round", "fsync.p99 < 10ms", one(slow), 1, true},
+		{"first round", "write_iops > 400/s", values(measure.WriteIOPS, 100), 5, false},
+		{"second round", "write_iops > 400/s", values(measure.WriteIOPS, 100, 100), 5, true},
+		{"a dip", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 5, false},
+		{"a drop in the last round", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 2, true},
+	} {
+		run := thresholdRun(t, tt.threshold, tt.rounds)
+		run.Steps[0].Rounds = tt.planned
+		if got := CertainFailure(run) != nil; got != tt.want {
+			t.Errorf("%s, %s: certain failure %v, want %v", tt.threshold, tt.name, got, tt.want)
+		}
+		run.Thresholds[0].Level = profiles.LevelWarn
+		if f := CertainFailure(run); f != nil {
+			t.Errorf("%s, %s: certain failure at level warn", tt.threshold, tt.name)
+		}
+	}
+	run := runOf(t, nil)
+	run.Volume.Durability.State = system.NotDurable
+	if f := CertainFailure(run); f == nil || f.Rule != RuleDurable {
+		t.Errorf("certain failure of a volume that is not durable: %+v", f)
+	}
+}

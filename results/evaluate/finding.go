@@ -1,0 +1,195 @@
+package evaluate
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
+)
+
+// Finding is the outcome of a threshold for one subject, or of a rule about the run. It holds no text:
+// package render describes it.
+type Finding struct {
+	Rule    Rule    `json:"rule"`
+	Outcome Outcome `json:"outcome"`
+	Reason  Reason  `json:"reason,omitempty"`
+
+	// Threshold is set for RuleThreshold. Its bound is absolute unless the demand is unknown.
+	Threshold *profiles.Threshold `json:"threshold,omitempty"`
+	// Subject is the stream group or the server that the finding is about; see measure.Measurement.
+	Subject string `json:"subject,omitempty"`
+	// Value is what was observed, in the base unit; nil if that is unknown. AtLeast reports that it is a
+	// lower bound, because operations timed out or the load generator limited a rate.
+	Value   *float64 `json:"value,omitempty"`
+	AtLeast bool     `json:"at_least,omitempty"`
+	// Bound is what a rule about the run compared Value with; see the reasons.
+	Bound float64      `json:"bound,omitempty"`
+	Cause *cause.Cause `json:"cause,omitempty"`
+
+	Incident *results.Incident `json:"incident,omitempty"` // of RuleIncident
+	Slowdown *Slowdown         `json:"slowdown,omitempty"` // of RuleSlowdown
+	// Readings are all those that a threshold was evaluated on, and Missed those behind a miss.
+	Readings, Missed measure.Readings `json:"-"`
+}
+
+// Rule identifies what a finding checked.
+type Rule string
+
+// The rules. All but the first are about the run as a whole; see rules.go.
+const (
+	RuleThreshold Rule = "threshold"
+	RuleDurable   Rule = "durable"
+	RuleSupported Rule = "supported-file-system"
+	RuleNoopSync  Rule = "fsync-reaches-storage"
+	RuleIncident  Rule = "incident"
+	RuleSlowdown  Rule = "sustained-slowdown"
+	RuleSpace     Rule = "free-space"
+	RuleFullRate  Rule = "stream-at-full-rate"
+	RuleBaseline  Rule = "baseline"
+	RuleConfirmed Rule = "load-confirmed" // of a plan
+)
+
+// Outcome is the result of a finding.
+type Outcome string
+
+// The outcomes.
+const (
+	Passed Outcome = "passed"
+	Warned Outcome = "warned"
+	Failed Outcome = "failed"
+	// Inconclusive has data that allows neither a pass nor a failure.
+	Inconclusive Outcome = "inconclusive"
+	// Undecided is Inconclusive at level warn, so the worst that it can be is a warning.
+	Undecided Outcome = "undecided"
+	// Contended is Undecided only because of CPU contention. That is no evidence against the volume.
+	Contended   Outcome = "contended"
+	NotMeasured Outcome = "not-measured"
+	Skipped     Outcome = "skipped" // the user left its step out
+)
+
+// Status returns the verdict of a run that has only this outcome.
+func (o Outcome) Status() results.Status {
+	switch o {
+	case Passed, Contended, Skipped:
+		return results.Pass
+	case Warned, Undecided:
+		return results.Warn
+	case Failed:
+		return results.Fail
+	}
+	return results.Inconclusive
+}
+
+// Reason says why a finding has its outcome, where the comparison of its value does not.
+type Reason string
+
+// The reasons of a threshold.
+const (
+	RateDropped      Reason = "rate-dropped"      // the last round counts, since it was far below the median, Bound
+	TooFewSamples    Reason = "too-few-samples"   // for a percentile
+	Unfinished       Reason = "unfinished"        // operations timed out before they reached the bound
+	CPUContention    Reason = "cpu-contention"    // a miss under CPU contention while the device was not slow
+	GeneratorLimited Reason = "generator-limited" // the load generator did not reach the required rate
+	WarmCache        Reason = "warm-cache"        // reads that had to be cold may have been cached
+	MissingRounds    Reason = "missing-rounds"    // the step had Bound rounds, and some did not measure the metric
+	Hung             Reason = "hung"              // the canary did not record the write that hung
+	NoDemand         Reason = "no-demand"         // the bound is relative, and the workload did not run
+)
+
+// The reasons of RuleNoopSync.
+const (
+	FileSyncWithoutIO Reason = "file-sync-without-io" // Value I/O requests during Bound fdatasyncs
+	DirSyncWithoutIO  Reason = "dir-sync-without-io"  // the same during directory syncs
+	FileSyncTooFast   Reason = "file-sync-too-fast"   // its median, Value, is that of a system call alone
+	DirSyncTooFast    Reason = "dir-sync-too-fast"    // its median, Value, is far below Bound, that of a file
+)
+
+// Metric returns the metric of a threshold, and "" for any other rule.
+func (f Finding) Metric() measure.Metric {
+	if f.Threshold == nil {
+		return ""
+	}
+	return f.Threshold.Metric
+}
+
+// ID returns the ID of a threshold's statistic, such as fsync.p99, the kind of an incident, or the rule.
+func (f Finding) ID() string {
+	switch {
+	case f.Threshold != nil:
+		return f.Threshold.ID()
+	case f.Incident != nil:
+		return string(f.Incident.Kind)
+	}
+	return string(f.Rule)
+}
+
+// IsProblem reports whether f keeps a run from passing.
+func (f Finding) IsProblem() bool { return f.Outcome.Status() != results.Pass }
+
+// AboutDurability reports whether f concerns data safety and not performance.
+func (f Finding) AboutDurability() bool {
+	return f.Rule == RuleDurable || f.Rule == RuleSupported || f.Rule == RuleNoopSync
+}
+
+// AboutCapacity reports whether a miss of f means that the volume does not sustain a rate.
+func (f Finding) AboutCapacity() bool {
+	return f.Threshold != nil && (f.Threshold.Op.HigherIsBetter() || f.Metric() == measure.Backlog)
+}
+
+// IsIncident reports whether f is an incident of one of the kinds.
+func (f Finding) IsIncident(kinds ...results.IncidentKind) bool {
+	return f.Incident != nil && slices.Contains(kinds, f.Incident.Kind)
+}
+
+// Margin returns the factor between the value and the threshold, which is missed below 1. ok is false if
+// that is unknown.
+func (f Finding) Margin() (factor float64, ok bool) {
+	t := f.Threshold
+	switch {
+	case t == nil || f.Value == nil || *f.Value <= 0 || t.Value <= 0:
+		return math.Inf(1), false
+	case t.Op.HigherIsBetter():
+		return *f.Value / t.Value, true
+	case f.AtLeast && *f.Value <= t.Value:
+		return math.Inf(1), false
+	}
+	return t.Value / *f.Value, true
+}
+
+// BySeverity orders findings with the most important first: by status, then by rank, then by margin. A
+// durability warning precedes everything inconclusive, since no repeated run can remove it.
+func BySeverity(a, b Finding) int {
+	status := func(f Finding) results.Status {
+		if f.AboutDurability() {
+			return max(f.Outcome.Status(), results.Inconclusive)
+		}
+		return f.Outcome.Status()
+	}
+	marginA, _ := a.Margin()
+	marginB, _ := b.Margin()
+	return cmp.Or(cmp.Compare(status(b), status(a)), cmp.Compare(a.rank(), b.rank()),
+		cmp.Compare(b.Outcome.Status(), a.Outcome.Status()), cmp.Compare(marginA, marginB))
+}
+
+// rank orders findings of the same status by how much they explain. A hang explains every slow operation,
+// and a shortage of capacity explains a backlog and high latencies.
+func (f Finding) rank() int {
+	t := f.Threshold
+	switch {
+	case f.AboutDurability():
+		return 0
+	case t == nil && !f.IsIncident(results.Aborted):
+		return 1
+	case f.Outcome == Contended: // among those that pass
+		return 2
+	case f.Outcome == Undecided, f.Outcome == Skipped:
+		return 4
+	case t != nil && f.Value != nil && t.Op.HigherIsBetter() && !t.Passes(*f.Value):
+		return 2
+	}
+	return 3
+}

@@ -1,0 +1,127 @@
+package evaluate
+
+import (
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// volumeRules are the rules about the run as a whole that qualify a volume. No profile changes them.
+var volumeRules = []func(*results.Run) []Finding{durability, noopSync, sustainedSlowdown, freeSpace, partialStreams}
+
+// applyRules applies the rules about the run as a whole.
+func applyRules(run *results.Run) []Finding {
+	all := Incidents(run, run.Incidents)
+	if b := run.Baseline; b != nil && b.Status != results.Pass {
+		outcome := Inconclusive
+		if b.Status == results.Fail {
+			outcome = Failed
+		}
+		all = append(all, Finding{Rule: RuleBaseline, Outcome: outcome})
+	}
+	if run.Cluster == nil {
+		for _, rule := range volumeRules {
+			all = append(all, rule(run)...)
+		}
+	}
+	return all
+}
+
+// Incidents returns a finding for each of the incidents that affects the verdict of run.
+func Incidents(run *results.Run, incidents []results.Incident) (all []Finding) {
+	for _, in := range incidents {
+		f := Finding{Rule: RuleIncident, Outcome: Inconclusive, Incident: &in}
+		switch in.Kind {
+		case results.OutOfTime: // the thresholds have either enough data or too little
+			continue
+		case results.Interrupted:
+			if run.Profile.Soak { // Ctrl-C is a normal end
+				continue
+			}
+		case results.Unresponsive:
+			f.Outcome = Failed
+		case results.Rejected, results.StoreFull:
+			f.Outcome, f.Cause = Failed, &cause.Cause{Name: cause.ServerError}
+		case results.Stalled, results.VolumeError:
+			f.Outcome, f.Cause = Failed, new(incidentCause(run, in))
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// incidentCause returns the cause of a hang or an I/O error.
+func incidentCause(run *results.Run, in results.Incident) cause.Cause {
+	if in.Frozen {
+		return cause.Cause{Name: cause.Blocked}
+	}
+	c := causeCase(run, nil)
+	if in.Kind == results.Stalled {
+		for i := range run.Rounds {
+			c.Readings = append(c.Readings, measure.Reading{Round: &run.Rounds[i]})
+		}
+	}
+	return cause.OfIncident(c)
+}
+
+// causeCase returns the input of cause.Find for some readings.
+func causeCase(run *results.Run, readings measure.Readings) cause.Case {
+	return cause.Case{Volume: run.Volume, Limits: run.Host.Limits, Readings: readings}
+}
+
+// durability fails a volume that is known to lose synced data, and warns of an unsupported mount.
+func durability(run *results.Run) []Finding {
+	f := Finding{Rule: RuleDurable, Outcome: Failed, Cause: &cause.Cause{Name: cause.FileSystem}}
+	if run.Volume.Durability.State == system.NotDurable {
+		return []Finding{f}
+	}
+	if _, unsupported := run.Volume.Unsupported(); unsupported {
+		f.Rule, f.Outcome = RuleSupported, Warned
+		return []Finding{f}
+	}
+	return nil
+}
+
+// freeSpace fails a volume that has too little free space for the stored bytes. Value is what it has, and
+// Bound what they need.
+func freeSpace(run *results.Run) []Finding {
+	required, available := Space(run)
+	if run.Volume.SizeBytes == 0 || required <= available {
+		return nil
+	}
+	return []Finding{{Rule: RuleSpace, Outcome: Failed, Value: &available, Bound: required}}
+}
+
+// minSerialFsyncs is the fsync/s per stream from which its messages are taken to wait for the disk.
+// Snapshots and periodic syncs need less than one.
+const minSerialFsyncs = 10
+
+// partialStreams withholds a pass if not even one stream of a group ran at its full rate, although its
+// messages wait for fsync. A stream makes one fsync at a time, so the volume's capacity does not show
+// whether it would keep up. Value is the share of its rate that ran.
+func partialStreams(run *results.Run) (all []Finding) {
+	w, fraction := run.Workload, run.StepOf(measure.Backlog).Fraction
+	if fraction == 0 || len(run.Rounds.Readings(measure.Backlog)) == 0 {
+		return nil
+	}
+	for i, g := range w.Streams {
+		share, fsyncs := fraction*float64(g.Count), w.Only(g.Name).Demand().Fsyncs/float64(g.Count)
+		if share <= 0.99 && fsyncs >= minSerialFsyncs {
+			all = append(all, Finding{Rule: RuleFullRate, Outcome: Inconclusive, Subject: w.Subject(i), Value: &share})
+		}
+	}
+	return all
+}
+
+// blameThinPool names the thin pool as the cause of hangs, stalls, I/O errors and ENOSPC. A full
+// pool blocks writes for 60 s by default and then fails them (lvmthin(7)), while its volumes still
+// show free space.
+func blameThinPool(v system.Volume, findings []Finding) {
+	for i, f := range findings {
+		stalled := f.Metric() == measure.IOStall && f.Outcome == Failed
+		if v.ThinPool != nil && (stalled || f.IsIncident(results.Stalled, results.VolumeError, results.Full)) {
+			findings[i].Cause = &cause.Cause{Name: cause.ThinPool}
+		}
+	}
+}

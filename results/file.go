@@ -1,0 +1,156 @@
+package results
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// ToolName identifies a result file as storebench's.
+const ToolName = "storebench"
+
+// maxFileSize is the max size of a result file in bytes after decompression, far above any real run.
+const maxFileSize = 240 << 20
+
+// Schema is the version of the result file. Read rejects any other.
+const Schema = 4
+
+// File is a result file. Exactly one of Check, Plan and Bench is set.
+type File struct {
+	Schema int  `json:"schema"`
+	Tool   Tool `json:"tool"`
+	// Verdict is that of a check or a plan when the file was written, by version Rules of the evaluation
+	// rules. It is for scripts; storebench evaluates the run again.
+	Verdict *Status `json:"verdict,omitempty"`
+	Rules   int     `json:"rules_version,omitempty"`
+
+	Check *Run   `json:"check,omitempty"`
+	Plan  *Plan  `json:"plan,omitempty"`
+	Bench *Bench `json:"bench,omitempty"`
+}
+
+// Recording returns the recording of a check or a benchmark, or that of a plan's check.
+func (f File) Recording() *Recording {
+	switch {
+	case f.Plan != nil:
+		return &f.Plan.Check.Recording
+	case f.Bench != nil:
+		return &f.Bench.Recording
+	}
+	return &f.Check.Recording
+}
+
+// Encode returns the file as indented JSON. It fills in the schema and the tool.
+func (f File) Encode() ([]byte, error) {
+	f.Schema, f.Tool = Schema, f.Recording().Tool
+	var out bytes.Buffer
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", " ")
+	if err := enc.Encode(f); err != nil {
+		return nil, fmt.Errorf("encode result file: %w", err)
+	}
+	return out.Bytes(), nil
+}
+
+// Compress returns data compressed with zstd if name ends in .zst, and unchanged otherwise.
+func Compress(name string, data []byte) ([]byte, error) {
+	if !strings.HasSuffix(name, ".zst") {
+		return data, nil
+	}
+	enc, err := zstd.NewWriter(nil)
+	if err != nil {
+		return nil, fmt.Errorf("compress %s: %w", name, err)
+	}
+	return enc.EncodeAll(data, nil), nil
+}
+
+// ErrInvalidFile is wrapped by the error for a file that is not a readable result file.
+var ErrInvalidFile = errors.New("invalid result file")
+
+// Read reads a result file, compressed or not. name is used in errors.
+func Read(name string, in io.Reader) (File, error) {
+	f, err := read(in)
+	if err != nil {
+		return File{}, fmt.Errorf("%s: %w: %w", name, ErrInvalidFile, err)
+	}
+	return f, nil
+}
+
+func read(in io.Reader) (f File, _ error) {
+	data, err := decompress(in, maxFileSize)
+	if err != nil {
+		return f, err
+	}
+	if err := checkHeader(data); err != nil {
+		return f, err
+	}
+	if err := json.Unmarshal(data, &f); err != nil {
+		return f, err
+	}
+	if f.Check == nil && f.Plan == nil && f.Bench == nil {
+		return f, errNoRun
+	}
+	return f, nil
+}
+
+// decompress reads up to limit bytes, decompressing them if they are in zstd format.
+func decompress(in io.Reader, limit int64) ([]byte, error) {
+	buffered := bufio.NewReader(in)
+	in = buffered
+	if magic, _ := buffered.Peek(4); bytes.Equal(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}) {
+		dec, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxFileSize))
+		if err != nil {
+			return nil, err
+		}
+		defer dec.Close()
+		in = dec
+	}
+	data, err := io.ReadAll(io.LimitReader(in, limit+1))
+	switch {
+	case int64(len(data)) > limit:
+		return nil, fmt.Errorf("larger than %d bytes", limit)
+	case err != nil:
+		return nil, fmt.Errorf("truncated or corrupt: %w", err)
+	case len(bytes.TrimSpace(data)) == 0:
+		return nil, errors.New("file is empty")
+	}
+	return data, nil
+}
+
+// errNoRun is the error for other JSON, such as a summary or a comparison.
+var errNoRun = errors.New("this JSON holds no run: save one with -o FILE.json (--json prints only a summary)")
+
+// checkHeader decodes only the tool and schema, so that a file of another schema is rejected for
+// its version and not for a changed field.
+func checkHeader(data []byte) error {
+	var head struct {
+		Schema *int `json:"schema"`
+		Tool   struct {
+			Name    string `json:"name"`
+			Version string `json:"version"`
+		} `json:"tool"`
+	}
+	err := json.Unmarshal(data, &head)
+	var syntax *json.SyntaxError
+	switch {
+	case errors.As(err, &syntax):
+		return fmt.Errorf("truncated or not JSON (byte %d: %w)", syntax.Offset, err)
+	case err != nil || head.Tool.Name != ToolName || head.Schema == nil:
+		return errNoRun
+	case *head.Schema == Schema:
+		return nil
+	}
+	advice := "upgrade storebench"
+	if *head.Schema < Schema {
+		advice = "rerun the check, or read it with storebench " + head.Tool.Version
+	}
+	return fmt.Errorf("unsupported schema %d (written by storebench %s), expected %d: %s",
+		*head.Schema, head.Tool.Version, Schema, advice)
+}

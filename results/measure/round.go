@@ -1,0 +1,286 @@
+// Package measure defines the metrics, records latency distributions and the system statistics that
+// accompany them, and computes confidence intervals. It knows nothing of probes or verdicts.
+//
+// All values are in base units (seconds, bytes, operations). Only reports round and scale.
+package measure
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/montanaflynn/stats"
+)
+
+// Round is one measured interval of a step, with the system's statistics in that interval. A step
+// with several phases, such as an election and then a restart, has a Round for each.
+type Round struct {
+	Step         string        `json:"step"`
+	Start        time.Time     `json:"start"`
+	Elapsed      float64       `json:"elapsed_seconds"`
+	System       SystemStats   `json:"system"`
+	Measurements []Measurement `json:"measurements"`
+	Warnings     []string      `json:"warnings,omitempty"` // caveats about the values
+}
+
+// NewRound returns a round of the given measurements. The runner sets its step.
+func NewRound(start time.Time, elapsed time.Duration, system SystemStats, measured ...Measurement) Round {
+	return Round{Start: start.UTC(), Elapsed: elapsed.Seconds(), System: system, Measurements: measured}
+}
+
+// Add appends measurements to r.
+func (r *Round) Add(measured ...Measurement) { r.Measurements = append(r.Measurements, measured...) }
+
+// Measurement is the result of one metric in one round. It has Latency if the metric is a Histogram,
+// and otherwise Value.
+type Measurement struct {
+	Metric Metric `json:"metric"`
+	// Subject names the stream group or the server that was measured. It is empty for the whole
+	// volume, and for the only group of a workload.
+	Subject string        `json:"subject,omitempty"`
+	Latency *Distribution `json:"latency,omitempty"`
+	Value   *float64      `json:"value,omitempty"`
+	// AtLeast reports that the load generator, not the volume, limited a rate.
+	AtLeast bool    `json:"at_least,omitempty"`
+	Series  *Series `json:"series,omitempty"` // the samples from which Value comes, if any
+	Parts   []Part  `json:"parts,omitempty"`  // the components of Value, the largest first
+}
+
+// Latency returns the measurement of a Histogram metric.
+func Latency(m Metric, d *Distribution) Measurement { return Measurement{Metric: m, Latency: d} }
+
+// Value returns the measurement of a metric that is a single value.
+func Value(m Metric, x float64) Measurement { return Measurement{Metric: m, Value: &x} }
+
+// Of returns m with a subject.
+func (m Measurement) Of(subject string) Measurement {
+	m.Subject = subject
+	return m
+}
+
+// Part is a component of a server's memory.
+type Part struct {
+	Name        string  `json:"name"`
+	Description string  `json:"description"`
+	Fix         string  `json:"fix,omitempty"` // how to reduce it, if known
+	Bytes       float64 `json:"bytes"`
+	// Values are its bytes at each sample of the measurement's Series. Small parts have none.
+	Values []float64 `json:"values,omitempty"`
+}
+
+// Series holds values sampled at a fixed interval.
+type Series struct {
+	Interval float64 `json:"interval_seconds"`
+	// Before is how long before the round the samples start. They may also continue after it.
+	Before float64   `json:"before_seconds,omitempty"`
+	Values []float64 `json:"values"`
+}
+
+// Within returns the samples taken during the round, which lasted elapsed seconds.
+func (s *Series) Within(elapsed float64) []float64 {
+	if s.Interval <= 0 {
+		return s.Values
+	}
+	index := func(seconds float64) int {
+		return int(math.Ceil(min(max(0, seconds/s.Interval), float64(len(s.Values)))))
+	}
+	from := index(s.Before)
+	return s.Values[from:max(from, index(s.Before+elapsed))]
+}
+
+// Rounds are rounds in the order in which they ran.
+type Rounds []Round
+
+// Reading is a measurement together with its round.
+type Reading struct {
+	*Round
+	Measurement
+}
+
+// Readings are the measurements of one metric, in the order of their rounds.
+type Readings []Reading
+
+// Readings returns the measurements of a metric, for all its subjects.
+func (rounds Rounds) Readings(metric Metric) (all Readings) {
+	for i := range rounds {
+		for _, m := range rounds[i].Measurements {
+			if m.Metric == metric {
+				all = append(all, Reading{&rounds[i], m})
+			}
+		}
+	}
+	return all
+}
+
+// Metrics returns the metrics that the rounds measured, in the order of a report.
+func (rounds Rounds) Metrics() (all []Metric) {
+	for _, r := range rounds {
+		for _, m := range r.Measurements {
+			if !slices.Contains(all, m.Metric) {
+				all = append(all, m.Metric)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Metric) int { return a.Order() - b.Order() })
+	return all
+}
+
+// OfStep returns the rounds of the named step.
+func (rounds Rounds) OfStep(name string) Rounds {
+	return slices.DeleteFunc(slices.Clone(rounds), func(r Round) bool { return r.Step != name })
+}
+
+// Between returns the rounds that started at or after from, and before to.
+func (rounds Rounds) Between(from, to time.Time) Rounds {
+	return slices.DeleteFunc(slices.Clone(rounds), func(r Round) bool {
+		return r.Start.Before(from) || !r.Start.Before(to)
+	})
+}
+
+// CPULost returns the mean of SystemStats.CPULost over the rounds in which it was observed.
+func (rounds Rounds) CPULost() float64 {
+	sum, n := 0.0, 0.0
+	for _, r := range rounds {
+		if r.System.CPU != nil {
+			sum, n = sum+r.System.CPULost(), n+1
+		}
+	}
+	return sum / max(1, n)
+}
+
+// Where returns the readings for which keep returns true.
+func (all Readings) Where(keep func(Reading) bool) Readings {
+	return slices.DeleteFunc(slices.Clone(all), func(r Reading) bool { return !keep(r) })
+}
+
+// Of returns the readings of one subject.
+func (all Readings) Of(subject string) Readings {
+	return all.Where(func(r Reading) bool { return r.Subject == subject })
+}
+
+// Subjects returns the subjects in the order in which they first appear.
+func (all Readings) Subjects() (names []string) {
+	for _, r := range all {
+		if !slices.Contains(names, r.Subject) {
+			names = append(names, r.Subject)
+		}
+	}
+	return names
+}
+
+// Rounds returns the rounds of the readings. One with several subjects is there once.
+func (all Readings) Rounds() (rounds Rounds) {
+	for i, r := range all {
+		if i == 0 || r.Round != all[i-1].Round {
+			rounds = append(rounds, *r.Round)
+		}
+	}
+	return rounds
+}
+
+// Merged returns the union of the latencies, without the time slices.
+func (all Readings) Merged() *Distribution {
+	whole := &Distribution{}
+	for _, r := range all {
+		whole.MergeTotals(r.Latency)
+	}
+	return whole
+}
+
+// Values returns the finite single values.
+func (all Readings) Values() (values []float64) {
+	for _, r := range all {
+		if r.Value != nil && Finite(*r.Value) != nil {
+			values = append(values, *r.Value)
+		}
+	}
+	return values
+}
+
+// Median returns the upper median of the single values, or 0 if there are none.
+func (all Readings) Median() float64 {
+	if values := all.Values(); len(values) > 0 {
+		return Median(values)
+	}
+	return 0
+}
+
+// Peak returns the reading with the largest single value. ok is false if none has a value.
+func (all Readings) Peak() (peak Reading, ok bool) {
+	for _, r := range all {
+		if r.Value != nil && (!ok || *r.Value > *peak.Value) {
+			peak, ok = r, true
+		}
+	}
+	return peak, ok
+}
+
+// Elapsed returns the total measured time in seconds.
+func (all Readings) Elapsed() (seconds float64) {
+	for _, r := range all.Rounds() {
+		seconds += r.Elapsed
+	}
+	return seconds
+}
+
+// StallPeriod is an interval throughout which at least one operation was stalled.
+type StallPeriod struct {
+	Begin   time.Time
+	Seconds float64
+}
+
+// Stalls returns the stall periods, longest first.
+func (all Readings) Stalls() (periods []StallPeriod) {
+	for _, r := range all {
+		if r.Latency == nil {
+			continue
+		}
+		for _, s := range MergeStalls(r.Latency.Stalls) {
+			periods = append(periods, StallPeriod{r.Start.Add(Duration(s.begin())), s.Seconds})
+		}
+	}
+	slices.SortStableFunc(periods, func(a, b StallPeriod) int { return cmp.Compare(b.Seconds, a.Seconds) })
+	return periods
+}
+
+// Log returns up to limit lines of the servers' logs: the most severe of each round, then the second,
+// and so on. Lines of the same rank are ordered by the duration that they report, longest first.
+func (all Readings) Log(limit int) (lines []string) {
+	rounds := all.Rounds()
+	for rank := range MaxLogLines {
+		var same []LogLine
+		for _, r := range rounds {
+			if rank < len(r.System.Log) {
+				same = append(same, r.System.Log[rank])
+			}
+		}
+		slices.SortStableFunc(same, func(a, b LogLine) int { return cmp.Compare(b.Seconds, a.Seconds) })
+		for _, l := range same {
+			lines = append(lines, l.Text)
+		}
+	}
+	return lines[:min(limit, len(lines))]
+}
+
+// Mean returns the arithmetic mean, or NaN for no values.
+func Mean(values []float64) float64 {
+	mean, _ := stats.Mean(values)
+	return mean
+}
+
+// Median returns the upper median of a non-empty slice.
+func Median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+// Finite returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
+func Finite(x float64) *float64 {
+	if math.IsNaN(x) || math.IsInf(x, 0) {
+		return nil
+	}
+	return &x
+}
+
+// Duration converts seconds to a time.Duration.
+func Duration(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds * float64(time.Second)))
+}

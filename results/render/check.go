@@ -1,0 +1,235 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"storebench/internal/page"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+)
+
+// Check is the report of a check.
+type Check struct {
+	Run     *results.Run
+	Verdict evaluate.Verdict
+}
+
+// NewCheck evaluates run.
+func NewCheck(run *results.Run) Check { return Check{run, evaluate.Run(run)} }
+
+// File returns the result file.
+func (r Check) File() results.File {
+	return results.File{Check: r.Run, Verdict: &r.Verdict.Status, Rules: evaluate.Rules}
+}
+
+// Write implements Report for CheckFormats.
+func (r Check) Write(w io.Writer, format string, o Options) error {
+	switch format {
+	case "text":
+		return r.writeText(w, o.Detail)
+	case "brief": // for a container's termination message
+		return r.writeText(w, Brief)
+	case "log": // the text and then the encoded result file, which can be recovered from a container's log
+		data, err := r.File().EncodeLog()
+		if err = cmp.Or(err, r.writeText(w, o.Detail)); err == nil {
+			_, err = w.Write(append([]byte("\n"), data...))
+		}
+		return err
+	case "json":
+		return writeFile(w, r.File())
+	case "summary":
+		return writeJSON(w, r.summary())
+	case "junit":
+		return r.writeJUnit(w, o)
+	case "github":
+		return r.writeAnnotations(w, o)
+	}
+	return writePage(w, format, o, r.page)
+}
+
+// page lays out the report with the verdict first.
+func (r Check) page(figures *chartSet) page.Page {
+	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
+	p.Lines.Add(statusLabel(r.Verdict.Status), r.describeVerdict()+" "+r.thresholdCounts())
+	p.Lines.Add("Headroom", describeHeadroom(r.Verdict.Headroom))
+	p.Lines.Add("Inconclusive", r.describeContention())
+	p.Lines = slices.Concat(p.Lines, r.explain().lines(), r.header())
+
+	latency, servers, thresholds := r.latencyPart(), r.serversPart(), r.thresholdsPart()
+	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", figures.add(r.operationCharts()...)
+	thresholds.Title, thresholds.Columns[0] = "Capacity and failover", "metric"
+	thresholds.Rest = "Not tested: " + r.notTested()
+	if r.Run.Cluster != nil {
+		thresholds.Title = "Steady state"
+		servers.Title, servers.Columns[0] = "Latency by leader (p50/max, ms)", "server"
+	}
+	p.Parts = slices.Concat(
+		[]page.Part{latency, servers, r.workloadPart(figures), headroomPart(r.Verdict, false), thresholds},
+		r.baselineParts(), r.findingsOfRun(figures),
+		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts())
+	return p
+}
+
+// findingsOfRun returns what only some runs have: the timeline of a soak, and a server's memory by factor.
+func (r Check) findingsOfRun(figures *chartSet) []page.Part {
+	parts := compositionParts(&r.Run.Recording, figures)
+	if r.Run.Profile.Soak && len(r.Run.Rounds) > 0 {
+		parts = append(parts, r.timelinePart(figures))
+	}
+	return parts
+}
+
+// symbols mark the outcome in a table row.
+var symbols = map[string]string{
+	"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "-",
+}
+
+// rows returns the deciding finding of each row of the tables. Thresholds of skipped steps have no row.
+func (r Check) rows() []evaluate.Finding {
+	return slices.DeleteFunc(r.Verdict.Deciding(), func(f evaluate.Finding) bool {
+		return f.Outcome == evaluate.Skipped
+	})
+}
+
+// operation is a row of the latency table.
+type operation struct {
+	title    string
+	readings measure.Readings
+	finding  *evaluate.Finding // nil without a threshold
+}
+
+// operations returns a row for each operation and stream group that was measured or has a threshold.
+func (r Check) operations() (all []operation) {
+	rows := r.rows()
+	for _, d := range measure.Definitions() {
+		if !d.Metric.Is(measure.Operation) {
+			continue
+		}
+		readings := r.Run.Rounds.Readings(d.Metric)
+		subjects := readings.Subjects()
+		if len(subjects) == 0 {
+			subjects = []string{""}
+		}
+		for _, subject := range subjects {
+			op := operation{title: r.operationTitle(d.Metric, subject), readings: readings.Of(subject)}
+			own := func(f evaluate.Finding) bool { return f.Metric() == d.Metric && f.Subject == subject }
+			if i := slices.IndexFunc(rows, own); i >= 0 {
+				op.finding = &rows[i]
+			}
+			if op.finding != nil || len(op.readings) > 0 {
+				all = append(all, op)
+			}
+		}
+	}
+	return all
+}
+
+// operationTitle names an operation with its stream group. A star marks one that ran under the workload.
+func (r Check) operationTitle(m measure.Metric, subject string) string {
+	switch step := r.Run.StepOf(m); {
+	case step.Measures(measure.Backlog):
+		return withDetail(m.Title(), subject) + "*"
+	case m == measure.LastChecksum:
+		subject = "encrypted"
+	case step.Load != nil && len(step.Load.Streams) == 1:
+		subject = cmp.Or(subject, fmt.Sprint("R", step.Load.Streams[0].Replicas))
+	}
+	return withDetail(m.Title(), subject)
+}
+
+// latencyPart returns the latency table, in milliseconds.
+func (r Check) latencyPart() page.Part {
+	p := page.Part{
+		Columns:      []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"},
+		KeepTogether: true,
+	}
+	for _, op := range r.operations() {
+		symbol, status, threshold := " ", "", ""
+		if f := op.finding; f != nil {
+			t := f.Threshold
+			symbol, status = symbols[outcomeLabel(f.Outcome)], f.Outcome.Status().String()
+			if threshold = fmt.Sprintf("%s %s", t.Stat, formatThreshold(*t)); t.BaseUnit() == measure.Seconds {
+				threshold = fmt.Sprintf("%s %s %.9g", t.Stat, t.Op, t.Value*1e3)
+			}
+		}
+		row := slices.Concat([]string{symbol + " " + op.title}, percentileCells(op.readings.Percentiles()))
+		p.Rows, p.RowStatus = append(p.Rows, append(row, threshold)), append(p.RowStatus, status)
+	}
+	var footnotes []string
+	if step := r.Run.StepOf(measure.Backlog); step.Name != "" && !step.Skipped {
+		footnotes = append(footnotes, "* Under the workload.")
+	}
+	if step := r.Run.StepOf(measure.PublishAck); step.Load != nil && !step.Skipped { // it may be less than the workload
+		footnotes = append(footnotes, fmt.Sprintf("Publish ack: 3 servers, %s, %s.",
+			formatRate(step.Load.Rate()), measure.Plural(step.Load.ConsumerCount(), "consumer")))
+	}
+	if n := r.Run.Concurrency; n > 1 {
+		footnotes = append(footnotes, fmt.Sprintf("Concurrency of fsync, lastChecksum and WriteFullState: %d.", n))
+	}
+	p.Rest = strings.Join(footnotes, " ")
+	return p
+}
+
+// thresholdsPart returns the thresholds that have no row in the latency table.
+func (r Check) thresholdsPart() page.Part {
+	p := page.Part{Columns: []string{"CAPACITY AND FAILOVER", "#result", "threshold"}, KeepTogether: true}
+	if r.Run.Cluster != nil {
+		p.Columns[0] = "STEADY STATE"
+	}
+	for _, f := range r.rows() {
+		if !f.Metric().Is(measure.Operation) {
+			title := symbols[outcomeLabel(f.Outcome)] + " " + thresholdTitle(f)
+			p.Rows = append(p.Rows, []string{title, formatObserved(f), formatThreshold(*f.Threshold)})
+			p.RowStatus = append(p.RowStatus, f.Outcome.Status().String())
+		}
+	}
+	return p
+}
+
+// detailParts returns the reasons for each problem and each threshold, and the measurements that the tables
+// of the summary do not have.
+func (r Check) detailParts() (parts []page.Part) {
+	for _, f := range r.Verdict.Problems() {
+		if f.Outcome != evaluate.NotMeasured {
+			d := describe(r.Run, f)
+			title := strings.ToUpper(outcomeLabel(f.Outcome)) + " " + d.title
+			parts = append(parts, page.Part{Status: f.Outcome.Status().String(), Title: title, Lines: d.lines()})
+		}
+	}
+	// Of any other latency, the summary has only the statistic that a threshold bounds.
+	rows, others := r.rows(), measurementsPart("Other measurements")
+	others.Rest += " The names are those of --threshold."
+	addMeasurements(&others, r.Run.Rounds, func(m measure.Metric) bool {
+		hasValue := func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil }
+		if !m.Is(measure.Histogram) {
+			return slices.ContainsFunc(rows, hasValue)
+		}
+		return m.Is(measure.Operation) || r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
+	})
+	return folded(append(parts, r.reasonsPart(), others,
+		page.BulletList("Not tested", caveats(r.Run)...),
+		page.Part{Title: "Environment", Lines: environment(r.Run)})...)
+}
+
+// reasonsPart lists every threshold with what a miss means, and where its bound comes from.
+func (r Check) reasonsPart() page.Part {
+	p := page.Part{Title: "Thresholds"}
+	for _, t := range r.Run.Thresholds {
+		verb := "Fails"
+		if t.Level == profiles.LevelWarn {
+			verb = "Warns"
+		}
+		text := fmt.Sprintf("%s unless `%s`", verb, t)
+		if r.Run.StepOf(t.Metric).Skipped {
+			text += " (skipped)"
+		}
+		p.Lines.Add("", strings.TrimSpace(text+". "+t.Why+" "+t.Source))
+	}
+	return p
+}

@@ -1,0 +1,219 @@
+package render
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// checkSummary asserts what the default report of every check must have.
+func checkSummary(t *testing.T, r Check) {
+	t.Helper()
+	text := output(t, r, "text")
+	checkWidth(t, text)
+	starts := []string{"Volume ", "Server ", "Not tested: "}
+	if r.Run.Cluster != nil {
+		starts = []string{"Cluster ", ". publish ack ", ". delivery ", "LEADER ", "Not tested: failover"}
+	}
+	if len(r.Run.Workload.Streams) > 0 {
+		starts = append(starts, "Workload ", "LATENCY ")
+	}
+	for _, f := range r.rows() {
+		title := thresholdTitle(f)
+		if f.Metric().Is(measure.Operation) {
+			title = r.operationTitle(f.Metric(), f.Subject)
+		}
+		starts = append(starts, regexp.QuoteMeta(symbols[outcomeLabel(f.Outcome)]+" "+title+"  "))
+	}
+	for _, start := range starts {
+		if n := len(regexp.MustCompile("(?m)^"+start).FindAllString(text, -1)); n != 1 {
+			t.Errorf("%d lines begin with %q, want 1:\n%s", n, start, text)
+		}
+	}
+	last := text[strings.LastIndex(text, "\n\n")+2:]
+	if !strings.HasPrefix(last, statusLabel(r.Verdict.Status)+"  ") {
+		t.Errorf("the verdict is not last:\n%s", text)
+	}
+	for _, name := range []string{"Cause", "Impact", "Fix"} {
+		if got, want := strings.Contains(last, "\n"+name+" "), r.Verdict.Status != results.Pass; got != want {
+			t.Errorf("has %s line = %v, want %v\n%s", name, got, want, last)
+		}
+	}
+}
+
+// recordedFiles returns the paths of the corpus and of the samples.
+func recordedFiles(t *testing.T) []string {
+	t.Helper()
+	corpus, _ := filepath.Glob("../testdata/corpus/*.json.zst")
+	samples, _ := filepath.Glob("../../docs/samples/*.json.zst")
+	if len(corpus) == 0 || len(samples) == 0 {
+		t.Fatal("no recorded runs")
+	}
+	return append(corpus, samples...)
+}
+
+func TestRecordedRuns(t *testing.T) {
+	for _, path := range recordedFiles(t) {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			t.Parallel()
+			report, _ := reportOf(runtest.ReadFile(t, path))
+			checkText(t, "text", outputWith(t, report, "text", Options{Detail: Full, Histogram: true}))
+			r, ok := report.(Check)
+			if !ok {
+				return
+			}
+			checkSummary(t, r)
+			checkEachMetricOnce(t, r)
+			if n := len(output(t, r, "summary")); n >= 20_000 {
+				t.Errorf("the summary has %d bytes, want under 20 kB", n)
+			}
+
+			r.Run.Volume.Path = strings.Repeat("/long directory name", 20)
+			r.Run.Notes = slices.Repeat([]string{strings.Repeat("a long note ", 40)}, 10)
+			checkSummary(t, r)
+
+			const terminationMessage = 4096 // bytes that Kubernetes keeps
+			if n := len(output(t, r, "brief")); n > terminationMessage {
+				t.Errorf("brief report has %d bytes, want at most %d", n, terminationMessage)
+			}
+		})
+	}
+}
+
+// checkEachMetricOnce asserts that with -v one row has the result of each metric and subject. For a latency that
+// is the row with its distribution; a threshold on it has a row for one statistic.
+func checkEachMetricOnce(t *testing.T, r Check) {
+	t.Helper()
+	text := outputWith(t, r, "text", Options{Detail: Full})
+	for _, m := range r.Run.Rounds.Metrics() {
+		for _, subject := range r.Run.Rounds.Readings(m).Subjects() {
+			title := withDetail(m.Title(), subject)
+			if m.Is(measure.Operation) {
+				title = r.operationTitle(m, subject)
+			}
+			names := regexp.QuoteMeta(withDetail(string(m), subject)) + "|. " + regexp.QuoteMeta(title)
+			result := `[>\d]`
+			if m.Is(measure.Histogram) { // it may have too few samples for a median
+				result = `(- +)*` + result
+			}
+			if r.Run.Cluster != nil && slices.Contains(serverMetrics, m) {
+				names += "|. " + regexp.QuoteMeta(subject)
+			}
+			if n := len(regexp.MustCompile(`(?m)^(`+names+`)  +`+result).FindAllString(text, -1)); n != 1 {
+				t.Errorf("%d rows have %s, want 1:\n%s", n, withDetail(string(m), subject), text)
+			}
+		}
+	}
+}
+
+func TestVerboseShowsEachMetricOnce(t *testing.T) {
+	withoutDemand, twoSteps := workloadRun(t), workloadRun(t)
+	setRounds(withoutDemand, "workload") // write_iops > 1x has no result
+	runtest.AddStep(twoSteps, "second cluster", runtest.Values(measure.ReplicaLag, 40)...)
+	every := baseRun(t)
+	for _, d := range measure.Definitions() {
+		if d.Metric.Is(measure.Histogram) {
+			runtest.AddStep(every, string(d.Metric), round(d.Metric, 0, ms, 2*ms, 10))
+		} else {
+			runtest.AddScalar(every, d.Metric, 3)
+		}
+	}
+	for _, run := range []*results.Run{
+		workloadRun(t), groupsRun(t), clusterRun(t), runningClusterRun(t), catchupRun(t), withoutDemand, twoSteps,
+		every,
+	} {
+		checkEachMetricOnce(t, NewCheck(run))
+	}
+}
+
+// However many groups there are, each has its rows, and a miss names its group in every format.
+func TestStreamGroups(t *testing.T) {
+	run := groupsRun(t)
+	for i := range 30 {
+		name := fmt.Sprint("tenant-", i)
+		run.Workload.Streams = append(run.Workload.Streams,
+			workload.StreamGroup{Name: name, Count: 1, Rate: 100, Size: 100, Replicas: 1})
+		run.Rounds[len(run.Rounds)-1].Add(
+			latency(measure.BlockWrite, 0, ms, ms, 100).Of(name), measure.Value(measure.Backlog, 0).Of(name))
+	}
+	r := NewCheck(run)
+	checkSummary(t, r)
+	text := output(t, r, "text")
+	for _, g := range run.Workload.Streams {
+		latency, backlog := "✓", "✓"
+		if g.Name == "jobs" {
+			latency, backlog = "!", "✗"
+		}
+		checkContains(t, text, g.Name+": "+formatRate(g.Rate), latency+" block write ("+g.Name+")*",
+			backlog+" workload backlog, sustained ("+g.Name+")")
+	}
+	for _, format := range []string{"brief", "github", "html", "junit", "markdown", "summary"} {
+		checkContains(t, strings.ReplaceAll(output(t, r, format), `\`, ""), "workload backlog, sustained (jobs)")
+	}
+}
+
+// TestSkippedStepIsIncomplete also covers a step that has no threshold.
+func TestSkippedStepIsIncomplete(t *testing.T) {
+	for _, fixture := range fixtures {
+		run := fixture.make(t).Check
+		if run == nil {
+			continue
+		}
+		run.Steps = append(run.Steps, results.Step{Name: "dir-sync", Skipped: true})
+		r := NewCheck(run)
+		if want := max(fixture.want, results.Incomplete); r.Verdict.Status != want {
+			t.Errorf("%s with a skipped step is %s, want %s", fixture.name, r.Verdict.Status, want)
+		}
+		if suites := readJUnit(t, r, Options{}); suites.Errors+suites.Failures == 0 {
+			t.Errorf("%s with a skipped step passes in JUnit", fixture.name)
+		}
+	}
+}
+
+func TestWorkloadReport(t *testing.T) {
+	unchanged := func(*results.Run) {}
+	for _, tt := range []struct {
+		name, format string
+		change       func(*results.Run)
+		want         []string // regular expressions
+	}{
+		{"second fault", "text", func(run *results.Run) {
+			failUnless(t, run, "fsync.p50 < 1us", "Slow.")
+			failUnless(t, run, "election.max < 100ms", "Slow.")
+		}, []string{`(?m)^Cause +fsync`, `(?m)^Also +election`}},
+		{"settings not covered", "text", func(run *results.Run) {
+			run.Workload.Streams[0].NotCovered = []string{"mirror"}
+		}, []string{`Not tested: [^.]*mirror`}},
+		{"workload charts", "html", unchanged,
+			[]string{"The workload over time", "Max block write latency", "Backlog", "Write IOPS", "Write throughput"}},
+		{"other metrics", "html", unchanged, []string{"Other measurements", "replica_lag"}},
+		{"other metrics", "summary", unchanged, []string{`"replica_lag": 12`}},
+	} {
+		run := workloadRun(t)
+		tt.change(run)
+		got := output(t, NewCheck(run), tt.format)
+		for _, want := range tt.want {
+			if !regexp.MustCompile(want).MatchString(got) {
+				t.Errorf("%s: the %s report does not match %s:\n%.3000s", tt.name, tt.format, want, got)
+			}
+		}
+	}
+}
+
+func TestOnlySoakHasTimeline(t *testing.T) {
+	for _, soak := range []bool{true, false} {
+		run := soakRun(t)
+		run.Profile.Soak = soak
+		if got := strings.Contains(output(t, NewCheck(run), "markdown"), "Results over time"); got != soak {
+			t.Errorf("soak %v: has a timeline = %v", soak, got)
+		}
+	}
+}

@@ -1,0 +1,453 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"storebench/internal/page"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+)
+
+// maxListed is how many stalls, parts or log lines a finding lists.
+const maxListed = 3
+
+// description is a finding in words. Its texts are clauses without a period, except for the Why of a threshold.
+type description struct {
+	evaluate.Finding
+	title       string
+	reasons     []string // the deciding one first
+	cause       string   // the name of the cause; empty if it has none
+	evidence    []string // for the cause, the strongest first
+	impact, fix string
+}
+
+// describe puts a finding of run into words.
+func describe(run *results.Run, f evaluate.Finding) description {
+	d := description{Finding: f}
+	switch f.Rule {
+	case evaluate.RuleThreshold:
+		d.title, d.impact, d.reasons = thresholdTitle(f), f.Threshold.Why, thresholdReasons(run, f)
+	case evaluate.RuleIncident:
+		d.describeIncident(run)
+	case evaluate.RuleNoopSync:
+		d.describeNoopSync()
+	case evaluate.RuleSlowdown:
+		d.describeSlowdown(run)
+	default:
+		d.describeRule(run)
+	}
+	if f.Cause != nil {
+		d.describeCause(run)
+	}
+	switch {
+	case f.Outcome == evaluate.Passed, f.Outcome == evaluate.Skipped, d.fix != "":
+	case f.Reason == evaluate.TooFewSamples:
+		d.fix = "rerun with a longer --duration"
+	default:
+		d.fix = "rerun; if it stays inconclusive, see the reasons with --verbose"
+	}
+	return d
+}
+
+// withValue returns the title, with the value and the threshold if the finding has them.
+func (d description) withValue() string {
+	if d.Threshold == nil || d.Value == nil {
+		return d.title
+	}
+	return fmt.Sprintf("%s: %s (threshold %s)", d.title, formatObserved(d.Finding), formatThreshold(*d.Threshold))
+}
+
+// because returns the cause with at most limit items of evidence, or "" if there is none.
+func (d description) because(limit int) string {
+	evidence := strings.Join(d.evidence[:min(limit, len(d.evidence))], "; ")
+	return strings.Trim(d.cause+": "+evidence, ": ")
+}
+
+// summary returns what happened, and the cause with its strongest evidence.
+func (d description) summary() string {
+	what, why := d.withValue(), d.because(2)
+	switch {
+	case d.AboutDurability(): // the reason may begin with the name of a file system, which must keep its case
+		return what + ": " + d.reasons[0]
+	case d.Incident != nil && why != "":
+		what += " " + d.reasons[0] // when it happened
+	case d.Slowdown != nil:
+		if what += ": " + d.reasons[0]; d.Cause.Name == cause.Unknown {
+			return what
+		}
+	case d.Cause != nil && d.Cause.Name == cause.Unknown:
+		why = "cause " + why
+	}
+	return withPeriod(what) + " " + capitalize(cmp.Or(why, d.reasons[0]))
+}
+
+// lines returns everything about the finding as labeled lines.
+func (d description) lines() (lines page.Lines) {
+	if d.Threshold != nil {
+		lines.Add("Threshold", d.Threshold.String())
+	}
+	if d.Threshold != nil && d.Value != nil {
+		lines.Add("Result", fmt.Sprintf("%s, measured for %.3g s", formatObserved(d.Finding), d.Readings.Elapsed()))
+	}
+	lines.Add("Reason", strings.Join(d.reasons, "; "))
+	lines.Add("Cause", d.because(len(d.evidence)))
+	lines.Add("Log", d.Missed.Log(maxListed)...)
+	lines.Add("Impact", d.impact)
+	lines.Add("Fix", d.fix)
+	return lines
+}
+
+// oneLine returns the value, the threshold and the cause.
+func (d description) oneLine() string {
+	items := []string{strings.Join(d.reasons, "; ")}
+	if t := d.Threshold; t != nil {
+		if d.Value != nil {
+			items[0] = "observed " + formatObserved(d.Finding)
+		}
+		items = append(items, "threshold "+formatThreshold(*t))
+	}
+	if d.Cause != nil {
+		items = append(items, "cause "+string(d.Cause.Name))
+	}
+	return strings.Join(items, ", ")
+}
+
+// outcomeLabels are the values of outcomeLabel, in the order of a report.
+var outcomeLabels = []string{"failed", "warned", "inconclusive", "passed", "not measured", "skipped"}
+
+func outcomeLabel(o evaluate.Outcome) string {
+	if o == evaluate.Undecided || o == evaluate.Contended {
+		o = evaluate.Inconclusive
+	}
+	return strings.ReplaceAll(string(o), "-", " ")
+}
+
+// thresholdTitle names what a threshold bounds, such as "block write, p99 (orders)".
+func thresholdTitle(f evaluate.Finding) string {
+	title := f.Metric().Title()
+	if f.Threshold.Stat.Name != profiles.StatValue {
+		title += ", " + f.Threshold.Stat.String()
+	}
+	return withDetail(title, f.Subject)
+}
+
+// formatObserved formats the value of a threshold's finding; a lower bound begins with ">".
+func formatObserved(f evaluate.Finding) string {
+	if f.Value == nil {
+		return missing
+	}
+	value := formatValue(*f.Value, f.Threshold.BaseUnit())
+	if inMinutes(*f.Threshold) && *f.Value >= 60 {
+		value = formatCount(*f.Value/60) + " min"
+	}
+	if f.AtLeast {
+		return "> " + value
+	}
+	return value
+}
+
+// inMinutes reports whether a threshold is so long a time that it is shown in minutes.
+func inMinutes(t profiles.Threshold) bool { return t.BaseUnit() == measure.Seconds && t.Value >= 120 }
+
+// formatThreshold formats the bound of a threshold, such as "< 4 s".
+func formatThreshold(t profiles.Threshold) string {
+	switch {
+	case t.Relative(): // the demand was not measured
+		return fmt.Sprintf("%s %g×", t.Op, t.Value)
+	case inMinutes(t):
+		return fmt.Sprintf("%s %s min", t.Op, formatCount(t.Value/60))
+	case t.BaseUnit() == measure.BytesPerSecond:
+		return fmt.Sprintf("%s %s MB/s", t.Op, formatCount(t.Value/1e6))
+	}
+	return fmt.Sprintf("%s %s", t.Op, measure.FormatValue(t.Value, t.BaseUnit()))
+}
+
+// thresholdReasons says why a threshold has its outcome.
+func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
+	all, within := f.Readings.Merged(), "within the threshold, but "
+	var reason string
+	switch {
+	case f.Outcome == evaluate.Skipped:
+		reason = "its step was skipped"
+	case f.Reason == evaluate.NoDemand:
+		reason = "no data: the workload did not run, so its demand is unknown"
+	case f.Outcome == evaluate.NotMeasured:
+		reason = "no data: no round measured this metric"
+	case f.Reason == evaluate.TooFewSamples:
+		reason = fmt.Sprintf("not enough data: %v needs %s samples, got %s", f.Threshold.Stat,
+			measure.Comma(measure.MinSamples(f.Threshold.Stat.Quantile)), measure.Comma(all.Count()+all.Lost()))
+	case f.Reason == evaluate.Unfinished:
+		reason = all.DescribeLost() + " within a timeout that is shorter than the threshold"
+	case f.Reason == evaluate.GeneratorLimited:
+		reason = "the load generator, not the volume, limited the rate to less than the threshold"
+	case f.Reason == evaluate.WarmCache:
+		reason = within + "the page cache may have been warm: " + describeCache(f.Readings)
+	case f.Reason == evaluate.MissingRounds:
+		reason = within + fmt.Sprintf("measured in only %d of %.0f rounds", len(f.Readings), f.Bound)
+	case f.Reason == evaluate.Hung:
+		reason = within + "the volume hung for longer than any completed write shows"
+	default:
+		return comparisonReasons(run, f)
+	}
+	return []string{reason}
+}
+
+// comparisonReasons describes a pass or a miss.
+func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
+	t, missed := f.Threshold, len(f.Missed) > 0
+	reasons := []string{"within the threshold"}
+	if missed && t.Op.HigherIsBetter() {
+		reasons[0] = "below the threshold"
+	} else if missed {
+		reasons[0] = "above the threshold"
+	}
+	if missed && len(f.Readings) > 1 {
+		reasons[0] += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
+	}
+	if f.Reason == evaluate.RateDropped {
+		reasons = append(reasons, fmt.Sprintf("the last round counts, since it fell from a median of %s: "+
+			"a cache filled or a burst credit ran out", formatValue(f.Bound, t.BaseUnit())))
+	}
+	if lost := f.Readings.Merged().DescribeLost(); lost != "" && !t.Stat.PerRound() {
+		reasons = append(reasons, lost+", which counts against the threshold")
+	}
+	if missed && t.Stat.Name == profiles.StatMax {
+		reasons = append(reasons, describeStalls(f.Readings)...)
+	}
+	if f.Reason == evaluate.CPUContention && run.Cluster == nil {
+		reasons = append(reasons, "the cause may be CPU contention on the host, not the volume")
+	}
+	return reasons
+}
+
+// describeCache says why the first of the readings that had to be cold may not have been.
+func describeCache(readings measure.Readings) string {
+	c := readings.Where(func(r measure.Reading) bool { return !r.System.Cache.Cold() })[0].System.Cache
+	return cmp.Or(c.Unknown,
+		fmt.Sprintf("%s of %s pages were still cached", measure.Comma(c.Resident), measure.Comma(c.Pages)))
+}
+
+// describeStalls returns the longest stalls and their share of the time, or nil if there are none.
+func describeStalls(readings measure.Readings) []string {
+	var longest []string
+	stalled := 0.0
+	for _, s := range readings.Stalls() {
+		if stalled += s.Seconds; len(longest) < maxListed {
+			longest = append(longest, fmt.Sprintf("%.1f s at %s", s.Seconds, s.Begin.UTC().Format("15:04:05.0 UTC")))
+		}
+	}
+	if len(longest) == 0 {
+		return nil
+	}
+	share := min(1, stalled/readings.Elapsed())
+	return []string{fmt.Sprintf("stalled %.0f%% of the time: %s", 100*share, strings.Join(longest, ", "))}
+}
+
+// describeRule describes the rules about the run that have no method of their own.
+func (d *description) describeRule(run *results.Run) {
+	const durableFix = "use ext4 or XFS with default mount options on a persistent block device"
+	var reason string
+	switch d.Rule {
+	case evaluate.RuleDurable:
+		d.title, d.fix, reason = "The volume is not durable", durableFix, withSource(run.Volume.Durability)
+		d.impact = "acknowledged messages, votes and terms can be lost on power loss or reboot"
+	case evaluate.RuleSupported:
+		why, _ := run.Volume.Unsupported()
+		d.title, d.fix, reason = "The file system is not supported for JetStream", durableFix, withSource(why)
+		d.impact = "a fault of the file system can stop the store or lose acknowledged messages"
+	case evaluate.RuleSpace:
+		need := measure.Size(d.Bound).Human()
+		d.title, d.fix = "The volume is too small", "use a volume with "+need+" free"
+		if d.Bound <= float64(run.Volume.SizeBytes) {
+			d.title, d.fix = "The volume has too little free space", "free up space, or "+d.fix
+		}
+		reason = fmt.Sprintf("%s is available, and the workload needs %s", measure.Size(*d.Value).Human(), need)
+		d.impact = "JetStream rejects messages at max_file_store, which is 75% of the free space by default"
+	case evaluate.RuleFullRate:
+		limit := run.StepOf(measure.Backlog).LimitedBy
+		d.title, d.fix = withDetail("No stream ran at its full rate", d.Subject), "rerun with more "+string(limit)
+		reason = fmt.Sprintf("one stream ran at %.2g%% of its rate, limited by %s, and its messages wait for fsync",
+			100**d.Value, limitNames[limit])
+		d.impact = "the stream may not keep up, because it makes one fsync at a time"
+	case evaluate.RuleBaseline:
+		d.title, d.impact = "The comparison with the baseline is inconclusive", "the "+target(run)+" may have regressed"
+		if d.Outcome == evaluate.Failed {
+			d.title, d.impact = "The "+target(run)+" is slower than the baseline", "it has less capacity than before"
+		}
+		d.fix = "rerun to see whether the change repeats; if it is expected, use this run as the new baseline"
+		reason = baselineReason(cmp.Or(run.Baseline, &results.Baseline{}))
+	case evaluate.RuleConfirmed:
+		d.title, d.impact = "No load was confirmed", "the report recommends no load"
+		reason = "no full-length trial ran and passed far enough below the highest passing load"
+		d.fix = "see the trials and the notes for the reason, and rerun"
+	}
+	d.reasons = []string{reason}
+}
+
+// target returns what a run checked: "volume" or "cluster".
+func target(run *results.Run) string {
+	if run.Cluster != nil {
+		return "cluster"
+	}
+	return "volume"
+}
+
+func (d *description) describeNoopSync() {
+	d.title = "The volume may not be durable"
+	d.impact = "acknowledged messages, votes and terms may be lost on power loss"
+	d.fix = "test the volume with storebench powercut, and find out which cache acknowledges writes: " +
+		"the hypervisor's, a controller's, or one that a mount option enables"
+	withoutIO := func(what string) string {
+		format := "during %s the volume's device received %s"
+		if d.Missed[0].System.DownstreamRequests != nil {
+			format = "during %s the host issued %s to any disk or network"
+		}
+		return fmt.Sprintf(format, measure.Plural(int64(d.Bound), what), measure.Plural(int64(*d.Value), "request"))
+	}
+	var reason string
+	switch d.Reason {
+	case evaluate.FileSyncWithoutIO:
+		reason = withoutIO("fdatasync") + ": the file system, or a container around this process, seems to ignore them"
+		d.fix = fixes[cause.FileSystem] + ", and do not let a container suppress fsync"
+	case evaluate.DirSyncWithoutIO:
+		reason, d.fix = withoutIO("directory sync")+": directory fsync does nothing", fixes[cause.FileSystem]
+	case evaluate.FileSyncTooFast:
+		reason = fmt.Sprintf("fdatasync p50 is %.1f µs, the cost of a system call alone: it does not wait for the disk",
+			*d.Value*1e6)
+	default:
+		reason = fmt.Sprintf("fdatasync p50 is %.2f ms, but a rename with a directory fsync takes only %.0f µs: "+
+			"directory fsync does nothing", d.Bound*1e3, *d.Value*1e6)
+	}
+	d.reasons = []string{reason}
+}
+
+func (d *description) describeSlowdown(run *results.Run) {
+	s := d.Slowdown
+	d.title = "Sustained slowdown"
+	d.impact = "this is typical of exhausted burst credits; a long-running server sees the lower performance"
+	d.fix = "use a volume whose baseline performance is sufficient without burst credits"
+	d.reasons = []string{fmt.Sprintf("the median latency of %s rose from %s to %s at %s, %s into the run, "+
+		"and did not recover",
+		s.Metric.Title(), measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds),
+		clock(run, s.At), measure.Duration(s.At).Truncate(time.Second))}
+	if t := s.Traffic; t != nil {
+		d.reasons = append(d.reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: "+
+			"the size of the burst credit, if that is what ran out",
+			measure.Size(t.Bytes).Human(), measure.Comma(int64(t.Operations))))
+	}
+	var failed []string
+	for _, f := range s.Failures {
+		failed = append(failed, description{Finding: f, title: thresholdTitle(f)}.withValue())
+	}
+	if failed != nil {
+		d.reasons = append(d.reasons, "thresholds failed after the slowdown: "+strings.Join(failed, "; "))
+	}
+}
+
+type incidentText struct{ title, impact, fix string }
+
+var incidentTexts = map[results.IncidentKind]incidentText{
+	results.Stalled: {
+		"I/O hang",
+		"a server on this volume hangs: publishes are not acknowledged, and its Raft groups lose their leaders",
+		"find out why I/O hung: check the kernel log (dmesg) and the storage behind the volume",
+	},
+	results.VolumeError: {
+		"I/O error", "since nats-server 2.14.0 a critical write error stops the affected store",
+		"check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
+	},
+	results.Unresponsive: {
+		"The cluster did not set up the workload in time",
+		"clients cannot create streams and consumers; no load ran, so storage, network and CPU cannot be told apart",
+		"run storebench doctor on the servers' logs or monitoring ports",
+	},
+	results.Rejected: {
+		"A server rejected the workload", "your clients would get the same error",
+		"change the limit or the setting that the error names; the servers' logs have details",
+	},
+	results.StoreFull: {
+		"The store is full", "publishes fail, also those of other accounts if a server is full",
+		"free up space, or raise the volume size, max_file_store or the account's max_file; " +
+			"then restart any server that turned JetStream off",
+	},
+	results.ToolError: {"A step could not be run", "the metrics of this step are missing", "fix the error and rerun"},
+	results.Full: {
+		"Free space ran out", "the run was aborted; a full volume stops JetStream",
+		"free up space or use a larger volume, then rerun",
+	},
+	results.LiveImpact: {
+		"The run slowed down live I/O",
+		"the run ended because it raised fsync latency for live data: this volume has little spare capacity",
+		"run it on a volume of the same type without live data, or at off-peak hours",
+	},
+	results.Aborted: {
+		"A round timed out",
+		"operations or the server shutdown exceeded the timeout of the round, so their latency is unknown", "",
+	},
+	results.SlowOperation: {
+		"I/O stall outside the measurements",
+		"the volume stalled, or had to wake up first, like an automount or a disk that spins up",
+		"rerun now with a longer --duration: a wake-up delay will not recur, but a real stall will",
+	},
+	results.Interrupted: {"The run was interrupted", "the results are partial", "rerun and let it finish"},
+}
+
+// clusterIncidentTexts replace those that speak of a volume.
+var clusterIncidentTexts = map[results.IncidentKind]incidentText{
+	results.LiveImpact: {
+		"The load was stopped to protect live streams",
+		"the cluster has little spare capacity, or other load slowed it down",
+		"lower the load, run at off-peak hours, or use a cluster without live streams",
+	},
+	results.Full: {
+		"The load was stopped to protect the volumes", "Raft logs grow while a replica is behind",
+		"check the log of the server that was behind; raise --max-footprint to run longer",
+	},
+	results.ToolError: {
+		"Streams may be left behind", "they use storage in the account", "run storebench clean with the same address",
+	},
+}
+
+func (d *description) describeIncident(run *results.Run) {
+	in, text := d.Incident, cmp.Or(incidentTexts[d.Incident.Kind], incidentText{title: "Unknown incident"})
+	if run.Cluster != nil {
+		text = cmp.Or(clusterIncidentTexts[in.Kind], text)
+	}
+	d.title, d.impact, d.fix = text.title, text.impact, text.fix
+	when := fmt.Sprint("after ", max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond))
+	if in.Step != "" {
+		when = "in step " + in.Step + " " + when
+	}
+	if d.reasons = []string{when + ": " + in.Detail}; d.Cause != nil {
+		d.reasons, d.evidence = []string{when}, []string{in.Detail}
+	}
+}
+
+// baselineReason says why the comparison with a baseline did not pass.
+func baselineReason(b *results.Baseline) string {
+	var items []string
+	for _, x := range changesWith(b.Changes, b.Status) {
+		items = append(items, describeChange(x.Name, x))
+	}
+	switch {
+	case items != nil:
+		return "changed: " + strings.Join(items, "; ")
+	case b.Unmatched != nil:
+		return "measured in only one of the two runs: " + strings.Join(b.Unmatched, ", ")
+	}
+	return "one of the two runs skipped or did not finish a step"
+}
+
+// changesWith returns the changes that have a status at the regression gate.
+func changesWith(changes []results.Change, status results.Status) []results.Change {
+	return slices.DeleteFunc(slices.Clone(changes), func(x results.Change) bool {
+		return x.Status == nil || *x.Status != status
+	})
+}

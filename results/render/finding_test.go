@@ -1,0 +1,178 @@
+package render
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// TestDescribe checks the sentences about the most severe problem of a run.
+func TestDescribe(t *testing.T) {
+	type change = func(*results.Run)
+	measured := func(threshold string, all ...measure.Round) change {
+		return func(run *results.Run) {
+			runtest.AddStep(run, "step", all...)
+			failUnless(t, run, threshold, "Why.")
+		}
+	}
+	slowFsync := func(stats measure.SystemStats) change {
+		return measured("fsync.p99 < 10ms", withSystem(stats, rounds(measure.Fsync, 100*ms, 100*ms, 100))...)
+	}
+	shortfall := func(threshold string, m measure.Metric) change {
+		return measured(threshold, runtest.Values(m, 100)...)
+	}
+	incident := func(kind results.IncidentKind, detail string) change {
+		return func(run *results.Run) {
+			run.Incidents = []results.Incident{{Kind: kind, At: started.Add(time.Second), Detail: detail}}
+		}
+	}
+	ioLimit := func(l system.IOLimit) change {
+		return func(run *results.Run) {
+			l.Name, run.Host.Limits = "nvme1n1", &system.Limits{}
+			run.Host.Limits.IO = []system.IOLimit{l}
+			slowFsync(measure.SystemStats{
+				Device: &measure.Device{
+					Name: l.Name, Busy: .12, Writes: 50, WrittenBytes: 1 << 20, WriteSeconds: .02,
+				},
+				Pressure: &measure.Pressure{IO: .5},
+			})(run)
+		}
+	}
+	quota := func(run *results.Run) { run.Host.CPUs, run.Host.Limits = 2, &system.Limits{CPUs: .5} }
+	always := func(run *results.Run) { run.Workload.Server.SyncInterval = workload.SyncAlways }
+	noGroupCommit := func(run *results.Run) { run.Workload.Server.FsyncPerMessage = true }
+	r1 := func(run *results.Run) { run.Workload.Streams[0].Replicas = 1 }
+	thin := func(run *results.Run) { run.Volume.ThinPool = &system.ThinPoolInfo{} }
+	cluster := func(run *results.Run) { run.Cluster = &results.Cluster{} }
+	tmpfs := func(run *results.Run) {
+		run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is in memory"}
+	}
+	backlog := shortfall("backlog < 1s", measure.Backlog)
+	publishRate := shortfall("publish_rate > 400/s", measure.PublishRate)
+
+	stalls := runtest.Latencies(runtest.Ops(1000, ms))
+	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
+		stalls.Measurements[0].Latency.Censor(s.at, s.took, 1)
+	}
+	stalls.Elapsed = 20
+	rejected := runtest.LatenciesOf(measure.PublishAck, runtest.Ops(100, ms))
+	rejected.Measurements[0].Latency.Failed, rejected.Warnings = 5, []string{"first error: publish: denied"}
+	memory := measure.Value(measure.CatchupMemory, 100).Of("a")
+	memory.Parts = []measure.Part{
+		{Name: "cache", Description: "Blocks", Bytes: 80, Fix: "reduce cache"},
+		{Name: "index", Bytes: 15, Fix: "reduce index"}, {Name: "timers", Bytes: 5, Fix: "reduce timers"},
+	}
+
+	const fsyncFix = "lower fsync latency, or lower the message rate"
+	for _, tt := range []struct {
+		name      string
+		changes   []change
+		want, not string // the parts of want are separated by " … "
+	}{
+		{"device", []change{slowFsync(slowDevice())}, "nvme1n1 was at 98% … Fix: use a volume with lower fsync latency",
+			""},
+		{"semaphore", []change{slowFsync(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{Size: 4, Seconds: 9}})},
+			"90% of the latency was spent waiting for a semaphore of 4 … max_concurrent_io", ""},
+		{"memory pressure", []change{slowFsync(measure.SystemStats{Pressure: &measure.Pressure{Memory: .5}})},
+			"waited for memory 50% … free memory", ""},
+		{"no statistics", []change{slowFsync(measure.SystemStats{})}, "neither PSI nor … longer --duration", ""},
+		{"too few samples", []change{measured("fsync.p99 < 10ms", round(measure.Fsync, 0, ms, ms, 60))},
+			"p99 needs 100 samples, got 60 … longer --duration", ""},
+		{"CPU quota",
+			[]change{quota, slowFsync(measure.SystemStats{CPU: &measure.CPU{Busy: .5, Own: .25, Throttled: .7}})},
+			"give this run at least 1.2 CPUs; its CPU quota is 0.5", ""},
+		{"CPU steal", []change{quota, slowFsync(measure.SystemStats{CPU: &measure.CPU{Steal: .5, Throttled: .01}})},
+			"steal time was 50% … idle machine", "quota"},
+		{"throughput limit", []change{ioLimit(system.IOLimit{WriteBytes: 1 << 20})}, "1.0 MiB/s write … io.max", ""},
+		{"IOPS limit", []change{ioLimit(system.IOLimit{Writes: 50})}, "50 write IOPS … io.max", ""},
+		{"hang under a limit", []change{ioLimit(system.IOLimit{Writes: 50}), incident(results.Stalled, "timed out")},
+			"I/O hang … io.max", "dmesg"},
+
+		{"throughput", []change{shortfall("write_throughput > 400B/s", measure.WriteThroughput)}, "more throughput",
+			""},
+		{"IOPS", []change{shortfall("write_iops > 400/s", measure.WriteIOPS)}, "more provisioned IOPS, or put fewer",
+			""},
+		{"hang after a shortfall",
+			[]change{shortfall("write_iops > 400/s", measure.WriteIOPS), incident(results.Stalled, "")},
+			"I/O hang … dmesg", "IOPS"},
+		{"backlog", []change{backlog}, "more IOPS or throughput", "fsync latency"},
+		{"backlog with sync always", []change{always, backlog}, fsyncFix, "2.15"},
+		{"publish rate", []change{always, publishRate}, fsyncFix, "2.15"},
+		{"no group commit", []change{always, noGroupCommit, publishRate}, fsyncFix + " … 2.15 shares fsyncs", ""},
+		{"no group commit for R1", []change{always, noGroupCommit, r1, publishRate}, fsyncFix, "2.15"},
+
+		{"overlapping stalls", []change{measured("fsync.max < 2s", stalls)},
+			"stalled 20% of the time: 2.5 s at 12:00:01.0 UTC, 1.0 s at 12:00:09.0 UTC, 0.5 s at 12:00:00.0 UTC", ""},
+		{"largest part", []change{measured("catchup_memory < 50B", runtest.Round(memory))},
+			"during catch-up (a) … cache accounts for 80% (Blocks); then index 15%, timers 5% … " +
+				"reduce cache; reduce index",
+			"reduce timers"},
+		{"not durable", []change{tmpfs}, "not durable … tmpfs is in memory", ""},
+		{"failed publish", []change{cluster, measured("publish_ack.max < 2s", rejected)},
+			"first error: publish: denied", ""},
+
+		{"detail", []change{incident(results.ToolError, "DETAIL")}, "could not be run … after 1s: DETAIL", ""},
+		{"unknown incident", []change{incident("new", "DETAIL")}, "Unknown incident … DETAIL", ""},
+		{"hang on a thin volume", []change{thin, incident(results.Stalled, "DETAIL")}, "DETAIL … lvs", ""},
+		{"error on a thin volume", []change{thin, incident(results.VolumeError, "DETAIL")}, "DETAIL … lvs", ""},
+		{"full thin volume", []change{thin, incident(results.Full, "DETAIL")}, "DETAIL … lvs", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			run := baseRun(t)
+			for _, change := range tt.changes {
+				change(run)
+			}
+			d := describe(run, evaluate.Run(run).Problems()[0])
+			got := d.title
+			for _, line := range d.lines() {
+				got += "\n" + line.Name + ": " + line.Value
+			}
+			checkContains(t, got, strings.Split(tt.want, " … ")...)
+			if tt.not != "" && strings.Contains(got, tt.not) {
+				t.Errorf("%q is in:\n%s", tt.not, got)
+			}
+		})
+	}
+}
+
+// Every finding has a title and a reason, every cause its evidence, and only a problem a fix.
+func TestEveryFindingIsDescribed(t *testing.T) {
+	var runs []*results.Run
+	for _, fixture := range fixtures {
+		if run := fixture.make(t).Check; run != nil {
+			runs = append(runs, run)
+		}
+	}
+	for _, kind := range []results.IncidentKind{
+		results.Stalled, results.VolumeError, results.ToolError, results.Full, results.LiveImpact, results.Unresponsive,
+		results.Rejected, results.StoreFull, results.Interrupted, results.Aborted, results.SlowOperation,
+	} {
+		for _, run := range []*results.Run{baseRun(t), runningClusterRun(t)} {
+			run.Incidents = []results.Incident{{Kind: kind, Detail: "detail"}}
+			runs = append(runs, run)
+		}
+	}
+	for _, run := range runs {
+		for _, f := range evaluate.Run(run).Findings {
+			d := describe(run, f)
+			named := d.title != "" && d.title != "Unknown incident" && d.reasons[0] != ""
+			hasFix := d.fix != "" && f.IsProblem() || d.fix == "" && !f.IsProblem()
+			if !named || !hasFix || d.cause != "" && len(d.evidence) == 0 {
+				t.Errorf("%s, %s: %q: %v", f.ID(), f.Outcome, d.title, d.lines())
+			}
+		}
+	}
+}
+
+// What a round recorded about its values reaches the reader.
+func TestWarningOfRoundIsQuoted(t *testing.T) {
+	checkContains(t, outputWith(t, NewCheck(inconclusiveRun(t)), "text", Options{Detail: Full}),
+		"fsync: the first round was cold")
+}

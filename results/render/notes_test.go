@@ -1,0 +1,46 @@
+package render
+
+import (
+	"testing"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles/workload"
+)
+
+func TestAssumptions(t *testing.T) {
+	type group = workload.StreamGroup
+	crowded := func(g *group) { g.Rate, g.Consumers[0].Count = 200, 4000 }
+	for _, tt := range []struct {
+		name   string
+		change func(*group)
+		second bool     // the workload has a second group
+		want   []string // a part of each note
+	}{
+		{"default", func(*group) {}, false, nil},
+		{"fan-out above the consumers of a stream", func(g *group) { g.Consumers[0].Fanout = 12 }, false,
+			[]string{"fan-out 12 exceeds the 11 consumers"}},
+		{"watchers", func(g *group) { g.Consumers[0].Count, g.Consumers[0].Config = 4000, workload.Watcher() }, false,
+			nil},
+		{"work queue", func(g *group) { crowded(g); g.SetKind(workload.KindWorkQueue) }, false, nil},
+		{"all at once", func(g *group) { crowded(g); g.Config.Compression, g.Replicas = "s2", 5 }, false,
+			[]string{"fan-out 1 is assumed; if consumers are unfiltered (--fanout 1000)", "incompressible",
+				"5 replicas"}},
+		{"one of two groups", func(g *group) { crowded(g); g.Replicas = 5 }, true,
+			[]string{"if consumers are unfiltered, the", "orders: 5 replicas"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := runtest.Workload()
+			if tt.change(&w.Streams[0]); tt.second {
+				w.Streams[0].Name = "orders"
+				w.Streams = append(w.Streams, group{Name: "logs", Count: 1, Rate: 10, Size: 100, Replicas: 1})
+			}
+			notes := assumptions(w)
+			if len(notes) != len(tt.want) {
+				t.Fatalf("got %q, want %q", notes, tt.want)
+			}
+			for i, want := range tt.want {
+				checkContains(t, notes[i], want)
+			}
+		})
+	}
+}

@@ -1,0 +1,75 @@
+package render
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/evaluate"
+)
+
+// TestDescribeVerdictFail checks that the volume is not blamed if only server memory fails.
+func TestDescribeVerdictFail(t *testing.T) {
+	for want, threshold := range map[string]string{
+		"A server uses more memory than the threshold allows.": "catchup_memory < 60MiB",
+		"This volume cannot sustain the workload.":             "fsync.p50 < 1us",
+	} {
+		run := catchupRun(t)
+		warnUnless(t, run, "election.max < 1ms", "")
+		failUnless(t, run, threshold, "")
+		if got := NewCheck(run).describeVerdict(); got != want {
+			t.Errorf("describeVerdict() = %q, want %q", got, want)
+		}
+	}
+}
+
+// TestExplanation checks which of several problems gives the cause and the fix.
+func TestExplanation(t *testing.T) {
+	finding := func(subject string, outcome evaluate.Outcome, value *float64) evaluate.Finding {
+		return evaluate.Finding{
+			Rule: evaluate.RuleThreshold, Threshold: new(runtest.Threshold(t, "fsync.p99 < 1s", profiles.LevelFail)),
+			Subject: subject, Outcome: outcome, Value: value,
+		}
+	}
+	slow, warned := finding("slow", evaluate.Failed, new(2.)), finding("warned", evaluate.Warned, new(1.1))
+	noisy, unmeasured := finding("noisy", evaluate.Undecided, new(10.)), finding("none", evaluate.NotMeasured, nil)
+	slow.Cause, warned.Cause = &cause.Cause{Name: cause.Device}, &cause.Cause{Name: cause.Device}
+	run := baseRun(t)
+	incident := func(kind results.IncidentKind) evaluate.Finding {
+		return evaluate.Incidents(run, []results.Incident{{Kind: kind}})[0]
+	}
+	for _, tt := range []struct {
+		findings   []evaluate.Finding
+		cause, fix string
+	}{
+		{[]evaluate.Finding{warned, unmeasured, slow}, "fsync, p99 (slow)", "Use a volume"},
+		{[]evaluate.Finding{noisy, warned}, "fsync, p99 (warned)", "Use a volume"},
+		{[]evaluate.Finding{slow, incident(results.Stalled)}, "I/O hang", "Find out why"},
+		{[]evaluate.Finding{unmeasured, incident(results.Full)}, "Free space", "Free up space"},
+	} {
+		got := Check{run, evaluate.Verdict{Findings: tt.findings}}.explain()
+		if !strings.HasPrefix(got.Cause, tt.cause) || !strings.HasPrefix(got.Fix, tt.fix) {
+			t.Errorf("explain() = %+v, want cause %q and fix %q", got, tt.cause, tt.fix)
+		}
+	}
+	if got := NewCheck(passRun(t)).explain(); got != (explanation{}) {
+		t.Errorf("a pass has the explanation %+v", got)
+	}
+}
+
+// A hang explains slow operations, but neither it nor a lack of durability hides the other.
+func TestAlsoAfterHang(t *testing.T) {
+	run := hungRun(t)
+	failUnless(t, run, "fsync.p50 < 1us", "")
+	if got := NewCheck(run).explain().Also; got != "I/O hang." {
+		t.Errorf("without durability, Also = %q, want the hang", got)
+	}
+	run.Volume = baseRun(t).Volume
+	got := NewCheck(run).explain()
+	if checkContains(t, got.Cause, "I/O hang in step failover after 9s", "process 4711"); got.Also != "" {
+		t.Errorf("Also = %q, want nothing", got.Also)
+	}
+}

@@ -1,0 +1,39 @@
+package results
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Status is the outcome of a threshold or a run. When statuses are combined the larger wins, so
+// that a failure stands whatever else is unknown, and the unknown never passes. The zero value is
+// Inconclusive.
+type Status int
+
+// The statuses.
+const (
+	Pass Status = iota - 3
+	Warn
+	Incomplete // of a run only: nothing failed, but steps were skipped
+	Inconclusive
+	Fail
+)
+
+var statusNames = []string{"pass", "warn", "incomplete", "inconclusive", "fail"}
+
+// String returns the status in lower case.
+func (s Status) String() string { return statusNames[s-Pass] }
+
+// MarshalText implements encoding.TextMarshaler.
+func (s Status) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText parses the name of a status.
+func (s *Status) UnmarshalText(text []byte) error {
+	i := slices.Index(statusNames, string(text))
+	if i < 0 {
+		return fmt.Errorf("invalid status %q; expected one of: %s", text, strings.Join(statusNames, ", "))
+	}
+	*s = Pass + Status(i)
+	return nil
+}
