@@ -292,3 +292,21 @@ func TestStreamGroups(t *testing.T) {
 		}
 	}
 }
+
+// A test cluster runs less than the workload on a small machine, so its acks cannot reach the full rate.
+func TestRelativeRateOfReducedLoad(t *testing.T) {
+	acks := runtest.LatenciesOf(measure.PublishAck, runtest.Ops(500, time.Millisecond))
+	run := thresholdRun(t, "publish_ack.rate > 0.9x", one(acks))
+	run.Steps[0].Load = new(run.Workload.Scaled(0.5))
+	if f := applyThresholds(run)[0]; f.Outcome != Passed || f.Threshold.Value != 450 {
+		t.Errorf("%v: %s, want a bound of 450/s that passes", f.Threshold, f.Outcome)
+	}
+}
+
+// The rate of block writes is the workload's own, and says nothing about headroom.
+func TestRateOfOperationsIsNoResource(t *testing.T) {
+	writes := runtest.LatenciesOf(measure.BlockWrite, runtest.Ops(1000, time.Millisecond))
+	if v := Run(thresholdRun(t, "block_write.rate > 0.9x", one(writes))); v.Status != pass || len(v.Resources) > 0 {
+		t.Errorf("%v with resources %+v, want a pass without any", v.Status, v.Resources)
+	}
+}

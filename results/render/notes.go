@@ -139,8 +139,9 @@ func (r Check) notTested() string {
 func quietGroups(run *results.Run) (items []string) {
 	for _, m := range []measure.Metric{measure.BlockWrite, measure.PublishAck} {
 		readings := run.Rounds.Readings(m)
-		for i, g := range run.Workload.Streams {
-			if g.Rate > 0 && len(readings) > 0 && len(readings.Of(run.Workload.Subject(i))) == 0 {
+		byGroup := len(readings) > 0 && len(readings.Of("")) == 0 // a cluster that did not start has one reading for all
+		for _, g := range run.Workload.Streams {
+			if byGroup && g.Rate > 0 && len(readings.Of(g.Name)) == 0 {
 				items = append(items, withDetail(m.Title()+" of "+g.Name, "no message was due"))
 			}
 		}

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"testing"
 
 	"storebench/internal/testutil/runtest"
@@ -43,4 +44,15 @@ func TestAssumptions(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A group that had no message in a step has no row, so the report must say that it was not tested.
+func TestQuietGroupIsNotTested(t *testing.T) {
+	run := groupsRun(t)
+	run.Workload.Streams = append(run.Workload.Streams,
+		workload.StreamGroup{Name: "tiny", Count: 1, Rate: 0.01}, workload.StreamGroup{Name: "idle", Count: 1})
+	if got, want := quietGroups(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
+		t.Errorf("quietGroups = %q, want %q", got, want)
+	}
+	checkContains(t, NewCheck(run).notTested(), "block write of tiny")
 }
