@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"storebench/internal/page/html"
 	"storebench/results"
@@ -38,12 +37,17 @@ type latencySeries struct {
 	distribution *measure.Distribution // of all readings
 }
 
-// operationCharts plots the operations of the latency table, by percentile and over time.
+// operationCharts plots the operations of the latency table, by percentile and over time. The stream groups share
+// a line, since a chart has six colors.
 func (r Check) operationCharts() []chart {
 	var lines []latencySeries
-	for _, op := range r.operations() {
-		if d := op.readings.Merged(); d.Count() > 0 {
-			lines = append(lines, latencySeries{strings.TrimSuffix(op.title, "*"), op.readings, d})
+	for _, m := range r.Run.Rounds.Metrics() {
+		if !m.Is(measure.Operation) {
+			continue
+		}
+		readings := r.Run.Rounds.Readings(m)
+		if d := readings.Merged(); d.Count() > 0 {
+			lines = append(lines, latencySeries{m.Title(), readings, d})
 		}
 	}
 	if len(lines) == 0 {
@@ -147,7 +151,8 @@ func timeChart(run *results.Run, lines []latencySeries, syncs measure.Readings) 
 				continue
 			}
 			for _, s := range r.Latency.Slices() {
-				row(roundToTenth(start + s.Start))[i] = logAxisValue(s.Max)
+				values := row(roundToTenth(start + s.Start))
+				values[i] = maxOptional([]*float64{values[i], logAxisValue(s.Max)})
 			}
 			for _, s := range r.Latency.Stalls {
 				c.Stalls = append(c.Stalls, [2]float64{start + max(0, s.At-s.Seconds), start + s.At})
