@@ -48,7 +48,7 @@ func (p *Cluster) Info() Info {
 	if w.ConsumerCount() > 0 {
 		metrics = append(metrics, measure.DeliveryRate)
 	}
-	if p.measuresMaxRate() {
+	if p.Workload.WaitsForFsync() {
 		metrics = append(metrics, measure.PublishRate)
 	}
 	if p.Maintenance {
@@ -56,7 +56,7 @@ func (p *Cluster) Info() Info {
 	}
 	spec := p.spec()
 	return spec.info(Info{
-		Metrics: metrics, Load: &spec.Workload, NeedsCanary: !p.measuresMaxRate(),
+		Metrics: metrics, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
 		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
 }
@@ -64,11 +64,6 @@ func (p *Cluster) Info() Info {
 // publishesWithFsync reports whether g has publishers whose acks wait for an fsync.
 func (p *Cluster) publishesWithFsync(g workload.StreamGroup) bool {
 	return g.Rate > 0 && p.Workload.Server.WaitsForFsync(g)
-}
-
-// measuresMaxRate reports whether a round ends with a closed loop.
-func (p *Cluster) measuresMaxRate() bool {
-	return slices.ContainsFunc(p.Workload.Streams, p.publishesWithFsync)
 }
 
 // spec returns the cluster to run, with the settings that three servers accept and its streams limited
@@ -238,7 +233,7 @@ func (s *clusterSpec) dropUnsupported(version string) (warnings []string) {
 // measure runs the open loop and then, with sync always, the closed loop.
 func (p *Cluster) measure(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 	rounds, err := p.measureOpenLoop(ctx, rc)
-	if err != nil || !p.measuresMaxRate() {
+	if err != nil || !p.Workload.WaitsForFsync() {
 		return rounds, err
 	}
 	maxRate, err := p.measureMaxRate(ctx, rc)

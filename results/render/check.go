@@ -71,13 +71,13 @@ func (r Check) page(figures *chartSet) page.Page {
 	}
 	p.Parts = slices.Concat(
 		[]page.Part{latency, servers, r.workloadPart(figures), headroomPart(r.Verdict, false), thresholds},
-		r.baselineParts(), r.findingsOfRun(figures),
+		r.baselineParts(), r.optionalParts(figures),
 		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts())
 	return p
 }
 
-// findingsOfRun returns what only some runs have: the timeline of a soak, and a server's memory by factor.
-func (r Check) findingsOfRun(figures *chartSet) []page.Part {
+// optionalParts returns what only some runs have: the timeline of a soak, and a server's memory by factor.
+func (r Check) optionalParts(figures *chartSet) []page.Part {
 	parts := compositionParts(&r.Run.Recording, figures)
 	if r.Run.Profile.Soak && len(r.Run.Rounds) > 0 {
 		parts = append(parts, r.timelinePart(figures))

@@ -70,7 +70,7 @@ func (r Plan) page(figures *chartSet, brief bool) page.Page {
 	p.Parts = slices.Concat(p.Parts, []page.Part{
 		r.limitsPart(), chartPart(r.Capacity, figures), r.trialsPart(), r.syncPart(), headroomPart(v, true),
 		{Title: "Settings for nats.conf", Code: r.natsConf()}, page.BulletList("Notes", r.notes()...),
-	}, folded(latency, thresholds), folded(r.findingsOfRun(figures)...), r.detailParts())
+	}, folded(latency, thresholds), folded(r.optionalParts(figures)...), r.detailParts())
 	return p
 }
 
