@@ -50,6 +50,7 @@ func variants() map[string]map[string]probes.Probe {
 		always = func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }
 		aes    = func(_ *group, s *server) { s.Cipher = workload.CipherAES }
 		chacha = func(_ *group, s *server) { s.Cipher = workload.CipherChaCha }
+		full   = func(g *group, _ *server) { g.Stored, g.Consumers[0].Lag = 0, workload.Duration(time.Hour) }
 		mixed  = probes.Replay{Workload: probes.MixedGroups()}
 	)
 	return map[string]map[string]probes.Probe{
@@ -61,9 +62,9 @@ func variants() map[string]map[string]probes.Probe {
 			"defaults":     &probes.Fsync{Size: probes.SmallWrite, Concurrency: 4},
 			"rate-limited": &probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 100},
 		},
-		"write-throughput": {
-			"defaults":  &probes.WriteThroughput{},
-			"overwrite": &probes.WriteThroughput{Overwrite: true},
+		"throughput": {
+			"defaults":  &probes.Throughput{},
+			"overwrite": &probes.Throughput{Overwrite: true},
 		},
 		"block-write": {
 			"defaults":    &probes.BlockWrite{Stores: stores(nil)},
@@ -89,6 +90,7 @@ func variants() map[string]map[string]probes.Probe {
 		"workload": { // TestReplayKinds covers the other settings
 			"defaults": &probes.Workload{Replay: replay(nil)},
 			"R1":       &probes.Workload{Replay: replay(r1)},
+			"full":     &probes.Workload{Replay: replay(full)},
 			"groups":   &probes.Workload{Replay: mixed},
 		},
 		"failover": {
@@ -96,6 +98,11 @@ func variants() map[string]map[string]probes.Probe {
 			"R1":       &probes.Failover{Replay: replay(r1)},
 			"chacha":   &probes.Failover{Replay: replay(chacha)},
 			"groups":   &probes.Failover{Replay: mixed},
+		},
+		"startup": {
+			"defaults": &probes.Startup{Workload: small(chacha)},
+			"groups":   &probes.Startup{Workload: mixed.Workload},
+			"large":    &probes.Startup{Workload: small(func(g *group, _ *server) { g.Size, g.Stored = 1<<20, 1<<40 })},
 		},
 		"cluster": {"defaults": cluster(nil), "sync always": cluster(always), "R1": cluster(r1)},
 		"catchup": {"defaults": &probes.Catchup{Workload: small(nil), StreamSize: 4 << 20, StartupTimeout: startup}},
@@ -160,7 +167,7 @@ func TestRateLimited(t *testing.T) {
 	}{
 		"fsync":                     {&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1}, false},
 		"fsync at a rate":           {&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 100}, true},
-		"write throughput":          {&probes.WriteThroughput{}, false},
+		"write throughput":          {&probes.Throughput{}, false},
 		"block write":               {variants()["block-write"]["defaults"], false},
 		"10,000 msg/s":              {with(func(g *group, _ *server) { g.Rate = 10_000 }), true},
 		"10,001 msg/s":              {with(func(g *group, _ *server) { g.Rate = 10_001 }), false},
@@ -202,7 +209,7 @@ func TestRun(t *testing.T) {
 		t.Cleanup(func() { // runs after the parallel variants
 			for _, p := range variants {
 				for _, m := range p.Info().Metrics {
-					if _, ok := measured.Load(m); !ok && !slices.Contains(conditional, m) {
+					if _, ok := measured.Load(m); !ok && !slices.Contains(conditional, m) && !m.Is(measure.Share) {
 						t.Errorf("no variant measures %s", m)
 					}
 				}

@@ -3,12 +3,14 @@ package probes
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -25,6 +27,37 @@ type restartSpec struct {
 	consumers int
 	groups    int          // Raft groups
 	stored    measure.Size // per stream
+}
+
+// newRestartSpec returns the part of the server that is restarted. It keeps the ratios of streams, consumers
+// and Raft groups. All its streams have the messages of the group with the most streams.
+func newRestartSpec(w workload.Workload) restartSpec {
+	streamLimit := maxRestartStreams
+	if w.Server.Encrypted() { // the whole last block of each stream is read, so it must have its real size
+		streamLimit = maxRestartBytes / fullBlock
+	}
+	streams, consumers := float64(w.StreamCount()), float64(workload.Sum(w, workload.StreamGroup.DurableConsumers))
+	shrink := max(1, streams/float64(streamLimit), consumers/maxRestartConsumers)
+	common := largestGroup(w, func(g workload.StreamGroup) int { return g.Count })
+	r := restartSpec{
+		Stores: Stores{
+			Server:  workload.Server{Cipher: w.Server.Cipher, Semaphore: w.Server.Semaphore},
+			Streams: int(math.Ceil(streams / shrink)), Size: common.Size, Compression: common.Config.Compression,
+		},
+		consumers: int(consumers / shrink),
+	}
+	r.groups = int(math.Round(float64(workload.Sum(w, workload.StreamGroup.DurableRaftGroups)) / r.scale(w)))
+	r.stored = min(fullBlock, maxRestartBytes/measure.Size(r.Streams))
+	if w.Stored() > 0 {
+		r.stored = min(r.stored, max(4<<10, w.Stored()/measure.Size(streams)))
+	}
+	r.stored = max(r.stored, measure.Size(r.recordSize()))
+	return r
+}
+
+// scale returns how many times more streams and consumers w has than are restarted.
+func (s restartSpec) scale(w workload.Workload) float64 {
+	return float64(workload.Sum(w, assets)) / float64(s.Streams+s.consumers)
 }
 
 // recordSize returns the bytes that one message takes in a block.
@@ -109,8 +142,7 @@ func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 }
 
 // streamConfig sizes stream i to hold its messages, and leaves the block size to the server. The
-// duplicate window is short so that no message is in it at a restart. In production, those in the
-// window would be read again.
+// duplicate window is short, so that no message is in it at a restart: Startup measures that part.
 func (s restartSpec) streamConfig(i int) natsfs.StreamConfig {
 	return natsfs.StreamConfig{
 		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: 2 * int64(s.stored),

@@ -50,55 +50,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	return rounds, err
 }
 
-// WriteThroughput writes one file sequentially, and syncs it often enough to measure the disk rather
-// than the page cache.
-type WriteThroughput struct {
-	// Overwrite reuses the blocks of a small file, instead of truncating it and getting new ones.
-	Overwrite bool
-}
-
-// sequentialSyncBytes is the amount that WriteThroughput writes between two syncs.
-const sequentialSyncBytes = 4 << 20
-
-func (p *WriteThroughput) files() syncedFiles {
-	files := syncedFiles{
-		Fsync: Fsync{Size: 1 << 20, Concurrency: 1}, syncBytes: sequentialSyncBytes, maxBytes: maxFileBytes,
-	}
-	if p.Overwrite {
-		files.overwrite, files.maxBytes = true, 2*sequentialSyncBytes
-	}
-	return files
-}
-
-// Info implements Probe.
-func (p *WriteThroughput) Info() Info {
-	return Info{
-		Metrics:   []measure.Metric{measure.WriteThroughput, measure.SequentialFsync},
-		Footprint: p.files().footprint(), Overhead: grace, SmallSyncs: true, NeedsCanary: true,
-	}
-}
-
-// Fit implements Fitter. At full throughput, new blocks would take gigabytes from a thin pool.
-func (p *WriteThroughput) Fit(limits Limits) string {
-	if !limits.Thin {
-		return ""
-	}
-	p.Overwrite = true
-	return "overwrites " + measure.Size(p.files().maxBytes).Human() +
-		" in place to spare the thin pool, so throughput excludes block allocation"
-}
-
-// Run implements Probe.
-func (p *WriteThroughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	rounds, writers, err := p.files().run(ctx, env, measure.SequentialFsync)
-	if len(rounds) > 0 {
-		rate := writers[0].sustainedRate(measure.Duration(rounds[0].Elapsed))
-		rounds[0].Add(measure.Value(measure.WriteThroughput, rate))
-	}
-	return rounds, err
-}
-
-// syncedFiles is the load of Fsync and WriteThroughput.
+// syncedFiles is the load of Fsync and Throughput.
 type syncedFiles struct {
 	Fsync
 	syncBytes int64 // written between two syncs; 0 syncs each write

@@ -46,7 +46,7 @@ func TestFsyncNotifiesCanary(t *testing.T) {
 }
 
 func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
-	p := &WriteThroughput{}
+	p := &Throughput{}
 	if change := p.Fit(Limits{}); change != "" {
 		t.Errorf("Fit() on a thick volume = %q, want no change", change)
 	}

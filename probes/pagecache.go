@@ -24,9 +24,21 @@ func dropPageCache(dir string) (*measure.Cache, error) {
 
 // evictDir is dropPageCache without the sync. Dirty pages stay cached.
 func evictDir(dir string) (*measure.Cache, error) {
+	return evictFiles(dir, func(string, int64) bool { return true })
+}
+
+// evictionUnsupported is the measure.Cache.Unknown of a system other than Linux.
+const evictionUnsupported = "eviction is not supported on this system"
+
+// evictFiles is evictDir for the files that match, given their path and size.
+func evictFiles(dir string, match func(path string, size int64) bool) (*measure.Cache, error) {
 	cache := &measure.Cache{}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		info, err := entry.Info()
+		if err != nil || !match(path, info.Size()) {
 			return err
 		}
 		one, err := evictFile(path)
@@ -34,7 +46,7 @@ func evictDir(dir string) (*measure.Cache, error) {
 		return err
 	})
 	if errors.Is(err, volume.ErrNotSupported) {
-		cache.Unknown, err = "eviction is not supported on this system", nil
+		cache.Unknown, err = evictionUnsupported, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("drop the page cache: %w", err)
@@ -42,7 +54,8 @@ func evictDir(dir string) (*measure.Cache, error) {
 	return cache, nil
 }
 
-// evictFile evicts one file from the page cache and returns what remains cached.
+// evictFile evicts one file from the page cache and returns what remains cached. A file of one page does not count:
+// btrfs keeps such a file with the metadata, which is never evicted.
 func evictFile(path string) (*measure.Cache, error) {
 	cache := &measure.Cache{}
 	f, err := os.Open(path)
@@ -53,7 +66,9 @@ func evictFile(path string) (*measure.Cache, error) {
 	if err := volume.EvictCache(f); err != nil {
 		return cache, err
 	}
-	cache.Resident, cache.Pages, err = volume.Resident(f)
+	if cache.Resident, cache.Pages, err = volume.Resident(f); cache.Pages == 1 {
+		cache.Resident, cache.Pages = 0, 0
+	}
 	return cache, err
 }
 

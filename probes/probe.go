@@ -25,8 +25,8 @@ type Probe interface {
 // A Probe is sent to its worker with encoding/gob, which must know the types.
 func init() {
 	for _, p := range []Probe{
-		&Fsync{}, &WriteThroughput{}, &WriteIOPS{}, &DirSync{}, &BlockWrite{}, &LastChecksum{}, &WriteFullState{},
-		&WriteFullStateStall{}, &VoteWrite{}, &Workload{}, &Failover{}, &Cluster{}, &Catchup{},
+		&Fsync{}, &Throughput{}, &WriteIOPS{}, &DirSync{}, &BlockWrite{}, &LastChecksum{}, &WriteFullState{},
+		&WriteFullStateStall{}, &VoteWrite{}, &Workload{}, &Failover{}, &Startup{}, &Cluster{}, &Catchup{},
 	} {
 		gob.Register(p)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/writeback"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -21,12 +22,17 @@ import (
 // Replay is the storage side of one nats-server under a workload: the stores of its streams and
 // consumers and, if they are replicated, a Raft group of one member for each. It does a server's
 // disk I/O for a fraction of the CPU time, because it has no clients, no network and no followers.
+//
+// The streams are in their steady state from the first message on: at their limits and out of phase, with their
+// old blocks on the disk only and their new ones being written back.
 type Replay struct {
 	Workload workload.Workload
 	// Fraction is the share of the rates, streams, consumers and keys that runs; 0 is all. Fit sets it,
 	// and LimitedBy to the resource that is too small for more.
 	Fraction  float64
 	LimitedBy measure.Resource
+	// BesideLiveData limits the rate at which the streams are filled.
+	BesideLiveData bool
 }
 
 // replay is a running Replay.
@@ -37,8 +43,10 @@ type replay struct {
 	server   *natsfs.Server
 	groups   []*replayGroup
 	streams  []*replayStream // of all groups
+	cache    *measure.Cache  // of the blocks that must be cold at the start; nil if there are none
 
 	start      time.Time
+	started    chan struct{} // closed once start is set
 	stopLoad   context.CancelFunc
 	publishers sync.WaitGroup
 	closed     chan struct{}
@@ -64,7 +72,8 @@ const setupConcurrency = 64
 // open creates the streams and consumers in dir. On an error it closes them.
 func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err error) {
 	r := &replay{
-		workload: p.running(), dir: dir, key: natsfs.NewKey(), closed: make(chan struct{}), stopLoad: func() {},
+		workload: p.running(), dir: dir, key: natsfs.NewKey(), stopLoad: func() {},
+		started: make(chan struct{}), closed: make(chan struct{}),
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
 	random := newRandomData(r.workload)
@@ -79,7 +88,11 @@ func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err 
 	}
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, setupTimeout(r.workload), ErrAborted)
 	defer cancel()
-	err = r.create(timeoutCtx)
+	fill := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
+	if p.BesideLiveData {
+		fill.rate = maxLiveBytesPerSecond / 2
+	}
+	err = r.create(timeoutCtx, fill)
 	switch {
 	case err == nil:
 		return r, nil
@@ -89,35 +102,60 @@ func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err 
 	return nil, joinErrors(withVolumeError(ctx, env.Dir, err), r.close(ctx))
 }
 
-// create creates the streams and then their consumers.
-func (r *replay) create(ctx context.Context) error {
+// create creates and fills the streams, and then creates their consumers.
+func (r *replay) create(ctx context.Context, fill *prefiller) error {
 	var consumers []*replayConsumer
 	for _, stream := range jsload.NewLayout(r.workload, streamPrefix, subjectPrefix).Streams {
 		s := newReplayStream(r, stream)
 		r.streams, s.group.streams = append(r.streams, s), append(s.group.streams, s)
 		consumers = append(consumers, s.consumers...)
 	}
-	err := forEach(ctx, len(r.streams), setupConcurrency, func(i int) error { return r.streams[i].open(ctx) })
+	// Many small streams must share their fsyncs, and large ones must not flood a slow volume.
+	var small, large []*replayStream
+	for _, s := range r.streams {
+		if s.steady.Prefill*s.RecordSize()+keyBytes(s.Group)/int64(s.Group.Count) < prefillChunk/8 {
+			small = append(small, s)
+		} else {
+			large = append(large, s)
+		}
+	}
+	err := forEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, fill) })
+	if err == nil {
+		err = forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, fill) })
+	}
+	if err == nil {
+		r.cache = fill.cache
+		err = forEach(ctx, len(r.streams), setupConcurrency, func(i int) error { return r.streams[i].open(ctx) })
+	}
 	if err != nil {
 		return err
 	}
 	return forEach(ctx, len(consumers), setupConcurrency, func(i int) error { return consumers[i].open(ctx) })
 }
 
-// active returns the groups that publish.
+// active returns the groups that publish or replay.
 func (r *replay) active() []*replayGroup {
-	return slices.DeleteFunc(slices.Clone(r.groups), func(g *replayGroup) bool { return g.Rate == 0 })
+	idle := func(g *replayGroup) bool { return g.Rate == 0 && g.ColdReadRate() == 0 }
+	return slices.DeleteFunc(slices.Clone(r.groups), idle)
+}
+
+// busiest returns the stream that stores the most bytes per second.
+func (r *replay) busiest() *replayStream {
+	rate := func(s *replayStream) float64 { return s.Group.ByteRate() / float64(s.Group.Count) }
+	return slices.MaxFunc(r.streams, func(a, b *replayStream) int { return cmp.Compare(rate(a), rate(b)) })
 }
 
 // startLoad starts publishing at the workload's rates, until stopLoad is called.
 func (r *replay) startLoad(ctx context.Context) {
 	ctx, r.stopLoad = context.WithCancel(ctx)
 	r.start = time.Now()
-	for _, g := range r.active() {
-		for _, s := range g.streams {
+	close(r.started)
+	for _, s := range r.streams {
+		if s.Group.Rate > 0 {
 			r.publishers.Go(func() { r.check(s.publish(ctx)) })
 		}
 	}
+	go func() { r.check(writeback.Run(ctx, r.writebackStores())) }()
 }
 
 // check records the first error of a background operation.
@@ -277,10 +315,14 @@ func newRandomData(w workload.Workload) []byte {
 	for i := range seed {
 		seed[i] = byte(rand.Uint32())
 	}
-	largest := slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int { return cmp.Compare(a.Size, b.Size) })
-	data := make([]byte, poolBytes+largest.Size)
+	data := make([]byte, poolBytes+largestSize(w))
 	_, _ = rand.NewChaCha8(seed).Read(data) // never fails
 	return data
+}
+
+// largestSize returns the size of the largest messages of w.
+func largestSize(w workload.Workload) measure.Size {
+	return largestGroup(w, func(g workload.StreamGroup) measure.Size { return g.Size }).Size
 }
 
 // message returns the payload of a stream's message n. The caller must not modify it.

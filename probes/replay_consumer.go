@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/profiles/workload"
+	"storebench/results/measure"
 )
 
 // replayConsumer is one consumer of a replay, with a client that acknowledges at once.
@@ -19,6 +21,10 @@ type replayConsumer struct {
 	log    opLog[consumerOp]
 	wake   chan struct{} // signals new messages, or space for more deliveries
 	ackDue chan struct{} // signals that unacked is not empty
+
+	// cursor is set if the consumer reads old messages, and passed is the sequences that it has moved through.
+	cursor workload.Cursor
+	passed atomic.Int64
 
 	mu        sync.Mutex
 	pending   int          // deliveries that are not done
@@ -40,7 +46,7 @@ const ackDelay = 2 * time.Millisecond
 // newReplayConsumer returns a consumer of s that is not opened yet.
 func newReplayConsumer(s *replayStream, consumer jsload.Consumer) *replayConsumer {
 	c := &replayConsumer{Consumer: consumer, stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
-	c.log.apply = c.apply
+	c.cursor, c.log.apply = s.steady.Cursors[consumer.Audience], c.apply
 	c.log.encode = func(op consumerOp) []byte {
 		if op.ack {
 			return natsfs.AckEntry(op.Delivery)
@@ -66,9 +72,66 @@ func (c *replayConsumer) open(ctx context.Context) (err error) {
 		}
 	}
 	reader := s.store.NewReader(c.Filter)
-	go func() { s.check(c.read(reader)) }()
+	next := reader.Next
+	if c.cursor.Rate > 0 {
+		if next, err = c.behind(reader); err != nil {
+			return err
+		}
+	}
+	go func() { s.check(c.read(next)) }()
 	go func() { s.check(c.sendAcks()) }()
 	return nil
+}
+
+// nextFunc returns the next message of a consumer, like natsfs.Reader.Next.
+type nextFunc func() (seq uint64, stored time.Time, err error)
+
+// behind moves reader to the consumer's cursor and loads that block. The result yields old messages at the
+// cursor's rate, with the time at which each is due in place of that at which it was stored.
+func (c *replayConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
+	s, start := c.stream, min(c.cursor.Start, c.stream.prefilled)
+	if _, err := s.store.LoadMsg(start); err != nil {
+		return nil, err
+	}
+	reader.Seek(start)
+	go func() {
+		for c.awaitStart() && sleep(s.failure, max(publishTick, time.Until(c.nextDue()))) == nil {
+			c.notify()
+		}
+	}()
+	return func() (uint64, time.Time, error) {
+		due, from := c.nextDue(), reader.Position()
+		if time.Now().Before(due) {
+			return 0, due, nil
+		}
+		if span := uint64(c.cursor.Span); span > 0 && from >= start+uint64(s.stored.Load())+span {
+			from -= span
+			reader.Seek(from)
+		}
+		seq, _, err := reader.Next()
+		c.passed.Add(int64(reader.Position() - from))
+		if seq == 0 && c.cursor.Span > 0 { // it has read all of a stream that is shorter than its span
+			reader.Seek(s.store.State().FirstSeq)
+			c.notify()
+		}
+		return seq, due, err
+	}, nil
+}
+
+// awaitStart waits for the start of the load, and returns false once the replay is closed.
+func (c *replayConsumer) awaitStart() bool {
+	select {
+	case <-c.stream.closed:
+		return false
+	default:
+		return c.awaitSignal(c.stream.started)
+	}
+}
+
+// nextDue returns when a consumer of old messages is to move on.
+func (c *replayConsumer) nextDue() time.Time {
+	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
+	return c.stream.start.Add(measure.Duration(min(float64(c.passed.Load())/c.cursor.Rate, never)))
 }
 
 // notify wakes the reader.
@@ -92,8 +155,8 @@ func (c *replayConsumer) awaitSignal(signals <-chan struct{}) bool {
 	}
 }
 
-// read delivers the new messages whenever there are some.
-func (c *replayConsumer) read(reader *natsfs.Reader) error {
+// read delivers messages whenever there are some.
+func (c *replayConsumer) read(next nextFunc) error {
 	var delivered uint64
 	for c.awaitSignal(c.wake) {
 		c.mu.Lock()
@@ -101,7 +164,7 @@ func (c *replayConsumer) read(reader *natsfs.Reader) error {
 		c.mu.Unlock()
 		var ops []consumerOp
 		for len(ops) < limit {
-			seq, stored, err := reader.Next()
+			seq, stored, err := next()
 			if err != nil {
 				return err
 			}
@@ -110,6 +173,9 @@ func (c *replayConsumer) read(reader *natsfs.Reader) error {
 			}
 			delivered++
 			delivery := natsfs.Delivery{ConsumerSeq: delivered, StreamSeq: seq, Stored: stored}
+			if c.cursor.Span > 0 { // a replay goes back, which a consumer's state cannot
+				delivery.StreamSeq = delivered
+			}
 			ops = append(ops, consumerOp{Delivery: delivery})
 		}
 		if len(ops) == limit { // there may be more
@@ -161,7 +227,7 @@ func (c *replayConsumer) apply(op consumerOp) error {
 		}
 		return nil
 	}
-	err := c.stream.countReaders(op.StreamSeq, -1)
+	err := c.stream.release(op.StreamSeq)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending, c.oldest = c.pending-1, op.Stored
@@ -186,12 +252,15 @@ func (c *replayConsumer) updateState(op consumerOp) error {
 	return c.state.Deliver(op.Delivery)
 }
 
-// backlog returns the age of the oldest delivery that is not done.
-func (c *replayConsumer) backlog(now time.Time) time.Duration {
+// backlog returns the age of the oldest delivery that is due and not done.
+func (c *replayConsumer) backlog(now time.Time) (age time.Duration) {
+	if c.cursor.Rate > 0 {
+		age = max(0, now.Sub(c.nextDue()))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pending == 0 {
-		return 0
+	if c.pending > 0 {
+		age = max(age, now.Sub(c.oldest))
 	}
-	return now.Sub(c.oldest)
+	return age
 }

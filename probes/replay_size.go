@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// retainedTime is for how long a stream keeps messages, at most. It exceeds the 30 s after which
-	// the kernel writes them back.
-	retainedTime = 45 * time.Second
 	// maxKeyBytes and maxKeyValues limit the values with which KV buckets are filled beforehand.
 	maxKeyBytes, maxKeyValues = 256 << 20, 1_000_000
 	// maxAssets limits the streams and consumers with files, which take 40 s to create at 3,000 IOPS.
@@ -31,6 +28,7 @@ const (
 const (
 	cpuPerMessage    = 15e-6
 	cpuPerByte       = 4e-9
+	cpuPerColdByte   = 1e-9
 	cpuPerDelivery   = 5e-6
 	cpuPerStateWrite = 300e-6
 	cpuPerAsset      = 200e-6 // per second
@@ -50,7 +48,11 @@ func (p Replay) scaled() workload.Workload {
 		g.Rate, g.EraseRate = g.Rate*p.share(), g.EraseRate*p.share()
 		g.Count, g.Keys = part(g.Count), part(g.EffectiveKeys())
 		for j := range g.Consumers {
-			g.Consumers[j].Count = part(g.Consumers[j].Count)
+			c := &g.Consumers[j]
+			c.Count, c.ReplayRate = part(c.Count), c.ReplayRate*p.share()
+		}
+		if size, known := p.Workload.Streams[i].FullSize(); known && p.share() < 1 { // it holds as many seconds
+			g.Stored = measure.Size(float64(size) * p.share())
 		}
 	}
 	return w
@@ -74,32 +76,47 @@ func keyBytes(g workload.StreamGroup) int64 {
 }
 
 // retainedBytes returns the most bytes of new messages that the streams of g keep.
-func retainedBytes(g workload.StreamGroup) int64 { return int64(g.ByteRate() * retainedTime.Seconds()) }
+func retainedBytes(g workload.StreamGroup) int64 {
+	return int64(g.ByteRate() * workload.ColdAge.Seconds())
+}
 
 // assets returns the number of streams and consumers of g that have files.
 func assets(g workload.StreamGroup) int { return g.Count + g.DurableConsumers() }
 
-// streamBytes returns the size limit of one stream of g.
-func streamBytes(g workload.StreamGroup) int64 {
-	bytes := (retainedBytes(g)+2*keyBytes(g))/int64(g.Count) + 2*g.BatchSize()*g.RecordSize()
-	if limit := int64(g.Config.MaxBytes); limit > 0 {
-		return min(bytes, limit)
+// streamBytes returns the most bytes of messages that a stream of g with the given content holds.
+func streamBytes(g workload.StreamGroup, content workload.SteadyState) int64 {
+	bytes := (content.Prefill+2*g.BatchSize())*g.RecordSize() + 2*keyBytes(g)/int64(g.Count)
+	if content.Limit > 0 {
+		return bytes
 	}
-	return bytes
+	bytes += retainedBytes(g) / int64(g.Count)
+	return min(bytes, cmp.Or(int64(g.Config.MaxBytes), bytes))
 }
 
 // replayFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
 // compacted or removed, and the small files.
 func replayFootprint(w workload.Workload) Footprint {
 	const filesPerAsset, bytesPerFile, slack = 24, 4096, 16 << 20
+	// A later stream of a group needs no more than an earlier one, so that a few can stand for the rest.
+	const samples = 16
 	all := Footprint{Files: 64}
-	for _, g := range w.Streams {
-		streams, stream := int64(g.Count), streamBytes(g)
-		perStream := stream + stream/4 + min(2*stream, slack)
-		if g.Replicated() {
-			perStream += min(2*retainedBytes(g)/streams, slack)
+	for i, g := range w.Streams {
+		block := int64(natsfs.StreamBlockSize(limitsOf(w.Server, g)))
+		for position, step := 0, 1; position < g.Count; position, step = position+step, max(1, position/samples) {
+			streams := int64(min(step, g.Count-position))
+			content := w.SteadyState(i, position, max(1, block/g.RecordSize()), workload.ColdAge)
+			stream := streamBytes(g, content)
+			if content.Limit > 0 { // the oldest block stays until its last message is deleted
+				stream += min(block, max(stream, 4*retainedBytes(g)/int64(g.Count)))
+			} else {
+				stream += stream/4 + min(2*stream, slack)
+			}
+			if g.Replicated() {
+				stream += min(2*retainedBytes(g)/int64(g.Count), slack)
+			}
+			all = all.Plus(Footprint{streams * stream, 2 * streams * stream / (1 << 20)})
 		}
-		all = all.Plus(Footprint{streams * perStream, int64(assets(g))*filesPerAsset + 2*streams*perStream/(1<<20)})
+		all.Files += int64(assets(g)) * filesPerAsset
 	}
 	all.Bytes += all.Files * bytesPerFile
 	return all
@@ -109,12 +126,17 @@ func replayFootprint(w workload.Workload) Footprint {
 func replayMemory(g workload.StreamGroup) int64 {
 	const perAsset, perWatcher, perKey = 256 << 10, 16 << 10, 800
 	consumers := int64(g.ConsumerCount()) * (perWatcher + int64(g.Size))
-	return retainedBytes(g) + keyBytes(g) + int64(assets(g))*perAsset + consumers + int64(g.Keys)*perKey
+	const cacheTime = 10 // seconds for which a loaded block stays (defaultCacheBufferExpiration in filestore.go)
+	blocks := retainedBytes(g) + int64(g.ColdReadRate()*cacheTime)
+	return blocks + keyBytes(g) + int64(assets(g))*perAsset + consumers + int64(g.Keys)*perKey
 }
 
 // replayCPUs returns the number of CPUs that g keeps busy.
 func replayCPUs(g workload.StreamGroup) float64 {
-	messages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte
+	messages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadRate()*cpuPerColdByte
+	for _, c := range g.Consumers {
+		messages += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
+	}
 	consumers := g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
 	return messages + consumers + float64(assets(g))*cpuPerAsset
 }
@@ -135,7 +157,7 @@ func stateWriteRate(g workload.StreamGroup) float64 {
 // setupTimeout returns the time allowed to create the streams and consumers.
 func setupTimeout(w workload.Workload) time.Duration {
 	const base, perAsset = 30 * time.Second, 20 * time.Millisecond
-	return base + time.Duration(workload.Sum(w, assets))*perAsset + prefillTime(workload.Sum(w, keyBytes))
+	return base + time.Duration(workload.Sum(w, assets))*perAsset + maxPrefillTime
 }
 
 // replayCloseTimeout returns the time allowed to stop them, which includes the writes still in flight.

@@ -1,9 +1,7 @@
 package probes
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -24,6 +22,10 @@ type replayStream struct {
 	consumers []*replayConsumer
 	stored    atomic.Int64 // messages, which are stored in the order of their numbers
 
+	blockSize int64
+	steady    workload.SteadyState
+	prefilled uint64 // the last sequence before the load
+
 	mu      sync.Mutex
 	readers map[uint64]int // by sequence, the consumers that a message waits for if acks remove it
 }
@@ -42,6 +44,8 @@ type streamOp struct {
 // newReplayStream returns a stream with its consumers, none of them opened yet.
 func newReplayStream(r *replay, stream *jsload.Stream) *replayStream {
 	s := &replayStream{replay: r, Stream: stream, group: r.groups[stream.GroupIndex], readers: map[uint64]int{}}
+	s.blockSize = int64(natsfs.StreamBlockSize(limitsOf(r.workload.Server, s.Group)))
+	s.steady = r.workload.SteadyState(s.GroupIndex, s.Position, max(1, s.blockSize/s.RecordSize()), workload.ColdAge)
 	s.log.encode, s.log.apply = s.encode, s.apply
 	for _, c := range stream.Consumers {
 		s.consumers = append(s.consumers, newReplayConsumer(s, c))
@@ -49,58 +53,50 @@ func newReplayStream(r *replay, stream *jsload.Stream) *replayStream {
 	return s
 }
 
-// storeConfig returns the settings that a server gives the stream's store (addStreamWithAssignment
-// in nats-server's stream.go). Its size is capped, so that the footprint is bounded.
-func (s *replayStream) storeConfig() natsfs.StoreConfig {
-	g, c := s.Group, s.Group.Config
-	cfg := natsfs.StoreConfig{
-		Name: s.Name, Subjects: []string{s.Prefix + ".>"}, Retention: natsfs.Retention(c.Retention),
-		MaxBytes: int64(c.MaxBytes), MaxMsgs: int64(c.MaxMsgs), MaxAge: time.Duration(c.MaxAge),
-		PerSubject: c.MaxMsgsPerSubject, Compression: natsfs.Compression(c.Compression),
-		Cipher: natsfs.Cipher(s.workload.Server.Cipher), Key: s.key,
-		SyncAlways: s.waitsForFsync(), AsyncFlush: g.Replicated() || g.Async(),
-		LogBacked: g.Replicated() && !s.syncsEachMessage(),
+// limitsOf returns the settings of a store of g from which a server chooses its block size.
+func limitsOf(server workload.Server, g workload.StreamGroup) natsfs.StoreConfig {
+	c := g.Config
+	return natsfs.StoreConfig{
+		Retention: natsfs.Retention(c.Retention), MaxBytes: int64(c.MaxBytes), MaxMsgs: int64(c.MaxMsgs),
+		MaxAge: time.Duration(c.MaxAge), PerSubject: c.MaxMsgsPerSubject, Cipher: natsfs.Cipher(server.Cipher),
 	}
-	cfg.BlockSize = natsfs.StreamBlockSize(cfg)
-	cfg.MaxBytes = streamBytes(g)
+}
+
+// storeConfig returns the settings that a server gives the stream's store (addStreamWithAssignment
+// in nats-server's stream.go). One limit on its messages stands in for those on their bytes, number and age, which
+// all delete the oldest. Any other stream has its size capped, so that the footprint is bounded.
+func (s *replayStream) storeConfig() natsfs.StoreConfig {
+	g, cfg := s.Group, limitsOf(s.workload.Server, s.Group)
+	cfg.Name, cfg.Subjects, cfg.Key = s.Name, []string{s.Prefix + ".>"}, s.key
+	cfg.BlockSize, cfg.Compression = uint64(s.blockSize), natsfs.Compression(g.Config.Compression)
+	cfg.SyncAlways, cfg.AsyncFlush = s.waitsForFsync(), g.Replicated() || g.Async()
+	cfg.LogBacked = g.Replicated() && !s.syncsEachMessage()
+	cfg.MaxBytes = streamBytes(g, s.steady)
+	if s.steady.Limit > 0 {
+		cfg.MaxMsgs, cfg.MaxBytes = max(s.steady.Limit, int64(s.Keys)), 0
+	}
+	if s.steady.Prefill > 0 {
+		cfg.MaxAge = 0
+	}
 	return cfg
 }
 
 func (s *replayStream) waitsForFsync() bool    { return s.workload.Server.WaitsForFsync(s.Group) }
 func (s *replayStream) syncsEachMessage() bool { return s.workload.Server.SyncsEachMessage(s.Group) }
 
-// open creates the store, fills in its keys, and starts its Raft group.
+// open opens the store, completes its content, and starts its Raft group.
 func (s *replayStream) open(ctx context.Context) (err error) {
-	if s.Keys > 0 {
-		if err := s.fillKeys(ctx); err != nil {
-			return fmt.Errorf("fill KV bucket %d: %w", s.Index, err)
-		}
-	}
 	if s.store, err = s.server.OpenStream(s.storeConfig()); err != nil {
 		return err
+	}
+	if err := s.fillNew(ctx); err != nil {
+		return fmt.Errorf("fill stream %d: %w", s.Index, err)
 	}
 	if s.Group.Replicated() {
 		s.log.snapshot = s.store.Snapshot
 		s.log.group, err = s.server.StartSoloGroup(ctx, "S-"+s.Name, natsfs.StreamSnapshots, &s.log, s.check)
 	}
 	return err
-}
-
-// fillKeys gives each key its full history, so that every later put replaces a value.
-func (s *replayStream) fillKeys(ctx context.Context) error {
-	cfg := s.storeConfig()
-	cfg.SyncAlways, cfg.AsyncFlush = false, true
-	store, err := s.server.OpenStream(cfg)
-	if err != nil {
-		return err
-	}
-	for n := 0; n < s.Keys*cmp.Or(cfg.PerSubject, 1) && err == nil; n++ {
-		subject := s.Subject(int64(n % s.Keys))
-		if err = context.Cause(ctx); err == nil {
-			_, err = store.StoreMsg(subject, nil, s.group.payload.message(int64(n)))
-		}
-	}
-	return errors.Join(err, store.SyncBlocks(), store.Close())
 }
 
 // publishTick is the interval at which messages fall due together, which saves CPU time. It does not
@@ -111,6 +107,9 @@ const publishTick = 10 * time.Millisecond
 func (s *replayStream) due(n int64) time.Time {
 	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
 	g, batch := s.group, s.group.BatchSize()
+	if g.Rate == 0 {
+		return s.start.Add(never * time.Second)
+	}
 	earlier := (n/batch*int64(g.Count) + int64(s.Position)) * batch
 	after := time.Duration(min(float64(earlier)/g.Rate, never) * float64(time.Second))
 	if !s.waitsForFsync() {
@@ -234,6 +233,15 @@ func (s *replayStream) remove(op streamOp) error {
 		s.group.fsyncs.Add(1)
 	}
 	return err
+}
+
+// release notes that a consumer is done with a message. The first to be done with a prefilled one removes it, if
+// acks remove messages.
+func (s *replayStream) release(seq uint64) error {
+	if s.Group.Config.RemovesOnAck() && seq <= s.prefilled {
+		return s.log.submit(streamOp{seq: seq})
+	}
+	return s.countReaders(seq, -1)
 }
 
 // countReaders changes the number of consumers that a message waits for. If acks remove messages, it

@@ -1,10 +1,12 @@
 package probes
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"storebench/internal/nats/jsload"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -53,7 +55,7 @@ func eventually(t *testing.T, r *replay, what string, done func() bool) {
 
 // Each kind of workload leaves the messages, Raft groups and state files that a server would.
 func TestReplayKinds(t *testing.T) {
-	const all, always = -1, workload.SyncAlways
+	const all, always = -1, workload.SyncAlways // all that the limit allows
 	for name, tt := range map[string]struct {
 		change              Change
 		kept, groups, files int
@@ -99,7 +101,7 @@ func TestReplayKinds(t *testing.T) {
 			s := r.streams[0]
 			eventually(t, r, "the retained messages", func() bool {
 				state := s.store.State()
-				return tt.kept == all && state.Msgs == state.LastSeq || tt.kept == int(state.Msgs)
+				return tt.kept == all && int64(state.Msgs) == s.steady.Limit || tt.kept == int(state.Msgs)
 			})
 			eventually(t, r, "the state files", func() bool {
 				files, _ := filepath.Glob(filepath.Join(s.store.Dir(), "obs", "*", "o.dat"))
@@ -120,7 +122,9 @@ func TestReplayKinds(t *testing.T) {
 // A stream's Raft log is compacted by a snapshot once it has 8 MiB.
 func TestReplaySnapshots(t *testing.T) {
 	t.Parallel()
-	w := OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers, g.Size = 500, 1, nil, 256<<10 })
+	w := OneGroup(func(g *group, _ *server) {
+		g.Rate, g.Count, g.Consumers, g.Size, g.Stored = 500, 1, nil, 256<<10, 1<<20
+	})
 	r := replayMessages(t, w, 40)
 	raft := r.streams[0].log.group
 	eventually(t, r, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
@@ -137,9 +141,9 @@ func TestReplayGroups(t *testing.T) {
 	eventually(t, r, "empty work queues", func() bool {
 		return jobs.streams[0].store.State().Msgs+jobs.streams[1].store.State().Msgs == 0
 	})
-	state, stored := events.streams[0].store.State(), storedMessages(events)
-	if want := stored * recordBytes("storebench.0.0.0", events.Size); int64(state.Bytes) != want {
-		t.Errorf("events: %+v, want %d messages of %d bytes in all", state, stored, want)
+	state, want := events.streams[0].store.State(), int64(events.Stored)/events.RecordSize()
+	if int64(state.Msgs) != want || int64(state.Bytes) != want*events.streams[0].RecordSize() {
+		t.Errorf("events: %+v, want it full with %d messages", state, want)
 	}
 	if state := sessions.streams[0].store.State(); state.Msgs != 10 || state.LastSeq < 30 {
 		t.Errorf("sessions: %+v, want 10 keys after at least 20 more puts", state)
@@ -151,6 +155,61 @@ func TestReplayGroups(t *testing.T) {
 		if g := r.groups[i]; len(raftGroups(g.streams)) != want {
 			t.Errorf("%s: %d Raft groups, want %d", g.Name, len(raftGroups(g.streams)), want)
 		}
+	}
+}
+
+// A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
+func TestReplayStartsFull(t *testing.T) {
+	t.Parallel()
+	r := replayMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
+	s := r.streams[0]
+	eventually(t, r, "the deletions", func() bool {
+		passed, _ := s.coldBytes()
+		deleted := int64(s.store.State().FirstSeq) - 1 - s.steady.Skipped
+		return deleted == s.stored.Load() && passed == deleted*s.RecordSize()
+	})
+	evicted := (s.steady.Prefill-s.steady.Dirty)*s.RecordSize() - s.blockSize
+	if got := r.cache.Pages * int64(os.Getpagesize()); r.cache.Unknown == "" && (got < evicted || got > evicted+1<<20) {
+		t.Errorf("%d bytes were evicted, want %d", got, evicted)
+	}
+}
+
+// Consumers that lag or replay move through old messages, and never get ahead of their rate.
+func TestReplayOldReaders(t *testing.T) {
+	const lag = workload.Duration(time.Hour)
+	for name, change := range map[string]Change{
+		"lag":                     func(g *group, _ *server) { g.Consumers[0].Lag = lag },
+		"a work queue's backlog":  func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },
+		"replay":                  func(g *group, _ *server) { g.Consumers[0].ReplayRate = 300 },
+		"replay of a tiny stream": func(g *group, _ *server) { g.Consumers[0].ReplayRate, g.Rate, g.Stored = 300, 0.1, 16<<10 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 100, 1, 2 }
+			r := replayMessages(t, OneGroup(small, change), 1)
+			s := r.streams[0]
+			for _, c := range s.consumers {
+				eventually(t, r, "old messages", func() bool { return c.passed.Load() >= 60 })
+				const filtered = 2 // a consumer skips to the next message of its partition
+				if passed := c.passed.Load(); float64(passed-filtered) > c.cursor.Rate*time.Since(r.start).Seconds() {
+					t.Errorf("%d messages in %v, want at most %v per second", passed, time.Since(r.start), c.cursor.Rate)
+				}
+			}
+			if s.Group.Config.RemovesOnAck() {
+				eventually(t, r, "their removal", func() bool { return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50 })
+			}
+		})
+	}
+}
+
+// A volume that is too slow for the prefill gets no pass from a stream that is not cold.
+func TestPrefillDeadline(t *testing.T) {
+	t.Parallel()
+	r := replayMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
+	late := &prefiller{deadline: time.Now().Add(-time.Second)}
+	s := newReplayStream(r, jsload.NewLayout(r.workload, "LATE", "late").Streams[0])
+	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
+		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
 	}
 }
 

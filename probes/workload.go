@@ -2,10 +2,8 @@ package probes
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,20 +21,19 @@ type Workload struct{ Replay }
 func (p *Workload) Info() Info {
 	return p.info(Info{
 		Metrics: []measure.Metric{
-			measure.BlockWrite, measure.Backlog, measure.PeriodicSync, measure.WriteFullStateSync,
-			measure.DemandDeviceIOPS, measure.DemandProcessIOPS, measure.DemandThroughput, measure.DemandBuffered,
-			measure.DemandFsyncs,
+			measure.BlockWrite, measure.Backlog, measure.PeriodicSync, measure.DemandDeviceIOPS,
+			measure.DemandProcessIOPS, measure.DemandWriteThroughput, measure.DemandReadThroughput, measure.DemandFsyncs,
 		},
-		Overhead:       idleTime + syncGrace,
+		Overhead:       syncGrace,
 		MeasuresDemand: true,
 		RateLimited:    lightEnoughForLiveData(p.running()),
 	})
 }
 
 // The most that a workload may ask of a volume with live data: a third of the baseline of an AWS gp3
-// volume, once the Raft log has doubled the bytes.
+// volume, written and read.
 const (
-	maxLiveBytesPerSecond  = 20e6
+	maxLiveBytesPerSecond  = 40e6
 	maxLiveWritesPerSecond = 1000
 )
 
@@ -52,7 +49,10 @@ func lightEnoughForLiveData(w workload.Workload) bool {
 			writes += g.Rate
 		}
 	}
-	lightMessages := w.Rate() <= maxLiveRate && workload.Sum(w, workload.StreamGroup.ByteRate) <= maxLiveBytesPerSecond
+	bytes := workload.Sum(w, func(g workload.StreamGroup) float64 {
+		return g.ByteRate() + max(g.ByteRate(), g.ColdReadRate()) // a stream without reads may write its Raft log
+	})
+	lightMessages := w.Rate() <= maxLiveRate && bytes <= maxLiveBytesPerSecond
 	return lightMessages && writes <= maxLiveWritesPerSecond && workload.Sum(w, keyBytes) <= maxCanaryQueueBytes
 }
 
@@ -89,31 +89,27 @@ type workloadRound struct {
 	duration time.Duration
 	backlogs map[*replayGroup]backlogSamples
 
-	syncs, fullStates *sharedRecorder // of the streams
-	syncsLeft         atomic.Int64    // stores that have not had their periodic sync
-	syncFsyncs        atomic.Int64
+	syncs      *sharedRecorder // of the streams
+	synced     atomic.Bool     // the busiest stream has had its periodic sync
+	syncFsyncs atomic.Int64
 }
 
-// run runs the load until the round is over and every store has been synced, or the backlog is too
+// run runs the load until the round is over and the busiest stream has been synced, or the backlog is too
 // large.
 func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sampler := env.StartSampler()
-	meter, err := startDemandMeter(ctx, w, env.Device)
-	sampler.Lap() // discards the idle time
-	if err != nil {
-		sampler.Stop()
-		return nil, err
-	}
+	meter := startDemandMeter(w, env.Device)
 	before := w.server.SemaphoreStats()
 	w.startLoad(ctx)
-	w.startSyncs(ctx)
-	err = w.watch(ctx, meter)
+	w.startTimers(ctx)
+	err := w.watch(ctx, meter)
 	now := time.Now()
 	meter.sample(now)
 	elapsed, stats := now.Sub(w.start), sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(w.server.SemaphoreStats().Sub(before))
+	stats.Cache = w.cache
 
 	if ctx.Err() != nil {
 		return nil, err
@@ -123,13 +119,12 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 	for _, g := range w.active() {
 		backlog := measure.Value(measure.Backlog, w.backlogs[g].final()).Of(g.subject)
 		backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
-		round.Add(measure.Latency(measure.BlockWrite, w.storeLatencies(g, now)).Of(g.subject), backlog)
+		if round.Add(backlog); g.Rate > 0 {
+			round.Add(measure.Latency(measure.BlockWrite, w.storeLatencies(g, now)).Of(g.subject))
+		}
 	}
 	if d := w.syncs.distribution(); d.Count() > 0 {
 		round.Add(measure.Latency(measure.PeriodicSync, d))
-	}
-	if d := w.fullStates.distribution(); d.Count() > 0 {
-		round.Add(measure.Latency(measure.WriteFullStateSync, d))
 	}
 	round.Add(meter.measurements()...)
 	return measure.Rounds{round}, err
@@ -163,7 +158,7 @@ func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
 		switch {
 		case overloaded:
 			return nil
-		case elapsed >= w.duration && w.syncsLeft.Load() == 0:
+		case elapsed >= w.duration && w.synced.Load():
 			return nil
 		case elapsed >= w.duration+syncGrace:
 			return ErrAborted
@@ -202,79 +197,64 @@ func (w *workloadRound) storeLatencies(g *replayGroup, end time.Time) *measure.D
 	return d
 }
 
-func (w *workloadRound) syncPeriod() time.Duration { return w.workload.Server.SyncInterval.Period() }
+// fullStateInterval is the shortest time between two calls of WriteFullState (flushStreamStateLoop in nats-server's
+// filestore.go).
+const fullStateInterval = 2 * time.Minute
 
-// syncsOnce reports whether the sync interval is too long for the round. Each store is then synced
-// once, from syncsBegin on.
-func (w *workloadRound) syncsOnce() bool { return w.syncPeriod() > w.syncsBegin() }
-
-// syncsBegin returns the start of the round's last quarter.
-func (w *workloadRound) syncsBegin() time.Duration { return w.duration * 3 / 4 }
-
-// startSyncs schedules the periodic sync of every store, evenly spread. The streams come last, when
-// they have the most data to write.
-func (w *workloadRound) startSyncs(ctx context.Context) {
-	w.syncs, w.fullStates = newSharedRecorder(1, w.duration), newSharedRecorder(1, w.duration)
-	var stores []*natsfs.Store
-	for _, g := range raftGroups(w.streams) {
-		stores = append(stores, g.Log())
+// startTimers starts the two timers of each store, at a server's frequency and spread evenly over their periods.
+// In a round that is shorter than those, some do not fire. The busiest stream is always synced, after three
+// quarters of the round, and a store's state is written half a period away from its sync.
+func (w *workloadRound) startTimers(ctx context.Context) {
+	w.syncs = newSharedRecorder(1, w.duration)
+	period := w.workload.Server.SyncInterval.Period()
+	start := func(store *natsfs.Store, i, n int, done func(time.Duration)) {
+		phase := func(period time.Duration) time.Duration {
+			return w.duration*3/4 + period*time.Duration(i)/time.Duration(n)
+		}
+		state := (phase(fullStateInterval) + fullStateInterval/2) % fullStateInterval
+		go func() { w.check(every(ctx, state, fullStateInterval, store.WriteFullState)) }()
+		go func() { w.check(every(ctx, phase(period)%period, period, w.syncer(store, done))) }()
 	}
-	logs := len(stores)
-	for _, s := range w.streams {
-		stores = append(stores, s.store)
+	logs := raftGroups(w.streams)
+	for i, g := range logs {
+		start(g.Log(), i, len(logs), func(time.Duration) {})
 	}
-	begin, span := time.Duration(0), w.syncPeriod()
-	if w.syncsOnce() {
-		begin, span = w.syncsBegin(), (w.duration-w.syncsBegin())*9/10
-	}
-	w.syncsLeft.Store(int64(len(stores)))
-	for i, store := range stores {
-		first := begin + span*time.Duration(i+1)/time.Duration(len(stores))
-		go func() { w.check(w.syncPeriodically(ctx, store, first, i >= logs)) }()
+	busiest := w.busiest()
+	for i, s := range w.streams {
+		start(s.store, (i-busiest.Index+len(w.streams))%len(w.streams), len(w.streams), func(took time.Duration) {
+			if w.syncs.record(0, time.Since(w.start), took); s == busiest {
+				w.synced.Store(true)
+			}
+		})
 	}
 }
 
-// syncPeriodically syncs a store after first, and then once per sync interval until ctx is done.
-// The first sync coincides with a write of the store's state file.
-func (w *workloadRound) syncPeriodically(
-	ctx context.Context, store *natsfs.Store, first time.Duration, isStream bool,
-) error {
-	timed := func(recorder *sharedRecorder, operation func() error) error {
-		begin := time.Now()
-		err := operation()
-		if isStream && err == nil {
-			recorder.record(0, time.Since(w.start), time.Since(begin))
-		}
-		return err
-	}
-	synced := store.State().LastSeq
-	for n, wait := 0, first; sleep(ctx, wait) == nil; n, wait = n+1, w.syncPeriod() {
+// syncer returns the periodic sync of a store, which passes its latency to done.
+func (w *workloadRound) syncer(store *natsfs.Store, done func(time.Duration)) func() error {
+	var synced uint64
+	return func() error {
 		if last := store.State().LastSeq; last > synced {
 			synced = last
 			w.syncFsyncs.Add(1)
 		}
-		var state sync.WaitGroup
-		var stateErr error
-		if n == 0 {
-			state.Go(func() {
-				time.Sleep(syncHeadStart)
-				stateErr = timed(w.fullStates, store.WriteFullState)
-			})
-		}
-		err := timed(w.syncs, store.SyncBlocks)
-		state.Wait()
-		if err := errors.Join(err, stateErr); err != nil {
+		begin := time.Now()
+		if err := store.SyncBlocks(); err != nil {
 			return fmt.Errorf("periodic sync: %w", err)
 		}
-		if n == 0 {
-			w.syncsLeft.Add(-1)
+		done(time.Since(begin))
+		return nil
+	}
+}
+
+// every calls fn after first, and then a period after each call, until ctx is done or fn fails.
+func every(ctx context.Context, first, period time.Duration, fn func() error) error {
+	for wait := first; sleep(ctx, wait) == nil; wait = period {
+		if err := fn(); err != nil {
+			return err
 		}
 	}
 	return nil
 }
-
-// syncHeadStart lets a sync take its locks before WriteFullState asks for them.
-const syncHeadStart = time.Millisecond
 
 // peakSeries returns samples as a series of about maxSeriesLen values, each the highest of its interval.
 func peakSeries(samples []float64, interval time.Duration) *measure.Series {

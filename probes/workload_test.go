@@ -24,7 +24,7 @@ func TestWorkloadNamesGroups(t *testing.T) {
 			t.Errorf("%s: %d messages stored and %d lost, want the %d that were due", g.Name, d.Count(), d.Lost(), due)
 		}
 	}
-	if got := rounds.Readings(measure.DemandThroughput); len(got) != 1 || got[0].Subject != "" || got.Median() <= 0 {
+	if got := rounds.Readings(measure.DemandWriteThroughput); len(got) != 1 || got[0].Subject != "" || got.Median() <= 0 {
 		t.Errorf("demand = %+v, want one value without a subject", got)
 	}
 }
@@ -38,7 +38,7 @@ func TestWorkloadOfOneGroupHasNoSubject(t *testing.T) {
 	}
 }
 
-// With sync always, the writes of an async stream are buffered, while those of its neighbor are synced.
+// With sync always, the state writes of an async stream are buffered, while those of its neighbor are synced.
 func TestDemandAddsGroups(t *testing.T) {
 	groupWith := func(persistMode string, fsyncs int64) *replayGroup {
 		g := &replayGroup{StreamGroup: group{Replicas: 1, Config: workload.StreamConfig{PersistMode: persistMode}}}
@@ -51,7 +51,7 @@ func TestDemandAddsGroups(t *testing.T) {
 	for _, g := range []*replayGroup{groupWith(workload.PersistAsync, 0), groupWith("", 5)} {
 		got.add(server{SyncInterval: workload.SyncAlways}, g)
 	}
-	want := ioCounts{bytes: 2000, bufferedBytes: 1000, stateWrites: 10, fsyncs: 5 + 10*atomicWriteFsyncs}
+	want := ioCounts{streamBytes: 2000, stateWrites: 10, fsyncs: 5 + 10*atomicWriteFsyncs}
 	if got != want {
 		t.Errorf("counts = %+v, want %+v", got, want)
 	}
@@ -79,34 +79,26 @@ func TestFinalBacklog(t *testing.T) {
 	}
 }
 
-// The periodic sync that a round brings forward counts at its real interval.
-func TestSteadyRate(t *testing.T) {
-	m := &demandMeter{
-		round:   &workloadRound{replay: &replay{workload: OneGroup()}, duration: 40 * time.Second},
-		samples: []ioCounts{{}, {seconds: 30, deviceWrites: 3000}, {seconds: 40, deviceWrites: 4000 + 240}},
+// The device's counters can move the demand only within what this process can have caused.
+func TestDemandExcludesOtherPrograms(t *testing.T) {
+	const seconds = 10
+	own := ioCounts{seconds: seconds, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtied: 100 * workload.RequestSize}
+	demand := func(deviceWrites, deviceBytes float64) (iops, throughput float64) {
+		total := own
+		total.deviceWrites, total.deviceBytes = deviceWrites, deviceBytes
+		m := &demandMeter{
+			round: &workloadRound{replay: &replay{workload: OneGroup()}, share: 1}, samples: []ioCounts{{}, total},
+		}
+		rounds := measure.Rounds{{Measurements: m.measurements()}}
+		return rounds.Readings(measure.DemandDeviceIOPS).Median(), rounds.Readings(measure.DemandWriteThroughput).Median()
 	}
-	writes := func(c ioCounts) float64 { return c.deviceWrites }
-	if got := m.steadyRate(writes); got != 102 {
-		t.Errorf("sync interval of 2m: %v writes/s, want 102", got)
-	}
-	m.round.workload.Server.SyncInterval = workload.SyncInterval(time.Second)
-	if got := m.steadyRate(writes); got != 106 {
-		t.Errorf("sync interval of 1s: %v writes/s, want 106", got)
-	}
-}
-
-func TestDeviceAttribution(t *testing.T) {
-	for name, tt := range map[string]struct {
-		idle *measure.Device
-		want bool
-	}{
-		"no device":       {nil, false},
-		"idle":            {&measure.Device{Writes: 3, WrittenBytes: 20_000}, true},
-		"another's IOPS":  {&measure.Device{Writes: 200}, false},
-		"another's bytes": {&measure.Device{Writes: 3, WrittenBytes: 3e6}, false},
+	for name, tt := range map[string]struct{ writes, bytes, wantIOPS, wantThroughput float64 }{
+		"only the workload":     {4200, 27e6, 420, 2.7e6},
+		"another program":       {90_000, 900e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtied + 50*commitBytes) / seconds},
+		"writeback is deferred": {50, 1e6, 100 / seconds, own.dirtied / seconds},
 	} {
-		if got := (&demandMeter{idle: tt.idle}).deviceCountsOnlyUs(430, 3.6e6); got != tt.want {
-			t.Errorf("%s: attributed = %v, want %v", name, got, tt.want)
+		if iops, throughput := demand(tt.writes, tt.bytes); iops != tt.wantIOPS || throughput != tt.wantThroughput {
+			t.Errorf("%s: %v IOPS and %v B/s, want %v and %v", name, iops, throughput, tt.wantIOPS, tt.wantThroughput)
 		}
 	}
 }

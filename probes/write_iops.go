@@ -35,7 +35,7 @@ const generatorBusy = 0.5
 // Info implements Probe.
 func (*WriteIOPS) Info() Info {
 	return Info{
-		Metrics:    []measure.Metric{measure.WriteIOPS, measure.DirectWrite},
+		Metrics:    []measure.Metric{measure.WriteIOPS, measure.IOPSShare, measure.DirectWrite},
 		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
 		Overhead:   2*grace + prefillTime(directFileSize),
 		SmallSyncs: true,

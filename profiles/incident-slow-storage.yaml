@@ -1,18 +1,18 @@
 # The workload of an outage on slow storage (docs/outage-slow-storage.md).
 name: incident-slow-storage
-version: 5
+version: 6
 description: >-
   Runs the workload of a real outage, in which WriteFullState took 66 s and a meta snapshot
   61 s: 4 encrypted streams with 43 consumers behind an I/O semaphore of 4. The message rate
-  and size are those of raft. About 85 s.
+  and size are those of raft. About 90 s.
 extends: raft
 workload:
   server:
     cipher: chacha
     max_concurrent_io: 4 # that server's default was 4 to 16, by its CPU count
-duration: 83s
-steps: [canary, fsync, dir-sync, write-iops, write-throughput, last-checksum, write-full-state, workload,
-        failover, cluster, write-full-state-stall]
+duration: 88s
+steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+        failover, startup, cluster, write-full-state-stall]
 thresholds:
   - fail: meta_snapshot.max < 2s
     why: Streams and consumers cannot be created, moved or deleted during a slow meta snapshot.

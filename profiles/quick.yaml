@@ -1,10 +1,10 @@
 # The steps of raft, shortened.
 name: quick
-version: 5
+version: 6
 description: >-
-  A screening test of 30 s: the steps and thresholds of raft, with 8 s of the workload. It
+  A screening test of 35 s: the steps and thresholds of raft, with 8 s of the workload. It
   runs a cluster only with sync always, and can miss writeback and infrequent stalls.
 extends: raft
-duration: 28s
-steps: [canary, fsync, dir-sync, write-iops, write-throughput, last-checksum, write-full-state, workload,
-        failover, publish-rate]
+duration: 32s
+steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+        failover, startup, publish-rate]

@@ -1,10 +1,10 @@
 # The default profile.
 name: raft
-version: 5
+version: 6
 description: >-
-  Runs 4 replicated streams at 1,000 msg/s with 43 consumers for 40 s, then an election
-  storm and a restart under that load, and a real three-server cluster. It fails on what
-  breaks nats-server and warns where a healthy volume does better. About 80 s.
+  Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
+  under that load, a cold start and a real three-server cluster. It fails on what breaks
+  nats-server and warns where a healthy volume does better. About 85 s.
 workload:
   streams:
     - count: 4
@@ -12,9 +12,9 @@ workload:
       size: 1KiB
       replicas: 3
       consumers: [{count: 43}]
-duration: 80s
-steps: [canary, fsync, dir-sync, write-iops, write-throughput, last-checksum, write-full-state, workload,
-        failover, cluster]
+duration: 85s
+steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+        failover, startup, cluster]
 thresholds:
   # Exceeding these breaks nats-server.
   - fail: backlog < 250ms
@@ -22,17 +22,16 @@ thresholds:
     source: >-
       A stall that drains does not count; a shortfall of 1% for 40 s does. With 2.9 ms fsyncs, a real server
       stored 215 of 250 msg/s in one R1 stream with sync always.
-  - fail: write_iops > 1x
+  - fail: iops_share < 150%
     when: sync=default
     why: Writes queue at the volume's IOPS limit, so acks are slow and a failover takes too long.
     source: >-
-      Real clusters on saturated volumes, such as 150 IOPS, missed their failover in 7 of 8 runs, even where
-      they had survived the steady load.
-  - fail: write_throughput > 1x
-    why: Writeback blocks fsync for seconds, so publishers time out and streams can lose quorum.
+      Above 100%, consumers save their state less often, so the steady load goes on. Real clusters missed their
+      failover or the 2 s for an ack in 3 of 8 runs near 150%, and in 5 of 5 from 200%.
+  - fail: throughput_share < 60%
+    why: Streams wait for cold blocks behind writeback, so acks take seconds and publishers time out.
     source: >-
-      An fsync during writeback waits for up to 30 s of buffered writes, so the demand is 4.5 times their
-      rate. Three real workloads at 0.9 to 1.2 times this line all had stalls of about 2 s or more.
+      Real clusters with full streams had acks of 2 s or more in 3 of 4 runs near 60%, and in 2 of 2 near 80%.
   - fail: io_stall.max < 2s
     why: Every stream and Raft log on the volume stalls, so publishers time out and leaders are lost.
     source: >-
@@ -48,12 +47,6 @@ thresholds:
     source: >-
       A Raft leader considers its quorum lost after 10 s (lostQuorumInterval in raft.go). This alone fails a
       volume with 300 ms per read.
-  - fail: crash_recovery < 15m
-    when: stored
-    why: After a crash, Kubernetes kills the server before it has recovered, again and again.
-    source: >-
-      The server reads every block, and the startup probe of the NATS Helm chart waits for 15 minutes. This
-      alone fails a volume of 125 MB/s that stores over 113 GB.
   - fail: fsync.p50 < 150ms
     when: sync=default
     why: Leader transfers time out, and streams reject messages until they have a new leader.
@@ -66,8 +59,8 @@ thresholds:
       Every publish is slow, because with sync_interval: always each message waits for fsync on a majority of
       servers.
     source: >-
-      etcd, which works the same way, requires 10 ms even at p99. This alone fails a volume with 15 ms flushes
-      under a light workload.
+      etcd, which works the same way, requires 10 ms even at p99. With 15 ms flushes and 200 msg/s, a real
+      server had not caught up 90 s after its restart (one run).
   - fail: block_write.p99 < 250ms
     when: sync=always
     why: Publishers wait for acks and replicas lag, because every message waits for fsync.
@@ -89,16 +82,20 @@ thresholds:
       This is the failure of a real server itself: none was killed, so the one on the volume missed its
       heartbeats for 4 s or more.
   # A healthy volume passes these.
-  - warn: write_throughput > 3.5x
-    why: Publishers pause for a second or more when the kernel writes back dirty pages.
+  - warn: iops_share < 100%
+    when: sync=default
+    why: The volume is at its IOPS limit, so acks and failovers are slower than they need be.
+    source: Real clusters sustained their load and failed over at 90% and at 100%, one run each.
+  - warn: throughput_share < 25%
+    why: Reads of cold blocks wait behind writeback, so publishers pause for a second or more.
     source: >-
-      At this multiple, 30 s of buffered writes take just under 2 s. This alone warns of a volume of 30 MB/s;
-      publishers of a real cluster waited up to 1.9 s at 3.6x (one run).
-  - warn: block_write.max < 2s
+      Real clusters with full streams sustained their load in 3 of 3 runs below 25%. Near 40% they did so in
+      3 of 3 on a disk with a short queue, and in 0 of 2 on one with a long queue.
+  - warn: block_write.max < 1s
     why: A stalled write blocks its stream, so publishers risk timeouts.
     source: >-
-      A real cluster on 30 MB/s stalled for 3.8 s. It only warns, because the maximum of one run varies
-      twofold or more.
+      Real acks, which also wait for a follower, took up to twice as long, and nats-server warns at 2 s. It only
+      warns, because the maximum of one run varies twofold or more.
   - warn: block_write.p99 < 125ms
     when: sync=always
     why: Messages queue for fsyncs, so a little more load makes acks slow.
@@ -108,12 +105,20 @@ thresholds:
   - warn: restart.max < 5s
     why: Slow restarts extend the time in which streams have no spare replica.
     source: This alone warns of a volume with 25 ms per read.
-  - warn: crash_recovery < 5m
-    when: stored
-    why: After a crash, streams have no spare replica for minutes.
+  - warn: startup < 15m
+    why: Kubernetes kills the server before it has started, again and again.
     source: >-
-      This is a third of the 15 minutes for a failure, and alone warns of a volume of 125 MB/s that stores
-      over 38 GB.
+      The startup probe of the NATS Helm chart waits for 15 minutes. Every start reads the duplicate window:
+      with 1.26 GB in it, a real server on 125 MiB/s took 11 to 12 s (five runs).
+  - warn: crash_recovery < 15m
+    when: stored
+    why: After a crash, Kubernetes kills the server before it has recovered, again and again.
+    source: >-
+      The server reads every block, and the startup probe of the NATS Helm chart waits for 15 minutes. This
+      alone warns of a volume of 125 MB/s that stores over 113 GB.
+  - warn: write_full_state_sync.max < 5s
+    why: When a stream's sync and its state write coincide, which is rare, its publishers time out.
+    source: Clients time out after 5 s. This coincidence was a mechanism of the slow-storage outage.
   - warn: fsync.p99 < 10ms
     why: Elections, snapshots and periodic syncs are slow, especially with a small max_concurrent_io.
     source: >-

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,7 +64,7 @@ type Condition string
 const (
 	WhenSyncDefault Condition = "sync=default"
 	WhenSyncAlways  Condition = "sync=always"
-	WhenStored      Condition = "stored" // the workload specifies its stored bytes
+	WhenStored      Condition = "stored" // the size of the store is given, or follows from its limits
 )
 
 // Holds reports whether c applies to w.
@@ -76,7 +75,7 @@ func (c Condition) Holds(w workload.Workload) bool {
 	case WhenSyncAlways:
 		return w.WaitsForFsync()
 	case WhenStored:
-		return w.Stored() > 0
+		return w.KnownSize() > 0
 	}
 	return true
 }
@@ -90,7 +89,7 @@ var thresholdSyntax = regexp.MustCompile(`^\s*([a-z]\w*)(?:\.([\w.]+))?\s*([<>=!
 // STAT is min, mean, max, rate or a percentile such as p99.9, and is omitted for a metric that is a
 // single value. OP is one of < <= > >=. VALUE is a number that is not negative: a duration (ns, us,
 // ms, s, m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, a multiple of the
-// workload's demand (2x), or plain. The result has level fail.
+// workload's message rate (2x), or plain. The result has level fail.
 func ParseThreshold(text string) (Threshold, error) {
 	parts := thresholdSyntax.FindStringSubmatch(text)
 	if parts == nil {
@@ -143,7 +142,6 @@ func (t Threshold) checkOp() error {
 func (t Threshold) checkMetric() error {
 	want := t.BaseUnit()
 	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
-	hasDemand := t.IsMessageRate() || t.Metric == measure.WriteIOPS || t.Metric == measure.WriteThroughput
 	switch {
 	case t.Metric.Order() < 0:
 		var known []string
@@ -155,7 +153,9 @@ func (t Threshold) checkMetric() error {
 		return fmt.Errorf("%s is a single value; remove .%s", t.Metric, t.Stat)
 	case t.Metric.Is(measure.Histogram) && t.Stat.Name == StatValue:
 		return fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", t.Metric)
-	case t.Unit != want && !plainNumber && !(t.Relative() && hasDemand):
+	case t.Metric.Is(measure.Share) && t.Op.HigherIsBetter():
+		return errors.New("a share must be a maximum; use < or <=")
+	case t.Unit != want && !plainNumber && !(t.Relative() && t.IsMessageRate()):
 		return fmt.Errorf("expected a value with a unit, such as %s", unitExamples[want])
 	}
 	return nil
@@ -164,7 +164,7 @@ func (t Threshold) checkMetric() error {
 // unitExamples has a sample value of each unit, for error messages.
 var unitExamples = map[measure.Unit]string{
 	measure.Seconds: "10ms", measure.Bytes: "64MiB", measure.BytesPerSecond: "50MB/s",
-	measure.PerSecond: "1000/s", measure.Count: "1000",
+	measure.PerSecond: "1000/s", measure.Count: "1000", measure.Ratio: "50%",
 }
 
 // ID returns the ID of the statistic that t bounds, such as fsync.p99.
@@ -191,7 +191,7 @@ func (t Threshold) Passes(x float64) bool {
 	return x >= t.Value
 }
 
-// Relative reports whether the bound is a multiple of the workload's demand.
+// Relative reports whether the bound is a multiple of the workload's message rate.
 func (t Threshold) Relative() bool { return t.Unit == demandUnit }
 
 // IsMessageRate reports whether t bounds a number of messages per second.
@@ -199,15 +199,10 @@ func (t Threshold) IsMessageRate() bool {
 	return t.Stat.Name == StatRate || t.Metric == measure.PublishRate
 }
 
-// Absolute returns t with a relative bound multiplied by demand, which is in the base unit, and rounded to
-// three digits.
-func (t Threshold) Absolute(demand float64) Threshold {
-	if !t.Relative() {
-		return t
-	}
-	t.Value, t.Unit = measure.RoundSignificant(t.Value*demand, 3), t.BaseUnit()
-	if t.Unit == measure.BytesPerSecond {
-		t.Value = max(1, math.Trunc(t.Value))
+// Absolute returns t with a relative bound multiplied by a rate in msg/s, and rounded to three digits.
+func (t Threshold) Absolute(rate float64) Threshold {
+	if t.Relative() {
+		t.Value, t.Unit = measure.RoundSignificant(t.Value*rate, 3), t.BaseUnit()
 	}
 	return t
 }

@@ -10,7 +10,7 @@ import (
 	"storebench/results/measure"
 )
 
-// demandUnit is the unit of a bound that is a multiple of what the workload needs, as in "write_iops > 1x".
+// demandUnit is the unit of a bound that is a multiple of the workload's message rate, as in "publish_rate > 1x".
 const demandUnit measure.Unit = "x"
 
 // timeUnit is a unit of a duration: seconds × 10^exponent × times.
@@ -54,7 +54,7 @@ func parseBound(number, unit string) (float64, measure.Unit, *boundError) {
 		return scaledBound(number, demandUnit, 0, 1)
 	}
 	if unit == "%" {
-		return scaledBound(number, "", -2, 1)
+		return scaledBound(number, measure.Ratio, -2, 1)
 	}
 	for _, u := range timeUnits {
 		if unit == u.name {
@@ -110,7 +110,7 @@ func unitHint(unit string) string {
 			return "did you mean " + near + "?"
 		}
 	}
-	return "expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the demand) or no unit"
+	return "expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the message rate) or no unit"
 }
 
 // formatBound is the exact inverse of parseBound.
@@ -124,6 +124,8 @@ func formatBound(v float64, unit measure.Unit) string {
 		return formatBytes(v) + "/s"
 	case measure.PerSecond:
 		return formatShifted(v, 0) + "/s"
+	case measure.Ratio:
+		return formatShifted(v, 2) + "%"
 	case demandUnit:
 		return formatShifted(v, 0) + string(demandUnit)
 	default:

@@ -26,9 +26,9 @@ func TestParseThreshold(t *testing.T) {
 		{"backlog.value<1s", "backlog < 1s", 1, measure.Seconds},
 		{"write_throughput>2.5MB/s", "write_throughput > 2.5MB/s", 2.5e6, measure.BytesPerSecond},
 		{"catchup_memory<8gib", "catchup_memory < 8GiB", 8 << 30, measure.Bytes},
-		{"write_iops>1.5x", "write_iops > 1.5x", 1.5, "x"},
+		{"publish_rate>1.5x", "publish_rate > 1.5x", 1.5, "x"},
 		{"leaders_lost<=0", "leaders_lost <= 0", 0, ""},
-		{"catchup_read_amplification<150%", "catchup_read_amplification < 1.5", 1.5, ""},
+		{"iops_share<150%", "iops_share < 150%", 1.5, measure.Ratio},
 		{"undelivered_percent<2%", "undelivered_percent < 2", 2, ""},
 	} {
 		got := mustParse(t, tt.text)
@@ -72,7 +72,10 @@ func TestThresholdMatchesMetric(t *testing.T) {
 	for text, want := range map[string]string{
 		"fsync.p99 < 10ms":    "",
 		"fsync.rate > 100":    "",
-		"write_iops > 2x":     "",
+		"publish_rate > 2x":   "",
+		"write_iops > 2x":     "such as 1000/s",
+		"iops_share < 0.5":    "such as 50%",
+		"iops_share > 50%":    "must be a maximum",
 		"fsnyc.p99 < 10ms":    `did you mean "fsync"?`,
 		"latency.max < 1s":    "unknown metric latency",
 		"fsync < 10ms":        "needs a statistic",
@@ -128,9 +131,6 @@ func TestAbsolute(t *testing.T) {
 		demand float64
 		want   string
 	}{
-		{"write_iops > 0.5x", 440, "write_iops > 220/s"},
-		{"write_throughput > 2x", 10.08e6, "write_throughput > 20.2MB/s"},
-		{"write_throughput > 1x", 0.3, "write_throughput > 1B/s"},
 		{"publish_rate > 2x", 1000, "publish_rate > 2000/s"},
 		{"block_write.rate > 2x", 1000, "block_write.rate > 2000/s"},
 		{"write_iops > 7/s", 440, "write_iops > 7/s"},
@@ -169,7 +169,7 @@ func TestConditionHolds(t *testing.T) {
 }
 
 func FuzzParseThreshold(f *testing.F) {
-	seeds := []string{"fsync.p99.9<10ms", "write_iops > 1x", "fsync.rate>=1.5/s", "state_size<1.5KiB", "\xff<"}
+	seeds := []string{"fsync.p99.9<10ms", "publish_rate > 1x", "iops_share<7.5%", "fsync.rate>=1.5/s", "state_size<1.5KiB", "\xff<"}
 	for _, seed := range seeds {
 		f.Add(seed)
 	}

@@ -19,7 +19,7 @@ const ToolName = "storebench"
 const maxFileSize = 240 << 20
 
 // Schema is the version of the result file. Read rejects any other.
-const Schema = 4
+const Schema = 5
 
 // File is a result file. Exactly one of Check, Plan and Bench is set.
 type File struct {

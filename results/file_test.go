@@ -154,13 +154,13 @@ func TestReadRejects(t *testing.T) {
 		{"tool is a string", `{"tool": "fio", "schema": 1}`, "holds no run"},
 		{"other tool name", `{"tool": {"name": "fio"}, "schema": 1}`, "holds no run"},
 		{"missing schema", `{"tool": {"name": "storebench"}}`, "holds no run"},
-		{"schema is a string", change(`"schema": 4`, `"schema": "2"`), "holds no run"},
-		{"newer schema", change(`"schema": 4`, `"schema": 5`),
-			"unsupported schema 5 (written by storebench test), expected 4: upgrade storebench"},
+		{"schema is a string", change(`"schema": 5`, `"schema": "2"`), "holds no run"},
+		{"newer schema", change(`"schema": 5`, `"schema": 6`),
+			"unsupported schema 6 (written by storebench test), expected 5: upgrade storebench"},
 		{"newer schema with other fields", `{"schema": 9, "tool": {"name": "storebench", "version": "3.0"}, "steps": "none"}`, "unsupported schema 9 (written by storebench 3.0)"},
-		{"older schema with other fields", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "unsupported schema 1 (written by storebench 0.1.0-dev), expected 4: rerun the check, or read it with storebench 0.1.0-dev"},
+		{"older schema with other fields", `{"schema": 1, "tool": {"name": "storebench", "version": "0.1.0-dev"}, "steps": "none"}`, "unsupported schema 1 (written by storebench 0.1.0-dev), expected 5: rerun the check, or read it with storebench 0.1.0-dev"},
 		{"wrong field type", change(`"steps": [`, `"steps": 7, "other": [`), "steps"},
-		{"no check, plan or benchmark", `{"tool": {"name": "storebench"}, "schema": 4}`, "holds no run"},
+		{"no check, plan or benchmark", `{"tool": {"name": "storebench"}, "schema": 5}`, "holds no run"},
 		{"invalid threshold", change(`fsync.p99 < 10ms`, `fsync.mode < 10ms`), "unknown statistic"},
 		{"invalid verdict", change(`"verdict": "fail"`, `"verdict": "bogus"`), "invalid status"},
 		{"modified distribution", change(`"count": 1000`, `"count": 1001`), "read distribution"},
@@ -222,7 +222,7 @@ func FuzzRead(f *testing.F) {
 		`"check":{"thresholds":[{"fail":"fsync.max<1s"}],"steps":[{}],"incidents":[{}],"cluster":{},
 		 "rounds":[{},{"measurements":[{},{"metric":"fsync"}]}]}`,
 	} {
-		f.Add([]byte(`{"schema":4,"tool":{"name":"storebench"},` + content + `}`))
+		f.Add([]byte(`{"schema": 5,"tool":{"name":"storebench"},` + content + `}`))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if bytes.HasPrefix(data, []byte{0x28, 0xb5, 0x2f, 0xfd}) && isZstdBomb(data) {

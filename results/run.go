@@ -137,9 +137,9 @@ type Step struct {
 func (s Step) Measures(m measure.Metric) bool { return slices.Contains(s.Metrics, m) }
 
 // UnderLoad reports whether the step's results depend on the size of the workload: it runs the
-// workload, a failover or a cluster, or it is the canary, which watches those.
+// workload, a failover, a start-up or a cluster, or it is the canary, which watches those.
 func (s Step) UnderLoad() bool {
-	loaded := []measure.Metric{measure.Backlog, measure.Restart, measure.PublishAck, measure.IOStall}
+	loaded := []measure.Metric{measure.Backlog, measure.Restart, measure.Startup, measure.PublishAck, measure.IOStall}
 	return slices.ContainsFunc(loaded, s.Measures)
 }
 

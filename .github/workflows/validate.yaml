@@ -26,7 +26,8 @@ jobs:
           - experiment: stacks
             packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs
             flags: --save output
-          - { experiment: recorded, packages: fuse3, flags: --save output }
+          - { experiment: cells, packages: fuse3 xfsprogs btrfs-progs, flags: --save output }
+          - { experiment: startup, packages: fuse3 }
           - { experiment: demand, packages: fuse3 strace }
           - { experiment: cluster, packages: fuse3 }
           - { experiment: doctor, packages: fuse3, flags: --record output }

@@ -86,7 +86,7 @@ func TestSkippedStepDoesNotPass(t *testing.T) {
 		skipped = append(skipped, f.Metric())
 	}
 	slices.Sort(skipped)
-	if diff := cmp.Diff([]measure.Metric{measure.Election, measure.Restart}, slices.Compact(skipped)); diff != "" {
+	if diff := cmp.Diff([]measure.Metric{measure.Election, measure.Restart, measure.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
 		t.Errorf("skipped metrics (-want +got):\n%s", diff)
 	}
 	if v.Status <= results.Warn {
@@ -175,7 +175,7 @@ func TestBuiltinProfilesFillTheirDuration(t *testing.T) {
 }
 
 func TestBuiltinProfilesFit(t *testing.T) {
-	for name, limit := range map[string]int64{profiles.Default: 2 << 30, "quick": 600 << 20} {
+	for name, limit := range map[string]int64{profiles.Default: 2 << 30, "quick": 700 << 20} {
 		steps := mustPrepare(t, newRequest(t, name)).Steps
 		for i := range steps {
 			steps[i].Shrink = false
@@ -248,7 +248,7 @@ func TestThresholds(t *testing.T) {
 		{name: "absent for the workload", extends: "raft", metric: measure.CrashRecovery},
 		{
 			name: "present for the workload", extends: "raft", lines: stored,
-			metric: measure.CrashRecovery, want: []string{"crash_recovery < 900s", "crash_recovery < 300s"},
+			metric: measure.CrashRecovery, want: []string{"crash_recovery < 900s"},
 		},
 		{
 			name: "condition", extends: "raft", lines: syncAlways,

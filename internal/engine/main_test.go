@@ -88,6 +88,8 @@ func workloadOf(s runner.Step) workload.Workload {
 		return p.Workload
 	case *probes.Failover:
 		return p.Workload
+	case *probes.Startup:
+		return p.Workload
 	case *probes.Cluster:
 		return p.Workload
 	case *probes.Catchup:
@@ -156,8 +158,9 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 		measure.WriteIOPS: v.iops, measure.WriteThroughput: v.throughput, measure.PublishRate: 1e6,
 		measure.Fsync: v.fsync, measure.DirSync: v.fsync, measure.Backlog: 0, measure.LeadersLost: 0,
 		measure.Restart:          max(1e-3, (float64(w.StreamCount())+consumers)*v.restartPerAsset),
-		measure.DemandDeviceIOPS: 1 + 10*consumers, measure.DemandBuffered: 2 * w.Rate() * 1024,
-		measure.CrashRecoverySpeed: 1e9, measure.CrashRecovery: stored / 1e9, measure.DemandSpace: stored,
+		measure.DemandDeviceIOPS: 1 + 10*consumers, measure.ReadThroughput: v.throughput,
+		measure.DemandWriteThroughput: w.Rate() * 1024, measure.DemandReadThroughput: w.Rate() * 1024,
+		measure.CrashRecovery: stored / 1e9,
 	}
 	if v.change != nil {
 		v.change(s, values)
@@ -166,6 +169,9 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 	round.Step = s.Name
 	for _, m := range s.Probe.Info().Metrics {
 		x, known := values[m]
+		if m.Is(measure.Share) {
+			continue
+		}
 		if !known {
 			x = 1e-3
 		}

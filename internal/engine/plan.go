@@ -221,7 +221,8 @@ func (p *planner) shortage(w workload.Workload) measure.Resource {
 }
 
 // prepare returns a check of w that runs only the steps under load, and has the rounds of the others from
-// the plan's check. A short trial needs real servers only where they decide the rate, or for needsAcks.
+// the plan's check. A short trial has no start-up, and needs real servers only where they decide the rate, or for
+// needsAcks.
 func (p *planner) prepare(purpose results.Purpose, w workload.Workload, needsAcks bool) (*Prepared, error) {
 	req, profile := p.req, *p.req.Profile
 	req.Profile, profile.Workload = &profile, w
@@ -244,7 +245,7 @@ func (p *planner) prepare(purpose results.Purpose, w workload.Workload, needsAck
 			c.Run.Steps = append(c.Run.Steps, described)
 			c.Run.Rounds = append(c.Run.Rounds, p.plan.Check.Rounds.OfStep(s.Name)...)
 			continue
-		case isCluster && !needsCluster:
+		case isCluster && !needsCluster, purpose != results.Confirming && described.Measures(measure.Startup):
 			continue
 		case purpose == results.Confirming:
 		case isCluster:
@@ -331,24 +332,24 @@ func (p *planner) run(ctx context.Context, c *Prepared, name string) *results.Ru
 	return run
 }
 
-// measureRecovery sets the speed of a crash recovery. Unless the check has measured that, it times the
-// recovery of one stream, after a minimal load and failover. The canary does not watch that, because it
-// saturates the volume.
+// measureRecovery sets the speed of a start-up after a crash, for a store that is so large that nothing else counts.
+// The canary does not watch that, because it saturates the volume.
 func (p *planner) measureRecovery(ctx context.Context) {
-	run := &p.plan.Check
-	if run.Workload.Stored() == 0 {
-		size := run.Workload.Streams[0].Size
-		one := workload.StreamGroup{Count: 1, Rate: 1, Replicas: 1, Size: size, Stored: 64 << 20}
-		w := workload.Workload{Server: run.Workload.Server, Streams: []workload.StreamGroup{one}}
-		probe := &probes.Failover{Replay: probes.Replay{Workload: w}}
-		step := runner.Step{Name: "crash-recovery", Probe: probe, Rounds: 1, Duration: ms}
-		c := &Prepared{Runner: p.req.Runner, Steps: []runner.Step{step}}
-		c.Run.Steps, p.later, p.confirmTime = []results.Step{step.Describe()}, 0, 0
-		if run = p.run(ctx, c, "of a crash recovery"); run == nil {
-			return
-		}
+	const stored = 1 << 40
+	w := p.plan.Check.Workload.Clone()
+	for i, g := range w.Streams {
+		w.Streams[i].Stored = max(g.Size, measure.Size(stored*g.ByteRate()/workload.Sum(w, workload.StreamGroup.ByteRate)))
 	}
-	if p.plan.RecoverySpeed = run.Rounds.Readings(measure.CrashRecoverySpeed).Median(); p.plan.RecoverySpeed == 0 {
+	step := runner.Step{Name: "startup", Probe: &probes.Startup{Workload: w}, Rounds: 1, Duration: ms}
+	c := &Prepared{Runner: p.req.Runner, Steps: []runner.Step{step}}
+	c.Run.Steps, p.later, p.confirmTime = []results.Step{step.Describe()}, 0, 0
+	run := p.run(ctx, c, "of a crash recovery")
+	if run == nil {
+		return
+	}
+	if seconds := run.Rounds.Readings(measure.CrashRecovery).Median(); seconds > 0 {
+		p.plan.RecoverySpeed = stored / seconds
+	} else {
 		p.note("crash recovery was not measured")
 	}
 }

@@ -36,12 +36,12 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 		v, w := largeVolume(), runtest.Workload()
 		g := &w.Streams[0]
 		g.Rate, g.Count, g.Consumers[0].Count = math.Round(draw(100, 2000)), int(draw(2, 10)), int(draw(40, 100))
-		want := []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.Restart, evaluate.FreeSpace}[i%4]
+		want := []measure.Metric{measure.IOPSShare, measure.ThroughputShare, measure.Restart, evaluate.FreeSpace}[i%4]
 		switch growth := draw(0.4, 8); want {
-		case measure.WriteIOPS:
+		case measure.IOPSShare:
 			v.iops = growth * 10 * float64(g.ConsumerCount())
-		case measure.WriteThroughput:
-			v.throughput = growth * g.Rate * 10e3
+		case measure.ThroughputShare:
+			v.throughput = growth * g.Rate * 4e3
 		case measure.Restart:
 			v.restartPerAsset = 10 / growth / float64(g.Count+g.ConsumerCount())
 		default:
@@ -122,8 +122,8 @@ func TestPlanBeyondTheMachine(t *testing.T) {
 	if slices.ContainsFunc(c.Trials, func(t capacity.Trial) bool { return t.Partial }) {
 		t.Errorf("a trial ran only in part: %+v", c.Trials)
 	}
-	if c.ExtrapolatedLimit < 90_000 || c.ExtrapolatedLimit > 110_000 {
-		t.Errorf("extrapolated limit %g msg/s, want about 100,000", c.ExtrapolatedLimit)
+	if c.ExtrapolatedLimit < 135_000 || c.ExtrapolatedLimit > 165_000 {
+		t.Errorf("extrapolated limit %g msg/s, want about 150,000", c.ExtrapolatedLimit)
 	}
 
 	// A workload that the machine runs only in part is not among the loads that ran.
@@ -276,12 +276,12 @@ func TestPlanScalesAllGroups(t *testing.T) {
 	}
 }
 
-// The speed of a crash recovery comes from the check if that has stored bytes, and otherwise from a run of its own.
+// The speed of a crash recovery comes from a run of its own, whatever the workload stores.
 func TestPlanMeasuresRecovery(t *testing.T) {
 	for _, stored := range []measure.Size{0, 10 << 30} {
 		v, req := largeVolume(), newRequest(t, profiles.Default)
 		v.iops, req.Profile.Workload.Streams[0].Stored = 1000, stored
-		if plan := v.plan(t, req, false); plan.RecoverySpeed != 1e9 || plan.MaxRecovery != 300 {
+		if plan := v.plan(t, req, false); math.Abs(plan.RecoverySpeed-1e9) > 1 || plan.MaxRecovery != 900 {
 			t.Errorf("stored %v: %g B/s for at most %g s", stored, plan.RecoverySpeed, plan.MaxRecovery)
 		}
 	}

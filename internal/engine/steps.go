@@ -50,8 +50,8 @@ var stepKinds = []stepKind{
 		full: rounds{5, 400 * ms, 150 * ms}, quick: rounds{3, 400 * ms, 150 * ms},
 	},
 	{
-		name: "write-throughput", probe: func(Request) probes.Probe { return &probes.WriteThroughput{} },
-		full: rounds{5, time.Second, 0}, quick: rounds{3, 500 * ms, 250 * ms},
+		name: "throughput", probe: func(Request) probes.Probe { return &probes.Throughput{} },
+		full: rounds{5, time.Second, 0}, quick: rounds{3, 500 * ms, 250 * ms}, setup: 200 * ms,
 	},
 	{
 		name: "last-checksum", probe: lastChecksumProbe,
@@ -70,6 +70,11 @@ var stepKinds = []stepKind{
 	{
 		name: "failover", probe: func(r Request) probes.Probe { return &probes.Failover{Replay: replayOf(r)} },
 		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: 4 * time.Second,
+	},
+	{
+		// Its samples take as long as they do.
+		name: "startup", probe: startupProbe,
+		full: rounds{1, ms, 0}, setup: 3 * time.Second,
 	},
 	{
 		name: "cluster", probe: clusterProbe,
@@ -157,7 +162,11 @@ func stallProbe(req Request) probes.Probe {
 }
 
 func replayOf(req Request) probes.Replay {
-	return probes.Replay{Workload: req.Profile.Workload.Clone()}
+	return probes.Replay{Workload: req.Profile.Workload.Clone(), BesideLiveData: req.AllowLive}
+}
+
+func startupProbe(req Request) probes.Probe {
+	return &probes.Startup{Workload: req.Profile.Workload.Clone()}
 }
 
 // clusterProbe keeps the streams small, because two of its servers store in memory.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/probes"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
@@ -35,7 +36,7 @@ var demandCases = []struct{ name, flags, streams string }{
 	{name: "mixed: R1 stream, R3 work queue and KV", streams: mixedStreams},
 }
 
-const mixedStreams = `
+const mixedStreams = `streams:
     - {name: events, count: 1, rate: 1000, size: 1KiB, replicas: 1, consumers: [{count: 2}]}
     - {name: jobs, count: 1, rate: 100, size: 512B, config: {retention: workqueue}, consumers: [{count: 4}]}
     - name: sessions
@@ -46,6 +47,13 @@ const mixedStreams = `
       config: {max_msgs_per_subject: 1}
       consumers: [{count: 5, fanout: 5, config: {ack_policy: none, mem_storage: true, num_replicas: 1}}]
 `
+
+// fullStoreCases run on full, cold streams with the default sync interval.
+var fullStoreCases = []struct{ name, workload string }{
+	{"full store: the default workload", `streams: [{count: 4, rate: 1000, size: 1KiB, consumers: [{count: 43}]}]`},
+	{"full store: 16 KiB messages", `streams: [{count: 4, rate: 375, size: 16KiB, consumers: [{count: 4}]}]`},
+	{"full store: a lagging consumer", `streams: [{count: 2, rate: 250, size: 16KiB, consumers: [{count: 2}, {count: 2, lag: 10m}]}]`},
+}
 
 // Two rates agree within demandTolerance, or within minOperations small writes per second.
 const (
@@ -71,7 +79,7 @@ func (r ioRates) agreesWith(server ioRates) bool {
 
 func newDemandCmd(r *runner) *cobra.Command {
 	var duration, syncInterval time.Duration
-	cmd := r.command("demand", "Compare the measured demand with the I/O of a real server (root; needs strace; 40 s per case)",
+	cmd := r.command("demand", "Compare the measured demand with the I/O of a real server (root; needs strace; 40 s to 3 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
 			for _, c := range demandCases {
 				args := []string{"--rounds", "1", "--duration", duration.String(), "--sync", syncInterval.String()}
@@ -81,6 +89,11 @@ func newDemandCmd(r *runner) *cobra.Command {
 						return observation{}, err
 					}
 					return r.compareDemand(ctx, t, slices.Concat(args, profile, strings.Fields(c.flags)))
+				}})
+			}
+			for _, c := range fullStoreCases {
+				cases = append(cases, testCase{c.name, "IOPS, writes and reads within 15%", func(ctx context.Context, t trial) (observation, error) {
+					return r.compareFullStore(ctx, t, c.workload)
 				}})
 			}
 			return cases, nil
@@ -102,13 +115,67 @@ func (r *runner) compareDemand(ctx context.Context, t trial, args []string) (_ o
 	if err != nil {
 		return observation{}, err
 	}
-	demand := evaluate.DemandOf(run.Recording(), run.Bench.Workload.Server)
+	demand := evaluate.DemandOf(run.Recording())
 	if demand == nil {
 		return observation{}, errors.New("the workload probe measured no demand")
 	}
-	measured := ioRates{demand.WriteIOPS, demand.MeanThroughput, demand.Fsyncs}
+	measured := ioRates{demand.WriteIOPS, demand.WriteThroughput, demand.Fsyncs}
 	server, err := r.measureServerIO(ctx, t, v.dir, args)
 	return observation{fmt.Sprintf("measured %v (%s); real %v", measured, demand.Source, server), measured.agreesWith(server)}, err
+}
+
+// compareFullStore runs a workload on the workload probe and then on three real servers with full streams.
+func (r *runner) compareFullStore(ctx context.Context, t trial, workload string) (_ observation, err error) {
+	run, err := r.checkWorkload(ctx, t, volumeSpec{}, workload, "--probe", "workload")
+	if err != nil {
+		return observation{}, err
+	}
+	d := evaluate.DemandOf(&run.Recording)
+	if d == nil {
+		return observation{}, errors.New("the workload probe measured no demand")
+	}
+	device, seconds, err := r.measureFullStoreIO(ctx, t, clusterLoad{Workload: run.Workload, steady: true})
+	if err != nil {
+		return observation{}, err
+	}
+	seen := observation{correct: true, observed: "measured / real:"}
+	for _, x := range []struct {
+		unit           string
+		measured, real float64
+	}{
+		{"write IOPS", d.WriteIOPS, float64(device.Writes) / seconds},
+		{"MB/s written", d.WriteThroughput / 1e6, float64(device.WrittenBytes) / 1e6 / seconds},
+		{"MB/s read", d.ReadThroughput / 1e6, float64(device.ReadBytes) / 1e6 / seconds},
+	} {
+		seen.observed += fmt.Sprintf(" %.3g / %.3g %s,", x.measured, x.real, x.unit)
+		seen.correct = seen.correct && math.Abs(x.measured-x.real) <= demandTolerance*x.real
+	}
+	seen.observed = strings.TrimSuffix(seen.observed, ",")
+	return seen, nil
+}
+
+// measureFullStoreIO returns the device's counters of a real server under a load, and the seconds that they cover.
+// Nothing is dirty at either end.
+func (r *runner) measureFullStoreIO(ctx context.Context, t trial, w clusterLoad) (_ *measure.Device, seconds float64, err error) {
+	c, err := r.startCluster(ctx, t, clusterSpec{workload: w})
+	if err != nil {
+		return nil, 0, err
+	}
+	defer closeInto(&err, c)
+	l, err := c.startLoad(ctx, allServers, func() error { return c.makeCold(ctx) })
+	if err != nil {
+		return nil, 0, err
+	}
+	defer closeInto(&err, l)
+	sampler := measure.StartSampler(filepath.Base(c.volumes[0].Device()))
+	if err := errors.Join(sleep(ctx, loadTime), probes.Syncfs(c.store(0))); err != nil {
+		return nil, 0, err
+	}
+	stats, elapsed := sampler.Lap()
+	if stats.Device == nil {
+		return nil, 0, errors.New("the device has no counters")
+	}
+	return stats.Device, elapsed.Seconds(), nil
 }
 
 // measureServerIO returns the I/O of a real server in dir: its writes from the device's counters, and

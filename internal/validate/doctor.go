@@ -48,12 +48,12 @@ type fault func(context.Context, *cluster) error
 var (
 	server0 = []int{0}
 
-	lightLoad  = clusterLoad{streams: 12, consumers: 12, churners: 2, rate: 500, maxBytes: 4 << 20}
-	mediumLoad = clusterLoad{streams: 20, consumers: 20, churners: 4, rate: 2000, maxBytes: 16 << 20}
-	heavyLoad  = clusterLoad{streams: 40, consumers: 80, churners: 8, rate: 8000, maxBytes: 4 << 20}
+	lightLoad  = evenLoad(12, 12, 2, 500, 4<<20)
+	mediumLoad = evenLoad(20, 20, 4, 2000, 16<<20)
+	heavyLoad  = evenLoad(40, 80, 8, 8000, 4<<20)
 
 	light        = clusterSpec{workload: lightLoad}
-	mediumAlways = clusterSpec{workload: mediumLoad, syncAlways: true}
+	mediumAlways = clusterSpec{workload: mediumLoad.withSyncAlways()}
 	proxied      = clusterSpec{workload: lightLoad, proxied: true}
 )
 
@@ -70,9 +70,9 @@ var doctorCases = []doctorCase{
 	{"hang-long", light, volumeFault(server0, "hang after 70s for 130s"), 210 * time.Second, slowCause, server0},
 	{"throttle", light, ioLimit(5), 20 * time.Second, slowCause, server0},
 	// The elections that fill the semaphore start 4 to 9 s after the kill, and doctor samples for 3 s.
-	{"semaphore", clusterSpec{workload: clusterLoad{streams: 125, consumers: 375, rate: 100, maxBytes: 1 << 20}, ioSemaphore: 6},
+	{"semaphore", clusterSpec{workload: evenLoad(125, 375, 0, 100, 1<<20), ioSemaphore: 6},
 		restartOn("flush 20ms"), 5 * time.Second, slowCause, nil},
-	{"full", clusterSpec{workload: clusterLoad{streams: 4, consumers: 4, rate: 4000}, volumeSize: 64 << 20},
+	{"full", clusterSpec{workload: evenLoad(4, 4, 0, 4000, 0), volumeSize: 64 << 20},
 		volumeFault(nil), 45 * time.Second, fullCause, server0},
 	{"io-error", light, volumeFault(server0, "error EIO on write"), 30 * time.Second, ioErrorCause, server0},
 	{"read-only", clusterSpec{workload: lightLoad, mountOptions: []string{"errors=remount-ro"}},
@@ -165,7 +165,7 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 		return observation{}, err
 	}
 	defer closeInto(&err, c)
-	l, err := c.startLoad(ctx, allServers)
+	l, err := c.startLoad(ctx, allServers, nil)
 	if err != nil {
 		return observation{}, err
 	}

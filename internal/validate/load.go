@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,31 +21,28 @@ import (
 	"storebench/results/measure"
 )
 
-// clusterLoad is the load on a cluster. Streams have three replicas. Each consumer reads its
-// own subjects, so each message is delivered once.
+// clusterLoad is the load on a cluster.
 type clusterLoad struct {
-	kind      string // a workload.Kind; empty is a stream with limits retention
-	keys      int    // of all KV buckets together
-	streams   int
-	consumers int     // of all streams together; at least one per stream
-	rate      float64 // msg/s of all streams together
-	churners  int     // clients that keep creating and deleting a consumer
-	size      int     // bytes per message; 0 is 1 KiB
-	maxBytes  int64
+	workload.Workload
+	churners int // clients that keep creating and deleting a consumer
+	// steady starts the streams full and out of phase, and keeps their old blocks cold; see prefill.
+	steady bool
+}
+
+// evenLoad returns a load of 1 KiB messages on empty, replicated streams.
+func evenLoad(streams, consumers, churners int, rate float64, maxBytes measure.Size) clusterLoad {
+	g := workload.StreamGroup{Count: streams, Rate: rate, Size: 1 << 10, Replicas: natscluster.Size}
+	g.Config.MaxBytes, g.FirstConsumers().Count = maxBytes, consumers
+	return clusterLoad{Workload: workload.Workload{Streams: []workload.StreamGroup{g}}, churners: churners}
+}
+
+func (w clusterLoad) withSyncAlways() clusterLoad {
+	w.Server.SyncInterval = workload.SyncAlways
+	return w
 }
 
 // layout returns the streams and consumers of the load.
-func (w clusterLoad) layout() jsload.Layout {
-	g := workload.StreamGroup{
-		Count: w.streams, Rate: w.rate, Size: measure.Size(cmp.Or(w.size, 1<<10)), Replicas: natscluster.Size, Keys: w.keys,
-	}
-	g.SetKind(w.kind)
-	g.Config.MaxBytes, g.FirstConsumers().Count = measure.Size(w.maxBytes), w.consumers
-	return jsload.NewLayout(workload.Workload{Streams: []workload.StreamGroup{g}}, "ORDERS", "orders")
-}
-
-// watches reports whether the consumers are KV watchers.
-func (w clusterLoad) watches() bool { return w.kind == workload.KindKV }
+func (w clusterLoad) layout() jsload.Layout { return jsload.NewLayout(w.Workload, "ORDERS", "orders") }
 
 // client returns a JetStream client of one server. It is closed when ctx ends.
 func (c *cluster) client(ctx context.Context, server int) (jetstream.JetStream, error) {
@@ -68,8 +64,13 @@ func (c *cluster) createStreams(ctx context.Context) error {
 	group.SetLimit(8)
 	for _, s := range c.workload.layout().Streams {
 		group.Go(func() error {
+			config := s.JetStreamConfig()
+			config.Duplicates = time.Duration(s.Group.Config.DuplicateWindow)
+			if limit := c.workload.content(s).Limit; limit > 0 && !s.Group.Small() {
+				config.MaxMsgs, config.MaxAge = limit, 0
+			}
 			return jsload.Retry(ctx, func(ctx context.Context) error {
-				_, err := js.CreateStream(ctx, s.JetStreamConfig())
+				_, err := js.CreateStream(ctx, config)
 				return err
 			})
 		})
@@ -82,6 +83,9 @@ type runningLoad struct {
 	consumers jsload.Consumers
 	stop      context.CancelFunc
 	clients   sync.WaitGroup
+	behind    map[int]*pacedConsumer // by the consumer's index
+	start     time.Time              // set when started is closed
+	started   chan struct{}
 
 	mu    sync.Mutex
 	stats loadStats
@@ -92,34 +96,81 @@ type runningLoad struct {
 
 // loadStats counts the messages since the start of a load.
 type loadStats struct {
-	acked, failed, delivered int
-	maxLatency               time.Duration // of a publish ack, from when the message was due
+	acked, failed int
+	// due are the deliveries that the acknowledged messages call for. A consumer that lags gets as many old ones.
+	due, delivered int
+	maxLatency     time.Duration // of a publish ack, from when the message was due
 }
 
 // startLoad creates the consumers and starts the workload, with clients on the given servers. It runs
-// until Close.
-func (c *cluster) startLoad(ctx context.Context, servers []int) (*runningLoad, error) {
+// until Close. ready, if not nil, is called when everything is set up, just before the first publish.
+func (c *cluster) startLoad(ctx context.Context, servers []int, ready func() error) (*runningLoad, error) {
 	w, layout := c.workload, c.workload.layout()
-	l := &runningLoad{lastAcked: make([]time.Time, w.streams), lastDelivered: make([]time.Time, w.consumers)}
+	l := &runningLoad{
+		lastAcked: make([]time.Time, w.StreamCount()), lastDelivered: make([]time.Time, w.ConsumerCount()),
+		behind: map[int]*pacedConsumer{}, started: make(chan struct{}),
+	}
 	ctx, l.stop = context.WithCancel(ctx)
-	for s := range w.streams {
+	for s := range w.StreamCount() {
 		js, err := c.client(ctx, servers[s%len(servers)])
 		if err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
 		l.consumers.Clients = append(l.consumers.Clients, js)
 	}
-	l.consumers.Observe, l.consumers.PullBatch = l.received, 100
+	l.placeConsumers(w, layout)
+	l.consumers.Observe, l.consumers.PullBatch = func(c jsload.Consumer, _ []byte) { l.received(ctx, c) }, 100
 	setup, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
-	if err := l.consumers.Start(setup, layout); err != nil {
+	err := l.consumers.Start(setup, layout)
+	if err == nil && ready != nil {
+		err = ready()
+	}
+	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	l.clients.Go(func() { l.publish(ctx, layout) })
-	for i := range c.workload.churners {
-		l.clients.Go(func() { churn(ctx, l.consumers.Clients[i%w.streams], layout.Streams[i%w.streams].Name, i) })
+	l.start = time.Now()
+	close(l.started)
+	publisher := jsload.NewPublisher(layout, jsload.RandomPayload, l.consumers.Clients...)
+	for group, g := range w.Streams {
+		if g.Rate > 0 {
+			l.clients.Go(func() { l.publish(ctx, layout, publisher, group) })
+		}
+	}
+	for i := range w.churners {
+		s := i % w.StreamCount()
+		l.clients.Go(func() { churn(ctx, l.consumers.Clients[s], layout.Streams[s].Name, i) })
 	}
 	return l, nil
+}
+
+// pacedConsumer reads old messages. Only its own client uses it.
+type pacedConsumer struct {
+	rate     float64 // deliveries per second
+	received int
+}
+
+// placeConsumers makes consumers start after the prefilled messages, or at their cursor.
+func (l *runningLoad) placeConsumers(w clusterLoad, layout jsload.Layout) {
+	starts := map[int]uint64{}
+	for _, s := range layout.Streams {
+		content := w.content(s)
+		for _, c := range s.Consumers {
+			if content.Prefill == 0 {
+				continue
+			}
+			starts[c.Index] = uint64(content.Prefill) + 1
+			if cursor := content.Cursors[c.Audience]; cursor.Rate > 0 {
+				peers := slices.DeleteFunc(slices.Clone(s.Consumers), func(p jsload.Consumer) bool { return p.Audience != c.Audience })
+				share := s.Group.Consumers[c.Audience].EffectiveFanout() / float64(len(peers))
+				starts[c.Index], l.behind[c.Index] = cursor.Start, &pacedConsumer{rate: cursor.Rate * min(1, share)}
+			}
+			if s.Group.Config.Retention == workload.RetentionWorkQueue { // it accepts no start sequence
+				starts[c.Index] = 0
+			}
+		}
+	}
+	l.consumers.From = func(_ *jsload.Stream, c jsload.Consumer) uint64 { return starts[c.Index] }
 }
 
 // Close stops the load.
@@ -130,38 +181,52 @@ func (l *runningLoad) Close() error {
 	return nil
 }
 
-// publish runs an open loop with enough workers that no message waits for one, until ctx ends.
-func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout) {
-	publisher, rate := jsload.NewPublisher(layout, jsload.RandomPayload, l.consumers.Clients...), layout.Workload.Rate()
+// publish runs the open loop of a group, with enough workers that no message waits for one, until ctx ends.
+func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publisher *jsload.Publisher, group int) {
+	g := layout.Workload.Streams[group]
 	var start time.Time
-	pacer := load.Open{Rate: rate}
-	config := load.Config{Workers: 1 + int(rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour, Clock: load.NewTimerClock()}
+	pacer := load.Open{Rate: g.PublishRate()}
+	config := load.Config{Workers: 1 + int(pacer.Rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour, Clock: load.NewTimerClock()}
 	config.Started = func(now time.Time) { start = now }
 	_, _ = load.Run(ctx, config, func(_ int, n int64) error { // it ends with the error of ctx
 		offset, _ := pacer.Due(n)
-		stream, _ := layout.Locate(0, n)
-		_, err := publisher.Publish(0, n)
+		due := start.Add(offset)
+		stream, first := layout.Locate(group, n)
+		ack, err := publisher.Publish(group, n)
+		latency := time.Since(due)
+		if err == nil && g.EraseRate > 0 {
+			publisher.Erase(group, n, ack)
+		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if due := start.Add(offset); err != nil {
+		if err != nil {
 			l.stats.failed++
-		} else {
-			l.stats.acked++
-			l.stats.maxLatency = max(l.stats.maxLatency, time.Since(due))
-			if due.After(l.lastAcked[stream.Index]) {
-				l.lastAcked[stream.Index] = due
-			}
+			return nil // a worker would stop after repeated errors
 		}
-		return nil // a worker would stop after repeated errors
+		l.stats.acked++
+		l.stats.due += stream.CountReaders(stream.Slot(first)) * int(g.BatchSize())
+		l.stats.maxLatency = max(l.stats.maxLatency, latency)
+		if due.After(l.lastAcked[stream.Index]) {
+			l.lastAcked[stream.Index] = due
+		}
+		return nil
 	})
 }
 
-// received counts a delivery.
-func (l *runningLoad) received(c jsload.Consumer, _ []byte) {
+// received counts a delivery. A consumer of old messages then waits until its next one is due.
+func (l *runningLoad) received(ctx context.Context, c jsload.Consumer) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.stats.delivered++
 	l.lastDelivered[c.Index] = time.Now()
+	l.mu.Unlock()
+	if paced := l.behind[c.Index]; paced != nil {
+		select {
+		case <-l.started:
+			paced.received++
+			_ = sleep(ctx, time.Until(l.start.Add(measure.Duration(float64(paced.received)/paced.rate))))
+		case <-ctx.Done():
+		}
+	}
 }
 
 // churn creates and deletes consumers, which loads the meta group.

@@ -68,13 +68,23 @@ func describeVerdict(status results.Status, findings []evaluate.Finding) string 
 	return strings.TrimSuffix(strings.ToUpper(status.String())+": "+strings.Join(reasons, ", "), ": ")
 }
 
-// profileFlags saves a profile that extends raft with other stream groups, and returns the flags that select it.
-// They are none if streams is empty.
-func (t trial) profileFlags(streams string) ([]string, error) {
-	if streams == "" {
+// profileFlags saves a profile that extends raft with a workload in YAML, and returns the flags that select it.
+// They are none if the workload is empty.
+func (t trial) profileFlags(workload string) ([]string, error) {
+	if workload == "" {
 		return nil, nil
 	}
 	path := filepath.Join(t.dir, "profile.yaml")
-	text := "name: validation\nextends: raft\nworkload:\n  streams:" + streams
+	text := "name: validation\nextends: raft\nworkload:\n  " + workload + "\n"
 	return []string{"--profile", path}, os.WriteFile(path, []byte(text), 0o644)
+}
+
+// checkWorkload runs check with a workload in YAML on a new volume.
+func (r *runner) checkWorkload(ctx context.Context, t trial, spec volumeSpec, workload string, args ...string) (*results.Run, error) {
+	profile, err := t.profileFlags(workload)
+	if err != nil {
+		return nil, err
+	}
+	file, err := r.measureVolume(ctx, t, spec, "check", append(profile, args...)...)
+	return file.Check, err
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,10 +22,10 @@ var allServers = []int{0, 1, 2}
 // clusterSpec describes three stock nats-servers, each on its own simulated volume.
 type clusterSpec struct {
 	workload     clusterLoad
-	volumeSize   int64 // of server 0; 0 is volumeSize
+	volumeSize   int64      // of server 0; 0 is volumeSize
+	disk         volumeSpec // only its file system, size and queue apply
 	mountOptions []string
-	ioSemaphore  int // max_concurrent_io; 0 is the server's default
-	syncAlways   bool
+	ioSemaphore  int  // max_concurrent_io; 0 is the server's default
 	proxied      bool // routes pass through a proxy that can partition them
 }
 
@@ -37,6 +38,8 @@ type cluster struct {
 	proxy    *routeProxy              // nil unless proxied
 	cgroups  []io.Closer              // that heal removes
 	closers  []io.Closer
+	// stopWriteback is set by makeCold.
+	stopWriteback func() error
 }
 
 // setupTimeout bounds operations on a cluster that has no fault.
@@ -67,8 +70,10 @@ exec %q -c "$config"
 // start mounts the volumes, starts the servers and creates the streams. Close cleans up after an
 // error.
 func (c *cluster) start(ctx context.Context, dir, natsServer string, spec clusterSpec) (err error) {
+	server := spec.workload.Server
 	opts := natscluster.Options{
-		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, SyncAlways: spec.syncAlways, Environment: []string{"TZ=UTC"},
+		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, Environment: []string{"TZ=UTC"},
+		SyncAlways: server.SyncAlways(), SyncInterval: server.SyncInterval.Period(), Cipher: server.Cipher,
 	}
 	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, dir, natsServer), 0o700); err != nil {
 		return err
@@ -79,7 +84,7 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 		opts.Route = c.proxy.route
 	}
 	for i := range allServers {
-		config := faultfs.BlockConfig{Size: volumeSize, MountOptions: spec.mountOptions}
+		config := faultfs.BlockConfig{Size: cmp.Or(spec.disk.size, volumeSize), FS: spec.disk.fs, MountOptions: spec.mountOptions}
 		if i == 0 && spec.volumeSize > 0 {
 			config.Size = spec.volumeSize
 		}
@@ -88,6 +93,10 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 			return err
 		}
 		c.volumes[i], c.closers = v, append(c.closers, v)
+		queue, err := spec.disk.setQueue(v)
+		if c.closers = append(c.closers, queue); err != nil {
+			return err
+		}
 		opts.Stores[i] = c.store(i)
 		if err := os.Mkdir(opts.Stores[i], 0o700); err != nil {
 			return err
@@ -107,7 +116,10 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 	if _, err := c.WaitFormed(ctx); err != nil {
 		return err
 	}
-	return c.createStreams(ctx)
+	if err := c.createStreams(ctx); err != nil {
+		return err
+	}
+	return c.prefill(ctx)
 }
 
 // serverName is a server's name in tables and recordings.
@@ -152,6 +164,9 @@ func (c *cluster) heal() error {
 // Close kills the servers and unmounts their volumes.
 func (c *cluster) Close() error {
 	err := c.heal() // a server that is blocked on its volume cannot be killed
+	if c.stopWriteback != nil {
+		err = errors.Join(err, c.stopWriteback())
+	}
 	if c.Cluster != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()

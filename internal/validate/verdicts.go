@@ -23,13 +23,13 @@ import (
 
 // verdictCase is a volume with a known fault, and the expected verdict for it.
 type verdictCase struct {
-	name    string
-	volume  volumeSpec
-	args    []string         // of storebench check
-	streams string           // in YAML, in place of those of the default profile
-	want    []results.Status // any of these
-	metric  measure.Metric   // if set, a threshold on this metric must have the verdict's status
-	cause   cause.Name       // if set, that threshold must have this cause
+	name     string
+	volume   volumeSpec
+	args     []string         // of storebench check
+	workload string           // in YAML, in place of that of the default profile
+	want     []results.Status // any of these
+	metric   measure.Metric   // if set, a threshold on this metric must have the verdict's status
+	cause    cause.Name       // if set, that threshold must have this cause
 }
 
 // The sets of verdicts that a case can accept.
@@ -47,11 +47,11 @@ var (
 var (
 	standard   = []string{"--skip", "cluster"}
 	quick      = []string{"--profile", "quick"}
-	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,write-full-state,last-checksum"}
+	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,startup,write-full-state,last-checksum"}
 )
 
 // manyGroups is the default workload with idle consumers, for 2,000 Raft groups in all.
-const manyGroups = `
+const manyGroups = `streams:
     - {name: busy, count: 4, rate: 1000, size: 1KiB, consumers: [{count: 43}]}
     - {name: idle, count: 1, rate: 0, size: 1KiB, consumers: [{count: 1951, config: {mem_storage: true}}]}
 `
@@ -66,6 +66,19 @@ var oneStream = []string{"--profile", "quick", "--replicas", "1", "--streams", "
 // of its case reached 55%.
 var erasing = []string{"--profile", "quick", "--rate", "170", "--erase-rate", "170", "--size", "200", "--streams", "1", "--consumers", "0", "--replicas", "1"}
 
+// smallStream deletes its blocks before they are written back. A real server on the volume of its case sustained it.
+var smallStream = strings.Fields("--profile quick --rate 30000 --size 200 --replicas 1 --streams 1 --consumers 0 --stream-config max_msgs=100000,max_bytes=1GB")
+
+// largeMessages returns the flags of a workload that is short of throughput first.
+func largeMessages(rate string) []string {
+	return append([]string{"--rate", rate, "--size", "16KiB", "--consumers", "4"}, standard...)
+}
+
+// shortQueue returns an XFS volume with a fault and a short queue, which has the space for largeMessages.
+func shortQueue(fault string) volumeSpec {
+	return volumeSpec{fs: "xfs", shortQueue: true, faults: []string{fault}, size: 4 << 30}
+}
+
 // gp3 is the baseline performance of an AWS gp3 volume.
 var gp3 = []string{"iops 3000", "flush 1ms", "bandwidth 125MB/s"}
 
@@ -75,6 +88,7 @@ var verdictCases = []verdictCase{
 	{name: "healthy xfs", volume: volumeSpec{fs: "xfs"}, args: standard, want: pass},
 	{name: "healthy btrfs", volume: volumeSpec{fs: "btrfs"}, args: standard, want: pass},
 	{name: "gp3", volume: faulty(gp3...), args: standard, want: pass},
+	{name: "gp3, btrfs", volume: volumeSpec{fs: "btrfs", faults: gp3}, args: standard, want: pass},
 	{name: "gp3, quota of 1 CPU", volume: volumeSpec{faults: gp3, cpuQuota: 1}, args: standard, want: pass},
 
 	{name: "flush 1 ms, sync always", volume: faulty("flush 1ms"), args: syncAlways, want: pass},
@@ -83,28 +97,36 @@ var verdictCases = []verdictCase{
 	// Leadership moves to a real server with 50 ms flushes, and mostly does not with 100 ms.
 	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
-	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, streams: manyGroups, want: fail, metric: "election", cause: cause.Device},
-	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), streams: manyGroups,
+	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
+	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), workload: manyGroups,
 		want: fail, metric: "election", cause: cause.Semaphore},
 	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard, want: warnOrFail},
 
 	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},
 	{name: "stall of 2.5 s every 20 s, quick", volume: volumeSpec{faults: []string{"stall 2500ms every 20s"}, delay: 14 * time.Second},
 		args: quick, want: fail, metric: "io_stall", cause: cause.Device},
+	{name: "gp3, stall of 1.5 s every 8 s", volume: faulty(append([]string{"stall 1500ms every 8s"}, gp3...)...), args: standard, want: warn},
 	{name: "stall of 300 ms every 10 s, sync always", volume: faulty("stall 300ms every 10s"), args: syncAlways, want: warnOrFail},
 
 	// The default workload needs 440 write IOPS, mostly for its consumer state.
 	{name: "500 IOPS", volume: faulty("iops 500"), args: standard, want: pass},
-	{name: "100 IOPS, quick", volume: faulty("iops 100"), args: quick, want: fail, metric: "write_iops", cause: cause.Device},
-	{name: "burst credit runs out", volume: faulty("iops 300 after 20000"), args: standard, streams: manyGroups, want: neverPass},
+	{name: "100 IOPS, quick", volume: faulty("iops 100"), args: quick, want: fail, metric: "iops_share", cause: cause.Device},
+	{name: "burst credit runs out", volume: faulty("iops 300 after 20000"), args: standard, workload: manyGroups, want: neverPass},
 	{name: "cgroup limit of 50 IOPS, sync always", volume: volumeSpec{throttle: faultfs.Throttle{ReadIOPS: 50, WriteIOPS: 50}},
 		args: syncAlways, want: fail, metric: "block_write", cause: cause.Throttle},
 
 	{name: "60 MB/s", volume: faulty("bandwidth 60MB/s"), args: standard, want: qualifies},
-	{name: "4 MB/s", volume: faulty("bandwidth 4MB/s"), args: standard, want: fail, metric: "write_throughput", cause: cause.Device},
-	{name: "5 MB/s behind a 500 MB cache", volume: faulty("bandwidth 5MB/s after 500MB"), args: standard, want: fail, metric: "write_throughput", cause: cause.Device},
+	{name: "4 MB/s", volume: faulty("bandwidth 4MB/s"), args: standard, want: fail, metric: "throughput_share", cause: cause.Device},
+	{name: "5 MB/s behind a 500 MB cache", volume: faulty("bandwidth 5MB/s after 500MB"), args: standard, want: fail, metric: "throughput_share", cause: cause.Device},
 	{name: "cgroup limit of 1 MiB/s", volume: volumeSpec{throttle: faultfs.Throttle{WriteBytesPerS: 1 << 20}},
-		args: standard, want: fail, metric: "write_throughput", cause: cause.Throttle},
+		args: standard, want: fail, metric: "throughput_share", cause: cause.Throttle},
+
+	// Real clusters with full streams sustained the first three of these loads, and not the fourth.
+	{name: "125 MB/s, 750 msg/s of 16 KiB", volume: shortQueue("bandwidth 125MB/s"), args: largeMessages("750"), want: qualifies},
+	{name: "30 MB/s, 200 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("200"), want: qualifies},
+	{name: "30 MB/s, 375 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("375"), want: qualifies},
+	{name: "30 MB/s, 750 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("750"), want: fail, metric: "throughput_share", cause: cause.Device},
+	{name: "20 MB/s, a small stream at 30,000 msg/s, quick", volume: faulty("bandwidth 20MB/s"), args: smallStream, want: qualifies},
 
 	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: warnOrFail},
 	{name: "read 100 ms, one stream, quick", volume: faulty("read 100ms"), args: oneStream, want: warn, metric: "last_checksum", cause: cause.Device},
@@ -132,20 +154,15 @@ var verdictCases = []verdictCase{
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
 		args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 300 ms, quota of 0.5 CPU, 2,000 groups", volume: volumeSpec{faults: []string{"flush 300ms"}, cpuQuota: 0.5},
-		args: standard, streams: manyGroups, want: fail, metric: "election", cause: cause.Device},
+		args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "stall of 3 s every 40 s, 4 CPU burners", volume: volumeSpec{faults: []string{"stall 3s every 40s"}, delay: 30 * time.Second, burners: 4},
 		args: standard, want: fail},
 }
 
 func newVerdictsCmd(r *runner) *cobra.Command {
-	return verdictsCommand(r, "verdicts", "Run check on simulated volumes with known faults (root; 1 min per case)", verdictCases)
-}
-
-// verdictsCommand returns an experiment that runs check on the volume of each case.
-func verdictsCommand(r *runner, name, short string, all []verdictCase) *cobra.Command {
 	var saveDir string
-	cmd := r.command(name, short, func(context.Context) (cases []testCase, _ error) {
-		for _, c := range all {
+	cmd := r.command("verdicts", "Run check on simulated volumes with known faults (root; 1 min per case)", func(context.Context) (cases []testCase, _ error) {
+		for _, c := range verdictCases {
 			cases = append(cases, testCase{c.name, c.expected(), func(ctx context.Context, t trial) (observation, error) {
 				return c.run(ctx, r, t, saveDir)
 			}})
@@ -171,21 +188,18 @@ func (c verdictCase) expected() string {
 
 // run checks the case's volume and compares the verdict and its cause with the expected ones.
 func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	args, err := t.profileFlags(c.streams)
-	if err != nil {
-		return observation{}, err
-	}
-	if args = append(args, c.args...); c.metric != "" { // the first threshold to fail may be another one
+	args := c.args
+	if c.metric != "" { // the first threshold to fail may be another one
 		args = append([]string{"--fail-fast=false"}, args...)
 	}
-	run, err := r.measureVolume(ctx, t, c.volume, "check", args...)
+	run, err := r.checkWorkload(ctx, t, c.volume, c.workload, args...)
 	if err == nil {
-		err = t.save(run, saveDir)
+		err = t.save(results.File{Check: run}, saveDir)
 	}
 	if err != nil {
 		return observation{}, err
 	}
-	verdict := evaluate.Run(run.Check)
+	verdict := evaluate.Run(run)
 	status := verdict.Measured() // skipped steps would make a pass INCOMPLETE
 	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f evaluate.Finding) bool {
 		hasStatus := f.Outcome.Status() == status && f.Outcome != evaluate.Undecided

@@ -3,9 +3,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -26,7 +29,10 @@ const (
 type volumeSpec struct {
 	fs           string // ext4 (default), xfs, btrfs, or one of the kinds above
 	mountOptions []string
-	faults       []string // in the syntax of storebench simulate --fault
+	// shortQueue lets the disk queue 32 requests of 256 KiB, like a cloud volume, instead of 128 of 1,280 KiB.
+	shortQueue bool
+	size       int64    // 0 is volumeSize
+	faults     []string // in the syntax of storebench simulate --fault
 	// delay is the time between arming the faults and starting the run, which shifts a
 	// periodic fault into the run.
 	delay    time.Duration
@@ -59,7 +65,7 @@ func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
 	if err != nil {
 		return err
 	}
-	block := faultfs.BlockConfig{Size: volumeSize, Preallocate: true, MountOptions: s.mountOptions}
+	block := faultfs.BlockConfig{Size: cmp.Or(s.size, volumeSize), Preallocate: true, MountOptions: s.mountOptions}
 	switch s.fs {
 	case fuseFS, tmpFS, volatileOverlayFS:
 		block.Preallocate = false
@@ -68,6 +74,10 @@ func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
 	}
 	disk, err := faultfs.NewBlock(ctx, block)
 	if err := v.add(disk, err); err != nil {
+		return err
+	}
+	queue, err := s.setQueue(disk)
+	if v.closers = append(v.closers, queue); err != nil {
 		return err
 	}
 	switch s.fs {
@@ -96,6 +106,36 @@ func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
 		v.closers = append(v.closers, process{burner})
 	}
 	return sleep(ctx, s.delay)
+}
+
+// savedFiles are the earlier contents of files of the kernel, which Close writes back.
+type savedFiles map[string][]byte
+
+func (saved savedFiles) Close() (err error) {
+	for path, content := range saved {
+		err = errors.Join(err, os.WriteFile(path, content, 0))
+	}
+	return err
+}
+
+// setQueue shortens the queue of a disk if s says so. Close the result before the disk: a loop device keeps its
+// settings for its next user.
+func (s volumeSpec) setQueue(disk *faultfs.Block) (saved savedFiles, err error) {
+	if !s.shortQueue {
+		return nil, nil
+	}
+	saved = savedFiles{}
+	for name, value := range map[string]string{"nr_requests": "32", "max_sectors_kb": "256"} {
+		path := filepath.Join("/sys/block", filepath.Base(disk.Device()), "queue", name)
+		old, err := os.ReadFile(path)
+		if err == nil {
+			saved[path], err = old, os.WriteFile(path, []byte(value), 0)
+		}
+		if err != nil {
+			return saved, err
+		}
+	}
+	return saved, nil
 }
 
 // mountPoint is a mounted faultfs volume of any kind.

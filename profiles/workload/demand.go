@@ -6,21 +6,23 @@ type Demand struct {
 	WriteIOPS float64 `json:"write_iops"`
 	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.
 	StateWrites float64 `json:"consumer_state_writes"`
-	// MeanThroughput is the mean rate of all writes. Throughput is at least that: the kernel writes
-	// back buffered messages in bursts.
-	MeanThroughput float64 `json:"mean_throughput"`
-	Throughput     float64 `json:"throughput"`
-	Fsyncs         float64 `json:"fsyncs"`
+	// ReadIOPS and ReadThroughput are for cold blocks; see StreamGroup.ColdReadRate.
+	ReadIOPS        float64 `json:"read_iops"`
+	WriteThroughput float64 `json:"write_throughput"`
+	ReadThroughput  float64 `json:"read_throughput"`
+	Fsyncs          float64 `json:"fsyncs"`
 	// ElectionWrites is the operations with which all Raft groups vote once.
 	ElectionWrites float64 `json:"election_writes"`
 	// RestartReads and RestartWrites are the operations of one clean restart, and RestartBytes their size.
 	RestartReads  float64 `json:"restart_reads"`
 	RestartWrites float64 `json:"restart_writes"`
 	RestartBytes  float64 `json:"restart_bytes"`
-	// Space is the volume size, and RecoveryReads what a server reads after a crash. Both are 0
-	// if the workload does not specify the stored bytes.
-	Space         float64 `json:"space"`
+	// StartupReads is the bytes that a server reads at every start, and RecoveryReads those that it reads after a
+	// crash, as far as the size of the store is known.
+	StartupReads  float64 `json:"startup_reads"`
 	RecoveryReads float64 `json:"recovery_reads"`
+	// Space is the volume size. It is 0 if the workload does not specify the stored bytes.
+	Space float64 `json:"space"`
 }
 
 // Costs of nats-server 2.15 on ext4.
@@ -36,10 +38,6 @@ const (
 	RequestSize = 256 << 10
 	// A stream with new messages has a sync, a state file and a snapshot per sync interval.
 	maintenanceWrites, maintenanceFsyncs = 20, 4
-	// The kernel writes back data when it is dirtyAge seconds old (vm.dirty_expire_centisecs), and an
-	// fsync waits for that burst. At 4.5 times the mean rate it takes burstTime, and publishers of a
-	// real cluster began to time out.
-	dirtyAge, burstTime = 30.0, 6.7
 	// A journal commit takes commitWrites writes of commitBytes in all. Concurrent fsyncs share one, and so
 	// do the entries of one Raft log with group commit; the model allows 1 ms per commit and 10 ms per batch.
 	commitWrites, commitBytes, maxCommitRate, maxBatchRate = 2, 20 << 10, 1000, 100
@@ -53,6 +51,9 @@ const (
 	// An R1 stream stages each atomic batch in a temporary store, which syncs its files in every
 	// sync mode (newBatchStore in jetstream_batching.go). 200 batches made 600 fsyncs and 400 O_SYNC writes.
 	stagingFsyncs = 5
+	// A snapshot deletes the Raft log of a stream after so many bytes or entries (monitorStream in
+	// jetstream_cluster.go).
+	snapshotBytes, snapshotEntries = 8 << 20, 65536
 	// electionWrites is per Raft group, on a volume at its IOPS limit, where votes share journal commits.
 	electionWrites = 2.2
 	// The device operations of a restart, and the bytes of its small files and journal commits, as
@@ -145,11 +146,11 @@ func (w Workload) SerialFsyncs() (most float64) {
 
 // writes are the steady I/O of a workload per second, by kind.
 type writes struct {
-	small, state   float64 // writes of one block, and those of them that save a consumer's state
-	data, buffered float64 // bytes of messages and Raft entries, and those of them left to writeback
-	fsyncs         float64
-	synced         float64 // writes that are followed by an fsync
-	newFiles       float64
+	small, state float64 // writes of one block, and those of them that save a consumer's state
+	data         float64 // bytes of messages and Raft entries that are not deleted before their writeback
+	fsyncs       float64
+	synced       float64 // writes that are followed by an fsync
+	newFiles     float64
 }
 
 // add adds the I/O of a stream group on server s.
@@ -165,6 +166,12 @@ func (io *writes) add(s Server, g StreamGroup) {
 	if g.Replicated() {
 		logBytes = g.Rate * (float64(g.Size) + entryOverhead)
 	}
+	if age := s.DirtyAge(g).Seconds(); age > 0 { // what is deleted sooner is not written
+		logBytes = min(logBytes, streams*snapshotBytes/age)
+		if size, known := g.FullSize(); known {
+			streamBytes = min(streamBytes, float64(size)/age)
+		}
+	}
 	stagedBytes := g.stagedBatches() * float64(g.BatchSize()*g.RecordSize())
 	io.data += streamBytes + logBytes + stagedBytes + g.EraseRate*g.erasedBlockSize()
 	maintenance := min(streams/s.SyncInterval.Period().Seconds(), g.Rate) // streams per second
@@ -177,11 +184,9 @@ func (io *writes) add(s Server, g StreamGroup) {
 	io.newFiles += g.EraseRate
 	switch {
 	case !s.WaitsForFsync(g):
-		io.buffered += streamBytes + logBytes
 		return
 	case s.GroupCommit(g):
 		io.synced += min(s.commitRate(g), streams*maxBatchRate)
-		io.buffered += streamBytes
 	case g.Replicated(): // the Raft log, then the stream
 		io.synced += 2*s.commitRate(g) + g.ackRemovals()
 		io.newFiles += g.ackRemovals()
@@ -219,7 +224,7 @@ func (g StreamGroup) DurableRaftGroups() int {
 	return g.Count + g.CountConsumers(func(c ConsumerConfig) bool { return c.Durable() && g.Replicates(c) })
 }
 
-// Demand returns the I/O and space that w requires. No rate decreases as a group's rate grows.
+// Demand returns the I/O and space that w requires.
 func (w Workload) Demand() Demand {
 	var io writes
 	for _, g := range w.Streams {
@@ -231,22 +236,18 @@ func (w Workload) Demand() Demand {
 		commits = min(d.Fsyncs, maxCommitRate)
 	}
 	d.WriteIOPS = small + commits*commitWrites + io.data/RequestSize
-	d.MeanThroughput = io.data + small*blockSize + commits*commitBytes + io.newFiles*newFileBytes
-	d.Throughput = max(d.MeanThroughput, io.buffered*w.Server.WritebackFactor())
+	d.WriteThroughput = io.data + small*blockSize + commits*commitBytes + io.newFiles*newFileBytes
+	d.ReadThroughput = Sum(w, StreamGroup.ColdReadRate)
+	d.ReadIOPS = d.ReadThroughput / RequestSize
+	d.StartupReads = Sum(w, func(g StreamGroup) float64 { return g.WindowBytes(largeBlock) })
+	d.RecoveryReads = float64(w.KnownSize())
 	if w.Replicated() {
 		d.ElectionWrites = float64(w.RaftGroups()) * electionWrites
 	}
 	d.addRestart(w)
 	if stored := float64(w.Stored()); stored > 0 {
 		slack := min(float64(w.StreamCount())*streamSlack, stored+streamSlack)
-		d.RecoveryReads = stored
 		d.Space = (stored + slack + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
 	}
 	return d
-}
-
-// WritebackFactor returns the throughput that a volume needs, as a multiple of the mean rate of buffered
-// writes. It is 4.5, or less with a sync interval below 30 s.
-func (s Server) WritebackFactor() float64 {
-	return min(dirtyAge, s.SyncInterval.Period().Seconds()) / burstTime
 }

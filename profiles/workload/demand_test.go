@@ -40,6 +40,7 @@ func TestDemand(t *testing.T) {
 	queue := single(syncAlways, StreamGroup{
 		Rate: 100, Config: StreamConfig{Retention: RetentionWorkQueue}, Consumers: []ConsumerGroup{{Count: 1}},
 	})
+	small := single(Server{}, StreamGroup{Rate: 30_000, Config: StreamConfig{MaxMsgs: 100_000}})
 	plain := of(Server{}, defaultGroup()).Demand()
 	unreplicated := with(func(g *StreamGroup, _ *ConsumerGroup) { g.Replicas = 1 })
 	shortInterval := of(Server{SyncInterval: SyncInterval(time.Second)}, defaultGroup()).Demand()
@@ -50,14 +51,16 @@ func TestDemand(t *testing.T) {
 		got, low, high float64
 	}{
 		{"default IOPS", plain.WriteIOPS, 425, 455},
-		{"default mean throughput", plain.MeanThroughput, 3.8e6, 4.4e6},
-		{"default peak throughput", plain.Throughput, 9.5e6, 10.5e6},
+		{"default writes", plain.WriteThroughput, 3.5e6, 4.2e6},
+		{"default reads", plain.ReadThroughput, 1.0e6, 1.1e6},
+		{"a small stream's writes", small.WriteThroughput, 0.5e6, 1e6},
+		{"a small stream's reads", small.ReadThroughput, 0, 0},
 		{"150 consumers", sized(4, 150).WriteIOPS, 1500, 1520},
 		{"filtered consumers", fannedOut(0).WriteIOPS, 400, 500},
 		{"unfiltered consumers", fannedOut(1383).WriteIOPS, 41_500, 41_600},
 		{"no consumers", sized(4, 0).WriteIOPS, 1, 20},
 		{"sync always", of(syncAlways, defaultGroup()).Demand().WriteIOPS, 4200, 7000},
-		{"one replica", unreplicated.Throughput / plain.Throughput, 0.45, 0.55},
+		{"one replica", plain.WriteThroughput - unreplicated.WriteThroughput, 1e6, 1.2e6},
 		{"restart reads", sized(100, 0).RestartReads, 950, 1150},
 		{"restart writes", sized(2, 200).RestartWrites, 1300, 1600},
 		{"restart bytes", sized(100, 0).RestartBytes, 75e6, 90e6},
@@ -65,13 +68,13 @@ func TestDemand(t *testing.T) {
 		{"watcher election writes", watched.ElectionWrites, 4, 8},
 		{"async", async.WriteIOPS, 1, 10},
 		{"erase fsyncs", erasing.Fsyncs, 165, 175},
-		{"erase throughput", erasing.MeanThroughput, 5.9e6, 6.7e6},
+		{"erase throughput", erasing.WriteThroughput, 5.9e6, 6.7e6},
 		{"synced removals", queue.Fsyncs, 200, 230},
 		{"200 staged batches", single(Server{}, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 990, 1010},
 		{"200 synced batches", single(syncAlways, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 1190, 1210},
 		{"serial fsyncs", of(syncAlways, StreamGroup{Rate: 2324, Replicas: 1}).SerialFsyncs(), 2324, 2324},
 		{"serial fsyncs of the busiest stream", of(syncAlways, mixed().Streams...).SerialFsyncs(), 5000, 5000},
-		{"a short sync interval has no burst", shortInterval.Throughput, 4e6, 5e6},
+		{"a short sync interval", shortInterval.WriteThroughput, 4e6, 5e6},
 		{"space for 61 GiB", large.Space, 80 << 30, 85 << 30},
 		{"space for many small streams", many.Space, 32 << 30, 70 << 30},
 	} {
@@ -96,8 +99,8 @@ func TestDemandGrowsWithRate(t *testing.T) {
 		var before Demand
 		for g.Rate = 0.01; g.Rate < 1e7; g.Rate *= 1.5 {
 			d := w.Demand()
-			if d.WriteIOPS <= before.WriteIOPS || d.Throughput <= before.Throughput {
-				t.Fatalf("%+v: Demand() = %+v, want more than %+v", w, d, before)
+			if d.WriteIOPS < before.WriteIOPS || d.WriteThroughput < before.WriteThroughput {
+				t.Fatalf("%+v: Demand() = %+v, want at least %+v", w, d, before)
 			}
 			before = d
 		}
@@ -126,7 +129,7 @@ func TestDemandOfSeveralGroups(t *testing.T) {
 		t.Errorf("%v IOPS, want %v as for the groups alone", d.WriteIOPS, sum)
 	}
 	idle := of(Server{}, append(w.Streams, StreamGroup{Count: 100, Size: 1024})...).Demand()
-	if idle.WriteIOPS != d.WriteIOPS || idle.Throughput != d.Throughput {
+	if idle.WriteIOPS != d.WriteIOPS || idle.WriteThroughput != d.WriteThroughput {
 		t.Errorf("idle streams changed the steady demand from %+v to %+v", d, idle)
 	}
 	if idle.ElectionWrites <= d.ElectionWrites || idle.RestartReads <= d.RestartReads {

@@ -81,11 +81,12 @@ var StreamSchema = Schema{
 		"max_msgs_per_subject": func(g *StreamGroup, value string) error {
 			return setLimit(&g.Config.MaxMsgsPerSubject, value)
 		},
-		"max_msgs":     func(g *StreamGroup, value string) error { return setLimit(&g.Config.MaxMsgs, value) },
-		"max_bytes":    setMaxBytes,
-		"max_age":      setMaxAge,
-		"num_replicas": setStreamReplicas,
-		"storage":      checkStorage,
+		"max_msgs":         func(g *StreamGroup, value string) error { return setLimit(&g.Config.MaxMsgs, value) },
+		"max_bytes":        setMaxBytes,
+		"max_age":          func(g *StreamGroup, value string) error { return setAge(&g.Config.MaxAge, value, "unlimited") },
+		"duplicate_window": setDuplicateWindow,
+		"num_replicas":     setStreamReplicas,
+		"storage":          checkStorage,
 	},
 	notCovered: []string{
 		"mirror", "sources", "republish", "allow_msg_ttl", "subject_delete_marker_ttl",
@@ -94,7 +95,7 @@ var StreamSchema = Schema{
 	// Every KV bucket has discard and allow_rollup_hdrs. template_owner is from servers before 2.14.
 	ignored: []string{
 		"name", "description", "subjects", "max_consumers", "max_msg_size", "discard",
-		"discard_new_per_subject", "no_ack", "duplicate_window", "placement", "first_seq", "subject_transform",
+		"discard_new_per_subject", "no_ack", "placement", "first_seq", "subject_transform",
 		"allow_direct", "mirror_direct", "sealed", "deny_delete", "deny_purge", "allow_rollup_hdrs", "consumer_limits",
 		"metadata", "template_owner",
 	},
@@ -117,9 +118,9 @@ var ConsumerSchema = Schema{
 		},
 	},
 	// These cause redeliveries, reads of old blocks, or writes to another stream.
-	notCovered: []string{"backoff", "rate_limit_bps", "direct", "sourcing"},
+	notCovered: []string{"backoff", "rate_limit_bps", "direct", "sourcing", "opt_start_seq", "opt_start_time"},
 	ignored: []string{
-		"durable_name", "name", "description", "deliver_policy", "opt_start_seq", "opt_start_time",
+		"durable_name", "name", "description", "deliver_policy",
 		"ack_wait", "max_deliver", "filter_subject", "filter_subjects", "replay_policy", "sample_freq",
 		"max_waiting", "max_ack_pending", "flow_control", "headers_only", "max_batch", "max_expires", "max_bytes",
 		"deliver_subject", "deliver_group", "idle_heartbeat", "inactive_threshold", "metadata", "pause_until",
@@ -323,18 +324,27 @@ func setMaxBytes(g *StreamGroup, value string) error {
 	return nil
 }
 
-// setMaxAge accepts a duration, or nanoseconds as in JSON.
-func setMaxAge(g *StreamGroup, value string) error {
+// setAge accepts a duration, or nanoseconds as in JSON. zero is what 0 means.
+func setAge(field *Duration, value, zero string) error {
 	if _, err := strconv.ParseInt(value, 10, 64); err == nil {
 		value += "ns"
 	}
 	age, err := time.ParseDuration(value)
 	if err != nil || age != 0 && Duration(age) < MinMaxAge {
-		return fmt.Errorf("expected a duration of at least %v, such as 24h, or 0 for unlimited; "+
-			"a plain number is in nanoseconds", MinMaxAge)
+		return fmt.Errorf("expected a duration of at least %v, such as 24h, or 0 for %s; "+
+			"a plain number is in nanoseconds", MinMaxAge, zero)
 	}
-	g.Config.MaxAge = Duration(age)
+	*field = Duration(age)
 	return nil
+}
+
+func setDuplicateWindow(g *StreamGroup, value string) error {
+	window := &g.Config.DuplicateWindow
+	err := setAge(window, value, "the default")
+	if *window == Duration(DefaultDuplicateWindow) {
+		*window = 0
+	}
+	return err
 }
 
 func setReplicas(field *int, value string) error {

@@ -18,7 +18,7 @@ const (
 	MaxReplicas  = 5    // StreamMaxReplicas in stream.go
 	MinSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
 	MaxSemaphore = 8192 // and maxConcurrentIOs
-	// MinMaxAge is the shortest max_age (checkStreamCfg in stream.go).
+	// MinMaxAge is the shortest max_age and duplicate_window (checkStreamCfg in stream.go).
 	MinMaxAge = Duration(100 * time.Millisecond)
 	// MaxAtomicBatch is in messages (streamDefaultMaxAtomicBatchSize in stream.go).
 	MaxAtomicBatch = 1000
@@ -105,6 +105,8 @@ func (v *Validator) group(at string, g StreamGroup) {
 		at := fmt.Sprintf("%sconsumers[%d].", at, i)
 		between(v, at+"count", consumers.Count, 0, MaxCount)
 		between(v, at+"fanout", consumers.Fanout, 0, MaxCount)
+		between(v, at+"replay_rate", consumers.ReplayRate, 0, MaxRate)
+		v.Require(consumers.Lag >= 0, at+"lag", "must not be negative")
 		v.settings(at+"config.", ConsumerSchema, consumers.Config)
 	}
 }
@@ -140,6 +142,10 @@ func (g StreamGroup) conflict() string {
 			return fmt.Sprintf("fan-out %v: a work queue delivers each message to one consumer", c.Fanout)
 		case c.Fanout > float64(c.Count):
 			return fmt.Sprintf("fan-out %v exceeds the number of consumers, %d", c.Fanout, c.Count)
+		case c.Lag > 0 && c.ReplayRate > 0:
+			return "consumers have either a lag or a replay_rate: make two groups of them"
+		case c.ReplayRate > 0 && g.Config.Kind() != KindStream:
+			return "replay_rate needs a stream with limits retention and no max_msgs_per_subject"
 		case workQueue && c.Config.AckPolicy != "":
 			return "the consumers of a work queue need ack_policy explicit"
 		case replicas > g.Replicas:

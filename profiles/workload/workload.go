@@ -49,14 +49,20 @@ type StreamConfig struct {
 	MaxAge            Duration     `yaml:"max_age,omitempty" json:"max_age,omitempty"`
 	PersistMode       string       `yaml:"persist_mode,omitempty" json:"persist_mode,omitempty"`
 	Compression       string       `yaml:"compression,omitempty" json:"compression,omitempty"`
+	// DuplicateWindow is 0 for DefaultDuplicateWindow. It affects only the start-up time.
+	DuplicateWindow Duration `yaml:"duplicate_window,omitempty" json:"duplicate_window,omitempty"`
 }
 
 // ConsumerGroup is a number of consumers with the same settings, spread evenly over the streams of a group.
 type ConsumerGroup struct {
 	Count int `yaml:"count" json:"count"`
 	// Fanout is the mean number of these consumers that receive each message; see EffectiveFanout.
-	Fanout float64        `yaml:"fanout,omitempty" json:"fanout,omitempty"`
-	Config ConsumerConfig `yaml:"config,omitempty" json:"config,omitzero"`
+	Fanout float64 `yaml:"fanout,omitempty" json:"fanout,omitempty"`
+	// Lag is the age of the messages that these consumers read. They keep up with the rate at that distance.
+	Lag Duration `yaml:"lag,omitempty" json:"lag,omitempty"`
+	// ReplayRate is the msg/s, over all streams, at which they read old messages instead of new ones.
+	ReplayRate float64        `yaml:"replay_rate,omitempty" json:"replay_rate,omitempty"`
+	Config     ConsumerConfig `yaml:"config,omitempty" json:"config,omitzero"`
 }
 
 // ConsumerConfig has the settings of nats-server's ConsumerConfig that a run applies to each
@@ -215,7 +221,7 @@ func (w Workload) Scaled(factor float64) Workload {
 		for j := range g.Consumers {
 			c := &g.Consumers[j]
 			c.Count = count(c.Count)
-			c.Fanout = min(c.Fanout, float64(c.Count))
+			c.Fanout, c.ReplayRate = min(c.Fanout, float64(c.Count)), c.ReplayRate*factor
 		}
 		if g.Stored > 0 {
 			g.Stored = max(g.Size, measure.Size(float64(g.Stored)*factor))

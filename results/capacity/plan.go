@@ -153,8 +153,7 @@ func blocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 
 // dependsOnLoad reports whether a smaller or larger workload can change the finding.
 func dependsOnLoad(run *results.Run, f evaluate.Finding) bool {
-	againstDemand := f.Metric() == measure.WriteIOPS || f.Metric() == measure.WriteThroughput
-	return againstDemand || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
+	return f.Metric().Is(measure.Share) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
 }
 
 // OfTrial evaluates a trial as a check of its workload.
@@ -197,7 +196,7 @@ func maxStored(plan *results.Plan) (bytes float64, by measure.Metric) {
 		return 0, ""
 	}
 	bytes, by = workload.StoreShare*float64(plan.Check.Volume.AvailableBytes), evaluate.FreeSpace
-	if required, available := evaluate.Space(&plan.Check); required > 0 { // with the measured overhead
+	if required, available := evaluate.Space(&plan.Check); required > 0 { // with its overhead
 		bytes = float64(plan.Check.Workload.Stored()) * available / required
 	}
 	if inTime := plan.RecoverySpeed * plan.MaxRecovery; inTime > 0 && inTime < bytes {

@@ -26,7 +26,7 @@ func TestRecordedPlan(t *testing.T) {
 	v, c := capacity.OfPlan(runtest.ReadFile(t, "../../docs/samples/capacity.json.zst").Plan)
 	got := []float64{rateOf(c.Recommended), rateOf(c.Passing), rateOf(c.Limit)}
 	if v.Status != results.Pass || !slices.Equal(got, []float64{1300, 1660, 2400}) ||
-		c.Bottleneck != measure.WriteIOPS {
+		c.Bottleneck != measure.IOPSShare {
 		t.Errorf("%v with the loads %v, limited by %s", v.Status, got, c.Bottleneck)
 	}
 	var intervals []string
@@ -40,7 +40,7 @@ func TestRecordedPlan(t *testing.T) {
 
 // checkAt returns a check of factor times a workload of two groups, which needs 400 of a volume's 1,000 IOPS.
 func checkAt(t *testing.T, factor float64) results.Run {
-	run := runtest.Empty(t, "write_iops > 1x", "write_throughput > 1x")
+	run := runtest.Empty(t, "iops_share < 100%", "throughput_share < 100%")
 	run.Workload = workload.Workload{Streams: []workload.StreamGroup{
 		{Name: "a", Count: 3, Rate: 900, Size: 1 << 10, Replicas: 3},
 		{Name: "b", Count: 1, Rate: 100, Size: 1 << 10, Replicas: 1},

@@ -68,7 +68,7 @@ const (
 	ForRestart       Purpose = "restart"
 	ForFsync         Purpose = "fsync"
 	ForThroughput    Purpose = "throughput" // the operations that the required throughput takes
-	ForWriteback     Purpose = "writeback"
+	ForStartup       Purpose = "startup"
 	ForCrashRecovery Purpose = "crash_recovery"
 	ForLastChecksum  Purpose = "last_checksum"
 	ForStore         Purpose = "store"
@@ -131,7 +131,8 @@ func Require(w workload.Workload, thresholds []profiles.Threshold, scratch float
 	// The other purposes are short, so they may use burst credits.
 	need := volumetype.Need{FsyncLatency: r.FsyncLatency.Required}
 	need.Sustained.Writes = r.IOPS.of(ForSteadyLoad)
-	need.Sustained.Bytes = max(r.Throughput.of(ForSteadyLoad), r.Throughput.of(ForCrashRecovery))
+	need.Sustained.Bytes = max(
+		r.Throughput.of(ForSteadyLoad), r.Throughput.of(ForStartup), r.Throughput.of(ForCrashRecovery))
 	reads := math.Floor(s.restartReadShare() * r.IOPS.of(ForRestart))
 	need.WorstMinute = volumetype.Load{Reads: reads, Writes: r.IOPS.Required - reads, Bytes: r.Throughput.Required}
 	for _, t := range volumetype.All() {
@@ -190,16 +191,11 @@ type sizing struct {
 // just meets a bound, which is absolute.
 func (s sizing) need(purpose Purpose, demand float64, id string, rate func(bound float64) float64) Need {
 	n := Need{Purpose: purpose, Demand: demand}
-	relativeTo := map[measure.Metric]float64{
-		measure.WriteIOPS:       s.demand.WriteIOPS,
-		measure.WriteThroughput: s.demand.Throughput,
-		measure.PublishRate:     s.workload.Rate(),
-	}
 	for _, t := range s.thresholds {
 		if t.ID() != id || t.Value == 0 {
 			continue
 		}
-		x := rate(t.Absolute(relativeTo[t.Metric]).Value)
+		x := rate(t.Absolute(s.workload.Rate()).Value)
 		if required := withMargin(x); required > n.Required {
 			n.Required, n.Threshold = required, t.String()
 		}
@@ -215,6 +211,15 @@ func steady(demand float64) Need {
 	return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand), Limit: demand}
 }
 
+// share returns the need of a demand that may use a share of the volume, or all of it if no threshold bounds that.
+func (s sizing) share(demand float64, metric measure.Metric) Need {
+	n := s.need(ForSteadyLoad, demand, string(metric), func(share float64) float64 { return demand / share })
+	if n.Required == 0 {
+		return steady(demand)
+	}
+	return n
+}
+
 // withMargin adds the margin to x, and rounds up to the three digits that reports print.
 func withMargin(x float64) float64 {
 	if x <= 0 {
@@ -223,8 +228,6 @@ func withMargin(x float64) float64 {
 	unit := math.Pow(10, math.Floor(math.Log10(Margin*x))-2)
 	return math.Ceil(Margin*x/unit) * unit
 }
-
-func identity(bound float64) float64 { return bound }
 
 // underLoad returns the rate that completes an amount of work in time, besides a steady load.
 func underLoad(load, work float64) func(seconds float64) float64 {
@@ -246,14 +249,10 @@ func (s sizing) atRate(rate float64) workload.Workload {
 }
 
 func (s sizing) iops(throughput float64) Requirement {
-	load := s.demand.WriteIOPS
+	load := s.demand.WriteIOPS + s.demand.ReadIOPS
 	atRate := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
-	steadyLoad := s.need(ForSteadyLoad, load, "write_iops", identity)
-	if steadyLoad.Required < load {
-		steadyLoad = steady(load)
-	}
 	return largest(
-		steadyLoad,
+		s.share(load, measure.IOPSShare),
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
@@ -269,10 +268,10 @@ func (s sizing) restartReadShare() float64 {
 }
 
 func (s sizing) throughput() Requirement {
-	load := s.demand.MeanThroughput
+	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return largest(
-		steady(load),
-		s.need(ForWriteback, s.demand.Throughput, "write_throughput", identity),
+		s.share(load, measure.ThroughputShare),
+		s.need(ForStartup, 0, "startup", underLoad(0, s.demand.StartupReads)),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartBytes)),
 		s.need(ForCrashRecovery, 0, "crash_recovery", underLoad(0, s.demand.RecoveryReads)),
 		s.need(ForLastChecksum, 0, "last_checksum.p50", underLoad(0, checksumBlockSize)),

@@ -55,21 +55,23 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	run, d := runtest.Empty(t), w.Demand()
 	run.Workload, run.Volume.SizeBytes = w, int64(v.size)
 	run.Volume.AvailableBytes = int64(v.size*(1-capacity.FileSystemShare)) - capacity.JournalSize
-	iops, written := excess*d.WriteIOPS, excess*d.MeanThroughput
-	buffered := excess * d.Throughput / w.Server.WritebackFactor()
-	runtest.AddDemand(run, runtest.Demand{IOPS: iops, Written: written, Buffered: buffered})
+	measured := runtest.Demand{IOPS: excess * d.WriteIOPS, Written: excess * d.WriteThroughput, Read: excess * d.ReadThroughput}
+	runtest.AddDemand(run, measured)
+	iops, bytes := measured.IOPS+excess*d.ReadIOPS, measured.Written+measured.Read
 
+	runtest.AddScalar(run, measure.ReadThroughput, v.throughput)
+	runtest.AddScalar(run, measure.Startup, excess*d.StartupReads/v.sustainedThroughput)
 	runtest.AddScalar(run, measure.WriteIOPS, v.iops)
 	runtest.AddScalar(run, measure.WriteThroughput, v.throughput)
 	addLatency := func(m measure.Metric, seconds float64) {
 		runtest.AddStep(run, string(m), runtest.LatenciesOf(m, runtest.Ops(1000, measure.Duration(min(seconds, 600)))))
 	}
-	spareIOPS, spareThroughput := max(1e-9, v.iops-iops), max(1e-9, v.throughput-written)
+	spareIOPS, spareThroughput := max(1e-9, v.iops-iops), max(1e-9, v.throughput-bytes)
 	addLatency(measure.Election, excess*d.ElectionWrites/spareIOPS)
 	addLatency(measure.Restart, excess*max((d.RestartReads+d.RestartWrites)/spareIOPS, d.RestartBytes/spareThroughput))
 	addLatency(measure.LastChecksum, (2<<20)/v.throughput)
 	addLatency(measure.Fsync, max(v.fsyncLatency, 3/v.iops))
-	if w.Stored() > 0 {
+	if w.KnownSize() > 0 {
 		runtest.AddScalar(run, measure.CrashRecovery, excess*d.RecoveryReads/v.sustainedThroughput)
 	}
 	for i, g := range w.Streams {
@@ -137,7 +139,8 @@ func TestRequirementsNameWhatDecides(t *testing.T) {
 	}{
 		{"idle", func(g *group) { g.Rate = 1 }, iopsOf, capacity.ForFsync},
 		{"many idle streams", func(g *group) { g.Rate, g.Count = 1, 10_000 }, iopsOf, capacity.ForRestart},
-		{"large messages", func(g *group) { g.Size = 64 << 10 }, throughputOf, capacity.ForWriteback},
+		{"large messages", func(g *group) { g.Size = 64 << 10 }, throughputOf, capacity.ForSteadyLoad},
+		{"long duplicate window", func(g *group) { g.Config.DuplicateWindow = 1e14 }, throughputOf, capacity.ForStartup},
 		{"large store", func(g *group) { g.Stored = 100e9 }, throughputOf, capacity.ForCrashRecovery},
 	} {
 		w := runtest.Workload()

@@ -19,10 +19,12 @@ const (
 	FileSystem Name = "file system"  // one on a network, in user space, or that is not durable
 	ThinPool   Name = "thin pool"
 	// CPU is contention on the machine that ran the test, which makes a miss inconclusive.
-	CPU     Name = "CPU"
-	Memory  Name = "memory"       // pressure on that machine
-	Part    Name = "largest part" // of a server's memory
-	Unknown Name = "unknown"
+	CPU Name = "CPU"
+	// CPUSpeed is work that the machine's CPUs need that long for, such as decryption.
+	CPUSpeed Name = "CPU speed"
+	Memory   Name = "memory"       // pressure on that machine
+	Part     Name = "largest part" // of a server's memory
+	Unknown  Name = "unknown"
 
 	// These occur only in a running cluster.
 	NetworkOrCPU Name = "network or CPU" // of the servers

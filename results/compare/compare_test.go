@@ -65,7 +65,7 @@ func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 		runtest.AddDemand(run, runtest.Demand{IOPS: 440, Written: 2e6})
 		runtest.AddScalar(run, measure.WriteIOPS, iops)
 		runtest.AddScalar(run, measure.WriteThroughput, 1e12)
-		for _, text := range []string{"write_iops > 0.1x", "write_throughput > 0.1x"} {
+		for _, text := range []string{"iops_share < 1000%", "throughput_share < 1000%"} {
 			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 		}
 	}

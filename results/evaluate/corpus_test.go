@@ -65,7 +65,7 @@ func TestRecordedChecks(t *testing.T) {
 	for file, want := range map[string][]string{
 		"check":   nil,
 		"cluster": nil,
-		"slow":    {"write_iops: device", "restart.max: device"},
+		"slow":    {"iops_share: device", "restart.max: device"},
 	} {
 		v := Run(runtest.Read(t, "../../docs/samples/"+file+".json.zst"))
 		var got []string

@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"cmp"
+	"slices"
 
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -12,11 +13,11 @@ import (
 // and sizes in bytes.
 type Demand struct {
 	WriteIOPS float64 `json:"write_iops"`
-	// MeanThroughput is the mean rate of all writes. Throughput is the rate that the volume must
-	// deliver, which is higher because the kernel writes buffered data back in bursts.
-	MeanThroughput float64 `json:"mean_throughput"`
-	Throughput     float64 `json:"throughput"`
-	Fsyncs         float64 `json:"fsyncs"`
+	// ReadIOPS counts a read of workload.RequestSize as one operation.
+	ReadIOPS        float64 `json:"read_iops"`
+	WriteThroughput float64 `json:"write_throughput"`
+	ReadThroughput  float64 `json:"read_throughput"`
+	Fsyncs          float64 `json:"fsyncs"`
 	// Source is the metric that WriteIOPS is: measure.DemandDeviceIOPS or measure.DemandProcessIOPS.
 	Source measure.Metric `json:"source"`
 	// Fraction is the share of the workload that ran, from which the rates were scaled up. If it is
@@ -30,34 +31,99 @@ type Demand struct {
 const saturatedShare = 0.75
 
 // DemandOf returns what the recorded workload needs on a server, or nil if no step measured that.
-func DemandOf(rec *results.Recording, server workload.Server) *Demand {
+func DemandOf(rec *results.Recording) *Demand {
 	median := func(m measure.Metric) float64 { return rec.Rounds.Readings(m).Median() }
 	step := rec.StepOf(measure.DemandProcessIOPS)
 	d := &Demand{
 		WriteIOPS: median(measure.DemandDeviceIOPS), Source: measure.DemandDeviceIOPS,
-		MeanThroughput: median(measure.DemandThroughput), Fsyncs: median(measure.DemandFsyncs),
-		Fraction: cmp.Or(step.Fraction, 1), LimitedBy: step.LimitedBy,
+		WriteThroughput: median(measure.DemandWriteThroughput), ReadThroughput: median(measure.DemandReadThroughput),
+		Fsyncs: median(measure.DemandFsyncs), Fraction: cmp.Or(step.Fraction, 1), LimitedBy: step.LimitedBy,
 	}
-	d.Throughput = max(d.MeanThroughput, median(measure.DemandBuffered)*server.WritebackFactor())
+	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
-	delivered, requested := median(measure.WriteIOPS), median(measure.DemandProcessIOPS)
-	saturated := delivered > 0 && d.WriteIOPS*d.Fraction >= saturatedShare*delivered
+	delivered, requested := CapacityOf(rec, measure.WriteIOPS).Value, median(measure.DemandProcessIOPS)
+	saturated := delivered > 0 && (d.WriteIOPS+d.ReadIOPS)*d.Fraction >= saturatedShare*delivered
 	if d.WriteIOPS == 0 || saturated && requested > d.WriteIOPS {
 		d.WriteIOPS, d.Source = requested, measure.DemandProcessIOPS
 	}
-	if d.WriteIOPS <= 0 || d.Throughput <= 0 { // every workload writes, so nothing was counted
+	if d.WriteIOPS <= 0 { // every workload writes, so nothing was counted
 		return nil
 	}
 	return d
 }
 
-// Space returns the bytes that the workload's store needs and that the volume has for it. required
-// is 0 if the workload does not specify the stored bytes, and a lower bound until a step has measured it.
-func Space(run *results.Run) (required, available float64) {
-	files := max(float64(run.Workload.Stored()), run.Rounds.Readings(measure.DemandSpace).Median())
-	available = float64(run.Volume.AvailableBytes)
-	if run.LiveData { // the volume already holds the store, or a part of it
-		available += min(files, float64(run.Volume.SizeBytes)-available)
+// Capacity is a rate that the volume delivers.
+type Capacity struct {
+	Metric measure.Metric `json:"metric"`
+	// Value is that of the median round. It is 0 if no round measured it.
+	Value float64 `json:"value"`
+	// AtLeast reports that the load generator limited Value.
+	AtLeast bool `json:"at_least,omitempty"`
+	// DroppedFrom is the median round if the last two were far below it. Value is then the higher of those.
+	DroppedFrom float64 `json:"dropped_from,omitempty"`
+	// Readings are those that Value comes from.
+	Readings measure.Readings `json:"-"`
+}
+
+// CapacityOf returns the capacity that the rounds of a metric show.
+func CapacityOf(rec *results.Recording, metric measure.Metric) Capacity {
+	readings := rec.Rounds.Readings(metric).Where(func(r measure.Reading) bool { return r.Value != nil })
+	return capacityOf(rec, metric, readings, func(r measure.Reading) float64 { return *r.Value })
+}
+
+// capacityOf is CapacityOf for any rate of some readings. A round that fell into an I/O stall shows the stall and
+// not the capacity, so it is left out. If all did, the best one counts.
+func capacityOf(
+	rec *results.Recording, metric measure.Metric, all measure.Readings, rate func(measure.Reading) float64,
+) Capacity {
+	c, stalls := Capacity{Metric: metric}, rec.Rounds.Readings(measure.IOStall).Stalls()
+	if len(all) == 0 {
+		return c
 	}
-	return files / workload.StoreShare, available
+	c.Readings = all.Where(func(r measure.Reading) bool { return !slices.ContainsFunc(stalls, r.Overlaps) })
+	if len(c.Readings) == 0 {
+		best := slices.MaxFunc(all, func(a, b measure.Reading) int { return cmp.Compare(rate(a), rate(b)) })
+		c.Readings = measure.Readings{best}
+	}
+	var rates []float64
+	for _, r := range c.Readings {
+		rates = append(rates, rate(r))
+	}
+	c.Value = measure.Median(rates)
+	if last := slices.Max(rates[max(0, len(rates)-2):]); last < c.Value/minSlowdown {
+		c.Value, c.DroppedFrom = last, c.Value
+	}
+	for i, r := range c.Readings { // a faster round does not affect the value
+		c.AtLeast = c.AtLeast || r.AtLeast && rates[i] <= c.Value
+	}
+	return c
+}
+
+// Use is a demand and the capacity that serves it, both in the unit of the latter.
+type Use struct {
+	Demand   float64  `json:"demand"`
+	Capacity Capacity `json:"capacity"`
+}
+
+// Uses returns the terms of a measure.Share metric, which is the sum of their demands over their capacities. A
+// volume is taken to serve reads and writes in turn, as one with a single limit for both does.
+func Uses(rec *results.Recording, d Demand, share measure.Metric) []Use {
+	if share == measure.IOPSShare {
+		return []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, measure.WriteIOPS)}}
+	}
+	uses := []Use{{d.WriteThroughput, CapacityOf(rec, measure.WriteThroughput)}}
+	if d.ReadThroughput > 0 {
+		uses = append(uses, Use{d.ReadThroughput, CapacityOf(rec, measure.ReadThroughput)})
+	}
+	return uses
+}
+
+// Space returns the bytes that the workload's store needs and that the volume has for it. required
+// is 0 if the workload does not specify the stored bytes.
+func Space(run *results.Run) (required, available float64) {
+	required, available = run.Workload.Demand().Space, float64(run.Volume.AvailableBytes)
+	if run.LiveData { // the volume already holds the store, or a part of it
+		available += min(required*workload.StoreShare, float64(run.Volume.SizeBytes)-available)
+	}
+	return required, available
 }

@@ -21,7 +21,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 18
+const Rules = 19
 
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
@@ -51,7 +51,7 @@ func verdict(run *results.Run, findings []Finding) Verdict {
 	}
 	v.NoopSyncTested = noopSyncTested(run)
 	if !run.HasIncident(results.Stalled) { // what was measured before or during a hang is not the volume's capacity
-		v.Demand = DemandOf(&run.Recording, run.Workload.Server)
+		v.Demand = DemandOf(&run.Recording)
 		v.Resources, v.Headroom = headrooms(run, v.Findings)
 	}
 	if v.Status = v.Measured(); len(run.SkippedSteps()) > 0 {
@@ -130,8 +130,7 @@ func irreversible(run *results.Run, f Finding) bool {
 	step := run.StepOf(f.Metric())
 	done := roundsMeasured(run, step)
 	finished := step.Rounds > 0 && done >= step.Rounds
-	onlyLastRound := f.Reason == RateDropped && f.Threshold.Passes(f.Bound)
-	return finished || done >= 2 && !onlyLastRound
+	return finished || done >= 2
 }
 
 // Merged evaluates several runs of one volume as one. It returns the newest with the rounds of all.

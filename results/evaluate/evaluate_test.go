@@ -190,7 +190,7 @@ func TestCertainFailure(t *testing.T) {
 		{"first round", "write_iops > 400/s", values(measure.WriteIOPS, 100), 5, false},
 		{"second round", "write_iops > 400/s", values(measure.WriteIOPS, 100, 100), 5, true},
 		{"a dip", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 5, false},
-		{"a drop in the last round", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 2, true},
+		{"one slow round", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 2, false},
 	} {
 		run := thresholdRun(t, tt.threshold, tt.rounds)
 		run.Steps[0].Rounds = tt.planned

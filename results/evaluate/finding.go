@@ -23,7 +23,8 @@ type Finding struct {
 	// Subject is the stream group or the server that the finding is about; see measure.Measurement.
 	Subject string `json:"subject,omitempty"`
 	// Value is what was observed, in the base unit; nil if that is unknown. AtLeast reports that it is a
-	// lower bound, because operations timed out or the load generator limited a rate.
+	// lower bound, because operations timed out or the load generator limited a rate. For a share, it
+	// reports that the capacity is one, so that Value is an upper bound.
 	Value   *float64 `json:"value,omitempty"`
 	AtLeast bool     `json:"at_least,omitempty"`
 	// Bound is what a rule about the run compared Value with; see the reasons.
@@ -32,6 +33,9 @@ type Finding struct {
 
 	Incident *results.Incident `json:"incident,omitempty"` // of RuleIncident
 	Slowdown *Slowdown         `json:"slowdown,omitempty"` // of RuleSlowdown
+	Stalls   *Stalls           `json:"stalls,omitempty"`   // of RuleStalls
+	// Uses are the terms of a share.
+	Uses []Use `json:"uses,omitempty"`
 	// Readings are all those that a threshold was evaluated on, and Missed those behind a miss.
 	Readings, Missed measure.Readings `json:"-"`
 }
@@ -47,6 +51,7 @@ const (
 	RuleNoopSync  Rule = "fsync-reaches-storage"
 	RuleIncident  Rule = "incident"
 	RuleSlowdown  Rule = "sustained-slowdown"
+	RuleStalls    Rule = "recurring-stalls"
 	RuleSpace     Rule = "free-space"
 	RuleFullRate  Rule = "stream-at-full-rate"
 	RuleBaseline  Rule = "baseline"
@@ -89,7 +94,7 @@ type Reason string
 
 // The reasons of a threshold.
 const (
-	RateDropped      Reason = "rate-dropped"      // the last round counts, since it was far below the median, Bound
+	RateDropped      Reason = "rate-dropped"      // the last rounds count, since they were far below the median, Bound
 	TooFewSamples    Reason = "too-few-samples"   // for a percentile
 	Unfinished       Reason = "unfinished"        // operations timed out before they reached the bound
 	CPUContention    Reason = "cpu-contention"    // a miss under CPU contention while the device was not slow
@@ -97,7 +102,7 @@ const (
 	WarmCache        Reason = "warm-cache"        // reads that had to be cold may have been cached
 	MissingRounds    Reason = "missing-rounds"    // the step had Bound rounds, and some did not measure the metric
 	Hung             Reason = "hung"              // the canary did not record the write that hung
-	NoDemand         Reason = "no-demand"         // the bound is relative, and the workload did not run
+	NoDemand         Reason = "no-demand"         // the metric is a share, and the workload did not run
 )
 
 // The reasons of RuleNoopSync.
@@ -137,7 +142,10 @@ func (f Finding) AboutDurability() bool {
 
 // AboutCapacity reports whether a miss of f means that the volume does not sustain a rate.
 func (f Finding) AboutCapacity() bool {
-	return f.Threshold != nil && (f.Threshold.Op.HigherIsBetter() || f.Metric() == measure.Backlog)
+	if f.Threshold == nil {
+		return false
+	}
+	return f.Threshold.Op.HigherIsBetter() || f.Metric().Is(measure.Share) || f.Metric() == measure.Backlog
 }
 
 // IsIncident reports whether f is an incident of one of the kinds.
@@ -154,7 +162,7 @@ func (f Finding) Margin() (factor float64, ok bool) {
 		return math.Inf(1), false
 	case t.Op.HigherIsBetter():
 		return *f.Value / t.Value, true
-	case f.AtLeast && *f.Value <= t.Value:
+	case f.AtLeast && *f.Value <= t.Value && !f.Metric().Is(measure.Share):
 		return math.Inf(1), false
 	}
 	return t.Value / *f.Value, true
@@ -188,7 +196,7 @@ func (f Finding) rank() int {
 		return 2
 	case f.Outcome == Undecided, f.Outcome == Skipped:
 		return 4
-	case t != nil && f.Value != nil && t.Op.HigherIsBetter() && !t.Passes(*f.Value):
+	case f.AboutCapacity() && f.Metric() != measure.Backlog && f.Value != nil && !t.Passes(*f.Value):
 		return 2
 	}
 	return 3

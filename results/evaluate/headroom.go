@@ -17,22 +17,23 @@ const FreeSpace measure.Metric = "space"
 // resources are the metrics whose thresholds a growing workload comes closer to. The percentiles of block
 // writes are among them because those queue for fsyncs with sync always.
 var resources = []measure.Metric{
-	measure.WriteIOPS, measure.WriteThroughput, measure.PublishRate, measure.BlockWrite,
-	measure.Election, measure.Restart, measure.CrashRecovery,
+	measure.IOPSShare, measure.ThroughputShare, measure.PublishRate, measure.BlockWrite,
+	measure.Election, measure.Restart, measure.Startup, measure.CrashRecovery,
 }
 
 // Headroom is the factor by which a whole workload can grow before one resource misses a threshold.
 type Headroom struct {
-	// Ratio is Measured / Required, or the inverse for a time; a plan corrects it by its trials. Below 1
-	// the verdict is WARN or FAIL.
+	// Ratio is Measured / Required, or the inverse for a time or a share; a plan corrects it by its trials.
+	// Below 1 the verdict is WARN or FAIL.
 	Ratio    float64        `json:"ratio"`
 	Resource measure.Metric `json:"resource"`
 	Subject  string         `json:"subject,omitempty"` // the stream group with the least, if that differs
-	// Required is the value that the volume needs to pass: a minimum, or for a time a maximum.
+	// Required is the value that the volume needs to pass: a minimum, or for a time or a share a maximum.
 	Required float64      `json:"required"`
 	Measured float64      `json:"measured"`
 	Unit     measure.Unit `json:"unit"`
-	// AtLeast reports that Measured is a lower bound: the CPUs limited a rate, or an operation timed out.
+	// AtLeast reports that Measured is a lower bound: the CPUs limited a rate, or an operation timed out. For
+	// a share, it reports an upper bound.
 	AtLeast bool `json:"at_least,omitempty"`
 	// Limit is the factor at which the verdict becomes FAIL; 0 if the resource can only warn.
 	Limit  float64        `json:"limit_ratio,omitempty"`
@@ -66,7 +67,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 
 	// With sync always, real servers decide the rate instead of IOPS, because they share more fsyncs as
 	// the volume gets busier.
-	operations := measure.WriteIOPS
+	operations := measure.IOPSShare
 	if run.Workload.WaitsForFsync() {
 		operations = measure.PublishRate
 	}
@@ -76,7 +77,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 		warnedUnderLoad := f.Outcome == Warned && run.StepOf(f.Metric()).UnderLoad()
 		return f.Threshold != nil && (f.Outcome == Failed || fellBehind || warnedUnderLoad)
 	})
-	hasSpare := measured[operations] && measured[measure.WriteThroughput] && !missed
+	hasSpare := measured[operations] && measured[measure.ThroughputShare] && !missed
 	if len(all) > 0 && (hasSpare || all[0].Ratio < 1) {
 		scarcest = &all[0]
 	}
@@ -112,9 +113,9 @@ func headroom(resource measure.Metric, findings []Finding) Headroom {
 }
 
 // measuresCPUs reports whether f is a time that was taken under CPU contention, on a device that was
-// not slow. Such a time does not show how far the volume lets the workload grow.
+// not slow. Such a time does not show how far the volume lets the workload grow. A start-up uses all CPUs by design.
 func measuresCPUs(f Finding) bool {
-	if f.Threshold.BaseUnit() != measure.Seconds {
+	if _, isStartup := cachedStartups[f.Metric()]; isStartup || f.Threshold.BaseUnit() != measure.Seconds {
 		return false
 	}
 	return cmp.Or(f.Cause, new(cause.Find(cause.Case{Readings: f.Readings}))).Name == cause.CPU

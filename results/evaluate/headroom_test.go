@@ -13,8 +13,8 @@ import (
 	"storebench/results/measure"
 )
 
-// defaultDemand is about what the default workload needs: 440 IOPS, and 10 MB/s during writeback.
-var defaultDemand = runtest.Demand{IOPS: 440, RequestedIOPS: 440, Written: 2.24e6, Buffered: 2.24e6}
+// defaultDemand is about what the default workload needs: 440 IOPS, and 5 MB/s written and read.
+var defaultDemand = runtest.Demand{IOPS: 436, RequestedIOPS: 436, Written: 4e6, Read: 1e6}
 
 // capacityRun returns a check with the capacity thresholds of the default profile. A value of 0 was not measured.
 func capacityRun(t *testing.T, change func(*workload.Workload), iops, throughput, synced float64) *results.Run {
@@ -27,20 +27,21 @@ func capacityRun(t *testing.T, change func(*workload.Workload), iops, throughput
 	change(&run.Workload)
 	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<40, 1<<39
 	runtest.AddDemand(run, defaultDemand)
-	add := func(metric measure.Metric, x float64) {
+	add := func(metric, bounded measure.Metric, x float64) {
 		if x == 0 {
 			return
 		}
 		runtest.AddScalar(run, metric, x)
 		for _, threshold := range p.Thresholds {
-			if threshold.Metric == metric && threshold.When.Holds(run.Workload) {
+			if threshold.Metric == bounded && threshold.When.Holds(run.Workload) {
 				run.Thresholds = append(run.Thresholds, threshold)
 			}
 		}
 	}
-	add(measure.WriteIOPS, iops)
-	add(measure.WriteThroughput, throughput)
-	add(measure.PublishRate, synced)
+	add(measure.WriteIOPS, measure.IOPSShare, iops)
+	add(measure.WriteThroughput, measure.ThroughputShare, throughput)
+	add(measure.ReadThroughput, "", throughput)
+	add(measure.PublishRate, measure.PublishRate, synced)
 	return run
 }
 
@@ -60,12 +61,14 @@ func TestHeadroom(t *testing.T) {
 		resource measure.Metric
 		ratio    float64
 	}{
-		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, measure.WriteIOPS, 6.8},
-		// Throughput exceeds its demand by more than IOPS do, but is closer to its warning.
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.WriteThroughput, 3.56},
-		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, measure.WriteIOPS, 1.14},
-		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Fail, measure.WriteIOPS, 0.68},
-		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, measure.WriteThroughput, 0.34},
+		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, measure.IOPSShare, 6.8},
+		// The share of the throughput is the lower one, but closer to its warning.
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.ThroughputShare, 6.25},
+		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, measure.IOPSShare, 1.14},
+		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, measure.IOPSShare, 0.68},
+		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, measure.IOPSShare, 0.45},
+		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, measure.ThroughputShare, 0.6},
+		{"8 MB/s", capacityRun(t, unchanged, 3000, 8e6, 0), results.Fail, measure.ThroughputShare, 0.4},
 		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, measure.PublishRate, 0.16},
 		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, measure.PublishRate, 0.75},
 	} {
@@ -81,7 +84,7 @@ func TestHeadroom(t *testing.T) {
 
 // A restart takes longer as the workload grows, unless what it measured was CPU contention.
 func TestHeadroomOfRestart(t *testing.T) {
-	for busy, want := range map[float64]measure.Metric{0.3: measure.Restart, 1: measure.WriteIOPS} {
+	for busy, want := range map[float64]measure.Metric{0.3: measure.Restart, 1: measure.IOPSShare} {
 		run := capacityRun(t, unchanged, 3000, 500e6, 0)
 		restart := runtest.LatenciesOf(measure.Restart, runtest.Ops(1, 2*time.Second))
 		restart.System.CPU = &measure.CPU{Busy: busy}
@@ -148,7 +151,7 @@ func TestDemand(t *testing.T) {
 			step.Fraction, step.LimitedBy = tt.fraction, "cpu"
 		}
 		runtest.AddScalar(run, measure.WriteIOPS, tt.delivered)
-		tt.want.MeanThroughput, tt.want.Throughput = 2e6, 2e6
+		tt.want.WriteThroughput = 2e6
 		if got := evaluate.Run(run).Demand; *got != tt.want {
 			t.Errorf("%s: %+v, want %+v", tt.name, *got, tt.want)
 		}
@@ -197,7 +200,7 @@ func TestHungRunHasNoHeadroom(t *testing.T) {
 	}
 }
 
-func TestRelativeThresholdsNeedDemand(t *testing.T) {
+func TestSharesNeedDemand(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		change func(*results.Run)

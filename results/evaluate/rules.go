@@ -8,7 +8,9 @@ import (
 )
 
 // volumeRules are the rules about the run as a whole that qualify a volume. No profile changes them.
-var volumeRules = []func(*results.Run) []Finding{durability, noopSync, sustainedSlowdown, freeSpace, partialStreams}
+var volumeRules = []func(*results.Run) []Finding{
+	durability, noopSync, sustainedSlowdown, recurringStalls, freeSpace, partialStreams,
+}
 
 // applyRules applies the rules about the run as a whole.
 func applyRules(run *results.Run) []Finding {

@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -13,13 +14,12 @@ import (
 
 // applyThresholds evaluates each threshold of the run for each subject of its metric.
 func applyThresholds(run *results.Run) (all []Finding) {
-	demand := DemandOf(&run.Recording, run.Workload.Server)
 	for _, t := range run.Thresholds {
 		readings := run.Rounds.Readings(t.Metric)
 		for _, subject := range subjects(run, t.Metric, readings) {
 			c := check{run: run, pooled: readings}
 			c.Finding = Finding{Rule: RuleThreshold, Subject: subject, Readings: readings.Of(subject)}
-			c.Threshold = new(withDemand(t, loadOf(run, t).Only(subject), demand))
+			c.Threshold = new(t.Absolute(loadOf(run, t).Only(subject).Rate()))
 			c.decide()
 			all = append(all, c.Finding)
 		}
@@ -48,19 +48,6 @@ func loadOf(run *results.Run, t profiles.Threshold) workload.Workload {
 	return run.Workload
 }
 
-// withDemand makes the bound of t absolute if it is relative to the rate of w, or to a demand that is known.
-func withDemand(t profiles.Threshold, w workload.Workload, demand *Demand) profiles.Threshold {
-	switch {
-	case t.IsMessageRate():
-		return t.Absolute(w.Rate())
-	case demand == nil:
-		return t
-	case t.Metric == measure.WriteIOPS:
-		return t.Absolute(demand.WriteIOPS)
-	}
-	return t.Absolute(demand.Throughput)
-}
-
 // check is a finding about a threshold while it is being decided.
 type check struct {
 	Finding
@@ -76,9 +63,9 @@ func isRate(t *profiles.Threshold) bool {
 }
 
 // worstRoundDecides reports whether a miss in one round is a miss of t: for a maximum, and for a
-// single value other than a rate.
+// single value other than a rate or a share.
 func worstRoundDecides(t *profiles.Threshold) bool {
-	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t)
+	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t) && !t.Metric.Is(measure.Share)
 }
 
 // decide compares the measured value with the bound. It then withholds a pass that lacks evidence,
@@ -122,10 +109,10 @@ func (c *check) compare() {
 	})
 	skipped := len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped // merged runs may have skipped different steps
 	switch {
-	case skipped, t.Relative() && c.run.StepOf(measure.Backlog).Skipped:
+	case t.Metric.Is(measure.Share):
+		c.compareShare()
+	case skipped:
 		c.Outcome = Skipped
-	case t.Relative():
-		c.Outcome, c.Reason = NotMeasured, NoDemand
 	case len(c.Readings) == 0:
 		c.Outcome = NotMeasured
 	case isRate(t):
@@ -148,17 +135,54 @@ func (c *check) compareValue(x float64) {
 	}
 }
 
-// compareRate compares the median round, or the last one if the rate had dropped by then.
+// compareRate compares the rate of the median round; see Capacity.
 func (c *check) compareRate() {
-	rate := measure.Median(c.values)
-	if last := c.values[len(c.values)-1]; last < rate/minSlowdown {
-		c.Reason, c.Bound, rate = RateDropped, rate, last
+	found := capacityOf(&c.run.Recording, c.Metric(), c.Readings, func(r measure.Reading) float64 {
+		x, _ := c.Threshold.Stat.Of(r)
+		return x
+	})
+	c.compareValue(found.Value)
+	c.qualify(found, c.violating())
+}
+
+// compareShare compares the share of the volume's capacity that the workload uses. The readings of the finding are
+// those of the capacity with the largest part in it.
+func (c *check) compareShare() {
+	rec := &c.run.Recording
+	demand, share := DemandOf(rec), 0.0
+	if demand != nil {
+		c.Uses = Uses(rec, *demand, c.Metric())
 	}
-	c.compareValue(rate)
-	for i, r := range c.Readings { // a faster round does not affect the value
-		c.AtLeast = c.AtLeast || r.AtLeast && c.values[i] <= rate
+	unmeasured := func(u Use) bool { return len(u.Capacity.Readings) == 0 }
+	switch {
+	case demand != nil && !slices.ContainsFunc(c.Uses, unmeasured):
+	case rec.StepOf(c.Metric()).Skipped, rec.StepOf(measure.Backlog).Skipped:
+		c.Outcome, c.Uses = Skipped, nil
+		return
+	case demand == nil:
+		c.Outcome, c.Reason = NotMeasured, NoDemand
+		return
+	default:
+		c.Outcome, c.Uses = NotMeasured, nil
+		return
 	}
-	if c.Outcome == Failed && c.AtLeast && !cause.SlowDevice(c.violating()) {
+	part := func(u Use) float64 { return u.Demand / u.Capacity.Value }
+	for _, u := range c.Uses {
+		share += part(u)
+	}
+	largest := slices.MaxFunc(c.Uses, func(a, b Use) int { return cmp.Compare(part(a), part(b)) }).Capacity
+	c.Readings = largest.Readings
+	c.values = slices.Repeat([]float64{share}, len(c.Readings))
+	c.compareValue(share)
+	c.qualify(largest, c.Readings)
+}
+
+// qualify records what is uncertain about the capacity that was compared. missed are the readings behind a miss.
+func (c *check) qualify(found Capacity, missed measure.Readings) {
+	if c.AtLeast = found.AtLeast; found.DroppedFrom > 0 {
+		c.Reason, c.Bound = RateDropped, found.DroppedFrom
+	}
+	if c.Outcome == Failed && c.AtLeast && !cause.SlowDevice(missed) {
 		c.Outcome, c.Reason = Inconclusive, GeneratorLimited
 	}
 }
@@ -226,7 +250,7 @@ func (c *check) requireEvidence() {
 	switch {
 	case slices.ContainsFunc(c.Readings, func(r measure.Reading) bool { return !r.System.Cache.Cold() }):
 		c.Outcome, c.Reason = Inconclusive, WarmCache
-	case len(c.Readings) < rounds && !quietGroup:
+	case len(c.Readings) < rounds && !quietGroup && !c.Metric().Is(measure.Share):
 		c.Outcome, c.Reason, c.Bound = Inconclusive, MissingRounds, float64(rounds)
 	case longestStall && c.run.HasIncident(results.Stalled):
 		c.Outcome, c.Reason = Inconclusive, Hung
@@ -259,6 +283,9 @@ func (c *check) findCause() cause.Cause {
 		}
 		return cause.Cause{Name: cause.Unknown}
 	}
+	if StartupOf(c.run, c.Metric()).CPUBound() && missed.Rounds().CPULost() < measure.CPUContentionHigh {
+		return cause.Cause{Name: cause.CPUSpeed}
+	}
 	found := c.causeOf(missed)
 	if found.Name != cause.CPU || !worstRoundDecides(c.Threshold) {
 		return found
@@ -275,7 +302,9 @@ func (c *check) findCause() cause.Cause {
 // causeOf returns the cause that the system's statistics show during some readings.
 func (c *check) causeOf(readings measure.Readings) cause.Cause {
 	t, in := c.Threshold, causeCase(c.run, readings)
-	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity()
+	startup := StartupOf(c.run, c.Metric())
+	in.CPURuledOut = startup.Seconds > 0 && !startup.CPUBound()
+	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity() || in.CPURuledOut
 	if t.BaseUnit() == measure.Seconds && !in.Shortfall {
 		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {
 			in.Seconds = max(*c.Value, t.Value)

@@ -75,10 +75,10 @@ func TestOneValueOneBound(t *testing.T) {
 			false},
 		{"median round", "write_throughput > 100B/s", values(measure.WriteThroughput, 50, 900, 60), Failed, "", 60,
 			false},
-		{"cache filled", "write_throughput > 100B/s", values(measure.WriteThroughput, 900, 900, 50), Failed,
-			RateDropped, 50, false},
-		{"enough after the cache filled", "write_throughput > 100B/s", values(measure.WriteThroughput, 900, 900, 200),
-			Passed, RateDropped, 200, false},
+		{"cache filled", "write_throughput > 100B/s", values(measure.WriteThroughput, 900, 900, 900, 40, 50),
+			Failed, RateDropped, 50, false},
+		{"enough after the cache filled", "write_throughput > 100B/s",
+			values(measure.WriteThroughput, 900, 900, 900, 200, 200), Passed, RateDropped, 200, false},
 		{"lower bound", "write_iops > 100/s", lowerBounds(200), Passed, "", 200, true},
 		{"lower bound", "write_iops > 100/s", lowerBounds(50), Inconclusive, GeneratorLimited, 50, true},
 		{"lower bound in the best round", "write_iops > 100/s",
@@ -173,12 +173,12 @@ func TestCPUContention(t *testing.T) {
 			Failed},
 	} {
 		run := thresholdRun(t, tt.threshold, tt.rounds)
-		if f := Run(run).Findings[0]; f.Outcome != tt.want || (tt.want == Inconclusive) != (f.Reason == CPUContention) {
+		if f := Run(run).Deciding()[0]; f.Outcome != tt.want || (tt.want == Inconclusive) != (f.Reason == CPUContention) {
 			t.Errorf("%s: %v (%s), want %v", tt.name, f.Outcome, f.Reason, tt.want)
 		}
 		run.Thresholds[0].Level = profiles.LevelWarn
 		want := map[Outcome]Outcome{Passed: Passed, Inconclusive: Contended, Failed: Warned}[tt.want]
-		if got := Run(run).Findings[0].Outcome; got != want {
+		if got := Run(run).Deciding()[0].Outcome; got != want {
 			t.Errorf("%s, at level warn: %v, want %v", tt.name, got, want)
 		}
 	}

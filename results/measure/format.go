@@ -39,6 +39,8 @@ func FormatFixed(x float64, unit Unit) string {
 		return text
 	case PerSecond:
 		return Number(x) + "/s"
+	case Ratio:
+		return Number(RoundSignificant(100*x, 3)) + "%"
 	}
 	return Number(x)
 }

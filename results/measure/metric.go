@@ -27,6 +27,7 @@ const (
 const (
 	WriteIOPS       Metric = "write_iops"
 	WriteThroughput Metric = "write_throughput"
+	ReadThroughput  Metric = "read_throughput"
 	IOStall         Metric = "io_stall"
 	DirSync         Metric = "dir_sync"
 	DirectWrite     Metric = "direct_write"
@@ -35,17 +36,25 @@ const (
 
 // The workload, its demand and its failover.
 const (
-	Backlog            Metric = "backlog"
-	Election           Metric = "election"
-	Restart            Metric = "restart"
-	CrashRecovery      Metric = "crash_recovery"
-	CrashRecoverySpeed Metric = "crash_recovery_speed"
-	DemandDeviceIOPS   Metric = "demand_device_iops"
-	DemandProcessIOPS  Metric = "demand_process_iops"
-	DemandThroughput   Metric = "demand_throughput"
-	DemandBuffered     Metric = "demand_buffered"
-	DemandFsyncs       Metric = "demand_fsyncs"
-	DemandSpace        Metric = "demand_space"
+	Backlog               Metric = "backlog"
+	Election              Metric = "election"
+	Restart               Metric = "restart"
+	DemandDeviceIOPS      Metric = "demand_device_iops"
+	DemandProcessIOPS     Metric = "demand_process_iops"
+	DemandWriteThroughput Metric = "demand_write_throughput"
+	DemandReadThroughput  Metric = "demand_read_throughput"
+	DemandFsyncs          Metric = "demand_fsyncs"
+	IOPSShare             Metric = "iops_share"
+	ThroughputShare       Metric = "throughput_share"
+)
+
+// A server that starts with full streams. These are extrapolated from samples.
+const (
+	Startup             Metric = "startup"
+	StartupCached       Metric = "startup_cached"
+	CrashRecovery       Metric = "crash_recovery"
+	CrashRecoveryCached Metric = "crash_recovery_cached"
+	FullScan            Metric = "full_scan"
 )
 
 // Real servers: the test cluster, or a running one.
@@ -106,6 +115,7 @@ const (
 	BytesPerSecond Unit = "bytes_per_second"
 	PerSecond      Unit = "per_second"
 	Count          Unit = "count"
+	Ratio          Unit = "ratio" // 1 is 100%
 )
 
 // Trait is a set of properties of a metric.
@@ -126,6 +136,8 @@ const (
 	PerServer
 	// Memory marks the servers' memory use, which does not depend on the volume.
 	Memory
+	// Share marks the workload's demand over the volume's capacity. No round has it: evaluation derives it.
+	Share
 )
 
 // Definition describes a metric.
@@ -147,7 +159,7 @@ var definitions = []Definition{
 	{WriteFullState, "WriteFullState", Seconds, Histogram | Operation,
 		"writing a stream's state file with no other load"},
 	{WriteFullStateSync, "WriteFullState in sync", Seconds, Histogram | Operation,
-		"the same during the stream's periodic sync, under the workload"},
+		"a worst case: the same during the periodic sync of the busiest stream, under the workload"},
 	{PublishAck, "publish ack", Seconds, Histogram | Operation,
 		"ack of a publish or an atomic batch, from its scheduled start"},
 	{Delivery, "delivery", Seconds, Histogram | Operation, "from a publish until a consumer has the message"},
@@ -155,16 +167,22 @@ var definitions = []Definition{
 
 	{Backlog, "workload backlog, sustained", Seconds, 0,
 		"age of the oldest message that is not stored or acknowledged, at its lowest in the last quarter of the round"},
+	{IOPSShare, "share of IOPS", Ratio, Share, "the workload's write and read IOPS over write_iops"},
+	{ThroughputShare, "share of throughput", Ratio, Share,
+		"the workload's writes over write_throughput, plus its reads over read_throughput"},
 	{WriteIOPS, "write IOPS", PerSecond, 0, "4 KiB direct writes at queue depth 32"},
 	{WriteThroughput, "write throughput", BytesPerSecond, 0,
 		"synced sequential writes in the second half of a round, since a cache may absorb the first"},
+	{ReadThroughput, "read throughput", BytesPerSecond, 0, "four sequential readers with a cold page cache"},
 	{PublishRate, "max publish rate", PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
 	{Election, "election under load", Seconds, Histogram | Batch,
 		"per Raft group, from the start of the storm until its term and vote are durable"},
-	{Restart, "server restart under load", Seconds, Histogram,
-		"recovering the streams, consumers and Raft groups with a cold page cache"},
-	{CrashRecovery, "crash recovery, extrapolated", Seconds, 0,
-		"recovering a stream after a kill, scaled to the stored bytes"},
+	{Restart, "failover restart under load", Seconds, Histogram,
+		"opening the streams, consumers and Raft groups with a cold page cache, without the duplicate window"},
+	{Startup, "start-up after a clean stop", Seconds, 0,
+		"the same with full streams and no load: also reading their keys and their duplicate window"},
+	{CrashRecovery, "start-up after a crash", Seconds, 0, "also reading every block; needs the size of the store"},
+	{FullScan, "full scan of a stream", Seconds, 0, "reading all of the largest stream; needs the size of the store"},
 	{IOStall, "I/O stall", Seconds, Histogram,
 		"a small durable write, without the time in which the device completed other requests; weighted by duration"},
 	{FailedPublishes, "failed publishes", Count, 0, "publishes that were rejected, timed out or could not be sent"},
@@ -205,14 +223,16 @@ var definitions = []Definition{
 	{CatchupDeliveryRate, "delivery rate during catch-up", PerSecond, 0, "messages that all consumers received"},
 
 	{DemandDeviceIOPS, "demand: IOPS on the device", PerSecond, 0,
-		"the workload's write requests; absent if the device is not visible, or other programs write to it"},
+		"the device's write requests, up to demand_process_iops; absent if the device is not visible"},
 	{DemandProcessIOPS, "demand: IOPS requested", PerSecond, 0,
-		"state writes, fsyncs and writes of 256 KiB that the stores asked for"},
-	{DemandThroughput, "demand: throughput", BytesPerSecond, 0, "from the device's counters, or else the process's"},
-	{DemandBuffered, "demand: buffered writes", BytesPerSecond, 0, "message data that is left to writeback"},
+		"state writes, fsyncs with their journal commits, and writes of 256 KiB that the stores asked for"},
+	{DemandWriteThroughput, "demand: write throughput", BytesPerSecond, 0,
+		"what the stores wrote and did not delete before its writeback, and their journal commits"},
+	{DemandReadThroughput, "demand: read throughput", BytesPerSecond, 0,
+		"cold blocks that were read to delete old messages, or for consumers"},
 	{DemandFsyncs, "demand: fsyncs", PerSecond, 0, "fsyncs and O_SYNC writes, from the operations that make them"},
-	{DemandSpace, "demand: space", Bytes, 0, "size of the workload's files, scaled to the stored bytes"},
-	{CrashRecoverySpeed, "crash recovery throughput", BytesPerSecond, 0, "absent after a timeout"},
+	{StartupCached, "clean start-up, cached", Seconds, 0, "startup with a warm page cache, which the CPUs set"},
+	{CrashRecoveryCached, "start-up after a crash, cached", Seconds, 0, "the same for crash_recovery"},
 
 	{PeriodicSync, "periodic sync of a stream", Seconds, Histogram | Batch, "syncing the blocks of one stream"},
 	{StoreLockWait, "store lock wait", Seconds, Histogram, "of a reader that arrives with write_full_state_stall"},

@@ -230,6 +230,11 @@ type StallPeriod struct {
 	Seconds float64
 }
 
+// Overlaps reports whether a stall lasted into the round, or began in it.
+func (r *Round) Overlaps(s StallPeriod) bool {
+	return s.Begin.Before(r.Start.Add(Duration(r.Elapsed))) && s.Begin.Add(Duration(s.Seconds)).After(r.Start)
+}
+
 // Stalls returns the stall periods, longest first.
 func (all Readings) Stalls() (periods []StallPeriod) {
 	for _, r := range all {

@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -51,6 +52,8 @@ func (d *description) describeCause(run *results.Run) {
 	case c.Name == cause.Part:
 		peak, _ := d.Readings.Peak()
 		d.evidence, d.fix = partsEvidence(peak.Measurement), cmp.Or(partsFix(peak.Measurement), fixes[c.Name])
+	case evaluate.StartupOf(run, d.Metric()).Seconds > 0 && c.Name != cause.CPU:
+		d.describeStartupCause(run)
 	case c.Name == cause.ThinPool:
 		state := "the pool may be full, and its free space could not be read"
 		if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil {
@@ -66,6 +69,24 @@ func (d *description) describeCause(run *results.Run) {
 			d.fix = cmp.Or(d.specificFix(run), fixes[c.Name])
 		}
 	}
+}
+
+// describeStartupCause is describeCause for a start-up time.
+func (d *description) describeStartupCause(run *results.Run) {
+	const probePeriod = 10 // seconds, in the NATS Helm chart
+	s := evaluate.StartupOf(run, d.Metric())
+	d.evidence = []string{"with a warm page cache it takes " + measure.FormatValue(s.Cached, measure.Seconds)}
+	faster, less := "a volume with more read throughput", "store less on each server"
+	if s.CPUBound() {
+		if faster = "faster or more CPUs (a faster volume does not help)"; run.Workload.Server.Encrypted() {
+			d.evidence[0] += ", which includes decryption"
+		}
+	}
+	if d.Metric() == measure.Startup {
+		less = "shorten duplicate_window"
+	}
+	d.fix = fmt.Sprintf("raise the startup probe's failureThreshold to at least %.0f "+
+		"(container.merge.startupProbe in the Helm chart), %s, or use %s", math.Ceil(2*s.Seconds/probePeriod), less, faster)
 }
 
 // fsyncBound reports whether a finding is about the message rate or the backlog of streams whose messages
@@ -88,10 +109,10 @@ func (d description) specificFix(run *results.Run) string {
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
 	case d.fsyncBound(run):
 		return fsyncFix
-	case d.Threshold.BaseUnit() == measure.BytesPerSecond:
+	case d.Threshold.BaseUnit() == measure.BytesPerSecond, d.Metric() == measure.ThroughputShare:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
 			"or lower the message rate or size"
-	case d.Metric() == measure.WriteIOPS:
+	case d.Metric() == measure.WriteIOPS, d.Metric() == measure.IOPSShare:
 		return "use a volume with more provisioned IOPS, or put fewer active consumers on it"
 	}
 	return "use a volume with more IOPS or throughput, or lower the message rate"

@@ -64,7 +64,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	latency, servers, thresholds := r.latencyPart(), r.serversPart(), r.thresholdsPart()
 	latency.Title, latency.Columns[0], latency.Figure = "Latency (ms)", "operation", figures.add(r.operationCharts()...)
 	thresholds.Title, thresholds.Columns[0] = "Capacity and failover", "metric"
-	thresholds.Rest = "Not tested: " + r.notTested()
+	thresholds.Rest = strings.TrimSpace(thresholds.Rest + " Not tested: " + r.notTested())
 	if r.Run.Cluster != nil {
 		thresholds.Title = "Steady state"
 		servers.Title, servers.Columns[0] = "Latency by leader (p50/max, ms)", "server"
@@ -133,7 +133,7 @@ func (r Check) operations() (all []operation) {
 // operationTitle names an operation with its stream group. A star marks one that ran under the workload.
 func (r Check) operationTitle(m measure.Metric, subject string) string {
 	switch step := r.Run.StepOf(m); {
-	case step.Measures(measure.Backlog):
+	case step.Measures(measure.Backlog), step.Measures(measure.Restart):
 		return withDetail(m.Title(), subject) + "*"
 	case m == measure.LastChecksum:
 		subject = "encrypted"
@@ -184,12 +184,58 @@ func (r Check) thresholdsPart() page.Part {
 	}
 	for _, f := range r.rows() {
 		if !f.Metric().Is(measure.Operation) {
-			title := symbols[outcomeLabel(f.Outcome)] + " " + thresholdTitle(f)
+			title := symbols[outcomeLabel(f.Outcome)] + " " + withDetail(thresholdTitle(f), r.basis(f))
 			p.Rows = append(p.Rows, []string{title, formatObserved(f), formatThreshold(*f.Threshold)})
 			p.RowStatus = append(p.RowStatus, f.Outcome.Status().String())
 		}
 	}
+	var footnotes []string
+	if rates := r.volumeRates(); rates != "" {
+		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand over that, "+
+			"with writes and reads added.")
+	}
+	if seconds := r.Run.Rounds.Readings(measure.FullScan).Median(); seconds > 0 {
+		footnotes = append(footnotes, fmt.Sprintf("A full scan of the largest stream takes %s: "+
+			"a new filtered consumer or source can block its publishes for that long.",
+			measure.FormatValue(seconds, measure.Seconds)))
+	}
+	p.Rest = strings.Join(footnotes, " ")
 	return p
+}
+
+// basis returns what sets a start-up time, or "" for any other finding.
+func (r Check) basis(f evaluate.Finding) string {
+	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
+	case s.Seconds == 0:
+		return ""
+	case s.CPUBound():
+		return "set by the CPUs"
+	}
+	return "set by the volume"
+}
+
+// volumeRates returns the capacity that was measured, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read".
+func (r Check) volumeRates() string {
+	var rates []string
+	for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
+		c := evaluate.CapacityOf(&r.Run.Recording, m)
+		text := formatValue(c.Value, m.Unit())
+		switch {
+		case len(c.Readings) == 0 || r.Run.HasIncident(results.Stalled):
+			continue
+		case m == measure.WriteIOPS:
+			text = formatCount(c.Value) + " IOPS"
+		case m == measure.WriteThroughput:
+			text += " written"
+		default:
+			text += " read"
+		}
+		if c.AtLeast {
+			text = "at least " + text
+		}
+		rates = append(rates, text)
+	}
+	return strings.Join(rates, ", ")
 }
 
 // detailParts returns the reasons for each problem and each threshold, and the measurements that the tables

@@ -107,7 +107,7 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 			if r.Run.Cluster != nil && slices.Contains(serverMetrics, m) {
 				names += "|. " + regexp.QuoteMeta(subject)
 			}
-			if n := len(regexp.MustCompile(`(?m)^(`+names+`)  +`+result).FindAllString(text, -1)); n != 1 {
+			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \(set by .*\))?  +`+result).FindAllString(text, -1)); n != 1 {
 				t.Errorf("%d rows have %s, want 1:\n%s", n, withDetail(string(m), subject), text)
 			}
 		}
@@ -116,7 +116,7 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 
 func TestVerboseShowsEachMetricOnce(t *testing.T) {
 	withoutDemand, twoSteps := workloadRun(t), workloadRun(t)
-	setRounds(withoutDemand, "workload") // write_iops > 1x has no result
+	setRounds(withoutDemand, "workload") // iops_share has no result
 	runtest.AddStep(twoSteps, "second cluster", runtest.Values(measure.ReplicaLag, 40)...)
 	every := baseRun(t)
 	for _, d := range measure.Definitions() {

@@ -24,7 +24,7 @@ func clusterHeader(run *results.Run) (lines page.Lines) {
 
 // clusterNotTested lists what the check of a running cluster did not cover.
 func clusterNotTested(run *results.Run) []string {
-	items, server := []string{"failover", "burst credits"}, run.Workload.Server
+	items, server := []string{"failover", "reads of old messages", "burst credits"}, run.Workload.Server
 	if !server.SyncAlways() && run.Cluster.Seconds < server.SyncInterval.Period().Seconds() {
 		items = append(items, "a periodic sync")
 	}

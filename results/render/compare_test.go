@@ -95,10 +95,10 @@ func TestConclusion(t *testing.T) {
 	other := passRun(t)
 	other.Workload.Streams[0].Rate++
 	measured := passRun(t)
-	removeStep(measured, "write-throughput")
+	removeStep(measured, "throughput")
 	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (1.14× headroom":               newComparison(t, compare.Options{}, group("a", measured)),
+		"a sustains the workload (1.13× headroom":               newComparison(t, compare.Options{}, group("a", measured)),
 		"Of 2 candidates, only a is known to sustain":           newComparison(t, compare.Options{}, none, group("a", passRun(t))),
 		"No candidate sustains":                                 newComparison(t, compare.Options{}, group("a", failRun(t))),
 		"No candidate is known to sustain":                      newComparison(t, compare.Options{}, none),

@@ -166,8 +166,11 @@ func describeGroup(g workload.StreamGroup) string {
 	if g.AtomicBatch > 0 {
 		parts = append(parts, "atomic batches of "+measure.Comma(int64(g.AtomicBatch)))
 	}
-	if g.Stored > 0 {
-		parts = append(parts, formatBytes(int64(g.Stored))+" stored")
+	if size, _ := g.FullSize(); size > 0 {
+		parts = append(parts, formatBytes(int64(size))+" stored")
+	}
+	if window := g.Config.DuplicateWindow; window > 0 {
+		parts = append(parts, "duplicate window "+window.String())
 	}
 	return strings.Join(parts, ", ")
 }
@@ -175,6 +178,12 @@ func describeGroup(g workload.StreamGroup) string {
 // describeConsumers returns a text such as "43 consumers (fan-out 1, ack all)".
 func describeConsumers(g workload.StreamGroup, c workload.ConsumerGroup) string {
 	details := fmt.Sprintf("fan-out %g", c.EffectiveFanout())
+	if c.Lag > 0 {
+		details += ", lag " + c.Lag.String()
+	}
+	if c.ReplayRate > 0 {
+		details += ", replay at " + formatRate(c.ReplayRate)
+	}
 	if c.Config == workload.Watcher() {
 		return withDetail(measure.Plural(c.Count, "watcher"), details)
 	}

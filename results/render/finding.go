@@ -40,6 +40,8 @@ func describe(run *results.Run, f evaluate.Finding) description {
 		d.describeNoopSync()
 	case evaluate.RuleSlowdown:
 		d.describeSlowdown(run)
+	case evaluate.RuleStalls:
+		d.describeRecurringStalls()
 	default:
 		d.describeRule(run)
 	}
@@ -78,7 +80,7 @@ func (d description) summary() string {
 		return what + ": " + d.reasons[0]
 	case d.Incident != nil && why != "":
 		what += " " + d.reasons[0] // when it happened
-	case d.Slowdown != nil:
+	case d.Slowdown != nil, d.Stalls != nil:
 		if what += ": " + d.reasons[0]; d.Cause.Name == cause.Unknown {
 			return what
 		}
@@ -147,7 +149,10 @@ func formatObserved(f evaluate.Finding) string {
 	if inMinutes(*f.Threshold) && *f.Value >= 60 {
 		value = formatCount(*f.Value/60) + " min"
 	}
-	if f.AtLeast {
+	switch {
+	case f.AtLeast && f.Metric().Is(measure.Share):
+		return "< " + value
+	case f.AtLeast:
 		return "> " + value
 	}
 	return value
@@ -159,8 +164,6 @@ func inMinutes(t profiles.Threshold) bool { return t.BaseUnit() == measure.Secon
 // formatThreshold formats the bound of a threshold, such as "< 4 s".
 func formatThreshold(t profiles.Threshold) string {
 	switch {
-	case t.Relative(): // the demand was not measured
-		return fmt.Sprintf("%s %g×", t.Op, t.Value)
 	case inMinutes(t):
 		return fmt.Sprintf("%s %s min", t.Op, formatCount(t.Value/60))
 	case t.BaseUnit() == measure.BytesPerSecond:
@@ -186,7 +189,7 @@ func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
 	case f.Reason == evaluate.Unfinished:
 		reason = all.DescribeLost() + " within a timeout that is shorter than the threshold"
 	case f.Reason == evaluate.GeneratorLimited:
-		reason = "the load generator, not the volume, limited the rate to less than the threshold"
+		reason = "the load generator, not the volume, limited the rate to less than the threshold needs"
 	case f.Reason == evaluate.WarmCache:
 		reason = within + "the page cache may have been warm: " + describeCache(f.Readings)
 	case f.Reason == evaluate.MissingRounds:
@@ -208,12 +211,13 @@ func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
 	} else if missed {
 		reasons[0] = "above the threshold"
 	}
-	if missed && len(f.Readings) > 1 {
+	if missed && len(f.Readings) > 1 && f.Uses == nil {
 		reasons[0] += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
 	}
 	if f.Reason == evaluate.RateDropped {
-		reasons = append(reasons, fmt.Sprintf("the last round counts, since it fell from a median of %s: "+
-			"a cache filled or a burst credit ran out", formatValue(f.Bound, t.BaseUnit())))
+		unit := t.Stat.Unit(f.Readings[0].Metric.Unit())
+		reasons = append(reasons, fmt.Sprintf("the last rounds count, since they fell from a median of %s: "+
+			"a cache filled or a burst credit ran out", formatValue(f.Bound, unit)))
 	}
 	if lost := f.Readings.Merged().DescribeLost(); lost != "" && !t.Stat.PerRound() {
 		reasons = append(reasons, lost+", which counts against the threshold")
@@ -349,6 +353,15 @@ func (d *description) describeSlowdown(run *results.Run) {
 	if failed != nil {
 		d.reasons = append(d.reasons, "thresholds failed after the slowdown: "+strings.Join(failed, "; "))
 	}
+}
+
+func (d *description) describeRecurringStalls() {
+	d.title = "Recurring I/O stalls"
+	d.impact = "every stream and Raft log on the volume waits for each stall, so acks are that late"
+	d.fix = "find what pauses the volume at that period, such as snapshots, replication or another tenant; " +
+		"more IOPS or throughput do not help"
+	d.reasons = []string{fmt.Sprintf("%d stalls of about %s, every %s", d.Stalls.Count,
+		formatSeconds(d.Stalls.Length), formatSeconds(d.Stalls.Period))}
 }
 
 type incidentText struct{ title, impact, fix string }

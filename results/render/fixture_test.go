@@ -79,7 +79,7 @@ func baseRun(t testing.TB) *results.Run {
 func passRun(t testing.TB) *results.Run {
 	run := baseRun(t)
 	runtest.AddStep(run, "fsync", rounds(measure.Fsync, 500*us, 800*us, 1000)...)
-	runtest.AddStep(run, "write-throughput", runtest.Values(measure.WriteThroughput, 220e6, 199e6, 215e6)...)
+	runtest.AddStep(run, "throughput", runtest.Values(measure.WriteThroughput, 220e6, 199e6, 215e6)...)
 	runtest.AddStep(run, "failover", rounds(measure.Election, 300*ms, 350*ms, 2000)...)
 	failUnless(t, run, "election.max < 4s", "An election that takes over 4 s times out and restarts.")
 	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")
@@ -92,7 +92,7 @@ func passRun(t testing.TB) *results.Run {
 // workloadRun also ran the workload, saturated the volume, and ran a cluster.
 func workloadRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	removeStep(run, "write-throughput")
+	removeStep(run, "throughput")
 	addCapacity(t, run, 3000, 125e6, 1)
 	r := &run.Rounds[len(run.Rounds)-1]
 	r.Measurements[0] = measure.Value(measure.Backlog, .002)
@@ -102,6 +102,7 @@ func workloadRun(t testing.TB) *results.Run {
 		}
 	}
 	runtest.AddStep(run, "cluster", runtest.Values(measure.ReplicaLag, 12)...)
+	addStartup(t, run, 11.9, 2)
 	failUnless(t, run, "backlog < 250ms", "Queues grow.")
 	return run
 }
@@ -109,13 +110,20 @@ func workloadRun(t testing.TB) *results.Run {
 // addCapacity adds the steps and thresholds that measure a volume's IOPS and throughput, and last the workload,
 // whose demand and block write latency are in proportion to load.
 func addCapacity(t testing.TB, run *results.Run, iops, throughput, load float64) {
-	failUnless(t, run, "write_iops > 1x", "Publishers time out.")
-	failUnless(t, run, "write_throughput > 1x", "Writeback blocks fsync.")
+	failUnless(t, run, "iops_share < 100%", "Publishers time out.")
+	failUnless(t, run, "throughput_share < 60%", "Streams wait for cold blocks.")
 	runtest.AddStep(run, "write-iops", runtest.Values(measure.WriteIOPS, iops, 1.01*iops, .99*iops)...)
 	runtest.AddScalar(run, measure.WriteThroughput, throughput)
-	step := runtest.AddDemand(run, runtest.Demand{IOPS: 439 * load, Written: 2.24e6 * load, Buffered: 2.24e6 * load})
+	runtest.AddScalar(run, measure.ReadThroughput, throughput)
+	step := runtest.AddDemand(run, runtest.Demand{IOPS: 439 * load, Written: 2.24e6 * load, Read: 1.07e6 * load})
 	step.Seconds, step.Metrics = 40, append(step.Metrics, measure.BlockWrite)
 	run.Rounds[len(run.Rounds)-1].Add(latency(measure.BlockWrite, 0, ms, time.Duration(load*9e6), 2000))
+}
+
+// addStartup adds a clean start-up, with a cold and a warm page cache.
+func addStartup(t testing.TB, run *results.Run, cold, cached float64) {
+	warnUnless(t, run, "startup < 15m", "Kubernetes kills the server.")
+	runtest.AddStep(run, "startup", runtest.Round(measure.Value(measure.Startup, cold), measure.Value(measure.StartupCached, cached)))
 }
 
 // groupsRun has three stream groups, of which the work queue falls behind.

@@ -12,13 +12,12 @@ import (
 
 // resourceNames maps each resource to its display name.
 var resourceNames = map[measure.Metric]string{
-	measure.WriteIOPS: "write IOPS", measure.WriteThroughput: "write throughput",
-	measure.PublishRate: "synced publish rate",
-	measure.BlockWrite:  "block write latency", measure.Election: "election time", measure.Restart: "restart time",
-	measure.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
+	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.PublishRate: "synced publish rate",
+	measure.BlockWrite: "block write latency", measure.Election: "election time", measure.Restart: "restart time",
+	measure.Startup: "start-up time", measure.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
 }
 
-// describeHeadroom returns a text such as "1.2× headroom: requires 430 write IOPS, volume delivers 500".
+// describeHeadroom returns a text such as "3× headroom: restart time is 1.67 s, and must be under 5 s".
 func describeHeadroom(h *evaluate.Headroom) string {
 	if h == nil {
 		return ""
@@ -30,25 +29,21 @@ func describeHeadroom(h *evaluate.Headroom) string {
 		return fmt.Sprintf("%s: %s is %s, and must be under %s", lead, resourceNames[h.Resource], measured, required)
 	case h.Resource == evaluate.FreeSpace:
 		return fmt.Sprintf("%s: requires %s, volume has %s free", lead, required, measured)
-	case h.Resource == measure.WriteIOPS:
-		required += " write IOPS"
+	case h.Unit == measure.Ratio:
+		return fmt.Sprintf("%s: the workload uses %s of the volume's %s, and passes up to %s",
+			lead, measured, resourceNames[h.Resource], required)
 	}
 	return fmt.Sprintf("%s: requires %s, volume delivers %s", lead, required, measured)
 }
 
-// describeDemand returns a text such as "438 write IOPS, 3.6 MB/s (writeback 9.8), 8 fsync/s (device counters)",
-// or "" if d is nil.
+// describeDemand returns a text such as "442 IOPS, 3.2 MB/s written, 1.1 MB/s read, 8 fsync/s", or "" if d is nil.
 func describeDemand(d *evaluate.Demand) string {
 	if d == nil {
 		return ""
 	}
-	source := "device counters"
-	if d.Source == measure.DemandProcessIOPS {
-		source = "process counts"
-	}
-	text := fmt.Sprintf("%s write IOPS, %s (writeback %s), %s fsync/s (%s)", formatCount(d.WriteIOPS),
-		formatValue(d.MeanThroughput, measure.BytesPerSecond), measure.Number(d.Throughput/1e6),
-		formatCount(d.Fsyncs), source)
+	text := fmt.Sprintf("%s IOPS, %s written, %s read, %s fsync/s", formatCount(d.WriteIOPS+d.ReadIOPS),
+		formatValue(d.WriteThroughput, measure.BytesPerSecond), formatValue(d.ReadThroughput, measure.BytesPerSecond),
+		formatCount(d.Fsyncs))
 	if d.Fraction < 1 {
 		text += fmt.Sprintf(", scaled up from %.2g%% of the workload, limited by %s",
 			100*d.Fraction, limitNames[d.LimitedBy])
@@ -67,12 +62,10 @@ func formatResource(h evaluate.Headroom, x float64) string {
 	switch {
 	case h.Resource == measure.BlockWrite:
 		return formatCount(x*1e3) + " ms"
-	case h.Resource == measure.CrashRecovery:
-		return formatCount(x/60) + " min"
+	case h.Resource == measure.Startup, h.Resource == measure.CrashRecovery:
+		return measure.FormatValue(x, measure.Seconds)
 	case h.IsTime():
 		return formatCount(x) + " s"
-	case h.Resource == measure.WriteIOPS:
-		return formatCount(x)
 	case h.Resource == measure.PublishRate:
 		return formatRate(x)
 	}
@@ -80,7 +73,10 @@ func formatResource(h evaluate.Headroom, x float64) string {
 }
 
 func formatMeasured(h evaluate.Headroom) string {
-	if h.AtLeast {
+	switch {
+	case h.AtLeast && h.Unit == measure.Ratio:
+		return "at most " + formatResource(h, h.Measured)
+	case h.AtLeast:
 		return "at least " + formatResource(h, h.Measured)
 	}
 	return formatResource(h, h.Measured)
@@ -94,7 +90,7 @@ func headroomPart(v evaluate.Verdict, corrected bool) page.Part {
 	}
 	for _, h := range v.Resources {
 		required, ratio, limit := formatResource(h, h.Required), formatFactor(h.Ratio), missing
-		if h.IsTime() {
+		if h.IsTime() || h.Unit == measure.Ratio {
 			required = "< " + required
 		}
 		if h.Limit > 0 {
@@ -115,10 +111,7 @@ func headroomPart(v evaluate.Verdict, corrected bool) page.Part {
 	listed := func(m measure.Metric) bool {
 		return slices.ContainsFunc(v.Resources, func(h evaluate.Headroom) bool { return h.Resource == m })
 	}
-	if p.Rest += "."; listed(measure.WriteThroughput) {
-		p.Rest += " The required throughput is a multiple of the writeback demand, " +
-			"because the kernel writes up to 30 s of data at once and fsync waits for that."
-	}
+	p.Rest += "."
 
 	var omitted []string
 	for _, f := range v.Findings {

@@ -70,6 +70,7 @@ func stepNotes(rec *results.Recording, name func(step string) string) (lines []s
 
 // assumptions returns what a run of w assumes that the user may not expect.
 func assumptions(w workload.Workload) (notes []string) {
+	var unlimited []string
 	unfiltered, fanout := w.Clone(), 0.0
 	for i, g := range w.Streams {
 		add := func(format string, args ...any) {
@@ -86,12 +87,19 @@ func assumptions(w workload.Workload) (notes []string) {
 					c.Fanout, measure.Plural(int(most), "consumer"))
 			}
 		}
+		if _, known := g.FullSize(); !known && g.DeletesOldest() {
+			unlimited = append(unlimited, w.Subject(i))
+		}
 		if g.Config.Compression == workload.CompressionS2 {
 			add("messages are assumed to be incompressible, so compression saves no I/O or space")
 		}
 		if g.Replicas > workload.DefaultReplicas || g.Replicas == 2 {
 			add("%d replicas are modeled and tested as 3: this server stores one of each stream", g.Replicas)
 		}
+	}
+	if unlimited != nil {
+		streams := withDetail("streams without limits", strings.Join(unlimited, ", "))
+		notes = append(notes, streams+" are assumed to be full, with their old messages on the disk only")
 	}
 	if iops := unfiltered.Demand().WriteIOPS; iops > 1.2*w.Demand().WriteIOPS {
 		condition := "if consumers are unfiltered"
@@ -122,6 +130,10 @@ func (r Check) notTested() string {
 		}
 		items = append(items, item)
 	}
+	if r.ranWorkload() {
+		items = append(items, coldReadsNotTested(run.Workload)...)
+	}
+	items = append(items, startupNotTested(run)...)
 	items = append(items, "power loss")
 	if !run.Profile.Soak {
 		items = append(items, "burst credits")
@@ -132,6 +144,45 @@ func (r Check) notTested() string {
 		items = append(items, "network")
 	}
 	return strings.Join(append(items, run.Workload.NotCovered()...), ", ") + "."
+}
+
+// coldReadsNotTested lists the reads of old messages that a run of w does not make.
+func coldReadsNotTested(w workload.Workload) (items []string) {
+	if !hasOldReaders(w) {
+		items = append(items, "lagging or replaying consumers")
+	}
+	isBucket := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && !g.Small() }
+	if slices.ContainsFunc(w.Streams, isBucket) {
+		items = append(items, "KV buckets beyond the page cache")
+	}
+	return items
+}
+
+// startupNotTested lists the start-up times that a run lacks.
+func startupNotTested(run *results.Run) []string {
+	const afterCrash = "start-up after a crash and full scans"
+	var unknown []string
+	for _, g := range run.Workload.Streams {
+		if _, known := g.FullSize(); !known {
+			unknown = append(unknown, g.Name)
+		}
+	}
+	switch {
+	case run.StepOf(measure.Startup).Name == "":
+		return []string{"start-up"}
+	case len(run.Workload.Streams) == 1 && run.Workload.KnownSize() == 0:
+		return []string{afterCrash + " (use --stored)"}
+	case unknown != nil:
+		return []string{afterCrash + " of " + strings.Join(unknown, " and ") + " (set stored)"}
+	}
+	return nil
+}
+
+// hasOldReaders reports whether any consumer of w reads cold blocks.
+func hasOldReaders(w workload.Workload) bool {
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
+		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdRate(c) > 0 })
+	})
 }
 
 // quietGroups names the operations that were measured for some stream groups, but not for one whose rate is

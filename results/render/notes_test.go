@@ -18,6 +18,7 @@ func TestAssumptions(t *testing.T) {
 		want   []string // a part of each note
 	}{
 		{"default", func(*group) {}, false, nil},
+		{"no limits", func(g *group) { g.Config.MaxBytes = 0 }, false, []string{"without limits are assumed to be full"}},
 		{"fan-out above the consumers of a stream", func(g *group) { g.Consumers[0].Fanout = 12 }, false,
 			[]string{"fan-out 12 exceeds the 11 consumers"}},
 		{"watchers", func(g *group) { g.Consumers[0].Count, g.Consumers[0].Config = 4000, workload.Watcher() }, false,
@@ -27,10 +28,11 @@ func TestAssumptions(t *testing.T) {
 			[]string{"fan-out 1 is assumed; if consumers are unfiltered (--fanout 1000)", "incompressible",
 				"5 replicas"}},
 		{"one of two groups", func(g *group) { crowded(g); g.Replicas = 5 }, true,
-			[]string{"if consumers are unfiltered, the", "orders: 5 replicas"}},
+			[]string{"if consumers are unfiltered, the", "orders: 5 replicas", "without limits (logs)"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := runtest.Workload()
+			w.Streams[0].Config.MaxBytes = 1 << 30
 			if tt.change(&w.Streams[0]); tt.second {
 				w.Streams[0].Name = "orders"
 				w.Streams = append(w.Streams, group{Name: "logs", Count: 1, Rate: 10, Size: 100, Replicas: 1})

@@ -41,11 +41,11 @@ func TestPlanHeadline(t *testing.T) {
 		want   string
 		change func(*results.Plan)
 	}{
-		{recommended + limit + "write IOPS.", func(*results.Plan) {}},
+		{recommended + limit + "IOPS.", func(*results.Plan) {}},
 		{recommended + "Limit: at least 1,000 msg/s; this machine's CPUs allowed no higher load. " +
-			"Extrapolated, the bottleneck is write IOPS, at 1,100 msg/s.",
+			"Extrapolated, the bottleneck is IOPS, at 1,100 msg/s.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
-		{"No load is recommended, because no full-length trial confirmed one. " + limit + "write IOPS.",
+		{"No load is recommended, because no full-length trial confirmed one. " + limit + "IOPS.",
 			func(p *results.Plan) { p.Trials = p.Trials[:1] }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
@@ -54,7 +54,7 @@ func TestPlanHeadline(t *testing.T) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900
 				run.Rounds[len(run.Rounds)-1].Add(
-					measure.Value(measure.DemandProcessIOPS, 100), measure.Value(measure.DemandThroughput, 1e6))
+					measure.Value(measure.DemandProcessIOPS, 100), measure.Value(measure.DemandWriteThroughput, 1e6))
 				p.Trials[0].Run = *run
 			}},
 	} {
@@ -82,5 +82,5 @@ func TestPlanListsEveryWarning(t *testing.T) {
 
 func TestCheckShowsHeadroom(t *testing.T) {
 	checkContains(t, output(t, NewCheck(&planRun(t).Check), "text"),
-		"1.14× headroom: requires 439 write IOPS, volume delivers 500.")
+		"1.13× headroom: the workload uses 88.6% of the volume's IOPS", "443 IOPS,", "delivers 500 IOPS")
 }

@@ -37,14 +37,15 @@ func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, scrat
 			"so more IOPS do not make up for a higher fsync latency")
 	}
 	if w.Stored() == 0 {
-		notes = append(notes, "use --stored to include the size of the store and crash recovery")
-	} else {
+		notes = append(notes, "use --stored to include the size of the store")
+	}
+	if w.KnownSize() > 0 {
 		notes = append(notes, "crash recovery also needs CPU time, which more throughput does not shorten")
 	}
 	required := capacity.Require(w, thresholds, scratch)
 	if required.Throughput.DecidedBy == capacity.ForCrashRecovery {
 		notes = append(notes, "if a longer crash recovery is acceptable, "+
-			"allow it here and in check, as with --threshold 'crash_recovery<15m'")
+			"allow it here and in check, as with --threshold 'crash_recovery<1h'")
 	}
 	notes = append(notes,
 		"the instance type also limits IOPS and throughput, often below the volume's limits",
@@ -65,7 +66,7 @@ func (r Requirements) Write(w io.Writer, format string, o Options) error {
 var purposeNames = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "steady load", capacity.ForPublishRate: "publish rate", capacity.ForElection: "elections",
 	capacity.ForRestart: "restart", capacity.ForFsync: "fsync test", capacity.ForThroughput: "throughput",
-	capacity.ForWriteback: "writeback", capacity.ForCrashRecovery: "crash recovery",
+	capacity.ForStartup: "start-up", capacity.ForCrashRecovery: "crash recovery",
 	capacity.ForLastChecksum: "lastChecksum",
 	capacity.ForStore:        "store", capacity.ForScratch: "check's files",
 }

@@ -70,7 +70,7 @@ func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
 	data := []byte(output(t, NewCheck(passRun(t)), "json"))
 	for name, change := range map[string][2]string{
-		"wrong schema version":       {`"schema": 4`, `"schema": 1`},
+		"wrong schema version":       {`"schema": 5`, `"schema": 1`},
 		"threshold without a level":  {`"fail": `, `"source": `},
 		"unknown status":             {`"verdict": "pass"`, `"verdict": "good"`},
 		"number as string":           {`"round_seconds": 1`, `"round_seconds": "1"`},

@@ -81,6 +81,7 @@ type thresholdJSON struct {
 	Op      profiles.Op      `json:"op"`
 	Warn    *float64         `json:"warn"`
 	Fail    *float64         `json:"fail"`
+	Uses    []evaluate.Use   `json:"uses,omitempty"` // the terms of a share
 }
 
 func (r Check) summary() summaryJSON {
@@ -145,14 +146,13 @@ func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
 		}
 		t := thresholdJSON{
 			ID: f.ID(), Subject: f.Subject, Outcome: f.Outcome, Value: f.Value, AtLeast: f.AtLeast,
-			Unit: f.Threshold.BaseUnit(), Op: f.Threshold.Op,
+			Unit: f.Threshold.BaseUnit(), Op: f.Threshold.Op, Uses: f.Uses,
 		}
 		if f.Cause != nil {
 			t.Cause = f.Cause.Name
 		}
 		for _, other := range same {
 			switch {
-			case other.Threshold.Relative(): // the bound is unknown
 			case other.Threshold.Level == profiles.LevelWarn:
 				t.Warn = &other.Threshold.Value
 			default:

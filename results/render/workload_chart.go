@@ -27,8 +27,8 @@ func (r Check) workloadPart(figures *chartSet) page.Part {
 	}{
 		{measure.Backlog, "backlog, of which only what does not drain counts"},
 		{measure.DemandDeviceIOPS, "write IOPS on the device"},
-		{measure.DemandProcessIOPS, "write IOPS requested"},
-		{measure.DemandThroughput, "write throughput"},
+		{measure.DemandWriteThroughput, "write throughput"},
+		{measure.DemandReadThroughput, "reads of cold blocks"},
 	} {
 		for _, m := range rounds.Readings(series.metric) {
 			if m.Series != nil {

@@ -211,7 +211,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			return r.Profile.Duration == workload.Duration(9*time.Second) && r.StepOf(write).Seconds < 9
 		}},
 		{"--rate=100", write, func(r checkResult) bool { return near(r.sampleRate(write), 100) }},
-		{"--size=8KiB", write, func(r checkResult) bool { return near(r.value(measure.DemandBuffered), 100*8192) }},
+		{"--size=8KiB", write, func(r checkResult) bool { return r.group().Size == 8<<10 }},
 		{"--streams=3", measure.Restart, func(r checkResult) bool { return r.group().Count == 3 }},
 		{"--consumers=6", measure.Restart, func(r checkResult) bool { return r.group().ConsumerCount() == 6 }},
 		{"--fanout=2", write, func(r checkResult) bool { return r.group().Consumers[0].Fanout == 2 }},
@@ -219,7 +219,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			return r.group().Replicas == 1 && r.samples(measure.Election) == int64(r.Workload.RaftGroups())
 		}},
 		{"--stored=20MB", measure.CrashRecovery, func(r checkResult) bool {
-			return near(r.value(measure.DemandSpace), 20e6)
+			return r.Workload.Stored() == 20e6 && r.value(measure.FullScan) > 0
 		}},
 		{"--stream-config=max_msgs=500", write, func(r checkResult) bool { return r.group().Config.MaxMsgs == 500 }},
 		{"--consumer-config=ack_policy=all", write, func(r checkResult) bool {

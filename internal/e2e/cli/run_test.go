@@ -70,10 +70,10 @@ description: only the steps that measure capacity and demand
 workload:
   streams: [{count: 1, rate: 1000, size: 1KiB, consumers: [{count: 40}]}]
 duration: 13s
-steps: [write-iops, write-throughput, workload]
+steps: [write-iops, throughput, workload]
 thresholds:
-  - {fail: write_iops > 1x, why: publishers time out}
-  - {fail: write_throughput > 0.01x, why: publishers time out}
+  - {fail: iops_share < 100%, why: publishers time out}
+  - {fail: throughput_share < 1000%, why: publishers time out}
 `
 
 // TestPlanOnThrottledVolume: 40 consumers write their state about 400 times per second, on a
@@ -85,10 +85,10 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "--compare-sync=false", "-o", "text", "-o", "json="+doc)
 	clitest.RequireCode(t, o, exitFail)
 	result := clitest.ReadResult(t, doc)
-	if h := result.Verdict.Headroom; h == nil || h.Resource != measure.WriteIOPS || h.Measured > 230 {
-		t.Errorf("headroom = %+v, want at most 230 write IOPS\n%s%s", h, o.Stdout, o.Stderr)
+	if h := result.Verdict.Headroom; h == nil || h.Resource != measure.IOPSShare || h.Measured < 1.5 {
+		t.Errorf("headroom = %+v, want a share of the IOPS above 150%%\n%s%s", h, o.Stdout, o.Stderr)
 	}
-	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || c.Bottleneck != measure.WriteIOPS {
+	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || c.Bottleneck != measure.IOPSShare {
 		t.Errorf("capacity = %+v, want at most half of the consumers, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)

@@ -46,10 +46,11 @@ func TestDemandFormula(t *testing.T) {
 			if measured == nil {
 				t.Fatal("the run measured no demand")
 			}
+			expected, moved := formula.WriteThroughput+formula.ReadThroughput, measured.WriteThroughput+measured.ReadThroughput
 			t.Logf("formula %.1f IOPS, %.2f MB/s; measured %.1f IOPS, %.2f MB/s (%s)",
-				formula.WriteIOPS, formula.Throughput/1e6, measured.WriteIOPS, measured.Throughput/1e6, measured.Source)
+				formula.WriteIOPS, expected/1e6, measured.WriteIOPS, moved/1e6, measured.Source)
 			near := func(got, want, slack float64) bool { return math.Abs(got-want) <= max(tolerance*want, slack) }
-			if !near(formula.WriteIOPS, measured.WriteIOPS, slackIOPS) || !near(formula.Throughput, measured.Throughput, slackBytes) {
+			if !near(formula.WriteIOPS, measured.WriteIOPS, slackIOPS) || !near(expected, moved, slackBytes) {
 				t.Errorf("the formula is off by more than %.0f%%", 100*tolerance)
 			}
 		})

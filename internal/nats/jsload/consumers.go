@@ -26,6 +26,8 @@ type Consumers struct {
 	PullBatch int
 	// Unfiltered makes each consumer read its whole stream.
 	Unfiltered bool
+	// From, if set, returns the stream sequence at which a consumer starts; 0 is the oldest message.
+	From func(*Stream, Consumer) uint64
 	// InactiveThreshold is the idle time after which the servers remove a consumer; 0 is never.
 	InactiveThreshold time.Duration
 	// Observe, if set, is called for the first delivery of each message to each consumer.
@@ -59,7 +61,7 @@ func (c *Consumers) Start(ctx context.Context, l Layout) error {
 				break
 			}
 			group.Go(func() error {
-				return Retry(groupCtx, func(ctx context.Context) error { return c.start(ctx, stream.Name, consumer) })
+				return Retry(groupCtx, func(ctx context.Context) error { return c.start(ctx, stream, consumer) })
 			})
 		}
 	}
@@ -70,10 +72,15 @@ func (c *Consumers) Start(ctx context.Context, l Layout) error {
 }
 
 // start creates a consumer and starts reading from it.
-func (c *Consumers) start(ctx context.Context, stream string, reader Consumer) error {
+func (c *Consumers) start(ctx context.Context, s *Stream, reader Consumer) error {
 	js, receive, config := c.Clients[reader.Index%len(c.Clients)], c.receiver(reader), reader.JetStreamConfig()
 	if config.InactiveThreshold = c.InactiveThreshold; c.Unfiltered {
 		config.FilterSubject = ""
+	}
+	if c.From != nil {
+		if config.OptStartSeq = c.From(s, reader); config.OptStartSeq > 0 {
+			config.DeliverPolicy = jetstream.DeliverByStartSequencePolicy
+		}
 	}
 	switch {
 	case reader.Config == workload.Watcher():
@@ -81,11 +88,11 @@ func (c *Consumers) start(ctx context.Context, stream string, reader Consumer) e
 		legacy, err := js.Conn().JetStream(nats.APIPrefix(APIPrefix(js)))
 		if err == nil {
 			count := func(m *nats.Msg) { c.count(reader, m.Data) }
-			_, err = legacy.Subscribe(config.FilterSubject, count, nats.BindStream(stream), nats.OrderedConsumer())
+			_, err = legacy.Subscribe(config.FilterSubject, count, nats.BindStream(s.Name), nats.OrderedConsumer())
 		}
 		return err
 	case c.PullBatch > 0:
-		consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
+		consumer, err := js.CreateOrUpdateConsumer(ctx, s.Name, config)
 		if err == nil {
 			c.MaxAckPending.Store(int64(max(0, consumer.CachedInfo().Config.MaxAckPending)))
 			c.loops.Go(func() { c.pull(consumer, receive) })
@@ -93,7 +100,7 @@ func (c *Consumers) start(ctx context.Context, stream string, reader Consumer) e
 		return err
 	}
 	config.DeliverSubject, config.FlowControl, config.IdleHeartbeat = js.Conn().NewInbox(), true, 5*time.Second
-	consumer, err := js.CreateOrUpdatePushConsumer(ctx, stream, config)
+	consumer, err := js.CreateOrUpdatePushConsumer(ctx, s.Name, config)
 	if err == nil {
 		_, err = consumer.Consume(receive)
 	}

@@ -58,6 +58,8 @@ type Consumer struct {
 	Filter string
 	Config workload.ConsumerConfig
 	Group  int // the index of its stream group
+	// Audience is the index of its consumer group in that.
+	Audience int
 }
 
 // NewLayout lays out w. Stream i is named name-i, and its subjects begin with subject.i.
@@ -100,7 +102,7 @@ func (s *Stream) addConsumers(firstIndex int) {
 			filter[token] = strconv.Itoa(n % a.partitions)
 			s.Consumers = append(s.Consumers, Consumer{
 				Index: index, Name: ConsumerName(index), Filter: s.Prefix + "." + strings.Join(filter, "."),
-				Config: c.Config, Group: s.GroupIndex,
+				Config: c.Config, Group: s.GroupIndex, Audience: token,
 			})
 		}
 	}
@@ -147,6 +149,13 @@ func (s *Stream) Subject(slot int64) string {
 		subject += "." + strconv.FormatInt(slot, 10)
 	}
 	return subject
+}
+
+// RecordSize returns the bytes that a message takes in a block (writeMsgRecordLocked in nats-server's
+// filestore.go), give or take the digits of its subject.
+func (s *Stream) RecordSize() int64 {
+	const header, checksum = 22, 8
+	return header + int64(len(s.Subject(s.Slot(0)))) + int64(s.Group.Size) + checksum
 }
 
 // Readers yields the positions in s.Consumers of those that receive the messages with the given slot.

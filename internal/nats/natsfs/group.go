@@ -50,13 +50,14 @@ type Group struct {
 	snapshotting atomic.Bool
 	stopping     atomic.Bool
 
-	appends, bytes, snapshots atomic.Int64
+	appends, bytes, compacted, snapshots atomic.Int64
 }
 
 // GroupStats are the cumulative counts of a Group.
 type GroupStats struct {
 	Appends   int64 // writes to the log, each with one or more entries
 	Bytes     int64 // of those entries
+	Compacted int64 // the part of Bytes that snapshots have removed from the log
 	Snapshots int64
 }
 
@@ -132,7 +133,7 @@ func (g *Group) Log() *Store { return g.log }
 
 // Stats returns the counts since the group was started.
 func (g *Group) Stats() GroupStats {
-	return GroupStats{Appends: g.appends.Load(), Bytes: g.bytes.Load(), Snapshots: g.snapshots.Load()}
+	return GroupStats{g.appends.Load(), g.bytes.Load(), g.compacted.Load(), g.snapshots.Load()}
 }
 
 // Stop stops the group without writing a snapshot or the state of its log.
@@ -214,12 +215,14 @@ func (g *Group) snapshot() error {
 		return fmt.Errorf("snapshot Raft group %q: %w", g.node.Group(), err)
 	}
 	g.snapshotting.Store(true)
+	applied := g.bytes.Load()
 	install := func() error {
 		defer g.snapshotting.Store(false)
 		if _, err := checkpoint.InstallSnapshot(state); err != nil {
 			return fmt.Errorf("snapshot Raft group %q: %w", g.node.Group(), err)
 		}
 		g.snapshots.Add(1)
+		g.compacted.Store(applied)
 		return nil
 	}
 	if g.rules.Background {

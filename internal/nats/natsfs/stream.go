@@ -73,6 +73,12 @@ func (s *Store) NewReader(filter string) *Reader {
 	return &Reader{store: s, filter: filter, wildcard: !server.IsValidLiteralSubject(filter), next: s.State().LastSeq + 1}
 }
 
+// Position returns the sequence from which Next searches.
+func (r *Reader) Position() uint64 { return r.next }
+
+// Seek sets that sequence. If it has been deleted, Next starts at the oldest message.
+func (r *Reader) Seek(seq uint64) { r.next = seq }
+
 // Next loads the next message as a consumer does, and returns its sequence and when it was stored.
 // seq is 0 if there is none yet.
 func (r *Reader) Next() (seq uint64, stored time.Time, err error) {

@@ -103,6 +103,15 @@ func (k Kernel) InContainer() bool {
 	return err != nil || name != initialPIDNamespace
 }
 
-// WrittenBytes returns the bytes that this process has passed to write system calls, or 0 if that is
-// unknown.
-func (k Kernel) WrittenBytes() int64 { return ReadFields(k.procPath("self", "io"))["wchar:"] }
+// StorageIO is the bytes that a process has caused to be read from or written to storage (proc_pid_io(5)).
+type StorageIO struct {
+	Read int64
+	// Dirtied counts a page when it is first changed, and Canceled if it is then deleted before its writeback.
+	Dirtied, Canceled int64
+}
+
+// StorageIO returns the counts of this process, which are 0 if the kernel has none.
+func (k Kernel) StorageIO() StorageIO {
+	fields := ReadFields(k.procPath("self", "io"))
+	return StorageIO{fields["read_bytes:"], fields["write_bytes:"], fields["cancelled_write_bytes:"]} //nolint:misspell // the kernel's
+}

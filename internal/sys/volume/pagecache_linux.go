@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"reflect"
@@ -75,6 +76,24 @@ func EvictCache(f *os.File) error {
 	err := withFD(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 	if err != nil {
 		return fmt.Errorf("evict %s from the page cache: %w", f.Name(), err)
+	}
+	return nil
+}
+
+// StartWriteback starts writing the dirty pages of f, as the kernel does when they expire. It does not make
+// them durable. The error is ErrNotSupported if the system call is missing, as in some sandboxes.
+func StartWriteback(f *os.File) error { return syncRange(f, unix.SYNC_FILE_RANGE_WRITE) }
+
+// AwaitWriteback waits for the pages of f that are being written.
+func AwaitWriteback(f *os.File) error { return syncRange(f, unix.SYNC_FILE_RANGE_WAIT_BEFORE) }
+
+func syncRange(f *os.File, flags int) error {
+	err := withFD(f, func(fd int) error { return unix.SyncFileRange(fd, 0, 0, flags) })
+	if errors.Is(err, errors.ErrUnsupported) {
+		err = ErrNotSupported
+	}
+	if err != nil {
+		return fmt.Errorf("write back %s: %w", f.Name(), err)
 	}
 	return nil
 }

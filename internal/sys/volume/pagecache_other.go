@@ -16,3 +16,11 @@ func Resident(f *os.File) (resident, total int64, err error) {
 func EvictCache(f *os.File) error {
 	return fmt.Errorf("evict %s from the page cache: %w", f.Name(), ErrNotSupported)
 }
+
+// StartWriteback works on Linux only; the error is ErrNotSupported.
+func StartWriteback(f *os.File) error {
+	return fmt.Errorf("write back %s: %w", f.Name(), ErrNotSupported)
+}
+
+// AwaitWriteback works on Linux only; the error is ErrNotSupported.
+func AwaitWriteback(f *os.File) error { return StartWriteback(f) }

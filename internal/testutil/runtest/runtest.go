@@ -82,6 +82,14 @@ func AddStep(run *results.Run, name string, rounds ...measure.Round) *results.St
 		run.Rounds = append(run.Rounds, r)
 	}
 	step := results.Step{Name: name, Metrics: measure.Rounds(rounds).Metrics(), Rounds: len(rounds), Seconds: 1}
+	for capacity, share := range map[measure.Metric]measure.Metric{
+		measure.WriteIOPS: measure.IOPSShare, measure.WriteThroughput: measure.ThroughputShare,
+	} {
+		if step.Measures(capacity) {
+			step.Metrics = append(step.Metrics, share)
+		}
+	}
+	slices.SortFunc(step.Metrics, func(a, b measure.Metric) int { return a.Order() - b.Order() })
 	run.Steps = append(run.Steps, step)
 	return &run.Steps[len(run.Steps)-1]
 }
@@ -93,9 +101,9 @@ func AddScalar(run *results.Run, metric measure.Metric, x float64) *results.Step
 
 // Demand is what a workload step measured, in operations and bytes per second.
 type Demand struct {
-	IOPS              float64 // on the device; 0 if that was not visible
-	RequestedIOPS     float64
-	Written, Buffered float64
+	IOPS          float64 // on the device; 0 if that was not visible
+	RequestedIOPS float64
+	Written, Read float64
 }
 
 // AddDemand adds a step, named workload, that measured d and no backlog, and returns it.
@@ -103,8 +111,8 @@ func AddDemand(run *results.Run, d Demand) *results.Step {
 	r := Round(
 		measure.Value(measure.Backlog, 0),
 		measure.Value(measure.DemandProcessIOPS, d.RequestedIOPS),
-		measure.Value(measure.DemandThroughput, d.Written),
-		measure.Value(measure.DemandBuffered, d.Buffered),
+		measure.Value(measure.DemandWriteThroughput, d.Written),
+		measure.Value(measure.DemandReadThroughput, d.Read),
 	)
 	if d.IOPS > 0 {
 		r.Add(measure.Value(measure.DemandDeviceIOPS, d.IOPS))

@@ -1,0 +1,171 @@
+package probes
+
+// This file brings the streams of a replay into their steady state; see workload.SteadyState.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/volume"
+	"storebench/internal/sys/writeback"
+	"storebench/results/measure"
+)
+
+const (
+	// maxPrefillTime ends a prefill early. A volume that needs longer for it has less throughput than the
+	// workload needs.
+	maxPrefillTime = time.Minute
+	// prefillChunk is the bytes that a stream writes between two syncs, and prefillConcurrency the number of
+	// streams that do so at once. They bound the time by which a slow volume overruns maxPrefillTime.
+	prefillChunk, prefillConcurrency = 4 << 20, 8
+)
+
+// prefiller is what the streams of a replay share while they are filled.
+type prefiller struct {
+	deadline time.Time
+	rate     float64 // bytes per second of all streams; 0 for no limit
+
+	mu    sync.Mutex
+	next  time.Time      // when the rate allows another chunk
+	cache *measure.Cache // of the blocks that must be cold; nil if there are none
+}
+
+// pace waits until the rate allows a number of bytes to be written.
+func (p *prefiller) pace(ctx context.Context, bytes int64) error {
+	if p.rate == 0 {
+		return context.Cause(ctx)
+	}
+	p.mu.Lock()
+	wait := max(0, time.Until(p.next))
+	p.next = time.Now().Add(wait + measure.Duration(float64(bytes)/p.rate))
+	p.mu.Unlock()
+	return sleep(ctx, wait)
+}
+
+// note adds the result of an eviction.
+func (p *prefiller) note(cache *measure.Cache) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.cache = addCache(p.cache, cache)
+}
+
+// fillOld stores the messages that are on the disk at the start, and evicts those that are cold. In a KV bucket,
+// they give each key its full history, so that every later put replaces a value.
+func (s *replayStream) fillOld(ctx context.Context, p *prefiller) error {
+	count := max(s.steady.Prefill-s.steady.Dirty, int64(s.Keys*cmp.Or(s.Group.Config.MaxMsgsPerSubject, 1)))
+	if count == 0 {
+		return nil
+	}
+	cfg := s.storeConfig()
+	cfg.SyncAlways, cfg.AsyncFlush = false, true
+	if s.steady.Skipped > 0 {
+		cfg.MaxMsgs = count - s.steady.Skipped
+	}
+	store, err := s.server.OpenStream(cfg)
+	if err != nil {
+		return err
+	}
+	chunk := max(1, prefillChunk/s.RecordSize())
+	for left := count; left > 0 && err == nil; left -= chunk {
+		if time.Now().After(p.deadline) {
+			p.note(&measure.Cache{Unknown: fmt.Sprintf("the streams were not full after %v", maxPrefillTime)})
+			break
+		}
+		n := min(left, chunk)
+		if err = p.pace(ctx, n*s.RecordSize()); err == nil {
+			err = cmp.Or(s.fill(ctx, store, n), store.SyncBlocks())
+		}
+	}
+	if err = errors.Join(err, store.Close()); err != nil || !s.steady.Cold {
+		return err
+	}
+	// A server has long had its oldest block in memory.
+	for i, path := range writeback.Blocks(store.Dir()) {
+		if i == 0 {
+			continue
+		}
+		cache, err := evictFile(path)
+		if errors.Is(err, volume.ErrNotSupported) {
+			cache.Unknown, err = evictionUnsupported, nil
+		}
+		if p.note(cache); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fillNew stores the messages that are not written back at the start, and loads the oldest block.
+func (s *replayStream) fillNew(ctx context.Context) error {
+	if err := s.fill(ctx, s.store, s.steady.Dirty); err != nil {
+		return err
+	}
+	state := s.store.State()
+	s.prefilled = state.LastSeq
+	if s.steady.Prefill == 0 {
+		return nil
+	}
+	_, err := s.store.LoadMsg(state.FirstSeq)
+	return err
+}
+
+// fill appends messages to a store. They visit the keys in order.
+func (s *replayStream) fill(ctx context.Context, store *natsfs.Store, count int64) error {
+	first := int64(store.State().LastSeq)
+	for n := first; n < first+count; n++ {
+		slot := n
+		if s.Keys > 0 {
+			slot %= int64(s.Keys)
+		}
+		if _, err := store.StoreMsg(s.Subject(slot), nil, s.group.payload.message(n)); err != nil || ctx.Err() != nil {
+			return cmp.Or(err, context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+// writebackStores returns the stores whose blocks age while the load runs.
+func (r *replay) writebackStores() (stores []*writeback.Store) {
+	for _, s := range r.streams {
+		if s.Group.Rate == 0 && !s.steady.Cold {
+			continue
+		}
+		store := &writeback.Store{Dir: s.store.Dir(), Evict: s.steady.Cold, DirtyBytes: s.steady.Dirty * s.RecordSize()}
+		if s.steady.Dirty > 0 {
+			store.DirtyFor = measure.Duration(float64(s.steady.Dirty) * float64(s.Group.Count) / s.Group.Rate)
+		}
+		stores = append(stores, store)
+		for _, g := range raftGroups([]*replayStream{s}) {
+			stores = append(stores, &writeback.Store{Dir: g.Log().Dir()})
+		}
+	}
+	return stores
+}
+
+// coldBytes returns the bytes of cold blocks that the stream's limit and its consumers have moved through, and
+// the most that they can have loaded beyond that, since they load whole blocks.
+func (s *replayStream) coldBytes() (passed, ahead int64) {
+	if !s.steady.Cold {
+		return 0, 0
+	}
+	var messages, readers int64
+	if s.steady.Limit > 0 {
+		stored := s.stored.Load()
+		messages, readers = stored-int64(float64(stored)*s.Group.EraseRate/s.Group.Rate), 1
+	}
+	furthest := map[int]int64{} // by consumer group, whose members share the blocks
+	for _, c := range s.consumers {
+		if c.cursor.Rate > 0 {
+			furthest[c.Audience] = max(furthest[c.Audience], c.passed.Load())
+		}
+	}
+	for _, n := range furthest {
+		messages, readers = messages+n, readers+1
+	}
+	return messages * s.RecordSize(), readers * s.blockSize
+}

@@ -1,0 +1,29 @@
+package evaluate
+
+import (
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// Startup is the time that a server needs to start, in seconds.
+type Startup struct {
+	Seconds float64
+	Cached  float64 // with a warm page cache
+}
+
+// cachedStartups has the metric with a warm page cache for each start-up time.
+var cachedStartups = map[measure.Metric]measure.Metric{
+	measure.Startup: measure.StartupCached, measure.CrashRecovery: measure.CrashRecoveryCached,
+}
+
+// StartupOf returns the start-up time that a metric measured. It is zero for any other metric, or without data.
+func StartupOf(run *results.Run, metric measure.Metric) Startup {
+	cached, isStartup := cachedStartups[metric]
+	if !isStartup {
+		return Startup{}
+	}
+	return Startup{run.Rounds.Readings(metric).Median(), run.Rounds.Readings(cached).Median()}
+}
+
+// CPUBound reports whether the CPUs set the time rather than the volume: the fastest volume would not halve it.
+func (s Startup) CPUBound() bool { return s.Cached > s.Seconds/2 }
