@@ -31,6 +31,8 @@ type Replay struct {
 	// and LimitedBy to the resource that is too small for more.
 	Fraction  float64
 	LimitedBy measure.Resource
+	// Duration is that of a round, which Fit sets. A longer one reaches more blocks.
+	Duration time.Duration
 	// BesideLiveData limits the rate at which the streams are filled.
 	BesideLiveData bool
 }
@@ -38,6 +40,7 @@ type Replay struct {
 // replay is a running Replay.
 type replay struct {
 	workload workload.Workload // the part that runs
+	horizon  time.Duration     // see Replay.horizon
 	dir      string
 	key      natsfs.Key
 	server   *natsfs.Server
@@ -72,7 +75,7 @@ const setupConcurrency = 64
 // open creates the streams and consumers in dir. On an error it closes them.
 func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err error) {
 	r := &replay{
-		workload: p.running(), dir: dir, key: natsfs.NewKey(), stopLoad: func() {},
+		workload: p.running(), horizon: p.horizon(), dir: dir, key: natsfs.NewKey(), stopLoad: func() {},
 		started: make(chan struct{}), closed: make(chan struct{}),
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
@@ -90,7 +93,7 @@ func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err 
 	defer cancel()
 	fill := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
 	if p.BesideLiveData {
-		fill.rate = maxLiveBytesPerSecond / 2
+		fill.rate = maxLiveBytesPerSecond
 	}
 	err = r.create(timeoutCtx, fill)
 	switch {
@@ -124,12 +127,12 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 		err = forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, fill) })
 	}
 	if err == nil {
-		r.cache = fill.cache
-		err = forEach(ctx, len(r.streams), setupConcurrency, func(i int) error { return r.streams[i].open(ctx) })
+		err = forEach(ctx, len(r.streams), setupConcurrency, func(i int) error { return r.streams[i].open(ctx, fill) })
 	}
 	if err != nil {
 		return err
 	}
+	r.cache = fill.cache
 	return forEach(ctx, len(consumers), setupConcurrency, func(i int) error { return consumers[i].open(ctx) })
 }
 

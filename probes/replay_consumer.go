@@ -89,7 +89,7 @@ type nextFunc func() (seq uint64, stored time.Time, err error)
 // behind moves reader to the consumer's cursor and loads that block. The result yields old messages at the
 // cursor's rate, with the time at which each is due in place of that at which it was stored.
 func (c *replayConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
-	s, start := c.stream, min(c.cursor.Start, c.stream.prefilled)
+	s, start := c.stream, max(1, min(c.cursor.Start, c.stream.prefilled))
 	if _, err := s.store.LoadMsg(start); err != nil {
 		return nil, err
 	}

@@ -70,17 +70,7 @@ func (s *replayStream) fillOld(ctx context.Context, p *prefiller) error {
 	if err != nil {
 		return err
 	}
-	chunk := max(1, prefillChunk/s.RecordSize())
-	for left := count; left > 0 && err == nil; left -= chunk {
-		if time.Now().After(p.deadline) {
-			p.note(&measure.Cache{Unknown: fmt.Sprintf("the streams were not full after %v", maxPrefillTime)})
-			break
-		}
-		n := min(left, chunk)
-		if err = p.pace(ctx, n*s.RecordSize()); err == nil {
-			err = cmp.Or(s.fill(ctx, store, n), store.SyncBlocks())
-		}
-	}
+	err = s.fill(ctx, p, store, count, store.SyncBlocks)
 	if err = errors.Join(err, store.Close()); err != nil || !s.steady.Cold {
 		return err
 	}
@@ -101,21 +91,39 @@ func (s *replayStream) fillOld(ctx context.Context, p *prefiller) error {
 }
 
 // fillNew stores the messages that are not written back at the start, and loads the oldest block.
-func (s *replayStream) fillNew(ctx context.Context) error {
-	if err := s.fill(ctx, s.store, s.steady.Dirty); err != nil {
+func (s *replayStream) fillNew(ctx context.Context, p *prefiller) error {
+	if err := s.fill(ctx, p, s.store, s.steady.Dirty, func() error { return nil }); err != nil {
 		return err
 	}
 	state := s.store.State()
 	s.prefilled = state.LastSeq
-	if s.steady.Prefill == 0 {
+	if s.steady.Prefill == 0 || state.Msgs == 0 {
 		return nil
 	}
 	_, err := s.store.LoadMsg(state.FirstSeq)
 	return err
 }
 
-// fill appends messages to a store. They visit the keys in order.
-func (s *replayStream) fill(ctx context.Context, store *natsfs.Store, count int64) error {
+// fill appends messages to a store in chunks, and calls done after each. It ends early at the deadline.
+func (s *replayStream) fill(
+	ctx context.Context, p *prefiller, store *natsfs.Store, count int64, done func() error,
+) (err error) {
+	chunk := max(1, prefillChunk/s.RecordSize())
+	for left := count; left > 0 && err == nil; left -= chunk {
+		if time.Now().After(p.deadline) {
+			p.note(&measure.Cache{Unknown: fmt.Sprintf("the streams were not full after %v", maxPrefillTime)})
+			break
+		}
+		n := min(left, chunk)
+		if err = p.pace(ctx, n*s.RecordSize()); err == nil {
+			err = cmp.Or(s.append(ctx, store, n), done())
+		}
+	}
+	return err
+}
+
+// append appends messages to a store. They visit the keys in order.
+func (s *replayStream) append(ctx context.Context, store *natsfs.Store, count int64) error {
 	first := int64(store.State().LastSeq)
 	for n := first; n < first+count; n++ {
 		slot := n
@@ -135,11 +143,10 @@ func (r *replay) writebackStores() (stores []*writeback.Store) {
 		if s.Group.Rate == 0 && !s.steady.Cold {
 			continue
 		}
-		store := &writeback.Store{Dir: s.store.Dir(), Evict: s.steady.Cold, DirtyBytes: s.steady.Dirty * s.RecordSize()}
-		if s.steady.Dirty > 0 {
-			store.DirtyFor = measure.Duration(float64(s.steady.Dirty) * float64(s.Group.Count) / s.Group.Rate)
-		}
-		stores = append(stores, store)
+		stores = append(stores, &writeback.Store{
+			Dir: s.store.Dir(), Evict: s.steady.Cold,
+			DirtyBytes: s.steady.Dirty * s.RecordSize(), DirtyFor: s.steady.DirtyFor,
+		})
 		for _, g := range raftGroups([]*replayStream{s}) {
 			stores = append(stores, &writeback.Store{Dir: g.Log().Dir()})
 		}

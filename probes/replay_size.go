@@ -37,6 +37,9 @@ const (
 // share returns the share of the workload that runs, above 0 and up to 1.
 func (p Replay) share() float64 { return cmp.Or(p.Fraction, 1) }
 
+// horizon returns the time for which the streams and their space are planned.
+func (p Replay) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
+
 // scaled returns the share of the workload that runs. Each stream and consumer keeps its load, until
 // only one of its group is left.
 func (p Replay) scaled() workload.Workload {
@@ -95,24 +98,26 @@ func streamBytes(g workload.StreamGroup, content workload.SteadyState) int64 {
 
 // replayFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
 // compacted or removed, and the small files.
-func replayFootprint(w workload.Workload) Footprint {
+func replayFootprint(w workload.Workload, horizon time.Duration) Footprint {
 	const filesPerAsset, bytesPerFile, slack = 24, 4096, 16 << 20
 	// A later stream of a group needs no more than an earlier one, so that a few can stand for the rest.
 	const samples = 16
 	all := Footprint{Files: 64}
 	for i, g := range w.Streams {
 		block := int64(natsfs.StreamBlockSize(limitsOf(w.Server, g)))
+		written := int64(g.ByteRate()*horizon.Seconds())/int64(g.Count) + g.BatchSize()*g.RecordSize() // per stream
 		for position, step := 0, 1; position < g.Count; position, step = position+step, max(1, position/samples) {
 			streams := int64(min(step, g.Count-position))
-			content := w.SteadyState(i, position, max(1, block/g.RecordSize()), workload.ColdAge)
+			content := w.SteadyState(i, position, max(1, block/g.RecordSize()), horizon)
 			stream := streamBytes(g, content)
-			if content.Limit > 0 { // the oldest block stays until its last message is deleted
-				stream += min(block, max(stream, 4*retainedBytes(g)/int64(g.Count)))
+			if content.Limit > 0 { // a block keeps its deleted and erased messages until its last one is deleted
+				stream += min(block, content.Skipped*g.RecordSize()+written)
+				stream += int64(float64(written) * g.EraseRate / g.Rate)
 			} else {
-				stream += stream/4 + min(2*stream, slack)
+				stream += stream/4 + min(2*max(stream, written), slack)
 			}
 			if g.Replicated() {
-				stream += min(2*retainedBytes(g)/int64(g.Count), slack)
+				stream += min(2*written, slack)
 			}
 			all = all.Plus(Footprint{streams * stream, 2 * streams * stream / (1 << 20)})
 		}
@@ -168,7 +173,7 @@ func replayCloseTimeout(w workload.Workload) time.Duration {
 // info adds what a replay needs to i.
 func (p Replay) info(i Info) Info {
 	w := p.running()
-	i.Footprint = i.Footprint.Plus(replayFootprint(w))
+	i.Footprint = i.Footprint.Plus(replayFootprint(w, p.horizon()))
 	i.Memory += workload.Sum(w, replayMemory)
 	i.ParallelIO += workload.Sum(w, assets)
 	i.Overhead += setupTimeout(w) + replayCloseTimeout(w)
@@ -185,7 +190,7 @@ func shortage(w workload.Workload, limits Limits) measure.Resource {
 		return measure.ResourceCPUs
 	case limits.Memory > 0 && workload.Sum(w, replayMemory) > limits.Memory*3/4:
 		return measure.ResourceMemory
-	case limits.Volume > 0 && replayFootprint(w).Bytes > limits.Volume/otherSteps:
+	case limits.Volume > 0 && replayFootprint(w, max(limits.Time, workload.ColdAge)).Bytes > limits.Volume/otherSteps:
 		return measure.ResourceSpace
 	case workload.Sum(w, assets) > maxAssets:
 		return measure.ResourceSetupTime
@@ -197,6 +202,7 @@ func shortage(w workload.Workload, limits Limits) measure.Resource {
 // if there are too many keys, because reports state the fraction with the demand.
 func (p *Replay) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
+	p.Duration = limits.Time
 	for p.share() > minFraction {
 		short := shortage(p.running(), limits)
 		if short == "" {

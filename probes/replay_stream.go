@@ -45,7 +45,7 @@ type streamOp struct {
 func newReplayStream(r *replay, stream *jsload.Stream) *replayStream {
 	s := &replayStream{replay: r, Stream: stream, group: r.groups[stream.GroupIndex], readers: map[uint64]int{}}
 	s.blockSize = int64(natsfs.StreamBlockSize(limitsOf(r.workload.Server, s.Group)))
-	s.steady = r.workload.SteadyState(s.GroupIndex, s.Position, max(1, s.blockSize/s.RecordSize()), workload.ColdAge)
+	s.steady = r.workload.SteadyState(s.GroupIndex, s.Position, max(1, s.blockSize/s.RecordSize()), r.horizon)
 	s.log.encode, s.log.apply = s.encode, s.apply
 	for _, c := range stream.Consumers {
 		s.consumers = append(s.consumers, newReplayConsumer(s, c))
@@ -85,11 +85,11 @@ func (s *replayStream) waitsForFsync() bool    { return s.workload.Server.WaitsF
 func (s *replayStream) syncsEachMessage() bool { return s.workload.Server.SyncsEachMessage(s.Group) }
 
 // open opens the store, completes its content, and starts its Raft group.
-func (s *replayStream) open(ctx context.Context) (err error) {
+func (s *replayStream) open(ctx context.Context, p *prefiller) (err error) {
 	if s.store, err = s.server.OpenStream(s.storeConfig()); err != nil {
 		return err
 	}
-	if err := s.fillNew(ctx); err != nil {
+	if err := s.fillNew(ctx, p); err != nil {
 		return fmt.Errorf("fill stream %d: %w", s.Index, err)
 	}
 	if s.Group.Replicated() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"path/filepath"
 	"time"
 
@@ -32,7 +31,9 @@ const startupTimeout = time.Minute
 func (p *Startup) Info() Info {
 	assets := p.assets()
 	samples := Footprint{Bytes: maxSampleBytes + maxSampleBytes/4, Files: 4096}
-	samples.Bytes += int64(len(p.Workload.Streams)*maxSampleStreams) * 2 * int64(largestSize(p.Workload))
+	samples.Bytes += workload.Sum(p.Workload, func(g workload.StreamGroup) int64 {
+		return int64(min(g.Count, maxSampleStreams)) * g.RecordSize() // each has a whole number of messages
+	})
 	info := Info{
 		Metrics:   []measure.Metric{measure.Startup, measure.StartupCached},
 		Footprint: assets.footprint().Plus(samples), Memory: 2 * maxSampleBytes,
@@ -123,7 +124,7 @@ func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]mea
 		window.cold = window.cached
 	}
 	crash := assets.plus(rebuild).plus(window)
-	fullScan, err := s.extrapolate(ctx, []sampleGroup{largestStream(stores)}, scan)
+	fullScan, err := s.extrapolate(ctx, []sampleGroup{largestStream(w)}, scan)
 	if err != nil {
 		return nil, fmt.Errorf("scan a stream: %w", err)
 	}
@@ -159,14 +160,13 @@ func keyIndex(g workload.StreamGroup) sampleGroup {
 	return sampleGroup{g, float64(g.Stored)}
 }
 
-// largestStream returns the largest single stream of the groups.
-func largestStream(groups []sampleGroup) (largest sampleGroup) {
-	for _, g := range groups {
-		streams := float64(g.Count)
-		if bytes := g.bytes / streams; bytes > largest.bytes {
-			largest = sampleGroup{g.StreamGroup, bytes}
-			largest.Count, largest.Stored = 1, measure.Size(bytes)
-			largest.Keys = int(math.Ceil(float64(g.EffectiveKeys()) / streams))
+// largestStream returns the largest single stream of w whose size is known.
+func largestStream(w workload.Workload) (largest sampleGroup) {
+	for _, g := range w.Streams {
+		size, _ := g.FullSize()
+		if size /= measure.Size(g.Count); float64(size) > largest.bytes {
+			g.Count, g.Stored, g.Keys = 1, size, (g.EffectiveKeys()+g.Count-1)/g.Count
+			largest = sampleGroup{g, float64(size)}
 		}
 	}
 	return largest

@@ -19,9 +19,11 @@ const (
 const (
 	// smallWriteBytes is what a small write costs on a device: one block of the file system.
 	smallWriteBytes = 4096
-	// The kernel charges no process for the file system's journal. These are the most that are allowed for it: per
-	// fsync, which on ext4 took 2.8 writes and up to 43 kB in all, and per second for the periodic commit.
-	commitWrites, commitBytes, commitsPerSecond = 2, 40 << 10, 1
+	// The kernel charges no process for the file system's journal. On ext4, a commit took commitWrites and typically
+	// commitBytes, or up to twice as many. There is one per fsync at most, and a periodic one.
+	commitWrites, commitBytes, commitsPerSecond = 2, 20 << 10, 1
+	// foreignWrites is the multiple of the workload's own writes beyond which the device has another user.
+	foreignWrites = 1.25
 )
 
 // ioCounts are cumulative counts of a round.
@@ -160,15 +162,27 @@ func (m *demandMeter) measurements() []measure.Measurement {
 		demand(measure.DemandReadThroughput, m.readBytes(total), func(c ioCounts) float64 { return c.read }),
 		demand(measure.DemandFsyncs, total.fsyncs, nil),
 	}
-	if total.deviceWrites == 0 {
-		return append(all, demand(measure.DemandWriteThroughput, data, func(c ioCounts) float64 { return c.dirtied }))
+	if !m.deviceCountsOnlyUs(total, requested, data+2*commits*commitBytes) {
+		dirtied := func(c ioCounts) float64 { return c.dirtied }
+		return append(all, demand(measure.DemandWriteThroughput, data+commits*commitBytes, dirtied))
 	}
 	// The device shows how many fsyncs shared a commit, and how many writes the file system saved.
-	written := min(max(total.deviceBytes, data), data+commits*commitBytes)
+	written := min(max(total.deviceBytes, data), data+2*commits*commitBytes)
 	writes := min(max(total.deviceWrites, largeWrites), requested)
 	return append(all,
 		demand(measure.DemandWriteThroughput, written, func(c ioCounts) float64 { return c.deviceBytes }),
 		demand(measure.DemandDeviceIOPS, writes, func(c ioCounts) float64 { return c.deviceWrites }))
+}
+
+// deviceCountsOnlyUs reports whether the device is visible, and did not do much more than the writes and bytes that
+// the round can have caused. It may also have written what was dirty at the start.
+func (m *demandMeter) deviceCountsOnlyUs(total ioCounts, writes, bytes float64) bool {
+	dirty := 0.0
+	for _, s := range m.round.streams {
+		dirty += float64(s.steady.Dirty * s.RecordSize())
+	}
+	fewWrites := total.deviceWrites <= foreignWrites*(writes+dirty/workload.RequestSize)
+	return total.deviceWrites > 0 && fewWrites && total.deviceBytes <= foreignWrites*(bytes+dirty)
 }
 
 // series returns a count per second in each interval, for the part of the workload that ran.

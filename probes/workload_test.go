@@ -94,7 +94,8 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 	}
 	for name, tt := range map[string]struct{ writes, bytes, wantIOPS, wantThroughput float64 }{
 		"only the workload":     {4200, 27e6, 420, 2.7e6},
-		"another program":       {90_000, 900e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtied + 50*commitBytes) / seconds},
+		"another program":       {90_000, 900e6, 0, (own.dirtied + 50*commitBytes) / seconds},
+		"a few more writes":     {4500, 30e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtied + 100*commitBytes) / seconds},
 		"writeback is deferred": {50, 1e6, 100 / seconds, own.dirtied / seconds},
 	} {
 		if iops, throughput := demand(tt.writes, tt.bytes); iops != tt.wantIOPS || throughput != tt.wantThroughput {

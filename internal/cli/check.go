@@ -50,7 +50,7 @@ other two servers of its 3-node test cluster.
 
 The default workload is 1,000 msg/s of 1 KiB, 4 streams (R3) and 43 consumers;
 the workload flags change it, and a profile can have several groups of streams.
-A check takes about 80 seconds, or 30 with --profile quick, and up to 4 minutes
+A check takes about 80 seconds, or 35 with --profile quick, and up to 4 minutes
 more on a slow volume. --duration makes every round longer or shorter.
 
 With nats://HOST or --context, the workload runs on that cluster for 130 s, on

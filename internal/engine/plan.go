@@ -243,7 +243,7 @@ func (p *planner) prepare(purpose results.Purpose, w workload.Workload, needsAck
 		switch {
 		case !described.UnderLoad():
 			c.Run.Steps = append(c.Run.Steps, described)
-			c.Run.Rounds = append(c.Run.Rounds, p.plan.Check.Rounds.OfStep(s.Name)...)
+			c.Run.Rounds = append(c.Run.Rounds, reusableRounds(&p.plan.Check, described)...)
 			continue
 		case isCluster && !needsCluster, purpose != results.Confirming && described.Measures(measure.Startup):
 			continue
@@ -260,6 +260,20 @@ func (p *planner) prepare(purpose results.Purpose, w workload.Workload, needsAck
 		return c.Run.StepOf(t.Metric).Name == ""
 	})
 	return c, nil
+}
+
+// reusableRounds returns the rounds of a step of the check that a trial can use. The trial has its own canary, so
+// it could not tell which rounds of a capacity fell into a stall.
+func reusableRounds(check *results.Run, step results.Step) (rounds measure.Rounds) {
+	for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
+		if step.Measures(m) {
+			rounds = append(rounds, evaluate.CapacityOf(&check.Recording, m).Readings.Rounds()...)
+		}
+	}
+	if rounds == nil {
+		return check.Rounds.OfStep(step.Name)
+	}
+	return rounds
 }
 
 func shorten(d time.Duration, share float64) time.Duration {

@@ -85,16 +85,16 @@ func (g StreamGroup) DeletesOldest() bool {
 	return !g.drained() && g.Config.MaxMsgsPerSubject == 0 && g.keptRate() > 0
 }
 
-// ColdRate returns the msg/s at which consumers of c move through cold blocks, over all streams of g. It
-// is 0 if they read from the page cache.
+// ColdRate returns the msg/s at which consumers of c move through the cold blocks of each stream that they read.
+// It is 0 if they read from the page cache.
 func (g StreamGroup) ColdRate(c ConsumerGroup) float64 {
 	switch {
-	case g.Small(), g.Config.MaxMsgsPerSubject > 0:
+	case g.Small(), g.Config.MaxMsgsPerSubject > 0, c.Count == 0:
 		return 0
 	case time.Duration(c.Lag) >= WritebackAge:
-		return g.Rate
+		return g.Rate / float64(g.Count)
 	}
-	return c.ReplayRate
+	return c.ReplayRate / float64(min(c.Count, g.Count))
 }
 
 // ColdReadRate returns the bytes per second that g reads from the volume: the messages that its limits
@@ -105,7 +105,7 @@ func (g StreamGroup) ColdReadRate() float64 {
 		rate = g.keptRate()
 	}
 	for _, c := range g.Consumers {
-		rate += g.ColdRate(c) * min(1, float64(c.Count)/float64(g.Count))
+		rate += g.ColdRate(c) * float64(min(c.Count, g.Count))
 	}
 	return rate * float64(g.RecordSize())
 }
@@ -129,8 +129,9 @@ type SteadyState struct {
 	Skipped int64
 	// Limit is the number of messages beyond which the stream deletes its oldest; 0 if it does not.
 	Limit int64
-	// Dirty are the newest of Prefill, which the kernel has not written back yet.
-	Dirty int64
+	// Dirty are the newest of Prefill, those of the last DirtyFor, which the kernel has not written back yet.
+	Dirty    int64
+	DirtyFor time.Duration
 	// Cold reports that the blocks between the oldest and the dirty ones are not in the page cache.
 	Cold bool
 	// Cursors has one element for each consumer group.
@@ -154,9 +155,10 @@ type Cursor struct {
 // horizon needs no whole blocks.
 func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.Duration) SteadyState {
 	g := w.Streams[group]
-	streams := float64(g.Count)
-	messages := func(rate float64, period time.Duration) int64 { return int64(math.Ceil(rate * period.Seconds())) }
-	s, rate := SteadyState{Cursors: make([]Cursor, len(g.Consumers))}, g.keptRate()/streams
+	s := SteadyState{Cursors: make([]Cursor, len(g.Consumers))}
+	rate, phase := g.keptRate()/float64(g.Count), w.phase(group, position)
+	// Of many quiet streams, only the first few get a message in a period.
+	messages := func(rate float64, period time.Duration) int64 { return int64(rate*period.Seconds() + 1 - phase) }
 
 	var zones []int64 // of the readers, from the oldest messages on
 	fastest := 0.0
@@ -165,9 +167,9 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 	}
 	zoneOf := map[int]int{} // by consumer group
 	for i, c := range g.Consumers {
-		if pace := g.ColdRate(c) / streams; pace > 0 && position < c.Count {
+		if pace := g.ColdRate(c); pace > 0 && position < c.Count {
 			if s.Cursors[i].Rate = pace; c.ReplayRate > 0 {
-				s.Cursors[i].Span = messages(pace, ColdAge)
+				s.Cursors[i].Span = max(1, messages(pace, ColdAge))
 			}
 			zoneOf[i], fastest = len(zones), max(fastest, pace)
 			zones = append(zones, messages(rate, ColdAge)+s.Cursors[i].Span)
@@ -177,16 +179,15 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 		return s
 	}
 
-	phase := w.phase(group, position)
-	left := max(1, int64(phase*float64(perBlock))) // of the oldest block
+	left := phase * float64(perBlock) // of the oldest block
 	if position == 0 && group == w.mostColdReads() {
-		const firstLoad = 4 * time.Second // even a short run measures one cold load
-		left = min(left, messages(fastest, firstLoad))
+		const firstLoad = 4 // seconds; even a short run measures one cold load
+		left = min(left, fastest*firstLoad)
 	}
 	var needed, skipped int64
 	for i := range zones {
-		if left <= messages(fastest, horizon) {
-			zones[i], skipped = zones[i]+perBlock, perBlock-left
+		if left < fastest*horizon.Seconds() {
+			zones[i], skipped = zones[i]+perBlock, perBlock-int64(math.Ceil(left))
 		}
 		needed += zones[i]
 	}
@@ -194,21 +195,23 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 	if size, known := g.FullSize(); known {
 		held = min(held, int64(size)/int64(g.Count)/g.RecordSize())
 	}
-	held = max(held, 2*g.BatchSize())
 	if s.Cold = !g.Small(); !s.Cold || held < perBlock {
 		skipped = 0
 	}
 	if s.Prefill, s.Skipped = skipped+held, skipped; g.DeletesOldest() {
-		s.Limit = held
+		s.Limit = max(held, g.BatchSize())
 	}
 	for i, zone := range zoneOf {
 		var before int64
 		for _, n := range zones[:zone] {
 			before += n
 		}
-		s.Cursors[i].Start = uint64(1 + skipped + int64(float64(before)*min(1, float64(held)/float64(needed))))
+		s.Cursors[i].Start = uint64(1 + skipped + int64(float64(before)*float64(held)/float64(max(1, needed))))
 	}
-	s.Dirty = min(held, messages(rate, w.Server.dirtyTime(g, float64(perBlock)/rate, phase)))
+	s.DirtyFor = w.Server.dirtyTime(g, float64(perBlock)/rate, phase)
+	if s.Dirty = messages(rate, s.DirtyFor); s.Dirty > held {
+		s.Dirty, s.DirtyFor = held, measure.Duration(float64(held)/rate)
+	}
 	return s
 }
 

@@ -40,6 +40,7 @@ func TestFullSizeAndColdReads(t *testing.T) {
 		"a short lag":        {func(g *StreamGroup) { g.Consumers[0].Lag = minute / 6 }, unknown, 400e3},
 		"a lag on one":       {func(g *StreamGroup) { g.Consumers[0] = ConsumerGroup{Count: 1, Lag: minute} }, unknown, 500e3},
 		"a replay when idle": {func(g *StreamGroup) { g.Rate, g.Consumers[0].ReplayRate = 0, 3000 }, unknown, 3e6},
+		"a replay of one":    {func(g *StreamGroup) { g.Consumers[0] = ConsumerGroup{Count: 1, ReplayRate: 3000} }, unknown, 3.4e6},
 		"a work queue's backlog": {
 			func(g *StreamGroup) { g.Config.Retention, g.Consumers[0].Lag = RetentionWorkQueue, minute }, 24e6, 400e3,
 		},
@@ -101,11 +102,14 @@ func TestStreamsAreOutOfPhase(t *testing.T) {
 func TestQuietStreamsAreNotFilled(t *testing.T) {
 	const perBlock = 8000
 	for rate, want := range map[float64]int{1000: 6, 1: 1} {
-		full := 0
+		full, dirty := 0, 0.0
 		for _, s := range steadyStates(busyGroup(func(g *StreamGroup) { g.Count, g.Rate = 1000, rate }), perBlock) {
-			if s.Prefill > perBlock {
+			if dirty += float64(s.Dirty); s.Prefill > perBlock {
 				full++
 			}
+		}
+		if dirty > 30*rate {
+			t.Errorf("%v msg/s: %v messages are dirty, want at most those of 30 s", rate, dirty)
 		}
 		if full != want {
 			t.Errorf("%v msg/s: %d of 1,000 streams have whole blocks, want %d", rate, full, want)

@@ -72,16 +72,16 @@ func CapacityOf(rec *results.Recording, metric measure.Metric) Capacity {
 }
 
 // capacityOf is CapacityOf for any rate of some readings. A round that fell into an I/O stall shows the stall and
-// not the capacity, so it is left out. If all did, the best one counts.
+// not the capacity, so it is left out. If all planned rounds did, the volume has no other state, and the best counts.
 func capacityOf(
 	rec *results.Recording, metric measure.Metric, all measure.Readings, rate func(measure.Reading) float64,
 ) Capacity {
 	c, stalls := Capacity{Metric: metric}, rec.Rounds.Readings(measure.IOStall).Stalls()
-	if len(all) == 0 {
-		return c
-	}
 	c.Readings = all.Where(func(r measure.Reading) bool { return !slices.ContainsFunc(stalls, r.Overlaps) })
 	if len(c.Readings) == 0 {
+		if len(all) < max(1, rec.StepOf(metric).Rounds) {
+			return c
+		}
 		best := slices.MaxFunc(all, func(a, b measure.Reading) int { return cmp.Compare(rate(a), rate(b)) })
 		c.Readings = measure.Readings{best}
 	}

@@ -63,6 +63,7 @@ func TestCapacity(t *testing.T) {
 		"the median":             {[]float64{900, 3000, 1000}, nil, 1000},
 		"most rounds in a stall": {[]float64{3000, 20, 30, 3000, 22}, []float64{9.5, 20.5, 39}, 3000},
 		"all rounds in a stall":  {[]float64{20, 2500, 30}, []float64{0, 10.9, 20}, 2500},
+		"both rounds so far":     {[]float64{20, 30}, []float64{0, 10}, 0},
 		"one slow round":         {[]float64{3000, 3000, 3000, 3000, 22}, nil, 3000},
 		"a credit runs out":      {[]float64{3000, 3000, 3000, 300, 290}, nil, 300},
 	} {
@@ -70,7 +71,7 @@ func TestCapacity(t *testing.T) {
 		for i, r := range rounds {
 			rounds[i] = at(10*float64(i), r)
 		}
-		runtest.AddStep(run, "write-iops", rounds...)
+		runtest.AddStep(run, "write-iops", rounds...).Rounds = max(3, len(rounds))
 		addStalls(run, tt.stalls...)
 		if got := evaluate.CapacityOf(&run.Recording, measure.WriteIOPS).Value; got != tt.want {
 			t.Errorf("%s: %v IOPS, want %v", name, got, tt.want)

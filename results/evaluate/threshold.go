@@ -141,6 +141,10 @@ func (c *check) compareRate() {
 		x, _ := c.Threshold.Stat.Of(r)
 		return x
 	})
+	if len(found.Readings) == 0 {
+		c.Outcome = NotMeasured
+		return
+	}
 	c.compareValue(found.Value)
 	c.qualify(found, c.violating())
 }

@@ -223,7 +223,7 @@ var definitions = []Definition{
 	{CatchupDeliveryRate, "delivery rate during catch-up", PerSecond, 0, "messages that all consumers received"},
 
 	{DemandDeviceIOPS, "demand: IOPS on the device", PerSecond, 0,
-		"the device's write requests, up to demand_process_iops; absent if the device is not visible"},
+		"the device's write requests, up to demand_process_iops; absent if the device is not visible or has other users"},
 	{DemandProcessIOPS, "demand: IOPS requested", PerSecond, 0,
 		"state writes, fsyncs with their journal commits, and writes of 256 KiB that the stores asked for"},
 	{DemandWriteThroughput, "demand: write throughput", BytesPerSecond, 0,

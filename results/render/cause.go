@@ -65,7 +65,8 @@ func (d *description) describeCause(run *results.Run) {
 			d.evidence = []string{"the fsync rate is below the message rate"}
 		}
 		d.evidence = append(d.evidence, d.volumeEvidence(run.Volume)...)
-		if d.fix == "" || d.Incident != nil && (c.Name == cause.Throttle || c.Name == cause.Blocked) {
+		stalled, aboveDevice := d.Incident != nil || d.Stalls != nil, c.Name == cause.Throttle || c.Name == cause.Blocked
+		if d.fix == "" || stalled && aboveDevice {
 			d.fix = cmp.Or(d.specificFix(run), fixes[c.Name])
 		}
 	}
@@ -75,12 +76,13 @@ func (d *description) describeCause(run *results.Run) {
 func (d *description) describeStartupCause(run *results.Run) {
 	const probePeriod = 10 // seconds, in the NATS Helm chart
 	s := evaluate.StartupOf(run, d.Metric())
-	d.evidence = []string{"with a warm page cache it takes " + measure.FormatValue(s.Cached, measure.Seconds)}
+	d.evidence = []string{"with a warm page cache it takes " + formatLongTime(s.Cached)}
 	faster, less := "a volume with more read throughput", "store less on each server"
-	if s.CPUBound() {
-		if faster = "faster or more CPUs (a faster volume does not help)"; run.Workload.Server.Encrypted() {
-			d.evidence[0] += ", which includes decryption"
-		}
+	if !d.Threshold.Passes(s.Cached) {
+		faster = "faster or more CPUs (a faster volume is not enough)"
+	}
+	if run.Workload.Server.Encrypted() {
+		d.evidence[0] += ", which includes decryption"
 	}
 	if d.Metric() == measure.Startup {
 		less = "shorten duplicate_window"

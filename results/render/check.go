@@ -195,9 +195,12 @@ func (r Check) thresholdsPart() page.Part {
 			"with writes and reads added.")
 	}
 	if seconds := r.Run.Rounds.Readings(measure.FullScan).Median(); seconds > 0 {
-		footnotes = append(footnotes, fmt.Sprintf("A full scan of the largest stream takes %s: "+
-			"a new filtered consumer or source can block its publishes for that long.",
-			measure.FormatValue(seconds, measure.Seconds)))
+		stream := "the largest stream"
+		if unknownSizes(r.Run.Workload) != nil {
+			stream += " of known size"
+		}
+		footnotes = append(footnotes, fmt.Sprintf("A full scan of %s takes %s: a new filtered consumer or source "+
+			"can block its publishes for that long.", stream, formatLongTime(seconds)))
 	}
 	p.Rest = strings.Join(footnotes, " ")
 	return p

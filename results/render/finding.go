@@ -146,8 +146,8 @@ func formatObserved(f evaluate.Finding) string {
 		return missing
 	}
 	value := formatValue(*f.Value, f.Threshold.BaseUnit())
-	if inMinutes(*f.Threshold) && *f.Value >= 60 {
-		value = formatCount(*f.Value/60) + " min"
+	if inMinutes(*f.Threshold) {
+		value = formatLongTime(*f.Value)
 	}
 	switch {
 	case f.AtLeast && f.Metric().Is(measure.Share):
@@ -358,10 +358,12 @@ func (d *description) describeSlowdown(run *results.Run) {
 func (d *description) describeRecurringStalls() {
 	d.title = "Recurring I/O stalls"
 	d.impact = "every stream and Raft log on the volume waits for each stall, so acks are that late"
-	d.fix = "find what pauses the volume at that period, such as snapshots, replication or another tenant; " +
-		"more IOPS or throughput do not help"
-	d.reasons = []string{fmt.Sprintf("%d stalls of about %s, every %s", d.Stalls.Count,
-		formatSeconds(d.Stalls.Length), formatSeconds(d.Stalls.Period))}
+	d.fix = "find what pauses the volume at those times, such as snapshots, replication or another tenant"
+	period := "every " + formatLongTime(d.Stalls.Period)
+	if d.Stalls.Count == 2 { // one gap is no period
+		period = formatLongTime(d.Stalls.Period) + " apart"
+	}
+	d.reasons = []string{fmt.Sprintf("%d stalls of about %s, %s", d.Stalls.Count, formatSeconds(d.Stalls.Length), period)}
 }
 
 type incidentText struct{ title, impact, fix string }

@@ -176,3 +176,29 @@ func TestWarningOfRoundIsQuoted(t *testing.T) {
 	checkContains(t, outputWith(t, NewCheck(inconclusiveRun(t)), "text", Options{Detail: Full}),
 		"fsync: the first round was cold")
 }
+
+// A slow start names the setting that would allow it, and what sets its time.
+func TestSlowStartup(t *testing.T) {
+	for cached, want := range map[float64][]string{
+		100:  {"(set by the volume)", "failureThreshold to at least 240", "duplicate_window", "more read throughput"},
+		1100: {"(set by the CPUs)", "CPU speed", "18.3 min", "a faster volume is not enough"},
+	} {
+		run := passRun(t)
+		addStartup(t, run, 1200, cached)
+		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{})), " "), want...)
+	}
+}
+
+// With a known size the report has the time of a full scan, and without one it lists that as not tested.
+func TestFullScan(t *testing.T) {
+	for stored, want := range map[measure.Size]string{
+		0:    "lagging or replaying consumers, start-up after a crash and full scans (use --stored)",
+		90e9: "A full scan of the largest stream takes 14 min",
+	} {
+		run := workloadRun(t)
+		if run.Workload.Streams[0].Stored = stored; stored > 0 {
+			runtest.AddScalar(run, measure.FullScan, 840)
+		}
+		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{})), " "), want)
+	}
+}

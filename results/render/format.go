@@ -64,6 +64,14 @@ func formatOptional(x *float64, unit measure.Unit) string {
 
 func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
+// formatLongTime formats a time that may take from milliseconds to hours.
+func formatLongTime(seconds float64) string {
+	if seconds >= 60 {
+		return formatCount(seconds/60) + " min"
+	}
+	return formatValue(seconds, measure.Seconds)
+}
+
 func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
 
 func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }

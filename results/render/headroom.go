@@ -63,7 +63,7 @@ func formatResource(h evaluate.Headroom, x float64) string {
 	case h.Resource == measure.BlockWrite:
 		return formatCount(x*1e3) + " ms"
 	case h.Resource == measure.Startup, h.Resource == measure.CrashRecovery:
-		return measure.FormatValue(x, measure.Seconds)
+		return formatLongTime(x)
 	case h.IsTime():
 		return formatCount(x) + " s"
 	case h.Resource == measure.PublishRate:

@@ -151,7 +151,7 @@ func coldReadsNotTested(w workload.Workload) (items []string) {
 	if !hasOldReaders(w) {
 		items = append(items, "lagging or replaying consumers")
 	}
-	isBucket := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && !g.Small() }
+	isBucket := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV }
 	if slices.ContainsFunc(w.Streams, isBucket) {
 		items = append(items, "KV buckets beyond the page cache")
 	}
@@ -161,13 +161,7 @@ func coldReadsNotTested(w workload.Workload) (items []string) {
 // startupNotTested lists the start-up times that a run lacks.
 func startupNotTested(run *results.Run) []string {
 	const afterCrash = "start-up after a crash and full scans"
-	var unknown []string
-	for _, g := range run.Workload.Streams {
-		if _, known := g.FullSize(); !known {
-			unknown = append(unknown, g.Name)
-		}
-	}
-	switch {
+	switch unknown := unknownSizes(run.Workload); {
 	case run.StepOf(measure.Startup).Name == "":
 		return []string{"start-up"}
 	case len(run.Workload.Streams) == 1 && run.Workload.KnownSize() == 0:
@@ -176,6 +170,16 @@ func startupNotTested(run *results.Run) []string {
 		return []string{afterCrash + " of " + strings.Join(unknown, " and ") + " (set stored)"}
 	}
 	return nil
+}
+
+// unknownSizes returns the names of the groups of w whose size is unknown.
+func unknownSizes(w workload.Workload) (names []string) {
+	for _, g := range w.Streams {
+		if _, known := g.FullSize(); !known {
+			names = append(names, g.Name)
+		}
+	}
+	return names
 }
 
 // hasOldReaders reports whether any consumer of w reads cold blocks.

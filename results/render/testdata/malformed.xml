@@ -67,8 +67,8 @@ Fix: rerun with a longer --duration, and see every measurement with --verbose
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="server restart under load, p99.9" classname="storebench.small.overall" time="0.000">
-			<error message="no data: no round measured this metric, threshold &lt; 1 s" type="inconclusive"><![CDATA[server restart under load, p99.9
+		<testcase name="failover restart under load, p99.9" classname="storebench.small.overall" time="0.000">
+			<error message="no data: no round measured this metric, threshold &lt; 1 s" type="inconclusive"><![CDATA[failover restart under load, p99.9
 Threshold: restart.p99.9 < 1s
 Reason: no data: no round measured this metric
 Impact: No impact.
