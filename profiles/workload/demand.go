@@ -166,9 +166,10 @@ func (io *writes) add(s Server, g StreamGroup) {
 	if g.Replicated() {
 		logBytes = g.Rate * (float64(g.Size) + entryOverhead)
 	}
-	if age := s.DirtyAge(g).Seconds(); age > 0 { // what is deleted sooner is not written
+	if age := s.DirtyAge(g).Seconds(); age > 0 {
+		// What is deleted sooner is not written. These are the most that any lower rate writes.
 		logBytes = min(logBytes, streams*snapshotBytes/age)
-		if size, known := g.FullSize(); known {
+		if size, known := g.FullSize(); known && g.Config.Kind() != KindKV { // one old key keeps a whole block
 			streamBytes = min(streamBytes, float64(size)/age)
 		}
 	}

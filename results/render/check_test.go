@@ -27,7 +27,7 @@ func checkSummary(t *testing.T, r Check) {
 		starts = append(starts, "Workload ", "LATENCY ")
 	}
 	for _, f := range r.rows() {
-		title := thresholdTitle(f)
+		title := withDetail(thresholdTitle(f), r.basis(f))
 		if f.Metric().Is(measure.Operation) {
 			title = r.operationTitle(f.Metric(), f.Subject)
 		}

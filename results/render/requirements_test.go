@@ -19,7 +19,7 @@ func TestRequirementsReport(t *testing.T) {
 	thresholds := slices.DeleteFunc(p.Thresholds, func(t profiles.Threshold) bool { return !t.When.Holds(w) })
 	write := func(format string) string { return output(t, NewRequirements(w, thresholds, 1<<30), format) }
 	for _, format := range []string{"text", "markdown", "html"} {
-		checkContains(t, write(format), "MB/s (for crash recovery)", "136 GiB (for store)", "fsync latency of at most",
+		checkContains(t, write(format), "MB/s, crash recovery", "136 GiB (for store)", "fsync latency of at most",
 			"hard disk: 12 ms", "instance type")
 	}
 	checkWidth(t, write("text"))

@@ -193,7 +193,7 @@ thresholds:
 // workloadRuns cover the workload and server flags.
 func workloadRuns(t *testing.T) []flagRun {
 	const write, ack = measure.BlockWrite, measure.PublishAck
-	replay := lenientProfile(t, "1m", "workload, failover", write, measure.Election, measure.Restart,
+	replay := lenientProfile(t, "1m", "workload, failover, startup", write, measure.Election, measure.Restart,
 		measure.CrashRecovery)
 	cluster := lenientProfile(t, "12s", "workload, cluster", write, ack, measure.PublishRate)
 	alone := lenientProfile(t, "3s", "workload", write)
@@ -206,9 +206,9 @@ func workloadRuns(t *testing.T) []flagRun {
 	_, monitor := startJetStream(t, "A", "B")
 
 	return []flagRun{{name: "streams", flags: []flagCase{
-		{replay, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 2 }},
-		{"--duration=9s", write, func(r checkResult) bool {
-			return r.Profile.Duration == workload.Duration(9*time.Second) && r.StepOf(write).Seconds < 9
+		{replay, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 3 }},
+		{"--duration=12s", write, func(r checkResult) bool {
+			return r.Profile.Duration == workload.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
 		}},
 		{"--rate=100", write, func(r checkResult) bool { return near(r.sampleRate(write), 100) }},
 		{"--size=8KiB", write, func(r checkResult) bool { return r.group().Size == 8<<10 }},

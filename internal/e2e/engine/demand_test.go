@@ -12,7 +12,8 @@ import (
 )
 
 // The formula behind plan --requirements agrees with the demand that check measures. The loads are
-// light, so that the counts do not depend on the speed of the machine.
+// light, so that the counts do not depend on the speed of the machine, and so that their Raft logs reach the
+// disk: above that rate, the formula is an upper bound.
 func TestDemandFormula(t *testing.T) {
 	const (
 		tolerance = 0.25
@@ -23,10 +24,10 @@ func TestDemandFormula(t *testing.T) {
 		name, flags string
 		groups      []string
 	}{
-		{"stream", "--rate 500 --streams 2 --consumers 20", nil},
-		{"workqueue", "--kind workqueue --rate 500 --streams 2 --consumers 10", nil},
-		{"interest", "--kind interest --rate 500 --streams 2 --consumers 10 --fanout 2", nil},
-		{"kv", "--kind kv --rate 1000 --streams 4 --keys 10000 --consumers 100 --fanout 25", nil},
+		{"stream", "--rate 300 --streams 2 --consumers 20", nil},
+		{"workqueue", "--kind workqueue --rate 300 --streams 2 --consumers 10", nil},
+		{"interest", "--kind interest --rate 300 --streams 2 --consumers 10 --fanout 2", nil},
+		{"kv", "--kind kv --rate 600 --streams 4 --keys 10000 --consumers 100 --fanout 25", nil},
 		{"sync always", "--sync always --rate 40 --streams 1 --consumers 1", nil},
 		{
 			"sync always, R1 workqueue",

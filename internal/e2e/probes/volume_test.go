@@ -178,7 +178,25 @@ func TestRecoveryIsCold(t *testing.T) {
 		p := &probes.Failover{Replay: probes.Replay{Workload: w}}
 		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
 		requireColdCache(t, metric(t, measured, measure.Restart))
-		requireColdCache(t, metric(t, measured, measure.CrashRecovery))
+		crash := metric(t, run(t, &probes.Startup{Workload: w}, newEnv(t, volume.Path(), 0)), measure.CrashRecovery)
+		if requireColdCache(t, crash); *crash.Value < 0.25 {
+			t.Errorf("6 MB were recovered in %.3f s from a volume of 20 MB/s", *crash.Value)
+		}
+	}
+}
+
+// A full stream reads from the device what it deletes, and a small one reads nothing.
+func TestFullStreamReads(t *testing.T) {
+	t.Parallel()
+	for maxMsgs, cold := range map[int]bool{0: true, 500: false} {
+		w := newWorkload(syncDefault, 100)
+		g := &w.Streams[0]
+		g.Count, g.Size, g.Consumers, g.Config.MaxMsgs = 1, 16<<10, nil, maxMsgs
+		p := &probes.Workload{Replay: probes.Replay{Workload: w}}
+		reads := metric(t, run(t, p, newEnv(t, newVolume(t).Path(), 4*time.Second)), measure.DemandReadThroughput)
+		if fromDevice := reads.System.Device.ReadBytes; (fromDevice > 7e6) != cold || (*reads.Value > 1.5e6) != cold {
+			t.Errorf("max_msgs %d: the device read %d bytes, and the demand is %.0f B/s", maxMsgs, fromDevice, *reads.Value)
+		}
 	}
 }
 
