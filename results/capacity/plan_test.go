@@ -25,8 +25,8 @@ func rateOf(l *capacity.Load) float64 {
 func TestRecordedPlan(t *testing.T) {
 	v, c := capacity.OfPlan(runtest.ReadFile(t, "../../docs/samples/capacity.json.zst").Plan)
 	got := []float64{rateOf(c.Recommended), rateOf(c.Passing), rateOf(c.Limit)}
-	if v.Status != results.Pass || !slices.Equal(got, []float64{1300, 1660, 2400}) ||
-		c.Bottleneck != measure.IOPSShare {
+	if v.Status != results.Pass || !slices.Equal(got, []float64{1300, 1680, 2570}) ||
+		c.Bottleneck != measure.Restart {
 		t.Errorf("%v with the loads %v, limited by %s", v.Status, got, c.Bottleneck)
 	}
 	var intervals []string

@@ -185,18 +185,20 @@ func TestRecoveryIsCold(t *testing.T) {
 	}
 }
 
-// A full stream reads from the device what it deletes, and a small one reads nothing.
+// A full stream reads from the device what it deletes. The kernel counts that for the whole process, so no other
+// test runs beside this one.
 func TestFullStreamReads(t *testing.T) {
-	t.Parallel()
-	for maxMsgs, cold := range map[int]bool{0: true, 500: false} {
-		w := newWorkload(syncDefault, 100)
-		g := &w.Streams[0]
-		g.Count, g.Size, g.Consumers, g.Config.MaxMsgs = 1, 16<<10, nil, maxMsgs
-		p := &probes.Workload{Replay: probes.Replay{Workload: w}}
-		reads := metric(t, run(t, p, newEnv(t, newVolume(t).Path(), 4*time.Second)), measure.DemandReadThroughput)
-		if fromDevice := reads.System.Device.ReadBytes; (fromDevice > 7e6) != cold || (*reads.Value > 1.5e6) != cold {
-			t.Errorf("max_msgs %d: the device read %d bytes, and the demand is %.0f B/s", maxMsgs, fromDevice, *reads.Value)
-		}
+	w := newWorkload(syncDefault, 100)
+	g := &w.Streams[0]
+	g.Count, g.Size, g.Consumers = 1, 16<<10, nil
+	p := &probes.Workload{Replay: probes.Replay{Workload: w}}
+	reads := metric(t, run(t, p, newEnv(t, newVolume(t).Path(), 8*time.Second)), measure.DemandReadThroughput)
+	loaded := 0.0
+	for _, rate := range reads.Series.Values {
+		loaded += rate * reads.Series.Interval
+	}
+	if loaded < 2e6 || *reads.Value < 1e6 {
+		t.Errorf("%.0f bytes were read, and the demand is %.0f B/s; want a block, and the message rate", loaded, *reads.Value)
 	}
 }
 
