@@ -22,7 +22,7 @@ import (
 func TestHungVolume(t *testing.T) {
 	t.Parallel()
 	w := newWorkload(syncAlways, 1000)
-	w.Streams[0].Consumers[0].Count = 43
+	w.Streams[0].Consumers[0].Count, w.Streams[0].Stored = 43, 1<<20
 	for name, test := range map[string]struct {
 		probe   probes.Probe
 		latency measure.Metric
@@ -35,6 +35,9 @@ func TestHungVolume(t *testing.T) {
 			t.Parallel()
 			volume := newVolume(t)
 			wait := start(t, test.probe, newEnv(t, volume.Path(), 4*time.Second))
+			if name == "workload" { // a hang during its setup would leave no measurement
+				await(t, "the state of the last consumer", func() bool { return countFiles(volume.Path(), "o.dat") == 43 })
+			}
 			setFaults(t, volume, "hang after 1s for 10m")
 			measured, err := wait()
 			setFaults(t, volume)
@@ -42,6 +45,17 @@ func TestHungVolume(t *testing.T) {
 			requireAborted(t, measured, err, test.latency)
 		})
 	}
+}
+
+// countFiles returns the number of files with a name under dir, which may be changing.
+func countFiles(dir, name string) (n int) {
+	_ = filepath.WalkDir(dir, func(path string, _ os.DirEntry, _ error) error {
+		if filepath.Base(path) == name {
+			n++
+		}
+		return nil
+	})
+	return n
 }
 
 // The same holds for a hang during a periodic sync. Syncing two streams takes several slow flushes,
