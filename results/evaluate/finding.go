@@ -18,7 +18,7 @@ type Finding struct {
 	Outcome Outcome `json:"outcome"`
 	Reason  Reason  `json:"reason,omitempty"`
 
-	// Threshold is set for RuleThreshold. Its bound is absolute unless the demand is unknown.
+	// Threshold is set for RuleThreshold. Its bound is absolute.
 	Threshold *profiles.Threshold `json:"threshold,omitempty"`
 	// Subject is the stream group or the server that the finding is about; see measure.Measurement.
 	Subject string `json:"subject,omitempty"`
