@@ -94,8 +94,8 @@ var verdictCases = []verdictCase{
 	{name: "flush 1 ms, sync always", volume: faulty("flush 1ms"), args: syncAlways, want: pass},
 	{name: "flush 15 ms", volume: faulty("flush 15ms"), args: standard, want: warn, metric: "fsync", cause: cause.Device},
 	{name: "flush 15 ms, sync always", volume: faulty("flush 15ms"), args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
-	// Leadership moves to a real server with 50 ms flushes, and mostly does not with 100 ms.
-	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
+	// With 50 ms flushes, a real cluster failed over in time in one of two runs. With 100 ms, leadership mostly does not move.
+	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warnOrFail},
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), workload: manyGroups,
