@@ -39,7 +39,7 @@ func (p *Startup) Info() Info {
 		Footprint: assets.footprint().Plus(samples), Memory: 2 * maxSampleBytes,
 		Overhead: startupTimeout + 2*closeTimeout, ParallelIO: groupCreateConcurrency,
 	}
-	if p.Workload.KnownSize() > 0 {
+	if p.Workload.StoreSize() > 0 {
 		info.Metrics = append(info.Metrics, measure.CrashRecovery, measure.CrashRecoveryCached, measure.FullScan)
 	}
 	return info
@@ -93,10 +93,9 @@ func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]mea
 	var keys, windows, stores []sampleGroup
 	var windowBytes float64
 	for _, g := range w.Streams {
-		size, _ := g.FullSize()
 		window := g.WindowBytes(int64(natsfs.StreamBlockSize(limitsOf(w.Server, g))))
 		windows = append(windows, sampleGroup{g, window})
-		stores = append(stores, sampleGroup{g, max(float64(size), window)}) // an unknown size is at least that
+		stores = append(stores, sampleGroup{g, max(float64(g.StoreSize()), window)}) // an unknown size is at least that
 		windowBytes += window
 		keys = append(keys, keyIndex(g))
 	}
@@ -112,7 +111,7 @@ func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]mea
 	all := []measure.Measurement{
 		measure.Value(measure.Startup, clean.cold), measure.Value(measure.StartupCached, clean.cached),
 	}
-	if w.KnownSize() == 0 {
+	if w.StoreSize() == 0 {
 		return all, nil
 	}
 
@@ -163,10 +162,10 @@ func keyIndex(g workload.StreamGroup) sampleGroup {
 // largestStream returns the largest single stream of w whose size is known.
 func largestStream(w workload.Workload) (largest sampleGroup) {
 	for _, g := range w.Streams {
-		size, _ := g.FullSize()
-		if size /= measure.Size(g.Count); float64(size) > largest.bytes {
-			g.Count, g.Stored, g.Keys = 1, size, (g.EffectiveKeys()+g.Count-1)/g.Count
-			largest = sampleGroup{g, float64(size)}
+		if bytes := float64(g.StoreSize()) / float64(g.Count); bytes > largest.bytes {
+			size, _ := g.FullSize()
+			g.Count, g.Stored, g.Keys = 1, size/measure.Size(g.Count), (g.EffectiveKeys()+g.Count-1)/g.Count
+			largest = sampleGroup{g, bytes}
 		}
 	}
 	return largest

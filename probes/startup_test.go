@@ -32,8 +32,8 @@ func TestStartupScales(t *testing.T) {
 					t.Errorf("%s is %v s, and the samples took %v s", metric, got, rounds[0].Elapsed)
 				}
 			}
-			if measured := len(rounds.Readings(measure.CrashRecovery)) > 0; measured != (w.KnownSize() > 0) {
-				t.Errorf("a crash was measured: %v, with a size of %v", measured, w.KnownSize())
+			if measured := len(rounds.Readings(measure.CrashRecovery)) > 0; measured != (w.StoreSize() > 0) {
+				t.Errorf("a crash was measured: %v, with a size of %v", measured, w.StoreSize())
 			}
 		})
 	}

@@ -56,8 +56,7 @@ thresholds:
   - fail: fsync.p50 < 10ms
     when: sync=always
     why: >-
-      Every publish is slow, because with sync_interval: always each message waits for fsync on a majority of
-      servers.
+      Every publish is slow, because with sync_interval: always each message waits for fsync.
     source: >-
       etcd, which works the same way, requires 10 ms even at p99. With 15 ms flushes and 200 msg/s, a real
       server had not caught up 90 s after its restart (one run).

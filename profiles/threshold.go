@@ -75,7 +75,7 @@ func (c Condition) Holds(w workload.Workload) bool {
 	case WhenSyncAlways:
 		return w.WaitsForFsync()
 	case WhenStored:
-		return w.KnownSize() > 0
+		return w.StoreSize() > 0
 	}
 	return true
 }

@@ -51,8 +51,8 @@ func benchRun() *results.Bench {
 
 // planRun is a plan with one trial.
 func planRun(t testing.TB) *results.Plan {
-	trial := results.Trial{Purpose: results.Bracketing, Factor: 2, Run: *fullRun(t)}
-	return &results.Plan{Check: *fullRun(t), Trials: []results.Trial{trial}, RecoverySpeed: 1e8}
+	trial := results.Trial{Factor: 2, Run: *fullRun(t)}
+	return &results.Plan{Check: *fullRun(t), Trials: []results.Trial{trial}, Hostname: "nats-0"}
 }
 
 func TestRoundTrip(t *testing.T) {

@@ -76,7 +76,9 @@ type Host struct {
 	Arch   string `json:"arch"`
 	Kernel string `json:"kernel,omitempty"`
 	CPUs   int    `json:"cpus"`
-	Memory int64  `json:"memory_bytes,omitempty"`
+	// CPUModel is empty where the kernel does not name it, as on most ARM machines.
+	CPUModel string `json:"cpu_model,omitempty"`
+	Memory   int64  `json:"memory_bytes,omitempty"`
 	// Limits are those of the run's own cgroups, as they were at its start.
 	Limits *system.Limits `json:"limits,omitempty"`
 	// Writeback holds the kernel's vm.dirty_* settings by name.

@@ -194,7 +194,7 @@ func parseDuration(text string) (time.Duration, error) {
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		text += "s"
 	}
-	d, err := time.ParseDuration(text)
+	d, err := workload.ParseDuration(text)
 	if err != nil {
 		return 0, errors.New("expected seconds or a duration with a unit, such as 90, 90s, 5m or 1h")
 	}

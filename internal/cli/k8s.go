@@ -182,7 +182,7 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		if name := flag.Name; err == nil && !slices.Contains(alsoAccepted, name) {
-			err = checkPodFlag(parent, name, flag.Value.String())
+			err = checkPodFlag(parent, name)
 		}
 	})
 	if err != nil {
@@ -207,20 +207,17 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	return nil
 }
 
-// checkPodFlag returns a usage error unless a pod can use a flag of check with that value. The
-// error never has the value, which may be a credential.
-func checkPodFlag(parent *cobra.Command, name, value string) error {
+// checkPodFlag returns a usage error unless a pod can use a flag of check.
+func checkPodFlag(parent *cobra.Command, name string) error {
 	ofParent := slices.Contains([]string{"profile", "output", "json", "fail-on"}, name)
 	switch {
-	case settingsReaders[name] != nil && isSettingsFile(value):
-		return usagef("--%s FILE is not supported after --: pass the settings as KEY=VALUE", name)
 	case slices.Contains(podFlags, name):
 		return nil
 	case ofParent && parent.Flags().Lookup(name) != nil:
 		return usagef("--%s is not supported after --: put it before", name)
 	case name == "workload-from":
 		return usagef("--workload-from is not supported after --: " +
-			"pass the flags that storebench plan --requirements --workload-from prints")
+			"save the workload with storebench profiles show, and pass that file to --profile")
 	}
 	return usagef("--%s is not supported after --", name)
 }

@@ -25,20 +25,19 @@ func newPlan() *cobra.Command {
 		Use:   "plan [DIR]",
 		Short: "Report the capacity of a volume, or the disk that a workload needs",
 		Long: `Write a capacity report for the volume of DIR: the recommended load, the limit
-at which check fails, the bottleneck, and the cost of sync_interval: always.
+above which check fails, and what to buy for more.
 
-plan checks the workload, and then runs it at other sizes: its rate, streams,
-consumers and stored bytes grow together. Short trials find the limit, and a
-full-length one confirms the recommended load.
+plan checks the workload, and then runs it at other sizes, in steps of about
+25%: its rate, streams, consumers and stored bytes grow together.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
-1 KiB, 4 streams (R3) and 43 consumers. A run takes about five minutes, and at
-most 20 on a slow volume.
+1 KiB, 4 streams (R3) and 43 consumers. A run takes about four minutes, and at
+most 22 on a slow volume.
 
 With --requirements and no DIR, print the IOPS, throughput and space that the
-workload needs, and the cloud volume types that provide them. Nothing is
-measured.
+workload needs, the start-up time to expect, and the cloud volumes to order.
+Nothing is measured.
 
 Exit codes: 0 the volume sustains the workload, 1 error, 2 usage or unusable
 DIR, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.
@@ -51,18 +50,21 @@ Guide: docs/capacity-planning.md`,
   storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GB -o capacity.html
 
   # The disk that a workload needs
-  storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GB`,
+  storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GB
+
+  # The same for the streams of a running cluster
+  storebench plan --requirements --workload-from nats-0:8222 --cipher none`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"capacity", "size"},
 		RunE:       f.run,
 	}
 	f.workloadFlags.addTo(cmd)
 	f.runFlags.addTo(cmd,
-		"total run `TIME`, such as 15m, to which the check and the trials are scaled (default: about 5m)",
+		"longest run `TIME`, such as 15m, to which the check and the trials are scaled",
 		render.PlanFormats)
 	f.out.addVerdictFlags(cmd, &f.thresholds)
-	cmd.Flags().BoolVar(&f.compareSync, "compare-sync", true,
-		"also run the workload with other values of sync_interval; --compare-sync=false saves a third of the time")
+	cmd.Flags().BoolVar(&f.compareSync, "compare-sync", false,
+		"also run the workload as given with sync_interval: always, or without it")
 	cmd.Flags().BoolVar(&f.requirements, "requirements", false,
 		"print the IOPS, throughput and space that the workload needs, without measuring a volume")
 	return cmd
@@ -90,7 +92,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 // printRequirements implements --requirements: it prints the disk that the workload needs.
 func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	err := failIfGiven(cmd, "has no effect with --requirements, which measures nothing",
-		"duration", "compare-sync", "nats-server", "memory-dir", "label", "fail-on")
+		"duration", "compare-sync", "nats-server", "memory-dir", "min-free", "label", "fail-on")
 	if err != nil {
 		return err
 	}
@@ -107,14 +109,10 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	scratch, err := check.MinVolumeSize()
-	if err != nil {
-		return asUsage(err)
-	}
 	f.out.formats = append(slices.Clip(pageFormats), summaryFormat)
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
-	report := render.NewRequirements(check.Run.Workload, check.Run.Thresholds, scratch)
+	report := render.NewRequirements(check.Run.Workload, check.Run.Thresholds, req.Notes)
 	return f.out.write(cmd.Context(), cmd.OutOrStdout(), report)
 }

@@ -55,7 +55,7 @@ func validateProfile(p *profiles.Profile) error {
 }
 
 func newShowProfile() *cobra.Command {
-	f := &workloadFlags{}
+	f := &workloadFlags{draft: true}
 	cmd := &cobra.Command{
 		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
 		Long: `Print a profile as YAML. Workload and server flags replace its workload. Save
@@ -97,7 +97,7 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) 
 		return source.Text, nil
 	}
 	if slices.Contains(profiles.Names(), p.Name) { // a built-in name and version identify the original workload
-		p.Name, p.Version = "my-"+p.Name, 1
+		p.Name, p.Version, p.Extends, p.Thresholds = "my-"+p.Name, 1, p.Name, nil
 		p.Description = fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original)
 	}
 	return p.YAML()

@@ -2,13 +2,10 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,26 +28,15 @@ type groupFlag struct {
 	name, usage string
 	rare        bool
 	set         func(g *group, text string) error
-	get         func(g *group) string // the text that reproduces the setting; "" for its default
 }
 
 // fieldFlag returns the flag for one field of a group.
-func fieldFlag[T comparable](name string, parse parser[T], field func(*group) *T, usage string) groupFlag {
+func fieldFlag[T any](name string, parse parser[T], field func(*group) *T, usage string) groupFlag {
 	return groupFlag{
 		name: name, usage: usage,
 		set: func(g *group, text string) (err error) {
 			*field(g), err = parse(text)
 			return err
-		},
-		get: func(g *group) string {
-			var zero T
-			if *field(g) == zero && name != "consumers" {
-				return ""
-			}
-			if x, ok := any(*field(g)).(float64); ok { // the flags take no exponent
-				return strconv.FormatFloat(x, 'f', -1, 64)
-			}
-			return fmt.Sprint(*field(g))
 		},
 	}
 }
@@ -64,14 +50,12 @@ func (f groupFlag) asRare() groupFlag {
 // needs no flag of its own: see workload.StreamSchema.
 var groupFlags = []groupFlag{
 	{
-		name: "kind", set: setKind, get: func(g *group) string { return g.Config.Kind() },
+		name: "kind", set: setKind,
 		usage: "`KIND` of the streams: stream, workqueue, interest or kv; " +
 			"the consumers of kv are watchers, which write nothing",
 	},
-	settingsFlag("stream", workload.StreamSchema, func(g *group) any { return g.Config },
-		"max_age=1h,persist_mode=async"),
-	settingsFlag("consumer", workload.ConsumerSchema, func(g *group) any { return g.FirstConsumers().Config },
-		"ack_policy=all,mem_storage=true").asRare(),
+	settingsFlag("stream", workload.StreamSchema, "max_age=7d,max_bytes=10GiB"),
+	settingsFlag("consumer", workload.ConsumerSchema, "ack_policy=all,mem_storage=true").asRare(),
 	fieldFlag("rate", messageRate, func(g *group) *float64 { return &g.Rate },
 		"total publish rate of all streams in `MSG/S`, such as 5k"),
 	fieldFlag("size", messageSize, func(g *group) *measure.Size { return &g.Size },
@@ -84,7 +68,7 @@ var groupFlags = []groupFlag{
 	fieldFlag("replicas", count(1, workload.MaxReplicas), func(g *group) *int { return &g.Replicas },
 		"`N` replicas per stream and consumer, 1 to 5"),
 	fieldFlag("stored", byteSize, func(g *group) *measure.Size { return &g.Stored },
-		"total `SIZE` of all streams, such as 200GB"),
+		"total `SIZE` of all streams, such as 200GB (default: what their limits allow)"),
 	fieldFlag("keys", count(1, workload.MaxKeys), func(g *group) *int { return &g.Keys },
 		"`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise "+
 			"(default for kv: 10,000)").asRare(),
@@ -113,46 +97,22 @@ func setKind(g *group, text string) error {
 	return err
 }
 
-// settingsFlag returns the flag that takes KEY=VALUE,... or a JSON file with the settings of a stream or a consumer.
-// config returns the part of a group that they change.
-func settingsFlag(noun string, schema workload.Schema, config func(*group) any, example string) groupFlag {
-	name := noun + "-config"
-	handler := worker.Register("read-"+name, worker.FileHandler(schema.ReadFile))
-	settingsReaders[name] = func(ctx context.Context, path string) (workload.Settings, error) {
-		return worker.CallOnFile(ctx, path, handler, schema.ReadFile)
-	}
+// settingsFlag returns the flag that takes KEY=VALUE,... with the settings of a stream or a consumer.
+func settingsFlag(noun string, schema workload.Schema, example string) groupFlag {
 	return groupFlag{
-		name: name,
-		usage: fmt.Sprintf("nats-server's %s `SETTINGS`, such as %s, or a file from nats %[1]s info --json",
-			noun, example),
+		name: noun + settingsSuffix, usage: fmt.Sprintf("nats-server's %s `SETTINGS`, such as %s", noun, example),
 		set: func(g *group, text string) error {
-			if text == "" {
-				return errors.New("expected KEY=VALUE or a JSON file")
-			} else if isSettingsFile(text) { // see readSettingsFiles
-				return nil
+			if !strings.Contains(text, "=") {
+				return errors.New("expected KEY=VALUE, separated by commas; --workload-from reads files")
 			}
 			settings, err := workload.ParseSettings(text)
 			return cmp.Or(err, schema.Apply(g, settings))
 		},
-		get: func(g *group) string {
-			var ofKind group
-			ofKind.SetKind(g.Config.Kind())
-			ofKind.Config.Compression = g.Config.Compression // it has its own flag
-			if g.ConsumerCount() == 0 {
-				ofKind.Consumers = nil
-			}
-			return schema.Changes(config(&ofKind), config(g), g.NotCovered).String()
-		},
 	}
 }
 
-// settingsReaders read the files of the settings flags in a worker, by the name of the flag.
-var settingsReaders = map[string]func(ctx context.Context, path string) (workload.Settings, error){}
-
-// inlineSettings matches the start of KEY=VALUE,...
-var inlineSettings = regexp.MustCompile(`^[\w-]+ *=`)
-
-func isSettingsFile(text string) bool { return text != "" && !inlineSettings.MatchString(text) }
+// settingsSuffix ends the names of the settings flags, which add up if they are repeated.
+const settingsSuffix = "-config"
 
 // workloadFlags change the workload of a profile: its only stream group, and its server.
 type workloadFlags struct {
@@ -162,6 +122,8 @@ type workloadFlags struct {
 	natsConfig, version, cipher string
 	sync                        *workload.SyncInterval
 	semaphore                   int
+
+	draft bool // the workload is for editing, so it may lack its rates
 }
 
 // addGroupFlags adds groupFlags, except for the named ones.
@@ -172,6 +134,9 @@ func (f *workloadFlags) addGroupFlags(cmd *cobra.Command, except ...string) {
 			continue
 		}
 		cmd.Flags().Var(&parsedValue{set: func(text string) error {
+			if earlier := f.group[flag.name]; earlier != "" && strings.HasSuffix(flag.name, settingsSuffix) {
+				text = earlier + "," + text
+			}
 			f.group[flag.name] = text
 			return flag.set(&group{}, text)
 		}}, flag.name, flag.usage)
@@ -191,9 +156,9 @@ func (f *workloadFlags) addVersionAndSync(cmd *cobra.Command) {
 func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	f.addGroupFlags(cmd)
 	f.addVersionAndSync(cmd)
-	addFlag(cmd, &f.from.Location, "workload-from", nonEmpty,
-		"read the workload from a running cluster; `SOURCE` is a monitoring port (nats-0:8222), "+
-			"a nats CLI context or nats://HOST; other flags override it")
+	addRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
+		"read the workload from `SOURCE`: a monitoring port (nats-0:8222), a nats CLI context, nats://HOST, "+
+			"or a file from /jsz, nats stream info --json or nats consumer info --json")
 	addFlag(cmd, &f.from.Creds, "creds", nonEmpty, "credentials `FILE` for --workload-from nats://HOST")
 	addFlag(cmd, &f.natsConfig, "nats-config", nonEmpty,
 		"read the server settings from this nats.conf `FILE`; its store_dir is the default DIR")
@@ -212,16 +177,15 @@ type applied struct {
 // apply changes w. The flags take precedence over nats.conf, and that over --workload-from. ofCluster is set if w
 // is for a running cluster, which has its own server settings.
 func (f *workloadFlags) apply(cmd *cobra.Command, w *workload.Workload, ofCluster bool) (result applied, err error) {
-	if f.from.Creds != "" && !ofCluster && !strings.Contains(f.from.Location, "://") {
+	if f.from.Creds != "" && !ofCluster && !f.from.IsURL() {
 		return result, usagef("--creds requires --workload-from nats://HOST")
 	}
 	var found discover.Found
-	if f.from.Location != "" {
+	if f.from.Locations != nil {
 		if found, err = f.discover(cmd); err != nil {
 			return result, err
 		}
-		w.Streams = []group{found.Group()}
-		result.notes = []string{"workload discovered from a cluster: " + strings.Join(found.Describe(), "; ")}
+		w.Streams, result.notes = found.Streams, []string{"workload discovered from " + strings.Join(found.Notes, "; ")}
 	}
 	if err := f.applyGroup(cmd, w); err != nil {
 		return result, err
@@ -243,13 +207,13 @@ func (f *workloadFlags) apply(cmd *cobra.Command, w *workload.Workload, ofCluste
 		return result, err
 	}
 	w.Normalize()
-	if f.from.Location != "" {
-		fmt.Fprintln(cmd.ErrOrStderr(), html.EscapeTerminal(f.asFlags(*w, ofCluster)))
+	if f.from.Locations != nil {
 		if err := f.checkComplete(*w, found.Server, ofCluster); err != nil {
 			return result, err
 		}
 	}
-	if invalid := w.Validate(); len(invalid) > 0 { // each flag is valid, so they contradict each other
+	// Each flag is valid, so they contradict each other.
+	if invalid := w.Validate(); len(invalid) > 0 && (w.Rate() > 0 || !f.draft) {
 		return result, usagef("%s", invalid[0].Reason)
 	}
 	return result, nil
@@ -258,13 +222,15 @@ func (f *workloadFlags) apply(cmd *cobra.Command, w *workload.Workload, ofCluste
 // applyGroup applies groupFlags.
 func (f *workloadFlags) applyGroup(cmd *cobra.Command, w *workload.Workload) error {
 	g := &w.Streams[0]
-	if len(w.Streams) > 1 || len(g.Consumers) > 1 {
-		return failIfGiven(cmd,
-			"describes a single group of streams and consumers, and the profile has several: edit it",
-			groupFlagNames()...)
-	}
-	if err := f.readSettingsFiles(cmd.Context()); err != nil {
-		return err
+	const advice = "and the workload has several: edit the profile, which storebench profiles show writes"
+	if len(w.Streams) > 1 {
+		return failIfGiven(cmd, "describes a single group of streams, "+advice, groupFlagNames()...)
+	} else if len(g.Consumers) > 1 {
+		err := failIfGiven(cmd, "describes a single group of consumers, "+advice,
+			"kind", "consumers", "fanout", "consumer-config")
+		if err != nil {
+			return err
+		}
 	}
 	for _, flag := range groupFlags {
 		if text := f.group[flag.name]; text != "" {
@@ -277,22 +243,8 @@ func (f *workloadFlags) applyGroup(cmd *cobra.Command, w *workload.Workload) err
 	if f.group["keys"] != "" && !kindGiven && g.Config.Kind() == workload.KindStream {
 		g.Config.MaxMsgsPerSubject = 1
 	}
-	if g.ConsumerCount() == 0 && f.group["fanout"] != "" {
-		return usagef("--fanout needs consumers, and there are none")
-	}
-	return nil
-}
-
-// readSettingsFiles replaces the paths among the settings flags with the settings in those files.
-func (f *workloadFlags) readSettingsFiles(ctx context.Context) error {
-	for name, read := range settingsReaders {
-		if isSettingsFile(f.group[name]) {
-			settings, err := read(ctx, f.group[name])
-			if err != nil {
-				return fmt.Errorf("--%s: %w", name, err)
-			}
-			f.group[name] = settings.String()
-		}
+	if g.ConsumerCount() == 0 {
+		return failIfGiven(cmd, "needs consumers, and there are none", "fanout", "consumer-config")
 	}
 	return nil
 }
@@ -348,32 +300,14 @@ func (f *workloadFlags) discover(cmd *cobra.Command) (discover.Found, error) {
 	if err != nil {
 		return discover.Found{}, f.from.WrapError(err)
 	}
-	for _, line := range found.Describe() {
+	if found.Version == "" && f.version == "" && f.semaphore == 0 {
+		found.Notes = append(found.Notes, "the version is not reported, so "+natsfs.TestedVersion+
+			" is assumed: use --server-version")
+	}
+	for _, line := range found.Notes {
 		fmt.Fprintln(cmd.ErrOrStderr(), html.EscapeTerminal(line))
 	}
 	return found, nil
-}
-
-// asFlags returns the flags that reproduce a workload of one group.
-func (f *workloadFlags) asFlags(w workload.Workload, ofCluster bool) string {
-	var words []string
-	add := func(name, value string) {
-		if value != "" {
-			words = append(words, "--"+name, value)
-		}
-	}
-	g := w.Clone().Streams[0]
-	for _, flag := range groupFlags {
-		add(flag.name, flag.get(&g))
-	}
-	if s := w.Server; !ofCluster {
-		add("sync", s.SyncInterval.String())
-		add("cipher", cmp.Or(s.Cipher, f.cipher))
-		if add("server-version", s.Version); s.Semaphore > 0 {
-			add("io-semaphore", fmt.Sprint(s.Semaphore))
-		}
-	}
-	return strings.Join(words, " ")
 }
 
 // checkComplete returns a usage error that lists the flags that were neither discovered nor given.
@@ -384,11 +318,9 @@ func (f *workloadFlags) checkComplete(w workload.Workload, found discover.Server
 		known bool
 		flag  string
 	}{
-		{w.Rate() > 0, "--rate (msg/s)"},
-		{w.Streams[0].Size > 0, "--size (message size)"},
+		{w.Rate() > 0 || f.draft, "--rate (msg/s), or the rates to a profile from storebench profiles show"},
 		{hasSettings || cmp.Or(f.sync, found.Sync) != nil, "--sync default or always (sync_interval)"},
 		{hasSettings || f.cipher != "", "--cipher none, chacha or aes (encryption at rest)"},
-		{ofCluster || w.Server.Version != "" || f.semaphore > 0, "--server-version, such as " + natsfs.TestedVersion},
 	} {
 		if !part.known {
 			missing = append(missing, part.flag)

@@ -45,8 +45,8 @@ jetstream { store_dir: %[2]q, max_file_store: 1GB }
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, name := range []string{"ORDERS", "LOGS"} {
-		stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{strings.ToLower(name)}})
+	for i, name := range []string{"ORDER", "AUDIT"} {
+		stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, MaxMsgs: int64(100 * i), Subjects: []string{strings.ToLower(name)}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,38 +90,46 @@ func TestWorkloadFrom(t *testing.T) {
 	context := tempFile(t, "app.json", fmt.Sprintf(`{"url": "nats://%s", "user": "app", "password": %q}`, plain.Client, canary))
 	creds := tempFile(t, "app.creds", fmt.Sprintf("-----BEGIN NATS USER JWT-----\n%s\n------END NATS USER JWT------\n-----BEGIN USER NKEY SEED-----\nSU%[1]s\n------END USER NKEY SEED------\n", canary))
 	port := plain.Monitor
-	const counts = " --streams 2 --consumers 3 --replicas 1 "
+	dump := tempFile(t, "jsz.json", httpGet(t, "http://"+port+"/jsz?accounts=true&streams=true&consumers=true&config=true"))
+	const counts = "2 streams, 3 consumers, R1, "
 	for _, test := range []struct {
 		name string
 		args []string
 		code int
 		want []string
 	}{
-		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy stores 2 streams with 1 replica, 3 consumers", counts + "--sync 2m --cipher none --server-version " + server.VERSION}},
+		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy: 2 streams in 2 groups, 3 consumers", counts + "505B, sync 2m, cipher \"\", version " + server.VERSION}},
 		{"monitoring port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
-		{"missing cipher", []string{port}, exitUsage, []string{counts, "add --cipher none, chacha or aes"}},
-		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, exitUsage, []string{counts, "add --server-version"}},
+		{"missing cipher", []string{port}, exitUsage, []string{"add --cipher none, chacha or aes"}},
+		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, exitPass, []string{counts, "use --server-version"}},
 		{"jsz denied", []string{blockingProxy(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied (403 Forbidden)"}},
-		{"system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "--sync 2m"}},
-		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + "--sync always --cipher chacha"}},
+		{"system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "505B, sync 2m"}},
+		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{counts + `505B, sync always, cipher "chacha"`}},
 		{"user account without server settings", []string{login("app")}, exitUsage, []string{"the cluster does not report all settings; add --sync default or always (sync_interval), and --cipher"}},
-		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + "--sync always --cipher aes"}},
-		{"flags override the server", []string{port, "--size", "500", "--streams", "9", "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{"--rate 100 --size 500B --streams 9 --consumers 3 --replicas 1 --sync always --cipher chacha --server-version " + server.VERSION + " --io-semaphore 64"}},
-		{"message size", []string{port, "--cipher", "none"}, exitPass, []string{"--size 505B" + counts}},
+		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + `505B, sync always, cipher "aes"`}},
+		{"flags override the server", []string{port, "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{`2 streams, 3 consumers, R1, 505B, sync always, cipher "chacha"`, "semaphore 64"}},
+		{"a flag for one group", []string{port, "--rate", "5"}, exitUsage, []string{"storebench profiles show"}},
+		{"a saved dump", []string{dump, "--cipher", "none"}, exitPass, []string{counts + "505B, sync 2m", "use --server-version"}},
+		{"a file and a server", []string{dump, "--workload-from", login("app")}, exitUsage, []string{"only files can be combined"}},
+		{"another file", []string{creds}, exitUsage, []string{"expected JSON from /jsz"}},
+		{"a missing file", []string{"jsz.json"}, exitUsage, []string{"jsz.json: no such file"}},
 		{"account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
-		{"unknown context", []string{"nats-0"}, exitUsage, []string{"no context nats-0 (use nats-0:8222 for a monitoring port)"}},
+		{"unknown context", []string{"nats-0"}, exitUsage, []string{"nats-0 is neither a file nor a context of the nats CLI (use nats-0:8222 for a monitoring port)"}},
 		{"wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
-		{"a directory", []string{t.TempDir()}, exitUsage, []string{"is a path: specify a monitoring port"}},
+		{"a directory", []string{t.TempDir()}, exitUsage, []string{"expected JSON from /jsz"}},
 		{"invalid credentials", []string{"nats://" + plain.Client, "--creds", creds}, exitTool, []string{"log in"}},
 		{"client port", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
 		{"creds without a client URL", []string{port, "--creds", "x"}, exitUsage, []string{"--creds requires --workload-from nats://HOST"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var printed strings.Builder
-			req, err := parseCheck(t, &printed, append([]string{"--rate", "100", "--workload-from"}, test.args...)...)
+			req, err := parseCheck(t, &printed, append([]string{"--workload-from"}, test.args...)...)
 			got := printed.String() + errorText(err)
 			if err == nil {
-				got += strings.Join(req.Notes, "\n")
+				w := req.Profile.Workload
+				got += fmt.Sprintf("%d streams, %d consumers, R%d, %v, sync %v, cipher %q, version %s, semaphore %d\n%q",
+					w.StreamCount(), w.ConsumerCount(), w.Streams[0].Replicas, w.Streams[0].Size, w.Server.SyncInterval,
+					w.Server.Cipher, w.Server.Version, w.Server.Semaphore, req.Notes)
 			}
 			if exitCode(err) != test.code || strings.Contains(got, canary) {
 				t.Errorf("exit code %d, want %d and no secret:\n%s", exitCode(err), test.code, got)
@@ -131,14 +139,29 @@ func TestWorkloadFrom(t *testing.T) {
 					t.Errorf("%q is missing:\n%s", want, got)
 				}
 			}
-			if err == nil {
-				requireReproduced(t, printed.String(), req.Profile.Workload)
-			}
 		})
 	}
 }
 
-// The printed flags reproduce a KV bucket with a watcher, as a real server reports it.
+func httpGet(t *testing.T, url string) string {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(body)
+}
+
+// A KV bucket with a watcher is found as a real server reports it.
 func TestWorkloadFromKV(t *testing.T) {
 	defer func(before time.Duration) { discover.SampleInterval = before }(discover.SampleInterval)
 	discover.SampleInterval = 10 * time.Millisecond
@@ -168,13 +191,12 @@ func TestWorkloadFromKV(t *testing.T) {
 	check(err)
 	w := found.Profile.Workload
 	g := w.Streams[0]
-	if !slices.Equal(g.Consumers, []workload.ConsumerGroup{{Count: 1, Config: workload.Watcher()}}) {
+	if !slices.Equal(g.Consumers, []workload.ConsumerGroup{{Count: 1, Fanout: 1, Config: workload.Watcher()}}) {
 		t.Errorf("found the consumers %+v, want one watcher", g.Consumers)
 	}
 	if g.Config.MaxMsgsPerSubject != 5 || g.Keys != 3 || len(w.NotCovered()) != 2 {
 		t.Errorf("found %+v", w)
 	}
-	requireReproduced(t, printed.String(), w)
 
 	// Settings are merged by key, and those of a kind apply only to that kind.
 	for flag, want := range map[string]group{
@@ -184,7 +206,7 @@ func TestWorkloadFromKV(t *testing.T) {
 		"--kind=kv": g,
 		"--kind=workqueue": {
 			Config:    workload.StreamConfig{Retention: workload.RetentionWorkQueue},
-			Consumers: []workload.ConsumerGroup{{Count: 1}},
+			Consumers: []workload.ConsumerGroup{{Count: 1, Fanout: 1}},
 		},
 	} {
 		printed.Reset()
@@ -194,15 +216,12 @@ func TestWorkloadFromKV(t *testing.T) {
 		if got.Config != want.Config || got.Keys != want.Keys || !slices.Equal(got.Consumers, want.Consumers) {
 			t.Errorf("%s gives %+v, want %+v", flag, got, want)
 		}
-		requireReproduced(t, printed.String(), req.Profile.Workload)
 	}
 }
 
-// requireReproduced fails the test unless the line of flags that ends printed gives the workload.
-func requireReproduced(t *testing.T, printed string, want workload.Workload) {
+// requireReproduced fails the test unless the flags give the workload.
+func requireReproduced(t *testing.T, flags string, want workload.Workload) {
 	t.Helper()
-	lines := strings.Split(strings.TrimSpace(printed), "\n")
-	flags := lines[len(lines)-1]
 	again, err := parseCheck(t, io.Discard, strings.Fields(flags)...)
 	if err != nil {
 		t.Errorf("%s: %v", flags, err)
@@ -211,7 +230,7 @@ func requireReproduced(t *testing.T, printed string, want workload.Workload) {
 	}
 }
 
-// Every setting survives the flags that --workload-from prints, and the YAML of profiles show.
+// Every setting survives the YAML of profiles show.
 func TestWorkloadRoundTrip(t *testing.T) {
 	for _, line := range []string{
 		"--rate 1.5M --size 1000 --streams 2,000 --consumers 1M --fanout 2.5 --stored 1234567890123 --erase-rate 1M",
@@ -232,7 +251,6 @@ func TestWorkloadRoundTrip(t *testing.T) {
 			t.Fatalf("%s: %v", line, err)
 		}
 		w := req.Profile.Workload
-		requireReproduced(t, new(workloadFlags).asFlags(w, false), w)
 		text, err := executeRoot(t, append([]string{"profiles", "show", profiles.Default}, strings.Fields(line)...)...)
 		if err != nil {
 			t.Fatalf("%s: %v", line, err)
@@ -260,6 +278,10 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 			{"profiles", "show", file},
 		} {
 			for _, name := range groupFlagNames() {
+				ofConsumers := slices.Contains([]string{"kind", "consumers", "fanout", "consumer-config"}, name)
+				if !ofConsumers && !strings.Contains(streams, "name:") {
+					continue // there is one group of streams
+				}
 				value, ok := values[name]
 				if !ok {
 					value = "2"
@@ -282,34 +304,45 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 	}
 }
 
-func TestStreamConfigFile(t *testing.T) {
-	file := tempFile(t, "stream.json", `{"config": {"retention": "interest", "num_replicas": 1, "compression": "s2", "mirror": {"name": "`+canary+`"}}}`)
-	for flags, want := range map[string]group{
-		"":                                {Replicas: 1, Config: workload.StreamConfig{Compression: "s2"}},
-		"--replicas 3 --compression none": {Replicas: 3},
-	} {
-		req, err := parseCheck(t, &strings.Builder{}, append(strings.Fields(flags), "--stream-config", file)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		w := req.Profile.Workload.Streams[0]
-		if !slices.Equal(w.NotCovered, []string{"stream mirror"}) {
-			t.Errorf("%q: NotCovered = %q, want the stream mirror", flags, w.NotCovered)
-		}
-		if w.Replicas != want.Replicas || w.Config.Compression != want.Config.Compression ||
-			w.Config.Kind() != workload.KindInterest {
-			t.Errorf("%q: got %+v", flags, w)
-		}
+func TestRepeatedSettingsFlags(t *testing.T) {
+	got := prepareCheck(t, "--stream-config max_age=7d --stream-config max_msgs=5").Run.Workload.Streams[0].Config
+	if want := (workload.StreamConfig{MaxAge: workload.Duration(7 * 24 * time.Hour), MaxMsgs: 5}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
-	_, err := parseCheck(t, &strings.Builder{}, "--stream-config", tempFile(t, "other.json", `{"retention": "`+canary+`"}`))
-	if exitCode(err) != exitUsage || strings.Contains(errorText(err), canary) {
-		t.Errorf("got %v, want a usage error without the content of the file", err)
+}
+
+// Files go to a profile, which gives the same workload. Without rates, it can still be written for editing.
+func TestWorkloadFromFilesToProfile(t *testing.T) {
+	info := func(name, rest string) string {
+		return tempFile(t, name+".json", `{"config": {"name": "`+name+`", "mirror": {"name": "`+canary+`"}, `+rest+`}`)
+	}
+	const state = `"ts": "2026-03-01T12:00:00Z", "state": {"messages": 6000, "bytes": 6000000, "first_seq": 1, "last_seq": 6000,
+		"first_ts": "2026-03-01T11:59:00Z", "consumer_count": 3}`
+	idle := []string{"--sync", "default", "--cipher", "none", "--workload-from", info("JOBS", `"retention": "workqueue"}`)}
+	both := append(idle, "--workload-from", info("ORDERS", `"num_replicas": 3}, `+state))
+	req, err := parseCheck(t, io.Discard, both...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := req.Profile.Workload
+	text, err := executeRoot(t, append([]string{"profiles", "show", profiles.Default}, both...)...)
+	if err != nil || len(w.Streams) != 2 || w.Rate() != 100 || w.ConsumerCount() != 3 || strings.Contains(text, canary) {
+		t.Fatalf("%v, with %+v:\n%s", err, w, text)
+	}
+	requireReproduced(t, "--profile "+tempFile(t, "mine.yaml", text), w)
+
+	if _, err := parseCheck(t, io.Discard, idle...); exitCode(err) != exitUsage || !strings.Contains(errorText(err), "--rate") {
+		t.Errorf("without a rate: %v", err)
+	}
+	text, err = executeRoot(t, append([]string{"profiles", "show", profiles.Default}, idle...)...)
+	if err != nil || !strings.Contains(text, "rate: 0") {
+		t.Errorf("%v:\n%s", err, text)
 	}
 }
 
 // The error for a timeout names the server and suggests a fix.
 func TestWorkloadFromTimeout(t *testing.T) {
-	err := discover.Source{Location: "nats-0:8222"}.WrapError(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
+	err := discover.Source{Locations: []string{"nats-0:8222"}}.WrapError(fmt.Errorf("get jsz: %w", context.DeadlineExceeded))
 	if !strings.Contains(err.Error(), "nats-0:8222 timed out: try another server") {
 		t.Error(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/testutil/volumetest"
+	"storebench/profiles/workload"
 )
 
 // TestMain also lets the test binary run as a server of the test cluster.
@@ -34,9 +35,14 @@ func TestMain(m *testing.M) {
 
 type counts struct{ Streams, Consumers, Groups int }
 
-func (s Server) counts() counts {
-	durable, watchers := s.consumers()
-	return counts{len(s.Streams), durable + watchers, s.Groups}
+func (s *Server) counts(t *testing.T) counts {
+	t.Helper()
+	found, err := s.workload(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := workload.Workload{Streams: found.Streams}
+	return counts{w.StreamCount(), w.ConsumerCount(), w.RaftGroups()}
 }
 
 // TestCluster checks that monitoring and the account API give the exact counts for three
@@ -79,7 +85,7 @@ func TestCluster(t *testing.T) {
 				want[node].Streams++
 				want[node].Consumers += stream.consumers
 			}
-			if stream.config.Replicas > 1 {
+			if stream.config.Replicas > 1 && stream.config.Storage == jetstream.FileStorage {
 				want[node].Groups += 1 + stream.consumers
 			}
 		}
@@ -90,21 +96,15 @@ func TestCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	streams, missing, err := client.Streams(t.Context(), true)
+	streams, missing, err := client.Streams(t.Context())
 	if err != nil || missing != nil {
 		t.Fatalf("Streams() missing = %v, error = %v", missing, err)
 	}
-	servers := map[string]Server{}
-	for _, s := range accountServers("", "", streams, streams, time.Second) {
-		servers[s.Name] = s
-	}
+	servers := cluster{}
+	servers.addAccount("", streams, time.Now())
 
 	for i, node := range c.Nodes() {
 		at, err := monitor.NewServer(node.MonitorURL())
-		if err != nil {
-			t.Fatal(err)
-		}
-		varz, err := at.Varz(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,10 +112,12 @@ func TestCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(want[i], fromMonitoring(varz, jsz, jsz).counts()); diff != "" {
+		var monitored Server
+		monitored.addJsz(jsz)
+		if diff := cmp.Diff(want[i], monitored.counts(t)); diff != "" {
 			t.Errorf("%s, from monitoring (-want +got):\n%s", node.Name, diff)
 		}
-		if diff := cmp.Diff(want[i], servers[node.Name].counts()); diff != "" {
+		if diff := cmp.Diff(want[i], servers[node.Name].counts(t)); diff != "" {
 			t.Errorf("%s, from the account API (-want +got):\n%s", node.Name, diff)
 		}
 	}

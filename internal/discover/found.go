@@ -2,12 +2,11 @@ package discover
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -16,132 +15,118 @@ import (
 // Found is the discovered workload of a server.
 type Found struct {
 	Server
-	Candidates int // the number of servers with streams
-	At         time.Time
-	// Notes lists what could not be discovered.
+	Streams []workload.StreamGroup
+	// Notes describe what was found, and then what was assumed or left out.
 	Notes []string
+
+	unknownKeys      []string
+	countedConsumers int // of which only the number is known
 }
 
-// chooseBusiest returns the server that writes the most, or the zero value if none has streams.
-func chooseBusiest(servers []Server, at time.Time) Found {
-	servers = slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return len(s.Streams) == 0 })
-	if len(servers) == 0 {
-		return Found{}
+// busiest returns the workload of the server that writes the most: the volume must sustain any of them.
+func (c cluster) busiest() (found Found, err error) {
+	active := false
+	everywhere := map[string]*stream{}
+	for _, s := range c {
+		maps.Copy(everywhere, s.streams)
+		active = active || slices.ContainsFunc(s.sorted(), func(s *stream) bool { return s.newMessages() > 0 })
 	}
-	return Found{Server: busiestServer(servers, at), Candidates: len(servers), At: at}
-}
-
-// Group returns all streams of the server as one group. Its rate and size are 0 if they are unknown.
-func (f Found) Group() workload.StreamGroup {
-	main := f.mainStreams()
-	g := workload.StreamGroup{
-		Count: len(f.Streams), Replicas: f.replicas(f.At), Config: main[0].Config, NotCovered: f.notCovered(),
+	written := func(f Found) float64 {
+		d := workload.Workload{Streams: f.Streams}.Demand()
+		return d.WriteThroughput + d.RestartBytes/1e6 // the latter decides between idle servers
 	}
-	g.Config.Compression = f.compression()
-	rate, size := f.load()
-	if rate > 0 {
-		g.Rate = roundSignificant(max(1, rate))
-	}
-	if size > 0 {
-		g.Size = measure.Size(roundSignificant(max(1, size)))
-	}
-	if g.Config.MaxMsgsPerSubject > 0 {
-		for _, s := range main {
-			g.Keys += s.State.Subjects
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		f, err := c[name].workload(active)
+		if err != nil {
+			return Found{}, err
+		}
+		if len(f.Streams) > 0 && (found.Streams == nil || written(f) > written(found)) {
+			found = f
 		}
 	}
-	durable, watchers := f.consumers()
-	g.Consumers = []workload.ConsumerGroup{{Count: cmp.Or(durable, watchers), Config: f.mainConsumerConfig(main)}}
-	return g
-}
-
-// load returns the message rate and the mean message size; 0 means unknown. The rate is the
-// current one, or the average if the server is idle.
-func (f Found) load() (rate, size float64) {
-	rate, size = f.meanLoad(f.At)
-	if f.active() {
-		rate = f.CurrentRate
-	}
-	return rate, size
-}
-
-// active reports whether the server was seen to store messages while it was sampled.
-func (f Found) active() bool { return f.CurrentRate > 0 }
-
-// roundSignificant rounds x to an integer with at most three significant digits.
-func roundSignificant(x float64) float64 {
-	unit := max(1, math.Pow(10, math.Floor(math.Log10(x))-2))
-	return math.Round(x/unit) * unit
-}
-
-// compression returns the compression of the majority of the stored bytes.
-func (f Found) compression() string {
-	bytes := map[string]uint64{}
-	for _, s := range f.Streams {
-		bytes[s.Config.Compression] += s.State.Bytes
-	}
-	if bytes[workload.CompressionS2] > bytes[""] {
-		return workload.CompressionS2
-	}
-	return ""
-}
-
-// Describe describes the workload and what could not be discovered.
-func (f Found) Describe() []string {
-	lines := slices.Concat([]string{f.describeAssets(), f.describeRates()}, f.describeOmissions(), f.Notes)
-	if f.IOSemaphore == 0 && f.Version != "" {
-		lines = append(lines, "I/O semaphore: assuming the default of "+f.Version+
-			", because the server does not report max_concurrent_io")
-	}
-	return lines
-}
-
-// describeAssets counts the server's streams, consumers and Raft groups.
-func (f Found) describeAssets() string {
-	durable, watchers := f.consumers()
-	text := fmt.Sprintf("%s stores %s, %s, %s", f.Name, f.describeStreams(),
-		measure.Plural(durable+watchers, "consumer"), measure.Plural(f.Groups, "Raft group"))
-	if f.Candidates > 1 {
-		text += fmt.Sprintf(" (the busiest of %d servers)", f.Candidates)
-	}
-	return text
-}
-
-// describeStreams counts the streams by their number of replicas.
-func (f Found) describeStreams() string {
-	counts := map[int]int{}
-	for _, s := range f.Streams {
-		counts[s.Replicas]++
-	}
-	var parts []string
-	for n := 5; n > 0; n-- {
-		if counts[n] > 0 {
-			parts = append(parts, fmt.Sprintf("%d with %s", counts[n], measure.Plural(n, "replica")))
-		}
-	}
-	text := measure.Plural(len(f.Streams), "stream")
-	if len(parts) > 1 {
-		return text + " (" + strings.Join(parts, ", ") + ")"
-	}
-	return text + strings.TrimPrefix(strings.Join(parts, ""), strconv.Itoa(len(f.Streams)))
-}
-
-// describeRates describes the current and the average message rate, and which of them is used.
-func (f Found) describeRates() string {
-	mean, _ := f.meanLoad(f.At)
 	switch {
-	case f.active():
-		return fmt.Sprintf("messages: %s now, %s on average; using the current rate",
-			formatRate(f.CurrentRate), formatRate(mean))
-	case mean == 0:
-		return "messages: the rate is unknown"
+	case len(everywhere) == 0:
+		return found, errors.New("no streams found: specify the workload with --rate, --size and --streams")
+	case found.Streams == nil:
+		return found, errors.New("all streams have memory storage, and store no messages on a volume")
+	case len(c) > 1:
+		found.Notes[0] += fmt.Sprintf("; it writes the most of %d servers", len(c))
 	}
-	return fmt.Sprintf("messages: none now, %s on average; using the average rate", formatRate(mean))
+	var elsewhere []string
+	for id, s := range everywhere {
+		if found.streams[id] == nil {
+			elsewhere = append(elsewhere, s.Name)
+		}
+	}
+	found.noteNames("left out, on other servers only", elsewhere)
+	return found, nil
 }
 
-func formatRate(x float64) string {
-	if x < 10 {
-		return strconv.FormatFloat(math.Round(x*100)/100, 'f', -1, 64) + "/s"
+// workload groups the streams of s. If the cluster is active, a stream with two samples has the rate between
+// them. Any other has its average.
+func (s *Server) workload(active bool) (Found, error) {
+	f := Found{Server: *s}
+	var members []member
+	var inMemory, averaged, paused, empty []string
+	var stored measure.Size
+	for _, stream := range s.sorted() {
+		if stream.Config.Storage == "memory" {
+			inMemory = append(inMemory, stream.Name)
+			continue
+		}
+		m := member{stream: stream, rate: stream.meanRate(), size: cmp.Or(stream.meanSize(), assumedSize)}
+		m.settings.Replicas = 1
+		unknown, err := workload.StreamSchema.ApplyJSON(&m.settings, stream.Config.Settings)
+		if err != nil {
+			return f, fmt.Errorf("stream %s: %w", stream.Name, err)
+		}
+		if active && stream.earlier != nil {
+			if m.rate = stream.currentRate(); m.rate == 0 && stream.meanRate() >= 1 {
+				paused = append(paused, fmt.Sprintf("%s (%s msg/s)", stream.Name, measure.Number(stream.meanRate())))
+			}
+		} else if m.rate > 0 {
+			averaged = append(averaged, stream.Name)
+		}
+		if stream.meanSize() == 0 && (m.rate > 0 || stream.at.IsZero()) {
+			empty = append(empty, stream.Name)
+		}
+		members, f.unknownKeys = append(members, m), append(f.unknownKeys, unknown...)
+		stored += measure.Size(stream.State.Bytes)
 	}
-	return measure.Comma(int64(roundSignificant(x))) + "/s"
+	if err := f.addGroups(members); err != nil {
+		return f, err
+	}
+
+	w := workload.Workload{Streams: f.Streams}
+	f.Notes = []string{fmt.Sprintf("%s: %s in %s, %s, %s msg/s, %s stored now", s.Name,
+		measure.Plural(w.StreamCount(), "stream"), measure.Plural(len(w.Streams), "group"),
+		measure.Plural(w.ConsumerCount(), "consumer"), measure.FormatValue(w.Rate(), measure.Count), stored.Human())}
+	f.noteNames("no current rate, so the average is used", averaged)
+	f.noteNames("run as idle, because they got no message during the sample, despite their average", paused)
+	f.noteNames("no stored message shows the size, so 1 KiB is assumed", empty)
+	f.noteNames("left out, in memory", inMemory)
+	f.noteNames("settings that no run covers", w.NotCovered())
+	f.noteNames("unknown settings, ignored", f.unknownKeys)
+	if f.countedConsumers > 0 {
+		f.Notes = append(f.Notes, "only the number of "+measure.Plural(f.countedConsumers, "consumer")+
+			" is known: add the output of nats consumer info --json for their settings, fan-out and lag")
+	}
+	if s.total > len(s.streams) {
+		f.Notes = append(f.Notes, fmt.Sprintf("only %d of the server's %d streams are listed", len(s.streams), s.total))
+	}
+	if s.IOSemaphore == 0 && s.Version != "" {
+		f.Notes = append(f.Notes, "max_concurrent_io is not reported, so the default of "+s.Version+" is assumed")
+	}
+	return f, nil
+}
+
+// noteNames adds a note with the first few of some names, unless there are none.
+func (f *Found) noteNames(text string, names []string) {
+	const maxNames = 8
+	if names = slices.Compact(slices.Sorted(slices.Values(names))); len(names) > maxNames {
+		names = append(names[:maxNames], fmt.Sprint(len(names)-maxNames, " more"))
+	}
+	if len(names) > 0 {
+		f.Notes = append(f.Notes, text+": "+strings.Join(names, ", "))
+	}
 }

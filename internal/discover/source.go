@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,78 +26,96 @@ const (
 	discoveryTimeout = 3 * time.Second // for the servers that the system account knows
 )
 
-// Source is where to discover a workload: a monitoring address, a NATS URL or a
-// context of the nats CLI.
-type Source struct{ Location, Creds string }
+// Source is where to discover a workload. Locations are files, or else one of a monitoring address, a NATS URL
+// and a context of the nats CLI.
+type Source struct {
+	Locations []string
+	Creds     string
+}
 
-// isDirectory reports whether the location is written like a path.
-func (src Source) isDirectory() bool {
-	host, _, _ := strings.Cut(src.Location, "/")
-	relativePath := filepath.Base(src.Location) != src.Location && !strings.Contains(host, ":")
-	explicitPath := filepath.IsAbs(src.Location) || strings.HasPrefix(src.Location, ".")
-	path := explicitPath || relativePath
-	return path && filepath.Ext(src.Location) != ".json" // a context file
+// IsURL reports whether the source is a URL.
+func (src Source) IsURL() bool {
+	return len(src.Locations) == 1 && strings.Contains(src.Locations[0], "://")
+}
+
+// isFiles reports whether the locations exist as files, or are written like paths.
+func (src Source) isFiles() bool {
+	location := src.Locations[0]
+	info, err := os.Stat(location)
+	host, _, hasSlash := strings.Cut(location, "/")
+	isPath := hasSlash && !strings.Contains(host, ":") || filepath.Ext(location) == ".json" && !src.IsURL()
+	return len(src.Locations) > 1 || err == nil && !info.IsDir() || isPath
 }
 
 // isMonitor reports whether the location is an HTTP URL or a host:port monitoring address.
 func (src Source) isMonitor() bool {
-	scheme, _, isURL := strings.Cut(src.Location, "://")
-	httpURL := isURL && strings.HasPrefix(scheme, "http")
-	hostAndPort := !isURL && strings.Contains(src.Location, ":")
-	return !src.isDirectory() && (httpURL || hostAndPort)
+	location := src.Locations[0]
+	return src.IsURL() && strings.HasPrefix(location, "http") || !src.IsURL() && strings.Contains(location, ":")
 }
 
 // Name returns the source without credentials.
 func (src Source) Name() string {
-	switch server, err := monitor.NewServer(src.Location); {
-	case src.isMonitor() && err == nil:
+	switch server, err := monitor.NewServer(src.Locations[0]); {
+	case len(src.Locations) > 1:
+		return "the set of files"
+	case src.isMonitor() && err == nil && !src.isFiles():
 		return server.Name
-	case src.isMonitor(), strings.Contains(src.Location, "://"):
+	case src.isMonitor(), src.IsURL():
 		return "the cluster"
 	}
-	return src.Location
+	return src.Locations[0]
 }
 
 // Find discovers the workload, and calls report with progress messages.
 func (src Source) Find(ctx context.Context, report func(string, ...any)) (found Found, err error) {
+	location := src.Locations[0]
+	isAddress := func(location string) bool {
+		return strings.Contains(location, "://") || strings.Contains(location, "@")
+	}
 	switch {
-	case src.isDirectory():
-		err = cmderr.Usagef("%s is a path: specify a monitoring port such as nats-0:8222, "+
-			"a nats CLI context or nats://HOST", src.Location)
+	case len(src.Locations) > 1 && slices.ContainsFunc(src.Locations, isAddress):
+		err = cmderr.Usagef("only files can be combined: the system account shows all servers of a cluster")
+	case src.isFiles():
+		if found, err = fromFiles(src.Locations); !errors.Is(err, errContext) || len(src.Locations) > 1 {
+			return found, cmderr.AsUsage(err)
+		}
+		found, err = fromAccount(ctx, monitor.Login{Context: location}, report)
 	case src.isMonitor():
 		var server *monitor.Server
-		if server, err = monitor.NewServer(src.Location); err != nil {
+		if server, err = monitor.NewServer(location); err != nil {
 			return found, cmderr.AsUsage(err)
 		}
 		found, err = fromServers(ctx, []*monitor.Server{server}, report)
-	case strings.Contains(src.Location, "://"):
-		found, err = fromAccount(ctx, monitor.Login{URL: src.Location, Creds: src.Creds}, report)
+	case src.IsURL():
+		found, err = fromAccount(ctx, monitor.Login{URL: location, Creds: src.Creds}, report)
 	default:
-		found, err = fromAccount(ctx, monitor.Login{Context: src.Location}, report)
+		found, err = fromAccount(ctx, monitor.Login{Context: location}, report)
 		if err != nil && strings.Contains(err.Error(), "unknown context") {
-			err = cmderr.Usagef("the nats CLI has no context %s (use %[1]s:8222 for a monitoring port)", src.Location)
+			err = cmderr.Usagef("%s is neither a file nor a context of the nats CLI (use %[1]s:8222 for a monitoring port)",
+				location)
 		}
-	}
-	if err == nil && len(found.Streams) == 0 {
-		err = errors.New("no streams found: specify the workload with --rate, --size and --streams")
 	}
 	return found, cmp.Or(err, ctx.Err())
 }
 
 // fromServers samples the servers and returns the busiest of those that respond.
-func fromServers(
-	ctx context.Context, endpoints []*monitor.Server, report func(string, ...any),
-) (found Found, err error) {
+func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(string, ...any)) (Found, error) {
 	report("sampling streams for %v", SampleInterval)
 	servers, errs := make([]Server, len(endpoints)), make([]error, len(endpoints))
 	var wg sync.WaitGroup
 	for i, s := range endpoints {
-		wg.Go(func() { servers[i], errs[i] = fromServer(ctx, s) })
+		wg.Go(func() { errs[i] = servers[i].sample(ctx, s) })
 	}
 	wg.Wait()
-	found = chooseBusiest(servers, time.Now())
-	if len(found.Streams) == 0 {
-		return found, errors.Join(errs...)
+	sampled := cluster{}
+	for i, s := range servers {
+		if errs[i] == nil {
+			sampled[s.Name] = &s
+		}
+	}
+	found, err := sampled.busiest()
+	if err != nil {
+		return found, cmp.Or(errors.Join(errs...), err)
 	}
 	for _, err := range errs {
 		if err != nil {
@@ -105,30 +125,25 @@ func fromServers(
 	return found, nil
 }
 
-// fromServer samples one server's jsz twice, SampleInterval apart. It returns the zero Server if
-// there are no streams.
-func fromServer(ctx context.Context, s *monitor.Server) (found Server, err error) {
-	jsz := func() (*monitor.Jsz, error) {
-		ctx, cancel := context.WithTimeout(ctx, listTimeout)
-		defer cancel()
-		return s.Jsz(ctx)
+// sample reads a server's jsz twice, SampleInterval apart, unless it has no streams.
+func (s *Server) sample(ctx context.Context, endpoint *monitor.Server) error {
+	s.Name = endpoint.Name
+	for _, wait := range []time.Duration{0, SampleInterval} {
+		sleep(ctx, wait)
+		listCtx, cancel := context.WithTimeout(ctx, listTimeout)
+		jsz, err := endpoint.Jsz(listCtx)
+		if cancel(); err != nil || jsz.Streams == 0 {
+			return err
+		}
+		s.addJsz(jsz)
 	}
-	before, err := jsz()
-	if err != nil || before.Streams == 0 {
-		return found, err
-	}
-	sleep(ctx, SampleInterval)
-	after, err := jsz()
-	if err != nil {
-		return found, err
-	}
-	varzCtx, cancel := context.WithTimeout(ctx, varzTimeout)
+	ctx, cancel := context.WithTimeout(ctx, varzTimeout)
 	defer cancel()
-	varz, err := s.Varz(varzCtx)
-	if err != nil { // continue without the version
-		varz = &monitor.Varz{Name: s.Name}
+	if varz, err := endpoint.Varz(ctx); err == nil { // otherwise the version is unknown
+		s.Name = varz.Name
+		s.setVersion(varz.Version, varz.Processors)
 	}
-	return fromMonitoring(varz, before, after), nil
+	return nil
 }
 
 func sleep(ctx context.Context, d time.Duration) {
@@ -161,27 +176,27 @@ func fromAccount(ctx context.Context, login monitor.Login, report func(string, .
 // fromStreams samples the streams of the client's account, which do not reveal server settings.
 func fromStreams(ctx context.Context, client *monitor.Conn, report func(string, ...any)) (found Found, err error) {
 	report("sampling streams for %v", SampleInterval)
-	streams := func(consumers bool) ([]monitor.AccountStream, []string, error) {
-		ctx, cancel := context.WithTimeout(ctx, listTimeout)
-		defer cancel()
-		return client.Streams(ctx, consumers)
-	}
-	start := time.Now()
-	before, _, err := streams(false)
-	if err != nil {
-		return found, err
-	}
-	sleep(ctx, SampleInterval)
-	elapsed := time.Since(start)
-	after, unreachable, err := streams(true)
-	if err != nil {
-		return found, err
-	}
 	name, version := client.ConnectedServer()
-	found = chooseBusiest(accountServers(name, version, before, after, elapsed), time.Now())
-	if len(unreachable) > 0 {
-		found.Notes = append(found.Notes, "skipped, not responding: "+strings.Join(unreachable, ", "))
+	sampled := cluster{}
+	var unreachable []string
+	for _, wait := range []time.Duration{0, SampleInterval} {
+		sleep(ctx, wait)
+		listCtx, cancel := context.WithTimeout(ctx, listTimeout)
+		at := time.Now()
+		streams, missing, err := client.Streams(listCtx)
+		if cancel(); err != nil {
+			return found, err
+		}
+		sampled.addAccount(name, streams, at)
+		unreachable = missing
 	}
+	for _, s := range sampled {
+		s.Version = version
+	}
+	if found, err = sampled.busiest(); err != nil {
+		return found, err
+	}
+	found.noteNames("skipped, not responding", unreachable)
 	found.Notes = append(found.Notes,
 		"only this account's streams are visible: use a system account context to include all accounts")
 	return found, nil

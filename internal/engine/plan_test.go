@@ -14,7 +14,6 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
-	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
@@ -28,7 +27,7 @@ func (v fakeVolume) capacityOf(t *testing.T, req Request) (evaluate.Verdict, *ca
 }
 
 // Whatever limits a volume, check passes at the loads that plan and its own headroom call passing, and
-// fails at the limit.
+// fails above the limit.
 func TestPlanAgreesWithCheck(t *testing.T) {
 	random := rand.New(rand.NewPCG(66, 0))
 	draw := func(low, high float64) float64 { return low * math.Pow(high/low, random.Float64()) }
@@ -54,16 +53,15 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 				return req
 			}
 			_, c := v.capacityOf(t, scaled(1))
-			if c.Recommended == nil || c.LimitAtLeast || c.Bottleneck != want {
+			_, missed := capacity.Bracket(c.Trials, results.Warn)
+			if c.Recommended == nil || c.LimitAtLeast || missed.Bottleneck.Metric() != want && want != evaluate.FreeSpace {
 				t.Fatalf("capacity %+v, want a recommended load and a limit by %s", c, want)
 			}
-			if c.Recommended.Factor > (1-capacity.Reserve)*c.Passing.Factor*1.001 || len(c.Trials) > 9 {
-				t.Errorf("recommended %+v and passing %+v after %d trials", c.Recommended, c.Passing, len(c.Trials))
+			if len(c.Trials) > 6 {
+				t.Errorf("the search took %d trials", len(c.Trials))
 			}
 			headroom := evaluate.Run(v.check(t, scaled(1))).Headroom.Ratio
-			if ratio := c.Passing.Factor / headroom; ratio < 0.85 || ratio > 1.1 {
-				t.Errorf("the highest passing load is %g×, and the headroom %g×", c.Passing.Factor, headroom)
-			}
+			next := func(l *capacity.Load) float64 { return factorAt(levelOf(l.Factor) + 1) }
 			for _, tt := range []struct {
 				factor      float64
 				best, worst results.Status
@@ -71,8 +69,9 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 				{c.Recommended.Factor, results.Pass, results.Pass},
 				{0.9 * headroom, results.Pass, results.Pass},
 				{1.1 * headroom, results.Warn, results.Fail},
-				{c.Limit.Factor / 1.2, results.Pass, results.Warn},
-				{c.Limit.Factor, results.Fail, results.Fail},
+				{next(c.Recommended), results.Warn, results.Fail},
+				{c.Limit.Factor, results.Pass, results.Warn},
+				{next(c.Limit), results.Fail, results.Fail},
 			} {
 				if got := evaluate.Run(v.check(t, scaled(tt.factor))).Status; got < tt.best || got > tt.worst {
 					t.Errorf("check at %g×: %v, want %v to %v", tt.factor, got, tt.best, tt.worst)
@@ -82,32 +81,48 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 	}
 }
 
-// A load that only a full-length trial shows to be too high is not recommended.
-func TestPlanLowersAnUnconfirmedLoad(t *testing.T) {
-	v := largeVolume()
-	v.iops = 4000
-	v.change = func(s runner.Step, values map[measure.Metric]float64) {
-		if s.Duration >= 40*time.Second && workloadOf(s).Rate() > 6000 {
-			values[measure.BlockWrite] = 3
+// However a latency grows with the load, and whichever load is given, the search ends at two adjacent levels.
+func TestPlanLeavesNoRangeUntried(t *testing.T) {
+	for _, tt := range []struct {
+		name        string
+		metric      measure.Metric
+		seconds     func(factor float64) float64
+		recommended float64
+	}{
+		{"quadratic", measure.Restart, func(f float64) float64 { return 0.55 * f * f }, 2500},
+		{"almost constant", measure.Restart, func(f float64) float64 { return 4.2 + f/20 }, 12_500},
+		{"too high as given", measure.Restart, func(f float64) float64 { return 4.4 + 5*f }, 100},
+		{"a cliff that nothing predicts", measure.BlockWrite, func(f float64) float64 { return 3 * math.Floor(f/7) }, 6300},
+	} {
+		v := largeVolume()
+		v.change = func(s runner.Step, values map[measure.Metric]float64) {
+			values[tt.metric] = min(60, max(1e-3, tt.seconds(workloadOf(s).Rate()/1000)))
 		}
-	}
-	_, c := v.capacityOf(t, newRequest(t, profiles.Default))
-	if r := c.Recommended; r == nil || r.Rate > 6000 || r.Factor > (1-capacity.Reserve)*c.Passing.Factor {
-		t.Errorf("recommended %+v and passing %+v, want at most 6,000 msg/s with a reserve", r, c.Passing)
+		plan := v.plan(t, newRequest(t, profiles.Default), false)
+		_, c := capacity.OfPlan(plan)
+		_, missed := capacity.Bracket(c.Trials, results.Warn)
+		if c.Recommended == nil || c.Recommended.Rate != tt.recommended || plan.Unfinished ||
+			levelOf(missed.Factor) != levelOf(c.Recommended.Factor)+1 {
+			t.Errorf("%s: recommended %+v after %d trials, want %v msg/s", tt.name, c.Recommended, len(c.Trials), tt.recommended)
+		}
 	}
 }
 
-// If the restart time grows faster than the load, the headroom of a plan follows its trials.
-func TestPlanCorrectsTheHeadroom(t *testing.T) {
+// A miss at one load, with a pass well above it, gives no number rather than a low one.
+func TestPlanWithContradictingTrials(t *testing.T) {
 	v := largeVolume()
+	v.iops = 1500
 	v.change = func(s runner.Step, values map[measure.Metric]float64) {
-		values[measure.Restart] = 0.55 * math.Pow(workloadOf(s).Rate()/1000, 2) // 5 s at 3,000 msg/s
+		if workloadOf(s).Rate() == 1000 {
+			values[measure.BlockWrite] = 1.5
+		} else {
+			values[measure.Restart] = workloadOf(s).Rate() / 1000
+		}
+		values[measure.DemandDeviceIOPS] = workloadOf(s).Rate() / 100
 	}
 	verdict, c := v.capacityOf(t, newRequest(t, profiles.Default))
-	for name, factor := range map[string]float64{"headroom": verdict.Headroom.Ratio, "passing load": c.Passing.Factor} {
-		if factor < 2.6 || factor > 3.05 {
-			t.Errorf("the %s is %g×, want about 3×", name, factor)
-		}
+	if c.Contradiction == nil || c.Recommended != nil || c.Limit != nil || verdict.Status != results.Inconclusive {
+		t.Errorf("%v with %+v, want a contradiction and no loads", verdict.Status, c)
 	}
 }
 
@@ -116,14 +131,14 @@ func TestPlanBeyondTheMachine(t *testing.T) {
 	v.cpus, v.iops = 2, 43_100
 	plan := v.plan(t, req, false)
 	_, c := capacity.OfPlan(plan)
-	if !c.LimitAtLeast || plan.MachineLimit != "CPUs" || c.Recommended == nil {
+	if !c.LimitAtLeast || c.MachineLimit != "CPUs" || c.Recommended == nil {
 		t.Fatalf("capacity %+v, limited by %q; want a lower bound", c, plan.MachineLimit)
 	}
-	if slices.ContainsFunc(c.Trials, func(t capacity.Trial) bool { return t.Partial }) {
+	if slices.ContainsFunc(c.Trials, func(t capacity.Trial) bool { return t.MachineLimit != "" }) {
 		t.Errorf("a trial ran only in part: %+v", c.Trials)
 	}
-	if c.ExtrapolatedLimit < 135_000 || c.ExtrapolatedLimit > 165_000 {
-		t.Errorf("extrapolated limit %g msg/s, want about 150,000", c.ExtrapolatedLimit)
+	if c.EstimatedLimit < 135_000 || c.EstimatedLimit > 165_000 {
+		t.Errorf("estimated limit %g msg/s, want about 150,000", c.EstimatedLimit)
 	}
 
 	// A workload that the machine runs only in part is not among the loads that ran.
@@ -146,7 +161,8 @@ func TestPlanOutcomes(t *testing.T) {
 		{"a warning at any load", func(v *fakeVolume) { v.fsync = 0.02 }, results.Warn, true, false},
 		{"a failure at any load", func(v *fakeVolume) { v.fsync = 0.2 }, results.Fail, false, false},
 		{"a failure at a higher load", func(*fakeVolume) {}, results.Pass, true, false},
-		{"every trial times out", inTrials(results.Aborted), results.Inconclusive, false, false},
+		// The check itself has passed, so its load stands.
+		{"every trial times out", inTrials(results.Aborted), results.Pass, true, false},
 		{"no trial fits in the time", inTrials(results.OutOfTime), results.Inconclusive, false, false},
 		{"a step of a trial cannot run", inTrials(results.ToolError), results.Inconclusive, false, true},
 		{"no preflight", func(v *fakeVolume) { v.trialError = errors.New("E1") }, results.Inconclusive, false, true},
@@ -196,16 +212,16 @@ func TestPlanHasNoTrialsAfterSkippedSteps(t *testing.T) {
 	req := newRequest(t, profiles.Default)
 	req.AllowLive = true
 	plan := largeVolume().plan(t, req, true)
-	if _, c := capacity.OfPlan(plan); len(plan.Trials) > 0 || c.Recommended != nil || plan.RecoverySpeed > 0 {
-		t.Errorf("%d trials, recommended %+v, recovery at %g B/s", len(plan.Trials), c.Recommended, plan.RecoverySpeed)
+	if _, c := capacity.OfPlan(plan); len(plan.Trials) > 0 || c.Recommended != nil {
+		t.Errorf("%d trials, recommended %+v", len(plan.Trials), c.Recommended)
 	}
 }
 
 // Each sync mode is evaluated with its own thresholds: 20 ms fsyncs fail only with always.
 func TestPlanComparesSyncModes(t *testing.T) {
 	for sync, want := range map[string][]string{
-		"default": {"2m pass", "1s pass", "always fail"},
-		"10s":     {"2m pass", "10s pass", "always fail"},
+		"default": {"2m pass at 1000", "always fail at 1000"},
+		"10s":     {"10s pass at 1000", "always fail at 1000"},
 	} {
 		v := largeVolume()
 		v.iops, v.fsync = 1000, 0.02
@@ -213,10 +229,7 @@ func TestPlanComparesSyncModes(t *testing.T) {
 		_, c := capacity.OfPlan(v.plan(t, req, true))
 		var got []string
 		for _, mode := range c.SyncModes {
-			got = append(got, fmt.Sprint(mode.Interval, " ", mode.AtWorkload.Status))
-			if (mode.Passing == nil) != (mode.Interval == workload.SyncAlways) {
-				t.Errorf("sync %s: %v has the passing load %+v", sync, mode.Interval, mode.Passing)
-			}
+			got = append(got, fmt.Sprint(mode.SyncInterval, " ", mode.Status, " at ", mode.Rate))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("sync %s: modes %q, want %q", sync, got, want)
@@ -234,10 +247,10 @@ func TestPlanComparesSyncModesWithOwnThresholds(t *testing.T) {
 	v := largeVolume()
 	v.iops = 1000
 	plan := v.plan(t, req, true)
-	if _, c := capacity.OfPlan(plan); len(c.SyncModes) != 3 {
-		t.Errorf("%d sync modes, want 3; notes %q", len(c.SyncModes), plan.Notes)
+	if _, c := capacity.OfPlan(plan); len(c.SyncModes) != 2 {
+		t.Errorf("%d sync modes, want 2; notes %q", len(c.SyncModes), plan.Notes)
 	}
-	for _, trial := range plan.Trials {
+	for _, trial := range append(plan.Trials, *plan.OtherSync) {
 		if got := thresholdsOn(&trial.Run, measure.Restart); !slices.Equal(got, []string{"restart.max < 3s"}) {
 			t.Errorf("the trial at %g× has the thresholds %q", trial.Factor, got)
 		}
@@ -273,17 +286,6 @@ func TestPlanScalesAllGroups(t *testing.T) {
 	}
 	if got := plan.Check.Workload; got.Rate() != given.Rate() || got.ConsumerCount() != given.ConsumerCount() {
 		t.Errorf("the trials changed the check's workload to %+v", got)
-	}
-}
-
-// The speed of a crash recovery comes from a run of its own, whatever the workload stores.
-func TestPlanMeasuresRecovery(t *testing.T) {
-	for _, stored := range []measure.Size{0, 10 << 30} {
-		v, req := largeVolume(), newRequest(t, profiles.Default)
-		v.iops, req.Profile.Workload.Streams[0].Stored = 1000, stored
-		if plan := v.plan(t, req, false); math.Abs(plan.RecoverySpeed-1e9) > 1 || plan.MaxRecovery != 900 {
-			t.Errorf("stored %v: %g B/s for at most %g s", stored, plan.RecoverySpeed, plan.MaxRecovery)
-		}
 	}
 }
 

@@ -21,13 +21,13 @@ func CheckFit(job manifest.Job, check *engine.Prepared) error {
 	if err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}
-	stored := capacity.StoreSize(w)
+	stored := capacity.VolumeSize(w)
 
 	var errs []error
 	if claim := roundUp(max(scratch, stored)); job.ClaimBytes < claim {
 		purpose := "this check"
 		if stored > scratch {
-			purpose = "a store of " + w.Stored().Human() + " (--stored)"
+			purpose = "a store of " + w.StoreSize().Human()
 		}
 		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
 			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))

@@ -1,6 +1,7 @@
 package k8s
 
 import (
+	"math"
 	"testing"
 
 	"storebench/internal/engine"
@@ -47,7 +48,8 @@ func TestCheckFitAgreesWithRequirements(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			size := int64(capacity.Require(check.Run.Workload, check.Run.Thresholds, scratch).Size.Required)
+			store := capacity.Require(check.Run.Workload, check.Run.Thresholds).Size.Required
+			size := int64(max(store, math.Ceil(scratch/(1<<30))*(1<<30)))
 			if err := CheckFit(manifest.Job{ClaimBytes: size}, check); err != nil {
 				t.Errorf("%s, %+v: %v", name, reserve, err)
 			}

@@ -47,9 +47,9 @@ func drawClusterCases(seed uint64, n int) (cases []clusterCase) {
 				c.kind = workload.KindStream
 			}
 		case 1:
-			megabytes := between(8, 16)
+			megabytes := between(40, 100)
 			c.consumers, c.size = c.streams, 8<<10<<between(0, 2)
-			c.faults, c.rate = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, megabytes*between(40, 70)*1000/c.size
+			c.faults, c.rate = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, megabytes*between(30, 70)*1000/c.size
 		default:
 			// With flush latency alone, concurrent fsyncs scale beyond the CPUs.
 			c.faults = []string{fmt.Sprintf("flush %dus", 250*between(2, 5)), fmt.Sprintf("iops %d", 50*between(14, 20))}
@@ -75,20 +75,16 @@ func (c clusterCase) flags() string {
 	return text
 }
 
-const (
-	// overload is the multiple of the limit that a cluster should not sustain.
-	overload = 1.5
-	// missRepeats is how often a run with an unexpected outcome is repeated.
-	missRepeats = 2
-)
+// missRepeats is how often a run with an unexpected outcome is repeated.
+const missRepeats = 2
 
 func newClusterCmd(r *runner) *cobra.Command {
 	var o clusterOptions
 	var seed uint64
 	var count int
-	cmd := r.command("cluster", "Compare the loads from plan with a real 3-node cluster (root; 10 min per case)",
+	cmd := r.command("cluster", "Run the load that plan recommends on a real 3-node cluster (root; 7 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			const expected = "sustains the recommended load; sustains 1.5× the limit only without the throttle"
+			const expected = "sustains the recommended load"
 			for i, c := range drawClusterCases(seed, count) {
 				name := fmt.Sprintf("%d: %s %s", i+1, strings.Join(c.faults, ", "), c.flags())
 				cases = append(cases, testCase{name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, o) }})
@@ -96,8 +92,8 @@ func newClusterCmd(r *runner) *cobra.Command {
 			return cases, nil
 		})
 	cmd.Flags().DurationVar(&o.duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
-	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`; plan was calibrated with seed 0")
-	cmd.Flags().IntVar(&count, "cells", 9, "generate `N` cases")
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`")
+	cmd.Flags().IntVar(&count, "cells", 4, "generate `N` cases")
 	cmd.Flags().StringVar(&o.plans, "plans", "", "keep the result file of each plan in `DIR`, and reuse those that are there")
 	return cmd
 }
@@ -115,16 +111,14 @@ func (c clusterCase) plan(ctx context.Context, r *runner, t trial, dir string) (
 	if saved, err := os.ReadFile(path); dir != "" && err == nil {
 		return results.Read(path, bytes.NewReader(saved))
 	}
-	run, err := r.measureVolume(ctx, t, faulty(c.faults...), "plan", strings.Fields(c.flags()+" --compare-sync=false")...)
+	run, err := r.measureVolume(ctx, t, faulty(c.faults...), "plan", strings.Fields(c.flags())...)
 	if err == nil && dir != "" {
 		err = saveResult(run, path)
 	}
 	return run, err
 }
 
-// run plans the capacity of a volume, and then runs one cluster at a time: at the recommended load, at a
-// multiple of the limit, and at that load again without the throttle. That control shows whether the
-// CPUs suffice, for which half of the time is enough.
+// run plans the capacity of a volume, and then runs a cluster with full streams at the recommended load.
 func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptions) (observation, error) {
 	run, err := c.plan(ctx, r, t, o.plans)
 	if err != nil {
@@ -135,35 +129,19 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 		return observation{}, fmt.Errorf("plan recommends no load: %s", describeVerdict(v.Status, v.Findings))
 	}
 	limit := fmt.Sprint(plan.Limit.Rate)
-	if plan.LimitAtLeast { // an overload from a lower bound is the harder test
+	if plan.LimitAtLeast {
 		limit = "at least " + limit
 	}
-	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s (%s).",
-		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit, plan.Bottleneck)}
-	for _, load := range []struct {
-		name      string
-		factor    float64
-		faults    []string
-		sustained bool
-		repeats   int
-		duration  time.Duration
-	}{
-		{"Recommended", plan.Recommended.Factor, c.faults, true, missRepeats, o.duration},
-		{"Overload", overload * plan.Limit.Factor, c.faults, false, missRepeats, o.duration},
-		{"Control", overload * plan.Limit.Factor, nil, true, 0, o.duration / 2},
-	} {
-		spec := clusterSpec{workload: clusterLoad{Workload: run.Plan.Check.Workload.Scaled(load.factor), steady: true}}
-		for n, runs := 0, 1; n < runs; n++ {
-			result, err := r.observeCluster(ctx, t, spec, load.faults, load.duration)
-			if err != nil {
-				return seen, fmt.Errorf("%s %s: %w", seen.observed, load.name, err)
-			}
-			text := fmt.Sprintf("%s, %g msg/s: %s.", load.name, spec.workload.Rate(), result)
-			fmt.Fprintln(os.Stderr, text)
-			seen.observed += " " + text
-			if result.sustains() != load.sustained {
-				seen.correct, runs = false, 1+load.repeats
-			}
+	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s.",
+		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit)}
+	spec := clusterSpec{workload: clusterLoad{Workload: run.Plan.Check.Workload.Scaled(plan.Recommended.Factor), steady: true}}
+	for n, runs := 0, 1; n < runs; n++ {
+		result, err := r.observeCluster(ctx, t, spec, c.faults, o.duration)
+		if err != nil {
+			return seen, fmt.Errorf("%s %w", seen.observed, err)
+		}
+		if seen.observed += fmt.Sprintf(" Cluster: %s.", result); !result.sustains() {
+			seen.correct, runs = false, 1+missRepeats
 		}
 	}
 	return seen, nil

@@ -19,7 +19,7 @@ const (
 // ModelNames returns the types that can be simulated.
 func ModelNames() (names []string) {
 	for _, typ := range All() {
-		if typ.CannotSimulate == "" && !typ.Provisioned {
+		if typ.CannotSimulate == "" && typ.Provisioned == nil {
 			names = append(names, typ.Name)
 		}
 	}
@@ -33,7 +33,7 @@ func CheckModel(typ Type, l Limits) error {
 	switch {
 	case typ.CannotSimulate != "":
 		return fmt.Errorf("this type cannot be simulated: %s", typ.CannotSimulate)
-	case typ.Provisioned:
+	case typ.Provisioned != nil:
 		return fmt.Errorf(`its limits are provisioned: specify them as faults, such as --fault "iops 6000 after 6000" --fault "bandwidth 250MiB/s after 250MiB"`)
 	case iops > maxModelIOPS || bytes > maxModelThroughput:
 		return fmt.Errorf("its limits are %.0f IOPS and %s/s; the simulated disk sustains at most %d IOPS and %s/s",

@@ -2,6 +2,7 @@ package volumetype
 
 import (
 	"math"
+	"slices"
 	"sort"
 )
 
@@ -31,12 +32,18 @@ func (t Type) Order(need Need, minBytes int64) (Order, *Shortfall) {
 		if from > to {
 			continue
 		}
-		limitsAt := func(i int) Limits { return tier.limits(float64((from + int64(i)) * gibibyte)) }
-		i := sort.Search(int(to-from), func(i int) bool { return limitsAt(i).shortfall(need) == nil })
-		if short = limitsAt(i).shortfall(need); short == nil {
-			order := Order{Size: (from + int64(i)) * gibibyte, Limits: limitsAt(i)}
-			if t.Provisioned {
-				order.Limits = t.provision(tier, need)
+		sizeAt := func(i int) float64 { return float64((from + int64(i)) * gibibyte) }
+		shortAt := func(i int) *Shortfall { return tier.limits(sizeAt(i)).shortfall(t.orderable(tier, need, sizeAt(i))) }
+		i := sort.Search(int(to-from), func(i int) bool { return shortAt(i) == nil })
+		if short = shortAt(i); short == nil {
+			order := Order{Size: int64(sizeAt(i)), Limits: tier.limits(sizeAt(i))}
+			if tier.Name != "" { // it is billed as a whole
+				order.Size = int64(tier.MaxSize)
+			}
+			if t.Provisioned != nil {
+				load := t.orderable(tier, need, sizeAt(i)).Sustained
+				operations := Rate{Sustained: load.Writes}
+				order.Limits = Limits{Reads: operations, Writes: operations, Throughput: Rate{Sustained: load.Bytes}}
 			}
 			order.Limits.IOSize = int64(t.IOSize)
 			return order, nil
@@ -46,14 +53,18 @@ func (t Type) Order(need Need, minBytes int64) (Order, *Shortfall) {
 	return Order{}, short
 }
 
-// provision returns the lowest limits that meet need and that the vendor accepts together.
-func (t Type) provision(tier Tier, need Need) Limits {
-	sustained, worst := need.Sustained, need.WorstMinute
-	throughput := max(sustained.Bytes, worst.Bytes, float64(t.Included.Throughput))
-	iops := max(sustained.Reads+sustained.Writes, worst.Reads+worst.Writes, float64(t.Included.IOPS))
-	if perIOPS := float64(tier.Throughput.PerIOPS); perIOPS > 0 {
-		iops = max(iops, throughput/perIOPS)
+// orderable returns need for a type that is not provisioned. Otherwise it returns the lowest whole IOPS and
+// throughput that meet it, and that the vendor accepts together for a volume of size bytes.
+func (t Type) orderable(tier Tier, need Need, size float64) Need {
+	if t.Provisioned == nil {
+		return need
 	}
-	operations := Rate{Sustained: math.Ceil(iops)}
-	return Limits{Reads: operations, Writes: operations, Throughput: Rate{Sustained: throughput}}
+	sustained, worst, unit := need.Sustained, need.WorstMinute, float64(t.ThroughputUnit)
+	iops := math.Ceil(max(sustained.Reads+sustained.Writes, worst.Reads+worst.Writes, t.Included.IOPS.eval(size, 0)))
+	throughput := unit * math.Ceil(max(sustained.Bytes, worst.Bytes, t.Included.Throughput.eval(size, iops))/unit)
+	iops = max(iops, math.Ceil(throughput/float64(tier.Throughput.PerIOPS)))
+	if !slices.Contains(t.Provisioned, Throughput) { // it comes with the IOPS
+		throughput = max(throughput, tier.Throughput.eval(size, iops))
+	}
+	return Need{Sustained: Load{Writes: iops, Bytes: throughput}}
 }

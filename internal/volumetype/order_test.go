@@ -22,14 +22,17 @@ func TestOrder(t *testing.T) {
 		{"minimum size", "gp2", steady(100, 0), 0, outcome{gib, 100, 25 * mib, nil}},
 		{"sized by IOPS", "gp2", steady(420, 0), 0, outcome{140 * gib, 420, 105 * mib, nil}},
 		{"sized by stored bytes", "gp2", steady(100, 0), 200*gib - 1, outcome{200 * gib, 600, 150 * mib, nil}},
-		{"a burst that larger tiers lack", "standard-ssd", Need{WorstMinute: Load{Writes: 900}}, 0, outcome{513 * gib, 500, 100e6, nil}},
+		{"a burst that larger tiers lack", "standard-ssd", Need{WorstMinute: Load{Writes: 900}}, 0, outcome{1024 * gib, 500, 100e6, nil}},
 		{"included limits", "gp3-provisioned", steady(500, mib), 0, outcome{gib, 3000, 125 * mib, nil}},
 		{"IOPS per GiB", "gp3-provisioned", steady(10_000, mib), 0, outcome{20 * gib, 10_000, 125 * mib, nil}},
 		{"throughput per IOPS", "gp3-provisioned", steady(500, 1000*mib), 0, outcome{8 * gib, 4000, 1000 * mib, nil}},
+		{"whole MiB/s, and the IOPS for them", "gp3-provisioned", steady(3182, 834e6), 0, outcome{7 * gib, 3184, 796 * mib, nil}},
+		{"the size for the rounded IOPS", "premium-ssd-v2-provisioned", steady(10, 875.1e6), 0, outcome{8 * gib, 3504, 876e6, nil}},
+		{"the least for the size", "ultra-disk", steady(10, 1e6), 2048 * gib, outcome{2048 * gib, 2048, 9e6, nil}},
 		{"no size is sufficient", "gp3", steady(3001, 0), 0, outcome{Short: &Shortfall{IOPS, 3000, 3001}}},
 		{"above the maximum size", "gp2", Need{}, 17 << 40, outcome{Short: &Shortfall{Size, 16 << 40, 17 << 40}}},
 		{"hard disk", "pd-standard", Need{FsyncLatency: 0.008}, 0, outcome{Short: &Shortfall{FsyncLatency, hardDiskLatency, 0.008}}},
-		{"hard disk with rare fsyncs", "standard-hdd", Need{FsyncLatency: 0.1}, 0, outcome{gib, 500, 60e6, nil}},
+		{"hard disk with rare fsyncs", "standard-hdd", Need{FsyncLatency: 0.1}, 0, outcome{32 * gib, 500, 60e6, nil}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			typ, err := Find(tc.typ)

@@ -2,6 +2,8 @@
 # independently of size, the "-provisioned" entry has the maximum.
 #
 # hard-disk       the type is backed by rotating disks
+# provisioned     the limits that are ordered, besides the size
+# throughput-unit the vendor states throughput in multiples of this per second
 # included        IOPS and throughput that a provisioned volume has at least
 # io-size         a larger request counts as several I/Os of this size
 # date            publication date of a source, or its retrieval date if it has none
@@ -18,6 +20,7 @@
 
 - name: gp2
   title: AWS EBS gp2
+  throughput-unit: 1MiB
   min-size: 1GiB
   io-size: 256KiB
   sources:
@@ -33,6 +36,7 @@
 
 - name: gp3
   title: AWS EBS gp3, baseline
+  throughput-unit: 1MiB
   min-size: 1GiB
   io-size: 256KiB
   sources: &gp3
@@ -43,8 +47,9 @@
 
 - name: gp3-provisioned
   title: AWS EBS gp3, provisioned
-  provisioned: true
-  included: {iops: 3000, throughput: 125MiB}
+  throughput-unit: 1MiB
+  provisioned: [iops, throughput]
+  included: {iops: {base: 3000}, throughput: {base: 125MiB}}
   min-size: 1GiB
   io-size: 256KiB
   sources: *gp3
@@ -54,9 +59,10 @@
       throughput: {per-iops: 256KiB, max: 2000MiB}
 
 - name: io2
-  title: AWS EBS io2 Block Express, provisioned
-  provisioned: true
-  included: {iops: 100}
+  title: AWS EBS io2, provisioned
+  throughput-unit: 1MiB
+  provisioned: [iops]
+  included: {iops: {base: 100}}
   min-size: 4GiB
   io-size: 256KiB
   sources:
@@ -69,6 +75,7 @@
 
 - name: st1
   title: AWS EBS st1
+  throughput-unit: 1MiB
   hard-disk: true
   note: Each non-sequential request counts as 1 MiB, regardless of its size. Sequential requests are merged.
   cannot-simulate: AWS merges small sequential requests into 1 MiB requests, and the simulated disk does not
@@ -83,6 +90,7 @@
 
 - name: sc1
   title: AWS EBS sc1
+  throughput-unit: 1MiB
   hard-disk: true
   note: Each non-sequential request counts as 1 MiB, regardless of its size. Sequential requests are merged.
   cannot-simulate: AWS merges small sequential requests into 1 MiB requests, and the simulated disk does not
@@ -96,6 +104,7 @@
 
 - name: pd-standard
   title: Google Cloud pd-standard
+  throughput-unit: 1MiB
   hard-disk: true
   note: &vm Limits are shared by all disks of this type on a VM, and are lower on small VMs.
   min-size: 10GiB
@@ -110,6 +119,7 @@
 
 - name: pd-balanced
   title: Google Cloud pd-balanced
+  throughput-unit: 1MiB
   note: *vm
   min-size: 10GiB
   sources: *pd
@@ -120,6 +130,7 @@
 
 - name: pd-ssd
   title: Google Cloud pd-ssd
+  throughput-unit: 1MiB
   note: *vm
   min-size: 10GiB
   sources: *pd
@@ -130,6 +141,7 @@
 
 - name: standard-hdd
   title: Azure Standard HDD
+  throughput-unit: 1MB
   hard-disk: true
   min-size: 1GiB
   sources: &azure
@@ -149,6 +161,7 @@
 
 - name: standard-ssd
   title: Azure Standard SSD
+  throughput-unit: 1MB
   min-size: 1GiB
   io-size: 256KiB
   sources: *azure
@@ -170,6 +183,7 @@
 
 - name: premium-ssd
   title: Azure Premium SSD
+  throughput-unit: 1MB
   note: Paid on-demand bursting (1 TiB and larger) is not modeled.
   min-size: 1GiB
   io-size: 256KiB
@@ -192,6 +206,7 @@
 
 - name: premium-ssd-v2
   title: Azure Premium SSD v2, baseline
+  throughput-unit: 1MB
   min-size: 1GiB
   sources: *azure
   tiers:
@@ -199,8 +214,9 @@
 
 - name: premium-ssd-v2-provisioned
   title: Azure Premium SSD v2, provisioned
-  provisioned: true
-  included: {iops: 3000, throughput: 125MB}
+  throughput-unit: 1MB
+  provisioned: [iops, throughput]
+  included: {iops: {base: 3000}, throughput: {base: 125MB}}
   min-size: 1GiB
   sources: *azure
   tiers:
@@ -210,8 +226,9 @@
 
 - name: ultra-disk
   title: Azure Ultra Disk, provisioned
-  provisioned: true
-  included: {iops: 100, throughput: 1MB}
+  throughput-unit: 1MB
+  provisioned: [iops, throughput]
+  included: {iops: {per-gib: 1, min: 100}, throughput: {per-iops: 4096, min: 1MB}}
   min-size: 4GiB
   sources: *azure
   tiers:
@@ -221,6 +238,7 @@
 
 - name: digitalocean
   title: DigitalOcean Volumes
+  throughput-unit: 1MB
   note: Optimized Droplets get 7,500 IOPS and 300 MB/s. One-minute bursts are not modeled.
   min-size: 1GiB
   sources:

@@ -22,7 +22,8 @@ type Type struct {
 	Name           string       `yaml:"name"`
 	Title          string       `yaml:"title"`       // with its vendor
 	Note           string       `yaml:"note"`        // a caveat, if any
-	Provisioned    bool         `yaml:"provisioned"` // the limits are the maximum that can be provisioned
+	Provisioned    []Quantity   `yaml:"provisioned"` // those that are ordered; their limits are the maximum
+	ThroughputUnit measure.Size `yaml:"throughput-unit"`
 	Included       Included     `yaml:"included"`
 	HardDisk       bool         `yaml:"hard-disk"`
 	CannotSimulate string       `yaml:"cannot-simulate"` // why it cannot be simulated, if so
@@ -34,8 +35,8 @@ type Type struct {
 
 // Included is the least that a provisioned volume has.
 type Included struct {
-	IOPS       Number `yaml:"iops"`
-	Throughput Number `yaml:"throughput"`
+	IOPS       Formula `yaml:"iops"`
+	Throughput Formula `yaml:"throughput"`
 }
 
 // Source is a vendor's document.

@@ -1,5 +1,10 @@
 package workload
 
+import (
+	"cmp"
+	"time"
+)
+
 // Demand is what a workload requires of the volume of one server, on ext4. Rates are per second
 // and sizes in bytes.
 type Demand struct {
@@ -21,7 +26,9 @@ type Demand struct {
 	// crash, as far as the size of the store is known.
 	StartupReads  float64 `json:"startup_reads"`
 	RecoveryReads float64 `json:"recovery_reads"`
-	// Space is the volume size. It is 0 if the workload does not specify the stored bytes.
+	// BlockLoad is the largest cold block that a stream reads while its publishes wait.
+	BlockLoad float64 `json:"block_load"`
+	// Space is the free space that the store needs. It is 0 if the size of the store is unknown.
 	Space float64 `json:"space"`
 }
 
@@ -51,9 +58,9 @@ const (
 	// An R1 stream stages each atomic batch in a temporary store, which syncs its files in every
 	// sync mode (newBatchStore in jetstream_batching.go). 200 batches made 600 fsyncs and 400 O_SYNC writes.
 	stagingFsyncs = 5
-	// A snapshot deletes the Raft log of a stream after so many bytes or entries (monitorStream in
+	// A snapshot deletes the Raft log of a stream after so many bytes or entries, or so long (monitorStream in
 	// jetstream_cluster.go).
-	snapshotBytes, snapshotEntries = 8 << 20, 65536
+	snapshotBytes, snapshotEntries, snapshotInterval = 8 << 20, 65536, 2 * time.Minute
 	// electionWrites is per Raft group, on a volume at its IOPS limit, where votes share journal commits.
 	electionWrites = 2.2
 	// The device operations of a restart, and the bytes of its small files and journal commits, as
@@ -63,9 +70,8 @@ const (
 	// A restart reads the last block of each stream. The failover probe fills lastBlock bytes in each
 	// of a few streams, or spreads restartSample bytes over up to restartStreams unless they are encrypted.
 	lastBlock, restartSample, restartStreams = 4 << 20, 64 << 20, 128
-	// A stream needs up to streamSlack for its Raft log and for blocks that are being written or
-	// compacted, and each stream and consumer needs assetSize for its small files.
-	streamSlack, assetSize = 24 << 20, 64 << 10
+	// assetSize is the space for the small files of a stream or consumer.
+	assetSize = 64 << 10
 	// StoreShare is the part of a volume that JetStream uses by default (diskAvailable in nats-server).
 	StoreShare = 0.75
 )
@@ -79,7 +85,9 @@ func (g StreamGroup) updateRate(c ConsumerGroup) float64 {
 	if c.Config.AckPolicy == AckNone {
 		updates = 1
 	}
-	return updates * g.Rate * c.EffectiveFanout() / float64(max(1, c.Count))
+	// A consumer reads one stream, and receives at most all of its messages.
+	share := min(1, c.EffectiveFanout()/max(1, float64(c.Count)/float64(g.Count)))
+	return updates * share * g.Rate / float64(g.Count)
 }
 
 // RecordSize returns an upper bound on the bytes that a message takes in a block.
@@ -241,14 +249,18 @@ func (w Workload) Demand() Demand {
 	d.ReadThroughput = Sum(w, StreamGroup.ColdReadRate)
 	d.ReadIOPS = d.ReadThroughput / RequestSize
 	d.StartupReads = Sum(w, func(g StreamGroup) float64 { return g.WindowBytes(largeBlock) })
-	d.RecoveryReads = float64(w.KnownSize())
+	d.RecoveryReads = float64(w.StoreSize())
+	for _, g := range w.Streams {
+		if g.ColdReadRate() > 0 {
+			d.BlockLoad = max(d.BlockLoad, min(largeBlock, float64(cmp.Or(g.StoreSize(), largestSize))/float64(g.Count)))
+		}
+	}
 	if w.Replicated() {
 		d.ElectionWrites = float64(w.RaftGroups()) * electionWrites
 	}
 	d.addRestart(w)
-	if stored := float64(w.Stored()); stored > 0 {
-		slack := min(float64(w.StreamCount())*streamSlack, stored+streamSlack)
-		d.Space = (stored + slack + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
+	if d.RecoveryReads > 0 {
+		d.Space = (d.RecoveryReads + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
 	}
 	return d
 }

@@ -1,8 +1,10 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -26,15 +28,34 @@ func (d Duration) String() string {
 // MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText accepts the syntax of time.ParseDuration, but always requires a unit.
+// longUnits matches the years, weeks and days with which the nats CLI begins a duration.
+var longUnits = regexp.MustCompile(`^(?:([\d.]+)y)?(?:([\d.]+)w)?(?:([\d.]+)d)?`)
+
+// ParseDuration is time.ParseDuration with the units y (365 days), w and d, as in 1y2d3h0m0s.
+func ParseDuration(text string) (time.Duration, error) {
+	match, days := longUnits.FindStringSubmatch(text), 0.0
+	if match[0] == "" {
+		return time.ParseDuration(text)
+	}
+	for i, unit := range []float64{365, 7, 1} {
+		n, err := strconv.ParseFloat(cmp.Or(match[i+1], "0"), 64)
+		if err != nil {
+			return 0, err
+		}
+		days += n * unit
+	}
+	return time.ParseDuration(strconv.FormatFloat(24*days, 'f', -1, 64) + "h" + text[len(match[0]):])
+}
+
+// UnmarshalText accepts the syntax of ParseDuration, but always requires a unit.
 func (d *Duration) UnmarshalText(text []byte) error {
 	s := strings.TrimSpace(string(text))
 	if _, err := strconv.ParseFloat(s, 64); err == nil && strings.ContainsAny(s, "0123456789") {
 		return fmt.Errorf("duration %q has no unit; use %q for seconds", s, s+"s")
 	}
-	v, err := time.ParseDuration(s)
+	v, err := ParseDuration(s)
 	if err != nil {
-		return fmt.Errorf("invalid duration %q; use a number with a unit, such as 1.5s, 300ms or 2m", s)
+		return fmt.Errorf("invalid duration %q; use a number with a unit, such as 1.5s, 2m or 7d", s)
 	}
 	*d = Duration(v)
 	return nil

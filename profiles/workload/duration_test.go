@@ -38,6 +38,18 @@ func TestDurationText(t *testing.T) {
 	}
 }
 
+func TestParseDurationOfNATSCLI(t *testing.T) {
+	const day = 24 * time.Hour
+	for text, want := range map[string]time.Duration{
+		"60d": 60 * day, "2d0h0m0s": 2 * day, "1y2d3h0m5s": 367*day + 3*time.Hour + 5*time.Second, "1.5w": 21 * day / 2,
+		"2m0.00s": 2 * time.Minute,
+	} {
+		if got, err := workload.ParseDuration(text); err != nil || got != want {
+			t.Errorf("%s: got %v, %v, want %v", text, got, err, want)
+		}
+	}
+}
+
 func TestDurationErrors(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"plain number", "55", `use "55s" for seconds`},
@@ -45,6 +57,8 @@ func TestDurationErrors(t *testing.T) {
 		{"zero", "0", `has no unit`},
 		{"word", "soon", "such as 1.5s"},
 		{"infinite", "inf", "such as 1.5s"},
+		{"days without a unit after them", "2d5", "such as 1.5s"},
+		{"too long", "300y", "such as 1.5s"},
 		{"empty", "", "such as 1.5s"},
 		{"unknown unit", "5sec", "such as 1.5s"},
 	} {

@@ -1,30 +1,22 @@
 package workload
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"storebench/internal/suggest"
-	"storebench/results/measure"
 )
-
-// maxFileSize is the largest file of settings that is read, in bytes.
-const maxFileSize = 1 << 20
 
 // Settings are stream or consumer settings as text, by nats-server's JSON keys.
 type Settings map[string]string
 
-// ParseSettings parses KEY=VALUE,... The last value of a key wins.
+// ParseSettings parses KEY=VALUE,... A repeated key is an error.
 func ParseSettings(text string) (Settings, error) {
 	settings := Settings{}
 	if text == "" {
@@ -36,18 +28,12 @@ func ParseSettings(text string) (Settings, error) {
 		if key == "" || value == "" {
 			return nil, errors.New("expected KEY=VALUE, separated by commas")
 		}
+		if _, repeated := settings[key]; repeated {
+			return nil, fmt.Errorf("%s is given twice", key)
+		}
 		settings[key] = value
 	}
 	return settings, nil
-}
-
-// String returns the form that ParseSettings reads, sorted by key.
-func (s Settings) String() string {
-	var pairs []string
-	for _, key := range slices.Sorted(maps.Keys(s)) {
-		pairs = append(pairs, key+"="+s[key])
-	}
-	return strings.Join(pairs, ",")
 }
 
 // Schema assigns each JSON key of a configuration type of nats-server to one of three classes.
@@ -58,10 +44,6 @@ type Schema struct {
 	// notCovered affect storage I/O if they are set, but no run uses them.
 	notCovered []string
 	ignored    []string
-	// omitted has the applied keys that JSON leaves out at their default, with that value.
-	omitted Settings
-	// defaults has the applied keys that a kind sets, and whose default is not 0.
-	defaults Settings
 }
 
 // StreamSchema describes StreamConfig in nats-server's stream.go. To run another of its settings, move the
@@ -99,7 +81,6 @@ var StreamSchema = Schema{
 		"allow_direct", "mirror_direct", "sealed", "deny_delete", "deny_purge", "allow_rollup_hdrs", "consumer_limits",
 		"metadata", "template_owner",
 	},
-	omitted: Settings{"persist_mode": PersistDefault},
 }
 
 // ConsumerSchema describes ConsumerConfig in nats-server's consumer.go.
@@ -126,8 +107,6 @@ var ConsumerSchema = Schema{
 		"deliver_subject", "deliver_group", "idle_heartbeat", "inactive_threshold", "metadata", "pause_until",
 		"priority_groups", "priority_policy", "priority_timeout",
 	},
-	omitted:  Settings{"mem_storage": "false"},
-	defaults: Settings{"ack_policy": AckExplicit, "mem_storage": "false"},
 }
 
 // Keys returns all keys that the schema knows: first those that a run uses.
@@ -155,28 +134,11 @@ func (s Schema) Apply(g *StreamGroup, settings Settings) error {
 
 // hint suggests a key in place of an unknown one.
 func (s Schema) hint(key string) string {
-	if near := suggest.Nearest(key, s.Keys()); near != "" {
+	if near := cmp.Or(suggest.Nearest(key, s.Keys()), suggest.Nearest("num_"+key, s.Keys())); near != "" {
 		return "did you mean " + near + "?"
 	}
 	return "expected a " + s.name + " setting of nats-server, such as " +
 		strings.Join(slices.Sorted(maps.Keys(s.applied)), ", ")
-}
-
-// Changes returns the settings that turn base into config, together with those of notCovered that belong to the
-// schema. base and config are both a StreamConfig or both a ConsumerConfig.
-func (s Schema) Changes(base, config any, notCovered []string) Settings {
-	before, after, settings := jsonFields(base), jsonFields(config), Settings{}
-	for key := range s.applied {
-		if after[key] != before[key] {
-			settings[key] = cmp.Or(after[key], s.defaults[key], "0")
-		}
-	}
-	for _, name := range notCovered {
-		if key, ok := strings.CutPrefix(name, s.name+" "); ok {
-			settings[key] = "true"
-		}
-	}
-	return settings
 }
 
 // jsonFields returns the fields of a configuration that are not zero.
@@ -200,64 +162,23 @@ func (s Schema) normalize(g *StreamGroup, config any) {
 	}
 }
 
-// ReadFile reads a JSON file with ParseJSON.
-func (s Schema) ReadFile(path string) (Settings, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("expected KEY=VALUE or a JSON file: %w", err)
-	}
-	defer func() { _ = f.Close() }() // only read
-	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > maxFileSize {
-		return nil, fmt.Errorf("%s is over %v; is it the right file?", path, measure.Size(maxFileSize))
-	}
-	settings, err := s.ParseJSON(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return settings, nil
-}
-
-// ParseJSON returns the settings that affect storage, from a configuration or from an info
-// response that contains one. data may be another file with secrets, so the result has only valid
-// values, and errors quote nothing but a misspelled key.
-func (s Schema) ParseJSON(data []byte) (Settings, error) {
-	var config map[string]json.RawMessage
-	err := json.Unmarshal(data, &config)
-	if inner, isInfo := config["config"]; err == nil && isInfo {
-		config = nil
-		err = json.Unmarshal(inner, &config)
-	}
-	if err != nil || len(config) == 0 {
-		return nil, fmt.Errorf("expected a JSON object as from nats %s info --json", s.name)
-	}
-	settings := maps.Clone(s.omitted)
+// ApplyJSON is Apply for a configuration as nats-server encodes it. It returns the keys that the schema does
+// not know, each with a hint. Its errors quote no value.
+func (s Schema) ApplyJSON(g *StreamGroup, config map[string]json.RawMessage) (unknown []string, _ error) {
+	settings := Settings{}
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		value := jsonText(config[key])
+		_, notNumber := strconv.ParseInt(string(config[key]), 10, 64)
 		switch {
-		case s.applied[key] != nil:
-			if value != "" {
-				settings[key] = value
-			}
-		case slices.Contains(s.notCovered, key):
-			if isSet(value) {
-				settings[key] = "true"
-			}
-		case slices.Contains(s.ignored, key):
-		case suggest.Nearest(key, s.Keys()) != "":
-			return nil, fmt.Errorf("unknown key %q (%s)", key, s.hint(key))
-		default:
-			before, _, _ := bytes.Cut(data, []byte(strconv.Quote(key)))
-			return nil, fmt.Errorf("unknown key on line %d (%s)", 1+bytes.Count(before, []byte("\n")), s.hint(key))
+		case !slices.Contains(s.Keys(), key):
+			unknown = append(unknown, fmt.Sprintf("%.40q%s", key, suggest.Hint(key, s.Keys())))
+		case notNumber == nil && (key == "max_age" || key == "duplicate_window"):
+			settings[key] = value + "ns"
+		case value != "":
+			settings[key] = value
 		}
 	}
-	if err := s.Apply(&StreamGroup{}, settings); err != nil {
-		return nil, err
-	}
-	return settings, nil
+	return unknown, s.Apply(g, settings)
 }
 
 // jsonText returns a JSON string without its quotes, "" for null, and any other value as it is written.
@@ -302,20 +223,22 @@ func setChoice(field *string, value string, choices ...string) error {
 	return nil
 }
 
-// unlimited is nats-server's value for no limit, besides 0.
-const unlimited = -1
+// isUnlimited reports whether value means no limit, as nats-server or the nats CLI writes that.
+func isUnlimited(value string) bool {
+	return value == "0" || value == "-1" || strings.EqualFold(value, "unlimited")
+}
 
-func setLimit(field *int, value string) error {
-	n, err := strconv.Atoi(value)
-	if err != nil || n < unlimited {
+func setLimit(field *int, value string) (err error) {
+	if *field, err = strconv.Atoi(value); isUnlimited(value) {
+		*field = 0
+	} else if err != nil || *field < 0 {
 		return errors.New("expected a whole number, or -1 for unlimited")
 	}
-	*field = max(0, n)
 	return nil
 }
 
 func setMaxBytes(g *StreamGroup, value string) error {
-	if value == strconv.Itoa(unlimited) {
+	if isUnlimited(value) {
 		value = "0"
 	}
 	if g.Config.MaxBytes.UnmarshalText([]byte(value)) != nil {
@@ -324,15 +247,15 @@ func setMaxBytes(g *StreamGroup, value string) error {
 	return nil
 }
 
-// setAge accepts a duration, or nanoseconds as in JSON. zero is what 0 means.
+// setAge requires a unit, because a number may be seconds, or nanoseconds as in JSON. zero is what 0 means.
 func setAge(field *Duration, value, zero string) error {
-	if _, err := strconv.ParseInt(value, 10, 64); err == nil {
-		value += "ns"
+	if isUnlimited(value) {
+		value = "0s"
 	}
-	age, err := time.ParseDuration(value)
+	age, err := ParseDuration(value)
 	if err != nil || age != 0 && Duration(age) < MinMaxAge {
-		return fmt.Errorf("expected a duration of at least %v, such as 24h, or 0 for %s; "+
-			"a plain number is in nanoseconds", MinMaxAge, zero)
+		return fmt.Errorf("expected a duration of at least %v with its unit, such as 90s, 24h or 7d, or 0 for %s",
+			MinMaxAge, zero)
 	}
 	*field = Duration(age)
 	return nil

@@ -1,7 +1,7 @@
 package workload
 
 import (
-	"errors"
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +20,8 @@ func TestApplySettings(t *testing.T) {
 		{StreamSchema, "retention=Interest, max_age=1h, max_bytes=1GiB", StreamGroup{
 			Config: StreamConfig{Retention: RetentionInterest, MaxAge: Duration(time.Hour), MaxBytes: 1 << 30},
 		}},
+		{StreamSchema, "max_age=2d0h0m0s,max_bytes=unlimited,max_msgs=unlimited",
+			StreamGroup{Config: StreamConfig{MaxAge: Duration(48 * time.Hour)}}},
 		{StreamSchema, "compression=s2,num_replicas=0,storage=file",
 			StreamGroup{Config: StreamConfig{Compression: CompressionS2}, Replicas: 1}},
 		{StreamSchema, "mirror=ORDERS,allow_msg_ttl=true",
@@ -38,52 +40,49 @@ func TestApplySettings(t *testing.T) {
 	}
 }
 
-// The settings of a group recreate it.
-func TestSettingsRoundTrip(t *testing.T) {
-	want := StreamGroup{
-		Config: StreamConfig{
-			Retention: RetentionInterest, MaxMsgsPerSubject: 2, MaxBytes: 1<<30 + 1, MaxMsgs: 5_000_000,
-			MaxAge: Duration(time.Hour), PersistMode: PersistAsync, Compression: CompressionS2,
-		},
-		Consumers:  []ConsumerGroup{{Config: Watcher()}},
-		NotCovered: []string{"consumer backoff", "stream mirror"},
-	}
-	var got StreamGroup
-	err := errors.Join(
-		StreamSchema.Apply(&got, StreamSchema.Changes(StreamConfig{}, want.Config, want.NotCovered)),
-		ConsumerSchema.Apply(&got, ConsumerSchema.Changes(ConsumerConfig{}, want.Consumers[0].Config, want.NotCovered)))
-	if diff := cmp.Diff(want, got); err != nil || diff != "" {
-		t.Errorf("%v (-want +got):\n%s", err, diff)
-	}
-}
-
-func TestParseJSON(t *testing.T) {
-	const config = `{"name": "hunter2", "retention": "workqueue", "max_age": 3600000000000, "sources": [{"name": "hunter2"}], "mirror": null, "allow_msg_ttl": false}`
-	const want = "max_age=3600000000000,persist_mode=default,retention=workqueue,sources=true"
-	for _, data := range []string{config, `{"config": ` + config + `, "state": {}}`} {
-		if got, err := StreamSchema.ParseJSON([]byte(data)); err != nil || got.String() != want {
-			t.Errorf("ParseJSON(%s) = %v, %v, want %s", data, got, err, want)
+func TestSettingsErrors(t *testing.T) {
+	for text, want := range map[string]string{
+		"max_age=3600":          "with its unit",
+		"max_age=3600000000000": "with its unit",
+		"max_age=1M":            "with its unit",
+		"max_age=1h,max_age=2h": "given twice",
+		"replicas=3":            "did you mean num_replicas?",
+		"maxBytes=3":            "did you mean max_bytes?",
+		"max_msgs=-2":           "whole number",
+		"storage=memory":        "expected file",
+	} {
+		settings, err := ParseSettings(text)
+		if err == nil {
+			err = StreamSchema.Apply(&StreamGroup{}, settings)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}
 }
 
-// The file may be another one, with secrets.
-func TestParseJSONErrors(t *testing.T) {
-	for data, want := range map[string]string{
-		`hunter2`:                  "expected a JSON object",
-		`{}`:                       "expected a JSON object",
-		`{"config": "hunter2"}`:    "expected a JSON object",
-		"{\n\"hunter2\": 1}":       "unknown key on line 2",
-		`{"retension": "hunter2"}`: "did you mean retention?",
-		`{"retention": "hunter2"}`: "retention: expected",
-		`{"max_bytes": "hunter2"}`: "max_bytes: expected",
-		`{"max_age": "hunter2"}`:   "max_age: expected",
-		`{"max_age": 3600}`:        "nanoseconds",
-		`{"storage": "memory"}`:    "storage: expected file",
-	} {
-		_, err := StreamSchema.ParseJSON([]byte(data))
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("ParseJSON(%s): %v, want %q and no content", data, err, want)
+func TestApplyJSON(t *testing.T) {
+	apply := func(data string) (g StreamGroup, unknown []string, err error) {
+		var config map[string]json.RawMessage
+		if err := json.Unmarshal([]byte(data), &config); err != nil {
+			t.Fatal(err)
+		}
+		unknown, err = StreamSchema.ApplyJSON(&g, config)
+		return g, unknown, err
+	}
+	g, unknown, err := apply(`{"retention": "workqueue", "max_age": 3600000000000, "sources": [{"name": "S"}],
+		"mirror": null, "allow_msg_ttl": false, "max_byts": 1}`)
+	want := StreamGroup{
+		Config: StreamConfig{Retention: RetentionWorkQueue, MaxAge: Duration(time.Hour)}, NotCovered: []string{"stream sources"},
+	}
+	if err != nil || !cmp.Equal(g, want) || !cmp.Equal(unknown, []string{`"max_byts" (did you mean "max_bytes"?)`}) {
+		t.Errorf("got %+v, %q, %v", g, unknown, err)
+	}
+	// The file may be another one, with secrets.
+	for _, key := range []string{"retention", "max_bytes", "max_age", "max_msgs", "num_replicas"} {
+		_, _, err := apply(`{"` + key + `": "hunter2"}`)
+		if err == nil || !strings.Contains(err.Error(), key+": expected") || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v, want an error without the value", key, err)
 		}
 	}
 }

@@ -19,6 +19,8 @@ const (
 	ColdAge = 45 * time.Second
 	// DefaultDuplicateWindow is StreamDefaultDuplicatesWindow in nats-server's stream.go.
 	DefaultDuplicateWindow = 2 * time.Minute
+
+	largestSize = 1 << 54 // bytes; keeps sums within an int64
 )
 
 // keptRate returns the msg/s that the streams keep.
@@ -48,35 +50,59 @@ func (g StreamGroup) FullSize() (size measure.Size, known bool) {
 	}
 	limit(c.MaxBytes > 0, streams*float64(c.MaxBytes))
 	limit(c.MaxMsgs > 0, streams*float64(c.MaxMsgs)*record)
-	limit(c.MaxAge > 0, g.keptBytes(time.Duration(c.MaxAge)))
+	limit(c.MaxAge > 0, g.KeptBytes(time.Duration(c.MaxAge)))
 	limit(c.MaxMsgsPerSubject > 0, float64(g.EffectiveKeys())*float64(c.MaxMsgsPerSubject)*record)
-	limit(g.drained(), g.keptBytes(time.Duration(lag)))
+	limit(g.drained(), g.KeptBytes(time.Duration(lag)))
 	limit(g.Rate > 0 && g.keptRate() == 0, 0)
 	if math.IsInf(bytes, 1) {
 		return 0, false
 	}
-	const largest = 1 << 54 // keeps sums within an int64
-	return measure.Size(min(bytes, largest)), true
+	return measure.Size(min(bytes, largestSize)), true
 }
 
-// keptBytes returns the bytes that the streams keep of the messages of a period.
-func (g StreamGroup) keptBytes(period time.Duration) float64 {
+// KeptBytes returns the bytes that the streams keep of the messages of a period.
+func (g StreamGroup) KeptBytes(period time.Duration) float64 {
 	return g.keptRate() * float64(g.RecordSize()) * period.Seconds()
 }
 
-// KnownSize returns the FullSize of the groups for which that is known.
-func (w Workload) KnownSize() measure.Size {
-	return Sum(w, func(g StreamGroup) measure.Size {
-		size, _ := g.FullSize()
-		return size
-	})
+// StoreSize returns the bytes that the streams of g take on the volume, or 0 if FullSize is unknown. Free space,
+// start-up time and the requirements all use it. Besides FullSize, it has the deleted messages that are still in
+// blocks, and the Raft logs. Unless Stored is set, it is at least what max_bytes reserves.
+func (g StreamGroup) StoreSize() measure.Size {
+	size, known := g.FullSize()
+	if !known {
+		return 0
+	}
+	bytes, streams := float64(size), float64(g.Count)
+	if g.Config.Kind() == KindKV {
+		// A block is compacted once half of it is deleted: a real bucket of 102 MiB took 169 to 211 MiB.
+		bytes *= 2
+	} else {
+		bytes += min(bytes, streams*largeBlock) // the oldest block of each stream
+	}
+	if g.Replicated() {
+		bytes += min(streams*snapshotBytes, g.Rate*float64(g.Size+entryOverhead)*snapshotInterval.Seconds())
+	}
+	if g.Stored == 0 {
+		bytes = max(bytes, streams*float64(g.Config.MaxBytes))
+	}
+	return measure.Size(min(bytes, largestSize))
+}
+
+// StoreSize returns the StoreSize of all groups.
+func (w Workload) StoreSize() measure.Size { return Sum(w, StreamGroup.StoreSize) }
+
+// LimitSize returns the FullSize that g has without Stored.
+func (g StreamGroup) LimitSize() (size measure.Size, known bool) {
+	g.Stored = 0
+	return g.FullSize()
 }
 
 // Small reports whether the streams delete their messages before the kernel writes them back. Such a
 // stream lives in the page cache.
 func (g StreamGroup) Small() bool {
 	size, known := g.FullSize()
-	return known && float64(size) < g.keptBytes(WritebackAge)
+	return known && float64(size) < g.KeptBytes(WritebackAge)
 }
 
 // DeletesOldest reports whether each new message makes a full stream of g delete its oldest one, for
@@ -114,7 +140,7 @@ func (g StreamGroup) ColdReadRate() float64 {
 // (rebuildDedupe in stream.go). It does so with or without message IDs, and loads whole blocks.
 func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 	window := cmp.Or(time.Duration(g.Config.DuplicateWindow), DefaultDuplicateWindow)
-	bytes := g.keptBytes(window) + float64(g.Count)*float64(blockSize)/2
+	bytes := g.KeptBytes(window) + float64(g.Count)*float64(blockSize)/2
 	if size, known := g.FullSize(); known {
 		return min(bytes, float64(size))
 	}

@@ -156,3 +156,34 @@ func TestSteadyState(t *testing.T) {
 		}
 	}
 }
+
+func TestStoreSize(t *testing.T) {
+	const gib = 1 << 30
+	for name, tt := range map[string]struct {
+		group     StreamGroup
+		low, high measure.Size
+	}{
+		"no limit":  {StreamGroup{Count: 4, Rate: 10}, 0, 0},
+		"max_bytes": {StreamGroup{Count: 4, Rate: 10, Config: StreamConfig{MaxBytes: 5 * gib}}, 20 * gib, 21 * gib},
+		"max_age":   {StreamGroup{Count: 1, Rate: 1000, Config: StreamConfig{MaxAge: 48 * 60 * minute}}, 188e9, 189e9},
+		"stored overrides": {
+			StreamGroup{Count: 4, Rate: 10, Stored: gib, Config: StreamConfig{MaxBytes: 5 * gib}}, gib, 1100 << 20,
+		},
+		"a real bucket took 169 to 211 MiB": {
+			StreamGroup{Count: 1, Rate: 10, Keys: 100_000, Config: StreamConfig{MaxMsgsPerSubject: 1}}, 169 << 20, 211 << 20,
+		},
+		"an empty queue reserves max_bytes": {
+			StreamGroup{Count: 2, Rate: 10, Config: StreamConfig{Retention: RetentionInterest, MaxBytes: gib}}, 2 * gib, 2 * gib,
+		},
+		"Raft logs": {
+			StreamGroup{Count: 2, Rate: 1000, Replicas: 3, Config: StreamConfig{Retention: RetentionInterest}}, 16 << 20, 16 << 20,
+		},
+	} {
+		tt.group.Size = 1 << 10
+		d := Workload{Streams: []StreamGroup{tt.group}}.Demand()
+		got := tt.group.StoreSize()
+		if got < tt.low || got > tt.high || d.RecoveryReads != float64(got) || d.Space*StoreShare < float64(got) {
+			t.Errorf("%s: %v, with %+v; want %v to %v", name, got.Human(), d, tt.low.Human(), tt.high.Human())
+		}
+	}
+}

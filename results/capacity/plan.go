@@ -5,86 +5,70 @@ package capacity
 import (
 	"cmp"
 	"slices"
-	"time"
 
+	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// Reserve is the share of the highest passing load that a recommendation leaves unused, for bursts
-// and for the variation between runs.
-const Reserve = 0.2
-
 // Capacity is how far a workload can grow on a volume. Every Load in it was run.
 type Capacity struct {
-	// Recommended is at least Reserve below Passing, and passed a full-length trial. It is nil if no
-	// such trial passed, or if Blocker is set.
+	// Recommended is the highest load that passed, below any that did not. It is nil if there is none, if
+	// Blocker or Contradiction is set, or if the search ended before it had tried the next higher load.
 	Recommended *Load `json:"recommended"`
-	// Blocker is a problem that no lower load solves.
-	Blocker *evaluate.Finding `json:"blocker,omitempty"`
-	// Passing is the highest load that passed, below any that warned or failed; nil if none did.
-	Passing *Load `json:"highest_passing"`
-	// Limit is the lowest load that failed. If none did, it is the highest load that passed or warned,
-	// and LimitAtLeast is set. It is nil if there is neither.
+	// Limit is the highest load that passed or warned, below any other; nil if there is none. LimitAtLeast reports
+	// that no trial failed right above it.
 	Limit        *Load `json:"limit"`
 	LimitAtLeast bool  `json:"limit_at_least"`
-	// ExtrapolatedLimit is the msg/s at which Bottleneck would fail, if LimitAtLeast is set. It was not run.
-	ExtrapolatedLimit float64 `json:"extrapolated_limit,omitempty"`
-	// Bottleneck is the resource, or else the metric or the rule, that sets the limit.
-	Bottleneck measure.Metric `json:"bottleneck,omitempty"`
+	// MachineLimit is the resource of the machine that gave out before the volume failed, if one did.
+	// EstimatedLimit is then the volume's limit in msg/s, from the shares that the trials used. It was not run.
+	MachineLimit   measure.Resource `json:"machine_limit,omitempty"`
+	EstimatedLimit float64          `json:"estimated_limit,omitempty"`
 
-	Trials    []Trial    `json:"trials"`               // in ascending order of load
-	SyncModes []SyncMode `json:"sync_modes,omitempty"` // the longest interval first
+	// Blocker is a problem that no lower load solves.
+	Blocker *evaluate.Finding `json:"blocker,omitempty"`
+	// Contradiction is a load that missed a threshold, and a clearly higher one with a better verdict.
+	Contradiction []Load `json:"contradiction,omitempty"`
 
-	// MaxStored is the stored bytes that pass, extrapolated, and MaxStoredBy the resource that allows no
-	// more: free space or the crash recovery. Both are zero if no crash recovery was measured.
-	MaxStored   float64        `json:"max_stored,omitempty"`
-	MaxStoredBy measure.Metric `json:"max_stored_by,omitempty"`
+	Trials []Trial `json:"trials"` // in ascending order of load, including the check
+	// SyncModes are the workload as given with its own sync mode and with the other one, if that ran.
+	SyncModes []Trial `json:"sync_modes,omitempty"`
 }
 
 // Load is the size of a workload that has grown or shrunk as a whole.
 type Load struct {
-	Factor     float64 `json:"factor"` // of the plan's workload
-	Rate       float64 `json:"messages_per_second"`
-	Streams    int     `json:"streams"`
-	Consumers  int     `json:"consumers"`
-	RaftGroups int     `json:"raft_groups"`
-	Stored     int64   `json:"stored,omitempty"` // bytes
-}
-
-// NewLoad returns the size of w, which is factor times the plan's workload.
-func NewLoad(w workload.Workload, factor float64) Load {
-	return Load{factor, w.Rate(), w.StreamCount(), w.ConsumerCount(), w.RaftGroups(), int64(w.Stored())}
+	Factor    float64      `json:"factor"` // of the plan's workload
+	Rate      float64      `json:"messages_per_second"`
+	Streams   int          `json:"streams"`
+	Consumers int          `json:"consumers"`
+	Store     measure.Size `json:"store,omitempty"` // see workload.StreamGroup.StoreSize
 }
 
 // Trial is the evaluation of one load. Times are in seconds.
 type Trial struct {
-	Load    `json:"load"`
-	Purpose results.Purpose `json:"purpose"`
-	Seconds float64         `json:"seconds"` // for which the workload was to run
-	// Partial reports that only a fraction of the load ran, because the machine is too small.
-	Partial bool `json:"partial,omitempty"`
-	// Status is the verdict of check, without the warnings that no load changes, such as of fsync latency,
-	// and with those that CPU contention left undecided.
+	Load         `json:"load"`
+	SyncInterval workload.SyncInterval `json:"sync_interval"`
+	Seconds      float64               `json:"seconds"` // for which the workload was to run
+	// Status is the verdict of check, without the warnings that no load changes, such as of fsync latency. Unless
+	// the volume failed, it is inconclusive if MachineLimit is set.
 	Status results.Status `json:"status"`
-	// Problems are the findings that decided Status, the most important first.
-	Problems  []evaluate.Finding  `json:"problems,omitempty"`
-	Resources []evaluate.Headroom `json:"resources,omitempty"` // the scarcest first
+	// MachineLimit is the resource of the machine that caused a miss, or let only a part of the load run.
+	MachineLimit measure.Resource `json:"machine_limit,omitempty"`
+	// Problems are the findings that decided Status, the most important first. Those that the CPUs caused are last.
+	Problems []evaluate.Finding `json:"problems,omitempty"`
+	// Bottleneck is the first of them that warned or failed because of the volume, if any.
+	Bottleneck *evaluate.Finding `json:"-"`
+	// Shares are those of the volume that the load used, by measure.IOPSShare and measure.ThroughputShare.
+	Shares map[measure.Metric]float64 `json:"shares,omitempty"`
+	// Used is the largest of the shares and the used space, each as a fraction of where it fails.
+	Used float64 `json:"-"`
 
-	BlockWrite measure.Percentiles `json:"block_write"`
-	PublishAck measure.Percentiles `json:"publish_ack"`
-	Election   measure.Percentiles `json:"election"`
-	Restart    measure.Percentiles `json:"restart"`
-}
-
-// SyncMode is what a volume sustains with one sync_interval.
-type SyncMode struct {
-	Interval workload.SyncInterval `json:"sync_interval"`
-	// AtWorkload is the trial of the workload as given, and Passing the highest load that passed.
-	AtWorkload Trial `json:"at_workload"`
-	Passing    *Load `json:"highest_passing"`
+	Run       *results.Run        `json:"-"`
+	Findings  []evaluate.Finding  `json:"-"`
+	Resources []evaluate.Headroom `json:"-"`
 }
 
 // OfPlan returns the verdict of a plan, which is that of its check unless the trials went wrong, and the
@@ -92,49 +76,39 @@ type SyncMode struct {
 func OfPlan(plan *results.Plan) (evaluate.Verdict, *Capacity) {
 	check := &plan.Check
 	v := evaluate.Run(check)
-	own := []Trial{summarize(results.Trial{Purpose: results.Checking, Factor: 1, Run: *check}, v)}
-	modes := map[workload.SyncInterval][]Trial{}
+	trials := []Trial{summarize(check, 1, v)}
 	for _, t := range plan.Trials {
-		if interval := t.Run.Workload.Server.SyncInterval; t.Purpose == results.OtherSync {
-			modes[interval] = append(modes[interval], OfTrial(t))
-		} else {
-			own = append(own, OfTrial(t))
-		}
+		trials = append(trials, OfTrial(t))
 	}
 	for _, f := range evaluate.Incidents(check, plan.Incidents) {
 		v.Findings, v.Status = append(v.Findings, f), max(v.Status, f.Outcome.Status())
 	}
-
-	c := Limits(own)
-	if c.Blocker = blocker(check, v); c.Blocker != nil {
-		if c.Recommended = nil; c.Blocker.Outcome == evaluate.Failed {
-			return v, &Capacity{Blocker: c.Blocker, Trials: c.Trials}
-		}
+	c, blocked := Limits(trials), blocker(check, v)
+	v.Resources, v.Headroom = nil, nil // the trials replace these extrapolations
+	if blocked != nil {
+		return v, &Capacity{Blocker: blocked, Trials: c.Trials}
 	}
-	if v.Resources = Correct(v.Resources, c.Trials); v.Headroom != nil {
-		v.Headroom = &v.Resources[0]
+	passed, missed := Bracket(trials, results.Warn)
+	_, end := Bracket(trials, results.Inconclusive)
+	switch {
+	case plan.Unfinished && (passed == nil || missed == nil || missed.Factor >= clearlyHigher*passed.Factor):
+		c = &Capacity{Trials: c.Trials} // the highest load that passed may be far below the capacity
+	case plan.Unfinished:
+		c.LimitAtLeast, c.MachineLimit = true, ""
+	case end == nil && c.Limit != nil:
+		c.MachineLimit = plan.MachineLimit
 	}
-	c.MaxStored, c.MaxStoredBy = maxStored(plan)
-	if len(modes) > 0 {
-		modes[check.Workload.Server.SyncInterval] = own
+	if c.MachineLimit != "" {
+		c.EstimatedLimit = c.estimateLimit()
 	}
-	c.SyncModes = syncModes(modes)
-	if c.Recommended == nil && c.Blocker == nil && v.Status <= results.Warn {
+	if plan.OtherSync != nil {
+		c.SyncModes = []Trial{trials[0], OfTrial(*plan.OtherSync)}
+	}
+	if c.Recommended == nil && v.Status <= results.Warn {
 		v.Status = results.Inconclusive
-		v.Findings = append(v.Findings, evaluate.Finding{Rule: evaluate.RuleConfirmed, Outcome: evaluate.Inconclusive})
+		v.Findings = append(v.Findings, evaluate.Finding{Rule: evaluate.RuleRecommended, Outcome: evaluate.Inconclusive})
 	}
 	return v, c
-}
-
-// syncModes summarizes the trials of each sync interval, the longest first. The first trial of each is the
-// workload as given.
-func syncModes(trials map[workload.SyncInterval][]Trial) (modes []SyncMode) {
-	for interval, of := range trials {
-		modes = append(modes, SyncMode{Interval: interval, AtWorkload: of[0], Passing: Limits(of).Passing})
-	}
-	length := func(m SyncMode) time.Duration { return cmp.Or(time.Duration(m.Interval), workload.DefaultSyncInterval) }
-	slices.SortFunc(modes, func(a, b SyncMode) int { return cmp.Compare(length(b), length(a)) })
-	return modes
 }
 
 // blocker returns a problem of a check that no lower load solves, or nil.
@@ -157,50 +131,78 @@ func dependsOnLoad(run *results.Run, f evaluate.Finding) bool {
 }
 
 // OfTrial evaluates a trial as a check of its workload.
-func OfTrial(t results.Trial) Trial { return summarize(t, evaluate.Run(&t.Run)) }
+func OfTrial(t results.Trial) Trial { return summarize(&t.Run, t.Factor, evaluate.Run(&t.Run)) }
 
-// summarize returns the result of a trial with the verdict v.
-func summarize(trial results.Trial, v evaluate.Verdict) Trial {
-	run := &trial.Run
-	latency := func(m measure.Metric) measure.Percentiles { return run.Rounds.Readings(m).Percentiles() }
+// summarize returns the result of a run at factor times the plan's workload, which has the verdict v.
+func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
+	w := run.Workload
 	t := Trial{
-		Load: NewLoad(run.Workload, trial.Factor), Purpose: trial.Purpose, Seconds: run.StepOf(measure.Backlog).Seconds,
-		Status: results.Pass, Resources: v.Resources, Partial: v.Demand != nil && v.Demand.Fraction < 1,
-		BlockWrite: latency(measure.BlockWrite), PublishAck: latency(measure.PublishAck),
-		Election: latency(measure.Election), Restart: latency(measure.Restart),
+		Load:         Load{factor, w.Rate(), w.StreamCount(), w.ConsumerCount(), w.StoreSize()},
+		SyncInterval: w.Server.SyncInterval, Seconds: run.StepOf(measure.Backlog).Seconds, Status: results.Pass,
+		Run: run, Findings: v.Findings, Resources: v.Resources,
 	}
-	for _, f := range v.Problems() {
-		if status := f.Outcome.Status(); status >= results.Inconclusive || dependsOnLoad(run, f) {
+	var byCPUs []evaluate.Finding
+	for _, f := range append(v.Problems(), v.With(evaluate.Contended)...) {
+		switch status := f.Outcome.Status(); {
+		case dependsOnLoad(run, f) && cpuBound(f):
+			t.MachineLimit, byCPUs = measure.ResourceCPUs, append(byCPUs, f)
+		case status >= results.Inconclusive, dependsOnLoad(run, f):
 			t.Status, t.Problems = max(t.Status, status), append(t.Problems, f)
+			if t.Bottleneck == nil && (status == results.Warn || status == results.Fail) {
+				t.Bottleneck = &f
+			}
 		}
 	}
-	for _, f := range v.With(evaluate.Contended) {
-		if dependsOnLoad(run, f) { // it does not count against the volume, but does not confirm the load
-			t.Status, t.Problems = max(t.Status, results.Warn), append(t.Problems, f)
+	// Steps are left out after a failure or a timeout, which has a finding of its own.
+	t.Problems = slices.DeleteFunc(append(t.Problems, byCPUs...), func(f evaluate.Finding) bool {
+		return f.Outcome == evaluate.NotMeasured || byCPUs != nil && f.IsIncident(results.Aborted)
+	})
+	if v.Demand != nil {
+		t.addShares(*v.Demand)
+		if v.Demand.Fraction < 1 {
+			t.MachineLimit = v.Demand.LimitedBy
 		}
 	}
-	if v.Demand == nil || len(v.Deciding()) == 0 || len(run.SkippedSteps()) > 0 {
+	if t.MachineLimit != "" || v.Demand == nil || len(v.Deciding()) == 0 || len(run.SkippedSteps()) > 0 {
 		t.Status = max(t.Status, results.Inconclusive)
-	}
-	if t.Status == results.Fail { // steps are left out once a trial has failed
-		t.Problems = slices.DeleteFunc(t.Problems, func(f evaluate.Finding) bool {
-			return f.Outcome == evaluate.NotMeasured
-		})
 	}
 	return t
 }
 
-// maxStored returns Capacity.MaxStored and Capacity.MaxStoredBy.
-func maxStored(plan *results.Plan) (bytes float64, by measure.Metric) {
-	if plan.RecoverySpeed == 0 {
-		return 0, ""
+// cpuBound reports whether the CPUs rather than the volume caused a miss. Besides contention from other tasks,
+// the load itself can use them up: the CPUs were then busy most of the time, and more than a device that was not slow.
+func cpuBound(f evaluate.Finding) bool {
+	const mostlyBusy = 0.5
+	c := f.Cause
+	switch {
+	case c == nil || c.Stats == nil:
+		return false
+	case c.Name == cause.CPU:
+		return true
+	case f.Metric().Unit() != measure.Seconds, c.Name != cause.Device && c.Name != cause.Unknown:
+		return false
 	}
-	bytes, by = workload.StoreShare*float64(plan.Check.Volume.AvailableBytes), evaluate.FreeSpace
-	if required, available := evaluate.Space(&plan.Check); required > 0 { // with its overhead
-		bytes = float64(plan.Check.Workload.Stored()) * available / required
+	return c.Stats.CPUBusy > max(mostlyBusy, c.Stats.Busy) && !cause.SlowDevice(f.Missed)
+}
+
+// addShares sets Shares and Used. A share without a threshold is taken to fail at 100%.
+func (t *Trial) addShares(d evaluate.Demand) {
+	t.Shares = map[measure.Metric]float64{}
+	for _, metric := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare} {
+		share, bound := 0.0, 0.0
+		for _, u := range evaluate.Uses(&t.Run.Recording, d, metric) {
+			share += u.Demand / u.Capacity.Value
+		}
+		for _, threshold := range t.Run.Thresholds {
+			if threshold.Metric == metric && threshold.Level == profiles.LevelFail {
+				bound = threshold.Value
+			}
+		}
+		if measure.Finite(share) != nil {
+			t.Shares[metric], t.Used = share, max(t.Used, share/cmp.Or(bound, 1))
+		}
 	}
-	if inTime := plan.RecoverySpeed * plan.MaxRecovery; inTime > 0 && inTime < bytes {
-		bytes, by = inTime, measure.CrashRecovery
+	if required, available := evaluate.Space(t.Run); t.Run.Volume.SizeBytes > 0 {
+		t.Used = max(t.Used, required/available)
 	}
-	return bytes, by
 }

@@ -4,8 +4,10 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
@@ -24,17 +26,9 @@ func rateOf(l *capacity.Load) float64 {
 
 func TestRecordedPlan(t *testing.T) {
 	v, c := capacity.OfPlan(runtest.ReadFile(t, "../../docs/samples/capacity.json.zst").Plan)
-	got := []float64{rateOf(c.Recommended), rateOf(c.Passing), rateOf(c.Limit)}
-	if v.Status != results.Pass || !slices.Equal(got, []float64{1300, 1680, 2570}) ||
-		c.Bottleneck != measure.Restart {
-		t.Errorf("%v with the loads %v, limited by %s", v.Status, got, c.Bottleneck)
-	}
-	var intervals []string
-	for _, mode := range c.SyncModes {
-		intervals = append(intervals, mode.Interval.String())
-	}
-	if want := []string{"2m", "1s", "always"}; !slices.Equal(intervals, want) {
-		t.Errorf("sync modes %q, want %q", intervals, want)
+	got := []float64{rateOf(c.Recommended), rateOf(c.Limit)}
+	if v.Status != results.Pass || !slices.Equal(got, []float64{1600, 2000}) || c.LimitAtLeast {
+		t.Errorf("%v with the loads %v", v.Status, got)
 	}
 }
 
@@ -51,31 +45,49 @@ func checkAt(t *testing.T, factor float64) results.Run {
 	return *run
 }
 
+// addRestart adds a restart of 7 s, during which the CPUs and the device were so busy.
+func addRestart(t *testing.T, run *results.Run, cpus, device float64) {
+	round := runtest.LatenciesOf(measure.Restart, runtest.Ops(1, 7*time.Second))
+	round.System.CPU = &measure.CPU{Busy: cpus, Own: cpus}
+	round.System.Device = &measure.Device{Name: "vda", Busy: device, WriteSeconds: 1e-3}
+	runtest.AddStep(run, "failover", round)
+	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "restart.max < 5s", profiles.LevelWarn))
+}
+
 func TestOfPlan(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		change  func(*results.Plan)
 		status  results.Status
-		rates   []float64 // recommended, passing, limit
+		rates   []float64 // recommended, limit, estimated limit
 		blocker evaluate.Rule
 	}{
-		{"bracketed", func(*results.Plan) {}, results.Pass, []float64{1600, 2000, 3000}, ""},
-		{"no trial failed", func(p *results.Plan) { p.Trials = p.Trials[1:] }, results.Pass,
-			[]float64{1600, 2000, 2000}, ""},
-		{"no trials", func(p *results.Plan) { p.Trials = nil }, results.Inconclusive, []float64{0, 1000, 1000}, ""},
-		{"a confirmation without data", func(p *results.Plan) { p.Trials[2].Run.Rounds = nil },
-			results.Pass, []float64{1000, 2000, 3000}, ""},
-		{"a trial that ran in part", func(p *results.Plan) { p.Trials[1].Run.Steps[0].Fraction = .5 },
-			results.Pass, []float64{1000, 1600, 3000}, ""},
+		{"bracketed", func(*results.Plan) {}, results.Pass, []float64{2000, 2000, 0}, ""},
+		{"the machine runs no more", func(p *results.Plan) { p.Trials = p.Trials[1:] }, results.Pass,
+			[]float64{2000, 2000, 2500}, ""},
+		{"a slow restart on a busy device", func(p *results.Plan) { addRestart(t, &p.Trials[1].Run, 0.8, 0.95) },
+			results.Pass, []float64{1600, 2000, 0}, ""},
+		{"a slow restart on busy CPUs", func(p *results.Plan) { addRestart(t, &p.Trials[1].Run, 0.8, 0.5) },
+			results.Pass, []float64{1600, 1600, 2500}, ""},
+		{"a miss next to a pass", func(p *results.Plan) { addRestart(t, &p.Trials[2].Run, 0.1, 0.9) },
+			results.Pass, []float64{1000, 2000, 0}, ""},
+		{"a miss far below a pass", func(p *results.Plan) { addRestart(t, &p.Check, 0.1, 0.9) },
+			results.Inconclusive, []float64{0, 0, 0}, ""},
+		{"a range was not tried", func(p *results.Plan) { p.Trials, p.Unfinished = p.Trials[:1], true },
+			results.Inconclusive, []float64{0, 0, 0}, ""},
+		{"a trial without data", func(p *results.Plan) { p.Trials[1].Run.Rounds = nil },
+			results.Pass, []float64{1600, 1600, 0}, ""},
+		{"a trial that ran in part", func(p *results.Plan) {
+			step := &p.Trials[1].Run.Steps[0]
+			step.Fraction, step.LimitedBy = .5, measure.ResourceMemory
+		}, results.Pass, []float64{1600, 1600, 2500}, ""},
 		{"a hang during the trials", func(p *results.Plan) { p.Incidents = []results.Incident{{Kind: results.Stalled}} },
 			results.Fail, []float64{0, 0, 0}, evaluate.RuleIncident},
 		{"not durable", func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable },
 			results.Fail, []float64{0, 0, 0}, evaluate.RuleDurable},
 	} {
-		plan := &results.Plan{Check: checkAt(t, 1), Trials: []results.Trial{
-			{Purpose: results.Bracketing, Factor: 3, Run: checkAt(t, 3)},
-			{Purpose: results.Bracketing, Factor: 2, Run: checkAt(t, 2)},
-			{Purpose: results.Confirming, Factor: 1.6, Run: checkAt(t, 1.6)},
+		plan := &results.Plan{Check: checkAt(t, 1), MachineLimit: measure.ResourceCPUs, Trials: []results.Trial{
+			{Factor: 3, Run: checkAt(t, 3)}, {Factor: 2, Run: checkAt(t, 2)}, {Factor: 1.6, Run: checkAt(t, 1.6)},
 		}}
 		tt.change(plan)
 		v, c := capacity.OfPlan(plan)
@@ -83,13 +95,10 @@ func TestOfPlan(t *testing.T) {
 		if c.Blocker != nil {
 			blocker = c.Blocker.Rule
 		}
-		rates := []float64{rateOf(c.Recommended), rateOf(c.Passing), rateOf(c.Limit)}
+		rates := []float64{rateOf(c.Recommended), rateOf(c.Limit), math.Round(c.EstimatedLimit/500) * 500}
 		if v.Status != tt.status || !slices.Equal(rates, tt.rates) || blocker != tt.blocker {
 			t.Errorf("%s: %v, %v, %q; want %v, %v, %q", tt.name, v.Status, rates, blocker, tt.status, tt.rates,
 				tt.blocker)
-		}
-		if c.LimitAtLeast && math.Abs(c.ExtrapolatedLimit-2500) > 100 {
-			t.Errorf("%s: extrapolated limit %v, want 2500", tt.name, c.ExtrapolatedLimit)
 		}
 	}
 }

@@ -23,19 +23,34 @@ const (
 	bytesPerInode   = 16 << 10 // ext4
 )
 
-// What the steps of check need: the fsync step appends 200 times per second, with three device writes each for
-// the data and a journal commit, and the last-checksum step reads a block of 2 MiB.
-const fsyncStepIOPS, checksumBlockSize = 200 * 3, 2 << 20
+// fsyncWrites is the device writes of one fsync on ext4: the data, and two for the journal commit.
+const fsyncWrites = 3
 
-// Requirements is what a volume needs so that check passes without a warning. It comes from the
-// demand formula and the thresholds of a profile, and involves no measurement.
+// The bytes per second that a starting server processes if the volume is no limit. Three runs each on two
+// virtual CPUs gave 381 to 797 MB/s, and 85 to 103 MB/s with encryption.
+const plainRecoverySpeed, encryptedRecoverySpeed = 600e6, 100e6
+
+// Requirements is what a workload needs from a volume: with less, check fails or finds it short of capacity. It
+// comes from the demand formula and the thresholds of a profile, and involves no measurement.
 type Requirements struct {
 	IOPS       Requirement `json:"iops"`
-	Throughput Requirement `json:"throughput"` // bytes per second
-	Size       Requirement `json:"size"`       // bytes
+	Throughput Requirement `json:"throughput"`    // bytes per second
+	Size       Requirement `json:"size,omitzero"` // bytes; zero if the size of the store is unknown
 	// FsyncLatency is a maximum, in seconds. It is zero unless messages wait for fsyncs.
-	FsyncLatency Requirement  `json:"fsync_latency,omitzero"`
-	VolumeTypes  []VolumeType `json:"volume_types"`
+	FsyncLatency Requirement `json:"fsync_latency,omitzero"`
+	// Startup and CrashRecovery are the times to expect with IOPS and Throughput. The latter is zero if the size of
+	// the store is unknown.
+	Startup       StartupTime  `json:"startup"`
+	CrashRecovery StartupTime  `json:"crash_recovery,omitzero"`
+	VolumeTypes   []VolumeType `json:"volume_types"`
+}
+
+// StartupTime is the time of a start-up, and the part of it that a faster volume does not shorten.
+type StartupTime struct {
+	Seconds    float64 `json:"seconds"`
+	CPUSeconds float64 `json:"cpu_seconds"`
+	// Exceeds is the bound of a threshold that the time does not meet, in seconds, or 0.
+	Exceeds float64 `json:"exceeds_seconds,omitempty"`
 }
 
 // Requirement is the strictest of the needs for one quantity.
@@ -51,8 +66,6 @@ type Need struct {
 	// Demand is what the workload itself causes, if the need derives from that.
 	Demand   float64 `json:"demand,omitempty"`
 	Required float64 `json:"required"`
-	// Limit is where check starts to fail; 0 if it only warns.
-	Limit float64 `json:"limit,omitempty"`
 	// Threshold is the text of the threshold that decides Required, if one does.
 	Threshold string `json:"threshold,omitempty"`
 }
@@ -70,20 +83,23 @@ const (
 	ForThroughput    Purpose = "throughput" // the operations that the required throughput takes
 	ForStartup       Purpose = "startup"
 	ForCrashRecovery Purpose = "crash_recovery"
-	ForLastChecksum  Purpose = "last_checksum"
+	ForBlockLoad     Purpose = "block_load" // of a cold block, for which publishes wait
 	ForStore         Purpose = "store"
-	ForScratch       Purpose = "scratch" // the files of check itself
 )
 
 // VolumeType is the smallest volume of a vendor's type that meets the requirements, by its published limits.
 type VolumeType struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// Provisioned reports that IOPS and Throughput must be ordered. Otherwise they come with Size.
-	Provisioned bool    `json:"provisioned,omitempty"`
-	Size        int64   `json:"size,omitempty"`
-	IOPS        float64 `json:"iops,omitempty"`
-	Throughput  float64 `json:"throughput,omitempty"`
+	Tier  string `json:"tier,omitempty"` // the vendor's name for the size, such as P10
+	// These report whether IOPS and Throughput must be ordered. Otherwise they come with the volume.
+	OrderIOPS       bool    `json:"order_iops,omitempty"`
+	OrderThroughput bool    `json:"order_throughput,omitempty"`
+	Size            int64   `json:"size,omitempty"`
+	IOPS            float64 `json:"iops,omitempty"`
+	// Throughput is in bytes per second. The vendor states it in multiples of ThroughputUnit.
+	Throughput     float64      `json:"throughput,omitempty"`
+	ThroughputUnit measure.Size `json:"throughput_unit"`
 	// BurstIOPS and BurstThroughput are set if the volume relies on its burst credit.
 	BurstIOPS       float64 `json:"burst_iops,omitempty"`
 	BurstThroughput float64 `json:"burst_throughput,omitempty"`
@@ -98,9 +114,9 @@ type Shortfall struct {
 	Required float64 `json:"required"`
 }
 
-// StoreSize returns the size of the smallest new volume that holds the store of w, or 0 if w does
-// not specify the stored bytes.
-func StoreSize(w workload.Workload) float64 {
+// VolumeSize returns the size of the smallest new volume that holds the store of w, or 0 if the size of that is
+// unknown.
+func VolumeSize(w workload.Workload) float64 {
 	space := w.Demand().Space
 	if space == 0 {
 		return 0
@@ -121,12 +137,14 @@ func ScratchSize(bytes, files, reserveBytes int64, reserveFraction float64) (flo
 	return max(float64(bytes+reserveBytes+JournalSize), float64(files)*bytesPerInode) / usable, nil
 }
 
-// Require returns what w needs to pass the thresholds that apply to it. scratch is the volume size that check
-// needs for its own files.
-func Require(w workload.Workload, thresholds []profiles.Threshold, scratch float64) Requirements {
+// Require returns what w needs to pass the thresholds that apply to it.
+func Require(w workload.Workload, thresholds []profiles.Threshold) Requirements {
 	s := sizing{w, thresholds, w.Demand()}
-	r := Requirements{Throughput: s.throughput(), Size: s.size(scratch), FsyncLatency: s.fsyncLatency()}
+	r := Requirements{Throughput: s.throughput(), Size: s.size(), FsyncLatency: s.fsyncLatency()}
 	r.IOPS = s.iops(r.Throughput.Required)
+	if r.Startup = s.startup(r, measure.Startup, s.demand.StartupReads); s.demand.RecoveryReads > 0 {
+		r.CrashRecovery = s.startup(r, measure.CrashRecovery, max(s.demand.RecoveryReads, s.demand.StartupReads))
+	}
 
 	// The other purposes are short, so they may use burst credits.
 	need := volumetype.Need{FsyncLatency: r.FsyncLatency.Required}
@@ -136,7 +154,12 @@ func Require(w workload.Workload, thresholds []profiles.Threshold, scratch float
 	reads := math.Floor(s.restartReadShare() * r.IOPS.of(ForRestart))
 	need.WorstMinute = volumetype.Load{Reads: reads, Writes: r.IOPS.Required - reads, Bytes: r.Throughput.Required}
 	for _, t := range volumetype.All() {
-		r.VolumeTypes = append(r.VolumeTypes, orderVolume(t, need, r))
+		v := orderVolume(t, need, r)
+		// The baseline of a type comes right before it, and provisioning adds nothing to one that suffices.
+		last := len(r.VolumeTypes) - 1
+		if last < 0 || t.Name != r.VolumeTypes[last].Name+"-provisioned" || r.VolumeTypes[last].Rejected != nil {
+			r.VolumeTypes = append(r.VolumeTypes, v)
+		}
 	}
 	return r
 }
@@ -145,7 +168,8 @@ func Require(w workload.Workload, thresholds []profiles.Threshold, scratch float
 func orderVolume(t volumetype.Type, need volumetype.Need, r Requirements) VolumeType {
 	order, short := t.Order(need, int64(r.Size.Required))
 	v := VolumeType{
-		Name: t.Name, Title: t.Title, Provisioned: t.Provisioned,
+		Name: t.Name, Title: t.Title, Tier: order.Limits.Name, ThroughputUnit: t.ThroughputUnit,
+		OrderIOPS: t.Provisioned != nil, OrderThroughput: slices.Contains(t.Provisioned, volumetype.Throughput),
 		Size: order.Size, IOPS: order.Limits.Writes.Sustained, Throughput: order.Limits.Throughput.Sustained,
 	}
 	if short != nil {
@@ -195,12 +219,8 @@ func (s sizing) need(purpose Purpose, demand float64, id string, rate func(bound
 		if t.ID() != id || t.Value == 0 {
 			continue
 		}
-		x := rate(t.Absolute(s.workload.Rate()).Value)
-		if required := withMargin(x); required > n.Required {
+		if required := withMargin(rate(t.Absolute(s.workload.Rate()).Value)); required > n.Required {
 			n.Required, n.Threshold = required, t.String()
-		}
-		if t.Level == profiles.LevelFail {
-			n.Limit = max(n.Limit, x)
 		}
 	}
 	return n
@@ -208,7 +228,7 @@ func (s sizing) need(purpose Purpose, demand float64, id string, rate func(bound
 
 // steady returns the need to keep up with a demand.
 func steady(demand float64) Need {
-	return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand), Limit: demand}
+	return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand)}
 }
 
 // share returns the need of a demand that may use a share of the volume, or all of it if no threshold bounds that.
@@ -256,7 +276,7 @@ func (s sizing) iops(throughput float64) Requirement {
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
-		s.need(ForFsync, 0, "fsync.p99", func(float64) float64 { return fsyncStepIOPS }),
+		s.need(ForFsync, 0, "fsync.p50", underLoad(0, fsyncWrites)),
 		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / workload.RequestSize)},
 	)
 }
@@ -271,21 +291,44 @@ func (s sizing) throughput() Requirement {
 	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return largest(
 		s.share(load, measure.ThroughputShare),
-		s.need(ForStartup, 0, "startup", underLoad(0, s.demand.StartupReads)),
+		s.need(ForBlockLoad, load, "block_write.max", underLoad(load, s.demand.BlockLoad)),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartBytes)),
-		s.need(ForCrashRecovery, 0, "crash_recovery", underLoad(0, s.demand.RecoveryReads)),
-		s.need(ForLastChecksum, 0, "last_checksum.p50", underLoad(0, checksumBlockSize)),
+		s.need(ForStartup, 0, "startup", s.toStartIn(s.demand.StartupReads)),
+		s.need(ForCrashRecovery, 0, "crash_recovery", s.toStartIn(s.demand.RecoveryReads)),
 	)
 }
 
-func (s sizing) size(scratch float64) Requirement {
+// recoverySpeed returns the bytes per second that the CPUs of a starting server process.
+func (s sizing) recoverySpeed() float64 {
+	if s.workload.Server.Encrypted() {
+		return encryptedRecoverySpeed
+	}
+	return plainRecoverySpeed
+}
+
+// toStartIn returns the throughput with which a server reads and processes bytes in time. It asks for no more than
+// the speed of the CPUs, beyond which most of the time is theirs.
+func (s sizing) toStartIn(bytes float64) func(seconds float64) float64 {
+	cpuSeconds := bytes / s.recoverySpeed()
+	return func(seconds float64) float64 { return bytes / max(seconds-cpuSeconds, cpuSeconds) }
+}
+
+// startup returns the time of a start-up that reads so many bytes from a volume that just meets r.
+func (s sizing) startup(r Requirements, metric measure.Metric, bytes float64) StartupTime {
+	cpu, operations := bytes/s.recoverySpeed(), s.demand.RestartReads+s.demand.RestartWrites
+	expected := StartupTime{Seconds: cpu + bytes/r.Throughput.Required + operations/r.IOPS.Required, CPUSeconds: cpu}
+	for _, t := range s.thresholds {
+		if t.Metric == metric && !t.Passes(expected.Seconds) {
+			expected.Exceeds = t.Value
+		}
+	}
+	return expected
+}
+
+func (s sizing) size() Requirement {
 	const gib = 1 << 30
-	wholeGiB := func(bytes float64) float64 { return math.Ceil(bytes/gib) * gib }
-	store := StoreSize(s.workload)
-	return largest(
-		Need{Purpose: ForStore, Demand: float64(s.workload.Stored()), Required: wholeGiB(store), Limit: store},
-		Need{Purpose: ForScratch, Required: wholeGiB(scratch)},
-	)
+	required := math.Ceil(VolumeSize(s.workload)/gib) * gib
+	return largest(Need{Purpose: ForStore, Demand: float64(s.workload.StoreSize()), Required: required})
 }
 
 // fsyncLatency finds the required rate of consecutive fsyncs, and returns its inverse.
@@ -300,7 +343,7 @@ func (s sizing) fsyncLatency() Requirement {
 	r.Required = inverse(r.Required)
 	for i := range r.Needs {
 		n := &r.Needs[i]
-		n.Demand, n.Required, n.Limit = 0, inverse(n.Required), inverse(n.Limit)
+		n.Demand, n.Required = 0, inverse(n.Required)
 	}
 	return r
 }

@@ -119,7 +119,7 @@ func Uses(rec *results.Recording, d Demand, share measure.Metric) []Use {
 }
 
 // Space returns the bytes that the workload's store needs and that the volume has for it. required
-// is 0 if the workload does not specify the stored bytes.
+// is 0 if the size of the store is unknown.
 func Space(run *results.Run) (required, available float64) {
 	required, available = run.Workload.Demand().Space, float64(run.Volume.AvailableBytes)
 	if run.LiveData { // the volume already holds the store, or a part of it

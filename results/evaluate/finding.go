@@ -55,7 +55,8 @@ const (
 	RuleSpace     Rule = "free-space"
 	RuleFullRate  Rule = "stream-at-full-rate"
 	RuleBaseline  Rule = "baseline"
-	RuleConfirmed Rule = "load-confirmed" // of a plan
+	// RuleRecommended requires a plan to recommend a load.
+	RuleRecommended Rule = "load-recommended"
 )
 
 // Outcome is the result of a finding.

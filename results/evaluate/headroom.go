@@ -23,7 +23,7 @@ var resources = []measure.Metric{
 
 // Headroom is the factor by which a whole workload can grow before one resource misses a threshold.
 type Headroom struct {
-	// Ratio is Measured / Required, or the inverse for a time or a share; a plan corrects it by its trials.
+	// Ratio is Measured / Required, or the inverse for a time or a share.
 	// Below 1 the verdict is WARN or FAIL.
 	Ratio    float64        `json:"ratio"`
 	Resource measure.Metric `json:"resource"`
@@ -49,7 +49,13 @@ func ByRatio(a, b Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) }
 // headrooms returns Verdict.Resources and Verdict.Headroom.
 func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *Headroom) {
 	measured := map[measure.Metric]bool{}
+	fellBehind := slices.ContainsFunc(findings, func(f Finding) bool {
+		return f.Metric() == measure.Backlog && f.Outcome != Passed && f.Value != nil
+	})
 	for _, resource := range resources {
+		if resource == measure.BlockWrite && fellBehind {
+			continue // it is the time in a queue, which grows for as long as the run lasts
+		}
 		if h := headroom(resource, findings); measure.Finite(h.Ratio) != nil {
 			all, measured[resource] = append(all, h), true
 		}
@@ -72,10 +78,9 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 		operations = measure.PublishRate
 	}
 	// Spare capacity means nothing if the workload cannot even keep its size.
-	missed := slices.ContainsFunc(findings, func(f Finding) bool {
-		fellBehind := f.Metric() == measure.Backlog && f.Outcome != Passed && f.Value != nil
+	missed := fellBehind || slices.ContainsFunc(findings, func(f Finding) bool {
 		warnedUnderLoad := f.Outcome == Warned && run.StepOf(f.Metric()).UnderLoad()
-		return f.Threshold != nil && (f.Outcome == Failed || fellBehind || warnedUnderLoad)
+		return f.Threshold != nil && (f.Outcome == Failed || warnedUnderLoad)
 	})
 	hasSpare := measured[operations] && measured[measure.ThroughputShare] && !missed
 	if len(all) > 0 && (hasSpare || all[0].Ratio < 1) {

@@ -92,10 +92,13 @@ func (d *description) describeStartupCause(run *results.Run) {
 }
 
 // fsyncBound reports whether a finding is about the message rate or the backlog of streams whose messages
-// wait for an fsync.
+// wait for an fsync, or whose erases and atomic batches do.
 func (d description) fsyncBound(run *results.Run) bool {
 	aboutMessages := d.Threshold != nil && (d.Threshold.IsMessageRate() || d.Metric() == measure.Backlog)
-	return aboutMessages && run.Workload.Only(d.Subject).WaitsForFsync()
+	w := run.Workload.Only(d.Subject)
+	const minBusy = 0.25 // of the time, in which a stream waits for its fsyncs
+	busy := w.SerialFsyncs() * run.Rounds.Readings(measure.Fsync).Merged().Quantile(0.5)
+	return aboutMessages && (w.WaitsForFsync() || busy >= minBusy)
 }
 
 // specificFix returns a fix that says more than the usual one for the cause, or "".

@@ -28,6 +28,8 @@ type chart struct {
 	marks   []legendMark
 	xLabel  string
 	formatX func(x float64) string
+	// lastUnit is that of the last series, if it differs from Unit.
+	lastUnit measure.Unit
 }
 
 // latencySeries is one line of a latency chart.
@@ -296,6 +298,7 @@ func (c chart) table() html.Table {
 		for _, column := range data[1:] {
 			cells = append(cells, formatOptional(column[row], c.Unit))
 		}
+		cells[len(cells)-1] = formatOptional(data[len(data)-1][row], cmp.Or(c.lastUnit, c.Unit))
 		t.Rows = append(t.Rows, cells)
 	}
 	return t
@@ -319,4 +322,13 @@ type referenceLines struct {
 	Limit       float64      `json:"limit,omitempty"`
 	// Verdicts has the status at each x, for a chart of trials.
 	Verdicts []results.Status `json:"verdicts,omitempty"`
+	// Thresholds has those of each series, for a chart of trials.
+	Thresholds [][]thresholdLine `json:"thresholds,omitempty"`
+}
+
+// thresholdLine is a horizontal line of a chart.
+type thresholdLine struct {
+	Value  float64        `json:"value"`
+	Status results.Status `json:"status"` // of a miss
+	Label  string         `json:"label"`
 }

@@ -70,9 +70,9 @@ func (r Check) page(figures *chartSet) page.Page {
 		servers.Title, servers.Columns[0] = "Latency by leader (p50/max, ms)", "server"
 	}
 	p.Parts = slices.Concat(
-		[]page.Part{latency, servers, r.workloadPart(figures), headroomPart(r.Verdict, false), thresholds},
+		[]page.Part{latency, servers, r.workloadPart(figures), headroomPart(r.Verdict), thresholds},
 		r.baselineParts(), r.optionalParts(figures),
-		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts())
+		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts(""))
 	return p
 }
 
@@ -242,8 +242,8 @@ func (r Check) volumeRates() string {
 }
 
 // detailParts returns the reasons for each problem and each threshold, and the measurements that the tables
-// of the summary do not have.
-func (r Check) detailParts() (parts []page.Part) {
+// of the summary do not have. atLoad, which may be empty, ends the title of those.
+func (r Check) detailParts(atLoad string) (parts []page.Part) {
 	for _, f := range r.Verdict.Problems() {
 		if f.Outcome != evaluate.NotMeasured {
 			d := describe(r.Run, f)
@@ -252,7 +252,7 @@ func (r Check) detailParts() (parts []page.Part) {
 		}
 	}
 	// Of any other latency, the summary has only the statistic that a threshold bounds.
-	rows, others := r.rows(), measurementsPart("Other measurements")
+	rows, others := r.rows(), measurementsPart("Other measurements"+atLoad)
 	others.Rest += " The names are those of --threshold."
 	addMeasurements(&others, r.Run.Rounds, func(m measure.Metric) bool {
 		hasValue := func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil }

@@ -40,15 +40,20 @@ func environment(run *results.Run) (lines page.Lines) {
 		lines.Add("writeback", describeWriteback(run.Host.Writeback))
 		lines.Add("cluster", describeTestCluster(run))
 	}
-	h, memory := run.Host, ""
+	lines.Add("host", describeHost(run.Host))
+	lines.Add("run", fmt.Sprintf("%s, profile %s, storebench %s", run.ID, run.Profile.ID(), run.Tool.Version))
+	lines.Add("labels", joinLabels(run.Labels))
+	return lines
+}
+
+// describeHost returns the platform, the CPUs and the memory.
+func describeHost(h results.Host) string {
+	memory := ""
 	if h.Memory > 0 {
 		memory = formatBytes(h.Memory) + " memory"
 	}
 	platform := strings.TrimSpace(h.OS + "/" + h.Arch + " " + h.Kernel)
-	lines.Add("host", page.JoinNonEmpty(platform, measure.Plural(h.CPUs, "CPU"), memory))
-	lines.Add("run", fmt.Sprintf("%s, profile %s, storebench %s", run.ID, run.Profile.ID(), run.Tool.Version))
-	lines.Add("labels", joinLabels(run.Labels))
-	return lines
+	return page.JoinNonEmpty(platform, withDetail(measure.Plural(h.CPUs, "CPU"), h.CPUModel), memory)
 }
 
 // describeTestCluster returns the server version of the test cluster, and where its peers stored data.
@@ -166,8 +171,13 @@ func describeGroup(g workload.StreamGroup) string {
 	if g.AtomicBatch > 0 {
 		parts = append(parts, "atomic batches of "+measure.Comma(int64(g.AtomicBatch)))
 	}
-	if size, _ := g.FullSize(); size > 0 {
+	size, _ := g.FullSize()
+	if size > 0 {
 		parts = append(parts, formatBytes(int64(size))+" stored")
+	}
+	const minOverhead = 100 << 20 // that is worth a mention
+	if store := g.StoreSize(); store > size+max(size/10, minOverhead) {
+		parts = append(parts, formatBytes(int64(store))+" on disk")
 	}
 	if window := g.Config.DuplicateWindow; window > 0 {
 		parts = append(parts, "duplicate window "+window.String())

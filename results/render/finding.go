@@ -287,10 +287,10 @@ func (d *description) describeRule(run *results.Run) {
 		}
 		d.fix = "rerun to see whether the change repeats; if it is expected, use this run as the new baseline"
 		reason = baselineReason(cmp.Or(run.Baseline, &results.Baseline{}))
-	case evaluate.RuleConfirmed:
-		d.title, d.impact = "No load was confirmed", "the report recommends no load"
-		reason = "no full-length trial ran and passed far enough below the highest passing load"
-		d.fix = "see the trials and the notes for the reason, and rerun"
+	case evaluate.RuleRecommended:
+		d.title, d.impact = "No load is recommended", "the capacity of the volume is unknown"
+		reason = "no trial passed, the trials contradict each other, or the search ended early"
+		d.fix = "see the trials and the notes for the reason, and rerun on an idle machine"
 	}
 	d.reasons = []string{reason}
 }

@@ -66,7 +66,10 @@ func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
 // formatLongTime formats a time that may take from milliseconds to hours.
 func formatLongTime(seconds float64) string {
-	if seconds >= 60 {
+	switch {
+	case seconds >= 2*3600:
+		return formatCount(seconds/3600) + " h"
+	case seconds >= 60:
 		return formatCount(seconds/60) + " min"
 	}
 	return formatValue(seconds, measure.Seconds)

@@ -82,8 +82,8 @@ func formatMeasured(h evaluate.Headroom) string {
 	return formatResource(h, h.Measured)
 }
 
-// headroomPart compares the required and the measured value of each resource. Those of a plan are corrected.
-func headroomPart(v evaluate.Verdict, corrected bool) page.Part {
+// headroomPart compares the required and the measured value of each resource.
+func headroomPart(v evaluate.Verdict) page.Part {
 	p := page.Part{
 		Title: "Headroom by resource", Columns: []string{"resource", "#required", "#measured", "#headroom", "#limit"},
 		KeepTogether: true,
@@ -104,14 +104,10 @@ func headroomPart(v evaluate.Verdict, corrected bool) page.Part {
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
 	p.Rest = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, " +
-		"and at the limit it fails. Both are extrapolated from its measurements"
-	if corrected {
-		p.Rest += ", and corrected where a trial shows otherwise"
-	}
+		"and at the limit it fails. Both are extrapolated from its measurements."
 	listed := func(m measure.Metric) bool {
 		return slices.ContainsFunc(v.Resources, func(h evaluate.Headroom) bool { return h.Resource == m })
 	}
-	p.Rest += "."
 
 	var omitted []string
 	for _, f := range v.Findings {

@@ -90,6 +90,9 @@ func assumptions(w workload.Workload) (notes []string) {
 		if _, known := g.FullSize(); !known && g.DeletesOldest() {
 			unlimited = append(unlimited, w.Subject(i))
 		}
+		if atLimits, _ := g.LimitSize(); g.Stored > 0 && g.Stored < atLimits && g.Config.MaxBytes > 0 {
+			add("the stored size, %s, is below the %s that the limits allow", g.Stored.Human(), atLimits.Human())
+		}
 		if g.Config.Compression == workload.CompressionS2 {
 			add("messages are assumed to be incompressible, so compression saves no I/O or space")
 		}
@@ -164,7 +167,7 @@ func startupNotTested(run *results.Run) []string {
 	switch unknown := unknownSizes(run.Workload); {
 	case run.StepOf(measure.Startup).Name == "":
 		return []string{"start-up"}
-	case len(run.Workload.Streams) == 1 && run.Workload.KnownSize() == 0:
+	case len(run.Workload.Streams) == 1 && unknown != nil:
 		return []string{afterCrash + " (use --stored)"}
 	case unknown != nil:
 		return []string{afterCrash + " of " + strings.Join(unknown, " and ") + " (set stored)"}

@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"storebench/internal/page"
+	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
+	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
@@ -51,97 +54,111 @@ func (r Plan) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, brief) })
 }
 
-// page lays out a capacity report. The parts that are not folded print on two pages.
+// page lays out a capacity report. The parts that are not folded print on one or two pages.
 func (r Plan) page(figures *chartSet, brief bool) page.Page {
 	v, why := r.Verdict, r.explain()
 	why.Also = "" // problemsPart has them
+	atWorkload := " at " + formatRate(r.Run.Workload.Rate())
 	p := page.Page{Command: r.Run.Volume.Path, Status: v.Status.String()}
 	p.Lines.Add("Capacity", r.describeCapacity())
 	p.Lines.Add("Date", r.Run.Started.UTC().Format(time.DateOnly))
-	p.Lines = append(p.Lines, r.header()...)
-	p.Lines.Add("Verdict", statusLabel(v.Status)+": "+r.describeVerdict())
-	p.Lines, p.Parts = append(p.Lines, why.lines()...), []page.Part{r.problemsPart()}
+	p.Lines.Add("Machine", page.JoinNonEmpty(r.plan.Hostname, describeHost(r.Run.Host)))
+	for _, line := range r.header() {
+		if line.Name == "Demand" {
+			line.Value += atWorkload
+		}
+		p.Lines = append(p.Lines, line)
+	}
+	p.Lines.Add("Delivers", r.volumeRates())
+	p.Lines.Add("Verdict", statusLabel(v.Status)+atWorkload+": "+r.describeVerdict())
+	p.Lines, p.Parts = append(p.Lines, why.lines()...), []page.Part{r.problemsPart(atWorkload)}
 	if brief {
 		return p
 	}
 	latency, thresholds := r.latencyPart(), r.thresholdsPart()
-	latency.Title, latency.Columns[0] = "Latency of the workload as given (ms)", "operation"
-	thresholds.Title, thresholds.Columns[0] = "Capacity and failover of the workload as given", "metric"
-	p.Parts = slices.Concat(p.Parts, []page.Part{
-		r.limitsPart(), chartPart(r.Capacity, figures), r.trialsPart(), r.syncPart(), headroomPart(v, true),
-		{Title: "Settings for nats.conf", Code: r.natsConf()}, page.BulletList("Notes", r.notes()...),
-	}, folded(latency, thresholds), folded(r.optionalParts(figures)...), r.detailParts())
+	latency.Title, latency.Columns[0] = "Latency"+atWorkload+" (ms)", "operation"
+	thresholds.Title, thresholds.Columns[0] = "Capacity and failover"+atWorkload, "metric"
+	notes := slices.Concat(r.mainNotes(), r.plan.Notes, []string{"not tested: " + strings.TrimSuffix(r.notTested(), ".")})
+	details := slices.DeleteFunc(r.allNotes(), func(note string) bool { return slices.Contains(notes, note) })
+	p.Parts = slices.Concat(p.Parts,
+		[]page.Part{r.chartPart(figures), r.trialsPart(), r.syncPart(atWorkload), page.BulletList("Notes", notes...)},
+		folded(latency, thresholds, page.BulletList("Notes on the check", details...)),
+		folded(r.optionalParts(figures)...), r.detailParts(atWorkload))
 	return p
 }
 
-// notes returns the caveats of the check, of the search, and of the trial of the recommended load.
-func (r Plan) notes() []string {
-	var confirming []string
-	for _, t := range r.plan.Trials {
-		if t.Purpose == results.Confirming {
-			confirming = stepNotes(&t.Run.Recording, func(step string) string { return step })
-		}
-	}
-	return unique(slices.Concat(r.allNotes(), r.plan.Notes, confirming, []string{
-		"not tested: " + strings.TrimSuffix(r.notTested(), "."),
-		"for volumes to order, run `storebench plan --requirements` with the same workload flags",
-	}))
-}
-
-// natsConf returns the settings that the plan's limits assume, or "" if it recommends no load.
-func (r Plan) natsConf() string {
-	c, w := r.Capacity, r.Run.Workload
-	if c.Recommended == nil {
-		return ""
-	}
-	block := "jetstream {\n"
-	add := func(comment, format string, value any) {
-		block += "    # " + comment + "\n    " + fmt.Sprintf(format, value) + "\n"
-	}
-	sync := "On power loss, a server can lose the writes of this interval."
-	if w.Server.SyncAlways() {
-		if sync = "Every ack waits for an fsync."; slices.ContainsFunc(w.Streams, workload.StreamGroup.Async) {
-			sync = "Streams with persist_mode async ignore this, and can lose acknowledged messages."
-		}
-	}
-	add(sync, "sync_interval: %q", w.Server.SyncInterval)
-	if !w.Server.FixedSemaphore {
-		add("As measured. Requires nats-server 2.12.14, 2.14.4 or later.", "max_concurrent_io: %d", w.Server.Semaphore)
-	}
-	// A limit below the stored bytes would make the server reject messages.
-	limit := min(int64(c.MaxStored), r.Run.Volume.AvailableBytes-r.plan.Reserve) >> 20
-	if limit > c.Recommended.Stored>>20 {
-		add("For a new store: the most stored data that passes.", "max_file_store: %dMiB", limit)
-	}
-	return block + "}"
-}
-
-// describeCapacity states the recommended load, the limit and the bottleneck.
+// describeCapacity states the recommended load, the limit and what to buy for more.
 func (r Plan) describeCapacity() string {
 	c := r.Capacity
-	var recommended string
+	var text string
 	switch {
 	case c.Blocker != nil:
-		recommended = "No load is recommended: " + withPeriod(uncapitalize(describe(r.Run, *c.Blocker).withValue()))
+		return "No load is recommended: " + withPeriod(uncapitalize(describe(r.Run, *c.Blocker).withValue()))
+	case c.Contradiction != nil:
+		return fmt.Sprintf("No load is recommended, because the trials contradict each other: %s did worse than %s. "+
+			"Rerun while nothing else uses the machine or the volume.",
+			formatRate(c.Contradiction[0].Rate), formatRate(c.Contradiction[1].Rate))
+	case c.Recommended == nil && r.plan.Unfinished:
+		return "No load is recommended, because the search ended early: see the notes."
 	case c.Recommended == nil:
-		recommended = "No load is recommended, because no full-length trial confirmed one."
+		text = "No load is recommended, because none passed."
 	default:
-		recommended = "Recommended load: " + describeLoad(r.Run.Workload, *c.Recommended) + "."
+		text = "Recommended load: " + describeLoad(r.Run.Workload, *c.Recommended) + "."
 	}
-	_, first := capacity.Bracket(c.Trials, results.Warn)
-	if first != nil && first.Status == results.Warn && len(first.Problems) > 0 {
-		recommended += fmt.Sprintf(" First warning: %s at %s.",
-			r.problemName(first.Problems[0]), formatRate(first.Rate))
+	switch {
+	case c.MachineLimit == measure.ResourceCPUs:
+		text += " This machine's CPUs gave out before the volume."
+	case c.MachineLimit != "":
+		text += " " + capitalize(limitNames[c.MachineLimit]) + " allowed no higher trial."
 	}
-	return strings.TrimSpace(recommended + " " + r.describeLimit())
+	switch {
+	case c.EstimatedLimit > 0:
+		text += fmt.Sprintf(" Limit of the volume: about %s, estimated from the shares that the trials used.",
+			formatRate(c.EstimatedLimit))
+	case c.Limit != nil && c.LimitAtLeast:
+		text += fmt.Sprintf(" Limit: at least %s; no higher load gave a verdict.", formatRate(c.Limit.Rate))
+	case c.Limit != nil:
+		text += fmt.Sprintf(" Limit: %s, the highest load that did not fail.", formatRate(c.Limit.Rate))
+	}
+	if purchase := r.purchase(); purchase != "" {
+		text += " For more, get " + purchase + "."
+	}
+	return text
 }
 
-// problemName returns the display name of a resource, or else of what a finding of a trial is about.
-func (r Plan) problemName(f evaluate.Finding) string {
-	if name := resourceNames[f.Metric()]; name != "" {
-		return withDetail(name, f.Subject)
+// purchase returns what would raise the recommended load, or "" if the trials do not show that.
+func (r Plan) purchase() string {
+	const cpus = "faster or more CPUs"
+	c := r.Capacity
+	_, missed := capacity.Bracket(c.Trials, results.Warn)
+	switch {
+	case missed != nil && missed.Bottleneck != nil:
+	case c.MachineLimit == measure.ResourceCPUs:
+		return cpus
+	default:
+		return ""
 	}
-	return uncapitalize(describe(r.Run, f).title)
+	f, w := missed.Bottleneck, missed.Run.Workload
+	startup := evaluate.StartupOf(missed.Run, f.Metric())
+	switch m := f.Metric(); {
+	case f.Rule == evaluate.RuleSpace:
+		return "a larger volume"
+	case startup.Seconds > 0 && startup.CPUBound():
+		return cpus + ", or allow a longer start-up"
+	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
+		return "a larger I/O semaphore (max_concurrent_io)"
+	case startup.Seconds > 0, m == measure.ThroughputShare:
+		return "a volume with more throughput"
+	case m == measure.IOPSShare:
+		return "a volume with more IOPS"
+	case m == measure.Election, m == measure.Restart:
+		return "a volume with more IOPS or lower latency"
+	case w.WaitsForFsync() || w.SerialFsyncs() > 0:
+		return "a volume with lower fsync latency"
+	case scarcestShare(c.Trials) == measure.IOPSShare:
+		return "a volume with more IOPS"
+	}
+	return "a volume with more throughput"
 }
 
 // describeLoad returns a text such as "800 msg/s with 3 streams and 34 consumers". The rate alone would
@@ -151,62 +168,18 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 	if len(w.Streams) == 1 && w.Streams[0].Config.Kind() == workload.KindKV {
 		parts = []string{measure.Plural(l.Streams, "bucket"), measure.Plural(l.Consumers, "watcher")}
 	}
-	if l.Stored > 0 {
-		parts = append(parts, formatCount(float64(l.Stored)/(1<<30))+" GiB stored")
+	if l.Store > 0 && unknownSizes(w) == nil {
+		parts = append(parts, l.Store.Human()+" on disk")
 	}
 	return formatRate(l.Rate) + " with " + page.JoinNames(parts)
 }
 
-// describeLimit states the limit and the bottleneck, or returns "" if no trial was conclusive.
-func (r Plan) describeLimit() string {
-	c := r.Capacity
-	switch {
-	case c.Limit == nil:
-		return ""
-	case !c.LimitAtLeast && belowLimit(c) == nil:
-		return fmt.Sprintf("Limit: at most %s, the lowest load that ran. Bottleneck: %s.",
-			formatRate(c.Limit.Rate), r.bottleneckName())
-	case !c.LimitAtLeast:
-		return fmt.Sprintf("Limit: %s, which failed. Bottleneck there: %s.",
-			formatRate(c.Limit.Rate), r.bottleneckName())
-	}
-	why, top := "no higher load gave a verdict", c.Trials[len(c.Trials)-1]
-	if name := limitNames[r.plan.MachineLimit]; name != "" {
-		why = name + " allowed no higher load"
-	} else if top.Factor > c.Limit.Factor && slices.ContainsFunc(top.Problems, hadContention) {
-		why = "CPU contention made higher loads inconclusive"
-	}
-	text := fmt.Sprintf("Limit: at least %s; %s.", formatRate(c.Limit.Rate), why)
-	if c.ExtrapolatedLimit > c.Limit.Rate {
-		text += fmt.Sprintf(" Extrapolated, the bottleneck is %s, at %s.",
-			r.bottleneckName(), formatRate(c.ExtrapolatedLimit))
-	}
-	return text
-}
-
-func hadContention(f evaluate.Finding) bool { return f.Reason == evaluate.CPUContention }
-
-// belowLimit returns the highest trial below the limit that did not fail, or nil.
-func belowLimit(c *capacity.Capacity) *capacity.Trial {
-	below, _ := capacity.Bracket(c.Trials, results.Fail)
-	return below
-}
-
-// bottleneckName returns the display name of the bottleneck, which need not be a resource.
-func (r Plan) bottleneckName() string {
-	if name := resourceNames[r.Capacity.Bottleneck]; name != "" {
-		return name
-	}
-	_, failed := capacity.Bracket(r.Capacity.Trials, results.Fail)
-	return r.problemName(failed.Problems[0])
-}
-
 // problemsPart lists every threshold and rule that the workload did not pass.
-func (r Plan) problemsPart() page.Part {
-	p := page.Part{Title: "Warnings and failures"}
+func (r Plan) problemsPart(atWorkload string) page.Part {
+	p := page.Part{Title: "Warnings and failures" + atWorkload}
 	for _, f := range firstOfEach(append(r.Verdict.Problems(), r.Verdict.With(evaluate.Contended)...), statisticOf) {
 		label := outcomeLabel(f.Outcome)
-		if hadContention(f) {
+		if f.Reason == evaluate.CPUContention {
 			label += " due to CPU contention"
 		}
 		p.Lines.Add("", describe(r.Run, f).withValue()+": "+label)
@@ -214,195 +187,148 @@ func (r Plan) problemsPart() page.Part {
 	return p
 }
 
-// limitsPart gives the size of the workload, the recommended load and the limit in each dimension.
-func (r Plan) limitsPart() page.Part {
-	c, w := r.Capacity, r.Run.Workload
-	if c.Limit == nil {
-		return page.Part{}
+// trialColumns are the headers of trialCells.
+var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write s", "#election s", "#restart s", "not passed"}
+
+// trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
+func trialCells(t capacity.Trial) []string {
+	cells := []string{strings.ToUpper(t.Status.String())}
+	if t.Status == results.Inconclusive && t.MachineLimit != "" {
+		cells[0] = string(t.MachineLimit)
 	}
-	p := page.Part{
-		Title:        "Loads",
-		Columns:      []string{"load", "#factor", "#msg/s", "#streams", "#consumers", "#Raft groups"},
-		KeepTogether: true,
+	for _, m := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare} {
+		cells = append(cells, formatOptional(shareOf(t, m), measure.Ratio))
 	}
-	if w.Stored() > 0 {
-		p.Columns = append(p.Columns, "#GiB stored")
-	}
-	limit := "limit"
-	if c.LimitAtLeast {
-		limit += ", at least"
-	} else if belowLimit(c) == nil {
-		limit += ", at most"
-	}
-	for _, row := range []struct {
-		name string
-		load *capacity.Load
-	}{
-		{"workload", new(capacity.NewLoad(w, 1))},
-		{"recommended", c.Recommended},
-		{"highest passing", c.Passing},
-		{limit, c.Limit},
-	} {
-		if l := row.load; l != nil {
-			cells := []string{
-				row.name, formatFactor(l.Factor), formatCount(l.Rate),
-				measure.Comma(int64(l.Streams)), measure.Comma(int64(l.Consumers)),
-				measure.Comma(int64(l.RaftGroups)), formatCount(float64(l.Stored) / (1 << 30)),
-			}
-			p.Rows = append(p.Rows, cells[:len(p.Columns)])
+	for _, m := range []measure.Metric{measure.BlockWrite, measure.Election, measure.Restart} {
+		switch p := t.Run.Rounds.Readings(m).Percentiles(); {
+		case p.Max == nil:
+			cells = append(cells, missing)
+		case p.LowerBound(1):
+			cells = append(cells, fmt.Sprintf(">%.2f", *p.Max))
+		default:
+			cells = append(cells, fmt.Sprintf("%.2f", *p.Max))
 		}
 	}
-	p.Rest = fmt.Sprintf("The whole workload grows in proportion. "+
-		"Each load ran on one server's stores and Raft logs, with an election storm and a restart. "+
-		"The recommended load keeps a reserve of at least %.0f%% below the highest passing one.",
-		100*capacity.Reserve)
-	if !c.LimitAtLeast {
-		p.Rest += " The limit is the lowest load that failed."
-	}
-	if r.plan.RecoverySpeed > 0 {
-		p.Rest += fmt.Sprintf(" Extrapolated from a crash recovery at %s, "+
-			"up to %s GiB of stored data pass, limited by %s.",
-			formatValue(r.plan.RecoverySpeed, measure.BytesPerSecond),
-			formatCount(c.MaxStored/(1<<30)), resourceNames[c.MaxStoredBy])
-	}
-	return p
-}
-
-// trialSeries are the lines of the chart of the trials.
-var trialSeries = []struct {
-	title string
-	of    func(capacity.Trial) *float64
-}{
-	{"block write p99", func(t capacity.Trial) *float64 { return t.BlockWrite.P99 }},
-	{"election, max", func(t capacity.Trial) *float64 { return t.Election.Max }},
-	{"server restart", func(t capacity.Trial) *float64 { return t.Restart.Max }},
-}
-
-// formatP99 formats the p99 of p in milliseconds, without the unit.
-func formatP99(p measure.Percentiles) string { return percentileCells(p)[1] }
-
-// formatMaxSeconds formats the maximum of p in seconds, without the unit.
-func formatMaxSeconds(p measure.Percentiles) string {
-	switch {
-	case p.Max == nil:
-		return missing
-	case p.LowerBound(1):
-		return fmt.Sprintf(">%.2f", *p.Max)
-	}
-	return fmt.Sprintf("%.2f", *p.Max)
-}
-
-// trialsPart lists the trials with their latencies and the thresholds that they missed.
-func (r Plan) trialsPart() page.Part {
-	c := r.Capacity
-	if len(c.Trials) < 2 {
-		return page.Part{}
-	}
-	p := page.Part{
-		Title: "Trials", KeepTogether: true,
-		Columns: []string{"#msg/s", "verdict", "#load s", "#write ms", "#election s", "#restart s", "not passed"},
-		Rest: "Write is the p99 of block writes. A trial stops at its first failure. " +
-			"Its verdict leaves out the warnings that no load changes.",
-	}
-	for _, t := range c.Trials {
-		rate := formatCount(t.Rate)
-		if t.Partial {
-			rate += "*"
-		}
-		p.Rows = append(p.Rows, []string{
-			rate, strings.ToUpper(t.Status.String()), formatCount(t.Seconds), formatP99(t.BlockWrite),
-			formatMaxSeconds(t.Election), formatMaxSeconds(t.Restart), problemNames(t),
-		})
-		p.RowStatus = append(p.RowStatus, t.Status.String())
-	}
-	if slices.ContainsFunc(c.Trials, func(t capacity.Trial) bool { return t.Partial }) {
-		p.Rest += " * Only a fraction ran, and its demand was scaled up."
-	}
-	return p
-}
-
-// problemNames lists the metrics and rules that a trial did not pass.
-func problemNames(t capacity.Trial) string {
 	var names []string
 	for _, f := range t.Problems {
-		name := withDetail(cmp.Or(string(f.Metric()), f.ID()), f.Subject)
-		if hadContention(f) {
-			name += " (CPU contention)"
-		}
-		if f.Outcome != evaluate.NotMeasured {
-			names = append(names, name)
-		}
+		names = append(names, withDetail(cmp.Or(string(f.Metric()), f.ID()), f.Subject))
 	}
-	return strings.Join(unique(names), ", ")
+	return append(cells, strings.Join(unique(names), ", "))
 }
 
-// chartPart plots the latencies of the trials against their load. Of two at one load, it has the later.
-func chartPart(c *capacity.Capacity, figures *chartSet) page.Part {
-	lines := &referenceLines{Unit: measure.PerSecond}
+// shareOf returns a share of a trial, or nil if that was not measured.
+func shareOf(t capacity.Trial, m measure.Metric) *float64 {
+	if share, ok := t.Shares[m]; ok {
+		return &share
+	}
+	return nil
+}
+
+// trialsPart lists the trials.
+func (r Plan) trialsPart() page.Part {
+	trials := r.Capacity.Trials
+	if len(trials) < 2 {
+		return page.Part{}
+	}
+	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
+	p.Rest = fmt.Sprintf("Streams, consumers and stored bytes grow with the rate, in steps of about 25%%. "+
+		"Each load ran on one server's stores and Raft logs for %s s (the workload as given for %s s), "+
+		"and then through an election storm and a restart. IOPS and throughput are the shares of the volume "+
+		"that it used, and the times are maxima. The verdict leaves out warnings that no load changes.",
+		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds),
+		formatCount(r.Run.StepOf(measure.Backlog).Seconds))
+	for _, t := range trials {
+		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
+		p.RowStatus = append(p.RowStatus, t.Status.String())
+	}
+	if slices.ContainsFunc(trials, func(t capacity.Trial) bool { return t.MachineLimit != "" }) {
+		p.Rest += " A resource in place of a verdict is what this machine ran out of."
+	}
+	return p
+}
+
+// syncPart compares the sync modes at the workload as given.
+func (r Plan) syncPart(atWorkload string) page.Part {
+	p := page.Part{
+		Title: "Sync modes" + atWorkload, KeepTogether: true, Columns: append([]string{"sync"}, trialColumns...),
+		Rest: "With sync_interval: always, a power loss costs no acknowledged message. Otherwise it can cost " +
+			"those of the last interval, if it hits a majority of the replicas.",
+	}
+	for _, t := range r.Capacity.SyncModes {
+		p.Rows = append(p.Rows, append([]string{t.SyncInterval.String()}, trialCells(t)...))
+		p.RowStatus = append(p.RowStatus, t.Status.String())
+	}
+	return p
+}
+
+// scarcest returns the threshold that the trials came closest to, among those on the given metrics. It returns nil
+// if they measured none.
+func scarcest(trials []capacity.Trial, metrics ...measure.Metric) (closest *profiles.Threshold) {
+	least := math.Inf(1)
+	for _, t := range trials {
+		for _, f := range t.Findings {
+			if margin, _ := f.Margin(); margin < least && slices.Contains(metrics, f.Metric()) {
+				least, closest = margin, f.Threshold
+			}
+		}
+	}
+	return closest
+}
+
+// scarcestShare returns the share of the volume that the trials came closest to using up.
+func scarcestShare(trials []capacity.Trial) measure.Metric {
+	if t := scarcest(trials, measure.IOPSShare, measure.ThroughputShare); t != nil {
+		return t.Metric
+	}
+	return measure.IOPSShare
+}
+
+// chartPart plots the latency and the share that came closest to their thresholds against the load.
+func (r Plan) chartPart(figures *chartSet) page.Part {
+	c := r.Capacity
+	latency := scarcest(c.Trials, measure.BlockWrite, measure.Election, measure.Restart)
+	if len(c.Trials) < 2 || latency == nil || latency.BaseUnit() != measure.Seconds {
+		return page.Part{}
+	}
+	share := scarcestShare(c.Trials)
+	lines := &referenceLines{Unit: measure.PerSecond, Thresholds: make([][]thresholdLine, 2)}
 	plot := chart{
-		Kind: "load", Unit: measure.Seconds, Load: lines, Data: make([][]*float64, 1+len(trialSeries)),
-		caption: "Trials by msg/s. The squares are their verdicts: green PASS, amber WARN, red FAIL",
+		Kind: "load", Unit: measure.Seconds, lastUnit: measure.Ratio, Load: lines, Data: make([][]*float64, 3),
+		Series: []string{
+			fmt.Sprintf("%s, %s (left)", latency.Metric.Title(), latency.Stat),
+			"share of the volume's " + resourceNames[share] + " (right)",
+		},
+		caption: "Trials by msg/s. The squares are their verdicts, and the dotted lines the thresholds",
 		xLabel:  "msg/s", formatX: formatCount,
 	}
-	for i, t := range c.Trials {
-		if repeated := i+1 < len(c.Trials) && c.Trials[i+1].Rate == t.Rate; repeated || t.Partial {
-			continue
-		}
-		plot.Data[0], lines.Verdicts = append(plot.Data[0], &t.Rate), append(lines.Verdicts, t.Status)
-		for s, series := range trialSeries {
-			var y *float64
-			if x := series.of(t); x != nil {
-				y = logAxisValue(*x)
+	for _, t := range c.Trials {
+		var seconds []*float64 // of each stream group
+		for _, f := range t.Findings {
+			if f.ID() == latency.ID() {
+				seconds = append(seconds, f.Value)
 			}
-			plot.Data[1+s] = append(plot.Data[1+s], y)
+		}
+		for i, x := range []*float64{&t.Rate, maxOptional(seconds), shareOf(t, share)} {
+			plot.Data[i] = append(plot.Data[i], x)
+		}
+		lines.Verdicts = append(lines.Verdicts, t.Status)
+	}
+	for _, t := range r.Run.Thresholds {
+		if i := slices.Index([]string{latency.ID(), string(share)}, t.ID()); i >= 0 {
+			line := thresholdLine{t.Value, results.Fail, t.Metric.Title() + " fails at "}
+			if t.Level == profiles.LevelWarn {
+				line = thresholdLine{t.Value, results.Warn, t.Metric.Title() + " warns at "}
+			}
+			line.Label += formatValue(t.Value, t.BaseUnit())
+			lines.Thresholds[i] = append(lines.Thresholds[i], line)
 		}
 	}
-	for _, series := range trialSeries {
-		plot.Series = append(plot.Series, series.title)
+	if c.Limit != nil && !c.LimitAtLeast {
+		lines.Limit, plot.marks = c.Limit.Rate, append(plot.marks, legendMark{"limit", "limit"})
 	}
 	if c.Recommended != nil {
 		lines.Recommended = c.Recommended.Rate
 		plot.marks = append(plot.marks, legendMark{"recommended", "recommended load"})
 	}
-	if c.Limit != nil && !c.LimitAtLeast {
-		lines.Limit, plot.marks = c.Limit.Rate, append(plot.marks, legendMark{"limit", "limit"})
-	}
-	if len(plot.Data[0]) < 2 {
-		return page.Part{}
-	}
-	return page.Part{Title: "Latency by load", Figure: figures.add(plot)}
-}
-
-// syncPart compares the values of sync_interval.
-func (r Plan) syncPart() page.Part {
-	p := page.Part{
-		Title: "Can I afford sync_interval: always?", KeepTogether: true,
-		Columns: []string{"sync_interval", "workload", "#passed msg/s", "#write ms", "#ack ms", "power loss costs"},
-	}
-	for _, mode := range r.Capacity.SyncModes {
-		t, passed, interval, loss := mode.AtWorkload, "none", mode.Interval.String(), "no acked message"
-		if mode.Passing != nil {
-			passed = formatCount(mode.Passing.Rate)
-		}
-		if mode.Interval != workload.SyncAlways {
-			loss = "last " + interval + " of acks"
-		}
-		verdict := strings.ToUpper(t.Status.String())
-		p.Rows = append(p.Rows, []string{
-			interval, verdict, passed, formatP99(t.BlockWrite), formatP99(t.PublishAck), loss,
-		})
-		p.RowStatus = append(p.RowStatus, t.Status.String())
-		if names := problemNames(t); names != "" {
-			p.Rest += fmt.Sprintf("With %s, the workload did not pass: %s. ", interval, names)
-		}
-	}
-	p.Rest += "Verdicts are as in the trials. Passed is the highest load that ran and passed, " +
-		"with streams and consumers in proportion; the other intervals had up to three short trials, " +
-		"so they may reach more, and one that passed more than a longer interval shows noise, not a gain. " +
-		"Latencies are p99: block write under the workload, " +
-		"and publish ack of three real servers at a load that the CPUs allow."
-	if r.Run.Workload.Replicated() {
-		p.Rest += " Replicas protect against the loss unless a majority of the servers lose power together."
-	}
-	return p
+	return page.Part{Title: "Latency and share of the volume by load", Figure: figures.add(plot)}
 }

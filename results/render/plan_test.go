@@ -1,7 +1,6 @@
 package render
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -15,41 +14,40 @@ import (
 // planRun is a plan of a volume with 500 IOPS and 125 MB/s.
 func planRun(t testing.TB) *results.Plan {
 	// The demand of a trial is in proportion to its load, and four times that with sync always.
-	trial := func(purpose results.Purpose, factor float64, sync workload.SyncInterval) results.Trial {
+	trial := func(factor float64, sync workload.SyncInterval) results.Trial {
 		run, load := baseRun(t), factor
 		run.Workload = run.Workload.Scaled(factor)
 		if run.Workload.Server.SyncInterval = sync; sync == workload.SyncAlways {
 			load *= 4
 		}
 		addCapacity(t, run, 500, 125e6, load)
-		return results.Trial{Purpose: purpose, Factor: factor, Run: *run}
+		return results.Trial{Factor: factor, Run: *run}
 	}
 	return &results.Plan{
-		Check: trial(results.Checking, 1, 0).Run, Ended: started.Add(5 * time.Minute),
-		Reserve: 25 << 30, MaxRecovery: 300, RecoverySpeed: 100e6,
-		Trials: []results.Trial{
-			trial(results.Bracketing, 1.2, 0), trial(results.Confirming, .8, 0),
-			trial(results.OtherSync, 1, workload.SyncAlways),
-		},
+		Check: trial(1, 0).Run, Ended: started.Add(5 * time.Minute), Hostname: "nats-0",
+		Trials: []results.Trial{trial(1.25, 0), trial(.8, 0)}, OtherSync: new(trial(1, workload.SyncAlways)),
 	}
 }
 
 func TestPlanHeadline(t *testing.T) {
-	const recommended = "Recommended load: 800 msg/s with 3 streams and 34 consumers. "
-	const limit = "Limit: 1,200 msg/s, which failed. Bottleneck there: "
+	const recommended = "Recommended load: 1,000 msg/s with 4 streams and 43 consumers. "
+	const limit = "Limit: 1,000 msg/s, the highest load that did not fail. "
 	for _, tt := range []struct {
 		want   string
 		change func(*results.Plan)
 	}{
-		{recommended + limit + "IOPS.", func(*results.Plan) {}},
-		{recommended + "Limit: at least 1,000 msg/s; this machine's CPUs allowed no higher load. " +
-			"Extrapolated, the bottleneck is IOPS, at 1,100 msg/s.",
+		{recommended + limit + "For more, get a volume with more IOPS.", func(*results.Plan) {}},
+		{recommended + "This machine's CPUs gave out before the volume. Limit of the volume: about 1,100 msg/s, " +
+			"estimated from the shares that the trials used. For more, get faster or more CPUs.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
-		{"No load is recommended, because no full-length trial confirmed one. " + limit + "IOPS.",
-			func(p *results.Plan) { p.Trials = p.Trials[:1] }},
+		{"No load is recommended, because the search ended early: see the notes.",
+			func(p *results.Plan) { p.Trials, p.Unfinished = nil, true }},
+		{"No load is recommended, because the trials contradict each other: 1,250 msg/s did worse than 800 msg/s. " +
+			"Rerun while nothing else uses the machine or the volume.",
+			func(p *results.Plan) { p.Trials[1].Factor = 2 }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
-		{recommended + limit + "workload backlog, sustained (jobs).",
+		{recommended + limit + "For more, get a volume with more IOPS.",
 			func(p *results.Plan) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900
@@ -64,9 +62,6 @@ func TestPlanHeadline(t *testing.T) {
 		if got := r.describeCapacity(); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
-		if recommends := strings.HasPrefix(tt.want, "Recommended"); recommends != (r.natsConf() != "") {
-			t.Errorf("%q: settings %q", tt.want, r.natsConf())
-		}
 	}
 }
 
@@ -77,7 +72,7 @@ func TestPlanListsEveryWarning(t *testing.T) {
 	warnUnless(t, &plan.Check, "fsync.p50 < 5ms", "Elections are slow.")
 	warnUnless(t, &plan.Check, "fsync.p99 < 10ms", "Elections are slow.")
 	checkContains(t, output(t, NewPlan(plan), "text"),
-		"(threshold < 5 ms): warned", "(threshold < 10 ms): warned", "Recommended load: 800 msg/s")
+		"(threshold < 5 ms): warned", "(threshold < 10 ms): warned", "Recommended load: 1,000 msg/s", "nats-0")
 }
 
 func TestCheckShowsHeadroom(t *testing.T) {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
+	"time"
 
 	"storebench/internal/page"
 	"storebench/internal/volumetype"
@@ -23,35 +25,35 @@ type Requirements struct {
 	Notes []string `json:"notes"`
 }
 
-// NewRequirements returns what w needs to pass the thresholds; see capacity.Require.
-func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, scratch float64) Requirements {
-	notes := unique(assumptions(w))
-	if w.Server.Encrypted() {
-		notes = append(notes, "encryption does not affect the demand; storebench check measures its effect")
+// NewRequirements returns what w needs to pass the thresholds; see capacity.Require. notes are those on the
+// origin of w.
+func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, notes []string) Requirements {
+	r := Requirements{Workload: w, Demand: w.Demand(), Requirements: capacity.Require(w, thresholds)}
+	add := func(format string, args ...any) { r.Notes = append(r.Notes, fmt.Sprintf(format, args...)) }
+	for i, g := range w.Streams {
+		name := strings.TrimPrefix(w.Subject(i)+": ", ": ")
+		if size, limited := g.LimitSize(); !limited && g.Rate > 0 {
+			add("%swithout max_age, max_bytes or max_msgs, the store grows by %s per day",
+				name, measure.Size(g.KeptBytes(24*time.Hour)).Human())
+		} else if size == 0 && g.Config.RemovesOnAck() && g.Config.MaxBytes == 0 && g.Stored == 0 {
+			add("%sthe size assumes that consumers keep up; set max_bytes to leave space for a backlog", name)
+		}
+	}
+	if by := r.Throughput.DecidedBy; by == capacity.ForCrashRecovery || by == capacity.ForStartup {
+		add("if a longer %s is acceptable, less throughput will do: allow it here and in check, "+
+			"as with --threshold '%s<2h'", purposeNames[by], by)
 	}
 	if names := w.NotCovered(); names != nil {
-		notes = append(notes, "settings that the demand does not cover: "+strings.Join(names, ", "))
+		add("settings that the demand does not cover: %s", strings.Join(names, ", "))
 	}
 	if w.SerialFsyncs() > 0 {
-		notes = append(notes, "each stream waits for one fsync at a time, "+
-			"so more IOPS do not make up for a higher fsync latency")
+		add("each stream waits for one fsync at a time, so more IOPS do not make up for a higher fsync latency")
 	}
-	if w.Stored() == 0 {
-		notes = append(notes, "use --stored to include the size of the store")
-	}
-	if w.KnownSize() > 0 {
-		notes = append(notes, "crash recovery also needs CPU time, which more throughput does not shorten")
-	}
-	required := capacity.Require(w, thresholds, scratch)
-	if required.Throughput.DecidedBy == capacity.ForCrashRecovery {
-		notes = append(notes, "if a longer crash recovery is acceptable, "+
-			"allow it here and in check, as with --threshold 'crash_recovery<1h'")
-	}
-	notes = append(notes,
+	r.Notes = unique(slices.Concat(r.Notes, assumptions(w), notes, []string{
 		"the instance type also limits IOPS and throughput, often below the volume's limits",
-		"published limits do not cover latency, and hard disks may miss its thresholds: "+
-			"run storebench check on the volume")
-	return Requirements{w, w.Demand(), required, notes}
+		"published limits do not cover latency, of which check may still warn: run storebench check on the volume",
+	}))
+	return r
 }
 
 // Write implements Report for text, json, html and markdown. summary is the same as json.
@@ -62,19 +64,18 @@ func (r Requirements) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, r.page)
 }
 
-// purposeNames are the names of the purposes in the headline and the table.
+// purposeNames are the names of the purposes in the tables.
 var purposeNames = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "steady load", capacity.ForPublishRate: "publish rate", capacity.ForElection: "elections",
-	capacity.ForRestart: "restart", capacity.ForFsync: "fsync test", capacity.ForThroughput: "throughput",
+	capacity.ForRestart: "restart", capacity.ForFsync: "one fsync", capacity.ForThroughput: "throughput",
 	capacity.ForStartup: "start-up", capacity.ForCrashRecovery: "crash recovery",
-	capacity.ForLastChecksum: "lastChecksum",
-	capacity.ForStore:        "store", capacity.ForScratch: "check's files",
+	capacity.ForBlockLoad: "cold block reads", capacity.ForStore: "store",
 }
 
 // purposeBases explain the needs that no threshold decides.
 var purposeBases = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "no backlog", capacity.ForThroughput: "256 KiB per operation",
-	capacity.ForStore: "JetStream uses 75%", capacity.ForScratch: "to run check",
+	capacity.ForStore: "JetStream uses 75%, ext4 8%",
 }
 
 // quantityUnit is the one unit in which the requirements show a quantity.
@@ -103,25 +104,21 @@ func (u quantityUnit) number(x float64) string {
 func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.name }
 
 func (r Requirements) page(*chartSet) page.Page {
-	needs := page.Part{
-		Title:        "Requirements per server (model for ext4)",
-		Columns:      []string{"needed for", "#demand", "#required", "#limit", "basis"},
-		KeepTogether: true,
-	}
-	needs.Rest = fmt.Sprintf("Required is what check needs to pass without a warning, "+
-		"with a margin of %.0f%% on rates and latency. At the limit, check starts to fail.",
+	columns := []string{"needed for", "#demand", "#required", "basis"}
+	deciding := page.Part{Title: "What decides (model for ext4)", Columns: columns, KeepTogether: true}
+	deciding.Rest = fmt.Sprintf("Demand is the steady load, or the store. Rates and latency have a margin of %.0f%%.",
 		100*(capacity.Margin-1))
+	others := page.Part{Title: "Lesser needs", Columns: columns, KeepTogether: true}
 	var headline []string
 	add := func(q volumetype.Quantity, prefix string, required capacity.Requirement) {
-		if required.Required == 0 {
-			return
-		}
 		u := quantityUnits[q]
-		headline = append(headline,
-			fmt.Sprintf("%s%s (for %s)", prefix, u.amount(required.Required), purposeNames[required.DecidedBy]))
 		for _, n := range required.Needs {
-			needs.Rows = append(needs.Rows, []string{
-				u.name + ", " + purposeNames[n.Purpose], u.number(n.Demand), u.number(n.Required), u.number(n.Limit),
+			part := &others
+			if n.Purpose == required.DecidedBy {
+				part, headline = &deciding, append(headline, prefix+u.amount(n.Required))
+			}
+			part.Rows = append(part.Rows, []string{
+				u.name + ", " + purposeNames[n.Purpose], u.number(n.Demand), u.number(n.Required),
 				cmp.Or(n.Threshold, purposeBases[n.Purpose]),
 			})
 		}
@@ -132,44 +129,88 @@ func (r Requirements) page(*chartSet) page.Page {
 	add(volumetype.FsyncLatency, "a median fsync latency of at most ", r.FsyncLatency)
 
 	p := page.Page{Command: "plan"}
-	p.Lines.Add("REQUIRED", "On each server: "+strings.Join(headline, ", ")+".")
+	p.Lines.Add("REQUIRED", "On each server: "+page.JoinNames(headline)+"."+r.describeUnknownSize())
+	p.Lines.Add("Start-up", r.describeStartup())
 	p.Lines = append(p.Lines, workloadLines(r.Workload)...)
-	p.Lines.Add("Server", "sync_interval="+r.Workload.Server.SyncInterval.String())
-	p.Parts = []page.Part{needs, suitableTypesPart(r.VolumeTypes)}
-	if rejected := rejectedTypesPart(r.VolumeTypes); rejected.Rows != nil {
-		p.Parts = append(p.Parts, rejected)
-	}
-	p.Parts = append(p.Parts, page.BulletList("Notes", r.Notes...))
+	server := r.Workload.Server
+	p.Lines.Add("Server", "sync_interval="+server.SyncInterval.String()+", cipher "+cmp.Or(server.Cipher, "none"))
+	p.Parts = slices.Concat([]page.Part{deciding, r.suitableTypesPart(), page.BulletList("Notes", r.Notes...)},
+		folded(others, rejectedTypesPart(r.VolumeTypes)))
 	return p
 }
 
-// suitableTypesPart lists the volume to order of each type that suffices.
-func suitableTypesPart(types []capacity.VolumeType) page.Part {
+// describeUnknownSize returns a sentence on the streams that the size leaves out, or "".
+func (r Requirements) describeUnknownSize() string {
+	switch unknown := unknownSizes(r.Workload); {
+	case unknown == nil:
+		return ""
+	case len(r.Workload.Streams) == 1:
+		return " The size is unknown: give the streams' limits with --stream-config, or use --stored."
+	default:
+		return " The size leaves out " + page.JoinNames(unknown) + ": set their limits or stored in the profile."
+	}
+}
+
+// describeStartup states the start-up times on a volume that just meets the requirements.
+func (r Requirements) describeStartup() string {
+	about := func(seconds float64) string { return formatLongTime(measure.RoundSignificant(max(1, seconds), 2)) }
+	text, longest := "About "+about(r.Startup.Seconds), r.CrashRecovery
+	if longest.Seconds > 0 {
+		text += ", and " + about(longest.Seconds) + " after a crash."
+	} else if text, longest = text+".", r.Startup; unknownSizes(r.Workload) != nil {
+		text += " After a crash, it depends on the size."
+	}
+	if longest.Exceeds > 0 {
+		work := "CPU time"
+		if r.Workload.Server.Encrypted() {
+			work = "decryption"
+		}
+		text += fmt.Sprintf(" On two CPUs, %s of that is %s, which a faster volume does not shorten. "+
+			"Over %s, check warns and the Helm chart's startup probe kills the server: raise its failureThreshold.",
+			about(longest.CPUSeconds), work, formatLongTime(longest.Exceeds))
+	}
+	return text
+}
+
+// suitableTypesPart lists the volume to order of each type that suffices, in the units of its vendor.
+func (r Requirements) suitableTypesPart() page.Part {
 	p := page.Part{
-		Title: "Cloud volumes to order", Columns: []string{"volume type", "#GiB", "#IOPS", "#MB/s"}, KeepTogether: true,
+		Title: "Cloud volumes to order", Columns: []string{"volume type", "order", "comes with"}, KeepTogether: true,
 	}
-	p.Rest = "Order the IOPS and MB/s of a provisioned type; those of other types come with the size. " +
-		"A rate in parentheses is a burst that the volume relies on."
-	rate := func(q volumetype.Quantity, sustained, burst float64) string {
-		u := quantityUnits[q]
-		if burst == 0 {
-			return u.number(sustained)
+	for _, v := range r.VolumeTypes {
+		if v.Rejected != nil {
+			continue
 		}
-		return fmt.Sprintf("%s (%s)", u.number(sustained), u.number(burst))
-	}
-	for _, v := range types {
-		if v.Rejected == nil {
-			p.Rows = append(p.Rows, []string{
-				v.Title, quantityUnits[volumetype.Size].number(float64(v.Size)),
-				rate(volumetype.IOPS, math.Floor(v.IOPS), math.Floor(v.BurstIOPS)),
-				rate(volumetype.Throughput, v.Throughput, v.BurstThroughput),
-			})
+		order, included := []string{withDetail(fmt.Sprint(v.Size>>30, " GiB"), v.Tier)}, []string{}
+		add := func(ordered bool, u quantityUnit, sustained, burst float64) {
+			switch {
+			case ordered:
+				order = append(order, fmt.Sprintf("%.0f %s", sustained/u.size, u.name))
+			case burst > 0:
+				included = append(included, fmt.Sprintf("%s (%s*)", u.amount(sustained), u.number(burst)))
+				p.Rest = "* A burst that the volume relies on. "
+			default:
+				included = append(included, u.amount(sustained))
+			}
 		}
+		add(v.OrderIOPS, quantityUnits[volumetype.IOPS], math.Floor(v.IOPS), math.Floor(v.BurstIOPS))
+		add(v.OrderThroughput, throughputUnit(v), v.Throughput, v.BurstThroughput)
+		title, _, _ := strings.Cut(v.Title, ",") // the order shows what is provisioned
+		p.Rows = append(p.Rows, []string{title, strings.Join(order, ", "), strings.Join(included, ", ")})
 	}
 	if p.Rows == nil {
 		return page.BulletList(p.Title, "None, based on published limits.")
 	}
+	if unknownSizes(r.Workload) != nil {
+		p.Rest += "These sizes do not cover streams of unknown size."
+	}
+	p.Rest = strings.TrimSpace(p.Rest)
 	return p
+}
+
+// throughputUnit returns the unit in which the vendor of v states throughput.
+func throughputUnit(v capacity.VolumeType) quantityUnit {
+	return quantityUnit{strings.TrimPrefix(v.ThroughputUnit.String(), "1") + "/s", float64(v.ThroughputUnit)}
 }
 
 // rejectedTypesPart lists the types that suffice at no size, each with the reason.
@@ -182,6 +223,9 @@ func rejectedTypesPart(types []capacity.VolumeType) page.Part {
 		}
 		quantity := volumetype.Quantity(short.Quantity)
 		u := quantityUnits[quantity]
+		if quantity == volumetype.Throughput {
+			u = throughputUnit(v)
+		}
 		offered := "at most " + u.amount(short.Offered)
 		if quantity == volumetype.FsyncLatency {
 			offered = "hard disk: " + u.amount(short.Offered) + " per fsync"

@@ -3,6 +3,7 @@ package render
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 
 	"storebench/profiles"
@@ -17,10 +18,13 @@ func TestRequirementsReport(t *testing.T) {
 	w := p.Workload
 	w.Server.SyncInterval, w.Streams[0].Replicas, w.Streams[0].Stored = workload.SyncAlways, 1, 100e9
 	thresholds := slices.DeleteFunc(p.Thresholds, func(t profiles.Threshold) bool { return !t.When.Holds(w) })
-	write := func(format string) string { return output(t, NewRequirements(w, thresholds, 1<<30), format) }
+	write := func(format string) string { return output(t, NewRequirements(w, thresholds, nil), format) }
 	for _, format := range []string{"text", "markdown", "html"} {
-		checkContains(t, write(format), "MB/s, crash recovery", "136 GiB (for store)", "fsync latency of at most",
-			"hard disk: 12 ms", "instance type")
+		checkContains(t, write(format), "136 GiB", "fsync latency of at most", "after a crash", "MiB/s", "instance type")
+	}
+	checkContains(t, write("markdown"), "MB/s, restart", "hard disk: 12 ms")
+	if text := write("text"); strings.Contains(text, "MB/s, restart") || strings.Contains(text, "hard disk") {
+		t.Errorf("the text has rows that decide nothing:\n%s", text)
 	}
 	checkWidth(t, write("text"))
 	var decoded Requirements

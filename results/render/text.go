@@ -25,7 +25,7 @@ func (r Check) writeText(w io.Writer, detail Detail) error {
 	if detail != Brief {
 		before := r.baselineParts()
 		if detail == Full {
-			before = slices.Concat(r.detailParts(), r.optionalParts(nil), before)
+			before = slices.Concat(r.detailParts(""), r.optionalParts(nil), before)
 		} else {
 			before = append(compositionParts(&r.Run.Recording, nil), before...)
 		}

@@ -22,7 +22,6 @@ import (
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/testutil/volumetest"
-	"storebench/results/measure"
 )
 
 // TestQuickStart runs the README's first command on a loop device, with a shorter duration.
@@ -82,13 +81,14 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 	t.Parallel()
 	dir := volumetest.Block(t, faultfs.BlockConfig{Size: 1 << 30, Faults: volumetest.Faults(t, "iops 200")}).Path()
 	doc := filepath.Join(t.TempDir(), "plan.json")
-	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "--compare-sync=false", "-o", "text", "-o", "json="+doc)
+	o := clitest.Run(t, "plan", dir, "--profile", tempFile(t, "capacity.yaml", capacityProfile), "-o", "text", "-o", "json="+doc)
 	clitest.RequireCode(t, o, exitFail)
 	result := clitest.ReadResult(t, doc)
-	if h := result.Verdict.Headroom; h == nil || h.Resource != measure.IOPSShare || h.Measured < 1.5 {
-		t.Errorf("headroom = %+v, want a share of the IOPS above 150%%\n%s%s", h, o.Stdout, o.Stderr)
+	if f := result.Finding(t, "iops_share"); f.Value == nil || *f.Value < 1.5 {
+		t.Errorf("%+v, want a share of the IOPS above 150%%\n%s%s", f, o.Stdout, o.Stderr)
 	}
-	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || c.Bottleneck != measure.IOPSShare {
+	advice := strings.Contains(strings.Join(strings.Fields(o.Stdout), " "), "get a volume with more IOPS")
+	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || !advice {
 		t.Errorf("capacity = %+v, want at most half of the consumers, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)

@@ -2,6 +2,7 @@ package sysinfo
 
 import (
 	"os"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -19,8 +20,14 @@ func Host() results.Host {
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])
 	}
+	cpuinfo, _ := os.ReadFile("/proc/cpuinfo") // the model is optional
+	if m := modelName.FindSubmatch(cpuinfo); m != nil {
+		h.CPUModel = string(m[1])
+	}
 	return h
 }
+
+var modelName = regexp.MustCompile(`(?m)^model name\s*: *(.+)$`)
 
 // writebackSettings returns the sysctls that determine when dirty pages reach the disk.
 func writebackSettings() map[string]int64 {

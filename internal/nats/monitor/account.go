@@ -5,32 +5,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/nats-io/nats.go"
 )
-
-// AccountStream is a stream as the JetStream API reports it.
-type AccountStream struct {
-	Config    StreamConfig `json:"config"`
-	Created   time.Time    `json:"created"`
-	State     StreamState  `json:"state"`
-	Cluster   *Cluster     `json:"cluster"` // nil on a standalone server
-	Consumers []Consumer   `json:"-"`
-}
 
 // ConnectedServer returns the name and version of the connected server.
 func (s *Conn) ConnectedServer() (name, version string) {
 	return s.nc.ConnectedServerName(), s.nc.ConnectedServerVersion()
 }
 
-// Streams returns the streams of the connected account, optionally with their consumers, and the
+// Streams returns the streams of the connected account, with their consumers, and the
 // names of those that did not respond.
-func (s *Conn) Streams(ctx context.Context, consumers bool) (all []AccountStream, missing []string, err error) {
+func (s *Conn) Streams(ctx context.Context) (all []Stream, missing []string, err error) {
 	streams, err := s.list(ctx, "STREAM.LIST")
 	all, missing = streams.Streams, streams.Missing
 	for i := range all {
-		if err != nil || !consumers || all[i].State.Consumers == 0 {
+		if err != nil || all[i].State.Consumers == 0 {
 			continue
 		}
 		var list listResponse
@@ -45,10 +35,10 @@ func (s *Conn) Streams(ctx context.Context, consumers bool) (all []AccountStream
 
 // listResponse is the response to STREAM.LIST or CONSUMER.LIST.
 type listResponse struct {
-	Total     int             `json:"total"`
-	Missing   []string        `json:"missing"`
-	Streams   []AccountStream `json:"streams"`
-	Consumers []Consumer      `json:"consumers"`
+	Total     int        `json:"total"`
+	Missing   []string   `json:"missing"`
+	Streams   []Stream   `json:"streams"`
+	Consumers []Consumer `json:"consumers"`
 	Error     *struct {
 		Description string `json:"description"`
 	} `json:"error"`

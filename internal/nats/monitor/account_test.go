@@ -38,7 +38,7 @@ func TestStreamsPaginates(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	all, missing, err := client.Streams(t.Context(), true)
+	all, missing, err := client.Streams(t.Context())
 	if err != nil || len(all) != numStreams || missing != nil {
 		t.Fatalf("Streams = %d streams, %v missing, %v; want %d streams", len(all), missing, err, numStreams)
 	}
@@ -70,7 +70,7 @@ func TestStreamsErrors(t *testing.T) {
 			}
 			cancel()
 		}()
-		if _, _, err := client.Streams(ctx, false); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := client.Streams(ctx); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", user, err, want)
 		}
 	}

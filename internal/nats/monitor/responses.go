@@ -124,24 +124,32 @@ type StreamState struct {
 	First     uint64    `json:"first_seq"`
 	Last      uint64    `json:"last_seq"`
 	FirstTime time.Time `json:"first_ts,omitzero"`
+	LastTime  time.Time `json:"last_ts,omitzero"`
 	Consumers int       `json:"consumer_count,omitempty"` // on all servers, if the leader reports it
 	Subjects  int       `json:"num_subjects,omitempty"`
 }
 
 // Consumer is one replica of a consumer.
 type Consumer struct {
-	Name      string   `json:"name"`
-	Cluster   *Cluster `json:"cluster,omitempty"`
+	Name      string    `json:"name"`
+	Created   time.Time `json:"created,omitzero"`
+	Cluster   *Cluster  `json:"cluster,omitempty"`
 	Delivered struct {
 		Count    uint64 `json:"consumer_seq"`
 		Sequence uint64 `json:"stream_seq"`
 	} `json:"delivered,omitzero"`
-	Config struct {
-		AckPolicy  string `json:"ack_policy,omitempty"`
-		MemStorage bool   `json:"mem_storage,omitempty"`
-		Replicas   int    `json:"num_replicas,omitempty"`
-	} `json:"config,omitzero"`
+	Pending uint64         `json:"num_pending,omitempty"` // undelivered messages; only the leader counts them
+	Config  ConsumerConfig `json:"config,omitzero"`
 }
+
+// ConsumerConfig is a consumer's configuration.
+type ConsumerConfig struct {
+	// Settings are as in StreamConfig.
+	Settings map[string]json.RawMessage `json:"-"`
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (c *ConsumerConfig) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &c.Settings) }
 
 // Group is one server's view of a Raft group: a subset of nats-server's RaftzGroup.
 type Group struct {

@@ -125,7 +125,7 @@
       ctx.stroke();
     }
     if (chart.load) {
-      const { limit, recommended, verdicts } = chart.load;
+      const { limit, recommended, verdicts, thresholds } = chart.load;
       const line = (name, width, dash, from, to) => {
         ctx.strokeStyle = color(name);
         ctx.lineWidth = width;
@@ -140,6 +140,17 @@
         if (at >= u.scales.x.min && at <= u.scales.x.max) line(...style, [x, bbox.top], [x, bbox.top + bbox.height]);
       }
       const side = 10 * devicePixelRatio;
+      ctx.font = 11 * devicePixelRatio + "px system-ui, sans-serif";
+      ctx.textBaseline = "bottom";
+      (thresholds || []).forEach((ofSeries, i) => {
+        for (const { value, status, label } of ofSeries || []) {
+          const y = u.valToPos(value, i ? "share" : "y", true);
+          line(status, 1, [2, 3], [bbox.left, y], [bbox.left + bbox.width, y]);
+          ctx.fillStyle = color(status);
+          ctx.textAlign = "left";
+          ctx.fillText(label, bbox.left + (0.1 + 0.4 * i) * bbox.width, y - 2);
+        }
+      });
       (verdicts || []).forEach((status, i) => {
         ctx.fillStyle = color(status);
         ctx.fillRect(u.valToPos(chart.data[0][i], "x", true) - side / 2, bbox.top + bbox.height - side, side, side);
@@ -179,15 +190,20 @@
     hooks: { drawAxes: [drawMarks(chart)] },
   });
 
-  // trialOptions leaves space around the trials of a plan, and labels each decade of latency in seconds.
+  // trialOptions plots a latency on the left axis and a share on the right one. The axes are scaled so that the
+  // lowest thresholds of both are level, and leave space for the verdicts below 0.
   const trialOptions = (chart, width, height) => {
     const options = lineOptions(chart, width, height);
+    const bounds = chart.load.thresholds.map((all) => (all || []).map((t) => t.value));
+    const units = bounds.map((all, i) => (all.length ? Math.min(...all) : Math.max(...chart.data[i + 1]) || 1));
+    const top = 1.15 * Math.max(...units.map((unit, i) => Math.max(...bounds[i], ...chart.data[i + 1]) / unit));
     options.scales.x.range = (u, min, max) => [min / 1.08, max * 1.08];
-    options.scales.y.range = (u, min, max) => [min / 4, max * 2];
-    options.axes[1] = axis({
-      splits: (u) => decades(u.scales.y.min, u.scales.y.max).filter((s) => s >= u.scales.y.min && s <= u.scales.y.max),
-      filter: (u, all) => all, values: (u, all) => all.map((s) => +s.toPrecision(1) + " s"), size: 64,
-    });
+    options.scales.y = { range: [-0.08 * top * units[0], top * units[0]] };
+    options.scales.share = { range: [-0.08 * top * units[1], top * units[1]] };
+    options.axes[1] = axis({ stroke: color("s0"), values: (u, all) => all.map((s) => (s ? formatSeconds(s) : "0")), size: 64 });
+    options.axes[2] = axis({ scale: "share", side: 1, stroke: color("s1"), grid: { show: false }, values: (u, all) => all.map((x) => +(100 * x).toPrecision(3) + "%") });
+    options.series[2].scale = "share";
+    options.padding[1] = 0;
     for (const series of options.series.slice(1)) Object.assign(series, { spanGaps: true, points: { show: true, size: 7 } });
     return options;
   };

@@ -1,0 +1,270 @@
+package discover
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"storebench/profiles/workload"
+)
+
+// jsonKeys returns the JSON keys of a struct.
+func jsonKeys[T any]() (keys []string) {
+	for field := range reflect.TypeFor[T]().Fields() {
+		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// A new setting of nats-server must be classified.
+func TestSchemasMatchServer(t *testing.T) {
+	equal := func(name string, got, want []string) {
+		t.Helper()
+		slices.Sort(got)
+		slices.Sort(want)
+		if !slices.Equal(got, want) {
+			t.Errorf("%s has the keys\n%q, want\n%q", name, got, want)
+		}
+	}
+	equal("StreamSchema", workload.StreamSchema.Keys(), append(jsonKeys[server.StreamConfig](), "template_owner"))
+	equal("ConsumerSchema", workload.ConsumerSchema.Keys(), jsonKeys[server.ConsumerConfig]())
+}
+
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// fakeStream has stored messages at a steady rate for an hour, and then gets them at its current rate.
+type fakeStream struct {
+	config        server.StreamConfig
+	mean, current float64
+	size          uint64
+	consumers     []fakeConsumer
+}
+
+// fakeConsumer gets a share of the messages, at a distance from the newest.
+type fakeConsumer struct {
+	config server.ConsumerConfig
+	share  float64
+	behind uint64
+}
+
+// durables returns n durable consumers. They have a filter unless they get all messages.
+func durables(n int, share float64, behind uint64) []fakeConsumer {
+	c := fakeConsumer{server.ConsumerConfig{Durable: "D", AckPolicy: server.AckExplicit}, share, behind}
+	if share < 1 {
+		c.config.FilterSubject = "a.b"
+	}
+	return slices.Repeat([]fakeConsumer{c}, n)
+}
+
+func fileStream(name string, replicas int) server.StreamConfig {
+	return server.StreamConfig{Name: name, Replicas: replicas, Storage: server.FileStorage}
+}
+
+// detail returns the stream as jsz has it, some seconds after now.
+func (s fakeStream) detail(seconds float64) server.StreamDetail {
+	last, created := uint64(s.mean*3600+s.current*seconds), now.Add(-time.Hour)
+	d := server.StreamDetail{Name: s.config.Name, Created: created, Config: &s.config, State: server.StreamState{
+		Msgs: last, Bytes: last * (s.size + recordOverhead), FirstSeq: 1, LastSeq: last, FirstTime: created,
+		Consumers: len(s.consumers), NumSubjects: 50,
+	}}
+	for i, c := range s.consumers {
+		position := last - c.behind
+		d.Consumer = append(d.Consumer, &server.ConsumerInfo{
+			Stream: s.config.Name, Name: fmt.Sprint("C", i), Created: created, Config: &c.config,
+			Delivered: server.SequenceInfo{Consumer: uint64(float64(position) * c.share), Stream: position},
+		})
+	}
+	return d
+}
+
+// dump returns the jsz of a server, some seconds after now.
+func dump(id string, seconds float64, streams ...fakeStream) server.JSInfo {
+	account := &server.AccountDetail{Name: "APP"}
+	for _, s := range streams {
+		account.Streams = append(account.Streams, s.detail(seconds))
+	}
+	at := now.Add(time.Duration(seconds) * time.Second)
+	return server.JSInfo{ID: id, Now: at, Streams: len(streams), AccountDetails: []*server.AccountDetail{account}}
+}
+
+// find returns the workload in a file with the documents. A string is written as it is.
+func find(t *testing.T, documents ...any) (Found, error) {
+	t.Helper()
+	var data []byte
+	for _, document := range documents {
+		encoded, err := json.Marshal(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text, ok := document.(string); ok {
+			encoded = []byte(text)
+		}
+		data = append(data, encoded...)
+	}
+	path := filepath.Join(t.TempDir(), "input.json")
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	found, err := fromFiles([]string{path})
+	w := workload.Workload{Streams: found.Streams}
+	if invalid := w.Validate(); err == nil && w.Rate() > 0 && invalid != nil {
+		t.Errorf("the workload is invalid: %v", invalid)
+	}
+	return found, err
+}
+
+// describe returns a line for each group, and then the notes.
+func describe(f Found) string {
+	var lines []string
+	for _, g := range f.Streams {
+		line := fmt.Sprintf("%s %d×R%d %s %v/s %v stored %v", g.Name, g.Count, g.Replicas, g.Config.Kind(), g.Rate, g.Size, g.Stored)
+		for _, c := range g.Consumers {
+			line += fmt.Sprintf(", %d fan-out %v lag %v durable %v", c.Count, c.Fanout, c.Lag, c.Config.Durable())
+		}
+		lines = append(lines, line+";")
+	}
+	return strings.Join(append(lines, f.Notes...), "\n")
+}
+
+func TestGroups(t *testing.T) {
+	with := func(c server.StreamConfig, change func(*server.StreamConfig)) server.StreamConfig {
+		change(&c)
+		return c
+	}
+	type config = server.StreamConfig
+	limited := func(name string) config {
+		return with(fileStream(name, 3), func(c *config) { c.MaxBytes = 5 << 30 })
+	}
+	watcher := fakeConsumer{config: server.ConsumerConfig{MemoryStorage: true}, share: 1}
+	for _, tt := range []struct {
+		name    string
+		streams []fakeStream
+		want    []string
+	}{
+		{
+			"replicas and sizes stay apart",
+			[]fakeStream{{fileStream("BIG", 3), 20, 20, 65536, nil}, {fileStream("FAST", 1), 500, 500, 256, nil}},
+			[]string{"FAST 1×R1 stream 500/s 256B stored 492MiB;\nBIG 1×R3 stream 20/s 65500B stored 4509MiB;"},
+		},
+		{
+			"consumers of idle streams stay idle",
+			[]fakeStream{
+				{limited("BUSY"), 500, 500, 100, durables(1, 1, 0)},
+				{limited("IDLE1"), 0, 0, 100, durables(20, 1, 0)}, {limited("IDLE2"), 0, 0, 100, durables(20, 1, 0)},
+			},
+			[]string{"BUSY 1×R3 stream 500/s 100B stored 0B, 1 fan-out 1 ", "IDLE1-and-1 2×R3 stream 0/s 1020B stored 0B, 40 fan-out 20 "},
+		},
+		{
+			"like streams share a group, with the current rate",
+			[]fakeStream{{limited("A"), 1, 100, 500, durables(10, 0.1, 0)}, {limited("B"), 1, 150, 500, durables(10, 0.1, 0)}},
+			[]string{" 2×R3 stream 250/s 500B stored 0B, 20 fan-out 1 lag 0s"},
+		},
+		{
+			"consumers differ in lag, load and storage",
+			[]fakeStream{{limited("A"), 100, 100, 500, slices.Concat(
+				durables(2, 1, 0), durables(1, 1, 60_000), durables(50, 0.01, 0), []fakeConsumer{watcher})}},
+			[]string{"2 fan-out 2 lag 0s durable true, 1 fan-out 1 lag 10m durable true, 50 fan-out 0.5 lag 0s durable true, " +
+				"1 fan-out 1 lag 0s durable false;"},
+		},
+		{
+			"a work queue has one group of consumers",
+			[]fakeStream{{
+				with(fileStream("JOBS", 3), func(c *config) { c.Retention = server.WorkQueuePolicy }), 10, 10, 500,
+				slices.Concat(durables(1, 0.9, 0), durables(1, 0.1, 3000)),
+			}},
+			[]string{"workqueue 10/s 500B stored 19MiB, 2 fan-out 0 lag 5m durable true;"},
+		},
+		{
+			"a stream older than its max_age is full",
+			[]fakeStream{
+				{with(fileStream("OLD", 1), func(c *config) { c.MaxAge = 59 * time.Minute }), 100, 1000, 970, nil},
+				{with(fileStream("NEW", 1), func(c *config) { c.MaxAge = 48 * time.Hour }), 100, 1000, 970, nil},
+			},
+			[]string{"OLD 1×R1 stream 1000/s 970B stored 349MiB;", "NEW 1×R1 stream 1000/s 970B stored 0B;"},
+		},
+		{
+			"what is left out is named",
+			[]fakeStream{
+				{with(limited("COPY"), func(c *config) { c.Mirror = &server.StreamSource{Name: "S"} }), 5, 5, 100, nil},
+				{with(limited("CACHE"), func(c *config) { c.Storage = server.MemoryStorage }), 5, 5, 100, nil},
+				{limited("NIGHTLY"), 400, 0, 100, nil},
+			},
+			[]string{"in memory: CACHE", "no run covers: stream mirror", "despite their average: NIGHTLY (399 msg/s)"},
+		},
+		{
+			"an idle server has its averages",
+			[]fakeStream{{limited("A"), 100, 0, 500, durables(4, 0.5, 0)}},
+			[]string{"99.9/s 500B stored 0B, 4 fan-out 2 ", "the average is used: A"},
+		},
+		{
+			"names are valid and unique",
+			[]fakeStream{{fileStream("$a-very-long-name-of-a-stream-1", 1), 1, 1, 9, nil}, {limited("$a-very-long-name-of-a-stream-2"), 1, 1, 9, nil}},
+			[]string{"_a-very-long-nam 1×R1", "_a-very-long-nam.2 1×R3"},
+		},
+	} {
+		found, err := find(t, dump("N1", 5, tt.streams...), dump("N1", 0, tt.streams...))
+		for _, want := range tt.want {
+			if got := describe(found); err != nil || !strings.Contains(got, want) {
+				t.Errorf("%s: %v, and %q is missing:\n%s", tt.name, err, want, got)
+			}
+		}
+	}
+}
+
+func TestFiles(t *testing.T) {
+	orders := fakeStream{fileStream("ORDERS", 3), 100, 700, 500, durables(3, 1, 0)}
+	logs := fakeStream{fileStream("LOGS", 1), 1, 1, 100, nil}
+	info := func(s fakeStream, seconds float64) server.StreamInfo {
+		d := s.detail(seconds)
+		return server.StreamInfo{
+			Config: s.config, Created: d.Created, State: d.State, TimeStamp: now.Add(time.Duration(seconds) * time.Second),
+		}
+	}
+	consumer := orders.detail(0).Consumer[0]
+	partial := dump("N1", 0, orders)
+	partial.Streams = 9
+	for _, tt := range []struct {
+		name      string
+		documents []any
+		want      string
+	}{
+		{"one dump", []any{dump("N1", 0, orders)}, "100/s 500B stored 182MiB, 3 fan-out 3 "},
+		{"through the system account", []any{map[string]any{"server": 1, "data": dump("N1", 0, orders)}}, "100/s"},
+		{"two servers", []any{dump("N1", 0, logs), dump("N2", 0, orders)}, "the most of 2 servers"},
+		{"streams of another server", []any{dump("N1", 0, logs), dump("N2", 0, orders)}, "on other servers only: LOGS"},
+		{"a part of a dump", []any{partial}, "only 1 of the server's 9 streams"},
+		{"a stream", []any{info(orders, 0)}, "100/s 500B stored 182MiB, 3 fan-out 0 "},
+		{"its consumers are counted", []any{info(orders, 0)}, "only the number of 3 consumers is known"},
+		{"with a consumer", []any{consumer, consumer, info(orders, 0)}, "1 fan-out 1 lag 0s durable true, 2 fan-out 0 "},
+		{"two samples", []any{info(orders, 0), info(orders, 10)}, " 700/s"},
+		{"the same sample twice", []any{info(orders, 0), info(orders, 0)}, " 1×R3 stream 100/s"},
+		{"a list", []any{[]any{info(orders, 0), info(logs, 0)}}, "2 streams in 2 groups"},
+		{"a configuration", []any{`{"Created": "2026", "name": "A", "storage": "file"}`}, `ignored: "Created"`},
+		{"without a state", []any{orders.config}, "1 KiB is assumed: ORDERS"},
+
+		{"empty", nil, "expected JSON from /jsz"},
+		{"text", []any{"password: hunter2"}, "expected JSON from /jsz"},
+		{"other JSON", []any{`{"hunter2": 1}`}, "expected JSON from /jsz"},
+		{"a wrong type", []any{`{"config": {"name": "A"}, "state": "hunter2"}`}, "expected JSON from /jsz"},
+		{"a wrong value", []any{`{"name": "A", "retention": "hunter2"}`}, "stream A: retention: expected"},
+		{"truncated", []any{info(orders, 0), `{"config": {`}, "expected JSON from /jsz"},
+		{"a dump without streams", []any{server.JSInfo{ID: "N1", Streams: 2}}, "streams=true&consumers=true&config=true"},
+		{"a consumer alone", []any{consumer}, "nats stream info ORDERS --json"},
+		{"a dump and a stream", []any{dump("N1", 0, orders), info(logs, 0)}, "give either"},
+		{"only memory", []any{`{"name": "A", "storage": "memory"}`}, "all streams have memory storage"},
+	} {
+		found, err := find(t, tt.documents...)
+		if got := fmt.Sprint(describe(found), err); !strings.Contains(got, tt.want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: want %q and no content:\n%s", tt.name, tt.want, got)
+		}
+	}
+}

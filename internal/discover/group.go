@@ -1,0 +1,195 @@
+package discover
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"time"
+
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// assumedSize is the message size of a stream that holds no message.
+const assumedSize = 1 << 10
+
+// member is a stream with file storage, with its settings and its load.
+type member struct {
+	*stream
+	settings   workload.StreamGroup // Replicas, Config and NotCovered
+	rate, size float64              // msg/s and bytes
+}
+
+// resembles reports whether two streams belong in one group: they have the same settings, and their msg/s,
+// throughput and stored bytes are within a factor of two, or too small to matter.
+func (m member) resembles(other member) bool {
+	near := func(a, b, negligible float64) bool { return max(a, b) <= 2*max(negligible, min(a, b)) }
+	a, b := m.settings, other.settings
+	sameSettings := a.Replicas == b.Replicas && a.Config == b.Config && slices.Equal(a.NotCovered, b.NotCovered)
+	sameRate := (m.rate == 0) == (other.rate == 0) && near(m.rate, other.rate, 0.5)
+	sameBytes := near(m.rate*m.size, other.rate*other.size, 100e3) &&
+		near(float64(m.State.Bytes), float64(other.State.Bytes), 1e9)
+	return sameSettings && sameRate && sameBytes
+}
+
+// invalidInName matches what the name of a group cannot have.
+var invalidInName = regexp.MustCompile(`[^\w.-]`)
+
+// addGroups divides the streams into groups, the busiest first. Each is named after its busiest stream.
+func (f *Found) addGroups(members []member) error {
+	slices.SortStableFunc(members, func(a, b member) int { return cmp.Compare(b.rate, a.rate) })
+	var groups [][]member
+	for _, m := range members {
+		i := slices.IndexFunc(groups, func(g []member) bool { return g[0].resembles(m) })
+		if i < 0 {
+			i, groups = len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], m)
+	}
+	uses := map[string]int{} // of each name
+	for _, members := range groups {
+		g := newGroup(members)
+		if err := f.addConsumers(&g, members); err != nil {
+			return err
+		}
+		g.Rate = measure.RoundSignificant(g.Rate, 3)
+		setStored(&g, members)
+		if len(groups) > 1 {
+			g.Name = fmt.Sprintf("%.16s", invalidInName.ReplaceAllString(cmp.Or(members[0].Name, "stream"), "_"))
+			if uses[g.Name]++; uses[g.Name] > 1 {
+				g.Name += fmt.Sprint(".", uses[g.Name])
+			}
+			if g.Count > 1 {
+				g.Name += fmt.Sprint("-and-", g.Count-1)
+			}
+		}
+		f.Streams = append(f.Streams, g)
+	}
+	return nil
+}
+
+// newGroup returns a group with the settings and the total load of its members, without consumers.
+func newGroup(members []member) workload.StreamGroup {
+	g := members[0].settings
+	var bytes, weights float64
+	for _, m := range members {
+		weight := cmp.Or(m.rate, 1)
+		g.Rate, bytes, weights = g.Rate+m.rate, bytes+weight*m.size, weights+weight
+		if g.Config.MaxMsgsPerSubject > 0 {
+			g.Keys += max(1, m.State.Subjects)
+		}
+	}
+	g.Count = len(members)
+	g.Size = min(workload.MaxMessageSize, measure.Size(math.Round(measure.RoundSignificant(bytes/weights, 3))))
+	return g
+}
+
+// setStored gives g the bytes that its streams hold now, unless they can grow to more within their limits. A stream
+// that is older than its max_age is full, and its bytes are better evidence than a rate of a few seconds.
+func setStored(g *workload.StreamGroup, members []member) {
+	maxAge, bytes := time.Duration(g.Config.MaxAge), 0.0
+	full := maxAge > 0 && g.Config.MaxBytes == 0 && g.Config.Kind() == workload.KindStream
+	for _, m := range members {
+		bytes += float64(m.State.Bytes)
+		full = full && !m.Created.IsZero() && m.at.Sub(m.Created) > maxAge
+	}
+	_, limited := g.FullSize()
+	hasState := !members[0].at.IsZero()
+	if hasState && (!limited || full || bytes > float64(g.StoreSize())) {
+		// A new stream does not stay in the page cache.
+		bytes = max(bytes, g.KeptBytes(min(time.Minute, cmp.Or(maxAge, time.Minute))), float64(g.Size))
+		const mib = 1 << 20
+		g.Stored = measure.Size(mib * math.Ceil(bytes/mib))
+	}
+}
+
+// reader is a consumer with its load.
+type reader struct {
+	config workload.ConsumerConfig
+	share  float64 // of the messages of its stream
+	rate   float64 // msg/s of its stream
+	lag    time.Duration
+}
+
+// readerClass is what the consumers of a group have in common.
+type readerClass struct {
+	config workload.ConsumerConfig
+	// lagging consumers read from the disk, and busy ones save their state as often as they can.
+	lagging, busy bool
+}
+
+func (r reader) class() readerClass {
+	return readerClass{r.config, r.lag >= workload.WritebackAge, 2*r.share*r.rate >= workload.MaxStateWriteRate}
+}
+
+// addConsumers adds the consumers of the members to g. Those that were only counted get the defaults.
+func (f *Found) addConsumers(g *workload.StreamGroup, members []member) error {
+	var readers []reader
+	var counted workload.ConsumerGroup
+	for _, m := range members {
+		counted.Count += max(0, m.State.Consumers-len(m.Consumers))
+		for _, c := range m.Consumers {
+			settings := workload.StreamGroup{NotCovered: g.NotCovered}
+			unknown, err := workload.ConsumerSchema.ApplyJSON(&settings, c.Config.Settings)
+			if err != nil {
+				return fmt.Errorf("consumer %s of stream %s: %w", c.Name, m.Name, err)
+			}
+			f.unknownKeys, g.NotCovered = append(f.unknownKeys, unknown...), settings.NotCovered
+			r := reader{config: settings.FirstConsumers().Config, share: m.share(c), rate: m.rate}
+			// An ephemeral consumer has one replica by default (ConsumerConfig.replicas in nats-server).
+			ephemeral := r.config.Replicas == 0 && c.Config.Settings["durable_name"] == nil
+			if single := r.config.Replicas == 1 || ephemeral; single && !g.Config.RemovesOnAck() {
+				r.config.Replicas = 1
+			} else {
+				r.config.Replicas = 0
+			}
+			if m.rate > 0 {
+				r.lag = measure.Duration(min(m.backlog(c, r.share)/m.rate, maxLag.Seconds()))
+			}
+			readers = append(readers, r)
+		}
+	}
+	f.countedConsumers += counted.Count
+	if g.Config.Kind() == workload.KindKV {
+		counted.Config = workload.Watcher()
+	}
+	classOf := reader.class
+	isQueue := g.Config.Retention == workload.RetentionWorkQueue
+	if isQueue { // it has one consumer group
+		classOf = func(reader) readerClass { return readerClass{} }
+	}
+	for _, same := range results.GroupBy(readers, classOf) {
+		g.Consumers = append(g.Consumers, newConsumerGroup(*g, same))
+	}
+	if isQueue && len(g.Consumers) > 0 {
+		c := &g.Consumers[0]
+		c.Count, c.Fanout, c.Config.AckPolicy = c.Count+counted.Count, 0, ""
+	} else if counted.Count > 0 {
+		g.Consumers = append(g.Consumers, counted)
+	}
+	return nil
+}
+
+// maxLag bounds the lag of a consumer that is behind a stream with hardly any messages.
+const maxLag = 365 * 24 * time.Hour
+
+// newConsumerGroup returns a group of g that gets as many deliveries as the readers, and has their largest lag.
+func newConsumerGroup(g workload.StreamGroup, readers []reader) workload.ConsumerGroup {
+	c := workload.ConsumerGroup{Count: len(readers), Config: readers[0].config}
+	var shares float64 // of the messages of an average stream
+	for _, r := range readers {
+		if g.Rate > 0 {
+			r.share *= r.rate / g.Rate * float64(g.Count)
+		}
+		if shares += r.share; r.class().lagging {
+			c.Lag = max(c.Lag, workload.Duration(r.lag.Round(time.Second)))
+		}
+	}
+	const minFanout = 0.001 // 0 would be the default, 1
+	fanout := min(shares, float64(c.Count)) / float64(min(c.Count, g.Count))
+	c.Fanout = min(max(minFanout, measure.RoundSignificant(fanout, 3)), float64(c.Count))
+	return c
+}

@@ -1,0 +1,195 @@
+// Package discover finds the JetStream workload of one server: from its monitoring port, a NATS account, or
+// files with what those return. It keeps streams apart that differ in their settings or their load.
+package discover
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"storebench/internal/nats/monitor"
+	"storebench/internal/nats/natsfs"
+	"storebench/profiles/workload"
+)
+
+// Server is a nats-server and its streams. Zero values are unknown.
+type Server struct {
+	Name        string
+	Version     string
+	IOSemaphore int // max_concurrent_io
+	Sync        *workload.SyncInterval
+
+	streams map[string]*stream // by account and name
+	total   int                // the number of streams that the server reports, which may exceed those it lists
+}
+
+// stream is a sample of one server's replica of a stream.
+type stream struct {
+	monitor.Stream
+	at      time.Time
+	earlier *stream // nil if there is one sample
+}
+
+// add adds a sample of a stream. Of several samples, the first and the last are kept.
+func (s *Server) add(account string, sample monitor.Stream, at time.Time) {
+	if s.streams == nil {
+		s.streams = map[string]*stream{}
+	}
+	sample.Name = sample.Config.Name
+	id := sample.Name + " " + account
+	samples := []*stream{{Stream: sample, at: at}}
+	for known := s.streams[id]; known != nil; known = known.earlier {
+		samples = append(samples, known)
+	}
+	slices.SortStableFunc(samples, func(a, b *stream) int { return a.at.Compare(b.at) })
+	first, last := samples[0], samples[len(samples)-1]
+	if first.earlier = nil; last.at.After(first.at) {
+		last.earlier = first
+	}
+	s.streams[id] = last
+}
+
+// addJsz adds a sample of all streams. It reports whether each of them has its configuration.
+func (s *Server) addJsz(j *monitor.Jsz) (complete bool) {
+	s.total, s.Sync = j.Streams, new(workload.SyncInterval(j.Config.SyncInterval))
+	if j.Config.SyncAlways {
+		*s.Sync = workload.SyncAlways
+	}
+	for _, account := range j.Accounts {
+		for _, sample := range account.Streams {
+			if sample.Config == nil {
+				return false
+			}
+			s.add(account.Name, sample, j.Now)
+		}
+	}
+	return len(s.streams) > 0 || j.Streams == 0
+}
+
+// setVersion sets the version, and the semaphore if that is fixed. cpus is the server's GOMAXPROCS.
+func (s *Server) setVersion(version string, cpus int) {
+	s.Version = version
+	size, _, err := natsfs.DefaultSemaphoreSize(version, max(1, cpus))
+	if err == nil && !natsfs.HasMaxConcurrentIO(version) {
+		s.IOSemaphore = size
+	}
+}
+
+// sorted returns the streams by name.
+func (s *Server) sorted() (all []*stream) {
+	for _, id := range slices.Sorted(maps.Keys(s.streams)) {
+		all = append(all, s.streams[id])
+	}
+	return all
+}
+
+// cluster is the servers that have been sampled, by name or ID.
+type cluster map[string]*Server
+
+// server returns the named server, which it adds if it is new.
+func (c cluster) server(name string) *Server {
+	if c[name] == nil {
+		c[name] = &Server{Name: name}
+	}
+	return c[name]
+}
+
+// addAccount adds a sample of an account's streams to the servers that store them. Streams without a cluster
+// belong to the connected server.
+func (c cluster) addAccount(connected string, samples []monitor.Stream, at time.Time) {
+	for _, sample := range samples {
+		for _, name := range peerNames(sample.Cluster, connected) {
+			replica := sample
+			replica.Consumers = slices.DeleteFunc(slices.Clone(sample.Consumers), func(c monitor.Consumer) bool {
+				return !slices.Contains(peerNames(c.Cluster, connected), name)
+			})
+			replica.State.Consumers = len(replica.Consumers)
+			c.server(name).add("", replica, at)
+		}
+	}
+}
+
+// peerNames returns the servers that have a replica of a stream or consumer.
+func peerNames(c *monitor.Cluster, standalone string) (names []string) {
+	if c == nil {
+		return []string{standalone}
+	}
+	if c.Leader != "" {
+		names = append(names, c.Leader)
+	}
+	for _, r := range c.Replicas {
+		names = append(names, r.Name)
+	}
+	return names
+}
+
+// newMessages returns the number of messages stored between the two samples.
+func (s *stream) newMessages() float64 {
+	if s.earlier == nil {
+		return 0
+	}
+	return float64(s.State.Last - min(s.State.Last, s.earlier.State.Last))
+}
+
+// currentRate returns the msg/s between the two samples.
+func (s *stream) currentRate() float64 { return s.newMessages() / s.at.Sub(s.earlier.at).Seconds() }
+
+// meanRate returns the msg/s over the retained messages if they are contiguous, and otherwise since the
+// stream was created.
+func (s *stream) meanRate() float64 {
+	first, from := s.State.First, s.State.FirstTime
+	if contiguous := s.State.Messages > 1 && s.State.Messages == s.State.Last-first+1; !contiguous {
+		first, from = 1, s.Created
+	}
+	if from.IsZero() || s.State.Last < first || !s.at.After(from) {
+		return 0
+	}
+	return float64(s.State.Last-first+1) / s.at.Sub(from).Seconds()
+}
+
+// recordOverhead is the size of a stored message without its subject, headers and payload
+// (fileStoreMsgSize in nats-server's filestore.go).
+const recordOverhead = 30
+
+// meanSize returns the mean message size in bytes, including the subject, or 0 if no sample has a message.
+func (s *stream) meanSize() float64 {
+	switch {
+	case s.State.Messages > 0:
+		return max(1, float64(s.State.Bytes)/float64(s.State.Messages)-recordOverhead)
+	case s.earlier != nil:
+		return s.earlier.meanSize()
+	}
+	return 0
+}
+
+// share returns the share of the stream's messages that a consumer receives: all without a filter, and
+// otherwise what it got between the samples, or else in its life.
+func (s *stream) share(c monitor.Consumer) float64 {
+	if c.Config.Settings["filter_subject"] == nil && c.Config.Settings["filter_subjects"] == nil {
+		return 1
+	}
+	matched := func(c monitor.Consumer) float64 { return float64(c.Delivered.Count + c.Pending) }
+	if s.newMessages() > 0 {
+		for _, before := range s.earlier.Consumers {
+			if before.Name == c.Name {
+				return min(1, max(0, matched(c)-matched(before))/s.newMessages())
+			}
+		}
+	}
+	offered := max(float64(s.State.Messages), s.meanRate()*s.at.Sub(c.Created).Seconds())
+	if offered = min(offered, float64(s.State.Last)); offered == 0 {
+		return 1 / float64(len(s.Consumers)) // the filters are taken to divide the subjects
+	}
+	return min(1, matched(c)/offered)
+}
+
+// backlog returns the number of stored messages behind a consumer's position. It is 0 if few of them are
+// for that consumer, since a replica's position moves only with a delivery.
+func (s *stream) backlog(c monitor.Consumer, share float64) float64 {
+	const minWaiting = 10
+	behind := float64(min(s.State.Messages, s.State.Last-min(s.State.Last, c.Delivered.Sequence)))
+	if max(float64(c.Pending), behind*share) < minWaiting {
+		return 0
+	}
+	return behind
+}
