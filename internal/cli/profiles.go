@@ -7,11 +7,13 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine"
+	"storebench/internal/page/html"
 	"storebench/profiles"
 )
 
@@ -90,7 +92,8 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) 
 		return nil, asUsage(err)
 	}
 	original, before := p.ID(), p.Workload.Clone()
-	if _, err := f.apply(cmd, &p.Workload, false); err != nil {
+	found, err := f.apply(cmd, &p.Workload, false)
+	if err != nil {
 		return nil, err
 	}
 	if reflect.DeepEqual(p.Workload, before) {
@@ -100,7 +103,12 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) 
 		p.Name, p.Version, p.Extends, p.Thresholds = "my-"+p.Name, 1, p.Name, nil
 		p.Description = fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original)
 	}
-	return p.YAML()
+	var comments []byte
+	for _, note := range found.notes {
+		comments = fmt.Appendf(comments, "# %s\n", strings.ReplaceAll(html.EscapeTerminal(note), "; ", "\n# "))
+	}
+	text, err := p.YAML()
+	return append(comments, text...), err
 }
 
 // readSource returns the unparsed text of a built-in profile or a file, which may be a pipe.

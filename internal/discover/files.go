@@ -67,12 +67,12 @@ func fromFiles(paths []string) (Found, error) {
 
 // read adds the documents in a file, which may follow each other.
 func (f *files) read(path string) error {
-	file, err := os.Open(path)
+	r, err := os.Open(path)
 	if err != nil {
 		return errors.Unwrap(err) // without the path
 	}
-	defer func() { _ = file.Close() }() // only read
-	decoder := json.NewDecoder(io.LimitReader(file, maxFileSize))
+	defer func() { _ = r.Close() }() // only read
+	decoder := json.NewDecoder(io.LimitReader(r, maxFileSize))
 	for first := true; ; first = false {
 		var document json.RawMessage
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) && !first {

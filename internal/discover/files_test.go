@@ -184,12 +184,17 @@ func TestGroups(t *testing.T) {
 			[]string{"workqueue 10/s 500B stored 19MiB, 2 fan-out 0 lag 5m durable true;"},
 		},
 		{
-			"a stream older than its max_age is full",
+			"a stream whose oldest message has reached max_age is full",
 			[]fakeStream{
 				{with(fileStream("OLD", 1), func(c *config) { c.MaxAge = 59 * time.Minute }), 100, 1000, 970, nil},
 				{with(fileStream("NEW", 1), func(c *config) { c.MaxAge = 48 * time.Hour }), 100, 1000, 970, nil},
 			},
 			[]string{"OLD 1×R1 stream 1000/s 970B stored 349MiB;", "NEW 1×R1 stream 1000/s 970B stored 0B;"},
+		},
+		{
+			"keys do not all reach their history",
+			[]fakeStream{{with(fileStream("KV", 1), func(c *config) { c.MaxMsgsPer = 1e6 }), 1, 1, 970, nil}},
+			[]string{"kv 1/s 970B stored 4MiB;"},
 		},
 		{
 			"what is left out is named",
@@ -208,7 +213,7 @@ func TestGroups(t *testing.T) {
 		{
 			"names are valid and unique",
 			[]fakeStream{{fileStream("$a-very-long-name-of-a-stream-1", 1), 1, 1, 9, nil}, {limited("$a-very-long-name-of-a-stream-2"), 1, 1, 9, nil}},
-			[]string{"_a-very-long-nam 1×R1", "_a-very-long-nam.2 1×R3"},
+			[]string{"_a-very-long-name-of-a-strea 1×R1", "_a-very-long-name-of-a-strea.2 1×R3"},
 		},
 	} {
 		found, err := find(t, dump("N1", 5, tt.streams...), dump("N1", 0, tt.streams...))
@@ -223,6 +228,8 @@ func TestGroups(t *testing.T) {
 func TestFiles(t *testing.T) {
 	orders := fakeStream{fileStream("ORDERS", 3), 100, 700, 500, durables(3, 1, 0)}
 	logs := fakeStream{fileStream("LOGS", 1), 1, 1, 100, nil}
+	archive := fakeStream{fileStream("ARCHIVE", 1), 1, 1, 100, nil}
+	archive.config.MaxBytes = 600 << 30
 	info := func(s fakeStream, seconds float64) server.StreamInfo {
 		d := s.detail(seconds)
 		return server.StreamInfo{
@@ -231,7 +238,7 @@ func TestFiles(t *testing.T) {
 	}
 	consumer := orders.detail(0).Consumer[0]
 	partial := dump("N1", 0, orders)
-	partial.Streams = 9
+	partial.Streams, partial.Meta = 9, &server.MetaClusterInfo{Size: 3}
 	for _, tt := range []struct {
 		name      string
 		documents []any
@@ -239,9 +246,11 @@ func TestFiles(t *testing.T) {
 	}{
 		{"one dump", []any{dump("N1", 0, orders)}, "100/s 500B stored 182MiB, 3 fan-out 3 "},
 		{"through the system account", []any{map[string]any{"server": 1, "data": dump("N1", 0, orders)}}, "100/s"},
-		{"two servers", []any{dump("N1", 0, logs), dump("N2", 0, orders)}, "the most of 2 servers"},
+		{"two servers", []any{dump("N1", 0, logs), dump("N2", 0, orders)}, "the busiest of 2 servers"},
 		{"streams of another server", []any{dump("N1", 0, logs), dump("N2", 0, orders)}, "on other servers only: LOGS"},
+		{"a server with more data", []any{dump("N1", 0, orders), dump("N2", 0, archive)}, "server N2 needs"},
 		{"a part of a dump", []any{partial}, "only 1 of the server's 9 streams"},
+		{"a part of a cluster", []any{partial}, "covers 1 of the cluster's 3 servers"},
 		{"a stream", []any{info(orders, 0)}, "100/s 500B stored 182MiB, 3 fan-out 0 "},
 		{"its consumers are counted", []any{info(orders, 0)}, "only the number of 3 consumers is known"},
 		{"with a consumer", []any{consumer, consumer, info(orders, 0)}, "1 fan-out 1 lag 0s durable true, 2 fan-out 0 "},

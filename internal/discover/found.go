@@ -23,7 +23,7 @@ type Found struct {
 	countedConsumers int // of which only the number is known
 }
 
-// busiest returns the workload of the server that writes the most: the volume must sustain any of them.
+// busiest returns the workload of the server that needs the most: the volume must sustain any of them.
 func (c cluster) busiest() (found Found, err error) {
 	active := false
 	everywhere := map[string]*stream{}
@@ -31,26 +31,43 @@ func (c cluster) busiest() (found Found, err error) {
 		maps.Copy(everywhere, s.streams)
 		active = active || slices.ContainsFunc(s.sorted(), func(s *stream) bool { return s.newMessages() > 0 })
 	}
-	written := func(f Found) float64 {
-		d := workload.Workload{Streams: f.Streams}.Demand()
-		return d.WriteThroughput + d.RestartBytes/1e6 // the latter decides between idle servers
-	}
+	var all []Found
+	most := make([]float64, len(needNames))
 	for _, name := range slices.Sorted(maps.Keys(c)) {
 		f, err := c[name].workload(active)
 		if err != nil {
 			return Found{}, err
+		} else if f.Streams != nil {
+			all = append(all, f)
 		}
-		if len(f.Streams) > 0 && (found.Streams == nil || written(f) > written(found)) {
-			found = f
+		for i, need := range f.needs() {
+			most[i] = max(most[i], need)
 		}
 	}
-	switch {
-	case len(everywhere) == 0:
+	if len(everywhere) == 0 {
 		return found, errors.New("no streams found: specify the workload with --rate, --size and --streams")
-	case found.Streams == nil:
+	} else if all == nil {
 		return found, errors.New("all streams have memory storage, and store no messages on a volume")
-	case len(c) > 1:
-		found.Notes[0] += fmt.Sprintf("; it writes the most of %d servers", len(c))
+	}
+	score := func(f Found) (sum float64) {
+		for i, need := range f.needs() {
+			sum += need / max(1, most[i])
+		}
+		return sum
+	}
+	if found = slices.MaxFunc(all, func(a, b Found) int { return cmp.Compare(score(a), score(b)) }); len(c) > 1 {
+		found.Notes[0] += fmt.Sprintf("; the busiest of %d servers", len(c))
+	}
+	if found.peers > len(c) {
+		found.Notes = append(found.Notes, fmt.Sprintf("this covers %d of the cluster's %d servers, and the others "+
+			"may have more streams: repeat --workload-from for each, or use nats://HOST", len(c), found.peers))
+	}
+	for i, need := range found.needs() {
+		other := slices.MaxFunc(all, func(a, b Found) int { return cmp.Compare(a.needs()[i], b.needs()[i]) })
+		if most[i] > 1.25*need {
+			found.Notes = append(found.Notes, fmt.Sprintf("%s needs %s times the %s: "+
+				"read it alone too, and order for both", other.Name, measure.Number(most[i]/max(1, need)), needNames[i]))
+		}
 	}
 	var elsewhere []string
 	for id, s := range everywhere {
@@ -60,6 +77,17 @@ func (c cluster) busiest() (found Found, err error) {
 	}
 	found.noteNames("left out, on other servers only", elsewhere)
 	return found, nil
+}
+
+// needNames name the elements of Found.needs.
+var needNames = []string{"IOPS", "throughput", "space"}
+
+// needs returns the quantities by which servers are compared.
+func (f Found) needs() []float64 {
+	const restartTime = 5 // seconds
+	d := workload.Workload{Streams: f.Streams}.Demand()
+	iops := d.WriteIOPS + d.ReadIOPS + (d.RestartReads+d.RestartWrites)/restartTime
+	return []float64{iops, d.WriteThroughput + d.ReadThroughput, d.Space}
 }
 
 // workload groups the streams of s. If the cluster is active, a stream with two samples has the rate between

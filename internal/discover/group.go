@@ -58,12 +58,15 @@ func (f *Found) addGroups(members []member) error {
 		g.Rate = measure.RoundSignificant(g.Rate, 3)
 		setStored(&g, members)
 		if len(groups) > 1 {
-			g.Name = fmt.Sprintf("%.16s", invalidInName.ReplaceAllString(cmp.Or(members[0].Name, "stream"), "_"))
+			suffix := ""
+			if g.Count > 1 {
+				suffix = fmt.Sprint("-and-", g.Count-1)
+			}
+			const length = 28 // leaves space for a number
+			name := invalidInName.ReplaceAllString(cmp.Or(members[0].Name, "stream"), "_")
+			g.Name = fmt.Sprintf("%.*s%s", length-len(suffix), name, suffix)
 			if uses[g.Name]++; uses[g.Name] > 1 {
 				g.Name += fmt.Sprint(".", uses[g.Name])
-			}
-			if g.Count > 1 {
-				g.Name += fmt.Sprint("-and-", g.Count-1)
 			}
 		}
 		f.Streams = append(f.Streams, g)
@@ -87,22 +90,29 @@ func newGroup(members []member) workload.StreamGroup {
 	return g
 }
 
-// setStored gives g the bytes that its streams hold now, unless they can grow to more within their limits. A stream
-// that is older than its max_age is full, and its bytes are better evidence than a rate of a few seconds.
+// setStored gives g the bytes that its streams hold now, unless they will grow to more within their limits. Once a
+// stream's oldest message has reached max_age, its bytes are better evidence than a rate of a few seconds. Few
+// subjects ever reach a limit per subject.
 func setStored(g *workload.StreamGroup, members []member) {
 	maxAge, bytes := time.Duration(g.Config.MaxAge), 0.0
-	full := maxAge > 0 && g.Config.MaxBytes == 0 && g.Config.Kind() == workload.KindStream
+	full := maxAge > 0 && !g.Config.RemovesOnAck()
 	for _, m := range members {
 		bytes += float64(m.State.Bytes)
-		full = full && !m.Created.IsZero() && m.at.Sub(m.Created) > maxAge
+		full = full && m.State.Messages > 0 && m.at.Sub(m.State.FirstTime) > maxAge/10*9
 	}
-	_, limited := g.FullSize()
-	hasState := !members[0].at.IsZero()
-	if hasState && (!limited || full || bytes > float64(g.StoreSize())) {
-		// A new stream does not stay in the page cache.
-		bytes = max(bytes, g.KeptBytes(min(time.Minute, cmp.Or(maxAge, time.Minute))), float64(g.Size))
+	atLimits, limited := g.FullSize()
+	switch store := float64(g.StoreSize()); {
+	case members[0].at.IsZero(): // a configuration without a state
+	case g.Reserved() > 0:
+		if bytes > 2*store { // the rate was higher than it is now
+			g.Stored = g.Reserved()
+		}
+	case !limited || full || g.Config.MaxMsgsPerSubject > 1 || bytes > store:
+		if !limited || float64(atLimits) > g.KeptBytes(time.Minute) { // a new stream does not stay in the page cache
+			bytes = max(bytes, g.KeptBytes(time.Minute))
+		}
 		const mib = 1 << 20
-		g.Stored = measure.Size(mib * math.Ceil(bytes/mib))
+		g.Stored = measure.Size(mib * math.Ceil(max(bytes, float64(g.Size))/mib))
 	}
 }
 

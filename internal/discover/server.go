@@ -21,6 +21,7 @@ type Server struct {
 
 	streams map[string]*stream // by account and name
 	total   int                // the number of streams that the server reports, which may exceed those it lists
+	peers   int                // the size of its cluster
 }
 
 // stream is a sample of one server's replica of a stream.
@@ -52,6 +53,9 @@ func (s *Server) add(account string, sample monitor.Stream, at time.Time) {
 // addJsz adds a sample of all streams. It reports whether each of them has its configuration.
 func (s *Server) addJsz(j *monitor.Jsz) (complete bool) {
 	s.total, s.Sync = j.Streams, new(workload.SyncInterval(j.Config.SyncInterval))
+	if j.Meta != nil {
+		s.peers = j.Meta.Size
+	}
 	if j.Config.SyncAlways {
 		*s.Sync = workload.SyncAlways
 	}

@@ -26,69 +26,83 @@ const (
 	discoveryTimeout = 3 * time.Second // for the servers that the system account knows
 )
 
-// Source is where to discover a workload. Locations are files, or else one of a monitoring address, a NATS URL
-// and a context of the nats CLI.
+// Source is where to discover a workload. Locations are files, monitoring addresses, or one NATS URL or context of
+// the nats CLI.
 type Source struct {
 	Locations []string
 	Creds     string
 }
 
-// IsURL reports whether the source is a URL.
+// IsURL reports whether the source is one URL.
 func (src Source) IsURL() bool {
 	return len(src.Locations) == 1 && strings.Contains(src.Locations[0], "://")
 }
 
-// isFiles reports whether the locations exist as files, or are written like paths.
-func (src Source) isFiles() bool {
-	location := src.Locations[0]
-	info, err := os.Stat(location)
-	host, _, hasSlash := strings.Cut(location, "/")
-	isPath := hasSlash && !strings.Contains(host, ":") || filepath.Ext(location) == ".json" && !src.IsURL()
-	return len(src.Locations) > 1 || err == nil && !info.IsDir() || isPath
-}
+// locationKind is what a location names.
+type locationKind int
 
-// isMonitor reports whether the location is an HTTP URL or a host:port monitoring address.
-func (src Source) isMonitor() bool {
-	location := src.Locations[0]
-	return src.IsURL() && strings.HasPrefix(location, "http") || !src.IsURL() && strings.Contains(location, ":")
+const (
+	file locationKind = iota
+	monitoringPort
+	clientURL
+	cliContext
+)
+
+// kindOf returns the kind of a location. Unless it exists as a file, one that may hold credentials is an address.
+func kindOf(location string) locationKind {
+	info, err := os.Stat(location)
+	scheme, _, isURL := strings.Cut(location, "://")
+	switch {
+	case err == nil && !info.IsDir():
+		return file
+	case isURL && !strings.HasPrefix(scheme, "http"):
+		return clientURL
+	case strings.ContainsAny(location, ":@"):
+		return monitoringPort
+	case strings.Contains(location, "/"), filepath.Ext(location) == ".json":
+		return file
+	}
+	return cliContext
 }
 
 // Name returns the source without credentials.
 func (src Source) Name() string {
-	switch server, err := monitor.NewServer(src.Locations[0]); {
+	location := src.Locations[0]
+	switch server, err := monitor.NewServer(location); {
 	case len(src.Locations) > 1:
-		return "the set of files"
-	case src.isMonitor() && err == nil && !src.isFiles():
+		return "the set of sources"
+	case kindOf(location) == monitoringPort && err == nil:
 		return server.Name
-	case src.isMonitor(), src.IsURL():
+	case kindOf(location) == monitoringPort, kindOf(location) == clientURL:
 		return "the cluster"
 	}
-	return src.Locations[0]
+	return location
 }
 
 // Find discovers the workload, and calls report with progress messages.
 func (src Source) Find(ctx context.Context, report func(string, ...any)) (found Found, err error) {
-	location := src.Locations[0]
-	isAddress := func(location string) bool {
-		return strings.Contains(location, "://") || strings.Contains(location, "@")
+	location, kind := src.Locations[0], kindOf(src.Locations[0])
+	differs := func(other string) bool { return kindOf(other) != kind || kind > monitoringPort }
+	if slices.ContainsFunc(src.Locations[1:], differs) {
+		return found, cmderr.Usagef("several sources must be all existing files, or all monitoring ports")
 	}
-	switch {
-	case len(src.Locations) > 1 && slices.ContainsFunc(src.Locations, isAddress):
-		err = cmderr.Usagef("only files can be combined: the system account shows all servers of a cluster")
-	case src.isFiles():
+	switch kind {
+	case file:
 		if found, err = fromFiles(src.Locations); !errors.Is(err, errContext) || len(src.Locations) > 1 {
 			return found, cmderr.AsUsage(err)
 		}
 		found, err = fromAccount(ctx, monitor.Login{Context: location}, report)
-	case src.isMonitor():
-		var server *monitor.Server
-		if server, err = monitor.NewServer(location); err != nil {
-			return found, cmderr.AsUsage(err)
+	case monitoringPort:
+		servers := make([]*monitor.Server, len(src.Locations))
+		for i, address := range src.Locations {
+			if servers[i], err = monitor.NewServer(address); err != nil {
+				return found, cmderr.AsUsage(err)
+			}
 		}
-		found, err = fromServers(ctx, []*monitor.Server{server}, report)
-	case src.IsURL():
+		found, err = fromServers(ctx, servers, report)
+	case clientURL:
 		found, err = fromAccount(ctx, monitor.Login{URL: location, Creds: src.Creds}, report)
-	default:
+	case cliContext:
 		found, err = fromAccount(ctx, monitor.Login{Context: location}, report)
 		if err != nil && strings.Contains(err.Error(), "unknown context") {
 			err = cmderr.Usagef("%s is neither a file nor a context of the nats CLI (use %[1]s:8222 for a monitoring port)",

@@ -93,17 +93,26 @@ func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished
 	w := p.plan.Check.Workload
 	top := highestLevel(func(factor float64) bool { return p.shortage(w.Scaled(factor)) == "" })
 	p.plan.MachineLimit = p.shortage(w.Scaled(factorAt(top + 1)))
+	add := func(level int) bool {
+		trial := p.try(ctx, w, factorAt(level))
+		if trial != nil {
+			p.plan.Trials, trials = append(p.plan.Trials, *trial), append(trials, capacity.OfTrial(*trial))
+		}
+		return trial != nil
+	}
+	// One disturbance must not keep the search below the workload while most of the volume is unused.
+	const higher = 2
+	if check := trials[0]; check.Status > results.Warn && check.Used < 0.5 && top >= higher && !add(higher) {
+		return false
+	}
 	for _, miss := range []results.Status{results.Warn, results.Inconclusive} {
 		for n := 0; capacity.Limits(trials).Contradiction == nil; n++ {
 			level, more := nextLevel(trials, miss, top, n < predictedTrials)
 			if !more {
 				break
-			}
-			trial := p.try(ctx, w, factorAt(level))
-			if trial == nil {
+			} else if !add(level) {
 				return false
 			}
-			p.plan.Trials, trials = append(p.plan.Trials, *trial), append(trials, capacity.OfTrial(*trial))
 		}
 	}
 	return true

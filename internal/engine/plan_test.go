@@ -126,6 +126,32 @@ func TestPlanWithContradictingTrials(t *testing.T) {
 	}
 }
 
+// A check that was disturbed does not keep the trials below its load.
+func TestPlanAfterDisturbedCheck(t *testing.T) {
+	for lacksFailover, want := range map[bool]float64{true: 8000, false: 0} { // inconclusive, and failed
+		v := largeVolume()
+		v.iops = 4000
+		v.simulate(t, func(t *testing.T) {
+			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
+				volume := v
+				if !r.Searched {
+					volume.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.Election] = 5 }
+				}
+				if !r.Searched && lacksFailover {
+					steps = slices.DeleteFunc(slices.Clone(steps), func(s runner.Step) bool { return s.Name == "failover" })
+				}
+				return volume.run(r, ctx, steps)
+			}
+			plan, err := Plan(t.Context(), newRequest(t, profiles.Default), false)
+			must(t, err)
+			_, c := capacity.OfPlan(plan)
+			if want == 0 && c.Contradiction == nil || want > 0 && (c.Recommended == nil || c.Recommended.Rate != want) {
+				t.Errorf("recommended %+v, contradiction %+v; want %v msg/s", c.Recommended, c.Contradiction, want)
+			}
+		})
+	}
+}
+
 func TestPlanBeyondTheMachine(t *testing.T) {
 	v, req := largeVolume(), newRequest(t, profiles.Default)
 	v.cpus, v.iops = 2, 43_100

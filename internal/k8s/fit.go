@@ -10,6 +10,7 @@ import (
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/manifest"
+	"storebench/profiles/workload"
 	"storebench/results/capacity"
 )
 
@@ -27,7 +28,7 @@ func CheckFit(job manifest.Job, check *engine.Prepared) error {
 	if claim := roundUp(max(scratch, stored)); job.ClaimBytes < claim {
 		purpose := "this check"
 		if stored > scratch {
-			purpose = "a store of " + w.StoreSize().Human()
+			purpose = "a store of " + workload.Sum(w, workload.StreamGroup.Allocation).Human()
 		}
 		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
 			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))

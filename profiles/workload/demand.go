@@ -26,7 +26,7 @@ type Demand struct {
 	// crash, as far as the size of the store is known.
 	StartupReads  float64 `json:"startup_reads"`
 	RecoveryReads float64 `json:"recovery_reads"`
-	// BlockLoad is the largest cold block that a stream reads while its publishes wait.
+	// BlockLoad is the largest cold block that a stream reads while publishes wait. A restart reads one of any stream.
 	BlockLoad float64 `json:"block_load"`
 	// Space is the free space that the store needs. It is 0 if the size of the store is unknown.
 	Space float64 `json:"space"`
@@ -250,6 +250,7 @@ func (w Workload) Demand() Demand {
 	d.ReadIOPS = d.ReadThroughput / RequestSize
 	d.StartupReads = Sum(w, func(g StreamGroup) float64 { return g.WindowBytes(largeBlock) })
 	d.RecoveryReads = float64(w.StoreSize())
+	d.BlockLoad = lastBlock
 	for _, g := range w.Streams {
 		if g.ColdReadRate() > 0 {
 			d.BlockLoad = max(d.BlockLoad, min(largeBlock, float64(cmp.Or(g.StoreSize(), largestSize))/float64(g.Count)))
@@ -259,8 +260,8 @@ func (w Workload) Demand() Demand {
 		d.ElectionWrites = float64(w.RaftGroups()) * electionWrites
 	}
 	d.addRestart(w)
-	if d.RecoveryReads > 0 {
-		d.Space = (d.RecoveryReads + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
+	if store := float64(Sum(w, StreamGroup.Allocation)); store > 0 {
+		d.Space = (store + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
 	}
 	return d
 }

@@ -67,11 +67,16 @@ func (g StreamGroup) KeptBytes(period time.Duration) float64 {
 
 // StoreSize returns the bytes that the streams of g take on the volume, or 0 if FullSize is unknown. Free space,
 // start-up time and the requirements all use it. Besides FullSize, it has the deleted messages that are still in
-// blocks, and the Raft logs. Unless Stored is set, it is at least what max_bytes reserves.
+// blocks, and the Raft logs. A queue counts with the backlog that its limits allow.
 func (g StreamGroup) StoreSize() measure.Size {
 	size, known := g.FullSize()
 	if !known {
 		return 0
+	}
+	undrained := g
+	undrained.Config.Retention = ""
+	if atLimits, limited := undrained.FullSize(); limited {
+		size = atLimits
 	}
 	bytes, streams := float64(size), float64(g.Count)
 	if g.Config.Kind() == KindKV {
@@ -83,14 +88,24 @@ func (g StreamGroup) StoreSize() measure.Size {
 	if g.Replicated() {
 		bytes += min(streams*snapshotBytes, g.Rate*float64(g.Size+entryOverhead)*snapshotInterval.Seconds())
 	}
-	if g.Stored == 0 {
-		bytes = max(bytes, streams*float64(g.Config.MaxBytes))
-	}
 	return measure.Size(min(bytes, largestSize))
 }
 
 // StoreSize returns the StoreSize of all groups.
 func (w Workload) StoreSize() measure.Size { return Sum(w, StreamGroup.StoreSize) }
+
+// Reserved returns the bytes that a server sets aside for the max_bytes of g, however little is stored.
+func (g StreamGroup) Reserved() measure.Size {
+	return measure.Size(min(float64(g.Count)*float64(g.Config.MaxBytes), largestSize))
+}
+
+// Allocation returns the StoreSize of g, or what it reserves if that is more and Stored does not override it.
+func (g StreamGroup) Allocation() measure.Size {
+	if g.Stored > 0 {
+		return g.StoreSize()
+	}
+	return max(g.StoreSize(), g.Reserved())
+}
 
 // LimitSize returns the FullSize that g has without Stored.
 func (g StreamGroup) LimitSize() (size measure.Size, known bool) {

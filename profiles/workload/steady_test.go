@@ -172,8 +172,11 @@ func TestStoreSize(t *testing.T) {
 		"a real bucket took 169 to 211 MiB": {
 			StreamGroup{Count: 1, Rate: 10, Keys: 100_000, Config: StreamConfig{MaxMsgsPerSubject: 1}}, 169 << 20, 211 << 20,
 		},
-		"an empty queue reserves max_bytes": {
-			StreamGroup{Count: 2, Rate: 10, Config: StreamConfig{Retention: RetentionInterest, MaxBytes: gib}}, 2 * gib, 2 * gib,
+		"max_age keeps it far below max_bytes": {
+			StreamGroup{Count: 1, Rate: 10, Config: StreamConfig{MaxAge: 60 * minute, MaxBytes: 1 << 40}}, 39e6, 48e6,
+		},
+		"a queue can fill its limits": {
+			StreamGroup{Count: 2, Rate: 10, Config: StreamConfig{Retention: RetentionInterest, MaxBytes: gib}}, 2 * gib, 2100 << 20,
 		},
 		"Raft logs": {
 			StreamGroup{Count: 2, Rate: 1000, Replicas: 3, Config: StreamConfig{Retention: RetentionInterest}}, 16 << 20, 16 << 20,
@@ -182,7 +185,8 @@ func TestStoreSize(t *testing.T) {
 		tt.group.Size = 1 << 10
 		d := Workload{Streams: []StreamGroup{tt.group}}.Demand()
 		got := tt.group.StoreSize()
-		if got < tt.low || got > tt.high || d.RecoveryReads != float64(got) || d.Space*StoreShare < float64(got) {
+		if got < tt.low || got > tt.high || d.RecoveryReads != float64(got) || d.Space*StoreShare < float64(got) ||
+			tt.group.Stored == 0 && d.Space*StoreShare < float64(tt.group.Reserved()) {
 			t.Errorf("%s: %v, with %+v; want %v to %v", name, got.Human(), d, tt.low.Human(), tt.high.Human())
 		}
 	}

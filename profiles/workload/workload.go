@@ -207,7 +207,8 @@ func (w Workload) NotCovered() (names []string) {
 }
 
 // Scaled returns the whole workload grown or shrunk by factor: its rates, streams, consumers, keys
-// and stored bytes. Each rate has three significant digits, and no count falls to 0.
+// and stored bytes. Each rate has three significant digits, and no count falls to 0. Streams that
+// wait for one fsync at a time keep their number: with a few of them, a higher load could otherwise be easier.
 func (w Workload) Scaled(factor float64) Workload {
 	if w = w.Clone(); factor == 1 {
 		return w
@@ -217,7 +218,9 @@ func (w Workload) Scaled(factor float64) Workload {
 		g := &w.Streams[i]
 		g.Rate = measure.RoundSignificant(g.Rate*factor, 3)
 		g.EraseRate = min(g.Rate, g.EraseRate*factor)
-		g.Count, g.Keys = count(g.Count), count(g.EffectiveKeys())
+		if g.Keys = count(g.EffectiveKeys()); w.Only(g.Name).SerialFsyncs() == 0 {
+			g.Count = count(g.Count)
+		}
 		for j := range g.Consumers {
 			c := &g.Consumers[j]
 			c.Count = count(c.Count)

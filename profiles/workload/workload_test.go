@@ -134,3 +134,13 @@ func TestSetKind(t *testing.T) {
 		}
 	}
 }
+
+// The rate of a stream that waits for each fsync rises with the load.
+func TestScaledKeepsSerialStreams(t *testing.T) {
+	w := Workload{Server: Server{SyncInterval: SyncAlways}, Streams: []StreamGroup{{Count: 1, Rate: 100, Size: 1, Replicas: 1}}}
+	for _, factor := range []float64{0.5, 1.25, 1.6, 2} {
+		if got := w.Scaled(factor).SerialFsyncs(); got != 100*factor {
+			t.Errorf("%v fsync/s per stream at %v×", got, factor)
+		}
+	}
+}

@@ -32,10 +32,14 @@ func Limits(trials []Trial) *Capacity {
 func byFactor(a, b Trial) int { return cmp.Compare(a.Factor, b.Factor) }
 
 // Bracket returns the trial of the lowest load with the verdict miss or a worse one, and that of the highest load
-// below it. Either may be nil.
+// below it. Either may be nil. An inconclusive trial does not count if a higher load passed or warned.
 func Bracket(trials []Trial, miss results.Status) (below, above *Trial) {
-	for _, t := range slices.SortedStableFunc(slices.Values(trials), byFactor) {
-		if t.Status >= miss {
+	trials = slices.SortedStableFunc(slices.Values(trials), byFactor)
+	sustained := func(t Trial) bool { return t.Status <= results.Warn }
+	for i, t := range trials {
+		if t.Status == results.Inconclusive && slices.ContainsFunc(trials[i:], sustained) {
+			continue
+		} else if t.Status >= miss {
 			return below, &t
 		}
 		below = &t
@@ -61,7 +65,7 @@ func contradiction(ascending []Trial) []Load {
 }
 
 // estimateLimit returns the msg/s at which the volume would fail by the shares that the trials used: the median
-// of their estimates, and at least the load that ran. It is 0 if none measured a share.
+// of their estimates, within what the trials have shown. It is 0 if none measured a share.
 func (c *Capacity) estimateLimit() float64 {
 	var rates []float64
 	for _, t := range c.Trials {
@@ -73,6 +77,9 @@ func (c *Capacity) estimateLimit() float64 {
 		return 0
 	}
 	estimate := measure.RoundDown(measure.Median(rates))
+	if _, failed := Bracket(c.Trials, results.Fail); failed != nil {
+		estimate = min(estimate, failed.Rate)
+	}
 	if c.Limit != nil {
 		return max(estimate, c.Limit.Rate)
 	}

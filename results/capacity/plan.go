@@ -63,7 +63,8 @@ type Trial struct {
 	Bottleneck *evaluate.Finding `json:"-"`
 	// Shares are those of the volume that the load used, by measure.IOPSShare and measure.ThroughputShare.
 	Shares map[measure.Metric]float64 `json:"shares,omitempty"`
-	// Used is the largest of the shares and the used space, each as a fraction of where it fails.
+	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs, each as a
+	// fraction of where it fails.
 	Used float64 `json:"-"`
 
 	Run       *results.Run        `json:"-"`
@@ -201,6 +202,9 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		if measure.Finite(share) != nil {
 			t.Shares[metric], t.Used = share, max(t.Used, share/cmp.Or(bound, 1))
 		}
+	}
+	if fsyncs := t.Run.Rounds.Readings(measure.Fsync).Merged(); fsyncs.Count() > 0 {
+		t.Used = max(t.Used, t.Run.Workload.SerialFsyncs()*fsyncs.Quantile(0.5))
 	}
 	if required, available := evaluate.Space(t.Run); t.Run.Volume.SizeBytes > 0 {
 		t.Used = max(t.Used, required/available)

@@ -85,6 +85,7 @@ const (
 	ForCrashRecovery Purpose = "crash_recovery"
 	ForBlockLoad     Purpose = "block_load" // of a cold block, for which publishes wait
 	ForStore         Purpose = "store"
+	ForReservation   Purpose = "reservation" // of max_bytes, where that exceeds the store
 )
 
 // VolumeType is the smallest volume of a vendor's type that meets the requirements, by its published limits.
@@ -276,6 +277,7 @@ func (s sizing) iops(throughput float64) Requirement {
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
+		s.need(ForBlockLoad, load, "block_write.max", underLoad(load, s.demand.BlockLoad/workload.RequestSize)),
 		s.need(ForFsync, 0, "fsync.p50", underLoad(0, fsyncWrites)),
 		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / workload.RequestSize)},
 	)
@@ -328,7 +330,11 @@ func (s sizing) startup(r Requirements, metric measure.Metric, bytes float64) St
 func (s sizing) size() Requirement {
 	const gib = 1 << 30
 	required := math.Ceil(VolumeSize(s.workload)/gib) * gib
-	return largest(Need{Purpose: ForStore, Demand: float64(s.workload.StoreSize()), Required: required})
+	store := s.workload.StoreSize()
+	if allocated := workload.Sum(s.workload, workload.StreamGroup.Allocation); allocated > store {
+		return largest(Need{Purpose: ForReservation, Demand: float64(allocated), Required: required})
+	}
+	return largest(Need{Purpose: ForStore, Demand: float64(store), Required: required})
 }
 
 // fsyncLatency finds the required rate of consecutive fsyncs, and returns its inverse.

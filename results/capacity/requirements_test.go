@@ -178,8 +178,8 @@ func TestSmallWorkload(t *testing.T) {
 		{Count: 1, Rate: 10, Size: 200, Replicas: 1, Consumers: []workload.ConsumerGroup{{Count: 1}}},
 	}}
 	r := capacity.Require(w, thresholdsFor(t, w))
-	if r.IOPS.Required > 50 || r.Throughput.Required > 12e6 || r.Size.Required != 0 || r.CrashRecovery.Seconds != 0 {
-		t.Errorf("got %+v, want at most 50 IOPS and 12 MB/s, and an unknown size", r)
+	if r.IOPS.Required > 60 || r.Throughput.Required > 12e6 || r.Size.Required != 0 || r.CrashRecovery.Seconds != 0 {
+		t.Errorf("got %+v, want at most 60 IOPS and 12 MB/s, and an unknown size", r)
 	}
 }
 

@@ -90,8 +90,12 @@ func assumptions(w workload.Workload) (notes []string) {
 		if _, known := g.FullSize(); !known && g.DeletesOldest() {
 			unlimited = append(unlimited, w.Subject(i))
 		}
-		if atLimits, _ := g.LimitSize(); g.Stored > 0 && g.Stored < atLimits && g.Config.MaxBytes > 0 {
-			add("the stored size, %s, is below the %s that the limits allow", g.Stored.Human(), atLimits.Human())
+		switch atLimits, _ := g.LimitSize(); {
+		case g.Stored > 0 && g.Stored < g.Reserved():
+			add("the stored size, %s, is below the %s of max_bytes, which a server reserves when it creates the streams",
+				g.Stored.Human(), g.Reserved().Human())
+		case g.Stored > 0 && g.Stored < atLimits/2:
+			add("the stored size, %s, is far below the %s that the limits allow", g.Stored.Human(), atLimits.Human())
 		}
 		if g.Config.Compression == workload.CompressionS2 {
 			add("messages are assumed to be incompressible, so compression saves no I/O or space")

@@ -116,7 +116,7 @@ func (r Plan) describeCapacity() string {
 		text += fmt.Sprintf(" Limit of the volume: about %s, estimated from the shares that the trials used.",
 			formatRate(c.EstimatedLimit))
 	case c.Limit != nil && c.LimitAtLeast:
-		text += fmt.Sprintf(" Limit: at least %s; no higher load gave a verdict.", formatRate(c.Limit.Rate))
+		text += fmt.Sprintf(" Limit: at least %s.", formatRate(c.Limit.Rate))
 	case c.Limit != nil:
 		text += fmt.Sprintf(" Limit: %s, the highest load that did not fail.", formatRate(c.Limit.Rate))
 	}
@@ -231,7 +231,7 @@ func (r Plan) trialsPart() page.Part {
 		return page.Part{}
 	}
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
-	p.Rest = fmt.Sprintf("Streams, consumers and stored bytes grow with the rate, in steps of about 25%%. "+
+	p.Rest = fmt.Sprintf("The whole workload grows in steps of about 25%%. "+
 		"Each load ran on one server's stores and Raft logs for %s s (the workload as given for %s s), "+
 		"and then through an election storm and a restart. IOPS and throughput are the shares of the volume "+
 		"that it used, and the times are maxima. The verdict leaves out warnings that no load changes.",

@@ -32,11 +32,11 @@ func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, notes
 	add := func(format string, args ...any) { r.Notes = append(r.Notes, fmt.Sprintf(format, args...)) }
 	for i, g := range w.Streams {
 		name := strings.TrimPrefix(w.Subject(i)+": ", ": ")
-		if size, limited := g.LimitSize(); !limited && g.Rate > 0 {
+		if _, limited := g.LimitSize(); !limited && g.Rate > 0 {
 			add("%swithout max_age, max_bytes or max_msgs, the store grows by %s per day",
 				name, measure.Size(g.KeptBytes(24*time.Hour)).Human())
-		} else if size == 0 && g.Config.RemovesOnAck() && g.Config.MaxBytes == 0 && g.Stored == 0 {
-			add("%sthe size assumes that consumers keep up; set max_bytes to leave space for a backlog", name)
+		} else if c := g.Config; c.RemovesOnAck() && c.MaxBytes == 0 && c.MaxMsgs == 0 && c.MaxAge == 0 && g.Rate > 0 {
+			add("%sthe size assumes that consumers fall no further behind; set max_bytes to leave space for a backlog", name)
 		}
 	}
 	if by := r.Throughput.DecidedBy; by == capacity.ForCrashRecovery || by == capacity.ForStartup {
@@ -69,13 +69,13 @@ var purposeNames = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "steady load", capacity.ForPublishRate: "publish rate", capacity.ForElection: "elections",
 	capacity.ForRestart: "restart", capacity.ForFsync: "one fsync", capacity.ForThroughput: "throughput",
 	capacity.ForStartup: "start-up", capacity.ForCrashRecovery: "crash recovery",
-	capacity.ForBlockLoad: "cold block reads", capacity.ForStore: "store",
+	capacity.ForBlockLoad: "cold block reads", capacity.ForStore: "store", capacity.ForReservation: "max_bytes",
 }
 
 // purposeBases explain the needs that no threshold decides.
 var purposeBases = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "no backlog", capacity.ForThroughput: "256 KiB per operation",
-	capacity.ForStore: "JetStream uses 75%, ext4 8%",
+	capacity.ForStore: "JetStream uses 75%, ext4 8%", capacity.ForReservation: "the server reserves it",
 }
 
 // quantityUnit is the one unit in which the requirements show a quantity.
@@ -154,7 +154,7 @@ func (r Requirements) describeUnknownSize() string {
 // describeStartup states the start-up times on a volume that just meets the requirements.
 func (r Requirements) describeStartup() string {
 	about := func(seconds float64) string { return formatLongTime(measure.RoundSignificant(max(1, seconds), 2)) }
-	text, longest := "About "+about(r.Startup.Seconds), r.CrashRecovery
+	text, longest := "On a volume with no more than that: about "+about(r.Startup.Seconds), r.CrashRecovery
 	if longest.Seconds > 0 {
 		text += ", and " + about(longest.Seconds) + " after a crash."
 	} else if text, longest = text+".", r.Startup; unknownSizes(r.Workload) != nil {
@@ -200,6 +200,9 @@ func (r Requirements) suitableTypesPart() page.Part {
 	}
 	if p.Rows == nil {
 		return page.BulletList(p.Title, "None, based on published limits.")
+	}
+	if r.FsyncLatency.Required > 0 {
+		p.Rest += "Vendors publish no fsync latency, so any of these may miss that requirement. "
 	}
 	if unknownSizes(r.Workload) != nil {
 		p.Rest += "These sizes do not cover streams of unknown size."
