@@ -26,7 +26,8 @@ type Demand struct {
 	// crash, as far as the size of the store is known.
 	StartupReads  float64 `json:"startup_reads"`
 	RecoveryReads float64 `json:"recovery_reads"`
-	// BlockLoad is the largest cold block that a stream reads while publishes wait. A restart reads one of any stream.
+	// BlockLoad is the bytes for which publishes wait when a stream reads a cold block: the block, and the writeback of
+	// one stream ahead of it. A restart reads a block of any stream.
 	BlockLoad float64 `json:"block_load"`
 	// Space is the free space that the store needs. It is 0 if the size of the store is unknown.
 	Space float64 `json:"space"`
@@ -253,7 +254,12 @@ func (w Workload) Demand() Demand {
 	d.BlockLoad = lastBlock
 	for _, g := range w.Streams {
 		if g.ColdReadRate() > 0 {
-			d.BlockLoad = max(d.BlockLoad, min(largeBlock, float64(cmp.Or(g.StoreSize(), largestSize))/float64(g.Count)))
+			block := min(largeBlock, float64(cmp.Or(g.StoreSize(), largestSize))/float64(g.Count))
+			writeback := min(block, g.KeptBytes(w.Server.DirtyAge(g))/float64(g.Count))
+			if g.Replicated() {
+				writeback *= 2 // its Raft log
+			}
+			d.BlockLoad = max(d.BlockLoad, block+writeback)
 		}
 	}
 	if w.Replicated() {

@@ -23,8 +23,8 @@ const (
 	bytesPerInode   = 16 << 10 // ext4
 )
 
-// fsyncWrites is the device writes of one fsync on ext4: the data, and two for the journal commit.
-const fsyncWrites = 3
+// fsyncWrites is the device writes of one fsync on ext4, and fsyncBytes their size: the data and a journal commit.
+const fsyncWrites, fsyncBytes = 3, 24 << 10
 
 // The bytes per second that a starting server processes if the volume is no limit. Three runs each on two
 // virtual CPUs gave 381 to 797 MB/s, and 85 to 103 MB/s with encryption.
@@ -260,6 +260,17 @@ func underLoad(load, work float64) func(seconds float64) float64 {
 	}
 }
 
+// blockLoad returns the need to read a cold block, which is so much work, while writes wait. If the streams do that
+// all the time, it delays more than 1% of the writes.
+func (s sizing) blockLoad(load, work float64) Need {
+	n := s.need(ForBlockLoad, load, "block_write.max", underLoad(load, work))
+	often := s.need(ForBlockLoad, load, "block_write.p99", underLoad(load, work))
+	if s.demand.ReadThroughput > 0 && often.Required > n.Required {
+		return often
+	}
+	return n
+}
+
 // atRate returns the workload with its total rate changed, and nothing else.
 func (s sizing) atRate(rate float64) workload.Workload {
 	w := s.workload.Clone()
@@ -272,13 +283,20 @@ func (s sizing) atRate(rate float64) workload.Workload {
 func (s sizing) iops(throughput float64) Requirement {
 	load := s.demand.WriteIOPS + s.demand.ReadIOPS
 	atRate := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
+	// On a volume with one queue, operations have only the time that the transfer of their bytes leaves.
+	spare := throughput - s.demand.WriteThroughput - s.demand.ReadThroughput
+	left := func(seconds, bytes float64) float64 { return max(seconds-bytes/spare, seconds/5) }
+	restart := func(bound float64) float64 {
+		return load + (s.demand.RestartReads+s.demand.RestartWrites)/left(bound, s.demand.RestartBytes)
+	}
+	fsync := func(bound float64) float64 { return fsyncWrites / left(bound/Margin, fsyncBytes) }
 	return largest(
 		s.share(load, measure.IOPSShare),
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
-		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartReads+s.demand.RestartWrites)),
-		s.need(ForBlockLoad, load, "block_write.max", underLoad(load, s.demand.BlockLoad/workload.RequestSize)),
-		s.need(ForFsync, 0, "fsync.p50", underLoad(0, fsyncWrites)),
+		s.need(ForRestart, load, "restart.max", restart),
+		s.blockLoad(load, s.demand.BlockLoad/workload.RequestSize),
+		s.need(ForFsync, 0, "fsync.p50", fsync),
 		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / workload.RequestSize)},
 	)
 }
@@ -293,7 +311,7 @@ func (s sizing) throughput() Requirement {
 	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return largest(
 		s.share(load, measure.ThroughputShare),
-		s.need(ForBlockLoad, load, "block_write.max", underLoad(load, s.demand.BlockLoad)),
+		s.blockLoad(load, s.demand.BlockLoad),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartBytes)),
 		s.need(ForStartup, 0, "startup", s.toStartIn(s.demand.StartupReads)),
 		s.need(ForCrashRecovery, 0, "crash_recovery", s.toStartIn(s.demand.RecoveryReads)),

@@ -80,8 +80,9 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 			runtest.AddStep(run, g.Name, runtest.Round(rate.Of(w.Subject(i))))
 		}
 	}
-	unmeasured := func(th profiles.Threshold) bool { // an idle latency may warn, and few writes load a block
-		return run.StepOf(th.Metric).Name == "" || th.ID() == "fsync.p99" || th.ID() == "block_write.p99"
+	unmeasured := func(th profiles.Threshold) bool { // an idle latency may warn
+		rareLoads := th.ID() == "block_write.p99" && d.ReadThroughput == 0
+		return run.StepOf(th.Metric).Name == "" || th.ID() == "fsync.p99" || rareLoads
 	}
 	run.Thresholds = slices.DeleteFunc(thresholdsFor(t, w), unmeasured)
 	return run

@@ -131,10 +131,13 @@ func (r Plan) purchase() string {
 	const cpus = "faster or more CPUs"
 	c := r.Capacity
 	_, missed := capacity.Bracket(c.Trials, results.Warn)
+	more := "a volume with more " + resourceNames[scarcestShare(c.Trials)]
 	switch {
 	case missed != nil && missed.Bottleneck != nil:
 	case c.MachineLimit == measure.ResourceCPUs:
 		return cpus
+	case c.EstimatedLimit > 0:
+		return more
 	default:
 		return ""
 	}
@@ -155,10 +158,8 @@ func (r Plan) purchase() string {
 		return "a volume with more IOPS or lower latency"
 	case w.WaitsForFsync() || w.SerialFsyncs() > 0:
 		return "a volume with lower fsync latency"
-	case scarcestShare(c.Trials) == measure.IOPSShare:
-		return "a volume with more IOPS"
 	}
-	return "a volume with more throughput"
+	return more
 }
 
 // describeLoad returns a text such as "800 msg/s with 3 streams and 34 consumers". The rate alone would
@@ -188,7 +189,7 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 }
 
 // trialColumns are the headers of trialCells.
-var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write s", "#election s", "#restart s", "not passed"}
+var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "#restart", "not passed"}
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
@@ -211,7 +212,9 @@ func trialCells(t capacity.Trial) []string {
 	}
 	var names []string
 	for _, f := range t.Problems {
-		names = append(names, withDetail(cmp.Or(string(f.Metric()), f.ID()), f.Subject))
+		if !f.IsIncident(results.Aborted) || len(t.Problems) == 1 { // the threshold shows what timed out
+			names = append(names, withDetail(cmp.Or(string(f.Metric()), f.ID()), f.Subject))
+		}
 	}
 	return append(cells, strings.Join(unique(names), ", "))
 }
@@ -234,7 +237,7 @@ func (r Plan) trialsPart() page.Part {
 	p.Rest = fmt.Sprintf("The whole workload grows in steps of about 25%%. "+
 		"Each load ran on one server's stores and Raft logs for %s s (the workload as given for %s s), "+
 		"and then through an election storm and a restart. IOPS and throughput are the shares of the volume "+
-		"that it used, and the times are maxima. The verdict leaves out warnings that no load changes.",
+		"that it used, and the times are maxima in seconds. The verdict leaves out warnings that no load changes.",
 		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds),
 		formatCount(r.Run.StepOf(measure.Backlog).Seconds))
 	for _, t := range trials {
@@ -251,8 +254,8 @@ func (r Plan) trialsPart() page.Part {
 func (r Plan) syncPart(atWorkload string) page.Part {
 	p := page.Part{
 		Title: "Sync modes" + atWorkload, KeepTogether: true, Columns: append([]string{"sync"}, trialColumns...),
-		Rest: "With sync_interval: always, a power loss costs no acknowledged message. Otherwise it can cost " +
-			"those of the last interval, if it hits a majority of the replicas.",
+		Rest: "Times are maxima in seconds. With sync_interval: always, a power loss costs no acknowledged message. " +
+			"Otherwise it can cost those of the last interval, if it hits a majority of the replicas.",
 	}
 	for _, t := range r.Capacity.SyncModes {
 		p.Rows = append(p.Rows, append([]string{t.SyncInterval.String()}, trialCells(t)...))
@@ -315,9 +318,9 @@ func (r Plan) chartPart(figures *chartSet) page.Part {
 	}
 	for _, t := range r.Run.Thresholds {
 		if i := slices.Index([]string{latency.ID(), string(share)}, t.ID()); i >= 0 {
-			line := thresholdLine{t.Value, results.Fail, t.Metric.Title() + " fails at "}
+			line := thresholdLine{t.Value, results.Fail, "fails at "}
 			if t.Level == profiles.LevelWarn {
-				line = thresholdLine{t.Value, results.Warn, t.Metric.Title() + " warns at "}
+				line = thresholdLine{t.Value, results.Warn, "warns at "}
 			}
 			line.Label += formatValue(t.Value, t.BaseUnit())
 			lines.Thresholds[i] = append(lines.Thresholds[i], line)

@@ -147,8 +147,8 @@
           const y = u.valToPos(value, i ? "share" : "y", true);
           line(status, 1, [2, 3], [bbox.left, y], [bbox.left + bbox.width, y]);
           ctx.fillStyle = color(status);
-          ctx.textAlign = "left";
-          ctx.fillText(label, bbox.left + (0.1 + 0.4 * i) * bbox.width, y - 2);
+          ctx.textAlign = i ? "right" : "left"; // next to the axis of its series
+          ctx.fillText(label, bbox.left + (i ? 0.99 : 0.01) * bbox.width, y - 2);
         }
       });
       (verdicts || []).forEach((status, i) => {
