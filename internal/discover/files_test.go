@@ -277,3 +277,15 @@ func TestFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestSyncInterval(t *testing.T) {
+	for want, config := range map[string]server.JetStreamConfig{
+		"always": {SyncAlways: true, SyncInterval: 2 * time.Minute}, "10s": {SyncInterval: 10 * time.Second}, "2m": {},
+	} {
+		jsz := dump("N1", 0, fakeStream{fileStream("A", 1), 1, 1, 100, nil})
+		jsz.Config = config
+		if found, err := find(t, jsz); err != nil || found.Sync.String() != want {
+			t.Errorf("got %v, %v, want %s", found.Sync, err, want)
+		}
+	}
+}

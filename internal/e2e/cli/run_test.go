@@ -164,7 +164,7 @@ func TestLocalServer(t *testing.T) {
 	// check refuses the volume: the store is too deep for the directory search, but it is open.
 	o := clitest.Run(t, "check", dir, "--workload-from", monitor, "--rate", "77", "--size", "500", "--cipher", "none")
 	clitest.RequireCode(t, o, exitTool)
-	want := []string{"--streams 1 --consumers 0 --replicas 1 --sync always --cipher none --server-version " + server.VERSION, "has it open"}
+	want := []string{"1 stream in 1 group, 0 consumers", "the default of " + server.VERSION, "has it open"}
 	if slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(o.Stderr, text) }) {
 		t.Errorf("want %q in:\n%s", want, o.Stderr)
 	}
