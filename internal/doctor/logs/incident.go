@@ -35,6 +35,7 @@ func (a *Analyzer) observations(nodes []*node, nodeOf map[*segment]*node) []obse
 		}
 	}
 	var all []observation
+	restarts := startsAndStops(nodes)
 	for key, t := range a.buckets {
 		n := nodeOf[key.segment]
 		switch key.signal {
@@ -43,7 +44,8 @@ func (a *Analyzer) observations(nodes []*node, nodeOf map[*segment]*node) []obse
 				continue
 			}
 		case routeReset:
-			if slices.ContainsFunc(nodes, func(n *node) bool { return n.startedOrStoppedNear(t.first) }) {
+			next, _ := slices.BinarySearchFunc(restarts, t.first.Add(-startupGrace), time.Time.Compare)
+			if next < len(restarts) && restarts[next].Sub(t.first) <= startupGrace {
 				continue
 			}
 		}
@@ -80,13 +82,20 @@ func (n *node) isStartupNoise(i int, t *tally, unhealthy map[*run]bool) bool {
 	return !repeats(i) && !repeats(i-1) && recovered
 }
 
-// startedOrStoppedNear reports whether the node started or began an orderly shutdown around that time.
-func (n *node) startedOrStoppedNear(at time.Time) bool {
-	return slices.ContainsFunc(n.runs, func(r *run) bool {
-		nearStart := r.segment != nil && at.Sub(r.start).Abs() <= startupGrace
-		nearStop := r.stopped() && at.Sub(r.end).Abs() <= startupGrace
-		return nearStart || nearStop
-	})
+// startsAndStops returns the sorted times at which a node started or began an orderly shutdown.
+func startsAndStops(nodes []*node) (times []time.Time) {
+	for _, n := range nodes {
+		for _, r := range n.runs {
+			if r.segment != nil {
+				times = append(times, r.start)
+			}
+			if r.stopped() {
+				times = append(times, r.end)
+			}
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times
 }
 
 // derivedObservations returns the signals that follow from the time between two lines. Both must be in the

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -96,21 +97,24 @@ func (n *node) wasEstablished(at time.Time) bool {
 // catchupKills detects kills that follow a catch-up. One suffices if it is an OOM kill, or if the node's own
 // catch-up was unfinished. Either side of a catch-up may log it.
 func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
+	if !slices.ContainsFunc(n.runs, (*run).killed) {
+		return nil
+	}
+	var ownCatchups, backlogs history
+	for _, o := range observations {
+		if o.node == n && slices.Contains([]signal{catchingUp, catchupFail, catchupDone, catchupLong}, o.signal) {
+			ownCatchups.add(o)
+		}
+		ownBacklog := o.node == n && slices.Contains([]signal{catchingUp, pending, overrun}, o.signal)
+		if o.signal == catchupLong || o.signal == catchupFail || ownBacklog {
+			backlogs.add(o)
+		}
+	}
 	for i, r := range slices.Backward(n.runs) {
-		var catchup *observation
-		var unfinished bool
-		for _, o := range observations {
-			if !r.killedDuring(o.tally) {
-				continue
-			}
-			if o.node == n && slices.Contains([]signal{catchingUp, catchupFail, catchupDone, catchupLong}, o.signal) {
-				running := o.signal == catchingUp || o.signal == catchupFail && strings.HasPrefix(o.example, "Catchup for")
-				unfinished = running && r.end.Sub(o.last) <= incidentGap
-			}
-			ownBacklog := o.node == n && slices.Contains([]signal{catchingUp, pending, overrun}, o.signal)
-			if o.signal == catchupLong || o.signal == catchupFail || ownBacklog {
-				catchup = &o
-			}
+		catchup, unfinished := backlogs.lastBeforeKill(r), false
+		if o := ownCatchups.lastBeforeKill(r); o != nil {
+			running := o.signal == catchingUp || o.signal == catchupFail && strings.HasPrefix(o.example, "Catchup for")
+			unfinished = running && r.end.Sub(o.last) <= incidentGap
 		}
 		repeated := i+1 < len(n.runs) && n.runs[i+1].killed() && n.runs[i+1].end.Sub(r.end) <= loopWindow
 		if conclusive := unfinished || repeated || r.oom; catchup == nil || !conclusive {
@@ -122,6 +126,35 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 		f.Since, f.Until = catchup.first, r.end
 		f.Steps = slices.Concat([]diagnosis.Step{diagnosis.CheckExit}, diagnosis.KindSteps[diagnosis.CatchupMemory])
 		return &f
+	}
+	return nil
+}
+
+// history holds observations in order of their first line, so that a search does not read them all.
+type history struct {
+	observations []observation
+	reach        []time.Time // the latest line of the observations up to each index
+}
+
+func (h *history) add(o observation) {
+	reach := o.last
+	if len(h.reach) > 0 {
+		reach = latest(reach, h.reach[len(h.reach)-1])
+	}
+	h.observations, h.reach = append(h.observations, o), append(h.reach, reach)
+}
+
+// lastBeforeKill returns the last observation during which r was killed, or nil.
+func (h *history) lastBeforeKill(r *run) *observation {
+	if !r.killed() {
+		return nil
+	}
+	from := latest(r.start, r.end.Add(-loopWindow))
+	end := sort.Search(len(h.observations), func(i int) bool { return h.observations[i].first.After(r.end) })
+	for i := end - 1; i >= 0 && !h.reach[i].Before(from); i-- {
+		if r.killedDuring(h.observations[i].tally) {
+			return &h.observations[i]
+		}
 	}
 	return nil
 }
