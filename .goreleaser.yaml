@@ -23,12 +23,16 @@ archives:
       - goos: windows
         formats: [zip]
     files:
-      - src: LICENSE
+      - &file
+        src: LICENSE
         info:
           mtime: "{{ .CommitDate }}"
-      - src: THIRD_PARTY_LICENSES
-        info:
-          mtime: "{{ .CommitDate }}"
+      - { <<: *file, src: THIRD_PARTY_LICENSES }
+      # The help and the messages refer to docs/, and the pages link to the others.
+      - { <<: *file, src: "*.md" }
+      - { <<: *file, src: docs }
+      - { <<: *file, src: deploy }
+      - { <<: *file, src: action.yml }
 
 checksum:
   name_template: SHA256SUMS

@@ -4,6 +4,7 @@
 GOLANGCI_LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 ACTIONLINT ?= go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 CRANE ?= go run github.com/google/go-containerregistry/cmd/crane@v0.22.1
+GOVULNCHECK ?= go run golang.org/x/vuln/cmd/govulncheck@v1.10.0
 GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 
 # End-to-end tests are selected by name, so that their packages' unit tests do not run again.
@@ -14,7 +15,7 @@ E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- |
 # Packages that share memory between goroutines.
 RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/nats/jsload ./internal/worker ./internal/engine/...
 
-.PHONY: build test race e2e lint validate release image push
+.PHONY: build test race e2e lint vuln validate module release image push
 
 build:
 	go build -o storebench ./cmd/storebench
@@ -35,6 +36,18 @@ lint:
 	go mod tidy -diff
 	GOLANGCI_LINT_CACHE='$(CURDIR)/.cache/golangci-lint' $(GOLANGCI_LINT) run
 	$(ACTIONLINT) .github/workflows/*.yaml deploy/github-actions.yaml
+
+# Reports known vulnerabilities in the code that the binary calls. Needs the network.
+vuln:
+	$(GOVULNCHECK) ./cmd/storebench
+
+# Sets the module path, which go install needs. Example: make module MODULE=github.com/acme/storebench
+module:
+	@test -n '$(MODULE)' || { echo 'usage: make module MODULE=github.com/OWNER/storebench' >&2; exit 2; }
+	@set -e; old=$$(go list -m); go mod edit -module '$(MODULE)'; \
+	git ls-files -z '*.go' .golangci.yml | OLD=$$old NEW='$(MODULE)' xargs -0 perl -pi -e \
+		's{(?<![\w./-])\Q$$ENV{OLD}\E(?=/(?:cmd|internal|probes|profiles|results)\b)|(?<=pkg: )\Q$$ENV{OLD}\E(?=,)}{$$ENV{NEW}}g'
+	git ls-files -z '*.go' | xargs -0 gofmt -w
 
 # Runs one experiment, such as: make validate ARGS='fio --runs 10'. Without ARGS it lists them.
 validate:

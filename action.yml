@@ -1,4 +1,4 @@
-# A GitHub Action that checks a volume, and fails if it misses a threshold or regresses from a baseline:
+# A GitHub Action for Linux that checks a volume, and fails if it misses a threshold or regresses from a baseline:
 #
 #   - uses: OWNER/storebench@v1.2.3
 #     with:
@@ -13,7 +13,7 @@ inputs:
     description: A directory on the volume to check, such as the store_dir of nats-server
     required: true
   profile:
-    description: A built-in profile (quick takes 30 seconds, raft 80) or a profile file
+    description: A built-in profile (quick takes 35 seconds, raft 80) or a profile file
     default: raft
   baseline:
     description: A result file to compare with, such as the "run" output of an earlier job
@@ -64,15 +64,13 @@ runs:
         case $RUNNER_OS-$RUNNER_ARCH in
           Linux-X64) system=linux_amd64 ;;
           Linux-ARM64) system=linux_arm64 ;;
-          macOS-X64) system=darwin_amd64 ;;
-          macOS-ARM64) system=darwin_arm64 ;;
           *) system= ;;
         esac
         archive=storebench_$system.tar.xz
         if [ -n "$system" ] && [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]] &&
           gh release download "$REF" --repo "$REPOSITORY" --dir "$dir" --clobber --pattern "$archive" --pattern SHA256SUMS; then
           cd "$dir"
-          grep " $archive\$" SHA256SUMS | if command -v sha256sum >/dev/null; then sha256sum -c -; else shasum -a 256 -c -; fi
+          grep " $archive\$" SHA256SUMS | sha256sum -c -
           tar -xf "$archive" storebench
           exit
         fi

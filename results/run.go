@@ -85,6 +85,10 @@ type Host struct {
 	Writeback map[string]int64 `json:"writeback,omitempty"`
 }
 
+// Qualifies reports whether a volume can get a verdict on h. That needs direct I/O and control of the page
+// cache, which storebench has only on Linux.
+func (h Host) Qualifies() bool { return h.OS == "linux" || h.OS == "" }
+
 // UsableCPUs returns the number of CPUs that a run may use, which a quota can make fractional.
 func (h Host) UsableCPUs() float64 {
 	if h.Limits != nil && h.Limits.CPUs > 0 {

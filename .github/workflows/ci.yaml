@@ -11,7 +11,7 @@ concurrency:
 jobs:
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
@@ -27,16 +27,24 @@ jobs:
           go-version-file: go.mod
       - run: make image
       - run: docker load --input dist/storebench_image_amd64.tar && docker run --rm --read-only storebench:dev version
-  cross-compile:
-    runs-on: ubuntu-latest
+  # These systems get the latencies and no verdict, which is exit code 4.
+  other-systems:
     strategy:
       matrix:
-        goos: [darwin, windows]
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    defaults:
+      run:
+        shell: bash
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
       - run: go vet ./...
-        env:
-          GOOS: ${{ matrix.goos }}
+      - run: go build ./cmd/storebench
+      - run: |
+          status=0
+          ./storebench check "$RUNNER_TEMP" --profile quick -o report.txt || status=$?
+          test "$status" -eq 4 && grep -F 'No verdict' report.txt

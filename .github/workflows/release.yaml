@@ -11,6 +11,8 @@ jobs:
     permissions:
       contents: write # creates the release
       packages: write # pushes the image
+      id-token: write # signs the attestation
+      attestations: write # stores it
     steps:
       - uses: actions/checkout@v6
         with:
@@ -19,6 +21,7 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
+      - run: make vuln
       - uses: goreleaser/goreleaser-action@v6
         with:
           version: v2.11.2
@@ -39,6 +42,10 @@ jobs:
           cd dist
           sha256sum storebench_image_*.tar >>SHA256SUMS
           gh release upload "$GITHUB_REF_NAME" --clobber storebench_image_*.tar SHA256SUMS
+      - name: attest the archives and the image files
+        uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: dist/SHA256SUMS
       # The repository variable IMAGE_REGISTRY is the host name of a registry that accepts the workflow's token.
       - name: push the image
         if: vars.IMAGE_REGISTRY != ''

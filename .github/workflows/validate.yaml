@@ -30,6 +30,7 @@ jobs:
           - { experiment: startup, packages: fuse3 }
           - { experiment: demand, packages: fuse3 strace }
           - { experiment: cluster, packages: fuse3 }
+          - { experiment: running, packages: fuse3 iproute2 openssl, flags: --keep output }
           - { experiment: doctor, packages: fuse3, flags: --record output }
           - { experiment: powercut, packages: fuse3 qemu-system-x86, flags: --kernel vmlinuz }
           - { experiment: fuzz, flags: --time 2m }

@@ -38,7 +38,7 @@ func newBench() *cobra.Command {
 writes on the volume of DIR, for each combination (cell) of concurrency, I/O
 semaphore size, cipher and message size. Print latency percentiles, ops/s,
 semaphore wait and CPU use per cell, then whether the semaphore size mattered
-and where the CPUs were the limit.
+and the value to set it to.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
 Concurrency N is N concurrent operations, each on its own stream or file. They

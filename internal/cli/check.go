@@ -38,62 +38,25 @@ func (f *checkFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check DIR | nats://HOST",
 		Short: "Check whether a volume or a running cluster can sustain a workload",
-		Long: `Run a JetStream workload on the volume of DIR with nats-server's own filestore
-and Raft code, then a failover under that load and a real cluster. Print the
-I/O that the workload needs, what the volume provides, and the latency of fsync,
-block writes, lastChecksum and WriteFullState. Thresholds decide the verdict.
-
-DIR is an existing, writable directory on a volume without live JetStream data,
-such as the future store_dir. Root is not needed. storebench writes only to
-scratch directories and removes them: one in DIR, and one in memory for the
-other two servers of its 3-node test cluster.
-
-The default workload is 1,000 msg/s of 1 KiB, 4 streams (R3) and 43 consumers;
-the workload flags change it, and a profile can have several groups of streams.
-A check takes about 80 seconds, or 35 with --profile quick, and up to 4 minutes
-more on a slow volume. --duration makes every round longer or shorter.
-
-With nats://HOST or --context, the workload runs on that cluster for 130 s, on
-streams that storebench creates and removes. The report has publish ack and
-delivery latency, and compares the servers. It needs an empty JetStream account,
-and stores at most 128 MiB on each server unless --max-footprint allows more.
-
-Exit codes: 0 pass (warnings included), 1 error, 2 usage or unusable DIR,
-3 fail, 4 inconclusive or incomplete (steps were skipped), 130 interrupted.
-In CI, treat every code but 0 as a failure.
-
-Guides: docs/check.md, docs/ci.md. Threshold syntax: docs/configuration.md`,
-		Example: `  # The default workload
-  storebench check /var/lib/nats
-
-  # Your workload, from flags or from a running cluster
-  storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
-  storebench check /mnt/new --workload-from nats-0:8222 --cipher none
-
-  # A running cluster, before it goes live
-  storebench check nats://nats:4222 --creds app.creds
-
-  # A CI gate with your own threshold and a JUnit report
-  storebench check /mnt/new --threshold 'fsync.p99<10ms' -o storage.xml
-
-  # A regression gate: save a baseline once, then compare with it
-  storebench check /mnt/new -o baseline.json
-  storebench check /mnt/new --baseline baseline.json`,
+		Long: `Run a JetStream workload on the volume of DIR with nats-server's own code, and
+print latencies and a verdict. It takes about 80 s, needs Linux but not root,
+and removes what it writes. With nats://HOST, it checks a running cluster.
+Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.
+Guides: docs/check.md, docs/cluster.md, docs/ci.md`,
+		Example: `  storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
+  storebench check nats://nats:4222 --threshold 'publish_ack.p99<50ms'`,
 		SuggestFor: []string{"run", "start", "test"},
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       f.run,
 	}
 	f.workloadFlags.addTo(cmd)
-	f.runFlags.addTo(cmd, "run `TIME` on a healthy volume, such as 90 (seconds) or 5m (default: set by the profile)",
-		render.CheckFormats)
+	f.runFlags.addTo(cmd, "run `TIME`, such as 5m (default: the profile's)", render.CheckFormats)
 	f.out.addVerdictFlags(cmd, &f.thresholds)
 	f.addRunFlags(cmd)
 	f.addGateFlags(cmd)
 	f.login.addTo(cmd)
-	creds := cmd.Flags().Lookup("creds")
-	creds.Annotations = nil // not rare here
-	creds.Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
-	markRare(cmd, "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst",
+	cmd.Flags().Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
+	markRare(cmd, "context", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst",
 		"js-domain", "inbox-prefix")
 	return cmd
 }
@@ -115,7 +78,7 @@ func (f *checkFlags) addRunFlags(cmd *cobra.Command) {
 	addFlag(cmd, &f.maxFootprint, "max-footprint", byteSize,
 		"most that the run may store on each server of a cluster; they must be able to reserve 4 times this `SIZE` "+
 			"(default "+remote.DefaultFootprint.String()+")")
-	markRare(cmd, "skip", "allow-live", "precondition", "skip-if-exists")
+	markRare(cmd, "probe", "skip", "concurrency", "allow-live", "precondition", "skip-if-exists", "max-footprint")
 }
 
 func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
@@ -124,10 +87,11 @@ func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	addFlag(cmd, &f.memoryLimit, "memory-limit", byteSize,
 		"fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup step)")
 	addFlag(cmd, &f.baseline, "baseline", nonEmpty,
-		"exit 3 on a regression from the result `FILE` of an earlier check with the same profile and workload")
+		"fail on a regression from this result `FILE`\n, which must have the same profile and workload")
 	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage,
-		"with --baseline: `PERCENT` by which fsync p50 may rise, and write IOPS or throughput may fall (default 20%)")
-	markRare(cmd, "fail-fast", "memory-limit", "fail-on-regression")
+		"with --baseline, allow this `PCT` (default 20%)\n "+
+			"by which fsync p50 may rise, and write IOPS or throughput may fall")
+	markRare(cmd, "fail-fast", "memory-limit", "quiet", "server-version")
 }
 
 // defaultRegression is the default of --fail-on-regression.

@@ -43,7 +43,7 @@ nothing to compare. A ranking exits 3 if every candidate fails, and 4 if none
 can be recommended. --fail-on-regression exits 3 on a regression, and 4 if that
 is inconclusive.
 
-Guide: docs/benchmark.md`,
+Guide: docs/ci.md`,
 		Example: `  storebench compare last-month.json today.json
   storebench compare --fail-on-regression 20% base*.json -- new*.json
   storebench compare runs -o volumes.html

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"encoding/json"
 	"os"
 	"path"
 	"path/filepath"
@@ -116,6 +117,42 @@ func TestDocumentedProfiles(t *testing.T) {
 	}
 	if count == 0 {
 		t.Error("found no profile")
+	}
+}
+
+// TestCompatibleKeysExist checks that the summaries have every key that the compatibility statement promises.
+func TestCompatibleKeysExist(t *testing.T) {
+	promised := regexp.MustCompile("`(\\.[a-z][\\w.\\[\\]]*)`").FindAllStringSubmatch(docPages(t)["docs/compatibility.md"], -1)
+	found := map[string]bool{}
+	var visit func(path string, value any)
+	visit = func(path string, value any) {
+		found[path] = true
+		switch v := value.(type) {
+		case map[string]any:
+			for key, child := range v {
+				visit(path+"."+key, child)
+			}
+		case []any:
+			for _, child := range v {
+				visit(path+"[]", child)
+			}
+		}
+	}
+	for _, sample := range []string{"slow", "capacity"} {
+		out, _ := executeRoot(t, "report", "docs/samples/"+sample+".json.zst", "--json") // the first exits 3
+		var summary any
+		if err := json.Unmarshal([]byte(out), &summary); err != nil {
+			t.Fatal(err)
+		}
+		visit("", summary)
+	}
+	for _, key := range promised {
+		if !found[key[1]] {
+			t.Errorf("no summary has %s", key[1])
+		}
+	}
+	if len(promised) < 20 {
+		t.Errorf("found only %d keys", len(promised))
 	}
 }
 

@@ -41,7 +41,7 @@ var flagGroups = []flagGroup{
 
 // addHelpAll groups the flags in the help of cmd, and adds --help-all to list the rare ones too.
 func addHelpAll(cmd *cobra.Command) {
-	cmd.Flags().BoolFunc(helpAllFlag, "show help, including rarely used flags",
+	cmd.Flags().BoolFunc(helpAllFlag, "list all flags, with details",
 		func(string) error { return cmd.Flags().Set("help", "true") })
 }
 
@@ -84,9 +84,9 @@ func writeCommands(w io.Writer, cmd *cobra.Command) {
 
 // writeFlags prints the visible flags, in flagGroups sections if the command has --help-all.
 func writeFlags(w io.Writer, flags *pflag.FlagSet) {
-	groups := flagGroups
+	groups, short := flagGroups, !flags.Changed(helpAllFlag)
 	if flags.Lookup(helpAllFlag) == nil {
-		groups = []flagGroup{{title: "Flags"}}
+		groups, short = []flagGroup{{title: "Flags"}}, false
 	}
 	for _, group := range groups {
 		names := slices.Clone(group.flags)
@@ -103,17 +103,21 @@ func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 			if f == nil || f.Hidden {
 				continue
 			}
-			if _, rare := f.Annotations[rareAnnotation]; !rare || flags.Changed(helpAllFlag) {
-				rows = append(rows, flagRow(f))
+			if _, rare := f.Annotations[rareAnnotation]; !short || !rare && name != "help" {
+				rows = append(rows, flagRow(f, short))
 			}
 		}
 		writeSection(w, group.title+":", rows, 28)
 	}
 }
 
-// flagRow returns the synopsis and the description of f.
-func flagRow(f *pflag.Flag) [2]string {
+// flagRow returns the synopsis and the description of f. A short one has only the first line of its usage.
+func flagRow(f *pflag.Flag, short bool) [2]string {
 	value, usage := flagUsage(f)
+	if short {
+		usage, _, _ = strings.Cut(usage, "\n")
+	}
+	usage = strings.ReplaceAll(usage, "\n", "")
 	synopsis := "--" + f.Name
 	if f.Shorthand != "" {
 		synopsis = "-" + f.Shorthand + ", " + synopsis

@@ -32,6 +32,13 @@ func TestHelpWidth(t *testing.T) {
 	visit(newRoot())
 }
 
+func TestCheckHelpFitsTwoScreens(t *testing.T) {
+	const screen = 24
+	if help, _ := executeRoot(t, "check", "--help"); strings.Count(help, "\n") > 2*screen {
+		t.Errorf("%d lines:\n%s", strings.Count(help, "\n"), help)
+	}
+}
+
 func TestHelpGroups(t *testing.T) {
 	for _, command := range []string{"check", "plan"} {
 		help, _ := executeRoot(t, command, "--help")

@@ -57,13 +57,13 @@ func (o *outputs) addTo(cmd *cobra.Command, names []string) {
 	o.formats = names
 	flags := cmd.Flags()
 	o.flags = flags
-	usage := fmt.Sprintf("also write a report to `FILE`, in the format of its extension (%s; add .zst to compress). "+
-		"FORMAT=FILE sets the format, and FORMAT alone replaces the text on stdout (%s). Repeatable",
+	usage := fmt.Sprintf("also write a report to `FILE`, such as report.html\n. Its extension sets the format (%s; "+
+		"add .zst to compress). FORMAT=FILE also sets it, and FORMAT alone replaces the text on stdout (%s). Repeatable",
 		strings.Join(o.extensions(), ", "), strings.Join(names, ", "))
 	flags.StringArrayVarP(&o.specs, "output", "o", nil, usage)
 	if slices.Contains(names, summaryFormat) {
 		flags.BoolVar(&o.summary, "json", false,
-			"print a JSON summary instead of the text report (-o FILE.json saves the full result file)")
+			"print a JSON summary instead of the text report\n (-o FILE.json saves the full result file)")
 	}
 }
 
@@ -103,7 +103,7 @@ func (o *outputs) parseSpec(spec string) (format, file string, err error) {
 
 func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the verdict, and no progress")
-	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "also print the reasons, and the other measurements")
+	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "also print the reasons and other measurements")
 }
 
 // Values of --fail-on.
@@ -126,10 +126,10 @@ func (o *outputs) addVerdictFlags(cmd *cobra.Command, thresholds *[]profiles.Thr
 		t.Source = "Set with --threshold."
 		return t, err
 	}
-	addRepeatedFlag(cmd, thresholds, "threshold", parse, "add or replace a threshold with a quoted `EXPR`, such as "+
-		"'fsync.p99<10ms', 'block_write.max<1s' or 'write_throughput>100MB/s'")
+	addRepeatedFlag(cmd, thresholds, "threshold", parse,
+		"fail unless `EXPR` holds, such as 'fsync.p99<10ms'\n or 'write_throughput>100MB/s'")
 	addFlag(cmd, &o.failOn, "fail-on", oneOf(failOnFail, failOnWarn, failOnNever),
-		"lowest `LEVEL` that exits 3: fail (default) or warn; with never, every verdict exits 0")
+		"`LEVEL` that exits 3: fail (default), warn or never")
 }
 
 func (o *outputs) addHistogram(cmd *cobra.Command) {

@@ -30,7 +30,7 @@ above which check fails, and what to buy for more.
 plan checks the workload, and then runs it at other sizes, in steps of about
 25%: its rate, streams, consumers and stored bytes grow together.
 
-DIR is an existing, writable directory on a volume without live JetStream data.
+DIR is a writable directory on a Linux volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
 1 KiB, 4 streams (R3) and 43 consumers. A run takes about four minutes, and at
 most 22 on a slow volume.
@@ -47,10 +47,10 @@ Guide: docs/capacity-planning.md`,
   storebench plan /mnt/new -o capacity.html
 
   # The same for your workload
-  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GB -o capacity.html
+  storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GiB -o capacity.html
 
   # The disk that a workload needs
-  storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GB
+  storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GiB
 
   # The same for the streams of a running cluster
   storebench plan --requirements --workload-from nats-0:8222 --cipher none`,

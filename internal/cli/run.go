@@ -41,8 +41,8 @@ type runFlags struct {
 func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []string) {
 	f.reserve, f.labels = runner.Reserve{Fraction: 0.05}, map[string]string{}
 	cmd.Flags().StringVar(&f.profile, "profile", profiles.Default,
-		"`NAME` of the profile with the base workload, steps and thresholds: "+
-			strings.Join(profiles.Names(), ", ")+", or a YAML file")
+		"`NAME` or file, such as quick or soak\n. It has the base workload, the steps and the thresholds. Built in: "+
+			strings.Join(profiles.Names(), ", "))
 	addFlag(cmd, &f.duration, "duration", runDuration, durationUsage)
 	addFlag(cmd, &f.natsServer, "nats-server", nonEmpty,
 		"run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")

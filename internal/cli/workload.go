@@ -51,24 +51,23 @@ func (f groupFlag) asRare() groupFlag {
 var groupFlags = []groupFlag{
 	{
 		name: "kind", set: setKind,
-		usage: "`KIND` of the streams: stream, workqueue, interest or kv; " +
-			"the consumers of kv are watchers, which write nothing",
+		usage: "stream `KIND`: stream, workqueue, interest or kv\n; the consumers of kv are watchers",
 	},
 	settingsFlag("stream", workload.StreamSchema, "max_age=7d,max_bytes=10GiB"),
 	settingsFlag("consumer", workload.ConsumerSchema, "ack_policy=all,mem_storage=true").asRare(),
 	fieldFlag("rate", messageRate, func(g *group) *float64 { return &g.Rate },
-		"total publish rate of all streams in `MSG/S`, such as 5k"),
+		"`MSG/S` over all streams, such as 5k (default 1000)"),
 	fieldFlag("size", messageSize, func(g *group) *measure.Size { return &g.Size },
-		"message `SIZE`, such as 512 or 2KiB (1K = 1kB = 1000)"),
-	fieldFlag("streams", count(1, workload.MaxCount), func(g *group) *int { return &g.Count }, "`N` streams"),
+		"message `SIZE`, such as 512 or 2KiB (default 1KiB)\n; 1K and 1kB are 1000"),
+	fieldFlag("streams", count(1, workload.MaxCount), func(g *group) *int { return &g.Count }, "`N` streams (default 4)"),
 	fieldFlag("consumers", count(0, workload.MaxCount), func(g *group) *int { return &g.FirstConsumers().Count },
-		"`N` consumers in total"),
+		"`N` consumers over all streams (default 43)"),
 	fieldFlag("fanout", positiveNumber, func(g *group) *float64 { return &g.FirstConsumers().Fanout },
-		"`N` consumers that receive each message, on average (default 1)"),
+		"`N` consumers that get each message (default 1); without filters, that is consumers / streams"),
 	fieldFlag("replicas", count(1, workload.MaxReplicas), func(g *group) *int { return &g.Replicas },
-		"`N` replicas per stream and consumer, 1 to 5"),
+		"`N` replicas, 1 to 5 (default 3)"),
 	fieldFlag("stored", byteSize, func(g *group) *measure.Size { return &g.Stored },
-		"total `SIZE` of all streams, such as 200GB (default: what their limits allow)"),
+		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
 	fieldFlag("keys", count(1, workload.MaxKeys), func(g *group) *int { return &g.Keys },
 		"`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise "+
 			"(default for kv: 10,000)").asRare(),
@@ -100,7 +99,8 @@ func setKind(g *group, text string) error {
 // settingsFlag returns the flag that takes KEY=VALUE,... with the settings of a stream or a consumer.
 func settingsFlag(noun string, schema workload.Schema, example string) groupFlag {
 	return groupFlag{
-		name: noun + settingsSuffix, usage: fmt.Sprintf("nats-server's %s `SETTINGS`, such as %s", noun, example),
+		name: noun + settingsSuffix, usage: fmt.Sprintf("`LIST` of settings, such as %s\n, by nats-server's names for a %s",
+			example, noun),
 		set: func(g *group, text string) error {
 			if !strings.Contains(text, "=") {
 				return errors.New("expected KEY=VALUE, separated by commas; --workload-from reads files")
@@ -149,7 +149,7 @@ func (f *workloadFlags) addGroupFlags(cmd *cobra.Command, except ...string) {
 // addVersionAndSync adds the server flags that every command takes as a single value.
 func (f *workloadFlags) addVersionAndSync(cmd *cobra.Command) {
 	addFlag(cmd, &f.version, "server-version", serverVersion, "use the defaults of nats-server `VERSION` (2.10+)")
-	addFlag(cmd, &f.sync, "sync", syncInterval, "sync_interval `MODE`: default (2m), always, or a duration")
+	addFlag(cmd, &f.sync, "sync", syncInterval, "sync_interval `MODE`: default, always or a duration")
 }
 
 // addTo adds all flags.
@@ -157,14 +157,14 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	f.addGroupFlags(cmd)
 	f.addVersionAndSync(cmd)
 	addRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
-		"read the workload from `SOURCE`: a monitoring port (nats-0:8222), a nats CLI context, nats://HOST, "+
-			"or a file from /jsz, nats stream info --json or nats consumer info --json")
+		"read the workload from a running cluster\n or its files. `SOURCE` is nats://HOST, a nats CLI context, "+
+			"a monitoring port (nats-0:8222), or a file from /jsz, nats stream info --json or nats consumer info --json")
 	addFlag(cmd, &f.from.Creds, "creds", nonEmpty, "credentials `FILE` for --workload-from nats://HOST")
 	addFlag(cmd, &f.natsConfig, "nats-config", nonEmpty,
-		"read the server settings from this nats.conf `FILE`; its store_dir is the default DIR")
-	addFlag(cmd, &f.cipher, "cipher", cipherName, "`CIPHER` for encryption at rest: none, chacha or aes")
+		"read the server's settings and DIR from this `FILE`")
+	addFlag(cmd, &f.cipher, "cipher", cipherName, "encryption `CIPHER`: none (default), chacha or aes")
 	addFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
-		"`SIZE` of the I/O semaphore (max_concurrent_io), 4 to 8192 (default: 4096, or that of the profile or server)")
+		"max_concurrent_io `SIZE`, 4 to 8192 (default 4096)")
 	markRare(cmd, "creds")
 }
 
@@ -280,7 +280,6 @@ func (f *workloadFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 		return nil, nil
 	}
 	conf, err := worker.CallOnFile(cmd.Context(), f.natsConfig, readConfig, config.Read)
-	conf.Notes = append(conf.Rejected, conf.Notes...)
 	for _, note := range conf.Notes {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", html.EscapeTerminal(note))
 	}

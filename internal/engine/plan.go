@@ -37,6 +37,9 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 	if req.Profile.Soak {
 		return nil, cmderr.Usagef("profile %s is a soak test: choose another --profile for plan", req.Profile.Name)
 	}
+	if !req.Host.Qualifies() {
+		return nil, cmderr.Usagef("measuring the capacity of a volume needs Linux; plan --requirements works everywhere")
+	}
 	began, limit := time.Now(), req.Duration
 	req.Duration /= planTimeFactor
 	check, err := Prepare(req)

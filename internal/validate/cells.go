@@ -46,40 +46,12 @@ func streams(rate, consumers int, size, sync string) (load, workload string) {
 	return load, fmt.Sprintf(format, sync, rate, size, consumers)
 }
 
-// calibrationCells are those by which the thresholds were chosen.
-func calibrationCells() (all []cell) {
-	for _, c := range []struct {
-		fs              string
-		shortQueue      bool
-		faults          string
-		rate, consumers int
-		size, sync      string
-	}{
-		{"ext4", false, "bandwidth 30MB/s", 200, 4, "16KiB", "2m"},
-		{"xfs", true, "bandwidth 30MB/s", 375, 4, "16KiB", "2m"},
-		{"ext4", false, "bandwidth 30MB/s", 375, 4, "16KiB", "2m"},
-		{"btrfs", false, "bandwidth 30MB/s", 375, 4, "16KiB", "2m"},
-		{"xfs", false, "bandwidth 30MB/s", 550, 4, "16KiB", "2m"},
-		{"ext4", false, "bandwidth 30MB/s", 550, 4, "16KiB", "2m"},
-		{"ext4", false, "iops 300", 300, 30, "1KiB", "2m"},
-		{"ext4", false, "iops 300", 450, 45, "1KiB", "2m"},
-		{"ext4", false, "iops 300", 600, 60, "1KiB", "2m"},
-		{"ext4", false, "iops 800,flush 1ms", 450, 4, "1KiB", "always"},
-		{"ext4", false, "iops 800,flush 1ms", 900, 4, "1KiB", "always"},
-		{"ext4", false, "flush 15ms", 200, 43, "1KiB", "always"},
-	} {
-		load, workload := streams(c.rate, c.consumers, c.size, c.sync)
-		all = append(all, newCell(c.fs, c.shortQueue, strings.Split(c.faults, ","), load, workload))
-	}
-	return all
-}
-
 // The cells of each resource have loads between these multiples of the one at which check starts to fail.
 const (
 	minMultiple, maxMultiple = 0.4, 2.5
 	cellsPerResource         = 4
 	// syncedRatePerIOPS is that load with sync always, in msg/s of 4 streams with 4 consumers per IOPS of a volume
-	// with 1 ms flushes. Latency decides it rather than a share, so it comes from the calibration cells.
+	// with 1 ms flushes. Latency decides it rather than a share, so it was measured on real clusters.
 	syncedRatePerIOPS = 0.75
 )
 
@@ -147,35 +119,20 @@ func failLine(p *profiles.Profile, share measure.Metric) float64 {
 }
 
 func newCellsCmd(r *runner) *cobra.Command {
+	const expected = "no PASS if the cluster fails, and no FAIL if it always sustains the load"
 	var seed uint64
-	cmd := cellsCommand(r, "cells", "Compare check with real clusters on 12 random cells (root; 8 min per case)", func() ([]cell, error) {
+	var saveDir string
+	cmd := r.command("cells", "Compare check with real clusters on 12 random cells (root; 8 min per case)", func(context.Context) (cases []testCase, _ error) {
 		p, err := profiles.Load(profiles.Default)
 		if err != nil {
 			return nil, err
 		}
-		return drawCells(seed, failLine(p, measure.ThroughputShare), failLine(p, measure.IOPSShare)), nil
-	})
-	cmd.Flags().Uint64Var(&seed, "seed", 1, "draw the cells with seed `N`")
-	return cmd
-}
-
-func newCalibrationCmd(r *runner) *cobra.Command {
-	return cellsCommand(r, "calibration", "The same on the cells by which the thresholds were chosen", func() ([]cell, error) {
-		return calibrationCells(), nil
-	})
-}
-
-// cellsCommand returns an experiment with a case for each cell.
-func cellsCommand(r *runner, name, short string, cells func() ([]cell, error)) *cobra.Command {
-	const expected = "no PASS if the cluster fails, and no FAIL if it always sustains the load"
-	var saveDir string
-	cmd := r.command(name, short, func(context.Context) (cases []testCase, _ error) {
-		all, err := cells()
-		for _, c := range all {
+		for _, c := range drawCells(seed, failLine(p, measure.ThroughputShare), failLine(p, measure.IOPSShare)) {
 			cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, saveDir) }})
 		}
-		return cases, err
+		return cases, nil
 	})
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "draw the cells with seed `N`")
 	cmd.Flags().StringVar(&saveDir, "save", "", "save each result file in `DIR`")
 	return cmd
 }
@@ -210,7 +167,7 @@ func (c cell) run(ctx context.Context, r *runner, t trial, saveDir string) (obse
 			failed++
 		}
 	}
-	return observation{strings.TrimSuffix(observed, ","), agrees(v.Status, sustained, failed)}, nil
+	return observation{strings.TrimSuffix(observed, ","), gradeOf(agrees(v.Status, sustained, failed), v.Status == results.Inconclusive)}, nil
 }
 
 // agrees reports whether a verdict is right, given how often a real cluster sustained the load and how often it

@@ -23,7 +23,7 @@ func TestDrawCells(t *testing.T) {
 				t.Errorf("seed %d: no cell has %q", seed, kind)
 			}
 		}
-		for _, c := range append(cells, calibrationCells()...) {
+		for _, c := range cells {
 			flags, err := trial{dir: t.TempDir()}.profileFlags(c.workload)
 			if err == nil {
 				_, err = profiles.Load(flags[1])

@@ -132,7 +132,7 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 	if plan.LimitAtLeast {
 		limit = "at least " + limit
 	}
-	seen := observation{correct: true, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s.",
+	seen := observation{grade: correct, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s.",
 		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit)}
 	spec := clusterSpec{workload: clusterLoad{Workload: run.Plan.Check.Workload.Scaled(plan.Recommended.Factor), steady: true}}
 	for n, runs := 0, 1; n < runs; n++ {
@@ -141,7 +141,7 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 			return seen, fmt.Errorf("%s %w", seen.observed, err)
 		}
 		if seen.observed += fmt.Sprintf(" Cluster: %s.", result); !result.sustains() {
-			seen.correct, runs = false, 1+missRepeats
+			seen.grade, runs = wrong, 1+missRepeats
 		}
 	}
 	return seen, nil

@@ -62,6 +62,16 @@ const (
 	smallWriteBytes = 4096
 )
 
+// A demand is harmless while its error cannot turn a PASS into a FAIL or the reverse. These are the factors between
+// the shares at which check warns and fails.
+const harmlessIOPSError, harmlessThroughputError = 150.0 / 100, 60.0 / 25
+
+// gradeRate compares a measured rate with that of a real server. slack is a difference that does not count.
+func gradeRate(measured, real, slack, harmlessError float64) grade {
+	near := math.Abs(measured-real) <= max(demandTolerance*real, slack)
+	return gradeOf(near, max(measured, real) < harmlessError*min(measured, real))
+}
+
 // ioRates are per second.
 type ioRates struct{ writes, bytes, fsyncs float64 }
 
@@ -69,12 +79,11 @@ func (r ioRates) String() string {
 	return fmt.Sprintf("%.1f IOPS, %.2f MB/s, %.1f fsync/s", r.writes, r.bytes/1e6, r.fsyncs)
 }
 
-// agreesWith reports whether each rate is close to that of a real server.
-func (r ioRates) agreesWith(server ioRates) bool {
-	near := func(got, want, slack float64) bool { return math.Abs(got-want) <= max(demandTolerance*want, slack) }
-	return near(r.writes, server.writes, minOperations) &&
-		near(r.bytes, server.bytes, minOperations*smallWriteBytes) &&
-		near(r.fsyncs, server.fsyncs, minOperations)
+// grade returns the worst grade of the rates, given those of a real server. No threshold uses the fsyncs.
+func (r ioRates) grade(server ioRates) grade {
+	return min(gradeRate(r.writes, server.writes, minOperations, harmlessIOPSError),
+		gradeRate(r.bytes, server.bytes, minOperations*smallWriteBytes, harmlessThroughputError),
+		gradeRate(r.fsyncs, server.fsyncs, minOperations, math.Inf(1)))
 }
 
 func newDemandCmd(r *runner) *cobra.Command {
@@ -121,7 +130,7 @@ func (r *runner) compareDemand(ctx context.Context, t trial, args []string) (_ o
 	}
 	measured := ioRates{demand.WriteIOPS, demand.WriteThroughput, demand.Fsyncs}
 	server, err := r.measureServerIO(ctx, t, v.dir, args)
-	return observation{fmt.Sprintf("measured %v (%s); real %v", measured, demand.Source, server), measured.agreesWith(server)}, err
+	return observation{fmt.Sprintf("measured %v (%s); real %v", measured, demand.Source, server), measured.grade(server)}, err
 }
 
 // compareFullStore runs a workload on the workload probe and then on three real servers with full streams.
@@ -138,17 +147,18 @@ func (r *runner) compareFullStore(ctx context.Context, t trial, workload string)
 	if err != nil {
 		return observation{}, err
 	}
-	seen := observation{correct: true, observed: "measured / real:"}
+	seen := observation{grade: correct, observed: "measured / real:"}
 	for _, x := range []struct {
 		unit           string
 		measured, real float64
+		harmlessError  float64
 	}{
-		{"write IOPS", d.WriteIOPS, float64(device.Writes) / seconds},
-		{"MB/s written", d.WriteThroughput / 1e6, float64(device.WrittenBytes) / 1e6 / seconds},
-		{"MB/s read", d.ReadThroughput / 1e6, float64(device.ReadBytes) / 1e6 / seconds},
+		{"write IOPS", d.WriteIOPS, float64(device.Writes) / seconds, harmlessIOPSError},
+		{"MB/s written", d.WriteThroughput / 1e6, float64(device.WrittenBytes) / 1e6 / seconds, harmlessThroughputError},
+		{"MB/s read", d.ReadThroughput / 1e6, float64(device.ReadBytes) / 1e6 / seconds, harmlessThroughputError},
 	} {
 		seen.observed += fmt.Sprintf(" %.3g / %.3g %s,", x.measured, x.real, x.unit)
-		seen.correct = seen.correct && math.Abs(x.measured-x.real) <= demandTolerance*x.real
+		seen.grade = min(seen.grade, gradeRate(x.measured, x.real, 0, x.harmlessError))
 	}
 	seen.observed = strings.TrimSuffix(seen.observed, ",")
 	return seen, nil

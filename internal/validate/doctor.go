@@ -184,7 +184,12 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 		cause = noCause
 	}
 	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, cause, onServers(servers))
-	return observation{text, cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))}, err
+	expected := cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))
+	// It is harmless to name only some of the faulty servers, or to report a problem without its cause.
+	healthyServer := func(i int) bool { return d.servers != nil && !slices.Contains(d.servers, i) }
+	partial := cause == d.cause && !slices.ContainsFunc(servers, healthyServer)
+	undecided := cause == "" && d.cause != noCause
+	return observation{text, gradeOf(expected, partial || undecided)}, err
 }
 
 // diagnose runs doctor on the monitoring ports and logs, and returns its report and the servers that it names.

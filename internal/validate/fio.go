@@ -142,8 +142,8 @@ func (c fioComparison) String() string {
 // if the disk was too noisy to reveal a difference.
 func evaluateFio(p50, p99 []fioTurn) (observation, error) {
 	median, tail := compareWithFio(p50), compareWithFio(p99)
-	a := observation{observed: fmt.Sprintf("p50: %v; p99: %v", median, tail), correct: !median.differs() && !tail.differs()}
-	if a.correct && median.noise > math.Log1p(maxFioNoise) {
+	a := observation{observed: fmt.Sprintf("p50: %v; p99: %v", median, tail), grade: gradeOf(!median.differs() && !tail.differs(), false)}
+	if a.grade == correct && median.noise > math.Log1p(maxFioNoise) {
 		return observation{}, fmt.Errorf("the disk is too noisy for a comparison: %s", a.observed)
 	}
 	return a, nil

@@ -46,7 +46,7 @@ func TestEvaluateFio(t *testing.T) {
 			switch {
 			case err != nil:
 				outcomes["too noisy"]++
-			case a.correct:
+			case a.grade == correct:
 				outcomes["agrees"]++
 			default:
 				outcomes["differs"]++

@@ -5,8 +5,9 @@
 // power loss in QEMU, and fuzzing.
 //
 // An experiment is a table of cases whose expected results are written before it runs.
-// The command prints a Markdown table, and exits 1 if a result is wrong or missing. Run
-// it inside the module, which it builds storebench from.
+// The command prints a Markdown table, and exits 1 if a result is missing, or wrong in a way
+// that would harm a user. Any other difference is marked as inexact. Run it inside the module,
+// which it builds storebench from.
 package main
 
 import (
@@ -54,7 +55,7 @@ func newRootCmd() *cobra.Command {
 	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
 	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
 
-	root.AddCommand(newFioCmd(r), newBenchCmd(r), newGateCmd(r), newVerdictsCmd(r), newCellsCmd(r), newCalibrationCmd(r), newStartupCmd(r), newDemandCmd(r), newStacksCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r))
+	root.AddCommand(newFioCmd(r), newBenchCmd(r), newGateCmd(r), newVerdictsCmd(r), newCellsCmd(r), newStartupCmd(r), newDemandCmd(r), newStacksCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r))
 	root.AddCommand(&cobra.Command{
 		Use:    natscluster.Command,
 		Hidden: true,

@@ -59,7 +59,7 @@ func observeSemaphore(run *results.Bench, want capacity.SemaphoreOutcome) (obser
 	if e.Small.Mean != nil && e.Large.Mean != nil {
 		observed += fmt.Sprintf(", %.0f and %.0f ms", 1e3**e.Small.Mean, 1e3**e.Large.Mean)
 	}
-	return observation{observed, e.Outcome == want}, nil
+	return observation{observed, gradeOf(e.Outcome == want, e.Outcome == capacity.SemaphoreInconclusive)}, nil
 }
 
 // gateCase is a volume before and after a change.
@@ -127,8 +127,8 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 		}
 	}
 	if c.regressed == "" {
-		return observation{observed, slices.Contains(qualifies, status)}, nil
+		return observation{observed, gradeOf(slices.Contains(qualifies, status), false)}, nil
 	}
 	named := slices.ContainsFunc(comparison.Changes, func(x results.Change) bool { return x.ID == c.regressed && *x.Status == results.Fail })
-	return observation{observed, status == results.Fail && named}, nil
+	return observation{observed, gradeOf(status == results.Fail && named, status == results.Inconclusive)}, nil
 }

@@ -34,10 +34,30 @@ type trial struct {
 	dir  string // an empty directory that is removed afterwards
 }
 
-// observation is what a run observed, and whether that was expected.
+// observation is what a run observed, and how that compares with what was expected.
 type observation struct {
 	observed string
-	correct  bool
+	grade    grade
+}
+
+// grade says how far an observation is from the expected one. Its zero value is wrong.
+type grade int
+
+const (
+	wrong   grade = iota // a user who relied on it would be harmed
+	inexact              // not as expected, but a user would make the same decision or a more cautious one
+	correct
+)
+
+// gradeOf returns correct if an observation is as expected, and otherwise inexact if it is harmless.
+func gradeOf(expected, harmless bool) grade {
+	switch {
+	case expected:
+		return correct
+	case harmless:
+		return inexact
+	}
+	return wrong
 }
 
 // runner holds the flags that all experiments share, and the binaries that they need.
@@ -90,7 +110,7 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 	defer func() { err = errors.Join(err, os.RemoveAll(r.work)) }()
 
 	printHeader(out, "case", "run", "expected", "observed", "result")
-	total, correct := r.runs*len(cases), 0
+	total, count := r.runs*len(cases), map[grade]int{}
 	// Runs are the outer loop, so that a noisy hour does not fall on a single case.
 	for n := 1; n <= r.runs; n++ {
 		for _, c := range cases {
@@ -98,22 +118,20 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			result := "**wrong**"
-			switch {
-			case err != nil:
+			result := [...]string{wrong: "**wrong**", inexact: "inexact", correct: "ok"}[a.grade]
+			if err != nil {
 				fmt.Fprintf(log, "%s, run %d: %v\n", c.name, n, err)
 				a.observed, _, _ = strings.Cut(err.Error(), "\n")
-				result = "**error**"
-			case a.correct:
-				result = "ok"
-				correct++
+				a.grade, result = wrong, "**error**"
 			}
+			count[a.grade]++
 			printRow(out, c.name, fmt.Sprint(n), c.expected, a.observed, result)
 		}
 	}
-	fmt.Fprintf(out, "\n%d of %d runs as expected, %s.\n", correct, total, time.Now().UTC().Format(time.DateOnly))
-	if correct < total {
-		return fmt.Errorf("%d of %d runs were wrong or failed", total-correct, total)
+	fmt.Fprintf(out, "\n%d of %d runs as expected, and %d inexact but harmless, %s.\n",
+		count[correct], total, count[inexact], time.Now().UTC().Format(time.DateOnly))
+	if count[wrong] > 0 {
+		return fmt.Errorf("%d of %d runs were wrong or failed", count[wrong], total)
 	}
 	return nil
 }

@@ -10,14 +10,15 @@ import (
 	"testing"
 )
 
-func TestRunnerFailsUnlessEveryRunIsCorrect(t *testing.T) {
+func TestRunnerFailsOnAHarmfulOrMissingResult(t *testing.T) {
 	fixed := func(name string, a observation, err error) testCase {
 		return testCase{name, "PASS", func(context.Context, trial) (observation, error) { return a, err }}
 	}
 	cases := []testCase{
-		fixed("right", observation{"PASS", true}, nil),
-		fixed("wrong", observation{"FAIL", false}, nil),
-		fixed("broken", observation{"PASS", true}, errors.New("unmount failed\ndetails")),
+		fixed("right", observation{"PASS", correct}, nil),
+		fixed("wrong", observation{"FAIL", wrong}, nil),
+		fixed("cautious", observation{"WARN", inexact}, nil),
+		fixed("broken", observation{"PASS", correct}, errors.New("unmount failed\ndetails")),
 	}
 	for _, tt := range []struct {
 		pattern string
@@ -27,6 +28,7 @@ func TestRunnerFailsUnlessEveryRunIsCorrect(t *testing.T) {
 	}{
 		{"right", 2, "| right | 2 | PASS | PASS | ok |\n", false},
 		{"right|wrong", 1, "| wrong | 1 | PASS | FAIL | **wrong** |\n", true},
+		{"cautious", 1, "| cautious | 1 | PASS | WARN | inexact |\n", false},
 		{"broken", 1, "| broken | 1 | PASS | unmount failed | **error** |\n", true},
 		{"no such case", 1, "", true},
 		{"right", 0, "", true},
@@ -51,6 +53,14 @@ func TestOnlyFuzzTimeExpired(t *testing.T) {
 	} {
 		if got := onlyFuzzTimeExpired([]byte(log)); got != want {
 			t.Errorf("got %v, want %v for:\n%s", got, want, log)
+		}
+	}
+}
+
+func TestGradeRate(t *testing.T) {
+	for measured, want := range map[float64]grade{60: wrong, 70: inexact, 90: correct, 115: correct, 140: inexact, 150: wrong} {
+		if got := gradeRate(measured, 100, minOperations, harmlessIOPSError); got != want {
+			t.Errorf("%g of 100 IOPS: grade %d, want %d", measured, got, want)
 		}
 	}
 }

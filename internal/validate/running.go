@@ -137,16 +137,18 @@ func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []stri
 // observe compares the verdict and its cause with the case.
 func (c runningCase) observe(run *results.Run) observation {
 	v := evaluate.Run(run)
-	text, correct := strings.ToUpper(v.Status.String()), c.cause == "" && v.Status == results.Pass
+	text, expected := strings.ToUpper(v.Status.String()), c.cause == "" && v.Status == results.Pass
 	if problems := v.Problems(); len(problems) > 0 {
 		found := cmp.Or(problems[0].Cause, &cause.Cause{Name: cause.Name(problems[0].ID())})
 		servers := strings.Join(found.Servers, ", ")
 		text += fmt.Sprintf(": %s (%s)", found.Name, servers)
-		correct = found.Name == c.cause && servers == c.servers && v.Status != results.Inconclusive
+		expected = found.Name == c.cause && servers == c.servers && v.Status != results.Inconclusive
 	}
 	acks := run.Rounds.Readings(measure.PublishAck).Merged()
 	text += fmt.Sprintf("; max ack %.2f s, %d failed, %.0f s", acks.AtLeast().Max(), acks.Lost(), run.Ended.Sub(run.Started).Seconds())
-	return observation{text, correct}
+	// It is harmless to report a faulty cluster without its cause.
+	undecided := c.cause != "" && v.Status != results.Pass && strings.Contains(text, string(cause.Unknown))
+	return observation{text, gradeOf(expected, undecided)}
 }
 
 // writeSecrets writes a certificate for every address that nats-0 may get, and the credentials of a

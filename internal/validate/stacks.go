@@ -66,7 +66,7 @@ func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack
 	if err := s.Verify(result); err != nil {
 		return observation{observed: fmt.Sprintf("%s; %v", observed, err)}, nil
 	}
-	return observation{observed, true}, nil
+	return observation{observed, correct}, nil
 }
 
 // rank compares the results since the previous ranking.
@@ -93,5 +93,5 @@ func (e *stacksExperiment) rank(ctx context.Context, _ trial) (observation, erro
 	for _, c := range ranking.Candidates {
 		names = append(names, c.Name)
 	}
-	return observation{strings.Join(names, ", "), len(names) == len(files) && names[0] == control}, nil
+	return observation{strings.Join(names, ", "), gradeOf(len(names) == len(files) && names[0] == control, false)}, nil
 }

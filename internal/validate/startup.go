@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/nats/jsload"
+	"storebench/internal/nats/serverlog"
 	"storebench/profiles/workload"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -50,8 +52,12 @@ var startupCases = []startupCase{
 	},
 }
 
-// startupTolerance is by how much the reported time may differ from that of a real server.
-const startupTolerance = 0.3
+const (
+	// startupTolerance is by how much the reported time may differ from that of a real server.
+	startupTolerance = 0.3
+	// harmlessStartupError is the factor by which the startup probe that check advises exceeds the reported time.
+	harmlessStartupError = 2
+)
 
 func newStartupCmd(r *runner) *cobra.Command {
 	return r.command("startup", "Compare the start-up time with that of a real server (root; 2 min per case)", func(context.Context) (cases []testCase, _ error) {
@@ -87,10 +93,33 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 	if err := errors.Join(servers.publishEach(ctx, fullStream), servers.stop(ctx, 0, c.metric == measure.Startup)); err != nil {
 		return observation{}, err
 	}
-	took, err := servers.restartCold(ctx, 0, c.faults, setupTimeout)
-	observed := fmt.Sprintf("reported %.1f s, set by the %s; real %.1f s", reported.Seconds, setBy(reported.CPUBound()), took.Seconds())
-	near := math.Abs(reported.Seconds/took.Seconds()-1) <= startupTolerance
-	return observation{observed, near && reported.CPUBound() == c.cpuBound}, err
+	healthy, err := servers.restartCold(ctx, 0, c.faults, setupTimeout)
+	if err != nil {
+		return observation{}, err
+	}
+	// check leaves out the time to rejoin the cluster, which depends on an election and not on the store.
+	ready, err := lastStartTime(servers.logs[0])
+	observed := fmt.Sprintf("reported %.1f s, set by the %s; real: ready after %.1f s, healthy after %.1f s",
+		reported.Seconds, setBy(reported.CPUBound()), ready.Seconds(), healthy.Seconds())
+	ratio, sameCause := reported.Seconds/ready.Seconds(), reported.CPUBound() == c.cpuBound
+	near, harmless := math.Abs(ratio-1) <= startupTolerance, max(ratio, 1/ratio) < harmlessStartupError
+	return observation{observed, gradeOf(near && sameCause, harmless && sameCause)}, err
+}
+
+// lastStartTime returns how long the last start in a server's log took until the server was ready.
+func lastStartTime(path string) (time.Duration, error) {
+	log, err := os.Open(path)
+	if err != nil {
+		return 0, err
+	}
+	defer log.Close()
+	at := map[serverlog.Kind]time.Time{}
+	err = serverlog.Parser{}.Read(log, func(e serverlog.Event) { at[e.Kind] = e.At })
+	took := at[serverlog.Ready].Sub(at[serverlog.Starting])
+	if err == nil && took <= 0 {
+		err = errors.New("the server did not become ready")
+	}
+	return took, err
 }
 
 // fullStream returns the messages of a stream at its size, or without one those of the default duplicate window.

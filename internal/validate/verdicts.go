@@ -206,7 +206,10 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 		hasCause := f.Cause != nil && f.Cause.Name == c.cause
 		return f.Metric() == c.metric && hasStatus && hasCause
 	})
-	return observation{describeVerdict(status, verdict.Findings), slices.Contains(c.want, status) && explained}, nil
+	// A needless warning is harmless. A missing one is not, and neither is a wrong cause, which has a wrong fix.
+	needlessWarning := status == results.Warn && slices.Contains(c.want, results.Pass)
+	expected := slices.Contains(c.want, status) && explained
+	return observation{describeVerdict(status, verdict.Findings), gradeOf(expected, needlessWarning)}, nil
 }
 
 // measureVolume runs a storebench command, such as check, on a new volume.

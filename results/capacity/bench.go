@@ -14,9 +14,6 @@ type Table struct {
 	Probe  string
 	Metric measure.Metric
 	Rows   []Row // in the order of the cells
-	// Scaling has the rows with the lowest and the highest concurrency for each of the other settings. It uses
-	// the largest I/O semaphore, so that the throughput is not the semaphore's.
-	Scaling [][2]Row
 	// Semaphore is nil unless two sizes of the I/O semaphore were measured.
 	Semaphore *SemaphoreEffect
 }
@@ -31,10 +28,8 @@ type Row struct {
 	// SemaphoreWait is the time spent waiting for the I/O semaphore per operation, from nats-server's own
 	// counters.
 	SemaphoreWait *float64
-	// CPUs is the mean number of CPUs that the probe used. CPUBound reports that it kept busy
-	// all that it could use, so that they limited it rather than the volume.
-	CPUs     *float64
-	CPUBound bool
+	// CPUShare is the share of its usable CPUs that the probe kept busy, from 0 to 1. An operation can use one.
+	CPUShare *float64
 
 	means []float64 // the mean latency of each round that has one
 }
@@ -72,15 +67,18 @@ func Tables(b *results.Bench) (tables []Table) {
 		for _, c := range cells {
 			t.Rows = append(t.Rows, newRow(c, b.Rounds.OfStep(c.Step), b.Host))
 		}
-		t.Scaling, t.Semaphore = scaling(t.Rows), semaphoreEffect(t.Rows)
+		t.Semaphore = semaphoreEffect(t.Rows)
 		tables = append(tables, t)
 	}
 	return tables
 }
 
-// cpuBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves room for
+// CPUBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves room for
 // the kernel's threads and for the last operations of a round.
-const cpuBoundShare = 0.75
+const CPUBoundShare = 0.75
+
+// CPUBound reports whether the CPUs limited the cell, rather than the volume.
+func (r Row) CPUBound() bool { return r.CPUShare != nil && *r.CPUShare >= CPUBoundShare }
 
 // newRow summarizes the rounds of a cell.
 func newRow(cell results.Cell, rounds measure.Rounds, host results.Host) Row {
@@ -109,24 +107,23 @@ func newRow(cell results.Cell, rounds measure.Rounds, host results.Host) Row {
 			row.SemaphoreWait = new(*cmp.Or(row.SemaphoreWait, new(0.0)) + waits.Seconds/float64(row.Latency.Count))
 		}
 	}
-	row.Rate, row.CPUs = measure.Finite(measure.Mean(rates)), measure.Finite(measure.Mean(cpus))
 	usable := host.UsableCPUs()
 	if cell.Concurrency > 0 { // an operation keeps at most one CPU busy
 		usable = min(usable, float64(cell.Concurrency))
 	}
-	row.CPUBound = row.CPUs != nil && *row.CPUs >= cpuBoundShare*usable
+	row.Rate, row.CPUShare = measure.Finite(measure.Mean(rates)), measure.Finite(min(1, measure.Mean(cpus)/usable))
 	return row
 }
 
-// ends returns the measured rows with the lowest and the highest value of one setting, for each combination
-// of the others that has two.
-func ends(rows []Row, setting func(*results.Settings) *int) (pairs [][2]Row) {
+// semaphorePairs returns the measured rows with the smallest and the largest semaphore, for each combination
+// of the other settings that has two.
+func semaphorePairs(rows []Row) (pairs [][2]Row) {
 	measured := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Latency.Count == 0 })
 	others := func(r Row) results.Settings {
-		*setting(&r.Settings) = 0
+		r.Semaphore = 0
 		return r.Settings
 	}
-	order := func(a, b Row) int { return *setting(&a.Settings) - *setting(&b.Settings) }
+	order := func(a, b Row) int { return a.Semaphore - b.Semaphore }
 	for _, line := range results.GroupBy(measured, others) {
 		if len(line) > 1 {
 			pairs = append(pairs, [2]Row{slices.MinFunc(line, order), slices.MaxFunc(line, order)})
@@ -135,18 +132,11 @@ func ends(rows []Row, setting func(*results.Settings) *int) (pairs [][2]Row) {
 	return pairs
 }
 
-// scaling returns Table.Scaling.
-func scaling(rows []Row) [][2]Row {
-	largest := slices.MaxFunc(rows, func(a, b Row) int { return a.Semaphore - b.Semaphore }).Semaphore
-	pairs := ends(rows, func(s *results.Settings) *int { return &s.Concurrency })
-	return slices.DeleteFunc(pairs, func(pair [2]Row) bool { return pair[0].Semaphore != largest })
-}
-
 // semaphoreEffect compares the smallest semaphore size with the largest at each load, and returns the
 // comparison that shows the most. It returns nil for a benchmark of one size.
 func semaphoreEffect(rows []Row) *SemaphoreEffect {
 	var effects []SemaphoreEffect
-	for _, pair := range ends(rows, func(s *results.Settings) *int { return &s.Semaphore }) {
+	for _, pair := range semaphorePairs(rows) {
 		effects = append(effects, SemaphoreEffect{pair[0], pair[1], semaphoreOutcome(pair[0], pair[1])})
 	}
 	varies := slices.ContainsFunc(rows, func(r Row) bool { return r.Semaphore != rows[0].Semaphore })
@@ -205,4 +195,15 @@ func MostAffected(tables []Table) (most *SemaphoreEffect) {
 		}
 	}
 	return most
+}
+
+// defaultSemaphore is max_concurrent_io in every nats-server that has the setting.
+const defaultSemaphore = 4096
+
+// RecommendedSemaphore returns the value to set max_concurrent_io to: the default, unless a larger one was faster.
+func RecommendedSemaphore(tables []Table) int {
+	if e := MostAffected(tables); e != nil && e.Outcome == SemaphoreMatters {
+		return max(defaultSemaphore, e.Large.Semaphore)
+	}
+	return defaultSemaphore
 }

@@ -41,19 +41,6 @@ func TestRowOfSeveralGroups(t *testing.T) {
 	}
 }
 
-func TestScaling(t *testing.T) {
-	var cells []results.Settings
-	for _, concurrency := range []int{1, 8, 64} {
-		for _, size := range []int{4, 4096} {
-			cells = append(cells, results.Settings{Concurrency: concurrency, Semaphore: size})
-		}
-	}
-	got := capacity.Tables(runtest.Bench(cells, steadyRate))[0].Scaling
-	if len(got) != 1 || got[0][0].Settings != cells[1] || got[0][1].Settings != cells[5] {
-		t.Errorf("scaling = %+v, want concurrency 1 and 64 at the largest semaphore", got)
-	}
-}
-
 func TestCPUBound(t *testing.T) {
 	for _, test := range []struct {
 		concurrency int
@@ -70,7 +57,7 @@ func TestCPUBound(t *testing.T) {
 		run := runtest.Bench([]results.Settings{{Concurrency: test.concurrency}}, steadyRate)
 		run.Host.CPUs, run.Host.Limits = 8, &system.Limits{CPUs: test.quota}
 		run.Rounds[0].System.CPU = &measure.CPU{Busy: 1, Used: test.used}
-		if got := capacity.Tables(run)[0].Rows[0].CPUBound; got != test.want {
+		if got := capacity.Tables(run)[0].Rows[0].CPUBound(); got != test.want {
 			t.Errorf("%+v: CPU-bound = %v", test, got)
 		}
 	}

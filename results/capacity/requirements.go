@@ -290,15 +290,19 @@ func (s sizing) iops(throughput float64) Requirement {
 		return load + (s.demand.RestartReads+s.demand.RestartWrites)/left(bound, s.demand.RestartBytes)
 	}
 	fsync := func(bound float64) float64 { return fsyncWrites / left(bound/Margin, fsyncBytes) }
-	return largest(
+	needs := []Need{
 		s.share(load, measure.IOPSShare),
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
 		s.need(ForRestart, load, "restart.max", restart),
 		s.blockLoad(load, s.demand.BlockLoad/workload.RequestSize),
 		s.need(ForFsync, 0, "fsync.p50", fsync),
-		Need{Purpose: ForThroughput, Required: math.Ceil(throughput / workload.RequestSize)},
-	)
+		Need{Purpose: ForThroughput, Required: throughput / workload.RequestSize},
+	}
+	for i := range needs {
+		needs[i].Required = math.Ceil(needs[i].Required)
+	}
+	return largest(needs...)
 }
 
 // restartReadShare returns an upper bound on the share of reads in a restart under load.

@@ -71,7 +71,7 @@ type Case struct {
 func (c Case) is(m measure.Metric) bool { return len(c.Readings) > 0 && c.Readings[0].Metric == m }
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
-// between slow volumes and busy machines, in which no rule applies (see docs/methodology.md).
+// between slow volumes and busy machines, in which no rule applies.
 // Those for CPU time are with measure.SystemStats.CPULost.
 const (
 	MemoryPressure = 0.2  // PSI memory some

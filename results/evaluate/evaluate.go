@@ -21,7 +21,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 20
+const Rules = 21
 
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
@@ -44,7 +44,12 @@ func Run(run *results.Run) Verdict { return verdict(run, applyRules(run)) }
 
 // verdict adds the thresholds to the findings about the run as a whole.
 func verdict(run *results.Run, findings []Finding) Verdict {
-	v := Verdict{Findings: append(findings, applyThresholds(run)...), Durability: run.Volume.Durability.State}
+	v := Verdict{Findings: findings, Durability: run.Volume.Durability.State}
+	if v.Has(RulePlatform) { // the thresholds assume measurements that this system cannot make
+		v.Status = v.Measured()
+		return v
+	}
+	v.Findings = append(v.Findings, applyThresholds(run)...)
 	blameThinPool(run.Volume, v.Findings)
 	if v.Has(RuleNoopSync) && v.Durability.Risk() == 0 {
 		v.Durability = system.DurabilitySuspect
@@ -111,7 +116,7 @@ func (v Verdict) Deciding() (deciding []Finding) {
 // CertainFailure returns a failure of a run in progress that later rounds cannot reasonably reverse,
 // or nil.
 func CertainFailure(run *results.Run) *Finding {
-	for _, f := range (Verdict{Findings: append(applyRules(run), applyThresholds(run)...)}).Problems() {
+	for _, f := range Run(run).Problems() {
 		if f.Outcome == Failed && irreversible(run, f) {
 			return &f
 		}

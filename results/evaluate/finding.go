@@ -55,6 +55,7 @@ const (
 	RuleSpace     Rule = "free-space"
 	RuleFullRate  Rule = "stream-at-full-rate"
 	RuleBaseline  Rule = "baseline"
+	RulePlatform  Rule = "platform"
 	// RuleRecommended requires a plan to recommend a load.
 	RuleRecommended Rule = "load-recommended"
 )

@@ -37,7 +37,7 @@ func noopSync(run *results.Run) []Finding {
 		f.Reason = DirSyncWithoutIO
 	case sync < syscallSeconds:
 		f.Reason, f.Value = FileSyncTooFast, &sync
-	case rename*noopRatio < sync/writers && run.Host.OS != "windows": // concurrent fsyncs may queue
+	case rename*noopRatio < sync/writers: // concurrent fsyncs may queue
 		f.Reason, f.Value, f.Bound = DirSyncTooFast, &rename, sync
 	default:
 		return nil

@@ -24,23 +24,20 @@ func TestNoopSync(t *testing.T) {
 		name              string
 		fdatasync, rename time.Duration
 		notDurable        bool
-		os                string
 		want              results.Status
 		code              Reason
 	}{
-		{"a disk", 200 * time.Microsecond, 250 * time.Microsecond, false, "linux", results.Pass, ""},
-		{"a fast disk", 12 * time.Microsecond, 10 * time.Microsecond, false, "linux", results.Pass, ""},
-		{"a journal that makes renames cheap", 200 * time.Microsecond, 60 * time.Microsecond, false, "linux", results.Pass, ""},
-		{"no-op fsync", 2 * time.Microsecond, 8 * time.Microsecond, false, "linux", results.Warn, FileSyncTooFast},
-		{"no-op directory fsync", 10 * ms, 30 * time.Microsecond, false, "linux", results.Warn, DirSyncTooFast},
-		{"Windows has no directory fsync", 10 * ms, 30 * time.Microsecond, false, "windows", results.Pass, ""},
-		{"already known not to be durable", 2 * time.Microsecond, 8 * time.Microsecond, true, "linux", results.Fail,
+		{"a disk", 200 * time.Microsecond, 250 * time.Microsecond, false, results.Pass, ""},
+		{"a fast disk", 12 * time.Microsecond, 10 * time.Microsecond, false, results.Pass, ""},
+		{"a journal that makes renames cheap", 200 * time.Microsecond, 60 * time.Microsecond, false, results.Pass, ""},
+		{"no-op fsync", 2 * time.Microsecond, 8 * time.Microsecond, false, results.Warn, FileSyncTooFast},
+		{"no-op directory fsync", 10 * ms, 30 * time.Microsecond, false, results.Warn, DirSyncTooFast},
+		{"already known not to be durable", 2 * time.Microsecond, 8 * time.Microsecond, true, results.Fail,
 			""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			run := syncRun(t, tt.fdatasync, tt.rename)
-			run.Host.OS = tt.os
 			if tt.notDurable {
 				run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the device is RAM-backed"}
 			}

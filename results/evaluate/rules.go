@@ -15,6 +15,9 @@ var volumeRules = []func(*results.Run) []Finding{
 // applyRules applies the rules about the run as a whole.
 func applyRules(run *results.Run) []Finding {
 	all := Incidents(run, run.Incidents)
+	if run.Cluster == nil && !run.Host.Qualifies() {
+		return append(all, Finding{Rule: RulePlatform, Outcome: Inconclusive})
+	}
 	if b := run.Baseline; b != nil && b.Status != results.Pass {
 		outcome := Inconclusive
 		if b.Status == results.Fail {

@@ -31,12 +31,10 @@ func FormatFixed(x float64, unit Unit) string {
 	switch unit {
 	case Seconds:
 		return formatSeconds(x)
-	case Bytes, BytesPerSecond:
-		text := Size(min(max(x, 0), maxBytes)).Human()
-		if unit == BytesPerSecond {
-			text += "/s"
-		}
-		return text
+	case Bytes:
+		return Size(min(max(x, 0), maxBytes)).Human()
+	case BytesPerSecond: // decimal, as in data sheets
+		return Number(x/1e6) + " MB/s"
 	case PerSecond:
 		return Number(x) + "/s"
 	case Ratio:

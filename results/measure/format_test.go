@@ -17,7 +17,7 @@ func TestFormatValue(t *testing.T) {
 		{599, Seconds, "599 s", "599 s"},
 		{600, Seconds, "10 min", "10 min"},
 		{2300, Bytes, "2.2 KiB", "2.2 KiB"},
-		{5 << 20, BytesPerSecond, "5.0 MiB/s", "5 MiB/s"},
+		{5 << 20, BytesPerSecond, "5.24 MB/s", "5.24 MB/s"},
 		{1234.4, PerSecond, "1,234/s", "1,234/s"},
 		{99.96, PerSecond, "100/s", "100/s"},
 		{.0042, Count, "0.0042", "0.0042"},

@@ -138,6 +138,9 @@ const (
 	Memory
 	// Share marks the workload's demand over the volume's capacity. No round has it: evaluation derives it.
 	Share
+	// Elapsed marks the duration of a whole event, such as a restart. Reports show it in seconds, and any
+	// other time in milliseconds.
+	Elapsed
 )
 
 // Definition describes a metric.
@@ -158,7 +161,7 @@ var definitions = []Definition{
 		"reading the last checksum of a block with a cold page cache"},
 	{WriteFullState, "WriteFullState", Seconds, Histogram | Operation,
 		"writing a stream's state file with no other load"},
-	{WriteFullStateSync, "WriteFullState in sync", Seconds, Histogram | Operation,
+	{WriteFullStateSync, "WriteFullState during sync", Seconds, Histogram | Operation,
 		"a worst case: the same during the periodic sync of the busiest stream, under the workload"},
 	{PublishAck, "publish ack", Seconds, Histogram | Operation,
 		"ack of a publish or an atomic batch, from its scheduled start"},
@@ -175,21 +178,24 @@ var definitions = []Definition{
 		"synced sequential writes in the second half of a round, since a cache may absorb the first"},
 	{ReadThroughput, "read throughput", BytesPerSecond, 0, "four sequential readers with a cold page cache"},
 	{PublishRate, "max publish rate", PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
-	{Election, "election under load", Seconds, Histogram | Batch,
+	{Election, "election under load", Seconds, Histogram | Batch | Elapsed,
 		"per Raft group, from the start of the storm until its term and vote are durable"},
-	{Restart, "failover restart under load", Seconds, Histogram,
+	{Restart, "failover restart under load", Seconds, Histogram | Elapsed,
 		"opening the streams, consumers and Raft groups with a cold page cache, without the duplicate window"},
-	{Startup, "start-up after a clean stop", Seconds, 0,
+	{Startup, "start-up after a clean stop", Seconds, Elapsed,
 		"the same with full streams and no load: also reading their keys and their duplicate window"},
-	{CrashRecovery, "start-up after a crash", Seconds, 0, "also reading every block; needs the size of the store"},
-	{FullScan, "full scan of a stream", Seconds, 0, "reading all of the largest stream; needs the size of the store"},
-	{IOStall, "I/O stall", Seconds, Histogram,
+	{CrashRecovery, "start-up after a crash", Seconds, Elapsed,
+		"also reading every block; needs the size of the store"},
+	{FullScan, "full scan of a stream", Seconds, Elapsed,
+		"reading all of the largest stream; needs the size of the store"},
+	{IOStall, "I/O stall", Seconds, Histogram | Elapsed,
 		"a small durable write, without the time in which the device completed other requests; weighted by duration"},
 	{FailedPublishes, "failed publishes", Count, 0, "publishes that were rejected, timed out or could not be sent"},
 	{LeadersLost, "leaders lost under load", Count, 0, "elections that storebench did not provoke"},
 	{Undelivered, "undelivered at the end, %", Count, 0, "deliveries that were still missing 2 s after the load"},
 	{ConsumerBacklog, "consumer backlog, max messages", Count, 0, "most deliveries that were due at one time"},
-	{ServerSilence, "time without contact", Seconds, PerServer, "longest time in which a server answered no leader"},
+	{ServerSilence, "time without contact", Seconds, PerServer | Elapsed,
+		"longest time in which a server answered no leader"},
 	{FsyncDelay, "fsync delay", Seconds, Histogram | PerServer, "erase minus the replicated_write before it"},
 
 	{WriteFullStateStall, "WriteFullState behind a sync", Seconds, Histogram,
@@ -201,14 +207,16 @@ var definitions = []Definition{
 		"most entries that the server on the volume was behind in one Raft group, including waiting publishes"},
 	{PendingEntries, "pending append entries", Count, 0,
 		"most entries of one Raft group that the server on the volume had not committed or applied"},
-	{ClusterStartup, "cluster startup", Seconds, Histogram, "until there is a meta leader and all servers are current"},
-	{LeaderTransfer, "leader transfer", Seconds, Histogram,
+	{ClusterStartup, "cluster startup", Seconds, Histogram | Elapsed,
+		"until there is a meta leader and all servers are current"},
+	{LeaderTransfer, "leader transfer", Seconds, Histogram | Elapsed,
 		"moving all leaders into place; unfinished also if creating the streams or consumers times out"},
 	{ServerFullState, "WriteFullState of a server", Seconds, Histogram, "a forced call; embedded server only"},
 	{DeliveryRate, "delivery rate", PerSecond, 0, "messages that all consumers received"},
 	{ServerMemory, "peak server memory", Bytes, Memory, "peak resident memory of the server on the volume"},
 
-	{CatchupTime, "catch-up from an empty store", Seconds, Histogram, "from the restart until the server is current"},
+	{CatchupTime, "catch-up from an empty store", Seconds, Histogram | Elapsed,
+		"from the restart until the server is current"},
 	{CatchupMemory, "peak server memory during catch-up", Bytes, PerServer | Memory,
 		"resident memory, with its breakdown"},
 	{CatchupMissing, "messages missing after catch-up", Count, 0, "acknowledged messages, on the worst server"},
@@ -231,8 +239,8 @@ var definitions = []Definition{
 	{DemandReadThroughput, "demand: read throughput", BytesPerSecond, 0,
 		"cold blocks that were read to delete old messages, or for consumers"},
 	{DemandFsyncs, "demand: fsyncs", PerSecond, 0, "fsyncs and O_SYNC writes, from the operations that make them"},
-	{StartupCached, "clean start-up, cached", Seconds, 0, "startup with a warm page cache, which the CPUs set"},
-	{CrashRecoveryCached, "start-up after a crash, cached", Seconds, 0, "the same for crash_recovery"},
+	{StartupCached, "clean start-up, cached", Seconds, Elapsed, "startup with a warm page cache, which the CPUs set"},
+	{CrashRecoveryCached, "start-up after a crash, cached", Seconds, Elapsed, "the same for crash_recovery"},
 
 	{PeriodicSync, "periodic sync of a stream", Seconds, Histogram | Batch, "syncing the blocks of one stream"},
 	{StoreLockWait, "store lock wait", Seconds, Histogram, "of a reader that arrives with write_full_state_stall"},
@@ -249,7 +257,7 @@ var definitions = []Definition{
 	{Erase, "erase", Seconds, Histogram | PerServer, "an erasing delete, which is replicated too, and fsyncs"},
 	{LeaderAck, "publish ack by leader", Seconds, Histogram | PerServer, "of the streams that the server leads"},
 	{FollowerLag, "follower lag", Seconds, PerServer, "median time by which the server was behind the leaders"},
-	{Disconnected, "time without a connection", Seconds, 0, "of storebench's publishers"},
+	{Disconnected, "time without a connection", Seconds, Elapsed, "of storebench's publishers"},
 	{ClientDelay, "client delay", Seconds, Histogram | Batch, "how late the timers of storebench itself ran"},
 }
 

@@ -98,7 +98,7 @@ type GC struct {
 	MaxPause float64 `json:"max_pause_seconds"`
 }
 
-// Thresholds for CPU contention; see docs/methodology.md.
+// Thresholds for CPU contention.
 const (
 	// CPUContentionLow is the share of lost CPU time below which no threshold is affected.
 	CPUContentionLow = 0.05

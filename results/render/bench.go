@@ -99,7 +99,7 @@ func (r Bench) header() (lines page.Lines) {
 			measure.Plural(r.Steps[0].Rounds, "round"), measure.Duration(r.Steps[0].Seconds), r.Since(r.Ended)))
 	}
 	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
-	lines.Add("", "CPUs = CPUs used, with * if they were the limit")
+	lines.Add("", fmt.Sprintf("CPU = use of the CPUs that the cell could use; * from %.0f%%", 100*capacity.CPUBoundShare))
 	return lines
 }
 
@@ -191,7 +191,7 @@ func benchTable(t capacity.Table) page.Part {
 	if p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean"); hasSemaphore {
 		p.Columns = append(p.Columns, "#wait")
 	}
-	p.Columns = append(p.Columns, "#CPUs")
+	p.Columns = append(p.Columns, "#CPU")
 	for _, r := range t.Rows {
 		row := append(axisCells(columns, r), percentileCells(r.Latency)[:4]...)
 		row = append(row, rateCell(r), formatOptionalMillis(r.Mean))
@@ -203,15 +203,16 @@ func benchTable(t capacity.Table) page.Part {
 	return p
 }
 
-// cpuCell formats the CPUs that a cell used, with a star if they were its limit.
+// cpuCell formats the share of its CPUs that a cell used, with a star if they were its limit.
 func cpuCell(r capacity.Row) string {
-	switch {
-	case r.CPUs == nil:
+	if r.CPUShare == nil {
 		return missing
-	case r.CPUBound:
-		return fmt.Sprintf("*%.1f", *r.CPUs)
 	}
-	return fmt.Sprintf("%.1f", *r.CPUs)
+	text := fmt.Sprintf("%.0f%%", math.Floor(100**r.CPUShare))
+	if r.CPUBound() {
+		return "*" + text
+	}
+	return text
 }
 
 func rateCell(r capacity.Row) string {
@@ -222,11 +223,8 @@ func rateCell(r capacity.Row) string {
 }
 
 func formatOptionalMillis(seconds *float64) string {
-	switch {
-	case seconds == nil:
+	if seconds == nil {
 		return missing
-	case *seconds == 0:
-		return "0"
 	}
 	return formatMillis(*seconds)
 }
@@ -263,20 +261,16 @@ func (r Bench) notes() []string {
 	return unique(append(notes, stepNotes(&r.Recording, func(step string) string { return r.cell(step).Probe })...))
 }
 
-// conclusions returns what a benchmark shows. Every number in them is in a table.
+// conclusions returns what a benchmark shows, and last the value to set.
 func (r Bench) conclusions() []string {
-	sentences := []string{r.semaphoreConclusion(), r.cpuConclusion()}
-	at := func(row capacity.Row) string {
-		if row.Latency.Incomplete > 0 {
-			return fmt.Sprint("timeouts at concurrency ", row.Concurrency)
+	sentences := []string{r.cpuConclusion(), r.semaphoreConclusion()}
+	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Semaphore > 0 }) {
+		size := capacity.RecommendedSemaphore(r.tables)
+		advice := fmt.Sprintf("Set `max_concurrent_io: %d`.", size)
+		if size == capacity.RecommendedSemaphore(nil) {
+			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: `max_concurrent_io: %d`.", size)
 		}
-		return fmt.Sprintf("%s ops/s at concurrency %d", rateCell(row), row.Concurrency)
-	}
-	for _, t := range r.tables {
-		for _, ends := range t.Scaling {
-			name := withDetail(benchTitle(t), cellName(t, ends[1], "concurrency", "semaphore"))
-			sentences = append(sentences, fmt.Sprintf("%s: %s, %s.", name, at(ends[0]), at(ends[1])))
-		}
+		sentences = append(sentences, advice)
 	}
 	return unique(sentences)
 }
@@ -306,30 +300,28 @@ func (r Bench) semaphoreConclusion() string {
 		return inconclusive + "cells of " + benchTitle(t) + " were not measured."
 	case e.Outcome == capacity.SemaphoreInconclusive:
 		return inconclusive + evidence + ", but the rounds show no repeated wait for the semaphore. " +
-			"Rerun with more `--rounds`."
+			"More `--rounds` may decide it."
 	case e.Outcome == capacity.SemaphoreMatters:
-		return fmt.Sprintf("The I/O semaphore size matters: %s. Keep `max_concurrent_io` at %d or more; "+
-			"it defaults to 4096 from nats-server 2.12.14 and 2.14.4.", evidence, e.Large.Semaphore)
+		return "The I/O semaphore size matters: " + evidence + "."
 	}
-	return fmt.Sprintf("The I/O semaphore size does not matter to a server at this concurrency. Rows may differ, "+
-		"but not by enough to delay Raft: no mean latency is both %d× as long and %s longer with %d than with %d.",
-		capacity.MinSemaphoreFactor, formatValue(capacity.MinSemaphoreDelay, measure.Seconds),
+	return fmt.Sprintf("The I/O semaphore size does not matter at this concurrency. Rows may differ, "+
+		"but not by enough to delay Raft: no mean latency is both %d× as long and %.0f ms longer with %d than with %d.",
+		capacity.MinSemaphoreFactor, 1e3*capacity.MinSemaphoreDelay,
 		e.Small.Semaphore, e.Large.Semaphore)
 }
 
-// cpuConclusion names the operations whose cells are mostly CPU-bound.
+// cpuConclusion names the operations that have a CPU-bound cell.
 func (r Bench) cpuConclusion() string {
 	var names []string
 	for _, t := range r.tables {
-		bound := slices.DeleteFunc(slices.Clone(t.Rows), func(row capacity.Row) bool { return !row.CPUBound })
-		if 2*len(bound) > len(t.Rows) {
+		if slices.ContainsFunc(t.Rows, capacity.Row.CPUBound) {
 			names = append(names, benchTitle(t))
 		}
 	}
 	if names == nil {
 		return ""
 	}
-	return "The CPUs, not the volume, limited " + page.JoinNames(names) + " (rows marked *)."
+	return "The rows marked * measure the CPUs, not the volume. They are in " + page.JoinNames(names) + "."
 }
 
 // benchCharts plots p50 and p99 (max if a cell has too few samples) against the first numeric axis that
@@ -427,7 +419,7 @@ type cellJSON struct {
 	Mean          *float64 `json:"mean"`
 	Rate          *float64 `json:"ops_per_second"`
 	SemaphoreWait *float64 `json:"semaphore_wait"`
-	CPUs          *float64 `json:"cpus"`
+	CPUShare      *float64 `json:"cpu_share"`
 	CPUBound      bool     `json:"cpu_bound"`
 }
 
@@ -436,7 +428,7 @@ func (r Bench) summary() any {
 	metrics := map[measure.Metric][]cellJSON{}
 	for _, t := range r.tables {
 		for _, c := range t.Rows {
-			cell := cellJSON{c.Probe, c.Settings, c.Latency, c.Mean, c.Rate, c.SemaphoreWait, c.CPUs, c.CPUBound}
+			cell := cellJSON{c.Probe, c.Settings, c.Latency, c.Mean, c.Rate, c.SemaphoreWait, c.CPUShare, c.CPUBound()}
 			metrics[t.Metric] = append(metrics[t.Metric], cell)
 		}
 	}
@@ -446,6 +438,7 @@ func (r Bench) summary() any {
 	}
 	return map[string]any{
 		"volume": r.Volume.Path, "metrics": metrics, "io_semaphore": semaphore,
-		"conclusions": r.conclusions(), "notes": r.notes(),
+		"max_concurrent_io": capacity.RecommendedSemaphore(r.tables),
+		"conclusions":       r.conclusions(), "notes": r.notes(),
 	}
 }

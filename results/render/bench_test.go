@@ -8,15 +8,30 @@ import (
 	"storebench/results/measure"
 )
 
-// A semaphore size is recommended only where operations queued at a smaller one.
-func TestBenchRecommendation(t *testing.T) {
-	run := matrixRun(t)
-	if got := NewBench(run).semaphoreConclusion(); !strings.Contains(got, "`max_concurrent_io` at 4096") {
-		t.Errorf("conclusion with queueing = %q, want 4096", got)
-	}
-	withSystem(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{}}, run.Rounds)
-	if got := NewBench(run).semaphoreConclusion(); strings.Contains(got, "max_concurrent_io") {
-		t.Errorf("conclusion without queueing = %q, want no recommendation", got)
+// The report ends with the value to set, which is the default unless operations queued behind that.
+func TestBenchEndsWithTheValueToSet(t *testing.T) {
+	for _, test := range []struct {
+		largest int
+		queued  bool
+		want    string
+	}{
+		{4096, true, "Keep the default of nats-server 2.12.14, 2.14.4 and later: `max_concurrent_io: 4096`."},
+		{64, true, "`max_concurrent_io: 4096`."},
+		{8192, true, "Set `max_concurrent_io: 8192`."},
+		{8192, false, "`max_concurrent_io: 4096`."},
+	} {
+		run := matrixRun(t)
+		for i, c := range run.Cells {
+			if c.Semaphore == 4096 {
+				run.Cells[i].Semaphore = test.largest
+			}
+		}
+		if !test.queued {
+			withSystem(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{}}, run.Rounds)
+		}
+		if got := strings.Join(strings.Fields(output(t, NewBench(run), "text")), " "); !strings.HasSuffix(got, test.want) {
+			t.Errorf("%+v: the report ends with %q", test, got[len(got)-100:])
+		}
 	}
 }
 
@@ -42,13 +57,14 @@ func TestBenchNotesCPUContention(t *testing.T) {
 }
 
 func TestCPUConclusion(t *testing.T) {
-	bound, free := capacity.Row{CPUBound: true}, capacity.Row{}
+	bound, free := capacity.Row{CPUShare: new(0.75)}, capacity.Row{}
 	bound.Concurrency = 1
 	got := Bench{tables: []capacity.Table{
 		{Metric: measure.BlockWrite, Rows: []capacity.Row{bound, bound, free}},
 		{Metric: measure.Fsync, Rows: []capacity.Row{bound, free, free}},
+		{Metric: measure.VoteWrite, Rows: []capacity.Row{free}},
 	}}.cpuConclusion()
-	if want := "The CPUs, not the volume, limited block write (rows marked *)."; got != want {
+	if want := "They are in block write and fsync."; !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

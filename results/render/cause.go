@@ -35,8 +35,9 @@ var fixes = map[cause.Name]string{
 	cause.FileSystem: "put the store directory on a block device with an in-kernel file system, such as ext4 or XFS",
 	cause.ThinPool: "check the pool's data and metadata usage with lvs, and extend it or run fstrim; " +
 		"if it has free space, check the kernel log (dmesg)",
-	cause.Part:    "investigate and reduce the largest component",
-	cause.Unknown: "rerun with a longer --duration, and see every measurement with --verbose",
+	cause.Part: "investigate and reduce the largest component",
+	cause.Unknown: "look for other load on the machine and the volume (top, iostat -x); if there is none, " +
+		"use a faster volume",
 }
 
 // describeCause adds the cause of a finding, its evidence and its fix. A rule keeps its own fix, unless the
@@ -194,14 +195,14 @@ func formatIOLimit(l *system.IOLimit) string {
 	}
 	add(l.Reads, measure.Comma(l.Reads)+" read IOPS")
 	add(l.Writes, measure.Comma(l.Writes)+" write IOPS")
-	add(l.ReadBytes, measure.Size(l.ReadBytes).Human()+"/s read")
-	add(l.WriteBytes, measure.Size(l.WriteBytes).Human()+"/s write")
+	add(l.ReadBytes, formatValue(float64(l.ReadBytes), measure.BytesPerSecond)+" read")
+	add(l.WriteBytes, formatValue(float64(l.WriteBytes), measure.BytesPerSecond)+" write")
 	return strings.Join(limits, ", ")
 }
 
 func semaphoreEvidence(s *cause.Stats) []string {
 	all := []string{fmt.Sprintf("%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s",
-		100*min(1, s.Waited/s.Total), s.SemaphoreSize, measure.FormatValue(s.MaxWait, measure.Seconds))}
+		100*min(1, s.Waited/s.Total), s.SemaphoreSize, formatValue(s.MaxWait, measure.Seconds))}
 	if n := s.PendingWaits; n > 0 {
 		all = append(all, measure.Comma(n)+" operations were still waiting for it when the round timed out")
 	}
@@ -236,8 +237,7 @@ func deviceEvidence(s *cause.Stats, withRates bool) []string {
 	slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(latency[b], latency[a]) })
 	for _, request := range requests {
 		if x := latency[request]; x > 0 {
-			all = append(all, fmt.Sprintf("mean device %s latency %s", request,
-				measure.FormatValue(x, measure.Seconds)))
+			all = append(all, fmt.Sprintf("mean device %s latency %s", request, formatValue(x, measure.Seconds)))
 		}
 	}
 	if withRates && s.IOPS > 0 {
@@ -327,9 +327,9 @@ func describeSign(run *results.Run, f evaluate.Finding) (all []string) {
 		return []string{"it kept up as a follower, but lost every election, in which a candidate must fsync its vote"}
 	case cause.Silence:
 		return []string{fmt.Sprintf("%s did not answer its peers for %s; it was down, cut off, hung or out of space",
-			c.Servers[0], seconds(c.Value))}
+			c.Servers[0], formatSeconds(c.Value))}
 	case cause.NoConnection:
-		return []string{"this client could not connect to any server for " + seconds(c.Value)}
+		return []string{"this client could not connect to any server for " + formatSeconds(c.Value)}
 	case cause.LateTimers:
 		return []string{"its timers ran " + seconds(c.Value) + " late on average"}
 	case cause.AckLimit:

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"storebench/internal/page/html"
 	"storebench/results"
@@ -21,8 +22,9 @@ type chart struct {
 	Data   [][]*float64    `json:"data"`
 	Stalls [][2]float64    `json:"stalls,omitempty"` // start and end x of each stall
 	Syncs  []float64       `json:"syncs,omitempty"`  // x of each dashed vertical line
-	Rounds [][2]float64    `json:"rounds,omitempty"` // the x of each round, and its start in seconds into the run
 	Load   *referenceLines `json:"load,omitempty"`
+	// InSeconds shows times in seconds instead of milliseconds.
+	InSeconds bool `json:"in_seconds,omitempty"`
 
 	caption string
 	marks   []legendMark
@@ -55,7 +57,7 @@ func (r Check) operationCharts() []chart {
 	if len(lines) == 0 {
 		return nil
 	}
-	return []chart{percentileChart(lines), timeChart(r.Run, lines, nil)}
+	return []chart{percentileChart(lines), timeChart(r.Run.Started, lines, nil)}
 }
 
 // pointsPerDecade is the resolution of a percentile curve.
@@ -128,14 +130,13 @@ func roundForJSON(x float64) *float64 {
 	return &rounded
 }
 
-// timeChart plots the max latency of each time slice. Rounds are placed side by side, without the
-// time between them. Stalls are marked, and so are the operations of syncs.
-func timeChart(run *results.Run, lines []latencySeries, syncs measure.Readings) chart {
-	axis := newTimeAxis(run, lines)
+// timeChart plots the max latency of each time slice, in seconds since origin. Stalls are marked, and so are
+// the operations of syncs.
+func timeChart(origin time.Time, lines []latencySeries, syncs measure.Readings) chart {
+	position := func(r measure.Reading) float64 { return roundToTenth(r.Start.Sub(origin).Seconds()) }
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Max latency over time", xLabel: "elapsed time",
-		formatX: func(x float64) string { return formatSeconds(axis.runTime(x)) },
-		Data:    make([][]*float64, len(lines)+1),
+		formatX: formatSeconds, Data: make([][]*float64, len(lines)+1),
 	}
 	rows := map[float64][]*float64{}
 	row := func(x float64) []*float64 {
@@ -147,7 +148,7 @@ func timeChart(run *results.Run, lines []latencySeries, syncs measure.Readings) 
 	for i, l := range lines {
 		c.Series = append(c.Series, l.label)
 		for _, r := range l.readings {
-			start := axis.position(run.Since(r.Start))
+			start := position(r)
 			row(start + r.Elapsed + roundGap) // an empty row breaks the line between two rounds
 			if r.Latency == nil {
 				continue
@@ -168,16 +169,13 @@ func timeChart(run *results.Run, lines []latencySeries, syncs measure.Readings) 
 		}
 	}
 	c.Data = downsample(c.Data, maxPoints)
-	for _, r := range axis {
-		c.Rounds = append(c.Rounds, [2]float64{r.x, r.start})
-	}
 	if c.Stalls = mergeIntervals(c.Stalls); len(c.Stalls) > 0 {
 		c.marks = append(c.marks, legendMark{"stall", "an operation took ≥ 0.5 s"})
 	}
 	for _, r := range syncs {
 		if r.Latency != nil {
 			for _, s := range r.Latency.Slices() {
-				c.Syncs = append(c.Syncs, axis.position(run.Since(r.Start))+s.Start+s.Width/2)
+				c.Syncs = append(c.Syncs, position(r)+s.Start+s.Width/2)
 			}
 		}
 	}
@@ -185,49 +183,6 @@ func timeChart(run *results.Run, lines []latencySeries, syncs measure.Readings) 
 		c.marks = append(c.marks, legendMark{"sync", "sync"})
 	}
 	return c
-}
-
-// roundPosition is the start of a round in seconds since the run began, and its position on the time axis.
-type roundPosition struct{ start, x float64 }
-
-// timeAxis places rounds side by side, in chronological order.
-type timeAxis []roundPosition
-
-func newTimeAxis(run *results.Run, lines []latencySeries) timeAxis {
-	durations := map[float64]float64{}
-	for _, l := range lines {
-		for _, r := range l.readings {
-			start := roundToTenth(run.Since(r.Start))
-			durations[start] = max(durations[start], r.Elapsed)
-		}
-	}
-	var axis timeAxis
-	x := 0.0
-	for _, start := range slices.Sorted(maps.Keys(durations)) {
-		axis = append(axis, roundPosition{start, x})
-		x = roundToTenth(x + durations[start] + 5*roundGap)
-	}
-	return axis
-}
-
-// position converts a time within a round, in seconds since the run began, to an x value.
-func (axis timeAxis) position(seconds float64) float64 {
-	for _, r := range slices.Backward(axis) {
-		if roundToTenth(seconds) >= r.start {
-			return r.x + roundToTenth(seconds) - r.start
-		}
-	}
-	return 0
-}
-
-// runTime is the inverse of position.
-func (axis timeAxis) runTime(x float64) float64 {
-	for _, r := range slices.Backward(axis) {
-		if x >= r.x {
-			return r.start + x - r.x
-		}
-	}
-	return 0
 }
 
 // roundGap is the distance in seconds from the end of a round to the break in its line. The last slice
@@ -296,9 +251,15 @@ func (c chart) table() html.Table {
 		}
 		cells := []string{c.formatX(*data[0][row])}
 		for _, column := range data[1:] {
-			cells = append(cells, formatOptional(column[row], c.Unit))
+			cell := formatOptional(column[row], c.Unit)
+			if c.InSeconds && column[row] != nil {
+				cell = formatTime(*column[row]) + " s"
+			}
+			cells = append(cells, cell)
 		}
-		cells[len(cells)-1] = formatOptional(data[len(data)-1][row], cmp.Or(c.lastUnit, c.Unit))
+		if c.lastUnit != "" {
+			cells[len(cells)-1] = formatOptional(data[len(data)-1][row], c.lastUnit)
+		}
 		t.Rows = append(t.Rows, cells)
 	}
 	return t

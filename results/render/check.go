@@ -137,10 +137,18 @@ func (r Check) operationTitle(m measure.Metric, subject string) string {
 		return withDetail(m.Title(), subject) + "*"
 	case m == measure.LastChecksum:
 		subject = "encrypted"
+	case step.Load != nil && subject == "" && r.reduced(step):
+		subject = "reduced load"
 	case step.Load != nil && len(step.Load.Streams) == 1:
 		subject = cmp.Or(subject, fmt.Sprint("R", step.Load.Streams[0].Replicas))
 	}
 	return withDetail(m.Title(), subject)
+}
+
+// reduced reports whether the test cluster of a step ran less than the workload.
+func (r Check) reduced(step results.Step) bool {
+	w := r.Run.Workload
+	return step.Load.Rate() < w.Rate() || step.Load.ConsumerCount() < w.ConsumerCount()
 }
 
 // latencyPart returns the latency table, in milliseconds.
@@ -165,9 +173,18 @@ func (r Check) latencyPart() page.Part {
 	if step := r.Run.StepOf(measure.Backlog); step.Name != "" && !step.Skipped {
 		footnotes = append(footnotes, "* Under the workload.")
 	}
-	if step := r.Run.StepOf(measure.PublishAck); step.Load != nil && !step.Skipped { // it may be less than the workload
-		footnotes = append(footnotes, fmt.Sprintf("Publish ack: 3 servers, %s, %s.",
+	if step := r.Run.StepOf(measure.PublishAck); step.Load != nil && len(r.Run.Rounds.OfStep(step.Name)) > 0 {
+		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
 			formatRate(step.Load.Rate()), measure.Plural(step.Load.ConsumerCount(), "consumer")))
+	}
+	boundsPercentile := func(t profiles.Threshold) bool {
+		return t.Metric == measure.PublishAck && t.Stat.Name != profiles.StatMax
+	}
+	if r.Run.Cluster != nil && !slices.ContainsFunc(r.Run.Thresholds, boundsPercentile) {
+		footnotes = append(footnotes, "To test a latency objective, add it: --threshold 'publish_ack.p99<50ms'.")
+	}
+	if r.Verdict.Has(evaluate.RulePlatform) {
+		p.Columns[len(p.Columns)-1] = ""
 	}
 	if n := r.Run.Concurrency; n > 1 {
 		footnotes = append(footnotes, fmt.Sprintf("Concurrency of fsync, lastChecksum and WriteFullState: %d.", n))
@@ -185,14 +202,18 @@ func (r Check) thresholdsPart() page.Part {
 	for _, f := range r.rows() {
 		if !f.Metric().Is(measure.Operation) {
 			title := symbols[outcomeLabel(f.Outcome)] + " " + withDetail(thresholdTitle(f), r.basis(f))
-			p.Rows = append(p.Rows, []string{title, formatObserved(f), formatThreshold(*f.Threshold)})
+			p.Rows = append(p.Rows, []string{title, formatObserved(f), r.bounds(f)})
 			p.RowStatus = append(p.RowStatus, f.Outcome.Status().String())
 		}
 	}
+	if h, outcome := r.space(); h != nil {
+		title := symbols[outcomeLabel(outcome)] + " free space"
+		p.Rows = append(p.Rows, []string{title, formatMeasured(*h), ">= " + formatRequired(*h)})
+		p.RowStatus = append(p.RowStatus, h.Status.String())
+	}
 	var footnotes []string
-	if rates := r.volumeRates(); rates != "" {
-		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand over that, "+
-			"with writes and reads added.")
+	if rates := r.volumeRates(); rates != "" && len(p.Rows) > 0 {
+		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
 	}
 	if seconds := r.Run.Rounds.Readings(measure.FullScan).Median(); seconds > 0 {
 		stream := "the largest stream"
@@ -206,15 +227,45 @@ func (r Check) thresholdsPart() page.Part {
 	return p
 }
 
+// bounds returns the strictest threshold on the statistic of f, and the one that fails the run if that is another.
+func (r Check) bounds(f evaluate.Finding) string {
+	var warn, fail *profiles.Threshold
+	for _, other := range r.Verdict.Findings {
+		switch t := other.Threshold; {
+		case statisticOf(other) != statisticOf(f):
+		case t.Level == profiles.LevelWarn:
+			warn = t
+		default:
+			fail = t
+		}
+	}
+	if warn == nil || fail == nil || !fail.Passes(warn.Value) {
+		return formatThreshold(*cmp.Or(fail, warn))
+	}
+	return withDetail(formatThreshold(*warn), "fail: "+formatBound(fail.Metric, fail.Value, fail.BaseUnit()))
+}
+
+// space compares the free space with the size of the store. It returns nil if either is unknown.
+func (r Check) space() (*evaluate.Headroom, evaluate.Outcome) {
+	i := slices.IndexFunc(r.Verdict.Resources, func(h evaluate.Headroom) bool { return h.Resource == evaluate.FreeSpace })
+	switch {
+	case i < 0:
+		return nil, ""
+	case r.Verdict.Has(evaluate.RuleSpace):
+		return &r.Verdict.Resources[i], evaluate.Failed
+	}
+	return &r.Verdict.Resources[i], evaluate.Passed
+}
+
 // basis returns what sets a start-up time, or "" for any other finding.
 func (r Check) basis(f evaluate.Finding) string {
 	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
 	case s.Seconds == 0:
 		return ""
 	case s.CPUBound():
-		return "set by the CPUs"
+		return "CPU-bound"
 	}
-	return "set by the volume"
+	return "disk-bound"
 }
 
 // volumeRates returns the capacity that was measured, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read".
@@ -241,11 +292,13 @@ func (r Check) volumeRates() string {
 	return strings.Join(rates, ", ")
 }
 
-// detailParts returns the reasons for each problem and each threshold, and the measurements that the tables
+// detailParts returns the reasons for each problem, all thresholds, and the measurements that the tables
 // of the summary do not have. atLoad, which may be empty, ends the title of those.
 func (r Check) detailParts(atLoad string) (parts []page.Part) {
+	shown := map[[2]string]bool{} // a statistic that fails has also missed its warning threshold
 	for _, f := range r.Verdict.Problems() {
-		if f.Outcome != evaluate.NotMeasured {
+		if f.Outcome != evaluate.NotMeasured && !shown[statisticOf(f)] {
+			shown[statisticOf(f)] = f.Threshold != nil
 			d := describe(r.Run, f)
 			title := strings.ToUpper(outcomeLabel(f.Outcome)) + " " + d.title
 			parts = append(parts, page.Part{Status: f.Outcome.Status().String(), Title: title, Lines: d.lines()})
@@ -261,24 +314,19 @@ func (r Check) detailParts(atLoad string) (parts []page.Part) {
 		}
 		return m.Is(measure.Operation) || r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
 	})
-	return folded(append(parts, r.reasonsPart(), others,
+	return folded(append(parts, r.allThresholdsPart(), others,
 		page.BulletList("Not tested", caveats(r.Run)...),
 		page.Part{Title: "Environment", Lines: environment(r.Run)})...)
 }
 
-// reasonsPart lists every threshold with what a miss means, and where its bound comes from.
-func (r Check) reasonsPart() page.Part {
-	p := page.Part{Title: "Thresholds"}
+// allThresholdsPart lists every threshold by its level.
+func (r Check) allThresholdsPart() page.Part {
+	byLevel := map[profiles.Level][]string{}
 	for _, t := range r.Run.Thresholds {
-		verb := "Fails"
-		if t.Level == profiles.LevelWarn {
-			verb = "Warns"
-		}
-		text := fmt.Sprintf("%s unless `%s`", verb, t)
-		if r.Run.StepOf(t.Metric).Skipped {
-			text += " (skipped)"
-		}
-		p.Lines.Add("", strings.TrimSpace(text+". "+t.Why+" "+t.Source))
+		byLevel[t.Level] = append(byLevel[t.Level], strings.ReplaceAll(t.String(), " ", ""))
 	}
+	p := page.Part{Title: "Thresholds"}
+	p.Lines.Add("fails unless", strings.Join(byLevel[profiles.LevelFail], ", "))
+	p.Lines.Add("warns unless", strings.Join(byLevel[profiles.LevelWarn], ", "))
 	return p
 }

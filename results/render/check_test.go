@@ -93,6 +93,7 @@ func TestRecordedRuns(t *testing.T) {
 func checkEachMetricOnce(t *testing.T, r Check) {
 	t.Helper()
 	text := outputWith(t, r, "text", Options{Detail: Full})
+	text = regexp.MustCompile(`(?s)\nBaseline of .*?\n\n`).ReplaceAllString(text, "\n") // it has the changes
 	for _, m := range r.Run.Rounds.Metrics() {
 		for _, subject := range r.Run.Rounds.Readings(m).Subjects() {
 			title := withDetail(m.Title(), subject)
@@ -107,7 +108,7 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 			if r.Run.Cluster != nil && slices.Contains(serverMetrics, m) {
 				names += "|. " + regexp.QuoteMeta(subject)
 			}
-			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \(set by .*\))?  +`+result).FindAllString(text, -1)); n != 1 {
+			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \(\w+-bound\))?  +`+result).FindAllString(text, -1)); n != 1 {
 				t.Errorf("%d rows have %s, want 1:\n%s", n, withDetail(string(m), subject), text)
 			}
 		}
@@ -215,5 +216,39 @@ func TestOnlySoakHasTimeline(t *testing.T) {
 		if got := strings.Contains(output(t, NewCheck(run), "markdown"), "Results over time"); got != soak {
 			t.Errorf("soak %v: has a timeline = %v", soak, got)
 		}
+	}
+}
+
+// On another system than Linux, a check has its latencies and one line in place of a verdict, however it did.
+func TestNoVerdictWithoutLinux(t *testing.T) {
+	for _, run := range []*results.Run{workloadRun(t), failRun(t)} {
+		run.Host.OS = "darwin"
+		r := NewCheck(run)
+		text := output(t, r, "text")
+		checkWidth(t, text)
+		checkContains(t, text, "LATENCY", "fsync")
+		const want = "\n\nINCONCLUSIVE  No verdict: storebench measures cold reads and IOPS only on Linux.\n"
+		if r.Verdict.Status != results.Inconclusive || !strings.HasSuffix(text, want) || strings.ContainsAny(text, "✓✗") {
+			t.Errorf("verdict %s:\n%s", r.Verdict.Status, text)
+		}
+	}
+	hung := hungRun(t)
+	if hung.Host.OS = "windows"; NewCheck(hung).Verdict.Status != results.Fail {
+		t.Error("a hang must fail on every system")
+	}
+}
+
+// The row, the headroom and the cause of a miss agree on its bounds.
+func TestRowHasBothLevels(t *testing.T) {
+	text := output(t, NewCheck(runtest.ReadFile(t, "../../docs/samples/slow.json.zst").Check), "text")
+	checkContains(t, strings.Join(strings.Fields(text), " "),
+		"< 100% (fail: 150%)", "warnings start at 100%", "(threshold < 150%)")
+}
+
+func TestFreeSpaceHasARow(t *testing.T) {
+	for stored, want := range map[measure.Size]string{1 << 20: "✓ free space", 1 << 50: "✗ free space"} {
+		run := workloadRun(t)
+		run.Workload.Streams[0].Stored = stored
+		checkContains(t, output(t, NewCheck(run), "text"), want)
 	}
 }

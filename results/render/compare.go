@@ -114,15 +114,26 @@ func (r Check) baselineParts() []page.Part {
 		Differences: b.Differences,
 	}}
 	changes := c.changeTable()
-	changes.Title, changes.Text = "Baseline of "+b.Started.Format(time.DateOnly), c.conclusion()
+	if changes.Title = "Baseline of " + b.Started.Format(time.DateOnly); b.Status == results.Pass {
+		changes.Text = c.conclusion() // the verdict explains any other outcome
+	}
 	return []page.Part{changes, c.warnings()}
 }
 
 // describeChange returns a text such as "fsync.p50 is 3 ms, was 1 ms (3.00×)".
 func describeChange(name string, x results.Change) string {
-	now, before := formatValue(x.New.Median, x.Unit), formatValue(x.Base.Median, x.Unit)
+	before, now := formatMedians(x)
 	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatRatio(x.Ratio))
 }
+
+func formatMedians(x results.Change) (before, now string) {
+	metric, _, _ := strings.Cut(x.ID, ".")
+	format := func(s results.Sample) string { return formatMetric(measure.Metric(metric), s.Median, x.Unit) }
+	return format(x.Base), format(x.New)
+}
+
+// moreRuns is the advice for a comparison with too much noise.
+const moreRuns = "save three or more runs per side, and pass them to storebench compare"
 
 // warnings lists the caveats of a comparison.
 func (c Comparison) warnings() page.Part {
@@ -263,7 +274,7 @@ func candidateProblem(c *compare.Candidate) string {
 func (c Comparison) changeTable() page.Part {
 	p := page.Part{
 		Title:        "Changes",
-		Columns:      []string{"metric", "#" + c.Reference, "#new", "#change", "#detectable", "outcome"},
+		Columns:      []string{"metric", "#" + c.Reference, "#new", "#change", "#noise", "outcome"},
 		KeepTogether: true,
 	}
 	for _, x := range c.Changes {
@@ -274,22 +285,24 @@ func (c Comparison) changeTable() page.Part {
 		if status == results.Fail.String() {
 			outcome = "regression"
 		}
-		p.Rows = append(p.Rows, []string{
-			c.changeName(x), formatValue(x.Base.Median, x.Unit), formatValue(x.New.Median, x.Unit),
-			formatRatio(x.Ratio), formatDetectable(x), outcome,
-		})
+		before, now := formatMedians(x)
+		p.Rows = append(p.Rows, []string{c.changeName(x), before, now, formatRatio(x.Ratio), formatNoise(x), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = "detectable: the smallest slowdown that these runs can tell from noise"
+	p.Rest = "noise: the changes that these runs cannot tell from chance"
 	return p
 }
 
-// formatDetectable formats the smallest detectable change, rounded up.
-func formatDetectable(x results.Change) string {
+// formatNoise formats the range of changes that are within the noise, such as "-9% to +10%".
+func formatNoise(x results.Change) string {
 	if x.Detectable == nil {
 		return missing
 	}
-	return fmt.Sprintf("%.0f%%", math.Ceil(100**x.Detectable-1e-6))
+	factor := 1 + *x.Detectable
+	if x.Unit != measure.Seconds { // a rate, of which Detectable is a decrease
+		factor = 1 / (1 - *x.Detectable)
+	}
+	return formatRatio(new(1/factor)) + " to " + formatRatio(&factor)
 }
 
 // changeName names the metric of a change, and its candidate if several were tested.
@@ -406,7 +419,7 @@ func (c Comparison) changeConclusion() string {
 		return "A candidate has a failure outside the compared metrics"
 	case len(undecided) > 0:
 		return "Possible regression " + over + ": " + list(undecided) +
-			". Noise or CPU contention can explain it: rerun, or compare three runs per side"
+			". Noise or CPU contention can explain it: " + moreRuns
 	case *c.Status != results.Pass:
 		return "No regression " + over + " was measured, but a run is incomplete"
 	}
@@ -417,8 +430,8 @@ func (c Comparison) changeConclusion() string {
 		}
 	}
 	if names = unique(names); len(names) > 0 {
-		return "No regression " + over + " was detected, but these runs could have missed one in " +
-			page.JoinNames(names)
+		return "No regression " + over + " was detected, but noise could hide one in " +
+			page.JoinNames(names) + ". To see smaller changes, " + moreRuns
 	}
 	return "No regression " + over
 }

@@ -119,7 +119,7 @@ func sparkline(round measure.Reading) string {
 		level := int(slices.Max(values) / peak * float64(len(levels)))
 		line = append(line, levels[min(max(level, 0), len(levels)-1)])
 	}
-	return string(line) + " over " + formatValue(round.Series.Interval*float64(len(series)), measure.Seconds)
+	return string(line) + " over " + formatSeconds(round.Series.Interval*float64(len(series)))
 }
 
 // stackChart stacks the largest factors from the bottom up, and the remainder on top.

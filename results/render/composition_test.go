@@ -51,7 +51,7 @@ func TestCompositionTable(t *testing.T) {
 // The breakdown needs no -v.
 func TestCompositionInReports(t *testing.T) {
 	for format, overTime := range map[string]string{
-		"text": "▁▅█ over 1.50 s", "markdown": "▁▅█ over 1.50 s", "html": "Memory (leader) over time, by factor",
+		"text": "▁▅█ over 1.5 s", "markdown": "▁▅█ over 1.5 s", "html": "Memory (leader) over time, by factor",
 	} {
 		checkContains(t, output(t, NewCheck(catchupRun(t)), format), "Held by buffers", "1,180", overTime)
 	}
@@ -67,7 +67,7 @@ func TestStackChart(t *testing.T) {
 	if err != nil || string(got) != want {
 		t.Errorf("chart JSON = %s, %v\nwant %s", got, err, want)
 	}
-	if got, want := sparkline(column), "█▇ over 2.00 s"; got != want {
+	if got, want := sparkline(column), "█▇ over 2.0 s"; got != want {
 		t.Errorf("sparkline() = %q, want %q", got, want)
 	}
 }

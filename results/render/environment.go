@@ -28,7 +28,7 @@ func (r Check) header() (lines page.Lines) {
 	lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability))
 	lines = append(lines, workloadLines(run.Workload)...)
 	lines.Add("Server", server)
-	lines.Add("Demand", describeDemand(r.Verdict.Demand))
+	lines.Add("Demand", describeDemand(r.Verdict.Demand, run.Workload))
 	return lines
 }
 

@@ -48,14 +48,33 @@ func describe(run *results.Run, f evaluate.Finding) description {
 	if f.Cause != nil {
 		d.describeCause(run)
 	}
-	switch {
-	case f.Outcome == evaluate.Passed, f.Outcome == evaluate.Skipped, d.fix != "":
-	case f.Reason == evaluate.TooFewSamples:
-		d.fix = "rerun with a longer --duration"
-	default:
-		d.fix = "rerun; if it stays inconclusive, see the reasons with --verbose"
+	if d.fix == "" && f.Threshold != nil {
+		d.fix = undecidedFix(run, f)
 	}
 	return d
+}
+
+// undecidedFix returns what would let a run decide a threshold, or "" if it passed or was skipped.
+func undecidedFix(run *results.Run, f evaluate.Finding) string {
+	lacksRounds := f.Outcome == evaluate.NotMeasured || f.Reason == evaluate.MissingRounds
+	switch {
+	case f.Outcome == evaluate.Passed, f.Outcome == evaluate.Skipped:
+		return ""
+	case run.StoppedEarly && (lacksRounds || f.Reason == evaluate.TooFewSamples):
+		return "use --fail-fast=false"
+	case f.Reason == evaluate.NoDemand:
+		return "use a profile with the workload step, and do not skip it"
+	case f.Reason == evaluate.TooFewSamples, f.Reason == evaluate.Unfinished,
+		lacksRounds && run.HasIncident(results.OutOfTime):
+		return "use a longer --duration"
+	case f.Reason == evaluate.GeneratorLimited:
+		return "use a machine with faster or more CPUs"
+	case f.Reason == evaluate.WarmCache:
+		return fixes[cause.FileSystem]
+	case f.Reason == evaluate.Hung:
+		return incidentTexts[results.Stalled].fix
+	}
+	return "see why its step did not finish, with --verbose"
 }
 
 // withValue returns the title, with the value and the threshold if the finding has them.
@@ -76,7 +95,7 @@ func (d description) because(limit int) string {
 func (d description) summary() string {
 	what, why := d.withValue(), d.because(2)
 	switch {
-	case d.AboutDurability(): // the reason may begin with the name of a file system, which must keep its case
+	case d.AboutDurability(), d.Rule == evaluate.RuleBaseline: // the reason begins with a name, which keeps its case
 		return what + ": " + d.reasons[0]
 	case d.Incident != nil && why != "":
 		what += " " + d.reasons[0] // when it happened
@@ -103,6 +122,9 @@ func (d description) lines() (lines page.Lines) {
 	lines.Add("Log", d.Missed.Log(maxListed)...)
 	lines.Add("Impact", d.impact)
 	lines.Add("Fix", d.fix)
+	if d.Threshold != nil {
+		lines.Add("Basis", d.Threshold.Source)
+	}
 	return lines
 }
 
@@ -145,10 +167,7 @@ func formatObserved(f evaluate.Finding) string {
 	if f.Value == nil {
 		return missing
 	}
-	value := formatValue(*f.Value, f.Threshold.BaseUnit())
-	if inMinutes(*f.Threshold) {
-		value = formatLongTime(*f.Value)
-	}
+	value := formatMetric(f.Metric(), *f.Value, f.Threshold.BaseUnit())
 	switch {
 	case f.AtLeast && f.Metric().Is(measure.Share):
 		return "< " + value
@@ -158,18 +177,9 @@ func formatObserved(f evaluate.Finding) string {
 	return value
 }
 
-// inMinutes reports whether a threshold is so long a time that it is shown in minutes.
-func inMinutes(t profiles.Threshold) bool { return t.BaseUnit() == measure.Seconds && t.Value >= 120 }
-
 // formatThreshold formats the bound of a threshold, such as "< 4 s".
 func formatThreshold(t profiles.Threshold) string {
-	switch {
-	case inMinutes(t):
-		return fmt.Sprintf("%s %s min", t.Op, formatCount(t.Value/60))
-	case t.BaseUnit() == measure.BytesPerSecond:
-		return fmt.Sprintf("%s %s MB/s", t.Op, formatCount(t.Value/1e6))
-	}
-	return fmt.Sprintf("%s %s", t.Op, measure.FormatValue(t.Value, t.BaseUnit()))
+	return fmt.Sprintf("%s %s", t.Op, formatBound(t.Metric, t.Value, t.BaseUnit()))
 }
 
 // thresholdReasons says why a threshold has its outcome.
@@ -259,6 +269,9 @@ func (d *description) describeRule(run *results.Run) {
 	const durableFix = "use ext4 or XFS with default mount options on a persistent block device"
 	var reason string
 	switch d.Rule {
+	case evaluate.RulePlatform:
+		d.title, d.impact, d.fix = "A verdict needs Linux", "the volume is not qualified", "run the check on Linux"
+		reason = "on " + run.Host.OS + ", storebench measures neither cold reads nor IOPS"
 	case evaluate.RuleDurable:
 		d.title, d.fix, reason = "The volume is not durable", durableFix, withSource(run.Volume.Durability)
 		d.impact = "acknowledged messages, votes and terms can be lost on power loss or reboot"
@@ -276,7 +289,7 @@ func (d *description) describeRule(run *results.Run) {
 		d.impact = "JetStream rejects messages at max_file_store, which is 75% of the free space by default"
 	case evaluate.RuleFullRate:
 		limit := run.StepOf(measure.Backlog).LimitedBy
-		d.title, d.fix = withDetail("No stream ran at its full rate", d.Subject), "rerun with more "+string(limit)
+		d.title, d.fix = withDetail("No stream ran at its full rate", d.Subject), limitFixes[limit]
 		reason = fmt.Sprintf("one stream ran at %.2g%% of its rate, limited by %s, and its messages wait for fsync",
 			100**d.Value, limitNames[limit])
 		d.impact = "the stream may not keep up, because it makes one fsync at a time"
@@ -285,12 +298,11 @@ func (d *description) describeRule(run *results.Run) {
 		if d.Outcome == evaluate.Failed {
 			d.title, d.impact = "The "+target(run)+" is slower than the baseline", "it has less capacity than before"
 		}
-		d.fix = "rerun to see whether the change repeats; if it is expected, use this run as the new baseline"
-		reason = baselineReason(cmp.Or(run.Baseline, &results.Baseline{}))
+		reason, d.fix = baselineReason(cmp.Or(run.Baseline, &results.Baseline{}))
 	case evaluate.RuleRecommended:
 		d.title, d.impact = "No load is recommended", "the capacity of the volume is unknown"
 		reason = "no trial passed, the trials contradict each other, or the search ended early"
-		d.fix = "see the trials and the notes for the reason, and rerun on an idle machine"
+		d.fix = "see the line on the capacity, the trials and the notes"
 	}
 	d.reasons = []string{reason}
 }
@@ -339,7 +351,7 @@ func (d *description) describeSlowdown(run *results.Run) {
 	d.fix = "use a volume whose baseline performance is sufficient without burst credits"
 	d.reasons = []string{fmt.Sprintf("the median latency of %s rose from %s to %s at %s, %s into the run, "+
 		"and did not recover",
-		s.Metric.Title(), measure.FormatValue(s.Before, measure.Seconds), measure.FormatValue(s.After, measure.Seconds),
+		s.Metric.Title(), formatValue(s.Before, measure.Seconds), formatValue(s.After, measure.Seconds),
 		clock(run, s.At), measure.Duration(s.At).Truncate(time.Second))}
 	if t := s.Traffic; t != nil {
 		d.reasons = append(d.reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: "+
@@ -404,7 +416,8 @@ var incidentTexts = map[results.IncidentKind]incidentText{
 	},
 	results.Aborted: {
 		"A round timed out",
-		"operations or the server shutdown exceeded the timeout of the round, so their latency is unknown", "",
+		"operations or the server shutdown exceeded the timeout of the round, so their latency is unknown",
+		"use a faster volume, or a lighter workload",
 	},
 	results.SlowOperation: {
 		"I/O stall outside the measurements",
@@ -445,19 +458,22 @@ func (d *description) describeIncident(run *results.Run) {
 	}
 }
 
-// baselineReason says why the comparison with a baseline did not pass.
-func baselineReason(b *results.Baseline) string {
+// baselineReason says why the comparison with a baseline did not pass, and what to do.
+func baselineReason(b *results.Baseline) (reason, fix string) {
+	const sameSteps = "compare two runs that completed the same steps"
 	var items []string
 	for _, x := range changesWith(b.Changes, b.Status) {
 		items = append(items, describeChange(x.Name, x))
 	}
 	switch {
+	case items != nil && b.Status == results.Fail:
+		return strings.Join(items, "; "), "find out what changed; if it is intended, use this run as the new baseline"
 	case items != nil:
-		return "changed: " + strings.Join(items, "; ")
+		return strings.Join(items, "; ") + ", which noise or CPU contention can explain", moreRuns
 	case b.Unmatched != nil:
-		return "measured in only one of the two runs: " + strings.Join(b.Unmatched, ", ")
+		return "measured in only one of the two runs: " + strings.Join(b.Unmatched, ", "), sameSteps
 	}
-	return "one of the two runs skipped or did not finish a step"
+	return "one of the two runs skipped or did not finish a step", sameSteps
 }
 
 // changesWith returns the changes that have a status at the regression gate.

@@ -82,7 +82,7 @@ func TestDescribe(t *testing.T) {
 			"90% of the latency was spent waiting for a semaphore of 4 … max_concurrent_io", ""},
 		{"memory pressure", []change{slowFsync(measure.SystemStats{Pressure: &measure.Pressure{Memory: .5}})},
 			"waited for memory 50% … free memory", ""},
-		{"no statistics", []change{slowFsync(measure.SystemStats{})}, "neither PSI nor … longer --duration", ""},
+		{"no statistics", []change{slowFsync(measure.SystemStats{})}, "neither PSI nor … other load", ""},
 		{"too few samples", []change{measured("fsync.p99 < 10ms", round(measure.Fsync, 0, ms, ms, 60))},
 			"p99 needs 100 samples, got 60 … longer --duration", ""},
 		{"CPU quota",
@@ -90,7 +90,7 @@ func TestDescribe(t *testing.T) {
 			"give this run at least 1.2 CPUs; its CPU quota is 0.5", ""},
 		{"CPU steal", []change{quota, slowFsync(measure.SystemStats{CPU: &measure.CPU{Steal: .5, Throttled: .01}})},
 			"steal time was 50% … idle machine", "quota"},
-		{"throughput limit", []change{ioLimit(system.IOLimit{WriteBytes: 1 << 20})}, "1.0 MiB/s write … io.max", ""},
+		{"throughput limit", []change{ioLimit(system.IOLimit{WriteBytes: 1 << 20})}, "1.05 MB/s write … io.max", ""},
 		{"IOPS limit", []change{ioLimit(system.IOLimit{Writes: 50})}, "50 write IOPS … io.max", ""},
 		{"hang under a limit", []change{ioLimit(system.IOLimit{Writes: 50}), incident(results.Stalled, "timed out")},
 			"I/O hang … io.max", "dmesg"},
@@ -180,8 +180,8 @@ func TestWarningOfRoundIsQuoted(t *testing.T) {
 // A slow start names the setting that would allow it, and what sets its time.
 func TestSlowStartup(t *testing.T) {
 	for cached, want := range map[float64][]string{
-		100:  {"(set by the volume)", "failureThreshold to at least 240", "duplicate_window", "more read throughput"},
-		1100: {"(set by the CPUs)", "CPU speed", "18.3 min", "a faster volume is not enough"},
+		100:  {"(disk-bound)", "failureThreshold to at least 240", "duplicate_window", "more read throughput"},
+		1100: {"(CPU-bound)", "CPU speed", "1,100 s (18 min)", "a faster volume is not enough"},
 	} {
 		run := passRun(t)
 		addStartup(t, run, 1200, cached)
@@ -193,7 +193,7 @@ func TestSlowStartup(t *testing.T) {
 func TestFullScan(t *testing.T) {
 	for stored, want := range map[measure.Size]string{
 		0:    "lagging or replaying consumers, start-up after a crash and full scans (use --stored)",
-		90e9: "A full scan of the largest stream takes 14 min",
+		90e9: "A full scan of the largest stream takes 840 s (14 min)",
 	} {
 		run := workloadRun(t)
 		if run.Workload.Streams[0].Stored = stored; stored > 0 {

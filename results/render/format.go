@@ -16,17 +16,21 @@ import (
 // missing is the placeholder for a value that was not measured or has too few samples.
 const missing = "-"
 
-// formatMillis formats a latency given in seconds as milliseconds without a unit: three significant
-// digits from 1 ms up, two below.
-func formatMillis(seconds float64) string {
-	ms := seconds * 1e3
+// formatMillis formats a latency given in seconds as milliseconds without a unit.
+func formatMillis(seconds float64) string { return formatTime(seconds * 1e3) }
+
+// formatTime formats a time without its unit: three significant digits from 1 up, and two below.
+func formatTime(x float64) string {
+	if x == 0 {
+		return "0"
+	}
 	decimals := 3
 	for _, from := range []float64{0.0995, 9.995, 99.95} {
-		if ms >= from {
+		if x >= from {
 			decimals--
 		}
 	}
-	return strconv.FormatFloat(ms, 'f', decimals, 64)
+	return strconv.FormatFloat(x, 'f', decimals, 64)
 }
 
 // percentileCells returns p50, p99, p99.9 and max in milliseconds, and the sample count.
@@ -43,15 +47,34 @@ func percentileCells(p measure.Percentiles) []string {
 	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), measure.Comma(p.Count)}
 }
 
-// formatValue formats x with its unit. NaN and infinity are shown as missing.
+// formatValue formats x with its unit, which is ms for a time. NaN and infinity are shown as missing.
 func formatValue(x float64, unit measure.Unit) string {
 	switch {
 	case math.IsNaN(x) || math.IsInf(x, 0):
 		return missing
-	case unit == measure.BytesPerSecond: // decimal, as in data sheets and thresholds
-		return measure.Number(x/1e6) + " MB/s"
+	case unit == measure.Seconds:
+		return formatMillis(x) + " ms"
 	}
 	return measure.FormatFixed(x, unit)
+}
+
+// formatMetric is formatValue for a value of m, which has the same unit in every report.
+func formatMetric(m measure.Metric, x float64, unit measure.Unit) string {
+	if unit == measure.Seconds && m.Is(measure.Elapsed) && measure.Finite(x) != nil {
+		return formatTime(x) + " s"
+	}
+	return formatValue(x, unit)
+}
+
+// formatBound is formatMetric for the bound of a threshold, without trailing zeros.
+func formatBound(m measure.Metric, x float64, unit measure.Unit) string {
+	switch {
+	case unit != measure.Seconds:
+		return measure.FormatValue(x, unit)
+	case m.Is(measure.Elapsed):
+		return fmt.Sprintf("%.9g s", x)
+	}
+	return fmt.Sprintf("%.9g ms", x*1e3)
 }
 
 // formatOptional is formatValue for a value that may be unknown.
@@ -64,15 +87,16 @@ func formatOptional(x *float64, unit measure.Unit) string {
 
 func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
-// formatLongTime formats a time that may take from milliseconds to hours.
+// formatLongTime formats a duration in seconds, and repeats a long one in minutes or hours.
 func formatLongTime(seconds float64) string {
+	text := formatCount(seconds) + " s"
 	switch {
 	case seconds >= 2*3600:
-		return formatCount(seconds/3600) + " h"
-	case seconds >= 60:
-		return formatCount(seconds/60) + " min"
+		return withDetail(text, formatCount(measure.RoundSignificant(seconds/3600, 2))+" h")
+	case seconds >= 120:
+		return withDetail(text, fmt.Sprintf("%.0f min", seconds/60))
 	}
-	return formatValue(seconds, measure.Seconds)
+	return text
 }
 
 func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }

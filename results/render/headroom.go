@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/profiles/workload"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
@@ -17,35 +18,41 @@ var resourceNames = map[measure.Metric]string{
 	measure.Startup: "start-up time", measure.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
 }
 
-// describeHeadroom returns a text such as "3× headroom: restart time is 1.67 s, and must be under 5 s".
+// describeHeadroom returns a text such as "3× headroom: restart time is 1.67 s, and warnings start at 5 s".
 func describeHeadroom(h *evaluate.Headroom) string {
 	if h == nil {
 		return ""
 	}
 	lead := withDetail(formatFactor(h.Ratio)+" headroom", h.Subject)
-	required, measured := formatResource(*h, h.Required), formatMeasured(*h)
+	required, measured, misses := formatRequired(*h), formatMeasured(*h), "warnings"
+	if h.Limit == h.Ratio {
+		misses = "failures"
+	}
 	switch {
 	case h.IsTime():
-		return fmt.Sprintf("%s: %s is %s, and must be under %s", lead, resourceNames[h.Resource], measured, required)
+		return fmt.Sprintf("%s: %s is %s, and %s start at %s", lead, resourceNames[h.Resource], measured, misses, required)
 	case h.Resource == evaluate.FreeSpace:
-		return fmt.Sprintf("%s: requires %s, volume has %s free", lead, required, measured)
+		return fmt.Sprintf("%s: the workload needs %s, and the volume has %s free", lead, required, measured)
 	case h.Unit == measure.Ratio:
-		return fmt.Sprintf("%s: the workload uses %s of the volume's %s, and passes up to %s",
-			lead, measured, resourceNames[h.Resource], required)
+		return fmt.Sprintf("%s: the workload uses %s of the volume's %s, and %s start at %s",
+			lead, measured, resourceNames[h.Resource], misses, required)
 	}
-	return fmt.Sprintf("%s: requires %s, volume delivers %s", lead, required, measured)
+	return fmt.Sprintf("%s: the workload needs %s, and the volume delivers %s", lead, required, measured)
 }
 
-// describeDemand returns a text such as "442 IOPS, 3.2 MB/s written, 1.1 MB/s read, 8 fsync/s", or "" if d is nil.
-func describeDemand(d *evaluate.Demand) string {
+// describeDemand returns a text such as "442 IOPS, 3.2 MB/s written, 1.1 MB/s read", or "" if d is nil. It has
+// the fsyncs only if the messages of w wait for them: the others are too rare to be counted in one run.
+func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 	if d == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%s IOPS, %s written, %s read, %s fsync/s", formatCount(d.WriteIOPS+d.ReadIOPS),
-		formatValue(d.WriteThroughput, measure.BytesPerSecond), formatValue(d.ReadThroughput, measure.BytesPerSecond),
-		formatCount(d.Fsyncs))
+	text := fmt.Sprintf("%s IOPS, %s written, %s read", formatCount(d.WriteIOPS+d.ReadIOPS),
+		formatValue(d.WriteThroughput, measure.BytesPerSecond), formatValue(d.ReadThroughput, measure.BytesPerSecond))
+	if w.WaitsForFsync() || w.SerialFsyncs() > 0 {
+		text += ", " + formatCount(d.Fsyncs) + " fsync/s"
+	}
 	if d.Fraction < 1 {
-		text += fmt.Sprintf(", scaled up from %.2g%% of the workload, limited by %s",
+		text += fmt.Sprintf(" (%.2g%% of the workload ran and was scaled up, limited by %s)",
 			100*d.Fraction, limitNames[d.LimitedBy])
 	}
 	return text
@@ -57,29 +64,32 @@ var limitNames = map[measure.Resource]string{
 	measure.ResourceSpace: "free space", measure.ResourceSetupTime: "the setup time",
 }
 
-// formatResource formats an amount of the resource of h, in one unit whatever its size.
-func formatResource(h evaluate.Headroom, x float64) string {
-	switch {
-	case h.Resource == measure.BlockWrite:
-		return formatCount(x*1e3) + " ms"
-	case h.Resource == measure.Startup, h.Resource == measure.CrashRecovery:
-		return formatLongTime(x)
-	case h.IsTime():
-		return formatCount(x) + " s"
-	case h.Resource == measure.PublishRate:
-		return formatRate(x)
+// limitFixes has what lets more of a workload run, for each of limitNames.
+var limitFixes = map[measure.Resource]string{
+	measure.ResourceCPUs: "use a machine with more CPUs", measure.ResourceMemory: "use a machine with more memory",
+	measure.ResourceSpace: "use a volume with more free space", measure.ResourceSetupTime: "check fewer consumers",
+}
+
+// formatRequired formats what the resource of h needs to pass.
+func formatRequired(h evaluate.Headroom) string {
+	if h.Resource == measure.PublishRate {
+		return formatRate(h.Required)
 	}
-	return formatValue(x, h.Unit)
+	return formatBound(h.Resource, h.Required, h.Unit)
 }
 
 func formatMeasured(h evaluate.Headroom) string {
+	value := formatMetric(h.Resource, h.Measured, h.Unit)
+	if h.Resource == measure.PublishRate {
+		value = formatRate(h.Measured)
+	}
 	switch {
 	case h.AtLeast && h.Unit == measure.Ratio:
-		return "at most " + formatResource(h, h.Measured)
+		return "at most " + value
 	case h.AtLeast:
-		return "at least " + formatResource(h, h.Measured)
+		return "at least " + value
 	}
-	return formatResource(h, h.Measured)
+	return value
 }
 
 // headroomPart compares the required and the measured value of each resource.
@@ -89,7 +99,7 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		KeepTogether: true,
 	}
 	for _, h := range v.Resources {
-		required, ratio, limit := formatResource(h, h.Required), formatFactor(h.Ratio), missing
+		required, ratio, limit := formatRequired(h), formatFactor(h.Ratio), missing
 		if h.IsTime() || h.Unit == measure.Ratio {
 			required = "< " + required
 		}

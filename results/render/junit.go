@@ -30,6 +30,12 @@ func (r Check) writeJUnit(w io.Writer, o Options) error {
 		suite.ID, suite.Time = len(suites.Suites), junitTime(seconds)
 		suites.AddSuite(suite)
 	}
+	if b := run.Baseline; b != nil && b.Status == results.Pass { // any other outcome is a finding
+		suite := r.newJUnitSuite("baseline")
+		suite.ID, suite.Time = len(suites.Suites), "0"
+		suite.AddTestcase(junitStatusCase(class, "no regression from the baseline", b.Status, "", o))
+		suites.AddSuite(suite)
+	}
 	// A run may not pass although no test case fails.
 	status := r.Verdict.Status
 	if status > results.Warn && suites.Failures+suites.Errors == 0 || status == results.Incomplete {

@@ -33,16 +33,19 @@ func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(measure.Met
 
 // measurementCells returns p50, p99, max and the number of samples.
 func measurementCells(m measure.Metric, readings measure.Readings) []string {
+	format := func(x float64) string { return formatMetric(m, x, m.Unit()) }
 	if values := readings.Values(); len(values) > 0 {
-		median, peak := formatValue(measure.Median(values), m.Unit()), formatValue(slices.Max(values), m.Unit())
-		return []string{median, "", peak, measure.Comma(int64(len(values)))}
+		return []string{format(measure.Median(values)), "", format(slices.Max(values)), measure.Comma(int64(len(values)))}
 	}
 	p := readings.Percentiles()
 	cell := func(x *float64, q float64) string {
-		if x != nil && p.LowerBound(q) {
-			return "> " + formatValue(*x, m.Unit())
+		switch {
+		case x == nil:
+			return missing
+		case p.LowerBound(q):
+			return "> " + format(*x)
 		}
-		return formatOptional(x, m.Unit())
+		return format(*x)
 	}
 	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.Max, 1), measure.Comma(p.Count)}
 }

@@ -10,6 +10,7 @@ import (
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // mainNotes returns the caveats that the summary of a run shows.
@@ -18,6 +19,9 @@ func (r Check) mainNotes() (notes []string) {
 	if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil { // otherwise the runner has warned
 		notes = append(notes, "thin volume: without the discard mount option, "+
 			"blocks written by this run stay allocated in the pool until fstrim")
+	}
+	if d := run.Volume.Durability; d.State == system.DurabilityUnknown && d.Reason != "" {
+		notes = append(notes, "durability is unknown: "+d.Reason)
 	}
 	if run.StoppedEarly {
 		notes = append(notes, "stopped early because failure was certain; use --fail-fast=false to run to the end")
@@ -106,7 +110,7 @@ func assumptions(w workload.Workload) (notes []string) {
 	}
 	if unlimited != nil {
 		streams := withDetail("streams without limits", strings.Join(unlimited, ", "))
-		notes = append(notes, streams+" are assumed to be full, with their old messages on the disk only")
+		notes = append(notes, streams+" are tested as full, so they read old blocks from the disk")
 	}
 	if iops := unfiltered.Demand().WriteIOPS; iops > 1.2*w.Demand().WriteIOPS {
 		condition := "if consumers are unfiltered"
@@ -141,7 +145,11 @@ func (r Check) notTested() string {
 		items = append(items, coldReadsNotTested(run.Workload)...)
 	}
 	items = append(items, startupNotTested(run)...)
-	items = append(items, "power loss")
+	if r.Verdict.Durability == system.DurabilityAssumed {
+		items = append(items, "power loss (so durability is only assumed)")
+	} else {
+		items = append(items, "power loss")
+	}
 	if !run.Profile.Soak {
 		items = append(items, "burst credits")
 	}

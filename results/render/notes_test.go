@@ -18,7 +18,7 @@ func TestAssumptions(t *testing.T) {
 		want   []string // a part of each note
 	}{
 		{"default", func(*group) {}, false, nil},
-		{"no limits", func(g *group) { g.Config.MaxBytes = 0 }, false, []string{"without limits are assumed to be full"}},
+		{"no limits", func(g *group) { g.Config.MaxBytes = 0 }, false, []string{"without limits are tested as full"}},
 		{"fan-out above the consumers of a stream", func(g *group) { g.Consumers[0].Fanout = 12 }, false,
 			[]string{"fan-out 12 exceeds the 11 consumers"}},
 		{"watchers", func(g *group) { g.Consumers[0].Count, g.Consumers[0].Config = 4000, workload.Watcher() }, false,

@@ -189,7 +189,7 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 }
 
 // trialColumns are the headers of trialCells.
-var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "#restart", "not passed"}
+var trialColumns = []string{"verdict", "#IOPS", "#MB/s", "#write", "#election", "#restart", "not passed"}
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
@@ -205,9 +205,9 @@ func trialCells(t capacity.Trial) []string {
 		case p.Max == nil:
 			cells = append(cells, missing)
 		case p.LowerBound(1):
-			cells = append(cells, fmt.Sprintf(">%.2f", *p.Max))
+			cells = append(cells, ">"+formatMetric(m, *p.Max, measure.Seconds))
 		default:
-			cells = append(cells, fmt.Sprintf("%.2f", *p.Max))
+			cells = append(cells, formatMetric(m, *p.Max, measure.Seconds))
 		}
 	}
 	var names []string
@@ -236,8 +236,8 @@ func (r Plan) trialsPart() page.Part {
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
 	p.Rest = fmt.Sprintf("The whole workload grows in steps of about 25%%. "+
 		"Each load ran on one server's stores and Raft logs for %s s (the workload as given for %s s), "+
-		"and then through an election storm and a restart. IOPS and throughput are the shares of the volume "+
-		"that it used, and the times are maxima in seconds. The verdict leaves out warnings that no load changes.",
+		"and then through an election storm and a restart. IOPS and MB/s are the shares of the volume "+
+		"that it used, and the times are maxima. The verdict leaves out warnings that no load changes.",
 		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds),
 		formatCount(r.Run.StepOf(measure.Backlog).Seconds))
 	for _, t := range trials {
@@ -254,7 +254,7 @@ func (r Plan) trialsPart() page.Part {
 func (r Plan) syncPart(atWorkload string) page.Part {
 	p := page.Part{
 		Title: "Sync modes" + atWorkload, KeepTogether: true, Columns: append([]string{"sync"}, trialColumns...),
-		Rest: "Times are maxima in seconds. With sync_interval: always, a power loss costs no acknowledged message. " +
+		Rest: "With sync_interval: always, a power loss costs no acknowledged message. " +
 			"Otherwise it can cost those of the last interval, if it hits a majority of the replicas.",
 	}
 	for _, t := range r.Capacity.SyncModes {
@@ -297,6 +297,7 @@ func (r Plan) chartPart(figures *chartSet) page.Part {
 	lines := &referenceLines{Unit: measure.PerSecond, Thresholds: make([][]thresholdLine, 2)}
 	plot := chart{
 		Kind: "load", Unit: measure.Seconds, lastUnit: measure.Ratio, Load: lines, Data: make([][]*float64, 3),
+		InSeconds: latency.Metric.Is(measure.Elapsed),
 		Series: []string{
 			fmt.Sprintf("%s, %s (left)", latency.Metric.Title(), latency.Stat),
 			"share of the volume's " + resourceNames[share] + " (right)",
@@ -322,7 +323,7 @@ func (r Plan) chartPart(figures *chartSet) page.Part {
 			if t.Level == profiles.LevelWarn {
 				line = thresholdLine{t.Value, results.Warn, "warns at "}
 			}
-			line.Label += formatValue(t.Value, t.BaseUnit())
+			line.Label += formatBound(t.Metric, t.Value, t.BaseUnit())
 			lines.Thresholds[i] = append(lines.Thresholds[i], line)
 		}
 	}

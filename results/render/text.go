@@ -50,6 +50,9 @@ func (r Check) summaryLines(paint painter, detail Detail) (lines []string) {
 			lines = slices.Concat(lines, []string{""}, tableLines(table, paint), wrap("  ", table.Rest))
 		}
 	}
+	if r.onlyLatencies() {
+		return append(lines, "")
+	}
 	lines = slices.Concat(lines, []string{""}, wrap("Not tested: ", r.notTested()))
 	notes := r.mainNotes()
 	if detail == Full {
@@ -66,6 +69,9 @@ func (r Check) verdictLines(paint painter) []string {
 	word := statusLabel(r.Verdict.Status)
 	lines := wrap(word+"  ", r.describeVerdict())
 	lines[0] = strings.Replace(lines[0], word, paint(r.Verdict.Status.String(), word), 1)
+	if r.onlyLatencies() {
+		return lines
+	}
 	headroom := withPeriod(describeHeadroom(r.Verdict.Headroom))
 	for _, sentence := range []string{headroom, r.thresholdCounts(), r.describeContention()} {
 		lines = append(lines, wrap(strings.Repeat(" ", len(word)+2), sentence)...)

@@ -79,7 +79,6 @@ func timelineChart(run *results.Run) chart {
 	}
 	for _, interval := range evaluate.Timeline(run, maxChartIntervals) {
 		c.Data[0] = append(c.Data[0], roundForJSON(interval.At))
-		c.Rounds = append(c.Rounds, [2]float64{interval.At, interval.At})
 		for i, column := range timelineColumns {
 			x, _ := interval.Rounds.Readings(column.metric).Merged().QuantileOfAll(column.quantile)
 			c.Data[1+i] = append(c.Data[1+i], logAxisValue(x))

@@ -28,6 +28,8 @@ func (r Check) describeVerdict() string {
 	switch {
 	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
+	case r.onlyLatencies():
+		return "No verdict: storebench measures cold reads and IOPS only on Linux."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but steps were skipped: the volume is not qualified."
 	case onlyFailure(func(f evaluate.Finding) bool { return f.Metric().Is(measure.Memory) }):
@@ -50,6 +52,11 @@ func (r Check) describeVerdict() string {
 		return "This volume can sustain the workload. (Screening test only.)"
 	}
 	return "This " + subject + " can sustain the workload."
+}
+
+// onlyLatencies reports whether the run lacks a verdict for no other reason than its operating system.
+func (r Check) onlyLatencies() bool {
+	return len(r.Verdict.Findings) == 1 && r.Verdict.Has(evaluate.RulePlatform)
 }
 
 // ranWorkload reports whether a step of the run puts the workload on the volume or the cluster.
@@ -77,6 +84,9 @@ func (r Check) thresholdCounts() string {
 	count := map[string]int{}
 	for _, f := range r.Verdict.Deciding() {
 		count[outcomeLabel(f.Outcome)]++
+	}
+	if h, outcome := r.space(); h != nil {
+		count[outcomeLabel(outcome)]++
 	}
 	var counts []string
 	for _, label := range outcomeLabels {

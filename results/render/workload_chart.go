@@ -17,15 +17,14 @@ func (r Check) workloadPart(figures *chartSet) page.Part {
 		one := measure.Readings{write}
 		lines = append(lines, latencySeries{withDetail("block write", write.Subject), one, one.Merged()})
 	}
-	latency := timeChart(r.Run, lines, rounds.Readings(measure.PeriodicSync))
+	latency := timeChart(rounds[0].Start, lines, rounds.Readings(measure.PeriodicSync))
 	latency.caption = "Max block write latency"
-	latency.Rounds, latency.formatX = [][2]float64{{0, 0}}, formatSeconds // from the start of the load, like the others
 	charts := []chart{latency}
 	for _, series := range []struct {
 		metric measure.Metric
 		name   string
 	}{
-		{measure.Backlog, "backlog, of which only what does not drain counts"},
+		{measure.Backlog, "backlog (the table has the level that it drains to, not its peaks)"},
 		{measure.DemandDeviceIOPS, "write IOPS on the device"},
 		{measure.DemandWriteThroughput, "write throughput"},
 		{measure.DemandReadThroughput, "reads of cold blocks"},

@@ -120,6 +120,10 @@ func (t *target) sameFileSystem(other *target) bool {
 // checkLiveData refuses to load a file system that has a live JetStream store.
 func (r *session) checkLiveData(guard volume.StoreSearch) error {
 	if len(guard.Stores) == 0 {
+		if guard.HiddenServer {
+			r.warn("another user runs a nats-server on this machine: if its store is on this volume, " +
+				"this run slows it down (only root can see where it is)")
+		}
 		return nil
 	}
 	var stores []string

@@ -15,8 +15,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"storebench/internal/nats/natsfs"
 )
 
@@ -36,8 +34,6 @@ type Config struct {
 	Cipher natsfs.Cipher
 	// Assumed explains how Cipher was guessed if it depends on an unset variable.
 	Assumed []string
-	// Rejected lists why nats-server refuses the file: missing includes, and unknown top-level and jetstream keys.
-	Rejected []string
 	// Notes are warnings about how nats-server interprets the file.
 	Notes []string
 }
@@ -91,7 +87,7 @@ func (r *reader) noteUnresolved(unresolved []unresolved) {
 	byReason := map[string][]string{}
 	for _, u := range unresolved {
 		if strings.Contains(u.reason, syscall.ENOENT.Error()) {
-			r.cfg.Rejected = append(r.cfg.Rejected, u.position+": "+u.reason)
+			r.note("%s: %s", u.position, u.reason)
 		} else if !slices.Contains(r.assumed, u) {
 			byReason[u.reason] = append(byReason[u.reason], u.position)
 		}
@@ -151,7 +147,7 @@ func (r *reader) readRoot(root *block) error {
 			}
 			err = r.readJetStream(s)
 		default:
-			r.checkKey(s, ignoredRootKeys)
+			r.noteMistake(s)
 		}
 		firstErr = cmp.Or(firstErr, err)
 	}
@@ -162,41 +158,38 @@ func (r *reader) readRoot(root *block) error {
 		return fmt.Errorf("%s: %s; cannot determine whether JetStream is enabled", root.unresolved[0].position, root.unresolved[0].reason)
 	}
 	switch {
-	case r.jetStreamPos != "" && !r.cfg.JetStream:
+	case r.jetStreamPos == "":
+		r.note("the configuration has no jetstream setting, so the default storage settings are used")
+	case !r.cfg.JetStream:
 		r.note("%s: JetStream is disabled", r.jetStreamPos)
-	case r.cfg.JetStream && r.cfg.StoreDir == "":
+	case r.cfg.StoreDir == "":
 		r.note("%s: store_dir is not set, so JetStream uses the temporary directory, which may be cleaned up at any time", r.jetStreamPos)
 	}
 	return nil
 }
 
-// checkKey adds to Config.Rejected unless the key is one of valid or is used as a variable. It does not quote
-// the key, which may be a secret: see missingValueError.
-func (r *reader) checkKey(s setting, valid []string) {
-	hint := "correct or remove it"
+// noteMistake adds a note if a key that Config does not read is a known mistake, and reports whether it is. Any
+// other key may be valid in a newer nats-server. A note never quotes the key, which may be a secret: see
+// missingValueError.
+func (r *reader) noteMistake(s setting) bool {
+	var hint string
 	switch {
-	case s.used || slices.Contains(valid, s.key):
-		return
+	case s.used: // as a variable
+		return false
 	case strings.HasPrefix(s.key, byteOrderMark):
 		hint = "remove the byte-order mark at the start of the file"
 	case s.key == "sync_always":
 		hint = "instead of sync_always, use sync_interval: always in the jetstream block"
+	case s.key == "sync_interval", s.key == "max_concurrent_io":
+		hint = "it belongs in the jetstream block"
 	case strings.HasPrefix(s.key, "{"):
 		hint = "this looks like an unrendered template; render it first (helm template), or copy the file from the running pod"
+	default:
+		return false
 	}
-	r.cfg.Rejected = append(r.cfg.Rejected, fmt.Sprintf("%s: nats-server v%s rejects this unknown key: %s", s.position, server.VERSION, hint))
+	r.note("%s: this key is ignored: %s", s.position, hint)
+	return true
 }
-
-// ignoredRootKeys are the valid top-level keys that Config does not need (processConfigFileLine in nats-server's opts.go).
-var ignoredRootKeys = strings.Fields(`client_advertise port debug trace trace_verbose trace_headers logtime logtime_utc mappings maps
-	disable_sublist_cache no_sublist_cache accounts default_sentinel authorization cluster gateway leaf leafnodes logfile_size_limit log_size_limit
-	logfile_max_num log_max_num syslog remote_syslog pidfile pid_file ports_file_dir prof_port prof_block_rate max_control_line max_payload max_pending
-	proxy_protocol max_connections max_conn max_traced_msg_len max_subscriptions max_subs max_sub_tokens max_subscription_tokens ping_interval ping_max
-	tls ocsp allow_non_tls write_deadline write_timeout lame_duck_duration lame_duck_grace_period operator operators roots root root_operators
-	root_operator resolver account_resolver accounts_resolver resolver_tls resolver_preload resolver_pinned_accounts no_auth_user system_account system
-	no_system_account no_system no_sys_acc no_header_support trusted trusted_keys connect_error_reports reconnect_error_reports websocket ws mqtt
-	server_tags server_metadata feature_flags default_js_domain ocsp_cache no_fast_producer_stall max_closed_clients proxies
-	http http_port monitor_port https https_port http_base_path host net listen log_file logfile server_name`)
 
 // readStoreDir reads store_dir, which may be set at the top level or in the jetstream block, but not both.
 func (r *reader) readStoreDir(s setting) error {
@@ -270,7 +263,10 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 	case "tpm":
 		return r.encryption.readTPM(s)
 	default:
-		r.checkKey(s, ignoredJetStreamKeys)
+		if !r.noteMistake(s) && !s.used && !slices.Contains(ignoredJetStreamKeys, s.key) {
+			r.note("%s: storebench does not know this key, and ignores it: it may be misspelled, "+
+				"or newer than nats-server %s", s.position, natsfs.TestedVersion)
+		}
 	}
 	return err
 }

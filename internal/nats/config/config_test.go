@@ -15,7 +15,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/conf"
-	"github.com/nats-io/nats-server/v2/server"
 
 	"storebench/internal/nats/natsfs"
 )
@@ -165,11 +164,13 @@ func TestReadConfigNotes(t *testing.T) {
 		{"include of a directory", map[string]string{"nats.conf": on + "include ."}, plain, "not a regular file"},
 		{"absolute include", map[string]string{"nats.conf": on + "include /etc/nats/auth.conf"}, plain, "resolves even an absolute path"},
 		{"unquoted duration", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_interval: 2m }"}, Config{JetStream: true, StoreDir: "/d", SyncInterval: 2e6 * time.Second, Cipher: natsfs.CipherNone}, "nats.conf:1:28: sync_interval is not in quotes"},
-		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "rejects this unknown key: instead of sync_always"},
+		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "instead of sync_always"},
 		{"top-level sync_always", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "instead of sync_always"},
-		{"unknown top-level key", map[string]string{"nats.conf": on + secret + ": 1"}, plain, "nats.conf:2:1: nats-server v2.15.3 rejects"},
+		{"keys of a newer server", map[string]string{"nats.conf": on + "max_connect_line: 8k\nallowed_algorithms: [x]"}, plain, ""},
+		{"misplaced key", map[string]string{"nats.conf": on + "sync_interval: always"}, plain, "nats.conf:2:1: this key is ignored: it belongs in the jetstream block"},
+		{"misspelled block", map[string]string{"nats.conf": "jetsream { store_dir: /d }"}, Config{Cipher: natsfs.CipherNone}, "has no jetstream setting"},
 		{"keys that are variables", map[string]string{"nats.conf": "P: 1, port: $P\njetstream { D: /d, store_dir: $D }"}, plain, ""},
-		{"unknown key", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_file_storage: 1G }"}, plain, "rejects this unknown key"},
+		{"unknown key", map[string]string{"nats.conf": "jetstream { store_dir: /d, " + secret + ": 1G }"}, plain, "nats.conf:1:28: storebench does not know this key"},
 		{"ignored keys", map[string]string{"nats.conf": "jetstream { store_dir: /d, max_mem: 1G, domain: hub, limits { max_ack_pending: 5 }, unique_tag: az }"}, plain, ""},
 		{"off", map[string]string{"nats.conf": "jetstream: disabled"}, Config{Cipher: natsfs.CipherNone}, "nats.conf:1:1: JetStream is disabled"},
 		{"duplicate block", map[string]string{"nats.conf": "jetstream { store_dir: /a, max_concurrent_io: 16 }\n" + on}, plain, "nats.conf:2:1: jetstream is set more than once"},
@@ -187,8 +188,8 @@ func TestReadConfigNotes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			notes := strings.Join(slices.Concat(got.Rejected, got.Notes), "\n")
-			if got.Rejected, got.Notes = nil, nil; tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
+			notes := strings.Join(got.Notes, "\n")
+			if got.Notes = nil; tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
 				t.Errorf("notes = %q, want substring %q", notes, tt.note)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -300,18 +301,6 @@ func TestJetStreamKeys(t *testing.T) {
 	}
 }
 
-// TestRootKeys passes each known top-level key, and one unknown key, to nats-server.
-func TestRootKeys(t *testing.T) {
-	for _, key := range append(slices.Clone(ignoredRootKeys), "jetsream") {
-		path := writeConfig(t, map[string]string{"nats.conf": key + ": 1.5"})
-		_, err := server.ProcessConfigFile(path)
-		unknown := err != nil && strings.Contains(err.Error(), "unknown field")
-		if got, _ := Read(path); (got.Rejected != nil) != unknown {
-			t.Errorf("%s: rejected %q, but nats-server returns %v", key, got.Rejected, err)
-		}
-	}
-}
-
 func TestReadConfigNoFile(t *testing.T) {
 	dir := t.TempDir()
 	for _, path := range []string{filepath.Join(dir, "none.conf"), dir} {
@@ -339,7 +328,7 @@ func FuzzReadConfig(f *testing.F) {
 		if err != nil && strings.Contains(err.Error(), secret) {
 			t.Errorf("error leaks a value: %v", err)
 		}
-		if strings.Contains(strings.Join(slices.Concat(cfg.Rejected, cfg.Notes), ""), secret) {
+		if strings.Contains(strings.Join(cfg.Notes, ""), secret) {
 			t.Errorf("notes leak a value: %q", cfg.Notes)
 		}
 	})

@@ -5,22 +5,16 @@
   const dashes = [[], [8, 4], [2, 3]];
   const screenHeight = 240, printWidth = 310, printHeight = 190, printWidthAlone = 660;
 
-  // formatSeconds and formatBytes match the formatting of the tables.
-  const formatSeconds = (s) => {
-    if (s === null || s === undefined) return "";
-    for (const [unit, size] of [["s", 1], ["ms", 1e-3], ["µs", 1e-6]]) {
-      if (s >= size) return +(s / size).toPrecision(3) + " " + unit;
-    }
-    return +(s / 1e-9).toPrecision(3) + " ns";
-  };
-
+  // These use the units of the tables.
+  const formatNumber = (x) => (+x.toPrecision(3)).toLocaleString("en", { maximumFractionDigits: 6 });
+  const formatMillis = (s) => (s === null || s === undefined ? "" : formatNumber(s * 1e3) + " ms");
   const formatBytes = (b) => {
     for (const [unit, size] of [["GiB", 2 ** 30], ["MiB", 2 ** 20], ["KiB", 2 ** 10]]) {
       if (b >= size) return +(b / size).toPrecision(3) + " " + unit;
     }
     return +b.toPrecision(3) + " B";
   };
-  const formatters = { seconds: formatSeconds, bytes: formatBytes, bytes_per_second: (x) => +(x / 1e6).toPrecision(3) + " MB/s" };
+  const formatters = { seconds: formatMillis, bytes: formatBytes, bytes_per_second: (x) => +(x / 1e6).toPrecision(3) + " MB/s" };
   const tickIncrements = { bytes: Array.from({ length: 60 }, (_, i) => 2 ** i) }; // by unit; the default is decimal
 
   // formatPercentile formats x = 1/(1-q) as the percentile q.
@@ -64,17 +58,6 @@
     });
   };
 
-  // timeTicks returns the x and the time since the run began of the start of each round, and of
-  // regular intervals within a long one.
-  const timeTicks = (chart) => {
-    const end = chart.data[0].at(-1);
-    const step = [1, 2, 5, 10, 20, 60, 300, 600, 1800].find((s) => s >= end / 10) ?? 3600;
-    return (chart.rounds ?? []).flatMap(([x, second], i) => {
-      const length = (chart.rounds[i + 1]?.[0] ?? end) - x;
-      return Array.from({ length: Math.max(1, Math.round(length / step)) }, (_, n) => [x + n * step, second + n * step]);
-    });
-  };
-
   const axes = {
     percentile: (chart) => axis({
       splits: () => {
@@ -84,18 +67,7 @@
       filter: dropOverlapping(56),
       values: (u, all) => all.map((x) => (x === null ? "" : formatPercentile(x))),
     }),
-    time: (chart) => {
-      const ticks = timeTicks(chart);
-      const long = ticks.at(-1)?.[1] >= 600;
-      return axis({
-        splits: () => ticks.map(([x]) => x),
-        filter: dropOverlapping(48),
-        grid: { show: false },
-        ticks: { filter: dropOverlapping(48), stroke: color("line") },
-        values: (u, all) => ticks.map(([, second], i) => (all[i] === null ? "" : long ? Math.round(second / 60) + " min" : Math.round(second) + " s")),
-      });
-    },
-    stack: () => axis({ values: (u, all) => all.map((s) => s + " s") }),
+    time: () => axis({ space: 60, values: (u, all) => all.map((s) => s.toLocaleString("en") + " s") }),
     load: (chart) => axis({
       splits: (u) => chart.data[0].length <= 6 || chart.load.verdicts ? chart.data[0] : loadTicks(chart.load.unit, u.scales.x.min, u.scales.x.max),
       filter: dropOverlapping(44),
@@ -167,22 +139,22 @@
   };
 
   const areaOptions = (chart, width, height) => ({
-    width, height, legend: { show: false }, padding: [null, 28, null, null],
+    width, height, legend: { show: false }, padding: [null, 36, null, null],
     cursor: { show: false },
     scales: { x: { time: false }, y: { range: (u, min, max) => [0, max * 1.05] } },
-    axes: [axes.stack(), axis({ values: (u, all) => all.map((v) => (formatters[chart.unit] || String)(v)), incrs: tickIncrements[chart.unit], size: 72 })],
+    axes: [axes.time(), axis({ values: (u, all) => all.map((v) => (formatters[chart.unit] || String)(v)), incrs: tickIncrements[chart.unit], size: 72 })],
     series: [{}].concat(chart.series.map((label, i) => ({ label, fill: color("s" + (i % 6)), width: 0, points: { show: false } })).reverse()),
     hooks: { draw: [drawMarks(chart)] },
   });
 
   const lineOptions = (chart, width, height) => ({
-    width, height, legend: { show: false }, padding: [null, 28, null, null],
+    width, height, legend: { show: false }, padding: [null, 36, null, null],
     cursor: { show: false },
     scales: {
       x: { time: false, distr: chart.kind === "time" ? 1 : 3 },
       y: { distr: 3 },
     },
-    axes: [axes[chart.kind](chart), axis({ filter: filterLogTicks, values: (u, all) => all.map(formatSeconds), size: 64 })],
+    axes: [axes[chart.kind](chart), axis({ filter: filterLogTicks, values: (u, all) => all.map(formatMillis), size: 72 })],
     series: [{}].concat(chart.series.map((label, i) => ({
       label, stroke: color("s" + (i % 6)), width: 2, dash: dashes[i % 3],
       points: { show: chart.kind !== "percentile", size: 4 },
@@ -200,7 +172,7 @@
     options.scales.x.range = (u, min, max) => [min / 1.08, max * 1.08];
     options.scales.y = { range: [-0.08 * top * units[0], top * units[0]] };
     options.scales.share = { range: [-0.08 * top * units[1], top * units[1]] };
-    options.axes[1] = axis({ stroke: color("s0"), values: (u, all) => all.map((s) => (s ? formatSeconds(s) : "0")), size: 64 });
+    options.axes[1] = axis({ stroke: color("s0"), values: (u, all) => all.map((s) => (chart.in_seconds ? formatNumber(s) + " s" : formatMillis(s))), size: 72 });
     options.axes[2] = axis({ scale: "share", side: 1, stroke: color("s1"), grid: { show: false }, values: (u, all) => all.map((x) => +(100 * x).toPrecision(3) + "%") });
     options.series[2].scale = "share";
     options.padding[1] = 0;

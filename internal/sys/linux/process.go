@@ -43,6 +43,11 @@ func (k Kernel) IsKernelThread(pid int) bool {
 	return err == nil && stat.Flags&kernelThreadFlag != 0
 }
 
+// Name returns the name of the program of pid, which any user may read, or "".
+func (k Kernel) Name(pid int) string {
+	return ReadString(filepath.Join(k.Proc, strconv.Itoa(pid), "comm"))
+}
+
 // Frozen reports whether a thread of pid is blocked on a frozen file system (fsfreeze;
 // sb_start_write in include/linux/fs.h). It needs Linux 5.7. Other brief waits have the same wchan,
 // so it checks again after freezeRecheckDelay.

@@ -32,6 +32,8 @@ type StoreSearch struct {
 	Stores []LiveStore `json:"stores,omitempty"`
 	// Skipped lists what could not be searched and may hide more stores.
 	Skipped []string `json:"skipped,omitempty"`
+	// HiddenServer reports that another user runs a nats-server, whose open files could not be read.
+	HiddenServer bool `json:"hidden_server,omitempty"`
 }
 
 // LiveStore is a JetStream store on the volume. It appears in reports, so it omits account and

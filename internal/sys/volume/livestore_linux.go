@@ -52,9 +52,10 @@ func (s *storeSearcher) searchOpenFiles(path string) error {
 	if err != nil && s.ctx.Err() == nil { // LiveStores reports a timeout
 		s.addSkipped("the open files of processes were not checked: %v", err)
 	}
-	if hidden > 0 {
-		s.addSkipped("the open files of %d processes of other users could not be read; run as root to see them", hidden)
+	if len(hidden) > 0 {
+		s.addSkipped("the open files of %d processes of other users could not be read; run as root to see them", len(hidden))
 	}
+	s.result.HiddenServer = slices.ContainsFunc(hidden, func(pid int) bool { return linux.Host.Name(pid) == "nats-server" })
 	s.noteHiddenProcesses()
 	return nil
 }
@@ -78,11 +79,11 @@ type openFile struct {
 }
 
 // eachOpenFile calls do for each open file of each process until stop returns an error. It returns
-// the number of processes that it lacks permission to read.
-func eachOpenFile(stop func() error, do func(openFile)) (hidden int, err error) {
+// the processes that it lacks permission to read.
+func eachOpenFile(stop func() error, do func(openFile)) (hidden []int, err error) {
 	pids, err := linux.Host.Processes()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	for _, pid := range pids {
 		if err := stop(); err != nil {
@@ -94,7 +95,7 @@ func eachOpenFile(stop func() error, do func(openFile)) (hidden int, err error) 
 			}
 		})
 		if errors.Is(err, fs.ErrPermission) && !linux.Host.IsKernelThread(pid) {
-			hidden++
+			hidden = append(hidden, pid)
 		}
 	}
 	return hidden, nil

@@ -15,7 +15,7 @@
 Threshold: election.max < 4s
 Result: > 4.00 s, measured for 4 s
 Reason: above the threshold; 1,300 operations did not finish, which counts against the threshold; stalled 100% of the time: 4.0 s at 12:00:00.0 UTC
-Cause: I/O semaphore: 98% of the latency was spent waiting for a semaphore of 6, max wait 3.87 s; 1,294 operations were still waiting for it when the round timed out
+Cause: I/O semaphore: 98% of the latency was spent waiting for a semaphore of 6, max wait 3870 ms; 1,294 operations were still waiting for it when the round timed out
 Impact: An election that takes over 4 s times out and restarts.
 Fix: raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4096), or put fewer Raft groups on this volume
 ]]></failure>
@@ -37,7 +37,7 @@ Fix: raise max_concurrent_io (nats-server 2.12.14, 2.14.4 and later default to 4
 Threshold: fsync.rate > 500/s
 Result: 400/s, measured for 3 s
 Reason: below the threshold in 3 of 3 rounds
-Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30 ms; mean device write latency 2 ms; 4,000 write IOPS at 16 MB/s
+Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms; 4,000 write IOPS at 16 MB/s
 Impact: The workload requires this rate.
 Fix: use a volume with more IOPS or throughput, or lower the message rate
 ]]></failure>
@@ -47,9 +47,10 @@ Fix: use a volume with more IOPS or throughput, or lower the message rate
 Threshold: fsync.p99 < 10ms
 Result: 45.0 ms, measured for 3 s
 Reason: above the threshold in 3 of 3 rounds
-Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30 ms; mean device write latency 2 ms
+Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms
 Impact: Every vote and snapshot waits for slow fsyncs.
 Fix: use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it
+Basis: A rule of thumb for any Raft log.
 ]]></system-out>
 		</testcase>
 	</testsuite>

@@ -42,7 +42,7 @@
 Threshold: backlog < 250ms
 Result: 400 ms, measured for 1 s
 Reason: above the threshold
-Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30 ms; mean device write latency 2 ms; 4,000 write IOPS at 16 MB/s
+Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms; 4,000 write IOPS at 16 MB/s
 Impact: Queues grow until publishers time out.
 Fix: use a volume with more IOPS or throughput, or lower the message rate
 ]]></failure>
@@ -54,7 +54,7 @@ Fix: use a volume with more IOPS or throughput, or lower the message rate
 Threshold: block_write.p99 < 100ms
 Result: 450 ms, measured for 1 s
 Reason: above the threshold
-Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30 ms; mean device write latency 2 ms
+Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms
 Impact: Acks are slow.
 Fix: use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it
 ]]></system-out>

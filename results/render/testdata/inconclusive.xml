@@ -54,10 +54,11 @@ Fix: rerun on an idle machine, or with a higher CPU limit
 		<testcase name="fsync, p99 (warn level)" classname="storebench.small.fsync" time="0.100">
 			<system-out><![CDATA[WARN fsync, p99
 Threshold: fsync.p99 < 10ms
-Result: 726 µs, measured for 0.1 s
+Result: 0.73 ms, measured for 0.1 s
 Reason: not enough data: p99 needs 100 samples, got 60
 Impact: Every vote and snapshot waits for slow fsyncs.
-Fix: rerun with a longer --duration
+Fix: use a longer --duration
+Basis: A rule of thumb for any Raft log.
 ]]></system-out>
 		</testcase>
 	</testsuite>

@@ -53,7 +53,7 @@ Result: 4194304 TiB, measured for 3 s
 Reason: above the threshold in 1 of 3 rounds
 Cause: unknown: neither PSI nor block device statistics are available
 Impact: No impact.
-Fix: rerun with a longer --duration, and see every measurement with --verbose
+Fix: look for other load on the machine and the volume (top, iostat -x); if there is none, use a faster volume
 ]]></system-out>
 		</testcase>
 	</testsuite>
@@ -72,7 +72,7 @@ Fix: rerun with a longer --duration, and see every measurement with --verbose
 Threshold: restart.p99.9 < 1s
 Reason: no data: no round measured this metric
 Impact: No impact.
-Fix: rerun; if it stays inconclusive, see the reasons with --verbose
+Fix: see why its step did not finish, with --verbose
 ]]></error>
 		</testcase>
 	</testsuite>
