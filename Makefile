@@ -15,7 +15,7 @@ E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- |
 # Packages that share memory between goroutines.
 RACE_PACKAGES = ./probes ./results/measure ./internal/load ./internal/nats/jsload ./internal/worker ./internal/engine/...
 
-.PHONY: build test race e2e lint vuln validate module release image push
+.PHONY: build test race e2e bench lint vuln validate module release image push
 
 build:
 	go build -o storebench ./cmd/storebench
@@ -29,6 +29,10 @@ race:
 # Needs Linux and root. Packages run one at a time.
 e2e:
 	@go test -tags e2e -p 1 -count 1 -run '^($(E2E_TESTS))$$' $(E2E_PACKAGES)
+
+# Runs the Go benchmarks. That of doctor fails if its time is not linear.
+bench:
+	go test -p 1 -run '^$$' -bench . $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' .)))
 
 # The cache is per checkout: a shared one returns findings under another checkout's
 # paths, which the exclusions in .golangci.yml do not match.

@@ -18,8 +18,8 @@ body:
     attributes:
       label: Result file
       description: |
-        Run `storebench report -o result.json` to write your latest run to a file, and drag that file here.
-        It has paths, device and server names, the kernel version and your labels, but no messages or credentials.
+        Drag the result file here. If you did not save one with `-o result.json`, `storebench report -o result.json` writes your latest run.
+        It will be public. It has paths, the names of devices, servers and stream groups, stream settings and your labels, but no messages or credentials.
     validations:
       required: true
   - type: input

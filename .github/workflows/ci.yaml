@@ -47,4 +47,6 @@ jobs:
       - run: |
           status=0
           ./storebench check "$RUNNER_TEMP" --profile quick -o report.txt || status=$?
-          test "$status" -eq 4 && grep -F 'No verdict' report.txt
+          test "$status" -eq 4
+          tail -n 1 report.txt | grep -F 'No verdict'
+          test -z "$(find "$RUNNER_TEMP" -maxdepth 1 -name 'storebench-*')"

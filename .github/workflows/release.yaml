@@ -21,7 +21,6 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: make vuln
       - uses: goreleaser/goreleaser-action@v6
         with:
           version: v2.11.2

@@ -11,6 +11,14 @@ on:
 permissions:
   contents: read
 jobs:
+  benchmarks:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make bench
   validate:
     name: ${{ matrix.experiment }}
     runs-on: ubuntu-latest

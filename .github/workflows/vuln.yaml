@@ -1,4 +1,4 @@
-# Runs govulncheck. It is not part of ci, because a new advisory must not block unrelated changes.
+# Runs govulncheck. It is not part of ci, because a new advisory must not block unrelated changes or a release.
 name: vulnerabilities
 on:
   schedule:

@@ -76,9 +76,9 @@ func (f *checkFlags) addRunFlags(cmd *cobra.Command) {
 	addRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", nonEmpty,
 		"exit 0 without a check if `PATH` exists or cannot be looked up, for an init container")
 	addFlag(cmd, &f.maxFootprint, "max-footprint", byteSize,
-		"most that the run may store on each server of a cluster; they must be able to reserve 4 times this `SIZE` "+
-			"(default "+remote.DefaultFootprint.String()+")")
-	markRare(cmd, "probe", "skip", "concurrency", "allow-live", "precondition", "skip-if-exists", "max-footprint")
+		"most `SIZE` stored on each server (default "+remote.DefaultFootprint.String()+")"+
+			"\n of a running cluster; each must be able to reserve 4 times that")
+	markRare(cmd, "probe", "skip", "concurrency", "allow-live", "precondition", "skip-if-exists")
 }
 
 func (f *checkFlags) addGateFlags(cmd *cobra.Command) {

@@ -13,18 +13,23 @@ import (
 	"storebench/internal/nats/serverlog"
 )
 
-// BenchmarkRestarts analyzes a real log of 140 lines with one server start, repeated many times. The time
-// is linear if the MB/s do not fall as the starts grow.
+// BenchmarkRestarts analyzes a real log of 140 lines with one server start, repeated many times. It fails
+// if a start costs three times as much in the longest log as in the shortest.
 func BenchmarkRestarts(b *testing.B) {
 	log := readGzip(b, "testdata/logs/route/nats-1.log.gz")
 	for _, gap := range []time.Duration{0, 5 * time.Minute} {
+		var perStart []time.Duration
 		for _, starts := range []int{450, 1800, 7200} {
 			b.Run(fmt.Sprintf("gap=%v/starts=%d", gap, starts), func(b *testing.B) {
 				b.SetBytes(int64(starts * len(log)))
 				for b.Loop() {
 					analyzeRepeated(b, log, starts, gap)
 				}
+				perStart = append(perStart, b.Elapsed()/time.Duration(b.N*starts))
 			})
+		}
+		if n := len(perStart); n > 1 && perStart[n-1] > 3*perStart[0] {
+			b.Errorf("gap %v: the time per start grows with the log: %v", gap, perStart)
 		}
 	}
 }

@@ -49,8 +49,18 @@ func (r Request) concurrency() int { return max(1, r.Concurrency) }
 // longer for their setup and cleanup.
 const slowVolumeTime = 4 * time.Minute
 
+// linuxSteps serve only the verdict, which other systems do not get. Windows cannot start a test cluster either.
+var linuxSteps = []string{"dir-sync", "write-iops", "throughput", "failover", "startup", "cluster", "publish-rate"}
+
 // Check runs the steps of a profile. An error means that there is no result; see runner.Runner.Run.
 func Check(ctx context.Context, req Request) (*results.Run, error) {
+	if !req.Host.Qualifies() {
+		for _, name := range req.Profile.Steps {
+			if slices.Contains(linuxSteps, name) {
+				req.Skip = append(slices.Clip(req.Skip), name)
+			}
+		}
+	}
 	c, err := Prepare(req)
 	if err != nil {
 		return nil, err

@@ -25,15 +25,13 @@ func Clock(at time.Time) string {
 	return at.Format("15:04:05")
 }
 
-// Duration formats d with three significant digits, or in whole units from two minutes up: 2m12s,
+// Duration formats d with three significant digits, or in whole units from ten minutes up: 12m,
 // 26h, 9d.
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
-	case d < 2*time.Minute:
+	case d < 10*time.Minute:
 		return measure.FormatValue(d.Seconds(), measure.Seconds)
-	case d < 10*time.Minute && d%time.Minute >= time.Second:
-		return fmt.Sprintf("%dm%ds", d/time.Minute, d%time.Minute/time.Second)
 	case d < 3*time.Hour:
 		return fmt.Sprintf("%dm", d/time.Minute)
 	case d < 8*time.Hour && d%time.Hour >= time.Minute:

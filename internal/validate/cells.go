@@ -167,7 +167,7 @@ func (c cell) run(ctx context.Context, r *runner, t trial, saveDir string) (obse
 			failed++
 		}
 	}
-	return observation{strings.TrimSuffix(observed, ","), gradeOf(agrees(v.Status, sustained, failed), v.Status == results.Inconclusive)}, nil
+	return observation{strings.TrimSuffix(observed, ","), gradeOf(agrees(v.Status, sustained, failed), false)}, nil
 }
 
 // agrees reports whether a verdict is right, given how often a real cluster sustained the load and how often it

@@ -62,14 +62,14 @@ const (
 	smallWriteBytes = 4096
 )
 
-// A demand is harmless while its error cannot turn a PASS into a FAIL or the reverse. These are the factors between
-// the shares at which check warns and fails.
+// These are the factors between the shares at which check warns and fails. An overstated demand is harmless while it
+// cannot turn a PASS into a FAIL. An understated one must stay within half of that margin.
 const harmlessIOPSError, harmlessThroughputError = 150.0 / 100, 60.0 / 25
 
 // gradeRate compares a measured rate with that of a real server. slack is a difference that does not count.
 func gradeRate(measured, real, slack, harmlessError float64) grade {
 	near := math.Abs(measured-real) <= max(demandTolerance*real, slack)
-	return gradeOf(near, max(measured, real) < harmlessError*min(measured, real))
+	return gradeOf(near, measured < harmlessError*real && real < math.Sqrt(harmlessError)*measured)
 }
 
 // ioRates are per second.

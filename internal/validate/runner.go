@@ -45,7 +45,7 @@ type grade int
 
 const (
 	wrong   grade = iota // a user who relied on it would be harmed
-	inexact              // not as expected, but a user would make the same decision or a more cautious one
+	inexact              // not as expected, but too little to harm a user
 	correct
 )
 

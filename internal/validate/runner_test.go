@@ -58,7 +58,7 @@ func TestOnlyFuzzTimeExpired(t *testing.T) {
 }
 
 func TestGradeRate(t *testing.T) {
-	for measured, want := range map[float64]grade{60: wrong, 70: inexact, 90: correct, 115: correct, 140: inexact, 150: wrong} {
+	for measured, want := range map[float64]grade{80: wrong, 83: inexact, 90: correct, 115: correct, 140: inexact, 150: wrong} {
 		if got := gradeRate(measured, 100, minOperations, harmlessIOPSError); got != want {
 			t.Errorf("%g of 100 IOPS: grade %d, want %d", measured, got, want)
 		}

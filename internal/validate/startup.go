@@ -55,8 +55,9 @@ var startupCases = []startupCase{
 const (
 	// startupTolerance is by how much the reported time may differ from that of a real server.
 	startupTolerance = 0.3
-	// harmlessStartupError is the factor by which the startup probe that check advises exceeds the reported time.
-	harmlessStartupError = 2
+	// The startup probe that check advises allows twice the reported time. An understated time is harmless while it
+	// uses half of that margin, and an overstated one only causes a warning.
+	harmlessUnderstatement = 1.5
 )
 
 func newStartupCmd(r *runner) *cobra.Command {
@@ -102,7 +103,7 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 	observed := fmt.Sprintf("reported %.1f s, set by the %s; real: ready after %.1f s, healthy after %.1f s",
 		reported.Seconds, setBy(reported.CPUBound()), ready.Seconds(), healthy.Seconds())
 	ratio, sameCause := reported.Seconds/ready.Seconds(), reported.CPUBound() == c.cpuBound
-	near, harmless := math.Abs(ratio-1) <= startupTolerance, max(ratio, 1/ratio) < harmlessStartupError
+	near, harmless := math.Abs(ratio-1) <= startupTolerance, ratio*harmlessUnderstatement > 1
 	return observation{observed, gradeOf(near && sameCause, harmless && sameCause)}, err
 }
 

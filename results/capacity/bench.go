@@ -200,10 +200,15 @@ func MostAffected(tables []Table) (most *SemaphoreEffect) {
 // defaultSemaphore is max_concurrent_io in every nats-server that has the setting.
 const defaultSemaphore = 4096
 
-// RecommendedSemaphore returns the value to set max_concurrent_io to: the default, unless a larger one was faster.
+// RecommendedSemaphore returns the value to set max_concurrent_io to: the default, unless a size of at least
+// that was measured to be much slower than a larger one.
 func RecommendedSemaphore(tables []Table) int {
-	if e := MostAffected(tables); e != nil && e.Outcome == SemaphoreMatters {
-		return max(defaultSemaphore, e.Large.Semaphore)
+	size := defaultSemaphore
+	for _, t := range tables {
+		large := slices.DeleteFunc(slices.Clone(t.Rows), func(r Row) bool { return r.Semaphore < defaultSemaphore })
+		if e := semaphoreEffect(large); e != nil && e.Outcome == SemaphoreMatters {
+			size = max(size, e.Large.Semaphore)
+		}
 	}
-	return defaultSemaphore
+	return size
 }

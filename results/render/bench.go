@@ -95,8 +95,8 @@ func (r Bench) header() (lines page.Lines) {
 		lines = append(lines, workloadLines(r.Workload)...)
 	}
 	if len(r.Steps) > 0 {
-		lines.Add("Run", fmt.Sprintf("%s, %s of %v each, %.0f s in total", measure.Plural(len(r.Steps), "cell"),
-			measure.Plural(r.Steps[0].Rounds, "round"), measure.Duration(r.Steps[0].Seconds), r.Since(r.Ended)))
+		lines.Add("Run", fmt.Sprintf("%s, %s of %.3g s each, %.0f s in total", measure.Plural(len(r.Steps), "cell"),
+			measure.Plural(r.Steps[0].Rounds, "round"), r.Steps[0].Seconds, r.Since(r.Ended)))
 	}
 	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
 	lines.Add("", fmt.Sprintf("CPU = use of the CPUs that the cell could use; * from %.0f%%", 100*capacity.CPUBoundShare))

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -11,20 +12,18 @@ import (
 // The report ends with the value to set, which is the default unless operations queued behind that.
 func TestBenchEndsWithTheValueToSet(t *testing.T) {
 	for _, test := range []struct {
-		largest int
-		queued  bool
-		want    string
+		sizes  map[int]int // in place of those of the fixture
+		queued bool
+		want   string
 	}{
-		{4096, true, "Keep the default of nats-server 2.12.14, 2.14.4 and later: `max_concurrent_io: 4096`."},
-		{64, true, "`max_concurrent_io: 4096`."},
-		{8192, true, "Set `max_concurrent_io: 8192`."},
-		{8192, false, "`max_concurrent_io: 4096`."},
+		{nil, true, "Keep the default of nats-server 2.12.14, 2.14.4 and later: `max_concurrent_io: 4096`."},
+		{map[int]int{4096: 8192}, true, "`max_concurrent_io: 4096`."},
+		{map[int]int{4: 4096, 4096: 8192}, true, "Set `max_concurrent_io: 8192`."},
+		{map[int]int{4: 4096, 4096: 8192}, false, "`max_concurrent_io: 4096`."},
 	} {
 		run := matrixRun(t)
 		for i, c := range run.Cells {
-			if c.Semaphore == 4096 {
-				run.Cells[i].Semaphore = test.largest
-			}
+			run.Cells[i].Semaphore = cmp.Or(test.sizes[c.Semaphore], c.Semaphore)
 		}
 		if !test.queued {
 			withSystem(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{}}, run.Rounds)

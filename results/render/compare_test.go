@@ -98,16 +98,16 @@ func TestConclusion(t *testing.T) {
 	removeStep(measured, "throughput")
 	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (1.13× headroom":               newComparison(t, compare.Options{}, group("a", measured)),
-		"Of 2 candidates, only a is known to sustain":           newComparison(t, compare.Options{}, none, group("a", passRun(t))),
-		"No candidate sustains":                                 newComparison(t, compare.Options{}, group("a", failRun(t))),
-		"No candidate is known to sustain":                      newComparison(t, compare.Options{}, none),
-		"No recommendation":                                     newComparison(t, compare.Options{}, base, group("a", other)),
-		"Differences from base: fsync.p50 -50%":                 newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
-		"No regression of more than 20% from base.":             newComparison(t, regressionGate, base, changed(2)),
-		"Regression of more than 20% from base: fsync.p50 +50%": newComparison(t, regressionGate, base, changed(3)),
-		"noise could hide one in fsync.p50. To see smaller changes":                    newComparison(t, compare.Options{Reference: "base", Threshold: new(.05)}, base, changed(2)),
-		"a run is incomplete":                                   newComparison(t, regressionGate, base, changed(2), none),
+		"a sustains the workload (1.13× headroom":                   newComparison(t, compare.Options{}, group("a", measured)),
+		"Of 2 candidates, only a is known to sustain":               newComparison(t, compare.Options{}, none, group("a", passRun(t))),
+		"No candidate sustains":                                     newComparison(t, compare.Options{}, group("a", failRun(t))),
+		"No candidate is known to sustain":                          newComparison(t, compare.Options{}, none),
+		"No recommendation":                                         newComparison(t, compare.Options{}, base, group("a", other)),
+		"Differences from base: fsync.p50 -50%":                     newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
+		"No regression of more than 20% from base.":                 newComparison(t, regressionGate, base, changed(2)),
+		"Regression of more than 20% from base: fsync.p50 +50%":     newComparison(t, regressionGate, base, changed(3)),
+		"noise could hide one in fsync.p50. To see smaller changes": newComparison(t, compare.Options{Reference: "base", Threshold: new(.05)}, base, changed(2)),
+		"a run is incomplete":                                       newComparison(t, regressionGate, base, changed(2), none),
 	} {
 		if got := c.conclusion(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -133,7 +133,7 @@ func TestCandidateProblemOfEarlierRun(t *testing.T) {
 	later.Started = started.Add(time.Hour)
 	c := newComparison(t, compare.Options{}, group("a", hungRun(t), later))
 	checkContains(t, candidateProblem(c.Candidates[0]), "nobarrier")
-	checkContains(t, output(t, c, "junit"), "in step failover after 9s")
+	checkContains(t, output(t, c, "junit"), "in step failover after 9 s")
 }
 
 func TestBaselineSection(t *testing.T) {

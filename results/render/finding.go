@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"storebench/internal/page"
 	"storebench/profiles"
@@ -352,7 +351,7 @@ func (d *description) describeSlowdown(run *results.Run) {
 	d.reasons = []string{fmt.Sprintf("the median latency of %s rose from %s to %s at %s, %s into the run, "+
 		"and did not recover",
 		s.Metric.Title(), formatValue(s.Before, measure.Seconds), formatValue(s.After, measure.Seconds),
-		clock(run, s.At), measure.Duration(s.At).Truncate(time.Second))}
+		clock(run, s.At), formatWholeSeconds(s.At))}
 	if t := s.Traffic; t != nil {
 		d.reasons = append(d.reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: "+
 			"the size of the burst credit, if that is what ran out",
@@ -449,7 +448,7 @@ func (d *description) describeIncident(run *results.Run) {
 		text = cmp.Or(clusterIncidentTexts[in.Kind], text)
 	}
 	d.title, d.impact, d.fix = text.title, text.impact, text.fix
-	when := fmt.Sprint("after ", max(0, in.At.Sub(run.Started)).Round(100*time.Millisecond))
+	when := "after " + formatWholeSeconds(max(0, run.Since(in.At)))
 	if in.Step != "" {
 		when = "in step " + in.Step + " " + when
 	}

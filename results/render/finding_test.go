@@ -118,7 +118,7 @@ func TestDescribe(t *testing.T) {
 		{"failed publish", []change{cluster, measured("publish_ack.max < 2s", rejected)},
 			"first error: publish: denied", ""},
 
-		{"detail", []change{incident(results.ToolError, "DETAIL")}, "could not be run … after 1s: DETAIL", ""},
+		{"detail", []change{incident(results.ToolError, "DETAIL")}, "could not be run … after 1 s: DETAIL", ""},
 		{"unknown incident", []change{incident("new", "DETAIL")}, "Unknown incident … DETAIL", ""},
 		{"hang on a thin volume", []change{thin, incident(results.Stalled, "DETAIL")}, "DETAIL … lvs", ""},
 		{"error on a thin volume", []change{thin, incident(results.VolumeError, "DETAIL")}, "DETAIL … lvs", ""},

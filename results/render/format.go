@@ -99,6 +99,9 @@ func formatLongTime(seconds float64) string {
 	return text
 }
 
+// formatWholeSeconds formats the time that a run or a part of it took.
+func formatWholeSeconds(s float64) string { return formatCount(math.Round(s)) + " s" }
+
 func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
 
 func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }

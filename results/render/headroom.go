@@ -23,7 +23,7 @@ func describeHeadroom(h *evaluate.Headroom) string {
 	if h == nil {
 		return ""
 	}
-	lead := withDetail(formatFactor(h.Ratio)+" headroom", h.Subject)
+	lead := withDetail(formatRatioOf(*h)+" headroom", h.Subject)
 	required, measured, misses := formatRequired(*h), formatMeasured(*h), "warnings"
 	if h.Limit == h.Ratio {
 		misses = "failures"
@@ -70,6 +70,14 @@ var limitFixes = map[measure.Resource]string{
 	measure.ResourceSpace: "use a volume with more free space", measure.ResourceSetupTime: "check fewer consumers",
 }
 
+// formatRatioOf formats the headroom as a factor, which is an upper bound if operations timed out.
+func formatRatioOf(h evaluate.Headroom) string {
+	if h.IsTime() && h.AtLeast {
+		return "<" + strings.TrimPrefix(formatFactor(h.Ratio), "<")
+	}
+	return formatFactor(h.Ratio)
+}
+
 // formatRequired formats what the resource of h needs to pass.
 func formatRequired(h evaluate.Headroom) string {
 	if h.Resource == measure.PublishRate {
@@ -99,15 +107,12 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		KeepTogether: true,
 	}
 	for _, h := range v.Resources {
-		required, ratio, limit := formatRequired(h), formatFactor(h.Ratio), missing
+		required, ratio, limit := formatRequired(h), formatRatioOf(h), missing
 		if h.IsTime() || h.Unit == measure.Ratio {
 			required = "< " + required
 		}
 		if h.Limit > 0 {
 			limit = formatFactor(h.Limit)
-		}
-		if h.IsTime() && h.AtLeast { // operations timed out
-			ratio = "<" + strings.TrimPrefix(ratio, "<")
 		}
 		name := withDetail(resourceNames[h.Resource], h.Subject)
 		p.Rows = append(p.Rows, []string{name, required, formatMeasured(h), ratio, limit})

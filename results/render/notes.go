@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -224,11 +223,11 @@ func caveats(run *results.Run) []string {
 	if run.Cluster != nil {
 		return nil // the summary lists them all
 	}
-	longer := "--duration 10m"
+	longer := "--profile soak"
 	if run.Profile.Soak {
 		longer = "a longer --duration"
 	}
-	took := run.Ended.Sub(run.Started).Round(100 * time.Millisecond)
+	took := formatWholeSeconds(run.Since(run.Ended))
 	all := []string{
 		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
 		"a cache that loses acknowledged writes on power loss (use storebench powercut)",

@@ -189,7 +189,7 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 }
 
 // trialColumns are the headers of trialCells.
-var trialColumns = []string{"verdict", "#IOPS", "#MB/s", "#write", "#election", "#restart", "not passed"}
+var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "#restart", "not passed"}
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
@@ -236,7 +236,7 @@ func (r Plan) trialsPart() page.Part {
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
 	p.Rest = fmt.Sprintf("The whole workload grows in steps of about 25%%. "+
 		"Each load ran on one server's stores and Raft logs for %s s (the workload as given for %s s), "+
-		"and then through an election storm and a restart. IOPS and MB/s are the shares of the volume "+
+		"and then through an election storm and a restart. IOPS and throughput are the shares of the volume "+
 		"that it used, and the times are maxima. The verdict leaves out warnings that no load changes.",
 		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds),
 		formatCount(r.Run.StepOf(measure.Backlog).Seconds))

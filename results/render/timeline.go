@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"time"
 
 	"storebench/internal/page"
 	"storebench/results"
@@ -71,7 +70,7 @@ func (r Check) timelinePart(figures *chartSet) page.Part {
 func timelineChart(run *results.Run) chart {
 	c := chart{
 		Kind: "time", Unit: measure.Seconds, caption: "Latency over time", xLabel: "elapsed time",
-		formatX: func(x float64) string { return measure.Duration(x).Round(time.Second).String() },
+		formatX: formatWholeSeconds,
 		Data:    make([][]*float64, 1+len(timelineColumns)),
 	}
 	for _, column := range timelineColumns {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"storebench/internal/page"
 	"storebench/profiles"
@@ -28,7 +27,7 @@ func (r Check) describeVerdict() string {
 	switch {
 	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
-	case r.onlyLatencies():
+	case v.Has(evaluate.RulePlatform) && v.Status != results.Fail:
 		return "No verdict: storebench measures cold reads and IOPS only on Linux."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but steps were skipped: the volume is not qualified."
@@ -94,7 +93,7 @@ func (r Check) thresholdCounts() string {
 			counts = append(counts, fmt.Sprint(count[label], " ", label))
 		}
 	}
-	elapsed := r.Run.Ended.Sub(r.Run.Started).Round(time.Second).String()
+	elapsed := formatWholeSeconds(r.Run.Since(r.Run.Ended))
 	if r.Run.HasIncident(results.Interrupted) {
 		elapsed += ", interrupted"
 	}

@@ -59,7 +59,7 @@ func TestClaims(t *testing.T) {
 			claims(line(starting, ready)+logAt(days, ready), "clear none"),
 			claims(line(noLeader)+logAt(days, clientWait), "unknown unknown", "!8d", "shows no election"),
 			claims(line(starting)+stop(900)+logAt(910, starting)+stop(1800)+start(1810), "clear none"),
-			claims(line(starting)+logAt(300, ready), "unknown unknown", `5m after "Starting nats-server"`),
+			claims(line(starting)+logAt(300, ready), "unknown unknown", `300 s after "Starting nats-server"`),
 		},
 		"certainty": {
 			claims(line("[INF]   Version:  2.8.4", disabled), "failing likely full", "any Raft write error"),

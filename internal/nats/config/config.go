@@ -187,7 +187,7 @@ func (r *reader) noteMistake(s setting) bool {
 	default:
 		return false
 	}
-	r.note("%s: this key is ignored: %s", s.position, hint)
+	r.note("%s: nats-server rejects this key, and storebench ignores it: %s", s.position, hint)
 	return true
 }
 

@@ -167,7 +167,7 @@ func TestReadConfigNotes(t *testing.T) {
 		{"sync_always", map[string]string{"nats.conf": "jetstream { store_dir: /d, sync_always: true }"}, plain, "instead of sync_always"},
 		{"top-level sync_always", map[string]string{"nats.conf": on + "sync_always: true"}, plain, "instead of sync_always"},
 		{"keys of a newer server", map[string]string{"nats.conf": on + "max_connect_line: 8k\nallowed_algorithms: [x]"}, plain, ""},
-		{"misplaced key", map[string]string{"nats.conf": on + "sync_interval: always"}, plain, "nats.conf:2:1: this key is ignored: it belongs in the jetstream block"},
+		{"misplaced key", map[string]string{"nats.conf": on + "sync_interval: always"}, plain, "nats.conf:2:1: nats-server rejects this key, and storebench ignores it: it belongs in the jetstream block"},
 		{"misspelled block", map[string]string{"nats.conf": "jetsream { store_dir: /d }"}, Config{Cipher: natsfs.CipherNone}, "has no jetstream setting"},
 		{"keys that are variables", map[string]string{"nats.conf": "P: 1, port: $P\njetstream { D: /d, store_dir: $D }"}, plain, ""},
 		{"unknown key", map[string]string{"nats.conf": "jetstream { store_dir: /d, " + secret + ": 1G }"}, plain, "nats.conf:1:28: storebench does not know this key"},

@@ -4,6 +4,7 @@ package reexec
 import (
 	"fmt"
 	"os"
+	"runtime"
 )
 
 // selfExe refers to the running executable on Linux, even if it was renamed or removed.
@@ -17,8 +18,8 @@ func Path() (string, error) {
 		return "", fmt.Errorf("locate the executable: %w (on Linux, /proc must be mounted)", err)
 	}
 	self, err := os.Stat(selfExe)
-	if err != nil {
-		return path, nil // not Linux
+	if err != nil || runtime.GOOS != "linux" {
+		return path, nil
 	}
 	if named, err := os.Stat(path); err == nil && os.SameFile(named, self) {
 		return path, nil

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -81,6 +82,9 @@ func (s *Scratch) Remove(ctx context.Context) error {
 	if err == nil || errors.Is(err, errNoLocks) {
 		// Upgrading a lock briefly releases it, so check the marker again.
 		_, err = s.dir.marker()
+	}
+	if err == nil && runtime.GOOS == "windows" { // it cannot remove a working directory; see Chdir
+		err = os.Chdir(filepath.Dir(s.Path))
 	}
 	if err == nil {
 		err = s.dir.remove(ctx)

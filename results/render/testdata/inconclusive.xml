@@ -11,8 +11,8 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="The run was interrupted" classname="storebench.small.overall" time="0.000">
-			<error message="in step fsync after 12s: interrupted by the user" type="inconclusive"><![CDATA[The run was interrupted
-Reason: in step fsync after 12s: interrupted by the user
+			<error message="in step fsync after 12 s: interrupted by the user" type="inconclusive"><![CDATA[The run was interrupted
+Reason: in step fsync after 12 s: interrupted by the user
 Impact: the results are partial
 Fix: rerun and let it finish
 ]]></error>
