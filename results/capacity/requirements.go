@@ -297,7 +297,7 @@ func (s sizing) iops(throughput float64) Requirement {
 		s.need(ForRestart, load, "restart.max", restart),
 		s.blockLoad(load, s.demand.BlockLoad/workload.RequestSize),
 		s.need(ForFsync, 0, "fsync.p50", fsync),
-		Need{Purpose: ForThroughput, Required: throughput / workload.RequestSize},
+		{Purpose: ForThroughput, Required: throughput / workload.RequestSize},
 	}
 	for i := range needs {
 		needs[i].Required = math.Ceil(needs[i].Required)
