@@ -220,8 +220,8 @@ func (r Check) thresholdsPart() page.Part {
 		if unknownSizes(r.Run.Workload) != nil {
 			stream += " of known size"
 		}
-		footnotes = append(footnotes, fmt.Sprintf("A full scan of %s takes %s: a new filtered consumer or source "+
-			"can block its publishes for that long.", stream, formatLongTime(seconds)))
+		footnotes = append(footnotes, fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source "+
+			"can block its publishes for that long; if you add those, use smaller streams.", stream, formatLongTime(seconds)))
 	}
 	p.Rest = strings.Join(footnotes, " ")
 	return p

@@ -28,6 +28,9 @@ func clusterNotTested(run *results.Run) []string {
 	if !server.SyncAlways() && run.Cluster.Seconds < server.SyncInterval.Period().Seconds() {
 		items = append(items, "a periodic sync")
 	}
+	if run.Workload.Stored() > 0 {
+		items = append(items, "space for the full streams")
+	}
 	if lifetime := run.Cluster.BlockSeconds; lifetime > 0 {
 		const format = "disk throughput (blocks were deleted after %.0f s, before writeback: raise --max-footprint)"
 		items = slices.Insert(items, 0, fmt.Sprintf(format, lifetime))

@@ -289,7 +289,7 @@ func (c Comparison) changeTable() page.Part {
 		p.Rows = append(p.Rows, []string{c.changeName(x), before, now, formatRatio(x.Ratio), formatNoise(x), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = "noise: the changes that these runs cannot tell from chance"
+	p.Rest = "noise: the changes that the variation within these runs can explain"
 	return p
 }
 

@@ -466,7 +466,8 @@ func baselineReason(b *results.Baseline) (reason, fix string) {
 	}
 	switch {
 	case items != nil && b.Status == results.Fail:
-		return strings.Join(items, "; "), "find out what changed; if it is intended, use this run as the new baseline"
+		return strings.Join(items, "; "), "find out what changed, or make this run the new baseline; " +
+			"a volume without provisioned performance can also drift, so there " + moreRuns
 	case items != nil:
 		return strings.Join(items, "; ") + ", which noise or CPU contention can explain", moreRuns
 	case b.Unmatched != nil:

@@ -113,7 +113,7 @@ func (r Plan) describeCapacity() string {
 	}
 	switch {
 	case c.EstimatedLimit > 0:
-		text += fmt.Sprintf(" Limit of the volume: about %s, estimated from the shares that the trials used.",
+		text += fmt.Sprintf(" The volume would fail at roughly %s, extrapolated from the trials.",
 			formatRate(c.EstimatedLimit))
 	case c.Limit != nil && c.LimitAtLeast:
 		text += fmt.Sprintf(" Limit: at least %s.", formatRate(c.Limit.Rate))
@@ -162,7 +162,7 @@ func (r Plan) purchase() string {
 	return more
 }
 
-// describeLoad returns a text such as "800 msg/s with 3 streams and 34 consumers". The rate alone would
+// describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone would
 // mislead, since the streams and the rest of w have grown with it.
 func describeLoad(w workload.Workload, l capacity.Load) string {
 	parts := []string{measure.Plural(l.Streams, "stream"), measure.Plural(l.Consumers, "consumer")}
@@ -172,7 +172,11 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 	if l.Store > 0 && unknownSizes(w) == nil {
 		parts = append(parts, l.Store.Human()+" on disk")
 	}
-	return formatRate(l.Rate) + " with " + page.JoinNames(parts)
+	rate := formatRate(l.Rate)
+	if len(w.Streams) == 1 {
+		rate += " of " + formatSize(w.Streams[0].Size)
+	}
+	return rate + " with " + page.JoinNames(parts)
 }
 
 // problemsPart lists every threshold and rule that the workload did not pass.
@@ -190,6 +194,11 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 
 // trialColumns are the headers of trialCells.
 var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "#restart", "not passed"}
+
+// trialColumnOf has the headers that differ from the name of their metric.
+var trialColumnOf = map[measure.Metric]string{
+	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.BlockWrite: "write",
+}
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
@@ -213,7 +222,7 @@ func trialCells(t capacity.Trial) []string {
 	var names []string
 	for _, f := range t.Problems {
 		if !f.IsIncident(results.Aborted) || len(t.Problems) == 1 { // the threshold shows what timed out
-			names = append(names, withDetail(cmp.Or(string(f.Metric()), f.ID()), f.Subject))
+			names = append(names, withDetail(cmp.Or(trialColumnOf[f.Metric()], string(f.Metric()), f.ID()), f.Subject))
 		}
 	}
 	return append(cells, strings.Join(unique(names), ", "))
@@ -234,18 +243,16 @@ func (r Plan) trialsPart() page.Part {
 		return page.Part{}
 	}
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
-	p.Rest = fmt.Sprintf("The whole workload grows in steps of about 25%%. "+
-		"Each load ran on one server's stores and Raft logs for %s s (the workload as given for %s s), "+
-		"and then through an election storm and a restart. IOPS and throughput are the shares of the volume "+
-		"that it used, and the times are maxima. The verdict leaves out warnings that no load changes.",
-		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds),
-		formatCount(r.Run.StepOf(measure.Backlog).Seconds))
+	p.Rest = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
+		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
+		"Warnings about the idle volume do not count here.",
+		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds))
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())
 	}
 	if slices.ContainsFunc(trials, func(t capacity.Trial) bool { return t.MachineLimit != "" }) {
-		p.Rest += " A resource in place of a verdict is what this machine ran out of."
+		p.Rest += " A verdict such as CPUs means that this machine ran out of those."
 	}
 	return p
 }

@@ -30,15 +30,15 @@ func planRun(t testing.TB) *results.Plan {
 }
 
 func TestPlanHeadline(t *testing.T) {
-	const recommended = "Recommended load: 1,000 msg/s with 4 streams and 43 consumers. "
+	const recommended = "Recommended load: 1,000 msg/s of 1 KiB with 4 streams and 43 consumers. "
 	const limit = "Limit: 1,000 msg/s, the highest load that did not fail. "
 	for _, tt := range []struct {
 		want   string
 		change func(*results.Plan)
 	}{
 		{recommended + limit + "For more, get a volume with more IOPS.", func(*results.Plan) {}},
-		{recommended + "This machine's CPUs gave out before the volume. Limit of the volume: about 1,100 msg/s, " +
-			"estimated from the shares that the trials used. For more, get faster or more CPUs.",
+		{recommended + "This machine's CPUs gave out before the volume. The volume would fail at roughly 1,100 msg/s, " +
+			"extrapolated from the trials. For more, get faster or more CPUs.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
 		{"No load is recommended, because the search ended early: see the notes.",
 			func(p *results.Plan) { p.Trials, p.Unfinished = nil, true }},

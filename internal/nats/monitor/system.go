@@ -134,7 +134,7 @@ func explainConnectError(err error) error {
 	case strings.Contains(text, "maximum connections"), strings.Contains(text, "broken pipe"), strings.Contains(text, "connection reset"):
 		return errors.New("log in: the server closed the connection immediately, as it does at max_connections or without a required client certificate")
 	case errors.Is(err, nats.ErrNoServers), strings.Contains(text, "connection refused"):
-		return fmt.Errorf("log in: %w: connection refused (use the client port, usually 4222)", ErrUnreachable)
+		return fmt.Errorf("%w: connection refused; is the server running, and is this its client port (usually 4222)?", ErrUnreachable)
 	case errors.As(err, new(*fs.PathError)), errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("log in: %w", err)
 	case errors.Is(err, nats.ErrSecureConnRequired), strings.Contains(text, "tls"):
@@ -142,7 +142,7 @@ func explainConnectError(err error) error {
 	case errors.As(err, new(*url.Error)), errors.As(err, new(*net.AddrError)): // these and DNS errors may quote a password
 		return fmt.Errorf("log in: %w", errInvalidAddress)
 	case errors.As(err, new(*net.DNSError)):
-		return fmt.Errorf("log in: %w: cannot resolve the host name", ErrUnreachable)
+		return fmt.Errorf("%w: cannot resolve the host name", ErrUnreachable)
 	}
 	return fmt.Errorf("log in: %w", err)
 }
