@@ -98,6 +98,8 @@ func (r Plan) describeCapacity() string {
 		return fmt.Sprintf("No load is recommended, because the trials contradict each other: %s did worse than %s. "+
 			"Rerun while nothing else uses the machine or the volume.",
 			formatRate(c.Contradiction[0].Rate), formatRate(c.Contradiction[1].Rate))
+	case r.Run.HasIncident(results.Interrupted):
+		return "No load is recommended, because the run was interrupted."
 	case c.Recommended == nil && r.plan.Unfinished:
 		return "No load is recommended, because the search ended early: see the notes."
 	case c.Recommended == nil:

@@ -45,6 +45,8 @@ func TestPlanHeadline(t *testing.T) {
 		{"No load is recommended, because the trials contradict each other: 1,250 msg/s did worse than 800 msg/s. " +
 			"Rerun while nothing else uses the machine or the volume.",
 			func(p *results.Plan) { p.Trials[1].Factor = 2 }},
+		{"No load is recommended, because the run was interrupted.",
+			func(p *results.Plan) { p.Check.Incidents = []results.Incident{{Kind: results.Interrupted}} }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
 		{recommended + limit + "For more, get a volume with more IOPS.",
