@@ -119,7 +119,8 @@ func (d description) specificFix(run *results.Run) string {
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
 			"or lower the message rate or size"
 	case d.Metric() == measure.WriteIOPS, d.Metric() == measure.IOPSShare:
-		return "use a volume with more provisioned IOPS, or put fewer active consumers on it"
+		return "use a volume with more provisioned IOPS (storebench plan --requirements says how many), " +
+			"or put fewer active consumers on it"
 	}
 	return "use a volume with more IOPS or throughput, or lower the message rate"
 }

@@ -254,7 +254,7 @@ func (r Plan) trialsPart() page.Part {
 		p.RowStatus = append(p.RowStatus, t.Status.String())
 	}
 	if slices.ContainsFunc(trials, func(t capacity.Trial) bool { return t.MachineLimit != "" }) {
-		p.Rest += " A verdict such as CPUs means that this machine ran out of those."
+		p.Rest += " If this machine ran out of CPUs, memory or space, that stands in place of the verdict."
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -163,18 +164,24 @@ func firstOfEach(findings []evaluate.Finding, key func(evaluate.Finding) [2]stri
 	return first
 }
 
-// otherFaults lists the failures and warnings after the first problem. A hang explains all that are about speed.
+// otherFaults lists the failures and warnings after the first problem, and the fix of the worst one with another
+// cause. A hang explains all that are about speed.
 func (r Check) otherFaults(problems []evaluate.Finding) string {
 	hung := r.Run.HasIncident(results.Stalled)
 	var faults []string
+	var otherFix string
 	for _, f := range firstOfEach(problems, rowOf)[1:] {
-		switch {
-		case !isFault(f), hung && !f.AboutDurability() && !f.IsIncident(results.Stalled):
-		case f.Threshold != nil:
-			faults = append(faults, thresholdTitle(f)+": "+formatObserved(f))
-		default:
-			faults = append(faults, describe(r.Run, f).title)
+		if !isFault(f) || hung && !f.AboutDurability() && !f.IsIncident(results.Stalled) {
+			continue
+		}
+		d := describe(r.Run, f)
+		if faults = append(faults, d.title); f.Threshold != nil {
+			faults[len(faults)-1] += ": " + formatObserved(f)
+		}
+		first := problems[0].Cause
+		if otherFix == "" && f.Cause != nil && f.Cause.Name != cause.Unknown && (first == nil || first.Name != f.Cause.Name) {
+			otherFix = fmt.Sprintf(" Separate fix for %s: %s.", uncapitalize(d.title), d.fix)
 		}
 	}
-	return withPeriod(strings.Join(faults, "; "))
+	return withPeriod(strings.Join(faults, "; ")) + otherFix
 }

@@ -73,3 +73,13 @@ func TestAlsoAfterHang(t *testing.T) {
 		t.Errorf("Also = %q, want nothing", got.Also)
 	}
 }
+
+// A larger volume does not shorten the start, so that gets a fix of its own.
+func TestSecondCauseHasItsOwnFix(t *testing.T) {
+	run := passRun(t)
+	addStartup(t, run, 1200, 1100)
+	run.Workload.Streams[0].Stored = 1 << 50
+	why := NewCheck(run).explain()
+	checkContains(t, why.Fix, "Use a volume with")
+	checkContains(t, why.Also, "Separate fix for start-up after a clean stop", "failureThreshold")
+}
