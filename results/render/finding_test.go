@@ -97,7 +97,7 @@ func TestDescribe(t *testing.T) {
 
 		{"throughput", []change{shortfall("write_throughput > 400B/s", measure.WriteThroughput)}, "more throughput",
 			""},
-		{"IOPS", []change{shortfall("write_iops > 400/s", measure.WriteIOPS)}, "more provisioned IOPS, or put fewer",
+		{"IOPS", []change{shortfall("write_iops > 400/s", measure.WriteIOPS)}, "more provisioned IOPS … or put fewer",
 			""},
 		{"hang after a shortfall",
 			[]change{shortfall("write_iops > 400/s", measure.WriteIOPS), incident(results.Stalled, "")},

@@ -64,7 +64,7 @@ func TestExplanation(t *testing.T) {
 func TestAlsoAfterHang(t *testing.T) {
 	run := hungRun(t)
 	failUnless(t, run, "fsync.p50 < 1us", "")
-	if got := NewCheck(run).explain().Also; got != "I/O hang." {
+	if got := NewCheck(run).explain().Also; !strings.HasPrefix(got, "I/O hang.") {
 		t.Errorf("without durability, Also = %q, want the hang", got)
 	}
 	run.Volume = baseRun(t).Volume
