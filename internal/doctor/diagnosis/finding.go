@@ -151,7 +151,7 @@ func (f Finding) Validate() error {
 		problem = "an unknown answer requires a non-zero exit code"
 	case !strings.Contains(f.Summary, NodeName):
 		problem = "the summary does not name the node"
-	case len(strings.Fields(f.Summary)) > maxWords:
+	case len(strings.Fields(strings.TrimPrefix(f.Summary, pastLabel))) > maxWords:
 		problem = fmt.Sprintf("the summary has more than %d words", maxWords)
 	default:
 		return nil
@@ -159,11 +159,13 @@ func (f Finding) Validate() error {
 	return fmt.Errorf("finding %s (%q): %s", f.ID, f.Summary, problem)
 }
 
+// pastLabel begins the summary of a past finding.
+const pastLabel = "Earlier: "
+
 // MarkPast labels f as history and states when it was last seen. It does not change the severity.
 func (f *Finding) MarkPast() {
-	const label = "Earlier: "
-	if !strings.HasPrefix(f.Summary, label) {
-		f.Summary = label + f.Summary
+	if !strings.HasPrefix(f.Summary, pastLabel) {
+		f.Summary = pastLabel + f.Summary
 		f.Evidence = slices.Concat([]string{"The last sign of it was logged at " + page.Time(f.Until) + "."}, f.Evidence)
 	}
 }
