@@ -99,8 +99,8 @@ func variants() map[string]map[string]probes.Probe {
 			"chacha":   &probes.Failover{Replay: replay(chacha)},
 			"groups":   &probes.Failover{Replay: mixed},
 		},
-		"startup": {
-			"defaults": &probes.Startup{Workload: small(chacha)},
+		"startup": { // under the race detector, ChaCha is slow enough to reach the probe's timeout
+			"defaults": &probes.Startup{Workload: small(aes)},
 			"groups":   &probes.Startup{Workload: mixed.Workload},
 			"large":    &probes.Startup{Workload: small(func(g *group, _ *server) { g.Size, g.Stored = 1<<20, 1<<40 })},
 		},
@@ -255,7 +255,7 @@ func runOnce(t *testing.T, p probes.Probe) []measure.Metric {
 		}
 	}
 	if len(rounds.Metrics()) == 0 {
-		t.Error("no measurements")
+		t.Errorf("no measurements, error %v", err)
 	}
 	return rounds.Metrics()
 }
