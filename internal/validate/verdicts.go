@@ -28,6 +28,7 @@ type verdictCase struct {
 	args     []string         // of storebench check
 	workload string           // in YAML, in place of that of the default profile
 	want     []results.Status // any of these
+	harmless []results.Status // not expected, but consistent with a real cluster on this volume
 	metric   measure.Metric   // if set, a threshold on this metric must have the verdict's status
 	cause    cause.Name       // if set, that threshold must have this cause
 }
@@ -100,7 +101,9 @@ var verdictCases = []verdictCase{
 	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), workload: manyGroups,
 		want: fail, metric: "election", cause: cause.Semaphore},
-	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard, want: warnOrFail},
+	// The fsync rounds can fall between the slow periods. A real cluster sustained the load in two of two runs.
+	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard,
+		want: warnOrFail, harmless: pass},
 
 	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},
 	{name: "stall of 2.5 s every 20 s, quick", volume: volumeSpec{faults: []string{"stall 2500ms every 20s"}, delay: 14 * time.Second},
@@ -206,10 +209,15 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 		hasCause := f.Cause != nil && f.Cause.Name == c.cause
 		return f.Metric() == c.metric && hasStatus && hasCause
 	})
-	// A needless warning is harmless. A missing one is not, and neither is a wrong cause, which has a wrong fix.
-	needlessWarning := status == results.Warn && slices.Contains(c.want, results.Pass)
+	return observation{describeVerdict(status, verdict.Findings), c.grade(status, explained)}, nil
+}
+
+// grade grades a verdict, given whether it has the expected cause. A needless warning is harmless. A missing one is
+// not, unless a real cluster showed otherwise, and neither is a wrong cause, which has a wrong fix.
+func (c verdictCase) grade(status results.Status, explained bool) grade {
 	expected := slices.Contains(c.want, status) && explained
-	return observation{describeVerdict(status, verdict.Findings), gradeOf(expected, needlessWarning)}, nil
+	needlessWarning := status == results.Warn && slices.Contains(c.want, results.Pass)
+	return gradeOf(expected, needlessWarning || slices.Contains(c.harmless, status))
 }
 
 // measureVolume runs a storebench command, such as check, on a new volume.
