@@ -23,5 +23,18 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
-	os.Exit(m.Run())
+	// A canceled round does not wait for its stores, which can recreate their directory after the
+	// test has removed it. check would take that for a server's data, and refuse the volume.
+	root, err := os.MkdirTemp("", "storebench-probes-")
+	if err == nil {
+		err = os.Setenv("TMPDIR", root)
+	}
+	if err != nil {
+		panic(err)
+	}
+	code := m.Run()
+	if err := os.RemoveAll(root); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	os.Exit(code)
 }
