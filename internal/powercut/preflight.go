@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"storebench/internal/nats/config"
 	"storebench/internal/sys/volume"
 )
 
@@ -24,7 +25,7 @@ func preflight(ctx context.Context, dir string) (unsearched []string, err error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	guard, err := volume.LiveStores(ctx, dir)
+	guard, err := volume.LiveStores(ctx, dir, config.StoreDirOf)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/leftover"
 	"storebench/internal/engine/task"
+	"storebench/internal/nats/config"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/probes"
@@ -176,7 +177,7 @@ var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInp
 	} else if !in.Searched {
 		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
 		defer cancel()
-		if found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path); err != nil {
+		if found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path, config.StoreDirOf); err != nil {
 			return err
 		}
 	}

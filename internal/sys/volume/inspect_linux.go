@@ -63,12 +63,7 @@ func InspectMountTable(dir string) (system.Volume, error) {
 	if err != nil {
 		return system.Volume{}, err
 	}
-	var mount *mountinfo.Info
-	for _, m := range mounts {
-		if isWithin(inner, m.Mountpoint) {
-			mount = deeperMount(mount, m)
-		}
-	}
+	mount := mounts.byPath(inner)
 	if mount == nil {
 		return system.Volume{}, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 	}

@@ -22,8 +22,11 @@ const (
 	maxDepth   = 2     // below the mount point
 )
 
+// customaryStoreDir is the store_dir of packages and of the NATS documentation. It is below maxDepth.
+const customaryStoreDir = "/var/lib/nats"
+
 // StoreSearchRoot is set only by tests, which share their file system with other JetStream
-// servers. If it is not empty, LiveStores treats it as the mount point and ignores open files.
+// servers. If it is not empty, LiveStores treats it as the mount point and ignores processes.
 // No flag or environment variable of the shipped binary may set it.
 var StoreSearchRoot string
 
@@ -32,7 +35,7 @@ type StoreSearch struct {
 	Stores []LiveStore `json:"stores,omitempty"`
 	// Skipped lists what could not be searched and may hide more stores.
 	Skipped []string `json:"skipped,omitempty"`
-	// HiddenServer reports that another user runs a nats-server, whose open files could not be read.
+	// HiddenServer reports that another user runs a nats-server, whose store could not be located.
 	HiddenServer bool `json:"hidden_server,omitempty"`
 }
 
@@ -43,22 +46,29 @@ type LiveStore struct {
 	Path string `json:"path"`
 	// Reason describes how it was found.
 	Reason string `json:"reason"`
-	// PID is a process with open files in the store, or 0 if the directory search found it.
+	// PID is a process that uses the store, or 0 if the directory search found it.
 	PID int `json:"pid,omitempty"`
 }
 
-// LiveStores searches the file system of dir for JetStream stores. It checks open files, dir and
-// its parents, and directories up to two levels below the mount point. It reads only names, follows
-// no symlinks and skips scratch directories. After ctx's deadline, it checks only dir and its
+// StoreLocator returns the store_dir of a nats-server with the given command line, or "" if it runs without
+// JetStream. known is false if it cannot tell. It may read only the files whose paths are visible.
+type StoreLocator func(args []string, visible func(path string) bool) (dir string, known bool)
+
+// LiveStores searches the file system of dir for JetStream stores. It checks open files, the command lines of
+// running servers, dir and its parents, and directories up to two levels below the mount point. In those, it
+// reads only names, follows no symlinks and skips scratch directories. A directory named jetstream that it may not
+// read counts as a store, since nats-server creates that with mode 0700.
+//
+// After ctx's deadline, it checks only dir and its
 // parents. It fails only if dir is inaccessible or ctx is canceled; other problems are listed in
 // Skipped.
-func LiveStores(ctx context.Context, dir string) (StoreSearch, error) {
+func LiveStores(ctx context.Context, dir string, locate StoreLocator) (StoreSearch, error) {
 	path, err := resolve(dir)
 	if err != nil {
 		return StoreSearch{}, err
 	}
 	begin := time.Now()
-	s := storeSearcher{ctx: ctx, seen: make(map[string]bool)}
+	s := storeSearcher{ctx: ctx, seen: make(map[string]bool), private: make(map[string]uint32)}
 	if StoreSearchRoot == "" {
 		if err := s.searchOpenFiles(path); err != nil {
 			return StoreSearch{}, err
@@ -66,6 +76,11 @@ func LiveStores(ctx context.Context, dir string) (StoreSearch, error) {
 	}
 	s.searchDirectories(path)
 	s.reportUnreadable()
+	if StoreSearchRoot == "" && len(s.result.Stores) == 0 {
+		if err := s.searchServers(path, locate); err != nil {
+			return StoreSearch{}, err
+		}
+	}
 	err = ctx.Err()
 	if errors.Is(err, context.DeadlineExceeded) {
 		s.addSkipped("the search for stores timed out after %v, so some processes or directories were skipped", time.Since(begin).Round(100*time.Millisecond))
@@ -86,6 +101,9 @@ type storeSearcher struct {
 
 	unreadable      int    // directories that could not be searched
 	firstUnreadable string // the first of them, with the error
+
+	private         map[string]uint32 // the owners of the directories that this user may not enter
+	hiddenProcesses []int             // whose open files this user may not see
 }
 
 // addSkipped records a part of the search that was not done.
@@ -109,6 +127,19 @@ type searchScope struct {
 	foreign map[string]bool
 }
 
+// includes reports whether dir, which is below the mount point, is reached without a symlink or another
+// file system.
+func (scope searchScope) includes(dir string) bool {
+	if dir == scope.mount {
+		return true
+	}
+	if scope.foreign[dir] || !scope.includes(filepath.Dir(dir)) {
+		return false
+	}
+	info, err := os.Lstat(dir)
+	return err == nil && info.IsDir()
+}
+
 // searchDirectories searches the resolved path, its parents, and the top of the volume.
 func (s *storeSearcher) searchDirectories(path string) {
 	scope, err := searchScopeOf(path)
@@ -122,6 +153,9 @@ func (s *storeSearcher) searchDirectories(path string) {
 		if dir == scope.mount || dir == filepath.Dir(dir) {
 			break
 		}
+	}
+	if scope.mount == "/" && scope.includes(customaryStoreDir) {
+		s.visit(customaryStoreDir)
 	}
 	if scope.mount != "" {
 		s.descend(scope.mount, 0)
@@ -166,35 +200,62 @@ func (s *storeSearcher) visit(dir string) {
 		if s.scope.foreign[store] {
 			continue
 		}
-		if s.hasStream(store) && !inScratch(store, s.scope.mount) {
-			s.add(LiveStore{Path: store, Reason: "a directory with JetStream streams"})
+		reason := s.evidence(store)
+		if reason != "" && !inScratch(store, s.scope.mount) {
+			s.add(LiveStore{Path: store, Reason: reason})
 		}
 	}
 }
 
-// hasStream reports whether store contains <account>/streams/<stream>/msgs.
-func (s *storeSearcher) hasStream(store string) bool {
+// evidence returns why a path that ends in jetstream is a store, or "" if it is not one. A store contains
+// <account>/streams/<stream>/msgs.
+func (s *storeSearcher) evidence(store string) string {
+	const unreadable = "a JetStream directory that this user may not read"
 	info, err := os.Lstat(store)
 	if errors.Is(err, fs.ErrPermission) {
-		s.recordUnreadable(filepath.Dir(store), err)
+		s.recordPrivate(filepath.Dir(store), err)
 	}
 	if err != nil || !info.IsDir() {
-		return false
+		return ""
+	}
+	if readDenied(store) {
+		return unreadable
 	}
 	for _, account := range s.subdirectories(store) {
 		streams := filepath.Join(store, account, "streams")
 		info, err := os.Lstat(streams)
+		if errors.Is(err, fs.ErrPermission) {
+			return unreadable
+		}
 		if err != nil || !info.IsDir() {
 			continue
 		}
 		for _, stream := range s.subdirectories(streams) {
 			info, err := os.Lstat(filepath.Join(streams, stream, "msgs"))
 			if err == nil && info.IsDir() {
-				return true
+				return "a directory with JetStream streams"
 			}
 		}
 	}
-	return false
+	return ""
+}
+
+// readDenied reports whether this user lacks permission to list dir.
+func readDenied(dir string) bool {
+	f, err := os.Open(dir)
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	return errors.Is(err, fs.ErrPermission)
+}
+
+// recordPrivate records a directory that this user may not enter, which may be a store_dir.
+func (s *storeSearcher) recordPrivate(dir string, cause error) {
+	s.recordUnreadable(dir, cause)
+	info, err := os.Lstat(dir)
+	if err == nil && !IsScratchName(dir) {
+		s.private[dir] = ownerOf(info)
+	}
 }
 
 // subdirectories returns the directories on the same file system among the first maxEntries entries

@@ -18,11 +18,13 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/nats/config"
 )
 
 func liveStores(t *testing.T, dir string) StoreSearch {
 	t.Helper()
-	result, err := LiveStores(testContext(t), dir)
+	result, err := LiveStores(testContext(t), dir, config.StoreDirOf)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +225,7 @@ func TestLiveStoresDeadline(t *testing.T) {
 	createStore(t, filepath.Join(mount, "elsewhere"))
 	expired, stop := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer stop()
-	result, err := LiveStores(expired, dir)
+	result, err := LiveStores(expired, dir, config.StoreDirOf)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,13 +238,13 @@ func TestLiveStoresDeadline(t *testing.T) {
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := LiveStores(canceled, dir); !errors.Is(err, context.Canceled) {
+	if _, err := LiveStores(canceled, dir, config.StoreDirOf); !errors.Is(err, context.Canceled) {
 		t.Errorf("canceled search: got %v, want context.Canceled", err)
 	}
 }
 
 func TestLiveStoresMissing(t *testing.T) {
-	if _, err := LiveStores(testContext(t), filepath.Join(t.TempDir(), "no")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := LiveStores(testContext(t), filepath.Join(t.TempDir(), "no"), config.StoreDirOf); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v, want ErrNotExist", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/sys/linux"
@@ -55,7 +56,7 @@ func (s *storeSearcher) searchOpenFiles(path string) error {
 	if len(hidden) > 0 {
 		s.addSkipped("the open files of %d processes of other users could not be read; run as root to see them", len(hidden))
 	}
-	s.result.HiddenServer = slices.ContainsFunc(hidden, func(pid int) bool { return linux.Host.Name(pid) == "nats-server" })
+	s.hiddenProcesses = hidden
 	s.noteHiddenProcesses()
 	return nil
 }
@@ -157,6 +158,9 @@ func newFileSystem(path string) (fileSystem, error) {
 
 // contains reports whether f is on the file system. It does not access f, which may hang.
 func (v fileSystem) contains(f openFile) bool { return string(v) == f.mountDevice() }
+
+// isMountedBy reports whether m, which may be nil, is a mount of the file system.
+func (v fileSystem) isMountedBy(m *mountinfo.Info) bool { return m != nil && string(v) == numberOf(m) }
 
 // info returns the value of key in the file's fdinfo, or "".
 func (f openFile) info(key string) string {

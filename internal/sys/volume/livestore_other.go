@@ -19,6 +19,9 @@ func (s *storeSearcher) searchOpenFiles(string) error {
 	return nil
 }
 
+// searchServers finds nothing, because processes can only be searched on Linux.
+func (s *storeSearcher) searchServers(string, StoreLocator) error { return nil }
+
 func hasOpenFiles(string) bool { return false }
 
 // OtherRuns returns nothing, because other runs can only be found on Linux.

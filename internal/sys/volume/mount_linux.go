@@ -68,6 +68,17 @@ func (t mountTable) mountOf(path string) (*mountinfo.Info, error) {
 	return nil, fmt.Errorf("find the mount of %s: %w", path, errNoMount)
 }
 
+// byPath returns the innermost mount that contains path, or nil. It does not access path, so it does not
+// resolve symlinks.
+func (t mountTable) byPath(path string) (mount *mountinfo.Info) {
+	for _, m := range t {
+		if isWithin(path, m.Mountpoint) {
+			mount = deeperMount(mount, m)
+		}
+	}
+	return mount
+}
+
 // byID finds the mount by its ID (Linux 5.8). Only that is reliable, because the device number of a
 // btrfs subvolume is not in the mount table.
 func (t mountTable) byID(path string) *mountinfo.Info {
