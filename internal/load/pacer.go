@@ -19,10 +19,12 @@ type Pacer interface {
 }
 
 // Closed is a closed loop: an operation starts as soon as a worker is free.
-type Closed struct{}
+type Closed struct {
+	Limit int64 // operations of all workers, which share them evenly; 0 for no limit
+}
 
 // Due implements Pacer.
-func (Closed) Due(int64) (time.Duration, bool) { return 0, true }
+func (c Closed) Due(n int64) (time.Duration, bool) { return 0, c.Limit == 0 || n < c.Limit }
 
 // Open is an open loop at a constant rate.
 type Open struct {

@@ -460,3 +460,17 @@ func (l limitedPacer) Due(n int64) (time.Duration, bool) {
 	}
 	return l.Pacer.Due(n)
 }
+
+// A closed loop with a limit ends after that many operations, and its rate covers only their time.
+func TestClosedLoopLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := Config{Workers: 4, Pacer: Closed{Limit: 12}, Duration: time.Minute, Clock: NewTimerClock()}
+		out, err := Run(t.Context(), config, func(int, int64) error {
+			time.Sleep(time.Second)
+			return nil
+		})
+		if err != nil || out.Done != 12 || out.Elapsed != 3*time.Second {
+			t.Errorf("%d operations in %v, error %v; want 12 in 3s", out.Done, out.Elapsed, err)
+		}
+	})
+}

@@ -153,12 +153,12 @@ func (w *worker) exit() {
 // begin waits until operation n is due, marks it as running, and returns its start time. It returns
 // false if the worker should exit.
 func (w *worker) begin(ctx context.Context, n int64, now time.Duration) (time.Duration, bool) {
-	due := now
-	if !w.closed {
-		var ok bool
-		if due, ok = w.cfg.Pacer.Due(n); !ok {
-			return 0, false
-		}
+	due, ok := w.cfg.Pacer.Due(n)
+	if !ok {
+		return 0, false
+	}
+	if w.closed {
+		due = now
 	}
 	switch {
 	case due >= w.end:
