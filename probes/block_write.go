@@ -15,7 +15,10 @@ type BlockWrite struct{ Stores }
 
 // Info implements Probe.
 func (p *BlockWrite) Info() Info {
-	return Info{Metrics: []measure.Metric{measure.BlockWrite}, Footprint: p.footprint(), Overhead: grace + closeTimeout}
+	return Info{
+		Metrics: []measure.Metric{measure.BlockWrite}, Footprint: p.footprint(), Overhead: grace + closeTimeout,
+		Memory: int64(p.Streams) * (fullBlock + int64(p.Size)),
+	}
 }
 
 // openStreams starts a server and creates the streams.

@@ -79,6 +79,7 @@ func (p *Catchup) Info() Info {
 			measure.CatchupRoutePending, measure.CatchupReadAmplification, measure.CatchupLeadersLost,
 			measure.CatchupDeliveryRate,
 		},
+		Footprint:    spec.fullFootprint(),
 		Load:         &spec.Workload,
 		ServerMemory: natscluster.Size * (int64(p.StreamSize) + fitServerMemory),
 		Overhead:     2*p.fillTimeout() + p.timeout() + jsload.CreateTimeout(spec.ConsumerCount()) + 2*requestTimeout,
@@ -134,7 +135,7 @@ func (p *Catchup) Fit(limits Limits) string {
 // fits reports whether the estimated space, memory and time of a round are within limits.
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
-	memory := int64(limits.ServersInMemory)*info.PeerFootprint.Bytes + info.ServerMemory
-	fitsMemory := limits.Memory == 0 || memory <= limits.Memory
-	return info.Footprint.Bytes <= limits.Volume && fitsMemory && p.EstimatedTime() <= limits.Time
+	fitsMemory := limits.Memory == 0 || info.TotalMemory(limits.ServersInMemory) <= limits.Memory
+	fitsPeers := limits.PeerSpace == 0 || info.PeerFootprint.Bytes <= limits.PeerSpace
+	return info.Footprint.Bytes <= limits.Volume && fitsMemory && fitsPeers && p.EstimatedTime() <= limits.Time
 }

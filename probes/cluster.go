@@ -27,6 +27,13 @@ type Cluster struct {
 	Maintenance bool
 	// StartupTimeout limits the formation of the cluster; 0 is defaultStartupTimeout.
 	StartupTimeout time.Duration
+
+	// The following bound the space of the servers, and Fit sets them. Both are 0 for no bound.
+
+	// Duration is that of a round with its warm-up.
+	Duration time.Duration
+	// MaxRatePublishes is the most publishes of each publisher that measures the max rate.
+	MaxRatePublishes int64
 }
 
 const (
@@ -55,8 +62,11 @@ func (p *Cluster) Info() Info {
 		metrics = append(metrics, measure.MetaSnapshot, measure.ServerFullState)
 	}
 	spec := p.spec()
+	footprint := p.serverFootprint()
 	return spec.info(Info{
-		Metrics: metrics, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
+		Footprint:    footprint,
+		ServerMemory: natscluster.Size * (idleServerMemory + footprint.Bytes), // a server caches its new blocks
+		Metrics:      metrics, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
 		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
 }
@@ -86,92 +96,6 @@ func (p *Cluster) spec() clusterSpec {
 		g.Config.MaxBytes = min(limit, cmp.Or(g.Config.MaxBytes, limit))
 	}
 	return clusterSpec{w, cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
-}
-
-// The load per CPU that leaves three servers and their clients about half of that CPU. The
-// default workload, reduced for 2 CPUs, used 0.9 of them (one run).
-const (
-	// clusterMessagesPerCPU counts publishes and deliveries per second, and clusterBytesPerCPU their
-	// payload.
-	clusterMessagesPerCPU  = 500
-	clusterBytesPerCPU     = 2 << 20
-	clusterConsumersPerCPU = 4
-	clusterStreamsPerCPU   = 4
-	maxClusterStreams      = 8
-	// With sync always, a message needs about 40% more CPU. Streams fsync in parallel, so the max rate
-	// depends on their number.
-	syncAlwaysMessagesPerCPU = 350
-	syncAlwaysStreamsPerCPU  = 16
-	maxSyncAlwaysStreams     = 64
-	// assumedCPUs applies if Limits.CPUs is unknown.
-	assumedCPUs = 2
-)
-
-// Fit implements Fitter. It lowers the load until the servers measure the volume rather than the CPUs.
-// That is expected, so it returns a caveat only if the max rate is affected.
-func (p *Cluster) Fit(limits Limits) string {
-	requested, cpus := p.Workload, cmp.Or(limits.CPUs, assumedCPUs)
-	p.Workload = requested.Clone()
-	p.fitAssets(limits, cpus)
-
-	messagesPerCPU := float64(clusterMessagesPerCPU)
-	if requested.WaitsForFsync() {
-		messagesPerCPU = syncAlwaysMessagesPerCPU
-	}
-	needed := workload.Sum(p.Workload, func(g workload.StreamGroup) float64 {
-		return g.Rate * (1 + readersPerMessage(g)) / min(messagesPerCPU, clusterBytesPerCPU/float64(g.Size))
-	})
-	for i, asked := range requested.Streams {
-		if asked.Rate == 0 {
-			continue
-		}
-		const roundingError = 1e-9
-		g := &p.Workload.Streams[i]
-		g.Rate = min(g.Rate, math.Ceil(g.Rate*cpus/needed-roundingError))
-		if requested.Server.WaitsForFsync(asked) { // a stream must not need more fsyncs than in the workload
-			g.Rate = min(g.Rate, max(0.1, asked.Rate*float64(g.Count)/float64(asked.Count)))
-		}
-		g.EraseRate = min(g.Rate, g.EraseRate*g.Rate/asked.Rate)
-		// Few enough keys that puts replace old values within about a second.
-		g.Keys = min(g.EffectiveKeys(), max(int(g.Rate)/max(1, g.Config.MaxMsgsPerSubject), g.ConsumerCount(), g.Count))
-	}
-	if streams := p.Workload.StreamCount(); requested.WaitsForFsync() && streams < requested.StreamCount() {
-		return fmt.Sprintf("the max rate is measured with %d of %d streams, to fit this machine; "+
-			"more streams may reach a higher rate", streams, requested.StreamCount())
-	}
-	return ""
-}
-
-// fitAssets lowers the number of streams and consumers. The groups get equal shares, and keep at least
-// one stream each.
-func (p *Cluster) fitAssets(limits Limits, cpus float64) {
-	groups := p.Workload.Streams
-	share := func(perCPU float64, most int) int { return max(1, min(int(math.Ceil(perCPU*cpus)), most)/len(groups)) }
-	maxStreams := share(clusterStreamsPerCPU, maxClusterStreams)
-	if p.Workload.WaitsForFsync() {
-		maxStreams = share(syncAlwaysStreamsPerCPU, maxSyncAlwaysStreams)
-	}
-	for ; ; maxStreams-- {
-		for i := range groups {
-			g := &groups[i]
-			g.Count = min(g.Count, maxStreams)
-			for j, c := range g.Consumers {
-				g.Consumers[j].Count = min(c.Count, max(share(clusterConsumersPerCPU, math.MaxInt), g.Count))
-			}
-		}
-		if maxStreams == 1 || p.hasSpace(limits) {
-			return
-		}
-	}
-}
-
-// hasSpace reports whether the stores fit on the volume and in half of the memory, as far as those
-// are known.
-func (p *Cluster) hasSpace(limits Limits) bool {
-	info := p.Info()
-	onVolume := limits.Volume == 0 || info.Footprint.Bytes <= limits.Volume
-	inMemory := limits.Memory == 0 || int64(limits.ServersInMemory)*info.PeerFootprint.Bytes <= limits.Memory/2
-	return onVolume && inMemory
 }
 
 // Run implements Probe.
@@ -319,7 +243,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 			return load.Outcome{}, nil
 		}
 		config := load.Config{
-			Workers:  publishers[i],
+			Workers: publishers[i], Pacer: load.Closed{Limit: int64(publishers[i]) * p.MaxRatePublishes},
 			Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock(),
 		}
 		return load.Run(ctx, config, func(_ int, n int64) error {
@@ -340,7 +264,10 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 	for i, out := range outcomes {
 		if out.Response != nil {
 			rate := measure.Value(measure.PublishRate, float64(out.Done*w.Streams[i].BatchSize())/out.Elapsed.Seconds())
-			rate.AtLeast = stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
+			cpuBound := stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
+			// Publishers that reach their limit are idle until the last one is done.
+			endedEarly := p.MaxRatePublishes > 0 && out.Done == int64(publishers[i])*p.MaxRatePublishes
+			rate.AtLeast = cpuBound || endedEarly
 			round.Add(rate.Of(w.Subject(i)))
 		}
 	}

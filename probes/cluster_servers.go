@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,9 +37,9 @@ const target, witness, bystander = 0, 1, 2
 // leader.
 const requestTimeout = jsload.RequestTimeout
 
-// serverFootprint returns the space of one server: each stream, its Raft log up to compaction
+// fullFootprint returns the most space of one server: each stream, its Raft log up to compaction
 // (8 MB), an open block in both, and each consumer's state and Raft log (compacted at 64 kB).
-func (s clusterSpec) serverFootprint() Footprint {
+func (s clusterSpec) fullFootprint() Footprint {
 	const (
 		streamBlock  = 8 << 20
 		logBlock     = 4 << 20
@@ -60,12 +59,11 @@ func (s clusterSpec) serverFootprint() Footprint {
 }
 
 // idleServerMemory covers one server under a light load, in bytes.
-const idleServerMemory = 96 << 20
+const idleServerMemory = 64 << 20
 
 // info adds what all cluster probes share to i.
 func (s clusterSpec) info(i Info) Info {
-	i.Footprint, i.PeerFootprint = s.serverFootprint(), s.serverFootprint()
-	i.ServerMemory = cmp.Or(i.ServerMemory, natscluster.Size*idleServerMemory)
+	i.PeerFootprint = i.Footprint
 	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout
 	i.Metrics = append(i.Metrics, measure.ClusterStartup, measure.LeaderTransfer, measure.ServerMemory)
 	return i

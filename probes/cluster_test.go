@@ -55,8 +55,13 @@ func TestClusterFit(t *testing.T) {
 			func(g *group, s *server) { g.Count, s.SyncInterval = 320, workload.SyncAlways },
 			Limits{}, fitted{100, 0, 32, 32, 0}, true,
 		},
-		{"little space", nil, Limits{Volume: 100 << 20}, fitted{500, 0, 2, 8, 0}, false},
-		{"little memory", nil, Limits{Memory: 400 << 20, ServersInMemory: 2}, fitted{500, 0, 2, 8, 0}, false},
+		{"64 MiB of /dev/shm", nil, Limits{Time: 7 * time.Second, PeerSpace: 29 << 20}, fitted{500, 0, 4, 8, 0}, false},
+		{"and a long round", nil, Limits{Time: time.Minute, PeerSpace: 29 << 20}, fitted{142, 0, 4, 8, 0}, true},
+		{"little space", nil, Limits{Time: time.Minute, Volume: 29 << 20}, fitted{142, 0, 4, 8, 0}, true},
+		{
+			"little memory", nil, Limits{Time: time.Minute, Memory: (3*64 + 5*29) << 20, ServersInMemory: 2},
+			fitted{142, 0, 4, 8, 0}, true,
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -69,6 +74,29 @@ func TestClusterFit(t *testing.T) {
 				t.Errorf("note %q, want one: %v", note, test.wantNote)
 			}
 		})
+	}
+}
+
+// Common workloads fit the /dev/shm of a default container, on a machine of any size.
+func TestClusterFitsDefaultContainer(t *testing.T) {
+	const peerSpace = 29 << 20
+	always := func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }
+	many := func(g *group, _ *server) { g.Count, g.Rate, g.Consumers[0].Count = 1000, 50_000, 5000 }
+	for name, w := range map[string]workload.Workload{
+		"groups":                    MixedGroups(),
+		"many streams":              OneGroup(many),
+		"1 MiB":                     OneGroup(func(g *group, _ *server) { g.Size = 1 << 20 }),
+		"sync always":               OneGroup(always),
+		"sync always, many streams": OneGroup(always, many),
+		"sync always, 64 KiB":       OneGroup(always, func(g *group, _ *server) { g.Size = 64 << 10 }),
+	} {
+		for _, cpus := range []float64{1, 2, 128} {
+			p := clusterWith(w)
+			p.Fit(Limits{CPUs: cpus, Time: 7 * time.Second, PeerSpace: peerSpace})
+			if bytes := p.Info().PeerFootprint.Bytes; bytes > peerSpace || p.Workload.Rate() < 1 {
+				t.Errorf("%s on %v CPUs: %d bytes at %v msg/s", name, cpus, bytes, p.Workload.Rate())
+			}
+		}
 	}
 }
 

@@ -41,7 +41,10 @@ func variants() map[string]map[string]probes.Probe {
 	replay := func(change probes.Change) probes.Replay { return probes.Replay{Workload: small(change)} }
 	const startup = 5 * time.Minute
 	cluster := func(change probes.Change) probes.Probe {
-		return &probes.Cluster{Workload: small(change), MaxStored: 32 << 20, Maintenance: true, StartupTimeout: startup}
+		return &probes.Cluster{
+			Workload: small(change), MaxStored: 32 << 20, Maintenance: true, StartupTimeout: startup,
+			Duration: time.Second, MaxRatePublishes: 4,
+		}
 	}
 	var (
 		r1     = func(g *group, _ *server) { g.Replicas = 1 }

@@ -32,6 +32,7 @@ func (p *LastChecksum) Info() Info {
 			measure.LastChecksum, measure.LastChecksumDisk, measure.LastChecksumWarm, measure.LastChecksumBatch,
 		},
 		Footprint: Footprint{Bytes: stored + files*4096 + 1<<20, Files: files + 64},
+		Memory:    2 * stored, // the cold and the warm read
 		Overhead:  2*grace + closeTimeout + prefillTime(stored),
 
 		SmallSyncs:  stored <= sequentialSyncBytes,

@@ -36,8 +36,7 @@ func init() {
 type Info struct {
 	Metrics   []measure.Metric
 	Footprint Footprint // on the volume
-	// Memory is the most memory that a round needs, in bytes, beyond the 200 MB allowed to every
-	// round.
+	// Memory is the most memory that a round needs, in bytes, beyond that of an idle worker.
 	Memory int64
 	// ServerMemory is set if a round runs a real cluster of three servers. It is their peak memory
 	// together, in bytes.
@@ -74,6 +73,11 @@ type Info struct {
 
 // RunsCluster reports whether a round runs a real cluster.
 func (i Info) RunsCluster() bool { return i.ServerMemory > 0 }
+
+// TotalMemory returns the bytes for a round with its servers, a number of which store in memory.
+func (i Info) TotalMemory(serversInMemory int) int64 {
+	return i.Memory + i.ServerMemory + int64(serversInMemory)*i.PeerFootprint.Bytes
+}
 
 // ErrAborted is returned with the measurements of a round that ended with writes in flight. The
 // worker must exit without removing its directory.
@@ -133,15 +137,17 @@ type RaftEnv struct {
 // Limits are the resources available to one round.
 type Limits struct {
 	Volume          int64         // bytes on the volume
-	Memory          int64         // bytes of available memory; 0 if unknown
+	Memory          int64         // bytes available for Info.TotalMemory; 0 if unknown
 	CPUs            float64       // available to the run, quota included; 0 if unknown
 	ServersInMemory int           // number of servers that store in memory
-	Time            time.Duration // planned for the round
+	PeerSpace       int64         // bytes for each server that does not store on the volume; 0 if unknown
+	Time            time.Duration // planned for the round, with its warm-up
 	Thin            bool          // the volume is on a thin pool, so blocks should be reused
 }
 
 // Fitter is a probe that can scale itself down.
 type Fitter interface {
-	// Fit adapts the probe to limits. It returns a caveat for the report, or "".
+	// Fit adapts the probe to limits. It returns a caveat for the report, or "". It may replace the
+	// probe's slices, but does not modify them.
 	Fit(limits Limits) string
 }

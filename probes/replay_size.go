@@ -96,44 +96,83 @@ func streamBytes(g workload.StreamGroup, content workload.SteadyState) int64 {
 	return min(bytes, cmp.Or(int64(g.Config.MaxBytes), bytes))
 }
 
+// similarStreams are streams of a group that need no more than the first of them.
+type similarStreams struct {
+	workload.StreamGroup
+	count     int64
+	blockSize int64
+	content   workload.SteadyState // of the first
+}
+
+// sampleStreams divides the streams of w into a few sets. That works because a later stream of a group needs no
+// more than an earlier one.
+func sampleStreams(w workload.Workload, horizon time.Duration) (sets []similarStreams) {
+	const samples = 16
+	for i, g := range w.Streams {
+		blockSize := int64(natsfs.StreamBlockSize(limitsOf(w.Server, g)))
+		perBlock := max(1, blockSize/g.RecordSize())
+		for position := 0; position < g.Count; {
+			count := min(max(1, position/samples), g.Count-position)
+			sets = append(sets, similarStreams{g, int64(count), blockSize, w.SteadyState(i, position, perBlock, horizon)})
+			position += count
+		}
+	}
+	return sets
+}
+
+// written returns the bytes that each of the streams writes within horizon.
+func (s similarStreams) written(horizon time.Duration) int64 {
+	return int64(s.ByteRate()*horizon.Seconds())/int64(s.Count) + s.BatchSize()*s.RecordSize()
+}
+
 // replayFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
 // compacted or removed, and the small files.
 func replayFootprint(w workload.Workload, horizon time.Duration) Footprint {
 	const filesPerAsset, bytesPerFile, slack = 24, 4096, 16 << 20
-	// A later stream of a group needs no more than an earlier one, so that a few can stand for the rest.
-	const samples = 16
-	all := Footprint{Files: 64}
-	for i, g := range w.Streams {
-		block := int64(natsfs.StreamBlockSize(limitsOf(w.Server, g)))
-		written := int64(g.ByteRate()*horizon.Seconds())/int64(g.Count) + g.BatchSize()*g.RecordSize() // per stream
-		for position, step := 0, 1; position < g.Count; position, step = position+step, max(1, position/samples) {
-			streams := int64(min(step, g.Count-position))
-			content := w.SteadyState(i, position, max(1, block/g.RecordSize()), horizon)
-			stream := streamBytes(g, content)
-			if content.Limit > 0 { // a block keeps its deleted and erased messages until its last one is deleted
-				stream += min(block, content.Skipped*g.RecordSize()+written)
-				stream += int64(float64(written) * g.EraseRate / g.Rate)
-			} else {
-				stream += stream/4 + min(2*max(stream, written), slack)
-			}
-			if g.Replicated() {
-				stream += min(2*written, slack)
-			}
-			all = all.Plus(Footprint{streams * stream, 2 * streams * stream / (1 << 20)})
+	all := Footprint{Files: 64 + int64(workload.Sum(w, assets))*filesPerAsset}
+	for _, s := range sampleStreams(w, horizon) {
+		written := s.written(horizon)
+		bytes := streamBytes(s.StreamGroup, s.content)
+		if s.content.Limit > 0 { // a block keeps its deleted and erased messages until its last one is deleted
+			bytes += min(s.blockSize, s.content.Skipped*s.RecordSize()+written)
+			bytes += int64(float64(written) * s.EraseRate / s.Rate)
+		} else {
+			bytes += bytes/4 + min(2*max(bytes, written), slack)
 		}
-		all.Files += int64(assets(g)) * filesPerAsset
+		if s.Replicated() {
+			bytes += min(2*written, slack)
+		}
+		all = all.Plus(Footprint{s.count * bytes, 2 * s.count * bytes / (1 << 20)})
 	}
 	all.Bytes += all.Files * bytesPerFile
 	return all
 }
 
-// replayMemory returns the bytes for the block caches, the subject indexes and the Raft groups of g.
-func replayMemory(g workload.StreamGroup) int64 {
+// A stream uses its oldest block, its newest and that of its Raft log. nats-server drops their buffers at every
+// garbage collection and loads new ones, so each exists several times. Workloads of 4, 20 and 200 streams peaked
+// at 9 to 11 buffers per stream (one run each).
+const buffersPerStream, buffersPerReader = 10, 3
+
+// replayMemory returns the bytes for the block buffers, the new messages in the page cache, the subject indexes
+// and the Raft groups.
+func replayMemory(w workload.Workload, horizon time.Duration) (bytes int64) {
 	const perAsset, perWatcher, perKey = 256 << 10, 16 << 10, 800
-	consumers := int64(g.ConsumerCount()) * (perWatcher + int64(g.Size))
-	const cacheTime = 10 // seconds for which a loaded block stays (defaultCacheBufferExpiration in filestore.go)
-	blocks := retainedBytes(g) + int64(g.ColdReadRate()*cacheTime)
-	return blocks + keyBytes(g) + int64(assets(g))*perAsset + consumers + int64(g.Keys)*perKey
+	for _, s := range sampleStreams(w, horizon) {
+		buffers := int64(buffersPerStream)
+		for _, cursor := range s.content.Cursors {
+			if cursor.Rate > 0 {
+				buffers += buffersPerReader
+			}
+		}
+		content := max(streamBytes(s.StreamGroup, s.content), s.written(horizon))
+		bytes += s.count * buffers * min(s.blockSize, content)
+	}
+	for _, g := range w.Streams {
+		bytes += retainedBytes(g)
+		bytes += keyBytes(g) + int64(g.Keys)*perKey
+		bytes += int64(assets(g))*perAsset + int64(g.ConsumerCount())*(perWatcher+int64(g.Size))
+	}
+	return bytes
 }
 
 // replayCPUs returns the number of CPUs that g keeps busy.
@@ -174,7 +213,7 @@ func replayCloseTimeout(w workload.Workload) time.Duration {
 func (p Replay) info(i Info) Info {
 	w := p.running()
 	i.Footprint = i.Footprint.Plus(replayFootprint(w, p.horizon()))
-	i.Memory += workload.Sum(w, replayMemory)
+	i.Memory += replayMemory(w, p.horizon())
 	i.ParallelIO += workload.Sum(w, assets)
 	i.Overhead += setupTimeout(w) + replayCloseTimeout(w)
 	i.NeedsCanary = true
@@ -185,12 +224,13 @@ func (p Replay) info(i Info) Info {
 // shortage returns the first resource that is too small for a replay of w, or "".
 func shortage(w workload.Workload, limits Limits) measure.Resource {
 	const otherSteps = 3 // the run needs space for the other steps too
+	horizon := max(limits.Time, workload.ColdAge)
 	switch {
 	case workload.Sum(w, replayCPUs) > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
 		return measure.ResourceCPUs
-	case limits.Memory > 0 && workload.Sum(w, replayMemory) > limits.Memory*3/4:
+	case limits.Memory > 0 && replayMemory(w, horizon) > limits.Memory:
 		return measure.ResourceMemory
-	case limits.Volume > 0 && replayFootprint(w, max(limits.Time, workload.ColdAge)).Bytes > limits.Volume/otherSteps:
+	case limits.Volume > 0 && replayFootprint(w, horizon).Bytes > limits.Volume/otherSteps:
 		return measure.ResourceSpace
 	case workload.Sum(w, assets) > maxAssets:
 		return measure.ResourceSetupTime

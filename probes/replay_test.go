@@ -221,7 +221,8 @@ func TestReplayFit(t *testing.T) {
 		limits    Limits
 		want      measure.Resource
 	}{
-		{1000, 43, Limits{CPUs: 0.5, Memory: 256 << 20, Volume: 1 << 30}, ""},
+		{1000, 43, Limits{CPUs: 0.5, Memory: 384 << 20, Volume: 1 << 30}, ""},
+		{1000, 43, Limits{Memory: 256 << 20}, measure.ResourceMemory},
 		{500_000, 43, Limits{CPUs: 2}, measure.ResourceCPUs},
 		{50_000, 43, Limits{CPUs: 64, Memory: 1 << 30}, measure.ResourceMemory},
 		{50_000, 43, Limits{CPUs: 64, Volume: 1 << 30}, measure.ResourceSpace},

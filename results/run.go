@@ -174,6 +174,7 @@ const (
 	Stalled       IncidentKind = "stalled"        // the volume hung: it completed no I/O for the stall timeout
 	VolumeError   IncidentKind = "error"          // the volume returned an I/O error, or crashed a server
 	ToolError     IncidentKind = "tool-error"     // another error, not caused by the volume
+	OutOfMemory   IncidentKind = "out-of-memory"  // the kernel killed a worker or a test server
 	Full          IncidentKind = "full"           // free space fell to the reserve, or ran out
 	LiveImpact    IncidentKind = "live-impact"    // the canary's fsyncs slowed on a volume with live data
 	Unresponsive  IncidentKind = "unresponsive"   // a running cluster did not create its streams or consumers in time

@@ -107,7 +107,7 @@ func benchExitError(b *results.Bench) error {
 		return codeError(exitInterrupted)
 	case b.HasIncident(results.Stalled, results.VolumeError):
 		return codeError(exitFail)
-	case b.HasIncident(results.ToolError, results.Full), len(b.Rounds) == 0:
+	case b.HasIncident(results.ToolError, results.OutOfMemory, results.Full), len(b.Rounds) == 0:
 		return codeError(exitTool)
 	}
 	return nil

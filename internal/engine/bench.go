@@ -235,6 +235,9 @@ func benchSteps(req BenchRequest) (cells []results.Cell, steps []runner.Step, _ 
 	}
 	for i := range steps {
 		steps[i].Duration = each.Truncate(10 * ms)
+		if cluster, ok := steps[i].Probe.(*probes.Cluster); ok {
+			cluster.Duration = steps[i].Duration
+		}
 	}
 	return cells, steps, nil
 }

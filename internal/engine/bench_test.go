@@ -96,7 +96,7 @@ func TestBenchCells(t *testing.T) {
 		{
 			BenchRequest{Probes: []string{"cluster"}, Sizes: []measure.Size{100, 2048}},
 			"cluster size=2KiB io-semaphore=4", settings{Size: 2048, Cipher: "none", Semaphore: 4},
-			&probes.Cluster{Workload: load(4, 2048), MaxStored: benchStored},
+			&probes.Cluster{Workload: load(4, 2048), MaxStored: benchStored, Duration: maxDefaultRound},
 		},
 	} {
 		t.Run(tt.cell, func(t *testing.T) {

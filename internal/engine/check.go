@@ -218,9 +218,9 @@ func (c *Prepared) addThresholds(req Request) error {
 	return c.Run.Override(req.Thresholds...)
 }
 
-// MinVolumeSize returns the size of the smallest new volume on which the check can run. It shrinks the steps.
+// MinVolumeSize returns the size of the smallest new volume on which the check can run.
 func (c *Prepared) MinVolumeSize() (float64, error) {
-	need, reserve := runner.MinimumNeeds(c.Steps).Volume, c.Runner.Reserve
+	need, reserve := runner.MinimumFootprint(c.Steps), c.Runner.Reserve
 	return capacity.ScratchSize(need.Bytes, need.Files, reserve.Bytes, reserve.Fraction)
 }
 

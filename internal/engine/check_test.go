@@ -180,7 +180,7 @@ func TestBuiltinProfilesFit(t *testing.T) {
 		for i := range steps {
 			steps[i].Shrink = false
 		}
-		if need := runner.MinimumNeeds(steps).Volume.Bytes; need > limit {
+		if need := runner.MinimumFootprint(steps).Bytes; need > limit {
 			t.Errorf("%s needs %d bytes, want at most %d", name, need, limit)
 		}
 	}

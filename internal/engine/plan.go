@@ -11,7 +11,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
-	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -141,10 +140,7 @@ func (p *planner) shortage(w workload.Workload) measure.Resource {
 	}
 	limits := runner.Limits(&p.plan.Check.Recording, p.req.Reserve)
 	for _, s := range c.Steps {
-		if fitter, ok := s.Probe.(probes.Fitter); ok {
-			limits.Time = s.Duration
-			fitter.Fit(limits)
-		}
+		s, _ = s.Fit(limits)
 		switch info := s.Probe.Info(); {
 		case info.Fraction > 0:
 			return info.LimitedBy
@@ -232,12 +228,14 @@ func (p *planner) try(ctx context.Context, w workload.Workload, factor float64) 
 		}
 	}
 	trial := &results.Trial{Factor: factor, Run: *run}
+	toolError := slices.IndexFunc(run.Incidents, func(in results.Incident) bool {
+		return in.Kind == results.ToolError || in.Kind == results.OutOfMemory
+	})
 	switch failed := capacity.OfTrial(*trial).Status == results.Fail; {
 	case len(p.plan.Incidents) > 0:
 		p.note("the run ended before the trial %s had finished", name)
-	case run.HasIncident(results.ToolError) && !failed:
-		i := slices.IndexFunc(run.Incidents, func(in results.Incident) bool { return in.Kind == results.ToolError })
-		p.note("the trial %s had an error: %s", name, run.Incidents[i].Detail)
+	case toolError >= 0 && !failed:
+		p.note("the trial %s had an error: %s", name, run.Incidents[toolError].Detail)
 	case run.HasIncident(results.OutOfTime) && !failed:
 		p.note("the trial %s did not finish: %v", name, errNoTime)
 	default:

@@ -17,7 +17,7 @@ import (
 // CheckFit returns an error if a check does not fit the claim or the memory limit of job. The error
 // states the required sizes.
 func CheckFit(job manifest.Job, check *engine.Prepared) error {
-	needs, w := runner.MinimumNeeds(check.Steps), check.Run.Workload
+	w := check.Run.Workload
 	scratch, err := check.MinVolumeSize()
 	if err != nil {
 		return fmt.Errorf("after --: %w", err)
@@ -33,10 +33,10 @@ func CheckFit(job manifest.Job, check *engine.Prepared) error {
 		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
 			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))
 	}
-	if memory := roundUp(float64(needs.Memory)); job.MemoryBytes > 0 && job.MemoryBytes < memory {
+	if memory := runner.EstimateMemory(check.Steps, job.MemoryBytes); !memory.Fits {
 		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: "+
 			"set resources.limits.memory to at least %s with --overrides",
-			formatQuantity(job.MemoryBytes), formatQuantity(memory)))
+			formatQuantity(job.MemoryBytes), formatQuantity(memory.Need)))
 	}
 	return errors.Join(errs...)
 }

@@ -193,7 +193,8 @@ func hadVolumeFault(s Source) bool { return s.Run.HasIncident(results.Stalled, r
 func isPartial(s Source) bool {
 	run := s.Run
 	return len(run.SkippedSteps()) > 0 ||
-		run.HasIncident(results.Interrupted, results.ToolError, results.Full, results.LiveImpact, results.Unresponsive)
+		run.HasIncident(results.Interrupted, results.ToolError, results.OutOfMemory, results.Full,
+			results.LiveImpact, results.Unresponsive)
 }
 
 // unmatched returns the compared metrics and the steps that were measured on only one of two sides.

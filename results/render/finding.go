@@ -404,6 +404,10 @@ var incidentTexts = map[results.IncidentKind]incidentText{
 			"then restart any server that turned JetStream off",
 	},
 	results.ToolError: {"A step could not be run", "the metrics of this step are missing", "fix the error and rerun"},
+	results.OutOfMemory: {
+		"Out of memory", "the metrics of this step are missing",
+		"raise the memory limit, stop other processes that share it, or reduce the load",
+	},
 	results.Full: {
 		"Free space ran out", "the run was aborted; a full volume stops JetStream",
 		"free up space or use a larger volume, then rerun",

@@ -6,31 +6,17 @@ import (
 	"storebench/results"
 )
 
-// Needs are the resources that a run requires.
-type Needs struct {
-	Volume probes.Footprint // on the primary volume, without the reserve
-	Memory int64            // bytes for all processes and the memory directory
-}
-
-// baseMemory covers the main process, the supervisors, one worker, and enough page cache to keep the
-// executable resident.
-const baseMemory = 256 << 20
-
 // peerServers is the number of servers of a test cluster that store in the memory directory.
 const peerServers = natscluster.Size - 1
 
-// MinimumNeeds returns the resources that steps need once they have shrunk as far as they can. It
-// modifies their probes.
-func MinimumNeeds(steps []Step) Needs {
-	var round int64
-	all := newSteps(steps)
-	for _, s := range all {
-		s.shrink(probes.Limits{})
-		info := s.Probe.Info()
-		round = max(round, info.Memory+info.ServerMemory)
+// MinimumFootprint returns the space that steps need on the volume of an unknown machine, without the reserve.
+func MinimumFootprint(steps []Step) probes.Footprint {
+	var fitted []Step
+	for _, s := range steps {
+		s, _ = s.Fit(probes.Limits{})
+		fitted = append(fitted, s)
 	}
-	peers := float64(footprint(roleMemory, all).Bytes) * (1 + memorySlack)
-	return Needs{Volume: footprint(rolePrimary, all), Memory: baseMemory + round + int64(peers)}
+	return footprint(rolePrimary, newSteps(fitted))
 }
 
 // footprint returns the space that steps need on a target with the given role. Each round removes its
@@ -64,29 +50,27 @@ func (r *session) setNeeds() {
 func Limits(rec *results.Recording, reserve Reserve) probes.Limits {
 	limits := probes.Limits{
 		Volume: rec.Volume.AvailableBytes - reserve.On(rec.Volume), Thin: rec.Volume.ThinPool != nil,
-		Memory: FreeMemory(), CPUs: rec.Host.UsableCPUs(),
+		Memory: roundMemory(usableMemory(rec.Host)), CPUs: rec.Host.UsableCPUs(),
 	}
 	if c := rec.TestCluster; c != nil && c.Peers != nil && c.Peers.InMemory() {
 		limits.ServersInMemory = peerServers
+		usable := float64(c.Peers.AvailableBytes) / (1 + memorySlack)
+		limits.PeerSpace = max(1, int64(usable)/peerServers)
 	}
 	return limits
 }
 
-// shrinkSteps adapts the steps to the available space, memory, CPUs and time, and notes the caveats.
-func (r *session) shrinkSteps() {
-	limits := Limits(r.result, r.Reserve)
+// fitSteps adapts the steps to the available space, memory, CPUs and time, and notes the caveats.
+func (r *session) fitSteps(limits probes.Limits) {
+	var requested []Step
 	for _, s := range r.steps {
-		limits.Time = s.Duration
-		if caveat := s.shrink(limits); caveat != "" {
+		requested = append(requested, s.Step)
+		fitted, caveat := s.Fit(limits)
+		s.Step = fitted
+		if caveat != "" {
 			r.note("%s: %s", s.Name, caveat)
 		}
 	}
-}
-
-// shrink fits the step's probe to limits, if it may and can adapt.
-func (s *step) shrink(limits probes.Limits) (caveat string) {
-	if fitter, ok := s.Probe.(probes.Fitter); ok && s.Shrink {
-		return fitter.Fit(limits)
-	}
-	return ""
+	r.setNeeds()
+	r.memoryEstimate = estimateMemory(requested, limits)
 }

@@ -42,14 +42,13 @@ func catchupStep(shrink bool) Step {
 }
 
 // A step shrinks to the free space beyond the reserve, with a note, but only if it may.
-func TestShrinkSteps(t *testing.T) {
+func TestFitSteps(t *testing.T) {
 	const usable, reserve = 1 << 30, 4 << 30
 	for _, shrink := range []bool{true, false} {
 		r := newTestSession(Runner{Reserve: Reserve{Bytes: reserve}}, "/disk", catchupStep(shrink))
 		r.result.Volume.AvailableBytes = usable + reserve
 		before := r.primary().need.Bytes
-		r.shrinkSteps()
-		r.setNeeds()
+		r.fitSteps(Limits(r.result, r.Reserve))
 		after, notes := r.primary().need.Bytes, r.result.Notes
 		if !shrink {
 			if after != before || len(notes) > 0 {
@@ -66,13 +65,16 @@ func TestShrinkSteps(t *testing.T) {
 	}
 }
 
-func TestMinimumNeeds(t *testing.T) {
-	fixed, least := MinimumNeeds([]Step{catchupStep(false)}), MinimumNeeds([]Step{catchupStep(true)})
-	if fixed.Volume.Bytes < 9e9 || fixed.Memory < peerServers*9e9 {
-		t.Errorf("a stream of 9 GB needs %+v, want it on the volume and in the memory of each peer", fixed)
+func TestMinimumFootprint(t *testing.T) {
+	if fixed := MinimumFootprint([]Step{catchupStep(false)}); fixed.Bytes < 9e9 {
+		t.Errorf("a stream of 9 GB needs %+v", fixed)
 	}
-	if least.Volume.Bytes > 1<<30 || least.Memory <= baseMemory || least.Memory >= fixed.Memory {
+	steps := []Step{catchupStep(true)}
+	if least := MinimumFootprint(steps); least.Bytes > 1<<30 {
 		t.Errorf("the smallest stream needs %+v", least)
+	}
+	if size := steps[0].Probe.(*probes.Catchup).StreamSize; size != 9e9 {
+		t.Errorf("the caller's stream shrank to %v", size)
 	}
 }
 
@@ -81,9 +83,12 @@ func TestLimits(t *testing.T) {
 		got := Limits(&results.Recording{
 			Host:        results.Host{CPUs: 8, Limits: &system.Limits{CPUs: 1.5}},
 			Volume:      system.Volume{SizeBytes: 1000, AvailableBytes: 600, ThinPool: &system.ThinPoolInfo{}},
-			TestCluster: &results.TestCluster{Peers: &system.Volume{FileSystem: fileSystem}},
+			TestCluster: &results.TestCluster{Peers: &system.Volume{FileSystem: fileSystem, AvailableBytes: 221}},
 		}, Reserve{Fraction: 0.1})
 		want := probes.Limits{Volume: 500, Memory: got.Memory, CPUs: 1.5, ServersInMemory: inMemory, Thin: true}
+		if inMemory > 0 {
+			want.PeerSpace = 100
+		}
 		if got != want {
 			t.Errorf("peers on %s: %+v, want %+v", fileSystem, got, want)
 		}

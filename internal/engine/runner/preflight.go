@@ -15,7 +15,7 @@ import (
 	"storebench/results/measure"
 )
 
-// preflight checks that the run may write to its targets.
+// preflight checks that the run may write to its targets, and fits the steps to them.
 func (r *session) preflight(ctx context.Context) error {
 	if err := r.checkDistinct(); err != nil {
 		return err
@@ -25,12 +25,19 @@ func (r *session) preflight(ctx context.Context) error {
 			return err
 		}
 	}
+	if v := r.primary().Facts; v.FileSystem == "overlay" && v.MountPoint == "/" {
+		r.warn("this is the container's own layer: mount the volume that you mean to test")
+	}
 	for _, t := range r.targets {
 		if err := r.removeLeftovers(ctx, t); err != nil {
 			return err
 		}
 	}
+	r.fitSteps(Limits(r.result, r.Reserve))
 	if err := r.checkSpace(); err != nil {
+		return err
+	}
+	if err := r.checkMemory(); err != nil {
 		return err
 	}
 	return r.checkThinPools()
@@ -172,7 +179,7 @@ func (r *session) removeLeftovers(ctx context.Context, t *target) error {
 // checkSpace sets each target's reserve, and checks that the steps fit in the remaining space.
 func (r *session) checkSpace() error {
 	for _, s := range r.steps {
-		if err := cmp.Or(s.checkMemory(FreeMemory()), s.checkResourceLimits()); err != nil {
+		if err := s.checkResourceLimits(); err != nil {
 			return err
 		}
 	}
@@ -187,15 +194,6 @@ func (r *session) checkSpace() error {
 		if err := check(t); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// checkMemory returns an error if a round needs more than free bytes of memory; 0 means unknown.
-func (s *step) checkMemory(free int64) error {
-	if need := s.Probe.Info().Memory; free > 0 && need > free {
-		return cmderr.Usagef("step %s needs up to %s of memory, but only %s is available to this process: "+
-			"reduce the load", s.Name, formatSize(need), formatSize(free))
 	}
 	return nil
 }
@@ -262,8 +260,7 @@ func (t *target) lacksInodes(need probes.Footprint) bool {
 	return t.Facts.Inodes > 0 && t.Facts.InodesFree < need.Files+t.spareInodes
 }
 
-// checkMemorySpace checks the space for the servers that have no volume. A tmpfs may report more
-// free space than the machine has memory.
+// checkMemorySpace checks the space for the servers that have no volume.
 func (r *session) checkMemorySpace(t *target) error {
 	f, need := t.Facts, r.fileSystemFootprint(t)
 	total := need.Bytes + t.reserve
@@ -281,10 +278,6 @@ func (r *session) checkMemorySpace(t *target) error {
 	case t.lacksInodes(need):
 		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: choose another --memory-dir",
 			f.Path, f.InodesFree, requirement, need.Files)
-	case t.FreeMemory > 0 && t.FreeMemory < total:
-		return cmderr.Usagef("%s is in memory, only %s of memory is available, and %s: "+
-			"add memory, or choose a --memory-dir on a disk",
-			f.Path, formatSize(t.FreeMemory), requirement)
 	}
 	return nil
 }

@@ -17,8 +17,8 @@ func TestCheckSpace(t *testing.T) {
 		return inspection{ID: volume.Identity{Device: device, File: device},
 			Facts: system.Volume{Path: "/disk", FileSystem: "ext4", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 1000, InodesFree: 500}}
 	}
-	memory := func(available, free int64) inspection {
-		return inspection{ID: volume.Identity{Device: 9, File: 9}, FreeMemory: free,
+	memory := func(available int64) inspection {
+		return inspection{ID: volume.Identity{Device: 9, File: 9},
 			Facts: system.Volume{Path: "/mem", FileSystem: "tmpfs", SizeBytes: 1000 * mib, AvailableBytes: available, Inodes: 100, InodesFree: 50}}
 	}
 	peer := probes.Footprint{Bytes: 50 * mib, Files: 20} // two in memory: 100 MiB and 10 MiB more
@@ -31,19 +31,16 @@ func TestCheckSpace(t *testing.T) {
 		usage    bool
 		contains []string // in the error; nil if the run fits
 	}{
-		{"enough space", disk(500*mib, 1), memory(110*mib, 110*mib), peer, Reserve{Fraction: 0.05}, false, nil},
-		{"free memory unknown", disk(500*mib, 1), memory(110*mib, 0), peer, Reserve{}, false, nil},
-		{"small /dev/shm", disk(500*mib, 1), memory(64*mib, 900*mib), peer, Reserve{}, true,
+		{"enough space", disk(500*mib, 1), memory(110 * mib), peer, Reserve{Fraction: 0.05}, false, nil},
+		{"small /dev/shm", disk(500*mib, 1), memory(64 * mib), peer, Reserve{}, true,
 			[]string{"/mem has 64.0 MiB available", "for 2 servers", "needs up to 110 MiB there",
 				"emptyDir with medium: Memory", "--memory-dir"}},
-		{"low memory", disk(500*mib, 1), memory(900*mib, 109*mib), peer, Reserve{}, true,
-			[]string{"only 109 MiB of memory", "110 MiB", "--memory-dir"}},
-		{"too many files", disk(500*mib, 1), memory(900*mib, 0), probes.Footprint{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
+		{"too many files", disk(500*mib, 1), memory(900 * mib), probes.Footprint{Bytes: mib, Files: 30}, Reserve{}, true, []string{"50 inodes free", "60 files"}},
 		{"peers on another disk", disk(500*mib, 1), disk(150*mib, 2), peer, Reserve{Fraction: 0.05}, false, nil},
 		{"peers on another disk without space for the reserve", disk(500*mib, 1), disk(149*mib, 2), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "--memory-dir"}},
 		{"peers on the same disk", disk(151*mib, 1), disk(151*mib, 1), peer, Reserve{Fraction: 0.05}, false, nil},
 		{"peers on the same disk without space for both", disk(150*mib, 1), disk(150*mib, 1), peer, Reserve{Fraction: 0.05}, true, []string{"150 MiB", "151 MiB including"}},
-		{"small volume", disk(30*mib, 1), memory(900*mib, 0), peer, Reserve{Bytes: 30 * mib}, false, []string{"needs up to 1.0 MiB and keeps 30.0 MiB"}},
+		{"small volume", disk(30*mib, 1), memory(900 * mib), peer, Reserve{Bytes: 30 * mib}, false, []string{"needs up to 1.0 MiB and keeps 30.0 MiB"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -104,18 +101,6 @@ func TestCheckDistinct(t *testing.T) {
 				t.Errorf("notes %q", r.result.Notes)
 			}
 		})
-	}
-}
-
-// A step is rejected if it needs more memory than is known to be free.
-func TestRoundFitsInMemory(t *testing.T) {
-	s := &step{Step: Step{Probe: &fakeProbe{info: probes.Info{Memory: 200 << 20}}}}
-	for free, fits := range map[int64]bool{0: true, 199 << 20: false, 200 << 20: true} {
-		err := s.checkMemory(free)
-		refused := err != nil && cmderr.IsUsage(err) && strings.Contains(err.Error(), "200 MiB")
-		if fits != (err == nil) || !fits && !refused {
-			t.Errorf("with %d bytes free: %v", free, err)
-		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/sys/linux"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results"
@@ -59,12 +60,14 @@ func (r *session) round(ctx context.Context, s *step) bool {
 // that has exited. It returns probes.ErrAborted if the round ended with writes in flight.
 func (r *session) runWorker(ctx context.Context, s *step) error {
 	in := r.roundInput(s)
+	oomKillsBefore := linux.Host.OOMKills()
 	p, err := roundTask.Start(s.Name, in)
 	if err != nil {
 		return err
 	}
 	watched, endWatch := watchForHang(ctx, r.primary(), p.PID())
 	err = r.awaitRound(watched, p, s)
+	err = r.explainKill(err, linux.Host.OOMKills()-oomKillsBefore)
 	if !r.drain(watched, p, err) {
 		r.warn("process %d of %s is still blocked in the kernel and was abandoned", p.PID(), s.Name)
 		err = cmp.Or(err, context.Cause(watched), probes.ErrAborted)
@@ -196,6 +199,9 @@ func (r *session) recordFailure(ctx context.Context, s *step, err error) {
 		r.recordAbort(s, errors.New("writes were still in flight at the end of the round"))
 	case ctx.Err() != nil:
 		r.halt(s.Name, s.done, context.Cause(ctx))
+	case errors.Is(err, errOutOfMemory):
+		s.stopped = true
+		r.addIncident(results.OutOfMemory, s.Name, s.done, err)
 	case fromWorker && we.Kind == task.KindVolume:
 		s.stopped = true
 		r.addIncident(results.VolumeError, s.Name, s.done, we)

@@ -138,6 +138,7 @@ func TestRoundErrors(t *testing.T) {
 		{"blocked in the kernel under CPU contention", discountCPUWait(fmt.Errorf("%w: %w", worker.ErrTimeout, worker.ErrBlocked), 0.98), results.Stalled, results.Fail, true},
 		{"I/O error", &worker.Error{Kind: task.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
 		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
+		{"out of memory", errOutOfMemory, results.OutOfMemory, results.Inconclusive, false},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
 		{"writes in flight", probes.ErrAborted, results.Aborted, results.Inconclusive, false},
 		{"time limit during the round", errTimeLimit, results.Aborted, results.Inconclusive, false},

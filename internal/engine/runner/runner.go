@@ -110,6 +110,8 @@ type session struct {
 	targets []*target // the primary, and then the memory directory if a step runs a cluster
 	rounds  int       // completed so far
 	halted  error     // why no more rounds may start
+	// memoryEstimate is that of the steps before they were fitted.
+	memoryEstimate MemoryEstimate
 	// abortedDirs has, by kind of probe, the directory of the last round if that was aborted.
 	abortedDirs map[string]string
 }
@@ -153,13 +155,11 @@ func (r *session) run(ctx context.Context) (*results.Recording, error) {
 	return r.recording(), nil
 }
 
-// open inspects the targets, fits the steps to them, runs preflight and creates the scratch directories.
+// open inspects the targets, runs preflight and creates the scratch directories.
 func (r *session) open(ctx context.Context) error {
 	if err := r.inspectAll(ctx); err != nil {
 		return err
 	}
-	r.shrinkSteps()
-	r.setNeeds()
 	if err := r.preflight(ctx); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"fmt"
+	"reflect"
 	"time"
 
 	"storebench/probes"
@@ -18,7 +19,7 @@ type Step struct {
 	Warmup   time.Duration // before that
 	// Setup is the time that a round needs on a healthy volume beyond what every round does.
 	Setup time.Duration
-	// Shrink lets a probes.Fitter adapt to the machine and the volume. Run then modifies Probe.
+	// Shrink lets a probes.Fitter adapt to the machine and the volume.
 	Shrink bool
 }
 
@@ -29,6 +30,20 @@ func (s Step) Describe() results.Step {
 		Name: s.Name, Metrics: info.Metrics, Rounds: s.Rounds, Seconds: s.Duration.Seconds(),
 		Fraction: info.Fraction, LimitedBy: info.LimitedBy, Load: info.Load,
 	}
+}
+
+// Fit returns s with a copy of its probe that is adapted to limits, if it may and can adapt, and a caveat
+// for the report or "".
+func (s Step) Fit(limits probes.Limits) (_ Step, caveat string) {
+	if _, adapts := s.Probe.(probes.Fitter); !adapts || !s.Shrink {
+		return s, ""
+	}
+	original := reflect.ValueOf(s.Probe).Elem()
+	clone := reflect.New(original.Type())
+	clone.Elem().Set(original)
+	s.Probe = clone.Interface().(probes.Probe)
+	limits.Time = s.Warmup + s.Duration
+	return s, s.Probe.(probes.Fitter).Fit(limits)
 }
 
 // roundTime returns how long a round takes on a healthy volume.

@@ -155,7 +155,6 @@ type inspection struct {
 	Leftovers   []volume.Leftover
 	LiveStores  volume.StoreSearch
 	FirstCreate time.Duration // latency of creating the first file
-	FreeMemory  int64         // bytes available to this run; 0 if unknown
 }
 
 // liveSearchTimeout bounds the search for JetStream stores, so that it is not mistaken for a
@@ -172,9 +171,8 @@ var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInp
 	if err != nil {
 		return err
 	}
-	if in.Memory && found.Facts.InMemory() {
-		found.FreeMemory = FreeMemory()
-	} else if !in.Searched {
+	peersInMemory := in.Memory && found.Facts.InMemory()
+	if !peersInMemory && !in.Searched {
 		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
 		defer cancel()
 		if found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path, config.StoreDirOf); err != nil {

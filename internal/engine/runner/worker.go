@@ -72,6 +72,7 @@ type roundEvent struct {
 
 // roundTask runs one round of a probe in a worker.
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
+	limitHeap()
 	defer measure.StartMonitor(in.Servers)()
 	return runProbe(ctx, in, in.Probe.Probe, out.Send)
 })

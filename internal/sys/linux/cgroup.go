@@ -80,6 +80,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
+// Dir returns the directory of the cgroup.
+func (c Cgroup) Dir() string { return c.dir }
+
 func (c Cgroup) readString(name string) string { return ReadString(filepath.Join(c.dir, name)) }
 func (c Cgroup) readInt(name string) int64     { return parseInt(c.readString(name)) }
 func (c Cgroup) readFields(name string) map[string]int64 {
@@ -109,9 +112,8 @@ func (c Cgroup) ThrottledSeconds() (seconds float64, ok bool) {
 // Memory describes a cgroup and its descendants, in bytes. A limit of 0 means unlimited.
 type Memory struct {
 	Limit int64
-	// Used includes the page cache. InactiveFile is the inactive page cache, which can be reclaimed at any
-	// time.
-	Used, InactiveFile int64
+	// Used includes the page cache. PageCache is the part that the kernel can reclaim, so it excludes tmpfs.
+	Used, PageCache int64
 }
 
 // noLimit is the threshold above which a v1 limit means unlimited.
@@ -123,12 +125,12 @@ func (c Cgroup) Memory() Memory {
 	if c.unified {
 		return Memory{
 			Limit: c.readInt("memory.max"), Used: c.readInt("memory.current"),
-			InactiveFile: stat["inactive_file"],
+			PageCache: stat["inactive_file"] + stat["active_file"],
 		}
 	}
 	m := Memory{
 		Limit: c.readInt("memory.limit_in_bytes"), Used: c.readInt("memory.usage_in_bytes"),
-		InactiveFile: stat["total_inactive_file"],
+		PageCache: stat["total_inactive_file"] + stat["total_active_file"],
 	}
 	// The lowest limit of any ancestor, including those hidden from a container.
 	if inherited := stat["hierarchical_memory_limit"]; inherited > 0 {
@@ -138,6 +140,25 @@ func (c Cgroup) Memory() Memory {
 		m.Limit = 0
 	}
 	return m
+}
+
+// OOMKills returns the number of processes in this process's cgroup that the kernel has killed for lack of
+// memory, whether the cgroup or the machine ran out.
+func (k Kernel) OOMKills() int64 {
+	groups, err := k.Cgroups()
+	if err != nil {
+		return 0
+	}
+	for _, g := range groups.Memory { // in v2, the controller may be enabled only for an ancestor
+		file := "memory.oom_control"
+		if g.unified {
+			file = "memory.events"
+		}
+		if kills, ok := g.readFields(file)["oom_kill"]; ok {
+			return kills
+		}
+	}
+	return 0
 }
 
 // IOLimits returns the I/O limits in the format of v2's io.max: "8:0 rbps=max wiops=100". A device

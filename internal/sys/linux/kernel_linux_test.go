@@ -77,6 +77,8 @@ func TestAvailableMemory(t *testing.T) {
 		{"no limits", "hybrid", nil, 1024 * mib},
 		{"own limit, inactive page cache is reclaimable", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", own1 + "memory.usage_in_bytes", "402653184", own1 + "memory.stat", "inactive_file 1\ntotal_inactive_file 134217728"}, 256 * mib},
 		{"own limit, inactive page cache is reclaimable", "v2", []string{own2 + "memory.max", "536870912", own2 + "memory.current", "402653184", own2 + "memory.stat", "anon 1\ninactive_file 134217728"}, 256 * mib},
+		{"page cache of a build", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", own1 + "memory.stat", "total_active_file 134217728"}, 256 * mib},
+		{"page cache of a build", "v2", []string{own2 + "memory.max", "536870912", own2 + "memory.stat", "active_file 134217728"}, 256 * mib},
 		{"own limit", "hybrid", []string{"sys/fs/cgroup/memory/box/memory.limit_in_bytes", "268435456", "sys/fs/cgroup/memory/box/memory.usage_in_bytes", "0"}, 256 * mib},
 		{"pod limit is tighter", "v1", []string{own1 + "memory.limit_in_bytes", "536870912", pod1 + "memory.limit_in_bytes", "536870912", pod1 + "memory.usage_in_bytes", "402653184"}, 128 * mib},
 		{"pod limit is tighter", "v2", []string{own2 + "memory.max", "536870912", pod2 + "memory.max", "536870912", pod2 + "memory.current", "402653184"}, 128 * mib},
@@ -148,5 +150,17 @@ func TestProcesses(t *testing.T) {
 	}
 	if !Host.InContainer() && !Host.IsKernelThread(2) {
 		t.Error("IsKernelThread(2) = false for kthreadd")
+	}
+}
+
+func TestOOMKills(t *testing.T) {
+	for _, test := range []struct{ tree, file, text string }{
+		{"v1", "memory/kubepods/pod7/nats/memory.oom_control", "oom_kill_disable 0\nunder_oom 0\noom_kill 2"},
+		{"v2", "kubepods.slice/pod7/nats/memory.events", "max 40\noom 3\noom_kill 2"},
+		{"v2", "kubepods.slice/pod7/memory.events", "max 40\noom 3\noom_kill 2"},
+	} {
+		if got := fakeKernel(t, test.tree, "sys/fs/cgroup/"+test.file, test.text).OOMKills(); got != 2 {
+			t.Errorf("%s: %d kills, want 2", test.file, got)
+		}
 	}
 }

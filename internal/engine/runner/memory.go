@@ -1,0 +1,128 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"strings"
+
+	"storebench/internal/cmderr"
+	"storebench/probes"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+const (
+	// baseMemory covers the main process, the supervisors, an idle worker, and enough page cache to keep the
+	// executable resident. mainMemory is the part that is in use before the first round.
+	baseMemory, mainMemory = 128 << 20, 48 << 20
+	// memoryUnit is the step in which a need is stated.
+	memoryUnit = 64 << 20
+)
+
+// MemoryEstimate compares the memory of a run with a limit. It is the only such estimate: preflight, the
+// Kubernetes commands and the Helm values all use it.
+type MemoryEstimate struct {
+	// Need is the memory limit, in bytes, with which no step has to shrink for lack of memory.
+	Need int64
+	// Fits reports whether the steps can run within the limit, if necessary with a reduced load.
+	Fits bool
+}
+
+// EstimateMemory returns the estimate for a container with a memory limit in bytes, or 0 for none.
+func EstimateMemory(steps []Step, limit int64) MemoryEstimate {
+	return estimateMemory(steps, probes.Limits{Memory: roundMemory(limit), ServersInMemory: peerServers})
+}
+
+func estimateMemory(steps []Step, limits probes.Limits) MemoryEstimate {
+	unlimited := limits
+	unlimited.Memory = 0
+	return MemoryEstimate{
+		Need: roundUpMemory(baseMemory + largestRound(steps, unlimited)),
+		Fits: limits.Memory == 0 || largestRound(steps, limits) <= limits.Memory,
+	}
+}
+
+// largestRound returns the most memory that a round needs beyond baseMemory, once it is adapted to limits.
+func largestRound(steps []Step, limits probes.Limits) (bytes int64) {
+	for _, s := range steps {
+		s, _ = s.Fit(limits)
+		bytes = max(bytes, s.Probe.Info().TotalMemory(limits.ServersInMemory))
+	}
+	return bytes
+}
+
+func roundUpMemory(bytes int64) int64 { return (bytes + memoryUnit - 1) / memoryUnit * memoryUnit }
+
+// memoryLimit returns the limit of the run's cgroup in bytes, or 0 if it has none.
+func memoryLimit(host results.Host) int64 {
+	if host.Limits == nil {
+		return 0
+	}
+	return host.Limits.Memory
+}
+
+// usableMemory returns the bytes that the whole run may use, or 0 if that is unknown. In a container of its
+// own, that is the container's limit.
+func usableMemory(host results.Host) int64 {
+	free := FreeMemory()
+	if free == 0 {
+		return 0
+	}
+	if limit := memoryLimit(host); limit > 0 {
+		return min(limit, free+mainMemory)
+	}
+	return free + mainMemory
+}
+
+// roundMemory returns the part of a run's usable memory that is left for a round; see probes.Limits.
+func roundMemory(usable int64) int64 {
+	if usable == 0 {
+		return 0
+	}
+	return max(1, usable-baseMemory)
+}
+
+// checkMemory refuses steps that do not fit the memory, and warns if they do so only with a part of the workload.
+func (r *session) checkMemory() error {
+	shortage := fmt.Sprintf("this run needs %s of memory, but only %s is available",
+		formatSize(r.memoryEstimate.Need), formatSize(usableMemory(r.Host)))
+	if !r.memoryEstimate.Fits {
+		return cmderr.Usagef("%s: raise the memory limit, or reduce the load", shortage)
+	}
+	for _, s := range r.steps {
+		if s.Probe.Info().LimitedBy == measure.ResourceMemory {
+			r.warn("%s, so only a part of the workload runs", shortage)
+		}
+	}
+	return nil
+}
+
+// limitHeap makes a worker collect its garbage before it runs out of memory, as GOMEMLIMIT does for a server. It
+// takes effect only if a round exceeds its estimate.
+func limitHeap() {
+	const heapShare = 0.85 // the rest is for the page cache and the kernel
+	const query = -1
+	if free := FreeMemory(); free > 0 {
+		limit := max(baseMemory, int64(heapShare*float64(free)))
+		debug.SetMemoryLimit(min(limit, debug.SetMemoryLimit(query)))
+	}
+}
+
+var errOutOfMemory = errors.New("the kernel killed a process for lack of memory")
+
+// explainKill returns errOutOfMemory if a round ended with err because its worker or one of its servers was
+// killed, and the kernel counted OOM kills meanwhile. Otherwise it returns err.
+func (r *session) explainKill(err error, oomKills int64) error {
+	// The exit status of a server reaches this process only as text.
+	killed := err != nil && strings.Contains(err.Error(), "signal: killed")
+	if !killed || oomKills == 0 {
+		return err
+	}
+	limit := "the machine has " + formatSize(r.Host.Memory)
+	if bytes := memoryLimit(r.Host); bytes > 0 {
+		limit = "the limit is " + formatSize(bytes)
+	}
+	return fmt.Errorf("%w: %s, and this run needs an estimated %s besides what other processes use",
+		errOutOfMemory, limit, formatSize(r.memoryEstimate.Need))
+}
