@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 
+	"storebench/internal/sys/linux"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -18,7 +20,7 @@ type Throttle struct {
 	ReadBytesPerS, WriteBytesPerS int64
 }
 
-// Cgroup limits the block I/O or CPU time of its processes, as a container runtime does.
+// Cgroup limits the block I/O, CPU time or memory of its processes, as a container runtime does.
 type Cgroup struct {
 	dir        string
 	supervisor *supervisorClient
@@ -96,6 +98,32 @@ func NewCPUQuota(processors float64) (*Cgroup, error) {
 			return err
 		}
 		return writeControl(c.dir, "cpu.max", fmt.Sprintf("%d %d", quota, quotaPeriod))
+	})
+}
+
+// NewMemoryLimit creates a cgroup whose processes and page cache may use the given bytes, without swap. In
+// cgroup v1 it is a child of this process's own. Version 2 allows no limit below a cgroup that has processes.
+func NewMemoryLimit(bytes int64) (*Cgroup, error) {
+	if os.Geteuid() != 0 {
+		return nil, errNeedsRoot
+	}
+	groups, err := linux.Host.Cgroups()
+	if err != nil {
+		return nil, err
+	}
+	limit := strconv.FormatInt(bytes, 10)
+	if groups.Version == 1 && len(groups.Memory) > 0 {
+		return newCgroup(groups.Memory[0].Dir(), func(c *Cgroup) error {
+			return errors.Join(writeControl(c.dir, "memory.limit_in_bytes", limit), writeControl(c.dir, "memory.swappiness", "0"))
+		})
+	}
+	const root = "/sys/fs/cgroup"
+	return newCgroup(root, func(c *Cgroup) error {
+		if err := writeControl(root, "cgroup.subtree_control", "+memory"); err != nil {
+			return err
+		}
+		_ = writeControl(c.dir, "memory.swap.max", "0") // a kernel without swap lacks the file
+		return writeControl(c.dir, "memory.max", limit)
 	})
 }
 
