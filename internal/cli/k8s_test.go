@@ -54,7 +54,7 @@ func TestManifestArguments(t *testing.T) {
 	}
 }
 
-// The error for a check that does not fit must give the smallest accepted claim, and a memory limit that suffices.
+// The error for a check that does not fit must give the smallest accepted claim and memory limit.
 func TestManifestFit(t *testing.T) {
 	suggestion := regexp.MustCompile(`(?s)--size (\w+).* at least (\w+) with --overrides`)
 	for _, args := range []string{"--profile quick", "--profile raft", "--profile incident-catchup", "-- --stored 100GB", "-- --min-free 50%", "-- --min-free 10GiB"} {
@@ -72,8 +72,8 @@ func TestManifestFit(t *testing.T) {
 		if err := with(size, memory); err != nil {
 			t.Errorf("%s: the suggested sizes are refused: %v", args, err)
 		}
-		if with(strings.TrimSuffix(size, "i"), memory) == nil || with(size, "256Mi") == nil {
-			t.Errorf("%s: less than %s of space, or 256Mi of memory, is accepted", args, size)
+		if decimal := strings.TrimSuffix; with(decimal(size, "i"), memory) == nil || with(size, decimal(memory, "i")) == nil {
+			t.Errorf("%s: less than %s or %s is accepted", args, size, memory)
 		}
 	}
 }

@@ -33,10 +33,10 @@ func CheckFit(job manifest.Job, check *engine.Prepared) error {
 		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
 			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))
 	}
-	if memory := runner.EstimateMemory(check.Steps, job.MemoryBytes); !memory.Fits {
+	if memory := runner.MemoryNeed(check.Steps); job.MemoryBytes > 0 && job.MemoryBytes < memory {
 		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: "+
 			"set resources.limits.memory to at least %s with --overrides",
-			formatQuantity(job.MemoryBytes), formatQuantity(memory.Need)))
+			formatQuantity(job.MemoryBytes), formatQuantity(memory)))
 	}
 	return errors.Join(errs...)
 }

@@ -20,26 +20,24 @@ const (
 	memoryUnit = 64 << 20
 )
 
-// MemoryEstimate compares the memory of a run with a limit. It is the only such estimate: preflight, the
-// Kubernetes commands and the Helm values all use it.
-type MemoryEstimate struct {
-	// Need is the memory limit, in bytes, with which no step has to shrink for lack of memory.
-	Need int64
-	// Fits reports whether the steps can run within the limit, if necessary with a reduced load.
-	Fits bool
+// MemoryNeed returns the memory limit, in bytes, with which a container with two CPUs runs the steps without
+// shrinking them for lack of memory. Preflight, the Kubernetes commands and the Helm values all use this estimate.
+func MemoryNeed(steps []Step) int64 {
+	return estimateMemory(steps, probes.Limits{ServersInMemory: peerServers}).need
 }
 
-// EstimateMemory returns the estimate for a container with a memory limit in bytes, or 0 for none.
-func EstimateMemory(steps []Step, limit int64) MemoryEstimate {
-	return estimateMemory(steps, probes.Limits{Memory: roundMemory(limit), ServersInMemory: peerServers})
+// memoryEstimate compares the memory of a run with what is available.
+type memoryEstimate struct {
+	need int64 // see MemoryNeed
+	fits bool  // the steps can run, if necessary with a reduced load
 }
 
-func estimateMemory(steps []Step, limits probes.Limits) MemoryEstimate {
+func estimateMemory(steps []Step, limits probes.Limits) memoryEstimate {
 	unlimited := limits
 	unlimited.Memory = 0
-	return MemoryEstimate{
-		Need: roundUpMemory(baseMemory + largestRound(steps, unlimited)),
-		Fits: limits.Memory == 0 || largestRound(steps, limits) <= limits.Memory,
+	return memoryEstimate{
+		need: roundUpMemory(baseMemory + largestRound(steps, unlimited)),
+		fits: limits.Memory == 0 || largestRound(steps, limits) <= limits.Memory,
 	}
 }
 
@@ -86,8 +84,8 @@ func roundMemory(usable int64) int64 {
 // checkMemory refuses steps that do not fit the memory, and warns if they do so only with a part of the workload.
 func (r *session) checkMemory() error {
 	shortage := fmt.Sprintf("this run needs %s of memory, but only %s is available",
-		formatSize(r.memoryEstimate.Need), formatSize(usableMemory(r.Host)))
-	if !r.memoryEstimate.Fits {
+		formatSize(r.memoryEstimate.need), formatSize(usableMemory(r.Host)))
+	if !r.memoryEstimate.fits {
 		return cmderr.Usagef("%s: raise the memory limit, or reduce the load", shortage)
 	}
 	for _, s := range r.steps {
@@ -124,5 +122,5 @@ func (r *session) explainKill(err error, oomKills int64) error {
 		limit = "the limit is " + formatSize(bytes)
 	}
 	return fmt.Errorf("%w: %s, and this run needs an estimated %s besides what other processes use",
-		errOutOfMemory, limit, formatSize(r.memoryEstimate.Need))
+		errOutOfMemory, limit, formatSize(r.memoryEstimate.need))
 }

@@ -22,18 +22,21 @@ func busyStep(shrink bool) Step {
 
 func TestEstimateMemory(t *testing.T) {
 	const mib = 1 << 20
+	within := func(limit int64) probes.Limits {
+		return probes.Limits{Memory: roundMemory(limit), ServersInMemory: peerServers}
+	}
 	cluster := Step{Probe: &fakeProbe{info: probes.Info{
 		Memory: 10 * mib, ServerMemory: 100 * mib, PeerFootprint: probes.Footprint{Bytes: 50 * mib},
 	}}}
 	for limit, fits := range map[int64]bool{0: true, 64 * mib: false, 337 * mib: false, 338 * mib: true} {
-		want := MemoryEstimate{Need: 384 * mib, Fits: fits}
-		if got := EstimateMemory([]Step{cluster}, limit); got != want {
+		want := memoryEstimate{need: 384 * mib, fits: fits}
+		if got := estimateMemory([]Step{cluster}, within(limit)); got != want {
 			t.Errorf("limit of %d MiB: %+v, want %+v", limit/mib, got, want)
 		}
 	}
 	for _, shrink := range []bool{true, false} {
-		got := EstimateMemory([]Step{busyStep(shrink)}, 512*mib)
-		if got.Fits != shrink || got.Need < 1798*mib || got.Need > 2*1798*mib {
+		got := estimateMemory([]Step{busyStep(shrink)}, within(512*mib))
+		if got.fits != shrink || got.need < 1798*mib || got.need > 2*1798*mib {
 			t.Errorf("shrink %v: %+v, want once to twice the measured peak", shrink, got)
 		}
 	}
@@ -42,7 +45,7 @@ func TestEstimateMemory(t *testing.T) {
 // With too little memory, a step either shrinks with a warning or is refused. Both state the same need.
 func TestCheckMemory(t *testing.T) {
 	limits := probes.Limits{Memory: roundMemory(512 << 20)}
-	need := "needs " + formatSize(EstimateMemory([]Step{busyStep(true)}, 0).Need) + " of memory"
+	need := "needs " + formatSize(MemoryNeed([]Step{busyStep(true)})) + " of memory"
 
 	r := newTestSession(Runner{}, "/disk", busyStep(false))
 	r.fitSteps(limits)
@@ -60,7 +63,7 @@ func TestCheckMemory(t *testing.T) {
 // Memory is blamed only if a process was killed while the kernel counted an OOM kill.
 func TestExplainKill(t *testing.T) {
 	r := newTestSession(Runner{Host: results.Host{Limits: &system.Limits{Memory: 512 << 20}}}, "/disk")
-	r.memoryEstimate.Need = 448 << 20
+	r.memoryEstimate.need = 448 << 20
 	killed := errors.New("workload: worker exited unexpectedly (signal: killed)")
 	got := r.explainKill(killed, 1)
 	if !errors.Is(got, errOutOfMemory) || !strings.Contains(got.Error(), "512 MiB") || !strings.Contains(got.Error(), "448 MiB") {

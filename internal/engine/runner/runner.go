@@ -111,7 +111,7 @@ type session struct {
 	rounds  int       // completed so far
 	halted  error     // why no more rounds may start
 	// memoryEstimate is that of the steps before they were fitted.
-	memoryEstimate MemoryEstimate
+	memoryEstimate memoryEstimate
 	// abortedDirs has, by kind of probe, the directory of the last round if that was aborted.
 	abortedDirs map[string]string
 }
