@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -115,7 +116,7 @@ func (f *jobFlags) addTo(cmd *cobra.Command) {
 		"`SIZE` of each claim; use the production size, because it determines the speed of some classes")
 	flags.StringSliceVar(&f.Nodes, "node", nil, "check each class on each node in this `LIST`")
 	flags.StringSliceVar(&f.Zones, "zone", nil, "check each class in each zone in this `LIST`")
-	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile")
+	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile, or a profile file")
 	addFlag(cmd, &f.overrides, "overrides", nonEmpty,
 		"merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; "+
 			"the container is named "+manifest.Container)
@@ -126,9 +127,6 @@ func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 	switch {
 	case f.Image == "":
 		return usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
-	case !slices.Contains(profiles.Names(), f.Profile):
-		return usagef("--profile %q: the image has only the built-in profiles: %s",
-			f.Profile, strings.Join(profiles.Names(), ", "))
 	case cmd.Flags().Changed("node") && len(f.Nodes) == 0, cmd.Flags().Changed("zone") && len(f.Zones) == 0:
 		return usagef("--node or --zone is empty: pass at least one, or omit the flag")
 	case f.overrides == "":
@@ -168,8 +166,8 @@ var podFlags = append(groupFlagNames(),
 // check's maximum duration.
 const jobStartupMargin = 30 * time.Second
 
-// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the check and its time.
-// It accepts podFlags and the named ones.
+// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the profile, the check
+// and its time. It accepts podFlags and the named ones.
 func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string) (err error) {
 	var flags checkFlags
 	cmd := flags.command()
@@ -195,16 +193,30 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 			return usagef("after --: the label %q is set by storebench", key)
 		}
 	}
-	flags.profile = f.Profile
+	flags.loadedProfile, err = f.readProfile(cmd.Context())
+	if err != nil {
+		return fmt.Errorf("--profile: %w", err)
+	}
 	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, false)
 	if err == nil {
 		f.check, err = engine.Prepare(req)
 	}
 	if err != nil {
-		return usagef("after --: %w", err)
+		return asUsage(err)
 	}
 	f.checkTime = f.check.Runner.TimeLimit + jobStartupMargin
 	return nil
+}
+
+// readProfile loads the profile, and sets the text for the pods unless the image has it built in.
+// A file is encoded again, because its comments may hold anything, and others can read a job.
+func (f *jobFlags) readProfile(ctx context.Context) (*profiles.Profile, error) {
+	p, err := loadProfile(ctx, f.Profile)
+	if err != nil || slices.Contains(profiles.Names(), f.Profile) {
+		return p, err
+	}
+	f.ProfileText, err = p.YAML()
+	return p, err
 }
 
 // checkPodFlag returns a usage error unless a pod can use a flag of check.

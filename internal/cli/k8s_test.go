@@ -2,6 +2,8 @@ package cli
 
 import (
 	"cmp"
+	"path"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 	batch "k8s.io/api/batch/v1"
+	core "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
 	"storebench/profiles"
@@ -163,5 +166,95 @@ func TestPodFlags(t *testing.T) {
 			reject(flag+" is not supported", "--rate", "5k", flag+"="+canary)
 		}
 		reject("unexpected argument", "nats://app:"+canary+"@nats:4222")
+	}
+}
+
+// manifestPods returns the pod of each job that k8s manifests prints.
+func manifestPods(t *testing.T, args ...string) (pods []core.PodTemplateSpec) {
+	t.Helper()
+	out, err := manifests(t, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for document := range strings.SplitSeq(out, "\n---\n") {
+		var job batch.Job
+		if err := yaml.UnmarshalStrict([]byte(document), &job); err != nil {
+			t.Fatal(err)
+		}
+		pods = append(pods, job.Spec.Template)
+	}
+	return pods
+}
+
+// podCheckFlags parses the arguments of a pod's check.
+func podCheckFlags(t *testing.T, pod core.PodTemplateSpec) *checkFlags {
+	t.Helper()
+	var flags checkFlags
+	if err := flags.command().ParseFlags(pod.Spec.Containers[0].Args); err != nil {
+		t.Fatal(err)
+	}
+	return &flags
+}
+
+// annotationFiles returns the text of the files that the kubelet creates from a pod's annotations, by path.
+func annotationFiles(pod core.PodTemplateSpec) map[string]string {
+	files := map[string]string{}
+	for _, mount := range pod.Spec.Containers[0].VolumeMounts {
+		for _, volume := range pod.Spec.Volumes {
+			if volume.Name != mount.Name || volume.DownwardAPI == nil {
+				continue
+			}
+			for _, item := range volume.DownwardAPI.Items {
+				key := strings.Split(item.FieldRef.FieldPath, "'")[1]
+				files[path.Join(mount.MountPath, item.Path)] = pod.Annotations[key]
+			}
+		}
+	}
+	return files
+}
+
+// The pod reads the same profile as a local check, without the file's comments.
+func TestManifestProfileFile(t *testing.T) {
+	const own = `
+name: mine # ` + canary + `
+workload:
+  server: {cipher: none, sync_interval: default}
+  streams:
+    - {name: events, count: 1, rate: 300, size: 1KiB, consumers: [{count: 2}]}
+    - {name: idle, count: 4, rate: 0, size: 512B, config: {max_age: 1h}}
+thresholds: [{fail: fsync.p99 < 20ms}]
+steps: [fsync, workload]
+duration: 30s
+`
+	for _, base := range append(profiles.Names(), "") {
+		file := tempFile(t, "mine.yaml", own+"extends: "+base)
+		want, err := profiles.Load(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pod := manifestPods(t, "--storage-class", "gp3", "--profile", file)[0]
+		text := annotationFiles(pod)[podCheckFlags(t, pod).profile]
+		got, err := profiles.Parse("pod", []byte(text))
+		if err != nil || !reflect.DeepEqual(got, want) || strings.Contains(text, canary) {
+			t.Errorf("extends %q: error %v, and the pod reads:\n%s", base, err, text)
+		}
+	}
+}
+
+func TestManifestInvalidProfileFile(t *testing.T) {
+	for want, text := range map[string]string{
+		"password or token": "description: from nats://app:" + canary + "@nats",
+		"unknown key":       "workload: {server: {key: " + canary + "}}",
+		"too large":         "description: " + strings.Repeat("x", 200<<10),
+		"a claim of 20Gi":   "workload: {streams: [{name: a, rate: 10, size: 1KiB, stored: 100GB}]}",
+		"fsinc":             "steps: [fsinc]",
+	} {
+		file := tempFile(t, "mine.yaml", "name: mine\nextends: raft\n"+text)
+		_, err := manifests(t, "--storage-class", "gp3", "--profile", file)
+		message := errorText(err)
+		misleading := strings.Contains(message, "after --")
+		if exitCode(err) != exitUsage || !strings.Contains(message, want) || strings.Contains(message, canary) || misleading {
+			t.Errorf("error %v, want a usage error about the profile with %q and no secret", err, want)
+		}
 	}
 }

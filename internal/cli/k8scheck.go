@@ -62,6 +62,7 @@ Guide: docs/ci.md`,
   storebench k8s check --storage-class all --fail-on warn -o classes.xml -o classes.json
   storebench k8s check --storage-class gp3,local --node worker-1,worker-2 --parallel 2
   storebench k8s check --storage-class gp3 --overrides '{spec: {tolerations: [{operator: Exists}]}}'
+  storebench k8s check --storage-class gp3 --profile mine.yaml
   storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {

@@ -35,6 +35,9 @@ type runFlags struct {
 	reserve               runner.Reserve
 	labels                map[string]string
 	out                   outputs
+
+	// loadedProfile is set by a caller that has read the profile, because a pipe cannot be read again.
+	loadedProfile *profiles.Profile
 }
 
 // addTo adds the flags. durationUsage describes --duration, and formats are those of the report.
@@ -97,8 +100,12 @@ func (f *runFlags) request(cmd *cobra.Command, ofCluster bool) (req engine.Reque
 	req.Duration, req.Runner = f.duration, runner.Runner{
 		MemoryDir: f.memoryDir, Reserve: f.reserve, Tool: toolInfo(), Host: sysinfo.Host(), Labels: f.labels,
 	}
-	if req.Profile, err = loadProfile(cmd.Context(), f.profile); err != nil {
-		return req, fmt.Errorf("--profile: %w", err)
+	req.Profile = f.loadedProfile
+	if req.Profile == nil {
+		req.Profile, err = loadProfile(cmd.Context(), f.profile)
+		if err != nil {
+			return req, fmt.Errorf("--profile: %w", err)
+		}
 	}
 	if f.natsServer != "" {
 		if req.Server, err = findServer(cmd.Context(), f.natsServer); err != nil {

@@ -28,8 +28,10 @@ type Options struct {
 	Image     string   // with storebench as its entry point
 	Size      string   // of each claim, such as 20Gi
 	Namespace string   // empty for that of the current context
-	Profile   string
+	Profile   string   // the name of a built-in profile
 	Args      []string // extra arguments of storebench check
+	// ProfileText is a profile in YAML that replaces Profile; it may be nil.
+	ProfileText []byte
 	// Overrides is a strategic merge patch for the pod, in YAML or JSON; it may be nil.
 	Overrides []byte
 	// User and Group are the pod's UID and its GID and fsGroup; 0 selects those of the image.
@@ -145,8 +147,16 @@ func (o Options) build(j *Job) error {
 		return errors.New("--overrides: nodeName bypasses the scheduler, so the claim may never bind; use --node")
 	}
 
+	profile := o.Profile
+	if o.ProfileText != nil {
+		profile, err = mountProfile(&pod, o.ProfileText)
+		if err != nil {
+			return err
+		}
+	}
+
 	// The report and the run go to the log, and the verdict to the termination message.
-	args := []string{"check", DataDir, "--profile", o.Profile, "-o", "log", "-o", "brief=" + core.TerminationMessagePathDefault, "--label", "storage-class=" + j.Class}
+	args := []string{"check", DataDir, "--profile", profile, "-o", "log", "-o", "brief=" + core.TerminationMessagePathDefault, "--label", "storage-class=" + j.Class}
 	// Unlike nodeName, these involve the scheduler, which WaitForFirstConsumer classes need.
 	switch {
 	case j.Node != "":
