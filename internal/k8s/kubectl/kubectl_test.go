@@ -93,14 +93,14 @@ func TestDiagnose(t *testing.T) {
 		permanent, outOfResources bool
 	}{
 		{[]string{"0/1 nodes are available: 1 node(s) had untolerated taint(s). no new claims to deallocate, preemption: none"}, "tolerations", false, false},
-		{[]string{"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 Insufficient cpu."}, "resources.limits", false, true},
+		{[]string{"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 Insufficient cpu."}, "requests: {cpu: 500m}", false, true},
 		{[]string{"ErrImagePull: no such host"}, "imagePullSecrets", false, false},
 		{[]string{"ErrImagePull: no such host", `BackOff: Back-off pulling image "a"`}, "imagePullSecrets", true, false},
 		{[]string{unbound, "ExternalProvisioning: Waiting for a volume to be created by 'x'. If volume creation is delayed, verify"}, "provisioner", false, false},
 		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: violates PodSecurity "restricted:latest"`}, "--overrides", true, false},
 		{[]string{`FailedCreate: Error creating: admission webhook "policy" denied the request: no`}, "--overrides", true, false},
 		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: unable to validate against any security context constraint`}, "OpenShift", true, false},
-		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: exceeded quota: q, requested: limits.cpu=2`}, "resources.limits", true, true},
+		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: exceeded quota: q, requested: limits.cpu=2`}, "limits: {cpu: 1,", true, true},
 		{[]string{`FailedBinding: persistentvolumeclaims "c" is forbidden: exceeded quota: q, requested: requests.storage=20Gi`}, "--size", true, true},
 		{[]string{unbound}, "", false, false},
 	}
@@ -111,6 +111,19 @@ func TestDiagnose(t *testing.T) {
 		}
 		if last := test.messages[len(test.messages)-1]; got.Message == "" || !strings.Contains(last, got.Message) || boilerplate.MatchString(got.Message) {
 			t.Errorf("message %q, want the essential part of %q", got.Message, last)
+		}
+	}
+}
+
+// The fix for a pod that is too large can be passed to --overrides as it is.
+func TestSuggestedOverrides(t *testing.T) {
+	for _, message := range []string{"0/1 nodes are available: 1 Insufficient cpu.", "exceeded quota: q, requested: limits.cpu=2"} {
+		fix := diagnose([]string{message}).Fix
+		_, rest, _ := strings.Cut(fix, "--overrides '")
+		overrides, _, _ := strings.Cut(rest, "'")
+		o := manifest.Options{Classes: []string{"a"}, Image: "a", Size: "1Gi", Deadline: time.Minute, Overrides: []byte(overrides)}
+		if _, err := manifest.Jobs(o); err != nil {
+			t.Errorf("fix %q: %v", fix, err)
 		}
 	}
 }

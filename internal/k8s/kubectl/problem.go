@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"storebench/internal/k8s/manifest"
 )
 
 // Problem explains why a job has no result.
@@ -27,14 +29,14 @@ var knownProblems = []struct {
 	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`), Problem{Fix: imageFix, Permanent: true}},
 	{regexp.MustCompile(`ErrImagePull`), Problem{Fix: imageFix}},
 	{regexp.MustCompile(`exceeded quota: .*storage`), Problem{Fix: "reduce --size, or raise the quota: `kubectl describe quota`", Permanent: true, OutOfResources: true}},
-	{regexp.MustCompile(`exceeded quota`), Problem{Fix: "reduce resources.limits with --overrides, or raise the quota: `kubectl describe quota`", Permanent: true, OutOfResources: true}},
+	{regexp.MustCompile(`exceeded quota`), Problem{Fix: quotaFix, Permanent: true, OutOfResources: true}},
 	{regexp.MustCompile(`unable to validate against any security context constraint`),
 		Problem{Fix: "set runAsUser and fsGroup in spec.securityContext to null with --overrides, so that OpenShift assigns them", Permanent: true}},
 	{regexp.MustCompile(`(pods|persistentvolumeclaims) "[^"]*" is (forbidden|invalid)|admission webhook .* denied`),
 		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Permanent: true}},
 	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`),
 		Problem{Fix: "verify --overrides, and that storebench is the entry point of the image", Permanent: true}},
-	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: "reduce resources.limits with --overrides, or raise --wait", OutOfResources: true}},
+	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: fullNodeFix, OutOfResources: true}},
 	{regexp.MustCompile(noNodes + `didn't find available persistent volumes to bind`),
 		Problem{Fix: "create a PersistentVolume of this class and size, or use a class with a provisioner"}},
 	{regexp.MustCompile(`(?i)waiting for a volume to be created`), Problem{Fix: "check that the provisioner is running: `kubectl get csidrivers,csinodes`"}},
@@ -46,6 +48,13 @@ var knownProblems = []struct {
 const (
 	noNodes  = `\d+/\d+ nodes are available: .*`
 	imageFix = "verify --image; for a private registry, add imagePullSecrets with --overrides"
+)
+
+var (
+	quotaFix = "raise the quota (`kubectl describe quota`), or lower the limits: `" +
+		manifest.ResourcesFlag("limits: {cpu: 1, memory: 1Gi}") + "`"
+	fullNodeFix = "raise --wait, or request less: `" +
+		manifest.ResourcesFlag("requests: {cpu: 500m}, limits: {memory: 1Gi}") + "`"
 )
 
 // diagnose returns the known problem with the highest priority, or else the first message.

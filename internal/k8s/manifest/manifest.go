@@ -133,6 +133,8 @@ func (o Options) build(j *Job) error {
 		return fmt.Errorf("--overrides: the volume %q must remain mounted at %s", dataVolume, DataDir)
 	}
 
+	requestCPU(&container.Resources)
+
 	name := objectName("storebench", o.Run, j.Class, j.Node, j.Zone)
 	labels := map[string]string{"app.kubernetes.io/name": "storebench", "app.kubernetes.io/component": "check", InstanceLabel: name}
 	if o.Run != "" {
@@ -185,6 +187,20 @@ func (o Options) build(j *Job) error {
 	return nil
 }
 
+// requestCPU requests one CPU, so that the pod fits a node with two beside its system pods. It
+// respects what the overrides did: a request of their own, a lower limit, or no limit.
+func requestCPU(r *core.ResourceRequirements) {
+	limit, hasLimit := r.Limits[core.ResourceCPU]
+	_, hasRequest := r.Requests[core.ResourceCPU]
+	if hasRequest || !hasLimit {
+		return
+	}
+	if r.Requests == nil {
+		r.Requests = core.ResourceList{}
+	}
+	r.Requests[core.ResourceCPU] = *resource.NewMilliQuantity(min(limit.MilliValue(), 1000), resource.DecimalSI)
+}
+
 // requireNode adds a node's name to the required node affinity of a pod. The label
 // kubernetes.io/hostname would not do: on some clusters it differs from the name.
 func requireNode(spec *core.PodSpec, name string) {
@@ -234,10 +250,11 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 			Image:                    o.Image,
 			Env:                      []core.EnvVar{{Name: "TMPDIR", Value: "/tmp"}},
 			TerminationMessagePolicy: core.TerminationMessageFallbackToLogsOnError,
-			// Requests default to the limits, so the pod stays Guaranteed if only those are overridden.
+			// Requests default to the limits, so the node reserves all memory that the check may use.
+			// requestCPU sets that of the CPU.
 			Resources: core.ResourceRequirements{Limits: core.ResourceList{
 				core.ResourceCPU:              resource.MustParse("2"),
-				core.ResourceMemory:           resource.MustParse("4Gi"),
+				core.ResourceMemory:           resource.MustParse("2Gi"),
 				core.ResourceEphemeralStorage: resource.MustParse("256Mi"),
 			}},
 			SecurityContext: &core.SecurityContext{

@@ -123,15 +123,32 @@ func TestResources(t *testing.T) {
 		overrides     string
 		claim, memory int64
 	}{
-		{`{}`, 20 << 30, 4 << 30},
+		{`{}`, 20 << 30, 2 << 30},
 		{allOverrides, 20 << 30, 1 << 30},
 		{`{"spec": {"containers": [{"name": "proxy", "image": "proxy"}, {"name": "storebench", "resources": null}]}}`, 20 << 30, 0},
 		{`spec: {resources: {limits: {memory: 1G}}, containers: [{name: storebench, resources: null}]}`, 20 << 30, 1e9},
-		{`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 1Gi}}}}}}]}`, 1 << 30, 4 << 30},
+		{`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 1Gi}}}}}}]}`, 1 << 30, 2 << 30},
 	}
 	for _, test := range tests {
 		if j := mustJobs(t, optionsWithOverrides(test.overrides))[0]; j.ClaimBytes != test.claim || j.MemoryBytes != test.memory {
 			t.Errorf("%s: claim %d, memory %d; want %d, %d", test.overrides, j.ClaimBytes, j.MemoryBytes, test.claim, test.memory)
+		}
+	}
+}
+
+func TestCPURequest(t *testing.T) {
+	for resources, want := range map[string]string{
+		`{}`:                      "1",
+		`{limits: {cpu: 8}}`:      "1",
+		`{limits: {cpu: 500m}}`:   "500m",
+		`{requests: {cpu: 250m}}`: "250m",
+		`{requests: {cpu: 2}}`:    "2",
+		`null`:                    "0",
+	} {
+		job := mustJobs(t, optionsWithOverrides(`spec: {containers: [{name: storebench, resources: `+resources+`}]}`))[0]
+		got := job.Object.Spec.Template.Spec.Containers[0].Resources.Requests.Cpu()
+		if got.String() != want {
+			t.Errorf("resources %s: the CPU request is %v, want %s", resources, got, want)
 		}
 	}
 }
@@ -161,7 +178,7 @@ func TestInvalid(t *testing.T) {
 		{optionsWithOverrides(`spec: {containers: [{name: nats, resources: {}}]}`), `name it "storebench"`},
 		{optionsWithOverrides(`spec: {containers: null}`), "must not be removed"},
 		{optionsWithOverrides(`spec: {containers: [{name: storebench, args: [version]}]}`), "pass flags after --"},
-		{optionsWithOverrides(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 4Gi"},
+		{optionsWithOverrides(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 2Gi"},
 		{optionsWithOverrides(`spec: {containers: [{name: storebench, volumeMounts: [{mountPath: /data, name: tmp}]}]}`), "must remain mounted"},
 		{optionsWithOverrides(`spec: {nodeName: a}`), "use --node"},
 		{optionsWithOverrides(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {volumeName: production}}}}]}`), "must not name a volume"},

@@ -14,6 +14,12 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
+// ResourcesFlag returns the --overrides flag, quoted for a shell, that sets the given fields of the
+// container's resources, such as "limits: {cpu: 1}".
+func ResourcesFlag(fields string) string {
+	return "--overrides '{spec: {containers: [{name: " + Container + ", resources: {" + fields + "}}]}}'"
+}
+
 // applyOverrides merges a partial Pod in YAML or JSON into pod, as kubectl patch does: containers
 // and volumes are merged by name, and null removes a field. The result has the storebench container.
 func applyOverrides(pod core.PodTemplateSpec, overrides []byte) (core.PodTemplateSpec, error) {

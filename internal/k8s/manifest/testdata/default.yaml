@@ -40,7 +40,9 @@ spec:
           limits:
             cpu: "2"
             ephemeral-storage: 256Mi
-            memory: 4Gi
+            memory: 2Gi
+          requests:
+            cpu: "1"
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:

@@ -71,6 +71,8 @@ spec:
             cpu: "1"
             ephemeral-storage: 256Mi
             memory: 1Gi
+          requests:
+            cpu: "1"
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
