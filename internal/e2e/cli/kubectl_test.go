@@ -277,7 +277,7 @@ func (k kubectl) status(job batch.Job) core.PodStatus {
 	container := core.ContainerStatus{Name: "storebench"}
 	if staysPending(job) {
 		if job.Spec.Template.Spec.Containers[0].Image != testImage {
-			container.State.Waiting = &core.ContainerStateWaiting{Reason: "ImagePullBackOff", Message: "Back-off pulling image"}
+			container.State.Waiting = &core.ContainerStateWaiting{Reason: "ImagePullBackOff", Message: `Back-off pulling image "a": ErrImagePull: connection refused`}
 		}
 		return core.PodStatus{Phase: core.PodPending, ContainerStatuses: []core.ContainerStatus{container}}
 	}

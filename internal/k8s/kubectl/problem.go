@@ -26,8 +26,7 @@ var knownProblems = []struct {
 	pattern *regexp.Regexp
 	Problem
 }{
-	{regexp.MustCompile(`Back-off pulling image|InvalidImageName|ErrImageNeverPull`), Problem{Fix: imageFix, Permanent: true}},
-	{regexp.MustCompile(`ErrImagePull`), Problem{Fix: imageFix}},
+	{regexp.MustCompile(`InvalidImageName|ErrImageNeverPull`), Problem{Fix: imageFix, Permanent: true}},
 	{regexp.MustCompile(`exceeded quota: .*storage`), Problem{Fix: "reduce --size, or raise the quota: `kubectl describe quota`", Permanent: true, OutOfResources: true}},
 	{regexp.MustCompile(`exceeded quota`), Problem{Fix: quotaFix, Permanent: true, OutOfResources: true}},
 	{regexp.MustCompile(`unable to validate against any security context constraint`),
@@ -36,6 +35,9 @@ var knownProblems = []struct {
 		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Permanent: true}},
 	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`),
 		Problem{Fix: "verify --overrides, and that storebench is the entry point of the image", Permanent: true}},
+	// The kubelet retries a pull. Its back-off message may lack the cause, so that comes last.
+	{regexp.MustCompile(`ErrImagePull: |Failed to pull image`), Problem{Fix: imageFix}},
+	{regexp.MustCompile(`Back-off pulling image`), Problem{Fix: imageFix}},
 	{regexp.MustCompile(noNodes + `Insufficient`), Problem{Fix: fullNodeFix, OutOfResources: true}},
 	{regexp.MustCompile(noNodes + `didn't find available persistent volumes to bind`),
 		Problem{Fix: "create a PersistentVolume of this class and size, or use a class with a provisioner"}},
