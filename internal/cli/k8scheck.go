@@ -104,8 +104,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	case ctx.Err() != nil:
 		return codeError(exitInterrupted)
 	case errors.Is(err, kubectl.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != allClasses:
-		fmt.Fprintf(os.Stderr, "storebench: cannot verify the storage classes or their reclaim policy: %s\n",
-			errorText(err))
+		// The edit role cannot list classes. A claim's events then show whether its class exists.
 	case err != nil:
 		return err
 	case len(f.Classes) == 0:

@@ -106,6 +106,7 @@ func TestCheck(t *testing.T) {
 	}{
 		{name: "all pass", classes: "a b", parallel: 1, status: results.Pass, maxJobs: 1, note: "the image has storebench test"},
 		{name: "retained volume", classes: "retained", parallel: 1, status: results.Pass, maxJobs: 1, note: "patch pv pv-retained"},
+		{name: "unknown reclaim policy", classes: "a", parallel: 1, status: results.Pass, maxJobs: 1, note: "get pv pv-a"},
 		{name: "one fails", classes: "a slow", parallel: 1, status: results.Fail, maxJobs: 1},
 		{name: "failure outranks a missing result", classes: "nolog slow", parallel: 1, status: results.Fail, maxJobs: 1, reasons: map[string]string{"nolog": "no run"}},
 		{name: "missing results", classes: "denied pending hangs unreachable a", parallel: 2, status: results.Inconclusive, maxJobs: 2, reasons: map[string]string{

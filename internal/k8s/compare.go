@@ -58,12 +58,18 @@ func trimBuildMetadata(version string) string {
 	return version
 }
 
-// RetainedVolumes returns a cleanup command for each volume that outlives its claim.
+// RetainedVolumes returns a cleanup command for each volume that outlives its claim. If the
+// reclaim policy is unknown, the command looks for the volume.
 func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 	for _, v := range c.volumes {
 		i := slices.IndexFunc(c.Classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.job.Class })
 		switch pv := v.status.Volume; {
-		case i < 0 || pv == "":
+		case pv == "":
+		case i < 0:
+			hints = append(hints, compare.Hint{
+				Purpose: "To see whether the volume of " + v.job.Title() + " was retained, an administrator can run",
+				Command: c.Cluster.Command("get", "pv", pv),
+			})
 		case c.Classes[i].Manual(): // nothing would provision it again, so it is only released
 			hints = append(hints, compare.Hint{
 				Purpose: "To make the volume of " + v.job.Title() + " available again",

@@ -34,6 +34,7 @@ import (
 //	data/CLASS    the volume of a storage class
 //	jobs/NAME/    job.json, and the pod's log, termination message and exit code
 //	unreachable   makes the next delete time out
+//	namespaced    denies listing the storage classes, as the edit role does
 //	forbidden     denied arguments of kubectl auth can-i, one per line
 type kubectl struct{ dir string }
 
@@ -124,6 +125,9 @@ func printList[T any](items []T) error {
 
 // classes implements kubectl get storageclasses.
 func (k kubectl) classes() error {
+	if exists(filepath.Join(k.dir, "namespaced")) {
+		return errors.New("Error from server (Forbidden): storageclasses.storage.k8s.io is forbidden")
+	}
 	var all []storage.StorageClass
 	for _, name := range testClasses {
 		policy := core.PersistentVolumeReclaimDelete

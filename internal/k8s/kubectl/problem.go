@@ -35,6 +35,7 @@ var knownProblems = []struct {
 		Problem{Fix: "adapt the pod with --overrides, or use another --namespace", Permanent: true}},
 	{regexp.MustCompile(`CreateContainerConfigError|CreateContainerError|RunContainerError`),
 		Problem{Fix: "verify --overrides, and that storebench is the entry point of the image", Permanent: true}},
+	{regexp.MustCompile(`storageclass\S* "[^"]*" not found`), Problem{Fix: "verify the spelling of --storage-class", Permanent: true}},
 	// The kubelet retries a pull. Its back-off message may lack the cause, so that comes last.
 	{regexp.MustCompile(`ErrImagePull: |Failed to pull image`), Problem{Fix: imageFix}},
 	{regexp.MustCompile(`Back-off pulling image`), Problem{Fix: imageFix}},
