@@ -219,7 +219,7 @@ func (c *Check) progress(v *jobState, state string) {
 // not be read.
 func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem kubectl.Problem, retry bool) {
 	if v.status.Pod == "" {
-		return cmp.Or(v.status.Problem, kubectl.Problem{Message: "the pod was deleted"}), false
+		return v.status.Problem, false
 	}
 	run, err := c.lastRun(ctx, v.status.Pod)
 	if err != nil {
@@ -230,6 +230,9 @@ func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem kubectl.Prob
 		path, v.saveErr = "", err
 	}
 	v.run = new(compare.NewSource(run, path))
+	if v.status.ExitCode == exitInterrupted { // the run is partial
+		return v.status.Problem, false
+	}
 	return kubectl.Problem{}, false
 }
 
@@ -258,6 +261,7 @@ const (
 	exitUsage        = 2
 	exitFail         = 3
 	exitInconclusive = 4
+	exitInterrupted  = 130
 )
 
 // explainMissingRun returns why a finished pod left no run. err is the error of lastRun.

@@ -62,6 +62,10 @@ func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Sta
 		return s, errors.New("connection refused")
 	case job.Class == "pending":
 		s.Problem.Message = "untolerated taint"
+	case job.Class == "evicted":
+		s.State = kubectl.Ended
+		s.ExitCode = 130
+		s.Problem.Message = "the pod was evicted"
 	case j.overQuota:
 		s.Problem = kubectl.Problem{Message: "exceeded quota", Permanent: true, OutOfResources: true}
 	case job.Class == "hangs", time.Since(j.created) < runTime:
@@ -112,6 +116,7 @@ func TestCheck(t *testing.T) {
 		{name: "missing results", classes: "denied pending hangs unreachable a", parallel: 2, status: results.Inconclusive, maxJobs: 2, reasons: map[string]string{
 			"denied": "admission webhook", "pending": "did not start within 1m0s: untolerated taint", "hangs": "did not finish", "unreachable": "connection refused",
 		}},
+		{name: "evicted with a partial run", classes: "evicted", parallel: 1, status: results.Inconclusive, maxJobs: 1, reasons: map[string]string{"evicted": "was evicted"}},
 		{name: "parallelism limit", classes: "a b", nodes: "x y z", parallel: 2, status: results.Pass, maxJobs: 2},
 		{name: "one job per node", classes: "a b c", nodes: "x y", parallel: 6, status: results.Pass, maxJobs: 2},
 		{name: "quota for one job", classes: "quota1 quota2", parallel: 2, status: results.Pass, maxJobs: 2},

@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,9 +39,12 @@ type objectList struct{ Items []object }
 // object holds the fields of a Job, Pod or PersistentVolumeClaim that this package reads.
 type object struct {
 	Kind     string
-	Metadata Metadata
-	Spec     struct{ NodeName, VolumeName string }
-	Status   struct {
+	Metadata struct {
+		Metadata
+		DeletionTimestamp string
+	}
+	Spec   struct{ NodeName, VolumeName string }
+	Status struct {
 		Phase, Reason, Message string
 		Conditions             []condition
 		InitContainerStatuses  []containerStatus
@@ -48,7 +52,7 @@ type object struct {
 	}
 }
 
-type condition struct{ Type, Status, Message string }
+type condition struct{ Type, Status, Reason, Message string }
 
 type containerStatus struct {
 	Name  string
@@ -107,10 +111,13 @@ func (k Kubectl) Status(ctx context.Context, job manifest.Job) (Status, error) {
 	if claim != nil {
 		s.Volume = claim.Spec.VolumeName
 	}
-	failure, failed := object.condition("Failed", "True")
+	failure, failed := jobFailure(object)
+	podGone := pod == nil && failed
+	podDeleted := pod != nil && pod.Metadata.DeletionTimestamp != "" && s.State == Ended
 	switch {
-	case pod == nil && failed: // the controller deletes the pod at the deadline
-		s.State, s.Problem = Ended, Problem{Message: failure.Message}
+	case podGone, podDeleted:
+		s.State = Ended
+		s.Problem = cmp.Or(s.Problem, deletionProblem(failure))
 	case pod == nil:
 		s.Problem = diagnose(k.events(ctx, object))
 	case s.State == Pending && claim != nil && claim.Status.Phase == "Pending":
@@ -119,6 +126,24 @@ func (k Kubectl) Status(ctx context.Context, job manifest.Job) (Status, error) {
 		s.Problem = diagnose(append(pendingMessages(pod), k.events(ctx, pod)...))
 	}
 	return s, nil
+}
+
+// jobFailure returns the condition of a job that has failed, or will once its pod has terminated.
+func jobFailure(job *object) (failure condition, failed bool) {
+	failure, failed = job.condition("Failed", "True")
+	if failed {
+		return failure, true
+	}
+	return job.condition("FailureTarget", "True")
+}
+
+// deletionProblem explains a deleted pod. The job controller deletes one only at the deadline, and
+// reports any other deletion as reaching the backoff limit.
+func deletionProblem(failure condition) Problem {
+	if failure.Reason == "DeadlineExceeded" {
+		return Problem{Message: failure.Message}
+	}
+	return Problem{Message: "the pod was deleted or evicted", Fix: "check this class again"}
 }
 
 // podStatus returns the status of the container that runs storebench. It ignores other

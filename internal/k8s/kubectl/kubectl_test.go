@@ -50,6 +50,11 @@ func TestStatus(t *testing.T) {
 	container := func(phase, state string) string {
 		return pod(`"phase": "` + phase + `", "containerStatuses": [{"name": "proxy", "state": {"running": {}}}, {"name": "storebench", "state": {` + state + `}}]`)
 	}
+	failedJob := func(condition, reason string) string {
+		return fmt.Sprintf(`{"kind": "Job", "status": {"conditions": [{"type": %q, "status": "True", "reason": %q, "message": %[2]q}]}}`, condition, reason)
+	}
+	const deletedPod = `{"kind": "Pod", "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "status": {"phase": "Failed"}}`
+	deleted := Status{State: Ended, Problem: Problem{Message: "the pod was deleted or evicted", Fix: "check this class again"}}
 	tests := []struct {
 		name    string
 		objects []string
@@ -66,8 +71,11 @@ func TestStatus(t *testing.T) {
 			Status{State: Ended, Pod: "p", Node: "n", ExitCode: 137, Problem: Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}}},
 		{"evicted", []string{job, pod(`"phase": "Failed", "reason": "Evicted", "message": "low on memory"`)},
 			Status{State: Ended, Pod: "p", Node: "n", Problem: Problem{Message: "Evicted: low on memory"}}},
-		{"deadline", []string{`{"kind": "Job", "status": {"conditions": [{"type": "Failed", "status": "True", "message": "deadline"}]}}`},
-			Status{State: Ended, Problem: Problem{Message: "deadline"}}},
+		{"deadline", []string{failedJob("Failed", "DeadlineExceeded")}, Status{State: Ended, Problem: Problem{Message: "DeadlineExceeded"}}},
+		{"terminated at the deadline", []string{failedJob("FailureTarget", "DeadlineExceeded"), deletedPod}, Status{State: Ended, Problem: Problem{Message: "DeadlineExceeded"}}},
+		{"pod is being deleted", []string{job, deletedPod}, deleted},
+		{"pod is gone", []string{failedJob("Failed", "BackoffLimitExceeded")}, deleted},
+		{"pod is gone before the job fails", []string{failedJob("FailureTarget", "BackoffLimitExceeded")}, deleted},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
