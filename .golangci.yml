@@ -33,7 +33,7 @@ linters:
             - "!$test"
             - "!**/internal/{doctor,k8s,powercut,simulate}/**"
             - "!**/internal/{testutil,validate}/**"
-            - "!**/internal/cli/{doctor,k8s,k8scheck,powercut,simulate}.go"
+            - "!**/internal/cli/{collect,doctor,k8s,k8scheck,powercut,simulate}.go"
             - "!**/internal/cli/{main,root}.go"
           deny:
             - { pkg: storebench/internal/doctor, desc: the core does not depend on add-ons }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/input"
+	"storebench/internal/k8s/manifest"
 	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/compare"
@@ -29,11 +30,11 @@ func newCollect() *cobra.Command {
 storebench k8s manifests do. Without LOG, read stdin. Each run is saved as a
 result file, and the volumes are ranked as by storebench compare.
 
-A pod that never started has no log and is not reported; use storebench k8s
-check to detect that.
+Each run lists the jobs that were printed with it, so a job without a run in
+the logs is reported as NO RESULT.
 
 Exit codes: 0 every run passes, 1 a run is corrupt or cannot be saved, 2 the
-logs contain no run, 3 a volume fails, 4 a run is inconclusive.`,
+logs contain no run, 3 a volume fails, 4 a run is inconclusive or missing.`,
 		Example: `  mkdir -p runs
   kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   storebench k8s collect --dir runs gp3.log premium.log`,
@@ -81,8 +82,8 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 	return all, nil
 }
 
-// saveAndRank saves the intact runs in dir and prints their ranking. A corrupt run is listed as a
-// candidate without a result.
+// saveAndRank saves the intact runs in dir and prints their ranking. A corrupt or missing run is listed
+// as a candidate without a result.
 func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.LogResult) error {
 	var sources []compare.Source
 	var damaged []compare.Group
@@ -100,7 +101,8 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 		sources = append(sources, compare.NewSource(c.Run, path))
 	}
 	groups, how := compare.ByVolume(sources, compare.VolumeLabels)
-	if groups = append(groups, damaged...); len(groups) == 0 {
+	groups = slices.Concat(groups, damaged, missingJobs(sources))
+	if len(groups) == 0 {
 		return errors.Join(errs...)
 	}
 	c, err := compare.New(groups, compare.Options{Tool: toolInfo()})
@@ -118,6 +120,22 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 		return err
 	}
 	return statusExitError(*c.Status, false)
+}
+
+// missingJobs returns a candidate without a result for each job that has no run among sources.
+func missingJobs(sources []compare.Source) (groups []compare.Group) {
+	var labels []map[string]string
+	for _, s := range sources {
+		labels = append(labels, s.Run.Labels)
+	}
+	for _, title := range manifest.MissingJobs(labels) {
+		groups = append(groups, compare.Group{
+			Name:   title,
+			Reason: "the logs contain no run of this job",
+			Fix:    "wait for it to finish, or see why it did not: `kubectl describe jobs,pods -l app.kubernetes.io/name=storebench`",
+		})
+	}
+	return groups
 }
 
 // safeName matches the run IDs and labels that may become part of a file name. They are untrusted.

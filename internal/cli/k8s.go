@@ -66,6 +66,7 @@ Guide: docs/ci.md`,
 			if err != nil {
 				return err
 			}
+			manifest.RecordJobs(jobs)
 			return manifest.Write(cmd.OutOrStdout(), jobs...)
 		},
 	}
@@ -189,7 +190,7 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	for key := range flags.labels {
 		setsNode := key == "node" && f.Nodes != nil
 		setsZone := key == "zone" && f.Zones != nil
-		if key == "storage-class" || setsNode || setsZone {
+		if key == "storage-class" || key == manifest.JobsLabel || setsNode || setsZone {
 			return usagef("after --: the label %q is set by storebench", key)
 		}
 	}

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"storebench/internal/testutil/runtest"
+)
+
+// A job of k8s manifests without a run in the logs is named, and prevents a pass.
+func TestCollectMissingJobs(t *testing.T) {
+	tests := []struct {
+		flags   string
+		ran     int // the number of jobs with a log
+		missing []string
+		code    int
+	}{
+		{"--storage-class a", 1, nil, 0},
+		{"--storage-class a,b", 2, nil, 0},
+		{"--storage-class a,b -- --label node=n", 2, nil, 0},
+		{"--storage-class a,b,c", 2, []string{"c"}, exitInconclusive},
+		{"--storage-class a,b --node n --zone z", 3, []string{"b z"}, exitInconclusive},
+	}
+	file := runtest.ReadFile(t, "testdata/runs/pass.json.zst")
+	for _, test := range tests {
+		args := []string{"k8s", "collect", "--json", "--dir", t.TempDir()}
+		for i, pod := range manifestPods(t, strings.Fields(test.flags)...)[:test.ran] {
+			file.Check.ID = fmt.Sprint("run", i)
+			file.Check.Labels = podCheckFlags(t, pod).labels
+			log, err := file.EncodeLog()
+			if err != nil {
+				t.Fatal(err)
+			}
+			args = append(args, tempFile(t, "pod.log", string(log)))
+		}
+		out, err := executeRoot(t, args...)
+		var report struct {
+			Candidates []struct{ Name, Reason string }
+		}
+		if json.Unmarshal([]byte(out), &report) != nil {
+			t.Fatalf("%s: error %v, output %q", test.flags, err, out)
+		}
+		var missing []string
+		for _, c := range report.Candidates {
+			if c.Reason != "" {
+				missing = append(missing, c.Name)
+			}
+		}
+		if exitCode(err) != test.code || !slices.Equal(missing, test.missing) {
+			t.Errorf("%s: exit code %d, missing %q; want %d, %q", test.flags, exitCode(err), missing, test.code, test.missing)
+		}
+	}
+}
