@@ -25,7 +25,7 @@ inputs:
     description: The lowest level that fails the step, fail or warn; with never, no verdict fails it
     default: fail
   args:
-    description: Additional flags for storebench check, one per line, such as --label=class=gp3
+    description: Additional flags for storebench check, one per line and with an equals sign, such as --rate=5k
     default: ""
   image:
     description: A container image to copy the binary from, instead of downloading a release or building from source

@@ -36,6 +36,17 @@ func TestHelmValues(t *testing.T) {
 	}
 }
 
+// The action passes each line of args as one argument, so "--rate 5k" is a likely mistake.
+func TestFlagAndValueInOneArgument(t *testing.T) {
+	for _, flag := range []string{"--rate", "--password"} {
+		_, err := executeRoot(t, "check", flag+" "+canary, t.TempDir())
+		text := errorText(err)
+		if exitCode(err) != exitUsage || !strings.Contains(text, flag+"=VALUE") || strings.Contains(text, canary) {
+			t.Errorf("error %v, want a usage error that suggests %s=VALUE and omits the value", err, flag)
+		}
+	}
+}
+
 // registryHost matches an image reference that starts with a registry host.
 var registryHost = regexp.MustCompile(`(?m)(?:image: *"?|IMAGE: )([a-z0-9-]+(\.[a-z0-9-]+)+(:[0-9]+)?|localhost(:[0-9]+)?)/`)
 

@@ -76,6 +76,12 @@ func acceptSeconds(cmd *cobra.Command) {
 
 // flagError turns an error of the flag parser into a one-line usage error.
 func flagError(cmd *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		name, _, hasValue := strings.Cut(unknown.GetSpecifiedName(), " ")
+		if hasValue && cmd.Flags().Lookup(name) != nil { // the value may be a password, so it is not quoted
+			return usagef("--%s and its value are in one argument: write --%[1]s=VALUE", name)
+		}
+	}
 	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
 		return usagef("%w (see: %s --help)", err, cmd.CommandPath())
