@@ -1,0 +1,43 @@
+# Runs k8s check on a real cluster. The runner's image has kind and kubectl.
+name: kubernetes
+on:
+  pull_request:
+  push:
+    branches: [main]
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: kubernetes-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  kind:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make image
+      # The disk has its own file system, so that the runner's mount options do not decide the verdict.
+      - name: Mount the volumes
+        run: |
+          truncate -s 8G "$RUNNER_TEMP/disk.img"
+          mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 "$RUNNER_TEMP/disk.img"
+          sudo mkdir -p /mnt/storebench/disk /mnt/storebench/tmpfs
+          sudo mount "$(sudo losetup --find --show --direct-io=on "$RUNNER_TEMP/disk.img")" /mnt/storebench/disk
+          sudo mount -t tmpfs -o size=4g tmpfs /mnt/storebench/tmpfs
+      - name: Create the cluster
+        run: |
+          kind create cluster --name storebench --config internal/e2e/kubernetes/testdata/kind.yaml --wait 5m
+          kind load image-archive --name storebench dist/storebench_image_amd64.tar
+      - run: go test -tags e2e -count 1 -v ./internal/e2e/kubernetes
+        env:
+          STOREBENCH_TEST_CONTEXT: kind-storebench
+          STOREBENCH_IMAGE: storebench:dev
+      - name: Verify that the volumes are empty
+        run: |
+          left=$(sudo find /mnt/storebench -mindepth 2 ! -name lost+found)
+          echo "$left"
+          test -z "$left"
