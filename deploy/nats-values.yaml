@@ -4,6 +4,10 @@
 #   helm install nats nats/nats -f values.yaml -f nats-values.yaml
 #   kubectl logs nats-0 -c storebench
 #
+# To use a profile file instead of flags, enable --profile below, and first run:
+#
+#   kubectl create configmap storebench-profile --from-file=profile.yaml=mine.yaml
+#
 # PASS and WARN start the server. After FAIL, INCONCLUSIVE or an error, Kubernetes repeats the check
 # until it passes, so a marginal volume can pass eventually: look for restarts of the init container.
 #
@@ -29,6 +33,7 @@ podTemplate:
             - /data
             - --skip-if-exists=/data/jetstream
             - --output=brief=/dev/termination-log
+            # - --profile=/etc/storebench/profile.yaml
             # - --rate=5k
           terminationMessagePolicy: FallbackToLogsOnError
           # The server's own, so that the pod's scheduling and QoS class do not change. A default
@@ -44,6 +49,11 @@ podTemplate:
                 $tplYaml: "{{ .Values.config.jetstream.fileStore.pvc.name }}"
               mountPath: /data
             - { name: storebench-memory, mountPath: /dev/shm }
+            - { name: storebench-profile, mountPath: /etc/storebench, readOnly: true }
     - op: add
       path: /spec/volumes/-
       value: { name: storebench-memory, emptyDir: { medium: Memory } }
+    # Optional, so that a missing ConfigMap never prevents a restart. It does fail a check that uses it.
+    - op: add
+      path: /spec/volumes/-
+      value: { name: storebench-profile, configMap: { name: storebench-profile, optional: true } }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,17 +12,31 @@ import (
 )
 
 // TestHelmValues checks that the init container's arguments are valid, and that it exits 0 on a
-// volume where a server has started.
+// volume where a server has started, even if its profile is missing.
 func TestHelmValues(t *testing.T) {
 	var values struct {
 		PodTemplate struct{ Patch []struct{ Value yaml.Node } } `yaml:"podTemplate"`
 	}
-	if err := yaml.Unmarshal([]byte(fileText(t, filepath.Join(repositoryRoot, "deploy", "nats-values.yaml"))), &values); err != nil {
+	text := fileText(t, filepath.Join(repositoryRoot, "deploy", "nats-values.yaml"))
+	text = strings.Replace(text, "# - --profile", "- --profile", 1)
+	if err := yaml.Unmarshal([]byte(text), &values); err != nil {
 		t.Fatal(err)
 	}
-	var containers []struct{ Args []string }
+	type mount struct {
+		MountPath string `yaml:"mountPath"`
+	}
+	var containers []struct {
+		Args   []string
+		Mounts []mount `yaml:"volumeMounts"`
+	}
 	if err := values.PodTemplate.Patch[0].Value.Decode(&containers); err != nil {
 		t.Fatal(err)
+	}
+	hasProfile := func(m mount) bool {
+		return slices.Contains(containers[0].Args, "--profile="+m.MountPath+"/profile.yaml")
+	}
+	if !slices.ContainsFunc(containers[0].Mounts, hasProfile) {
+		t.Errorf("the arguments %q name no profile in the mounts %q", containers[0].Args, containers[0].Mounts)
 	}
 	volume := t.TempDir()
 	if err := os.Mkdir(filepath.Join(volume, "jetstream"), 0o700); err != nil {
