@@ -20,7 +20,7 @@ import (
 
 // foreignFlags are the flags of other programs, by the directory or file whose strings may have them.
 var foreignFlags = map[string]string{
-	"internal/cli":           "watch tail prefix",                            // kubectl
+	"internal/cli":           "watch tail prefix ignore-errors",              // kubectl
 	"internal/k8s":           "cascade field-selector subresource tail type", // kubectl
 	"internal/input":         "follow",                                       // kubectl
 	"results/log.go":         "tail",                                         // kubectl

@@ -36,7 +36,7 @@ the logs is reported as NO RESULT.
 Exit codes: 0 every run passes, 1 a run is corrupt or cannot be saved, 2 the
 logs contain no run, 3 a volume fails, 4 a run is inconclusive or missing.`,
 		Example: `  mkdir -p runs
-  kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
+  kubectl logs --tail=-1 --prefix --ignore-errors -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   storebench k8s collect --dir runs gp3.log premium.log`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if info, err := os.Stat(dir); err != nil || !info.IsDir() {

@@ -42,7 +42,7 @@ Guide: docs/ci.md`,
   storebench k8s manifests --storage-class gp3,premium --size 20Gi --image storebench:1.0 | kubectl apply -f -
   kubectl get jobs -l app.kubernetes.io/name=storebench --watch
   mkdir -p runs
-  kubectl logs --tail=-1 --prefix -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
+  kubectl logs --tail=-1 --prefix --ignore-errors -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   kubectl delete job -l app.kubernetes.io/name=storebench`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
