@@ -62,6 +62,22 @@ func TestFlagAndValueInOneArgument(t *testing.T) {
 	}
 }
 
+// The Helm values and the guide state the memory that the commands require for a default check.
+func TestDocumentedMemory(t *testing.T) {
+	const tooLittle = `{spec: {containers: [{name: storebench, resources: {limits: {memory: 64Mi}}}]}}`
+	_, err := manifests(t, "--storage-class", "gp3", "--overrides", tooLittle)
+	need := regexp.MustCompile(`at least (\d+)Mi`).FindStringSubmatch(errorText(err))
+	if need == nil {
+		t.Fatalf("error %v, want the memory that is needed", err)
+	}
+	for file, unit := range map[string]string{"deploy/nats-values.yaml": "Mi", "docs/check.md": " MiB"} {
+		want := "check needs " + need[1] + unit
+		if !strings.Contains(fileText(t, filepath.Join(repositoryRoot, file)), want) {
+			t.Errorf("%s lacks %q", file, want)
+		}
+	}
+}
+
 // registryHost matches an image reference that starts with a registry host.
 var registryHost = regexp.MustCompile(`(?m)(?:image: *"?|IMAGE: )([a-z0-9-]+(\.[a-z0-9-]+)+(:[0-9]+)?|localhost(:[0-9]+)?)/`)
 

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"storebench/internal/engine"
+	"storebench/internal/engine/runner"
 	"storebench/internal/input"
 	"storebench/internal/k8s"
 	"storebench/internal/k8s/manifest"
@@ -167,8 +168,8 @@ var podFlags = append(groupFlagNames(),
 // check's maximum duration.
 const jobStartupMargin = 30 * time.Second
 
-// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the profile, the check
-// and its time. It accepts podFlags and the named ones.
+// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the profile, and the check
+// with its time and memory. It accepts podFlags and the named ones.
 func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string) (err error) {
 	var flags checkFlags
 	cmd := flags.command()
@@ -205,6 +206,7 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	if err != nil {
 		return asUsage(err)
 	}
+	f.Memory = runner.MemoryNeed(f.check.Steps)
 	f.checkTime = f.check.Runner.TimeLimit + jobStartupMargin
 	return nil
 }

@@ -81,6 +81,19 @@ func TestManifestFit(t *testing.T) {
 	}
 }
 
+// The pod's memory follows the workload, so that none needs --overrides.
+func TestManifestMemory(t *testing.T) {
+	for args, want := range map[string]string{
+		"": "memory: 1Gi",
+		"-- --rate 5k --size 2KiB --streams 20 --consumers 100": "memory: 2240Mi",
+	} {
+		out, err := manifests(t, strings.Fields("--storage-class gp3 "+args)...)
+		if err != nil || !strings.Contains(out, want) {
+			t.Errorf("%q: error %v, want a manifest with %q:\n%s", args, err, want, out)
+		}
+	}
+}
+
 func TestManifestInvalidCheckFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"--duraton 20s":             "unknown flag: --duraton",

@@ -45,9 +45,10 @@ each --node or --zone) a job runs storebench check on a new volume. Without
 --storage-class, list the classes. Flags after -- are passed to storebench check.
 
 The pod meets the restricted Pod Security level. It requests 1 CPU, may use 2,
-and has 2Gi of memory. --overrides changes any of its fields, such as
-tolerations, nodeSelector, imagePullSecrets or resources. A check that does not
-fit the claim or the memory limit is refused before a job is created.
+and has the memory that the check needs, at least 1Gi. --overrides changes any
+of its fields, such as tolerations, nodeSelector, imagePullSecrets or resources.
+A check that does not fit the claim or the memory limit is refused before a job
+is created.
 
 Jobs and claims are deleted at the end, after an error and after Ctrl-C. If
 storebench is killed, Kubernetes deletes them an hour after they finish.

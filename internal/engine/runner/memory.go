@@ -3,6 +3,7 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
 	"strings"
 
@@ -20,10 +21,11 @@ const (
 	memoryUnit = 64 << 20
 )
 
-// MemoryNeed returns the memory limit, in bytes, with which a container with two CPUs runs the steps without
-// shrinking them for lack of memory. Preflight, the Kubernetes commands and the Helm values all use this estimate.
+// MemoryNeed returns the memory limit, in bytes, with which a container with two CPUs and enough space runs the
+// steps without shrinking them for lack of memory.
+// Preflight, the Kubernetes commands and the Helm values all use this estimate.
 func MemoryNeed(steps []Step) int64 {
-	return estimateMemory(steps, probes.Limits{ServersInMemory: peerServers}).need
+	return estimateMemory(steps, probes.Limits{Volume: math.MaxInt64, ServersInMemory: peerServers}).need
 }
 
 // memoryEstimate compares the memory of a run with what is available.

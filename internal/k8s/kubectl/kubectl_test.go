@@ -111,7 +111,7 @@ func TestDiagnose(t *testing.T) {
 		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: violates PodSecurity "restricted:latest"`}, "--overrides", true, false},
 		{[]string{`FailedCreate: Error creating: admission webhook "policy" denied the request: no`}, "--overrides", true, false},
 		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: unable to validate against any security context constraint`}, "OpenShift", true, false},
-		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: exceeded quota: q, requested: limits.cpu=2`}, "limits: {cpu: 1,", true, true},
+		{[]string{`FailedCreate: Error creating: pods "p" is forbidden: exceeded quota: q, requested: limits.cpu=2`}, "limits: {cpu: 1}", true, true},
 		{[]string{`FailedBinding: persistentvolumeclaims "c" is forbidden: exceeded quota: q, requested: requests.storage=20Gi`}, "--size", true, true},
 		{[]string{unbound, `ProvisioningFailed: storageclass.storage.k8s.io "gp4" not found`}, "--storage-class", true, false},
 		{[]string{unbound}, "", false, false},

@@ -49,15 +49,16 @@ var knownProblems = []struct {
 }
 
 const (
-	noNodes  = `\d+/\d+ nodes are available: .*`
-	imageFix = "verify --image; for a private registry, add imagePullSecrets with --overrides"
+	noNodes   = `\d+/\d+ nodes are available: .*`
+	imageFix  = "verify --image; for a private registry, add imagePullSecrets with --overrides"
+	memoryFix = "; if memory is short, check a smaller workload"
 )
 
 var (
 	quotaFix = "raise the quota (`kubectl describe quota`), or lower the limits: `" +
-		manifest.ResourcesFlag("limits: {cpu: 1, memory: 1Gi}") + "`"
+		manifest.ResourcesFlag("limits: {cpu: 1}") + "`" + memoryFix
 	fullNodeFix = "raise --wait, or request less: `" +
-		manifest.ResourcesFlag("requests: {cpu: 500m}, limits: {memory: 1Gi}") + "`"
+		manifest.ResourcesFlag("requests: {cpu: 500m}") + "`" + memoryFix
 )
 
 // diagnose returns the known problem with the highest priority, or else the first message.

@@ -30,6 +30,8 @@ type Options struct {
 	Namespace string   // empty for that of the current context
 	Profile   string   // the name of a built-in profile
 	Args      []string // extra arguments of storebench check
+	// Memory is the bytes that the check needs. The pod gets that much, and at least minMemory.
+	Memory int64
 	// ProfileText is a profile in YAML that replaces Profile; it may be nil.
 	ProfileText []byte
 	// Overrides is a strategic merge patch for the pod, in YAML or JSON; it may be nil.
@@ -187,6 +189,9 @@ func (o Options) build(j *Job) error {
 	return nil
 }
 
+// minMemory leaves the default check as much again for the page cache, and fits a node with 2 GiB.
+const minMemory = 1 << 30
+
 // requestCPU requests one CPU, so that the pod fits a node with two beside its system pods. It
 // respects what the overrides did: a request of their own, a lower limit, or no limit.
 func requestCPU(r *core.ResourceRequirements) {
@@ -254,7 +259,7 @@ func (o Options) defaultPod() core.PodTemplateSpec {
 			// requestCPU sets that of the CPU.
 			Resources: core.ResourceRequirements{Limits: core.ResourceList{
 				core.ResourceCPU:              resource.MustParse("2"),
-				core.ResourceMemory:           resource.MustParse("2Gi"),
+				core.ResourceMemory:           *resource.NewQuantity(max(o.Memory, minMemory), resource.BinarySI),
 				core.ResourceEphemeralStorage: resource.MustParse("256Mi"),
 			}},
 			SecurityContext: &core.SecurityContext{

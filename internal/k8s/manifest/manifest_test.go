@@ -123,11 +123,11 @@ func TestResources(t *testing.T) {
 		overrides     string
 		claim, memory int64
 	}{
-		{`{}`, 20 << 30, 2 << 30},
+		{`{}`, 20 << 30, 1 << 30},
 		{allOverrides, 20 << 30, 1 << 30},
 		{`{"spec": {"containers": [{"name": "proxy", "image": "proxy"}, {"name": "storebench", "resources": null}]}}`, 20 << 30, 0},
 		{`spec: {resources: {limits: {memory: 1G}}, containers: [{name: storebench, resources: null}]}`, 20 << 30, 1e9},
-		{`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 1Gi}}}}}}]}`, 1 << 30, 2 << 30},
+		{`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 1Gi}}}}}}]}`, 1 << 30, 1 << 30},
 	}
 	for _, test := range tests {
 		if j := mustJobs(t, optionsWithOverrides(test.overrides))[0]; j.ClaimBytes != test.claim || j.MemoryBytes != test.memory {
@@ -178,7 +178,7 @@ func TestInvalid(t *testing.T) {
 		{optionsWithOverrides(`spec: {containers: [{name: nats, resources: {}}]}`), `name it "storebench"`},
 		{optionsWithOverrides(`spec: {containers: null}`), "must not be removed"},
 		{optionsWithOverrides(`spec: {containers: [{name: storebench, args: [version]}]}`), "pass flags after --"},
-		{optionsWithOverrides(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 2Gi"},
+		{optionsWithOverrides(`spec: {containers: [{name: storebench, resources: {requests: {memory: 8Gi}}}]}`), "request of 8Gi exceeds the limit of 1Gi"},
 		{optionsWithOverrides(`spec: {containers: [{name: storebench, volumeMounts: [{mountPath: /data, name: tmp}]}]}`), "must remain mounted"},
 		{optionsWithOverrides(`spec: {nodeName: a}`), "use --node"},
 		{optionsWithOverrides(`spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {volumeName: production}}}}]}`), "must not name a volume"},

@@ -40,7 +40,7 @@ spec:
           limits:
             cpu: "2"
             ephemeral-storage: 256Mi
-            memory: 2Gi
+            memory: 1Gi
           requests:
             cpu: "1"
         securityContext:
