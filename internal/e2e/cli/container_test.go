@@ -18,6 +18,9 @@ import (
 	"storebench/results/measure"
 )
 
+// containerProgram runs a command with the restrictions of a default container.
+const containerProgram = repositoryRoot + "/.ci/container"
+
 // container has the settings of docker run that differ from the defaults.
 type container struct {
 	user   int
@@ -45,7 +48,7 @@ func (c container) command(t *testing.T, dir string, args ...string) *exec.Cmd {
 		join(faultfs.NewMemoryLimit(c.memory))
 	}
 	run := []string{
-		"-euc", script + `exec bash "$@"`, "sh", filepath.Join(repositoryRoot, ".ci", "container"),
+		"-euc", script + `exec bash "$@"`, "sh", containerProgram,
 		"-u", fmt.Sprint(c.user), "-v", clitest.Path + ":/storebench", "-v", share(t, dir) + ":/out",
 	}
 	return clitest.Command(t, "sh", slices.Concat(run, args)...)
@@ -81,7 +84,7 @@ func TestDefaultContainer(t *testing.T) {
 		metric measure.Metric
 		note   string
 	}{
-		"check":       {container{user: nobody, cpus: 1}, "check --fail-fast=false", measure.PublishAck, ""},
+		"check":       {container{user: nobody, cpus: 1, memory: 512 << 20}, "check --fail-fast=false", measure.PublishAck, ""},
 		"sync always": {container{}, "check --probe cluster --sync always --size 16KiB", measure.PublishRate, "to fit /dev/shm"},
 		"plan":        {container{}, "plan --profile /out/cluster.yaml", measure.PublishAck, ""},
 		"bench":       {container{user: nobody}, "bench --probe fsync,cluster --rounds 1 --duration 4s", measure.PublishAck, ""},
@@ -104,17 +107,11 @@ func TestDefaultContainer(t *testing.T) {
 	}
 }
 
-// The README's workload runs in part within 512 MiB, and is refused with less.
+// In 512 MiB, the README's larger workload is refused before the load. TestDefaultContainer runs the default one.
 func TestContainerMemoryLimit(t *testing.T) {
-	load := strings.Fields("--profile quick --rate 5k --size 2KiB --streams 20 --consumers 100")
-	o, result := container{memory: 512 << 20}.run(t, "check", append(load, "--probe", "workload,failover")...)
-	if step := result.StepOf(measure.Backlog); step.LimitedBy != measure.ResourceMemory {
-		t.Errorf("the workload was limited by %q, want memory:\n%s", step.LimitedBy, o.Stdout)
-	}
-
-	check := append([]string{"/storebench", "check", "/var/tmp"}, load...)
-	o = clitest.Finish(t, container{memory: 256 << 20}.command(t, t.TempDir(), check...))
-	if o.Code != exitUsage || !strings.Contains(o.Stderr, "only 256 MiB is available: raise the memory limit") {
+	check := strings.Fields("/storebench check /var/tmp --rate 5k --size 2KiB --streams 20 --consumers 100")
+	o := clitest.Finish(t, container{memory: 512 << 20}.command(t, t.TempDir(), check...))
+	if o.Code != exitUsage || !strings.Contains(o.Stderr, "only 512 MiB is available: raise the memory limit") {
 		t.Errorf("exit code %d, want a refusal:\n%s", o.Code, o.Stderr)
 	}
 }

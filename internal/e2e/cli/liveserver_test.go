@@ -5,6 +5,7 @@ package cli
 import (
 	"bufio"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,13 +37,15 @@ func share(t *testing.T, dir string) string {
 func startStockServer(t *testing.T, script string, env ...string) {
 	t.Helper()
 	cmd := clitest.Command(t, "sh", "-euc", script+" -a 127.0.0.1 -p -1")
-	cmd.Env = append(slices.Concat(cmd.Env, env), "SERVER="+natstest.Program(t))
+	cmd.Env = append(slices.Concat(cmd.Env, env), "SERVER="+natstest.Program(t), "CONTAINER="+containerProgram)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	stderr, err := cmd.StderrPipe()
 	if err = errors.Join(err, cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) // a container's shell waits for its server
+		_, _ = io.Copy(io.Discard, stderr)
 		_ = cmd.Wait()
 	})
 	var log []string
@@ -84,6 +87,25 @@ func TestLiveServerWithoutRoot(t *testing.T) {
 		"private configuration file": {
 			`STORE=$LIVE/a/b; umask 077; ` + writeConfig + `exec $SERVER -c $ETC/nats.conf`, "a private directory",
 		},
+		"deep store_dir": {
+			`umask 022; mkdir -p $LIVE/a/b/c/d; cd $LIVE/a/b/c/d; exec $SERVER -js -sd .`, "this user may not read",
+		},
+		"directory of the server's group": {
+			`install -d -o 1 -g 0 -m 770 $LIVE/a; cd $LIVE; exec $SERVER -js -sd a`, "a private directory",
+		},
+		"private symlink": {
+			`mkdir -m 700 $LIVE/a $ETC/home; ln -s $LIVE/a $ETC/home/link; exec $SERVER -js -sd $ETC/home/link`,
+			"a private directory",
+		},
+		"container's own layer": {
+			`export TMPDIR=$LIVE; exec bash $CONTAINER -v $SERVER:/nats-server /nats-server -js`,
+			"the store of nats-server process",
+		},
+		"container with a configuration file": {
+			`export TMPDIR=$ETC; STORE=/data; mkdir -m 700 $LIVE/a; ` + writeConfig +
+				`exec bash $CONTAINER -v $SERVER:/nats-server -v $ETC/nats.conf:/n.conf -v $LIVE/a:/data /nats-server -c /n.conf`,
+			"mounted in the container",
+		},
 		"relative store_dir": {`cd $LIVE; exec $SERVER -js -sd nats`, "a private directory"},
 	}
 	asNobody := func(t *testing.T, args ...string) clitest.Outcome {
@@ -93,6 +115,9 @@ func TestLiveServerWithoutRoot(t *testing.T) {
 		return clitest.Finish(t, cmd)
 	}
 	idle := share(t, clitest.NewVolume(t))
+	if err := os.Mkdir(filepath.Join(idle, "home"), 0o700); err != nil { // too empty for a store
+		t.Fatal(err)
+	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			live := share(t, clitest.NewVolume(t))

@@ -138,6 +138,11 @@ func (r *session) checkLiveData(guard volume.StoreSearch) error {
 		stores = append(stores, fmt.Sprintf("%s (%s)", s.Path, s.Reason))
 	}
 	where := strings.Join(stores[:min(3, len(stores))], "; ")
+	certain := slices.ContainsFunc(guard.Stores, func(s volume.LiveStore) bool { return !s.Suspected })
+	if !r.AllowLive && !certain {
+		return fmt.Errorf("another user's nats-server may store on this volume: %s. A full run would slow it down; "+
+			"rerun as root, which can see its store, or use check --allow-live for only rate-limited steps", where)
+	}
 	if !r.AllowLive {
 		return fmt.Errorf("found JetStream data on the same volume: %s. A full run would slow that server down; "+
 			"measure an empty volume of the same kind, or use check --allow-live for only rate-limited steps", where)

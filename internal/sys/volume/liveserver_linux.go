@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
+	"github.com/moby/sys/mountinfo"
 	"github.com/prometheus/procfs"
 
 	"storebench/internal/sys/linux"
@@ -19,9 +22,10 @@ import (
 
 // serverProcess is a running nats-server.
 type serverProcess struct {
-	pid    int
-	user   uint32
-	mounts mountTable // as the server sees them
+	pid         int
+	user, group uint32
+	mounts      mountTable // as the server sees them
+	ourMounts   mountTable
 	// store is its jetstream directory as it sees that, or "" if that is unknown.
 	store string
 }
@@ -54,29 +58,83 @@ func (s *storeSearcher) searchServers(path string, locate StoreLocator) error {
 	return nil
 }
 
-// addServer records the store of a server if it is on the volume, or is likely to be.
+// addServer records the store of a server if it is on the volume, or may be.
 func (s *storeSearcher) addServer(server *serverProcess, volume fileSystem) {
+	onVolume := func(m *mountinfo.Info) bool { return server.writesTo(volume, m) }
 	if server.store != "" {
-		if volume.isMountedBy(server.mounts.byPath(server.store)) {
+		if onVolume(server.mounts.byPath(server.store)) {
 			reason := fmt.Sprintf("the store of nats-server process %d", server.pid)
 			s.add(LiveStore{Path: server.store, PID: server.pid, Reason: reason})
 		}
 		return
 	}
 	filesHidden := slices.Contains(s.hiddenProcesses, server.pid)
-	if !filesHidden || !slices.ContainsFunc(server.mounts, volume.isMountedBy) {
+	if !filesHidden || !slices.ContainsFunc(server.mounts, onVolume) {
 		return
 	}
 	s.result.HiddenServer = true
-	for dir, owner := range s.private {
-		// The root file system has private directories for many other purposes, such as /root.
-		holdsData := s.scope.mount != "/" || dir == customaryStoreDir
-		if holdsData && owner == server.user {
-			reason := fmt.Sprintf("a private directory of the user of nats-server process %d, "+
-				"whose store only root can locate", server.pid)
-			s.add(LiveStore{Path: dir, Reason: reason})
+	for len(s.result.Stores) == 0 {
+		if !s.descend() {
+			s.addSuspects(server, volume)
+			return
 		}
 	}
+}
+
+// addSuspects records the places on the volume that could hold the unknown store of a server.
+func (s *storeSearcher) addSuspects(server *serverProcess, volume fileSystem) {
+	if inContainer := !server.sharesPath("/"); inContainer {
+		reason := fmt.Sprintf("mounted in the container of nats-server process %d", server.pid)
+		for _, m := range server.mounts {
+			if volume.isMountedBy(m) && strings.HasPrefix(m.Options, "rw") && mayHoldData(m.Mountpoint) {
+				s.add(LiveStore{Path: m.Mountpoint, PID: server.pid, Reason: reason, Suspected: true})
+			}
+		}
+		return
+	}
+	reason := fmt.Sprintf("a private directory of the user of nats-server process %d", server.pid)
+	for dir, info := range s.private {
+		// On the root file system, root has private directories for many other purposes.
+		ofSystem := server.user == 0 && !strings.Contains(dir, "nats")
+		unrelated := s.scope.mount == "/" && (ofSystem || !mayHoldData(dir))
+		if server.owns(info) && !lacksSubdirectories(info) && !unrelated {
+			s.add(LiveStore{Path: dir, Reason: reason, Suspected: true})
+		}
+	}
+}
+
+// mayHoldData reports whether a path is outside the usual places for configuration, logs and run-time files.
+func mayHoldData(path string) bool {
+	contains := func(dir string) bool { return isWithin(path, dir) }
+	others := []string{"/dev", "/etc", "/run", "/var/log", "/var/run"}
+	return !slices.ContainsFunc(others, contains) && filepath.Ext(path) != ".conf"
+}
+
+// lacksSubdirectories reports whether a directory's link count shows that it has none. On btrfs it never does.
+func lacksSubdirectories(dir fs.FileInfo) bool {
+	stat, ok := dir.Sys().(*syscall.Stat_t)
+	return ok && stat.Nlink == 2
+}
+
+// owns reports whether a directory belongs to the server's user, or is writable by its group.
+func (p *serverProcess) owns(dir fs.FileInfo) bool {
+	const groupWrite = 0o020
+	stat, ok := dir.Sys().(*syscall.Stat_t)
+	if !ok {
+		return false
+	}
+	return stat.Uid == p.user || stat.Gid == p.group && dir.Mode()&groupWrite != 0
+}
+
+// writesTo reports whether writes to a mount of the server, which may be nil, reach the volume.
+func (p *serverProcess) writesTo(volume fileSystem, m *mountinfo.Info) bool {
+	if m == nil {
+		return false
+	}
+	if m.FSType == "overlay" && !p.sharesPath(m.Mountpoint) { // the layer of a container on this host
+		m = p.ourMounts.byPath(upperDir(m.VFSOptions))
+	}
+	return volume.isMountedBy(m)
 }
 
 // inspectServer returns nil if the process runs without JetStream, or has exited.
@@ -92,39 +150,45 @@ func inspectServer(pid int, locate StoreLocator) *serverProcess {
 	if errors.Join(argsErr, statusErr, mountsErr, oursErr) != nil {
 		return nil
 	}
-	const effective = 1 // index of the UID
-	server := &serverProcess{pid: pid, user: uint32(status.UIDs[effective]), mounts: mounts}
+	const effective = 1 // index of the UID and GID
+	server := &serverProcess{
+		pid: pid, user: uint32(status.UIDs[effective]), group: uint32(status.GIDs[effective]),
+		mounts: mounts, ourMounts: ours,
+	}
 
-	visible := func(path string) bool { return sameFileIn(mounts, ours, path) }
-	dir, known := locate(args, visible)
+	dir, known := locate(args, server.sharesPath)
 	if known && dir == "" {
 		return nil
 	}
 	if filepath.IsAbs(dir) { // the working directory of another user's process is not visible
 		server.store = filepath.Join(dir, "jetstream")
-		if visible(server.store) {
+		if server.sharesPath(server.store) {
 			server.store = resolveReadable(server.store)
 		}
 	}
 	return server
 }
 
-// sameFileIn reports whether path is absolute, and names the same file in two mount tables.
-func sameFileIn(a, b mountTable, path string) bool {
-	inA, inB := a.byPath(path), b.byPath(path)
-	if inA == nil || inB == nil {
+// sharesPath reports whether path is absolute, and names the same file for the server as for this process.
+func (p *serverProcess) sharesPath(path string) bool {
+	its, ours := p.mounts.byPath(path), p.ourMounts.byPath(path)
+	if its == nil || ours == nil {
 		return false
 	}
-	return numberOf(inA) == numberOf(inB) && inA.Root == inB.Root && inA.Mountpoint == inB.Mountpoint
+	return numberOf(its) == numberOf(ours) && its.Root == ours.Root && its.Mountpoint == ours.Mountpoint
 }
 
 // resolveReadable resolves the symlinks of path as far as this user may look. It returns "" if path does
-// not exist.
+// not exist, or leads through a symlink that this user may not read.
 func resolveReadable(path string) string {
 	resolved, err := filepath.EvalSymlinks(path)
 	denied, ok := errors.AsType[*fs.PathError](err)
 	if !ok || !errors.Is(err, fs.ErrPermission) {
 		return resolved
+	}
+	private, err := os.Lstat(filepath.Dir(denied.Path))
+	if err != nil || lacksSubdirectories(private) {
+		return ""
 	}
 	if isWithin(path, denied.Path) { // there was no symlink on the way
 		return path

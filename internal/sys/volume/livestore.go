@@ -19,7 +19,7 @@ import (
 const (
 	maxEntries = 4096  // per directory
 	maxDirs    = 20000 // in total
-	maxDepth   = 2     // below the mount point
+	maxDepth   = 2     // below the mount point, unless a running server's store is still to be found
 )
 
 // customaryStoreDir is the store_dir of packages and of the NATS documentation. It is below maxDepth.
@@ -48,6 +48,8 @@ type LiveStore struct {
 	Reason string `json:"reason"`
 	// PID is a process that uses the store, or 0 if the directory search found it.
 	PID int `json:"pid,omitempty"`
+	// Suspected reports that Path could hold the store of a running server, which only root can verify.
+	Suspected bool `json:"suspected,omitempty"`
 }
 
 // StoreLocator returns the store_dir of a nats-server with the given command line, or "" if it runs without
@@ -68,19 +70,19 @@ func LiveStores(ctx context.Context, dir string, locate StoreLocator) (StoreSear
 		return StoreSearch{}, err
 	}
 	begin := time.Now()
-	s := storeSearcher{ctx: ctx, seen: make(map[string]bool), private: make(map[string]uint32)}
+	s := storeSearcher{ctx: ctx, seen: make(map[string]bool), private: make(map[string]fs.FileInfo)}
 	if StoreSearchRoot == "" {
 		if err := s.searchOpenFiles(path); err != nil {
 			return StoreSearch{}, err
 		}
 	}
 	s.searchDirectories(path)
-	s.reportUnreadable()
 	if StoreSearchRoot == "" && len(s.result.Stores) == 0 {
 		if err := s.searchServers(path, locate); err != nil {
 			return StoreSearch{}, err
 		}
 	}
+	s.reportUnreadable()
 	err = ctx.Err()
 	if errors.Is(err, context.DeadlineExceeded) {
 		s.addSkipped("the search for stores timed out after %v, so some processes or directories were skipped", time.Since(begin).Round(100*time.Millisecond))
@@ -98,12 +100,13 @@ type storeSearcher struct {
 	scope     searchScope
 	truncated bool // maxDirs was reached
 	dirs      int
+	level     []string // the deepest directories that were searched
 
 	unreadable      int    // directories that could not be searched
 	firstUnreadable string // the first of them, with the error
 
-	private         map[string]uint32 // the owners of the directories that this user may not enter
-	hiddenProcesses []int             // whose open files this user may not see
+	private         map[string]fs.FileInfo // the directories that this user may not enter
+	hiddenProcesses []int                  // whose open files this user may not see
 }
 
 // addSkipped records a part of the search that was not done.
@@ -158,22 +161,33 @@ func (s *storeSearcher) searchDirectories(path string) {
 		s.visit(customaryStoreDir)
 	}
 	if scope.mount != "" {
-		s.descend(scope.mount, 0)
+		s.visit(scope.mount)
+		s.level = []string{scope.mount}
+		for range maxDepth {
+			s.descend()
+		}
 	}
 }
 
-// descend searches dir and its subdirectories on the same file system.
-func (s *storeSearcher) descend(dir string, depth int) {
-	s.visit(dir)
-	if depth == maxDepth {
-		return
-	}
-	for _, name := range s.subdirectories(dir) {
-		if s.ctx.Err() != nil || s.countDir() {
-			return
+// descend searches the next level of directories on the same file system. It reports whether there was one, and
+// the limits allowed all of it.
+func (s *storeSearcher) descend() bool {
+	parents := s.level
+	s.level = nil
+	for _, parent := range parents {
+		if s.ctx.Err() != nil || s.truncated {
+			return false
 		}
-		s.descend(filepath.Join(dir, name), depth+1)
+		for _, name := range s.subdirectories(parent) {
+			if s.ctx.Err() != nil || s.countDir() {
+				return false
+			}
+			dir := filepath.Join(parent, name)
+			s.visit(dir)
+			s.level = append(s.level, dir)
+		}
 	}
+	return len(s.level) > 0
 }
 
 // countDir counts a directory and reports whether the limit is exceeded.
@@ -254,7 +268,7 @@ func (s *storeSearcher) recordPrivate(dir string, cause error) {
 	s.recordUnreadable(dir, cause)
 	info, err := os.Lstat(dir)
 	if err == nil && !IsScratchName(dir) {
-		s.private[dir] = ownerOf(info)
+		s.private[dir] = info
 	}
 }
 
