@@ -37,8 +37,8 @@ podTemplate:
             # - --rate=5k
           terminationMessagePolicy: FallbackToLogsOnError
           # The server's own, so that the pod's scheduling and QoS class do not change. A default
-          # check needs 512Mi. With less than a workload needs, only a part of it runs, or the check
-          # refuses to start; its log then states the need.
+          # check needs 512Mi. With less than a workload needs, the check refuses to start, and its log
+          # states the need: then replace this template with limits that cover it.
           resources:
             $tplYaml: "{{ toJson (.Values.container.merge.resources | default .Values.container.resources) }}"
           securityContext:

@@ -150,7 +150,7 @@ func replayFootprint(w workload.Workload, horizon time.Duration) Footprint {
 
 // A stream uses its oldest block, its newest and that of its Raft log. nats-server drops their buffers at every
 // garbage collection and loads new ones, so each exists several times. Workloads of 4, 20 and 200 streams peaked
-// at 9 to 11 buffers per stream (one run each).
+// at 9 to 11 buffers per stream (one run each). Others of 100 and 365 streams used about half as many.
 const buffersPerStream, buffersPerReader = 10, 3
 
 // replayMemory returns the bytes for the block buffers, the new messages in the page cache, the subject indexes
@@ -228,8 +228,6 @@ func shortage(w workload.Workload, limits Limits) measure.Resource {
 	switch {
 	case workload.Sum(w, replayCPUs) > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
 		return measure.ResourceCPUs
-	case limits.Memory > 0 && replayMemory(w, horizon) > limits.Memory:
-		return measure.ResourceMemory
 	case limits.Volume > 0 && replayFootprint(w, horizon).Bytes > limits.Volume/otherSteps:
 		return measure.ResourceSpace
 	case workload.Sum(w, assets) > maxAssets:
@@ -240,6 +238,9 @@ func shortage(w workload.Workload, limits Limits) measure.Resource {
 
 // Fit implements Fitter. It lowers Fraction until the replay is within limits. It returns a caveat only
 // if there are too many keys, because reports state the fraction with the demand.
+//
+// It ignores the memory, so that the runner refuses a replay that lacks it. A container's limit often allows only a
+// small part of the load, and a volume on which the whole load failed has passed under 15% of it.
 func (p *Replay) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
 	p.Duration = limits.Time

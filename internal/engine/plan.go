@@ -144,6 +144,8 @@ func (p *planner) shortage(w workload.Workload) measure.Resource {
 		switch info := s.Probe.Info(); {
 		case info.Fraction > 0:
 			return info.LimitedBy
+		case limits.Memory > 0 && info.TotalMemory(limits.ServersInMemory) > limits.Memory:
+			return measure.ResourceMemory
 		case info.Footprint.Bytes > limits.Volume:
 			return measure.ResourceSpace
 		}

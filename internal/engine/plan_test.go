@@ -18,6 +18,7 @@ import (
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // capacityOf returns the verdict and the capacity of a plan on v, without other sync modes.
@@ -149,6 +150,18 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 				t.Errorf("recommended %+v, contradiction %+v; want %v msg/s", c.Recommended, c.Contradiction, want)
 			}
 		})
+	}
+}
+
+// A plan starts no trial that preflight would refuse for its memory.
+func TestPlanWithinMemoryLimit(t *testing.T) {
+	p := &planner{req: newRequest(t, profiles.Default)}
+	p.plan.Check.Host = results.Host{CPUs: 64, Limits: &system.Limits{Memory: 1 << 30}}
+	p.plan.Check.Volume.AvailableBytes = 1 << 40
+	for factor, want := range map[float64]measure.Resource{2: "", 3: measure.ResourceMemory} {
+		if got := p.shortage(p.req.Profile.Workload.Scaled(factor)); got != want {
+			t.Errorf("%v times the workload lacks %q, want %q", factor, got, want)
+		}
 	}
 }
 

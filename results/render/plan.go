@@ -138,6 +138,8 @@ func (r Plan) purchase() string {
 	case missed != nil && missed.Bottleneck != nil:
 	case c.MachineLimit == measure.ResourceCPUs:
 		return cpus
+	case c.MachineLimit == measure.ResourceMemory:
+		return "more memory, or a higher memory limit"
 	case c.EstimatedLimit > 0:
 		return more
 	default:

@@ -40,6 +40,9 @@ func TestPlanHeadline(t *testing.T) {
 		{recommended + "This machine's CPUs gave out before the volume. The volume would fail at roughly 1,100 msg/s, " +
 			"extrapolated from the trials. For more, get faster or more CPUs.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
+		{recommended + "This machine's memory allowed no higher trial. The volume would fail at roughly 1,100 msg/s, " +
+			"extrapolated from the trials. For more, get more memory, or a higher memory limit.",
+			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
 		{"No load is recommended, because the search ended early: see the notes.",
 			func(p *results.Plan) { p.Trials, p.Unfinished = nil, true }},
 		{"No load is recommended, because the trials contradict each other: 1,250 msg/s did worse than 800 msg/s. " +

@@ -10,13 +10,12 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/probes"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 const (
 	// baseMemory covers the main process, the supervisors, an idle worker, and enough page cache to keep the
 	// executable resident. mainMemory is the part that is in use before the first round.
-	baseMemory, mainMemory = 128 << 20, 48 << 20
+	baseMemory, mainMemory = 96 << 20, 48 << 20
 	// memoryUnit is the step in which a need is stated.
 	memoryUnit = 64 << 20
 )
@@ -31,7 +30,7 @@ func MemoryNeed(steps []Step) int64 {
 // memoryEstimate compares the memory of a run with what is available.
 type memoryEstimate struct {
 	need int64 // see MemoryNeed
-	fits bool  // the steps can run, if necessary with a reduced load
+	fits bool  // the steps can run, if necessary with a smaller test cluster
 }
 
 func estimateMemory(steps []Step, limits probes.Limits) memoryEstimate {
@@ -66,8 +65,8 @@ func memoryLimit(host results.Host) int64 {
 // own, that is the container's limit.
 func usableMemory(host results.Host) int64 {
 	free := FreeMemory()
-	if free == 0 {
-		return 0
+	if free == 0 || host.Memory == 0 {
+		return memoryLimit(host)
 	}
 	if limit := memoryLimit(host); limit > 0 {
 		return min(limit, free+mainMemory)
@@ -83,19 +82,13 @@ func roundMemory(usable int64) int64 {
 	return max(1, usable-baseMemory)
 }
 
-// checkMemory refuses steps that do not fit the memory, and warns if they do so only with a part of the workload.
+// checkMemory returns a usage error if the steps do not fit the memory.
 func (r *session) checkMemory() error {
-	shortage := fmt.Sprintf("this run needs %s of memory, but only %s is available",
-		formatSize(r.memoryEstimate.need), formatSize(usableMemory(r.Host)))
-	if !r.memoryEstimate.fits {
-		return cmderr.Usagef("%s: raise the memory limit, or reduce the load", shortage)
+	if r.memoryEstimate.fits {
+		return nil
 	}
-	for _, s := range r.steps {
-		if s.Probe.Info().LimitedBy == measure.ResourceMemory {
-			r.warn("%s, so only a part of the workload runs", shortage)
-		}
-	}
-	return nil
+	return cmderr.Usagef("this run needs %s of memory, but only %s is available: "+
+		"raise the memory limit, or reduce the load", formatSize(r.memoryEstimate.need), formatSize(usableMemory(r.Host)))
 }
 
 // limitHeap makes a worker collect its garbage before it runs out of memory, as GOMEMLIMIT does for a server. It

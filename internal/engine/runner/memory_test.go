@@ -13,11 +13,11 @@ import (
 )
 
 // busyStep returns the workload of the README, whose worker has peaked at 1,798 MiB.
-func busyStep(shrink bool) Step {
+func busyStep() Step {
 	w := workload.Workload{Streams: []workload.StreamGroup{{
 		Count: 20, Rate: 5000, Size: 2048, Replicas: 3, Consumers: []workload.ConsumerGroup{{Count: 100}},
 	}}}
-	return Step{Name: "workload", Probe: &probes.Workload{Replay: probes.Replay{Workload: w}}, Shrink: shrink}
+	return Step{Name: "workload", Probe: &probes.Workload{Replay: probes.Replay{Workload: w}}, Shrink: true}
 }
 
 func TestEstimateMemory(t *testing.T) {
@@ -28,36 +28,33 @@ func TestEstimateMemory(t *testing.T) {
 	cluster := Step{Probe: &fakeProbe{info: probes.Info{
 		Memory: 10 * mib, ServerMemory: 100 * mib, PeerFootprint: probes.Footprint{Bytes: 50 * mib},
 	}}}
-	for limit, fits := range map[int64]bool{0: true, 64 * mib: false, 337 * mib: false, 338 * mib: true} {
-		want := memoryEstimate{need: 384 * mib, fits: fits}
+	for limit, fits := range map[int64]bool{0: true, 64 * mib: false, 305 * mib: false, 306 * mib: true} {
+		want := memoryEstimate{need: 320 * mib, fits: fits}
 		if got := estimateMemory([]Step{cluster}, within(limit)); got != want {
 			t.Errorf("limit of %d MiB: %+v, want %+v", limit/mib, got, want)
 		}
 	}
-	for _, shrink := range []bool{true, false} {
-		got := estimateMemory([]Step{busyStep(shrink)}, within(512*mib))
-		if got.fits != shrink || got.need < 1798*mib || got.need > 2*1798*mib {
-			t.Errorf("shrink %v: %+v, want once to twice the measured peak", shrink, got)
-		}
+	if need := MemoryNeed([]Step{busyStep()}); need < 1798*mib || need > 2*1798*mib {
+		t.Errorf("need of %d MiB, want once to twice the measured peak", need/mib)
 	}
 }
 
-// With too little memory, a step either shrinks with a warning or is refused. Both state the same need.
+// Too little memory never reduces the workload, which could improve its verdict. The run is refused with
+// a limit that suffices.
 func TestCheckMemory(t *testing.T) {
-	limits := probes.Limits{Memory: roundMemory(512 << 20)}
-	need := "needs " + formatSize(MemoryNeed([]Step{busyStep(true)})) + " of memory"
-
-	r := newTestSession(Runner{}, "/disk", busyStep(false))
-	r.fitSteps(limits)
-	err := r.checkMemory()
-	if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), need) || !strings.Contains(err.Error(), "raise the memory limit") {
-		t.Errorf("error %v, want a usage error with %q and the fix", err, need)
+	check := func(limit int64) error {
+		r := newTestSession(Runner{}, "/disk", busyStep())
+		r.fitSteps(probes.Limits{Memory: roundMemory(limit)})
+		return r.checkMemory()
 	}
-
-	r = newTestSession(Runner{}, "/disk", busyStep(true))
-	r.fitSteps(limits)
-	must(t, r.checkMemory())
-	requireNote(t, r, need)
+	need := MemoryNeed([]Step{busyStep()})
+	must(t, check(need))
+	want := "needs " + formatSize(need) + " of memory"
+	for _, limit := range []int64{512 << 20, need - memoryUnit} {
+		if err := check(limit); !cmderr.IsUsage(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("limit of %d bytes: error %v, want a usage error with %q", limit, err, want)
+		}
+	}
 }
 
 // Memory is blamed only if a process was killed while the kernel counted an OOM kill.
