@@ -85,8 +85,9 @@ func (p *Cluster) closedLoopBytes() (bytes float64) {
 	return bytes
 }
 
-// The range of Cluster.MaxRatePublishes. With fewer, the publishers would never all be busy.
-const leastMaxRatePublishes, mostMaxRatePublishes = 2, 1 << 16
+// The range of Cluster.MaxRatePublishes. Too few overstate the rate: with 2, it was 20% higher than without a
+// limit (64 KiB messages, three runs each).
+const leastMaxRatePublishes, mostMaxRatePublishes = 8, 1 << 16
 
 // clusterScale is the size of a cluster's load, as the number of CPUs that it is meant for.
 type clusterScale struct {

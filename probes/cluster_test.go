@@ -88,7 +88,7 @@ func TestClusterFitsDefaultContainer(t *testing.T) {
 		"1 MiB":                     OneGroup(func(g *group, _ *server) { g.Size = 1 << 20 }),
 		"sync always":               OneGroup(always),
 		"sync always, many streams": OneGroup(always, many),
-		"sync always, 64 KiB":       OneGroup(always, func(g *group, _ *server) { g.Size = 64 << 10 }),
+		"sync always, 16 KiB":       OneGroup(always, func(g *group, _ *server) { g.Size = 16 << 10 }),
 	} {
 		for _, cpus := range []float64{1, 2, 128} {
 			p := clusterWith(w)
@@ -97,6 +97,16 @@ func TestClusterFitsDefaultContainer(t *testing.T) {
 				t.Errorf("%s on %v CPUs: %d bytes at %v msg/s", name, cpus, bytes, p.Workload.Rate())
 			}
 		}
+	}
+}
+
+// Little space must not overstate the max rate, so a cluster that lacks it for enough publishes does not fit.
+func TestClusterKeepsMaxRateSample(t *testing.T) {
+	p := clusterWith(OneGroup(func(g *group, s *server) { g.Size, s.SyncInterval = 64<<10, workload.SyncAlways }))
+	limits := Limits{Time: 7 * time.Second, PeerSpace: 29 << 20}
+	p.Fit(limits)
+	if p.shortage(limits) == "" {
+		t.Errorf("it fits with %d publishes per publisher", p.MaxRatePublishes)
 	}
 }
 
