@@ -123,7 +123,7 @@ func TestUnusableServerIsRejected(t *testing.T) {
 
 func TestSmallMemoryDirIsRejected(t *testing.T) {
 	tgt := newTarget(t)
-	const size = 16 << 20
+	const size = 2 << 20 // too small for any load
 	tmpfs, err := faultfs.NewTmpfs(t.Context(), tgt.memory, size)
 	volumetest.Require(t, "root", err)
 	defer func() {
