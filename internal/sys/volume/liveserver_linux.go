@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/moby/sys/mountinfo"
 	"github.com/prometheus/procfs"
@@ -37,9 +38,23 @@ func (s *storeSearcher) searchServers(path string, locate StoreLocator) error {
 	if err != nil {
 		return err
 	}
+	servers, complete := inspectServers(locate)
+	s.result.HiddenServer = !complete
+	for _, server := range servers {
+		s.addServer(server, volume)
+	}
+	return nil
+}
+
+// inspectTimeout bounds inspectServers, because a server's files may be on another file system that hangs. It is
+// separate from the deadline of the search, which the directories of a busy volume can use up.
+const inspectTimeout = 2 * time.Second
+
+// inspectServers returns the running servers that may use JetStream. complete is false after a timeout.
+func inspectServers(locate StoreLocator) (servers []*serverProcess, complete bool) {
 	pids, _ := linux.Host.Processes() // searchOpenFiles has reported the error
 	pids = slices.DeleteFunc(pids, func(pid int) bool { return !strings.HasPrefix(linux.Host.Name(pid), "nats-server") })
-	// A server's files may be on another file system that hangs.
+	timeout := time.After(inspectTimeout)
 	found := make(chan *serverProcess, len(pids))
 	for _, pid := range pids {
 		go func() { found <- inspectServer(pid, locate) }()
@@ -48,14 +63,13 @@ func (s *storeSearcher) searchServers(path string, locate StoreLocator) error {
 		select {
 		case server := <-found:
 			if server != nil {
-				s.addServer(server, volume)
+				servers = append(servers, server)
 			}
-		case <-s.ctx.Done():
-			s.result.HiddenServer = true
-			return nil
+		case <-timeout:
+			return servers, false
 		}
 	}
-	return nil
+	return servers, true
 }
 
 // addServer records the store of a server if it is on the volume, or may be.

@@ -61,7 +61,7 @@ type StoreLocator func(args []string, visible func(path string) bool) (dir strin
 // reads only names, follows no symlinks and skips scratch directories. A directory named jetstream that it may not
 // read counts as a store, since nats-server creates that with mode 0700.
 //
-// After ctx's deadline, it checks only dir and its
+// After ctx's deadline, it checks only the running servers, dir and its
 // parents. It fails only if dir is inaccessible or ctx is canceled; other problems are listed in
 // Skipped.
 func LiveStores(ctx context.Context, dir string, locate StoreLocator) (StoreSearch, error) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -246,5 +247,36 @@ func TestLiveStoresDeadline(t *testing.T) {
 func TestLiveStoresMissing(t *testing.T) {
 	if _, err := LiveStores(testContext(t), filepath.Join(t.TempDir(), "no"), config.StoreDirOf); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v, want ErrNotExist", err)
+	}
+}
+
+// A volume that is too busy for the directory search to finish must not hide the server that keeps it busy.
+func TestLiveServerAfterDeadline(t *testing.T) {
+	mount := mountExt4(t, "v", "loop")
+	storeDir := filepath.Join(mount, "a", "b")
+	createStore(t, storeDir)
+	program := filepath.Join(t.TempDir(), "nats-server")
+	if err := os.Symlink("/bin/sh", program); err != nil {
+		t.Fatal(err)
+	}
+	process := exec.Command(program, "-c", "echo; read line", "-js", "-sd", storeDir)
+	stdin, stdinErr := process.StdinPipe()
+	stdout, stdoutErr := process.StdoutPipe()
+	if err := errors.Join(stdinErr, stdoutErr, process.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = stdin.Close()
+		_ = process.Wait()
+	})
+	if _, err := stdout.Read(make([]byte, 1)); err != nil { // it has its name by now
+		t.Fatal(err)
+	}
+
+	expired, stop := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
+	defer stop()
+	result, err := LiveStores(expired, mount, config.StoreDirOf)
+	if err != nil || len(result.Stores) != 1 || result.Stores[0].PID != process.Process.Pid {
+		t.Errorf("stores %+v, error %v; want that of the server", result.Stores, err)
 	}
 }
