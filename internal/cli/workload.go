@@ -57,6 +57,8 @@ var groupFlags = []groupFlag{
 	settingsFlag("consumer", workload.ConsumerSchema, "ack_policy=all,mem_storage=true").asRare(),
 	fieldFlag("rate", messageRate, func(g *group) *float64 { return &g.Rate },
 		"`MSG/S` over all streams, such as 5k (default 1000)"),
+	fieldFlag("get-rate", messageRate, func(g *group) *float64 { return &g.GetRate },
+		"`GETS/S` of random keys or messages (default 0)"),
 	fieldFlag("size", messageSize, func(g *group) *measure.Size { return &g.Size },
 		"message `SIZE`, such as 512 or 2KiB (default 1KiB)\n; 1K and 1kB are 1000"),
 	fieldFlag("streams", count(1, workload.MaxCount), func(g *group) *int { return &g.Count }, "`N` streams (default 4)"),

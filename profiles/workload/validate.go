@@ -97,6 +97,7 @@ func (v *Validator) group(at string, g StreamGroup) {
 	v.Require(g.Size > 0 && g.Size <= MaxMessageSize, at+"size", "must be 1B to %s", MaxMessageSize)
 	between(v, at+"replicas", g.Replicas, 1, MaxReplicas)
 	between(v, at+"keys", g.Keys, 0, MaxKeys)
+	between(v, at+"get_rate", g.GetRate, 0, MaxRate)
 	between(v, at+"erase_rate", g.EraseRate, 0, MaxRate)
 	between(v, at+"atomic_batch", g.AtomicBatch, 0, MaxAtomicBatch)
 
@@ -133,6 +134,10 @@ func (g StreamGroup) conflict() string {
 		return fmt.Sprintf("the erase rate, %v/s, exceeds the message rate, %v/s", g.EraseRate, g.Rate)
 	case g.Stored > 0 && g.Stored < g.Size:
 		return fmt.Sprintf("the stored size, %s, is less than one message", g.Stored.Human())
+	case g.GetRate > 0 && g.Config.RemovesOnAck():
+		return fmt.Sprintf("gets need limits retention: with retention %s, acks remove the messages", g.Config.Retention)
+	case g.GetRate > 0 && g.Rate > 0 && g.keptRate() == 0:
+		return "gets need stored messages, but every message is erased"
 	case workQueue && len(g.Consumers) > 1:
 		return "a work queue delivers each message to one consumer, so it has one consumer group"
 	}

@@ -29,6 +29,10 @@ type StreamGroup struct {
 	// Keys is the number of keys, or subjects; see EffectiveKeys.
 	Keys   int          `yaml:"keys,omitempty" json:"keys,omitempty"`
 	Stored measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"` // 0 if unspecified
+	// GetRate is the gets per second: of random keys, or of random sequences if messages have no keys.
+	GetRate float64 `yaml:"get_rate,omitempty" json:"get_rate,omitempty"`
+	// WorkingSet is the size of the messages that gets and KV puts choose from; 0 means all of them.
+	WorkingSet measure.Size `yaml:"working_set,omitempty" json:"working_set,omitempty"`
 	// EraseRate is the messages per second that clients delete with erasure, at most Rate.
 	EraseRate float64 `yaml:"erase_rate,omitempty" json:"erase_rate,omitempty"`
 	// AtomicBatch is the number of messages per atomic batch; 0 means no batches.
@@ -80,6 +84,9 @@ type Server struct {
 	Cipher       string       `yaml:"cipher,omitempty" json:"cipher,omitempty"`
 	// Semaphore is max_concurrent_io. Before a run, 0 is replaced by the default of Version.
 	Semaphore int `yaml:"max_concurrent_io" json:"max_concurrent_io,omitempty"`
+	// Memory is the server's memory limit, which includes its page cache. Before a run, 0 is replaced by the
+	// memory of the machine or container.
+	Memory measure.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
 
 	// These follow from Version, and are set before a run. FsyncPerMessage reports that the server cannot
 	// batch the fsyncs of a replicated stream, and FixedSemaphore that it lacks max_concurrent_io.
@@ -150,6 +157,9 @@ func Sum[T ~int | ~int64 | ~float64](w Workload, of func(StreamGroup) T) (total 
 // Rate returns the msg/s of all streams.
 func (w Workload) Rate() float64 { return Sum(w, func(g StreamGroup) float64 { return g.Rate }) }
 
+// GetRate returns the gets per second of all streams.
+func (w Workload) GetRate() float64 { return Sum(w, func(g StreamGroup) float64 { return g.GetRate }) }
+
 // StreamCount returns the number of streams.
 func (w Workload) StreamCount() int { return Sum(w, func(g StreamGroup) int { return g.Count }) }
 
@@ -218,6 +228,7 @@ func (w Workload) Scaled(factor float64) Workload {
 		g := &w.Streams[i]
 		g.Rate = measure.RoundSignificant(g.Rate*factor, 3)
 		g.EraseRate = min(g.Rate, g.EraseRate*factor)
+		g.GetRate = measure.RoundSignificant(g.GetRate*factor, 3)
 		if g.Keys = count(g.EffectiveKeys()); w.Only(g.Name).SerialFsyncs() == 0 {
 			g.Count = count(g.Count)
 		}

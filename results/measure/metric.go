@@ -10,6 +10,7 @@ type Metric string
 const (
 	Fsync               Metric = "fsync"
 	BlockWrite          Metric = "block_write"
+	Get                 Metric = "get"
 	LastChecksum        Metric = "last_checksum"
 	WriteFullState      Metric = "write_full_state"
 	WriteFullStateSync  Metric = "write_full_state_sync"
@@ -157,6 +158,8 @@ var definitions = []Definition{
 	{Fsync, "fsync", Seconds, Histogram | Operation | Isolated, "fdatasync after a small append"},
 	{BlockWrite, "block write", Seconds, Histogram | Operation,
 		"storing a message; under the workload, from when it is due until it is in the Raft log and the stream"},
+	{Get, "get", Seconds, Histogram | Operation,
+		"a KV get or a direct get under the workload, from when it is due until the message is returned"},
 	{LastChecksum, "lastChecksum", Seconds, Histogram | Operation | Isolated,
 		"reading the last checksum of a block with a cold page cache"},
 	{WriteFullState, "WriteFullState", Seconds, Histogram | Operation,
