@@ -212,7 +212,7 @@ func TestRun(t *testing.T) {
 		t.Cleanup(func() { // runs after the parallel variants
 			for _, p := range variants {
 				for _, m := range p.Info().Metrics {
-					if _, ok := measured.Load(m); !ok && !slices.Contains(conditional, m) && !m.Is(measure.Share) {
+					if _, ok := measured.Load(m); !ok && !slices.Contains(conditional, m) && !m.Is(measure.Derived) {
 						t.Errorf("no variant measures %s", m)
 					}
 				}

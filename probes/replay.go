@@ -48,11 +48,11 @@ type replay struct {
 	streams  []*replayStream // of all groups
 	cache    *measure.Cache  // of the blocks that must be cold at the start; nil if there are none
 
-	start      time.Time
-	started    chan struct{} // closed once start is set
-	stopLoad   context.CancelFunc
-	publishers sync.WaitGroup
-	closed     chan struct{}
+	start    time.Time
+	started  chan struct{} // closed once start is set
+	stopLoad context.CancelFunc
+	clients  sync.WaitGroup
+	closed   chan struct{}
 	// failure is done, with the error as its cause, once an operation has failed.
 	failure context.Context
 	fail    context.CancelCauseFunc
@@ -65,6 +65,7 @@ type replayGroup struct {
 	streams []*replayStream
 	payload payloadPool
 	latency *sharedRecorder // from when a message was due until it was stored
+	random  randomReads
 	// The I/O that the stores were asked for, apart from the Raft logs and the periodic syncs.
 	storedBytes, stateWrites, fsyncs atomic.Int64
 }
@@ -80,11 +81,16 @@ func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err 
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
 	random := newRandomData(r.workload)
+	specs := p.randomReadSpecs()
 	for i, g := range r.workload.Streams {
 		r.groups = append(r.groups, &replayGroup{
 			StreamGroup: g, subject: r.workload.Subject(i), payload: payloadPool{random, int(g.Size)},
 			latency: newSharedRecorder(g.Count, env.Duration),
+			random:  randomReads{randomReadSpec: specs[i]},
 		})
+		if g.GetRate > 0 {
+			r.groups[i].random.getLatency = newSharedRecorder(g.Count, env.Duration)
+		}
 	}
 	if r.server, err = startServer(ctx, r.workload.Server, dir, r.key); err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
@@ -113,6 +119,13 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 		r.streams, s.group.streams = append(r.streams, s), append(s.group.streams, s)
 		consumers = append(consumers, s.consumers...)
 	}
+	sampled := r.withRandomReads()
+	err := forEach(ctx, len(sampled), prefillConcurrency, func(i int) error {
+		return r.openBlockSample(ctx, fill, sampled[i])
+	})
+	if err != nil {
+		return err
+	}
 	// Many small streams must share their fsyncs, and large ones must not flood a slow volume.
 	var small, large []*replayStream
 	for _, s := range r.streams {
@@ -122,7 +135,7 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 			large = append(large, s)
 		}
 	}
-	err := forEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, fill) })
+	err = forEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, fill) })
 	if err == nil {
 		err = forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, fill) })
 	}
@@ -136,9 +149,14 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 	return forEach(ctx, len(consumers), setupConcurrency, func(i int) error { return consumers[i].open(ctx) })
 }
 
-// active returns the groups that publish or replay.
+// withRandomReads returns the groups that have gets or KV puts.
+func (r *replay) withRandomReads() []*replayGroup {
+	return slices.DeleteFunc(slices.Clone(r.groups), func(g *replayGroup) bool { return g.random.blocks.blockBytes == 0 })
+}
+
+// active returns the groups that publish, get or replay.
 func (r *replay) active() []*replayGroup {
-	idle := func(g *replayGroup) bool { return g.Rate == 0 && g.ColdReadRate() == 0 }
+	idle := func(g *replayGroup) bool { return g.Rate == 0 && g.GetRate == 0 && g.ColdReadRate() == 0 }
 	return slices.DeleteFunc(slices.Clone(r.groups), idle)
 }
 
@@ -148,14 +166,17 @@ func (r *replay) busiest() *replayStream {
 	return slices.MaxFunc(r.streams, func(a, b *replayStream) int { return cmp.Compare(rate(a), rate(b)) })
 }
 
-// startLoad starts publishing at the workload's rates, until stopLoad is called.
+// startLoad starts publishes and gets at the workload's rates, until stopLoad is called.
 func (r *replay) startLoad(ctx context.Context) {
 	ctx, r.stopLoad = context.WithCancel(ctx)
 	r.start = time.Now()
 	close(r.started)
 	for _, s := range r.streams {
 		if s.Group.Rate > 0 {
-			r.publishers.Go(func() { r.check(s.publish(ctx)) })
+			r.clients.Go(func() { r.check(s.publish(ctx)) })
+		}
+		if s.Group.GetRate > 0 {
+			r.clients.Go(func() { r.check(s.serveGets(ctx)) })
 		}
 	}
 	go func() { r.check(writeback.Run(ctx, r.writebackStores())) }()
@@ -163,12 +184,18 @@ func (r *replay) startLoad(ctx context.Context) {
 
 // check records the first error of a background operation.
 func (r *replay) check(err error) {
+	if err != nil && !r.isClosed() { // closed stores return errors
+		r.fail(err)
+	}
+}
+
+// isClosed reports whether close has been called.
+func (r *replay) isClosed() bool {
 	select {
-	case <-r.closed: // its stores return errors now
+	case <-r.closed:
+		return true
 	default:
-		if err != nil {
-			r.fail(err)
-		}
+		return false
 	}
 }
 
@@ -176,9 +203,9 @@ func (r *replay) check(err error) {
 func (r *replay) err() error { return context.Cause(r.failure) }
 
 // backlog returns the age of the oldest message that is due but not stored, or delivered but not
-// acknowledged.
+// acknowledged, or of the oldest unanswered get.
 func (g *replayGroup) backlog(now time.Time) time.Duration {
-	age := max(0, now.Sub(g.oldestUnstored()))
+	age := max(0, now.Sub(g.oldestUnstored()), now.Sub(g.oldestUnanswered()))
 	for _, s := range g.streams {
 		for _, c := range s.consumers {
 			age = max(age, c.backlog(now))
@@ -188,13 +215,24 @@ func (g *replayGroup) backlog(now time.Time) time.Duration {
 }
 
 // oldestUnstored returns when the first message that is not stored yet was or will be due.
-func (g *replayGroup) oldestUnstored() (oldest time.Time) {
-	for i, s := range g.streams {
-		if due := s.due(s.stored.Load()); i == 0 || due.Before(oldest) {
-			oldest = due
+func (g *replayGroup) oldestUnstored() time.Time {
+	return g.earliest(func(s *replayStream) time.Time { return s.due(s.stored.Load()) })
+}
+
+// oldestUnanswered returns when the first get that is not answered yet was or will be due.
+func (g *replayGroup) oldestUnanswered() time.Time {
+	return g.earliest(func(s *replayStream) time.Time { return s.getDue(s.answered.Load()) })
+}
+
+// earliest returns the minimum of a time over the streams of g.
+func (g *replayGroup) earliest(of func(*replayStream) time.Time) time.Time {
+	earliest := of(g.streams[0])
+	for _, s := range g.streams[1:] {
+		if t := of(s); t.Before(earliest) {
+			earliest = t
 		}
 	}
-	return oldest
+	return earliest
 }
 
 // raftGroups returns the Raft groups of the streams' consumers, and then their own.
@@ -221,7 +259,7 @@ func (r *replay) close(ctx context.Context) error {
 	r.stopLoad()
 	close(r.closed)
 	err := await(ctx, func() error {
-		r.publishers.Wait()
+		r.clients.Wait()
 		var all errgroup.Group
 		all.SetLimit(setupConcurrency)
 		for _, g := range raftGroups(r.streams) {
@@ -231,6 +269,11 @@ func (r *replay) close(ctx context.Context) error {
 		for _, s := range r.streams {
 			if s.store != nil {
 				all.Go(s.store.Abandon)
+			}
+		}
+		for _, g := range r.groups {
+			if g.random.sample != nil {
+				all.Go(g.random.sample.store.Abandon)
 			}
 		}
 		return errors.Join(all.Wait(), r.server.Close(ctx))

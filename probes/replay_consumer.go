@@ -10,7 +10,6 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // replayConsumer is one consumer of a replay, with a client that acknowledges at once.
@@ -120,18 +119,12 @@ func (c *replayConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
 
 // awaitStart waits for the start of the load, and returns false once the replay is closed.
 func (c *replayConsumer) awaitStart() bool {
-	select {
-	case <-c.stream.closed:
-		return false
-	default:
-		return c.awaitSignal(c.stream.started)
-	}
+	return !c.stream.isClosed() && c.awaitSignal(c.stream.started)
 }
 
 // nextDue returns when a consumer of old messages is to move on.
 func (c *replayConsumer) nextDue() time.Time {
-	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
-	return c.stream.start.Add(measure.Duration(min(float64(c.passed.Load())/c.cursor.Rate, never)))
+	return c.stream.start.Add(timeFor(c.passed.Load(), c.cursor.Rate))
 }
 
 // notify wakes the reader.

@@ -29,6 +29,8 @@ const (
 	cpuPerMessage    = 15e-6
 	cpuPerByte       = 4e-9
 	cpuPerColdByte   = 1e-9
+	cpuPerCachedByte = 0.25e-9
+	cpuPerGet        = 5e-6
 	cpuPerDelivery   = 5e-6
 	cpuPerStateWrite = 300e-6
 	cpuPerAsset      = 200e-6 // per second
@@ -49,6 +51,7 @@ func (p Replay) scaled() workload.Workload {
 	for i := range w.Streams {
 		g := &w.Streams[i]
 		g.Rate, g.EraseRate = g.Rate*p.share(), g.EraseRate*p.share()
+		g.GetRate *= p.share()
 		g.Count, g.Keys = part(g.Count), part(g.EffectiveKeys())
 		for j := range g.Consumers {
 			c := &g.Consumers[j]
@@ -175,7 +178,7 @@ func replayMemory(w workload.Workload, horizon time.Duration) (bytes int64) {
 	return bytes
 }
 
-// replayCPUs returns the number of CPUs that g keeps busy.
+// replayCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
 func replayCPUs(g workload.StreamGroup) float64 {
 	messages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadRate()*cpuPerColdByte
 	for _, c := range g.Consumers {
@@ -209,11 +212,45 @@ func replayCloseTimeout(w workload.Workload) time.Duration {
 	return grace + time.Duration(workload.Sum(w, assets))*groupSetupTime
 }
 
+// footprint returns the space for the streams and for the samples of their old blocks.
+func (p Replay) footprint() Footprint {
+	all := replayFootprint(p.running(), p.horizon())
+	for _, spec := range p.randomReadSpecs() {
+		all = all.Plus(spec.blocks.footprint())
+	}
+	return all
+}
+
+// memory returns the bytes for the streams, and for the blocks of the samples that are cached or being loaded.
+func (p Replay) memory() int64 {
+	w := p.running()
+	bytes := replayMemory(w, p.horizon())
+	for i, spec := range p.randomReadSpecs() {
+		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxColdSampleBytes)
+		bytes += spec.blocks.cachedBlocks*spec.blocks.blockBytes + loading*buffersPerReader
+	}
+	return bytes
+}
+
+// cpus returns the number of CPUs that the replay keeps busy.
+func (p Replay) cpus() (cpus float64) {
+	specs := p.randomReadSpecs()
+	for i, g := range p.running().Streams {
+		spec, gets := specs[i], g.ServerGetRate()
+		coldLoads := gets*spec.gets.cold + g.Rate*spec.puts.cold
+		cachedLoads := gets*spec.gets.cached + g.Rate*spec.puts.cached
+		loading := (coldLoads*cpuPerColdByte + cachedLoads*cpuPerCachedByte) * float64(spec.blocks.blockBytes)
+		// A stream loads one block at a time.
+		cpus += replayCPUs(g) + gets*cpuPerGet + min(loading, float64(g.Count))
+	}
+	return cpus
+}
+
 // info adds what a replay needs to i.
 func (p Replay) info(i Info) Info {
 	w := p.running()
-	i.Footprint = i.Footprint.Plus(replayFootprint(w, p.horizon()))
-	i.Memory += replayMemory(w, p.horizon())
+	i.Footprint = i.Footprint.Plus(p.footprint())
+	i.Memory += p.memory()
 	i.ParallelIO += workload.Sum(w, assets)
 	i.Overhead += setupTimeout(w) + replayCloseTimeout(w)
 	i.NeedsCanary = true
@@ -221,16 +258,15 @@ func (p Replay) info(i Info) Info {
 	return i
 }
 
-// shortage returns the first resource that is too small for a replay of w, or "".
-func shortage(w workload.Workload, limits Limits) measure.Resource {
+// shortage returns the first resource that is too small for the replay, or "".
+func (p Replay) shortage(limits Limits) measure.Resource {
 	const otherSteps = 3 // the run needs space for the other steps too
-	horizon := max(limits.Time, workload.ColdAge)
 	switch {
-	case workload.Sum(w, replayCPUs) > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
+	case p.cpus() > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
 		return measure.ResourceCPUs
-	case limits.Volume > 0 && replayFootprint(w, horizon).Bytes > limits.Volume/otherSteps:
+	case limits.Volume > 0 && p.footprint().Bytes > limits.Volume/otherSteps:
 		return measure.ResourceSpace
-	case workload.Sum(w, assets) > maxAssets:
+	case workload.Sum(p.running(), assets) > maxAssets:
 		return measure.ResourceSetupTime
 	}
 	return ""
@@ -245,7 +281,7 @@ func (p *Replay) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
 	p.Duration = limits.Time
 	for p.share() > minFraction {
-		short := shortage(p.running(), limits)
+		short := p.shortage(limits)
 		if short == "" {
 			break
 		}
@@ -257,7 +293,7 @@ func (p *Replay) Fit(limits Limits) string {
 	}
 	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
 	if running := keys(p.running()); running < keys(p.scaled()) {
-		return fmt.Sprintf("ran with %s of the %s keys, to limit the setup time",
+		return fmt.Sprintf("stored %s of the %s keys, to limit the setup time; the reads are those of the full size",
 			measure.Comma(running), measure.Comma(keys(p.Workload)))
 	}
 	return ""

@@ -22,6 +22,10 @@ type replayStream struct {
 	consumers []*replayConsumer
 	stored    atomic.Int64 // messages, which are stored in the order of their numbers
 
+	// isolation keeps gets and writes apart (isolateMu in nats-server's stream.go), so a slow get blocks publishers.
+	isolation sync.RWMutex
+	answered  atomic.Int64 // gets
+
 	blockSize int64
 	steady    workload.SteadyState
 	prefilled uint64 // the last sequence before the load
@@ -36,6 +40,7 @@ type streamOp struct {
 	slot    int64
 	subject string
 	due     time.Time
+	source  blockSource // of the value that a put replaces
 
 	seq   uint64
 	erase bool
@@ -105,17 +110,22 @@ const publishTick = 10 * time.Millisecond
 
 // due returns when the stream's message n is due. The streams of a group take turns, one batch at a time.
 func (s *replayStream) due(n int64) time.Time {
-	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
 	g, batch := s.group, s.group.BatchSize()
-	if g.Rate == 0 {
-		return s.start.Add(never * time.Second)
-	}
 	earlier := (n/batch*int64(g.Count) + int64(s.Position)) * batch
-	after := time.Duration(min(float64(earlier)/g.Rate, never) * float64(time.Second))
+	after := timeFor(earlier, g.Rate)
 	if !s.waitsForFsync() {
 		after = after.Truncate(publishTick)
 	}
 	return s.start.Add(after)
+}
+
+// timeFor returns the time that a number of operations take at a rate per second. It is decades at a rate of 0.
+func timeFor(operations int64, rate float64) time.Duration {
+	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
+	if rate == 0 {
+		return never * time.Second
+	}
+	return time.Duration(min(float64(operations)/rate, never) * float64(time.Second))
 }
 
 // The most that a stream keeps queued for its Raft log. Later messages wait without using memory,
@@ -142,8 +152,7 @@ func (s *replayStream) publish(ctx context.Context) error {
 		}
 		ops := make([]streamOp, batch)
 		for i := range ops {
-			slot := s.Slot(next)
-			ops[i] = streamOp{number: next, slot: slot, subject: s.Subject(slot), due: s.due(next)}
+			ops[i] = s.publishOp(next)
 			if woke.After(ops[i].due) { // a late wakeup is not the volume's fault
 				ops[i].due = woke
 			}
@@ -154,6 +163,17 @@ func (s *replayStream) publish(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// publishOp returns the operation that stores the stream's message n.
+func (s *replayStream) publishOp(n int64) streamOp {
+	op := streamOp{number: n, slot: s.Slot(n), due: s.due(n), source: s.sourceOf(n, s.group.random.puts)}
+	if op.source != ownStore {
+		// The old value is in the block sample. A key of this store would load a second block.
+		op.slot = int64(s.Keys) + n
+	}
+	op.subject = s.Subject(op.slot)
+	return op
 }
 
 // submit stores a message or an atomic batch. A replicated stream stages a batch in memory.
@@ -207,7 +227,12 @@ func (s *replayStream) apply(op streamOp) error {
 
 // storeMessage returns the sequence of the message, or 0 if interest retention dropped it.
 func (s *replayStream) storeMessage(op streamOp, readers int) (uint64, error) {
+	s.isolation.Lock()
+	defer s.isolation.Unlock()
 	g := s.group
+	if err := g.random.load(op.source, &g.random.putBytes); err != nil {
+		return 0, err
+	}
 	sharesFsync := g.AtomicBatch > 0 && !g.Replicated()
 	if s.syncsEachMessage() && !sharesFsync {
 		g.fsyncs.Add(1)

@@ -32,7 +32,7 @@ func replayMessages(t *testing.T, w workload.Workload, n int64) *replay {
 		eventually(t, r, "the messages", func() bool { return storedMessages(g) >= n })
 	}
 	r.stopLoad()
-	r.publishers.Wait()
+	r.clients.Wait()
 	return r
 }
 
@@ -230,7 +230,7 @@ func TestReplayFit(t *testing.T) {
 		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
 		p := Replay{Workload: w}
 		p.Fit(tt.limits)
-		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || shortage(p.running(), tt.limits) != "" {
+		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
 			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %q; want %q",
 				tt.rate, tt.consumers, tt.limits, p.share(), p.LimitedBy, tt.want)
 		}

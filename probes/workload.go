@@ -19,15 +19,23 @@ type Workload struct{ Replay }
 
 // Info implements Probe.
 func (p *Workload) Info() Info {
-	return p.info(Info{
+	info := Info{
 		Metrics: []measure.Metric{
 			measure.BlockWrite, measure.Backlog, measure.PeriodicSync, measure.DemandDeviceIOPS,
 			measure.DemandProcessIOPS, measure.DemandWriteThroughput, measure.DemandReadThroughput, measure.DemandFsyncs,
 		},
 		Overhead:       syncGrace,
 		MeasuresDemand: true,
-		RateLimited:    lightEnoughForLiveData(p.running()),
-	})
+		RateLimited:    p.lightEnoughForLiveData(),
+	}
+	if p.Workload.GetRate() > 0 {
+		info.Metrics = append(info.Metrics, measure.Get)
+	}
+	if p.Workload.HasRandomReads() {
+		info.Metrics = append(info.Metrics, measure.DemandRandomReads, measure.BlockLoad, measure.BlockLoadCached)
+		info.Overhead += blockLoadTimeout
+	}
+	return p.info(info)
 }
 
 // The most that a workload may ask of a volume with live data: a third of the baseline of an AWS gp3
@@ -41,8 +49,9 @@ const (
 // Few volumes sustain much more, and an open loop that falls behind writes as fast as a closed one.
 const maxLiveRate = 10_000
 
-// lightEnoughForLiveData reports whether w may run beside a live server.
-func lightEnoughForLiveData(w workload.Workload) bool {
+// lightEnoughForLiveData reports whether the workload may run beside a live server.
+func (p *Workload) lightEnoughForLiveData() bool {
+	w := p.running()
 	writes := 0.0
 	for _, g := range w.Streams {
 		if writes += stateWriteRate(g) + g.EraseRate; w.Server.WaitsForFsync(g) || g.AtomicBatch > 0 {
@@ -52,7 +61,8 @@ func lightEnoughForLiveData(w workload.Workload) bool {
 	bytes := workload.Sum(w, func(g workload.StreamGroup) float64 {
 		return g.ByteRate() + max(g.ByteRate(), g.ColdReadRate()) // a stream without reads may write its Raft log
 	})
-	lightMessages := w.Rate() <= maxLiveRate && bytes <= maxLiveBytesPerSecond
+	bytes += p.Workload.RandomReadRate() * p.share()
+	lightMessages := w.Rate()+w.GetRate() <= maxLiveRate && bytes <= maxLiveBytesPerSecond
 	return lightMessages && writes <= maxLiveWritesPerSecond && workload.Sum(w, keyBytes) <= maxCanaryQueueBytes
 }
 
@@ -74,12 +84,55 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return nil, err
 	}
 	w := &workloadRound{replay: r, share: p.share(), duration: env.Warmup + env.Duration}
+	blockLoads, err := p.measureBlockLoads(ctx, env, r)
+	if err != nil {
+		return nil, joinErrors(err, r.close(ctx))
+	}
 	startupWarnings := len(r.server.Warnings())
 	rounds, err := w.run(ctx, env)
 	if len(rounds) > 0 {
 		rounds[0].Warnings = serverWarnings(r.server, startupWarnings, env.Dir)
 	}
-	return rounds, joinErrors(err, r.close(ctx))
+	return append(blockLoads, rounds...), joinErrors(err, r.close(ctx))
+}
+
+// The groups share blockLoadTime to measure their block loads. blockLoadTimeout limits that on a slow volume.
+const blockLoadTime, blockLoadTimeout = 2 * time.Second, 30 * time.Second
+
+// measureBlockLoads measures how fast one stream of each group with random reads loads blocks, before the load
+// starts. That may saturate the volume, so it is left out beside live data.
+func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *replay) (measure.Rounds, error) {
+	groups := r.withRandomReads()
+	if len(groups) == 0 || p.BesideLiveData {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, blockLoadTimeout, ErrAborted)
+	defer cancel()
+	duration := min(blockLoadTime, env.Duration/4) / time.Duration(len(groups))
+	sampler, start := env.StartSampler(), time.Now()
+	var measured []measure.Measurement
+	err := await(ctx, func() error {
+		for _, g := range groups {
+			sample := g.random.sample
+			cached, err := sample.throughput(sample.cached, duration/10)
+			if err != nil {
+				return err
+			}
+			cold, err := sample.throughput(sample.cold, duration)
+			if err != nil {
+				return err
+			}
+			measured = append(measured, measure.Value(measure.BlockLoad, cold).Of(g.subject),
+				measure.Value(measure.BlockLoadCached, cached).Of(g.subject))
+		}
+		return nil
+	})
+	stats := sampler.Stop()
+	if err != nil {
+		return nil, err
+	}
+	stats.Cache = r.cache
+	return measure.Rounds{measure.NewRound(start, time.Since(start), stats, measured...)}, nil
 }
 
 // workloadRound is a running round of Workload.
@@ -119,8 +172,14 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 	for _, g := range w.active() {
 		backlog := measure.Value(measure.Backlog, w.backlogs[g].final()).Of(g.subject)
 		backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
-		if round.Add(backlog); g.Rate > 0 {
-			round.Add(measure.Latency(measure.BlockWrite, w.storeLatencies(g, now)).Of(g.subject))
+		round.Add(backlog)
+		if g.Rate > 0 {
+			writes := w.latencies(g.latency, g.Rate, g.oldestUnstored, now)
+			round.Add(measure.Latency(measure.BlockWrite, writes).Of(g.subject))
+		}
+		if g.GetRate > 0 {
+			gets := w.latencies(g.random.getLatency, g.ServerGetRate(), g.oldestUnanswered, now)
+			round.Add(measure.Latency(measure.Get, gets).Of(g.subject))
 		}
 	}
 	if d := w.syncs.distribution(); d.Count() > 0 {
@@ -182,17 +241,19 @@ func (b backlogSamples) final() float64 {
 	return slices.Min(b[len(b)-window:])
 }
 
-// storeLatencies returns the latencies of a group's messages. It waits for those that were due by end,
-// until the oldest has waited for maxBacklog.
-func (w *workloadRound) storeLatencies(g *replayGroup, end time.Time) *measure.Distribution {
-	due := g.oldestUnstored()
-	for ; due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil; due = g.oldestUnstored() {
+// latencies returns the latencies of a group's messages or gets, which have a rate per second. It waits for those
+// that were due by end, until the oldest has waited for maxBacklog.
+func (w *workloadRound) latencies(
+	recorder *sharedRecorder, rate float64, oldestDue func() time.Time, end time.Time,
+) *measure.Distribution {
+	due := oldestDue()
+	for ; due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil; due = oldestDue() {
 		time.Sleep(time.Millisecond)
 	}
-	d := g.latency.distribution()
+	d := recorder.distribution()
 	if time.Since(due) >= maxBacklog {
 		d.Censor(time.Since(w.start).Seconds(), time.Since(due).Seconds(), 1)
-		d.Missed = max(0, int64(g.Rate*end.Sub(w.start).Seconds())-d.Count()-1)
+		d.Missed = max(0, int64(rate*end.Sub(w.start).Seconds())-d.Count()-1)
 	}
 	return d
 }

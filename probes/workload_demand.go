@@ -34,7 +34,7 @@ type ioCounts struct {
 	// Counted by the kernel for this process. dirtied excludes what was deleted before it was written back.
 	dirtied, read float64
 	// Counted by the replay. stateWrites save a consumer's state without an fsync.
-	messages, stateWrites, fsyncs, streamBytes, logBytes float64
+	messages, stateWrites, fsyncs, streamBytes, logBytes, randomReadBytes float64
 }
 
 // demandMeter measures the I/O of a workloadRound. No figure exceeds what this process can have caused, so the I/O
@@ -97,6 +97,7 @@ func (c *ioCounts) add(server workload.Server, g *replayGroup) {
 		c.messages += float64(s.stored.Load())
 	}
 	c.fsyncs += float64(g.fsyncs.Load())
+	c.randomReadBytes += float64(g.random.getBytes.Load() + g.random.putBytes.Load())
 	c.streamBytes += float64(g.storedBytes.Load())
 	if stateWrites := float64(g.stateWrites.Load()); server.WaitsForFsync(g.StreamGroup) {
 		c.fsyncs += appends + stateWrites*atomicWriteFsyncs
@@ -119,15 +120,15 @@ func (m *demandMeter) dataBytes(total ioCounts) float64 {
 	return max(bytes, (total.stateWrites+total.fsyncs)*smallWriteBytes/2)
 }
 
-// readBytes returns the bytes that were read from the volume. Blocks are loaded whole, and a run has few of them,
-// so the part of each that has not been used yet does not count.
-func (m *demandMeter) readBytes(total ioCounts) float64 {
+// sequentialReadBytes returns the bytes that limits and consumers read from the volume. Blocks are loaded whole, and
+// a run has few of them, so the part of each that has not been used yet does not count.
+func (m *demandMeter) sequentialReadBytes(total ioCounts) float64 {
 	var used, ahead int64
 	for _, s := range m.round.streams {
 		passed, loaded := s.coldBytes()
 		used, ahead = used+passed, ahead+loaded
 	}
-	return max(float64(used), total.read-float64(ahead))
+	return max(float64(used), total.read-total.randomReadBytes-float64(ahead))
 }
 
 // measurements returns the demand of the whole workload. It is scaled up if only a fraction ran, and
@@ -157,10 +158,17 @@ func (m *demandMeter) measurements() []measure.Measurement {
 	data, commits := m.dataBytes(total), total.fsyncs+commitsPerSecond*total.seconds
 	largeWrites := data / workload.RequestSize
 	requested := stateWrites + total.fsyncs + commits*commitWrites + largeWrites
+	reads := demand(measure.DemandReadThroughput, m.sequentialReadBytes(total), func(c ioCounts) float64 { return c.read })
+	var randomReads float64
+	for _, g := range w.groups {
+		randomReads += g.randomReadDemand() / w.share
+	}
+	*reads.Value += randomReads
 	all := []measure.Measurement{
-		demand(measure.DemandProcessIOPS, requested, nil),
-		demand(measure.DemandReadThroughput, m.readBytes(total), func(c ioCounts) float64 { return c.read }),
-		demand(measure.DemandFsyncs, total.fsyncs, nil),
+		demand(measure.DemandProcessIOPS, requested, nil), reads, demand(measure.DemandFsyncs, total.fsyncs, nil),
+	}
+	if len(w.withRandomReads()) > 0 {
+		all = append(all, measure.Value(measure.DemandRandomReads, randomReads))
 	}
 	if !m.deviceCountsOnlyUs(total, requested, data+2*commits*commitBytes) {
 		dirtied := func(c ioCounts) float64 { return c.dirtied }

@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 6
+version: 7
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -32,6 +32,12 @@ thresholds:
     why: Streams wait for cold blocks behind writeback, so acks take seconds and publishers time out.
     source: >-
       Real clusters with full streams had acks of 2 s or more in 3 of 4 runs near 60%, and in 2 of 2 near 80%.
+  - fail: total_throughput_share < 85%
+    when: random-reads
+    why: Each get or KV put of an uncached value loads a whole block, so requests queue and time out.
+    source: >-
+      A stream loads one block at a time, so its queue grows from 100%. The rest allows for the error of the
+      estimated miss ratio.
   - fail: io_stall.max < 2s
     why: Every stream and Raft log on the volume stalls, so publishers time out and leaders are lost.
     source: >-
@@ -90,6 +96,23 @@ thresholds:
     source: >-
       Real clusters with full streams sustained their load in 3 of 3 runs below 25%. Near 40% they did so in
       3 of 3 on a disk with a short queue, and in 0 of 2 on one with a long queue.
+  - warn: total_throughput_share < 65%
+    when: random-reads
+    why: Gets and KV puts keep the volume busy, so a burst or a larger store makes requests wait for seconds.
+    source: >-
+      With random reads at about half of the throughput and few writes, real servers answered within 0.3 s.
+  - warn: get.max < 1s
+    when: gets
+    why: A slow get blocks the publishers of its stream, and clients risk timeouts.
+    source: >-
+      This is the threshold of block writes. With 30 cold gets per second on 125 MB/s, over 95% of the publishes
+      to a real server timed out (two runs).
+  - warn: warmup_wait < 2s
+    when: random-reads
+    why: After a reboot or a moved pod, gets and puts queue until their blocks are cached, and clients time out.
+    source: >-
+      Clients time out after 5 s, and real waits were up to three times the estimate: 10 and 16 s in a bucket of
+      1.5 GB with 100 puts per second on 125 MB/s (two runs).
   - warn: block_write.max < 1s
     why: A stalled write blocks its stream, so publishers risk timeouts.
     source: >-

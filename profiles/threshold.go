@@ -65,6 +65,8 @@ const (
 	WhenSyncDefault Condition = "sync=default"
 	WhenSyncAlways  Condition = "sync=always"
 	WhenStored      Condition = "stored" // the size of the store is given, or follows from its limits
+	WhenGets        Condition = "gets"
+	WhenRandomReads Condition = "random-reads" // gets or KV puts
 )
 
 // Holds reports whether c applies to w.
@@ -76,6 +78,10 @@ func (c Condition) Holds(w workload.Workload) bool {
 		return w.WaitsForFsync()
 	case WhenStored:
 		return w.StoreSize() > 0
+	case WhenGets:
+		return w.GetRate() > 0
+	case WhenRandomReads:
+		return w.HasRandomReads()
 	}
 	return true
 }
@@ -252,8 +258,10 @@ func (text thresholdText) parse() (Threshold, error) {
 	if (text.Fail == "") == (text.Warn == "") {
 		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
-	if !slices.Contains([]Condition{"", WhenSyncDefault, WhenSyncAlways, WhenStored}, text.When) {
-		return Threshold{}, fmt.Errorf("when must be %s, %s or %s", WhenSyncDefault, WhenSyncAlways, WhenStored)
+	conditions := []Condition{"", WhenSyncDefault, WhenSyncAlways, WhenStored, WhenGets, WhenRandomReads}
+	if !slices.Contains(conditions, text.When) {
+		return Threshold{}, fmt.Errorf("when must be %s, %s, %s, %s or %s",
+			WhenSyncDefault, WhenSyncAlways, WhenStored, WhenGets, WhenRandomReads)
 	}
 	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
 	if text.Warn != "" {

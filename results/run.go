@@ -4,6 +4,7 @@
 package results
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -95,6 +96,15 @@ func (h Host) UsableCPUs() float64 {
 		return min(h.Limits.CPUs, float64(h.CPUs))
 	}
 	return float64(h.CPUs)
+}
+
+// UsableMemory returns the bytes of memory of the machine, or the limit of its container if that is lower. It is 0 if
+// both are unknown.
+func (h Host) UsableMemory() int64 {
+	if h.Limits != nil && h.Limits.Memory > 0 {
+		return min(h.Limits.Memory, cmp.Or(h.Memory, h.Limits.Memory))
+	}
+	return h.Memory
 }
 
 // TestCluster describes the three servers that a step ran.

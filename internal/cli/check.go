@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -24,7 +23,7 @@ type checkFlags struct {
 	thresholds                        []profiles.Threshold
 	only, skip, skipIfExists          []string
 	concurrency                       int
-	memoryLimit, maxFootprint         measure.Size
+	maxFootprint                      measure.Size
 	allowLive, precondition, failFast bool
 	baseline                          string
 	maxRegression                     *float64
@@ -84,14 +83,12 @@ func (f *checkFlags) addRunFlags(cmd *cobra.Command) {
 func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.failFast, "fail-fast", true,
 		"stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
-	addFlag(cmd, &f.memoryLimit, "memory-limit", byteSize,
-		"fail if a server uses more than `SIZE` during a catch-up (profiles with the catchup step)")
 	addFlag(cmd, &f.baseline, "baseline", nonEmpty,
 		"fail on a regression from this result `FILE`\n, which must have the same profile and workload")
 	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage,
 		"with --baseline, allow this `PCT` (default 20%)\n "+
 			"by which fsync p50 may rise, and write IOPS or throughput may fall")
-	markRare(cmd, "fail-fast", "memory-limit", "quiet", "server-version")
+	markRare(cmd, "fail-fast", "quiet", "server-version")
 }
 
 // defaultRegression is the default of --fail-on-regression.
@@ -144,10 +141,12 @@ func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, ofCluster b
 	}
 	req.Thresholds, req.Concurrency, req.Only, req.Skip = f.thresholds, f.concurrency, f.only, f.skip
 	req.FailFast, req.AllowLive, req.Precondition = f.failFast, f.allowLive, f.precondition
-	if f.memoryLimit > 0 {
-		t, err := profiles.ParseThreshold(fmt.Sprint(measure.CatchupMemory, " < ", f.memoryLimit))
-		if err != nil || !slices.Contains(req.Profile.Steps, "catchup") {
-			return req, usagef("--memory-limit: %w", cmp.Or(err, errNoCatchup))
+	server := req.Profile.Workload.Server
+	hasMemoryLimit := server.Memory > 0 && !server.MemoryAssumed && !ofCluster
+	if hasMemoryLimit && slices.Contains(req.Profile.Steps, "catchup") {
+		t, err := profiles.ParseThreshold(fmt.Sprint(measure.CatchupMemory, " < ", server.Memory))
+		if err != nil {
+			return req, usagef("--memory-limit: %w", err)
 		}
 		req.Thresholds = append(req.Thresholds, t)
 	}
@@ -157,8 +156,6 @@ func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, ofCluster b
 	}
 	return req, err
 }
-
-var errNoCatchup = errors.New("expected a --profile with the catchup step, such as incident-catchup")
 
 // checkCombination rejects flags that contradict each other or the target.
 func (f *checkFlags) checkCombination(cmd *cobra.Command, ofCluster bool) error {

@@ -33,9 +33,9 @@ const runGroup = "Run"
 var flagGroups = []flagGroup{
 	{"Workload", slices.Concat([]string{"profile"}, groupFlagNames(), []string{"workload-from"})},
 	{"Connection", loginFlagNames()},
-	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "io-semaphore", "nats-server"}},
+	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "io-semaphore", "memory-limit", "nats-server"}},
 	{runGroup, []string{"probe", "skip", "concurrency", "duration", "max-footprint"}},
-	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast", "memory-limit"}},
+	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast"}},
 	{"Output", []string{"output", "json", "histogram", "quiet", "verbose", "label", "help", helpAllFlag}},
 }
 

@@ -117,6 +117,7 @@ func (f *runFlags) request(cmd *cobra.Command, ofCluster bool) (req engine.Reque
 	if req.Dir, req.Notes = found.storeDir, found.notes; err != nil || ofCluster {
 		return req, err
 	}
+	engine.ResolveMemory(&req.Profile.Workload, req.Host)
 	note, err := engine.ResolveServer(&req.Profile.Workload.Server, runtime.NumCPU())
 	if note != "" {
 		req.Notes = append(req.Notes, "I/O semaphore: "+note)

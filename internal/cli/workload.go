@@ -124,6 +124,7 @@ type workloadFlags struct {
 	natsConfig, version, cipher string
 	sync                        *workload.SyncInterval
 	semaphore                   int
+	memory                      measure.Size
 
 	draft bool // the workload is for editing, so it may lack its rates
 }
@@ -167,6 +168,8 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	addFlag(cmd, &f.cipher, "cipher", cipherName, "encryption `CIPHER`: none (default), chacha or aes")
 	addFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
 		"max_concurrent_io `SIZE`, 4 to 8192 (default 4096)")
+	addFlag(cmd, &f.memory, "memory-limit", byteSize, "server memory `SIZE` (default: this machine's)"+
+		"\n, which caches blocks for gets and KV puts; a catch-up that needs more than a given size fails")
 	markRare(cmd, "creds")
 }
 
@@ -271,6 +274,7 @@ func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, c
 	}
 	s.SyncInterval = *cmp.Or(f.sync, &s.SyncInterval)
 	s.Cipher, s.Semaphore = cmp.Or(f.cipher, s.Cipher), cmp.Or(f.semaphore, s.Semaphore)
+	s.Memory = cmp.Or(f.memory, s.Memory)
 	return nil
 }
 

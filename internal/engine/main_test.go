@@ -169,7 +169,7 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 	round.Step = s.Name
 	for _, m := range s.Probe.Info().Metrics {
 		x, known := values[m]
-		if m.Is(measure.Share) {
+		if m.Is(measure.Derived) {
 			continue
 		}
 		if !known {

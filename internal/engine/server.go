@@ -9,6 +9,7 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
+	"storebench/results"
 	"storebench/results/measure"
 )
 
@@ -26,6 +27,14 @@ func ResolveServer(s *workload.Server, cpus int) (note string, err error) {
 		s.Semaphore, note, err = natsfs.DefaultSemaphoreSize(s.Version, cpus)
 	}
 	return note, err
+}
+
+// ResolveMemory gives the server of w the memory of the host, if it has none and its random reads depend on that.
+func ResolveMemory(w *workload.Workload, host results.Host) {
+	if w.Server.Memory == 0 && w.HasRandomReads() {
+		w.Server.Memory = measure.Size(host.UsableMemory())
+		w.Server.MemoryAssumed = true
+	}
 }
 
 // hasFixedSemaphore reports whether the binary of the test cluster lacks max_concurrent_io.

@@ -11,11 +11,13 @@ type Demand struct {
 	WriteIOPS float64 `json:"write_iops"`
 	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.
 	StateWrites float64 `json:"consumer_state_writes"`
-	// ReadIOPS and ReadThroughput are for cold blocks; see StreamGroup.ColdReadRate.
+	// ReadIOPS and ReadThroughput are for cold blocks; see StreamGroup.ColdReadRate and RandomReads.
 	ReadIOPS        float64 `json:"read_iops"`
 	WriteThroughput float64 `json:"write_throughput"`
 	ReadThroughput  float64 `json:"read_throughput"`
 	Fsyncs          float64 `json:"fsyncs"`
+	// RandomReads is the part of ReadThroughput that gets and KV puts cause.
+	RandomReads float64 `json:"random_read_throughput"`
 	// ElectionWrites is the operations with which all Raft groups vote once.
 	ElectionWrites float64 `json:"election_writes"`
 	// RestartReads and RestartWrites are the operations of one clean restart, and RestartBytes their size.
@@ -247,7 +249,8 @@ func (w Workload) Demand() Demand {
 	}
 	d.WriteIOPS = small + commits*commitWrites + io.data/RequestSize
 	d.WriteThroughput = io.data + small*blockSize + commits*commitBytes + io.newFiles*newFileBytes
-	d.ReadThroughput = Sum(w, StreamGroup.ColdReadRate)
+	d.RandomReads = w.RandomReadRate()
+	d.ReadThroughput = Sum(w, StreamGroup.ColdReadRate) + d.RandomReads
 	d.ReadIOPS = d.ReadThroughput / RequestSize
 	d.StartupReads = Sum(w, func(g StreamGroup) float64 { return g.WindowBytes(largeBlock) })
 	d.RecoveryReads = float64(w.StoreSize())

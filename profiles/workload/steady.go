@@ -138,8 +138,8 @@ func (g StreamGroup) ColdRate(c ConsumerGroup) float64 {
 	return c.ReplayRate / float64(min(c.Count, g.Count))
 }
 
-// ColdReadRate returns the bytes per second that g reads from the volume: the messages that its limits
-// delete, and those that its consumers read behind the page cache.
+// ColdReadRate returns the bytes per second that g reads from the volume in sequence: the messages that its
+// limits delete, and those that its consumers read behind the page cache.
 func (g StreamGroup) ColdReadRate() float64 {
 	rate := 0.0
 	if g.DeletesOldest() && !g.Small() {

@@ -138,6 +138,8 @@ func (g StreamGroup) conflict() string {
 		return fmt.Sprintf("gets need limits retention: with retention %s, acks remove the messages", g.Config.Retention)
 	case g.GetRate > 0 && g.Rate > 0 && g.keptRate() == 0:
 		return "gets need stored messages, but every message is erased"
+	case g.WorkingSet > 0 && g.GetRate == 0 && g.Config.Kind() != KindKV:
+		return "working_set applies only to gets and to KV buckets"
 	case workQueue && len(g.Consumers) > 1:
 		return "a work queue delivers each message to one consumer, so it has one consumer group"
 	}

@@ -84,9 +84,10 @@ type Server struct {
 	Cipher       string       `yaml:"cipher,omitempty" json:"cipher,omitempty"`
 	// Semaphore is max_concurrent_io. Before a run, 0 is replaced by the default of Version.
 	Semaphore int `yaml:"max_concurrent_io" json:"max_concurrent_io,omitempty"`
-	// Memory is the server's memory limit, which includes its page cache. Before a run, 0 is replaced by the
-	// memory of the machine or container.
-	Memory measure.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
+	// Memory is the server's memory limit, which includes its page cache. Before a run with random reads, 0 is
+	// replaced by the memory of the machine or container, and MemoryAssumed is set.
+	Memory        measure.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
+	MemoryAssumed bool         `yaml:"-" json:"memory_assumed,omitempty"`
 
 	// These follow from Version, and are set before a run. FsyncPerMessage reports that the server cannot
 	// batch the fsyncs of a replicated stream, and FixedSemaphore that it lacks max_concurrent_io.
@@ -236,6 +237,9 @@ func (w Workload) Scaled(factor float64) Workload {
 			c := &g.Consumers[j]
 			c.Count = count(c.Count)
 			c.Fanout, c.ReplayRate = min(c.Fanout, float64(c.Count)), c.ReplayRate*factor
+		}
+		if g.WorkingSet > 0 {
+			g.WorkingSet = max(g.Size, measure.Size(float64(g.WorkingSet)*factor))
 		}
 		if g.Stored > 0 {
 			g.Stored = max(g.Size, measure.Size(float64(g.Stored)*factor))

@@ -61,7 +61,7 @@ type Trial struct {
 	Problems []evaluate.Finding `json:"problems,omitempty"`
 	// Bottleneck is the first of them that warned or failed because of the volume, if any.
 	Bottleneck *evaluate.Finding `json:"-"`
-	// Shares are those of the volume that the load used, by measure.IOPSShare and measure.ThroughputShare.
+	// Shares are those of the volume that the load used, by measure.Share metric.
 	Shares map[measure.Metric]float64 `json:"shares,omitempty"`
 	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs, each as a
 	// fraction of where it fails.
@@ -128,7 +128,7 @@ func blocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 
 // dependsOnLoad reports whether a smaller or larger workload can change the finding.
 func dependsOnLoad(run *results.Run, f evaluate.Finding) bool {
-	return f.Metric().Is(measure.Share) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
+	return f.Metric().Is(measure.Derived) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
 }
 
 // OfTrial evaluates a trial as a check of its workload.
@@ -180,7 +180,7 @@ func cpuBound(f evaluate.Finding) bool {
 		return false
 	case c.Name == cause.CPU:
 		return true
-	case f.Metric().Unit() != measure.Seconds, c.Name != cause.Device && c.Name != cause.Unknown:
+	case f.Metric().Unit() != measure.Seconds, f.Metric().Is(measure.Derived), c.Name != cause.Device && c.Name != cause.Unknown:
 		return false
 	}
 	return c.Stats.CPUBusy > max(mostlyBusy, c.Stats.Busy) && !cause.SlowDevice(f.Missed)
@@ -189,11 +189,13 @@ func cpuBound(f evaluate.Finding) bool {
 // addShares sets Shares and Used. A share without a threshold is taken to fail at 100%.
 func (t *Trial) addShares(d evaluate.Demand) {
 	t.Shares = map[measure.Metric]float64{}
-	for _, metric := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare} {
-		share, bound := 0.0, 0.0
-		for _, u := range evaluate.Uses(&t.Run.Recording, d, metric) {
-			share += u.Demand / u.Capacity.Value
+	for _, metric := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare, measure.TotalThroughputShare} {
+		uses := evaluate.Uses(t.Run, d, metric)
+		if uses == nil {
+			continue
 		}
+		share := evaluate.TotalShare(uses)
+		var bound float64
 		for _, threshold := range t.Run.Thresholds {
 			if threshold.Metric == metric && threshold.Level == profiles.LevelFail {
 				bound = threshold.Value
@@ -201,6 +203,11 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		}
 		if measure.Finite(share) != nil {
 			t.Shares[metric], t.Used = share, max(t.Used, share/cmp.Or(bound, 1))
+		}
+	}
+	for _, h := range t.Resources {
+		if h.Resource == measure.TotalThroughputShare && h.Limit > 0 { // it grows faster than the load
+			t.Used = max(t.Used, 1/h.Limit)
 		}
 	}
 	if fsyncs := t.Run.Rounds.Readings(measure.Fsync).Merged(); fsyncs.Count() > 0 {

@@ -40,9 +40,14 @@ type Requirements struct {
 	FsyncLatency Requirement `json:"fsync_latency,omitzero"`
 	// Startup and CrashRecovery are the times to expect with IOPS and Throughput. The latter is zero if the size of
 	// the store is unknown.
-	Startup       StartupTime  `json:"startup"`
-	CrashRecovery StartupTime  `json:"crash_recovery,omitzero"`
-	VolumeTypes   []VolumeType `json:"volume_types"`
+	Startup       StartupTime `json:"startup"`
+	CrashRecovery StartupTime `json:"crash_recovery,omitzero"`
+	// Memory is the alternative to the throughput for random reads: the bytes with which a server has none. It is zero
+	// if there are none, or if the size of a working set is unknown.
+	Memory float64 `json:"memory_to_cache_bytes,omitempty"`
+	// Warmup is that to expect with Throughput. It is zero without gets and KV puts.
+	Warmup      workload.Warmup `json:"warmup,omitzero"`
+	VolumeTypes []VolumeType    `json:"volume_types"`
 }
 
 // StartupTime is the time of a start-up, and the part of it that a faster volume does not shorten.
@@ -83,7 +88,9 @@ const (
 	ForThroughput    Purpose = "throughput" // the operations that the required throughput takes
 	ForStartup       Purpose = "startup"
 	ForCrashRecovery Purpose = "crash_recovery"
-	ForBlockLoad     Purpose = "block_load" // of a cold block, for which publishes wait
+	ForBlockLoad     Purpose = "block_load"   // of a cold block, for which publishes wait
+	ForRandomReads   Purpose = "random_reads" // the steady load with those of gets and KV puts
+	ForWarmup        Purpose = "warmup"
 	ForStore         Purpose = "store"
 	ForReservation   Purpose = "reservation" // of max_bytes, where that exceeds the store
 )
@@ -146,13 +153,17 @@ func Require(w workload.Workload, thresholds []profiles.Threshold) Requirements 
 	if r.Startup = s.startup(r, measure.Startup, s.demand.StartupReads); s.demand.RecoveryReads > 0 {
 		r.CrashRecovery = s.startup(r, measure.CrashRecovery, max(s.demand.RecoveryReads, s.demand.StartupReads))
 	}
+	r.Memory = s.memory()
+	if w.HasRandomReads() {
+		r.Warmup = w.Warmup(workload.ReadCapacity{Volume: r.Throughput.Required - s.sequentialLoad()})
+	}
 
 	// The other purposes are short, so they may use burst credits.
 	need := volumetype.Need{FsyncLatency: r.FsyncLatency.Required}
-	need.Sustained.Writes = r.IOPS.of(ForSteadyLoad)
-	need.Sustained.Bytes = max(
-		r.Throughput.of(ForSteadyLoad), r.Throughput.of(ForStartup), r.Throughput.of(ForCrashRecovery))
-	reads := math.Floor(s.restartReadShare() * r.IOPS.of(ForRestart))
+	need.Sustained.Writes = r.IOPS.Of(ForSteadyLoad)
+	need.Sustained.Bytes = max(r.Throughput.Of(ForSteadyLoad), r.Throughput.Of(ForRandomReads),
+		r.Throughput.Of(ForStartup), r.Throughput.Of(ForCrashRecovery))
+	reads := math.Floor(s.restartReadShare() * r.IOPS.Of(ForRestart))
 	need.WorstMinute = volumetype.Load{Reads: reads, Writes: r.IOPS.Required - reads, Bytes: r.Throughput.Required}
 	for _, t := range volumetype.All() {
 		v := orderVolume(t, need, r)
@@ -185,8 +196,8 @@ func orderVolume(t volumetype.Type, need volumetype.Need, r Requirements) Volume
 	return v
 }
 
-// of returns what a purpose requires, or 0.
-func (r Requirement) of(purpose Purpose) float64 {
+// Of returns what a purpose requires, or 0.
+func (r Requirement) Of(purpose Purpose) float64 {
 	for _, n := range r.Needs {
 		if n.Purpose == purpose {
 			return n.Required
@@ -314,12 +325,47 @@ func (s sizing) restartReadShare() float64 {
 func (s sizing) throughput() Requirement {
 	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return largest(
-		s.share(load, measure.ThroughputShare),
+		s.share(s.sequentialLoad(), measure.ThroughputShare),
+		s.randomReads(load),
+		s.need(ForWarmup, 0, string(measure.WarmupWait), s.toWarmUpIn),
 		s.blockLoad(load, s.demand.BlockLoad),
 		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartBytes)),
 		s.need(ForStartup, 0, "startup", s.toStartIn(s.demand.StartupReads)),
 		s.need(ForCrashRecovery, 0, "crash_recovery", s.toStartIn(s.demand.RecoveryReads)),
 	)
+}
+
+// sequentialLoad returns the bytes per second that the workload writes and reads, without its random reads.
+func (s sizing) sequentialLoad() float64 {
+	return s.demand.WriteThroughput + s.demand.ReadThroughput - s.demand.RandomReads
+}
+
+// randomReads returns the need of a load in bytes per second that includes random reads, if there are any.
+func (s sizing) randomReads(load float64) Need {
+	if s.demand.RandomReads == 0 {
+		return Need{}
+	}
+	n := s.share(load, measure.TotalThroughputShare)
+	n.Purpose = ForRandomReads
+	return n
+}
+
+// toWarmUpIn returns the throughput with which no request waits for more than maxWait seconds during a warm-up.
+func (s sizing) toWarmUpIn(maxWait float64) float64 {
+	const slowest, fastest = 1, 1e15 // bytes per second
+	return s.sequentialLoad() + workload.Bisect(slowest, fastest, func(throughput float64) bool {
+		return s.workload.Warmup(workload.ReadCapacity{Volume: throughput}).MaxWait < maxWait
+	})
+}
+
+// memory returns Requirements.Memory, in whole GiB.
+func (s sizing) memory() float64 {
+	const gib = 1 << 30
+	bytes, known := s.workload.MemoryToCache()
+	if !known || s.demand.RandomReads == 0 {
+		return 0
+	}
+	return math.Ceil(Margin*bytes/gib) * gib
 }
 
 // recoverySpeed returns the bytes per second that the CPUs of a starting server process.

@@ -18,6 +18,8 @@ type Demand struct {
 	WriteThroughput float64 `json:"write_throughput"`
 	ReadThroughput  float64 `json:"read_throughput"`
 	Fsyncs          float64 `json:"fsyncs"`
+	// RandomReads is the part of ReadThroughput that gets and KV puts cause.
+	RandomReads float64 `json:"random_read_throughput,omitempty"`
 	// Source is the metric that WriteIOPS is: measure.DemandDeviceIOPS or measure.DemandProcessIOPS.
 	Source measure.Metric `json:"source"`
 	// Fraction is the share of the workload that ran, from which the rates were scaled up. If it is
@@ -39,6 +41,7 @@ func DemandOf(rec *results.Recording) *Demand {
 		WriteThroughput: median(measure.DemandWriteThroughput), ReadThroughput: median(measure.DemandReadThroughput),
 		Fsyncs: median(measure.DemandFsyncs), Fraction: cmp.Or(step.Fraction, 1), LimitedBy: step.LimitedBy,
 	}
+	d.RandomReads = median(measure.DemandRandomReads)
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
 	delivered, requested := CapacityOf(rec, measure.WriteIOPS).Value, median(measure.DemandProcessIOPS)
@@ -105,15 +108,36 @@ type Use struct {
 	Capacity Capacity `json:"capacity"`
 }
 
-// Uses returns the terms of a measure.Share metric, which is the sum of their demands over their capacities. A
-// volume is taken to serve reads and writes in turn, as one with a single limit for both does.
-func Uses(rec *results.Recording, d Demand, share measure.Metric) []Use {
-	if share == measure.IOPSShare {
-		return []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, measure.WriteIOPS)}}
+// Share returns the demand over the capacity.
+func (u Use) Share() float64 { return u.Demand / u.Capacity.Value }
+
+// TotalShare returns the sum of the shares. A volume is taken to serve reads and writes in turn, as one with a single
+// limit for both does.
+func TotalShare(uses []Use) (share float64) {
+	for _, u := range uses {
+		share += u.Share()
 	}
-	uses := []Use{{d.WriteThroughput, CapacityOf(rec, measure.WriteThroughput)}}
-	if d.ReadThroughput > 0 {
-		uses = append(uses, Use{d.ReadThroughput, CapacityOf(rec, measure.ReadThroughput)})
+	return share
+}
+
+// Uses returns the terms of a measure.Share metric, or nil if a capacity was not measured.
+func Uses(run *results.Run, d Demand, share measure.Metric) (uses []Use) {
+	rec := &run.Recording
+	switch share {
+	case measure.IOPSShare:
+		uses = []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, measure.WriteIOPS)}}
+	case measure.ThroughputShare:
+		uses = []Use{{d.WriteThroughput, CapacityOf(rec, measure.WriteThroughput)}}
+		if sequential := d.ReadThroughput - d.RandomReads; sequential > 0 {
+			uses = append(uses, Use{sequential, CapacityOf(rec, measure.ReadThroughput)})
+		}
+	case measure.TotalThroughputShare:
+		if reads := RandomReadsOf(run); reads != nil {
+			uses = reads.uses()
+		}
+	}
+	if slices.ContainsFunc(uses, func(u Use) bool { return len(u.Capacity.Readings) == 0 }) {
+		return nil
 	}
 	return uses
 }

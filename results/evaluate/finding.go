@@ -150,6 +150,11 @@ func (f Finding) AboutCapacity() bool {
 	return f.Threshold.Op.HigherIsBetter() || f.Metric().Is(measure.Share) || f.Metric() == measure.Backlog
 }
 
+// AboutClients reports whether f is about how long the publishes or gets of the workload step waited.
+func (f Finding) AboutClients() bool {
+	return slices.Contains([]measure.Metric{measure.Backlog, measure.BlockWrite, measure.Get}, f.Metric())
+}
+
 // IsIncident reports whether f is an incident of one of the kinds.
 func (f Finding) IsIncident(kinds ...results.IncidentKind) bool {
 	return f.Incident != nil && slices.Contains(kinds, f.Incident.Kind)

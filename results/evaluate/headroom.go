@@ -19,12 +19,13 @@ const FreeSpace measure.Metric = "space"
 var resources = []measure.Metric{
 	measure.IOPSShare, measure.ThroughputShare, measure.PublishRate, measure.BlockWrite,
 	measure.Election, measure.Restart, measure.Startup, measure.CrashRecovery,
+	measure.TotalThroughputShare, measure.WarmupWait,
 }
 
 // Headroom is the factor by which a whole workload can grow before one resource misses a threshold.
 type Headroom struct {
-	// Ratio is Measured / Required, or the inverse for a time or a share.
-	// Below 1 the verdict is WARN or FAIL.
+	// Ratio is Measured / Required, or the inverse for a time or a share. For random reads, it also allows for
+	// the smaller part of a larger store that is cached. Below 1 the verdict is WARN or FAIL.
 	Ratio    float64        `json:"ratio"`
 	Resource measure.Metric `json:"resource"`
 	Subject  string         `json:"subject,omitempty"` // the stream group with the least, if that differs
@@ -56,7 +57,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 		if resource == measure.BlockWrite && fellBehind {
 			continue // it is the time in a queue, which grows for as long as the run lasts
 		}
-		if h := headroom(resource, findings); measure.Finite(h.Ratio) != nil {
+		if h := headroom(run, resource, findings); measure.Finite(h.Ratio) != nil {
 			all, measured[resource] = append(all, h), true
 		}
 	}
@@ -91,7 +92,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 
 // headroom returns the headroom of one resource by its strictest threshold. The ratio is infinite if
 // no finding measured it.
-func headroom(resource measure.Metric, findings []Finding) Headroom {
+func headroom(run *results.Run, resource measure.Metric, findings []Finding) Headroom {
 	h := Headroom{Resource: resource, Ratio: math.Inf(1), Status: results.Pass}
 	for _, f := range findings {
 		if f.Metric() != resource || f.Value == nil || f.Threshold.Stat.Name == profiles.StatRate || measuresCPUs(f) {
@@ -102,7 +103,10 @@ func headroom(resource measure.Metric, findings []Finding) Headroom {
 			continue // one stall, which varies twofold between runs
 		}
 		ratio := t.Value / *f.Value
-		if t.Op.HigherIsBetter() {
+		switch {
+		case resource == measure.TotalThroughputShare, resource == measure.WarmupWait:
+			ratio = RandomReadsOf(run).growthUntil(t)
+		case t.Op.HigherIsBetter():
 			ratio = *f.Value / t.Value
 		}
 		if ratio < h.Ratio {

@@ -63,9 +63,9 @@ func isRate(t *profiles.Threshold) bool {
 }
 
 // worstRoundDecides reports whether a miss in one round is a miss of t: for a maximum, and for a
-// single value other than a rate or a share.
+// single value other than a rate or a derived one.
 func worstRoundDecides(t *profiles.Threshold) bool {
-	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t) && !t.Metric.Is(measure.Share)
+	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t) && !t.Metric.Is(measure.Derived)
 }
 
 // decide compares the measured value with the bound. It then withholds a pass that lacks evidence,
@@ -111,6 +111,8 @@ func (c *check) compare() {
 	switch {
 	case t.Metric.Is(measure.Share):
 		c.compareShare()
+	case t.Metric == measure.WarmupWait:
+		c.compareWarmup()
 	case skipped:
 		c.Outcome = Skipped
 	case len(c.Readings) == 0:
@@ -152,33 +154,45 @@ func (c *check) compareRate() {
 // compareShare compares the share of the volume's capacity that the workload uses. The readings of the finding are
 // those of the capacity with the largest part in it.
 func (c *check) compareShare() {
-	rec := &c.run.Recording
-	demand, share := DemandOf(rec), 0.0
-	if demand != nil {
-		c.Uses = Uses(rec, *demand, c.Metric())
+	if demand := DemandOf(&c.run.Recording); demand != nil {
+		c.Uses = Uses(c.run, *demand, c.Metric())
 	}
-	unmeasured := func(u Use) bool { return len(u.Capacity.Readings) == 0 }
+	if c.Uses == nil {
+		c.setMissing()
+		return
+	}
+	largest := slices.MaxFunc(c.Uses, func(a, b Use) int { return cmp.Compare(a.Share(), b.Share()) })
+	c.compareDerived(TotalShare(c.Uses), largest.Capacity.Readings)
+	c.qualify(largest.Capacity, c.Readings)
+}
+
+// compareWarmup compares the longest wait during a warm-up.
+func (c *check) compareWarmup() {
+	reads := RandomReadsOf(c.run)
+	if reads == nil {
+		c.setMissing()
+		return
+	}
+	c.compareDerived(reads.Warmup().MaxWait, c.run.Rounds.Readings(measure.BlockLoad))
+}
+
+// compareDerived compares the value of a measure.Derived metric, which rests on the given readings.
+func (c *check) compareDerived(x float64, readings measure.Readings) {
+	c.Readings = readings
+	c.values = slices.Repeat([]float64{x}, len(readings))
+	c.compareValue(x)
+}
+
+// setMissing sets the outcome of a measure.Derived metric that lacks its demand or its capacity.
+func (c *check) setMissing() {
 	switch {
-	case demand != nil && !slices.ContainsFunc(c.Uses, unmeasured):
-	case rec.StepOf(c.Metric()).Skipped, rec.StepOf(measure.Backlog).Skipped:
-		c.Outcome, c.Uses = Skipped, nil
-		return
-	case demand == nil:
+	case c.run.StepOf(c.Metric()).Skipped, c.run.StepOf(measure.Backlog).Skipped:
+		c.Outcome = Skipped
+	case DemandOf(&c.run.Recording) == nil:
 		c.Outcome, c.Reason = NotMeasured, NoDemand
-		return
 	default:
-		c.Outcome, c.Uses = NotMeasured, nil
-		return
+		c.Outcome = NotMeasured
 	}
-	part := func(u Use) float64 { return u.Demand / u.Capacity.Value }
-	for _, u := range c.Uses {
-		share += part(u)
-	}
-	largest := slices.MaxFunc(c.Uses, func(a, b Use) int { return cmp.Compare(part(a), part(b)) }).Capacity
-	c.Readings = largest.Readings
-	c.values = slices.Repeat([]float64{share}, len(c.Readings))
-	c.compareValue(share)
-	c.qualify(largest, c.Readings)
 }
 
 // qualify records what is uncertain about the capacity that was compared. missed are the readings behind a miss.
@@ -254,7 +268,7 @@ func (c *check) requireEvidence() {
 	switch {
 	case slices.ContainsFunc(c.Readings, func(r measure.Reading) bool { return !r.System.Cache.Cold() }):
 		c.Outcome, c.Reason = Inconclusive, WarmCache
-	case len(c.Readings) < rounds && !quietGroup && !c.Metric().Is(measure.Share):
+	case len(c.Readings) < rounds && !quietGroup && !c.Metric().Is(measure.Derived):
 		c.Outcome, c.Reason, c.Bound = Inconclusive, MissingRounds, float64(rounds)
 	case longestStall && c.run.HasIncident(results.Stalled):
 		c.Outcome, c.Reason = Inconclusive, Hung
@@ -290,6 +304,10 @@ func (c *check) findCause() cause.Cause {
 	if StartupOf(c.run, c.Metric()).CPUBound() && missed.Rounds().CPULost() < measure.CPUContentionHigh {
 		return cause.Cause{Name: cause.CPUSpeed}
 	}
+	streamCPUBound := c.AboutClients() && CachedLoadShare(c.run, c.Subject) >= cause.CPUSaturated
+	if streamCPUBound && missed.Rounds().CPULost() < measure.CPUContentionHigh {
+		return cause.Cause{Name: cause.CPUSpeed}
+	}
 	found := c.causeOf(missed)
 	if found.Name != cause.CPU || !worstRoundDecides(c.Threshold) {
 		return found
@@ -308,6 +326,7 @@ func (c *check) causeOf(readings measure.Readings) cause.Cause {
 	t, in := c.Threshold, causeCase(c.run, readings)
 	startup := StartupOf(c.run, c.Metric())
 	in.CPURuledOut = startup.Seconds > 0 && !startup.CPUBound()
+	in.CPURuledOut = in.CPURuledOut || waitsForBlocks(c.run, readings)
 	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity() || in.CPURuledOut
 	if t.BaseUnit() == measure.Seconds && !in.Shortfall {
 		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {

@@ -49,6 +49,15 @@ const (
 	ThroughputShare       Metric = "throughput_share"
 )
 
+// Gets and KV puts, each of which loads a whole block.
+const (
+	DemandRandomReads    Metric = "demand_random_reads"
+	TotalThroughputShare Metric = "total_throughput_share"
+	WarmupWait           Metric = "warmup_wait"
+	BlockLoad            Metric = "block_load_throughput"
+	BlockLoadCached      Metric = "block_load_throughput_cached"
+)
+
 // A server that starts with full streams. These are extrapolated from samples.
 const (
 	Startup             Metric = "startup"
@@ -137,8 +146,10 @@ const (
 	PerServer
 	// Memory marks the servers' memory use, which does not depend on the volume.
 	Memory
-	// Share marks the workload's demand over the volume's capacity. No round has it: evaluation derives it.
+	// Share marks the workload's demand over the volume's capacity.
 	Share
+	// Derived marks a metric that no round has: evaluation computes it from the demand and the capacity.
+	Derived
 	// Elapsed marks the duration of a whole event, such as a restart. Reports show it in seconds, and any
 	// other time in milliseconds.
 	Elapsed
@@ -172,10 +183,12 @@ var definitions = []Definition{
 	{VoteWrite, "vote write", Seconds, Histogram | Isolated, "durable write of a Raft term and vote"},
 
 	{Backlog, "workload backlog, sustained", Seconds, 0,
-		"age of the oldest message that is not stored or acknowledged, at its lowest in the last quarter of the round"},
-	{IOPSShare, "share of IOPS", Ratio, Share, "the workload's write and read IOPS over write_iops"},
-	{ThroughputShare, "share of throughput", Ratio, Share,
-		"the workload's writes over write_throughput, plus its reads over read_throughput"},
+		"age of the oldest message or get that is not done, at its lowest in the last quarter of the round"},
+	{IOPSShare, "share of IOPS", Ratio, Share | Derived, "the workload's write and read IOPS over write_iops"},
+	{ThroughputShare, "share of throughput", Ratio, Share | Derived,
+		"the workload's writes over write_throughput, plus its sequential reads over read_throughput"},
+	{TotalThroughputShare, "share of throughput with random reads", Ratio, Share | Derived,
+		"the same plus the random reads over read_throughput, or those of one stream over block_load_throughput if more"},
 	{WriteIOPS, "write IOPS", PerSecond, 0, "4 KiB direct writes at queue depth 32"},
 	{WriteThroughput, "write throughput", BytesPerSecond, 0,
 		"synced sequential writes in the second half of a round, since a cache may absorb the first"},
@@ -189,6 +202,8 @@ var definitions = []Definition{
 		"the same with full streams and no load: also reading their keys and their duplicate window"},
 	{CrashRecovery, "start-up after a crash", Seconds, Elapsed,
 		"also reading every block; needs the size of the store"},
+	{WarmupWait, "max wait during warm-up", Seconds, Derived | Elapsed,
+		"of a get or KV put, while an empty page cache fills after a reboot or a moved pod"},
 	{FullScan, "full scan of a stream", Seconds, Elapsed,
 		"reading all of the largest stream; needs the size of the store"},
 	{IOStall, "I/O stall", Seconds, Histogram | Elapsed,
@@ -240,8 +255,13 @@ var definitions = []Definition{
 	{DemandWriteThroughput, "demand: write throughput", BytesPerSecond, 0,
 		"what the stores wrote and did not delete before its writeback, and their journal commits"},
 	{DemandReadThroughput, "demand: read throughput", BytesPerSecond, 0,
-		"cold blocks that were read to delete old messages, or for consumers"},
+		"cold blocks that were read to delete old messages, for consumers, or for gets and KV puts"},
+	{DemandRandomReads, "demand: random reads", BytesPerSecond, 0, "the part of that for gets and KV puts"},
 	{DemandFsyncs, "demand: fsyncs", PerSecond, 0, "fsyncs and O_SYNC writes, from the operations that make them"},
+	{BlockLoad, "block loads of one stream", BytesPerSecond, 0,
+		"nats-server's store loading one cold block after another, as for gets and KV puts"},
+	{BlockLoadCached, "block loads of one stream, cached", BytesPerSecond, 0,
+		"the same from the page cache, which the CPUs set"},
 	{StartupCached, "clean start-up, cached", Seconds, Elapsed, "startup with a warm page cache, which the CPUs set"},
 	{CrashRecoveryCached, "start-up after a crash, cached", Seconds, Elapsed, "the same for crash_recovery"},
 

@@ -55,6 +55,7 @@ func (d *description) describeCause(run *results.Run) {
 		d.evidence, d.fix = partsEvidence(peak.Measurement), cmp.Or(partsFix(peak.Measurement), fixes[c.Name])
 	case evaluate.StartupOf(run, d.Metric()).Seconds > 0 && c.Name != cause.CPU:
 		d.describeStartupCause(run)
+	case d.describeRandomReadCause(run):
 	case c.Name == cause.ThinPool:
 		state := "the pool may be full, and its free space could not be read"
 		if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil {
@@ -115,7 +116,8 @@ func (d description) specificFix(run *results.Run) string {
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
 	case d.fsyncBound(run):
 		return fsyncFix
-	case d.Threshold.BaseUnit() == measure.BytesPerSecond, d.Metric() == measure.ThroughputShare:
+	case d.Threshold.BaseUnit() == measure.BytesPerSecond, d.Metric() == measure.ThroughputShare,
+		d.Metric() == measure.TotalThroughputShare:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
 			"or lower the message rate or size"
 	case d.Metric() == measure.WriteIOPS, d.Metric() == measure.IOPSShare:

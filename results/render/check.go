@@ -215,6 +215,13 @@ func (r Check) thresholdsPart() page.Part {
 	if rates := r.volumeRates(); rates != "" && len(p.Rows) > 0 {
 		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
 	}
+	if reads := evaluate.RandomReadsOf(r.Run); reads != nil {
+		if use := reads.Use(); use.Capacity.Metric == measure.BlockLoad {
+			footnotes = append(footnotes, "For random reads, one stream loads blocks at "+
+				formatValue(use.Capacity.Value, measure.BytesPerSecond)+".")
+		}
+		footnotes = append(footnotes, describeWarmup(reads.Warmup()))
+	}
 	if seconds := r.Run.Rounds.Readings(measure.FullScan).Median(); seconds > 0 {
 		stream := "the largest stream"
 		if unknownSizes(r.Run.Workload) != nil {
@@ -223,7 +230,7 @@ func (r Check) thresholdsPart() page.Part {
 		footnotes = append(footnotes, fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source "+
 			"can block its publishes for that long; if you add those, use smaller streams.", stream, formatLongTime(seconds)))
 	}
-	p.Rest = strings.Join(footnotes, " ")
+	p.Rest = strings.Join(unique(footnotes), " ")
 	return p
 }
 
@@ -257,9 +264,11 @@ func (r Check) space() (*evaluate.Headroom, evaluate.Outcome) {
 	return &r.Verdict.Resources[i], evaluate.Passed
 }
 
-// basis returns what sets a start-up time, or "" for any other finding.
+// basis returns what sets a start-up time, or what a share leaves out. It returns "" for any other finding.
 func (r Check) basis(f evaluate.Finding) string {
 	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
+	case f.Metric() == measure.ThroughputShare && r.Run.Workload.HasRandomReads():
+		return "no random reads"
 	case s.Seconds == 0:
 		return ""
 	case s.CPUBound():

@@ -28,6 +28,7 @@ func (r Check) header() (lines page.Lines) {
 	lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability))
 	lines = append(lines, workloadLines(run.Workload)...)
 	lines.Add("Server", server)
+	lines.Add("Memory", describeMemory(run.Workload))
 	lines.Add("Demand", describeDemand(r.Verdict.Demand, run.Workload))
 	return lines
 }
@@ -164,6 +165,9 @@ func describeGroup(g workload.StreamGroup) string {
 	}
 	if keys := g.EffectiveKeys(); keys > 0 {
 		parts = append(parts, measure.Plural(keys, "key"))
+	}
+	if g.GetRate > 0 {
+		parts = append(parts, formatCount(g.GetRate)+" gets/s")
 	}
 	if g.EraseRate > 0 {
 		parts = append(parts, formatCount(g.EraseRate)+" erases/s")

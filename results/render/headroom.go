@@ -16,6 +16,7 @@ var resourceNames = map[measure.Metric]string{
 	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.PublishRate: "synced publish rate",
 	measure.BlockWrite: "block write latency", measure.Election: "election time", measure.Restart: "restart time",
 	measure.Startup: "start-up time", measure.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
+	measure.TotalThroughputShare: "throughput with random reads", measure.WarmupWait: "warm-up wait",
 }
 
 // describeHeadroom returns a text such as "3× headroom: restart time is 1.67 s, and warnings start at 5 s".
@@ -29,6 +30,11 @@ func describeHeadroom(h *evaluate.Headroom) string {
 		misses = "failures"
 	}
 	switch {
+	case h.Resource == measure.TotalThroughputShare:
+		return fmt.Sprintf("%s: at that size and with the same memory, the workload uses %s of the throughput, and %s start",
+			lead, required, misses)
+	case h.Resource == measure.WarmupWait:
+		return fmt.Sprintf("%s: at that size, requests wait %s during a warm-up, and %s start", lead, required, misses)
 	case h.IsTime():
 		return fmt.Sprintf("%s: %s is %s, and %s start at %s", lead, resourceNames[h.Resource], measured, misses, required)
 	case h.Resource == evaluate.FreeSpace:

@@ -120,7 +120,7 @@ func assumptions(w workload.Workload) (notes []string) {
 			condition, formatCount(iops))
 		notes = slices.Insert(notes, 0, note)
 	}
-	return notes
+	return append(notes, randomReadNotes(w)...)
 }
 
 // notTested lists the risks that the run did not cover, such as power loss.
@@ -140,8 +140,12 @@ func (r Check) notTested() string {
 		}
 		items = append(items, item)
 	}
-	if r.ranWorkload() {
-		items = append(items, coldReadsNotTested(run.Workload)...)
+	if r.ranWorkload() && !hasOldReaders(run.Workload) {
+		items = append(items, "lagging or replaying consumers")
+	}
+	lacksGets := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && g.GetRate == 0 }
+	if r.ranWorkload() && slices.ContainsFunc(run.Workload.Streams, lacksGets) {
+		items = append(items, "KV gets (use --get-rate)")
 	}
 	items = append(items, startupNotTested(run)...)
 	if r.Verdict.Durability == system.DurabilityAssumed {
@@ -158,18 +162,6 @@ func (r Check) notTested() string {
 		items = append(items, "network")
 	}
 	return strings.Join(append(items, run.Workload.NotCovered()...), ", ") + "."
-}
-
-// coldReadsNotTested lists the reads of old messages that a run of w does not make.
-func coldReadsNotTested(w workload.Workload) (items []string) {
-	if !hasOldReaders(w) {
-		items = append(items, "lagging or replaying consumers")
-	}
-	isBucket := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV }
-	if slices.ContainsFunc(w.Streams, isBucket) {
-		items = append(items, "KV buckets beyond the page cache")
-	}
-	return items
 }
 
 // startupNotTested lists the start-up times that a run lacks.

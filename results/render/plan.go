@@ -154,7 +154,9 @@ func (r Plan) purchase() string {
 		return cpus + ", or allow a longer start-up"
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
-	case startup.Seconds > 0, m == measure.ThroughputShare:
+	case m == measure.TotalThroughputShare:
+		return "more server memory, or a volume with more throughput"
+	case startup.Seconds > 0, m == measure.WarmupWait, m == measure.ThroughputShare:
 		return "a volume with more throughput"
 	case m == measure.IOPSShare:
 		return "a volume with more IOPS"
@@ -172,6 +174,9 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 	parts := []string{measure.Plural(l.Streams, "stream"), measure.Plural(l.Consumers, "consumer")}
 	if len(w.Streams) == 1 && w.Streams[0].Config.Kind() == workload.KindKV {
 		parts = []string{measure.Plural(l.Streams, "bucket"), measure.Plural(l.Consumers, "watcher")}
+	}
+	if gets := w.Scaled(l.Factor).GetRate(); gets > 0 {
+		parts = append(parts, formatCount(gets)+" gets/s")
 	}
 	if l.Store > 0 && unknownSizes(w) == nil {
 		parts = append(parts, l.Store.Human()+" on disk")
@@ -202,6 +207,7 @@ var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#elect
 // trialColumnOf has the headers that differ from the name of their metric.
 var trialColumnOf = map[measure.Metric]string{
 	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.BlockWrite: "write",
+	measure.TotalThroughputShare: "throughput",
 }
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
@@ -210,8 +216,9 @@ func trialCells(t capacity.Trial) []string {
 	if t.Status == results.Inconclusive && t.MachineLimit != "" {
 		cells[0] = string(t.MachineLimit)
 	}
-	for _, m := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare} {
-		cells = append(cells, formatOptional(shareOf(t, m), measure.Ratio))
+	throughput := cmp.Or(shareOf(t, measure.TotalThroughputShare), shareOf(t, measure.ThroughputShare))
+	for _, share := range []*float64{shareOf(t, measure.IOPSShare), throughput} {
+		cells = append(cells, formatOptional(share, measure.Ratio))
 	}
 	for _, m := range []measure.Metric{measure.BlockWrite, measure.Election, measure.Restart} {
 		switch p := t.Run.Rounds.Readings(m).Percentiles(); {
@@ -291,7 +298,7 @@ func scarcest(trials []capacity.Trial, metrics ...measure.Metric) (closest *prof
 
 // scarcestShare returns the share of the volume that the trials came closest to using up.
 func scarcestShare(trials []capacity.Trial) measure.Metric {
-	if t := scarcest(trials, measure.IOPSShare, measure.ThroughputShare); t != nil {
+	if t := scarcest(trials, measure.IOPSShare, measure.ThroughputShare, measure.TotalThroughputShare); t != nil {
 		return t.Metric
 	}
 	return measure.IOPSShare

@@ -43,6 +43,15 @@ func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, notes
 		add("if a longer %s is acceptable, less throughput will do: allow it here and in check, "+
 			"as with --threshold '%s<2h'", purposeNames[by], by)
 	}
+	if r.Throughput.DecidedBy == capacity.ForWarmup {
+		add("if clients may wait after a reboot, or the page cache is filled before the server starts, less throughput "+
+			"will do: allow it here and in check, as with --threshold '%s<10m'", measure.WarmupWait)
+	}
+	if r.Demand.RandomReads > 0 {
+		add("random reads take %s, and none with %s", formatValue(r.Demand.RandomReads, measure.BytesPerSecond),
+			describeMemoryToCache(r.Memory))
+		add("each stream loads one block at a time, so it may not reach the throughput of a fast volume")
+	}
 	if names := w.NotCovered(); names != nil {
 		add("settings that the demand does not cover: %s", strings.Join(names, ", "))
 	}
@@ -70,12 +79,14 @@ var purposeNames = map[capacity.Purpose]string{
 	capacity.ForRestart: "restart", capacity.ForFsync: "one fsync", capacity.ForThroughput: "throughput",
 	capacity.ForStartup: "start-up", capacity.ForCrashRecovery: "crash recovery",
 	capacity.ForBlockLoad: "cold block reads", capacity.ForStore: "store", capacity.ForReservation: "max_bytes",
+	capacity.ForRandomReads: "random reads", capacity.ForWarmup: "warm-up",
 }
 
 // purposeBases explain the needs that no threshold decides.
 var purposeBases = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "no backlog", capacity.ForThroughput: "256 KiB per operation",
 	capacity.ForStore: "JetStream uses 75%, ext4 8%", capacity.ForReservation: "the server reserves it",
+	capacity.ForRandomReads: "no backlog",
 }
 
 // quantityUnit is the one unit in which the requirements show a quantity.
@@ -131,9 +142,13 @@ func (r Requirements) page(*chartSet) page.Page {
 	p := page.Page{Command: "plan"}
 	p.Lines.Add("REQUIRED", "On each server: "+page.JoinNames(headline)+"."+r.describeUnknownSize())
 	p.Lines.Add("Start-up", r.describeStartup())
+	if warmup := describeWarmup(r.Warmup); warmup != "" {
+		p.Lines.Add("Warm-up", warmup+" Requests wait for up to "+formatLongTime(r.Warmup.MaxWait)+".")
+	}
 	p.Lines = append(p.Lines, workloadLines(r.Workload)...)
 	server := r.Workload.Server
 	p.Lines.Add("Server", "sync_interval="+server.SyncInterval.String()+", cipher "+cmp.Or(server.Cipher, "none"))
+	p.Lines.Add("Memory", describeMemory(r.Workload))
 	p.Parts = slices.Concat([]page.Part{deciding, r.suitableTypesPart(), page.BulletList("Notes", r.Notes...)},
 		folded(others, rejectedTypesPart(r.VolumeTypes)))
 	return p

@@ -1,6 +1,8 @@
 package render
 
 import (
+	"slices"
+
 	"storebench/internal/page"
 	"storebench/results/measure"
 )
@@ -8,17 +10,20 @@ import (
 // workloadPart plots latency, backlog and I/O over the run of the workload. It is empty for a format
 // without charts, and for a soak test, which has a timeline instead.
 func (r Check) workloadPart(figures *chartSet) page.Part {
-	rounds := r.Run.Rounds.OfStep(r.Run.StepOf(measure.Backlog).Name)
+	rounds := r.Run.Rounds.Readings(measure.Backlog).Rounds()
 	if figures == nil || len(rounds) != 1 {
 		return page.Part{}
 	}
 	var lines []latencySeries
-	for _, write := range rounds.Readings(measure.BlockWrite) {
-		one := measure.Readings{write}
-		lines = append(lines, latencySeries{withDetail("block write", write.Subject), one, one.Merged()})
+	for _, op := range slices.Concat(rounds.Readings(measure.BlockWrite), rounds.Readings(measure.Get)) {
+		one := measure.Readings{op}
+		lines = append(lines, latencySeries{withDetail(op.Metric.Title(), op.Subject), one, one.Merged()})
 	}
 	latency := timeChart(rounds[0].Start, lines, rounds.Readings(measure.PeriodicSync))
 	latency.caption = "Max block write latency"
+	if r.Run.Workload.GetRate() > 0 {
+		latency.caption = "Max block write and get latency"
+	}
 	charts := []chart{latency}
 	for _, series := range []struct {
 		metric measure.Metric

@@ -60,6 +60,14 @@ func storeStop(fs unsafe.Pointer, delete, writeState bool) error
 //go:linkname storeNumMsgBlocks github.com/nats-io/nats-server/v2/server.(*fileStore).numMsgBlocks
 func storeNumMsgBlocks(fs unsafe.Pointer) int
 
+//nats:func (fs *fileStore) selectMsgBlock(seq uint64) *msgBlock
+//go:linkname storeSelectBlock github.com/nats-io/nats-server/v2/server.(*fileStore).selectMsgBlock
+func storeSelectBlock(fs unsafe.Pointer, seq uint64) unsafe.Pointer
+
+//nats:func (mb *msgBlock) clearCacheAndOffset()
+//go:linkname blockClearCache github.com/nats-io/nats-server/v2/server.(*msgBlock).clearCacheAndOffset
+func blockClearCache(mb unsafe.Pointer)
+
 //nats:func (mb *msgBlock) lastChecksum() []byte
 //go:linkname blockLastChecksum github.com/nats-io/nats-server/v2/server.(*msgBlock).lastChecksum
 func blockLastChecksum(mb unsafe.Pointer) []byte

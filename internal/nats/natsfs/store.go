@@ -49,6 +49,8 @@ type StoreConfig struct {
 	// LogBacked marks the store of a replicated stream. With SyncAlways, only its Raft log is synced
 	// on each write, and the store itself before each snapshot.
 	LogBacked bool
+	// DropSubjectIndex makes UnloadBlock drop the block's subject index too, as a server does after two minutes.
+	DropSubjectIndex bool
 
 	syncOnFlush bool // as for the staging store of an atomic batch
 }
@@ -112,6 +114,10 @@ func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
 	if c.Compression == CompressionS2 {
 		compression = server.S2Compression
 	}
+	var indexExpiry time.Duration
+	if c.DropSubjectIndex {
+		indexExpiry = time.Nanosecond
+	}
 	return server.FileStoreConfig{
 		StoreDir:     dir,
 		BlockSize:    c.BlockSize,
@@ -121,6 +127,8 @@ func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
 		AsyncFlush:   c.AsyncFlush && !c.SyncAlways,
 		Cipher:       storeCipher(c.Cipher),
 		Compression:  compression,
+
+		SubjectStateExpire: indexExpiry,
 	}
 }
 
@@ -185,6 +193,34 @@ func (s *Store) LoadMsg(seq uint64) ([]byte, error) {
 		return nil, fmt.Errorf("read message %d of stream %q: %w", seq, s.cfg.Name, err)
 	}
 	return (*storeMsg)(unsafe.Pointer(m)).msg, nil
+}
+
+// LoadLastMsg returns the payload of the last message of a subject, as a KV get does, or nil if there is none.
+func (s *Store) LoadLastMsg(subject string) ([]byte, error) {
+	m, err := s.ss.LoadLastMsg(subject, nil)
+	switch {
+	case err != nil && !errors.Is(err, server.ErrStoreMsgNotFound):
+		return nil, fmt.Errorf("read a key of stream %q: %w", s.cfg.Name, err)
+	case m == nil:
+		return nil, nil
+	}
+	return (*storeMsg)(unsafe.Pointer(m)).msg, nil
+}
+
+// UnloadBlock drops the buffer of the block that holds a message, so that its next use reads the file. It ignores the
+// last block, whose buffer may hold unwritten messages.
+func (s *Store) UnloadBlock(seq uint64) {
+	storeLock := s.layout.storeMutex(s.fs)
+	storeLock.RLock()
+	defer storeLock.RUnlock()
+	block := storeSelectBlock(s.fs, seq)
+	if block == nil || block == s.layout.lastBlock(s.fs) {
+		return
+	}
+	blockLock := s.layout.blockMutex(block)
+	blockLock.Lock()
+	defer blockLock.Unlock()
+	blockClearCache(block)
 }
 
 // RemoveMsg deletes a message, as an ack in a work queue does, and reports whether it existed. It

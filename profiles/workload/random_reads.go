@@ -1,0 +1,319 @@
+package workload
+
+// This file models random access to old messages. nats-server loads a whole block to get one message, or to
+// replace one value of a KV bucket (loadMsgsWithLock in filestore.go). The server's memory decides how many of
+// those blocks come from the volume.
+
+import (
+	"math"
+	"slices"
+
+	"storebench/results/measure"
+)
+
+// RandomReads describes the gets and KV puts of one stream group on one server. It is zero if there are none.
+type RandomReads struct {
+	// Gets and Overwrites are per second. An overwrite is a put that replaces a value.
+	Gets, Overwrites float64
+	// WorkingSet is the bytes of the messages that they choose from, uniformly.
+	WorkingSet float64
+	// BlockBytes is the size of the block that each of them needs.
+	BlockBytes float64
+	// MissRatio is the share of them that read BlockBytes from the volume once the page cache is warm, from 0 to 1.
+	MissRatio float64
+}
+
+// Rate returns the operations per second that need a block.
+func (r RandomReads) Rate() float64 { return r.Gets + r.Overwrites }
+
+// ColdThroughput returns the bytes per second that are read while nothing is cached.
+func (r RandomReads) ColdThroughput() float64 { return r.Rate() * r.BlockBytes }
+
+// Throughput returns the bytes per second that are read once the page cache is warm.
+func (r RandomReads) Throughput() float64 { return r.MissRatio * r.ColdThroughput() }
+
+// bufferExpiry is the seconds for which nats-server keeps an unused block in its heap (defaultCacheBufferExpiration
+// in filestore.go).
+const bufferExpiry = 10
+
+// CachedRatio returns the share of the operations that load their block from the page cache, which takes CPU time to
+// copy, decrypt and index it. The rest, apart from MissRatio, find it in the server's heap.
+func (r RandomReads) CachedRatio() float64 { return max(0, 1-r.MissRatio-r.touched(bufferExpiry)) }
+
+// touched returns the share of the working set that is used within a number of seconds.
+func (r RandomReads) touched(seconds float64) float64 {
+	if r.Rate() == 0 {
+		return 0
+	}
+	return -math.Expm1(-seconds * r.ColdThroughput() / r.WorkingSet)
+}
+
+// HasRandomReads reports whether g has gets, or puts that replace values.
+func (g StreamGroup) HasRandomReads() bool { return g.GetRate > 0 || g.overwriteRate() > 0 }
+
+// HasRandomReads reports whether any group has gets, or puts that replace values.
+func (w Workload) HasRandomReads() bool {
+	return slices.ContainsFunc(w.Streams, StreamGroup.HasRandomReads)
+}
+
+// ServerGetRate returns the gets per second that one server answers. Replicas share the direct gets of a stream,
+// and a verdict covers the failure of one of them.
+func (g StreamGroup) ServerGetRate() float64 { return g.GetRate / float64(max(1, g.Replicas-1)) }
+
+// overwriteRate returns the puts per second that replace a value. If another limit, such as a TTL, leaves only a
+// part of the keys in a bucket, the other puts replace nothing.
+func (g StreamGroup) overwriteRate() float64 {
+	if g.Config.Kind() != KindKV {
+		return 0
+	}
+	held, _ := g.LimitSize()
+	allValues := float64(g.EffectiveKeys()) * float64(g.Config.MaxMsgsPerSubject) * float64(g.RecordSize())
+	return g.Rate * min(1, float64(held)/allValues)
+}
+
+// WorkingSetSize returns the bytes that the gets and overwrites of g choose from. known is false if nothing
+// bounds them, and size is then larger than any memory.
+func (g StreamGroup) WorkingSetSize() (size measure.Size, known bool) {
+	size, known = g.FullSize()
+	if !known {
+		size = largestSize
+	}
+	if g.WorkingSet > 0 {
+		return min(size, g.WorkingSet), true
+	}
+	return size, known
+}
+
+// BlockSize returns the block size in bytes that the server chooses for the streams of g
+// (autoTuneFileStorageBlockSize in nats-server's stream.go, and dynBlkSize in filestore.go).
+func (s Server) BlockSize(g StreamGroup) int64 {
+	const smallest, encrypted, medium, large = 32_000, 2 << 20, 4 << 20, 8 << 20
+	const maxPayload = 1 << 20
+	limit := float64(g.Config.MaxBytes)
+	if limit == 0 {
+		limit = float64(g.Config.MaxMsgs) * maxPayload
+	}
+	switch {
+	case limit >= 4*large:
+		return large
+	case limit >= 4*smallest:
+		return medium
+	case limit > 0:
+		return smallest
+	case g.Config.MaxMsgsPerSubject > 0:
+		return medium
+	case s.Encrypted():
+		return encrypted
+	case g.Config.RemovesOnAck():
+		return medium
+	}
+	return large
+}
+
+// randomReads returns the RandomReads of g without their MissRatio.
+func (s Server) randomReads(g StreamGroup) RandomReads {
+	if !g.HasRandomReads() {
+		return RandomReads{}
+	}
+	block := s.BlockSize(g)
+	if size, known := g.FullSize(); known {
+		block = min(block, int64(size)/int64(g.Count))
+	}
+	block = max(1, block/g.RecordSize()) * g.RecordSize()
+	workingSet, _ := g.WorkingSetSize()
+	return RandomReads{
+		Gets:       g.ServerGetRate(),
+		Overwrites: g.overwriteRate(),
+		WorkingSet: max(float64(workingSet), float64(block)*float64(g.Count)),
+		BlockBytes: float64(block),
+	}
+}
+
+// Overwrites leave deleted values in the blocks of a bucket, and nats-server compacts a block whenever half of it
+// is deleted. In the long run the blocks thus take 2 ln 2 times the size of the values. Half of the values are then
+// in full-size blocks, a quarter in half-size blocks, and so on, so that the mean load is two thirds of a block.
+const agedSizeFactor, agedBlockFactor = 2 * math.Ln2, 2.0 / 3
+
+// aged returns r as it is after the values have been replaced several times.
+func (r RandomReads) aged() RandomReads {
+	if r.Overwrites > 0 {
+		r.WorkingSet *= agedSizeFactor
+		r.BlockBytes *= agedBlockFactor
+	}
+	return r
+}
+
+// RandomReads returns the random reads of each stream group. A bucket must work both when it has just been filled
+// and when it has aged, so its MissRatio is that of the state in which it reads more.
+func (w Workload) RandomReads() []RandomReads {
+	fresh := make([]RandomReads, len(w.Streams))
+	aged := make([]RandomReads, len(w.Streams))
+	for i, g := range w.Streams {
+		fresh[i] = w.Server.randomReads(g)
+		aged[i] = fresh[i].aged()
+	}
+	setMissRatios(fresh, w.PageCache())
+	setMissRatios(aged, w.PageCache())
+	for i := range fresh {
+		if aged[i].Throughput() > fresh[i].Throughput() {
+			fresh[i].MissRatio = aged[i].Throughput() / fresh[i].ColdThroughput()
+		}
+	}
+	return fresh
+}
+
+// RandomReadRate returns the bytes per second that gets and KV puts read from the volume with a warm page cache.
+func (w Workload) RandomReadRate() float64 { return total(w.RandomReads(), RandomReads.Throughput) }
+
+// total adds up a quantity over the random reads of all groups.
+func total(groups []RandomReads, of func(RandomReads) float64) (sum float64) {
+	for _, r := range groups {
+		sum += of(r)
+	}
+	return sum
+}
+
+// The range of the times that the model searches, in seconds.
+const shortestTime, longestTime = 1e-9, 1e15
+
+// setMissRatios sets the MissRatio of groups that share an LRU cache of a number of bytes. It uses Che's
+// approximation: the cache holds what was used within the time that it takes to fill. A small, busy bucket
+// therefore stays cached beside a large one, and a single group misses on the share of it that does not fit.
+func setMissRatios(groups []RandomReads, cache float64) {
+	overflows := func(seconds float64) bool {
+		return total(groups, func(r RandomReads) float64 { return r.WorkingSet * r.touched(seconds) }) > cache
+	}
+	if !overflows(longestTime) {
+		return
+	}
+	const negligible = 1e-9
+	fillTime := Bisect(shortestTime, longestTime, overflows)
+	for i, r := range groups {
+		missRatio := 1 - r.touched(fillTime)
+		if r.Rate() > 0 && missRatio > negligible {
+			groups[i].MissRatio = missRatio
+		}
+	}
+}
+
+// Bisect returns the lowest x between low and high from which holds is true, to six digits, or high if there is
+// none. Both bounds must be positive.
+func Bisect(low, high float64, holds func(x float64) bool) float64 {
+	const precision = 1e-6
+	for high > low*(1+precision) {
+		middle := math.Sqrt(low * high)
+		if holds(middle) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return high
+}
+
+// The memory that a server keeps from the page cache; docs/validation.md has the measurements.
+const (
+	// indexBytesPerKey is for the subject indexes of a stream and of its blocks, with the garbage collector's reserve.
+	indexBytesPerKey = 300
+	// Loaded blocks stay in the heap, mostly as copies of cached ones. At a memory limit, the copies take
+	// maxHeapShare of what the keys leave.
+	maxHeapShare = 0.5
+)
+
+// IndexMemory returns the bytes of memory that a server needs for the keys that the streams of g hold.
+func (g StreamGroup) IndexMemory() measure.Size {
+	keys := int64(g.EffectiveKeys())
+	if size, known := g.FullSize(); known {
+		keys = min(keys, int64(size)/g.RecordSize())
+	}
+	return measure.Size(keys * indexBytesPerKey)
+}
+
+// PageCache returns the bytes of the server's memory that can cache old blocks. It is infinite if that memory
+// is unknown.
+func (w Workload) PageCache() float64 {
+	if w.Server.Memory == 0 {
+		return math.Inf(1)
+	}
+	available := max(0, float64(w.Server.Memory-Sum(w, StreamGroup.IndexMemory)))
+	return available - min(maxHeapShare*available, w.blockHeap())
+}
+
+// blockHeap returns the bytes of heap that loaded blocks take if there is no memory limit.
+func (w Workload) blockHeap() float64 {
+	return Sum(w, func(g StreamGroup) float64 {
+		r := w.Server.randomReads(g)
+		return r.WorkingSet * r.touched(bufferExpiry)
+	})
+}
+
+// MemoryToCache returns the server memory in bytes with which no get or KV put reads from the volume. known is
+// false if the size of a working set is unknown.
+func (w Workload) MemoryToCache() (memory float64, known bool) {
+	var cache float64
+	for _, g := range w.Streams {
+		if _, known := g.WorkingSetSize(); !known && g.HasRandomReads() {
+			return 0, false
+		}
+		cache += w.Server.randomReads(g).aged().WorkingSet
+	}
+	available := min(cache/(1-maxHeapShare), cache+w.blockHeap())
+	return available + float64(Sum(w, StreamGroup.IndexMemory)), true
+}
+
+// ReadCapacity is the bytes per second at which a server can load cold blocks.
+type ReadCapacity struct {
+	// Volume is for all streams together.
+	Volume float64
+	// Stream is for one stream of each group, which loads one block at a time. If it is nil, only Volume applies.
+	Stream []float64
+}
+
+// Warmup is how a server fills an empty page cache under its workload, as after a reboot.
+type Warmup struct {
+	// Bytes is the size of the blocks that end up cached.
+	Bytes float64 `json:"bytes"`
+	// Seconds is the time until warmShare of them are cached.
+	Seconds float64 `json:"seconds"`
+	// MaxWait is the most seconds for which a request waits meanwhile.
+	MaxWait float64 `json:"max_wait_seconds"`
+}
+
+// warmShare is the share of its final content at which a cache counts as warm.
+const warmShare = 0.9
+
+// Warmup returns the warm-up of w, which must have random reads. Requests queue for as long as they ask for new
+// blocks faster than those can be loaded. It assumes that clients keep their rates and do not retry.
+func (w Workload) Warmup(capacity ReadCapacity) Warmup {
+	groups := w.RandomReads()
+	// load returns the bytes that the requests of a period bring into the cache, and the time to read them.
+	load := func(period float64) (bytes, seconds float64) {
+		for i, r := range groups {
+			groupBytes := r.WorkingSet * min(r.touched(period), 1-r.MissRatio)
+			bytes += groupBytes
+			if capacity.Stream != nil && groupBytes > 0 {
+				seconds = max(seconds, groupBytes/float64(w.Streams[i].Count)/capacity.Stream[i])
+			}
+		}
+		return bytes, max(seconds, bytes/capacity.Volume)
+	}
+
+	var warmup Warmup
+	var readTime float64
+	warmup.Bytes, readTime = load(longestTime)
+	requestTime := Bisect(shortestTime, longestTime, func(period float64) bool {
+		bytes, _ := load(period)
+		return bytes >= warmShare*warmup.Bytes
+	})
+	warmup.Seconds = max(requestTime, warmShare*readTime)
+
+	const firstPeriod, step = 1e-3, 1.05
+	for period := firstPeriod; period < min(readTime, longestTime); period *= step {
+		_, seconds := load(period)
+		warmup.MaxWait = max(warmup.MaxWait, seconds-period)
+	}
+	for _, r := range groups { // without a queue, a request still waits for its own block
+		warmup.MaxWait = max(warmup.MaxWait, r.BlockBytes/capacity.Volume)
+	}
+	return warmup
+}

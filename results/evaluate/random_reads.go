@@ -1,0 +1,122 @@
+package evaluate
+
+import (
+	"slices"
+
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// RandomReads compares the gets and KV puts of a workload with the rate at which a volume loads blocks.
+type RandomReads struct {
+	workload workload.Workload
+	// others are the terms of measure.ThroughputShare: the writes and the sequential reads.
+	others []Use
+	// volume is the read throughput, and streams has that of one stream for each group.
+	volume  Capacity
+	streams []Capacity
+}
+
+// RandomReadsOf returns the random reads of a run, or nil if it has none or lacks a measurement.
+func RandomReadsOf(run *results.Run) *RandomReads {
+	rec, w := &run.Recording, run.Workload
+	demand := DemandOf(rec)
+	if demand == nil || !w.HasRandomReads() {
+		return nil
+	}
+	r := &RandomReads{
+		workload: w,
+		others:   Uses(run, *demand, measure.ThroughputShare),
+		volume:   CapacityOf(rec, measure.ReadThroughput),
+	}
+	if r.others == nil || r.volume.Value <= 0 {
+		return nil
+	}
+	for i, g := range w.Streams {
+		readings := rec.Rounds.Readings(measure.BlockLoad).Of(w.Subject(i))
+		stream := Capacity{Metric: measure.BlockLoad, Value: readings.Median(), Readings: readings}
+		if g.HasRandomReads() && stream.Value <= 0 {
+			return nil
+		}
+		r.streams = append(r.streams, stream)
+	}
+	return r
+}
+
+// Use returns the scarcer of two: the random reads of all streams with the read throughput of the volume, and those
+// of the busiest stream with what it can load, one block at a time.
+func (r RandomReads) Use() Use {
+	scarcest := Use{r.workload.RandomReadRate(), r.volume}
+	for i, reads := range r.workload.RandomReads() {
+		stream := Use{reads.Throughput() / float64(r.workload.Streams[i].Count), r.streams[i]}
+		if stream.Demand > 0 && stream.Share() > scarcest.Share() {
+			scarcest = stream
+		}
+	}
+	return scarcest
+}
+
+// Warmup returns how the page cache fills after a reboot, with the throughput that the other I/O leaves.
+func (r RandomReads) Warmup() workload.Warmup {
+	const minSpare = 0.1 // reads still get a part of a saturated volume
+	spare := max(minSpare, 1-TotalShare(r.others))
+	capacity := workload.ReadCapacity{Volume: spare * r.volume.Value}
+	for _, stream := range r.streams {
+		capacity.Stream = append(capacity.Stream, spare*stream.Value)
+	}
+	return r.workload.Warmup(capacity)
+}
+
+// uses returns the terms of measure.TotalThroughputShare.
+func (r RandomReads) uses() []Use { return append(slices.Clone(r.others), r.Use()) }
+
+// scaled returns r for a multiple of the workload, on the same volume and with the same memory.
+func (r RandomReads) scaled(factor float64) RandomReads {
+	r.workload = r.workload.Scaled(factor)
+	r.others = slices.Clone(r.others)
+	for i := range r.others {
+		r.others[i].Demand *= factor
+	}
+	return r
+}
+
+// growthUntil returns the multiple of the workload at which it misses a threshold on measure.TotalThroughputShare or
+// measure.WarmupWait. Neither is proportional to the workload, since less of a larger store is cached.
+func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
+	const minFactor, maxFactor = 1e-6, 1e6
+	misses := func(factor float64) bool {
+		if t.Metric == measure.WarmupWait {
+			return !t.Passes(r.scaled(factor).Warmup().MaxWait)
+		}
+		return !t.Passes(TotalShare(r.scaled(factor).uses()))
+	}
+	if misses(1) {
+		return workload.Bisect(minFactor, 1, misses)
+	}
+	return workload.Bisect(1, maxFactor, misses)
+}
+
+// CachedLoadShare returns the share of its time that the busiest stream of a subject needs for the blocks that it
+// loads from the page cache. That is CPU time, which no volume shortens.
+func CachedLoadShare(run *results.Run, subject string) (share float64) {
+	w := run.Workload
+	for i, reads := range w.RandomReads() {
+		throughput := run.Rounds.Readings(measure.BlockLoadCached).Of(subject).Median()
+		if w.Subject(i) == subject && throughput > 0 {
+			share = reads.CachedRatio() * reads.ColdThroughput() / float64(w.Streams[i].Count) / throughput
+		}
+	}
+	return share
+}
+
+// waitsForBlocks reports whether readings are of block loads that spent most of their time on the volume. Loads from
+// the page cache had the same CPUs, so contention for those does not explain them.
+func waitsForBlocks(run *results.Run, readings measure.Readings) bool {
+	if len(readings) == 0 || readings[0].Metric != measure.BlockLoad {
+		return false
+	}
+	cached := run.Rounds.Readings(measure.BlockLoadCached).Of(readings[0].Subject)
+	return readings.Of(readings[0].Subject).Median() < cached.Median()/2
+}

@@ -1,0 +1,172 @@
+package render
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/cause"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+)
+
+// describeMemory states the server's memory, the assumed access pattern, and the misses that follow from them. It
+// returns "" for a workload without random reads, to which they do not matter.
+func describeMemory(w workload.Workload) string {
+	if !w.HasRandomReads() {
+		return ""
+	}
+	memory := formatBytes(int64(w.Server.Memory)) + " per server"
+	switch {
+	case w.Server.Memory == 0:
+		memory = "unknown, and assumed to be enough (set --memory-limit)"
+	case w.Server.MemoryAssumed:
+		memory += ", as in this machine or container (set --memory-limit)"
+	}
+	clauses := []string{memory}
+	for i, reads := range w.RandomReads() {
+		if reads.Rate() > 0 {
+			clauses = append(clauses, strings.TrimPrefix(w.Subject(i)+": ", ": ")+describeMisses(w.Streams[i], reads))
+		}
+	}
+	return strings.Join(clauses, "; ")
+}
+
+// describeMisses returns a text such as "with uniform access to 1.5 GiB, 60% of the puts read a block of 4 MiB".
+func describeMisses(g workload.StreamGroup, reads workload.RandomReads) string {
+	size, known := g.WorkingSetSize()
+	set := formatBytes(int64(size))
+	switch {
+	case !known:
+		set = "streams of unknown size (set --stored)"
+	case size == g.WorkingSet:
+		set = "a working set of " + set
+	}
+	if reads.MissRatio == 0 {
+		return fmt.Sprintf("with uniform access to %s, all blocks stay cached", set)
+	}
+	operations := "gets and overwrites"
+	switch {
+	case reads.Gets == 0:
+		operations = "overwrites"
+	case reads.Overwrites == 0:
+		operations = "gets"
+	}
+	return fmt.Sprintf("with uniform access to %s, %.0f%% of the %s read a block of %s",
+		set, math.Ceil(100*reads.MissRatio), operations, formatBytes(int64(reads.BlockBytes)))
+}
+
+// randomReadNotes returns what the model of random reads assumes besides describeMemory.
+func randomReadNotes(w workload.Workload) (notes []string) {
+	for i, g := range w.Streams {
+		if g.ServerGetRate() < g.GetRate {
+			notes = append(notes, fmt.Sprintf("%sthis server answers %s of the %s gets/s, as it does while one replica is down",
+				strings.TrimPrefix(w.Subject(i)+": ", ": "), measure.Number(g.ServerGetRate()), measure.Number(g.GetRate)))
+		}
+	}
+	if w.PageCache() == 0 {
+		index := workload.Sum(w, workload.StreamGroup.IndexMemory)
+		notes = append(notes, fmt.Sprintf("the index of the keys alone needs about %s of memory, "+
+			"so a server with %s may run out of it, whatever its volume", index.Human(), w.Server.Memory.Human()))
+	}
+	return notes
+}
+
+// describeWarmup returns a sentence on the warm-up after a reboot, or "" if nothing can be cached.
+func describeWarmup(warmup workload.Warmup) string {
+	if warmup.Bytes < 1 {
+		return ""
+	}
+	return fmt.Sprintf("After a reboot or a moved pod, the warm-up reads %s and takes about %s.",
+		formatBytes(int64(warmup.Bytes)), formatLongTime(measure.RoundSignificant(max(1, warmup.Seconds), 2)))
+}
+
+// describeRandomReadCause is describeCause for a miss that block loads explain. It reports whether they do.
+func (d *description) describeRandomReadCause(run *results.Run) bool {
+	reads := evaluate.RandomReadsOf(run)
+	switch {
+	case d.Cause.Name == cause.CPUSpeed && d.AboutClients():
+		d.evidence = []string{fmt.Sprintf("a stream needs %.0f%% of one CPU to load cached blocks for gets and KV puts",
+			100*evaluate.CachedLoadShare(run, d.Subject))}
+		d.fix = "spread the data over more streams or buckets, or use faster CPUs (a faster volume is not enough)"
+	case reads == nil, d.Cause.Name == cause.CPU:
+		return false
+	case d.Metric() == measure.WarmupWait:
+		d.describeColdCache(run, reads.Warmup())
+	case d.AboutClients() || d.Metric().Is(measure.Share):
+		return d.describeCacheMisses(run, reads.Use())
+	default:
+		return false
+	}
+	return true
+}
+
+// describeColdCache describes the cause and the fixes of a long wait during the warm-up.
+func (d *description) describeColdCache(run *results.Run, warmup workload.Warmup) {
+	var demand float64
+	for _, reads := range run.Workload.RandomReads() {
+		demand += reads.ColdThroughput()
+	}
+	d.cause = "cold page cache"
+	d.evidence = []string{fmt.Sprintf("gets and KV puts ask for up to %s until %s is cached",
+		formatValue(demand, measure.BytesPerSecond), formatBytes(int64(warmup.Bytes)))}
+	d.fix = "read the store's files into the page cache before the server starts"
+	required := capacity.Require(run.Workload, []profiles.Threshold{*d.Threshold}).Throughput.Of(capacity.ForWarmup)
+	if required > evaluate.CapacityOf(&run.Recording, measure.ReadThroughput).Value {
+		d.fix += ", or use a volume with " + formatValue(required, measure.BytesPerSecond)
+	} else {
+		d.fix += ", or spread the data over more streams or buckets"
+	}
+	d.fix += " (more memory does not help)"
+}
+
+// describeCacheMisses describes the cause and both fixes if random reads take most of what is short: the resource of a
+// share, or else the throughput. It reports whether they do.
+func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) bool {
+	w, demand := run.Workload, evaluate.DemandOf(&run.Recording)
+	part := use.Share()
+	switch d.Metric() {
+	case measure.ThroughputShare:
+		return false
+	case measure.IOPSShare:
+		part = demand.RandomReads / workload.RequestSize / (demand.ReadIOPS + demand.WriteIOPS)
+	case measure.TotalThroughputShare:
+		part /= evaluate.TotalShare(d.Uses)
+	}
+	if part < 0.5 {
+		return false
+	}
+
+	required := capacity.Require(w, slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
+		return !t.Metric.Is(measure.Share)
+	}))
+	d.cause = "random reads"
+	faster := fmt.Sprintf("use a volume with %s and %s IOPS",
+		formatValue(required.Throughput.Required, measure.BytesPerSecond), formatCount(required.IOPS.Required))
+	evidence := "gets and KV puts need %s of cold blocks, and the volume reads %s"
+	if use.Capacity.Metric == measure.BlockLoad {
+		evidence = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
+		// With so much of the volume unused, its latency or the CPUs limit the stream.
+		if use.Capacity.Value < evaluate.CapacityOf(&run.Recording, measure.ReadThroughput).Value/2 {
+			faster = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
+				math.Ceil(2*use.Share()), formatValue(required.Throughput.Required, measure.BytesPerSecond))
+		}
+	}
+	d.evidence = []string{fmt.Sprintf(evidence,
+		formatValue(use.Demand, measure.BytesPerSecond), formatValue(use.Capacity.Value, measure.BytesPerSecond))}
+	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + faster
+	return true
+}
+
+// describeMemoryToCache formats capacity.Requirements.Memory.
+func describeMemoryToCache(bytes float64) string {
+	if bytes == 0 {
+		return "enough memory to cache its streams (--stored gives their size)"
+	}
+	return formatBytes(int64(bytes)) + " of memory"
+}
