@@ -145,7 +145,7 @@ func (s *blockSample) append(g *replayGroup, count int64) error {
 		if s.rebuildsIndex {
 			subject = fmt.Sprintf("%0*d", subjectLength, n)
 		}
-		if _, err := s.store.StoreMsg(subject, nil, g.payload.message(n)); err != nil {
+		if _, err := g.payload.storeMsg(s.store, subject); err != nil {
 			return err
 		}
 	}

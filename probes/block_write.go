@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"storebench/internal/load"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
@@ -38,13 +37,12 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 		return nil, err
 	}
 	sampler, waits, start := env.StartSampler(), s.waitsAfter(env.Warmup), time.Now().Add(env.Warmup)
-	outcomes, runErr := runLoads(p.Streams, func(i int) (load.Outcome, error) {
-		return load.Run(ctx, env.closedLoop(1), s.writer(i))
+	all, runErr := env.timeCalls(ctx, p.Streams, func(i int) (time.Duration, error) {
+		return s.payloads.timeStoreMsg(s.stores[i], s.subjects[i])
 	})
 	stats := sampler.Stop()
 	stats.Semaphore = waits()
 
-	all := mergeOutcomes(outcomes)
 	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(measure.BlockWrite, all.Response))
 	round.Warnings = s.warnings()
 	return measure.Rounds{round}, joinErrors(runErr, outcomeError(all), s.close(ctx))

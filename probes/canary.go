@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
@@ -327,7 +328,7 @@ func WriteDurably(name string, size int64) (fsync time.Duration, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("canary: %w", err)
 	}
-	_, err = f.Write(make([]byte, size))
+	_, err = f.Write(randdata.New(int(size)))
 	written := time.Now()
 	err = errors.Join(err, volume.SyncData(f))
 	fsync = time.Since(written)

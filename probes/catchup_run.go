@@ -53,7 +53,8 @@ func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
 	timeout := c.fillTimeout()
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v; lower --stored", timeout))
 	defer cancel()
-	const maxPending = 4096
+	const maxPendingMessages, maxPendingBytes = 4096, 16 << 20 // each pending message holds its payload
+	maxPending := min(maxPendingMessages, max(2, maxPendingBytes/int(c.stream.Group.Size)))
 	js, err := jetstream.New(c.js.Conn(), jetstream.WithPublishAsyncMaxPending(maxPending))
 	if err != nil {
 		return err

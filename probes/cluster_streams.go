@@ -36,7 +36,7 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) 
 	if err != nil {
 		return measure.Round{}, err
 	}
-	rc.js, rc.publisher = js, jsload.NewPublisher(rc.layout, newPayload, js)
+	rc.js, rc.publisher = js, jsload.NewPublisher(rc.layout, js)
 	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
 	err = withRequestTimeout(ctx, rc.createStreams)
 	if err == nil && rc.leader == target {

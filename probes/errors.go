@@ -39,6 +39,32 @@ func (env *Env) closedLoop(workers int) load.Config {
 	return load.Config{Workers: workers, Duration: env.Duration, Warmup: env.Warmup, Grace: grace}
 }
 
+// timeCalls runs a closed loop of an operation that returns its own latency, which excludes its preparation.
+// The outcome's Response has those latencies, and the operations that failed or did not finish.
+func (env *Env) timeCalls(
+	ctx context.Context, workers int, op func(worker int) (time.Duration, error),
+) (load.Outcome, error) {
+	calls := measure.NewRecorder(workers, env.Duration)
+	latencies := make([]time.Duration, workers)
+	config := env.closedLoop(workers)
+	config.Observe = func(worker int, _, end time.Duration) { calls.Shard(worker).Record(end, latencies[worker]) }
+	out, err := load.Run(ctx, config, func(worker int, _ int64) (err error) {
+		latencies[worker], err = op(worker)
+		return err
+	})
+	out.Response = withLost(calls.Distribution(), out)
+	return out, err
+}
+
+// withLost adds the failed and unfinished operations of a load to d, which times a part of each operation.
+func withLost(d *measure.Distribution, out load.Outcome) *measure.Distribution {
+	d.AddLost(out.Response)
+	if out.Unfinished > 0 {
+		d.Stalls = out.Response.Stalls
+	}
+	return d
+}
+
 // mergeOutcomes combines the outcomes of concurrent loads.
 func mergeOutcomes(outcomes []load.Outcome) load.Outcome {
 	all := load.Outcome{Response: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}

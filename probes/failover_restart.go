@@ -112,7 +112,7 @@ func (n *restartNode) build(ctx context.Context) error {
 	if err := n.eachGroup(ctx, groupCreateConcurrency, n.server.CreateGroup); err != nil {
 		return err
 	}
-	if err := n.fill(ctx, stores, newPayload(int(n.Size))); err != nil {
+	if err := n.fill(ctx, stores); err != nil {
 		return err
 	}
 	return n.close(ctx)
@@ -151,13 +151,14 @@ func (s restartSpec) streamConfig(i int) natsfs.StreamConfig {
 }
 
 // fill stores the messages of each stream.
-func (n *restartNode) fill(ctx context.Context, stores []*natsfs.Store, message []byte) error {
+func (n *restartNode) fill(ctx context.Context, stores []*natsfs.Store) error {
+	payloads := newPayloadPool(n.Size)
 	for i, store := range stores {
 		for range max(2, int64(n.stored)/n.recordSize()) {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if _, err := store.StoreMsg(streamSubject(i), nil, message); err != nil {
+			if _, err := payloads.storeMsg(store, streamSubject(i)); err != nil {
 				return fmt.Errorf("fill stream %d: %w", i, err)
 			}
 		}

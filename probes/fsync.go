@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
@@ -101,7 +102,7 @@ func (w *fsyncWriter) sustainedRate(elapsed time.Duration) float64 {
 func (p syncedFiles) run(
 	ctx context.Context, env *Env, metric measure.Metric,
 ) (_ measure.Rounds, _ []*fsyncWriter, err error) {
-	data, syncs := newPayload(int(p.Size)), measure.NewRecorder(p.Concurrency, env.Duration)
+	data, syncs := randdata.New(int(p.Size)), measure.NewRecorder(p.Concurrency, env.Duration)
 	writers := make([]*fsyncWriter, p.Concurrency)
 	for i := range writers {
 		name := filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i))

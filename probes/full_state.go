@@ -112,7 +112,7 @@ func prefillSubjects(ctx context.Context, s *streams, subjects int) error {
 			if s.subjects[i] = ""; subjects > 0 {
 				s.subjects[i] = fmt.Sprintf("%s.%d", streamSubject(i), n)
 			}
-			if _, err := store.StoreMsg(s.subjects[i], nil, s.payload); err != nil || ctx.Err() != nil {
+			if _, err := s.payloads.storeMsg(store, s.subjects[i]); err != nil || ctx.Err() != nil {
 				return fmt.Errorf("fill stream %d: %w", i, cmp.Or(err, context.Cause(ctx)))
 			}
 		}
@@ -186,12 +186,12 @@ func (p *WriteFullStateStall) runDuringSyncs(ctx context.Context, env *Env, s *s
 // dirty gives a stream dirtyBytes to sync, and at least one message. It writes the state file, which
 // the sync also covers.
 func (p *WriteFullStateStall) dirty(s *streams, stream int) error {
-	store, messages := s.writer(stream), max(1, dirtyBytes/int64(p.Size))
+	messages := max(1, dirtyBytes/int64(p.Size))
 	if p.Server.SyncAlways() {
 		messages = 1
 	}
-	for n := range messages {
-		if err := store(0, n); err != nil {
+	for range messages {
+		if _, err := s.payloads.storeMsg(s.stores[stream], s.subjects[stream]); err != nil {
 			return err
 		}
 	}
@@ -293,26 +293,19 @@ func (w *stateWriter) measurements(elapsed time.Duration) []measure.Measurement 
 // runAlone writes states back to back, with one caller per stream. Each marks the state dirty
 // first, because a clean state is not written.
 func runAlone(ctx context.Context, env *Env, s *streams) (measure.Rounds, error) {
-	calls := measure.NewRecorder(len(s.stores), env.Duration)
-	latencies := make([]time.Duration, len(s.stores))
-	config := env.closedLoop(len(s.stores))
-	config.Observe = func(stream int, _, end time.Duration) { calls.Shard(stream).Record(end, latencies[stream]) }
 	sampler, waits, start := env.StartSampler(), s.waitsAfter(env.Warmup), time.Now().Add(env.Warmup)
-	out, runErr := load.Run(ctx, config, func(stream int, _ int64) error {
+	out, runErr := env.timeCalls(ctx, len(s.stores), func(stream int) (time.Duration, error) {
 		s.stores[stream].MarkDirty()
 		begin := time.Now()
 		err := s.stores[stream].WriteFullState()
-		latencies[stream] = time.Since(begin)
-		return err
+		return time.Since(begin), err
 	})
 	stats := sampler.Stop()
 	stats.Semaphore = waits()
 
-	d := calls.Distribution()
-	d.AddLost(out.Response)
-	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(measure.WriteFullState, d))
+	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(measure.WriteFullState, out.Response))
 	outErr := outcomeError(out)
-	if d.Count() > 0 && !errors.Is(outErr, ErrAborted) {
+	if out.Response.Count() > 0 && !errors.Is(outErr, ErrAborted) {
 		round.Add(stateSize(s))
 	}
 	return measure.Rounds{round}, joinErrors(runErr, outErr)

@@ -84,7 +84,7 @@ func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 // createStores fills Concurrency stores, reopens them into s.stores, and syncs the file system.
 func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
 	const messageSize = 32 << 10
-	message, key := newPayload(messageSize), natsfs.NewKey()
+	key := natsfs.NewKey()
 	config := func(i int) (dir string, cfg natsfs.StoreConfig) {
 		return filepath.Join(env.Dir, "stores", streamName(i)), natsfs.StoreConfig{
 			Name: streamName(i), BlockSize: ChecksumBlockSize, Cipher: natsfs.Cipher(p.Server.Cipher), Key: key,
@@ -92,7 +92,7 @@ func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) e
 	}
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
-		if err := fillStore(ctx, s.server, dir, cfg, ChecksumBlockSize, message); err != nil {
+		if err := fillStore(ctx, s.server, dir, cfg, ChecksumBlockSize, messageSize); err != nil {
 			return fmt.Errorf("create store %d: %w", i, err)
 		}
 	}

@@ -18,6 +18,8 @@ const (
 	minPairs = 201
 )
 
+var harnessPayload = make([]byte, 1<<10)
+
 // BenchmarkHarnessCost measures the overhead of the load generator per operation. It stores 1 KiB
 // messages on tmpfs, alternating between a bare loop and load.Run so that both see the same machine
 // load. It reports both medians and the median difference, which should be at most 100 ns.
@@ -78,16 +80,19 @@ func harnessStream(b *testing.B) *streams {
 func timeBare(s *streams) (float64, error) {
 	begin := time.Now()
 	for range harnessOps {
-		if _, err := s.stores[0].StoreMsg(s.subjects[0], nil, s.payload); err != nil {
+		if _, err := s.stores[0].StoreMsg(s.subjects[0], nil, harnessPayload); err != nil {
 			return 0, err
 		}
 	}
 	return float64(time.Since(begin)) / harnessOps, nil
 }
 
-// timeHarness returns the nanoseconds per message of BlockWrite's closed loop.
+// timeHarness returns the nanoseconds per message of a closed loop.
 func timeHarness(s *streams, duration time.Duration) (float64, error) {
-	out, err := load.Run(context.Background(), (&Env{Duration: duration}).closedLoop(1), s.writer(0))
+	out, err := load.Run(context.Background(), (&Env{Duration: duration}).closedLoop(1), func(int, int64) error {
+		_, err := s.stores[0].StoreMsg(s.subjects[0], nil, harnessPayload)
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}

@@ -3,16 +3,15 @@ package probes
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
 
-// fillStore creates a store of about the given size and closes it.
+// fillStore creates a store of at most the given bytes, with messages of the given size, and closes it.
 func fillStore(
-	ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, message []byte,
+	ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, size measure.Size,
 ) error {
 	store, err := server.OpenStore(dir, cfg)
 	if err != nil {
@@ -22,12 +21,13 @@ func fillStore(
 	if len(cfg.Subjects) > 0 {
 		subject = cfg.Subjects[0]
 	}
-	record := recordBytes(subject, measure.Size(len(message)))
+	record := recordBytes(subject, size)
+	payloads := newPayloadPool(size)
 	for range max(1, bytes/record) {
 		if err = context.Cause(ctx); err != nil {
 			break
 		}
-		if _, err = store.StoreMsg(subject, nil, message); err != nil {
+		if _, err = payloads.storeMsg(store, subject); err != nil {
 			break
 		}
 	}
@@ -50,13 +50,3 @@ func prefillTime(bytes int64) time.Duration {
 // groupSetupTime is the time allowed to create and remove a Raft group's directory on a network
 // file system.
 const groupSetupTime = 5 * time.Millisecond
-
-// newPayload returns half random bytes and half zeros, which compresses about as well as structured
-// messages.
-func newPayload(size int) []byte {
-	b := make([]byte, size)
-	for i := range size / 2 {
-		b[i] = byte(rand.Uint32())
-	}
-	return b
-}

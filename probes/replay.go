@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -63,7 +62,7 @@ type replayGroup struct {
 	workload.StreamGroup
 	subject string // of its measurements
 	streams []*replayStream
-	payload payloadPool
+	payload *payloadPool
 	latency *sharedRecorder // from when a message was due until it was stored
 	random  randomReads
 	// The I/O that the stores were asked for, apart from the Raft logs and the periodic syncs.
@@ -80,11 +79,10 @@ func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err 
 		started: make(chan struct{}), closed: make(chan struct{}),
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
-	random := newRandomData(r.workload)
 	specs := p.randomReadSpecs()
 	for i, g := range r.workload.Streams {
 		r.groups = append(r.groups, &replayGroup{
-			StreamGroup: g, subject: r.workload.Subject(i), payload: payloadPool{random, int(g.Size)},
+			StreamGroup: g, subject: r.workload.Subject(i), payload: newPayloadPool(g.Size),
 			latency: newSharedRecorder(g.Count, env.Duration),
 			random:  randomReads{randomReadSpec: specs[i]},
 		})
@@ -344,37 +342,6 @@ func (l *opLog[T]) Apply() error {
 
 // Snapshot implements natsfs.StateMachine.
 func (l *opLog[T]) Snapshot() ([]byte, error) { return l.snapshot() }
-
-// payloadPool is random data from which messages are cut, so that neither nats-server nor a file
-// system can compress them.
-type payloadPool struct {
-	data []byte
-	size int
-}
-
-// poolBytes exceeds the window of any compressor, and the largest block.
-const poolBytes = 9 << 20
-
-// newRandomData returns enough data for the payloadPool of any group of w.
-func newRandomData(w workload.Workload) []byte {
-	var seed [32]byte
-	for i := range seed {
-		seed[i] = byte(rand.Uint32())
-	}
-	data := make([]byte, poolBytes+largestSize(w))
-	_, _ = rand.NewChaCha8(seed).Read(data) // never fails
-	return data
-}
-
-// largestSize returns the size of the largest messages of w.
-func largestSize(w workload.Workload) measure.Size {
-	return largestGroup(w, func(g workload.StreamGroup) measure.Size { return g.Size }).Size
-}
-
-// message returns the payload of a stream's message n. The caller must not modify it.
-func (p payloadPool) message(n int64) []byte {
-	return p.data[n*int64(p.size)%poolBytes:][:p.size]
-}
 
 // sharedRecorder is a recorder that can be read while its writers are blocked on the disk. Each
 // stream has a shard of its own, up to maxShards, so the locks are not contended.

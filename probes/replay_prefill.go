@@ -130,7 +130,7 @@ func (s *replayStream) append(ctx context.Context, store *natsfs.Store, count in
 		if s.Keys > 0 {
 			slot %= int64(s.Keys)
 		}
-		if _, err := store.StoreMsg(s.Subject(slot), nil, s.group.payload.message(n)); err != nil || ctx.Err() != nil {
+		if _, err := s.group.payload.storeMsg(store, s.Subject(slot)); err != nil || ctx.Err() != nil {
 			return cmp.Or(err, context.Cause(ctx))
 		}
 	}

@@ -181,10 +181,7 @@ func (s *replayStream) submit(ops []streamOp) error {
 	if s.Group.AtomicBatch == 0 || s.Group.Replicated() {
 		return s.log.submit(ops...)
 	}
-	payloads := make([][]byte, len(ops))
-	for i, op := range ops {
-		payloads[i] = s.group.payload.message(op.number)
-	}
+	payloads := s.group.payload.batch(len(ops))
 	s.group.fsyncs.Add(stagedBatchFsyncs)
 	if s.waitsForFsync() {
 		s.group.fsyncs.Add(1)
@@ -197,7 +194,7 @@ func (s *replayStream) encode(op streamOp) []byte {
 	if op.seq > 0 {
 		return natsfs.DeleteEntry(s.Name, op.seq, op.erase)
 	}
-	return natsfs.MessageEntry(op.subject, s.group.payload.message(op.number))
+	return s.group.payload.entry(op.subject)
 }
 
 // apply executes op on the store.
@@ -241,7 +238,7 @@ func (s *replayStream) storeMessage(op streamOp, readers int) (uint64, error) {
 		return 0, s.store.SkipMsg()
 	}
 	g.storedBytes.Add(recordBytes(op.subject, g.Size))
-	return s.store.StoreMsg(op.subject, nil, g.payload.message(op.number))
+	return g.payload.storeMsg(s.store, op.subject)
 }
 
 // remove removes or erases a message, if it still exists.

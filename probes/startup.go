@@ -64,7 +64,6 @@ func (p *Startup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, startupTimeout, ErrAborted)
 	defer cancel()
 	s := &storeSampler{dir: filepath.Join(env.Dir, "sample"), server: p.Workload.Server, key: natsfs.NewKey()}
-	s.random = newRandomData(p.Workload)
 	sampler, start := env.StartSampler(), time.Now()
 	results := make(chan []measure.Measurement, 1)
 	err := await(timeoutCtx, func() error {

@@ -79,7 +79,6 @@ type storeSampler struct {
 	dir    string
 	server workload.Server
 	key    natsfs.Key
-	random []byte
 	cache  *measure.Cache // what remained after the evictions
 }
 
@@ -161,9 +160,10 @@ func (s *storeSampler) buildStore(
 	if err != nil {
 		return sample, err
 	}
-	keys, payload := (messages+perKey-1)/perKey, payloadPool{s.random, int(g.Size)}
+	keys := (messages + perKey - 1) / perKey
+	payloads := newPayloadPool(g.Size)
 	for n := int64(0); n < messages && err == nil; n++ {
-		_, err = store.StoreMsg(subjectPrefix+"."+strconv.FormatInt(n%keys, 10), nil, payload.message(n))
+		_, err = payloads.storeMsg(store, subjectPrefix+"."+strconv.FormatInt(n%keys, 10))
 		err = cmp.Or(err, context.Cause(ctx))
 	}
 	return sample, errors.Join(err, store.Close())

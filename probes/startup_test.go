@@ -45,7 +45,7 @@ func TestSampleMirrorsGroups(t *testing.T) {
 	w := OneGroup(func(_ *group, s *server) { s.Cipher = workload.CipherAES })
 	events := group{Count: 1, Size: 936, Stored: 3e9}
 	bucket := group{Count: 1, Size: 36, Keys: 5e6, Config: workload.StreamConfig{MaxMsgsPerSubject: 2}}
-	s := &storeSampler{dir: t.TempDir(), server: w.Server, key: natsfs.NewKey(), random: newRandomData(w)}
+	s := &storeSampler{dir: t.TempDir(), server: w.Server, key: natsfs.NewKey()}
 	stores, bytes, err := s.build(t.Context(), []sampleGroup{{events, 3e9}, {bucket, 1e9}}, 1.0/4000, 4e9)
 	if err != nil || len(stores) != 2 || bytes != 1e6 {
 		t.Fatalf("%d stores of %v bytes, error %v; want 2 of 1 MB", len(stores), bytes, err)

@@ -47,7 +47,7 @@ type streams struct {
 	server          *natsfs.Server
 	stores          []*natsfs.Store
 	subjects        []string
-	payload         []byte
+	payloads        *payloadPool
 	dir             string
 	startupWarnings int // number of lines logged before the streams existed
 }
@@ -64,7 +64,7 @@ func (p Stores) open(
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	s := &streams{server: server, payload: newPayload(int(p.Size)), dir: env.Dir}
+	s := &streams{server: server, payloads: newPayloadPool(p.Size), dir: env.Dir}
 	for i := range p.Streams {
 		store, err := makeStore(server, i)
 		if err != nil {
@@ -129,14 +129,5 @@ func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWait
 func toSemaphoreWaits(w natsfs.SemaphoreStats) *measure.SemaphoreWaits {
 	return &measure.SemaphoreWaits{
 		Size: w.Size, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
-	}
-}
-
-// writer returns the operation of a stream's writers.
-func (s *streams) writer(stream int) func(int, int64) error {
-	store, subject := s.stores[stream], s.subjects[stream]
-	return func(int, int64) error {
-		_, err := store.StoreMsg(subject, nil, s.payload)
-		return err
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
@@ -123,7 +124,7 @@ func growAndSync(name string, size int64) error {
 	}
 	info, err := f.Stat()
 	if err == nil && info.Size() < size {
-		_, err = f.Write(newPayload(int(size - info.Size())))
+		_, err = f.Write(randdata.New(int(size - info.Size())))
 	}
 	return errors.Join(err, volume.SyncData(f), f.Close())
 }

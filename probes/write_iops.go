@@ -3,12 +3,12 @@ package probes
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
@@ -48,10 +48,8 @@ func (*WriteIOPS) Info() Info {
 // Run implements Probe.
 func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires.
-	data, name := make([]byte, directFileSize), filepath.Join(env.Dir, "blocks")
-	for i := range data {
-		data[i] = byte(rand.Uint32()) // incompressible
-	}
+	data := randdata.New(directFileSize)
+	name := filepath.Join(env.Dir, "blocks")
 	// Overwrites allocate nothing, so the file system's journal stays out of the measurement.
 	if err := os.WriteFile(name, data, 0o600); err != nil {
 		return nil, err
@@ -72,7 +70,9 @@ func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		defer env.Canary.NoteProgress()
 		const stride = 37 // coprime with directOffsets
 		offset := (int64(worker)*directOffsets/queueDepth + n*stride) % directOffsets * 2 * directBlock
-		if _, err := file.WriteAt(data[offset:offset+directBlock], offset); err != nil || direct {
+		block := data[worker*directBlock:][:directBlock]
+		randdata.Fill(block)
+		if _, err := file.WriteAt(block, offset); err != nil || direct {
 			return err
 		}
 		return volume.SyncData(file)

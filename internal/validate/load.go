@@ -131,7 +131,7 @@ func (c *cluster) startLoad(ctx context.Context, servers []int, ready func() err
 	}
 	l.start = time.Now()
 	close(l.started)
-	publisher := jsload.NewPublisher(layout, jsload.RandomPayload, l.consumers.Clients...)
+	publisher := jsload.NewPublisher(layout, l.consumers.Clients...)
 	for group, g := range w.Streams {
 		if g.Rate > 0 {
 			l.clients.Go(func() { l.publish(ctx, layout, publisher, group) })

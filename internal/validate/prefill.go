@@ -16,6 +16,7 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/sys/randdata"
 	sysvolume "storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
 	"storebench/probes"
@@ -57,14 +58,14 @@ func (c *cluster) publishEach(ctx context.Context, count func(*jsload.Stream) in
 
 // publishBatches publishes count messages to a stream, with a few megabytes in flight at most.
 func publishBatches(ctx context.Context, js jetstream.JetStream, s *jsload.Stream, count int64) error {
-	payload, batch := jsload.RandomPayload(int(s.Group.Size)), min(500, max(1, 2<<20/s.RecordSize()))
+	batch := min(500, max(1, 2<<20/s.RecordSize()))
 	var pending []jetstream.PubAckFuture
 	for n := range count {
 		slot := n
 		if s.Keys > 0 {
 			slot %= int64(s.Keys)
 		}
-		future, err := js.PublishAsync(s.Subject(slot), payload)
+		future, err := js.PublishAsync(s.Subject(slot), randdata.New(int(s.Group.Size)))
 		if err != nil {
 			return fmt.Errorf("prefill %s: %w", s.Name, err)
 		}

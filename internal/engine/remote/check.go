@@ -200,7 +200,7 @@ func newCheck(req engine.Request, maxFootprint measure.Size) (*check, error) {
 	for i, g := range w.Streams {
 		c.groups = append(c.groups, &group{StreamGroup: g, index: i})
 	}
-	c.publisher = jsload.NewPublisher(c.layout, jsload.RandomPayload)
+	c.publisher = jsload.NewPublisher(c.layout)
 	c.publisher.Timestamps, c.consumers.PullBatch, c.consumers.InactiveThreshold = true, pullBatch, maxAge
 
 	var err error

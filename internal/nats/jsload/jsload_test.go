@@ -72,7 +72,7 @@ func TestDeliveries(t *testing.T) {
 			}
 			defer readers.Stop()
 			must(readers.Start(t.Context(), layout))
-			p, due := NewPublisher(layout, RandomPayload, js), 0
+			p, due := NewPublisher(layout, js), 0
 			p.Timestamps = true
 			for group, want := range tt.want {
 				for n := range int64(12) {

@@ -3,7 +3,6 @@ package jsload
 import (
 	"bytes"
 	"cmp"
-	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/sys/randdata"
 )
 
 // PublishTimeout is the default of JetStream clients.
@@ -31,7 +32,7 @@ type Publisher struct {
 	FailedErases atomic.Int64
 
 	layout     Layout
-	payloads   [][]byte       // by group
+	messages   []sync.Pool    // of *nats.Msg, by group
 	deliveries []atomic.Int64 // by group
 	inFlight   []atomic.Int64 // unacknowledged publishes, by stream
 
@@ -39,26 +40,17 @@ type Publisher struct {
 	batches int64      // atomic batches sent; guarded by batchMu
 }
 
-// NewPublisher returns a publisher for the streams of l. payload returns a message of the given size.
-func NewPublisher(l Layout, payload func(size int) []byte, clients ...jetstream.JetStream) *Publisher {
+// NewPublisher returns a publisher for the streams of l.
+func NewPublisher(l Layout, clients ...jetstream.JetStream) *Publisher {
 	p := &Publisher{Clients: clients, layout: l, inFlight: make([]atomic.Int64, len(l.Streams))}
 	p.deliveries = make([]atomic.Int64, len(l.Workload.Streams))
-	for _, g := range l.Workload.Streams {
-		p.payloads = append(p.payloads, payload(int(g.Size)))
-	}
+	p.messages = make([]sync.Pool, len(l.Workload.Streams))
 	return p
 }
 
 // Deliveries returns the deliveries that the acknowledged messages of a group call for, other than those that
 // are erased.
 func (p *Publisher) Deliveries(group int) int64 { return p.deliveries[group].Load() }
-
-// RandomPayload returns a message that cannot be compressed.
-func RandomPayload(size int) []byte {
-	payload := make([]byte, size)
-	_, _ = rand.Read(payload) // it never fails
-	return payload
-}
 
 func (p *Publisher) client(s *Stream) jetstream.JetStream { return p.Clients[s.Index%len(p.Clients)] }
 
@@ -67,17 +59,24 @@ var epoch = time.Now()
 
 const timestampSize = 8
 
-// Message returns a stream's message n.
+// Message returns a stream's message n. Its payload is new random data, so that a volume can neither compress
+// nor deduplicate it.
 func (p *Publisher) Message(s *Stream, n int64) *nats.Msg {
-	payload := p.payloads[s.GroupIndex]
-	m := &nats.Msg{Subject: s.Subject(s.Slot(n)), Data: payload}
+	m, recycled := p.messages[s.GroupIndex].Get().(*nats.Msg)
+	if !recycled {
+		m = &nats.Msg{Data: make([]byte, s.Group.Size, max(timestampSize, s.Group.Size))}
+	}
+	*m = nats.Msg{Subject: s.Subject(s.Slot(n)), Data: m.Data}
+	randdata.Fill(m.Data)
 	if p.Timestamps {
-		m.Data = make([]byte, max(timestampSize, len(payload)))
-		copy(m.Data, payload)
+		m.Data = m.Data[:cap(m.Data)]
 		binary.BigEndian.PutUint64(m.Data, uint64(time.Since(epoch)))
 	}
 	return m
 }
+
+// recycle lets Message reuse a message of s that has been sent.
+func (p *Publisher) recycle(s *Stream, m *nats.Msg) { p.messages[s.GroupIndex].Put(m) }
 
 // SentAt returns when a message was sent by a Publisher of this process with Timestamps.
 func SentAt(payload []byte) (at time.Time, ok bool) {
@@ -100,6 +99,7 @@ func (p *Publisher) Publish(group int, n int64) (ack []byte, err error) {
 		return nil, fmt.Errorf("publish: %w", err)
 	}
 	reply, err := p.client(stream).Conn().RequestMsg(request, PublishTimeout)
+	p.recycle(stream, request)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return nil, errors.New("publish: the stream has no leader")
@@ -130,9 +130,11 @@ func (p *Publisher) stageBatch(stream *Stream, first int64) (commit *nats.Msg, e
 	}
 	last := stream.Group.BatchSize() - 1
 	for i := range last {
-		if err := p.client(stream).Conn().PublishMsg(message(i)); err != nil {
+		m := message(i)
+		if err := p.client(stream).Conn().PublishMsg(m); err != nil {
 			return nil, err
 		}
+		p.recycle(stream, m)
 	}
 	commit = message(last)
 	commit.Header.Set("Nats-Batch-Commit", "1")

@@ -5,6 +5,7 @@ package natsfs
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"path/filepath"
 	"time"
 	"unsafe"
@@ -123,14 +124,14 @@ func (s *Store) Snapshot() ([]byte, error) {
 // in a temporary store and syncs that, calls store to put them into the stream, and deletes the
 // temporary store. With SyncAlways the messages share one sync (processJetStreamAtomicBatchMsg in
 // nats-server's stream.go).
-func (s *Server) CommitBatch(stream *Store, payloads [][]byte, store func() error) (err error) {
+func (s *Server) CommitBatch(stream *Store, payloads iter.Seq[[]byte], store func() error) (err error) {
 	cfg := StoreConfig{Name: "batch", BlockSize: batchBlockSize, AsyncFlush: true, syncOnFlush: true, Cipher: stream.cfg.Cipher, Key: stream.cfg.Key}
 	staged, err := s.OpenStore(filepath.Join(stream.dir, "batches", cfg.Name), cfg)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, staged.ss.Delete(true)) }()
-	for _, payload := range payloads {
+	for payload := range payloads {
 		if _, err := staged.StoreMsg(cfg.Name, nil, payload); err != nil {
 			return err
 		}

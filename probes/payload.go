@@ -1,0 +1,64 @@
+package probes
+
+import (
+	"iter"
+	"sync"
+	"time"
+
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/randdata"
+	"storebench/results/measure"
+)
+
+// payloadPool gives each message new random data, so that neither nats-server nor a volume can compress or
+// deduplicate it. It reuses its buffers, and is safe for concurrent use.
+type payloadPool struct{ buffers sync.Pool }
+
+// newPayloadPool returns a pool for payloads of the given size.
+func newPayloadPool(size measure.Size) *payloadPool {
+	return &payloadPool{sync.Pool{New: func() any { return new(make([]byte, size)) }}}
+}
+
+// next returns a new payload, which the caller returns to p.buffers.
+func (p *payloadPool) next() *[]byte {
+	payload := p.buffers.Get().(*[]byte)
+	randdata.Fill(*payload)
+	return payload
+}
+
+// storeMsg stores a new message and returns its sequence.
+func (p *payloadPool) storeMsg(store *natsfs.Store, subject string) (uint64, error) {
+	payload := p.next()
+	defer p.buffers.Put(payload)
+	return store.StoreMsg(subject, nil, *payload)
+}
+
+// entry returns the Raft entry of a new message.
+func (p *payloadPool) entry(subject string) []byte {
+	payload := p.next()
+	defer p.buffers.Put(payload)
+	return natsfs.MessageEntry(subject, *payload)
+}
+
+// batch yields count new payloads. Each is valid until the next.
+func (p *payloadPool) batch(count int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for range count {
+			payload := p.next()
+			more := yield(*payload)
+			p.buffers.Put(payload)
+			if !more {
+				return
+			}
+		}
+	}
+}
+
+// timeStoreMsg stores a new message, and returns the latency without the time to generate it.
+func (p *payloadPool) timeStoreMsg(store *natsfs.Store, subject string) (time.Duration, error) {
+	payload := p.next()
+	defer p.buffers.Put(payload)
+	begin := time.Now()
+	_, err := store.StoreMsg(subject, nil, *payload)
+	return time.Since(begin), err
+}
