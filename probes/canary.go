@@ -19,7 +19,7 @@ import (
 // stalls that those do not measure: during setup, cleanup and idle periods.
 type Canary struct{}
 
-// SmallWrite is the size of a write of the canary, and of etcd's benchmark; see Fsync.
+// SmallWrite is the size of a write of the canary, and of etcd's benchmark; see Fdatasync.
 const SmallWrite = 2300
 
 // canaryInterval is the time between the starts of two writes on a fast volume.

@@ -61,7 +61,9 @@ func variants() map[string]map[string]probes.Probe {
 		"dir-sync":   {"defaults": &probes.DirSync{}},
 		"write-iops": {"defaults": &probes.WriteIOPS{}},
 		"vote-write": {"defaults": &probes.VoteWrite{Concurrency: 4, Semaphore: 4}},
+		"fdatasync":  {"defaults": &probes.Fdatasync{Size: probes.SmallWrite, Concurrency: 4}},
 		"fsync": {
+			"large":        &probes.Fsync{Size: 1 << 20, Concurrency: 2},
 			"defaults":     &probes.Fsync{Size: probes.SmallWrite, Concurrency: 4},
 			"rate-limited": &probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 100},
 		},

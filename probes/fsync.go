@@ -8,170 +8,152 @@ import (
 	"path/filepath"
 	"time"
 
-	"storebench/internal/load"
+	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/randdata"
-	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
 
-// Fsync appends to plain files with an fdatasync after each write, which gives a lower bound for any
-// durable operation of nats-server. With SmallWrite, it is the benchmark for etcd's write-ahead log
-// (Olivi and Spreitzer, "Using fio to tell whether your storage is fast enough for etcd").
+// Fsync stores messages in nats-server's filestore with sync always. Each is one pwrite and one fsync of the
+// last block (flushPendingMsgsLocked in filestore.go). The stores are not encrypted.
 type Fsync struct {
-	Size        measure.Size // of each write
-	Concurrency int          // writers, with one file each
+	Size        measure.Size // of each message
+	Concurrency int          // writers, with one store each
 	Rate        float64      // the most writes per second of all writers; 0 for no limit
 }
 
-// maxSmallWrite is the largest write that every volume counts as one operation.
-const maxSmallWrite = 16 << 10
+// syncedWritesInfo returns what Fsync and Fdatasync have in common.
+func syncedWritesInfo(size measure.Size, concurrency int) Info {
+	const maxSmallWrite = 16 << 10 // the most bytes that every volume counts as one operation
+	small := size <= maxSmallWrite
+	return Info{
+		Overhead:    grace,
+		ParallelIO:  concurrency,
+		SmallSyncs:  small || concurrency == 1 && size <= sequentialSyncBytes,
+		NeedsCanary: small && concurrency <= maxCanaryQueueOps || concurrency == 1,
+	}
+}
 
-// maxFileBytes is the size of all writers' files, at which each starts over.
-const maxFileBytes = 32 << 20
+// writerPath returns the file or directory of writer i.
+func writerPath(env *Env, i int) string { return filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i)) }
 
-func (p *Fsync) files() syncedFiles {
-	return syncedFiles{Fsync: *p, maxBytes: max(maxFileBytes/int64(p.Concurrency), 1<<20)}
+// blockSize returns the bytes of a block, which is also a store's limit. Even the smallest holds over 200
+// messages of SmallWrite, so starting a block does not set the p99.
+func (p *Fsync) blockSize() int64 {
+	const allWriters, smallest = 8 << 20, 512 << 10
+	return max(allWriters/int64(p.Concurrency), smallest, 4*int64(p.Size))
 }
 
 // Info implements Probe.
 func (p *Fsync) Info() Info {
-	small := p.Size <= maxSmallWrite
-	return Info{
-		Metrics: []measure.Metric{measure.Fsync}, Footprint: p.files().footprint(), Overhead: grace,
-		ParallelIO:  p.Concurrency,
-		RateLimited: p.Rate > 0,
-		SmallSyncs:  small || p.Concurrency == 1 && p.Size <= sequentialSyncBytes,
-		NeedsCanary: small && p.Concurrency <= maxCanaryQueueOps || p.Concurrency == 1,
-	}
+	const blocksPerStore, filesPerStore = 3, 16
+	writers := int64(p.Concurrency)
+	blockBytes := writers * blocksPerStore * p.blockSize()
+	files := writers * filesPerStore
+
+	info := syncedWritesInfo(p.Size, p.Concurrency)
+	info.Metrics = []measure.Metric{measure.Fsync, measure.FsyncCall}
+	info.Footprint = Footprint{Bytes: blockBytes + files*4096, Files: files}
+	info.Memory = blockBytes
+	info.Overhead += grace + time.Duration(writers)*groupSetupTime
+	info.RateLimited = p.Rate > 0
+	return info
 }
 
 // Run implements Probe.
 func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	rounds, _, err := p.files().run(ctx, env, measure.Fsync)
+	var stores []*natsfs.Store
+	for i := range p.Concurrency {
+		store, err := p.openStore(writerPath(env, i))
+		if err != nil {
+			return nil, errors.Join(withVolumeError(ctx, env.Dir, err), abandonAll(stores))
+		}
+		stores = append(stores, store)
+	}
+
+	payloads := newPayloadPool(p.Size)
+	began := make([]time.Time, p.Concurrency)
+	sampler := env.StartSampler()
+	start := time.Now().Add(env.Warmup)
+	out, runErr := env.timeCalls(ctx, p.Concurrency, func(i int) (time.Duration, error) {
+		defer env.Canary.NoteProgress()
+		time.Sleep(time.Until(began[i].Add(p.interval())))
+		began[i] = time.Now()
+		return payloads.timeStoreMsg(stores[i], subjectPrefix)
+	})
+	rounds := measure.Rounds{
+		measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(measure.Fsync, out.Response)),
+	}
+	err := joinErrors(runErr, outcomeError(out))
+	if out.Unfinished > 0 { // those writes hold the locks of their stores
+		return rounds, err
+	}
+
+	ctx, cancel := context.WithTimeoutCause(ctx, grace, ErrAborted)
+	defer cancel()
+	err = joinErrors(err, await(ctx, func() error { return abandonAll(stores) }))
+	if err != nil {
+		return rounds, err
+	}
+	var seconds float64
+	err = await(ctx, func() (err error) {
+		seconds, err = timeFsyncCall(filepath.Join(env.Dir, "call"))
+		return err
+	})
+	if err == nil {
+		rounds[0].Add(measure.Value(measure.FsyncCall, seconds))
+	}
 	return rounds, err
 }
 
-// syncedFiles is the load of Fsync and Throughput.
-type syncedFiles struct {
-	Fsync
-	syncBytes int64 // written between two syncs; 0 syncs each write
-	maxBytes  int64 // file size at which a writer starts over
-	overwrite bool  // it then keeps the blocks of its file
+// openStore creates a store and reopens it with sync always. Creating it with that setting would sync its
+// metadata, which on a slow volume takes longer than the round.
+func (p *Fsync) openStore(dir string) (*natsfs.Store, error) {
+	cfg := natsfs.StoreConfig{Name: streamPrefix, BlockSize: uint64(p.blockSize()), MaxBytes: p.blockSize()}
+	store, err := natsfs.OpenStore(dir, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := store.Abandon(); err != nil {
+		return nil, err
+	}
+	cfg.SyncAlways = true
+	return natsfs.OpenStore(dir, cfg)
 }
 
-func (p syncedFiles) footprint() Footprint {
-	return Footprint{Bytes: int64(p.Concurrency) * (p.maxBytes + int64(p.Size)), Files: int64(p.Concurrency)}
-}
-
-// fsyncWriter is the private state of one writer.
-type fsyncWriter struct {
-	file        *os.File
-	offset      int64
-	dirty       int64
-	syncLatency time.Duration // of the last write; 0 if it was not synced
-	began       time.Time     // of the last write
-	shard       *measure.Shard
-
-	written   int64         // bytes since the warm-up
-	synced    int64         // bytes of written that are synced
-	midTime   time.Duration // end of the last sync in the first half of the round
-	midSynced int64
-}
-
-// observe records a completed write of size bytes.
-func (w *fsyncWriter) observe(end time.Duration, size int, midpoint time.Duration) {
-	w.written += int64(size)
-	if w.syncLatency == 0 {
-		return
+// abandonAll closes stores without writing their state.
+func abandonAll(stores []*natsfs.Store) (err error) {
+	for _, store := range stores {
+		err = errors.Join(err, store.Abandon())
 	}
-	w.shard.Record(end, w.syncLatency)
-	if w.synced = w.written; end <= midpoint {
-		w.midTime, w.midSynced = end, w.written
-	}
-}
-
-// sustainedRate returns the bytes/s synced in the second half of the round.
-func (w *fsyncWriter) sustainedRate(elapsed time.Duration) float64 {
-	if elapsed <= w.midTime { // the round ended early
-		return float64(w.synced) / elapsed.Seconds()
-	}
-	return float64(w.synced-w.midSynced) / (elapsed - w.midTime).Seconds()
-}
-
-// run writes for one round, and records the latency of the syncs as metric.
-func (p syncedFiles) run(
-	ctx context.Context, env *Env, metric measure.Metric,
-) (_ measure.Rounds, _ []*fsyncWriter, err error) {
-	data, syncs := randdata.New(int(p.Size)), measure.NewRecorder(p.Concurrency, env.Duration)
-	writers := make([]*fsyncWriter, p.Concurrency)
-	for i := range writers {
-		name := filepath.Join(env.Dir, fmt.Sprintf("writer-%d", i))
-		file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-		if err != nil {
-			return nil, nil, err
-		}
-		writers[i] = &fsyncWriter{file: file, shard: syncs.Shard(i)}
-	}
-
-	config := env.closedLoop(p.Concurrency)
-	config.Observe = func(worker int, _, end time.Duration) { writers[worker].observe(end, len(data), env.Duration/2) }
-	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
-	out, runErr := load.Run(ctx, config, func(worker int, _ int64) error {
-		defer env.Canary.NoteProgress()
-		w := writers[worker]
-		time.Sleep(time.Until(w.began.Add(p.interval())))
-		w.began = time.Now()
-		return p.write(w, data)
-	})
-	stats := sampler.Stop()
-	outErr := outcomeError(out)
-	if !errors.Is(outErr, ErrAborted) {
-		for _, w := range writers {
-			err = errors.Join(err, w.file.Close())
-		}
-	}
-
-	// Failed and unfinished operations count against the sync, because it is unknown whether the write or
-	// the sync was slow.
-	d := syncs.Distribution()
-	if d.AddLost(out.Response); out.Unfinished > 0 {
-		d.Stalls = out.Response.Stalls
-	}
-	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(metric, d))
-	return measure.Rounds{round}, writers, joinErrors(runErr, outErr, err)
+	return err
 }
 
 // interval returns the shortest time between the starts of two writes of one writer. A writer that
 // was delayed does not catch up, so a slow period keeps its share of the samples.
-func (p syncedFiles) interval() time.Duration {
+func (p *Fsync) interval() time.Duration {
 	if p.Rate == 0 {
 		return 0
 	}
 	return time.Duration(float64(p.Concurrency) / p.Rate * float64(time.Second))
 }
 
-// write writes data, and syncs it if that is due. By default it truncates the file at maxBytes, so that
-// every write is an append.
-func (p syncedFiles) write(w *fsyncWriter, data []byte) error {
-	if w.offset+int64(len(data)) > p.maxBytes && w.offset > 0 {
-		if !p.overwrite {
-			if err := w.file.Truncate(0); err != nil {
-				return err
-			}
-		}
-		w.offset = 0
+// timeFsyncCall returns the median seconds of a few fsyncs of a new file, without the append before each.
+// Storing a message takes longer than a fast device's flush, so only this shows an fsync that returns at once.
+func timeFsyncCall(name string) (seconds float64, _ error) {
+	const maxCalls, maxTime = 9, 10 * time.Millisecond
+	file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return 0, err
 	}
-	if _, err := w.file.WriteAt(data, w.offset); err != nil {
-		return err
+	var calls []float64
+	var total time.Duration
+	for err == nil && len(calls) < maxCalls && total < maxTime {
+		_, err = file.Write(randdata.New(SmallWrite))
+		begin := time.Now()
+		err = errors.Join(err, file.Sync())
+		latency := time.Since(begin)
+		total += latency
+		calls = append(calls, latency.Seconds())
 	}
-	w.offset += int64(len(data))
-	w.dirty += int64(len(data))
-	w.syncLatency = 0
-	if w.dirty < p.syncBytes {
-		return nil
-	}
-	begin := time.Now()
-	err := volume.SyncData(w.file)
-	w.syncLatency, w.dirty = time.Since(begin), 0
-	return err
+	return measure.Median(calls), errors.Join(err, file.Close())
 }

@@ -19,6 +19,9 @@ func TestDataDoesNotRepeat(t *testing.T) {
 	})
 	stores := Stores{Server: w.Server, Streams: 2, Size: 8 << 10}
 	for name, p := range map[string]Probe{
+		"fsync":                  &Fsync{Size: SmallWrite, Concurrency: 2},
+		"fdatasync":              &Fdatasync{Size: SmallWrite, Concurrency: 2},
+		"throughput":             &Throughput{},
 		"block-write":            &BlockWrite{stores},
 		"last-checksum":          &LastChecksum{Server: w.Server, Concurrency: 2},
 		"write-full-state-stall": &WriteFullStateStall{stores},

@@ -25,8 +25,9 @@ type Probe interface {
 // A Probe is sent to its worker with encoding/gob, which must know the types.
 func init() {
 	for _, p := range []Probe{
-		&Fsync{}, &Throughput{}, &WriteIOPS{}, &DirSync{}, &BlockWrite{}, &LastChecksum{}, &WriteFullState{},
-		&WriteFullStateStall{}, &VoteWrite{}, &Workload{}, &Failover{}, &Startup{}, &Cluster{}, &Catchup{},
+		&Fsync{}, &Fdatasync{}, &Throughput{}, &WriteIOPS{}, &DirSync{}, &BlockWrite{}, &LastChecksum{},
+		&WriteFullState{}, &WriteFullStateStall{}, &VoteWrite{}, &Workload{}, &Failover{}, &Startup{}, &Cluster{},
+		&Catchup{},
 	} {
 		gob.Register(p)
 	}
@@ -150,4 +151,11 @@ type Fitter interface {
 	// Fit adapts the probe to limits. It returns a caveat for the report, or "". It may replace the
 	// probe's slices, but does not modify them.
 	Fit(limits Limits) string
+}
+
+// Grower is a Fitter that measures better with more space than it needs.
+type Grower interface {
+	Fitter
+	// Grow lets the probe add up to the given bytes to its footprint.
+	Grow(bytes int64)
 }

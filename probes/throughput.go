@@ -3,42 +3,54 @@ package probes
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/load"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
 
-// Throughput writes one file sequentially, and syncs it often enough to measure the disk rather
-// than the page cache. It then reads the file back with a cold page cache.
+// Throughput writes files of the size of a block, and syncs each, to measure the disk rather than the page
+// cache. It then reads them back from the oldest, which a cache below the file system is least likely to hold.
 type Throughput struct {
-	// Overwrite reuses the blocks of a small file, instead of truncating it and getting new ones.
+	// Overwrite reuses the blocks of a few files, instead of truncating them and getting new ones.
 	Overwrite bool
+	// ExtraFiles are kept in addition to minThroughputFiles; see Grow.
+	ExtraFiles int
 }
 
-// sequentialSyncBytes is the amount that Throughput writes between two syncs.
-const sequentialSyncBytes = 4 << 20
+const (
+	// sequentialSyncBytes is the size of a file of Throughput, and sequentialChunk that of a write or a read.
+	sequentialSyncBytes, sequentialChunk = 4 << 20, 1 << 20
+	chunksPerFile                        = sequentialSyncBytes / sequentialChunk
+	// Throughput keeps 32 MiB to 512 MiB. The latter lasts for the reads of a default round at 2 GB/s.
+	minThroughputFiles, maxThroughputFiles = 8, 128
+	throughputReaders                      = 4
+)
 
-func (p *Throughput) files() syncedFiles {
-	files := syncedFiles{
-		Fsync: Fsync{Size: 1 << 20, Concurrency: 1}, syncBytes: sequentialSyncBytes, maxBytes: maxFileBytes,
-	}
+// files returns the number of files from which a new one replaces the oldest.
+func (p *Throughput) files() int {
 	if p.Overwrite {
-		files.overwrite, files.maxBytes = true, 2*sequentialSyncBytes
+		return throughputReaders
 	}
-	return files
+	return minThroughputFiles + p.ExtraFiles
 }
 
 // Info implements Probe.
 func (p *Throughput) Info() Info {
+	files := int64(p.files())
 	return Info{
 		Metrics: []measure.Metric{
 			measure.WriteThroughput, measure.ReadThroughput, measure.ThroughputShare, measure.SequentialFsync,
 		},
-		Footprint: p.files().footprint(), Overhead: 3 * grace, SmallSyncs: true, NeedsCanary: true,
+		Footprint: Footprint{Bytes: files * sequentialSyncBytes, Files: files},
+		Overhead:  3 * grace, SmallSyncs: true, NeedsCanary: true,
 	}
 }
 
@@ -48,22 +60,27 @@ func (p *Throughput) Fit(limits Limits) string {
 		return ""
 	}
 	p.Overwrite = true
-	return "overwrites " + measure.Size(p.files().maxBytes).Human() +
-		" in place to spare the thin pool, so throughput excludes block allocation"
+	return "overwrites " + measure.Size(p.Info().Footprint.Bytes).Human() +
+		" in place to spare the thin pool, so throughput excludes block allocation, and a cache may serve the reads"
+}
+
+// Grow implements Grower. With more files, the reads get older data.
+func (p *Throughput) Grow(bytes int64) {
+	p.ExtraFiles = int(min(bytes/sequentialSyncBytes, maxThroughputFiles-minThroughputFiles))
 }
 
 // Run implements Probe.
 func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	rounds, writers, err := p.files().run(ctx, env, measure.SequentialFsync)
-	if len(rounds) > 0 {
-		rate := writers[0].sustainedRate(measure.Duration(rounds[0].Elapsed))
-		rounds[0].Add(measure.Value(measure.WriteThroughput, rate))
-	}
+	ring := &fileRing{Throughput: p, env: env, chunks: newChunkSource()}
+	defer ring.chunks.close()
+	written, err := ring.measureWrites(ctx)
+	rounds := measure.Rounds{written}
 	if err != nil {
 		return rounds, err
 	}
-	sampler, start := env.StartSampler(), time.Now()
-	rate, err := readThroughput(ctx, env, writers[0].file.Name())
+	sampler := env.StartSampler()
+	start := time.Now()
+	rate, err := readThroughput(ctx, env, ring.oldestFirst(), os.Open)
 	stats := sampler.Stop()
 	if rate > 0 {
 		read := measure.Value(measure.ReadThroughput, rate)
@@ -72,59 +89,217 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	return rounds, err
 }
 
-// readThroughput returns the bytes per second at which a few readers get a file from the volume, as streams load
-// their blocks. They read all of it at least once, and repeat that for a quarter of the round's duration. After a
-// timeout, the rate is that of what they had read.
-func readThroughput(ctx context.Context, env *Env, name string) (float64, error) {
-	const readers = 4
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*grace, ErrAborted)
-	defer cancel()
-	var bytes atomic.Int64
-	var elapsed time.Duration
-	readPart := func(i int) error {
-		f, err := os.Open(name)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		info, err := f.Stat()
-		if err != nil {
-			return err
-		}
-		part := info.Size() / readers
-		for offset, buffer := int64(0), make([]byte, 1<<20); offset < part && err == nil; {
-			var n int
-			n, err = f.ReadAt(buffer[:min(part-offset, int64(len(buffer)))], int64(i)*part+offset)
-			offset += int64(n)
-			bytes.Add(int64(n))
-			env.Canary.NoteProgress()
-		}
-		return err
-	}
-	// The last writes may not be synced, and the file may just have been truncated.
-	err := await(ctx, func() error { return growAndSync(name, sequentialSyncBytes) })
-	for err == nil && (elapsed == 0 || elapsed < env.Duration/4) {
-		if _, err = evictDir(env.Dir); err == nil {
-			began := time.Now()
-			err = forEach(ctx, readers, readers, readPart)
-			elapsed += time.Since(began)
-		}
-	}
-	if elapsed == 0 {
-		return 0, err
-	}
-	return float64(bytes.Load()) / elapsed.Seconds(), err
+// chunkSource generates random chunks while its writer waits for the volume, so that generating them does not
+// lower the throughput.
+type chunkSource struct {
+	fresh, used chan []byte
+	closed      chan struct{}
 }
 
-// growAndSync appends to a file until it has at least the given size, and syncs it.
-func growAndSync(name string, size int64) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+// newChunkSource returns a source with the chunks of two files ready. The caller must close it.
+func newChunkSource() *chunkSource {
+	const chunks = 2 * chunksPerFile
+	s := &chunkSource{fresh: make(chan []byte, chunks), used: make(chan []byte, chunks), closed: make(chan struct{})}
+	for range chunks {
+		s.fresh <- randdata.New(sequentialChunk)
+	}
+	go func() {
+		for {
+			select {
+			case chunk := <-s.used:
+				randdata.Fill(chunk)
+				s.fresh <- chunk
+			case <-s.closed:
+				return
+			}
+		}
+	}()
+	return s
+}
+
+// writeTo writes one new chunk to file.
+func (s *chunkSource) writeTo(file *os.File) error {
+	select {
+	case chunk := <-s.fresh:
+		_, err := file.Write(chunk)
+		s.used <- chunk
+		return err
+	case <-s.closed:
+		return ErrAborted
+	}
+}
+
+func (s *chunkSource) close() { close(s.closed) }
+
+// fileRing is the files of one round of Throughput.
+type fileRing struct {
+	*Throughput
+	env     *Env
+	chunks  *chunkSource
+	written int // files, including those that have been replaced
+}
+
+// path returns the path of file n, counted from 0 in the order of writing.
+func (r *fileRing) path(n int) string {
+	return filepath.Join(r.env.Dir, fmt.Sprintf("block-%d", n%r.files()))
+}
+
+// oldestFirst returns the paths of the files in the order in which they were last written.
+func (r *fileRing) oldestFirst() (paths []string) {
+	for n := max(0, r.written-r.files()); n < r.written; n++ {
+		paths = append(paths, r.path(n))
+	}
+	return paths
+}
+
+// writeNext writes and syncs a file, and returns the latency of the sync.
+func (r *fileRing) writeNext() (_ time.Duration, err error) {
+	flags := os.O_CREATE | os.O_WRONLY
+	if !r.Overwrite {
+		flags |= os.O_TRUNC
+	}
+	file, err := os.OpenFile(r.path(r.written), flags, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	for range chunksPerFile {
+		if err := r.chunks.writeTo(file); err != nil {
+			return 0, err
+		}
+		r.env.Canary.NoteProgress()
+	}
+	begin := time.Now()
+	err = volume.SyncData(file)
+	latency := time.Since(begin)
+	r.written++
+	// A growing page cache would make the writes wait for memory reclaim in a small container.
+	_ = volume.EvictCache(file) // the reads evict again, and report an error
+	return latency, err
+}
+
+// measureWrites writes files for one round.
+func (r *fileRing) measureWrites(ctx context.Context) (measure.Round, error) {
+	var syncLatency time.Duration
+	syncs := measure.NewRecorder(1, r.env.Duration)
+	progress := writeProgress{midpoint: r.env.Duration / 2}
+	config := r.env.closedLoop(1)
+	config.Observe = func(_ int, begin, end time.Duration) {
+		syncs.Shard(0).Record(end, syncLatency)
+		progress.addFile(begin, end)
+	}
+	sampler := r.env.StartSampler()
+	start := time.Now().Add(r.env.Warmup)
+	out, runErr := load.Run(ctx, config, func(int, int64) (err error) {
+		syncLatency, err = r.writeNext()
+		return err
+	})
+	round := measure.NewRound(start, out.Elapsed, sampler.Stop(),
+		measure.Latency(measure.SequentialFsync, withLost(syncs.Distribution(), out)),
+		measure.Value(measure.WriteThroughput, progress.sustainedRate(out.Elapsed)))
+	return round, joinErrors(runErr, outcomeError(out))
+}
+
+// writeProgress counts the synced bytes of a round. Its times are relative to the end of the warm-up.
+type writeProgress struct {
+	midpoint  time.Duration
+	synced    int64
+	midTime   time.Duration // end of the last sync before midpoint, or else the start of the first file
+	midSynced int64         // synced at midTime
+}
+
+// addFile records a file that was written and synced. The first may have begun during the warm-up.
+func (w *writeProgress) addFile(begin, end time.Duration) {
+	if w.synced == 0 {
+		w.midTime = begin
+	}
+	w.synced += sequentialSyncBytes
+	if end <= w.midpoint {
+		w.midTime, w.midSynced = end, w.synced
+	}
+}
+
+// sustainedRate returns the bytes/s synced in the second half of the round.
+func (w *writeProgress) sustainedRate(elapsed time.Duration) float64 {
+	if elapsed <= w.midTime { // the round ended early
+		return float64(w.synced) / elapsed.Seconds()
+	}
+	return float64(w.synced-w.midSynced) / (elapsed - w.midTime).Seconds()
+}
+
+// readThroughput returns the bytes/s at which a few readers get files from the volume, as streams load their
+// blocks. They take the files in order, for a quarter of the round's duration. After a timeout, the rate is that
+// of what they had read.
+//
+// A throttle may let a short burst pass, so the readers start over if the files run out early. A cache may serve
+// those passes, so they can only lower the result.
+func readThroughput(
+	ctx context.Context, env *Env, paths []string, open func(string) (*os.File, error),
+) (rate float64, err error) {
+	if len(paths) == 0 {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, env.Duration/4+2*grace, ErrAborted)
+	defer cancel()
+	readers := &fileReaders{open: open, canary: env.Canary, buffers: randdata.New(throughputReaders * sequentialChunk)}
+	var elapsed time.Duration
+	var firstRate float64
+	for pass := 0; err == nil && (pass == 0 || elapsed < env.Duration/4); pass++ {
+		if _, err := evictDir(env.Dir); err != nil {
+			return rate, err
+		}
+		began := time.Now()
+		err = readers.readUntil(ctx, paths, began.Add(env.Duration/4-elapsed))
+		elapsed += time.Since(began)
+		meanRate := float64(readers.bytes.Load()) / elapsed.Seconds()
+		if pass == 0 {
+			firstRate = meanRate
+		}
+		rate = min(firstRate, meanRate)
+	}
+	return rate, err
+}
+
+// fileReaders are the concurrent readers of Throughput.
+type fileReaders struct {
+	open    func(string) (*os.File, error)
+	canary  *CanaryHandle
+	buffers []byte       // one chunk per reader, already written to, so that no read waits for a page fault
+	bytes   atomic.Int64 // read so far
+}
+
+// readUntil reads files in order, each at most once. Each reader completes at least one, and starts no other
+// after the deadline. A partial read would not count the kernel's readahead.
+func (r *fileReaders) readUntil(ctx context.Context, paths []string, deadline time.Time) error {
+	queue := make(chan string, len(paths))
+	for _, path := range paths {
+		queue <- path
+	}
+	close(queue)
+	return forEach(ctx, throughputReaders, throughputReaders, func(reader int) error {
+		buffer := r.buffers[reader*sequentialChunk:][:sequentialChunk]
+		for path := range queue {
+			err := r.readFile(path, buffer)
+			if err != nil || !time.Now().Before(deadline) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *fileReaders) readFile(path string, buffer []byte) error {
+	file, err := r.open(path)
 	if err != nil {
 		return err
 	}
-	info, err := f.Stat()
-	if err == nil && info.Size() < size {
-		_, err = f.Write(randdata.New(int(size - info.Size())))
+	defer file.Close()
+	for range chunksPerFile {
+		if _, err := io.ReadFull(file, buffer); err != nil {
+			return err
+		}
+		r.bytes.Add(sequentialChunk)
+		r.canary.NoteProgress()
 	}
-	return errors.Join(err, volume.SyncData(f), f.Close())
+	return nil
 }

@@ -21,7 +21,8 @@ func TestBenchFlagsNeedAProbe(t *testing.T) {
 		semaphore = "last-checksum vote-write" + stores + workloads
 	)
 	affected := map[string]string{
-		"concurrency=4": "fsync last-checksum vote-write" + stores, "size=512": "fsync" + stores + workloads,
+		"concurrency=4":  "fsync fdatasync last-checksum vote-write" + stores,
+		"size=512":       "fsync fdatasync" + stores + workloads,
 		"cipher=aes":     "last-checksum" + stores + workloads,
 		"io-semaphore=4": semaphore, "server-version=2.12": semaphore,
 		"sync=always": stores + workloads, "compression=s2": stores + workloads,

@@ -89,6 +89,12 @@ var benchProbes = []benchProbe{
 		},
 	},
 	{
+		"fdatasync", measure.Fdatasync, InputConcurrency | InputSize,
+		func(_ workload.Workload, s results.Settings) probes.Probe {
+			return &probes.Fdatasync{Size: s.Size, Concurrency: s.Concurrency}
+		},
+	},
+	{
 		"write-full-state-stall", measure.WriteFullStateStall, inputsOfStores,
 		func(w workload.Workload, s results.Settings) probes.Probe {
 			return &probes.WriteFullStateStall{Stores: storesOf(w, s)}
@@ -262,7 +268,7 @@ func (p benchProbe) cells(req BenchRequest) []results.Cell {
 	w := req.Workload
 	size, cipher := w.Streams[0].Size, cmp.Or(w.Server.Cipher, workload.CipherNone)
 	switch {
-	case p.metric == measure.Fsync:
+	case p.metric == measure.Fsync, p.metric == measure.Fdatasync:
 		size = probes.SmallWrite
 	case p.metric == measure.LastChecksum:
 		cipher = cmp.Or(w.Server.Cipher, workload.CipherChaCha)

@@ -18,7 +18,7 @@ import (
 	"storebench/results/measure"
 )
 
-// fioCase compares the fsync probe with fio on the same job: appends of 2,300 bytes with
+// fioCase compares the fdatasync probe with fio on the same job: appends of 2,300 bytes with
 // an fdatasync after each, as etcd recommends for testing a disk. A second run of fio is the
 // control, which shows how much two runs of one program differ on this disk.
 type fioCase struct {
@@ -149,14 +149,14 @@ func evaluateFio(p50, p99 []fioTurn) (observation, error) {
 	return a, nil
 }
 
-// runStorebench returns the fdatasync latencies of one round of the fsync probe.
+// runStorebench returns the fdatasync latencies of one round of the fdatasync probe.
 func (c fioCase) runStorebench(ctx context.Context, r *runner, t trial) (*measure.Distribution, error) {
-	run, err := r.measure(ctx, t, c.wrapper, "bench", c.dir, "--probe", "fsync", "--concurrency", "1", "--rounds", "1",
+	run, err := r.measure(ctx, t, c.wrapper, "bench", c.dir, "--probe", "fdatasync", "--concurrency", "1", "--rounds", "1",
 		"--duration", c.duration)
 	if err != nil {
 		return nil, err
 	}
-	return run.Bench.Rounds.Readings(measure.Fsync).Merged(), nil
+	return run.Bench.Rounds.Readings(measure.Fdatasync).Merged(), nil
 }
 
 // runFio returns the fdatasync latencies of one run of fio.

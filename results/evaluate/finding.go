@@ -109,7 +109,7 @@ const (
 
 // The reasons of RuleNoopSync.
 const (
-	FileSyncWithoutIO Reason = "file-sync-without-io" // Value I/O requests during Bound fdatasyncs
+	FileSyncWithoutIO Reason = "file-sync-without-io" // Value I/O requests during Bound fsyncs
 	DirSyncWithoutIO  Reason = "dir-sync-without-io"  // the same during directory syncs
 	FileSyncTooFast   Reason = "file-sync-too-fast"   // its median, Value, is that of a system call alone
 	DirSyncTooFast    Reason = "dir-sync-too-fast"    // its median, Value, is far below Bound, that of a file

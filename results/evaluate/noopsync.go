@@ -32,11 +32,14 @@ func noopSync(run *results.Run) []Finding {
 		return []Finding{f}
 	}
 	f, found := syncsWithoutIO(run, directories, 1)
-	switch sync, rename := files.Merged().Quantile(0.5), directories.Merged().Quantile(0.5); {
+	sync := files.Merged().Quantile(0.5)
+	rename := directories.Merged().Quantile(0.5)
+	call := callSeconds(run, measure.Fsync, sync)
+	switch {
 	case found:
 		f.Reason = DirSyncWithoutIO
-	case sync < syscallSeconds:
-		f.Reason, f.Value = FileSyncTooFast, &sync
+	case call < syscallSeconds:
+		f.Reason, f.Value = FileSyncTooFast, &call
 	case rename*noopRatio < sync/writers: // concurrent fsyncs may queue
 		f.Reason, f.Value, f.Bound = DirSyncTooFast, &rename, sync
 	default:
@@ -44,6 +47,16 @@ func noopSync(run *results.Run) []Finding {
 	}
 	f.Rule, f.Outcome = RuleNoopSync, Warned
 	return []Finding{f}
+}
+
+// callSeconds returns an upper bound on the time of the fsync call within an operation of the given median.
+// That of measure.Fsync includes a write, which alone takes longer than syscallSeconds.
+func callSeconds(run *results.Run, operation measure.Metric, median float64) float64 {
+	calls := run.Rounds.Readings(measure.FsyncCall)
+	if operation != measure.Fsync || len(calls) == 0 {
+		return median
+	}
+	return min(median, calls.Median())
 }
 
 // noopSyncTested reports whether the fsyncs of the run could be compared with a count of I/O requests.
@@ -71,7 +84,7 @@ func syncsWithoutIO(run *results.Run, readings measure.Readings, writers float64
 			requests = float64(*r.System.DownstreamRequests)
 		// A file system may span devices, so one device's count is evidence only if fsync was
 		// instant. Persistent memory (dax) needs no requests.
-		case d != nil && !dax && r.Latency.Quantile(0.5) < syscallSeconds:
+		case d != nil && !dax && callSeconds(run, r.Metric, r.Latency.Quantile(0.5)) < syscallSeconds:
 			requests = float64(d.Writes + d.Flushes)
 		default:
 			continue

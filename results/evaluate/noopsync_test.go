@@ -11,21 +11,21 @@ import (
 	"storebench/results/system"
 )
 
-// syncRun returns a run with the given fdatasync and rename latencies.
-func syncRun(t *testing.T, fdatasync, rename time.Duration) *results.Run {
+// syncRun returns a run with the given fsync and rename latencies.
+func syncRun(t *testing.T, fsync, rename time.Duration) *results.Run {
 	t.Helper()
-	run := runOf(t, times(3, latencies(ops(1000, fdatasync))), "fsync.p99 < 10s")
+	run := runOf(t, times(3, latencies(ops(1000, fsync))), "fsync.p99 < 10s")
 	runtest.AddStep(run, "dir-sync", times(3, latenciesOf(measure.DirSync, ops(1000, rename)))...)
 	return run
 }
 
 func TestNoopSync(t *testing.T) {
 	tests := []struct {
-		name              string
-		fdatasync, rename time.Duration
-		notDurable        bool
-		want              results.Status
-		code              Reason
+		name          string
+		fsync, rename time.Duration
+		notDurable    bool
+		want          results.Status
+		code          Reason
 	}{
 		{"a disk", 200 * time.Microsecond, 250 * time.Microsecond, false, results.Pass, ""},
 		{"a fast disk", 12 * time.Microsecond, 10 * time.Microsecond, false, results.Pass, ""},
@@ -37,7 +37,7 @@ func TestNoopSync(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			run := syncRun(t, tt.fdatasync, tt.rename)
+			run := syncRun(t, tt.fsync, tt.rename)
 			if tt.notDurable {
 				run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "the device is RAM-backed"}
 			}
@@ -115,17 +115,37 @@ func TestSuppressedSyncs(t *testing.T) {
 func TestConcurrentSyncs(t *testing.T) {
 	for _, tt := range []struct {
 		concurrency int
-		fdatasync   time.Duration
+		fsync       time.Duration
 		requests    uint64 // per round of 1,000 fsyncs
 		want        results.Status
 	}{
 		{8, ms, 125, pass}, {1, ms, 125, inconclusive}, {8, ms, 10, inconclusive},
 		{64, 10 * ms, 1000, pass}, {1, 10 * ms, 1000, warn},
 	} {
-		run := syncRun(t, tt.fdatasync, 250*time.Microsecond)
+		run := syncRun(t, tt.fsync, 250*time.Microsecond)
 		run.Concurrency, run.Rounds[0].System.DownstreamRequests = tt.concurrency, &tt.requests
 		if v := Run(run); v.Status != tt.want || !v.NoopSyncTested {
 			t.Errorf("%+v: %s, tested %v", tt, v.Status, v.NoopSyncTested)
+		}
+	}
+}
+
+// The filestore's own time must not hide an fsync that returns at once.
+func TestNoopSyncBehindWrite(t *testing.T) {
+	for _, tt := range []struct {
+		call   time.Duration
+		device *measure.Device
+		want   results.Status
+	}{
+		{time.Microsecond, nil, results.Warn},
+		{time.Microsecond, &measure.Device{}, results.Inconclusive},
+		{20 * time.Microsecond, &measure.Device{}, results.Pass},
+	} {
+		run := syncRun(t, 60*time.Microsecond, 30*time.Microsecond)
+		run.Rounds[0].Add(measure.Value(measure.FsyncCall, tt.call.Seconds()))
+		run.Rounds[0].System.Device = tt.device
+		if got := Run(run).Status; got != tt.want {
+			t.Errorf("a call of %v, device %v: %s, want %s", tt.call, tt.device, got, tt.want)
 		}
 	}
 }

@@ -30,6 +30,8 @@ const (
 	WriteThroughput Metric = "write_throughput"
 	ReadThroughput  Metric = "read_throughput"
 	IOStall         Metric = "io_stall"
+	Fdatasync       Metric = "fdatasync"
+	FsyncCall       Metric = "fsync_call"
 	DirSync         Metric = "dir_sync"
 	DirectWrite     Metric = "direct_write"
 	SequentialFsync Metric = "sequential_fsync"
@@ -166,7 +168,8 @@ type Definition struct {
 
 // definitions has every metric, in the order of a report.
 var definitions = []Definition{
-	{Fsync, "fsync", Seconds, Histogram | Operation | Isolated, "fdatasync after a small append"},
+	{Fsync, "fsync", Seconds, Histogram | Operation | Isolated,
+		"the write and the fsync of a small message, in a filestore with sync always"},
 	{BlockWrite, "block write", Seconds, Histogram | Operation,
 		"storing a message; under the workload, from when it is due until it is in the Raft log and the stream"},
 	{Get, "get", Seconds, Histogram | Operation,
@@ -192,7 +195,8 @@ var definitions = []Definition{
 	{WriteIOPS, "write IOPS", PerSecond, 0, "4 KiB direct writes at queue depth 32"},
 	{WriteThroughput, "write throughput", BytesPerSecond, 0,
 		"synced sequential writes in the second half of a round, since a cache may absorb the first"},
-	{ReadThroughput, "read throughput", BytesPerSecond, 0, "four sequential readers with a cold page cache"},
+	{ReadThroughput, "read throughput", BytesPerSecond, 0,
+		"four sequential readers with a cold page cache, oldest data first"},
 	{PublishRate, "max publish rate", PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
 	{Election, "election under load", Seconds, Histogram | Batch | Elapsed,
 		"per Raft group, from the start of the storm until its term and vote are durable"},
@@ -271,6 +275,8 @@ var definitions = []Definition{
 	{LastChecksumDisk, "lastChecksum disk time", Seconds, Histogram | Isolated, "cold minus warm latency"},
 	{LastChecksumWarm, "lastChecksum, cached", Seconds, Histogram | Isolated, "with a warm page cache"},
 	{LastChecksumBatch, "lastChecksum of all stores", Seconds, 0, "mean time until all concurrent cold reads finish"},
+	{Fdatasync, "fdatasync", Seconds, Histogram | Isolated, "after an append to a plain file, as in fio; only in bench"},
+	{FsyncCall, "fsync system call", Seconds, 0, "median of a few calls without their writes, to detect a no-op fsync"},
 	{DirSync, "directory fsync", Seconds, Histogram | Isolated, "a rename and the fsync of its directory"},
 	{DirectWrite, "direct write", Seconds, Histogram | Isolated, "one write of write_iops, including queueing"},
 	{SequentialFsync, "fsync of 4 MiB", Seconds, Histogram | Isolated, "one fdatasync of write_throughput"},

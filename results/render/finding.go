@@ -329,15 +329,15 @@ func (d *description) describeNoopSync() {
 	var reason string
 	switch d.Reason {
 	case evaluate.FileSyncWithoutIO:
-		reason = withoutIO("fdatasync") + ": the file system, or a container around this process, seems to ignore them"
+		reason = withoutIO("fsync") + ": the file system, or a container around this process, seems to ignore them"
 		d.fix = fixes[cause.FileSystem] + ", and do not let a container suppress fsync"
 	case evaluate.DirSyncWithoutIO:
 		reason, d.fix = withoutIO("directory sync")+": directory fsync does nothing", fixes[cause.FileSystem]
 	case evaluate.FileSyncTooFast:
-		reason = fmt.Sprintf("fdatasync p50 is %.1f µs, the cost of a system call alone: it does not wait for the disk",
+		reason = fmt.Sprintf("an fsync call takes %.1f µs, the cost of a system call alone: it does not wait for the disk",
 			*d.Value*1e6)
 	default:
-		reason = fmt.Sprintf("fdatasync p50 is %.2f ms, but a rename with a directory fsync takes only %.0f µs: "+
+		reason = fmt.Sprintf("fsync p50 is %.2f ms, but a rename with a directory fsync takes only %.0f µs: "+
 			"directory fsync does nothing", d.Bound*1e3, *d.Value*1e6)
 	}
 	d.reasons = []string{reason}

@@ -105,6 +105,17 @@ func TestBlockWriteSyscalls(t *testing.T) {
 	}
 }
 
+// Each sample of the fsync probe is one pwrite and one fsync of a block, also once its store is full.
+func TestFsyncSyscalls(t *testing.T) {
+	lines, rounds := traceProbe(t, "pwrite64,fsync", "fsync", "--size", "32KiB")
+	writes := countMatches(lines, `pwrite64\(\d+<[^>]*\.blk>`)
+	syncs := countMatches(lines, `fsync\(\d+<[^>]*\.blk>`)
+	samples := int(rounds.Readings(measure.Fsync).Merged().Count())
+	if samples == 0 || writes != samples || syncs != samples {
+		t.Errorf("%d writes and %d fsyncs for %d samples, want one of each per sample", writes, syncs, samples)
+	}
+}
+
 // lastChecksum reads a whole block if it is encrypted and 8 bytes if not, both with a cold page cache.
 func TestLastChecksumSyscalls(t *testing.T) {
 	const block = probes.ChecksumBlockSize

@@ -27,6 +27,7 @@ func TestHungVolume(t *testing.T) {
 		probe   probes.Probe
 		latency measure.Metric
 	}{
+		"fsync":       {&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 200}, measure.Fsync},
 		"block-write": {&probes.BlockWrite{Stores: newStores(syncAlways, 4)}, measure.BlockWrite},
 		"workload":    {newReplay(w), measure.BlockWrite},
 		"cluster":     {newCluster(syncAlways), measure.PublishAck},
@@ -109,6 +110,18 @@ func TestWorkloadIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
 	wait := start(t, newReplay(newWorkload(syncAlways, 1000)), newEnv(t, volume.Path(), time.Hour))
+	setFaults(t, volume, "error EIO on flush")
+	if _, err := wait(); !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
+		t.Errorf("got %v, want the volume's error", err)
+	}
+}
+
+// The filestore returns the errno of a failed fsync.
+func TestFsyncIOError(t *testing.T) {
+	t.Parallel()
+	volume := newVolume(t)
+	p := &probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 200}
+	wait := start(t, p, newEnv(t, volume.Path(), 4*time.Second))
 	setFaults(t, volume, "error EIO on flush")
 	if _, err := wait(); !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
 		t.Errorf("got %v, want the volume's error", err)

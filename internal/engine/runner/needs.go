@@ -72,5 +72,22 @@ func (r *session) fitSteps(limits probes.Limits) {
 		}
 	}
 	r.setNeeds()
+	r.growSteps(limits)
 	r.memoryEstimate = estimateMemory(requested, limits)
+}
+
+// growSteps offers the fitted steps half of the space that the run does not need. The rest is a margin for
+// other users of the volume. On a volume in memory, more data would only take more memory.
+func (r *session) growSteps(limits probes.Limits) {
+	if r.primary().Facts.InMemory() {
+		return
+	}
+	for _, s := range r.steps {
+		grower, grows := s.Probe.(probes.Grower)
+		spare := limits.Volume - r.fileSystemFootprint(r.primary()).Bytes
+		if grows && s.Shrink && spare > 0 {
+			grower.Grow(spare / 2)
+			r.setNeeds()
+		}
+	}
 }

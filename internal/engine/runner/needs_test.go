@@ -94,3 +94,17 @@ func TestLimits(t *testing.T) {
 		}
 	}
 }
+
+// A step grows only into space that no other step needs.
+func TestGrowSteps(t *testing.T) {
+	const mib = 1 << 20
+	throughput := Step{Name: "throughput", Probe: &probes.Throughput{}, Shrink: true}
+	for spare, want := range map[int64]int64{-64 * mib: 0, 0: 0, 200 * mib: 100 * mib, 1 << 40: 480 * mib} {
+		r := newTestSession(Runner{}, "/disk", throughput, catchupStep(false))
+		before := r.fileSystemFootprint(r.primary()).Bytes
+		r.fitSteps(probes.Limits{Volume: before + spare})
+		if got := r.fileSystemFootprint(r.primary()).Bytes - before; got != want {
+			t.Errorf("with %d spare bytes, the run grew by %d, want %d", spare, got, want)
+		}
+	}
+}

@@ -54,7 +54,8 @@ func TestSuspendedRound(t *testing.T) {
 // A worker runs the probe that was planned, with all its fields.
 func TestProbeReachesWorker(t *testing.T) {
 	for _, probe := range []probes.Probe{
-		&probes.Fsync{}, &probes.Throughput{}, &probes.Startup{}, &probes.WriteIOPS{}, &probes.DirSync{}, &probes.BlockWrite{},
+		&probes.Fsync{}, &probes.Fdatasync{},
+		&probes.Throughput{}, &probes.Startup{}, &probes.WriteIOPS{}, &probes.DirSync{}, &probes.BlockWrite{},
 		&probes.LastChecksum{}, &probes.WriteFullState{}, &probes.WriteFullStateStall{}, &probes.VoteWrite{},
 		&probes.Workload{}, &probes.Failover{}, &probes.Cluster{}, &probes.Catchup{},
 	} {

@@ -1,0 +1,141 @@
+package probes
+
+import (
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"storebench/internal/sys/volume"
+)
+
+func TestThroughputIgnoresInitialCache(t *testing.T) {
+	const size = 4 << 20
+	for name, tt := range map[string]struct {
+		latencies []time.Duration // of each write and sync
+		want      float64         // bytes/s
+	}{
+		"constant rate":     {[]time.Duration{200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond, 200 * time.Millisecond}, 5 * size},
+		"cache fills":       {[]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond}, size / .8},
+		"cache always full": {[]time.Duration{2 * time.Second}, size / 2},
+	} {
+		w := writeProgress{midpoint: 500 * time.Millisecond}
+		var end time.Duration
+		for _, latency := range tt.latencies {
+			end += latency
+			w.addFile(end-latency, end)
+		}
+		if got := w.sustainedRate(end); got < .99*tt.want || got > 1.01*tt.want {
+			t.Errorf("%s: sustainedRate() = %.0f bytes/s, want %.0f", name, got, tt.want)
+		}
+	}
+}
+
+func TestThroughputCountsWarmupOfFirstFile(t *testing.T) {
+	w := writeProgress{midpoint: 250 * time.Millisecond}
+	w.addFile(-250*time.Millisecond, 750*time.Millisecond)
+	if got := w.sustainedRate(750 * time.Millisecond); got != sequentialSyncBytes {
+		t.Errorf("%.0f bytes/s, want one file per second", got)
+	}
+}
+
+func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
+	p := &Throughput{}
+	if change := p.Fit(Limits{}); change != "" {
+		t.Errorf("Fit() on a thick volume = %q, want no change", change)
+	}
+	if change := p.Fit(Limits{Thin: true}); change == "" {
+		t.Fatal("the probe did not adapt to a thin volume")
+	}
+	p.Grow(1 << 30)
+	ring := writeRing(t, p, 9)
+	if files, err := os.ReadDir(ring.env.Dir); err != nil || len(files) != 4 {
+		t.Errorf("after 9 files: %v, %v; want 4", files, err)
+	}
+}
+
+// writeRing writes a number of files for a round of 1 s.
+func writeRing(t *testing.T, p *Throughput, files int) *fileRing {
+	t.Helper()
+	ring := &fileRing{Throughput: p, env: &Env{Dir: t.TempDir(), Duration: time.Second}, chunks: newChunkSource()}
+	defer ring.chunks.close()
+	for range files {
+		if _, err := ring.writeNext(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return ring
+}
+
+// timeReads returns the read throughput in files/s, and the sorted names of the files that were read. The first
+// read of a file takes first, and a later one again.
+func timeReads(t *testing.T, ring *fileRing, first, again time.Duration) (rate float64, names []string) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		bytesPerSecond, err := readThroughput(t.Context(), ring.env, ring.oldestFirst(), func(path string) (*os.File, error) {
+			latency := first
+			mu.Lock()
+			if slices.Contains(names, filepath.Base(path)) {
+				latency = again
+			}
+			names = append(names, filepath.Base(path))
+			mu.Unlock()
+			time.Sleep(latency)
+			return os.Open(path)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		rate = math.Round(bytesPerSecond / sequentialSyncBytes)
+	})
+	slices.Sort(names)
+	return rate, names
+}
+
+func TestReadsStartAtOldestFile(t *testing.T) {
+	ring := writeRing(t, &Throughput{ExtraFiles: 2}, 13) // replaces files 0 to 2
+	rate, names := timeReads(t, ring, 250*time.Millisecond, 0)
+	if want := []string{"block-3", "block-4", "block-5", "block-6"}; rate != 16 || !slices.Equal(names, want) {
+		t.Errorf("read %q at %v files/s, want %q at 16", names, rate, want)
+	}
+}
+
+func TestRereadsOnlyLowerThroughput(t *testing.T) {
+	ring := writeRing(t, &Throughput{}, 4)
+	if rate, _ := timeReads(t, ring, 200*time.Millisecond, 25*time.Millisecond); rate != 20 {
+		t.Errorf("with a cache: %v files/s, want the 20 of the first pass", rate)
+	}
+	if rate, _ := timeReads(t, ring, 10*time.Millisecond, 490*time.Millisecond); rate != 16 {
+		t.Errorf("with a burst: %v files/s, want the 16 of both passes", rate)
+	}
+}
+
+func TestReadsAreCold(t *testing.T) {
+	ring := writeRing(t, &Throughput{}, 1)
+	if cache, err := evictDir(ring.env.Dir); err != nil || !cache.Cold() {
+		t.Skipf("this file system cannot evict pages: %+v, %v", cache, err)
+	}
+	if _, err := os.ReadFile(ring.path(0)); err != nil {
+		t.Fatal(err)
+	}
+	ring.env.Duration = 0 // one pass
+	_, err := readThroughput(t.Context(), ring.env, ring.oldestFirst(), func(path string) (*os.File, error) {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		resident, pages, err := volume.Resident(file)
+		if resident == pages {
+			t.Errorf("all %d pages are cached", pages)
+		}
+		return file, err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
