@@ -79,13 +79,14 @@ func variants() map[string]map[string]probes.Probe {
 			"s2":          &probes.BlockWrite{Stores: stores(s2)},
 		},
 		"last-checksum": {
-			"defaults":    &probes.LastChecksum{Server: small(chacha).Server, Concurrency: 4},
-			"unencrypted": &probes.LastChecksum{Server: small(nil).Server, Concurrency: 4},
+			"defaults":    &probes.LastChecksum{Server: small(chacha).Server, Concurrency: 4, BlockSize: 2 << 20},
+			"unencrypted": &probes.LastChecksum{Server: small(nil).Server, Concurrency: 4, BlockSize: 2 << 20},
 		},
 		"write-full-state": {
-			"defaults":       &probes.WriteFullState{Stores: stores(nil)},
-			"sync always":    &probes.WriteFullState{Stores: stores(always)},
-			"large messages": &probes.WriteFullState{Stores: stores(large)},
+			"many subjects":  &probes.WriteFullState{Stores: stores(large), Subjects: 20_000},
+			"defaults":       &probes.WriteFullState{Stores: stores(nil), Subjects: 11},
+			"sync always":    &probes.WriteFullState{Stores: stores(always), Subjects: 11},
+			"large messages": &probes.WriteFullState{Stores: stores(large), Subjects: 11},
 		},
 		"write-full-state-stall": {
 			"defaults":       &probes.WriteFullStateStall{Stores: stores(nil)},

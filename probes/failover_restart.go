@@ -33,8 +33,10 @@ type restartSpec struct {
 // and Raft groups. All its streams have the messages of the group with the most streams.
 func newRestartSpec(w workload.Workload) restartSpec {
 	streamLimit := maxRestartStreams
+	lastBlock := measure.Size(fullBlock)
 	if w.Server.Encrypted() { // the whole last block of each stream is read, so it must have its real size
-		streamLimit = maxRestartBytes / fullBlock
+		lastBlock = meanFullBlock(w)
+		streamLimit = min(streamLimit, int(maxRestartBytes/lastBlock))
 	}
 	streams, consumers := float64(w.StreamCount()), float64(workload.Sum(w, workload.StreamGroup.DurableConsumers))
 	shrink := max(1, streams/float64(streamLimit), consumers/maxRestartConsumers)
@@ -47,12 +49,21 @@ func newRestartSpec(w workload.Workload) restartSpec {
 		consumers: int(consumers / shrink),
 	}
 	r.groups = int(math.Round(float64(workload.Sum(w, workload.StreamGroup.DurableRaftGroups)) / r.scale(w)))
-	r.stored = min(fullBlock, maxRestartBytes/measure.Size(r.Streams))
+	r.stored = min(lastBlock, maxRestartBytes/measure.Size(r.Streams))
 	if w.Stored() > 0 {
 		r.stored = min(r.stored, max(4<<10, w.Stored()/measure.Size(streams)))
 	}
 	r.stored = max(r.stored, measure.Size(r.recordSize()))
 	return r
+}
+
+// meanFullBlock returns the bytes that nearly fill a block, averaged over the streams of w.
+func meanFullBlock(w workload.Workload) measure.Size {
+	const filled = float64(fullBlock) / (4 << 20)
+	blocks := workload.Sum(w, func(g workload.StreamGroup) float64 {
+		return float64(g.Count) * float64(natsfs.StreamBlockSize(limitsOf(w.Server, g)))
+	})
+	return measure.Size(filled * blocks / float64(w.StreamCount()))
 }
 
 // scale returns how many times more streams and consumers w has than are restarted.
@@ -141,11 +152,12 @@ func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 	})
 }
 
-// streamConfig sizes stream i to hold its messages, and leaves the block size to the server. The
+// streamConfig sizes stream i so that the server chooses a block that holds all its messages. The
 // duplicate window is short, so that no message is in it at a restart: Startup measures that part.
 func (s restartSpec) streamConfig(i int) natsfs.StreamConfig {
+	const limitFactor = 8 // blocks grow from 4 MiB to 8 MiB at a max_bytes of 32 MiB
 	return natsfs.StreamConfig{
-		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: 2 * int64(s.stored),
+		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: limitFactor * int64(s.stored),
 		Compression: natsfs.Compression(s.Compression), Duplicates: 100 * time.Millisecond,
 	}
 }
@@ -154,7 +166,7 @@ func (s restartSpec) streamConfig(i int) natsfs.StreamConfig {
 func (n *restartNode) fill(ctx context.Context, stores []*natsfs.Store) error {
 	payloads := newPayloadPool(n.Size)
 	for i, store := range stores {
-		for range max(2, int64(n.stored)/n.recordSize()) {
+		for range max(1, int64(n.stored)/n.recordSize()) {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}

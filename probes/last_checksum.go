@@ -18,15 +18,21 @@ import (
 // encrypted block while it holds the I/O semaphore.
 type LastChecksum struct {
 	Server      workload.Server
-	Concurrency int // stores, with one full block each
+	Concurrency int   // stores, with one full block each
+	BlockSize   int64 // bytes; see LargestBlockSize
 }
 
-// ChecksumBlockSize is nats-server's largest encrypted block (maximumEncryptedBlockSize in filestore.go).
-const ChecksumBlockSize = 2 << 20
+// LargestBlockSize returns the largest block size, in bytes, that nats-server chooses for a stream of w.
+func LargestBlockSize(w workload.Workload) (largest int64) {
+	for _, g := range w.Streams {
+		largest = max(largest, int64(natsfs.StreamBlockSize(limitsOf(w.Server, g))))
+	}
+	return largest
+}
 
 // Info implements Probe.
 func (p *LastChecksum) Info() Info {
-	stored, files := int64(p.Concurrency)*ChecksumBlockSize, int64(p.Concurrency)*16
+	stored, files := int64(p.Concurrency)*p.BlockSize, int64(p.Concurrency)*16
 	return Info{
 		Metrics: []measure.Metric{
 			measure.LastChecksum, measure.LastChecksumDisk, measure.LastChecksumWarm, measure.LastChecksumBatch,
@@ -83,16 +89,17 @@ func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 
 // createStores fills Concurrency stores, reopens them into s.stores, and syncs the file system.
 func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
-	const messageSize = 32 << 10
+	const messagesPerBlock = 64
+	messageSize := measure.Size(p.BlockSize / messagesPerBlock)
 	key := natsfs.NewKey()
 	config := func(i int) (dir string, cfg natsfs.StoreConfig) {
 		return filepath.Join(env.Dir, "stores", streamName(i)), natsfs.StoreConfig{
-			Name: streamName(i), BlockSize: ChecksumBlockSize, Cipher: natsfs.Cipher(p.Server.Cipher), Key: key,
+			Name: streamName(i), BlockSize: uint64(p.BlockSize), Cipher: natsfs.Cipher(p.Server.Cipher), Key: key,
 		}
 	}
 	for i := range p.Concurrency {
 		dir, cfg := config(i)
-		if err := fillStore(ctx, s.server, dir, cfg, ChecksumBlockSize, messageSize); err != nil {
+		if err := fillStore(ctx, s.server, dir, cfg, p.BlockSize, messageSize); err != nil {
 			return fmt.Errorf("create store %d: %w", i, err)
 		}
 	}

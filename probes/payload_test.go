@@ -23,7 +23,7 @@ func TestDataDoesNotRepeat(t *testing.T) {
 		"fdatasync":              &Fdatasync{Size: SmallWrite, Concurrency: 2},
 		"throughput":             &Throughput{},
 		"block-write":            &BlockWrite{stores},
-		"last-checksum":          &LastChecksum{Server: w.Server, Concurrency: 2},
+		"last-checksum":          &LastChecksum{Server: w.Server, Concurrency: 2, BlockSize: 2 << 20},
 		"write-full-state-stall": &WriteFullStateStall{stores},
 		"failover":               &Failover{Replay{Workload: w}},
 		"startup":                &Startup{Workload: w},

@@ -21,11 +21,16 @@ type benchFlags struct {
 	engine.BenchRequest
 }
 
-// benchInputs has the inputs that each flag sets, other than groupFlags, which set the workload.
+// benchInputs has the inputs that each flag sets. The other groupFlags set only the workload.
 var benchInputs = map[string]engine.Input{
 	"concurrency": engine.InputConcurrency, "size": engine.InputSize, "cipher": engine.InputCipher,
 	"io-semaphore": engine.InputSemaphore, "server-version": engine.InputSemaphore, "sync": engine.InputSync,
-	"compression": engine.InputCompression, "profile": engine.InputWorkload,
+	"compression":   engine.InputCompression,
+	"profile":       engine.InputLimits | engine.InputSubjects,
+	"kind":          engine.InputLimits | engine.InputSubjects,
+	"stream-config": engine.InputLimits | engine.InputSubjects,
+	"keys":          engine.InputSubjects, "streams": engine.InputSubjects,
+	"consumers": engine.InputSubjects, "fanout": engine.InputSubjects,
 	"nats-server": engine.InputCluster, "memory-dir": engine.InputCluster,
 }
 
@@ -45,7 +50,8 @@ Concurrency N is N concurrent operations, each on its own stream or file. They
 run as fast as possible. The I/O semaphore is nats-server's limit on concurrent
 disk I/O; it does not apply to the fsync probe. The probes workload, failover,
 cluster and catchup run the workload of the workload flags, and have no
-concurrency. Each round measures all cells.
+concurrency. That workload also sets the block size of lastChecksum and the
+subjects of WriteFullState. Each round measures all cells.
 
 There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
 2 usage, 3 the volume hung or returned an error, 130 interrupted.

@@ -33,6 +33,12 @@ func TestBenchFlagsNeedAProbe(t *testing.T) {
 		"stored=1GB keys=1 erase-rate=1 atomic-batch=2") {
 		affected[flag] = workloads
 	}
+	for flag := range strings.FieldsSeq("profile=quick kind=kv stream-config=max_msgs=1") {
+		affected[flag] += " last-checksum write-full-state"
+	}
+	for flag := range strings.FieldsSeq("streams=1 consumers=1 fanout=1 keys=1") {
+		affected[flag] += " write-full-state"
+	}
 	tested := strings.Fields("probe rounds duration min-free label output json histogram quiet verbose help-all")
 	all, byDefault := engine.BenchProbes()
 	for flag, probes := range affected {

@@ -43,11 +43,13 @@ const (
 	InputSemaphore
 	InputSync
 	InputCompression
+	InputLimits   // the settings of the streams, which determine their block size
+	InputSubjects // the keys and the consumers of each stream
 	InputWorkload // the streams and consumers
 	InputCluster  // the binary and the memory directory of the test cluster
 
 	inputsOfStores   = InputConcurrency | InputSize | InputCipher | InputSemaphore | InputSync | InputCompression
-	inputsOfWorkload = inputsOfStores&^InputConcurrency | InputWorkload
+	inputsOfWorkload = inputsOfStores&^InputConcurrency | InputLimits | InputSubjects | InputWorkload
 )
 
 // benchProbe is a probe that a benchmark can run.
@@ -71,15 +73,18 @@ var benchProbes = []benchProbe{
 		return &probes.BlockWrite{Stores: storesOf(w, s)}
 	}},
 	{
-		"last-checksum", measure.LastChecksum, InputConcurrency | InputCipher | InputSemaphore,
+		"last-checksum", measure.LastChecksum, InputConcurrency | InputCipher | InputSemaphore | InputLimits,
 		func(w workload.Workload, s results.Settings) probes.Probe {
-			return &probes.LastChecksum{Server: w.Server, Concurrency: s.Concurrency}
+			encrypted := w // all ciphers get the same block, of which a plain read needs only 8 bytes
+			encrypted.Server.Cipher = workload.CipherChaCha
+			blockSize := probes.LargestBlockSize(encrypted)
+			return &probes.LastChecksum{Server: w.Server, Concurrency: s.Concurrency, BlockSize: blockSize}
 		},
 	},
 	{
-		"write-full-state", measure.WriteFullState, inputsOfStores,
+		"write-full-state", measure.WriteFullState, inputsOfStores | InputSubjects,
 		func(w workload.Workload, s results.Settings) probes.Probe {
-			return &probes.WriteFullState{Stores: storesOf(w, s)}
+			return &probes.WriteFullState{Stores: storesOf(w, s), Subjects: probes.MostSubjects(w)}
 		},
 	},
 	{

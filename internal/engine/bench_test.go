@@ -67,7 +67,7 @@ func TestBenchCells(t *testing.T) {
 		{
 			BenchRequest{Concurrency: []int{8, 8}}, "write-full-state io-semaphore=4",
 			settings{Concurrency: 8, Size: 1024, Cipher: "none", Semaphore: 4},
-			&probes.WriteFullState{Stores: stores(4, 8)},
+			&probes.WriteFullState{Stores: stores(4, 8), Subjects: 11},
 		},
 		{
 			BenchRequest{}, "vote-write concurrency=8 io-semaphore=6",
@@ -76,17 +76,17 @@ func TestBenchCells(t *testing.T) {
 		{
 			BenchRequest{}, "last-checksum concurrency=1 io-semaphore=4",
 			settings{Concurrency: 1, Cipher: "chacha", Semaphore: 4},
-			&probes.LastChecksum{Server: server(4, "chacha"), Concurrency: 1},
+			&probes.LastChecksum{Server: server(4, "chacha"), Concurrency: 1, BlockSize: 2 << 20},
 		},
 		{
 			BenchRequest{Ciphers: []string{"none"}}, "last-checksum concurrency=1 io-semaphore=4",
 			settings{Concurrency: 1, Cipher: "none", Semaphore: 4},
-			&probes.LastChecksum{Server: server(4, ""), Concurrency: 1},
+			&probes.LastChecksum{Server: server(4, ""), Concurrency: 1, BlockSize: 2 << 20},
 		},
 		{
 			BenchRequest{Ciphers: []string{"none", "aes"}}, "last-checksum concurrency=8 cipher=aes io-semaphore=4",
 			settings{Concurrency: 8, Cipher: "aes", Semaphore: 4},
-			&probes.LastChecksum{Server: server(4, "aes"), Concurrency: 8},
+			&probes.LastChecksum{Server: server(4, "aes"), Concurrency: 8, BlockSize: 2 << 20},
 		},
 		{
 			BenchRequest{Probes: []string{"workload"}}, "workload io-semaphore=6",

@@ -140,17 +140,17 @@ func fsyncProbe(req Request) probes.Probe {
 
 // lastChecksumProbe always encrypts: without a cipher, lastChecksum reads only 8 bytes.
 func lastChecksumProbe(req Request) probes.Probe {
-	server := req.Profile.Workload.Server
-	server.Cipher = cmp.Or(server.Cipher, workload.CipherChaCha)
-	return &probes.LastChecksum{Server: server, Concurrency: req.concurrency()}
+	w := req.Profile.Workload
+	w.Server.Cipher = cmp.Or(w.Server.Cipher, workload.CipherChaCha)
+	return &probes.LastChecksum{Server: w.Server, Concurrency: req.concurrency(), BlockSize: probes.LargestBlockSize(w)}
 }
 
-// stateMessageSize is that of the few messages in the stores whose state files are timed.
+// stateMessageSize is the largest size of the messages in the stores whose state files are timed.
 const stateMessageSize = 1 << 10
 
 func writeFullStateProbe(req Request) probes.Probe {
 	stores := probes.Stores{Server: req.Profile.Workload.Server, Streams: req.concurrency(), Size: stateMessageSize}
-	return &probes.WriteFullState{Stores: stores}
+	return &probes.WriteFullState{Stores: stores, Subjects: probes.MostSubjects(req.Profile.Workload)}
 }
 
 // stallProbe does not encrypt, so that the state file is as small as the one in the outage.

@@ -62,8 +62,8 @@ func TestStepParameters(t *testing.T) {
 		steps := mustPrepare(t, req).Steps
 		for name, want := range map[string]probes.Probe{
 			"fsync":                  &probes.Fsync{Size: probes.SmallWrite, Concurrency: 8, Rate: 1600},
-			"last-checksum":          &probes.LastChecksum{Server: encrypted, Concurrency: 8},
-			"write-full-state":       &probes.WriteFullState{Stores: stores(*server, 8)},
+			"last-checksum":          &probes.LastChecksum{Server: encrypted, Concurrency: 8, BlockSize: 4 << 20},
+			"write-full-state":       &probes.WriteFullState{Stores: stores(*server, 8), Subjects: 500},
 			"write-full-state-stall": &probes.WriteFullStateStall{Stores: stores(plain, 4)},
 		} {
 			if diff := cmp.Diff(want, stepNamed(t, steps, name).Probe); diff != "" {

@@ -16,7 +16,6 @@ import (
 
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
-	"storebench/probes"
 	"storebench/results/measure"
 )
 
@@ -118,7 +117,7 @@ func TestFsyncSyscalls(t *testing.T) {
 
 // lastChecksum reads a whole block if it is encrypted and 8 bytes if not, both with a cold page cache.
 func TestLastChecksumSyscalls(t *testing.T) {
-	const block = probes.ChecksumBlockSize
+	const block = 8 << 20 // TestEncryptedBlockSize compares it with a stock server
 	blockRead := regexp.MustCompile(`(read|pread64)\(\d+<[^>]*\.blk>.* = (\d+)$`)
 	for cipher, want := range map[string]struct {
 		call     string
@@ -126,7 +125,8 @@ func TestLastChecksumSyscalls(t *testing.T) {
 	}{"chacha": {"read", block * 9 / 10, block}, "none": {"pread64", 8, 8}} {
 		t.Run(cipher, func(t *testing.T) {
 			t.Parallel()
-			lines, rounds := traceProbe(t, "read,pread64", "last-checksum", "--cipher", cipher)
+			lines, rounds := traceProbe(t, "read,pread64", "last-checksum", "--cipher", cipher,
+				"--stream-config", "max_bytes=100MiB")
 			reads, cold := 0, rounds.Readings(measure.LastChecksum)
 			for _, line := range lines {
 				if got := blockRead.FindStringSubmatch(line); got != nil {

@@ -232,7 +232,7 @@ func TestFullStreamReads(t *testing.T) {
 // Cold reads queue behind the I/O semaphore.
 func TestLastChecksumWaitsForSemaphore(t *testing.T) {
 	t.Parallel()
-	p := &probes.LastChecksum{Server: workload.Server{Cipher: workload.CipherChaCha, Semaphore: 4}, Concurrency: 16}
+	p := &probes.LastChecksum{Server: workload.Server{Cipher: workload.CipherChaCha, Semaphore: 4}, Concurrency: 16, BlockSize: 2 << 20}
 	measured := run(t, p, newEnv(t, newVolume(t, "read 100ms").Path(), time.Millisecond))
 	requireColdCache(t, metric(t, measured, measure.LastChecksumDisk))
 	batch := metric(t, measured, measure.LastChecksumBatch)

@@ -151,6 +151,22 @@ func (s *Stream) Subject(slot int64) string {
 	return subject
 }
 
+// SubjectCount returns the number of distinct subjects of the stream's messages. Without keys, it saturates at
+// math.MaxInt32.
+func (s *Stream) SubjectCount() int {
+	if s.Keys > 0 {
+		return s.Keys
+	}
+	period := int64(1) // the least common multiple of the partitions
+	for _, a := range s.audiences {
+		step := period
+		for period%int64(a.partitions) != 0 && period < math.MaxInt32 {
+			period += step
+		}
+	}
+	return int(min(period, math.MaxInt32))
+}
+
 // RecordSize returns the bytes that a message takes in a block (writeMsgRecordLocked in nats-server's
 // filestore.go), give or take the digits of its subject.
 func (s *Stream) RecordSize() int64 {
