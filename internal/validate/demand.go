@@ -183,7 +183,7 @@ func (r *runner) measureFullStoreIO(ctx context.Context, t trial, w clusterLoad)
 	}
 	stats, elapsed := sampler.Lap()
 	if stats.Device == nil {
-		return nil, 0, errors.New("the device has no counters")
+		return nil, 0, errNoCounters
 	}
 	return stats.Device, elapsed.Seconds(), nil
 }

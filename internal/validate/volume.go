@@ -152,10 +152,13 @@ func (v *volume) add(m mountPoint, err error) error {
 	return err
 }
 
+// joinCgroupScript runs its arguments in the cgroup whose directory is $0.
+const joinCgroupScript = `echo $$ > "$0/cgroup.procs" && exec "$@"`
+
 // join adds a new cgroup to the wrapper.
 func (v *volume) join(group *faultfs.Cgroup, err error) error {
 	if err == nil {
-		v.wrapper = append(v.wrapper, "sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, group.Dir())
+		v.wrapper = append(v.wrapper, "sh", "-c", joinCgroupScript, group.Dir())
 		v.closers = append(v.closers, group)
 	}
 	return err
