@@ -82,6 +82,7 @@ func (p *Cluster) spec() clusterSpec {
 	w := p.Workload.Clone()
 	for i := range w.Streams {
 		g := &w.Streams[i]
+		g.GetRate = 0 // only the workload probe sends gets
 		if g.Replicated() {
 			g.Replicas = natscluster.Size
 		}

@@ -100,6 +100,16 @@ func TestClusterFitsDefaultContainer(t *testing.T) {
 	}
 }
 
+// The test clusters send no gets, so their recorded load must have none.
+func TestClusterLoadHasNoGets(t *testing.T) {
+	w := OneGroup(func(g *group, _ *server) { g.GetRate = 10 })
+	for _, p := range []Probe{clusterWith(w), &Catchup{Workload: w}} {
+		if rate := p.Info().Load.GetRate(); rate != 0 {
+			t.Errorf("%T records %v gets/s", p, rate)
+		}
+	}
+}
+
 // Little space must not overstate the max rate, so a cluster that lacks it for enough publishes does not fit.
 func TestClusterKeepsMaxRateSample(t *testing.T) {
 	p := clusterWith(OneGroup(func(g *group, s *server) { g.Size, s.SyncInterval = 64<<10, workload.SyncAlways }))
