@@ -197,6 +197,22 @@ func TestGroups(t *testing.T) {
 			[]string{"kv 1/s 970B stored 4MiB;"},
 		},
 		{
+			"gets and the choice of keys are unknown",
+			[]fakeStream{
+				{with(fileStream("KV_a", 1), func(c *config) { c.MaxMsgsPer = 1 }), 1, 1, 970, nil},
+				{with(fileStream("KV_idle", 1), func(c *config) { c.MaxMsgsPer = 1 }), 0, 0, 970, nil},
+				{with(fileStream("OBJ_a", 1), func(c *config) { c.AllowRollup = true }), 1, 1, 128_000, nil},
+				{with(limited("DIRECT"), func(c *config) { c.AllowDirect = true }), 1, 1, 100, nil},
+				{with(limited("JOBS"), func(c *config) { c.AllowDirect, c.Retention = true, server.WorkQueuePolicy }), 1, 1, 100, nil},
+				{limited("EVENTS"), 1, 1, 100, nil},
+				{with(limited("CACHE"), func(c *config) { c.Storage = server.MemoryStorage }), 1, 1, 100, nil},
+			},
+			[]string{
+				"get_rate in a profile: DIRECT, KV_a, KV_idle, OBJ_a\n", "working_set: KV_a\n",
+				"OBJ_a 1×R1 stream 1/s 125KiB stored 441MiB;",
+			},
+		},
+		{
 			"what is left out is named",
 			[]fakeStream{
 				{with(limited("COPY"), func(c *config) { c.Mirror = &server.StreamSource{Name: "S"} }), 5, 5, 100, nil},

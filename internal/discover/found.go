@@ -132,6 +132,7 @@ func (s *Server) workload(active bool) (Found, error) {
 	f.noteNames("no current rate, so the average is used", averaged)
 	f.noteNames("run as idle, because they got no message during the sample, despite their average", paused)
 	f.noteNames("no stored message shows the size, so 1 KiB is assumed", empty)
+	f.noteRandomAccess(members)
 	f.noteNames("left out, in memory", inMemory)
 	f.noteNames("settings that no run covers", w.NotCovered())
 	f.noteNames("unknown settings, ignored", f.unknownKeys)
@@ -146,6 +147,22 @@ func (s *Server) workload(active bool) (Found, error) {
 		f.Notes = append(f.Notes, "max_concurrent_io is not reported, so the default of "+s.Version+" is assumed")
 	}
 	return f, nil
+}
+
+// noteRandomAccess notes what no source reports: nats-server counts neither the gets of a stream nor the puts
+// of a key.
+func (f *Found) noteRandomAccess(members []member) {
+	var readable, overwritten []string
+	for _, m := range members {
+		if m.servesGets() {
+			readable = append(readable, m.Name)
+		}
+		if m.rate > 0 && m.settings.Config.Kind() == workload.KindKV {
+			overwritten = append(overwritten, m.Name)
+		}
+	}
+	f.noteNames("servers do not report gets, so add any with --get-rate, or get_rate in a profile", readable)
+	f.noteNames("puts are assumed to replace uniformly random keys, unless a profile sets working_set", overwritten)
 }
 
 // noteNames adds a note with the first few of some names, unless there are none.

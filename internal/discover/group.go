@@ -6,6 +6,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/profiles/workload"
@@ -33,6 +34,14 @@ func (m member) resembles(other member) bool {
 	sameBytes := near(m.rate*m.size, other.rate*other.size, 100e3) &&
 		near(float64(m.State.Bytes), float64(other.State.Bytes), 1e9)
 	return sameSettings && sameRate && sameBytes
+}
+
+// servesGets reports whether clients are likely to read single messages of the stream, and a workload can describe
+// that. Older buckets and object stores lack allow_direct.
+func (m member) servesGets() bool {
+	isStore := strings.HasPrefix(m.Name, "KV_") || strings.HasPrefix(m.Name, "OBJ_")
+	allowsDirect := string(m.Config.Settings["allow_direct"]) == "true"
+	return (isStore || allowsDirect) && !m.settings.Config.RemovesOnAck()
 }
 
 // invalidInName matches what the name of a group cannot have.
