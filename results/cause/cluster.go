@@ -43,6 +43,7 @@ const (
 	AckLimit                        // the servers' limit on max_ack_pending
 	FailedPublishes                 // publishes failed while the probes were fast
 	Rejection                       // a server ended the load with an error, which is an incident
+	FailedGets                      // gets failed while the probes were fast
 )
 
 // ServerDelay is the mean latency of a server's probes, in seconds; 0 without samples.
@@ -75,6 +76,8 @@ func InCluster(run *results.Run, metric measure.Metric, subject string, missed m
 	case found.Name != Unknown && found.Name != NetworkOrCPU:
 	case metric == measure.Undelivered && limit > 0 && limit < defaultMaxAckPending:
 		return Cause{Name: ServerError, Sign: AckLimit, Value: float64(limit)}
+	case found.Name == Unknown && metric == measure.Get && missed.Merged().Failed > 0:
+		return Cause{Name: ServerError, Sign: FailedGets}
 	case found.Name == Unknown && acks.Merged().Failed > 0:
 		return Cause{Name: ServerError, Sign: FailedPublishes}
 	}

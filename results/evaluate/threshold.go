@@ -28,15 +28,27 @@ func applyThresholds(run *results.Run) (all []Finding) {
 }
 
 // subjects returns those that a threshold on a metric is evaluated for: at least one, so that it cannot
-// pass on no data. In a running cluster, a server without a probe must not pass either.
+// pass on no data. In a running cluster, neither must a server without a probe, or a group whose gets are missing.
 func subjects(run *results.Run, metric measure.Metric, readings measure.Readings) []string {
 	switch {
 	case run.Cluster != nil && metric == measure.FsyncDelay && run.Cluster.Seconds > 0 && len(run.Cluster.Servers) > 0:
 		return run.Cluster.Servers
+	case run.Cluster != nil && metric == measure.Get && len(readings) > 0 && run.Workload.GetRate() > 0:
+		return groupsWithGets(run.Workload)
 	case len(readings) == 0:
 		return []string{""}
 	}
 	return readings.Subjects()
+}
+
+// groupsWithGets returns the subjects of the stream groups that have gets.
+func groupsWithGets(w workload.Workload) (names []string) {
+	for i, g := range w.Streams {
+		if g.GetRate > 0 {
+			names = append(names, w.Subject(i))
+		}
+	}
+	return names
 }
 
 // loadOf returns the workload that a relative bound of t refers to. A test cluster may run less than the run's,
@@ -79,7 +91,7 @@ func (c *check) decide() {
 		if c.Missed, c.Cause = c.violating(), new(c.findCause()); c.Cause.Name == cause.CPU {
 			c.Outcome, c.Reason = Inconclusive, CPUContention
 		}
-	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "":
+	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(measure.PerServer):
 		c.Cause = new(c.findCause())
 	case c.Reason == TooFewSamples || c.Reason == GeneratorLimited:
 		if found := c.findCause(); found.Name == cause.CPU {

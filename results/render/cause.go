@@ -341,6 +341,10 @@ func describeSign(run *results.Run, f evaluate.Finding) (all []string) {
 		for _, r := range run.Rounds.Readings(measure.PublishAck) {
 			all = append(all, r.Warnings...)
 		}
+	case cause.FailedGets:
+		for _, r := range run.Rounds.Readings(measure.Get) {
+			all = append(all, r.Warnings...)
+		}
 	case cause.Rejection:
 		for _, in := range run.Incidents {
 			if in.Kind == results.Rejected || in.Kind == results.StoreFull {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -37,6 +38,16 @@ func clusterNotTested(run *results.Run) []string {
 	}
 	items = append(items, "durability and filestore latencies (use storebench check DIR)")
 	return append(items, run.Workload.NotCovered()...)
+}
+
+// clusterNotes returns the caveat for a workload that reads random blocks, which a running cluster has cached.
+func clusterNotes(w workload.Workload) []string {
+	hasPuts := func(g workload.StreamGroup) bool { return g.Rate > 0 && g.Config.Kind() == workload.KindKV }
+	if w.GetRate() == 0 && !slices.ContainsFunc(w.Streams, hasPuts) {
+		return nil
+	}
+	return []string{"cold reads were not tested, because the test streams are small and cached; gets and KV puts " +
+		"can be far slower in a large bucket or stream: test them with storebench check DIR --memory-limit SIZE"}
 }
 
 // serverMetrics are the columns of the table of servers.

@@ -27,6 +27,8 @@ func (r Check) mainNotes() (notes []string) {
 	}
 	if run.Cluster == nil {
 		notes = append(notes, assumptions(run.Workload)...)
+	} else {
+		notes = append(notes, clusterNotes(run.Workload)...)
 	}
 	return unique(append(notes, run.Notes...))
 }

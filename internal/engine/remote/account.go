@@ -153,6 +153,11 @@ func (c *check) preflight(ctx context.Context) error {
 	} {
 		err = cmp.Or(err, nc.Publish(subject, nil))
 	}
+	for _, s := range c.layout.Streams {
+		if s.Position == 0 && s.Group.GetRate > 0 {
+			err = cmp.Or(err, nc.Publish(s.GetSubject(c.js, s.Subject(0)), nil))
+		}
+	}
 	if err := cmp.Or(err, nc.FlushTimeout(accountTimeout)); err != nil {
 		return err
 	}
@@ -173,9 +178,8 @@ func (c *check) preflight(ctx context.Context) error {
 
 // messageSize returns the most bytes of payload and headers in a message of the workload.
 func (c *check) messageSize() (size int) {
-	const batchHeaders = 90
 	for _, g := range c.groups {
-		size = max(size, int(g.Size)+min(1, g.AtomicBatch)*batchHeaders)
+		size = max(size, int(g.Size)+min(1, g.AtomicBatch)*jsload.BatchHeaderSize)
 	}
 	return size
 }
@@ -214,11 +218,14 @@ func misaddressed(subject string) *nats.Msg {
 	return &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedStreamHeader: {"*"}}}
 }
 
+// limitAge returns the max_age that a stream of the run has in place of the workload's.
+func limitAge(age time.Duration) time.Duration { return min(cmp.Or(age, maxAge), maxAge) }
+
 // createStream creates a stream with c.reserve as its max_bytes, and then lowers that. The meta leader therefore
 // places it only on servers where that much is neither used nor reserved, by any account.
 func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig) (*stream, error) {
 	config.Metadata, config.Placement = map[string]string{ownerKey: c.token}, c.placement
-	config.MaxAge = min(cmp.Or(config.MaxAge, maxAge), maxAge)
+	config.MaxAge = limitAge(config.MaxAge)
 	large, unanswered := config, false
 	large.MaxBytes, c.created = c.reserve, append(c.created, config.Name)
 	s, err := configure(ctx, large, func(ctx context.Context, config jetstream.StreamConfig) (jetstream.Stream, error) {

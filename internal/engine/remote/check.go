@@ -41,13 +41,13 @@ const (
 	warmupTime, rampTime = 2 * time.Second, 20 * time.Second
 	// drainTime is how long consumers may take for the last messages.
 	drainTime = 2 * time.Second
-	// maxInFlight limits the unacknowledged publishes. Further ones wait, which counts as latency.
+	// maxInFlight limits the unanswered publishes or gets of a group. Further ones wait, which counts as latency.
 	maxInFlight = 1 << 15
 	// pullBatch is the default of the Go client's Consume.
 	pullBatch = 500
 )
 
-// On a live account the load stops if one ack takes maxLiveAck, or if the mean of one second exceeds both
+// On a live account the load stops if one ack or get takes maxLiveAck, or if the mean of one second exceeds both
 // minSlowAck and liveSlowdown times the mean of the fastest second.
 const (
 	maxLiveAck   = time.Second
@@ -56,7 +56,7 @@ const (
 )
 
 var (
-	errFailed = errors.New("stopped early because publishes failed; use --fail-fast=false to run to the end")
+	errFailed = errors.New("stopped early because requests failed; use --fail-fast=false to run to the end")
 	errSetup  = errors.New("timed out")
 )
 
@@ -83,6 +83,7 @@ type check struct {
 	placement            *jetstream.Placement
 
 	js        jetstream.JetStream // for the API and the probes, which must not queue behind the workload
+	getClient jetstream.JetStream // nil if the workload has no gets
 	publisher *jsload.Publisher
 	consumers jsload.Consumers
 	streams   []*stream // of the workload
@@ -104,6 +105,7 @@ type group struct {
 	maxBytes int64 // of each stream; see fitFootprint
 
 	ack, delivery series
+	gets          gets
 	delivered     atomic.Int64
 	leadersLost   int // guarded by check.mu
 }
@@ -127,6 +129,9 @@ func Check(
 		return nil, err
 	}
 	err = c.setUp(running)
+	if err == nil {
+		err = c.seedStreams(running)
+	}
 	if err == nil {
 		note := fmt.Sprintf("Footprint: up to %s on each server, Raft logs included. The servers could reserve %s.",
 			measure.Size(c.run.Cluster.Footprint).Human(), measure.Size(c.reserve).Human())
@@ -210,7 +215,7 @@ func newCheck(req engine.Request, maxFootprint measure.Size) (*check, error) {
 	return c, cmderr.AsUsage(err)
 }
 
-// connect opens one connection each for the API, the publishers and the consumers.
+// connect opens one connection each for the API, the publishers, the consumers and any gets.
 func (c *check) connect(ctx context.Context) (err error) {
 	if c.js, err = connect(ctx, c.login, c.abort); err != nil {
 		return err
@@ -222,6 +227,12 @@ func (c *check) connect(ctx context.Context) (err error) {
 		}
 		*clients = append(*clients, js)
 	}
+	if c.run.Workload.GetRate() > 0 {
+		c.getClient, err = connect(ctx, c.login, c.abort)
+		if err != nil {
+			return err
+		}
+	}
 	nc := c.js.Conn()
 	c.run.Cluster.Version, c.addresses = nc.ConnectedServerVersion(), nc.Servers()
 	if u, err := url.Parse(nc.ConnectedUrl()); err == nil {
@@ -232,7 +243,11 @@ func (c *check) connect(ctx context.Context) (err error) {
 
 // clients returns the clients that connect has opened. The first is nil if it could open none.
 func (c *check) clients() []jetstream.JetStream {
-	return slices.Concat([]jetstream.JetStream{c.js}, c.publisher.Clients, c.consumers.Clients)
+	all := slices.Concat([]jetstream.JetStream{c.js}, c.publisher.Clients, c.consumers.Clients)
+	if c.getClient != nil {
+		all = append(all, c.getClient)
+	}
+	return all
 }
 
 func (c *check) disconnect() {
@@ -263,13 +278,17 @@ func (c *check) measure(ctx context.Context) error {
 			watchers.Go(func() { c.supervise(watching) })
 		})
 	}
-	var publishers errgroup.Group
+	var loads errgroup.Group
 	for _, g := range c.groups {
 		if g.Rate > 0 {
-			publishers.Go(func() error { return c.publishAll(ctx, g, started) })
+			loads.Go(func() error { return c.publishAll(ctx, g, started) })
+		}
+		if g.GetRate > 0 {
+			loads.Go(func() error { return c.getAll(ctx, g, started) })
+			watchers.Go(func() { g.keepSeeded(watching) })
 		}
 	}
-	err := publishers.Wait()
+	err := loads.Wait()
 	if !c.rounds.start.IsZero() {
 		c.run.Cluster.Seconds = min(max(0, time.Since(c.rounds.start)), c.duration).Seconds()
 	}
@@ -284,9 +303,17 @@ func (c *check) measure(ctx context.Context) error {
 	return err
 }
 
-// publishAll runs the load of one group. It calls started before the first publish.
+// publishAll runs the publishes of one group. It calls started before the first.
 func (c *check) publishAll(ctx context.Context, g *group, started func(time.Time)) error {
-	rate := g.PublishRate()
+	publish := func(n int64, due time.Time) { c.publish(g, n, due) }
+	return c.runOpenLoop(ctx, g.PublishRate(), &g.ack, started, publish)
+}
+
+// runOpenLoop calls send at a rate, which rises gradually on a live account. It adds the requests that were never
+// sent to latency.
+func (c *check) runOpenLoop(
+	ctx context.Context, rate float64, latency *series, started func(time.Time), send func(n int64, due time.Time),
+) error {
 	config := load.Config{
 		Workers: int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds()))),
 		Pacer:   load.Open{Rate: rate}, Clock: load.NewTimerClock(),
@@ -302,11 +329,11 @@ func (c *check) publishAll(ctx context.Context, g *group, started func(time.Time
 	}
 	out, err := load.Run(ctx, config, func(_ int, n int64) error {
 		due, _ := config.Pacer.Due(n)
-		c.publish(g, n, begin.Add(due))
+		send(n, begin.Add(due))
 		return nil // a worker would stop after repeated errors
 	})
 	if err == nil {
-		g.ack.addUnsent(&c.rounds, out.Missed+out.Unfinished)
+		latency.addUnsent(&c.rounds, out.Missed+out.Unfinished)
 	}
 	return err
 }
@@ -314,21 +341,24 @@ func (c *check) publishAll(ctx context.Context, g *group, started func(time.Time
 // publish sends publish n of a group, and records its latency from the time at which it was due.
 func (c *check) publish(g *group, n int64, due time.Time) {
 	if c.req.AllowLive {
-		slow := time.AfterFunc(maxLiveAck, func() { c.stopLiveLoad("one took over " + maxLiveAck.String()) })
+		slow := time.AfterFunc(maxLiveAck, func() { c.stopLiveLoad("acks", "one took over "+maxLiveAck.String()) })
 		defer slow.Stop()
 	}
-	to, _ := c.layout.Locate(g.index, n)
+	to, first := c.layout.Locate(g.index, n)
 	leader := c.streams[to.Index].leader.Load()
 	ack, err := c.publisher.Publish(g.index, n)
 	if jsload.IsRejection(err) {
 		c.stopForRejection(err)
 	} else if err != nil && c.req.AllowLive {
-		c.stopLiveLoad(err.Error())
+		c.stopLiveLoad("acks", err.Error())
 	}
 	g.ack.add(&c.rounds, due, time.Since(due), err)
-	c.totals.addPublish(&c.rounds, due, err)
+	c.totals.publishes.add(&c.rounds, due, err)
 	if leader != nil {
 		leader.ack.add(&c.rounds, due, time.Since(due), err)
+	}
+	if err == nil && g.GetRate > 0 {
+		g.gets.getters[to.Position].Stored(first, ack)
 	}
 	if err == nil && g.EraseRate > 0 {
 		go c.publisher.Erase(g.index, n, ack)
@@ -350,25 +380,26 @@ func (c *check) backlogOf(g *group) int64 {
 // supervise reports progress and samples the backlog every second, and ends the load when it must not
 // or need not continue.
 func (c *check) supervise(ctx context.Context) {
-	fastest, failedFor := time.Duration(math.MaxInt64/liveSlowdown), time.Duration(0)
+	var failedFor time.Duration
 	for range ticks(ctx, time.Second) {
 		remaining := time.Until(c.rounds.start) + c.duration + drainTime
 		c.req.Observe(runner.Progress{Step: "workload", Round: 1, Rounds: 1, Remaining: remaining})
 		if !c.publisher.Clients[0].Conn().IsConnected() {
 			c.totals.disconnected += time.Second
 		}
-		mean, failed := c.totals.lap(c.backlog())
-		if mean > 0 {
-			fastest = min(fastest, mean)
-		}
+		c.totals.backlog = append(c.totals.backlog, float64(c.backlog()))
+		acks := c.totals.publishes.lap()
+		gets := c.totals.gets.lap()
+		failed := c.totals.publishes.firstError() != nil || c.totals.gets.firstError() != nil
 		if failed {
 			failedFor += time.Second
 		}
 		c.guardStorage(ctx, failed)
 		switch {
-		case c.req.AllowLive && mean > max(minSlowAck, liveSlowdown*fastest):
-			c.stopLiveLoad(fmt.Sprintf("their mean rose from %v to %v",
-				fastest.Round(100*time.Microsecond), mean.Round(time.Millisecond)))
+		case c.req.AllowLive && acks.slowedDown():
+			c.stopLiveLoad("acks", acks.describeRise())
+		case c.req.AllowLive && gets.slowedDown():
+			c.stopLiveLoad("gets", gets.describeRise())
 		case c.req.FailFast && failedFor > roundLength:
 			// That is long enough for an election, and for the probes to show the cause.
 			c.abort(errFailed)
@@ -377,8 +408,12 @@ func (c *check) supervise(ctx context.Context) {
 }
 
 // stopLiveLoad ends the load on a live account, and notes the rate that it had reached.
-func (c *check) stopLiveLoad(why string) {
+func (c *check) stopLiveLoad(what, why string) {
 	share := min(1, 1-time.Until(c.rounds.start).Seconds()/rampTime.Seconds())
-	err := fmt.Errorf("acks slowed down at %.0f msg/s: %s", share*c.run.Workload.Rate(), why)
+	reached := fmt.Sprintf("%.0f msg/s", share*c.run.Workload.Rate())
+	if rate := c.run.Workload.GetRate(); rate > 0 {
+		reached += fmt.Sprintf(" and %.0f gets/s", share*rate)
+	}
+	err := fmt.Errorf("%s slowed down at %s: %s", what, reached, why)
 	c.abort(incident{err, results.LiveImpact})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -35,6 +36,10 @@ var thresholds = []struct {
 		"nats-server warns at 2 s (readLoopReport in client.go).",
 	},
 	{
+		profiles.LevelFail, "get.max < 2s", "Gets fail, or stall for seconds and risk client timeouts.",
+		"This is the threshold of a publish ack. Clients time out after 5 s.",
+	},
+	{
 		profiles.LevelFail, "leaders_lost <= 0",
 		"Streams lose their leader under normal load, and reject publishes until a new one is elected.", "",
 	},
@@ -55,7 +60,13 @@ var thresholds = []struct {
 
 // The steps of a run. They overlap, and differ in their rounds: the totals have one, a slow probe may miss
 // some, and no threshold depends on the evidence.
-const stepWorkload, stepTotals, stepServers, stepEvidence = "workload", "totals", "servers", "evidence"
+const (
+	stepWorkload = "workload"
+	stepGets     = "gets"
+	stepTotals   = "totals"
+	stepServers  = "servers"
+	stepEvidence = "evidence"
+)
 
 // newRun returns the result of a check before its load has run.
 func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
@@ -72,7 +83,7 @@ func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 		measure.ConsumerBacklog, measure.ServerSilence, measure.FollowerLag, measure.Disconnected)
 	totals.Rounds, totals.Seconds = 1, duration.Seconds()
 	run := &results.Run{
-		Profile:  results.Profile{Name: "cluster", Version: 2, Duration: workload.Duration(duration)},
+		Profile:  results.Profile{Name: "cluster", Version: 3, Duration: workload.Duration(duration)},
 		Workload: w, Cluster: &results.Cluster{Servers: []string{}},
 		Recording: results.Recording{
 			ID: volume.NewRunID("", now), Started: now, Tool: req.Tool, Host: req.Host,
@@ -84,10 +95,16 @@ func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 			},
 		},
 	}
+	if w.GetRate() > 0 {
+		run.Steps = append(run.Steps, step(stepGets, measure.Get))
+	}
 	for _, row := range thresholds {
 		t, err := profiles.ParseThreshold(row.text)
 		if err != nil {
 			return nil, err
+		}
+		if t.Metric == measure.Get && w.GetRate() == 0 {
+			continue
 		}
 		t.Level, t.Why, t.Source = row.level, row.why, row.source
 		run.Thresholds = append(run.Thresholds, t)
@@ -123,8 +140,6 @@ func (c *check) record() {
 		return
 	}
 	t := &c.totals
-	t.mu.Lock() // publishes that were abandoned may still return
-	defer t.mu.Unlock()
 	backlog := measure.Value(measure.ConsumerBacklog, slices.Max(append(t.backlog, 0)))
 	backlog.Series = &measure.Series{
 		Interval: 1, Before: c.rounds.warmup.Seconds(), Values: append(t.backlog, float64(c.backlog())),
@@ -135,6 +150,7 @@ func (c *check) record() {
 		subject := c.run.Workload.Subject(g.index)
 		c.recordSeries(stepWorkload, measure.PublishAck, subject, &g.ack)
 		c.recordSeries(stepWorkload, measure.Delivery, subject, &g.delivery)
+		c.recordGets(g)
 		acks := c.run.Rounds.Readings(measure.PublishAck).Of(subject)
 		undelivered := 100 * float64(c.backlogOf(g)) / float64(max(1, c.publisher.Deliveries(g.index)))
 		totals.Add(measure.Value(measure.LeadersLost, float64(g.leadersLost)).Of(subject))
@@ -143,9 +159,8 @@ func (c *check) record() {
 			totals.Add(measure.Value(measure.Undelivered, undelivered).Of(subject))
 		}
 	}
-	if t.firstError != nil && len(c.run.Rounds) > 0 {
-		c.run.Rounds[0].Warnings = []string{"first error: " + t.firstError.Error()}
-	}
+	c.recordFirstError(stepWorkload, t.publishes.firstError())
+	c.recordFirstError(stepGets, t.gets.firstError())
 	c.recordSeries(stepEvidence, measure.ClientDelay, "", &t.clientDelay)
 	for _, name := range c.run.Cluster.Servers {
 		s := c.servers[name]
@@ -161,6 +176,14 @@ func (c *check) record() {
 	}
 	c.run.Rounds = append(c.run.Rounds, totals)
 	slices.SortStableFunc(c.run.Rounds, func(a, b measure.Round) int { return a.Start.Compare(b.Start) })
+}
+
+// recordFirstError adds err, unless it is nil, to the warnings of a step.
+func (c *check) recordFirstError(step string, err error) {
+	i := slices.IndexFunc(c.run.Rounds, func(r measure.Round) bool { return r.Step == step })
+	if err != nil && i >= 0 {
+		c.run.Rounds[i].Warnings = []string{"first error: " + err.Error()}
+	}
 }
 
 // recordSeries adds the latencies of s to the rounds of a step.
@@ -248,7 +271,7 @@ func (s *series) closeBefore(round int) {
 	}
 }
 
-// addUnsent records publishes that were due, but got no turn before the end.
+// addUnsent records requests that were due, but got no turn before the end.
 func (s *series) addUnsent(rounds *schedule, n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -269,32 +292,59 @@ func (s *series) take(rounds *schedule) map[int]*measure.Distribution {
 
 // totals are the measurements of the cluster as a whole.
 type totals struct {
-	clientDelay  series
-	disconnected time.Duration // only the supervisor writes it
+	clientDelay     series
+	publishes, gets requests
 
-	mu         sync.Mutex
-	backlog    []float64 // one sample per lap
-	firstError error
-	lapAcks    int           // publishes since the last lap
-	lapLatency time.Duration // their total
+	// Only the supervisor writes these.
+	disconnected time.Duration
+	backlog      []float64 // one sample per lap
 }
 
-// addPublish records a publish that ends now.
-func (t *totals) addPublish(rounds *schedule, due time.Time, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.lapAcks, t.lapLatency = t.lapAcks+1, t.lapLatency+time.Since(due)
+// requests tracks the publishes or the gets of all groups, for the supervisor. Its methods are safe for
+// concurrent use.
+type requests struct {
+	mu      sync.Mutex
+	err     error         // the first after the warm-up
+	count   int           // since the last lap
+	latency time.Duration // their total
+	fastest time.Duration // the lowest mean of a lap
+}
+
+// add records a request that ends now.
+func (r *requests) add(rounds *schedule, due time.Time, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.count++
+	r.latency += time.Since(due)
 	if !due.Before(rounds.start) {
-		t.firstError = cmp.Or(t.firstError, err)
+		r.err = cmp.Or(r.err, err)
 	}
 }
 
-// lap records a sample of the backlog. It returns the mean latency of the publishes since the last lap,
-// or 0 if there were none, and whether any publish has failed.
-func (t *totals) lap(backlog int64) (mean time.Duration, failed bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	mean = t.lapLatency / time.Duration(max(1, t.lapAcks))
-	t.backlog, t.lapAcks, t.lapLatency = append(t.backlog, float64(backlog)), 0, 0
-	return mean, t.firstError != nil
+func (r *requests) firstError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err
+}
+
+// lap ends the current lap, and returns it.
+func (r *requests) lap() lap {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	mean := r.latency / time.Duration(max(1, r.count))
+	if mean > 0 {
+		r.fastest = min(mean, cmp.Or(r.fastest, mean))
+	}
+	r.count, r.latency = 0, 0
+	return lap{mean, r.fastest}
+}
+
+// lap has the mean latency of one second, which is 0 without requests, and that of the fastest second so far.
+type lap struct{ mean, fastest time.Duration }
+
+func (l lap) slowedDown() bool { return l.mean > max(minSlowAck, liveSlowdown*l.fastest) }
+
+func (l lap) describeRise() string {
+	return fmt.Sprintf("their mean rose from %v to %v",
+		l.fastest.Round(100*time.Microsecond), l.mean.Round(time.Millisecond))
 }

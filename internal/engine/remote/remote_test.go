@@ -149,6 +149,8 @@ func TestCheckRefuses(t *testing.T) {
 		{name: "ack", permissions: `publish: {deny: "$JS.ACK.>"}`, want: `no permission: Publish to "$JS.ACK.`},
 		{name: "delete", permissions: `publish: {deny: "$JS.API.STREAM.DELETE.*"}`, want: `no permission: Publish to "$JS.API.STREAM.DELETE.`},
 		{name: "consume", permissions: `publish: {deny: "$JS.API.CONSUMER.>"}`, want: `no permission: Publish to "$JS.API.CONSUMER.`},
+		{name: "get", permissions: `publish: {deny: "$JS.API.DIRECT.GET.*"}`, change: func(_ *monitor.Login, g *workload.StreamGroup) { g.GetRate = 1 }, want: `no permission: Publish to "$JS.API.DIRECT.GET.`},
+		{name: "KV get", permissions: `publish: {deny: "$JS.API.DIRECT.GET.*.>"}`, change: func(_ *monitor.Login, g *workload.StreamGroup) { g.GetRate, g.Keys = 1, 10 }, want: `no permission: Publish to "$JS.API.DIRECT.GET.`},
 		{name: "inbox", permissions: `subscribe: {deny: ">"}`, want: `no permission: Subscription to "_INBOX.`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -460,6 +462,8 @@ func TestSupervise(t *testing.T) {
 		{"steady", true, []time.Duration{80, 90, 120}, "<nil>"},
 		{"slower, but still fast", true, []time.Duration{1, 10, 40}, "<nil>"},
 		{"slowed down", true, []time.Duration{10, 20, 70}, "acks slowed down"},
+		{"gets slowed down", true, []time.Duration{10, 20, 70}, "gets slowed down"},
+		{"gets failed a round ago", false, make([]time.Duration, 12), errFailed.Error()},
 		{"recent failure", false, []time.Duration{1, 0, 1}, "<nil>"},
 		{"failure a round ago", false, append([]time.Duration{0}, slices.Repeat([]time.Duration{1}, 11)...), errFailed.Error()},
 	} {
@@ -470,9 +474,13 @@ func TestSupervise(t *testing.T) {
 			c.abort, c.rounds = abort, newSchedule(time.Now().Add(-time.Second), 0, time.Minute)
 			c.publisher.Clients = []jetstream.JetStream{unconnected}
 			c.req.AllowLive, c.req.FailFast = tt.live, true
+			requests := &c.totals.publishes
+			if strings.HasPrefix(tt.name, "gets") {
+				requests = &c.totals.gets
+			}
 			go c.supervise(ctx)
 			for _, latency := range tt.millis {
-				c.totals.addPublish(&c.rounds, time.Now().Add(-latency*time.Millisecond), map[bool]error{true: failure}[latency == 0])
+				requests.add(&c.rounds, time.Now().Add(-latency*time.Millisecond), map[bool]error{true: failure}[latency == 0])
 				time.Sleep(time.Second)
 				synctest.Wait()
 			}

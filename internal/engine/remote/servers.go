@@ -126,11 +126,15 @@ func (c *check) createWorkload(ctx context.Context) error {
 	for i, planned := range c.layout.Streams {
 		g, config := c.groups[planned.GroupIndex], planned.JetStreamConfig()
 		config.MaxBytes = g.maxBytes
+		config.MaxAge = limitAge(config.MaxAge)
 		s, err := c.createStream(ctx, config)
 		if err != nil {
 			return err
 		}
 		s.group = g
+		if g.GetRate > 0 {
+			g.gets.getters = append(g.gets.getters, jsload.NewGetter(c.getClient, planned, config))
+		}
 		if c.streams = append(c.streams, s); i == 0 {
 			go c.heartbeat(ctx)
 		}

@@ -139,7 +139,7 @@ func (g *group) logRate() float64 { return g.Rate * float64(g.Size+entryOverhead
 
 // overhead returns the bytes that g needs besides its messages, for a load of the given length.
 func (g *group) overhead(seconds float64) float64 {
-	bytes := float64(assetBytes * (g.Count + g.ConsumerCount()))
+	bytes := float64(assetBytes*(g.Count+g.ConsumerCount())) + g.seedBytes(seconds)
 	if g.Replicated() {
 		bytes += min(g.logRate()*seconds, float64(g.Count)*streamLogBytes)
 	}

@@ -1,5 +1,5 @@
 // Package jsload puts a workload on real servers as JetStream clients do: it publishes, and reads with
-// consumers. The probes, the check of a running cluster and the validation program share it.
+// consumers and gets. The probes, the check of a running cluster and the validation program share it.
 package jsload
 
 import (
@@ -211,6 +211,7 @@ func (s *Stream) JetStreamConfig() jetstream.StreamConfig {
 		Name: s.Name, Subjects: []string{s.Prefix + ".>"}, Replicas: s.Group.Replicas,
 		MaxBytes: int64(c.MaxBytes), MaxMsgs: int64(c.MaxMsgs), MaxAge: time.Duration(c.MaxAge),
 		MaxMsgsPerSubject: int64(c.MaxMsgsPerSubject), AllowAtomicPublish: s.Group.AtomicBatch > 0,
+		AllowDirect: s.Group.GetRate > 0,
 	}
 	switch c.Retention {
 	case workload.RetentionInterest:

@@ -98,8 +98,22 @@ func (p *Publisher) Publish(group int, n int64) (ack []byte, err error) {
 	} else if request, err = p.stageBatch(stream, first); err != nil {
 		return nil, fmt.Errorf("publish: %w", err)
 	}
-	reply, err := p.client(stream).Conn().RequestMsg(request, PublishTimeout)
+	ack, err = requestAck(p.client(stream).Conn(), request)
 	p.recycle(stream, request)
+	if err != nil {
+		return nil, err
+	}
+	for i := first; i < first+stream.Group.BatchSize(); i++ {
+		if !stream.Erases(i) {
+			p.deliveries[group].Add(int64(stream.CountReaders(stream.Slot(i))))
+		}
+	}
+	return ack, nil
+}
+
+// requestAck publishes m and returns its acknowledgement.
+func requestAck(nc *nats.Conn, m *nats.Msg) ([]byte, error) {
+	reply, err := nc.RequestMsg(m, PublishTimeout)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return nil, errors.New("publish: the stream has no leader")
@@ -107,11 +121,6 @@ func (p *Publisher) Publish(group int, n int64) (ack []byte, err error) {
 		return nil, fmt.Errorf("publish: %w", err)
 	case !isAck(reply.Data):
 		return nil, fmt.Errorf("publish: %w", responseError(reply.Data))
-	}
-	for i := first; i < first+stream.Group.BatchSize(); i++ {
-		if !stream.Erases(i) {
-			p.deliveries[group].Add(int64(stream.CountReaders(stream.Slot(i))))
-		}
 	}
 	return reply.Data, nil
 }

@@ -1,0 +1,138 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
+
+	"storebench/internal/nats/jsload"
+	"storebench/results/measure"
+)
+
+// minGetRate gives each round a sample of every group that has gets.
+const minGetRate = 1
+
+// gets are the direct gets of a group.
+type gets struct {
+	getters []*jsload.Getter // by stream; empty if the group has no gets
+	latency series
+	// These count the outcomes after the warm-up.
+	found, notFound, failed atomic.Int64
+}
+
+// seedInterval returns how long a stream of g may be without a new message before it is seeded again. Otherwise,
+// max_age would leave the gets of a quiet stream nothing to read.
+func (g *group) seedInterval() time.Duration {
+	return max(time.Second, limitAge(time.Duration(g.Config.MaxAge))/5)
+}
+
+// seedBytes returns the most bytes that seeding adds to the streams of g and their Raft logs, for a load of the
+// given length.
+func (g *group) seedBytes(seconds float64) float64 {
+	if g.GetRate == 0 {
+		return 0
+	}
+	seeds := 1.0
+	interval := g.seedInterval().Seconds()
+	keptPublishes := (g.Rate - g.EraseRate) / float64(g.BatchSize()) * interval
+	if keptPublishes < float64(2*g.Count) {
+		seeds += seconds / interval
+	}
+	bytes := min(seeds*float64(g.Size+recordOverhead), g.leastBytes()+blockBytes)
+	if g.Replicated() {
+		bytes += min(seeds*float64(g.Size+entryOverhead), streamLogBytes)
+	}
+	return float64(g.Count) * bytes
+}
+
+// seedStreams gives each stream with gets its first message.
+func (c *check) seedStreams(ctx context.Context) error {
+	seeding, ctx := errgroup.WithContext(ctx)
+	seeding.SetLimit(c.consumers.Concurrency)
+	for _, g := range c.groups {
+		for _, getter := range g.gets.getters {
+			seeding.Go(func() error {
+				if ctx.Err() != nil {
+					return context.Cause(ctx)
+				}
+				attempts, cancel := context.WithTimeout(ctx, jsload.RequestTimeout) // its leader may still be moving
+				defer cancel()
+				return jsload.Retry(attempts, func(context.Context) error { return getter.Seed(0) })
+			})
+		}
+	}
+	err := seeding.Wait()
+	switch {
+	case err == nil:
+		return nil
+	case jsload.IsRejection(err):
+		c.stopForRejection(err)
+	case errors.Is(err, nats.ErrTimeout):
+		err = errSetup
+	}
+	return fmt.Errorf("store a message for the gets: %w", err)
+}
+
+// keepSeeded replaces the expiring messages of a group's quiet streams, until ctx is done.
+func (g *group) keepSeeded(ctx context.Context) {
+	interval := g.seedInterval()
+	for range ticks(ctx, interval) {
+		for _, getter := range g.gets.getters {
+			if ctx.Err() == nil {
+				_ = getter.Seed(interval) // the gets show whether the stream is unavailable or empty
+			}
+		}
+	}
+}
+
+// getAll runs the gets of one group. It calls started before the first.
+func (c *check) getAll(ctx context.Context, g *group, started func(time.Time)) error {
+	get := func(n int64, due time.Time) { c.get(g, n, due) }
+	return c.runOpenLoop(ctx, max(g.GetRate, minGetRate), &g.gets.latency, started, get)
+}
+
+// get sends get n of a group, and records its latency from the time at which it was due.
+func (c *check) get(g *group, n int64, due time.Time) {
+	if c.req.AllowLive {
+		slow := time.AfterFunc(maxLiveAck, func() { c.stopLiveLoad("gets", "one took over "+maxLiveAck.String()) })
+		defer slow.Stop()
+	}
+	err := g.gets.getters[n%int64(g.Count)].Get()
+	outcome := &g.gets.found
+	if errors.Is(err, jsload.ErrNotFound) {
+		outcome = &g.gets.notFound
+		err = nil
+	} else if err != nil {
+		outcome = &g.gets.failed
+	}
+	if !due.Before(c.rounds.start) {
+		outcome.Add(1)
+	}
+	g.gets.latency.add(&c.rounds, due, time.Since(due), err)
+	c.totals.gets.add(&c.rounds, due, err)
+	if err != nil && c.req.AllowLive {
+		c.stopLiveLoad("gets", err.Error())
+	}
+}
+
+// recordGets adds the gets of a group to the run. A get that finds no message reads nothing, so a group with mostly
+// such gets stays unmeasured, and cannot pass.
+func (c *check) recordGets(g *group) {
+	subject := c.run.Workload.Subject(g.index)
+	notFound := g.gets.notFound.Load()
+	answered := notFound + g.gets.found.Load()
+	if notFound > answered/100 {
+		c.run.Notes = append(c.run.Notes, fmt.Sprintf(
+			"%s of %s gets of %s found no message: it was erased or had expired, or a replica was behind",
+			measure.Comma(notFound), measure.Comma(answered), cmp.Or(subject, "the workload")))
+	}
+	if notFound <= answered/2 || g.gets.failed.Load() > 0 {
+		c.recordSeries(stepGets, measure.Get, subject, &g.gets.latency)
+	}
+}
