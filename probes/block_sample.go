@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxColdSampleBytes limits the cold blocks of all samples of a replay, and maxColdSampleMessages those of each.
-	maxColdSampleBytes, maxColdSampleMessages = 256 << 20, 1_000_000
+	// maxColdSampleMessages limits the time to fill a sample with small messages.
+	maxColdSampleMessages = 1_000_000
 	// A sample has at least two cold blocks, so that one can be evicted while the other is loaded.
 	minColdBlocks, maxColdBlocks = 2, 256
 	// maxCachedBlocks is the number of streams that can load a cached block at once.

@@ -54,6 +54,7 @@ func variants() map[string]map[string]probes.Probe {
 		aes    = func(_ *group, s *server) { s.Cipher = workload.CipherAES }
 		chacha = func(_ *group, s *server) { s.Cipher = workload.CipherChaCha }
 		full   = func(g *group, _ *server) { g.Stored, g.Consumers[0].Lag = 0, workload.Duration(time.Hour) }
+		gets   = func(g *group, s *server) { g.GetRate, s.Memory = 20, 1<<20 }
 		mixed  = probes.Replay{Workload: probes.MixedGroups()}
 	)
 	return map[string]map[string]probes.Probe{
@@ -97,6 +98,7 @@ func variants() map[string]map[string]probes.Probe {
 			"defaults": &probes.Workload{Replay: replay(nil)},
 			"R1":       &probes.Workload{Replay: replay(r1)},
 			"full":     &probes.Workload{Replay: replay(full)},
+			"gets":     &probes.Workload{Replay: replay(gets)},
 			"groups":   &probes.Workload{Replay: mixed},
 		},
 		"failover": {

@@ -32,6 +32,9 @@ type Replay struct {
 	LimitedBy measure.Resource
 	// Duration is that of a round, which Fit sets. A longer one reaches more blocks.
 	Duration time.Duration
+	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and puts
+	// load. Fit sets it; 0 is the maximum.
+	SampleBytes int64
 	// BesideLiveData limits the rate at which the streams are filled.
 	BesideLiveData bool
 }

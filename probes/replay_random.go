@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // randomReads is the state of the gets and KV puts of a replayGroup.
@@ -60,7 +59,7 @@ func (p Replay) randomReadSpecs() []randomReadSpec {
 		}
 		spec := &specs[i]
 		spec.gets = loadShares{cold: reads.MissRatio, cached: reads.CachedRatio()}
-		if g.Config.Kind() == workload.KindKV && reads.WorkingSet <= maxKeyBytes {
+		if g.Config.Kind() == workload.KindKV && reads.WorkingSet <= float64(p.sampleBytes()) {
 			spec.gets.cached = 0 // a small bucket has all of its own blocks
 		}
 		if reads.Overwrites > 0 {
@@ -71,22 +70,13 @@ func (p Replay) randomReadSpecs() []randomReadSpec {
 		// The groups share the sample by their reads, and none needs more than it reads in a round.
 		var sampleBytes float64
 		if reads.MissRatio > 0 {
-			sampleBytes = reads.Throughput() * min(p.horizon().Seconds(), maxColdSampleBytes/allCold) * p.sampleShare()
+			sampleBytes = reads.Throughput() * min(p.horizon().Seconds(), float64(p.sampleBytes())/allCold)
 		}
 		spec.blocks = newBlockSampleSpec(g, int64(reads.BlockBytes), int64(sampleBytes))
 		blockIdleSeconds := reads.WorkingSet / reads.ColdThroughput()
 		spec.blocks.rebuildsIndex = g.EffectiveKeys() > 0 && blockIdleSeconds > subjectIndexExpiry.Seconds()
 	}
 	return specs
-}
-
-// sampleShare returns the share of maxColdSampleBytes that the replay may use. A larger sample is less likely to
-// fit into a cache of the volume, so only a lack of space reduces it.
-func (p Replay) sampleShare() float64 {
-	if p.LimitedBy == measure.ResourceSpace {
-		return p.share()
-	}
-	return 1
 }
 
 // sourceOf returns the source of the stream's operation n. Each source is evenly spaced, so that even a short round

@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	// maxKeyBytes and maxKeyValues limit the values with which KV buckets are filled beforehand.
-	maxKeyBytes, maxKeyValues = 256 << 20, 1_000_000
+	// The range of Replay.SampleBytes. A larger sample is less likely to fit into a cache of the volume.
+	minReplaySample, maxReplaySample = 16 << 20, 256 << 20
+	// maxKeyValues limits the values with which KV buckets are filled beforehand.
+	maxKeyValues = 1_000_000
 	// maxAssets limits the streams and consumers with files, which take 40 s to create at 3,000 IOPS.
 	maxAssets = 4000
 	// cpuBudget is the share of the CPUs that a replay may use. Above it, latency measures the CPUs.
@@ -38,6 +40,9 @@ const (
 
 // share returns the share of the workload that runs, above 0 and up to 1.
 func (p Replay) share() float64 { return cmp.Or(p.Fraction, 1) }
+
+// sampleBytes returns SampleBytes or its default.
+func (p Replay) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxReplaySample) }
 
 // horizon returns the time for which the streams and their space are planned.
 func (p Replay) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
@@ -70,7 +75,7 @@ func (p Replay) running() workload.Workload {
 	buckets := max(1, workload.Sum(w, func(g workload.StreamGroup) int { return min(1, g.Keys) }))
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		values := min(maxKeyValues, maxKeyBytes/int(g.RecordSize())) / buckets
+		values := min(maxKeyValues, int(p.sampleBytes()/g.RecordSize())) / buckets
 		g.Keys = min(g.Keys, max(1, values/cmp.Or(g.Config.MaxMsgsPerSubject, 1)))
 	}
 	return w
@@ -226,7 +231,7 @@ func (p Replay) memory() int64 {
 	w := p.running()
 	bytes := replayMemory(w, p.horizon())
 	for i, spec := range p.randomReadSpecs() {
-		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxColdSampleBytes)
+		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxReplaySample)
 		bytes += spec.blocks.cachedBlocks*spec.blocks.blockBytes + loading*buffersPerReader
 	}
 	return bytes
@@ -280,6 +285,10 @@ func (p Replay) shortage(limits Limits) measure.Resource {
 func (p *Replay) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
 	p.Duration = limits.Time
+	if limits.Volume > 0 { // a smaller sample keeps the load, so it is reduced first
+		const volumePerSample = 16
+		p.SampleBytes = min(max(limits.Volume/volumePerSample, minReplaySample), maxReplaySample)
+	}
 	for p.share() > minFraction {
 		short := p.shortage(limits)
 		if short == "" {

@@ -48,6 +48,7 @@ func (p *Throughput) Info() Info {
 	return Info{
 		Metrics: []measure.Metric{
 			measure.WriteThroughput, measure.ReadThroughput, measure.ThroughputShare, measure.SequentialFsync,
+			measure.TotalThroughputShare, measure.WarmupWait,
 		},
 		Footprint: Footprint{Bytes: files * sequentialSyncBytes, Files: files},
 		Overhead:  3 * grace, SmallSyncs: true, NeedsCanary: true,

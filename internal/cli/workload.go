@@ -65,7 +65,7 @@ var groupFlags = []groupFlag{
 	fieldFlag("consumers", count(0, workload.MaxCount), func(g *group) *int { return &g.FirstConsumers().Count },
 		"`N` consumers over all streams (default 43)"),
 	fieldFlag("fanout", positiveNumber, func(g *group) *float64 { return &g.FirstConsumers().Fanout },
-		"`N` consumers that get each message (default 1); without filters, that is consumers / streams"),
+		"`N` consumers per message (default 1)\n; without filters, that is consumers / streams"),
 	fieldFlag("replicas", count(1, workload.MaxReplicas), func(g *group) *int { return &g.Replicas },
 		"`N` replicas, 1 to 5 (default 3)"),
 	fieldFlag("stored", byteSize, func(g *group) *measure.Size { return &g.Stored },
@@ -170,7 +170,7 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 		"max_concurrent_io `SIZE`, 4 to 8192 (default 4096)")
 	addFlag(cmd, &f.memory, "memory-limit", byteSize, "server memory `SIZE` (default: this machine's)"+
 		"\n, which caches blocks for gets and KV puts; a catch-up that needs more than a given size fails")
-	markRare(cmd, "creds")
+	markRare(cmd, "creds", "memory-limit")
 }
 
 // applied is what applying the workload flags has found, besides the workload.

@@ -159,7 +159,8 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 		measure.Fsync: v.fsync, measure.DirSync: v.fsync, measure.Backlog: 0, measure.LeadersLost: 0,
 		measure.Restart:          max(1e-3, (float64(w.StreamCount())+consumers)*v.restartPerAsset),
 		measure.DemandDeviceIOPS: 1 + 10*consumers, measure.ReadThroughput: v.throughput,
-		measure.DemandWriteThroughput: w.Rate() * 1024, measure.DemandReadThroughput: w.Rate() * 1024,
+		measure.DemandWriteThroughput: w.Rate() * 1024, measure.DemandReadThroughput: w.Rate()*1024 + w.RandomReadRate(),
+		measure.DemandRandomReads: w.RandomReadRate(), measure.BlockLoad: v.throughput, measure.BlockLoadCached: 1e12,
 		measure.CrashRecovery: stored / 1e9,
 	}
 	if v.change != nil {
@@ -175,9 +176,14 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 		if !known {
 			x = 1e-3
 		}
-		if m.Is(measure.Histogram) {
+		switch {
+		case m.Is(measure.Histogram):
 			round.Add(measure.Latency(m, runtest.Distribution(runtest.Ops(200, measure.Duration(x)))))
-		} else {
+		case m == measure.BlockLoad:
+			for i := range w.Streams {
+				round.Add(measure.Value(m, x).Of(w.Subject(i)))
+			}
+		default:
 			round.Add(measure.Value(m, x))
 		}
 	}

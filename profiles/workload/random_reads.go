@@ -81,7 +81,22 @@ func (g StreamGroup) WorkingSetSize() (size measure.Size, known bool) {
 	if g.WorkingSet > 0 {
 		return min(size, g.WorkingSet), true
 	}
-	return size, known
+	return measure.Size(float64(size) * g.historyShare()), known
+}
+
+// historyShare returns the share of a bucket that holds the newest value of each key, which a get reads, and the
+// oldest, which a put removes. With a history of n values, their positions have standard deviations of 1/n and
+// 1/√n of the bucket. A long history therefore leaves most blocks unused.
+func (g StreamGroup) historyShare() (share float64) {
+	const deviations = 4
+	history := float64(max(1, g.Config.MaxMsgsPerSubject))
+	if g.GetRate > 0 {
+		share += deviations / history
+	}
+	if g.overwriteRate() > 0 {
+		share += deviations / math.Sqrt(history)
+	}
+	return min(1, share)
 }
 
 // BlockSize returns the block size in bytes that the server chooses for the streams of g
@@ -117,7 +132,7 @@ func (s Server) randomReads(g StreamGroup) RandomReads {
 	}
 	block := s.BlockSize(g)
 	if size, known := g.FullSize(); known {
-		block = min(block, int64(size)/int64(g.Count))
+		block = min(block, int64(size)/int64(max(1, g.Count)))
 	}
 	block = max(1, block/g.RecordSize()) * g.RecordSize()
 	workingSet, _ := g.WorkingSetSize()

@@ -43,6 +43,7 @@ func drawWorkload(r *rand.Rand, groups int) (w workload.Workload) {
 		}
 		w.Streams = append(w.Streams, g)
 	}
+	w.Server.Memory = 8 << 30
 	return w
 }
 
@@ -59,7 +60,9 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	runtest.AddDemand(run, measured)
 	iops, bytes := measured.IOPS+excess*d.ReadIOPS, measured.Written+measured.Read
 
-	runtest.AddScalar(run, measure.ReadThroughput, v.throughput)
+	runtest.AddScalar(run, measure.DemandRandomReads, excess*d.RandomReads)
+	reads := runtest.AddScalar(run, measure.ReadThroughput, v.throughput)
+	reads.Metrics = append(reads.Metrics, measure.TotalThroughputShare, measure.WarmupWait)
 	runtest.AddScalar(run, measure.Startup, excess*d.StartupReads/v.sustainedThroughput)
 	runtest.AddScalar(run, measure.WriteIOPS, v.iops)
 	runtest.AddScalar(run, measure.WriteThroughput, v.throughput)
@@ -75,6 +78,8 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 		runtest.AddScalar(run, measure.CrashRecovery, excess*d.RecoveryReads/v.sustainedThroughput)
 	}
 	for i, g := range w.Streams {
+		blockLoad := measure.Value(measure.BlockLoad, v.throughput).Of(w.Subject(i))
+		runtest.AddStep(run, "blocks of "+g.Name, runtest.Round(blockLoad))
 		if serial := w.Only(g.Name).SerialFsyncs(); serial > 0 {
 			rate := measure.Value(measure.PublishRate, g.Rate/(excess*serial*v.fsyncLatency))
 			runtest.AddStep(run, g.Name, runtest.Round(rate.Of(w.Subject(i))))

@@ -37,7 +37,7 @@ func describeMemory(w workload.Workload) string {
 	return strings.Join(clauses, "; ")
 }
 
-// describeMisses returns a text such as "with uniform access to 1.5 GiB, 60% of the puts read a block of 4 MiB".
+// describeMisses returns a text such as "with uniform access to 1.5 GiB, 60% of the puts read a block of 4.0 MiB".
 func describeMisses(g workload.StreamGroup, reads workload.RandomReads) string {
 	size, known := g.WorkingSetSize()
 	set := formatBytes(int64(size))

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"storebench/internal/sys/randdata"
+
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -66,7 +68,7 @@ func (g *Getter) Seed(within time.Duration) error {
 	if recent {
 		return nil
 	}
-	m := &nats.Msg{Subject: g.stream.Prefix + ".seed", Data: RandomPayload(int(g.stream.Group.Size))}
+	m := &nats.Msg{Subject: g.stream.Prefix + ".seed", Data: randdata.New(int(g.stream.Group.Size))}
 	ack, err := requestAck(g.js.Conn(), m)
 	if err != nil {
 		return err

@@ -1,0 +1,130 @@
+package engine
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"storebench/internal/engine/runner"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+	"storebench/results/render"
+	"storebench/results/system"
+)
+
+func gp3Volume() fakeVolume { return fakeVolume{iops: 3000, throughput: 125e6, fsync: 1e-3, cpus: 16} }
+
+// bucketRequest returns a check of one bucket with values of 8 KiB.
+func bucketRequest(t *testing.T, memory string, keys, puts int) Request {
+	t.Helper()
+	return newRequest(t, "raft", fmt.Sprintf("workload: {server: {memory_limit: %s}, streams: [{count: 1, replicas: 1, "+
+		"size: 8KiB, keys: %d, rate: %d, config: {max_msgs_per_subject: 1}}]}", memory, keys, puts))
+}
+
+// reportText returns the report of a run on one line.
+func reportText(t *testing.T, run *results.Run) string {
+	t.Helper()
+	var text strings.Builder
+	must(t, render.NewCheck(run).Write(&text, "text", render.Options{}))
+	return strings.Join(strings.Fields(text.String()), " ")
+}
+
+func TestRandomReadVerdicts(t *testing.T) {
+	gets := func(rate int) Request {
+		return newRequest(t, "raft", fmt.Sprintf("workload: {server: {memory_limit: 1GiB}, streams: [{count: 1, "+
+			"replicas: 1, size: 8KiB, rate: 300, get_rate: %d, config: {max_bytes: 1650MB}}]}", rate))
+	}
+	slowStream := largeVolume()
+	slowStream.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.BlockLoad] = 100e6 }
+	slowCPU := largeVolume()
+	slowCPU.change = func(_ runner.Step, values map[measure.Metric]float64) {
+		values[measure.BlockLoadCached] = 100e6
+		values[measure.Backlog] = 5
+	}
+	unmeasured := gp3Volume()
+	unmeasured.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.BlockLoad] = 0 }
+	skipped := bucketRequest(t, "1GiB", 200_000, 8)
+	skipped.Skip = []string{"throughput"}
+
+	for name, tt := range map[string]struct {
+		volume fakeVolume
+		req    Request
+		want   results.Status
+		text   string
+	}{
+		"half of the throughput": {gp3Volume(), bucketRequest(t, "1GiB", 200_000, 25), results.Pass,
+			"with uniform access to 1.5 GiB, 70% of the overwrites read a block of 4.0 MiB"},
+		"too many puts": {gp3Volume(), bucketRequest(t, "1GiB", 200_000, 60), results.Fail,
+			"Give each server 5.0 GiB of memory, or use a volume with 337 MB/s"},
+		"few gets":      {gp3Volume(), gets(8), results.Pass, "✓ get*"},
+		"too many gets": {gp3Volume(), gets(30), results.Fail, "Give each server 4.0 GiB of memory, or use a volume with"},
+		"cached, but cold after a reboot": {gp3Volume(), bucketRequest(t, "8GiB", 200_000, 100), results.Warn,
+			"the warm-up reads 1.5 GiB and takes about 12"},
+		"small bucket": {gp3Volume(), bucketRequest(t, "1GiB", 10_000, 1000), results.Pass, "all blocks stay cached"},
+		"one stream is the limit": {slowStream, bucketRequest(t, "1GiB", 200_000, 60), results.Fail,
+			"spread the data over 4 times as many"},
+		"one CPU is the limit": {slowCPU, bucketRequest(t, "64GiB", 2_000_000, 60), results.Fail,
+			"a faster volume is not enough"},
+		"no block loads": {unmeasured, bucketRequest(t, "1GiB", 200_000, 8), results.Inconclusive, "No data"},
+		"no capacity":    {gp3Volume(), skipped, results.Incomplete, "Skipped: throughput"},
+	} {
+		run := tt.volume.check(t, tt.req)
+		status, text := evaluate.Run(run).Status, reportText(t, run)
+		if status != tt.want || !strings.Contains(text, tt.text) {
+			t.Errorf("%s: want %s with %q, got:\n%s", name, tt.want, tt.text, text)
+		}
+	}
+}
+
+// Each of the fixes that TestRandomReadVerdicts names ends the failure.
+func TestRandomReadFixes(t *testing.T) {
+	faster := gp3Volume()
+	faster.throughput = 337e6
+	for name, run := range map[string]*results.Run{
+		"memory":     gp3Volume().check(t, bucketRequest(t, "5GiB", 200_000, 60)),
+		"throughput": faster.check(t, bucketRequest(t, "1GiB", 200_000, 60)),
+	} {
+		for _, f := range evaluate.Run(run).Problems() {
+			if f.Metric() != measure.WarmupWait {
+				t.Errorf("with more %s: %s %s", name, f.ID(), f.Outcome)
+			}
+		}
+	}
+}
+
+// A bucket that is cached now has no more headroom than the memory allows.
+func TestRandomReadHeadroom(t *testing.T) {
+	verdictAt := func(factor float64) evaluate.Verdict {
+		req := bucketRequest(t, "1GiB", 40_000, 10)
+		req.Profile.Workload = req.Profile.Workload.Scaled(factor)
+		return evaluate.Run(gp3Volume().check(t, req))
+	}
+	headroom := verdictAt(1).Headroom.Ratio
+	below, above := verdictAt(0.95*headroom).Status, verdictAt(1.05*headroom).Status
+	if below != results.Pass || above != results.Warn {
+		t.Errorf("%s just below a headroom of %g, and %s just above", below, headroom, above)
+	}
+}
+
+func TestResolveMemory(t *testing.T) {
+	machine := results.Host{Memory: 16 << 30}
+	container := results.Host{Memory: 16 << 30, Limits: &system.Limits{Memory: 2 << 30}}
+	for name, tt := range map[string]struct {
+		req     Request
+		host    results.Host
+		want    measure.Size
+		assumed bool
+	}{
+		"machine":         {newRequest(t, "raft", severalGroups), machine, 16 << 30, true},
+		"container":       {newRequest(t, "raft", severalGroups), container, 2 << 30, true},
+		"given":           {bucketRequest(t, "1GiB", 1, 1), container, 1 << 30, false},
+		"no random reads": {newRequest(t, "raft"), container, 0, false},
+	} {
+		w := &tt.req.Profile.Workload
+		ResolveMemory(w, tt.host)
+		if w.Server.Memory != tt.want || w.Server.MemoryAssumed != tt.assumed {
+			t.Errorf("%s: got %+v, want %v", name, w.Server, tt.want)
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package probes
+
+import (
+	"math"
+	"os"
+	"runtime"
+	"testing"
+	"time"
+
+	"storebench/internal/nats/jsload"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/linux"
+	"storebench/profiles/workload"
+	"storebench/results/measure"
+)
+
+// hugeBucket makes a group one bucket of 500 GB on a server with 1 GiB. Its few keys keep the setup short.
+func hugeBucket(g *group, s *server) {
+	g.SetKind(workload.KindKV)
+	g.Count, g.Replicas, g.Consumers = 1, 1, nil
+	g.Rate, g.GetRate = 0.01, 0.01
+	g.Size, g.Keys, g.Stored = 8<<10, 10, 500e9
+	s.Memory = 1 << 30
+}
+
+// openIdle opens a replay without starting its load.
+func openIdle(t *testing.T, w workload.Workload) *replay {
+	t.Helper()
+	env := &Env{Dir: t.TempDir(), Duration: time.Second}
+	r, err := Replay{Workload: w}.open(t.Context(), env, env.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := r.close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	r.start = time.Now()
+	return r
+}
+
+// The model has its own formula, because its package does not link nats-server.
+func TestModelBlockSize(t *testing.T) {
+	for _, config := range []workload.StreamConfig{
+		{}, {Retention: "workqueue"}, {MaxMsgsPerSubject: 1}, {MaxMsgsPerSubject: 1, MaxBytes: 1 << 30},
+		{MaxBytes: 100_000}, {MaxBytes: 1 << 20}, {MaxBytes: 31 << 20}, {MaxBytes: 32 << 20}, {MaxMsgs: 5}, {MaxMsgs: 1e6},
+	} {
+		for _, s := range []server{{}, {Cipher: workload.CipherAES}} {
+			g := group{Config: config}
+			if got, want := s.BlockSize(g), natsfs.StreamBlockSize(limitsOf(s, g)); got != int64(want) {
+				t.Errorf("%+v, cipher %q: %d bytes, want %d", config, s.Cipher, got, want)
+			}
+		}
+	}
+}
+
+func TestSourceShares(t *testing.T) {
+	const operations = 1000
+	s := &replayStream{Stream: &jsload.Stream{Group: group{Count: 1}}}
+	for _, shares := range []loadShares{{0, 0}, {1, 0}, {0, 1}, {0.5, 0.25}, {0.01, 0.9}} {
+		counts := map[blockSource]float64{}
+		for n := range int64(operations) {
+			counts[s.sourceOf(n, shares)]++
+		}
+		got := loadShares{counts[coldSample] / operations, counts[cachedSample] / operations}
+		if got != shares {
+			t.Errorf("got %+v, want %+v", got, shares)
+		}
+	}
+}
+
+// Every get and put of a huge store reads a whole block from the volume, also after the sample has been used up.
+func TestRandomReadsReachVolume(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs eviction from the page cache")
+	}
+	const operations = 6
+	for name, tt := range map[string]struct {
+		change       Change
+		block, loads float64
+	}{
+		"bucket":           {nil, 4 << 20, 2 * operations},
+		"encrypted and s2": {func(g *group, s *server) { s.Cipher, g.Config.Compression = "aes", "s2" }, 4 << 20, 2 * operations},
+		"largest values":   {func(g *group, _ *server) { g.Size, g.Keys = 8<<20, 1 }, 8 << 20, 2 * operations},
+		"stream":           {func(g *group, _ *server) { g.Keys, g.Config.MaxMsgsPerSubject = 0, 0 }, 8 << 20, operations},
+		"enough memory":    {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := openIdle(t, OneGroup(hugeBucket, tt.change))
+			s := r.streams[0]
+			counted := readsAreCounted(t)
+			before := linux.Host.StorageIO().Read
+			for n := range int64(operations) {
+				if err := joinErrors(s.get(n), s.apply(s.publishOp(n))); err != nil {
+					t.Fatal(err)
+				}
+				s.answered.Add(1)
+			}
+			want := tt.loads * tt.block
+			if read := float64(linux.Host.StorageIO().Read - before); counted && read < 0.95*want {
+				t.Errorf("the kernel counted %g bytes read, want %g", read, want)
+			}
+			wantDemand := want / operations * s.Group.Rate
+			if got := s.group.randomReadDemand(); math.Abs(got-wantDemand) > 0.01*wantDemand {
+				t.Errorf("demand %g B/s, want %g", got, wantDemand)
+			}
+		})
+	}
+}
+
+// readsAreCounted reports whether the kernel counts a cold read of a temporary file. It does not on tmpfs.
+func readsAreCounted(t *testing.T) bool {
+	t.Helper()
+	dir := t.TempDir()
+	path := dir + "/file"
+	writeErr := os.WriteFile(path, make([]byte, 1<<20), 0o600)
+	_, evictErr := dropPageCache(dir)
+	before := linux.Host.StorageIO().Read
+	data, readErr := os.ReadFile(path)
+	if err := joinErrors(writeErr, evictErr, readErr); err != nil {
+		t.Fatal(err)
+	}
+	return int(linux.Host.StorageIO().Read-before) >= len(data)
+}
+
+// A get that waits for its block holds the lock that publishers need, and counts as backlog.
+func TestSlowGetBlocksPublishers(t *testing.T) {
+	r := openIdle(t, OneGroup(hugeBucket))
+	s, g := r.streams[0], r.groups[0]
+	var block sampleBlock
+	for len(g.random.sample.cold) > 0 {
+		block = <-g.random.sample.cold
+	}
+	done := make(chan error)
+	go func() { done <- s.get(0) }()
+	eventually(t, r, "the get", func() bool { return g.random.getBytes.Load() > 0 })
+	if s.isolation.TryLock() {
+		s.isolation.Unlock()
+		t.Error("a publisher got the lock")
+	}
+	s.stored.Store(1)
+	if got := g.backlog(r.start.Add(time.Second)); got != time.Second {
+		t.Errorf("backlog %v, want 1s", got)
+	}
+	g.random.sample.cold <- block
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestHugeBucketFitsSmallSpace(t *testing.T) {
+	for _, size := range []measure.Size{512, 8 << 10, 64 << 10} {
+		p := &Workload{Replay{Workload: OneGroup(hugeBucket, func(g *group, _ *server) {
+			g.Rate, g.Size, g.Keys, g.Stored = 20, size, int(500e9/size), 0
+		})}}
+		p.Fit(Limits{Volume: 2 << 30, CPUs: 2, Time: 40 * time.Second})
+		if info := p.Info(); info.Fraction != 0 || info.Footprint.Bytes > 2<<30 {
+			t.Errorf("values of %v: fraction %g in %d bytes", size, info.Fraction, info.Footprint.Bytes)
+		}
+	}
+}
+
+// Random reads must not saturate a volume with live data.
+func TestRandomReadsBesideLiveData(t *testing.T) {
+	for gets, want := range map[float64]bool{2: true, 30: false} {
+		p := &Workload{Replay{Workload: OneGroup(hugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
+		if got := p.Info().RateLimited; got != want {
+			t.Errorf("%g gets/s: rate limited %t, want %t", gets, got, want)
+		}
+	}
+	p := &Workload{Replay{Workload: OneGroup(hugeBucket), BesideLiveData: true}}
+	rounds, err := p.measureBlockLoads(t.Context(), &Env{}, openIdle(t, p.Workload))
+	if rounds != nil || err != nil {
+		t.Errorf("the block loads were measured at full speed: %v, error %v", rounds, err)
+	}
+}
