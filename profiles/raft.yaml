@@ -107,12 +107,12 @@ thresholds:
     source: >-
       This is the threshold of block writes. With 30 cold gets per second on 125 MB/s, over 95% of the publishes
       to a real server timed out (two runs).
-  - warn: warmup_wait < 2s
+  - warn: warmup_wait < 5s
     when: random-reads
     why: After a reboot or a moved pod, gets and puts queue until their blocks are cached, and clients time out.
     source: >-
-      Clients time out after 5 s, and real waits were up to three times the estimate: 10 and 16 s in a bucket of
-      1.5 GB with 100 puts per second on 125 MB/s (two runs).
+      Clients time out after 5 s. In a cold bucket of 1.6 GB with 100 puts per second on 125 MB/s, real acks took
+      up to 18 and 19 s (two runs).
   - warn: block_write.max < 1s
     why: A stalled write blocks its stream, so publishers risk timeouts.
     source: >-

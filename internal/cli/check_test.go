@@ -52,7 +52,7 @@ func TestFlagsReachSteps(t *testing.T) {
 		"size": workload.MaxMessageSize.String(), "streams": "9", "consumers": "0", "fanout": "3", "replicas": "1",
 		"stored": "50GB", "keys": "100", "erase-rate": "5", "atomic-batch": "10", "compression": "s2",
 		"server-version": "2.11.0", "sync": "always", "cipher": "aes", "io-semaphore": "4", "concurrency": "8",
-		"duration": "5m",
+		"duration": "5m", "get-rate": "30", "memory-limit": "2GiB",
 	}
 	for _, name := range groupFlagNames() {
 		if values[name] == "" {

@@ -297,6 +297,11 @@ type Warmup struct {
 // warmShare is the share of its final content at which a cache counts as warm.
 const warmShare = 0.9
 
+// ackDelayFactor is the wait for an ack over the time in the queue. A stream stores all queued messages before it
+// sends any ack, and may then store the next batch first (internalLoop in stream.go). Four cold starts of real
+// servers gave 1.6 to 3.
+const ackDelayFactor = 3
+
 // Warmup returns the warm-up of w, which must have random reads. Requests queue for as long as they ask for new
 // blocks faster than those can be loaded. It assumes that clients keep their rates and do not retry.
 func (w Workload) Warmup(capacity ReadCapacity) Warmup {
@@ -320,15 +325,20 @@ func (w Workload) Warmup(capacity ReadCapacity) Warmup {
 		bytes, _ := load(period)
 		return bytes >= warmShare*warmup.Bytes
 	})
-	warmup.Seconds = max(requestTime, warmShare*readTime)
 
 	const firstPeriod, step = 1e-3, 1.05
+	var queueDelay, drained float64 // the longest time in the queue, and when that is empty again
 	for period := firstPeriod; period < min(readTime, longestTime); period *= step {
 		_, seconds := load(period)
-		warmup.MaxWait = max(warmup.MaxWait, seconds-period)
+		if seconds > period {
+			queueDelay = max(queueDelay, seconds-period)
+			drained = seconds
+		}
 	}
+	warmup.MaxWait = min(ackDelayFactor*queueDelay, drained)
 	for _, r := range groups { // without a queue, a request still waits for its own block
 		warmup.MaxWait = max(warmup.MaxWait, r.BlockBytes/capacity.Volume)
 	}
+	warmup.Seconds = max(requestTime, warmShare*readTime, warmup.MaxWait)
 	return warmup
 }

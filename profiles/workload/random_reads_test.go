@@ -110,7 +110,8 @@ func TestMemoryToCache(t *testing.T) {
 	}
 }
 
-// For one group, the longest wait is size/capacity × (1 - (1 + ln r)/r), where r is the cold demand over the capacity.
+// For one group, the time in the queue is size/capacity × (1 - (1 + ln r)/r), where r is the cold demand over the
+// capacity. The queue drains at the time t that equals size/capacity × (1 - exp(-t × demand/size)).
 func TestWarmup(t *testing.T) {
 	gp3 := ReadCapacity{Volume: 125e6}
 	slowStream := ReadCapacity{Volume: 1e10, Stream: []float64{125e6}}
@@ -119,11 +120,12 @@ func TestWarmup(t *testing.T) {
 		capacity      ReadCapacity
 		wait, seconds float64
 	}{
-		"overloaded":        {largeBucket(100), gp3, 4.51, 11.9},
-		"one slow stream":   {largeBucket(100), slowStream, 4.51, 11.9},
-		"no queue":          {largeBucket(10), gp3, 0.0336, 90.7},
-		"parallel streams":  {changed(largeBucket(100), func(g *StreamGroup) { g.Count = 4 }), slowStream, 0.00042, 9.07},
-		"small, though hot": {changed(largeBucket(1e4), func(g *StreamGroup) { g.Keys = 2000 }), gp3, 0.129, 0.119},
+		"overloaded":          {largeBucket(100), gp3, 12.68, 12.68},
+		"one slow stream":     {largeBucket(100), slowStream, 12.68, 12.68},
+		"slightly overloaded": {largeBucket(45), gp3, 2.57, 20.1},
+		"no queue":            {largeBucket(10), gp3, 0.0336, 90.7},
+		"parallel streams":    {changed(largeBucket(100), func(g *StreamGroup) { g.Count = 4 }), slowStream, 0.00042, 9.07},
+		"small, though hot":   {changed(largeBucket(1e4), func(g *StreamGroup) { g.Keys = 2000 }), gp3, 0.132, 0.132},
 	} {
 		got := withMemory(8*gib, tt.group).Warmup(tt.capacity)
 		if !(math.Abs(got.MaxWait/tt.wait-1) < 0.01 && math.Abs(got.Seconds/tt.seconds-1) < 0.01) {

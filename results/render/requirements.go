@@ -143,7 +143,7 @@ func (r Requirements) page(*chartSet) page.Page {
 	p.Lines.Add("REQUIRED", "On each server: "+page.JoinNames(headline)+"."+r.describeUnknownSize())
 	p.Lines.Add("Start-up", r.describeStartup())
 	if warmup := describeWarmup(r.Warmup); warmup != "" {
-		p.Lines.Add("Warm-up", warmup+" Requests wait for up to "+formatLongTime(r.Warmup.MaxWait)+".")
+		p.Lines.Add("Warm-up", warmup+" Requests wait for up to "+formatLongTime(measure.RoundSignificant(max(0.1, r.Warmup.MaxWait), 2))+".")
 	}
 	p.Lines = append(p.Lines, workloadLines(r.Workload)...)
 	server := r.Workload.Server
