@@ -84,7 +84,8 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(measure.Fsync, out.Response)),
 	}
 	err := joinErrors(runErr, outcomeError(out))
-	if out.Unfinished > 0 { // those writes hold the locks of their stores
+	if out.Unfinished > 0 {
+		go func() { _ = abandonAll(stores) }() // waits for the unfinished writes
 		return rounds, err
 	}
 

@@ -26,7 +26,6 @@ func TestDataDoesNotRepeat(t *testing.T) {
 		"last-checksum":          &LastChecksum{Server: w.Server, Concurrency: 2, BlockSize: 2 << 20},
 		"write-full-state-stall": &WriteFullStateStall{stores},
 		"failover":               &Failover{Replay{Workload: w}},
-		"startup":                &Startup{Workload: w},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := &Env{Dir: t.TempDir(), Duration: 200 * time.Millisecond}

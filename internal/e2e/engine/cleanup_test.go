@@ -105,7 +105,7 @@ func TestReserve(t *testing.T) {
 	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 80 << 20, Dir: t.TempDir()}).Path()
 	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
 	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
-	flags := []string{"--profile", writeProfile(t, longFsync), "--min-free", "12MiB"} // each claims 32 MiB
+	flags := []string{"--profile", writeProfile(t, longFsync), "--min-free", "28MiB"} // each claims 24 MiB
 	first := startCheck(t, a, flags...)
 	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(a))
 	id := strings.TrimPrefix(filepath.Base(waitForFile(t, a, "storebench-*")), "storebench-")
@@ -132,7 +132,7 @@ func TestStoreTooLarge(t *testing.T) {
 
 // --precondition writes the scratch area once before the rounds.
 func TestPrecondition(t *testing.T) {
-	const area = 32 << 20
+	const area = 24 << 20
 	v := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
 	short := writeProfile(t, shortFsync)
 	written := func(flag string) uint64 {
