@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -128,11 +129,9 @@ func drawReadCases(seed uint64) (all []readCase) {
 // the drawn loads, and is independent of the model that check uses.
 func (c readCase) saturationRate() float64 {
 	const cacheShare = 2.0 / 3 // of the memory
+	// The limits set the block size, with or without encryption (autoTuneFileStorageBlockSize in stream.go).
 	blockMB := 8.0
-	switch {
-	case c.Cipher != "":
-		blockMB = 2
-	case c.Kind == workload.KindKV:
+	if c.Kind == workload.KindKV {
 		blockMB = 4
 	}
 	missRatio := 1 - cacheShare*float64(c.Memory)/float64(c.liveSize())
@@ -200,6 +199,7 @@ type readExperiment struct {
 	seed     uint64
 	saveDir  string
 	realOnly bool
+	duration time.Duration
 }
 
 func newRandomReadsCmd(r *runner) *cobra.Command {
@@ -208,6 +208,7 @@ func newRandomReadsCmd(r *runner) *cobra.Command {
 	cmd.Flags().Uint64Var(&e.seed, "seed", 1, "draw the last four cases with seed `N`")
 	cmd.Flags().StringVar(&e.saveDir, "save", "", "save the results in `DIR`, and reuse those of real servers that it has")
 	cmd.Flags().BoolVar(&e.realOnly, "real-only", false, "measure the real servers, and do not run check")
+	cmd.Flags().DurationVar(&e.duration, "time", 30*time.Second, "`TIME` of the load on the real servers")
 	return cmd
 }
 

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -21,7 +20,6 @@ import (
 )
 
 const (
-	readLoadTime   = 30 * time.Second
 	requestTimeout = 5 * time.Second // the default of nats.go
 	slowRequest    = time.Second
 )
@@ -55,7 +53,7 @@ type readSample struct {
 func (r readOutcome) sustained() bool { return r.Timeouts == 0 }
 
 func (r readOutcome) String() string {
-	text := fmt.Sprintf("%.1f%% timed out, max ack %.2f s", 100*float64(r.Timeouts)/float64(r.Requests), r.MaxAck)
+	text := fmt.Sprintf("%.1f%% timed out in %d s, max ack %.2f s", 100*float64(r.Timeouts)/float64(r.Requests), len(r.Samples), r.MaxAck)
 	if r.Case.GetRate > 0 {
 		text += fmt.Sprintf(", max get %.2f s", r.MaxGet)
 	}
@@ -78,12 +76,22 @@ func (r readOutcome) String() string {
 	return text
 }
 
-// measure sends the load, and observes the first server meanwhile.
-func (s *readStore) measure(ctx context.Context) (readOutcome, error) {
-	duration := readLoadTime
+// measure observes the load for a duration. A slight overload takes longer to cause a timeout, because the server's
+// heap displaces its page cache only gradually. So if requests were slow but in time, a longer load follows and decides.
+func (s *readStore) measure(ctx context.Context, duration time.Duration) (readOutcome, error) {
 	if s.Aged {
-		duration = workload.DefaultSyncInterval // includes one periodic compaction
+		duration = max(duration, workload.DefaultSyncInterval) // includes a periodic compaction
 	}
+	result, err := s.observeLoad(ctx, duration)
+	borderline := result.sustained() && result.SlowUntil > 0
+	if err != nil || s.Cold || !borderline {
+		return result, err
+	}
+	return s.observeLoad(ctx, 3*duration)
+}
+
+// observeLoad sends the load, and observes the first server meanwhile.
+func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (readOutcome, error) {
 	p := s.pods[0]
 	total := measure.StartSampler(p.disk.Device())
 	var samples []readSample
@@ -152,15 +160,14 @@ func (s *readStore) sendLoad(ctx context.Context, duration time.Duration) (readO
 	loadCtx, cancel := context.WithTimeout(ctx, duration+requestTimeout)
 	defer cancel()
 
-	var acked atomic.Int64
 	publish := func(n int) error {
 		_, err := s.client(n).Publish(loadCtx, s.randomSubject(), s.payload)
 		if err == nil {
-			acked.Add(1)
+			s.acked.Add(1)
 		}
 		return err
 	}
-	get := func(n int) error { return s.get(loadCtx, s.client(n).Conn(), int(acked.Load())) }
+	get := func(n int) error { return s.get(loadCtx, s.client(n).Conn(), int(s.acked.Load())) }
 	consume := func(int) error {
 		msg, err := consumer.Next(jetstream.FetchMaxWait(requestTimeout))
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -29,12 +30,13 @@ type readStore struct {
 	readCase
 	pods    []*pod // those that run
 	payload []byte
+	acked   atomic.Int64 // publishes since the fill
 	closers []io.Closer
 }
 
 // measureReads runs a case on real servers.
-func (r *runner) measureReads(ctx context.Context, t trial, c readCase) (result readOutcome, err error) {
-	program, err := r.natsServerPath(ctx)
+func (e *readExperiment) measureReads(ctx context.Context, t trial, c readCase) (result readOutcome, err error) {
+	program, err := e.natsServerPath(ctx)
 	if err != nil {
 		return result, err
 	}
@@ -43,7 +45,7 @@ func (r *runner) measureReads(ctx context.Context, t trial, c readCase) (result 
 	defer closeInto(&err, s)
 	err = s.prepare(ctx, t.dir, program)
 	if err == nil {
-		result, err = s.measure(ctx)
+		result, err = s.measure(ctx, e.duration)
 	}
 	for _, p := range s.pods {
 		err = errors.Join(p.exitError(), err)
