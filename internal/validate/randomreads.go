@@ -67,7 +67,11 @@ func fixedReadCases() (all []readCase) {
 	aged.Messages = 75_000
 	aged.Memory = 512 << 20
 	aged.Aged = true
-	return append(all, backlog, cached, cold, aged)
+
+	// The miss ratio is least certain if a store only just fits.
+	justFits := onGP3(workload.KindStream, 300, 100)
+	justFits.Memory = 2560 << 20
+	return append(all, backlog, cached, cold, aged, justFits)
 }
 
 // The variants of the drawn cases, in their order.
@@ -219,7 +223,7 @@ func (e *readExperiment) cases(context.Context) (cases []testCase, _ error) {
 		case e.realOnly:
 			expected = "a measurement"
 		case c.Cold:
-			expected = "WARN: " + string(warmupWait)
+			expected = "WARN: " + string(measure.WarmupWait)
 		}
 		run := func(ctx context.Context, t trial) (observation, error) { return e.compare(ctx, t, c) }
 		cases = append(cases, testCase{label + ": " + c.String(), expected, run})
@@ -260,13 +264,10 @@ func (e *readExperiment) compare(ctx context.Context, t trial, c readCase) (obse
 	}
 	observed += ". Real: " + actual.String()
 	warnsOfWarmup := slices.ContainsFunc(v.Findings, func(f evaluate.Finding) bool {
-		return isWarning(f) && f.Metric() == warmupWait
+		return isWarning(f) && f.Metric() == measure.WarmupWait
 	})
 	return observation{observed, actual.grade(v.Status, warnsOfWarmup)}, t.save(results.File{Check: run}, e.saveDir)
 }
-
-// warmupWait is the metric on which check warns of a cold start.
-const warmupWait measure.Metric = "warmup_wait"
 
 func isWarning(f evaluate.Finding) bool { return f.Outcome.Status() == results.Warn }
 
@@ -275,6 +276,10 @@ func (r readOutcome) grade(status results.Status, warnsOfWarmup bool) grade {
 	switch {
 	case r.Case.Cold:
 		return gradeOf(status == results.Warn && warnsOfWarmup, false)
+	case r.sustained() && status == results.Fail:
+		// A FAIL claims only that the servers miss what a PASS promises.
+		const promisedLatency = 2 // seconds
+		return gradeOf(false, max(r.MaxAck, r.MaxGet) >= promisedLatency)
 	case r.sustained():
 		return gradeOf(status == results.Pass || status == results.Warn, status == results.Inconclusive)
 	}
