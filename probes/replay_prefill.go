@@ -13,6 +13,7 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
+	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -102,6 +103,26 @@ func (s *replayStream) fillNew(ctx context.Context, p *prefiller) error {
 	}
 	_, err := s.store.LoadMsg(state.FirstSeq)
 	return err
+}
+
+// loadBucket loads the blocks of a bucket into the heap, where a running server has them. Otherwise the first puts
+// would all wait for theirs. It takes several passes, since each garbage collection drops them while the heap grows.
+func (s *replayStream) loadBucket() error {
+	const passes = 3
+	if s.Group.Config.Kind() != workload.KindKV || s.Group.Rate == 0 {
+		return nil
+	}
+	perBlock := uint64(max(1, s.blockSize/s.RecordSize()))
+	reader := s.store.NewReader(">")
+	for range passes {
+		for seq := uint64(1); seq <= s.prefilled; seq += perBlock {
+			reader.Seek(seq)
+			if _, _, err := reader.Next(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // fill appends messages to a store in chunks, and calls done after each. It ends early at the deadline.

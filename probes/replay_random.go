@@ -8,6 +8,7 @@ package probes
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -59,12 +60,12 @@ func (p Replay) randomReadSpecs() []randomReadSpec {
 		}
 		spec := &specs[i]
 		spec.gets = loadShares{cold: reads.MissRatio, cached: reads.CachedRatio()}
-		if g.Config.Kind() == workload.KindKV && reads.WorkingSet <= float64(p.sampleBytes()) {
-			spec.gets.cached = 0 // a small bucket has all of its own blocks
-		}
 		if reads.Overwrites > 0 {
 			overwrites := reads.Overwrites / g.Rate
 			spec.puts = loadShares{cold: overwrites * spec.gets.cold, cached: overwrites * spec.gets.cached}
+		}
+		if reads.WorkingSet <= float64(p.sampleBytes()) {
+			spec.puts.cached = 0 // a small bucket has all of its own blocks
 		}
 
 		// The groups share the sample by their reads, and none needs more than it reads in a round.
@@ -80,17 +81,19 @@ func (p Replay) randomReadSpecs() []randomReadSpec {
 }
 
 // sourceOf returns the source of the stream's operation n. Each source is evenly spaced, so that even a short round
-// has the right shares, and the streams of a group are out of phase.
+// has the right shares. Irrational steps between the phases of the streams spread the loads of a group too.
 func (s *replayStream) sourceOf(n int64, shares loadShares) blockSource {
-	phase := (float64(s.Position) + 0.5) / float64(s.Group.Count)
-	selected := func(operations int64, share float64) int64 { return int64(float64(operations)*share + phase) }
-	misses := selected(n, shares.cold)
-	if selected(n+1, shares.cold) > misses {
+	selected := func(operations int64, share, phaseStep float64) int64 {
+		_, phase := math.Modf(0.5 + float64(s.Position)*phaseStep)
+		return int64(float64(operations)*share + phase)
+	}
+	misses := selected(n, shares.cold, math.Phi)
+	if selected(n+1, shares.cold, math.Phi) > misses {
 		return coldSample
 	}
 	hits := n - misses
 	ofHits := shares.cached / (1 - shares.cold)
-	if selected(hits+1, ofHits) > selected(hits, ofHits) {
+	if selected(hits+1, ofHits, math.Sqrt2) > selected(hits, ofHits, math.Sqrt2) {
 		return cachedSample
 	}
 	return ownStore
@@ -147,13 +150,12 @@ func (s *replayStream) get(n int64) error {
 	if source := s.sourceOf(n, random.gets); source != ownStore {
 		return random.load(source, &random.getBytes)
 	}
+	// The block must be in the heap, so these gets ask for the newest message, or always for the same key.
+	subject := ">"
 	if s.Group.Config.Kind() == workload.KindKV {
-		// Puts draw their keys with the numbers from 0 up.
-		_, err := s.store.LoadLastMsg(s.Subject(s.Slot(-1 - n)))
-		return err
+		subject = s.Subject(0)
 	}
-	// Only the newest block is sure to be in the heap.
-	_, err := s.store.LoadMsg(s.store.State().LastSeq)
+	_, err := s.store.LoadLastMsg(subject)
 	return err
 }
 

@@ -175,3 +175,34 @@ func TestRandomReadsBesideLiveData(t *testing.T) {
 		t.Errorf("the block loads were measured at full speed: %v, error %v", rounds, err)
 	}
 }
+
+// Misses must not come in bursts, which would stall the streams or saturate a volume with live data.
+func TestMissesAreSpreadOverStreams(t *testing.T) {
+	const streams, window = 1000, 100 // the window is in operations
+	for _, share := range []float64{0.02, 0.1, 0.5} {
+		for first := 0; first < 5*streams; first += window {
+			var misses float64
+			for i := first; i < first+window; i++ {
+				s := &replayStream{Stream: &jsload.Stream{Group: group{Count: streams}, Position: i % streams}}
+				if s.sourceOf(int64(i/streams), loadShares{cold: share}) == coldSample {
+					misses++
+				}
+			}
+			if math.Abs(misses-share*window) > 3 {
+				t.Fatalf("share %g: %g misses in the %d operations from %d", share, misses, window, first)
+			}
+		}
+	}
+}
+
+func TestGetAfterErase(t *testing.T) {
+	s := openIdle(t, OneGroup(func(g *group, _ *server) {
+		g.Count, g.Replicas, g.Consumers = 1, 1, nil
+		g.Rate, g.EraseRate, g.GetRate, g.Stored = 2, 1, 100, 1<<20
+	})).streams[0]
+	for n := range int64(4) {
+		if err := joinErrors(s.apply(s.publishOp(n)), s.get(n)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

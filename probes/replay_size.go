@@ -263,13 +263,18 @@ func (p Replay) info(i Info) Info {
 	return i
 }
 
+// lacksSpace reports whether the replay needs more than its part of the volume.
+func (p Replay) lacksSpace(limits Limits) bool {
+	const otherSteps = 3 // the run needs space for the other steps too
+	return limits.Volume > 0 && p.footprint().Bytes > limits.Volume/otherSteps
+}
+
 // shortage returns the first resource that is too small for the replay, or "".
 func (p Replay) shortage(limits Limits) measure.Resource {
-	const otherSteps = 3 // the run needs space for the other steps too
 	switch {
 	case p.cpus() > cpuBudget*cmp.Or(limits.CPUs, assumedCPUs):
 		return measure.ResourceCPUs
-	case limits.Volume > 0 && p.footprint().Bytes > limits.Volume/otherSteps:
+	case p.lacksSpace(limits):
 		return measure.ResourceSpace
 	case workload.Sum(p.running(), assets) > maxAssets:
 		return measure.ResourceSetupTime
@@ -285,9 +290,8 @@ func (p Replay) shortage(limits Limits) measure.Resource {
 func (p *Replay) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
 	p.Duration = limits.Time
-	if limits.Volume > 0 { // a smaller sample keeps the load, so it is reduced first
-		const volumePerSample = 16
-		p.SampleBytes = min(max(limits.Volume/volumePerSample, minReplaySample), maxReplaySample)
+	for p.lacksSpace(limits) && p.sampleBytes() > minReplaySample { // a smaller sample keeps the load
+		p.SampleBytes = p.sampleBytes() / 2
 	}
 	for p.share() > minFraction {
 		short := p.shortage(limits)

@@ -84,7 +84,7 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return nil, err
 	}
 	w := &workloadRound{replay: r, share: p.share(), duration: env.Warmup + env.Duration}
-	blockLoads, err := p.measureBlockLoads(ctx, env, r)
+	blockLoads, err := p.prepareRandomReads(ctx, env, r)
 	if err != nil {
 		return nil, joinErrors(err, r.close(ctx))
 	}
@@ -99,6 +99,17 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 // The groups share blockLoadTime to measure their block loads. blockLoadTimeout limits that on a slow volume.
 const blockLoadTime, blockLoadTimeout = 2 * time.Second, 30 * time.Second
 
+// prepareRandomReads measures the block loads, and then warms up the buckets.
+func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, r *replay) (measure.Rounds, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, blockLoadTimeout, ErrAborted)
+	defer cancel()
+	rounds, err := p.measureBlockLoads(ctx, env, r)
+	if err != nil {
+		return nil, err
+	}
+	return rounds, forEach(ctx, len(r.streams), prefillConcurrency, func(i int) error { return r.streams[i].loadBucket() })
+}
+
 // measureBlockLoads measures how fast one stream of each group with random reads loads blocks, before the load
 // starts. That may saturate the volume, so it is left out beside live data.
 func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *replay) (measure.Rounds, error) {
@@ -106,8 +117,6 @@ func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *replay) (
 	if len(groups) == 0 || p.BesideLiveData {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, blockLoadTimeout, ErrAborted)
-	defer cancel()
 	duration := min(blockLoadTime, env.Duration/4) / time.Duration(len(groups))
 	sampler, start := env.StartSampler(), time.Now()
 	var measured []measure.Measurement

@@ -75,7 +75,7 @@ Guide: docs/benchmark.md`,
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       f.run,
 	}
-	f.addGroupFlags(cmd, "size")
+	f.addGroupFlags(cmd, "size", "get-rate")
 	f.addVersionAndSync(cmd)
 	f.runFlags.addTo(cmd, "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)",
 		render.BenchFormats)

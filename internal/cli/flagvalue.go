@@ -168,6 +168,15 @@ func messageRate(text string) (float64, error) {
 	return x, nil
 }
 
+// getRate parses a rate of gets, which may be zero.
+func getRate(text string) (float64, error) {
+	x, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
+	if !ok || x > workload.MaxRate {
+		return 0, errors.New("expected gets/s up to 100M, such as 30 or 5k")
+	}
+	return x, nil
+}
+
 // positiveNumber parses a number above zero, which may be fractional.
 func positiveNumber(text string) (float64, error) {
 	x, ok := parseNumber(text)

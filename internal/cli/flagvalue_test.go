@@ -101,7 +101,7 @@ func TestBadInput(t *testing.T) {
 		"bench --probe fsinc":                     "expected one of",
 		"check --fail-fast=maybe":                 "true or false",
 		"check --min-free some":                   "such as 1GiB",
-		"check --kind workqueue --get-rate 5":     "gets need limits retention",
+		"check --get-rate many":                   "expected gets/s",
 		"check --min-free 100%":                   "between 0% and 100%",
 		"check --probe=":                          "empty value",
 		"check --skip-if-exists=":                 "empty value",

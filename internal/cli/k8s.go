@@ -206,6 +206,10 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	if err != nil {
 		return asUsage(err)
 	}
+	if req.Profile.Workload.Server.MemoryAssumed {
+		fmt.Fprintln(parent.ErrOrStderr(), "warning: gets and KV puts are checked with the memory of the test pod; "+
+			"pass that of your servers after --, as in --memory-limit 8GiB")
+	}
 	f.Memory = runner.MemoryNeed(f.check.Steps)
 	f.checkTime = f.check.Runner.TimeLimit + jobStartupMargin
 	return nil

@@ -57,7 +57,7 @@ var groupFlags = []groupFlag{
 	settingsFlag("consumer", workload.ConsumerSchema, "ack_policy=all,mem_storage=true").asRare(),
 	fieldFlag("rate", messageRate, func(g *group) *float64 { return &g.Rate },
 		"`MSG/S` over all streams, such as 5k (default 1000)"),
-	fieldFlag("get-rate", messageRate, func(g *group) *float64 { return &g.GetRate },
+	fieldFlag("get-rate", getRate, func(g *group) *float64 { return &g.GetRate },
 		"`GETS/S` of random keys or messages (default 0)"),
 	fieldFlag("size", messageSize, func(g *group) *measure.Size { return &g.Size },
 		"message `SIZE`, such as 512 or 2KiB (default 1KiB)\n; 1K and 1kB are 1000"),
@@ -72,7 +72,7 @@ var groupFlags = []groupFlag{
 		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
 	fieldFlag("keys", count(1, workload.MaxKeys), func(g *group) *int { return &g.Keys },
 		"`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise "+
-			"(default for kv: 10,000)").asRare(),
+			"(default for kv: as many as fill --stored, or 10,000)").asRare(),
 	fieldFlag("erase-rate", messageRate, func(g *group) *float64 { return &g.EraseRate },
 		"total rate of deletes that erase a message in `MSG/S`, at most --rate").asRare(),
 	fieldFlag("atomic-batch", count(1, workload.MaxAtomicBatch), func(g *group) *int { return &g.AtomicBatch },

@@ -104,6 +104,7 @@ type fakeVolume struct {
 	restartPerAsset  float64 // seconds
 	fsync            float64 // seconds
 	cpus             int
+	system           measure.SystemStats // of every round
 	// change, if set, may alter the values of a round.
 	change func(s runner.Step, values map[measure.Metric]float64)
 	// trialIncident, if set, ends each step of a plan's trials. trialError prevents them.
@@ -166,7 +167,7 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 	if v.change != nil {
 		v.change(s, values)
 	}
-	round := measure.NewRound(time.Now(), time.Second, measure.SystemStats{})
+	round := measure.NewRound(time.Now(), time.Second, v.system)
 	round.Step = s.Name
 	for _, m := range s.Probe.Info().Metrics {
 		x, known := values[m]

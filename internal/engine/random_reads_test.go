@@ -38,6 +38,7 @@ func TestRandomReadVerdicts(t *testing.T) {
 	slowStream := largeVolume()
 	slowStream.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.BlockLoad] = 100e6 }
 	slowCPU := largeVolume()
+	slowCPU.system.CPU = &measure.CPU{Used: 1}
 	slowCPU.change = func(_ runner.Step, values map[measure.Metric]float64) {
 		values[measure.BlockLoadCached] = 100e6
 		values[measure.Backlog] = 5
@@ -60,7 +61,7 @@ func TestRandomReadVerdicts(t *testing.T) {
 		"few gets":      {gp3Volume(), gets(8), results.Pass, "✓ get*"},
 		"too many gets": {gp3Volume(), gets(30), results.Fail, "Give each server 4.0 GiB of memory, or use a volume with"},
 		"cached, but cold after a reboot": {gp3Volume(), bucketRequest(t, "8GiB", 200_000, 100), results.Warn,
-			"the warm-up reads 1.5 GiB and takes about 12"},
+			"the warm-up reads 1.5 GiB and takes about 13"},
 		"small bucket": {gp3Volume(), bucketRequest(t, "1GiB", 10_000, 1000), results.Pass, "all blocks stay cached"},
 		"one stream is the limit": {slowStream, bucketRequest(t, "1GiB", 200_000, 60), results.Fail,
 			"spread the data over 4 times as many"},

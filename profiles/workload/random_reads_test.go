@@ -2,6 +2,7 @@ package workload
 
 import (
 	"math"
+	"strings"
 	"testing"
 
 	"storebench/results/measure"
@@ -56,6 +57,9 @@ func TestRandomReadRate(t *testing.T) {
 		"a small bucket":             {changed(largeBucket(1000), func(g *StreamGroup) { g.Keys = 10_000 }), 0, 0},
 		"a long history is deleted almost in order": {
 			changed(largeBucket(100), func(g *StreamGroup) { g.Keys, g.Config.MaxMsgsPerSubject = 50, 10_000 }), 0, 0,
+		},
+		"the stored size gives the keys, whose index fills the memory": {
+			changed(largeBucket(10), func(g *StreamGroup) { g.Keys, g.Size, g.Stored = 0, 100, 1e9 }), 10 * kvBlock, ofFormula,
 		},
 		"a TTL leaves few of the keys": {
 			changed(largeBucket(100), func(g *StreamGroup) { g.Keys, g.Config.MaxAge = 1e9, minute }), 0, 0,
@@ -130,6 +134,20 @@ func TestWarmup(t *testing.T) {
 		got := withMemory(8*gib, tt.group).Warmup(tt.capacity)
 		if !(math.Abs(got.MaxWait/tt.wait-1) < 0.01 && math.Abs(got.Seconds/tt.seconds-1) < 0.01) {
 			t.Errorf("%s: got %+v, want a wait of %g s within %g s", name, got, tt.wait, tt.seconds)
+		}
+	}
+}
+
+func TestRandomReadsRejected(t *testing.T) {
+	expired := changed(largeBucket(0), func(g *StreamGroup) { g.GetRate, g.Config.MaxAge = 5, minute })
+	unused := changed(largeStream(0), func(g *StreamGroup) { g.WorkingSet = gib })
+	for want, w := range map[string]Workload{
+		"gets need stored messages": withMemory(gib, expired),
+		"working_set applies only":  withMemory(gib, unused),
+		"needs a unit":              withMemory(4, largeBucket(1)),
+	} {
+		if errs := w.Validate(); len(errs) != 1 || !strings.Contains(errs[0].Reason, want) {
+			t.Errorf("got %v, want %q", errs, want)
 		}
 	}
 }

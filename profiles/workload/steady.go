@@ -109,6 +109,7 @@ func (g StreamGroup) Allocation() measure.Size {
 
 // LimitSize returns the FullSize that g has without Stored.
 func (g StreamGroup) LimitSize() (size measure.Size, known bool) {
+	g.Keys = g.EffectiveKeys()
 	g.Stored = 0
 	return g.FullSize()
 }

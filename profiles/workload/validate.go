@@ -73,6 +73,8 @@ func (w Workload) Validate() []*FieldError {
 	if w.Server.Semaphore != 0 {
 		between(&v, "server.max_concurrent_io", w.Server.Semaphore, MinSemaphore, MaxSemaphore)
 	}
+	v.Require(w.Server.Memory == 0 || w.Server.Memory >= 1<<20, "server.memory_limit",
+		"a memory limit of %s is too small: the value needs a unit, as in 4GiB", w.Server.Memory)
 	for i, g := range w.Streams {
 		at := fmt.Sprintf("streams[%d]", i)
 		if len(w.Streams) > 1 || g.Name != "" {
@@ -125,6 +127,7 @@ func (v *Validator) settings(at string, s Schema, config any) {
 // returns "" if there are none.
 func (g StreamGroup) conflict() string {
 	workQueue := g.Config.Retention == RetentionWorkQueue
+	size, sizeKnown := g.FullSize()
 	switch {
 	case g.Async() && g.Replicated():
 		return fmt.Sprintf("persist_mode async needs 1 replica, not %d", g.Replicas)
@@ -136,8 +139,8 @@ func (g StreamGroup) conflict() string {
 		return fmt.Sprintf("the stored size, %s, is less than one message", g.Stored.Human())
 	case g.GetRate > 0 && g.Config.RemovesOnAck():
 		return fmt.Sprintf("gets need limits retention: with retention %s, acks remove the messages", g.Config.Retention)
-	case g.GetRate > 0 && g.Rate > 0 && g.keptRate() == 0:
-		return "gets need stored messages, but every message is erased"
+	case g.GetRate > 0 && sizeKnown && size == 0:
+		return "gets need stored messages, but all of them expire or are erased: give the stored size"
 	case g.WorkingSet > 0 && g.GetRate == 0 && g.Config.Kind() != KindKV:
 		return "working_set applies only to gets and to KV buckets"
 	case workQueue && len(g.Consumers) > 1:

@@ -263,12 +263,17 @@ func (g StreamGroup) BatchSize() int64 { return int64(max(1, g.AtomicBatch)) }
 // PublishRate returns the publishes per second, each of which is a message or an atomic batch.
 func (g StreamGroup) PublishRate() float64 { return g.Rate / float64(g.BatchSize()) }
 
-// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys.
+// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys. The default of a
+// KV bucket is as many as fill Stored, or else DefaultKeys.
 func (g StreamGroup) EffectiveKeys() int {
-	if g.Config.MaxMsgsPerSubject > 0 {
-		return cmp.Or(g.Keys, DefaultKeys)
+	history := int64(g.Config.MaxMsgsPerSubject)
+	switch {
+	case g.Keys > 0 || history <= 0:
+		return g.Keys
+	case g.Stored > 0:
+		return int(min(max(1, int64(g.Stored)/g.RecordSize()/history), MaxKeys))
 	}
-	return g.Keys
+	return DefaultKeys
 }
 
 // CountConsumers returns the number of consumers whose settings match.

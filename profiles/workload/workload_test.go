@@ -112,7 +112,7 @@ func TestScaled(t *testing.T) {
 	}
 	double := w.Scaled(2)
 	if double.Rate() != 10220 || double.StreamCount() != 12 || double.ConsumerCount() != 40 ||
-		double.Stored() != 20<<20 || double.Streams[2].Keys != 2*DefaultKeys {
+		double.Stored() != 20<<20 || double.Streams[2].Keys != 2*w.Streams[2].EffectiveKeys() {
 		t.Errorf("Scaled(2) = %+v", double)
 	}
 	tiny := w.Scaled(1e-6)

@@ -6,6 +6,7 @@ import (
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/measure"
 )
 
@@ -98,17 +99,28 @@ func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
 	return workload.Bisect(1, maxFactor, misses)
 }
 
-// CachedLoadShare returns the share of its time that the busiest stream of a subject needs for the blocks that it
-// loads from the page cache. That is CPU time, which no volume shortens.
-func CachedLoadShare(run *results.Run, subject string) (share float64) {
+// cachedLoadsSaturate reports whether loads from the page cache explain why the streams of some readings fell behind:
+// the run kept a CPU busy rather than the device, and those loads can take all the time of a stream.
+func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
+	if len(readings) == 0 {
+		return false
+	}
+	const busyCPUs = 0.75
+	subject, cpu, device := readings[0].Subject, readings[0].System.CPU, readings[0].System.Device
+	usedCPU := cpu != nil && cpu.Used >= busyCPUs
+	usedDevice := device != nil && device.Busy >= cause.DeviceBusy
+	throughput := run.Rounds.Readings(measure.BlockLoadCached).Of(subject).Median()
+	if !usedCPU || usedDevice || throughput <= 0 {
+		return false
+	}
 	w := run.Workload
 	for i, reads := range w.RandomReads() {
-		throughput := run.Rounds.Readings(measure.BlockLoadCached).Of(subject).Median()
-		if w.Subject(i) == subject && throughput > 0 {
-			share = reads.CachedRatio() * reads.ColdThroughput() / float64(w.Streams[i].Count) / throughput
+		if w.Subject(i) == subject {
+			perStream := (reads.ColdThroughput() - reads.Throughput()) / float64(w.Streams[i].Count)
+			return perStream >= busyCPUs*throughput
 		}
 	}
-	return share
+	return false
 }
 
 // waitsForBlocks reports whether readings are of block loads that spent most of their time on the volume. Loads from

@@ -316,7 +316,7 @@ func (c *check) findCause() cause.Cause {
 	if StartupOf(c.run, c.Metric()).CPUBound() && missed.Rounds().CPULost() < measure.CPUContentionHigh {
 		return cause.Cause{Name: cause.CPUSpeed}
 	}
-	streamCPUBound := c.AboutClients() && CachedLoadShare(c.run, c.Subject) >= cause.CPUSaturated
+	streamCPUBound := c.AboutClients() && cachedLoadsSaturate(c.run, missed)
 	if streamCPUBound && missed.Rounds().CPULost() < measure.CPUContentionHigh {
 		return cause.Cause{Name: cause.CPUSpeed}
 	}

@@ -91,8 +91,9 @@ func (d *description) describeRandomReadCause(run *results.Run) bool {
 	reads := evaluate.RandomReadsOf(run)
 	switch {
 	case d.Cause.Name == cause.CPUSpeed && d.AboutClients():
-		d.evidence = []string{fmt.Sprintf("a stream needs %.0f%% of one CPU to load cached blocks for gets and KV puts",
-			100*evaluate.CachedLoadShare(run, d.Subject))}
+		cached := run.Rounds.Readings(measure.BlockLoadCached).Of(d.Subject).Median()
+		d.evidence = []string{"gets and KV puts load whole blocks, and even from the page cache one stream loads only " +
+			formatValue(cached, measure.BytesPerSecond)}
 		d.fix = "spread the data over more streams or buckets, or use faster CPUs (a faster volume is not enough)"
 	case reads == nil, d.Cause.Name == cause.CPU:
 		return false

@@ -77,7 +77,7 @@ func TestGetsWithoutMessages(t *testing.T) {
 			must(t, err)
 			verdict := evaluate.Run(run)
 			var got evaluate.Finding
-			for _, f := range verdict.Findings {
+			for _, f := range verdict.Deciding() {
 				if f.Metric() == measure.Get && f.Subject == "kv" {
 					got = f
 				}
