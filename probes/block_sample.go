@@ -183,24 +183,21 @@ func (s *blockSample) load(queue chan sampleBlock) error {
 	return err
 }
 
-// throughput loads the blocks of a queue one after another for a duration, and returns the bytes per second. Only the
-// second half of the time counts, since a volume may allow a burst.
+// throughput loads the blocks of a queue one after another for a duration. It returns the bytes per second of the
+// median load, so that one stall does not decide. A throttle that lets bursts pass shows in measure.ReadThroughput.
 func (s *blockSample) throughput(queue chan sampleBlock, duration time.Duration) (float64, error) {
-	var bytes int64
-	var loading time.Duration
+	const clockResolution = 1e-6 // seconds
+	var seconds []float64
 	start := time.Now()
-	for loading == 0 || time.Since(start) < duration {
+	for len(seconds) == 0 || time.Since(start) < duration {
 		block := <-queue
 		began := time.Now()
 		_, loadErr := s.store.LoadMsg(block.seq)
-		if time.Since(start) >= duration/2 {
-			bytes += s.blockBytes
-			loading += time.Since(began)
-		}
+		seconds = append(seconds, time.Since(began).Seconds())
 		_, releaseErr := s.release(block, queue)
 		if err := cmp.Or(loadErr, releaseErr); err != nil {
 			return 0, err
 		}
 	}
-	return float64(bytes) / loading.Seconds(), nil
+	return float64(s.blockBytes) / max(measure.Median(seconds), clockResolution), nil
 }

@@ -71,7 +71,7 @@ const (
 	streamReads, consumerReads, groupReads, groupWrites = 5.5, 2.1, 5, 7.5
 	consumerRestartBytes, groupRestartBytes             = 8 << 10, 150 << 10
 	// A restart reads the last block of each stream. The failover probe fills lastBlock bytes in each
-	// of a few streams, or spreads restartSample bytes over up to restartStreams unless they are encrypted.
+	// of a few streams, or spreads restartSample bytes over up to restartStreams. Encrypted ones get whole blocks.
 	lastBlock, restartSample, restartStreams = 4 << 20, 64 << 20, 128
 	// assetSize is the space for the small files of a stream or consumer.
 	assetSize = 64 << 10
@@ -215,9 +215,9 @@ func (io *writes) add(s Server, g StreamGroup) {
 func (d *Demand) addRestart(w Workload) {
 	for _, g := range w.Streams {
 		streams, consumers, groups := float64(g.Count), float64(g.DurableConsumers()), float64(g.DurableRaftGroups())
-		block := float64(lastBlock)
+		block := float64(w.Server.BlockSize(g))
 		if !w.Server.Encrypted() {
-			block = min(block, restartSample/float64(min(w.StreamCount(), restartStreams)))
+			block = min(lastBlock, restartSample/float64(min(w.StreamCount(), restartStreams)))
 		}
 		if g.Stored > 0 {
 			block = min(block, float64(g.Stored)/streams)
