@@ -284,6 +284,9 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 				if !ofConsumers && !strings.Contains(streams, "name:") {
 					continue // there is one group of streams
 				}
+				if command[0] == "bench" && name == "get-rate" {
+					continue // bench reports no gets
+				}
 				value, ok := values[name]
 				if !ok {
 					value = "2"

@@ -211,7 +211,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			return r.Profile.Duration == workload.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
 		}},
 		{"--rate=100", write, func(r checkResult) bool { return near(r.sampleRate(write), 100) }},
-		{"--get-rate=50", measure.Get, func(r checkResult) bool { return near(r.sampleRate(measure.Get), 50) }},
+		{"--get-rate=50", write, func(r checkResult) bool { return near(r.sampleRate(measure.Get), 50) }},
 		{"--size=8KiB", write, func(r checkResult) bool { return r.group().Size == 8<<10 }},
 		{"--streams=3", measure.Restart, func(r checkResult) bool { return r.group().Count == 3 }},
 		{"--consumers=6", measure.Restart, func(r checkResult) bool { return r.group().ConsumerCount() == 6 }},
