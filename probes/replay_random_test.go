@@ -206,3 +206,19 @@ func TestGetAfterErase(t *testing.T) {
 		}
 	}
 }
+
+// Gets let a stream store 1% of its messages, while its Raft log took all of them.
+func TestDemandOfStreamBlockedByGets(t *testing.T) {
+	w := OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
+	g := &replayGroup{StreamGroup: w.Streams[0]}
+	round := &workloadRound{
+		replay: &replay{workload: w}, share: 1, backlogs: map[*replayGroup]backlogSamples{g: {maxBacklog.Seconds()}},
+	}
+	meter := &demandMeter{
+		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtied: 6e6}},
+	}
+	rounds := measure.Rounds{{Measurements: meter.measurements()}}
+	if got, want := rounds.Readings(measure.DemandWriteThroughput).Median(), w.Demand().WriteThroughput; got != want {
+		t.Errorf("%g B/s written, want %g", got, want)
+	}
+}

@@ -145,7 +145,7 @@ func (m *demandMeter) measurements() []measure.Measurement {
 		}
 	}
 	demand := func(metric measure.Metric, count float64, over func(ioCounts) float64) measure.Measurement {
-		measured := measure.Value(metric, count/total.seconds*shortfall/w.share)
+		measured := measure.Value(metric, m.atFullRate(metric, count/total.seconds, shortfall)/w.share)
 		if over != nil {
 			measured.Series = m.series(over)
 		}
@@ -180,6 +180,26 @@ func (m *demandMeter) measurements() []measure.Measurement {
 	return append(all,
 		demand(measure.DemandWriteThroughput, written, func(c ioCounts) float64 { return c.deviceBytes }),
 		demand(measure.DemandDeviceIOPS, writes, func(c ioCounts) float64 { return c.deviceWrites }))
+}
+
+// atFullRate scales a measured rate up by the factor by which the streams fell short of their message rate.
+//
+// Random reads can all but stop a stream while its Raft log and the other streams go on. The factor would then
+// multiply their I/O too, so the demand formula limits the result.
+func (m *demandMeter) atFullRate(metric measure.Metric, rate, shortfall float64) float64 {
+	w := m.round.workload
+	if !w.HasRandomReads() {
+		return rate * shortfall
+	}
+	formula := w.Demand()
+	limits := map[measure.Metric]float64{
+		measure.DemandProcessIOPS:     formula.WriteIOPS,
+		measure.DemandDeviceIOPS:      formula.WriteIOPS,
+		measure.DemandWriteThroughput: formula.WriteThroughput,
+		measure.DemandReadThroughput:  formula.ReadThroughput - formula.RandomReads,
+		measure.DemandFsyncs:          formula.Fsyncs,
+	}
+	return max(rate, min(rate*shortfall, limits[metric]))
 }
 
 // deviceCountsOnlyUs reports whether the device is visible, and did not do much more than the writes and bytes that
