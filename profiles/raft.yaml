@@ -32,12 +32,12 @@ thresholds:
     why: Streams wait for cold blocks behind writeback, so acks take seconds and publishers time out.
     source: >-
       Real clusters with full streams had acks of 2 s or more in 3 of 4 runs near 60%, and in 2 of 2 near 80%.
-  - fail: total_throughput_share < 85%
+  - fail: total_throughput_share < 80%
     when: random-reads
     why: Each get or KV put of an uncached value loads a whole block, so requests queue and time out.
     source: >-
-      A stream loads one block at a time, so its queue grows from 100%. The rest allows for the error of the
-      estimated miss ratio.
+      Real requests timed out in every run from 89%. At 81%, acks took up to 3.6 and 4.9 s (two loads, one run
+      each).
   - fail: io_stall.max < 2s
     why: Every stream and Raft log on the volume stalls, so publishers time out and leaders are lost.
     source: >-
@@ -100,7 +100,7 @@ thresholds:
     when: random-reads
     why: Gets and KV puts keep the volume busy, so a burst or a larger store makes requests wait for seconds.
     source: >-
-      With random reads at about half of the throughput and few writes, real servers answered within 0.3 s.
+      Up to 67%, real servers with few writes answered within 0.4 s (four loads, one run each).
   - warn: get.max < 1s
     when: gets
     why: A slow get blocks the publishers of its stream, and clients risk timeouts.
