@@ -131,9 +131,13 @@ func (r Plan) describeCapacity() string {
 // purchase returns what would raise the recommended load, or "" if the trials do not show that.
 func (r Plan) purchase() string {
 	const cpus = "faster or more CPUs"
+	const memoryOrThroughput = "more server memory, or a volume with more throughput"
 	c := r.Capacity
 	_, missed := capacity.Bracket(c.Trials, results.Warn)
 	more := "a volume with more " + resourceNames[scarcestShare(c.Trials)]
+	if scarcestShare(c.Trials) == measure.TotalThroughputShare {
+		more = memoryOrThroughput
+	}
 	switch {
 	case missed != nil && missed.Bottleneck != nil:
 	case c.MachineLimit == measure.ResourceCPUs:
@@ -155,7 +159,7 @@ func (r Plan) purchase() string {
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
 	case m == measure.TotalThroughputShare:
-		return "more server memory, or a volume with more throughput"
+		return memoryOrThroughput
 	case startup.Seconds > 0, m == measure.WarmupWait, m == measure.ThroughputShare:
 		return "a volume with more throughput"
 	case m == measure.IOPSShare:
