@@ -67,6 +67,8 @@ const (
 	WhenStored      Condition = "stored" // the size of the store is given, or follows from its limits
 	WhenGets        Condition = "gets"
 	WhenRandomReads Condition = "random-reads" // gets or KV puts
+	WhenSmallBlocks Condition = "blocks=small"
+	WhenLargeBlocks Condition = "blocks=large" // a stream has blocks of 8 MiB, even if it is encrypted
 )
 
 // Holds reports whether c applies to w.
@@ -82,8 +84,17 @@ func (c Condition) Holds(w workload.Workload) bool {
 		return w.GetRate() > 0
 	case WhenRandomReads:
 		return w.HasRandomReads()
+	case WhenSmallBlocks:
+		return !hasLargeBlocks(w)
+	case WhenLargeBlocks:
+		return hasLargeBlocks(w)
 	}
 	return true
+}
+
+func hasLargeBlocks(w workload.Workload) bool {
+	encrypted := workload.Server{Cipher: workload.CipherChaCha}
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool { return encrypted.BlockSize(g) >= 8<<20 })
 }
 
 // thresholdSyntax matches METRIC[.STAT] OP NUMBER[UNIT]. It accepts any operator and number, so that
@@ -258,10 +269,11 @@ func (text thresholdText) parse() (Threshold, error) {
 	if (text.Fail == "") == (text.Warn == "") {
 		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
-	conditions := []Condition{"", WhenSyncDefault, WhenSyncAlways, WhenStored, WhenGets, WhenRandomReads}
-	if !slices.Contains(conditions, text.When) {
-		return Threshold{}, fmt.Errorf("when must be %s, %s, %s, %s or %s",
-			WhenSyncDefault, WhenSyncAlways, WhenStored, WhenGets, WhenRandomReads)
+	conditions := []Condition{
+		WhenSyncDefault, WhenSyncAlways, WhenStored, WhenGets, WhenRandomReads, WhenSmallBlocks, WhenLargeBlocks,
+	}
+	if text.When != "" && !slices.Contains(conditions, text.When) {
+		return Threshold{}, fmt.Errorf("when must be one of %s", conditions)
 	}
 	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
 	if text.Warn != "" {

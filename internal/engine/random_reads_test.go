@@ -129,3 +129,14 @@ func TestResolveMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestLastChecksumThresholdFollowsBlockSize(t *testing.T) {
+	volume := gp3Volume()
+	volume.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.LastChecksum] = 0.12 }
+	for config, want := range map[string]results.Status{"{}": results.Warn, "{max_bytes: 1GiB}": results.Pass} {
+		req := newRequest(t, "raft", "workload: {streams: [{count: 1, rate: 10, size: 1KiB, config: "+config+"}]}")
+		if got := evaluate.Run(volume.check(t, req)).Status; got != want {
+			t.Errorf("%s: %s, want %s", config, got, want)
+		}
+	}
+}
