@@ -14,9 +14,10 @@ type BlockWrite struct{ Stores }
 
 // Info implements Probe.
 func (p *BlockWrite) Info() Info {
+	const blockBuffer = 4 << 20
 	return Info{
 		Metrics: []measure.Metric{measure.BlockWrite}, Footprint: p.footprint(), Overhead: grace + closeTimeout,
-		Memory: int64(p.Streams) * (fullBlock + int64(p.Size)),
+		Memory: int64(p.Streams) * (blockBuffer + int64(p.Size)),
 	}
 }
 

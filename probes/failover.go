@@ -2,9 +2,7 @@ package probes
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -13,45 +11,54 @@ import (
 	"storebench/results/measure"
 )
 
-// Failover measures what a server must do after it or a peer has failed. The election storm and the
-// restart run while a replay of the workload loads the volume; the round's duration is the time for
-// which that load runs first.
+// Failover measures the election storm after a peer has failed, while a replay of the workload loads the volume. The
+// round's duration is the time for which that load runs first. Without replicated streams there is no storm.
 //
 // Under the same load, it then times a worst case of a healthy server: WriteFullState during a periodic sync.
 type Failover struct{ Replay }
 
-// The most that an election storm and a restart cover. Their times are proportional to the number of
-// streams and consumers, and are scaled up to the workload.
-const (
-	maxStormGroups      = 8000
-	maxRestartStreams   = 128
-	maxRestartConsumers = 200
-	maxRestartBytes     = 16 * fullBlock
-)
+// maxStormGroups limits an election storm. Its time is proportional to the number of groups, and is scaled up to
+// the workload.
+const maxStormGroups = 8000
 
 // coincidenceTimeout limits WriteFullState during a sync, which waits for up to 30 s of the stream's messages.
 const coincidenceTimeout = workload.WritebackAge + grace
 
 // Info implements Probe.
 func (p *Failover) Info() Info {
-	groups, restart := p.stormGroups(), newRestartSpec(p.Workload)
+	groups := p.stormGroups()
 	info := Info{
-		Metrics:   []measure.Metric{measure.Election, measure.Restart, measure.WriteFullStateSync},
-		Footprint: restart.footprint().Plus(groupFootprint(int64(groups))),
-		Overhead: minElectionTimeout + time.Duration(groups)*groupSetupTime + restart.overhead() +
-			coincidenceTimeout,
+		Metrics:    []measure.Metric{measure.WriteFullStateSync},
+		Footprint:  groupFootprint(int64(groups)),
+		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + coincidenceTimeout,
 		ParallelIO: min(groups, p.Workload.Server.Semaphore),
+	}
+	if groups > 0 {
+		info.Metrics = append(info.Metrics, measure.Election)
 	}
 	return p.info(info)
 }
 
+// Fit implements Fitter. The replay gets the space that the storm leaves.
+func (p *Failover) Fit(limits Limits) string {
+	if limits.Volume > 0 {
+		limits.Volume = max(1, limits.Volume-groupFootprint(int64(p.stormGroups())).Bytes)
+	}
+	return p.Replay.Fit(limits)
+}
+
 // stormGroups returns the number of Raft groups in the part of the election storm that runs.
-func (p *Failover) stormGroups() int { return min(p.Workload.RaftGroups(), maxStormGroups) }
+func (p *Failover) stormGroups() int {
+	if !p.Workload.Replicated() {
+		return 0
+	}
+	return min(p.Workload.RaftGroups(), maxStormGroups)
+}
 
 // Run implements Probe.
 func (p *Failover) Run(ctx context.Context, env *Env) (rounds measure.Rounds, err error) {
-	// Everything is created before the load starts, and outside of its directory.
-	groupDirs, node, cache, err := p.prepare(ctx, env)
+	// The groups are created before the load starts, and outside of its directory.
+	groupDirs, err := prepareGroups(ctx, env.Dir, p.stormGroups())
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
@@ -60,47 +67,18 @@ func (p *Failover) Run(ctx context.Context, env *Env) (rounds measure.Rounds, er
 		return nil, err
 	}
 	r.startLoad(ctx)
-	if err := sleep(ctx, env.Warmup+env.Duration); err != nil {
-		return nil, joinErrors(err, r.close(ctx))
-	}
-
-	election, err := p.measureElection(ctx, env, r, groupDirs)
-	rounds = append(rounds, election)
-	if err == nil {
-		var restart measure.Rounds
-		restart, err = p.measureRestart(ctx, env, node, cache)
-		rounds = append(rounds, restart...)
+	err = sleep(ctx, env.Warmup+env.Duration)
+	if err == nil && len(groupDirs) > 0 {
+		var election measure.Round
+		election, err = p.measureElection(ctx, env, r, groupDirs)
+		rounds = append(rounds, election)
 	}
 	if err == nil {
 		var coincidence measure.Round
 		coincidence, err = measureCoincidence(ctx, env, r.busiest().store)
 		rounds = append(rounds, coincidence)
 	}
-	err = joinErrors(err, r.err(), r.close(ctx))
-	if !errors.Is(err, ErrAborted) {
-		err = joinErrors(err, node.close(ctx))
-	}
-	return rounds, err
-}
-
-// prepare creates the Raft groups of the storm and the stopped server, and evicts the server's files
-// from the page cache.
-func (p *Failover) prepare(
-	ctx context.Context, env *Env,
-) (groupDirs []string, node *restartNode, cache *measure.Cache, err error) {
-	node = &restartNode{restartSpec: newRestartSpec(p.Workload), dir: filepath.Join(env.Dir, "server"), key: natsfs.NewKey()}
-	if err := node.build(ctx); err != nil {
-		return nil, nil, nil, joinErrors(err, node.close(ctx))
-	}
-	dir := filepath.Join(env.Dir, "storm")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return nil, nil, nil, err
-	}
-	if groupDirs, err = prepareGroups(ctx, dir, p.stormGroups()); err != nil {
-		return nil, nil, nil, err
-	}
-	cache, err = dropPageCache(node.dir)
-	return groupDirs, node, cache, err
+	return rounds, joinErrors(err, r.err(), r.close(ctx))
 }
 
 // measureElection runs the storm behind the replay's I/O semaphore.
@@ -109,45 +87,21 @@ func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dir
 	s := runStorm(ctx, r.server.Semaphore(), dirs, minElectionTimeout)
 	stats := sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(r.server.SemaphoreStats().Sub(before))
+	return p.electionRound(s, start, stats), s.err(ctx)
+}
 
-	scale := float64(p.Workload.RaftGroups()) / float64(len(dirs))
+// electionRound returns the round of a storm, with its times scaled up to all Raft groups of the workload.
+func (p *Failover) electionRound(s stormResult, start time.Time, stats measure.SystemStats) measure.Round {
+	scale := float64(p.Workload.RaftGroups()) / float64(s.groups)
 	for i, latency := range s.latencies {
 		s.latencies[i] = scaleTime(latency, scale)
 	}
 	round := measure.NewRound(start, s.elapsed, stats, measure.Latency(measure.Election, s.distribution()))
 	if scale > 1 {
 		round.Warnings = []string{fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups",
-			measure.Number(scale), measure.Comma(int64(len(dirs))))}
+			measure.Number(scale), measure.Comma(int64(s.groups)))}
 	}
-	return round, s.err(ctx)
-}
-
-// measureRestart starts the stopped server, and leaves it running.
-func (p *Failover) measureRestart(
-	ctx context.Context, env *Env, node *restartNode, cache *measure.Cache,
-) (measure.Rounds, error) {
-	sampler, start := env.StartSampler(), time.Now() // first, so that a timeout takes at least its full time
-	timeoutCtx, cancel := context.WithTimeoutCause(ctx, lostQuorum, ErrAborted)
-	defer cancel()
-	err := node.start(timeoutCtx)
-	elapsed, stats := time.Since(start), sampler.Stop()
-	stats.Cache = cache
-	timedOut := err != nil && errors.Is(context.Cause(timeoutCtx), ErrAborted)
-	if err != nil && !timedOut {
-		return nil, withVolumeError(ctx, env.Dir, err)
-	}
-
-	scale := node.scale(p.Workload)
-	restart := measure.Latency(measure.Restart, singleOp(scaleTime(elapsed, scale), !timedOut))
-	rounds := measure.Rounds{measure.NewRound(start, elapsed, stats, restart)}
-	if scale > 1 {
-		rounds[0].Warnings = []string{fmt.Sprintf("the restart time is extrapolated %s× from %s streams and consumers",
-			measure.Number(scale), measure.Comma(int64(node.Streams+node.consumers)))}
-	}
-	if timedOut {
-		return rounds, ErrAborted
-	}
-	return rounds, nil
+	return round
 }
 
 // maxScaledTime keeps an extrapolated time within the range of a histogram.

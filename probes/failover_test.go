@@ -1,7 +1,9 @@
 package probes
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"storebench/results/measure"
 )
@@ -10,9 +12,6 @@ import (
 func TestFailoverCoversGroups(t *testing.T) {
 	t.Parallel()
 	p := &Failover{Replay{Workload: MixedGroups()}}
-	if r := newRestartSpec(p.Workload); r.Streams != 6 || r.consumers != 5 || r.groups != 8 {
-		t.Errorf("restart of %+v, want 6 streams, 5 consumers and 8 Raft groups", r)
-	}
 	rounds := runBriefly(t, p)
 	for _, metric := range p.Info().Metrics {
 		if got := rounds.Readings(metric); len(got) != 1 || got[0].Subject != "" {
@@ -21,5 +20,23 @@ func TestFailoverCoversGroups(t *testing.T) {
 	}
 	if got := rounds.Readings(measure.Election).Merged().Count(); got != 9 {
 		t.Errorf("%d Raft groups voted, want 8 and the meta group", got)
+	}
+}
+
+func TestNoElectionWithoutReplicas(t *testing.T) {
+	t.Parallel()
+	p := &Failover{Replay{Workload: OneGroup(func(g *group, _ *server) { g.Replicas, g.Rate, g.Consumers = 1, 10, nil })}}
+	want := []measure.Metric{measure.WriteFullStateSync}
+	if got := runBriefly(t, p).Metrics(); !slices.Equal(got, want) || !slices.Equal(p.Info().Metrics, want) {
+		t.Errorf("measured %v and announced %v, want %v", got, p.Info().Metrics, want)
+	}
+}
+
+func TestElectionIsScaledToAllGroups(t *testing.T) {
+	p := &Failover{Replay{Workload: OneGroup()}} // 48 groups
+	storm := stormResult{groups: 2, finished: 2, latencies: []time.Duration{time.Millisecond, time.Second}, elapsed: time.Second}
+	round := p.electionRound(storm, time.Now(), measure.SystemStats{})
+	if got := round.Measurements[0].Latency.Max(); got != 24 || len(round.Warnings) != 1 {
+		t.Errorf("max of %v s with the warnings %q, want 24 s and one warning", got, round.Warnings)
 	}
 }

@@ -117,6 +117,9 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 	var consumers []*replayConsumer
 	for _, stream := range jsload.NewLayout(r.workload, streamPrefix, subjectPrefix).Streams {
 		s := newReplayStream(r, stream)
+		if r.workload.Server.SerialFsyncs(s.Group) > 0 {
+			s.busy = &busyClock{}
+		}
 		r.streams, s.group.streams = append(r.streams, s), append(s.group.streams, s)
 		consumers = append(consumers, s.consumers...)
 	}

@@ -223,6 +223,7 @@ func (p Replay) footprint() Footprint {
 	for _, spec := range p.randomReadSpecs() {
 		all = all.Plus(spec.blocks.footprint())
 	}
+	all.Bytes += all.Bytes / 10 // a file system may preallocate space, and free it late
 	return all
 }
 
@@ -263,10 +264,14 @@ func (p Replay) info(i Info) Info {
 	return i
 }
 
-// lacksSpace reports whether the replay needs more than its part of the volume.
+// lacksSpace reports whether the replay needs more than the volume has.
 func (p Replay) lacksSpace(limits Limits) bool {
-	const otherSteps = 3 // the run needs space for the other steps too
-	return limits.Volume > 0 && p.footprint().Bytes > limits.Volume/otherSteps
+	bytes := p.footprint().Bytes
+	if limits.Thin { // a pool does not get back the blocks of the other steps
+		const largeSteps = 3
+		bytes *= largeSteps
+	}
+	return limits.Volume > 0 && bytes > limits.Volume
 }
 
 // shortage returns the first resource that is too small for the replay, or "".

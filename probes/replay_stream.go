@@ -21,6 +21,7 @@ type replayStream struct {
 	log       opLog[streamOp]
 	consumers []*replayConsumer
 	stored    atomic.Int64 // messages, which are stored in the order of their numbers
+	busy      *busyClock   // nil unless the stream waits for one fsync at a time
 
 	// isolation keeps gets and writes apart (isolateMu in nats-server's stream.go), so a slow get blocks publishers.
 	isolation sync.RWMutex
@@ -181,6 +182,8 @@ func (s *replayStream) submit(ops []streamOp) error {
 	if s.Group.AtomicBatch == 0 || s.Group.Replicated() {
 		return s.log.submit(ops...)
 	}
+	s.busy.begin()
+	defer s.busy.end()
 	payloads := s.group.payload.batch(len(ops))
 	s.group.fsyncs.Add(stagedBatchFsyncs)
 	if s.waitsForFsync() {
@@ -199,6 +202,8 @@ func (s *replayStream) encode(op streamOp) []byte {
 
 // apply executes op on the store.
 func (s *replayStream) apply(op streamOp) error {
+	s.busy.begin()
+	defer s.busy.end()
 	if op.seq > 0 {
 		return s.remove(op)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"time"
 
@@ -25,31 +26,24 @@ import (
 type Startup struct{ Workload workload.Workload }
 
 // startupTimeout limits the whole probe. The samples are small on a slow volume.
-const startupTimeout = time.Minute
+const startupTimeout = 2 * time.Minute
 
 // Info implements Probe.
 func (p *Startup) Info() Info {
-	assets := p.assets()
+	assets := newAssetSample(p.Workload, maxSampledAssets)
 	samples := Footprint{Bytes: maxSampleBytes + maxSampleBytes/4, Files: 4096}
 	samples.Bytes += workload.Sum(p.Workload, func(g workload.StreamGroup) int64 {
 		return int64(min(g.Count, maxSampleStreams)) * g.RecordSize() // each has a whole number of messages
 	})
 	info := Info{
 		Metrics:   []measure.Metric{measure.Startup, measure.StartupCached},
-		Footprint: assets.footprint().Plus(samples), Memory: 2 * maxSampleBytes,
+		Footprint: assets.footprint().Plus(assets.footprint()).Plus(samples), Memory: 2 * maxSampleBytes,
 		Overhead: startupTimeout + 2*closeTimeout, ParallelIO: groupCreateConcurrency,
 	}
 	if p.Workload.StoreSize() > 0 {
 		info.Metrics = append(info.Metrics, measure.CrashRecovery, measure.CrashRecoveryCached, measure.FullScan)
 	}
 	return info
-}
-
-// assets returns the server whose start shows the cost of the streams, consumers and Raft groups themselves.
-func (p *Startup) assets() restartSpec {
-	spec := newRestartSpec(p.Workload)
-	spec.Size, spec.stored = 1, 4<<10
-	return spec
 }
 
 // startTime is the seconds that a part of a start takes with a cold and a warm page cache.
@@ -130,10 +124,31 @@ func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]mea
 		measure.Value(measure.CrashRecoveryCached, crash.cached), measure.Value(measure.FullScan, fullScan.cold)), nil
 }
 
-// timeAssets starts a server whose streams are almost empty. That has fsyncs even with a warm cache, so its CPU
-// time stands in for the latter.
-func (p *Startup) timeAssets(ctx context.Context, env *Env, s *storeSampler) (_ startTime, err error) {
-	node := &restartNode{restartSpec: p.assets(), dir: filepath.Join(env.Dir, "server"), key: s.key}
+// A first sample of pilotAssets streams and consumers shows how many can be created and opened within assetsTime.
+const pilotAssets, assetsTime = 6, 8 * time.Second
+
+// timeAssets returns the time to open the streams, consumers and Raft groups themselves. The sample is small on a
+// slow volume, so that a slow start is a result rather than a timeout.
+func (p *Startup) timeAssets(ctx context.Context, env *Env, s *storeSampler) (startTime, error) {
+	pilot := newAssetSample(p.Workload, pilotAssets)
+	began := time.Now()
+	t, err := p.timeSample(ctx, filepath.Join(env.Dir, "pilot"), pilot, s)
+	if err != nil {
+		return t, err
+	}
+	affordable := float64(pilot.size()) * assetsTime.Seconds() / time.Since(began).Seconds()
+	sample := newAssetSample(p.Workload, int(math.Ceil(affordable)))
+	if sample.size() < 2*pilot.size() {
+		return t, nil
+	}
+	return p.timeSample(ctx, filepath.Join(env.Dir, "server"), sample, s)
+}
+
+// timeSample starts a server whose streams are almost empty, and scales the time up to the workload. That has fsyncs
+// even with a warm cache, so its CPU time stands in for the latter.
+func (p *Startup) timeSample(ctx context.Context, dir string, sample assetSample, s *storeSampler) (_ startTime, err error) {
+	config := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
+	node := &restartNode{assetSample: sample, config: config, dir: dir, key: s.key}
 	defer func() { err = errors.Join(err, node.close(ctx)) }()
 	if err := node.build(ctx); err != nil {
 		return startTime{}, err

@@ -28,6 +28,9 @@ func (p *Workload) Info() Info {
 		MeasuresDemand: true,
 		RateLimited:    p.lightEnoughForLiveData(),
 	}
+	if p.Workload.SerialFsyncs() > 0 {
+		info.Metrics = append(info.Metrics, measure.StreamUtilization)
+	}
 	if p.Workload.GetRate() > 0 {
 		info.Metrics = append(info.Metrics, measure.Get)
 	}
@@ -177,7 +180,7 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 		return nil, err
 	}
 
-	round := measure.NewRound(w.start, elapsed, stats)
+	round := measure.NewRound(w.start, elapsed, stats, w.utilizations()...)
 	for _, g := range w.active() {
 		backlog := measure.Value(measure.Backlog, w.backlogs[g].final()).Of(g.subject)
 		backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
@@ -196,6 +199,22 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 	}
 	round.Add(meter.measurements()...)
 	return measure.Rounds{round}, err
+}
+
+// utilizations returns the busy share of the busiest stream so far, for each group that has serial fsyncs.
+func (w *workloadRound) utilizations() (all []measure.Measurement) {
+	for _, g := range w.groups {
+		if w.workload.Server.SerialFsyncs(g.StreamGroup) == 0 {
+			continue
+		}
+		var busy time.Duration
+		for _, s := range g.streams {
+			busy = max(busy, s.busy.elapsed())
+		}
+		share := busy.Seconds() / time.Since(w.start).Seconds()
+		all = append(all, measure.Value(measure.StreamUtilization, share).Of(g.subject))
+	}
+	return all
 }
 
 // watch samples the backlog until the round ends. A backlog that is too large is a result, not an error.

@@ -103,3 +103,53 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 		}
 	}
 }
+
+// A quarter of the workload has a quarter of its demand.
+func TestDemandIsScaledToWholeWorkload(t *testing.T) {
+	total := ioCounts{
+		seconds: 10, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtied: 26e6, read: 1e7, deviceWrites: 4200, deviceBytes: 27e6,
+	}
+	demand := func(share float64) []measure.Measurement {
+		round := &workloadRound{replay: &replay{workload: OneGroup()}, share: share}
+		return (&demandMeter{round: round, samples: []ioCounts{{}, total}}).measurements()
+	}
+	ran, whole := demand(1), demand(0.25)
+	if len(whole) != 5 {
+		t.Fatalf("%d measurements, want 5", len(whole))
+	}
+	for i, m := range whole {
+		if want := 4 * *ran[i].Value; *m.Value != want || want == 0 {
+			t.Errorf("%s = %v, want %v and above 0", m.Metric, *m.Value, want)
+		}
+	}
+}
+
+func TestUtilizationOfStreamsWithSerialFsyncs(t *testing.T) {
+	t.Parallel()
+	w := MixedGroups()
+	w.Server.SyncInterval = workload.SyncAlways
+	w.Streams[0].Rate = 20
+	readings := runBriefly(t, &Workload{Replay{Workload: w}}).Readings(measure.StreamUtilization)
+	if len(readings) != 1 || readings[0].Subject != "events" || readings.Median() <= 0 || readings.Median() > 1 {
+		t.Errorf("got %v of %q, want one share, of the R1 stream", readings.Values(), readings.Subjects())
+	}
+}
+
+// A replay may use all the space, because the steps of a run take turns.
+func TestReplayIsNotScaledWhileItFits(t *testing.T) {
+	replay := Replay{Workload: OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
+	for _, p := range []interface {
+		Probe
+		Fitter
+	}{&Workload{replay}, &Failover{replay}} {
+		needed := p.Info().Footprint.Bytes
+		p.Fit(Limits{Volume: needed})
+		if fraction := p.Info().Fraction; fraction != 0 {
+			t.Errorf("%T runs %v of the workload, although all of it fits", p, fraction)
+		}
+		p.Fit(Limits{Volume: needed - 1})
+		if info := p.Info(); info.LimitedBy != measure.ResourceSpace || info.Footprint.Bytes >= needed {
+			t.Errorf("%T was not scaled down to its space: %+v", p, info)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
@@ -151,6 +152,7 @@ func Parse(file string, data []byte) (*Profile, error) {
 		return nil, locate(file, root, invalid)
 	}
 	for _, t := range p.Thresholds {
+		t.Custom = !isBuiltin(t)
 		if i := slices.IndexFunc(inherited, t.replaces); i >= 0 {
 			inherited[i] = t
 		} else {
@@ -159,6 +161,24 @@ func Parse(file string, data []byte) (*Profile, error) {
 	}
 	p.Thresholds = inherited
 	return p, nil
+}
+
+// builtinThresholds returns the thresholds of all built-in profiles.
+var builtinThresholds = sync.OnceValue(func() (all []Threshold) {
+	for _, name := range Names() {
+		source, _ := readEmbedded(name) // it has just been listed
+		if p, _, err := decode(source.File, source.Text); err == nil {
+			all = append(all, p.Thresholds...)
+		}
+	}
+	return all
+})
+
+// isBuiltin reports whether a built-in profile has t, as does a copy of that profile.
+func isBuiltin(t Threshold) bool {
+	return slices.ContainsFunc(builtinThresholds(), func(other Threshold) bool {
+		return t.replaces(other) && t.String() == other.String()
+	})
 }
 
 // normalize normalizes a workload that was decoded from n. A stream count that is written as 0 stays 0, and

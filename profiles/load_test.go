@@ -191,7 +191,7 @@ func TestParseErrors(t *testing.T) {
 		{"duplicate step", "- failover", "- fsync", `19: steps[1]: is listed twice`},
 		{"unknown key of a threshold", "why: it breaks", "why: it breaks\n    whn: sync=always",
 			`23: unknown key "whn" (did you mean`},
-		{"unknown condition", "why:", "when: always\n    why:", `21: when must be one of [sync=default sync=always stored gets`},
+		{"unknown condition", "why:", "when: always\n    why:", `21: when must be one of [blocks=large blocks=small gets`},
 		{"threshold with a typo", "< 10ms", "< 10mz", `21: unknown unit "mz"; did you mean ms?`},
 		{"unknown metric", "block_write", "blok_write", `21: unknown metric blok_write (did you mean "block_write"?)`},
 		{"no level", "fail: block_write.p99 < 10ms\n    why", "why", `21: a threshold needs either fail or warn`},
@@ -292,12 +292,12 @@ func TestExtendsReplacesSteps(t *testing.T) {
 func TestExtendsMergesThresholds(t *testing.T) {
 	raft := load(t, profiles.Default).Thresholds
 	for entry, replaces := range map[string]bool{
-		"fail: restart.max < 1s":                  true,
-		"warn: restart.max < 1s":                  true,
-		"fail: fsync.p50 < 1s, when: sync=always": true,
-		"fail: fsync.p50 < 1s":                    false,
-		"warn: election.max < 1s":                 false,
-		"fail: restart.p50 < 1s":                  false,
+		"fail: io_stall.max < 1s":                true,
+		"warn: fsync.p99 < 1s":                   true,
+		"fail: fsync.p50 < 1s, when: replicated": true,
+		"fail: fsync.p50 < 1s":                   false,
+		"warn: election.max < 1s":                false,
+		"fail: election.p50 < 1s":                false,
 	} {
 		got := parse(t, extendsRaft+"thresholds: [{"+entry+", why: mine}]").Thresholds
 		own := slices.IndexFunc(got, func(t profiles.Threshold) bool { return !t.Inherited })

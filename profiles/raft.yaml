@@ -1,10 +1,10 @@
 # The default profile.
 name: raft
-version: 7
+version: 8
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
-  nats-server and warns where a healthy volume does better. About 80 s.
+  nats-server and warns where a healthy volume does better. About 70 s.
 workload:
   streams:
     - count: 4
@@ -12,7 +12,7 @@ workload:
       size: 1KiB
       replicas: 3
       consumers: [{count: 43}]
-duration: 85s
+duration: 77s
 steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
         failover, startup, cluster]
 thresholds:
@@ -28,10 +28,11 @@ thresholds:
     source: >-
       Above 100%, consumers save their state less often, so the steady load goes on. Real clusters missed their
       failover or the 2 s for an ack in 3 of 8 runs near 150%, and in 5 of 5 from 200%.
-  - fail: throughput_share < 60%
+  - fail: throughput_share < 30%
     why: Streams wait for cold blocks behind writeback, so acks take seconds and publishers time out.
     source: >-
-      Real clusters with full streams had acks of 2 s or more in 3 of 4 runs near 60%, and in 2 of 2 near 80%.
+      On ext4, real acks took 4.3 s near 33% (one run), and publishes timed out in 4 of 6 runs from 39%. XFS with a
+      short queue did better: 1.5 s at 41%.
   - fail: total_throughput_share < 80%
     when: random-reads
     why: Each get or KV put of an uncached value loads a whole block, so requests queue and time out.
@@ -44,28 +45,31 @@ thresholds:
       In a real cluster, one 3 s fsync blocked publishing for 3 s. nats-server warns at 2 s (readLoopReport in
       client.go).
   - fail: election.max < 4s
+    when: replicated
     why: After a server fails, elections time out and streams have no leader.
     source: >-
       A Raft group that needs over 4 s to persist its vote starts a new election (minElectionTimeout in
       raft.go). This alone fails a volume with 3 ms flushes, 2,000 groups and an I/O semaphore of 6.
-  - fail: restart.max < 10s
-    why: Restarts leave streams without a spare replica for so long that a second failure stops them.
+  - fail: block_write.max < 2500ms
+    why: A stalled write blocks its stream, so acks take seconds and publishers time out.
+    source: The max ack of real servers can be twice the max of one run, and clients time out after 5 s.
+  - fail: stream_utilization < 85%
+    when: serial-fsyncs
+    why: A stream makes one fsync at a time, so it falls behind and its publishers time out.
     source: >-
-      A Raft leader considers its quorum lost after 10 s (lostQuorumInterval in raft.go). This alone fails a
-      volume with 300 ms per read.
+      At 90%, a real server completed only 164 and 169 of 170 erasing deletes per second (two runs). Plain publishes
+      with sync always still kept up at 88% (one run).
+  - fail: write_full_state_sync.max < 5s
+    why: Whenever a stream's sync and its state write coincide, its publishers time out.
+    source: >-
+      Clients time out after 5 s. Both timers fire about every 2 minutes, so with a sync of 5 s they meet about once
+      an hour. This was a mechanism of the slow-storage outage.
   - fail: fsync.p50 < 150ms
-    when: sync=default
+    when: replicated
     why: Leader transfers time out, and streams reject messages until they have a new leader.
     source: >-
       With 200 ms per fsync, leaders failed to move to a real server within 15 s in five of eight runs; with
       100 ms they always moved.
-  - fail: fsync.p50 < 10ms
-    when: sync=always
-    why: >-
-      Every publish is slow, because with sync_interval: always each message waits for fsync.
-    source: >-
-      etcd, which works the same way, requires 10 ms even at p99. With 15 ms flushes and 200 msg/s, a real
-      server had not caught up 90 s after its restart (one run).
   - fail: block_write.p99 < 250ms
     when: sync=always
     why: Publishers wait for acks and replicas lag, because every message waits for fsync.
@@ -82,6 +86,7 @@ thresholds:
       This is the failure of a real server itself: on 500 IOPS with 300 consumers, 10% of publishes timed out.
       nats-server warns at 2 s (readLoopReport in client.go).
   - fail: leaders_lost <= 0
+    when: replicated
     why: Streams lose their leader under normal load and reject publishes until a new one is elected.
     source: >-
       This is the failure of a real server itself: none was killed, so the one on the volume missed its
@@ -91,11 +96,11 @@ thresholds:
     when: sync=default
     why: The volume is at its IOPS limit, so acks and failovers are slower than they need be.
     source: Real clusters sustained their load and failed over at 90% and at 100%, one run each.
-  - warn: throughput_share < 25%
+  - warn: throughput_share < 20%
     why: Reads of cold blocks wait behind writeback, so publishers pause for a second or more.
     source: >-
-      Real clusters with full streams sustained their load in 3 of 3 runs below 25%. Near 40% they did so in
-      3 of 3 on a disk with a short queue, and in 0 of 2 on one with a long queue.
+      Near 24%, real acks took 1.1 s with 4 streams (one run), and 1.9 and 3.7 s with 24. At 19% they took 0.4 s
+      (one run).
   - warn: total_throughput_share < 65%
     when: random-reads
     why: Gets and KV puts keep the volume busy, so a burst or a larger store makes requests wait for seconds.
@@ -115,18 +120,23 @@ thresholds:
       up to 18 and 19 s (two runs).
   - warn: block_write.max < 1s
     why: A stalled write blocks its stream, so publishers risk timeouts.
-    source: >-
-      Real acks, which also wait for a follower, took up to twice as long, and nats-server warns at 2 s. It only
-      warns, because the maximum of one run varies twofold or more.
+    source: The max ack of real servers can be twice the max of one run, and nats-server warns at 2 s.
   - warn: block_write.p99 < 125ms
     when: sync=always
     why: Messages queue for fsyncs, so a little more load makes acks slow.
     source: >-
       This is half of the bound for a failure. Near it, the acks of real clusters took up to 0.6 s (two
       volumes, four runs).
-  - warn: restart.max < 5s
-    why: Slow restarts extend the time in which streams have no spare replica.
-    source: This alone warns of a volume with 25 ms per read.
+  - warn: stream_utilization < 70%
+    when: serial-fsyncs
+    why: A stream makes one fsync at a time, so a burst or a slow period makes its publishers wait for seconds.
+    source: At 70%, the queue of a pause of 1 s takes over 2 s to drain.
+  - warn: election.max < 2s
+    when: replicated
+    why: Slow votes make Raft groups repeat their elections, so a failover takes longer.
+    source: >-
+      With 330 groups, real streams and consumers failed over in 7 and 16 s at 1.6 s, and in 29 and 39 s at over 4 s
+      (one run each).
   - warn: startup < 15m
     why: Kubernetes kills the server before it has started, again and again.
     source: >-
@@ -138,16 +148,16 @@ thresholds:
     source: >-
       The server reads every block, and the startup probe of the NATS Helm chart waits for 15 minutes. This
       alone warns of a volume of 125 MB/s that stores over 113 GB.
-  - warn: write_full_state_sync.max < 5s
-    why: When a stream's sync and its state write coincide, which is rare, its publishers time out.
-    source: Clients time out after 5 s. This coincidence was a mechanism of the slow-storage outage.
+  - warn: write_full_state_sync.max < 2s
+    why: When a stream's sync and its state write coincide, which is rare, its publishers wait that long.
+    source: A PASS promises acks within 2 s.
   - warn: fsync.p99 < 10ms
     why: Elections, snapshots and periodic syncs are slow, especially with a small max_concurrent_io.
     source: >-
-      etcd recommends 10 ms at p99 for a Raft log. This alone warns of a volume with 15 ms flushes; with 40
-      ms, the consumers of a real cluster took 20 s to fail over.
+      etcd recommends 10 ms at p99 for a Raft log. This alone warns of a volume with 15 ms flushes; with 50
+      ms, the consumers of a real cluster took 28 s to fail over (one run).
   - warn: publish_rate > 2x
-    when: sync=always
+    when: synced-replicas
     why: Ack latency rises steeply as the load nears the volume's fsync rate.
     source: >-
       The test's followers store in memory; waiting for their fsyncs too halves the rate. With 5 ms flushes on

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,6 +33,8 @@ type Threshold struct {
 	// Inherited is set if it comes from the profile that is extended. It then applies only if a step
 	// measures its metric.
 	Inherited bool
+	// Custom is set if it is the user's. Its miss then need not mean that a server would suffer.
+	Custom bool
 }
 
 // Level is the effect of a missed threshold on the verdict.
@@ -69,27 +72,37 @@ const (
 	WhenRandomReads Condition = "random-reads" // gets or KV puts
 	WhenSmallBlocks Condition = "blocks=small"
 	WhenLargeBlocks Condition = "blocks=large" // a stream has blocks of 8 MiB, even if it is encrypted
+	WhenReplicated  Condition = "replicated"
+	// WhenSyncedReplicas holds if the acks of a replicated stream wait for fsyncs.
+	WhenSyncedReplicas Condition = "synced-replicas"
+	// WhenSerialFsyncs holds if a stream waits for one fsync at a time; see workload.Workload.SerialFsyncs.
+	WhenSerialFsyncs Condition = "serial-fsyncs"
 )
+
+// conditions has the test of each condition.
+var conditions = map[Condition]func(workload.Workload) bool{
+	WhenSyncDefault:    func(w workload.Workload) bool { return !w.WaitsForFsync() },
+	WhenSyncAlways:     workload.Workload.WaitsForFsync,
+	WhenStored:         func(w workload.Workload) bool { return w.StoreSize() > 0 },
+	WhenGets:           func(w workload.Workload) bool { return w.GetRate() > 0 },
+	WhenRandomReads:    workload.Workload.HasRandomReads,
+	WhenSmallBlocks:    func(w workload.Workload) bool { return !hasLargeBlocks(w) },
+	WhenLargeBlocks:    hasLargeBlocks,
+	WhenReplicated:     workload.Workload.Replicated,
+	WhenSyncedReplicas: hasSyncedReplicas,
+	WhenSerialFsyncs:   func(w workload.Workload) bool { return w.SerialFsyncs() > 0 },
+}
 
 // Holds reports whether c applies to w.
 func (c Condition) Holds(w workload.Workload) bool {
-	switch c {
-	case WhenSyncDefault:
-		return !w.WaitsForFsync()
-	case WhenSyncAlways:
-		return w.WaitsForFsync()
-	case WhenStored:
-		return w.StoreSize() > 0
-	case WhenGets:
-		return w.GetRate() > 0
-	case WhenRandomReads:
-		return w.HasRandomReads()
-	case WhenSmallBlocks:
-		return !hasLargeBlocks(w)
-	case WhenLargeBlocks:
-		return hasLargeBlocks(w)
-	}
-	return true
+	holds, restricts := conditions[c]
+	return !restricts || holds(w)
+}
+
+func hasSyncedReplicas(w workload.Workload) bool {
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
+		return g.Replicated() && g.Rate > 0 && w.Server.WaitsForFsync(g)
+	})
 }
 
 func hasLargeBlocks(w workload.Workload) bool {
@@ -229,21 +242,41 @@ func (t Threshold) replaces(other Threshold) bool {
 	return t.ID() == other.ID() && t.Level == other.Level && t.When == other.When
 }
 
+// stricterThan reports whether t rejects a value that other accepts. rate is the msg/s of a relative bound.
+func (t Threshold) stricterThan(other Threshold, rate float64) bool {
+	bound, otherBound := t.Absolute(rate).Value, other.Absolute(rate).Value
+	if t.Op.HigherIsBetter() {
+		return bound > otherBound
+	}
+	return bound < otherBound
+}
+
 // Override returns thresholds with each of overrides in place of those that bound the same statistic in the
-// same direction, at any level. An override takes the position and the Why of the first.
-func Override(thresholds []Threshold, overrides ...Threshold) []Threshold {
+// same direction. An override takes the position and the Why of the first. rate is the workload's msg/s.
+//
+// Tightening a threshold must not improve a verdict, so a stricter warning stays, unless the override is looser
+// than every threshold that it replaces.
+func Override(thresholds []Threshold, rate float64, overrides ...Threshold) []Threshold {
 	thresholds = slices.Clone(thresholds)
 	for _, t := range overrides {
-		overridden := func(old Threshold) bool {
+		t.Custom = true
+		matches := func(old Threshold) bool {
 			return old.ID() == t.ID() && old.Op.HigherIsBetter() == t.Op.HigherIsBetter()
 		}
-		at := slices.IndexFunc(thresholds, overridden)
+		at := slices.IndexFunc(thresholds, matches)
 		if at < 0 {
 			thresholds = append(thresholds, t)
 			continue
 		}
 		t.Why = thresholds[at].Why
-		thresholds = slices.Insert(slices.DeleteFunc(thresholds, overridden), at, t)
+		tightens := slices.ContainsFunc(thresholds, func(old Threshold) bool {
+			return matches(old) && !old.stricterThan(t, rate)
+		})
+		thresholds = slices.DeleteFunc(thresholds, func(old Threshold) bool {
+			stays := tightens && old.Level == LevelWarn && old.stricterThan(t, rate)
+			return matches(old) && !stays
+		})
+		thresholds = slices.Insert(thresholds, at, t)
 	}
 	return thresholds
 }
@@ -255,10 +288,11 @@ type thresholdText struct {
 	When   Condition `yaml:"when,omitempty" json:"when,omitempty"`
 	Why    string    `yaml:"why,omitempty" json:"why,omitempty"`
 	Source string    `yaml:"source,omitempty" json:"source,omitempty"`
+	Custom bool      `yaml:"-" json:"custom,omitempty"`
 }
 
 func (t Threshold) text() thresholdText {
-	text := thresholdText{Fail: t.String(), When: t.When, Why: t.Why, Source: t.Source}
+	text := thresholdText{Fail: t.String(), When: t.When, Why: t.Why, Source: t.Source, Custom: t.Custom}
 	if t.Level == LevelWarn {
 		text.Fail, text.Warn = "", text.Fail
 	}
@@ -269,17 +303,15 @@ func (text thresholdText) parse() (Threshold, error) {
 	if (text.Fail == "") == (text.Warn == "") {
 		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
-	conditions := []Condition{
-		WhenSyncDefault, WhenSyncAlways, WhenStored, WhenGets, WhenRandomReads, WhenSmallBlocks, WhenLargeBlocks,
-	}
-	if text.When != "" && !slices.Contains(conditions, text.When) {
-		return Threshold{}, fmt.Errorf("when must be one of %s", conditions)
+	if text.When != "" && conditions[text.When] == nil {
+		return Threshold{}, fmt.Errorf("when must be one of %s", slices.Sorted(maps.Keys(conditions)))
 	}
 	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
 	if text.Warn != "" {
 		t.Level = LevelWarn
 	}
 	t.When, t.Why, t.Source = text.When, strings.TrimSpace(text.Why), strings.TrimSpace(text.Source)
+	t.Custom = text.Custom
 	return t, err
 }
 

@@ -3,6 +3,7 @@ package profiles_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,14 +99,50 @@ func TestOverride(t *testing.T) {
 	have := []profiles.Threshold{warn, median, mustParse(t, "fsync.p99 < 1s")}
 
 	replacement := mustParse(t, "fsync.p99 < 5ms")
-	got := profiles.Override(have, replacement)
-	replacement.Why = warn.Why
+	got := profiles.Override(have, 1, replacement)
+	replacement.Why, replacement.Custom = warn.Why, true
 	if diff := cmp.Diff([]profiles.Threshold{replacement, median}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	added := mustParse(t, "fsync.max < 5ms")
-	if diff := cmp.Diff(append(have, added), profiles.Override(have, added)); diff != "" {
+	added.Custom = true
+	if diff := cmp.Diff(append(have, added), profiles.Override(have, 1, added)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestOverrideKeepsStricterWarning(t *testing.T) {
+	for _, tt := range []struct {
+		warn, fail, override string
+		stays                bool
+	}{
+		{"iops_share < 100%", "iops_share < 150%", "iops_share < 145%", true},
+		{"iops_share < 100%", "iops_share < 150%", "iops_share < 150%", true},
+		{"iops_share < 100%", "iops_share < 150%", "iops_share < 90%", false},
+		{"iops_share < 100%", "iops_share < 150%", "iops_share < 200%", false},
+		{"publish_rate > 2x", "publish_rate > 1x", "publish_rate > 150/s", true},
+		{"publish_rate > 2x", "publish_rate > 1x", "publish_rate > 50/s", false},
+	} {
+		warn := mustParse(t, tt.warn)
+		warn.Level = profiles.LevelWarn
+		got := profiles.Override([]profiles.Threshold{mustParse(t, tt.fail), warn}, 100, mustParse(t, tt.override))
+		if slices.Contains(got, warn) != tt.stays {
+			t.Errorf("%s gives %v; want the warning to stay: %v", tt.override, got, tt.stays)
+		}
+	}
+}
+
+// A copy of a built-in threshold is not the user's.
+func TestCustomThresholdsOfProfile(t *testing.T) {
+	const text = "{name: own, extends: raft, thresholds: [{fail: backlog < 250ms, why: a}, {fail: fsync.max < 1s, why: b}]}"
+	p, err := profiles.Parse("own.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, threshold := range p.Thresholds {
+		if want := threshold.ID() == "fsync.max"; threshold.Custom != want {
+			t.Errorf("%s: Custom = %v, want %v", threshold, threshold.Custom, want)
+		}
 	}
 }
 

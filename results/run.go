@@ -155,7 +155,9 @@ func (s Step) Measures(m measure.Metric) bool { return slices.Contains(s.Metrics
 // UnderLoad reports whether the step's results depend on the size of the workload: it runs the
 // workload, a failover, a start-up or a cluster, or it is the canary, which watches those.
 func (s Step) UnderLoad() bool {
-	loaded := []measure.Metric{measure.Backlog, measure.Restart, measure.Startup, measure.PublishAck, measure.IOStall}
+	loaded := []measure.Metric{
+		measure.Backlog, measure.Election, measure.WriteFullStateSync, measure.Startup, measure.PublishAck, measure.IOStall,
+	}
 	return slices.ContainsFunc(loaded, s.Measures)
 }
 
@@ -234,7 +236,7 @@ func (run *Run) Override(thresholds ...profiles.Threshold) error {
 				t, run.Profile.Name, t.Metric)
 		}
 	}
-	run.Thresholds = profiles.Override(run.Thresholds, thresholds...)
+	run.Thresholds = profiles.Override(run.Thresholds, run.Workload.Rate(), thresholds...)
 	return nil
 }
 

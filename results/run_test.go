@@ -29,8 +29,8 @@ func TestOverride(t *testing.T) {
 	if err := run.Override(runtest.Threshold(t, "fsync.p99 < 5ms", profiles.LevelFail)); err != nil {
 		t.Fatal(err)
 	}
-	err := run.Override(runtest.Threshold(t, "restart.max < 5s", profiles.LevelFail))
-	if err == nil || !strings.Contains(err.Error(), "measures restart") {
+	err := run.Override(runtest.Threshold(t, "election.max < 5s", profiles.LevelFail))
+	if err == nil || !strings.Contains(err.Error(), "measures election") {
 		t.Errorf("a threshold on a metric that no step measures: %v", err)
 	}
 	if len(run.Thresholds) != 2 || run.Thresholds[0].String() != "fsync.p99 < 5ms" {

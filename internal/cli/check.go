@@ -38,7 +38,7 @@ func (f *checkFlags) command() *cobra.Command {
 		Use:   "check DIR | nats://HOST",
 		Short: "Check whether a volume or a running cluster can sustain a workload",
 		Long: `Run a JetStream workload on the volume of DIR with nats-server's own code, and
-print latencies and a verdict. It takes about 80 s, needs Linux but not root,
+print latencies and a verdict. It takes about 70 s, needs Linux but not root,
 and removes what it writes. With nats://HOST, it checks a running cluster.
 Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.
 Guides: docs/check.md, docs/cluster.md, docs/ci.md`,

@@ -92,7 +92,7 @@ func verdictExitError(v evaluate.Verdict, failOn string) error {
 		return nil
 	case failOn == failOnWarn && len(v.With(evaluate.Warned)) > 0:
 		return codeError(exitFail)
-	case failOn == failOnWarn && v.Status <= results.Warn && len(v.With(evaluate.Undecided, evaluate.Contended)) > 0:
+	case failOn == failOnWarn && v.Status <= results.Warn && len(v.With(evaluate.Undecided)) > 0:
 		fmt.Fprintln(os.Stderr,
 			"storebench: exit code 4, because --fail-on warn is set and a warn-level threshold is inconclusive")
 		return codeError(exitInconclusive)

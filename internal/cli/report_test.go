@@ -41,6 +41,7 @@ func TestJUnitMatchesExitCode(t *testing.T) {
 // statistic of a latency.
 func TestMetricNamesAreThresholds(t *testing.T) {
 	bounds := map[measure.Unit]string{
+		measure.Ratio:   "<100%",
 		measure.Seconds: "<1h", measure.Bytes: "<1TiB", measure.BytesPerSecond: ">1B/s", measure.PerSecond: ">1/s",
 		measure.Count: "<100",
 	}

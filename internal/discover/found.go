@@ -84,9 +84,9 @@ var needNames = []string{"IOPS", "throughput", "space"}
 
 // needs returns the quantities by which servers are compared.
 func (f Found) needs() []float64 {
-	const restartTime = 5 // seconds
+	const electionTimeout = 4 // seconds
 	d := workload.Workload{Streams: f.Streams}.Demand()
-	iops := d.WriteIOPS + d.ReadIOPS + (d.RestartReads+d.RestartWrites)/restartTime
+	iops := d.WriteIOPS + d.ReadIOPS + d.ElectionWrites/electionTimeout
 	return []float64{iops, d.WriteThroughput + d.ReadThroughput, d.Space}
 }
 

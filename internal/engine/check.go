@@ -231,10 +231,13 @@ var runSteps = runner.Runner.Run
 func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Run, error) {
 	r, stoppedEarly := c.Runner, false
 	if failFast {
-		r.Failed = func(rec *results.Recording) bool {
-			stoppedEarly = evaluate.CertainFailure(c.result(rec)) != nil
-			return stoppedEarly
+		r.Failed = func(rec *results.Recording) (certain bool, suspect string) {
+			stoppedEarly, suspect = evaluate.CertainFailure(c.result(rec))
+			return stoppedEarly, suspect
 		}
+	}
+	if !r.Soak {
+		r.Undecided = func(rec *results.Recording) []string { return evaluate.UndecidedSteps(c.result(rec)) }
 	}
 	rec, err := runSteps(r, ctx, c.Steps)
 	if err != nil {

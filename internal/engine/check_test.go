@@ -86,7 +86,7 @@ func TestSkippedStepDoesNotPass(t *testing.T) {
 		skipped = append(skipped, f.Metric())
 	}
 	slices.Sort(skipped)
-	if diff := cmp.Diff([]measure.Metric{measure.Election, measure.Restart, measure.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
+	if diff := cmp.Diff([]measure.Metric{measure.Election, measure.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
 		t.Errorf("skipped metrics (-want +got):\n%s", diff)
 	}
 	if v.Status <= results.Warn {
@@ -232,7 +232,8 @@ func TestThresholds(t *testing.T) {
 	const (
 		fsyncOnly = "steps: [fsync]"
 		stored    = "workload: {streams: [{rate: 10, size: 1KiB, stored: 1GiB}]}"
-		own       = "\nthresholds: [{fail: restart.max < 1s, why: slow}]"
+		single    = "workload: {streams: [{rate: 10, size: 1KiB, replicas: 1}]}"
+		own       = "\nthresholds: [{fail: block_write.max < 2s, why: slow}]"
 	)
 	for _, tt := range []struct {
 		name, extends, lines, flag string
@@ -252,7 +253,18 @@ func TestThresholds(t *testing.T) {
 		},
 		{
 			name: "condition", extends: "raft", lines: syncAlways,
-			metric: measure.Fsync, want: []string{"fsync.p50 < 10ms", "fsync.p99 < 10ms"},
+			metric: measure.PublishRate, want: []string{"publish_rate > 1x", "publish_rate > 2x"},
+		},
+		{name: "no election without replicas", extends: "raft", lines: single, metric: measure.Election},
+		{name: "no leaders without replicas", extends: "raft", lines: single, metric: measure.LeadersLost},
+		{
+			name: "no leader transfer without replicas", extends: "raft", lines: single,
+			metric: measure.Fsync, want: []string{"fsync.p99 < 10ms"},
+		},
+		{
+			name: "no follower without replicas", extends: "raft",
+			lines:  "workload: {server: {sync_interval: always}, streams: [{rate: 10, size: 1KiB, replicas: 1}]}",
+			metric: measure.PublishRate, want: []string{"publish_rate > 1x"},
 		},
 		{name: "conditional step", extends: "quick", metric: measure.PublishAck},
 		{
@@ -261,16 +273,16 @@ func TestThresholds(t *testing.T) {
 		},
 		{
 			name: "own", extends: "raft", lines: own,
-			metric: measure.Restart, want: []string{"restart.max < 1s", "restart.max < 5s"},
+			metric: measure.BlockWrite, want: []string{"block_write.max < 2s", "block_write.max < 1s"},
 		},
-		{name: "own and not measured", extends: "raft", lines: fsyncOnly + own, err: "no step measures restart"},
+		{name: "own and not measured", extends: "raft", lines: fsyncOnly + own, err: "no step measures block_write"},
 		{
 			name: "flag", extends: "raft", flag: "replica_lag<5",
 			metric: measure.ReplicaLag, want: []string{"replica_lag < 5"},
 		},
 		{
-			name: "flag replaces both levels", extends: "raft", flag: "restart.max<20s",
-			metric: measure.Restart, want: []string{"restart.max < 20s"},
+			name: "flag replaces both levels", extends: "raft", flag: "block_write.max<20s",
+			metric: measure.BlockWrite, want: []string{"block_write.max < 20s"},
 		},
 		{name: "flag and not measured", extends: "raft", flag: "crash_recovery<1m", err: "measures crash_recovery"},
 		{

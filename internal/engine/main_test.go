@@ -101,7 +101,7 @@ func workloadOf(s runner.Step) workload.Workload {
 // fakeVolume stands in for the runner, with measurements that follow from its limits.
 type fakeVolume struct {
 	iops, throughput float64
-	restartPerAsset  float64 // seconds
+	electionPerAsset float64 // seconds
 	fsync            float64 // seconds
 	cpus             int
 	system           measure.SystemStats // of every round
@@ -137,8 +137,10 @@ func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Ste
 		rec.Steps = append(rec.Steps, s.Describe())
 	}
 	for _, s := range steps {
-		if r.Failed != nil && r.Failed(rec) {
-			break
+		if r.Failed != nil {
+			if certain, _ := r.Failed(rec); certain {
+				break
+			}
 		}
 		if r.Searched && v.trialIncident != "" {
 			rec.Incidents = append(rec.Incidents, results.Incident{Kind: v.trialIncident, Step: s.Name, Detail: "E1"})
@@ -158,7 +160,7 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 	values := map[measure.Metric]float64{
 		measure.WriteIOPS: v.iops, measure.WriteThroughput: v.throughput, measure.PublishRate: 1e6,
 		measure.Fsync: v.fsync, measure.DirSync: v.fsync, measure.Backlog: 0, measure.LeadersLost: 0,
-		measure.Restart:          max(1e-3, (float64(w.StreamCount())+consumers)*v.restartPerAsset),
+		measure.Election:         max(1e-3, (float64(w.StreamCount())+consumers)*v.electionPerAsset),
 		measure.DemandDeviceIOPS: 1 + 10*consumers, measure.ReadThroughput: v.throughput,
 		measure.DemandWriteThroughput: w.Rate() * 1024, measure.DemandReadThroughput: w.Rate()*1024 + w.RandomReadRate(),
 		measure.DemandRandomReads: w.RandomReadRate(), measure.BlockLoad: v.throughput, measure.BlockLoadCached: 1e12,

@@ -183,7 +183,7 @@ func (p *planner) prepare(w workload.Workload) (*Prepared, error) {
 		}
 		c.Steps, c.Run.Steps = append(c.Steps, s), append(c.Run.Steps, s.Describe())
 	}
-	c.Run.Thresholds = profiles.Override(c.Run.Thresholds, p.req.Thresholds...)
+	c.Run.Thresholds = profiles.Override(c.Run.Thresholds, w.Rate(), p.req.Thresholds...)
 	c.Run.Thresholds = slices.DeleteFunc(c.Run.Thresholds, func(t profiles.Threshold) bool {
 		return c.Run.StepOf(t.Metric).Name == ""
 	})

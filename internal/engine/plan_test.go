@@ -36,14 +36,14 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 		v, w := largeVolume(), runtest.Workload()
 		g := &w.Streams[0]
 		g.Rate, g.Count, g.Consumers[0].Count = math.Round(draw(100, 2000)), int(draw(2, 10)), int(draw(40, 100))
-		want := []measure.Metric{measure.IOPSShare, measure.ThroughputShare, measure.Restart, evaluate.FreeSpace}[i%4]
+		want := []measure.Metric{measure.IOPSShare, measure.ThroughputShare, measure.Election, evaluate.FreeSpace}[i%4]
 		switch growth := draw(0.4, 8); want {
 		case measure.IOPSShare:
 			v.iops = growth * 10 * float64(g.ConsumerCount())
 		case measure.ThroughputShare:
 			v.throughput = growth * g.Rate * 4e3
-		case measure.Restart:
-			v.restartPerAsset = 10 / growth / float64(g.Count+g.ConsumerCount())
+		case measure.Election:
+			v.electionPerAsset = 4 / growth / float64(g.Count+g.ConsumerCount())
 		default:
 			g.Stored = measure.Size(75 << 30 / growth)
 		}
@@ -90,14 +90,14 @@ func TestPlanLeavesNoRangeUntried(t *testing.T) {
 		seconds     func(factor float64) float64
 		recommended float64
 	}{
-		{"quadratic", measure.Restart, func(f float64) float64 { return 0.55 * f * f }, 2500},
-		{"almost constant", measure.Restart, func(f float64) float64 { return 4.2 + f/20 }, 12_500},
-		{"too high as given", measure.Restart, func(f float64) float64 { return 4.4 + 5*f }, 100},
+		{"quadratic", measure.Startup, func(f float64) float64 { return 100 * f * f }, 2500},
+		{"almost constant", measure.Startup, func(f float64) float64 { return 756 + 9*f }, 12_500},
+		{"too high as given", measure.Startup, func(f float64) float64 { return 792 + 900*f }, 100},
 		{"a cliff that nothing predicts", measure.BlockWrite, func(f float64) float64 { return 3 * math.Floor(f/7) }, 6300},
 	} {
 		v := largeVolume()
 		v.change = func(s runner.Step, values map[measure.Metric]float64) {
-			values[tt.metric] = min(60, max(1e-3, tt.seconds(workloadOf(s).Rate()/1000)))
+			values[tt.metric] = min(3000, max(1e-3, tt.seconds(workloadOf(s).Rate()/1000)))
 		}
 		plan := v.plan(t, newRequest(t, profiles.Default), false)
 		_, c := capacity.OfPlan(plan)
@@ -117,7 +117,7 @@ func TestPlanWithContradictingTrials(t *testing.T) {
 		if workloadOf(s).Rate() == 1000 {
 			values[measure.BlockWrite] = 1.5
 		} else {
-			values[measure.Restart] = workloadOf(s).Rate() / 1000
+			values[measure.Election] = workloadOf(s).Rate() / 5000
 		}
 		values[measure.DemandDeviceIOPS] = workloadOf(s).Rate() / 100
 	}
@@ -256,14 +256,15 @@ func TestPlanHasNoTrialsAfterSkippedSteps(t *testing.T) {
 	}
 }
 
-// Each sync mode is evaluated with its own thresholds: 20 ms fsyncs fail only with always.
+// Each sync mode is evaluated with its own thresholds: block writes of 300 ms fail only with always.
 func TestPlanComparesSyncModes(t *testing.T) {
 	for sync, want := range map[string][]string{
 		"default": {"2m pass at 1000", "always fail at 1000"},
 		"10s":     {"10s pass at 1000", "always fail at 1000"},
 	} {
 		v := largeVolume()
-		v.iops, v.fsync = 1000, 0.02
+		v.iops = 1000
+		v.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.BlockWrite] = 0.3 }
 		req := newRequest(t, profiles.Default, "workload: {server: {sync_interval: "+sync+"}}")
 		_, c := capacity.OfPlan(v.plan(t, req, true))
 		var got []string
@@ -281,7 +282,7 @@ func TestPlanComparesSyncModesWithOwnThresholds(t *testing.T) {
 	req := newRequest(t, "quick", syncAlways, "thresholds: [{warn: replica_lag < 100, why: slow}]")
 	req.Thresholds = []profiles.Threshold{
 		runtest.Threshold(t, "publish_rate > 1000/s", profiles.LevelFail),
-		runtest.Threshold(t, "restart.max < 3s", profiles.LevelFail),
+		runtest.Threshold(t, "election.max < 5s", profiles.LevelFail),
 	}
 	v := largeVolume()
 	v.iops = 1000
@@ -290,7 +291,7 @@ func TestPlanComparesSyncModesWithOwnThresholds(t *testing.T) {
 		t.Errorf("%d sync modes, want 2; notes %q", len(c.SyncModes), plan.Notes)
 	}
 	for _, trial := range append(plan.Trials, *plan.OtherSync) {
-		if got := thresholdsOn(&trial.Run, measure.Restart); !slices.Equal(got, []string{"restart.max < 3s"}) {
+		if got := thresholdsOn(&trial.Run, measure.Election); !slices.Equal(got, []string{"election.max < 5s"}) {
 			t.Errorf("the trial at %g× has the thresholds %q", trial.Factor, got)
 		}
 	}

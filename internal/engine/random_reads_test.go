@@ -65,7 +65,7 @@ func TestRandomReadVerdicts(t *testing.T) {
 		"small bucket": {gp3Volume(), bucketRequest(t, "1GiB", 10_000, 1000), results.Pass, "all blocks stay cached"},
 		"one stream is the limit": {slowStream, bucketRequest(t, "1GiB", 200_000, 60), results.Fail,
 			"spread the data over 4 times as many"},
-		"one CPU is the limit": {slowCPU, bucketRequest(t, "64GiB", 2_000_000, 60), results.Fail,
+		"one CPU is the limit": {slowCPU, bucketRequest(t, "64GiB", 2_000_000, 60), results.Inconclusive,
 			"a faster volume is not enough"},
 		"no block loads": {unmeasured, bucketRequest(t, "1GiB", 200_000, 8), results.Inconclusive, "No data"},
 		"no capacity":    {gp3Volume(), skipped, results.Incomplete, "Skipped: throughput"},

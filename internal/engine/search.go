@@ -59,6 +59,7 @@ func predicted(t capacity.Trial, miss results.Status) float64 {
 		switch {
 		case h.IsTime() && h.AtLeast: // it timed out
 			return 0
+		case h.Saturation: // the verdict does not change there
 		case miss == results.Warn:
 			lowest = min(lowest, h.Ratio)
 		case h.Limit > 0:

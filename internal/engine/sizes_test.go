@@ -15,7 +15,7 @@ import (
 	"storebench/results/measure"
 )
 
-// lastChecksum and the restart read blocks as large as those of an encrypted stock server.
+// lastChecksum reads blocks as large as those of an encrypted stock server.
 func TestEncryptedBlockSize(t *testing.T) {
 	for name, config := range map[string]workload.StreamConfig{
 		"no limits":       {},
@@ -29,15 +29,12 @@ func TestEncryptedBlockSize(t *testing.T) {
 			w := &req.Profile.Workload
 			w.Streams = []workload.StreamGroup{{Count: 1, Rate: 1, Size: 1 << 10, Replicas: 1, Keys: 1, Config: config}}
 			checksum := lastChecksumProbe(req) // encrypts even if the workload does not
-			w.Server.Cipher = workload.CipherAES
-			for dir, p := range map[string]probes.Probe{"stores": checksum, "server": &probes.Failover{Replay: replayOf(req)}} {
-				env := &probes.Env{Dir: t.TempDir(), Duration: time.Millisecond}
-				if _, err := p.Run(t.Context(), env); err != nil {
-					t.Fatal(err)
-				}
-				if got := largestBlock(t, filepath.Join(env.Dir, dir)); got < 0.9*want || got > 1.1*want {
-					t.Errorf("%T has a block of %.0f bytes, and the server of %.0f", p, got, want)
-				}
+			env := &probes.Env{Dir: t.TempDir(), Duration: time.Millisecond}
+			if _, err := checksum.Run(t.Context(), env); err != nil {
+				t.Fatal(err)
+			}
+			if got := largestBlock(t, filepath.Join(env.Dir, "stores")); got < 0.9*want || got > 1.1*want {
+				t.Errorf("the probe has a block of %.0f bytes, and the server of %.0f", got, want)
 			}
 		})
 	}

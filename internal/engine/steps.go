@@ -38,7 +38,7 @@ var stepKinds = []stepKind{
 	{name: "canary", probe: func(Request) probes.Probe { return &probes.Canary{} }},
 	{
 		name: "fsync", probe: fsyncProbe,
-		full: rounds{5, 1600 * ms, 50 * ms}, quick: rounds{3, 700 * ms, 50 * ms},
+		full: rounds{5, 1200 * ms, 50 * ms}, quick: rounds{3, 700 * ms, 50 * ms},
 		soak: rounds{60, 10 * time.Second, 50 * ms},
 	},
 	{
@@ -69,7 +69,7 @@ var stepKinds = []stepKind{
 	},
 	{
 		name: "failover", probe: func(r Request) probes.Probe { return &probes.Failover{Replay: replayOf(r)} },
-		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: 4 * time.Second,
+		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: 2 * time.Second,
 	},
 	{
 		// Its samples take as long as they do.
@@ -78,7 +78,7 @@ var stepKinds = []stepKind{
 	},
 	{
 		name: "cluster", probe: clusterProbe,
-		full: rounds{1, 6 * time.Second, 300 * ms}, quick: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
+		full: rounds{1, 4 * time.Second, 300 * ms}, quick: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
 	},
 	{
 		// The cluster of a profile that needs one only where real servers decide the rate.

@@ -20,16 +20,14 @@ type Demand struct {
 	RandomReads float64 `json:"random_read_throughput"`
 	// ElectionWrites is the operations with which all Raft groups vote once.
 	ElectionWrites float64 `json:"election_writes"`
-	// RestartReads and RestartWrites are the operations of one clean restart, and RestartBytes their size.
-	RestartReads  float64 `json:"restart_reads"`
-	RestartWrites float64 `json:"restart_writes"`
-	RestartBytes  float64 `json:"restart_bytes"`
+	// StartupOperations is the reads and writes with which a server opens its streams, consumers and Raft groups.
+	StartupOperations float64 `json:"startup_operations"`
 	// StartupReads is the bytes that a server reads at every start, and RecoveryReads those that it reads after a
 	// crash, as far as the size of the store is known.
 	StartupReads  float64 `json:"startup_reads"`
 	RecoveryReads float64 `json:"recovery_reads"`
 	// BlockLoad is the bytes for which publishes wait when a stream reads a cold block: the block, and the writeback of
-	// one stream ahead of it. A restart reads a block of any stream.
+	// one stream ahead of it.
 	BlockLoad float64 `json:"block_load"`
 	// Space is the free space that the store needs. It is 0 if the size of the store is unknown.
 	Space float64 `json:"space"`
@@ -66,13 +64,10 @@ const (
 	snapshotBytes, snapshotEntries, snapshotInterval = 8 << 20, 65536, 2 * time.Minute
 	// electionWrites is per Raft group, on a volume at its IOPS limit, where votes share journal commits.
 	electionWrites = 2.2
-	// The device operations of a restart, and the bytes of its small files and journal commits, as
-	// the failover probe counts them for 100 streams and for 200 consumers.
-	streamReads, consumerReads, groupReads, groupWrites = 5.5, 2.1, 5, 7.5
-	consumerRestartBytes, groupRestartBytes             = 8 << 10, 150 << 10
-	// A restart reads the last block of each stream. The failover probe fills lastBlock bytes in each
-	// of a few streams, or spreads restartSample bytes over up to restartStreams. Encrypted ones get whole blocks.
-	lastBlock, restartSample, restartStreams = 4 << 20, 64 << 20, 128
+	// The device operations of a start-up, as counted for 100 streams and for 200 consumers.
+	streamStartOps, consumerStartOps, groupStartOps = 5.5, 2.1, 12.5
+	// lastBlock is the bytes of a typical block, which any stream may have to load.
+	lastBlock = 4 << 20
 	// assetSize is the space for the small files of a stream or consumer.
 	assetSize = 64 << 10
 	// StoreShare is the part of a volume that JetStream uses by default (diskAvailable in nats-server).
@@ -143,14 +138,19 @@ func (s Server) commitRate(g StreamGroup) float64 {
 	return g.PublishRate()
 }
 
+// SerialFsyncs returns the fsyncs per second that each stream of g waits for one at a time.
+func (s Server) SerialFsyncs(g StreamGroup) float64 {
+	serial := g.EraseRate + g.stagedBatches()*stagingFsyncs
+	if s.SyncsEachMessage(g) {
+		serial += s.commitRate(g) + g.ackRemovals()
+	}
+	return serial / float64(g.Count)
+}
+
 // SerialFsyncs returns the most fsyncs per second that any stream waits for one at a time.
 func (w Workload) SerialFsyncs() (most float64) {
 	for _, g := range w.Streams {
-		serial := g.EraseRate + g.stagedBatches()*stagingFsyncs
-		if w.Server.SyncsEachMessage(g) {
-			serial += w.Server.commitRate(g) + g.ackRemovals()
-		}
-		most = max(most, serial/float64(g.Count))
+		most = max(most, w.Server.SerialFsyncs(g))
 	}
 	return most
 }
@@ -211,21 +211,10 @@ func (io *writes) add(s Server, g StreamGroup) {
 	io.small += stateWrites
 }
 
-// addRestart adds the reads, writes and bytes of one clean restart.
-func (d *Demand) addRestart(w Workload) {
-	for _, g := range w.Streams {
-		streams, consumers, groups := float64(g.Count), float64(g.DurableConsumers()), float64(g.DurableRaftGroups())
-		block := float64(w.Server.BlockSize(g))
-		if !w.Server.Encrypted() {
-			block = min(lastBlock, restartSample/float64(min(w.StreamCount(), restartStreams)))
-		}
-		if g.Stored > 0 {
-			block = min(block, float64(g.Stored)/streams)
-		}
-		d.RestartReads += streams*streamReads + consumers*consumerReads + groups*groupReads
-		d.RestartWrites += groups * groupWrites
-		d.RestartBytes += streams*block + consumers*consumerRestartBytes + groups*groupRestartBytes
-	}
+// startupOperations returns the part of Demand.StartupOperations that g causes.
+func (g StreamGroup) startupOperations() float64 {
+	streams, consumers, groups := float64(g.Count), float64(g.DurableConsumers()), float64(g.DurableRaftGroups())
+	return streams*streamStartOps + consumers*consumerStartOps + groups*groupStartOps
 }
 
 // DurableRaftGroups returns the number of Raft groups of g that keep their logs on the volume.
@@ -268,7 +257,7 @@ func (w Workload) Demand() Demand {
 	if w.Replicated() {
 		d.ElectionWrites = float64(w.RaftGroups()) * electionWrites
 	}
-	d.addRestart(w)
+	d.StartupOperations = Sum(w, StreamGroup.startupOperations)
 	if store := float64(Sum(w, StreamGroup.Allocation)); store > 0 {
 		d.Space = (store + float64(w.StreamCount()+w.ConsumerCount())*assetSize) / StoreShare
 	}

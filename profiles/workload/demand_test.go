@@ -61,9 +61,7 @@ func TestDemand(t *testing.T) {
 		{"no consumers", sized(4, 0).WriteIOPS, 1, 20},
 		{"sync always", of(syncAlways, defaultGroup()).Demand().WriteIOPS, 4200, 7000},
 		{"one replica", plain.WriteThroughput - unreplicated.WriteThroughput, 1e6, 1.2e6},
-		{"restart reads", sized(100, 0).RestartReads, 950, 1150},
-		{"restart writes", sized(2, 200).RestartWrites, 1300, 1600},
-		{"restart bytes", sized(100, 0).RestartBytes, 75e6, 90e6},
+		{"start-up operations", sized(100, 0).StartupOperations, 1600, 1950},
 		{"watcher IOPS", watched.WriteIOPS, 0, 5},
 		{"watcher election writes", watched.ElectionWrites, 4, 8},
 		{"async", async.WriteIOPS, 1, 10},
@@ -132,7 +130,7 @@ func TestDemandOfSeveralGroups(t *testing.T) {
 	if idle.WriteIOPS != d.WriteIOPS || idle.WriteThroughput != d.WriteThroughput {
 		t.Errorf("idle streams changed the steady demand from %+v to %+v", d, idle)
 	}
-	if idle.ElectionWrites <= d.ElectionWrites || idle.RestartReads <= d.RestartReads {
+	if idle.ElectionWrites <= d.ElectionWrites || idle.StartupOperations <= d.StartupOperations {
 		t.Errorf("idle streams added nothing to a failover: %+v and %+v", d, idle)
 	}
 }

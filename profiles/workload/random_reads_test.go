@@ -151,11 +151,3 @@ func TestRandomReadsRejected(t *testing.T) {
 		}
 	}
 }
-
-func TestEncryptedRestartReadsWholeBlock(t *testing.T) {
-	w := withMemory(gib, largeStream(0))
-	w.Server.Cipher = CipherAES
-	if got := w.Demand().RestartBytes; got != 8<<20 {
-		t.Errorf("%g bytes, want 8 MiB", got)
-	}
-}

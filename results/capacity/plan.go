@@ -9,7 +9,6 @@ import (
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
@@ -143,9 +142,9 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 		Run: run, Findings: v.Findings, Resources: v.Resources,
 	}
 	var byCPUs []evaluate.Finding
-	for _, f := range append(v.Problems(), v.With(evaluate.Contended)...) {
+	for _, f := range v.Problems() {
 		switch status := f.Outcome.Status(); {
-		case dependsOnLoad(run, f) && cpuBound(f):
+		case dependsOnLoad(run, f) && f.LimitedByCPUs():
 			t.MachineLimit, byCPUs = measure.ResourceCPUs, append(byCPUs, f)
 		case status >= results.Inconclusive, dependsOnLoad(run, f):
 			t.Status, t.Problems = max(t.Status, status), append(t.Problems, f)
@@ -170,22 +169,6 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 	return t
 }
 
-// cpuBound reports whether the CPUs rather than the volume caused a miss. Besides contention from other tasks,
-// the load itself can use them up: the CPUs were then busy most of the time, and more than a device that was not slow.
-func cpuBound(f evaluate.Finding) bool {
-	const mostlyBusy = 0.5
-	c := f.Cause
-	switch {
-	case c == nil || c.Stats == nil:
-		return false
-	case c.Name == cause.CPU:
-		return true
-	case f.Metric().Unit() != measure.Seconds, f.Metric().Is(measure.Derived), c.Name != cause.Device && c.Name != cause.Unknown:
-		return false
-	}
-	return c.Stats.CPUBusy > max(mostlyBusy, c.Stats.Busy) && !cause.SlowDevice(f.Missed)
-}
-
 // addShares sets Shares and Used. A share without a threshold is taken to fail at 100%.
 func (t *Trial) addShares(d evaluate.Demand) {
 	t.Shares = map[measure.Metric]float64{}
@@ -206,12 +189,9 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		}
 	}
 	for _, h := range t.Resources {
-		if h.Resource == measure.TotalThroughputShare && h.Limit > 0 { // it grows faster than the load
+		if h.Unit == measure.Ratio && h.Limit > 0 { // this covers serial fsyncs, and random reads that grow faster than the load
 			t.Used = max(t.Used, 1/h.Limit)
 		}
-	}
-	if fsyncs := t.Run.Rounds.Readings(measure.Fsync).Merged(); fsyncs.Count() > 0 {
-		t.Used = max(t.Used, t.Run.Workload.SerialFsyncs()*fsyncs.Quantile(0.5))
 	}
 	if required, available := evaluate.Space(t.Run); t.Run.Volume.SizeBytes > 0 {
 		t.Used = max(t.Used, required/available)

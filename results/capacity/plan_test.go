@@ -27,7 +27,7 @@ func rateOf(l *capacity.Load) float64 {
 func TestRecordedPlan(t *testing.T) {
 	v, c := capacity.OfPlan(runtest.ReadFile(t, "../../docs/samples/capacity.json.zst").Plan)
 	got := []float64{rateOf(c.Recommended), rateOf(c.Limit)}
-	if v.Status != results.Pass || !slices.Equal(got, []float64{1600, 2000}) || c.LimitAtLeast {
+	if v.Status != results.Pass || !slices.Equal(got, []float64{2000, 3150}) || c.LimitAtLeast {
 		t.Errorf("%v with the loads %v", v.Status, got)
 	}
 }
@@ -45,13 +45,13 @@ func checkAt(t *testing.T, factor float64) results.Run {
 	return *run
 }
 
-// addRestart adds a restart of 7 s, during which the CPUs and the device were so busy.
-func addRestart(t *testing.T, run *results.Run, cpus, device float64) {
-	round := runtest.LatenciesOf(measure.Restart, runtest.Ops(1, 7*time.Second))
+// addElection adds an election of 7 s, during which the CPUs and the device were so busy.
+func addElection(t *testing.T, run *results.Run, cpus, device float64) {
+	round := runtest.LatenciesOf(measure.Election, runtest.Ops(1, 7*time.Second))
 	round.System.CPU = &measure.CPU{Busy: cpus, Own: cpus}
 	round.System.Device = &measure.Device{Name: "vda", Busy: device, WriteSeconds: 1e-3}
 	runtest.AddStep(run, "failover", round)
-	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "restart.max < 5s", profiles.LevelWarn))
+	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "election.max < 5s", profiles.LevelWarn))
 }
 
 func TestOfPlan(t *testing.T) {
@@ -65,13 +65,13 @@ func TestOfPlan(t *testing.T) {
 		{"bracketed", func(*results.Plan) {}, results.Pass, []float64{2000, 2000, 0}, ""},
 		{"the machine runs no more", func(p *results.Plan) { p.Trials = p.Trials[1:] }, results.Pass,
 			[]float64{2000, 2000, 2500}, ""},
-		{"a slow restart on a busy device", func(p *results.Plan) { addRestart(t, &p.Trials[1].Run, 0.8, 0.95) },
+		{"a slow election on a busy device", func(p *results.Plan) { addElection(t, &p.Trials[1].Run, 0.8, 0.95) },
 			results.Pass, []float64{1600, 2000, 0}, ""},
-		{"a slow restart on busy CPUs", func(p *results.Plan) { addRestart(t, &p.Trials[1].Run, 0.8, 0.5) },
+		{"a slow election on busy CPUs", func(p *results.Plan) { addElection(t, &p.Trials[1].Run, 0.8, 0.5) },
 			results.Pass, []float64{1600, 1600, 2500}, ""},
-		{"a miss next to a pass", func(p *results.Plan) { addRestart(t, &p.Trials[2].Run, 0.1, 0.9) },
+		{"a miss next to a pass", func(p *results.Plan) { addElection(t, &p.Trials[2].Run, 0.1, 0.9) },
 			results.Pass, []float64{1000, 2000, 0}, ""},
-		{"a miss far below a pass", func(p *results.Plan) { addRestart(t, &p.Check, 0.1, 0.9) },
+		{"a miss far below a pass", func(p *results.Plan) { addElection(t, &p.Check, 0.1, 0.9) },
 			results.Inconclusive, []float64{0, 0, 0}, ""},
 		{"a range was not tried", func(p *results.Plan) { p.Trials, p.Unfinished = p.Trials[:1], true },
 			results.Inconclusive, []float64{0, 0, 0}, ""},

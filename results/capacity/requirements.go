@@ -83,7 +83,6 @@ const (
 	ForSteadyLoad    Purpose = "steady_load"
 	ForPublishRate   Purpose = "publish_rate" // the higher rate that check requires with sync always
 	ForElection      Purpose = "election"
-	ForRestart       Purpose = "restart"
 	ForFsync         Purpose = "fsync"
 	ForThroughput    Purpose = "throughput" // the operations that the required throughput takes
 	ForStartup       Purpose = "startup"
@@ -163,8 +162,7 @@ func Require(w workload.Workload, thresholds []profiles.Threshold) Requirements 
 	need.Sustained.Writes = r.IOPS.Of(ForSteadyLoad)
 	need.Sustained.Bytes = max(r.Throughput.Of(ForSteadyLoad), r.Throughput.Of(ForRandomReads),
 		r.Throughput.Of(ForStartup), r.Throughput.Of(ForCrashRecovery))
-	reads := math.Floor(s.restartReadShare() * r.IOPS.Of(ForRestart))
-	need.WorstMinute = volumetype.Load{Reads: reads, Writes: r.IOPS.Required - reads, Bytes: r.Throughput.Required}
+	need.WorstMinute = volumetype.Load{Writes: r.IOPS.Required, Bytes: r.Throughput.Required}
 	for _, t := range volumetype.All() {
 		v := orderVolume(t, need, r)
 		// The baseline of a type comes right before it, and provisioning adds nothing to one that suffices.
@@ -297,29 +295,21 @@ func (s sizing) iops(throughput float64) Requirement {
 	// On a volume with one queue, operations have only the time that the transfer of their bytes leaves.
 	spare := throughput - s.demand.WriteThroughput - s.demand.ReadThroughput
 	left := func(seconds, bytes float64) float64 { return max(seconds-bytes/spare, seconds/5) }
-	restart := func(bound float64) float64 {
-		return load + (s.demand.RestartReads+s.demand.RestartWrites)/left(bound, s.demand.RestartBytes)
-	}
+	startup := func(bound float64) float64 { return s.demand.StartupOperations / left(bound, s.demand.StartupReads) }
 	fsync := func(bound float64) float64 { return fsyncWrites / left(bound/Margin, fsyncBytes) }
 	needs := []Need{
 		s.share(load, measure.IOPSShare),
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
-		s.need(ForRestart, load, "restart.max", restart),
+		s.need(ForStartup, 0, "startup", startup),
 		s.blockLoad(load, s.demand.BlockLoad/workload.RequestSize),
-		s.need(ForFsync, 0, "fsync.p50", fsync),
+		s.need(ForFsync, 0, s.fsyncStatistic(), fsync),
 		{Purpose: ForThroughput, Required: throughput / workload.RequestSize},
 	}
 	for i := range needs {
 		needs[i].Required = math.Ceil(needs[i].Required)
 	}
 	return largest(needs...)
-}
-
-// restartReadShare returns an upper bound on the share of reads in a restart under load.
-func (s sizing) restartReadShare() float64 {
-	d := s.demand
-	return d.RestartReads / max(1, d.RestartReads+d.RestartWrites+d.WriteIOPS)
 }
 
 func (s sizing) throughput() Requirement {
@@ -329,7 +319,6 @@ func (s sizing) throughput() Requirement {
 		s.randomReads(load),
 		s.need(ForWarmup, 0, string(measure.WarmupWait), s.toWarmUpIn),
 		s.blockLoad(load, s.demand.BlockLoad),
-		s.need(ForRestart, load, "restart.max", underLoad(load, s.demand.RestartBytes)),
 		s.need(ForStartup, 0, "startup", s.toStartIn(s.demand.StartupReads)),
 		s.need(ForCrashRecovery, 0, "crash_recovery", s.toStartIn(s.demand.RecoveryReads)),
 	)
@@ -385,7 +374,7 @@ func (s sizing) toStartIn(bytes float64) func(seconds float64) float64 {
 
 // startup returns the time of a start-up that reads so many bytes from a volume that just meets r.
 func (s sizing) startup(r Requirements, metric measure.Metric, bytes float64) StartupTime {
-	cpu, operations := bytes/s.recoverySpeed(), s.demand.RestartReads+s.demand.RestartWrites
+	cpu, operations := bytes/s.recoverySpeed(), s.demand.StartupOperations
 	expected := StartupTime{Seconds: cpu + bytes/r.Throughput.Required + operations/r.IOPS.Required, CPUSeconds: cpu}
 	for _, t := range s.thresholds {
 		if t.Metric == metric && !t.Passes(expected.Seconds) {
@@ -405,13 +394,22 @@ func (s sizing) size() Requirement {
 	return largest(Need{Purpose: ForStore, Demand: float64(store), Required: required})
 }
 
+// fsyncStatistic returns the ID of the thresholds that fsyncs must meet. Unless messages wait for them, the order
+// accepts a warning about their p99.
+func (s sizing) fsyncStatistic() string {
+	if s.workload.WaitsForFsync() {
+		return "fsync.p99"
+	}
+	return "fsync.p50"
+}
+
 // fsyncLatency finds the required rate of consecutive fsyncs, and returns its inverse.
 func (s sizing) fsyncLatency() Requirement {
 	w := s.workload
 	atRate := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
-	needs := []Need{steady(w.SerialFsyncs()), s.need(ForPublishRate, 0, "publish_rate", atRate)}
+	needs := []Need{s.share(w.SerialFsyncs(), measure.StreamUtilization), s.need(ForPublishRate, 0, "publish_rate", atRate)}
 	if w.WaitsForFsync() {
-		needs = append(needs, s.need(ForFsync, 0, "fsync.p50", inverse))
+		needs = append(needs, s.need(ForFsync, 0, s.fsyncStatistic(), inverse))
 	}
 	r := largest(needs...)
 	r.Required = inverse(r.Required)

@@ -71,7 +71,6 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	}
 	spareIOPS, spareThroughput := max(1e-9, v.iops-iops), max(1e-9, v.throughput-bytes)
 	addLatency(measure.Election, excess*d.ElectionWrites/spareIOPS)
-	addLatency(measure.Restart, excess*max((d.RestartReads+d.RestartWrites)/spareIOPS, d.RestartBytes/spareThroughput))
 	addLatency(measure.BlockWrite, max(1e-3, excess*d.BlockLoad/spareThroughput))
 	addLatency(measure.Fsync, max(v.fsyncLatency, 3/v.iops))
 	if w.StoreSize() > 0 {
@@ -82,7 +81,8 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 		runtest.AddStep(run, "blocks of "+g.Name, runtest.Round(blockLoad))
 		if serial := w.Only(g.Name).SerialFsyncs(); serial > 0 {
 			rate := measure.Value(measure.PublishRate, g.Rate/(excess*serial*v.fsyncLatency))
-			runtest.AddStep(run, g.Name, runtest.Round(rate.Of(w.Subject(i))))
+			busy := measure.Value(measure.StreamUtilization, excess*serial*v.fsyncLatency)
+			runtest.AddStep(run, g.Name, runtest.Round(rate.Of(w.Subject(i)), busy.Of(w.Subject(i))))
 		}
 	}
 	unmeasured := func(th profiles.Threshold) bool { // an idle latency may warn
@@ -141,7 +141,7 @@ func TestRequirementsNameWhatDecides(t *testing.T) {
 		want   capacity.Purpose
 	}{
 		{"idle", func(g *group) { g.Rate, g.Consumers = 1, nil }, throughputOf, capacity.ForBlockLoad},
-		{"many idle streams", func(g *group) { g.Rate, g.Count = 1, 10_000 }, iopsOf, capacity.ForRestart},
+		{"many idle streams", func(g *group) { g.Rate, g.Count = 1, 10_000 }, iopsOf, capacity.ForElection},
 		{"large messages", func(g *group) { g.Size = 64 << 10 }, throughputOf, capacity.ForSteadyLoad},
 		{"long duplicate window", func(g *group) { g.Config.DuplicateWindow = 1e14 }, throughputOf, capacity.ForStartup},
 		{"large store", func(g *group) { g.Stored = 100e9 }, throughputOf, capacity.ForCrashRecovery},

@@ -18,7 +18,7 @@ const (
 	Blocked    Name = "blocked"      // a stall while the device is idle, as on a frozen file system
 	FileSystem Name = "file system"  // one on a network, in user space, or that is not durable
 	ThinPool   Name = "thin pool"
-	// CPU is contention on the machine that ran the test, which makes a miss inconclusive.
+	// CPU is contention on the machine that ran the test, from other tasks or the load itself, which makes a miss inconclusive.
 	CPU Name = "CPU"
 	// CPUSpeed is work that the machine's CPUs need that long for, such as decryption.
 	CPUSpeed Name = "CPU speed"
@@ -60,6 +60,8 @@ type Case struct {
 	Shortfall bool
 	// CPURuledOut reports that the caller has evidence against CPU contention as the cause.
 	CPURuledOut bool
+	// UnderLoad reports that the latency is that of the workload, which can use up the CPUs by itself.
+	UnderLoad bool
 
 	// Find sets these from Limits: the I/O limit that the readings came close to, and whether that is on an
 	// underlying device, so that the observed device looks busy.
@@ -82,6 +84,8 @@ const (
 	DeviceSaturated = 0.9
 	// CPUSaturated is the utilization of all CPUs, including our own servers, that leaves none to spare.
 	CPUSaturated = 0.9
+	// CPUBusy is the utilization of all CPUs from which the tasks of a workload queue for them.
+	CPUBusy = 0.5
 	// DeviceSlow is the mean request latency of a slow device, in seconds: twice etcd's p99
 	// threshold for fsync.
 	DeviceSlow = 0.02
@@ -106,7 +110,11 @@ const (
 func Find(c Case) Cause {
 	s := observe(c.Readings)
 	c.ioLimit, c.ioLimitBelow = c.reachedIOLimit()
-	return Cause{Name: s.classify(c), Stats: &s, IOLimit: c.ioLimit}
+	name := s.classify(c)
+	if (name == Device || name == Unknown) && s.cpuBound(c) {
+		name = CPU
+	}
+	return Cause{Name: name, Stats: &s, IOLimit: c.ioLimit}
 }
 
 // OfIncident returns the layer that hung or returned an error: a throttle that the readings before it
@@ -165,10 +173,11 @@ func (c Case) reachedIOLimit() (limit *system.IOLimit, below bool) {
 // classify returns the first cause whose rule applies. The semaphore comes before the device,
 // because a queue in front of a slow disk makes it look idle.
 func (s Stats) classify(c Case) Name {
+	atIOLimit := c.ioLimit != nil && s.throttled(c)
 	switch {
 	case c.is(measure.CatchupMissing):
 		return s.lowestLayer(c)
-	case s.cpuContended() && !s.deviceSlow(c) && !c.CPURuledOut:
+	case s.cpuContended() && !s.deviceSlow(c) && !atIOLimit && !c.CPURuledOut:
 		return CPU
 	case s.Total > 0 && s.Waited/s.Total >= semaphoreShare:
 		return Semaphore
@@ -202,6 +211,13 @@ func (s Stats) lowestLayer(c Case) Name {
 // machine had none to spare.
 func (s Stats) cpuContended() bool {
 	return s.Lost >= measure.CPUContentionHigh || s.CPUBusy >= CPUSaturated
+}
+
+// cpuBound reports whether the workload kept the CPUs busy most of the time, and busier than a device that was not slow.
+func (s Stats) cpuBound(c Case) bool {
+	busiest := s.CPUBusy > max(CPUBusy, s.Busy)
+	mostlyOurs := s.CPUOwn >= s.CPUBusy/2
+	return c.UnderLoad && busiest && mostlyOurs && !s.deviceSlow(c) && !c.CPURuledOut
 }
 
 // deviceSlow reports whether the mean request latency reached DeviceSlow or half of a latency bound.

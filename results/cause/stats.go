@@ -16,6 +16,7 @@ type Stats struct {
 	IO, Memory  float64 // PSI some
 
 	CPUBusy            float64 // utilization of all CPUs
+	CPUOwn             float64 // the part of that which the run used
 	Lost, Steal, Quota float64 // shares of the CPU time
 
 	// Waits for the I/O semaphore. Total is the latency of all operations, in seconds like the waits.
@@ -50,6 +51,7 @@ func observe(readings measure.Readings) Stats {
 		if c := r.System.CPU; c != nil {
 			cpus++
 			s.CPUBusy += c.Busy
+			s.CPUOwn += c.Own
 			s.Steal, s.Quota = s.Steal+c.Steal, s.Quota+c.Throttled
 		}
 	}
@@ -58,6 +60,7 @@ func observe(readings measure.Readings) Stats {
 	s.IO, s.Memory = s.IO/pressures, s.Memory/pressures
 	s.IOPS, s.Throughput = s.IOPS/devices, s.Throughput/devices
 	s.CPUBusy, s.Steal, s.Quota = s.CPUBusy/cpus, s.Steal/cpus, s.Quota/cpus
+	s.CPUOwn /= cpus
 	return s
 }
 

@@ -41,6 +41,8 @@ type Slowdown struct {
 	lastFast float64          // when the last fast slice ended
 	slow     measure.Readings // those with slices after the change
 	rounds   int              // of the metric
+	// contended reports that CPU contention rose enough to explain it.
+	contended bool
 }
 
 // sustainedSlowdown warns if latency rose and stayed high. It fails the volume if the rounds after
@@ -51,13 +53,26 @@ func sustainedSlowdown(run *results.Run) []Finding {
 		return nil
 	}
 	after := causeCase(run, s.slow)
-	after.CPURuledOut = true // by detectSlowdown
+	after.CPURuledOut = !s.contended
 	f := Finding{Rule: RuleSlowdown, Outcome: Warned, Value: &s.After, Slowdown: &s, Cause: new(cause.Find(after))}
+	if s.contended {
+		f.Outcome, f.Reason = Undecided, CPUContention
+		f.Cause.Name = cause.CPU
+	}
 
 	later := *run
 	later.Rounds = run.Rounds.Between(run.Started.Add(measure.Duration(s.At)), run.Started.Add(math.MaxInt64))
-	for _, failure := range (Verdict{Findings: applyThresholds(&later)}).With(Failed) {
-		s.Failures, f.Outcome, f.Cause = append(s.Failures, failure), Failed, failure.Cause
+	afterwards := Verdict{Findings: applyThresholds(&later)}
+	for _, undecided := range afterwards.With(Inconclusive) {
+		if undecided.LimitedByCPUs() && undecided.Reason != TooFewSamples {
+			f.Outcome, f.Reason = Inconclusive, CPUContention
+			f.Cause = undecided.Cause
+		}
+	}
+	s.Failures = afterwards.With(Failed)
+	for _, failure := range s.Failures {
+		f.Outcome, f.Reason = Failed, ""
+		f.Cause = failure.Cause
 	}
 	return []Finding{f}
 }
@@ -137,7 +152,8 @@ func detectSlowdown(readings measure.Readings, origin time.Time) (s Slowdown, ok
 			fast = append(fast, r)
 		}
 	}
-	return s, !contentionExplains(fast.Rounds().CPULost(), s.slow.Rounds().CPULost(), s.After/s.Before)
+	s.contended = contentionExplains(fast.Rounds().CPULost(), s.slow.Rounds().CPULost(), s.After/s.Before)
+	return s, true
 }
 
 // contentionExplains reports whether a rise in the share of lost CPU time explains a slowdown:

@@ -121,8 +121,6 @@ func TestChangePointInShortRun(t *testing.T) {
 		{"slow at first", slowBetween(0, 15), nil, 0},
 		{"only twice as slow", func(run, _ float64) time.Duration { return slowDuring(4*ms, 15, never)(run) }, nil, 0},
 		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, 0},
-		{"CPU contention began", slowBetween(15, never), steal(0, 0, .4, .4, .4), 0},
-		{"available CPU dropped tenfold", slowBetween(15, never), steal(.6, .6, .96, .96, .96), 0},
 		{"open loop", slowBetween(15, never), measuring(measure.BlockWrite), 0},
 		{"the canary", slowBetween(15, never), measuring(measure.IOStall), 0},
 	} {
@@ -185,11 +183,25 @@ func TestChangePointFalseAlarms(t *testing.T) {
 	}
 }
 
+// A slowdown that CPU contention can explain is neither blamed on the volume nor passed.
+func TestSlowdownUnderCPUContention(t *testing.T) {
+	for _, steal := range [][]float64{{0, 0, .4, .4, .4}, {.6, .6, .96, .96, .96}} {
+		run := closedLoopRun(t, 5, slowBetween(15, never))
+		for i := range run.Rounds {
+			run.Rounds[i].System.CPU = &measure.CPU{Steal: steal[i]}
+		}
+		problems := Run(run).Problems()
+		if len(problems) != 1 || problems[0].Outcome != Undecided || !problems[0].LimitedByCPUs() {
+			t.Errorf("steal time %v: %+v, want an undecided slowdown", steal, problems)
+		}
+	}
+}
+
 // The volume may recover, so a change point must not end a run early.
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := closedLoopRun(t, 5, slowBetween(25, never))
 	run.Thresholds = runOf(t, nil, "fsync.p50 < 10ms").Thresholds
-	if failure := CertainFailure(run); failure != nil || Run(run).Status != results.Fail {
+	if failure, _ := CertainFailure(run); failure || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
 	}
 }

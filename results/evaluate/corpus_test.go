@@ -6,9 +6,34 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
+	"storebench/results/measure"
 )
+
+// readRecorded returns a run of the corpus with the current thresholds of its profile, so that a change to those is
+// tested without recording again.
+func readRecorded(t *testing.T, path string) *results.Run {
+	t.Helper()
+	run := runtest.Read(t, path)
+	p, err := profiles.Load(run.Profile.Name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run.Thresholds = slices.DeleteFunc(p.Thresholds, func(threshold profiles.Threshold) bool {
+		return !threshold.When.Holds(run.Workload) || run.StepOf(threshold.Metric).Name == ""
+	})
+	return run
+}
+
+// The device of this run completed 36 of the 440 IOPS that its workload needs.
+func TestDemandOfRunThatFellBehind(t *testing.T) {
+	run := readRecorded(t, "../testdata/corpus/cpu-contention-throttled.json.zst")
+	if d := Run(run).Demand; d.Source != measure.DemandProcessIOPS || d.WriteIOPS < 100 {
+		t.Errorf("got %+v, want the IOPS that the stores requested", d)
+	}
+}
 
 // TestCorpus evaluates the recorded runs. See results/testdata/corpus/README.md.
 func TestCorpus(t *testing.T) {
@@ -20,7 +45,7 @@ func TestCorpus(t *testing.T) {
 	}{
 		{"healthy", pass, pass, ""},
 		{"cpu-contention", pass, pass, ""},
-		{"cpu-contention-throttled", fail, inconclusive, cause.CPU},
+		{"cpu-contention-throttled", fail, fail, cause.Throttle},
 		{"fsync-15ms", warn, warn, cause.Device},
 		{"fsync-300ms", fail, fail, cause.Device},
 		{"iops-50", fail, fail, cause.Device},
@@ -31,8 +56,12 @@ func TestCorpus(t *testing.T) {
 		{"tmpfs", fail, fail, cause.FileSystem},
 		{"burst-credit", warn, warn, cause.Device},
 		{"soak-burst-credit", warn, warn, cause.Device},
-		{"virtual-cpu-quota", pass, pass, ""},
-		{"virtual-sync-always-300ms", fail, fail, cause.Device},
+		{"cpu-quota", pass, pass, ""},
+		{"cpu-contention-iops", warn, warn, cause.CPU},
+		{"reduced-load", fail, inconclusive, ""},
+		{"serial-fsyncs", warn, warn, cause.Device},
+		{"sync-always", pass, pass, ""},
+		{"random-reads", pass, pass, ""},
 	}
 	if files, _ := filepath.Glob(dir + "/*.zst"); len(files) != len(tests) {
 		t.Errorf("%d files for %d tests", len(files), len(tests))
@@ -40,7 +69,7 @@ func TestCorpus(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.file, func(t *testing.T) {
 			t.Parallel()
-			run := runtest.Read(t, filepath.Join(dir, tt.file+".json.zst"))
+			run := readRecorded(t, filepath.Join(dir, tt.file+".json.zst"))
 			v := Run(run)
 			var found cause.Cause
 			if problems := v.Problems(); len(problems) > 0 && problems[0].Cause != nil {
@@ -65,7 +94,7 @@ func TestRecordedChecks(t *testing.T) {
 	for file, want := range map[string][]string{
 		"check":   nil,
 		"cluster": nil,
-		"slow":    {"iops_share: device", "restart.max: device"},
+		"slow":    {"iops_share: device"},
 	} {
 		v := Run(runtest.Read(t, "../../docs/samples/"+file+".json.zst"))
 		var got []string

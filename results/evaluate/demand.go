@@ -45,8 +45,9 @@ func DemandOf(rec *results.Recording) *Demand {
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
 	delivered, requested := CapacityOf(rec, measure.WriteIOPS).Value, median(measure.DemandProcessIOPS)
-	saturated := delivered > 0 && (d.WriteIOPS+d.ReadIOPS)*d.Fraction >= saturatedShare*delivered
-	if d.WriteIOPS == 0 || saturated && requested > d.WriteIOPS {
+	saturated := delivered > 0 && d.WriteIOPS+d.ReadIOPS >= saturatedShare*delivered
+	coalesced := saturated || fellBehind(rec)
+	if d.WriteIOPS == 0 || coalesced && requested > d.WriteIOPS {
 		d.WriteIOPS, d.Source = requested, measure.DemandProcessIOPS
 	}
 	if d.WriteIOPS <= 0 { // every workload writes, so nothing was counted
@@ -55,12 +56,18 @@ func DemandOf(rec *results.Recording) *Demand {
 	return d
 }
 
+// fellBehind reports whether the workload ended with a backlog of a second or more, whatever its cause.
+func fellBehind(rec *results.Recording) bool {
+	backlogs := rec.Rounds.Readings(measure.Backlog).Values()
+	return slices.ContainsFunc(backlogs, func(seconds float64) bool { return seconds >= measure.StallSeconds })
+}
+
 // Capacity is a rate that the volume delivers.
 type Capacity struct {
 	Metric measure.Metric `json:"metric"`
 	// Value is that of the median round. It is 0 if no round measured it.
 	Value float64 `json:"value"`
-	// AtLeast reports that the load generator limited Value.
+	// AtLeast reports that Value is a lower bound, because the load generator or its CPUs limited it.
 	AtLeast bool `json:"at_least,omitempty"`
 	// DroppedFrom is the median round if the last two were far below it. Value is then the higher of those.
 	DroppedFrom float64 `json:"dropped_from,omitempty"`
@@ -97,7 +104,8 @@ func capacityOf(
 		c.Value, c.DroppedFrom = last, c.Value
 	}
 	for i, r := range c.Readings { // a faster round does not affect the value
-		c.AtLeast = c.AtLeast || r.AtLeast && rates[i] <= c.Value
+		limited := r.AtLeast || r.System.CPULimited()
+		c.AtLeast = c.AtLeast || limited && rates[i] <= c.Value
 	}
 	return c
 }

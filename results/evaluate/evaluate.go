@@ -4,9 +4,9 @@
 // Three rules apply to thresholds:
 //
 //  1. A threshold compares one measured value with one bound (threshold.go).
-//  2. A miss is inconclusive if the step had CPU contention and the device was not slow (cause.Find).
-//     No sample is discarded.
-//  3. A certain failure ends the run early (CertainFailure).
+//  2. A miss is undecided if the CPUs rather than the device explain it (cause.Find). It never becomes a pass,
+//     and no sample is discarded.
+//  3. A certain failure ends the run early, and an undecided threshold may get more rounds (progress.go).
 //
 // Rules about the run as a whole are in rules.go. The verdict is the worst finding.
 package evaluate
@@ -21,7 +21,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 22
+const Rules = 23
 
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
@@ -50,6 +50,7 @@ func verdict(run *results.Run, findings []Finding) Verdict {
 		return v
 	}
 	v.Findings = append(v.Findings, applyThresholds(run)...)
+	v.Findings = append(v.Findings, reducedLoad(run, v.Findings)...)
 	blameThinPool(run.Volume, v.Findings)
 	if v.Has(RuleNoopSync) && v.Durability.Risk() == 0 {
 		v.Durability = system.DurabilitySuspect
@@ -65,13 +66,13 @@ func verdict(run *results.Run, findings []Finding) Verdict {
 	return v
 }
 
-// Measured returns the status of the steps that ran, ignoring any that were skipped. Without an
-// evaluated threshold a run cannot pass.
+// Measured returns the status of the steps that ran, ignoring any that were skipped. Without a
+// decided threshold a run cannot pass.
 func (v Verdict) Measured() results.Status {
 	status, evaluated := results.Pass, false
 	for _, f := range v.Findings {
 		status = max(status, f.Outcome.Status())
-		evaluated = evaluated || f.Threshold != nil && f.Outcome != Skipped && f.Outcome != Contended
+		evaluated = evaluated || f.Threshold != nil && f.Outcome != Skipped && f.Outcome != Undecided
 	}
 	if !evaluated {
 		return max(status, results.Inconclusive)
@@ -111,31 +112,6 @@ func (v Verdict) Deciding() (deciding []Finding) {
 	}
 	slices.SortStableFunc(deciding, func(a, b Finding) int { return a.Metric().Order() - b.Metric().Order() })
 	return deciding
-}
-
-// CertainFailure returns a failure of a run in progress that later rounds cannot reasonably reverse,
-// or nil.
-func CertainFailure(run *results.Run) *Finding {
-	for _, f := range Run(run).Problems() {
-		if f.Outcome == Failed && irreversible(run, f) {
-			return &f
-		}
-	}
-	return nil
-}
-
-// irreversible reports whether a failure would stand after the remaining rounds.
-func irreversible(run *results.Run, f Finding) bool {
-	switch {
-	case f.Rule == RuleSlowdown:
-		return false
-	case f.Threshold == nil, worstRoundDecides(f.Threshold):
-		return true
-	}
-	step := run.StepOf(f.Metric())
-	done := roundsMeasured(run, step)
-	finished := step.Rounds > 0 && done >= step.Rounds
-	return finished || done >= 2
 }
 
 // Merged evaluates several runs of one volume as one. It returns the newest with the rounds of all.

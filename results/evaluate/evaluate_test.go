@@ -90,12 +90,13 @@ func TestRun(t *testing.T) {
 		{"maybe slower", []edit{baseline(inconclusive)}, inconclusive, []string{"baseline inconclusive", passed}},
 
 		{"a warning", []edit{warning, slow}, warn, []string{"fsync.p99 warned"}},
-		{"a warning that stays undecided", []edit{warning, few}, warn, []string{"fsync.p99 undecided too-few-samples"}},
+		{"a warning that stays undecided", []edit{warning, few, threshold("fsync.max < 2s")}, warn,
+			[]string{"fsync.p99 undecided too-few-samples", "fsync.max passed"}},
 		{"a warning without data", []edit{warning, noData}, inconclusive, []string{"fsync.p99 not-measured"}},
-		{"warning caused by CPU contention", []edit{warning, contended, threshold("fsync.max < 2s")}, pass,
-			[]string{"fsync.p99 contended cpu-contention", "fsync.max passed"}},
+		{"warning caused by CPU contention", []edit{warning, contended, threshold("fsync.max < 2s")}, warn,
+			[]string{"fsync.p99 undecided cpu-contention", "fsync.max passed"}},
 		{"only threshold undecided due to CPU contention", []edit{warning, contended}, inconclusive,
-			[]string{"fsync.p99 contended cpu-contention"}},
+			[]string{"fsync.p99 undecided cpu-contention"}},
 
 		{"fail over inconclusive", []edit{slow, incident(results.ToolError)}, fail,
 			[]string{"tool-error inconclusive", "fsync.p99 failed"}},
@@ -167,44 +168,5 @@ func TestMerged(t *testing.T) {
 		if v.Status != tt.want || !merged.Started.Equal(tt.newer.Started) {
 			t.Errorf("%s: %v for the run of %v, want %v for the newer", tt.name, v.Status, merged.Started, tt.want)
 		}
-	}
-}
-
-func TestCertainFailure(t *testing.T) {
-	slow := latencies(ops(1000, 50*ms))
-	contended := withSystem(slow, measure.SystemStats{CPU: &measure.CPU{Steal: .5}})
-	for _, tt := range []struct {
-		name, threshold string
-		rounds          []measure.Round
-		planned         int
-		want            bool
-	}{
-		{"not started", "fsync.max < 10ms", nil, 5, false},
-		{"passes", "fsync.max < 1s", one(slow), 5, false},
-		{"first round", "fsync.max < 10ms", one(slow), 5, true},
-		{"CPU contention", "fsync.max < 10ms", one(contended), 1, false},
-		{"first round", "backlog < 1s", values(measure.Backlog, 2), 5, true},
-		{"first round", "fsync.p99 < 10ms", one(slow), 5, false},
-		{"second round", "fsync.p99 < 10ms", times(2, slow), 5, true},
-		{"only round", "fsync.p99 < 10ms", one(slow), 1, true},
-		{"first round", "write_iops > 400/s", values(measure.WriteIOPS, 100), 5, false},
-		{"second round", "write_iops > 400/s", values(measure.WriteIOPS, 100, 100), 5, true},
-		{"a dip", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 5, false},
-		{"one slow round", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 2, false},
-	} {
-		run := thresholdRun(t, tt.threshold, tt.rounds)
-		run.Steps[0].Rounds = tt.planned
-		if got := CertainFailure(run) != nil; got != tt.want {
-			t.Errorf("%s, %s: certain failure %v, want %v", tt.threshold, tt.name, got, tt.want)
-		}
-		run.Thresholds[0].Level = profiles.LevelWarn
-		if f := CertainFailure(run); f != nil {
-			t.Errorf("%s, %s: certain failure at level warn", tt.threshold, tt.name)
-		}
-	}
-	run := runOf(t, nil)
-	run.Volume.Durability.State = system.NotDurable
-	if f := CertainFailure(run); f == nil || f.Rule != RuleDurable {
-		t.Errorf("certain failure of a volume that is not durable: %+v", f)
 	}
 }

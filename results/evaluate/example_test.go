@@ -29,6 +29,5 @@ func ExampleRun() {
 	}
 	// Output:
 	// fail
-	// election.max: device
-	// write_throughput: device
+	// fsync.p50: device
 }

@@ -53,7 +53,7 @@ const (
 	RuleSlowdown  Rule = "sustained-slowdown"
 	RuleStalls    Rule = "recurring-stalls"
 	RuleSpace     Rule = "free-space"
-	RuleFullRate  Rule = "stream-at-full-rate"
+	RuleFullLoad  Rule = "full-load"
 	RuleBaseline  Rule = "baseline"
 	RulePlatform  Rule = "platform"
 	// RuleRecommended requires a plan to recommend a load.
@@ -71,9 +71,7 @@ const (
 	// Inconclusive has data that allows neither a pass nor a failure.
 	Inconclusive Outcome = "inconclusive"
 	// Undecided is Inconclusive at level warn, so the worst that it can be is a warning.
-	Undecided Outcome = "undecided"
-	// Contended is Undecided only because of CPU contention. That is no evidence against the volume.
-	Contended   Outcome = "contended"
+	Undecided   Outcome = "undecided"
 	NotMeasured Outcome = "not-measured"
 	Skipped     Outcome = "skipped" // the user left its step out
 )
@@ -81,7 +79,7 @@ const (
 // Status returns the verdict of a run that has only this outcome.
 func (o Outcome) Status() results.Status {
 	switch o {
-	case Passed, Contended, Skipped:
+	case Passed, Skipped:
 		return results.Pass
 	case Warned, Undecided:
 		return results.Warn
@@ -99,12 +97,20 @@ const (
 	RateDropped      Reason = "rate-dropped"      // the last rounds count, since they were far below the median, Bound
 	TooFewSamples    Reason = "too-few-samples"   // for a percentile
 	Unfinished       Reason = "unfinished"        // operations timed out before they reached the bound
-	CPUContention    Reason = "cpu-contention"    // a miss under CPU contention while the device was not slow
+	CPUContention    Reason = "cpu-contention"    // a miss that the CPUs explain; see Finding.LimitedByCPUs
 	GeneratorLimited Reason = "generator-limited" // the load generator did not reach the required rate
 	WarmCache        Reason = "warm-cache"        // reads that had to be cold may have been cached
 	MissingRounds    Reason = "missing-rounds"    // the step had Bound rounds, and some did not measure the metric
 	Hung             Reason = "hung"              // the canary did not record the write that hung
 	NoDemand         Reason = "no-demand"         // the metric is a share, and the workload did not run
+)
+
+// The reasons of RuleFullLoad: why a part of the workload does not show how the whole would do.
+const (
+	FsyncsQueue     Reason = "fsyncs-queue"      // its messages wait for fsyncs
+	SemaphoreQueues Reason = "semaphore-queues"  // the I/O semaphore is small
+	NoSpareCapacity Reason = "no-spare-capacity" // a share did not pass, or was not measured
+	LatencyMayGrow  Reason = "latency-may-grow"  // a wait would miss a threshold if it grew with the load
 )
 
 // The reasons of RuleNoopSync.
@@ -147,7 +153,21 @@ func (f Finding) AboutCapacity() bool {
 	if f.Threshold == nil {
 		return false
 	}
-	return f.Threshold.Op.HigherIsBetter() || f.Metric().Is(measure.Share) || f.Metric() == measure.Backlog
+	return f.Threshold.Op.HigherIsBetter() || f.Metric().Unit() == measure.Ratio || f.Metric() == measure.Backlog
+}
+
+// AboutColdStart reports whether f concerns the time after a restart rather than steady load.
+func (f Finding) AboutColdStart() bool {
+	return slices.Contains([]measure.Metric{measure.Startup, measure.CrashRecovery, measure.WarmupWait}, f.Metric())
+}
+
+// LimitedByCPUs reports whether the CPUs of the test machine rather than the volume explain a miss. A start-up that
+// needs that much CPU time is a result in itself.
+func (f Finding) LimitedByCPUs() bool {
+	if f.Cause == nil {
+		return false
+	}
+	return f.Cause.Name == cause.CPU || f.Cause.Name == cause.CPUSpeed && !f.AboutColdStart()
 }
 
 // AboutClients reports whether f is about how long the publishes or gets of the workload step waited.
@@ -197,12 +217,10 @@ func (f Finding) rank() int {
 	switch {
 	case f.AboutDurability():
 		return 0
-	case t == nil && !f.IsIncident(results.Aborted):
-		return 1
-	case f.Outcome == Contended: // among those that pass
-		return 2
 	case f.Outcome == Undecided, f.Outcome == Skipped:
 		return 4
+	case t == nil && !f.IsIncident(results.Aborted):
+		return 1
 	case f.AboutCapacity() && f.Metric() != measure.Backlog && f.Value != nil && !t.Passes(*f.Value):
 		return 2
 	}

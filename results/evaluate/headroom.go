@@ -7,22 +7,21 @@ import (
 
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/cause"
 	"storebench/results/measure"
 )
 
 // FreeSpace is the Headroom.Resource of the volume's size. Every other resource is a metric.
 const FreeSpace measure.Metric = "space"
 
-// resources are the metrics whose thresholds a growing workload comes closer to. The percentiles of block
-// writes are among them because those queue for fsyncs with sync always.
+// resources are the metrics whose thresholds a growing workload comes closer to.
 var resources = []measure.Metric{
-	measure.IOPSShare, measure.ThroughputShare, measure.PublishRate, measure.BlockWrite,
-	measure.Election, measure.Restart, measure.Startup, measure.CrashRecovery,
+	measure.IOPSShare, measure.ThroughputShare, measure.StreamUtilization, measure.PublishRate, measure.BlockWrite,
+	measure.Election, measure.WriteFullStateSync, measure.Startup, measure.CrashRecovery,
 	measure.TotalThroughputShare, measure.WarmupWait,
 }
 
-// Headroom is the factor by which a whole workload can grow before one resource misses a threshold.
+// Headroom is the factor by which a whole workload can grow before one resource misses a threshold. It is an
+// estimate for the volume alone: the CPUs, memory or network of a server may run out first.
 type Headroom struct {
 	// Ratio is Measured / Required, or the inverse for a time or a share. For random reads, it also allows for
 	// the smaller part of a larger store that is cached. Below 1 the verdict is WARN or FAIL.
@@ -39,6 +38,9 @@ type Headroom struct {
 	// Limit is the factor at which the verdict becomes FAIL; 0 if the resource can only warn.
 	Limit  float64        `json:"limit_ratio,omitempty"`
 	Status results.Status `json:"status"` // of the resource's thresholds
+	// Saturation reports that Ratio is where the resource is used up, rather than where a threshold is missed. It is
+	// then 1 for a workload that is already there.
+	Saturation bool `json:"saturation,omitempty"`
 }
 
 // IsTime reports whether the resource is a time, of which less is better.
@@ -50,16 +52,19 @@ func ByRatio(a, b Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) }
 // headrooms returns Verdict.Resources and Verdict.Headroom.
 func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *Headroom) {
 	measured := map[measure.Metric]bool{}
-	fellBehind := slices.ContainsFunc(findings, func(f Finding) bool {
+	missedBacklog := slices.ContainsFunc(findings, func(f Finding) bool {
 		return f.Metric() == measure.Backlog && f.Outcome != Passed && f.Value != nil
 	})
 	for _, resource := range resources {
-		if resource == measure.BlockWrite && fellBehind {
+		if resource == measure.BlockWrite && missedBacklog {
 			continue // it is the time in a queue, which grows for as long as the run lasts
 		}
 		if h := headroom(run, resource, findings); measure.Finite(h.Ratio) != nil {
 			all, measured[resource] = append(all, h), true
 		}
+	}
+	if !measured[measure.IOPSShare] && run.Workload.WaitsForFsync() {
+		all = append(all, iopsSaturation(run)...)
 	}
 	if required, available := Space(run); required > 0 && run.Volume.SizeBytes > 0 {
 		h := Headroom{
@@ -79,9 +84,10 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 		operations = measure.PublishRate
 	}
 	// Spare capacity means nothing if the workload cannot even keep its size.
-	missed := fellBehind || slices.ContainsFunc(findings, func(f Finding) bool {
-		warnedUnderLoad := f.Outcome == Warned && run.StepOf(f.Metric()).UnderLoad()
-		return f.Threshold != nil && (f.Outcome == Failed || warnedUnderLoad)
+	missed := missedBacklog || slices.ContainsFunc(findings, func(f Finding) bool {
+		missedUnderLoad := f.IsProblem() && f.Value != nil && run.StepOf(f.Metric()).UnderLoad()
+		unknownCapacity := f.Rule == RuleFullLoad || f.Rule == RuleSlowdown
+		return unknownCapacity || f.Threshold != nil && (f.Outcome == Failed || missedUnderLoad)
 	})
 	hasSpare := measured[operations] && measured[measure.ThroughputShare] && !missed
 	if len(all) > 0 && (hasSpare || all[0].Ratio < 1) {
@@ -95,22 +101,29 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 func headroom(run *results.Run, resource measure.Metric, findings []Finding) Headroom {
 	h := Headroom{Resource: resource, Ratio: math.Inf(1), Status: results.Pass}
 	for _, f := range findings {
-		if f.Metric() != resource || f.Value == nil || f.Threshold.Stat.Name == profiles.StatRate || measuresCPUs(f) {
+		if f.Metric() != resource || f.Value == nil || f.Threshold.Stat.Name == profiles.StatRate {
 			continue
 		}
 		t := f.Threshold
-		if resource == measure.BlockWrite && t.Stat.Name == profiles.StatMax {
-			continue // one stall, which varies twofold between runs
+		if f.LimitedByCPUs() && t.BaseUnit() == measure.Seconds {
+			continue // that time is not the volume's
 		}
-		ratio := t.Value / *f.Value
+		// One cold block or one stall can set the slowest write at any load. So it limits only the growth until a
+		// failure, and a miss does not show which smaller load would pass.
+		slowestWrite := resource == measure.BlockWrite && t.Stat.Name == profiles.StatMax
+		if slowestWrite && (t.Level == profiles.LevelWarn || f.IsProblem()) {
+			continue
+		}
+		value := *f.Value * growthToFullLoad(run, f)
+		ratio := t.Value / value
 		switch {
 		case resource == measure.TotalThroughputShare, resource == measure.WarmupWait:
 			ratio = RandomReadsOf(run).growthUntil(t)
 		case t.Op.HigherIsBetter():
-			ratio = *f.Value / t.Value
+			ratio = value / t.Value
 		}
 		if ratio < h.Ratio {
-			h.Ratio, h.Required, h.Measured = ratio, t.Value, *f.Value
+			h.Ratio, h.Required, h.Measured = ratio, t.Value, value
 			h.Subject, h.AtLeast, h.Unit = f.Subject, f.AtLeast, t.BaseUnit()
 		}
 		if t.Level == profiles.LevelFail && measure.Finite(ratio) != nil {
@@ -121,11 +134,21 @@ func headroom(run *results.Run, resource measure.Metric, findings []Finding) Hea
 	return h
 }
 
-// measuresCPUs reports whether f is a time that was taken under CPU contention, on a device that was
-// not slow. Such a time does not show how far the volume lets the workload grow. A start-up uses all CPUs by design.
-func measuresCPUs(f Finding) bool {
-	if _, isStartup := cachedStartups[f.Metric()]; isStartup || f.Threshold.BaseUnit() != measure.Seconds {
-		return false
+// iopsSaturation returns the growth at which a workload with sync always uses all IOPS, if those were measured. No
+// threshold applies there, because messages then share more fsyncs. But latency rises faster than the load from then
+// on, so the other resources cannot be extrapolated further.
+func iopsSaturation(run *results.Run) []Headroom {
+	demand := DemandOf(&run.Recording)
+	if demand == nil {
+		return nil
 	}
-	return cmp.Or(f.Cause, new(cause.Find(cause.Case{Readings: f.Readings}))).Name == cause.CPU
+	uses := Uses(run, *demand, measure.IOPSShare)
+	if uses == nil || uses[0].Capacity.Value <= 0 {
+		return nil
+	}
+	share := TotalShare(uses)
+	return []Headroom{{
+		Resource: measure.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: measure.Ratio,
+		AtLeast: uses[0].Capacity.AtLeast, Status: results.Pass, Saturation: true,
+	}}
 }

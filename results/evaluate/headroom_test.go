@@ -63,12 +63,12 @@ func TestHeadroom(t *testing.T) {
 	}{
 		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, measure.IOPSShare, 6.8},
 		// The share of the throughput is the lower one, but closer to its warning.
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.ThroughputShare, 6.25},
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.ThroughputShare, 5},
 		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, measure.IOPSShare, 1.14},
 		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, measure.IOPSShare, 0.68},
 		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, measure.IOPSShare, 0.45},
-		{"12 MB/s", capacityRun(t, unchanged, 3000, 12e6, 0), results.Warn, measure.ThroughputShare, 0.6},
-		{"8 MB/s", capacityRun(t, unchanged, 3000, 8e6, 0), results.Fail, measure.ThroughputShare, 0.4},
+		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, measure.ThroughputShare, 0.8},
+		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, measure.ThroughputShare, 0.4},
 		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, measure.PublishRate, 0.16},
 		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, measure.PublishRate, 0.75},
 	} {
@@ -82,29 +82,72 @@ func TestHeadroom(t *testing.T) {
 	}
 }
 
-// A restart takes longer as the workload grows, unless what it measured was CPU contention.
-func TestHeadroomOfRestart(t *testing.T) {
-	for busy, want := range map[float64]measure.Metric{0.3: measure.Restart, 1: measure.IOPSShare} {
-		run := capacityRun(t, unchanged, 3000, 500e6, 0)
-		restart := runtest.LatenciesOf(measure.Restart, runtest.Ops(1, 2*time.Second))
-		restart.System.CPU = &measure.CPU{Busy: busy}
-		runtest.AddStep(run, "failover", restart)
-		run.Thresholds = append(run.Thresholds,
-			runtest.Threshold(t, "restart.max < 5s", profiles.LevelWarn),
-			runtest.Threshold(t, "restart.max < 10s", profiles.LevelFail))
-		h := evaluate.Run(run).Headroom
-		if h.Resource != want {
-			t.Errorf("CPUs %g busy: %+v, want %s", busy, h, want)
+// Every resource that can fail the workload limits its headroom, however busy the CPUs were.
+func TestHeadroomOfOtherResources(t *testing.T) {
+	for threshold, round := range map[string]measure.Round{
+		"election.max < 4s":              runtest.LatenciesOf(measure.Election, runtest.Ops(1, 2*time.Second)),
+		"block_write.max < 2s":           runtest.LatenciesOf(measure.BlockWrite, runtest.Ops(1, time.Second)),
+		"write_full_state_sync.max < 2s": runtest.LatenciesOf(measure.WriteFullStateSync, runtest.Ops(1, time.Second)),
+		"stream_utilization < 90%":       runtest.Round(measure.Value(measure.StreamUtilization, 0.45)),
+	} {
+		for _, busy := range []float64{0.3, 1} {
+			run := capacityRun(t, unchanged, 3000, 500e6, 0)
+			round.System.CPU = &measure.CPU{Busy: busy}
+			runtest.AddStep(run, "other", round)
+			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, threshold, profiles.LevelFail))
+			if h := evaluate.Run(run).Headroom; h.Resource != round.Measurements[0].Metric || h.Ratio != 2 {
+				t.Errorf("%s, CPUs %g busy: %+v, want 2×", threshold, busy, h)
+			}
 		}
-		if want == measure.Restart && (h.Ratio != 2.5 || h.Limit != 5) {
-			t.Errorf("got %+v, want a headroom of 2.5 and a limit of 5", h)
+	}
+}
+
+// With sync always, nothing is extrapolated beyond the IOPS limit.
+func TestHeadroomEndsAtSaturation(t *testing.T) {
+	for iops, want := range map[float64]float64{880: 2, 220: 1} {
+		v := evaluate.Run(capacityRun(t, synced, iops, 500e6, 5000))
+		if v.Status != results.Pass || math.Abs(v.Headroom.Ratio-want) > 0.01 {
+			t.Errorf("%g IOPS: %v with %+v, want a pass with %g×", iops, v.Status, v.Headroom, want)
+		}
+	}
+}
+
+func TestCapacityUnderCPULimitIsLowerBound(t *testing.T) {
+	for cpu, want := range map[measure.CPU]bool{{Busy: 0.1}: false, {Throttled: 0.1}: true, {Steal: 0.3}: true} {
+		run := capacityRun(t, unchanged, 3000, 125e6, 0)
+		for i := range run.Rounds {
+			run.Rounds[i].System.CPU = &cpu
+		}
+		for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
+			if got := evaluate.CapacityOf(&run.Recording, m).AtLeast; got != want {
+				t.Errorf("%s with %+v: lower bound %v, want %v", m, cpu, got, want)
+			}
+		}
+	}
+}
+
+// A load that uses up the CPUs says nothing about a device that is less busy and not slow.
+func TestLoadThatUsesUpCPUs(t *testing.T) {
+	for device, want := range map[measure.Device]results.Status{
+		{Name: "vda", Busy: 0.55, FlushSeconds: 0.002}: results.Inconclusive,
+		{Name: "vda", Busy: 0.95, FlushSeconds: 0.002}: results.Fail,
+		{Name: "vda", Busy: 0.55, FlushSeconds: 0.05}:  results.Fail,
+	} {
+		run := runtest.New(t, runtest.Values(measure.Backlog, 2), "backlog < 250ms")
+		run.Rounds[0].System = measure.SystemStats{Device: &device, CPU: &measure.CPU{Busy: 0.78, Own: 0.64, Steal: 0.14}}
+		if got := evaluate.Run(run).Status; got != want {
+			t.Errorf("%+v: %v, want %v", device, got, want)
+		}
+		run.Rounds[0].System.CPU = &measure.CPU{Busy: 0.6, Own: 0.1}
+		if got := evaluate.Run(run).Status; got != results.Fail {
+			t.Errorf("%+v on a half-busy machine: %v, want fail", device, got)
 		}
 	}
 }
 
 // With sync always, writes queue long before a closed loop reaches its highest rate.
 func TestHeadroomOfWriteLatency(t *testing.T) {
-	run := capacityRun(t, synced, 500, 500e6, 1500)
+	run := capacityRun(t, synced, 3000, 500e6, 1500)
 	writes := func(group string, latency time.Duration) measure.Measurement {
 		return measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(1000, latency))).Of(group)
 	}
@@ -138,9 +181,9 @@ func TestDemand(t *testing.T) {
 		{"device counters", device, 0, 3000, evaluate.Demand{WriteIOPS: 400, Source: device, Fraction: 1}},
 		{"no visible device", process, 0, 3000, evaluate.Demand{WriteIOPS: 400, Source: process, Fraction: 1}},
 		{"saturated", device, 0, 420, evaluate.Demand{WriteIOPS: 900, Source: process, Fraction: 1}},
-		{"a fraction that does not saturate", device, 0.25, 420,
+		{"a fraction", device, 0.25, 3000,
 			evaluate.Demand{WriteIOPS: 400, Source: device, Fraction: .25, LimitedBy: "cpu"}},
-		{"a fraction that saturates", device, 0.25, 110,
+		{"a fraction of a load that would saturate", device, 0.25, 420,
 			evaluate.Demand{WriteIOPS: 900, Source: process, Fraction: .25, LimitedBy: "cpu"}},
 	} {
 		run, measured := runtest.Empty(t), runtest.Demand{IOPS: 400, RequestedIOPS: 900, Written: 2e6}

@@ -9,7 +9,7 @@ import (
 
 // volumeRules are the rules about the run as a whole that qualify a volume. No profile changes them.
 var volumeRules = []func(*results.Run) []Finding{
-	durability, noopSync, sustainedSlowdown, recurringStalls, freeSpace, partialStreams,
+	durability, noopSync, sustainedSlowdown, recurringStalls, freeSpace,
 }
 
 // applyRules applies the rules about the run as a whole.
@@ -96,27 +96,6 @@ func freeSpace(run *results.Run) []Finding {
 		return nil
 	}
 	return []Finding{{Rule: RuleSpace, Outcome: Failed, Value: &available, Bound: required}}
-}
-
-// minSerialFsyncs is the fsync/s per stream from which its messages are taken to wait for the disk.
-// Snapshots and periodic syncs need less than one.
-const minSerialFsyncs = 10
-
-// partialStreams withholds a pass if not even one stream of a group ran at its full rate, although its
-// messages wait for fsync. A stream makes one fsync at a time, so the volume's capacity does not show
-// whether it would keep up. Value is the share of its rate that ran.
-func partialStreams(run *results.Run) (all []Finding) {
-	w, fraction := run.Workload, run.StepOf(measure.Backlog).Fraction
-	if fraction == 0 || len(run.Rounds.Readings(measure.Backlog)) == 0 {
-		return nil
-	}
-	for i, g := range w.Streams {
-		share, fsyncs := fraction*float64(g.Count), w.Only(g.Name).Demand().Fsyncs/float64(g.Count)
-		if share <= 0.99 && fsyncs >= minSerialFsyncs {
-			all = append(all, Finding{Rule: RuleFullRate, Outcome: Inconclusive, Subject: w.Subject(i), Value: &share})
-		}
-	}
-	return all
 }
 
 // blameThinPool names the thin pool as the cause of hangs, stalls, I/O errors and ENOSPC. A full

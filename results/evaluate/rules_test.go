@@ -1,12 +1,10 @@
 package evaluate
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"storebench/internal/testutil/runtest"
-	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
@@ -91,31 +89,5 @@ func TestFrozenFileSystemIsBlocked(t *testing.T) {
 	run.Volume.Device.Name, run.Incidents = "vdb", []results.Incident{{Kind: results.Stalled, Frozen: true}}
 	if f := Run(run).Problems()[0]; f.Cause.Name != cause.Blocked || !f.Incident.Frozen {
 		t.Errorf("cause %+v of %+v", f.Cause, f.Incident)
-	}
-}
-
-// Demand scales with the number of streams, but one stream's fsyncs do not run in parallel.
-func TestPartialStreamThatSyncsCannotPass(t *testing.T) {
-	for _, tt := range []struct {
-		name     string
-		workload workload.Workload
-		sync     workload.SyncInterval
-		fraction float64
-		want     []string
-	}{
-		{"one of four streams", runtest.Workload(), workload.SyncAlways, 0.25, nil},
-		{"part of a stream with buffered writes", runtest.Workload(), 0, 0.1, nil},
-		{"part of a stream that syncs", runtest.Workload(), workload.SyncAlways, 0.1, []string{": inconclusive"}},
-		{"part of a group's only stream", twoGroups(), workload.SyncAlways, 0.25, []string{"quiet: inconclusive"}},
-	} {
-		run := runtest.Empty(t, "backlog < 250ms")
-		run.Workload = tt.workload
-		run.Workload.Server.SyncInterval = tt.sync
-		step := runtest.AddDemand(run, runtest.Demand{IOPS: 440, Written: 2e6})
-		step.Fraction, step.LimitedBy = tt.fraction, measure.ResourceSpace
-		v := Run(run)
-		if got := summaries(v.Problems()); !slices.Equal(got, tt.want) || v.Has(RuleFullRate) != (v.Status != pass) {
-			t.Errorf("%s: %v with %q, want %q", tt.name, v.Status, got, tt.want)
-		}
 	}
 }

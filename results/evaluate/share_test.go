@@ -111,7 +111,7 @@ func TestCauseOfStartup(t *testing.T) {
 	}{
 		"the volume":     {200, measure.CPU{Busy: 1, Own: 1}, evaluate.Warned, cause.Device},
 		"decryption":     {1100, measure.CPU{Busy: 1, Own: 1}, evaluate.Warned, cause.CPUSpeed},
-		"other programs": {1100, measure.CPU{Busy: 1, Own: 0.4}, evaluate.Contended, cause.CPU},
+		"other programs": {1100, measure.CPU{Busy: 1, Own: 0.4}, evaluate.Undecided, cause.CPU},
 	} {
 		run := runtest.Empty(t)
 		run.Volume.Device.Name = "vdb"

@@ -39,7 +39,7 @@ func recurringStalls(run *results.Run) []Finding {
 	c.Seconds, c.Bound, c.Max = s.Length, measure.StallSeconds, true
 	f := Finding{Rule: RuleStalls, Outcome: Warned, Value: &s.Length, Stalls: &s, Cause: new(cause.Find(c))}
 	if f.Cause.Name == cause.CPU {
-		f.Outcome = Contended
+		f.Outcome, f.Reason = Undecided, CPUContention
 	}
 	return []Finding{f}
 }

@@ -88,7 +88,9 @@ func (c *check) decide() {
 	case c.Outcome == Passed:
 		c.requireEvidence()
 	case c.Outcome == Failed:
-		if c.Missed, c.Cause = c.violating(), new(c.findCause()); c.Cause.Name == cause.CPU {
+		c.Missed = c.violating()
+		c.Cause = new(c.findCause())
+		if c.LimitedByCPUs() {
 			c.Outcome, c.Reason = Inconclusive, CPUContention
 		}
 	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(measure.PerServer):
@@ -98,12 +100,10 @@ func (c *check) decide() {
 			c.Cause = &found
 		}
 	}
-	switch contended := c.Cause != nil && c.Cause.Name == cause.CPU; {
+	switch {
 	case c.Threshold.Level != profiles.LevelWarn:
 	case c.Outcome == Failed:
 		c.Outcome = Warned
-	case c.Outcome == Inconclusive && contended && c.run.Cluster == nil:
-		c.Outcome = Contended
 	case c.Outcome == Inconclusive:
 		c.Outcome = Undecided
 	}
@@ -159,6 +159,11 @@ func (c *check) compareRate() {
 		c.Outcome = NotMeasured
 		return
 	}
+	// Streams fsync in parallel, so test servers that had the CPUs for only some of them reach a lower rate.
+	load := c.run.StepOf(c.Metric()).Load
+	if c.Metric() == measure.PublishRate && load != nil && load.StreamCount() < c.run.Workload.StreamCount() {
+		found.AtLeast = true
+	}
 	c.compareValue(found.Value)
 	c.qualify(found, c.violating())
 }
@@ -212,7 +217,11 @@ func (c *check) qualify(found Capacity, missed measure.Readings) {
 	if c.AtLeast = found.AtLeast; found.DroppedFrom > 0 {
 		c.Reason, c.Bound = RateDropped, found.DroppedFrom
 	}
-	if c.Outcome == Failed && c.AtLeast && !cause.SlowDevice(missed) {
+	if c.Outcome != Failed || !c.AtLeast {
+		return
+	}
+	volumeLimited := cause.SlowDevice(missed) || c.causeOf(missed).Name == cause.Throttle
+	if !volumeLimited {
 		c.Outcome, c.Reason = Inconclusive, GeneratorLimited
 	}
 }
@@ -288,7 +297,7 @@ func (c *check) requireEvidence() {
 }
 
 // roundsMeasured returns the most rounds in which a step measured any one thing. A metric may be missing
-// from some, such as the restart after an aborted election storm.
+// from some, such as WriteFullState after an aborted election storm.
 func roundsMeasured(run *results.Run, step results.Step) (most int) {
 	counts := map[[2]string]int{}
 	for _, r := range run.Rounds.OfStep(step.Name) {
@@ -339,6 +348,7 @@ func (c *check) causeOf(readings measure.Readings) cause.Cause {
 	startup := StartupOf(c.run, c.Metric())
 	in.CPURuledOut = startup.Seconds > 0 && !startup.CPUBound()
 	in.CPURuledOut = in.CPURuledOut || waitsForBlocks(c.run, readings)
+	in.UnderLoad = c.run.StepOf(c.Metric()).UnderLoad() && c.Metric() != measure.IOStall && t.BaseUnit() == measure.Seconds
 	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity() || in.CPURuledOut
 	if t.BaseUnit() == measure.Seconds && !in.Shortfall {
 		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {

@@ -173,11 +173,11 @@ func TestCPUContention(t *testing.T) {
 			Failed},
 	} {
 		run := thresholdRun(t, tt.threshold, tt.rounds)
-		if f := Run(run).Deciding()[0]; f.Outcome != tt.want || (tt.want == Inconclusive) != (f.Reason == CPUContention) {
+		if f := Run(run).Deciding()[0]; f.Outcome != tt.want || (tt.want == Inconclusive) != f.LimitedByCPUs() {
 			t.Errorf("%s: %v (%s), want %v", tt.name, f.Outcome, f.Reason, tt.want)
 		}
 		run.Thresholds[0].Level = profiles.LevelWarn
-		want := map[Outcome]Outcome{Passed: Passed, Inconclusive: Contended, Failed: Warned}[tt.want]
+		want := map[Outcome]Outcome{Passed: Passed, Inconclusive: Undecided, Failed: Warned}[tt.want]
 		if got := Run(run).Deciding()[0].Outcome; got != want {
 			t.Errorf("%s, at level warn: %v, want %v", tt.name, got, want)
 		}

@@ -41,7 +41,7 @@ const (
 const (
 	Backlog               Metric = "backlog"
 	Election              Metric = "election"
-	Restart               Metric = "restart"
+	StreamUtilization     Metric = "stream_utilization"
 	DemandDeviceIOPS      Metric = "demand_device_iops"
 	DemandProcessIOPS     Metric = "demand_process_iops"
 	DemandWriteThroughput Metric = "demand_write_throughput"
@@ -152,7 +152,7 @@ const (
 	Share
 	// Derived marks a metric that no round has: evaluation computes it from the demand and the capacity.
 	Derived
-	// Elapsed marks the duration of a whole event, such as a restart. Reports show it in seconds, and any
+	// Elapsed marks the duration of a whole event, such as a start-up. Reports show it in seconds, and any
 	// other time in milliseconds.
 	Elapsed
 )
@@ -187,6 +187,8 @@ var definitions = []Definition{
 
 	{Backlog, "workload backlog, sustained", Seconds, 0,
 		"age of the oldest message or get that is not done, at its lowest in the last quarter of the round"},
+	{StreamUtilization, "stream busy with fsyncs", Ratio, 0,
+		"share of the time in which the busiest stream stores or removes messages that need one fsync after another"},
 	{IOPSShare, "share of IOPS", Ratio, Share | Derived, "the workload's write and read IOPS over write_iops"},
 	{ThroughputShare, "share of throughput", Ratio, Share | Derived,
 		"the workload's writes over write_throughput, plus its sequential reads over read_throughput"},
@@ -200,10 +202,8 @@ var definitions = []Definition{
 	{PublishRate, "max publish rate", PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
 	{Election, "election under load", Seconds, Histogram | Batch | Elapsed,
 		"per Raft group, from the start of the storm until its term and vote are durable"},
-	{Restart, "failover restart under load", Seconds, Histogram | Elapsed,
-		"opening the streams, consumers and Raft groups with a cold page cache, without the duplicate window"},
 	{Startup, "start-up after a clean stop", Seconds, Elapsed,
-		"the same with full streams and no load: also reading their keys and their duplicate window"},
+		"opening full streams, their consumers and Raft groups with a cold page cache, and reading the duplicate window"},
 	{CrashRecovery, "start-up after a crash", Seconds, Elapsed,
 		"also reading every block; needs the size of the store"},
 	{WarmupWait, "max wait during warm-up", Seconds, Derived | Elapsed,

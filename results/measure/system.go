@@ -126,6 +126,12 @@ func (c SystemStats) CPULost() float64 {
 	return min(1, lost)
 }
 
+// CPULimited reports whether a CPU quota or CPU contention may have limited a rate in the round.
+func (c SystemStats) CPULimited() bool {
+	throttled := c.CPU != nil && c.CPU.Throttled >= CPUContentionLow
+	return throttled || c.CPULost() >= CPUContentionHigh
+}
+
 // Resource is something of the machine that limits how much of a workload can run on it.
 type Resource string
 

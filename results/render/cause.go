@@ -30,7 +30,7 @@ var fixes = map[cause.Name]string{
 		"or the IOPS limit of the pod, virtual machine or storage class",
 	cause.Blocked: "find what blocks writes while the device is idle: " +
 		"a snapshot or backup that freezes the file system, or a virus scanner",
-	cause.CPU:        "rerun on an idle machine, or with a higher CPU limit",
+	cause.CPU:        "rerun on an idle machine, or with more CPUs",
 	cause.Memory:     "rerun on a machine with free memory, or with a higher memory limit",
 	cause.FileSystem: "put the store directory on a block device with an in-kernel file system, such as ext4 or XFS",
 	cause.ThinPool: "check the pool's data and metadata usage with lvs, and extend it or run fstrim; " +
@@ -68,7 +68,7 @@ func (d *description) describeCause(run *results.Run) {
 		}
 		d.evidence = append(d.evidence, d.volumeEvidence(run.Volume)...)
 		stalled, aboveDevice := d.Incident != nil || d.Stalls != nil, c.Name == cause.Throttle || c.Name == cause.Blocked
-		if d.fix == "" || stalled && aboveDevice {
+		if d.fix == "" || stalled && aboveDevice || c.Name == cause.CPU {
 			d.fix = cmp.Or(d.specificFix(run), fixes[c.Name])
 		}
 	}
@@ -110,11 +110,15 @@ func (d description) specificFix(run *results.Run) string {
 	switch name := d.Cause.Name; {
 	case name == cause.CPU:
 		return quotaFix(run, d.Readings)
-	case name != cause.Device && name != cause.FileSystem, !d.AboutCapacity():
+	case name != cause.Device && name != cause.FileSystem:
+		return ""
+	case d.Metric() == measure.WriteFullStateSync:
+		return "use a volume with more throughput, or spread the messages over more streams"
+	case !d.AboutCapacity() && (d.Metric() != measure.BlockWrite || w.WaitsForFsync()):
 		return ""
 	case d.fsyncBound(run) && w.Server.FsyncPerMessage && w.Replicated():
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
-	case d.fsyncBound(run):
+	case d.fsyncBound(run), d.Metric() == measure.StreamUtilization:
 		return fsyncFix
 	case d.Threshold.BaseUnit() == measure.BytesPerSecond, d.Metric() == measure.ThroughputShare,
 		d.Metric() == measure.TotalThroughputShare:
@@ -220,7 +224,7 @@ func cpuEvidence(s *cause.Stats) (all []string) {
 		{s.Lost, measure.CPUContentionLow, "tasks waited for a CPU %.0f%% of the time"},
 		{s.Quota, measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time"},
 		{s.Steal, measure.CPUContentionLow, "CPU steal time was %.0f%%"},
-		{s.CPUBusy, cause.CPUSaturated, "the CPUs were %.0f%% busy"},
+		{s.CPUBusy, cause.CPUBusy, "the CPUs were %.0f%% busy"},
 	} {
 		if share.value >= share.from {
 			all = append(all, fmt.Sprintf(share.format, 100*share.value))

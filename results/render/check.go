@@ -57,8 +57,9 @@ func (r Check) Write(w io.Writer, format string, o Options) error {
 func (r Check) page(figures *chartSet) page.Page {
 	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
 	p.Lines.Add(statusLabel(r.Verdict.Status), r.describeVerdict()+" "+r.thresholdCounts())
+	p.Lines.Add("Expect", r.describePromise())
 	p.Lines.Add("Headroom", describeHeadroom(r.Verdict.Headroom))
-	p.Lines.Add("Inconclusive", r.describeContention())
+	p.Lines.Add("Undecided", r.describeUndecided())
 	p.Lines = slices.Concat(p.Lines, r.explain().lines(), r.header())
 
 	latency, servers, thresholds := r.latencyPart(), r.serversPart(), r.thresholdsPart()
@@ -90,11 +91,13 @@ var symbols = map[string]string{
 	"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "-",
 }
 
-// rows returns the deciding finding of each row of the tables. Thresholds of skipped steps have no row.
-func (r Check) rows() []evaluate.Finding {
-	return slices.DeleteFunc(r.Verdict.Deciding(), func(f evaluate.Finding) bool {
-		return f.Outcome == evaluate.Skipped
-	})
+// rows returns the deciding finding of each row of the tables. Thresholds of steps that did not run have no row.
+func (r Check) rows() []evaluate.Finding { return slices.DeleteFunc(r.Verdict.Deciding(), r.leftOut) }
+
+// leftOut reports whether the step of a threshold was skipped, by the user or because the run had already failed.
+func (r Check) leftOut(f evaluate.Finding) bool {
+	afterFailure := r.Run.StoppedEarly && r.Verdict.Status == results.Fail
+	return f.Outcome == evaluate.Skipped || f.Outcome == evaluate.NotMeasured && afterFailure
 }
 
 // operation is a row of the latency table.
@@ -133,7 +136,7 @@ func (r Check) operations() (all []operation) {
 // operationTitle names an operation with its stream group. A star marks one that ran under the workload.
 func (r Check) operationTitle(m measure.Metric, subject string) string {
 	switch step := r.Run.StepOf(m); {
-	case step.Measures(measure.Backlog), step.Measures(measure.Restart):
+	case step.Measures(measure.Backlog), step.Measures(measure.WriteFullStateSync):
 		return withDetail(m.Title(), subject) + "*"
 	case m == measure.LastChecksum:
 		subject = "encrypted"
@@ -170,8 +173,12 @@ func (r Check) latencyPart() page.Part {
 		p.Rows, p.RowStatus = append(p.Rows, append(row, threshold)), append(p.RowStatus, status)
 	}
 	var footnotes []string
-	if step := r.Run.StepOf(measure.Backlog); step.Name != "" && !step.Skipped {
-		footnotes = append(footnotes, "* Under the workload.")
+	if step := r.Run.StepOf(measure.Backlog); len(r.Run.Rounds.OfStep(step.Name)) > 0 {
+		load := "the workload"
+		if step.Fraction > 0 && step.Fraction < 1 {
+			load = fmt.Sprintf("%.2g%% of the workload", 100*step.Fraction)
+		}
+		footnotes = append(footnotes, "* Under "+load+".")
 	}
 	if step := r.Run.StepOf(measure.PublishAck); step.Load != nil && len(r.Run.Rounds.OfStep(step.Name)) > 0 {
 		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
@@ -269,6 +276,8 @@ func (r Check) basis(f evaluate.Finding) string {
 	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
 	case f.Metric() == measure.ThroughputShare && r.Run.Workload.HasRandomReads():
 		return "no random reads"
+	case r.Run.StepOf(f.Metric()).Fraction > 0:
+		return "reduced load"
 	case s.Seconds == 0:
 		return ""
 	case s.CPUBound():
@@ -280,6 +289,7 @@ func (r Check) basis(f evaluate.Finding) string {
 // volumeRates returns the capacity that was measured, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read".
 func (r Check) volumeRates() string {
 	var rates []string
+	var quota string
 	for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
 		c := evaluate.CapacityOf(&r.Run.Recording, m)
 		text := formatValue(c.Value, m.Unit())
@@ -297,8 +307,11 @@ func (r Check) volumeRates() string {
 			text = "at least " + text
 		}
 		rates = append(rates, text)
+		if c.AtLeast && r.Run.Host.UsableCPUs() < float64(r.Run.Host.CPUs) {
+			quota = fmt.Sprintf("under a quota of %.3g CPUs", r.Run.Host.UsableCPUs())
+		}
 	}
-	return strings.Join(rates, ", ")
+	return withDetail(strings.Join(rates, ", "), quota)
 }
 
 // detailParts returns the reasons for each problem, all thresholds, and the measurements that the tables

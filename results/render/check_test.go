@@ -24,7 +24,10 @@ func checkSummary(t *testing.T, r Check) {
 		starts = []string{"Cluster ", ". publish ack ", ". delivery ", "LEADER ", "Not tested: failover"}
 	}
 	if len(r.Run.Workload.Streams) > 0 {
-		starts = append(starts, "Workload ", "LATENCY ")
+		starts = append(starts, "Workload ")
+	}
+	if len(r.Run.Rounds) > 0 {
+		starts = append(starts, "LATENCY ")
 	}
 	for _, f := range r.rows() {
 		title := withDetail(thresholdTitle(f), r.basis(f))
@@ -108,7 +111,7 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 			if r.Run.Cluster != nil && slices.Contains(serverMetrics, m) {
 				names += "|. " + regexp.QuoteMeta(subject)
 			}
-			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \(\w+-bound\))?  +`+result).FindAllString(text, -1)); n != 1 {
+			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \((\w+-bound|reduced load)\))?  +`+result).FindAllString(text, -1)); n != 1 {
 				t.Errorf("%d rows have %s, want 1:\n%s", n, withDetail(string(m), subject), text)
 			}
 		}

@@ -146,7 +146,7 @@ func (d description) oneLine() string {
 var outcomeLabels = []string{"failed", "warned", "inconclusive", "passed", "not measured", "skipped"}
 
 func outcomeLabel(o evaluate.Outcome) string {
-	if o == evaluate.Undecided || o == evaluate.Contended {
+	if o == evaluate.Undecided {
 		o = evaluate.Inconclusive
 	}
 	return strings.ReplaceAll(string(o), "-", " ")
@@ -263,6 +263,14 @@ func describeStalls(readings measure.Readings) []string {
 	return []string{fmt.Sprintf("stalled %.0f%% of the time: %s", 100*share, strings.Join(longest, ", "))}
 }
 
+// reducedLoadReasons has the text of each reason of evaluate.RuleFullLoad.
+var reducedLoadReasons = map[evaluate.Reason]string{
+	evaluate.FsyncsQueue:     "messages wait for fsyncs, which queue under the whole load",
+	evaluate.SemaphoreQueues: "the whole load may queue for the small I/O semaphore",
+	evaluate.NoSpareCapacity: "the volume was not shown to have spare capacity for the whole load",
+	evaluate.LatencyMayGrow:  "the latency would miss a threshold if it grew with the load",
+}
+
 // describeRule describes the rules about the run that have no method of their own.
 func (d *description) describeRule(run *results.Run) {
 	const durableFix = "use ext4 or XFS with default mount options on a persistent block device"
@@ -286,12 +294,12 @@ func (d *description) describeRule(run *results.Run) {
 		}
 		reason = fmt.Sprintf("%s is available, and the workload needs %s", measure.Size(*d.Value).Human(), need)
 		d.impact = "JetStream rejects messages at max_file_store, which is 75% of the free space by default"
-	case evaluate.RuleFullRate:
-		limit := run.StepOf(measure.Backlog).LimitedBy
-		d.title, d.fix = withDetail("No stream ran at its full rate", d.Subject), limitFixes[limit]
-		reason = fmt.Sprintf("one stream ran at %.2g%% of its rate, limited by %s, and its messages wait for fsync",
-			100**d.Value, limitNames[limit])
-		d.impact = "the stream may not keep up, because it makes one fsync at a time"
+	case evaluate.RuleFullLoad:
+		limit := evaluate.MostReducedStep(run).LimitedBy
+		d.title = fmt.Sprintf("Only %.2g%% of the workload ran, limited by %s", 100**d.Value, limitNames[limit])
+		reason = reducedLoadReasons[d.Reason]
+		d.impact = "the volume may not keep up with the whole workload"
+		d.fix = limitFixes[limit]
 	case evaluate.RuleBaseline:
 		d.title, d.impact = "The comparison with the baseline is inconclusive", "the "+target(run)+" may have regressed"
 		if d.Outcome == evaluate.Failed {

@@ -367,7 +367,7 @@ func malformedRun(t testing.TB) *results.Run {
 		runtest.Values("un\x1bknown", 3, 1200, 2), runtest.Values(measure.StateSize, 1e300, 1e-300, 0))...)
 	warnUnless(t, run, "dir_sync.rate > 1/s", "No impact.")
 	warnUnless(t, run, "state_size < 1KiB", "No impact.")
-	failUnless(t, run, "restart.p99.9 < 1s", "No impact.")
+	failUnless(t, run, "vote_write.p99.9 < 1s", "No impact.")
 	return run
 }
 

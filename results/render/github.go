@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"storebench/results"
+	"storebench/results/evaluate"
 )
 
 // annotation is a GitHub Actions workflow command. GitHub shows only ten per level and step, so the
@@ -43,12 +44,16 @@ func (r Check) writeAnnotations(w io.Writer, o Options) error {
 	subject, status := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path), r.Verdict.Status
 	title := "storebench " + statusLabel(status)
 	var annotations []annotation
-	for _, f := range r.Verdict.Problems() {
+	for _, f := range slices.DeleteFunc(r.Verdict.Problems(), r.leftOut) {
 		d, level := describe(r.Run, f), ghError
 		if f.Outcome.Status() == results.Warn && !o.WarningsFail {
 			level = ghWarning
 		}
-		annotations = append(annotations, annotation{level, title, subject + ": " + d.title + ": " + d.oneLine()})
+		message := subject + ": " + d.title + ": " + d.oneLine()
+		if f.Outcome == evaluate.Undecided {
+			message += " (undecided)"
+		}
+		annotations = append(annotations, annotation{level, title, message})
 	}
 	if len(annotations) == 0 || status == results.Incomplete {
 		level := ghNotice

@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"storebench/internal/page"
@@ -14,22 +13,33 @@ import (
 // resourceNames maps each resource to its display name.
 var resourceNames = map[measure.Metric]string{
 	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.PublishRate: "synced publish rate",
-	measure.BlockWrite: "block write latency", measure.Election: "election time", measure.Restart: "restart time",
+	measure.BlockWrite: "block write latency", measure.Election: "election time",
+	measure.StreamUtilization: "serial fsyncs", measure.WriteFullStateSync: "WriteFullState during sync",
 	measure.Startup: "start-up time", measure.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
 	measure.TotalThroughputShare: "throughput with random reads", measure.WarmupWait: "warm-up wait",
 }
 
-// describeHeadroom returns a text such as "3× headroom: restart time is 1.67 s, and warnings start at 5 s".
+// describeHeadroom returns a text such as "3× headroom (an estimate for the volume alone): election time is …".
 func describeHeadroom(h *evaluate.Headroom) string {
 	if h == nil {
 		return ""
 	}
-	lead := withDetail(formatRatioOf(*h)+" headroom", h.Subject)
+	lead := formatRatioOf(*h) + " headroom (an estimate for the volume alone)"
+	if h.Subject != "" {
+		lead += " in " + h.Subject
+	}
 	required, measured, misses := formatRequired(*h), formatMeasured(*h), "warnings"
 	if h.Limit == h.Ratio {
 		misses = "failures"
 	}
 	switch {
+	case h.Saturation && h.Measured >= 1:
+		return lead + ": the workload already uses all of the volume's IOPS, so more load makes fsyncs queue"
+	case h.Saturation:
+		return fmt.Sprintf("%s: the workload uses %s of the volume's IOPS, and fsyncs queue from %s", lead, measured, required)
+	case h.Resource == measure.StreamUtilization:
+		return fmt.Sprintf("%s: a stream is busy with fsyncs %s of the time, and %s start at %s",
+			lead, measured, misses, required)
 	case h.Resource == measure.TotalThroughputShare:
 		return fmt.Sprintf("%s: at that size and with the same memory, the workload uses %s of the throughput, and %s start",
 			lead, required, misses)
@@ -125,20 +135,7 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
 	p.Rest = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, " +
-		"and at the limit it fails. Both are extrapolated from its measurements."
-	listed := func(m measure.Metric) bool {
-		return slices.ContainsFunc(v.Resources, func(h evaluate.Headroom) bool { return h.Resource == m })
-	}
-
-	var omitted []string
-	for _, f := range v.Findings {
-		isTime := f.Metric().Unit() == measure.Seconds && f.ID() != "block_write.max" // which is never listed
-		if !listed(f.Metric()) && isTime && f.Value != nil {
-			omitted = append(omitted, resourceNames[f.Metric()])
-		}
-	}
-	if omitted = unique(omitted); len(omitted) > 0 {
-		p.Rest += " Left out due to CPU contention: " + strings.Join(omitted, ", ") + "."
-	}
+		"and at the limit it fails. Both are estimates for the volume alone: servers may run out of CPUs first. " +
+		"storebench plan runs higher loads."
 	return p
 }

@@ -17,7 +17,8 @@ import (
 )
 
 // writeJUnit writes a test suite per step and a test case per finding. A failed threshold is a
-// failure and an inconclusive one an error. A warning passes unless it also fails the exit code.
+// failure and an inconclusive one an error. Unless warnings fail the exit code, one passes if it was measured, and is
+// skipped if it is undecided.
 func (r Check) writeJUnit(w io.Writer, o Options) error {
 	run, class := r.Run, "storebench."+r.Run.Profile.Name
 	suites := junit.Testsuites{Name: "storebench " + run.Profile.Name}
@@ -87,12 +88,15 @@ func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Test
 	status := f.Outcome.Status()
 	result := &junit.Result{Message: sanitize(d.oneLine()), Type: status.String(), Data: sanitize(details)}
 	switch {
-	case f.Outcome == evaluate.Skipped:
+	case r.leftOut(f):
 		c.Skipped = &junit.Result{Message: "step skipped"}
 	case f.Outcome == evaluate.Failed, f.Outcome == evaluate.Warned && o.WarningsFail:
 		c.Failure = result
 	case status == results.Inconclusive, status == results.Warn && o.WarningsFail:
 		c.Error = result
+	case f.Outcome == evaluate.Undecided:
+		result.Message = "undecided: " + result.Message
+		c.Skipped = result
 	case status == results.Warn:
 		c.SystemOut = &junit.Output{Data: "WARN " + result.Data}
 	}

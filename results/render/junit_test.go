@@ -48,14 +48,14 @@ func TestJUnitCounts(t *testing.T) {
 		}
 		verdict, want := evaluate.Run(run), map[results.Status]int{}
 		for _, f := range verdict.Findings {
-			if f.Outcome != evaluate.Skipped {
+			if f.Outcome != evaluate.Skipped && f.Outcome != evaluate.Undecided {
 				want[f.Outcome.Status()]++
 			}
 		}
 		if len(verdict.Findings) == 0 || verdict.Status == results.Incomplete {
 			want[results.Inconclusive] = 1
 		}
-		if diff := cmp.Diff(want, cases); diff != "" || skipped != len(verdict.With(evaluate.Skipped)) {
+		if diff := cmp.Diff(want, cases); diff != "" || skipped != len(verdict.With(evaluate.Skipped, evaluate.Undecided)) {
 			t.Errorf("%s: %d skipped, cases (-want +got):\n%s", fixture.name, skipped, diff)
 		}
 	}

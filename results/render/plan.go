@@ -160,11 +160,11 @@ func (r Plan) purchase() string {
 		return "a larger I/O semaphore (max_concurrent_io)"
 	case m == measure.TotalThroughputShare:
 		return memoryOrThroughput
-	case startup.Seconds > 0, m == measure.WarmupWait, m == measure.ThroughputShare:
+	case startup.Seconds > 0, m == measure.WarmupWait, m == measure.WriteFullStateSync, m == measure.ThroughputShare:
 		return "a volume with more throughput"
 	case m == measure.IOPSShare:
 		return "a volume with more IOPS"
-	case m == measure.Election, m == measure.Restart:
+	case m == measure.Election:
 		return "a volume with more IOPS or lower latency"
 	case w.WaitsForFsync() || w.SerialFsyncs() > 0:
 		return "a volume with lower fsync latency"
@@ -195,7 +195,7 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 // problemsPart lists every threshold and rule that the workload did not pass.
 func (r Plan) problemsPart(atWorkload string) page.Part {
 	p := page.Part{Title: "Warnings and failures" + atWorkload}
-	for _, f := range firstOfEach(append(r.Verdict.Problems(), r.Verdict.With(evaluate.Contended)...), statisticOf) {
+	for _, f := range firstOfEach(r.Verdict.Problems(), statisticOf) {
 		label := outcomeLabel(f.Outcome)
 		if f.Reason == evaluate.CPUContention {
 			label += " due to CPU contention"
@@ -206,12 +206,12 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 }
 
 // trialColumns are the headers of trialCells.
-var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "#restart", "not passed"}
+var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "not passed"}
 
 // trialColumnOf has the headers that differ from the name of their metric.
 var trialColumnOf = map[measure.Metric]string{
 	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.BlockWrite: "write",
-	measure.TotalThroughputShare: "throughput",
+	measure.TotalThroughputShare: "throughput", measure.StreamUtilization: "serial fsyncs",
 }
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
@@ -224,7 +224,7 @@ func trialCells(t capacity.Trial) []string {
 	for _, share := range []*float64{shareOf(t, measure.IOPSShare), throughput} {
 		cells = append(cells, formatOptional(share, measure.Ratio))
 	}
-	for _, m := range []measure.Metric{measure.BlockWrite, measure.Election, measure.Restart} {
+	for _, m := range []measure.Metric{measure.BlockWrite, measure.Election} {
 		switch p := t.Run.Rounds.Readings(m).Percentiles(); {
 		case p.Max == nil:
 			cells = append(cells, missing)
@@ -311,7 +311,7 @@ func scarcestShare(trials []capacity.Trial) measure.Metric {
 // chartPart plots the latency and the share that came closest to their thresholds against the load.
 func (r Plan) chartPart(figures *chartSet) page.Part {
 	c := r.Capacity
-	latency := scarcest(c.Trials, measure.BlockWrite, measure.Election, measure.Restart)
+	latency := scarcest(c.Trials, measure.BlockWrite, measure.Election)
 	if len(c.Trials) < 2 || latency == nil || latency.BaseUnit() != measure.Seconds {
 		return page.Part{}
 	}

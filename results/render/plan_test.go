@@ -82,5 +82,5 @@ func TestPlanListsEveryWarning(t *testing.T) {
 
 func TestCheckShowsHeadroom(t *testing.T) {
 	checkContains(t, output(t, NewCheck(&planRun(t).Check), "text"),
-		"1.13× headroom: the workload uses 88.6% of the volume's IOPS", "443 IOPS,", "delivers 500 IOPS")
+		"1.13× headroom (an estimate for the volume alone): the workload uses 88.6%", "443 IOPS,", "delivers 500 IOPS")
 }

@@ -76,7 +76,7 @@ func (r Requirements) Write(w io.Writer, format string, o Options) error {
 // purposeNames are the names of the purposes in the tables.
 var purposeNames = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad: "steady load", capacity.ForPublishRate: "publish rate", capacity.ForElection: "elections",
-	capacity.ForRestart: "restart", capacity.ForFsync: "one fsync", capacity.ForThroughput: "throughput",
+	capacity.ForFsync: "one fsync", capacity.ForThroughput: "throughput",
 	capacity.ForStartup: "start-up", capacity.ForCrashRecovery: "crash recovery",
 	capacity.ForBlockLoad: "cold block reads", capacity.ForStore: "store", capacity.ForReservation: "max_bytes",
 	capacity.ForRandomReads: "random reads", capacity.ForWarmup: "warm-up",

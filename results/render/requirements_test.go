@@ -22,8 +22,8 @@ func TestRequirementsReport(t *testing.T) {
 	for _, format := range []string{"text", "markdown", "html"} {
 		checkContains(t, write(format), "136 GiB", "fsync latency of at most", "after a crash", "MiB/s", "instance type")
 	}
-	checkContains(t, write("markdown"), "MB/s, restart", "hard disk: 12 ms")
-	if text := write("text"); strings.Contains(text, "MB/s, restart") || strings.Contains(text, "hard disk") {
+	checkContains(t, write("markdown"), "MB/s, crash recovery", "hard disk: 12 ms")
+	if text := write("text"); strings.Contains(text, "MB/s, crash recovery") || strings.Contains(text, "hard disk") {
 		t.Errorf("the text has rows that decide nothing:\n%s", text)
 	}
 	checkWidth(t, write("text"))

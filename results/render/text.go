@@ -73,13 +73,24 @@ func (r Check) verdictLines(paint painter) []string {
 		return lines
 	}
 	headroom := withPeriod(describeHeadroom(r.Verdict.Headroom))
-	for _, sentence := range []string{headroom, r.thresholdCounts(), r.describeContention()} {
+	sentences := []string{
+		labeled("Expect ", r.describePromise()), headroom, r.thresholdCounts(), labeled("Undecided: ", r.describeUndecided()),
+	}
+	for _, sentence := range sentences {
 		lines = append(lines, wrap(strings.Repeat(" ", len(word)+2), sentence)...)
 	}
 	for _, line := range r.explain().lines() {
 		lines = append(lines, wrap(fmt.Sprintf("%-8s", line.Name), line.Value)...)
 	}
 	return lines
+}
+
+// labeled returns text after a label, or "" if text is empty.
+func labeled(label, text string) string {
+	if text == "" {
+		return ""
+	}
+	return label + text
 }
 
 // tableLines aligns a table whose rows begin with a status symbol. The first column takes the width that

@@ -36,6 +36,8 @@ func (r Check) describeVerdict() string {
 		return "A server uses more memory than the threshold allows."
 	case onlyFailure(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
 		return "This " + subject + " is slower than in the baseline."
+	case onlyFailure(func(f evaluate.Finding) bool { return f.Threshold != nil && f.Threshold.Custom }):
+		return fmt.Sprintf("This %s missed your threshold %s.", subject, v.Problems()[0].Threshold)
 	case v.Status == results.Fail:
 		return "This " + subject + " cannot sustain the workload."
 	case v.Status == results.Inconclusive && v.Durability.Risk() > 0:
@@ -43,15 +45,83 @@ func (r Check) describeVerdict() string {
 	case v.Status == results.Inconclusive:
 		return "This run does not show whether the " + subject + " sustains the workload."
 	case slices.ContainsFunc(v.Findings, evaluate.Finding.AboutDurability):
-		return "This volume is fast enough, but may not be safe for JetStream."
+		return "This volume fails no threshold, but may not be safe for JetStream."
 	case !r.ranWorkload():
 		return "This volume fails no threshold of the profile, which does not run the workload."
 	case v.Status == results.Warn:
-		return "This " + subject + " can sustain the workload, with warnings."
+		return r.describeWarning()
 	case r.Run.Cluster == nil && profiles.Screening(r.Run.Profile.Duration):
 		return "This volume can sustain the workload. (Screening test only.)"
 	}
 	return "This " + subject + " can sustain the workload."
+}
+
+// describeWarning returns the headline of a WARN, which says what clients would notice.
+func (r Check) describeWarning() string {
+	subject := "This " + target(r.Run)
+	var pauses, slowOperations, coldStarts, custom []evaluate.Finding
+	for _, f := range r.Verdict.With(evaluate.Warned) {
+		switch {
+		case f.AboutColdStart():
+			coldStarts = append(coldStarts, f)
+		case f.Threshold != nil && f.Threshold.Custom:
+			custom = append(custom, f)
+		case f.Threshold == nil, f.AboutCapacity(), r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != measure.Election:
+			pauses = append(pauses, f)
+		default:
+			slowOperations = append(slowOperations, f)
+		}
+	}
+	switch {
+	case slices.ContainsFunc(pauses, func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleSlowdown }):
+		return subject + " slowed down during the run: expect the lower speed, and perhaps pauses of seconds."
+	case pauses != nil:
+		return subject + " has little margin for the workload: expect pauses of seconds."
+	case slowOperations != nil && r.Run.Workload.Replicated():
+		return subject + " keeps up with the workload, but expect slow failovers and restarts."
+	case slowOperations != nil:
+		return subject + " keeps up with the workload, but expect slow restarts."
+	case coldStarts != nil:
+		return subject + " keeps up with the workload, but " + describeColdStart(coldStarts[0]) + "."
+	case custom != nil:
+		return fmt.Sprintf("%s missed your threshold %s.", subject, custom[0].Threshold)
+	}
+	return subject + " keeps up with the workload, but this run could not rule out a warning."
+}
+
+// describeColdStart returns how long clients would wait, for a finding that is about a cold start.
+func describeColdStart(f evaluate.Finding) string {
+	wait := formatObserved(f)
+	switch f.Metric() {
+	case measure.WarmupWait:
+		return "after a reboot, gets and puts wait up to " + wait
+	case measure.CrashRecovery:
+		return "after a crash, a server is unavailable for up to " + wait
+	}
+	return "a restarted server is unavailable for " + wait
+}
+
+// describePromise returns what the verdict claims about real servers, to follow "Expect". It returns "" unless the
+// workload and its failover ran on a safe volume, with exit code 0.
+func (r Check) describePromise() string {
+	ranLoad := r.Run.StepOf(measure.Backlog).Name != "" && r.Run.StepOf(measure.WriteFullStateSync).Name != ""
+	unsafe := slices.ContainsFunc(r.Verdict.Findings, evaluate.Finding.AboutDurability)
+	if r.Verdict.Status > results.Warn || !ranLoad || unsafe {
+		return ""
+	}
+	promise := results.PassPromise
+	if r.Verdict.Status == results.Warn {
+		promise = results.WarnPromise
+	}
+	text := fmt.Sprintf("no lost publishes, and acks within %g s", promise.Ack.Seconds())
+	if r.Run.Workload.Replicated() {
+		text = fmt.Sprintf("no lost publishes or leaders, acks within %g s, and failovers within %g s (streams) and %g s (consumers)",
+			promise.Ack.Seconds(), promise.StreamFailover.Seconds(), promise.ConsumerFailover.Seconds())
+	}
+	if slices.ContainsFunc(r.Run.Thresholds, func(t profiles.Threshold) bool { return t.Custom }) {
+		text += ", unless your thresholds are looser than the built-in ones"
+	}
+	return text + "."
 }
 
 // onlyLatencies reports whether the run lacks a verdict for no other reason than its operating system.
@@ -64,19 +134,18 @@ func (r Check) ranWorkload() bool {
 	return r.Run.StepOf(measure.Backlog).Name != "" || r.Run.StepOf(measure.PublishAck).Name != ""
 }
 
-// describeContention lists the warning thresholds that are inconclusive only because of CPU contention.
-func (r Check) describeContention() string {
+// describeUndecided lists the thresholds that were neither passed nor missed, unless the run failed anyway.
+func (r Check) describeUndecided() string {
+	if r.Verdict.Status == results.Fail {
+		return ""
+	}
 	var ids []string
-	for _, f := range r.rows() {
-		if f.Outcome == evaluate.Contended {
+	for _, f := range r.Verdict.With(evaluate.Inconclusive, evaluate.Undecided) {
+		if f.Threshold != nil {
 			ids = append(ids, withDetail(f.ID(), f.Subject))
 		}
 	}
-	// A failed run stops early, which is the likelier reason for an undecided threshold.
-	if len(ids) == 0 || r.Verdict.Status == results.Fail {
-		return ""
-	}
-	return fmt.Sprintf("Inconclusive due to CPU contention: %s.", strings.Join(unique(ids), ", "))
+	return withPeriod(strings.Join(unique(ids), ", "))
 }
 
 // thresholdCounts counts the rows of a report by outcome, and gives the duration of the run.

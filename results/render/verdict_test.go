@@ -3,12 +3,14 @@ package render
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // TestDescribeVerdictFail checks that the volume is not blamed if only server memory fails.
@@ -82,4 +84,47 @@ func TestSecondCauseHasItsOwnFix(t *testing.T) {
 	why := NewCheck(run).explain()
 	checkContains(t, why.Fix, "Use a volume with")
 	checkContains(t, why.Also, "Separate fix for start-up after a clean stop", "failureThreshold")
+}
+
+// The headline and the promise say what to expect, and claim no more than was measured.
+func TestHeadlineAndPromise(t *testing.T) {
+	const pass, warn = "acks within 2 s, and failovers within 15 s", "acks within 5 s, and failovers within 30 s"
+	for _, tt := range []struct {
+		threshold         string
+		level             profiles.Level
+		custom            bool
+		headline, promise string
+	}{
+		{"fsync.max < 1h", profiles.LevelFail, false, "can sustain", pass},
+		{"fsync.max < 1h", profiles.LevelFail, true, "can sustain", "unless your thresholds"},
+		{"block_write.max < 1us", profiles.LevelWarn, false, "expect pauses of seconds", warn},
+		{"fsync.p50 < 1us", profiles.LevelWarn, false, "expect slow failovers", warn},
+		{"startup < 1us", profiles.LevelWarn, false, "a restarted server is unavailable for 0.", warn},
+		{"fsync.p99.99 < 1s", profiles.LevelWarn, false, "could not rule out", warn},
+		{"fsync.p50 < 1us", profiles.LevelFail, true, "missed your threshold fsync.p50 < 1", ""},
+		{"fsync.p50 < 1us", profiles.LevelFail, false, "cannot sustain", ""},
+	} {
+		run := runtest.Read(t, "../testdata/corpus/healthy.json.zst")
+		threshold := runtest.Threshold(t, tt.threshold, tt.level)
+		threshold.Custom = tt.custom
+		run.Thresholds = append(run.Thresholds, threshold)
+		r := NewCheck(run)
+		checkContains(t, r.describeVerdict(), tt.headline)
+		if got := r.describePromise(); !strings.Contains(got, tt.promise) || (got == "") != (tt.promise == "") {
+			t.Errorf("%s: promise %q, want %q", tt.threshold, got, tt.promise)
+		}
+	}
+}
+
+func TestUndecidedIsNeverShownAsPassed(t *testing.T) {
+	round := runtest.Latencies(runtest.Ops(1000, 11*time.Millisecond))
+	round.System.CPU = &measure.CPU{Steal: 0.5}
+	run := runtest.New(t, []measure.Round{round}, "fsync.p50 < 1s")
+	warnUnless(t, run, "fsync.p99 < 10ms", "")
+	for format, want := range map[string]string{
+		"text": "? fsync", "brief": "Undecided: fsync.p99", "markdown": "? fsync", "html": "? fsync",
+		"summary": `"undecided"`, "junit": `<skipped message="undecided`, "github": "(undecided)",
+	} {
+		checkContains(t, output(t, NewCheck(run), format), want)
+	}
 }

@@ -193,7 +193,7 @@ thresholds:
 // workloadRuns cover the workload and server flags.
 func workloadRuns(t *testing.T) []flagRun {
 	const write, ack = measure.BlockWrite, measure.PublishAck
-	replay := lenientProfile(t, "1m", "workload, failover, startup", write, measure.Election, measure.Restart,
+	replay := lenientProfile(t, "1m", "workload, failover, startup", write, measure.Startup,
 		measure.CrashRecovery)
 	cluster := lenientProfile(t, "12s", "workload, cluster", write, ack, measure.PublishRate)
 	alone := lenientProfile(t, "3s", "workload", write)
@@ -213,11 +213,11 @@ func workloadRuns(t *testing.T) []flagRun {
 		{"--rate=100", write, func(r checkResult) bool { return near(r.sampleRate(write), 100) }},
 		{"--get-rate=50", write, func(r checkResult) bool { return near(r.sampleRate(measure.Get), 50) }},
 		{"--size=8KiB", write, func(r checkResult) bool { return r.group().Size == 8<<10 }},
-		{"--streams=3", measure.Restart, func(r checkResult) bool { return r.group().Count == 3 }},
-		{"--consumers=6", measure.Restart, func(r checkResult) bool { return r.group().ConsumerCount() == 6 }},
+		{"--streams=3", measure.Startup, func(r checkResult) bool { return r.group().Count == 3 }},
+		{"--consumers=6", measure.Startup, func(r checkResult) bool { return r.group().ConsumerCount() == 6 }},
 		{"--fanout=2", write, func(r checkResult) bool { return r.group().Consumers[0].Fanout == 2 }},
-		{"--replicas=1", measure.Election, func(r checkResult) bool {
-			return r.group().Replicas == 1 && r.samples(measure.Election) == int64(r.Workload.RaftGroups())
+		{"--replicas=1", measure.Startup, func(r checkResult) bool {
+			return r.group().Replicas == 1 && r.samples(measure.Election) == 0 && r.samples(measure.WriteFullStateSync) == 1
 		}},
 		{"--stored=20MB", measure.CrashRecovery, func(r checkResult) bool {
 			return r.Workload.Stored() == 20e6 && r.value(measure.FullScan) > 0
@@ -227,7 +227,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			return r.group().Consumers[0].Config.AckPolicy == workload.AckAll
 		}},
 		{"--compression=s2", write, func(r checkResult) bool { return r.group().Config.Compression == "s2" }},
-		{"--cipher=aes", measure.Restart, func(r checkResult) bool { return r.Workload.Server.Cipher == "aes" }},
+		{"--cipher=aes", measure.Startup, func(r checkResult) bool { return r.Workload.Server.Cipher == "aes" }},
 		{"--io-semaphore=16", write, func(r checkResult) bool { return r.semaphore(write) == 16 }},
 	}}, {name: "test cluster", setup: onVolume(cluster, "--rate=100", "--consumers=2"), flags: []flagCase{
 		{"--kind=kv", ack, func(r checkResult) bool { return r.clusterGroup().Config.Kind() == workload.KindKV }},

@@ -92,7 +92,7 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 	clitest.RequireEmpty(t, dir)
 
 	fill(abandonScratch(t, dir))
-	runCheck(t, dir, "--profile", short).requireCompleted()
+	runCheck(t, dir, "--profile", short, "--fail-fast=false").requireCompleted()
 	clitest.RequireEmpty(t, dir)
 
 	fill(dir)

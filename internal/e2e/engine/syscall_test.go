@@ -69,14 +69,14 @@ func TestElectionStormSyscalls(t *testing.T) {
 	const groups, writes = 50, 2
 	profile := writeProfile(t, "steps: [failover], duration: 4s", withRaftGroups(groups))
 	lines := trace(t, "openat,rename,renameat,renameat2,fsync", "check", clitest.NewVolume(t), "--profile", profile)
-	storms := countMatches(lines, `openat\(.*/storm/S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
+	storms := countMatches(lines, `openat\(.*round-\d+/S-R3F-00000/tav\.idx", .*O_CREAT`) // created once per storm
 	if storms == 0 {
 		t.Fatal("no storm ran")
 	}
 	for what, pattern := range map[string]string{
-		"O_SYNC temporary files": `openat\(.*/storm/S-R3F-\d+/tav\.idx\.tmp", .*O_SYNC`,
-		"renames":                `rename.*/storm/S-R3F-\d+/tav\.idx\.tmp", .*/S-R3F-\d+/tav\.idx"`,
-		"directory fsyncs":       `fsync\(\d+<.*/storm/S-R3F-\d+>`,
+		"O_SYNC temporary files": `openat\(.*round-\d+/S-R3F-\d+/tav\.idx\.tmp", .*O_SYNC`,
+		"renames":                `rename.*round-\d+/S-R3F-\d+/tav\.idx\.tmp", .*/S-R3F-\d+/tav\.idx"`,
+		"directory fsyncs":       `fsync\(\d+<.*round-\d+/S-R3F-\d+>`,
 	} {
 		if got, want := countMatches(lines, pattern), storms*groups*writes; got != want {
 			t.Errorf("%d %s in %d storms, want %d", got, what, storms, want)

@@ -193,7 +193,7 @@ func TestFullStateWaitsForSync(t *testing.T) {
 	}
 }
 
-// A restart and a recovery after a kill read from the device, not the page cache.
+// A recovery after a kill reads from the device, not the page cache.
 func TestRecoveryIsCold(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t, "bandwidth 20MB/s")
@@ -202,9 +202,6 @@ func TestRecoveryIsCold(t *testing.T) {
 		g := &w.Streams[0]
 		g.Count, g.Stored, g.Consumers[0].Count = 2, 6e6, 2
 		w.Server.Cipher, g.Config.Compression = cipher, compression
-		p := &probes.Failover{Replay: probes.Replay{Workload: w}}
-		measured := run(t, p, newEnv(t, volume.Path(), time.Millisecond))
-		requireColdCache(t, metric(t, measured, measure.Restart))
 		crash := metric(t, run(t, &probes.Startup{Workload: w}, newEnv(t, volume.Path(), 0)), measure.CrashRecovery)
 		if requireColdCache(t, crash); *crash.Value < 0.25 {
 			t.Errorf("6 MB were recovered in %.3f s from a volume of 20 MB/s", *crash.Value)

@@ -19,24 +19,24 @@ func MinimumFootprint(steps []Step) probes.Footprint {
 	return footprint(rolePrimary, newSteps(fitted))
 }
 
-// footprint returns the space that steps need on a target with the given role. Each round removes its
-// files. Those of an aborted round stay on the volume until the next one of the same kind.
-func footprint(role role, steps []*step) (need probes.Footprint) {
-	largest := map[string]probes.Footprint{}
+// footprint returns the space that steps need on a target with the given role. That is the most of any step, because
+// each round removes its files, and first those of any aborted round. Only the canary runs alongside.
+func footprint(role role, steps []*step) probes.Footprint {
+	var largest, alongside probes.Footprint
 	for _, s := range steps {
-		kind, info := s.kind(), s.Probe.Info()
+		info := s.Probe.Info()
 		f := info.Footprint
 		if role == roleMemory {
 			peer := info.PeerFootprint
-			kind, f = "", probes.Footprint{Bytes: peerServers * peer.Bytes, Files: peerServers * peer.Files}
+			f = probes.Footprint{Bytes: peerServers * peer.Bytes, Files: peerServers * peer.Files}
 		}
-		other := largest[kind]
-		largest[kind] = probes.Footprint{Bytes: max(other.Bytes, f.Bytes), Files: max(other.Files, f.Files)}
+		if s.isCanary() {
+			alongside = f
+		} else {
+			largest = probes.Footprint{Bytes: max(largest.Bytes, f.Bytes), Files: max(largest.Files, f.Files)}
+		}
 	}
-	for _, f := range largest {
-		need = need.Plus(f)
-	}
-	return need
+	return largest.Plus(alongside)
 }
 
 // setNeeds computes the space that the steps need on each target.
@@ -48,8 +48,9 @@ func (r *session) setNeeds() {
 
 // Limits returns what the machine and the volume of a recording have for one round.
 func Limits(rec *results.Recording, reserve Reserve) probes.Limits {
+	const margin = 1 << 20 // for the canary and the scratch directory
 	limits := probes.Limits{
-		Volume: rec.Volume.AvailableBytes - reserve.On(rec.Volume), Thin: rec.Volume.ThinPool != nil,
+		Volume: rec.Volume.AvailableBytes - reserve.On(rec.Volume) - margin, Thin: rec.Volume.ThinPool != nil,
 		Memory: roundMemory(usableMemory(rec.Host)), CPUs: rec.Host.UsableCPUs(),
 	}
 	if c := rec.TestCluster; c != nil && c.Peers != nil && c.Peers.InMemory() {
@@ -69,6 +70,10 @@ func (r *session) fitSteps(limits probes.Limits) {
 		s.Step = fitted
 		if caveat != "" {
 			r.note("%s: %s", s.Name, caveat)
+		}
+		if info := fitted.Probe.Info(); r.Soak && info.Fraction > 0 {
+			r.warn("only a part of the workload fits this machine (limit: %s), so this soak test may end INCONCLUSIVE",
+				info.LimitedBy)
 		}
 	}
 	r.setNeeds()

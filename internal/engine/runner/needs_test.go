@@ -11,10 +11,7 @@ import (
 	"storebench/results/system"
 )
 
-// otherProbe is a second kind of probe.
-type otherProbe struct{ fakeProbe }
-
-// Steps of one kind reuse their space. The memory directory holds one cluster at a time.
+// Steps reuse each other's space, apart from the canary. The memory directory holds one cluster at a time.
 func TestFootprint(t *testing.T) {
 	const mib = 1 << 20
 	fake := func(bytes, files int64) fakeProbe {
@@ -22,10 +19,10 @@ func TestFootprint(t *testing.T) {
 		return fakeProbe{info: probes.Info{Footprint: f, PeerFootprint: f}}
 	}
 	steps := newSteps([]Step{
-		{Probe: new(fake(mib, 30))}, {Probe: new(fake(2*mib, 10))}, {Probe: &otherProbe{fake(4*mib, 5)}},
+		{Probe: new(fake(mib, 30))}, {Probe: new(fake(2*mib, 10))}, {Probe: new(fake(4*mib, 5))}, {Probe: &probes.Canary{}},
 	})
 	for role, want := range map[role]probes.Footprint{
-		rolePrimary: {Bytes: 6 * mib, Files: 35},
+		rolePrimary: new(probes.Canary).Info().Footprint.Plus(probes.Footprint{Bytes: 4 * mib, Files: 30}),
 		roleMemory:  {Bytes: 2 * 4 * mib, Files: 2 * 30},
 	} {
 		if got := footprint(role, steps); got != want {
@@ -82,10 +79,10 @@ func TestLimits(t *testing.T) {
 	for fileSystem, inMemory := range map[string]int{"tmpfs": peerServers, "ext4": 0} {
 		got := Limits(&results.Recording{
 			Host:        results.Host{CPUs: 8, Limits: &system.Limits{CPUs: 1.5}},
-			Volume:      system.Volume{SizeBytes: 1000, AvailableBytes: 600, ThinPool: &system.ThinPoolInfo{}},
+			Volume:      system.Volume{SizeBytes: 1000 << 20, AvailableBytes: 600 << 20, ThinPool: &system.ThinPoolInfo{}},
 			TestCluster: &results.TestCluster{Peers: &system.Volume{FileSystem: fileSystem, AvailableBytes: 221}},
 		}, Reserve{Fraction: 0.1})
-		want := probes.Limits{Volume: 500, Memory: got.Memory, CPUs: 1.5, ServersInMemory: inMemory, Thin: true}
+		want := probes.Limits{Volume: 499 << 20, Memory: got.Memory, CPUs: 1.5, ServersInMemory: inMemory, Thin: true}
 		if inMemory > 0 {
 			want.PeerSpace = 100
 		}
@@ -95,12 +92,12 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// A step grows only into space that no other step needs.
+// A step grows into half of the spare space.
 func TestGrowSteps(t *testing.T) {
 	const mib = 1 << 20
 	throughput := Step{Name: "throughput", Probe: &probes.Throughput{}, Shrink: true}
 	for spare, want := range map[int64]int64{-64 * mib: 0, 0: 0, 200 * mib: 100 * mib, 1 << 40: 480 * mib} {
-		r := newTestSession(Runner{}, "/disk", throughput, catchupStep(false))
+		r := newTestSession(Runner{}, "/disk", throughput)
 		before := r.fileSystemFootprint(r.primary()).Bytes
 		r.fitSteps(probes.Limits{Volume: before + spare})
 		if got := r.fileSystemFootprint(r.primary()).Bytes - before; got != want {

@@ -76,9 +76,8 @@ func (r *session) runWorker(ctx context.Context, s *step) error {
 	if hang == nil && err != nil {
 		hang = testWrite(ctx, r.primary())
 	}
-	delete(r.abortedDirs, s.kind())
 	if err != nil {
-		r.abortedDirs[s.kind()] = in.Name
+		r.abortedDirs = append(r.abortedDirs, in.Name)
 	}
 	return cmp.Or(hang, err)
 }
@@ -139,7 +138,7 @@ const soakSlices = 36000
 // roundInput returns the worker's input for the current round of s.
 func (r *session) roundInput(s *step) roundInput {
 	in := roundInput{
-		Scratch: r.primary().scratch, Name: fmt.Sprintf("round-%d", r.rounds+1), AbortedDir: r.abortedDirs[s.kind()],
+		Scratch: r.primary().scratch, Name: fmt.Sprintf("round-%d", r.rounds+1), AbortedDirs: r.abortedDirs,
 		Probe: portable{s.Probe}, Duration: s.Duration, Warmup: s.Warmup, Canary: r.canary() != nil,
 		Device: r.result.Volume.Device.Name, Servers: r.primary().Servers, Cluster: r.clusterInput(s),
 	}

@@ -52,9 +52,12 @@ type Runner struct {
 	// Soak repeats the rounds until the time limit, and continues after a slow period: a storm on a
 	// volume without burst credit leaves thousands of writes in flight.
 	Soak bool
-	// Failed, if set, is called before each round with the recording so far. Once it returns true, each step
-	// that has had no round gets a short one, so that a second fault can show, and the run ends.
-	Failed func(*results.Recording) bool
+	// Failed, if set, is called before each round with the recording so far. Once it reports a certain failure, the run
+	// ends. Until then it may name a step that seems to fail, whose remaining rounds then come first.
+	Failed func(*results.Recording) (certain bool, suspect string)
+	// Undecided, if set, is called after the planned rounds. Each step that it names gets another round, until it names
+	// none or time runs out.
+	Undecided func(*results.Recording) (steps []string)
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
 
@@ -112,15 +115,15 @@ type session struct {
 	halted  error     // why no more rounds may start
 	// memoryEstimate is that of the steps before they were fitted.
 	memoryEstimate memoryEstimate
-	// abortedDirs has, by kind of probe, the directory of the last round if that was aborted.
-	abortedDirs map[string]string
+	// abortedDirs are the directories of the rounds that did not end normally. Each later round removes what is left.
+	abortedDirs []string
 }
 
 // newSession returns a session whose time limit starts now.
 func newSession(config Runner, steps []Step) *session {
 	now := time.Now()
 	r := &session{
-		Runner: config, steps: newSteps(steps), deadline: now.Add(config.TimeLimit), abortedDirs: map[string]string{},
+		Runner: config, steps: newSteps(steps), deadline: now.Add(config.TimeLimit),
 		targets: []*target{{role: rolePrimary, dir: config.Dir}},
 		result: &results.Recording{
 			ID: volume.NewRunID("", now), Started: now.UTC(),
@@ -218,7 +221,7 @@ func (r *session) timeLeft(p Progress) time.Duration {
 	}
 	var left time.Duration
 	for _, s := range r.steps {
-		rounds := s.Rounds - s.done
+		rounds := max(0, s.Rounds-s.done)
 		if s.Name == p.Step && p.Round > 0 && !p.Done {
 			rounds++
 		}

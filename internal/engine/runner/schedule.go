@@ -10,12 +10,6 @@ import (
 	"storebench/results/measure"
 )
 
-// Once a failure is certain, a round takes at most briefRound, of which at most briefWarmup is warm-up.
-const (
-	briefRound  = 5 * time.Second
-	briefWarmup = time.Second
-)
-
 // schedule runs the rounds in sets. A set is one pass over the steps, in which each has at most one round.
 // That spreads a step's rounds over the run, and each set is shuffled, so that neither a slow period nor
 // the preceding step biases a result. The first set keeps the given order, in which storms come last: on
@@ -34,9 +28,11 @@ func (r *session) schedule(ctx context.Context) {
 			if due := s.done*sets < s.Rounds*set; !due || s.stopped || r.halted != nil {
 				continue
 			}
-			if r.Failed != nil && r.Failed(r.recording()) {
-				r.runUnmeasuredBriefly(ctx)
+			if r.confirmFailure(ctx) {
 				return
+			}
+			if s.done >= s.Rounds && !r.Soak { // a suspected failure has used its rounds
+				continue
 			}
 			if r.round(ctx, s) && r.Soak {
 				ran = true
@@ -45,20 +41,36 @@ func (r *session) schedule(ctx context.Context) {
 		}
 		rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
+	r.repeatUndecided(ctx)
 }
 
-// runUnmeasuredBriefly gives each step that has had no round a short one. It leaves out cluster steps,
-// whose setup is long on a slow volume.
-func (r *session) runUnmeasuredBriefly(ctx context.Context) {
-	for _, s := range r.steps {
-		if s.done > 0 || s.Rounds == 0 || s.runsCluster() {
-			continue
+// confirmFailure reports whether a failure is certain. It first runs the planned rounds that settle a suspected one.
+func (r *session) confirmFailure(ctx context.Context) bool {
+	if r.Failed == nil {
+		return false
+	}
+	for {
+		certain, suspect := r.Failed(r.recording())
+		if certain {
+			return true
 		}
-		if s.Warmup+s.Duration > briefRound {
-			s.Warmup = min(s.Warmup, briefWarmup)
-			s.Duration = min(s.Duration, briefRound-s.Warmup)
+		i := slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == suspect && s.done < s.Rounds })
+		if i < 0 || !r.round(ctx, r.steps[i]) {
+			return false
 		}
-		r.round(ctx, s)
+	}
+}
+
+// repeatUndecided gives further rounds to the steps that Runner.Undecided names.
+func (r *session) repeatUndecided(ctx context.Context) {
+	for ran := r.Undecided != nil; ran; {
+		ran = false
+		names := r.Undecided(r.recording())
+		for _, s := range r.steps {
+			if s.Rounds > 0 && slices.Contains(names, s.Name) && r.round(ctx, s) {
+				ran = true
+			}
+		}
 	}
 }
 

@@ -96,45 +96,46 @@ func TestTimeLimit(t *testing.T) {
 	}
 }
 
+// No round starts once a failure is certain.
 func TestFailFast(t *testing.T) {
-	for _, test := range []struct {
-		name         string
-		certainAfter int // rounds
-		rounds       int
-		long         time.Duration // duration and warm-up of the long step
-	}{
-		{"before the first round", 0, 3, briefRound},
-		{"after the first round", 1, 3, briefRound},
-		{"after the long round", 2, 3, 44 * time.Second},
-		{"in the second set", 4, 4, 44 * time.Second},
-		{"after the last round", 7, 7, 44 * time.Second},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			done := 0
-			failed := func(*results.Recording) bool { return done >= test.certainAfter }
-			config := Runner{TimeLimit: time.Hour, Failed: failed}
-			r, rounds := simulate(t, config, scheduleSteps(), func(*step) error { done++; return nil })
-			if len(rounds) != test.rounds || !slices.Equal(rounds[:3], []string{"first", "long", "last"}) {
-				t.Errorf("rounds %q, want %d, and one of each step", rounds, test.rounds)
-			}
-			if long := r.steps[2]; long.Warmup+long.Duration != test.long {
-				t.Errorf("the long step took %v, want %v", long.Warmup+long.Duration, test.long)
-			}
-			if len(r.result.Incidents) > 0 {
-				t.Errorf("incidents %+v", r.result.Incidents)
-			}
+	for certainAfter := range 8 {
+		done := 0
+		failed := func(*results.Recording) (bool, string) { return done >= certainAfter, "" }
+		r, rounds := simulate(t, Runner{TimeLimit: time.Hour, Failed: failed}, scheduleSteps(), func(*step) error {
+			done++
+			return nil
 		})
+		if len(rounds) != certainAfter || len(r.result.Incidents) > 0 {
+			t.Errorf("rounds %q and incidents %+v, want %d rounds", rounds, r.result.Incidents, certainAfter)
+		}
 	}
 }
 
-// No cluster is started once a failure is certain.
-func TestFailFastSkipsCluster(t *testing.T) {
-	steps := scheduleSteps()
-	steps[2].Probe = clusterStep("", smallPeer).Probe
-	failed := func(*results.Recording) bool { return true }
-	_, rounds := simulate(t, Runner{TimeLimit: time.Hour, Failed: failed}, steps, nil)
-	if !slices.Equal(rounds, []string{"first", "last"}) {
-		t.Errorf("rounds %q, want one of each step without a cluster", rounds)
+// A suspected failure is settled before a long step starts, and with no more than the planned rounds.
+func TestSuspectedFailureComesFirst(t *testing.T) {
+	failed := func(*results.Recording) (bool, string) { return false, "first" }
+	_, rounds := simulate(t, Runner{TimeLimit: time.Hour, Failed: failed}, scheduleSteps(), nil)
+	if want := []string{"first", "first", "first", "long", "last", "last", "last"}; !slices.Equal(rounds, want) {
+		t.Errorf("rounds %q, want %q", rounds, want)
+	}
+}
+
+func TestUndecidedStepIsRepeated(t *testing.T) {
+	planned, _ := PlannedTime(scheduleSteps())
+	twoMore := planned + 2*scheduleSteps()[1].roundTime()
+	for limit, want := range map[time.Duration]int{time.Hour: 8, twoMore: 5} {
+		calls := 0
+		undecided := func(*results.Recording) []string {
+			calls++
+			if calls > 5 {
+				return nil
+			}
+			return []string{"first", "canary"}
+		}
+		r, rounds := simulate(t, Runner{TimeLimit: limit, Undecided: undecided}, scheduleSteps(), nil)
+		if count(rounds, "first") != want || len(rounds) != want+4 || len(r.result.Incidents) > 0 {
+			t.Errorf("within %v: rounds %q and incidents %+v, want %d of the first step", limit, rounds, r.result.Incidents, want)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"fmt"
 	"reflect"
 	"time"
 
@@ -78,13 +77,15 @@ func newSteps(steps []Step) (all []*step) {
 
 func (s *step) runsCluster() bool { return s.Probe.Info().RunsCluster() }
 
-// kind identifies the type of the step's probe. The steps of one kind reuse each other's space.
-func (s *step) kind() string { return fmt.Sprintf("%T", s.Probe) }
+func (s *step) isCanary() bool {
+	_, is := s.Probe.(*probes.Canary)
+	return is
+}
 
 // canary returns the step that runs alongside the rounds of all others, or nil.
 func (r *session) canary() *step {
 	for _, s := range r.steps {
-		if _, isCanary := s.Probe.(*probes.Canary); isCanary {
+		if s.isCanary() {
 			return s
 		}
 	}

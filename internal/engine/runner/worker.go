@@ -22,17 +22,17 @@ import (
 
 // roundInput tells a worker which probe to run, where, and for how long.
 type roundInput struct {
-	Scratch    volume.DirRef // on the primary target
-	Name       string        // of the round's directory in each scratch directory
-	AbortedDir string        // directory of an aborted round, to remove first
-	Probe      portable
-	Duration   time.Duration
-	Warmup     time.Duration
-	MinSlice   time.Duration // downsample to slices of this length; 0 keeps all
-	Device     string
-	Servers    measure.VolumeServers // of the volume
-	Cluster    *clusterInput         // nil for a step without a cluster
-	Canary     bool                  // run the canary alongside the probe
+	Scratch     volume.DirRef // on the primary target
+	Name        string        // of the round's directory in each scratch directory
+	AbortedDirs []string      // directories of aborted rounds, to remove first
+	Probe       portable
+	Duration    time.Duration
+	Warmup      time.Duration
+	MinSlice    time.Duration // downsample to slices of this length; 0 keeps all
+	Device      string
+	Servers     measure.VolumeServers // of the volume
+	Cluster     *clusterInput         // nil for a step without a cluster
+	Canary      bool                  // run the canary alongside the probe
 }
 
 // portable is a probe that can be sent to another process. JSON alone would lose its type.
@@ -90,8 +90,8 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 		return errors.Join(err, canary.Stop(false))
 	}
 	env.Probe, env.Canary = probe.Info(), canary
-	if in.AbortedDir != "" {
-		if err := dirs.removeRound(in.AbortedDir); err != nil {
+	for _, name := range in.AbortedDirs {
+		if err := dirs.removeRound(name); err != nil {
 			return err
 		}
 	}

@@ -56,7 +56,7 @@ Result: 450 ms, measured for 1 s
 Reason: above the threshold
 Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms
 Impact: Acks are slow.
-Fix: use a volume with lower fsync latency (more provisioned IOPS, or a local SSD), or put fewer streams and consumers on it
+Fix: use a volume with more IOPS or throughput, or lower the message rate
 ]]></system-out>
 		</testcase>
 		<testcase name="block write, p99 (sessions) (warn level)" classname="storebench.small.workload" time="1.000"></testcase>

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="storebench small" tests="5" errors="2">
+<testsuites name="storebench small" tests="5" errors="2" skipped="1">
 	<testsuite name="overall" tests="1" failures="0" errors="1" id="0" package="storebench" time="0.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
@@ -35,11 +35,11 @@ Result: 5.00 s, measured for 3 s
 Reason: above the threshold in 3 of 3 rounds; stalled 91% of the time: 0.9 s at 12:00:08.0 UTC, 0.9 s at 12:00:04.0 UTC, 0.9 s at 12:00:00.0 UTC; the cause may be CPU contention on the host, not the volume
 Cause: CPU contention: tasks waited for a CPU 40% of the time; CPU steal time was 40%; the CPUs were 99% busy
 Impact: An election that takes over 4 s times out and restarts.
-Fix: rerun on an idle machine, or with a higher CPU limit
+Fix: rerun on an idle machine, or with more CPUs
 ]]></error>
 		</testcase>
 	</testsuite>
-	<testsuite name="fsync" tests="3" failures="0" errors="0" id="2" package="storebench" time="0.100" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync" tests="3" failures="0" errors="0" id="2" package="storebench" skipped="1" time="0.100" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -52,14 +52,14 @@ Fix: rerun on an idle machine, or with a higher CPU limit
 		<testcase name="fsync, max" classname="storebench.small.fsync" time="0.100"></testcase>
 		<testcase name="fsync, rate" classname="storebench.small.fsync" time="0.100"></testcase>
 		<testcase name="fsync, p99 (warn level)" classname="storebench.small.fsync" time="0.100">
-			<system-out><![CDATA[WARN fsync, p99
+			<skipped message="undecided: observed 0.73 ms, threshold &lt; 10 ms" type="warn"><![CDATA[fsync, p99
 Threshold: fsync.p99 < 10ms
 Result: 0.73 ms, measured for 0.1 s
 Reason: not enough data: p99 needs 100 samples, got 60
 Impact: Every vote and snapshot waits for slow fsyncs.
 Fix: use a longer --duration
 Basis: A rule of thumb for any Raft log.
-]]></system-out>
+]]></skipped>
 		</testcase>
 	</testsuite>
 </testsuites>

@@ -67,9 +67,9 @@ Fix: look for other load on the machine and the volume (top, iostat -x); if ther
 			<property name="nats-server" value="2.15.2"></property>
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
-		<testcase name="failover restart under load, p99.9" classname="storebench.small.overall" time="0.000">
-			<error message="no data: no round measured this metric, threshold &lt; 1 s" type="inconclusive"><![CDATA[failover restart under load, p99.9
-Threshold: restart.p99.9 < 1s
+		<testcase name="vote write, p99.9" classname="storebench.small.overall" time="0.000">
+			<error message="no data: no round measured this metric, threshold &lt; 1000 ms" type="inconclusive"><![CDATA[vote write, p99.9
+Threshold: vote_write.p99.9 < 1s
 Reason: no data: no round measured this metric
 Impact: No impact.
 Fix: see why its step did not finish, with --verbose

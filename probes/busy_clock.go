@@ -1,0 +1,54 @@
+package probes
+
+import (
+	"sync"
+	"time"
+)
+
+// busyClock measures the time in which at least one operation is in progress, like the utilization of iostat. It is
+// safe for concurrent use. A nil clock measures nothing, so that only operations with an fsync pay for its lock.
+type busyClock struct {
+	mu     sync.Mutex
+	active int
+	since  time.Time // when active last rose from 0
+	total  time.Duration
+}
+
+// begin starts an operation.
+func (c *busyClock) begin() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.active == 0 {
+		c.since = time.Now()
+	}
+	c.active++
+}
+
+// end ends an operation.
+func (c *busyClock) end() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.active--
+	if c.active == 0 {
+		c.total += time.Since(c.since)
+	}
+}
+
+// elapsed returns the busy time so far, including that of unfinished operations.
+func (c *busyClock) elapsed() time.Duration {
+	if c == nil {
+		return 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.active > 0 {
+		return c.total + time.Since(c.since)
+	}
+	return c.total
+}

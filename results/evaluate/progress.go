@@ -1,0 +1,75 @@
+package evaluate
+
+// This file evaluates a run in progress, to tell which rounds are still worth running.
+
+import (
+	"slices"
+
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// CertainFailure reports whether a run in progress has a failure that its remaining rounds cannot reverse. If it has
+// only one that they may reverse, suspect is the step that decides it.
+func CertainFailure(run *results.Run) (certain bool, suspect string) {
+	for _, f := range Run(run).With(Failed) {
+		if irreversible(run, f) {
+			return true, ""
+		}
+		if suspect == "" {
+			suspect = run.StepOf(f.Metric()).Name
+		}
+	}
+	return false, suspect
+}
+
+// irreversible reports whether a failure would stand after the remaining rounds.
+func irreversible(run *results.Run, f Finding) bool {
+	switch {
+	case f.Rule == RuleSlowdown:
+		return false
+	case f.Threshold == nil, worstRoundDecides(f.Threshold):
+		return true
+	}
+	step := run.StepOf(f.Metric())
+	finished := step.Rounds > 0 && roundsMeasured(run, step) >= step.Rounds
+	aborted := slices.ContainsFunc(run.Incidents, func(in results.Incident) bool {
+		return in.Kind == results.Aborted && in.Step == step.Name
+	})
+	return finished || aborted
+}
+
+// maxSamplingSeconds is the longest that a step measures in order to collect the samples for a percentile.
+const maxSamplingSeconds = 150
+
+// UndecidedSteps returns the names of the steps with a threshold that another round may decide. A run that cannot
+// exit 0 anyway needs none.
+func UndecidedSteps(run *results.Run) (names []string) {
+	v := Run(run)
+	if v.Status == results.Fail {
+		return nil
+	}
+	for _, f := range v.With(Inconclusive, Undecided) {
+		step := run.StepOf(f.Metric())
+		repeat := f.Threshold != nil && worthRepeating(run, step, f)
+		if !repeat && f.Outcome == Inconclusive {
+			return nil
+		}
+		if repeat && !slices.Contains(names, step.Name) {
+			names = append(names, step.Name)
+		}
+	}
+	return names
+}
+
+// worthRepeating reports whether another round of its step may decide a threshold.
+func worthRepeating(run *results.Run, step results.Step, f Finding) bool {
+	rounds := roundsMeasured(run, step)
+	if f.Reason == TooFewSamples {
+		needed := float64(measure.MinSamples(f.Threshold.Stat.Quantile))
+		collected := float64(f.Readings.Merged().Count())
+		return float64(rounds)*step.Seconds*needed <= maxSamplingSeconds*collected
+	}
+	// CPU contention may pass, so the short steps get up to twice their rounds. More samples cannot lower a maximum.
+	return f.LimitedByCPUs() && !step.UnderLoad() && !worstRoundDecides(f.Threshold) && rounds < 2*step.Rounds
+}

@@ -1,0 +1,59 @@
+package evaluate_test
+
+import (
+	"testing"
+	"time"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+)
+
+// Each run had a quarter of a workload that needs 440 IOPS.
+func TestReducedLoad(t *testing.T) {
+	smallSemaphore := func(w *workload.Workload) { w.Server.Semaphore = 16 }
+	for _, tt := range []struct {
+		name     string
+		change   func(*workload.Workload)
+		iops     float64
+		maxWrite time.Duration
+		want     results.Status
+		reason   evaluate.Reason
+	}{
+		{"spare capacity", unchanged, 3000, 200 * time.Millisecond, results.Pass, ""},
+		{"a latency that may grow", unchanged, 3000, 300 * time.Millisecond, results.Inconclusive, evaluate.LatencyMayGrow},
+		{"near the limit", unchanged, 400, time.Millisecond, results.Inconclusive, evaluate.NoSpareCapacity},
+		{"unknown capacity", unchanged, 0, time.Millisecond, results.Inconclusive, evaluate.NoSpareCapacity},
+		{"beyond the limit", unchanged, 200, time.Millisecond, results.Fail, ""},
+		{"sync always", synced, 3000, time.Millisecond, results.Inconclusive, evaluate.FsyncsQueue},
+		{"small semaphore", smallSemaphore, 3000, time.Millisecond, results.Inconclusive, evaluate.SemaphoreQueues},
+	} {
+		run := capacityRun(t, tt.change, tt.iops, 125e6, 0)
+		run.Steps[0].Fraction, run.Steps[0].LimitedBy = 0.25, measure.ResourceSpace
+		run.Steps[0].Metrics = append(run.Steps[0].Metrics, measure.BlockWrite)
+		run.Rounds[0].Add(measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.maxWrite))))
+		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.max < 1s", profiles.LevelWarn))
+		v := evaluate.Run(run)
+		if v.Status != tt.want || v.Status != results.Pass && v.Problems()[0].Reason != tt.reason {
+			t.Errorf("%s: %v with %+v, want %v because of %q", tt.name, v.Status, v.Problems(), tt.want, tt.reason)
+		}
+	}
+}
+
+// Under a quarter of its load, an election has most of the IOPS that the whole load would take.
+func TestElectionUnderReducedLoad(t *testing.T) {
+	for iops, want := range map[float64]results.Status{3000: results.Pass, 480: results.Inconclusive} {
+		run := capacityRun(t, unchanged, iops, 500e6, 0)
+		step := runtest.AddStep(run, "failover", runtest.LatenciesOf(measure.Election, runtest.Ops(1, time.Second)))
+		step.Metrics = append(step.Metrics, measure.WriteFullStateSync)
+		step.Fraction = 0.25
+		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "election.max < 2s", profiles.LevelWarn))
+		v := evaluate.Run(run)
+		if v.Status != want || v.Status == results.Pass && v.Headroom.Ratio > 1.8 {
+			t.Errorf("%g IOPS: %v with the headroom %+v, want %v", iops, v.Status, v.Headroom, want)
+		}
+	}
+}
