@@ -34,7 +34,7 @@ jobs:
           - experiment: stacks
             packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs
             flags: --save output
-          - { experiment: cells, packages: fuse3 xfsprogs btrfs-progs, flags: --save output }
+          - { experiment: cells, packages: fio fuse3 xfsprogs btrfs-progs, flags: --save output }
           - { experiment: startup, packages: fuse3 }
           - { experiment: demand, packages: fuse3 strace }
           - { experiment: random-reads, packages: fuse3, flags: --save output }

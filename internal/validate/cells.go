@@ -3,17 +3,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"math"
-	"math/rand/v2"
+	"io/fs"
 	"os"
-	"slices"
+	"path/filepath"
 	"strings"
+	"time"
 
-	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
-	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -21,163 +24,184 @@ import (
 
 // cell is a volume and a workload, on which the verdict of check is compared with a real cluster.
 type cell struct {
-	name     string
-	volume   volumeSpec
-	workload string // in YAML
+	volume volumeSpec
+	shape  shape
+	// inPhase is that of clusterLoad.
+	inPhase bool
+	// duration is that of the real load before the kill; 0 is loadTime.
+	duration time.Duration
 }
 
-// newCell returns a cell that is named for its volume and a description of its load.
-func newCell(fs string, shortQueue bool, faults []string, load, workload string) cell {
-	volume := strings.Join(append([]string{fs}, faults...), ", ")
-	if shortQueue {
-		volume += ", short queue"
-	}
-	spec := volumeSpec{fs: fs, shortQueue: shortQueue, faults: faults, size: 4 << 30}
-	return cell{volume + ": " + load, spec, workload}
+// shape is a workload of one stream group. Its zero values are limits retention, R3, no encryption and default sync.
+type shape struct {
+	kind                      string // see workload.KindStream
+	streams, consumers, keys  int
+	rate                      int // msg/s
+	size                      measure.Size
+	r1, encrypted, syncAlways bool
 }
 
-// streams returns the description and the YAML of 4 replicated streams without limits.
-func streams(rate, consumers int, size, sync string) (load, workload string) {
-	load = fmt.Sprintf("%d msg/s of %s, %d consumers", rate, size, consumers)
-	if sync == "always" {
-		load += ", sync always"
-	}
-	const format = "{server: {sync_interval: %s}, streams: [{count: 4, rate: %d, size: %s, consumers: [{count: %d}]}]}"
-	return load, fmt.Sprintf(format, sync, rate, size, consumers)
-}
-
-// The cells of each resource have loads between these multiples of the one at which check starts to fail.
-const (
-	minMultiple, maxMultiple = 0.4, 2.5
-	cellsPerResource         = 4
-	// syncedRatePerIOPS is that load with sync always, in msg/s of 4 streams with 4 consumers per IOPS of a volume
-	// with 1 ms flushes. Latency decides it rather than a share, so it was measured on real clusters.
-	syncedRatePerIOPS = 0.75
-)
-
-// drawCells returns cells that are short of throughput, IOPS and fsyncs, given the shares at which check fails. Each
-// resource has one cell in each quarter of the range of multiples, and all three file systems. The loads are light
-// enough for three servers on two CPUs, and the limit of the volume sets the multiple.
-func drawCells(seed uint64, throughputLine, iopsLine float64) (all []cell) {
-	random := rand.New(rand.NewPCG(seed, 0))
-	between := func(low, high int) int { return low + random.IntN(high-low+1) }
-	for _, resource := range []string{"throughput", "IOPS", "fsync"} {
-		variants, systems := random.Perm(cellsPerResource), random.Perm(cellsPerResource)
-		for i := range cellsPerResource {
-			multiple := minMultiple * math.Pow(maxMultiple/minMultiple, (float64(i)+random.Float64())/cellsPerResource)
-			var load, workload string
-			var faults []string
-			switch variant := variants[i]; resource {
-			case "throughput":
-				rate := between(200, 400)
-				load, workload = streams(rate, 4, "16KiB", "2m")
-				transfers := 2.0 // each message is written, and read when it is deleted
-				if variant == 0 {
-					load, transfers = load+" that lag", 3
-					workload = strings.Replace(workload, "[{count: 4}]", "[{count: 4, lag: 10m}]", 1)
-				}
-				faults = []string{fmt.Sprintf("bandwidth %.0fMB/s", transfers*float64(rate)*16.4e-3/(multiple*throughputLine))}
-			case "IOPS":
-				consumers := between(24, 48) // each writes its state 10 times per second
-				load, workload = streams(10*consumers, consumers, "1KiB", "2m")
-				switch variant {
-				case 0:
-					load, workload = load+", small streams", strings.Replace(workload, "size:", "config: {max_msgs: 1000}, size:", 1)
-				case 1:
-					load, workload = mixedLoad(consumers)
-				}
-				faults = []string{fmt.Sprintf("iops %.0f", 10*float64(consumers)/(multiple*iopsLine))}
-			default:
-				iops := 50 * between(10, 16)
-				load, workload = streams(int(multiple*syncedRatePerIOPS*float64(iops)), 4, "1KiB", "always")
-				faults = []string{fmt.Sprintf("iops %d", iops), "flush 1ms"}
-			}
-			fs := []string{"ext4", "xfs", "btrfs", "ext4"}[systems[i]]
-			c := newCell(fs, random.IntN(2) == 0, faults, load, workload)
-			c.name = fmt.Sprintf("%d: %s at %.2f×; %s", len(all)+1, resource, multiple, c.name)
-			all = append(all, c)
+func (s shape) String() string {
+	parts := []string{fmt.Sprintf("%d × %s", s.streams, cmp.Or(s.kind, workload.KindStream))}
+	add := func(applies bool, text string) {
+		if applies {
+			parts = append(parts, text)
 		}
 	}
-	return all
+	add(s.r1, "R1")
+	add(s.keys > 0, fmt.Sprintf("%d keys", s.keys))
+	add(s.consumers > 0, fmt.Sprintf("%d consumers", s.consumers))
+	add(true, fmt.Sprintf("%d msg/s of %v", s.rate, s.size))
+	add(s.encrypted, "encrypted")
+	add(s.syncAlways, "sync always")
+	return strings.Join(parts, ", ")
 }
 
-// mixedLoad returns streams, work queues and a KV bucket, with the given number of durable consumers in all.
-func mixedLoad(consumers int) (load, workload string) {
-	const format = `streams:
-    - {name: events, count: 2, rate: %d, size: 2KiB, consumers: [{count: %d}]}
-    - {name: jobs, count: 2, rate: %d, size: 512B, config: {retention: workqueue}, consumers: [{count: %d}]}
-    - {name: sessions, rate: 50, size: 256B, keys: 1000, config: {max_msgs_per_subject: 1}}`
-	workers := consumers / 3
-	load = fmt.Sprintf("%d msg/s of streams, work queues and a KV bucket, %d consumers", 10*consumers+50, consumers)
-	return load, fmt.Sprintf(format, 10*(consumers-workers), consumers-workers, 10*workers, workers)
-}
-
-// failLine returns the bound at which the default profile fails a share.
-func failLine(p *profiles.Profile, share measure.Metric) float64 {
-	fails := func(t profiles.Threshold) bool { return t.Metric == share && t.Level == profiles.LevelFail }
-	return p.Thresholds[slices.IndexFunc(p.Thresholds, fails)].Value
-}
-
-func newCellsCmd(r *runner) *cobra.Command {
-	const expected = "no PASS if the cluster fails, and no FAIL if it always sustains the load"
-	var seed uint64
-	var saveDir string
-	cmd := r.command("cells", "Compare check with real clusters on 12 random cells (root; 8 min per case)", func(context.Context) (cases []testCase, _ error) {
-		p, err := profiles.Load(profiles.Default)
-		if err != nil {
-			return nil, err
-		}
-		for _, c := range drawCells(seed, failLine(p, measure.ThroughputShare), failLine(p, measure.IOPSShare)) {
-			cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, saveDir) }})
-		}
-		return cases, nil
-	})
-	cmd.Flags().Uint64Var(&seed, "seed", 1, "draw the cells with seed `N`")
-	cmd.Flags().StringVar(&saveDir, "save", "", "save each result file in `DIR`")
-	return cmd
-}
-
-// run runs check, and then a real cluster twice, or three times if the first two disagree.
-func (c cell) run(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	run, err := r.checkWorkload(ctx, t, c.volume, c.workload)
-	if err == nil {
-		err = t.save(results.File{Check: run}, saveDir)
+// workload returns the workload of s.
+func (s shape) workload() workload.Workload {
+	g := workload.StreamGroup{Count: s.streams, Rate: float64(s.rate), Size: s.size, Keys: s.keys, Replicas: 3}
+	if s.r1 {
+		g.Replicas = 1
 	}
+	if s.consumers > 0 {
+		g.FirstConsumers().Count = s.consumers
+	}
+	switch {
+	case s.kind == workload.KindWorkQueue:
+		g.Config.Retention = workload.RetentionWorkQueue
+	case s.kind == workload.KindKV:
+		g.Config.MaxMsgsPerSubject = 1
+	case s.encrypted: // the real streams have a limit, which gives encrypted ones larger blocks
+		const storedBytes = 1 << 30
+		g.Config.MaxMsgs = storedBytes / s.streams / int(g.RecordSize())
+	}
+	w := workload.Workload{Streams: []workload.StreamGroup{g}}
+	if s.encrypted {
+		w.Server.Cipher = workload.CipherAES
+	}
+	if s.syncAlways {
+		w.Server.SyncInterval = workload.SyncAlways
+	}
+	return w
+}
+
+// yaml returns the workload of s as the indented value of a profile's key.
+func (s shape) yaml() (string, error) {
+	text, err := yaml.Marshal(s.workload())
+	return strings.ReplaceAll(string(text), "\n", "\n  "), err
+}
+
+// cellVolume returns the volume of a cell.
+func cellVolume(fs string, shortQueue bool, faults ...string) volumeSpec {
+	return volumeSpec{fs: fs, shortQueue: shortQueue, faults: faults, size: 4 << 30}
+}
+
+func (c cell) String() string {
+	parts := append([]string{c.volume.fs}, c.volume.faults...)
+	if c.volume.shortQueue {
+		parts = append(parts, "short queue")
+	}
+	if c.inPhase {
+		parts = append(parts, "writeback in phase")
+	}
+	return strings.Join(parts, ", ") + ": " + c.shape.String()
+}
+
+// cellTrial is one trial of a cell. It keeps each result in saveDir unless that is empty, and reuses those that
+// are there, so that an experiment of several hours can be resumed.
+type cellTrial struct {
+	cell
+	trial
+	runner  *runner
+	saveDir string
+}
+
+// check returns the verdict of check on the cell.
+func (c cellTrial) check(ctx context.Context) (evaluate.Verdict, error) {
+	if c.saveDir != "" {
+		file, err := readResult(c.resultPath(c.saveDir))
+		if err == nil {
+			return evaluate.Run(file.Check), nil
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			return evaluate.Verdict{}, err
+		}
+	}
+	text, err := c.shape.yaml()
 	if err != nil {
-		return observation{}, err
+		return evaluate.Verdict{}, err
 	}
-	v := evaluate.Run(run)
-	observed := describeVerdict(v.Status, v.Findings)
-	for _, f := range v.Deciding() {
-		if f.Metric().Is(measure.Share) && f.Value != nil {
-			observed += fmt.Sprintf("; %s %s", f.Metric(), measure.FormatValue(*f.Value, measure.Ratio))
-		}
+	run, err := c.runner.checkWorkload(ctx, c.trial, c.volume, text)
+	if err != nil {
+		return evaluate.Verdict{}, err
 	}
-	observed += ". Real:"
-	spec, sustained, failed := clusterSpec{workload: clusterLoad{Workload: run.Workload, steady: true}, disk: c.volume}, 0, 0
-	for max(sustained, failed) < 2 {
-		result, err := r.observeCluster(ctx, t, spec, c.volume.faults, loadTime)
-		if err != nil {
-			return observation{}, fmt.Errorf("%s %w", observed, err)
-		}
-		fmt.Fprintf(os.Stderr, "%s: %s\n", c.name, result)
-		if observed += fmt.Sprintf(" %s,", result); result.sustains() {
-			sustained++
-		} else {
-			failed++
-		}
-	}
-	return observation{strings.TrimSuffix(observed, ","), gradeOf(agrees(v.Status, sustained, failed), false)}, nil
+	return evaluate.Run(run), c.save(results.File{Check: run}, c.saveDir)
 }
 
-// agrees reports whether a verdict is right, given how often a real cluster sustained the load and how often it
-// failed. The majority decides, but a FAIL is right if the cluster failed at all.
-func agrees(status results.Status, sustained, failed int) bool {
+// observe runs the cell on a real cluster whose volumes have the given faults. label names the saved result.
+func (c cellTrial) observe(ctx context.Context, label string, faults []string) (clusterResult, error) {
+	load := clusterLoad{Workload: c.shape.workload(), steady: true, inPhase: c.inPhase}
+	spec := clusterSpec{workload: load, disk: c.volume}
+	result, err := reuse(c.saveDir, c.name+"-"+label, func() (clusterResult, error) {
+		return c.runner.observeCluster(ctx, c.trial, spec, faults, cmp.Or(c.duration, loadTime))
+	})
+	if err != nil {
+		return result, fmt.Errorf("%s: %w", label, err)
+	}
+	fmt.Fprintf(os.Stderr, "%s, %s: %s\n", c.cell, label, result)
+	return result, nil
+}
+
+// reuse returns the value that dir has under name. If it has none, reuse measures and saves it. An empty dir
+// keeps nothing.
+func reuse[T any](dir, name string, measure func() (T, error)) (value T, _ error) {
+	if dir == "" {
+		return measure()
+	}
+	path := filepath.Join(dir, name+".json")
+	data, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(data, &value)
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return value, err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return value, err
+	}
+	value, err = measure()
+	if err != nil {
+		return value, err
+	}
+	data, err = json.Marshal(value)
+	if err != nil {
+		return value, err
+	}
+	return value, os.WriteFile(path, data, 0o644)
+}
+
+// describeCheck returns a verdict with its reasons, and the values that usually decide a cell.
+func describeCheck(v evaluate.Verdict) string {
+	text := describeVerdict(v.Status, v.Findings)
+	for _, f := range v.Deciding() {
+		decides := f.Metric().Is(measure.Share) || f.Metric() == measure.BlockWrite || f.Metric() == measure.Election
+		if decides && f.Value != nil {
+			text += fmt.Sprintf("; %s %s", f.ID(), measure.FormatValue(*f.Value, f.Threshold.BaseUnit()))
+		}
+	}
+	return text
+}
+
+// gradeVerdict compares a verdict with the outcome of a real cluster. A verdict is wrong if the cluster refutes its
+// promise. One that leaves the user without an answer, or warns without need, is inexact.
+func gradeVerdict(status results.Status, real outcome) grade {
 	switch status {
 	case results.Pass:
-		return sustained > failed
+		return gradeOf(real == keptPass, false)
+	case results.Warn:
+		return gradeOf(real == keptWarn, real == keptPass)
 	case results.Fail:
-		return failed > 0
+		return gradeOf(real != keptPass, false)
 	}
-	return status == results.Warn
+	return inexact
 }

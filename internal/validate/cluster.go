@@ -84,7 +84,7 @@ func newClusterCmd(r *runner) *cobra.Command {
 	var count int
 	cmd := r.command("cluster", "Run the load that plan recommends on a real 3-node cluster (root; 7 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			const expected = "sustains the recommended load"
+			const expected = "keeps the promise of PASS at the recommended load"
 			for i, c := range drawClusterCases(seed, count) {
 				name := fmt.Sprintf("%d: %s %s", i+1, strings.Join(c.faults, ", "), c.flags())
 				cases = append(cases, testCase{name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, o) }})
@@ -140,7 +140,8 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 		if err != nil {
 			return seen, fmt.Errorf("%s %w", seen.observed, err)
 		}
-		if seen.observed += fmt.Sprintf(" Cluster: %s.", result); !result.sustains() {
+		seen.observed += fmt.Sprintf(" Cluster: %s.", result)
+		if result.outcome() != keptPass {
 			seen.grade, runs = wrong, 1+missRepeats
 		}
 	}

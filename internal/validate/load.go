@@ -18,6 +18,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/profiles/workload"
+	"storebench/results"
 	"storebench/results/measure"
 )
 
@@ -27,6 +28,8 @@ type clusterLoad struct {
 	churners int // clients that keep creating and deleting a consumer
 	// steady starts the streams full and out of phase, and keeps their old blocks cold; see prefill.
 	steady bool
+	// inPhase writes all files back at the same times, as after a load has started on all streams at once.
+	inPhase bool
 }
 
 // evenLoad returns a load of 1 KiB messages on empty, replicated streams.
@@ -66,6 +69,9 @@ func (c *cluster) createStreams(ctx context.Context) error {
 		group.Go(func() error {
 			config := s.JetStreamConfig()
 			config.Duplicates = time.Duration(s.Group.Config.DuplicateWindow)
+			if !s.Group.Replicated() { // a workload describes one server
+				config.Placement = &jetstream.Placement{Tags: []string{c.Node(0).Name}}
+			}
 			if limit := c.workload.content(s).Limit; limit > 0 && !s.Group.Small() {
 				config.MaxMsgs, config.MaxAge = limit, 0
 			}
@@ -96,11 +102,15 @@ type runningLoad struct {
 
 // loadStats counts the messages since the start of a load.
 type loadStats struct {
-	acked, failed int
-	// due are the deliveries that the acknowledged messages call for. A consumer that lags gets as many old ones.
-	due, delivered int
-	maxLatency     time.Duration // of a publish ack, from when the message was due
+	Acked, Failed int
+	// Due are the deliveries that the acknowledged messages call for. A consumer that lags gets as many old ones.
+	Due, Delivered int
+	// MaxAck is the max latency of a publish, from when it was due. MaxAckAt is that time, since the start.
+	MaxAck, MaxAckAt time.Duration
 }
+
+// timedOut reports whether a publish failed, or was acknowledged later than a client waits.
+func (s loadStats) timedOut() bool { return s.Failed > 0 || s.MaxAck >= results.WarnPromise.Ack }
 
 // startLoad creates the consumers and starts the workload, with clients on the given servers. It runs
 // until Close. ready, if not nil, is called when everything is set up, just before the first publish.
@@ -199,13 +209,15 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
+		if latency > l.stats.MaxAck {
+			l.stats.MaxAck, l.stats.MaxAckAt = latency, offset
+		}
 		if err != nil {
-			l.stats.failed++
+			l.stats.Failed++
 			return nil // a worker would stop after repeated errors
 		}
-		l.stats.acked++
-		l.stats.due += stream.CountReaders(stream.Slot(first)) * int(g.BatchSize())
-		l.stats.maxLatency = max(l.stats.maxLatency, latency)
+		l.stats.Acked++
+		l.stats.Due += stream.CountReaders(stream.Slot(first)) * int(g.BatchSize())
 		if due.After(l.lastAcked[stream.Index]) {
 			l.lastAcked[stream.Index] = due
 		}
@@ -216,7 +228,7 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 // received counts a delivery. A consumer of old messages then waits until its next one is due.
 func (l *runningLoad) received(ctx context.Context, c jsload.Consumer) {
 	l.mu.Lock()
-	l.stats.delivered++
+	l.stats.Delivered++
 	l.lastDelivered[c.Index] = time.Now()
 	l.mu.Unlock()
 	if paced := l.behind[c.Index]; paced != nil {
@@ -250,6 +262,13 @@ func (l *runningLoad) snapshot() loadStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.stats
+}
+
+// resetStats discards the statistics so far.
+func (l *runningLoad) resetStats() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stats = loadStats{}
 }
 
 // activeSince reports whether every stream has acknowledged a message sent after t, and

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"storebench/internal/sys/writeback"
 	"storebench/probes"
 	"storebench/profiles/workload"
+	"storebench/results"
 )
 
 // content returns what a stream holds before the load starts.
@@ -29,7 +31,7 @@ func (w clusterLoad) content(s *jsload.Stream) workload.SteadyState {
 	if !w.steady {
 		return workload.SteadyState{}
 	}
-	return w.SteadyState(s.GroupIndex, s.Position, max(1, blockSize/s.RecordSize()), loadTime+maxRejoin)
+	return w.SteadyState(s.GroupIndex, s.Position, max(1, blockSize/s.RecordSize()), loadTime+results.WarnPromise.ConsumerFailover)
 }
 
 // prefill publishes the content of each stream, and the history of each key of a KV bucket.
@@ -116,9 +118,20 @@ func (c *cluster) makeCold(ctx context.Context) error {
 				}
 			}
 		}
+		if !c.workload.inPhase {
+			randomizePhases(stores)
+		}
 		flushers.Go(func() error { return writeback.Run(ctx, stores) })
 	}
 	return nil
+}
+
+// randomizePhases gives the newest block of each store a random age. On a server that has run for long, the ages
+// are independent, because each starts again with a new block, a snapshot or a periodic sync.
+func randomizePhases(stores []*writeback.Store) {
+	for _, s := range stores {
+		s.DirtyBytes, s.DirtyFor = 1, rand.N(workload.WritebackAge)
+	}
 }
 
 // evictTree syncs the files under dir and evicts them from the page cache.

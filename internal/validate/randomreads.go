@@ -4,14 +4,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -86,6 +81,7 @@ const (
 // drawReadCases returns a case of each variant. Each has its load in another quarter of the range of multiples of
 // saturationRate. The stores are small enough to fill in about a minute on two CPUs.
 func drawReadCases(seed uint64) (all []readCase) {
+	const minMultiple, maxMultiple = 0.4, 2.5
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(low, high int) int { return low + random.IntN(high-low+1) }
 	for variant, quarter := range random.Perm(readVariants) {
@@ -288,28 +284,6 @@ func (r readOutcome) grade(status results.Status, warnsOfWarmup bool) grade {
 
 // loadOrMeasure returns the saved result of the real servers, or else measures and saves it. The name of a trial
 // has every parameter of its case, so a changed case is measured again.
-func (e *readExperiment) loadOrMeasure(ctx context.Context, t trial, c readCase) (result readOutcome, _ error) {
-	if e.saveDir == "" {
-		return e.measureReads(ctx, t, c)
-	}
-	path := filepath.Join(e.saveDir, t.name+".real.json")
-	data, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(data, &result)
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return result, err
-	}
-	if err := os.MkdirAll(e.saveDir, 0o755); err != nil {
-		return result, err
-	}
-	result, err = e.measureReads(ctx, t, c)
-	if err != nil {
-		return result, err
-	}
-	data, err = json.MarshalIndent(result, "", "  ")
-	if err != nil {
-		return result, err
-	}
-	return result, os.WriteFile(path, data, 0o644)
+func (e *readExperiment) loadOrMeasure(ctx context.Context, t trial, c readCase) (readOutcome, error) {
+	return reuse(e.saveDir, t.name+".real", func() (readOutcome, error) { return e.measureReads(ctx, t, c) })
 }

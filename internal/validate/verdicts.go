@@ -41,6 +41,7 @@ var (
 	qualifies  = []results.Status{results.Pass, results.Warn}
 	warnOrFail = []results.Status{results.Warn, results.Fail}
 	neverPass  = []results.Status{results.Warn, results.Inconclusive, results.Fail}
+	rejected   = []results.Status{results.Inconclusive, results.Fail}
 	neverFail  = []results.Status{results.Pass, results.Warn, results.Inconclusive}
 )
 
@@ -94,9 +95,9 @@ var verdictCases = []verdictCase{
 
 	{name: "flush 1 ms, sync always", volume: faulty("flush 1ms"), args: syncAlways, want: pass},
 	{name: "flush 15 ms", volume: faulty("flush 15ms"), args: standard, want: warn, metric: "fsync", cause: cause.Device},
-	{name: "flush 15 ms, sync always", volume: faulty("flush 15ms"), args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
-	// With 50 ms flushes, a real cluster failed over in time in one of two runs. With 100 ms, leadership mostly does not move.
-	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warnOrFail},
+	{name: "flush 15 ms, sync always", volume: faulty("flush 15ms"), args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
+	// With 50 ms flushes, a real cluster kept the promise of WARN. With 100 ms, leadership mostly does not move.
+	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), workload: manyGroups,
@@ -131,13 +132,14 @@ var verdictCases = []verdictCase{
 	{name: "30 MB/s, 750 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("750"), want: fail, metric: "throughput_share", cause: cause.Device},
 	{name: "20 MB/s, a small stream at 30,000 msg/s, quick", volume: faulty("bandwidth 20MB/s"), args: smallStream, want: qualifies},
 
-	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: warnOrFail},
+	// Even with 300 ms per read, a real cluster kept the promise of PASS. Its restart took 103 s.
+	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: pass},
 	{name: "read 100 ms, one stream, quick", volume: faulty("read 100ms"), args: oneStream, want: warn, metric: "last_checksum", cause: cause.Device},
-	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: fail, metric: "restart", cause: cause.Device},
+	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: warn, metric: "last_checksum", cause: cause.Device},
 	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
 
 	{name: "flush 1 ms, one work queue, sync always, quick", volume: faulty("flush 1ms"), args: oneQueue, want: fail, metric: "backlog", cause: cause.Device},
-	{name: "flush 2 ms, erasing deletes, quick", volume: faulty("flush 2ms", "iops 3000 per 256KiB", "bandwidth 125MiB/s"), args: erasing, want: fail, metric: "backlog", cause: cause.Device},
+	{name: "flush 2 ms, erasing deletes, quick", volume: faulty("flush 2ms", "iops 3000 per 256KiB", "bandwidth 125MiB/s"), args: erasing, want: fail, metric: "stream_utilization", cause: cause.Device},
 
 	{name: "EIO on flush", volume: faulty("error EIO on flush 40+"), args: standard, want: fail},
 	{name: "read-only after 10 s", volume: volumeSpec{fs: fuseFS, faults: []string{"readonly after 10s"}}, args: standard, want: fail},
@@ -151,11 +153,11 @@ var verdictCases = []verdictCase{
 	{name: "cache ignores flushes", volume: faulty("drop-flushes"), args: standard, want: pass},
 
 	// CPU contention must neither fail a healthy volume nor hide a slow one.
-	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: neverFail},
-	{name: "100 IOPS, 2 CPU burners, quick", volume: volumeSpec{faults: []string{"iops 100"}, burners: 2}, args: quick, want: neverPass},
+	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: qualifies},
+	{name: "100 IOPS, 2 CPU burners, quick", volume: volumeSpec{faults: []string{"iops 100"}, burners: 2}, args: quick, want: rejected},
 	{name: "healthy, quota of 0.5 CPU, sync always", volume: volumeSpec{cpuQuota: 0.5}, args: syncAlways, want: neverFail},
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
-		args: syncAlways, want: fail, metric: "fsync", cause: cause.Device},
+		args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
 	{name: "flush 300 ms, quota of 0.5 CPU, 2,000 groups", volume: volumeSpec{faults: []string{"flush 300ms"}, cpuQuota: 0.5},
 		args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "stall of 3 s every 40 s, 4 CPU burners", volume: volumeSpec{faults: []string{"stall 3s every 40s"}, delay: 30 * time.Second, burners: 4},
@@ -239,8 +241,11 @@ func (t trial) save(file results.File, dir string) error {
 	if dir == "" {
 		return nil
 	}
-	return saveResult(file, filepath.Join(dir, t.name+".json.zst"))
+	return saveResult(file, t.resultPath(dir))
 }
+
+// resultPath returns the path under which dir keeps the trial's run.
+func (t trial) resultPath(dir string) string { return filepath.Join(dir, t.name+".json.zst") }
 
 // saveResult writes a result with a neutral mount point, so that it can
 // be committed as test data.

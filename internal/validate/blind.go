@@ -1,0 +1,231 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/cause"
+)
+
+const (
+	// maxControlAck is the ack latency on unthrottled volumes from which the machine, and not the volume, may explain a miss.
+	maxControlAck = time.Second
+	// maxDraws limits the cells of one slot.
+	maxDraws = 4
+	// etcdFsyncP99 is the bound of etcd's rule for fdatasync, in seconds.
+	etcdFsyncP99 = 0.01
+)
+
+// blindTest compares verdicts with real clusters on cells that were drawn after the thresholds were fixed.
+type blindTest struct {
+	runner  *runner
+	seed    uint64
+	saveDir string
+	valid   []cellResult
+}
+
+// cellResult is everything that was measured on a cell.
+type cellResult struct {
+	verdict results.Status
+	check   string  // the verdict with its reasons
+	fioP99  float64 // of fdatasync, in seconds
+	runs    []clusterResult
+	control *clusterResult // nil if every run kept the promise of PASS
+}
+
+func newCellsCmd(r *runner) *cobra.Command {
+	const short = "Compare check with real clusters on 20 random cells (root and fio; 9 min per case)"
+	b := &blindTest{runner: r}
+	cmd := r.command("cells", short, b.cases)
+	runCases := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := runCases(cmd, args)
+		if len(b.valid) > 0 {
+			printScores(cmd.OutOrStdout(), b.valid)
+		}
+		return err
+	}
+	cmd.Flags().Uint64Var(&b.seed, "seed", 1, "draw the cells with seed `N`")
+	cmd.Flags().StringVar(&b.saveDir, "save", "", "keep each result in `DIR`, and reuse those that are there")
+	return cmd
+}
+
+// cases returns one case for each slot.
+func (b *blindTest) cases(context.Context) (cases []testCase, _ error) {
+	p, err := profiles.Load(profiles.Default)
+	if err != nil {
+		return nil, err
+	}
+	for i, s := range slots {
+		name := fmt.Sprintf("%d: %s", i+1, drawCell(p, b.seed, i, 0))
+		run := func(ctx context.Context, t trial) (observation, error) { return b.runSlot(ctx, t, p, i) }
+		cases = append(cases, testCase{name, s.aim.name, run})
+	}
+	return cases, nil
+}
+
+// runSlot measures cells of a slot until one is not void. The observation lists them all.
+func (b *blindTest) runSlot(ctx context.Context, t trial, p *profiles.Profile, index int) (observation, error) {
+	var observed string
+	for attempt := range maxDraws {
+		c := cellTrial{drawCell(p, b.seed, index, attempt), t, b.runner, b.saveDir}
+		if attempt > 0 {
+			c.name += fmt.Sprint("-redraw-", attempt)
+			observed += fmt.Sprintf(" Void, so replaced by %s. ", c.cell)
+		}
+		result, err := c.measure(ctx)
+		if err != nil {
+			return observation{}, fmt.Errorf("%s%w", observed, err)
+		}
+		observed += result.String()
+		if !result.void() {
+			b.valid = append(b.valid, result)
+			return observation{observed, result.grade(result.verdict)}, nil
+		}
+	}
+	return observation{}, fmt.Errorf("all cells were void: %s", observed)
+}
+
+// measure runs check and fio once, and a real cluster twice, or three times if the first two disagree. A miss gets
+// a control on unthrottled volumes.
+func (c cellTrial) measure(ctx context.Context) (result cellResult, _ error) {
+	verdict, err := c.check(ctx)
+	if err != nil {
+		return result, err
+	}
+	result.verdict = verdict.Status
+	result.check = describeCheck(verdict)
+	result.fioP99, err = reuse(c.saveDir, c.name+"-fio", func() (float64, error) { return c.fioP99(ctx) })
+	if err != nil {
+		return result, err
+	}
+	for result.needsRun() {
+		run, err := c.observe(ctx, fmt.Sprint("real-", len(result.runs)+1), c.volume.faults)
+		if err != nil {
+			return result, err
+		}
+		result.runs = append(result.runs, run)
+	}
+	if slices.Max(result.outcomes()) == keptPass {
+		return result, nil
+	}
+	control, err := c.observe(ctx, "control", nil)
+	result.control = &control
+	return result, err
+}
+
+// fioP99 returns the p99 of fdatasync on the cell's volume, in seconds, as etcd recommends to measure it.
+func (c cell) fioP99(ctx context.Context) (_ float64, err error) {
+	v, err := c.volume.mount(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer closeInto(&err, v)
+	latencies, err := fioCase{dir: v.dir, writes: 1000}.runFio(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return latencies.Quantile(0.99), nil
+}
+
+// outcomes returns those of the runs, the best first.
+func (r cellResult) outcomes() (all []outcome) {
+	for _, run := range r.runs {
+		all = append(all, run.outcome())
+	}
+	slices.Sort(all)
+	return all
+}
+
+// needsRun reports whether the cell lacks its second run, or a third because two disagree.
+func (r cellResult) needsRun() bool {
+	outcomes := r.outcomes()
+	return len(outcomes) < 2 || len(outcomes) == 2 && outcomes[0] != outcomes[1]
+}
+
+// outcome returns that of the median run, or lostPublishes if any run had that: no verdict may allow it even once.
+func (r cellResult) outcome() outcome {
+	outcomes := r.outcomes()
+	if slices.Contains(outcomes, lostPublishes) {
+		return lostPublishes
+	}
+	return outcomes[len(outcomes)/2]
+}
+
+func (r cellResult) grade(verdict results.Status) grade { return gradeVerdict(verdict, r.outcome()) }
+
+// void reports whether the machine may have caused a miss: the control stalled too, or the CPUs were saturated in
+// each of the worst runs.
+func (r cellResult) void() bool {
+	if r.control == nil {
+		return false
+	}
+	worst := slices.Max(r.outcomes())
+	missedWithSpareCPUs := slices.ContainsFunc(r.runs, func(run clusterResult) bool {
+		return run.outcome() == worst && run.CPUBusy < cause.CPUSaturated
+	})
+	controlStalled := r.control.lost() || r.control.Load.MaxAck >= maxControlAck
+	return controlStalled || !missedWithSpareCPUs
+}
+
+func (r cellResult) String() string {
+	var runs []string
+	for _, run := range r.runs {
+		runs = append(runs, run.String())
+	}
+	text := fmt.Sprintf("%s. fio p99 %.1f ms. Real: %s.", r.check, 1e3*r.fioP99, strings.Join(runs, "; "))
+	if r.control != nil {
+		text += fmt.Sprintf(" Control: %s.", r.control)
+	}
+	return text
+}
+
+// predictors are check and the two baselines that it should beat.
+var predictors = []struct {
+	name    string
+	verdict func(cellResult) results.Status
+}{
+	{"check", func(r cellResult) results.Status { return r.verdict }},
+	{"always WARN", func(cellResult) results.Status { return results.Warn }},
+	{"fio, p99 < 10 ms", func(r cellResult) results.Status {
+		if r.fioP99 < etcdFsyncP99 {
+			return results.Pass
+		}
+		return results.Fail
+	}},
+}
+
+// printScores prints how many cells had each outcome, by predictor and verdict, and how many refute the verdict.
+func printScores(out io.Writer, cells []cellResult) {
+	fmt.Fprintln(out)
+	printHeader(out, "predictor", "verdict", keptPass.String(), keptWarn.String(), keptNone.String(), lostPublishes.String(), "refuted")
+	for _, p := range predictors {
+		sorted := slices.SortedFunc(slices.Values(cells), func(a, b cellResult) int { return int(p.verdict(a) - p.verdict(b)) })
+		for _, same := range results.GroupBy(sorted, p.verdict) {
+			verdict := p.verdict(same[0])
+			var counts [lostPublishes + 1]int
+			refuted := 0
+			for _, c := range same {
+				counts[c.outcome()]++
+				if c.grade(verdict) == wrong {
+					refuted++
+				}
+			}
+			row := []string{p.name, strings.ToUpper(verdict.String())}
+			for _, n := range append(counts[:], refuted) {
+				row = append(row, fmt.Sprint(n))
+			}
+			printRow(out, row...)
+		}
+	}
+}

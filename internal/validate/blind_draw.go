@@ -1,0 +1,217 @@
+//go:build linux
+
+package main
+
+// This file draws the cells of the blind test. The loads are light enough for three servers on two CPUs, and the
+// limits of the volume place each cell near a threshold.
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results/measure"
+)
+
+// aim is where a cell should lie: at a multiple, from low to high, of the threshold with a level.
+type aim struct {
+	name      string
+	level     profiles.Level
+	low, high float64
+}
+
+var (
+	insidePass = aim{"just inside PASS", profiles.LevelWarn, 0.7, 0.9}
+	insideWarn = aim{"just inside WARN", profiles.LevelFail, 0.8, 0.95}
+	beyondFail = aim{"just beyond FAIL", profiles.LevelFail, 1.1, 1.4}
+	overloaded = aim{"timeouts", profiles.LevelFail, 2.2, 3.5}
+)
+
+// slot is a place in the blind test. A void cell is replaced by another draw of the same slot.
+type slot struct {
+	aim   aim
+	shape func(*drawing) shape
+	// limit returns a cell whose scarcest resource is at the aim. It may set the rate of the shape.
+	limit func(*drawing, shape) cell
+}
+
+var slots = []slot{
+	{insidePass, (*drawing).fewStreams, (*drawing).limitThroughput},
+	{insidePass, (*drawing).tensOfStreams, (*drawing).limitThroughput},
+	{insidePass, (*drawing).objects, (*drawing).limitThroughput},
+	{insidePass, (*drawing).buckets, (*drawing).limitThroughput},
+	{insidePass, (*drawing).busyConsumers, (*drawing).limitIOPS},
+	{insidePass, (*drawing).queues, (*drawing).limitIOPS},
+	{insidePass, (*drawing).singleServer, (*drawing).limitIOPS},
+	{insidePass, (*drawing).hundredsOfStreams, (*drawing).limitElection},
+	{insidePass, (*drawing).quietConsumers, (*drawing).limitElection},
+	{insidePass, (*drawing).syncedStream, (*drawing).limitSerialFsyncs},
+	{insidePass, (*drawing).syncedReplicas, (*drawing).limitSharedFsyncs},
+	{insideWarn, (*drawing).tensOfStreams, (*drawing).limitThroughput},
+	{insideWarn, (*drawing).quietConsumers, (*drawing).limitElection},
+	{beyondFail, (*drawing).fewStreams, (*drawing).limitThroughput},
+	{beyondFail, (*drawing).queues, (*drawing).limitIOPS},
+	{overloaded, (*drawing).fewStreams, (*drawing).limitThroughput},
+	{overloaded, (*drawing).tensOfStreams, (*drawing).limitThroughput},
+	{overloaded, (*drawing).objects, (*drawing).limitThroughput},
+	{overloaded, (*drawing).syncedStream, (*drawing).limitSerialFsyncs},
+	{overloaded, (*drawing).syncedReplicas, (*drawing).limitSharedFsyncs},
+}
+
+// drawing is the state from which one cell is drawn.
+type drawing struct {
+	random  *rand.Rand
+	profile *profiles.Profile
+	aim     aim
+	fs      string
+}
+
+// drawCell returns a cell for the slot with an index. attempt counts the void cells of that slot so far.
+func drawCell(p *profiles.Profile, seed uint64, index, attempt int) cell {
+	s := slots[index]
+	fileSystems := []string{"ext4", "xfs", "btrfs"}
+	d := &drawing{
+		random:  rand.New(rand.NewPCG(seed, uint64(index+attempt*len(slots)))),
+		profile: p,
+		aim:     s.aim,
+		fs:      fileSystems[(seed+uint64(index))%uint64(len(fileSystems))],
+	}
+	return s.limit(d, s.shape(d))
+}
+
+// between returns a number from low to high, inclusive.
+func (d *drawing) between(low, high int) int { return low + d.random.IntN(high-low+1) }
+
+// size returns smallest, doubled up to a number of times.
+func (d *drawing) size(smallest measure.Size, doublings int) measure.Size {
+	return smallest << d.between(0, doublings)
+}
+
+func (d *drawing) fewStreams() shape {
+	s := shape{streams: d.between(1, 6), size: d.size(16<<10, 3)}
+	s.consumers = s.streams
+	s.rate = d.between(3.5e6, 5e6) / int(s.size)
+	return s
+}
+
+func (d *drawing) tensOfStreams() shape {
+	s := shape{streams: d.between(10, 40), size: d.size(16<<10, 1)}
+	s.consumers = s.streams
+	s.rate = d.between(2e6, 3e6) / int(s.size)
+	return s
+}
+
+func (d *drawing) objects() shape {
+	return shape{streams: d.between(2, 4), consumers: 2, rate: d.between(14, 24), size: 512 << 10, r1: true, encrypted: true}
+}
+
+func (d *drawing) buckets() shape {
+	s := shape{kind: workload.KindKV, streams: d.between(2, 5), keys: 100 * d.between(20, 40), size: d.size(16<<10, 1)}
+	s.rate = d.between(3e6, 4e6) / int(s.size)
+	return s
+}
+
+func (d *drawing) busyConsumers() shape {
+	s := shape{streams: d.between(2, 12), consumers: d.between(45, 70), size: d.size(128, 4), encrypted: true}
+	s.rate = s.consumers * d.between(5, 8)
+	return s
+}
+
+func (d *drawing) queues() shape {
+	s := shape{kind: workload.KindWorkQueue, streams: d.between(2, 12), consumers: d.between(40, 60), size: d.size(256, 4)}
+	s.rate = s.consumers * d.between(5, 8)
+	return s
+}
+
+func (d *drawing) singleServer() shape {
+	return shape{streams: d.between(10, 60), consumers: 300, rate: d.between(300, 700), size: d.size(128, 4), r1: true}
+}
+
+func (d *drawing) hundredsOfStreams() shape {
+	return shape{streams: 200, rate: d.between(200, 300), size: 128}
+}
+
+func (d *drawing) quietConsumers() shape {
+	s := shape{streams: d.between(5, 30), consumers: d.between(100, 180), size: d.size(256, 4)}
+	s.rate = s.consumers
+	return s
+}
+
+func (d *drawing) syncedStream() shape {
+	kinds := []string{workload.KindStream, workload.KindKV}
+	s := shape{kind: kinds[d.between(0, 1)], streams: 1, size: d.size(128, 5), r1: true, syncAlways: true}
+	if s.kind == workload.KindKV {
+		s.keys = 100 * d.between(2, 10)
+	}
+	return s
+}
+
+func (d *drawing) syncedReplicas() shape {
+	s := shape{streams: d.between(3, 6), size: d.size(256, 3), syncAlways: true}
+	s.consumers = s.streams
+	return s
+}
+
+// multiple returns the multiple of a threshold at which the cell lies.
+func (d *drawing) multiple() float64 { return d.aim.low + (d.aim.high-d.aim.low)*d.random.Float64() }
+
+// bound returns that of the aim's threshold on a metric.
+func (d *drawing) bound(metric measure.Metric) float64 {
+	i := slices.IndexFunc(d.profile.Thresholds, func(t profiles.Threshold) bool {
+		return t.Metric == metric && t.Level == d.aim.level
+	})
+	return d.profile.Thresholds[i].Value
+}
+
+// cell returns a cell with a random length of the disk's queue.
+func (d *drawing) cell(s shape, faults ...string) cell {
+	shortQueue := d.between(0, 1) == 0
+	return cell{volume: cellVolume(d.fs, shortQueue, faults...), shape: s}
+}
+
+// demand returns what the formula expects s to need on a server that caches its KV buckets.
+func (s shape) demand() workload.Demand {
+	w := s.workload()
+	w.Server.Memory = 8 << 30
+	return w.Demand()
+}
+
+func (d *drawing) limitThroughput(s shape) cell {
+	demand := s.demand()
+	share := d.multiple() * d.bound(measure.ThroughputShare)
+	return d.cell(s, fmt.Sprintf("bandwidth %.0fMB/s", (demand.WriteThroughput+demand.ReadThroughput)/share/1e6))
+}
+
+// limitIOPS uses ext4, because only there does each write of a consumer's state reach the disk.
+func (d *drawing) limitIOPS(s shape) cell {
+	d.fs = "ext4"
+	share := d.multiple() * d.bound(measure.IOPSShare)
+	return d.cell(s, fmt.Sprintf("iops %.0f", s.demand().WriteIOPS/share))
+}
+
+// limitElection uses ext4, for which the formula counts the writes of an election.
+func (d *drawing) limitElection(s shape) cell {
+	d.fs = "ext4"
+	demand := s.demand()
+	seconds := d.multiple() * d.bound(measure.Election)
+	return d.cell(s, fmt.Sprintf("iops %.0f", demand.WriteIOPS+demand.ElectionWrites/seconds))
+}
+
+func (d *drawing) limitSerialFsyncs(s shape) cell {
+	const flushesPerFsync, overheadMillis = 2, 0.8
+	flushMillis := d.between(1, 3)
+	fsyncSeconds := (flushesPerFsync*float64(flushMillis) + overheadMillis) / 1e3
+	s.rate = int(math.Round(d.multiple() * d.bound(measure.StreamUtilization) / fsyncSeconds))
+	return d.cell(s, fmt.Sprintf("flush %dms", flushMillis))
+}
+
+// limitSharedFsyncs aims by the msg/s per IOPS at which four replicated streams reached the thresholds on block writes.
+func (d *drawing) limitSharedFsyncs(s shape) cell {
+	ratePerIOPS := map[profiles.Level]float64{profiles.LevelWarn: 0.3, profiles.LevelFail: 0.75}
+	s.rate = d.between(200, 400)
+	iops := float64(s.rate) / (d.multiple() * ratePerIOPS[d.aim.level])
+	return d.cell(s, fmt.Sprintf("iops %.0f", iops), "flush 1ms")
+}
