@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 8
+version: 9
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -96,11 +96,11 @@ thresholds:
     when: sync=default
     why: The volume is at its IOPS limit, so acks and failovers are slower than they need be.
     source: Real clusters sustained their load and failed over at 90% and at 100%, one run each.
-  - warn: throughput_share < 20%
+  - warn: throughput_share < 15%
     why: Reads of cold blocks wait behind writeback, so publishers pause for a second or more.
     source: >-
-      Near 24%, real acks took 1.1 s with 4 streams (one run), and 1.9 and 3.7 s with 24. At 19% they took 0.4 s
-      (one run).
+      Near 24%, real acks took 1.1 to 3.9 s (three loads, four runs). Their median, scaled with the share, is below
+      2 s at 15%.
   - warn: total_throughput_share < 65%
     when: random-reads
     why: Gets and KV puts keep the volume busy, so a burst or a larger store makes requests wait for seconds.

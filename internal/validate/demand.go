@@ -64,7 +64,7 @@ const (
 
 // These are the factors between the shares at which check warns and fails. An overstated demand is harmless while it
 // cannot turn a PASS into a FAIL. An understated one must stay within half of that margin.
-const harmlessIOPSError, harmlessThroughputError = 150.0 / 100, 30.0 / 20
+const harmlessIOPSError, harmlessThroughputError = 150.0 / 100, 30.0 / 15
 
 // gradeRate compares a measured rate with that of a real server. slack is a difference that does not count.
 func gradeRate(measured, real, slack, harmlessError float64) grade {
