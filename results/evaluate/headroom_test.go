@@ -63,12 +63,12 @@ func TestHeadroom(t *testing.T) {
 	}{
 		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, measure.IOPSShare, 6.8},
 		// The share of the throughput is the lower one, but closer to its warning.
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.ThroughputShare, 5},
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.ThroughputShare, 3.75},
 		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, measure.IOPSShare, 1.14},
 		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, measure.IOPSShare, 0.68},
 		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, measure.IOPSShare, 0.45},
-		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, measure.ThroughputShare, 0.8},
-		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, measure.ThroughputShare, 0.4},
+		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, measure.ThroughputShare, 0.6},
+		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, measure.ThroughputShare, 0.3},
 		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, measure.PublishRate, 0.16},
 		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, measure.PublishRate, 0.75},
 	} {
