@@ -20,6 +20,9 @@ const (
 	// minSlowSeconds is the least latency after the change. On a shared machine 50 µs become
 	// 200 µs for reasons unrelated to the volume.
 	minSlowSeconds = 1e-3
+	// schedulerTickSeconds is how long a thread that wakes on a busy CPU may wait for it: one tick of a
+	// Linux kernel with the usual CONFIG_HZ of 250.
+	schedulerTickSeconds = 4e-3
 	// minAgreement is the share of the slices on each side of the change that must be fast or
 	// slow, respectively. Noise and credits that refill between rounds account for the rest.
 	minAgreement = 0.7
@@ -41,7 +44,7 @@ type Slowdown struct {
 	lastFast float64          // when the last fast slice ended
 	slow     measure.Readings // those with slices after the change
 	rounds   int              // of the metric
-	// contended reports that CPU contention rose enough to explain it.
+	// contended reports that CPU contention can explain it.
 	contended bool
 }
 
@@ -152,14 +155,21 @@ func detectSlowdown(readings measure.Readings, origin time.Time) (s Slowdown, ok
 			fast = append(fast, r)
 		}
 	}
-	s.contended = contentionExplains(fast.Rounds().CPULost(), s.slow.Rounds().CPULost(), s.After/s.Before)
+	s.contended = contentionExplains(s, fast.Rounds().CPULost(), s.slow.Rounds().CPULost())
 	return s, true
 }
 
-// contentionExplains reports whether a rise in the share of lost CPU time explains a slowdown:
-// contention is heavy, and it doubled or the remaining CPU time shrank by the same ratio.
-func contentionExplains(lostBefore, lostAfter, ratio float64) bool {
-	return lostAfter >= measure.CPUContentionHigh && (lostAfter >= 2*lostBefore || 1-lostBefore >= ratio*(1-lostAfter))
+// contentionExplains reports whether CPU contention can explain a slowdown, given the shares of lost CPU time
+// before and after it. Even constant contention explains a small one, since the scheduler may run a waking
+// thread at once for a while, and then only at the next tick.
+func contentionExplains(s Slowdown, lostBefore, lostAfter float64) bool {
+	if lostAfter < measure.CPUContentionHigh {
+		return false
+	}
+	doubled := lostAfter >= 2*lostBefore
+	remainderShrankAsMuch := 1-lostBefore >= s.After/s.Before*(1-lostAfter)
+	withinOneTick := s.After-s.Before <= schedulerTickSeconds
+	return doubled || remainderShrankAsMuch || withinOneTick
 }
 
 // sliceLatencies returns the slices of rounds in order of time. It skips the last partial slice of

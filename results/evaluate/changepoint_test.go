@@ -197,6 +197,21 @@ func TestSlowdownUnderCPUContention(t *testing.T) {
 	}
 }
 
+// Beside two busy loops, the fsync latency of a healthy volume rose from 0.5 to 2.4 ms.
+func TestSlowdownWithinSchedulerTick(t *testing.T) {
+	latency := func(run, round float64) time.Duration { return slowBetween(15, never)(run, round) / 5 }
+	for steal, want := range map[float64]Outcome{0: Warned, .25: Undecided} {
+		run := closedLoopRun(t, 5, latency)
+		for i := range run.Rounds {
+			run.Rounds[i].System.CPU = &measure.CPU{Steal: steal}
+		}
+		problems := Run(run).Problems()
+		if len(problems) != 1 || problems[0].Outcome != want {
+			t.Errorf("constant steal time of %v: %+v, want one slowdown that is %v", steal, problems, want)
+		}
+	}
+}
+
 // The volume may recover, so a change point must not end a run early.
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := closedLoopRun(t, 5, slowBetween(25, never))
