@@ -21,7 +21,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict or headroom. Profiles have their own versions.
-const Rules = 23
+const Rules = 24
 
 // Verdict is the result of a run, with all findings.
 type Verdict struct {
@@ -34,7 +34,8 @@ type Verdict struct {
 	// Demand is nil if no step ran the workload, or the volume hung.
 	Demand *Demand
 	// Resources are those that were measured, the scarcest first. Headroom is the first of them. Unless that
-	// is already short, it is nil if a resource was not measured or the workload missed a threshold.
+	// is already short, it is nil if a resource was not measured or the workload missed a threshold. It is also
+	// nil if anything but a shortage makes the run fail or inconclusive.
 	Resources []Headroom
 	Headroom  *Headroom
 }

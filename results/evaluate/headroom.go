@@ -90,10 +90,30 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 		return unknownCapacity || f.Threshold != nil && (f.Outcome == Failed || missedUnderLoad)
 	})
 	hasSpare := measured[operations] && measured[measure.ThroughputShare] && !missed
-	if len(all) > 0 && (hasSpare || all[0].Ratio < 1) {
+	isShort := len(all) > 0 && all[0].Ratio < 1
+	if (hasSpare || isShort) && explainsRejection(all, findings) {
 		scarcest = &all[0]
 	}
 	return all, scarcest
+}
+
+// explainsRejection reports whether each finding that rules out exit code 0 is the shortage of a resource. Otherwise, the
+// resources do not show which load would pass: slow fsyncs fail any load, and one that fell behind hides its demand.
+func explainsRejection(all []Headroom, findings []Finding) bool {
+	for _, f := range findings {
+		if f.Outcome != Failed && f.Outcome != Inconclusive {
+			continue
+		}
+		resource := f.Metric()
+		if f.Rule == RuleSpace {
+			resource = FreeSpace
+		}
+		isShortage := func(h Headroom) bool { return h.Resource == resource && h.Status >= f.Outcome.Status() }
+		if !slices.ContainsFunc(all, isShortage) {
+			return false
+		}
+	}
+	return true
 }
 
 // headroom returns the headroom of one resource by its strictest threshold. The ratio is infinite if

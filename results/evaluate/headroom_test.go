@@ -169,6 +169,31 @@ func TestNoSpareHeadroomAfterFailure(t *testing.T) {
 	}
 }
 
+// A shortage of throughput does not show which load would pass, if something else fails the run.
+func TestNoHeadroomAfterUnrelatedFailure(t *testing.T) {
+	missing := func(threshold string, round measure.Round) func(*results.Run) {
+		return func(run *results.Run) {
+			runtest.AddStep(run, "other", round)
+			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, threshold, profiles.LevelFail))
+		}
+	}
+	slow := runtest.Ops(100, 3*time.Second)
+	for name, fault := range map[string]func(*results.Run){
+		"slow fsyncs":  missing("fsync.p50 < 150ms", runtest.LatenciesOf(measure.Fsync, slow)),
+		"a slow write": missing("block_write.max < 2s", runtest.LatenciesOf(measure.BlockWrite, slow)),
+		"a backlog":    missing("backlog < 250ms", runtest.Round(measure.Value(measure.Backlog, 1))),
+		"an I/O error": func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} },
+	} {
+		for _, throughput := range []float64{30e6, 500e6} {
+			run := capacityRun(t, unchanged, 3000, throughput, 0)
+			fault(run)
+			if v := evaluate.Run(run); v.Status != results.Fail || v.Headroom != nil {
+				t.Errorf("%s at %g B/s: %v with headroom %+v, want fail without", name, throughput, v.Status, v.Headroom)
+			}
+		}
+	}
+}
+
 func TestDemand(t *testing.T) {
 	const device, process = measure.DemandDeviceIOPS, measure.DemandProcessIOPS
 	for _, tt := range []struct {
