@@ -32,6 +32,10 @@ type Demand struct {
 // rather than what the workload needs: consumers then coalesce their state writes.
 const saturatedShare = 0.75
 
+// saturatedShareWithStalls replaces saturatedShare if block writes stalled. A throttled device has idle moments even
+// while writes wait for seconds, so half of its IOPS counts as saturated, as for an I/O limit in package cause.
+const saturatedShareWithStalls = 0.5
+
 // DemandOf returns what the recorded workload needs on a server, or nil if no step measured that.
 func DemandOf(rec *results.Recording) *Demand {
 	median := func(m measure.Metric) float64 { return rec.Rounds.Readings(m).Median() }
@@ -44,9 +48,8 @@ func DemandOf(rec *results.Recording) *Demand {
 	d.RandomReads = median(measure.DemandRandomReads)
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
-	delivered, requested := CapacityOf(rec, measure.WriteIOPS).Value, median(measure.DemandProcessIOPS)
-	saturated := delivered > 0 && d.WriteIOPS+d.ReadIOPS >= saturatedShare*delivered
-	coalesced := saturated || fellBehind(rec)
+	requested := median(measure.DemandProcessIOPS)
+	coalesced := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec)
 	if d.WriteIOPS == 0 || coalesced && requested > d.WriteIOPS {
 		d.WriteIOPS, d.Source = requested, measure.DemandProcessIOPS
 	}
@@ -56,7 +59,17 @@ func DemandOf(rec *results.Recording) *Demand {
 	return d
 }
 
-// fellBehind reports whether the workload ended with a backlog of a second or more, whatever its cause.
+// saturates reports whether the IOPS that the device completed under the workload were all that it could deliver.
+func saturates(rec *results.Recording, iops float64) bool {
+	share := saturatedShare
+	if rec.Rounds.Readings(measure.BlockWrite).Merged().Max() >= measure.StallSeconds {
+		share = saturatedShareWithStalls
+	}
+	delivered := CapacityOf(rec, measure.WriteIOPS).Value
+	return delivered > 0 && iops >= share*delivered
+}
+
+// fellBehind reports whether the workload ended with a backlog as long as a stall, whatever its cause.
 func fellBehind(rec *results.Recording) bool {
 	backlogs := rec.Rounds.Readings(measure.Backlog).Values()
 	return slices.ContainsFunc(backlogs, func(seconds float64) bool { return seconds >= measure.StallSeconds })
