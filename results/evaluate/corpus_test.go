@@ -27,7 +27,7 @@ func readRecorded(t *testing.T, path string) *results.Run {
 	return run
 }
 
-// The device of this run completed 36 of the 440 IOPS that its workload needs.
+// The device of this run completed 30 of the 440 IOPS that its workload needs. Its writes were up to 5 s late, but caught up.
 func TestDemandOfRunThatFellBehind(t *testing.T) {
 	run := readRecorded(t, "../testdata/corpus/cpu-contention-throttled.json.zst")
 	if d := Run(run).Demand; d.Source != measure.DemandProcessIOPS || d.WriteIOPS < 100 {
