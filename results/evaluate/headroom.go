@@ -98,7 +98,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 }
 
 // explainsRejection reports whether each finding that rules out exit code 0 is the shortage of a resource. Otherwise, the
-// resources do not show which load would pass: slow fsyncs fail any load, and one that fell behind hides its demand.
+// resources do not show which load would pass: slow fsyncs fail any load, and a backlog hides the real demand.
 func explainsRejection(all []Headroom, findings []Finding) bool {
 	for _, f := range findings {
 		if f.Outcome != Failed && f.Outcome != Inconclusive {

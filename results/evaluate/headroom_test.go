@@ -226,6 +226,35 @@ func TestDemand(t *testing.T) {
 	}
 }
 
+// The requested IOPS overstate the demand where the device merges writes, so a stall alone must not select them.
+func TestDemandWithStalledWrites(t *testing.T) {
+	const completed, requested = 400, 900
+	for _, tt := range []struct {
+		name            string
+		slowestWrite    time.Duration
+		delivered, want float64 // IOPS
+	}{
+		{"a stall on a busy device", time.Second, 700, requested},
+		{"a stall on a mostly idle device", time.Second, 3000, completed},
+		{"a busy device without a stall", 100 * time.Millisecond, 700, completed},
+	} {
+		run := runtest.Empty(t)
+		runtest.AddDemand(run, runtest.Demand{IOPS: completed, RequestedIOPS: requested, Written: 2e6})
+		run.Rounds[0].Add(measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.slowestWrite))))
+		runtest.AddScalar(run, measure.WriteIOPS, tt.delivered)
+		if got := evaluate.Run(run).Demand.WriteIOPS; got != tt.want {
+			t.Errorf("%s: %g IOPS, want %g", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestHeadroomOfTooSmallVolume(t *testing.T) {
+	run := capacityRun(t, func(w *workload.Workload) { w.Streams[0].Stored = 600 << 30 }, 3000, 125e6, 0)
+	if h := evaluate.Run(run).Headroom; h == nil || h.Resource != evaluate.FreeSpace || h.Ratio >= 1 {
+		t.Errorf("got %+v, want a shortage of space", h)
+	}
+}
+
 // The volume has 1 TiB, of which half is free.
 func TestStoredAgainstFreeSpace(t *testing.T) {
 	for _, tt := range []struct {
