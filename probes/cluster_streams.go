@@ -73,11 +73,7 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 		return err
 	}
 	return rc.eachStream(func(s *jsload.Stream) error {
-		err := jsload.Retry(ctx, func(ctx context.Context) error {
-			_, err := rc.js.CreateOrUpdateStream(ctx, rc.streamConfig(s))
-			return err
-		})
-		if err != nil {
+		if err := jsload.CreateStream(ctx, rc.js, rc.streamConfig(s)); err != nil {
 			return fmt.Errorf("create a stream with %d replicas: %w", s.Group.Replicas, err)
 		}
 		return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -23,6 +24,42 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 		cancel()
 		if err == nil || IsRejection(err) || !pause(ctx) {
 			return err
+		}
+	}
+}
+
+// resendInterval is the time after which CreateStream sends another request. It allows five within RequestTimeout, the
+// last of them after the longest election timeout, 9 s (maxElectionTimeoutDefault in nats-server's raft.go).
+const resendInterval = 3 * time.Second
+
+// CreateStream creates a stream, or updates the one of that name, so it is only for servers that storebench started.
+// It returns the errors of Retry. ctx must have a deadline.
+//
+// A cluster may never answer a request that arrives during an election, so CreateStream keeps sending new ones. The
+// earlier ones stay open, because a slow volume only delays the answer.
+func CreateStream(ctx context.Context, js jetstream.StreamManager, config jetstream.StreamConfig) error {
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	firstResult := make(chan error, 1)
+	send := func() {
+		err := Retry(ctx, func(ctx context.Context) error {
+			_, err := js.CreateOrUpdateStream(ctx, config)
+			return err
+		})
+		select {
+		case firstResult <- err:
+		default:
+		}
+	}
+	for {
+		requests.Go(send)
+		select {
+		case err := <-firstResult:
+			return err
+		case <-time.After(resendInterval):
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
@@ -212,17 +213,15 @@ func createStream(t *testing.T, nc *nats.Conn) jetstream.JetStream {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A new meta leader cannot place a stream on a server until it has had a statistics update from it,
-	// and nothing but this error shows that it has not.
-	noPeers := &jetstream.APIError{ErrorCode: 10005}
-	for ctx := testContext(t); ; time.Sleep(pollInterval) {
-		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}, Replicas: Size})
-		if err == nil {
-			return js
-		}
-		if !errors.Is(err, noPeers) {
-			t.Fatal(err)
-		}
+	configureStream(t, js, jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}, Replicas: Size})
+	return js
+}
+
+// configureStream creates or updates a stream as the probes do.
+func configureStream(t *testing.T, js jetstream.JetStream, config jetstream.StreamConfig) {
+	t.Helper()
+	if err := jsload.CreateStream(testContext(t), js, config); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -257,12 +256,10 @@ func TestRestartKeepsMessages(t *testing.T) {
 	i := follower(t, c)
 	n := c.Node(i)
 	js, err := jetstream.New(connect(t, c, i))
-	if err == nil {
-		_, err = js.CreateStream(testContext(t), jetstream.StreamConfig{Name: "S", Placement: &jetstream.Placement{Tags: []string{n.Name}}})
-	}
 	if err != nil {
 		t.Fatal(err)
 	}
+	configureStream(t, js, jetstream.StreamConfig{Name: "S", Placement: &jetstream.Placement{Tags: []string{n.Name}}})
 	const messages = 100
 	for range messages {
 		if _, err := js.Publish(testContext(t), "S", []byte("message")); err != nil {

@@ -36,9 +36,7 @@ func TestStoreReplacedBySymlinks(t *testing.T) {
 
 		store := func(stream string) {
 			t.Helper()
-			if _, err := js.CreateOrUpdateStream(testContext(t), jetstream.StreamConfig{Name: stream, Subjects: []string{strings.ToLower(stream)}, Replicas: Size}); err != nil {
-				t.Error(err)
-			}
+			configureStream(t, js, jetstream.StreamConfig{Name: stream, Subjects: []string{strings.ToLower(stream)}, Replicas: Size})
 			if _, err := js.Publish(testContext(t), strings.ToLower(stream), []byte("message")); err != nil {
 				t.Error(err)
 			}
