@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -19,7 +20,7 @@ import (
 // consumer reads the whole stream from its start. The servers inherit GOMEMLIMIT and GOGC.
 type Catchup struct {
 	Workload   workload.Workload
-	StreamSize measure.Size // when the server rejoins
+	StreamSize units.Size // when the server rejoins
 	// StartupTimeout limits the formation of the cluster; 0 is defaultStartupTimeout.
 	StartupTimeout time.Duration
 }
@@ -53,7 +54,7 @@ func (p *Catchup) group() workload.StreamGroup {
 		Count: 1, Rate: min(busiest.Rate, maxCatchupRate), Size: busiest.Size, Replicas: natscluster.Size,
 	}
 	published := min(g.ByteRate()*(p.timeout()+requestTimeout).Seconds(), 1<<40)
-	g.Config.MaxBytes = p.StreamSize + p.StreamSize/8 + measure.Size(published)
+	g.Config.MaxBytes = p.StreamSize + p.StreamSize/8 + units.Size(published)
 	g.Config.Compression = busiest.Config.Compression
 	if count := min(busiest.ConsumerCount(), maxCatchupConsumers); count > 0 {
 		config := workload.ConsumerConfig{AckPolicy: busiest.Consumers[0].Config.AckPolicy}

@@ -6,12 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
 // addMeasurements adds each server's peak memory during the catch-up r, with its time series and breakdown.
 func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
-	end := r.Start.Add(measure.Duration(r.Elapsed) + monitorInterval)
+	end := r.Start.Add(units.FromSeconds(r.Elapsed) + monitorInterval)
 	for i, s := range mon.servers {
 		window := slices.DeleteFunc(slices.Clone(s.samples), func(sample memorySample) bool {
 			return sample.at.Before(r.Start) || sample.at.After(end)

@@ -10,7 +10,7 @@ import (
 
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/natscluster"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const (
@@ -105,7 +105,7 @@ func (mon *memoryMonitor) checkFreeMemory() error {
 		all += n.Memory().Resident
 	}
 	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers use %s; "+
-		"lower --stored or --consumers", measure.Size(free).Human(), measure.Size(all).Human())
+		"lower --stored or --consumers", units.Size(free).Human(), units.Size(all).Human())
 }
 
 func (mon *memoryMonitor) stop() { mon.cancel(); <-mon.done }

@@ -15,6 +15,7 @@ import (
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
@@ -218,9 +219,9 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 // describeProgress describes a catch-up that was stopped. speed is in bytes per second.
 func describeProgress(received, missed uint64, speed float64) string {
 	text := fmt.Sprintf("received %s of %s before the catch-up was stopped",
-		measure.Size(received).Human(), measure.Size(missed).Human())
+		units.Size(received).Human(), units.Size(missed).Human())
 	if left := float64(missed - min(missed, received)); speed > 0 && left > 0 {
-		text += fmt.Sprintf("; the rest would take %v at that rate", measure.Duration(left/speed).Round(time.Second))
+		text += fmt.Sprintf("; the rest would take %v at that rate", units.FromSeconds(left/speed).Round(time.Second))
 	}
 	return text
 }

@@ -13,6 +13,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -23,7 +24,7 @@ import (
 type Cluster struct {
 	Workload workload.Workload
 	// MaxStored lowers max_bytes, so that all streams together keep this much, and each at least 1 MiB.
-	MaxStored measure.Size
+	MaxStored units.Size
 	// Maintenance forces a WriteFullState and a meta snapshot every second.
 	Maintenance bool
 	// StartupTimeout limits the formation of the cluster; 0 is defaultStartupTimeout.
@@ -93,8 +94,8 @@ func (p *Cluster) spec() clusterSpec {
 				c.Replicas = 0
 			}
 		}
-		twoBatches := 2 * g.Size * measure.Size(g.BatchSize())
-		limit := max(p.MaxStored/measure.Size(w.StreamCount()), 1<<20, twoBatches)
+		twoBatches := 2 * g.Size * units.Size(g.BatchSize())
+		limit := max(p.MaxStored/units.Size(w.StreamCount()), 1<<20, twoBatches)
 		g.Config.MaxBytes = min(limit, cmp.Or(g.Config.MaxBytes, limit))
 	}
 	return clusterSpec{w, cmp.Or(p.StartupTimeout, defaultStartupTimeout)}

@@ -8,8 +8,8 @@ import (
 	"math"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // The load per CPU that leaves three servers and their clients about half of that CPU. The
@@ -126,11 +126,11 @@ func (p *Cluster) Fit(limits Limits) string {
 	var caveats []string
 	if scale.rate < cpus || scale.assets < cpus {
 		caveats = append(caveats, fmt.Sprintf("the test servers' load is reduced to %s msg/s, to fit %s",
-			measure.Number(p.Workload.Rate()), shortage))
+			units.Number(p.Workload.Rate()), shortage))
 	}
 	if p.MaxRatePublishes > 0 {
 		caveats = append(caveats, fmt.Sprintf("the max rate is measured over at most %s publishes, to fit %s",
-			measure.Comma(p.MaxRatePublishes*maxRatePublishers), shortage))
+			units.Comma(p.MaxRatePublishes*maxRatePublishers), shortage))
 	}
 	if streams := p.Workload.StreamCount(); requested.WaitsForFsync() && streams < requested.StreamCount() {
 		caveats = append(caveats, fmt.Sprintf("the max rate is measured with %d of %d streams, to fit this machine; "+

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -53,7 +54,7 @@ func variants() map[string]map[string]probes.Probe {
 		always = func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }
 		aes    = func(_ *group, s *server) { s.Cipher = workload.CipherAES }
 		chacha = func(_ *group, s *server) { s.Cipher = workload.CipherChaCha }
-		full   = func(g *group, _ *server) { g.Stored, g.Consumers[0].Lag = 0, workload.Duration(time.Hour) }
+		full   = func(g *group, _ *server) { g.Stored, g.Consumers[0].Lag = 0, units.Duration(time.Hour) }
 		gets   = func(g *group, s *server) { g.GetRate, s.Memory = 20, 1<<20 }
 		mixed  = probes.Replay{Workload: probes.MixedGroups()}
 	)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -99,7 +100,7 @@ func (p *Failover) electionRound(s stormResult, start time.Time, stats measure.S
 	round := measure.NewRound(start, s.elapsed, stats, measure.Latency(measure.Election, s.distribution()))
 	if scale > 1 {
 		round.Warnings = []string{fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups",
-			measure.Number(scale), measure.Comma(int64(s.groups)))}
+			units.Number(scale), units.Comma(int64(s.groups)))}
 	}
 	return round
 }

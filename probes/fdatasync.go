@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
@@ -15,8 +16,8 @@ import (
 // can be compared with fio. With SmallWrite, it is the benchmark for etcd's write-ahead log
 // (Olivi and Spreitzer, "Using fio to tell whether your storage is fast enough for etcd").
 type Fdatasync struct {
-	Size        measure.Size // of each write
-	Concurrency int          // writers, with one file each
+	Size        units.Size // of each write
+	Concurrency int        // writers, with one file each
 }
 
 // fileBytes returns the size of a file at which its writer starts over.

@@ -10,19 +10,20 @@ import (
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/randdata"
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
 // Fsync stores messages in nats-server's filestore with sync always. Each is one pwrite and one fsync of the
 // last block (flushPendingMsgsLocked in filestore.go). The stores are not encrypted.
 type Fsync struct {
-	Size        measure.Size // of each message
-	Concurrency int          // writers, with one store each
-	Rate        float64      // the most writes per second of all writers; 0 for no limit
+	Size        units.Size // of each message
+	Concurrency int        // writers, with one store each
+	Rate        float64    // the most writes per second of all writers; 0 for no limit
 }
 
 // syncedWritesInfo returns what Fsync and Fdatasync have in common.
-func syncedWritesInfo(size measure.Size, concurrency int) Info {
+func syncedWritesInfo(size units.Size, concurrency int) Info {
 	const maxSmallWrite = 16 << 10 // the most bytes that every volume counts as one operation
 	small := size <= maxSmallWrite
 	return Info{

@@ -13,6 +13,7 @@ import (
 	"storebench/internal/load"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -51,7 +52,7 @@ func (p *WriteFullState) limitSubjects(limit int) (caveat string) {
 		return ""
 	}
 	caveat = fmt.Sprintf("ran with %s of a stream's %s subjects, so a real state file is larger and slower to write",
-		measure.Comma(int64(limit)), measure.Comma(int64(p.Subjects)))
+		units.Comma(int64(limit)), units.Comma(int64(p.Subjects)))
 	p.Subjects = limit
 	return caveat
 }
@@ -67,7 +68,7 @@ func (p *WriteFullState) bounded() (_ WriteFullState, caveat string) {
 	const payloadBytes = maxStoreBytes / 4
 	b := *p
 	caveat = b.limitSubjects(maxStateSubjects)
-	b.Size = min(b.Size, measure.Size(payloadBytes/max(1, b.Subjects)))
+	b.Size = min(b.Size, units.Size(payloadBytes/max(1, b.Subjects)))
 	return b, caveat
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -94,7 +95,7 @@ func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 // createStores fills Concurrency stores, reopens them into s.stores, and syncs the file system.
 func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
 	const messagesPerBlock = 64
-	messageSize := measure.Size(p.BlockSize / messagesPerBlock)
+	messageSize := units.Size(p.BlockSize / messagesPerBlock)
 	key := natsfs.NewKey()
 	config := func(i int) (dir string, cfg natsfs.StoreConfig) {
 		return filepath.Join(env.Dir, "stores", streamName(i)), natsfs.StoreConfig{

@@ -7,7 +7,7 @@ import (
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/randdata"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // payloadPool gives each message new random data, so that neither nats-server nor a volume can compress or
@@ -15,7 +15,7 @@ import (
 type payloadPool struct{ buffers sync.Pool }
 
 // newPayloadPool returns a pool for payloads of the given size.
-func newPayloadPool(size measure.Size) *payloadPool {
+func newPayloadPool(size units.Size) *payloadPool {
 	return &payloadPool{sync.Pool{New: func() any { return new(make([]byte, size)) }}}
 }
 

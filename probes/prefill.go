@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // fillStore creates a store of at most the given bytes, with messages of the given size, and closes it.
 func fillStore(
-	ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, size measure.Size,
+	ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, size units.Size,
 ) error {
 	store, err := server.OpenStore(dir, cfg)
 	if err != nil {
@@ -36,7 +36,7 @@ func fillStore(
 
 // recordBytes returns the size of a message in a block (writeMsgRecordLocked in nats-server's
 // filestore.go).
-func recordBytes(subject string, payload measure.Size) int64 {
+func recordBytes(subject string, payload units.Size) int64 {
 	const header, checksum = 22, 8
 	return header + int64(len(subject)) + int64(payload) + checksum
 }

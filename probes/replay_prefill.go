@@ -13,6 +13,7 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -43,7 +44,7 @@ func (p *prefiller) pace(ctx context.Context, bytes int64) error {
 	}
 	p.mu.Lock()
 	wait := max(0, time.Until(p.next))
-	p.next = time.Now().Add(wait + measure.Duration(float64(bytes)/p.rate))
+	p.next = time.Now().Add(wait + units.FromSeconds(float64(bytes)/p.rate))
 	p.mu.Unlock()
 	return sleep(ctx, wait)
 }

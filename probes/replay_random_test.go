@@ -10,6 +10,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -150,7 +151,7 @@ func TestSlowGetBlocksPublishers(t *testing.T) {
 }
 
 func TestHugeBucketFitsSmallSpace(t *testing.T) {
-	for _, size := range []measure.Size{512, 8 << 10, 64 << 10} {
+	for _, size := range []units.Size{512, 8 << 10, 64 << 10} {
 		p := &Workload{Replay{Workload: OneGroup(hugeBucket, func(g *group, _ *server) {
 			g.Rate, g.Size, g.Keys, g.Stored = 20, size, int(500e9/size), 0
 		})}}

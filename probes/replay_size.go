@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -61,7 +62,7 @@ func (p Replay) scaled() workload.Workload {
 			c.Count, c.ReplayRate = part(c.Count), c.ReplayRate*p.share()
 		}
 		if size, known := p.Workload.Streams[i].FullSize(); known && p.share() < 1 { // it holds as many seconds
-			g.Stored = measure.Size(float64(size) * p.share())
+			g.Stored = units.Size(float64(size) * p.share())
 		}
 	}
 	return w
@@ -301,7 +302,7 @@ func (p *Replay) Fit(limits Limits) string {
 		if short == "" {
 			break
 		}
-		p.Fraction, p.LimitedBy = measure.RoundSignificant(step*p.share(), 2), short
+		p.Fraction, p.LimitedBy = units.RoundSignificant(step*p.share(), 2), short
 	}
 	busiest := largestGroup(p.Workload, func(g workload.StreamGroup) float64 { return g.Rate })
 	if streams := math.Floor(p.Fraction * float64(busiest.Count)); streams >= 1 { // each keeps its full rate
@@ -310,7 +311,7 @@ func (p *Replay) Fit(limits Limits) string {
 	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
 	if running := keys(p.running()); running < keys(p.scaled()) {
 		return fmt.Sprintf("stored %s of the %s keys, to limit the setup time; the reads are those of the full size",
-			measure.Comma(running), measure.Comma(keys(p.Workload)))
+			units.Comma(running), units.Comma(keys(p.Workload)))
 	}
 	return ""
 }

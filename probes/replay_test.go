@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/jsload"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -176,7 +177,7 @@ func TestReplayStartsFull(t *testing.T) {
 
 // Consumers that lag or replay move through old messages, and never get ahead of their rate.
 func TestReplayOldReaders(t *testing.T) {
-	const lag = workload.Duration(time.Hour)
+	const lag = units.Duration(time.Hour)
 	for name, change := range map[string]Change{
 		"lag":                     func(g *group, _ *server) { g.Consumers[0].Lag = lag },
 		"a work queue's backlog":  func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -169,7 +170,7 @@ func (p *Startup) timeSample(ctx context.Context, dir string, sample assetSample
 // keyIndex returns streams with the keys of g and the smallest messages, whose index is as large as that of g.
 func keyIndex(g workload.StreamGroup) sampleGroup {
 	g.Size, g.Keys, g.Config = 1, g.EffectiveKeys(), workload.StreamConfig{}
-	g.Stored = measure.Size(int64(g.Keys) * g.RecordSize())
+	g.Stored = units.Size(int64(g.Keys) * g.RecordSize())
 	return sampleGroup{g, float64(g.Stored)}
 }
 
@@ -178,7 +179,7 @@ func largestStream(w workload.Workload) (largest sampleGroup) {
 	for _, g := range w.Streams {
 		if bytes := float64(g.StoreSize()) / float64(g.Count); bytes > largest.bytes {
 			size, _ := g.FullSize()
-			g.Count, g.Stored, g.Keys = 1, size/measure.Size(g.Count), (g.EffectiveKeys()+g.Count-1)/g.Count
+			g.Count, g.Stored, g.Keys = 1, size/units.Size(g.Count), (g.EffectiveKeys()+g.Count-1)/g.Count
 			largest = sampleGroup{g, bytes}
 		}
 	}

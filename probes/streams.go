@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -16,7 +17,7 @@ import (
 type Stores struct {
 	Server      workload.Server
 	Streams     int
-	Size        measure.Size // of a message
+	Size        units.Size // of a message
 	Compression string
 }
 

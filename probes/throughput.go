@@ -13,6 +13,7 @@ import (
 	"storebench/internal/load"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
+	"storebench/internal/units"
 	"storebench/probes/activity"
 	"storebench/results/measure"
 )
@@ -62,7 +63,7 @@ func (p *Throughput) Fit(limits Limits) string {
 		return ""
 	}
 	p.Overwrite = true
-	return "overwrites " + measure.Size(p.Info().Footprint.Bytes).Human() +
+	return "overwrites " + units.Size(p.Info().Footprint.Bytes).Human() +
 		" in place to spare the thin pool, so throughput excludes block allocation, and a cache may serve the reads"
 }
 

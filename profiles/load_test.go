@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 )
@@ -274,7 +275,7 @@ func TestExtendsOverridesValues(t *testing.T) {
 	got := parse(t, "name: mine\nextends: "+base+"\nduration: 9m\nworkload: {server: {sync_interval: always}}")
 	want := load(t, base)
 	want.Name, want.Version, want.Description, want.Extends = "mine", 0, "", base
-	want.Duration, want.Workload.Server.SyncInterval = workload.Duration(9*time.Minute), workload.SyncAlways
+	want.Duration, want.Workload.Server.SyncInterval = units.Duration(9*time.Minute), workload.SyncAlways
 	for i := range want.Thresholds {
 		want.Thresholds[i].Inherited = true
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 )
 
@@ -28,7 +29,7 @@ type Profile struct {
 	Extends  string            `yaml:"extends,omitempty"`
 	Workload workload.Workload `yaml:"workload"`
 	// Duration is how long a run takes on a healthy volume. The rounds are scaled to fill it.
-	Duration workload.Duration `yaml:"duration"`
+	Duration units.Duration `yaml:"duration"`
 	// Soak repeats short rounds for the whole duration.
 	Soak bool `yaml:"soak"`
 	// Steps are the names of the steps, in the order of their first rounds. Package engine defines them.
@@ -40,7 +41,7 @@ type Profile struct {
 const Default = "raft"
 
 // Screening reports whether a run of duration d is a screening test, which has fewer and shorter rounds.
-func Screening(d workload.Duration) bool { return d > 0 && time.Duration(d) < time.Minute }
+func Screening(d units.Duration) bool { return d > 0 && time.Duration(d) < time.Minute }
 
 // ID returns the name and version, such as raft/1, or only the name if the profile is unversioned.
 func (p *Profile) ID() string {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
@@ -107,9 +108,9 @@ func formatShifted(f float64, places int) string {
 }
 
 // Unit returns the unit of s for a metric in the given unit.
-func (s Stat) Unit(metric measure.Unit) measure.Unit {
+func (s Stat) Unit(metric units.Unit) units.Unit {
 	if s.Name == StatRate {
-		return measure.PerSecond
+		return units.PerSecond
 	}
 	return metric
 }

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -25,8 +26,8 @@ type Threshold struct {
 	Metric measure.Metric
 	Stat   Stat
 	Op     Op
-	Value  float64      // in the base unit
-	Unit   measure.Unit // of the bound as written; empty if it had none
+	Value  float64    // in the base unit
+	Unit   units.Unit // of the bound as written; empty if it had none
 	When   Condition
 	Why    string // what breaks in NATS
 	Source string // where the bound comes from
@@ -171,7 +172,7 @@ func (t Threshold) checkOp() error {
 // without a unit is a count or a rate.
 func (t Threshold) checkMetric() error {
 	want := t.BaseUnit()
-	plainNumber := t.Unit == "" && (want == measure.Count || want == measure.PerSecond)
+	plainNumber := t.Unit == "" && (want == units.Count || want == units.PerSecond)
 	switch {
 	case t.Metric.Order() < 0:
 		var known []string
@@ -192,16 +193,16 @@ func (t Threshold) checkMetric() error {
 }
 
 // unitExamples has a sample value of each unit, for error messages.
-var unitExamples = map[measure.Unit]string{
-	measure.Seconds: "10ms", measure.Bytes: "64MiB", measure.BytesPerSecond: "50MB/s",
-	measure.PerSecond: "1000/s", measure.Count: "1000", measure.Ratio: "50%",
+var unitExamples = map[units.Unit]string{
+	units.Seconds: "10ms", units.Bytes: "64MiB", units.BytesPerSecond: "50MB/s",
+	units.PerSecond: "1000/s", units.Count: "1000", units.Ratio: "50%",
 }
 
 // ID returns the ID of the statistic that t bounds, such as fsync.p99.
 func (t Threshold) ID() string { return t.Stat.ID(t.Metric) }
 
 // BaseUnit returns the unit of the statistic that t bounds.
-func (t Threshold) BaseUnit() measure.Unit { return t.Stat.Unit(t.Metric.Unit()) }
+func (t Threshold) BaseUnit() units.Unit { return t.Stat.Unit(t.Metric.Unit()) }
 
 // String returns the canonical text, which ParseThreshold accepts.
 func (t Threshold) String() string {
@@ -232,7 +233,7 @@ func (t Threshold) IsMessageRate() bool {
 // Absolute returns t with a relative bound multiplied by a rate in msg/s, and rounded to three digits.
 func (t Threshold) Absolute(rate float64) Threshold {
 	if t.Relative() {
-		t.Value, t.Unit = measure.RoundSignificant(t.Value*rate, 3), t.BaseUnit()
+		t.Value, t.Unit = units.RoundSignificant(t.Value*rate, 3), t.BaseUnit()
 	}
 	return t
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"storebench/internal/suggest"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // demandUnit is the unit of a bound that is a multiple of the workload's message rate, as in "publish_rate > 1x".
-const demandUnit measure.Unit = "x"
+const demandUnit units.Unit = "x"
 
 // timeUnit is a unit of a duration: seconds × 10^exponent × times.
 type timeUnit struct {
@@ -26,7 +26,7 @@ var timeUnits = []timeUnit{
 	{"us", -6, 1}, {"µs", -6, 1}, {"μs", -6, 1}, {"ns", -9, 1},
 }
 
-// sizeUnits are those of measure.Size. They are case-insensitive.
+// sizeUnits are those of units.Size. They are case-insensitive.
 var sizeUnits = []string{"B", "KB", "MB", "GB", "TB", "KiB", "MiB", "GiB", "TiB"}
 
 // unitWords are the suggestions for a mistyped unit.
@@ -46,7 +46,7 @@ const (
 type boundError struct{ reason, hint string }
 
 // parseBound converts a number and its unit to base units.
-func parseBound(number, unit string) (float64, measure.Unit, *boundError) {
+func parseBound(number, unit string) (float64, units.Unit, *boundError) {
 	if unit == "" {
 		return scaledBound(number, "", 0, 1)
 	}
@@ -54,28 +54,28 @@ func parseBound(number, unit string) (float64, measure.Unit, *boundError) {
 		return scaledBound(number, demandUnit, 0, 1)
 	}
 	if unit == "%" {
-		return scaledBound(number, measure.Ratio, -2, 1)
+		return scaledBound(number, units.Ratio, -2, 1)
 	}
 	for _, u := range timeUnits {
 		if unit == u.name {
-			return scaledBound(number, measure.Seconds, u.exponent, u.times)
+			return scaledBound(number, units.Seconds, u.exponent, u.times)
 		}
 	}
 	base, isRate := strings.CutSuffix(unit, "/s")
 	switch {
 	case isRate && base == "":
-		return scaledBound(number, measure.PerSecond, 0, 1)
+		return scaledBound(number, units.PerSecond, 0, 1)
 	case isRate && isSizeUnit(base):
-		return bytesBound(number+base, measure.BytesPerSecond)
+		return bytesBound(number+base, units.BytesPerSecond)
 	case isSizeUnit(unit):
-		return bytesBound(number+unit, measure.Bytes)
+		return bytesBound(number+unit, units.Bytes)
 	}
 	return 0, "", &boundError{fmt.Sprintf("unknown unit %q", unit), unitHint(unit)}
 }
 
 // scaledBound returns number × 10^exponent × times. It parses the exponent with the number, so
 // that 10ms is the float64 nearest to 0.01.
-func scaledBound(number string, unit measure.Unit, exponent int, times float64) (float64, measure.Unit, *boundError) {
+func scaledBound(number string, unit units.Unit, exponent int, times float64) (float64, units.Unit, *boundError) {
 	v, err := strconv.ParseFloat(number+"e"+strconv.Itoa(exponent), 64)
 	if v *= times; err != nil || v > maxBound {
 		return 0, "", &boundError{"value is too large", "use a smaller number"}
@@ -84,8 +84,8 @@ func scaledBound(number string, unit measure.Unit, exponent int, times float64) 
 }
 
 // bytesBound parses a size such as 64MiB into bytes, and returns it with the given unit.
-func bytesBound(text string, unit measure.Unit) (float64, measure.Unit, *boundError) {
-	var s measure.Size
+func bytesBound(text string, unit units.Unit) (float64, units.Unit, *boundError) {
+	var s units.Size
 	if err := s.UnmarshalText([]byte(text)); err != nil {
 		return 0, "", &boundError{err.Error(), "expected a size such as 64MiB"}
 	}
@@ -114,17 +114,17 @@ func unitHint(unit string) string {
 }
 
 // formatBound is the exact inverse of parseBound.
-func formatBound(v float64, unit measure.Unit) string {
+func formatBound(v float64, unit units.Unit) string {
 	switch unit {
-	case measure.Seconds:
+	case units.Seconds:
 		return formatSeconds(v)
-	case measure.Bytes:
+	case units.Bytes:
 		return formatBytes(v)
-	case measure.BytesPerSecond:
+	case units.BytesPerSecond:
 		return formatBytes(v) + "/s"
-	case measure.PerSecond:
+	case units.PerSecond:
 		return formatShifted(v, 0) + "/s"
-	case measure.Ratio:
+	case units.Ratio:
 		return formatShifted(v, 2) + "%"
 	case demandUnit:
 		return formatShifted(v, 0) + string(demandUnit)
@@ -147,17 +147,17 @@ func formatSeconds(v float64) string {
 	}
 }
 
-// formatBytes formats a size as measure.Size does, or with a fraction if that is shorter:
+// formatBytes formats a size as units.Size does, or with a fraction if that is shorter:
 // 2.5MB rather than 2500KB.
 func formatBytes(v float64) string {
-	best := measure.Size(v).String()
+	best := units.Size(v).String()
 	for _, unit := range sizeUnits {
-		var one, back measure.Size
+		var one, back units.Size
 		if one.UnmarshalText([]byte("1"+unit)) != nil {
 			continue
 		}
 		text := strconv.FormatFloat(v/float64(one), 'f', -1, 64) + unit
-		if len(text) < len(best) && back.UnmarshalText([]byte(text)) == nil && back == measure.Size(v) {
+		if len(text) < len(best) && back.UnmarshalText([]byte(text)) == nil && back == units.Size(v) {
 			best = text
 		}
 	}

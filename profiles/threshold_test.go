@@ -9,27 +9,27 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 func TestParseThreshold(t *testing.T) {
 	for _, tt := range []struct {
 		text, canonical string
 		value           float64
-		unit            measure.Unit
+		unit            units.Unit
 	}{
-		{"fsync.p99<10ms", "fsync.p99 < 10ms", .01, measure.Seconds},
-		{" fsync.p99.9 <= 250 µs ", "fsync.p99.9 <= 250us", 250e-6, measure.Seconds},
-		{"fsync.p999<2m", "fsync.p99.9 < 120s", 120, measure.Seconds},
-		{"fsync.rate>=1000/s", "fsync.rate >= 1000/s", 1000, measure.PerSecond},
-		{"backlog.value<1s", "backlog < 1s", 1, measure.Seconds},
-		{"write_throughput>2.5MB/s", "write_throughput > 2.5MB/s", 2.5e6, measure.BytesPerSecond},
-		{"catchup_memory<8gib", "catchup_memory < 8GiB", 8 << 30, measure.Bytes},
+		{"fsync.p99<10ms", "fsync.p99 < 10ms", .01, units.Seconds},
+		{" fsync.p99.9 <= 250 µs ", "fsync.p99.9 <= 250us", 250e-6, units.Seconds},
+		{"fsync.p999<2m", "fsync.p99.9 < 120s", 120, units.Seconds},
+		{"fsync.rate>=1000/s", "fsync.rate >= 1000/s", 1000, units.PerSecond},
+		{"backlog.value<1s", "backlog < 1s", 1, units.Seconds},
+		{"write_throughput>2.5MB/s", "write_throughput > 2.5MB/s", 2.5e6, units.BytesPerSecond},
+		{"catchup_memory<8gib", "catchup_memory < 8GiB", 8 << 30, units.Bytes},
 		{"publish_rate>1.5x", "publish_rate > 1.5x", 1.5, "x"},
 		{"leaders_lost<=0", "leaders_lost <= 0", 0, ""},
-		{"iops_share<150%", "iops_share < 150%", 1.5, measure.Ratio},
+		{"iops_share<150%", "iops_share < 150%", 1.5, units.Ratio},
 		{"undelivered_percent<2%", "undelivered_percent < 2", 2, ""},
 	} {
 		got := mustParse(t, tt.text)

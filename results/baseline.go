@@ -3,7 +3,7 @@ package results
 import (
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Baseline is the comparison of a check with an earlier one. It counts in the verdict whenever the
@@ -24,11 +24,11 @@ type Change struct {
 	Candidate string `json:"candidate"`
 	// ID is the stable ID of the metric, such as fsync.p50. Name adds the stream group or
 	// the server, if it has one.
-	ID   string       `json:"id"`
-	Name string       `json:"name"`
-	Unit measure.Unit `json:"unit"`
-	Base Sample       `json:"base"`
-	New  Sample       `json:"new"`
+	ID   string     `json:"id"`
+	Name string     `json:"name"`
+	Unit units.Unit `json:"unit"`
+	Base Sample     `json:"base"`
+	New  Sample     `json:"new"`
 	// Ratio is the new median over the base median, nil if that is 0.
 	Ratio *float64 `json:"ratio"`
 	// Detectable is the smallest change for the worse that these runs can tell from noise, as a fraction

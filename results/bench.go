@@ -1,6 +1,7 @@
 package results
 
 import (
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -23,8 +24,8 @@ type Cell struct {
 
 // Settings are what a benchmark varies.
 type Settings struct {
-	Concurrency int          `json:"concurrency,omitempty"`
-	Size        measure.Size `json:"size,omitempty"`
-	Cipher      string       `json:"cipher,omitempty"`
-	Semaphore   int          `json:"io_semaphore,omitempty"`
+	Concurrency int        `json:"concurrency,omitempty"`
+	Size        units.Size `json:"size,omitempty"`
+	Cipher      string     `json:"cipher,omitempty"`
+	Semaphore   int        `json:"io_semaphore,omitempty"`
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -54,10 +55,10 @@ type Run struct {
 
 // Profile identifies the profile of a run.
 type Profile struct {
-	Name     string            `json:"name"`
-	Version  int               `json:"version,omitempty"`
-	Duration workload.Duration `json:"duration"` // with --duration applied
-	Soak     bool              `json:"soak,omitempty"`
+	Name     string         `json:"name"`
+	Version  int            `json:"version,omitempty"`
+	Duration units.Duration `json:"duration"` // with --duration applied
+	Soak     bool           `json:"soak,omitempty"`
 }
 
 // ID returns the name and version, such as raft/1.

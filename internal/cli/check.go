@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/engine/remote"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
@@ -23,7 +24,7 @@ type checkFlags struct {
 	thresholds                        []profiles.Threshold
 	only, skip, skipIfExists          []string
 	concurrency                       int
-	maxFootprint                      measure.Size
+	maxFootprint                      units.Size
 	allowLive, precondition, failFast bool
 	baseline                          string
 	maxRegression                     *float64

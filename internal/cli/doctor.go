@@ -12,7 +12,7 @@ import (
 	"storebench/internal/doctor"
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 type doctorFlags struct {
@@ -99,7 +99,7 @@ func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (
 	if f.Until, err = parseTime("--until", f.until, now); err != nil {
 		return err
 	}
-	var rss measure.Size
+	var rss units.Size
 	if f.rss != "" && (rss.UnmarshalText([]byte(f.rss)) != nil || rss <= 0) {
 		return usagef("--rss %q: expected a size such as 77GB or 512MiB", f.rss)
 	}

@@ -15,8 +15,8 @@ import (
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // parser converts the text of a flag. Its error states the accepted values.
@@ -152,7 +152,7 @@ var bitUnit = regexp.MustCompile(`^[A-Z]i?b$`)
 
 // parseSize parses a positive size: 512, 1kb, 1K, 2KiB, "1 MiB", 9GB or 24Gi. Units with an i
 // are powers of 1024 and the others powers of 1000. It rejects units of bits, such as Gb.
-func parseSize(text string) (size measure.Size, ok bool) {
+func parseSize(text string) (size units.Size, ok bool) {
 	digits, unit, ok := splitQuantity(text)
 	if bitUnit.MatchString(unit) {
 		return 0, false
@@ -163,7 +163,7 @@ func parseSize(text string) (size measure.Size, ok bool) {
 }
 
 // byteSize parses a positive size, such as 2KiB.
-func byteSize(text string) (measure.Size, error) {
+func byteSize(text string) (units.Size, error) {
 	size, ok := parseSize(text)
 	if !ok {
 		return 0, errors.New("expected a size in bytes above zero, such as 512, 2KiB, 1MB or 24Gi")
@@ -172,7 +172,7 @@ func byteSize(text string) (measure.Size, error) {
 }
 
 // messageSize is byteSize, up to the largest message of a workload.
-func messageSize(text string) (measure.Size, error) {
+func messageSize(text string) (units.Size, error) {
 	size, err := byteSize(text)
 	if size > workload.MaxMessageSize {
 		return 0, fmt.Errorf("expected at most %v, the largest max_payload that nats-server recommends",
@@ -234,7 +234,7 @@ func parseDuration(text string) (time.Duration, error) {
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		text += "s"
 	}
-	d, err := workload.ParseDuration(text)
+	d, err := units.ParseDuration(text)
 	if err != nil {
 		return 0, errors.New("expected seconds or a duration with a unit, such as 90, 90s, 5m or 1h")
 	}
@@ -246,7 +246,7 @@ func count(low, high int) parser[int] {
 	return func(text string) (int, error) {
 		x, ok := parseNumber(text)
 		if !ok || x != math.Trunc(x) || x < float64(low) || x > float64(high) {
-			return 0, fmt.Errorf("expected a whole number from %d to %s", low, measure.Comma(int64(high)))
+			return 0, fmt.Errorf("expected a whole number from %d to %s", low, units.Comma(int64(high)))
 		}
 		return int(x), nil
 	}

@@ -20,8 +20,8 @@ import (
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 	"storebench/results/compare"
-	"storebench/results/measure"
 	"storebench/results/render"
 )
 
@@ -179,7 +179,7 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 // runAndReport runs the check with a progress display and writes the comparison.
 func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error {
 	ctx := cmd.Context()
-	progress := newProgress(os.Stderr, f.out.quiet, "running "+measure.Plural(len(check.Jobs), "job"))
+	progress := newProgress(os.Stderr, f.out.quiet, "running "+units.Plural(len(check.Jobs), "job"))
 	check.Progress = func(message string) {
 		if !f.out.quiet {
 			progress.observe(runner.Progress{Note: message})

@@ -14,8 +14,8 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
+	"storebench/internal/units"
 	"storebench/probes/activity"
-	"storebench/results/measure"
 )
 
 // Line limits for output that is not a terminal. With the lines that end a run, they
@@ -238,16 +238,16 @@ func formatReading(r activity.Reading) (rate, mean, longest string) {
 	case "":
 		return "", "", ""
 	case activity.BytesWritten: // its operations are whole files, whose latency no report shows
-		return "  write " + measure.FormatValue(r.Rate, measure.BytesPerSecond), "", ""
+		return "  write " + units.FormatValue(r.Rate, units.BytesPerSecond), "", ""
 	case activity.BytesRead:
-		return "  read " + measure.FormatValue(r.Rate, measure.BytesPerSecond), "", ""
+		return "  read " + units.FormatValue(r.Rate, units.BytesPerSecond), "", ""
 	default:
-		rate = fmt.Sprintf("  %s %s", measure.FormatValue(r.Rate, measure.Count), r.Unit)
+		rate = fmt.Sprintf("  %s %s", units.FormatValue(r.Rate, units.Count), r.Unit)
 	}
 	if r.Rate == 0 {
 		return rate, "", ""
 	}
-	mean = ", mean " + measure.FormatFixed(r.Mean.Seconds(), measure.Seconds)
-	longest = ", max " + measure.FormatFixed(r.Max.Seconds(), measure.Seconds)
+	mean = ", mean " + units.FormatFixed(r.Mean.Seconds(), units.Seconds)
+	longest = ", max " + units.FormatFixed(r.Max.Seconds(), units.Seconds)
 	return rate, mean, longest
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results/measure"
 )
@@ -40,10 +41,10 @@ func TestJUnitMatchesExitCode(t *testing.T) {
 // Every name under metrics, groups and servers in --json is accepted by --threshold, and so is every
 // statistic of a latency.
 func TestMetricNamesAreThresholds(t *testing.T) {
-	bounds := map[measure.Unit]string{
-		measure.Ratio:   "<100%",
-		measure.Seconds: "<1h", measure.Bytes: "<1TiB", measure.BytesPerSecond: ">1B/s", measure.PerSecond: ">1/s",
-		measure.Count: "<100",
+	bounds := map[units.Unit]string{
+		units.Ratio:   "<100%",
+		units.Seconds: "<1h", units.Bytes: "<1TiB", units.BytesPerSecond: ">1B/s", units.PerSecond: ">1/s",
+		units.Count: "<100",
 	}
 	var files []string
 	for _, dir := range []string{"docs/samples", "results/testdata/corpus"} {

@@ -17,15 +17,15 @@ import (
 
 	"storebench/internal/page/html"
 	"storebench/internal/simulate/faultfs"
+	"storebench/internal/units"
 	"storebench/internal/volumetype"
-	"storebench/results/measure"
 )
 
 func newSimulate() *cobra.Command {
 	var faults []string
 	var model modelFlags
 	var fs string
-	size := measure.Size(1 << 30)
+	size := units.Size(1 << 30)
 	interval := time.Second
 	cmd := &cobra.Command{
 		Use:   "simulate MOUNTPOINT",
@@ -245,14 +245,14 @@ func printCounts(out io.Writer, c faultfs.Counts) {
 		return
 	}
 	fmt.Fprintf(out, "%s  reads %d (%s)  writes %d (%s)  flushes %d  errors %d\n", time.Now().Format("15:04:05"),
-		c.Reads, measure.Size(c.ReadBytes).Human(), c.Writes, measure.Size(c.WrittenBytes).Human(), c.Flushes, c.Errors)
+		c.Reads, units.Size(c.ReadBytes).Human(), c.Writes, units.Size(c.WrittenBytes).Human(), c.Flushes, c.Errors)
 }
 
 // modelFlags select a volume type to imitate by its published limits.
 type modelFlags struct {
 	name    string
-	size    measure.Size // provisioned size, which determines the limits
-	balance int          // initial burst credit in percent
+	size    units.Size // provisioned size, which determines the limits
+	balance int        // initial burst credit in percent
 }
 
 func (m *modelFlags) addTo(cmd *cobra.Command) {

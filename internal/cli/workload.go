@@ -15,9 +15,9 @@ import (
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/page/html"
+	"storebench/internal/units"
 	"storebench/internal/worker"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // group is what the workload flags describe.
@@ -59,7 +59,7 @@ var groupFlags = []groupFlag{
 		"`MSG/S` over all streams, such as 5k (default 1000)"),
 	fieldFlag("get-rate", getRate, func(g *group) *float64 { return &g.GetRate },
 		"`GETS/S` of random keys or messages (default 0)"),
-	fieldFlag("size", messageSize, func(g *group) *measure.Size { return &g.Size },
+	fieldFlag("size", messageSize, func(g *group) *units.Size { return &g.Size },
 		"message `SIZE`, such as 512 or 2KiB (default 1KiB)\n; 1K and 1kB are 1000"),
 	fieldFlag("streams", count(1, workload.MaxCount), func(g *group) *int { return &g.Count }, "`N` streams (default 4)"),
 	fieldFlag("consumers", count(0, workload.MaxCount), func(g *group) *int { return &g.FirstConsumers().Count },
@@ -68,7 +68,7 @@ var groupFlags = []groupFlag{
 		"`N` consumers per message (default 1)\n; without filters, that is consumers / streams"),
 	fieldFlag("replicas", count(1, workload.MaxReplicas), func(g *group) *int { return &g.Replicas },
 		"`N` replicas, 1 to 5 (default 3)"),
-	fieldFlag("stored", byteSize, func(g *group) *measure.Size { return &g.Stored },
+	fieldFlag("stored", byteSize, func(g *group) *units.Size { return &g.Stored },
 		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
 	fieldFlag("keys", count(1, workload.MaxKeys), func(g *group) *int { return &g.Keys },
 		"`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise "+
@@ -124,7 +124,7 @@ type workloadFlags struct {
 	natsConfig, version, cipher string
 	sync                        *workload.SyncInterval
 	semaphore                   int
-	memory                      measure.Size
+	memory                      units.Size
 
 	draft bool // the workload is for editing, so it may lack its rates
 }
@@ -242,7 +242,7 @@ func unknownRateError(found discover.Found) error {
 		supply = "fill in the profile that storebench profiles show raft --workload-from SOURCE writes"
 	}
 	return usagef("the rate of %s is unknown: %s, or measure it under load, with --workload-from for a running "+
-		"server or for each of two dumps saved a minute apart", measure.Plural(found.UnknownStreams, "stream"), supply)
+		"server or for each of two dumps saved a minute apart", units.Plural(found.UnknownStreams, "stream"), supply)
 }
 
 // applyGroup applies groupFlags.
@@ -289,7 +289,7 @@ func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, c
 				"uses this file (2.12.14, 2.14.4, 2.15 or newer), or omit the file", f.natsConfig, s.Version)
 		}
 		s.Cipher, s.Semaphore = string(conf.Cipher), cmp.Or(conf.MaxConcurrentIO, s.Semaphore)
-		s.MaxFileStore = cmp.Or(measure.Size(conf.MaxFileStore), s.MaxFileStore)
+		s.MaxFileStore = cmp.Or(units.Size(conf.MaxFileStore), s.MaxFileStore)
 		if s.SyncInterval = workload.SyncInterval(conf.SyncInterval); conf.SyncAlways {
 			s.SyncInterval = workload.SyncAlways
 		}

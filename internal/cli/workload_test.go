@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/discover"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 )
@@ -314,7 +315,7 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 
 func TestRepeatedSettingsFlags(t *testing.T) {
 	got := prepareCheck(t, "--stream-config max_age=7d --stream-config max_msgs=5").Run.Workload.Streams[0].Config
-	if want := (workload.StreamConfig{MaxAge: workload.Duration(7 * 24 * time.Hour), MaxMsgs: 5}); got != want {
+	if want := (workload.StreamConfig{MaxAge: units.Duration(7 * 24 * time.Hour), MaxMsgs: 5}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

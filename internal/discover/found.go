@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // Found is the discovered workload of a server.
@@ -72,7 +72,7 @@ func (c cluster) busiest() (found Found, err error) {
 		other := slices.MaxFunc(all, func(a, b Found) int { return cmp.Compare(a.needs()[i], b.needs()[i]) })
 		if most[i] > 1.25*need {
 			found.Notes = append(found.Notes, fmt.Sprintf("%s needs %s times the %s: "+
-				"read it alone too, and order for both", other.Name, measure.Number(most[i]/max(1, need)), needNames[i]))
+				"read it alone too, and order for both", other.Name, units.Number(most[i]/max(1, need)), needNames[i]))
 		}
 	}
 	var elsewhere []string
@@ -117,7 +117,7 @@ func (s *Server) workload(active bool) (Found, error) {
 	f := Found{Server: *s}
 	var members []member
 	var inMemory []string
-	var stored measure.Size
+	var stored units.Size
 	for _, stream := range s.sorted() {
 		if stream.Config.Storage == "memory" {
 			inMemory = append(inMemory, stream.Name)
@@ -132,7 +132,7 @@ func (s *Server) workload(active bool) (Found, error) {
 		}
 		members = append(members, m)
 		f.unknownKeys = append(f.unknownKeys, unknown...)
-		stored += measure.Size(stream.State.Bytes)
+		stored += units.Size(stream.State.Bytes)
 	}
 	estimateMinor(members, knownLoad(members))
 	f.members = members
@@ -141,13 +141,13 @@ func (s *Server) workload(active bool) (Found, error) {
 	}
 
 	w := workload.Workload{Streams: f.Streams}
-	rate := measure.FormatValue(w.Rate(), measure.Count) + " msg/s"
+	rate := units.FormatValue(w.Rate(), units.Count) + " msg/s"
 	if f.UnknownRates != nil {
 		rate = "rate unknown"
 	}
 	f.Notes = []string{fmt.Sprintf("%s: %s in %s, %s, %s, %s stored now", s.Name,
-		measure.Plural(w.StreamCount(), "stream"), measure.Plural(len(w.Streams), "group"),
-		measure.Plural(w.ConsumerCount(), "consumer"), rate, stored.Human())}
+		units.Plural(w.StreamCount(), "stream"), units.Plural(len(w.Streams), "group"),
+		units.Plural(w.ConsumerCount(), "consumer"), rate, stored.Human())}
 	f.noteRates(members)
 	f.noteSizes(members)
 	f.noteRandomAccess(members)
@@ -155,7 +155,7 @@ func (s *Server) workload(active bool) (Found, error) {
 	f.noteNames("settings that no run covers", w.NotCovered())
 	f.noteNames("unknown settings, ignored", f.unknownKeys)
 	if f.countedConsumers > 0 {
-		f.Notes = append(f.Notes, "only the number of "+measure.Plural(f.countedConsumers, "consumer")+
+		f.Notes = append(f.Notes, "only the number of "+units.Plural(f.countedConsumers, "consumer")+
 			" is known: add the output of nats consumer info --json for their settings, fan-out and lag")
 	}
 	if s.total > len(s.streams) {
@@ -223,11 +223,11 @@ func describeRate(name string, e estimate) string {
 	if e.period == 0 {
 		return name
 	}
-	period := measure.FormatValue(e.period.Seconds(), measure.Seconds)
+	period := units.FormatValue(e.period.Seconds(), units.Seconds)
 	if days := int(e.period.Hours() / 24); days > 1 {
-		period = measure.Plural(days, "day")
+		period = units.Plural(days, "day")
 	}
-	return fmt.Sprintf("%s (%s msg/s over %s)", name, measure.Number(e.rate()), period)
+	return fmt.Sprintf("%s (%s msg/s over %s)", name, units.Number(e.rate()), period)
 }
 
 // noteSizes notes the streams with traffic that retain too few messages to show their size.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // assumedSize is the message size of a stream that holds no message.
@@ -34,7 +34,7 @@ func (m member) lag(messages float64) time.Duration {
 	if rate == 0 {
 		return 0
 	}
-	return measure.Duration(min(messages/rate, maxLag.Seconds()))
+	return units.FromSeconds(min(messages/rate, maxLag.Seconds()))
 }
 
 // resembles reports whether two streams belong in one group: they have the same settings, and their msg/s,
@@ -127,7 +127,7 @@ func (f *Found) addGroups(members []member) error {
 		if err := f.addConsumers(&g, members); err != nil {
 			return err
 		}
-		g.Rate = measure.RoundSignificant(g.Rate, 3)
+		g.Rate = units.RoundSignificant(g.Rate, 3)
 		setStored(&g, members)
 		if len(groups) > 1 {
 			suffix := ""
@@ -162,7 +162,7 @@ func newGroup(members []member) workload.StreamGroup {
 		}
 	}
 	g.Count = len(members)
-	g.Size = min(workload.MaxMessageSize, measure.Size(math.Round(measure.RoundSignificant(bytes/weights, 3))))
+	g.Size = min(workload.MaxMessageSize, units.Size(math.Round(units.RoundSignificant(bytes/weights, 3))))
 	return g
 }
 
@@ -189,7 +189,7 @@ func setStored(g *workload.StreamGroup, members []member) {
 			bytes = max(bytes, g.KeptBytes(time.Minute))
 		}
 		const mib = 1 << 20
-		g.Stored = measure.Size(mib * math.Ceil(max(bytes, float64(g.Size))/mib))
+		g.Stored = units.Size(mib * math.Ceil(max(bytes, float64(g.Size))/mib))
 	}
 }
 
@@ -272,11 +272,11 @@ func newConsumerGroup(g workload.StreamGroup, readers []reader) workload.Consume
 			r.share *= r.rate / g.Rate * float64(g.Count)
 		}
 		if shares += r.share; r.class().lagging {
-			c.Lag = max(c.Lag, workload.Duration(r.lag.Round(time.Second)))
+			c.Lag = max(c.Lag, units.Duration(r.lag.Round(time.Second)))
 		}
 	}
 	const minFanout = 0.001 // 0 would be the default, 1
 	fanout := min(shares, float64(c.Count)) / float64(min(c.Count, g.Count))
-	c.Fanout = min(max(minFanout, measure.RoundSignificant(fanout, 3)), float64(c.Count))
+	c.Fanout = min(max(minFanout, units.RoundSignificant(fanout, 3)), float64(c.Count))
 	return c
 }

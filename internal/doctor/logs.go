@@ -14,8 +14,8 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/doctor/logs"
 	"storebench/internal/input"
+	"storebench/internal/units"
 	"storebench/internal/worker"
-	"storebench/results/measure"
 )
 
 // idleTimeoutAfterHang applies to the remaining logs after one has hung, since they may be on the same volume.
@@ -48,7 +48,7 @@ func (o *Options) readLogs(ctx context.Context, e *Evidence) error {
 	recognized, total := analyzer.Counts()
 	if recognized == 0 && len(e.Gaps) == 0 {
 		return cmderr.Usagef("%s: no nats-server log line in %s; get the server's log with kubectl logs POD -c nats, docker logs NAME or journalctl -u nats-server",
-			strings.Join(o.Logs, ", "), measure.Plural(total, "line"))
+			strings.Join(o.Logs, ", "), units.Plural(total, "line"))
 	}
 	for i, name := range o.Logs {
 		if !accounted[labels[i]] {

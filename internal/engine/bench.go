@@ -12,6 +12,7 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -26,7 +27,7 @@ type BenchRequest struct {
 	Concurrency []int // empty for 1, 8 and 64
 	Semaphores  []int
 	Ciphers     []string
-	Sizes       []measure.Size
+	Sizes       []units.Size
 	Rounds      int
 	Duration    time.Duration // of the whole benchmark on a healthy volume; 0 for about a minute
 	Runner      runner.Runner
@@ -126,7 +127,7 @@ var benchProbes = []benchProbe{
 }
 
 // benchStored is what the streams of a real cluster keep, unless the workload specifies that.
-const benchStored measure.Size = 256 << 20
+const benchStored units.Size = 256 << 20
 
 func storesOf(w workload.Workload, s results.Settings) probes.Stores {
 	compression := w.Streams[0].Config.Compression
@@ -241,7 +242,7 @@ func benchSteps(req BenchRequest) (cells []results.Cell, steps []runner.Step, _ 
 		if each = (scaled(req.Duration, measuredShare) - overhead) / rounds; each < minRound {
 			need := scaled(overhead+rounds*minRound, 1/measuredShare).Truncate(time.Second) + time.Second
 			return nil, nil, fmt.Errorf("--duration %v is too short for %s of %s: use at least %v",
-				req.Duration, measure.Plural(len(steps), "cell"), measure.Plural(req.Rounds, "round"), need)
+				req.Duration, units.Plural(len(steps), "cell"), units.Plural(req.Rounds, "round"), need)
 		}
 	}
 	for i := range steps {
@@ -286,8 +287,8 @@ func (p benchProbe) cells(req BenchRequest) []results.Cell {
 			func(s *results.Settings) *int { return &s.Concurrency })
 	}
 	if p.inputs&InputSize != 0 {
-		cells = vary(cells, "size", req.Sizes, []measure.Size{size},
-			func(s *results.Settings) *measure.Size { return &s.Size })
+		cells = vary(cells, "size", req.Sizes, []units.Size{size},
+			func(s *results.Settings) *units.Size { return &s.Size })
 	}
 	if p.inputs&InputCipher != 0 {
 		cells = vary(cells, "cipher", req.Ciphers, []string{cipher},

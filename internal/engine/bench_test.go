@@ -10,11 +10,11 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // withDefaults returns req with three rounds, and with a workload that is not encrypted unless it has one.
@@ -34,7 +34,7 @@ func TestBenchCells(t *testing.T) {
 	stores := func(semaphore, streams int) probes.Stores {
 		return probes.Stores{Server: server(semaphore, ""), Streams: streams, Size: 1024}
 	}
-	load := func(semaphore int, size measure.Size) workload.Workload {
+	load := func(semaphore int, size units.Size) workload.Workload {
 		w := runtest.Workload()
 		w.Server.Semaphore, w.Streams[0].Size = semaphore, size
 		return w
@@ -51,7 +51,7 @@ func TestBenchCells(t *testing.T) {
 			settings{Concurrency: 64, Size: 2300}, &probes.Fsync{Concurrency: 64, Size: 2300},
 		},
 		{
-			BenchRequest{Sizes: []measure.Size{2048}}, "fsync concurrency=1",
+			BenchRequest{Sizes: []units.Size{2048}}, "fsync concurrency=1",
 			settings{Concurrency: 1, Size: 2048}, &probes.Fsync{Concurrency: 1, Size: 2048},
 		},
 		{
@@ -94,7 +94,7 @@ func TestBenchCells(t *testing.T) {
 			&probes.Workload{Replay: probes.Replay{Workload: load(6, 1024)}},
 		},
 		{
-			BenchRequest{Probes: []string{"cluster"}, Sizes: []measure.Size{100, 2048}},
+			BenchRequest{Probes: []string{"cluster"}, Sizes: []units.Size{100, 2048}},
 			"cluster size=2KiB io-semaphore=4", settings{Size: 2048, Cipher: "none", Semaphore: 4},
 			&probes.Cluster{Workload: load(4, 2048), MaxStored: benchStored, Duration: maxDefaultRound},
 		},
@@ -123,7 +123,7 @@ func TestBenchOfSeveralGroups(t *testing.T) {
 	if diff := cmp.Diff(w, workloadOf(steps[0])); diff != "" || len(cells) != 1 || cells[0].Size != 0 {
 		t.Errorf("cells %+v, workload (-want +got):\n%s", cells, diff)
 	}
-	req.Sizes = []measure.Size{512}
+	req.Sizes = []units.Size{512}
 	_, steps, err = benchSteps(req)
 	must(t, err)
 	for i, g := range workloadOf(steps[0]).Streams {
@@ -209,11 +209,11 @@ func TestBenchErrors(t *testing.T) {
 	for want, req := range map[string]BenchRequest{
 		"5 replicas would run as 3": {Probes: cluster, Workload: r5},
 		`did you mean "fsync"`:      {Probes: []string{"fsnc"}},
-		"more than 64 cells":        {Concurrency: nine, Sizes: []measure.Size{1, 2, 3, 4, 5, 6, 7, 8}},
+		"more than 64 cells":        {Concurrency: nine, Sizes: []units.Size{1, 2, 3, 4, 5, 6, 7, 8}},
 		"--duration 1m0s is too short": {
 			Concurrency: nine, Ciphers: []string{"none", "aes", "chacha"}, Duration: time.Minute,
 		},
-		"workload: must be 1B to 8MiB": {Probes: []string{"workload"}, Sizes: []measure.Size{9 << 20}},
+		"workload: must be 1B to 8MiB": {Probes: []string{"workload"}, Sizes: []units.Size{9 << 20}},
 		"2.12.4 has no max_concurrent_io": {
 			Probes: cluster, Semaphores: []int{4, 16}, Runner: runner.Runner{Server: installed("2.12.4")},
 		},

@@ -14,8 +14,8 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 	"storebench/profiles"
-	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/compare"
@@ -94,7 +94,7 @@ func Prepare(req Request) (*Prepared, error) {
 		return nil, cmderr.AsUsage(err)
 	}
 	duration := cmp.Or(req.Duration, time.Duration(p.Duration))
-	c.Run.Profile.Duration = workload.Duration(duration)
+	c.Run.Profile.Duration = units.Duration(duration)
 	if c.Runner.Soak, c.Runner.TimeLimit = p.Soak, duration; !p.Soak {
 		c.Runner.TimeLimit += slowVolumeTime
 	}

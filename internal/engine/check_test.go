@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -351,7 +352,7 @@ func TestFailFast(t *testing.T) {
 // ones are those of nats-server issues 3533, 3116 and 8612.
 func TestNoStepIsSkipped(t *testing.T) {
 	type group = workload.StreamGroup
-	sized := func(g *group, streams, consumers int, rate float64, stored measure.Size) {
+	sized := func(g *group, streams, consumers int, rate float64, stored units.Size) {
 		g.Count, g.FirstConsumers().Count, g.Rate, g.Stored = streams, consumers, rate, stored
 	}
 	kinds := map[string]func(*workload.Server, *group){

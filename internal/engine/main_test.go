@@ -12,6 +12,7 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -181,7 +182,7 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 		}
 		switch {
 		case m.Is(measure.Histogram):
-			round.Add(measure.Latency(m, runtest.Distribution(runtest.Ops(200, measure.Duration(x)))))
+			round.Add(measure.Latency(m, runtest.Distribution(runtest.Ops(200, units.FromSeconds(x)))))
 		case m == measure.BlockLoad:
 			for i := range w.Streams {
 				round.Add(measure.Value(m, x).Of(w.Subject(i)))

@@ -11,6 +11,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -208,7 +209,7 @@ func reusableRounds(check *results.Run, step results.Step) (rounds measure.Round
 // news, if the trial has no result or an incident has ended the plan.
 func (p *planner) try(ctx context.Context, w workload.Workload, factor float64) *results.Trial {
 	w = w.Scaled(factor)
-	name := fmt.Sprintf("at %s msg/s", measure.FormatValue(w.Rate(), measure.Count))
+	name := fmt.Sprintf("at %s msg/s", units.FormatValue(w.Rate(), units.Count))
 	if w.Server != p.plan.Check.Workload.Server {
 		name += " with sync_interval=" + w.Server.SyncInterval.String()
 	}

@@ -13,6 +13,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
@@ -45,7 +46,7 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 		case measure.Election:
 			v.electionPerAsset = 4 / growth / float64(g.Count+g.ConsumerCount())
 		default:
-			g.Stored = measure.Size(75 << 30 / growth)
+			g.Stored = units.Size(75 << 30 / growth)
 		}
 		t.Run(fmt.Sprint(i, " ", want), func(t *testing.T) {
 			scaled := func(factor float64) Request {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -114,7 +115,7 @@ func TestResolveMemory(t *testing.T) {
 	for name, tt := range map[string]struct {
 		req     Request
 		host    results.Host
-		want    measure.Size
+		want    units.Size
 		assumed bool
 	}{
 		"machine":         {newRequest(t, "raft", severalGroups), machine, 16 << 30, true},

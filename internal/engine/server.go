@@ -6,6 +6,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -32,7 +33,7 @@ func ResolveServer(s *workload.Server, cpus int) (note string, err error) {
 // ResolveMemory gives the server of w the memory of the host, if it has none and its random reads depend on that.
 func ResolveMemory(w *workload.Workload, host results.Host) {
 	if w.Server.Memory == 0 && w.HasRandomReads() {
-		w.Server.Memory = measure.Size(host.UsableMemory())
+		w.Server.Memory = units.Size(host.UsableMemory())
 		w.Server.MemoryAssumed = true
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // stepKind is a step that a profile can name.
@@ -175,7 +175,7 @@ func clusterProbe(req Request) probes.Probe {
 }
 
 // outageStreamSize is that of the stream whose catch-up took 77 GB of memory.
-const outageStreamSize measure.Size = 9e9
+const outageStreamSize units.Size = 9e9
 
 func catchupProbe(req Request) probes.Probe {
 	w := req.Profile.Workload.Clone()

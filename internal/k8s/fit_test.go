@@ -7,15 +7,15 @@ import (
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/manifest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // A claim of the size that plan --requirements prints is accepted, and one of 1 GiB less is not.
 func TestCheckFitAgreesWithRequirements(t *testing.T) {
-	group := func(name string, count int, rate float64, size, stored measure.Size) workload.StreamGroup {
+	group := func(name string, count int, rate float64, size, stored units.Size) workload.StreamGroup {
 		return workload.StreamGroup{
 			Name: name, Count: count, Rate: rate, Size: size, Stored: stored,
 			Consumers: []workload.ConsumerGroup{{Count: 2 * count}},

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Time formats a UTC time with its date.
@@ -31,7 +31,7 @@ func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d < 10*time.Minute:
-		return measure.FormatValue(d.Seconds(), measure.Seconds)
+		return units.FormatValue(d.Seconds(), units.Seconds)
 	case d < 3*time.Hour:
 		return fmt.Sprintf("%dm", d/time.Minute)
 	case d < 8*time.Hour && d%time.Hour >= time.Minute:
@@ -48,7 +48,7 @@ func Duration(d time.Duration) string {
 func Seconds(s float64) string { return Duration(time.Duration(s * float64(time.Second))) }
 
 // Size formats n bytes with a binary unit, such as "86.6 MiB".
-func Size(n int64) string { return measure.Size(n).Human() }
+func Size(n int64) string { return units.Size(n).Human() }
 
 // JoinNonEmpty joins the texts that are not empty with commas.
 func JoinNonEmpty(texts ...string) string {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"storebench/internal/page/html"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // HTML writes the page as one self-contained HTML file.
@@ -105,7 +105,7 @@ func (s Strip) Bars(row StripRow) (bars []Bar) {
 		if n > 0 {
 			height := max(2, int(n*barHeight/row.Max()))
 			at := s.Start.Add(time.Duration(i) * s.Step)
-			bars = append(bars, Bar{i * barWidth, barHeight - height, height, measure.Plural(n, "line") + " from " + Clock(at)})
+			bars = append(bars, Bar{i * barWidth, barHeight - height, height, units.Plural(n, "line") + " from " + Clock(at)})
 		}
 	}
 	return bars

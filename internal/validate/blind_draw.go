@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -86,7 +87,7 @@ func drawCell(p *profiles.Profile, seed uint64, index, attempt int) cell {
 func (d *drawing) between(low, high int) int { return low + d.random.IntN(high-low+1) }
 
 // size returns smallest, doubled up to a number of times.
-func (d *drawing) size(smallest measure.Size, doublings int) measure.Size {
+func (d *drawing) size(smallest units.Size, doublings int) units.Size {
 	return smallest << d.between(0, doublings)
 }
 

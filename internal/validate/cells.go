@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -37,7 +38,7 @@ type shape struct {
 	kind                      string // see workload.KindStream
 	streams, consumers, keys  int
 	rate                      int // msg/s
-	size                      measure.Size
+	size                      units.Size
 	r1, encrypted, syncAlways bool
 }
 
@@ -186,7 +187,7 @@ func describeCheck(v evaluate.Verdict) string {
 	for _, f := range v.Deciding() {
 		decides := f.Metric().Is(measure.Share) || f.Metric() == measure.BlockWrite || f.Metric() == measure.Election
 		if decides && f.Value != nil {
-			text += fmt.Sprintf("; %s %s", f.ID(), measure.FormatValue(*f.Value, f.Threshold.BaseUnit()))
+			text += fmt.Sprintf("; %s %s", f.ID(), units.FormatValue(*f.Value, f.Threshold.BaseUnit()))
 		}
 	}
 	return text

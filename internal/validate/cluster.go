@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // clusterCase is a throttled volume, and a workload of which plan finds the recommended load and the limit.
@@ -65,7 +65,7 @@ func drawClusterCases(seed uint64, n int) (cases []clusterCase) {
 
 // flags returns the workload flags of the case.
 func (c clusterCase) flags() string {
-	text := fmt.Sprintf("--kind %s --rate %d --size %v --streams %d --consumers %d", c.kind, c.rate, measure.Size(c.size), c.streams, c.consumers)
+	text := fmt.Sprintf("--kind %s --rate %d --size %v --streams %d --consumers %d", c.kind, c.rate, units.Size(c.size), c.streams, c.consumers)
 	if c.keys > 0 {
 		text += fmt.Sprintf(" --keys %d", c.keys)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
@@ -99,7 +100,7 @@ func (c fioCase) run(ctx context.Context, r *runner, t trial) (observation, erro
 		p50, p99 = append(p50, at(0.5)), append(p99, at(0.99))
 	}
 	a, err := evaluateFio(p50, p99)
-	a.observed = fmt.Sprintf("%d turns of about %s writes; %s", c.turns, measure.Comma(c.writes), a.observed)
+	a.observed = fmt.Sprintf("%d turns of about %s writes; %s", c.turns, units.Comma(c.writes), a.observed)
 	return a, err
 }
 

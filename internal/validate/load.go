@@ -17,9 +17,9 @@ import (
 	"storebench/internal/load"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // clusterLoad is the load on a cluster.
@@ -33,7 +33,7 @@ type clusterLoad struct {
 }
 
 // evenLoad returns a load of 1 KiB messages on empty, replicated streams.
-func evenLoad(streams, consumers, churners int, rate float64, maxBytes measure.Size) clusterLoad {
+func evenLoad(streams, consumers, churners int, rate float64, maxBytes units.Size) clusterLoad {
 	g := workload.StreamGroup{Count: streams, Rate: rate, Size: 1 << 10, Replicas: natscluster.Size}
 	g.Config.MaxBytes, g.FirstConsumers().Count = maxBytes, consumers
 	return clusterLoad{Workload: workload.Workload{Streams: []workload.StreamGroup{g}}, churners: churners}
@@ -235,7 +235,7 @@ func (l *runningLoad) received(ctx context.Context, c jsload.Consumer) {
 		select {
 		case <-l.started:
 			paced.received++
-			_ = sleep(ctx, time.Until(l.start.Add(measure.Duration(float64(paced.received)/paced.rate))))
+			_ = sleep(ctx, time.Until(l.start.Add(units.FromSeconds(float64(paced.received)/paced.rate))))
 		case <-ctx.Done():
 		}
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/simulate/faultfs"
+	"storebench/internal/units"
 	"storebench/probes"
-	"storebench/results/measure"
 )
 
 // pod is a stock nats-server with its own simulated volume and memory cgroup, and a client that is connected to it.
@@ -43,7 +43,7 @@ type pod struct {
 
 // podSettings are the settings that may change when a pod restarts.
 type podSettings struct {
-	memory       measure.Size
+	memory       units.Size
 	syncInterval time.Duration
 	environment  []string
 }

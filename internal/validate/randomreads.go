@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -20,15 +21,15 @@ import (
 
 // readCase is a full store, the memory and the volume of its servers, and a load on its old messages.
 type readCase struct {
-	Kind       string       `json:"kind"`
-	Messages   int          `json:"messages"` // or keys
-	Size       measure.Size `json:"size"`
-	Replicas   int          `json:"replicas"`
-	Cipher     string       `json:"cipher,omitempty"`
-	Memory     measure.Size `json:"memory"`
-	Throughput int          `json:"throughput"` // of the volume, in MB/s
-	Rate       int          `json:"rate"`       // puts or publishes per second
-	GetRate    int          `json:"get_rate"`
+	Kind       string     `json:"kind"`
+	Messages   int        `json:"messages"` // or keys
+	Size       units.Size `json:"size"`
+	Replicas   int        `json:"replicas"`
+	Cipher     string     `json:"cipher,omitempty"`
+	Memory     units.Size `json:"memory"`
+	Throughput int        `json:"throughput"` // of the volume, in MB/s
+	Rate       int        `json:"rate"`       // puts or publishes per second
+	GetRate    int        `json:"get_rate"`
 	// Cold starts the load right after a reboot.
 	Cold bool `json:"cold,omitempty"`
 	// Aged overwrites random keys before the load, so that blocks hold deleted values and get compacted.
@@ -87,9 +88,9 @@ func drawReadCases(seed uint64) (all []readCase) {
 	for variant, quarter := range random.Perm(readVariants) {
 		c := readCase{
 			Kind:       []string{workload.KindKV, workload.KindStream}[random.IntN(2)],
-			Size:       measure.Size(between(4, 32)) << 10,
+			Size:       units.Size(between(4, 32)) << 10,
 			Replicas:   1,
-			Memory:     measure.Size(128*between(4, 8)) << 20,
+			Memory:     units.Size(128*between(4, 8)) << 20,
 			Throughput: 5 * between(10, 30),
 		}
 		storedPercent := between(130, 250) // of the memory
@@ -101,10 +102,10 @@ func drawReadCases(seed uint64) (all []readCase) {
 		case smallValuesVariant:
 			c.Memory = 512 << 20
 			storedPercent = between(130, 160)
-			c.Size = measure.Size(64 * between(3, 8))
+			c.Size = units.Size(64 * between(3, 8))
 			if c.Kind == workload.KindKV {
 				// The index of the keys must fit in the server's heap.
-				c.Size = measure.Size(64 * between(8, 12))
+				c.Size = units.Size(64 * between(8, 12))
 			}
 		case encryptedVariant:
 			c.Cipher = []string{workload.CipherAES, workload.CipherChaCha}[random.IntN(2)]
@@ -162,10 +163,10 @@ func (c readCase) subject(n int) string {
 }
 
 // recordSize returns the bytes of a message in a block (fileStoreMsgSize in nats-server's filestore.go).
-func (c readCase) recordSize() measure.Size { return c.Size + measure.Size(30+len(c.subject(0))) }
+func (c readCase) recordSize() units.Size { return c.Size + units.Size(30+len(c.subject(0))) }
 
 // liveSize returns the bytes of the store without its deleted messages.
-func (c readCase) liveSize() measure.Size { return measure.Size(c.Messages) * c.recordSize() }
+func (c readCase) liveSize() units.Size { return units.Size(c.Messages) * c.recordSize() }
 
 // volume returns a gp3 volume with the case's throughput.
 func (c readCase) volume() volumeSpec {

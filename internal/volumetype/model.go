@@ -6,7 +6,7 @@ import (
 	"math"
 	"strconv"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // The highest rates that the simulated disk sustains on 2 shared CPUs. At a limit of 16,000 IOPS, single
@@ -37,7 +37,7 @@ func CheckModel(typ Type, l Limits) error {
 		return fmt.Errorf(`its limits are provisioned: specify them as faults, such as --fault "iops 6000 after 6000" --fault "bandwidth 250MiB/s after 250MiB"`)
 	case iops > maxModelIOPS || bytes > maxModelThroughput:
 		return fmt.Errorf("its limits are %.0f IOPS and %s/s; the simulated disk sustains at most %d IOPS and %s/s",
-			iops, measure.Size(bytes).Human(), maxModelIOPS, measure.Size(maxModelThroughput).Human())
+			iops, units.Size(bytes).Human(), maxModelIOPS, units.Size(maxModelThroughput).Human())
 	}
 	return nil
 }
@@ -46,10 +46,10 @@ func CheckModel(typ Type, l Limits) error {
 // full. Limits apply per second, as vendors publish them.
 func Faults(l Limits, balance int) []string {
 	count := func(n float64) string { return strconv.FormatFloat(math.Round(n), 'f', 0, 64) }
-	bytes := func(n float64) string { return measure.Size(math.Round(n)).String() }
+	bytes := func(n float64) string { return units.Size(math.Round(n)).String() }
 	per := ""
 	if l.IOSize > 0 {
-		per = " per " + measure.Size(l.IOSize).String()
+		per = " per " + units.Size(l.IOSize).String()
 	}
 	iopsFault := func(on string) func(float64) string {
 		return func(rate float64) string { return "iops " + count(rate) + on + per }

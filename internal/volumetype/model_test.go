@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"storebench/internal/simulate/faultfs"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 func TestLimitFaults(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
-		size    measure.Size
+		size    units.Size
 		balance int
 		want    string
 	}{
@@ -53,7 +53,7 @@ func TestModelsParse(t *testing.T) {
 			}
 			for _, balance := range []int{0, 1, 33, 99, 100} {
 				if _, err := faultfs.ParseBlockFaults(Faults(limits, balance)...); err != nil {
-					t.Fatalf("%s of %v: %v", name, measure.Size(size), err)
+					t.Fatalf("%s of %v: %v", name, units.Size(size), err)
 				}
 			}
 			simulatable = simulatable || CheckModel(typ, limits) == nil

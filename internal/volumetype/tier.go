@@ -9,17 +9,17 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Tier gives the limits for sizes up to MaxSize. It sets either IOPS, or Reads and Writes.
 type Tier struct {
-	Name       string       `yaml:"name"` // the vendor's tier, such as P10, if any
-	MaxSize    measure.Size `yaml:"max-size"`
-	IOPS       *LimitSpec   `yaml:"iops"`
-	Reads      *LimitSpec   `yaml:"read-iops"`
-	Writes     *LimitSpec   `yaml:"write-iops"`
-	Throughput LimitSpec    `yaml:"throughput"`
+	Name       string     `yaml:"name"` // the vendor's tier, such as P10, if any
+	MaxSize    units.Size `yaml:"max-size"`
+	IOPS       *LimitSpec `yaml:"iops"`
+	Reads      *LimitSpec `yaml:"read-iops"`
+	Writes     *LimitSpec `yaml:"write-iops"`
+	Throughput LimitSpec  `yaml:"throughput"`
 }
 
 // LimitSpec is a limit in IOPS or bytes/s, as written in types.yaml. Its burst credit is given as an amount
@@ -53,7 +53,7 @@ func (n *Number) UnmarshalYAML(node *yaml.Node) error {
 	}
 	digits := strings.TrimRight(node.Value, "KMGTiB")
 	number, err := strconv.ParseFloat(digits, 64) // a Size would round 0.28MiB to whole bytes
-	var unit measure.Size
+	var unit units.Size
 	if err == nil {
 		err = unit.UnmarshalText([]byte("1" + node.Value[len(digits):]))
 	}

@@ -14,25 +14,25 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"storebench/internal/suggest"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Type is a cloud volume type, such as gp3.
 type Type struct {
-	Name           string       `yaml:"name"`
-	Title          string       `yaml:"title"` // with its vendor
-	Vendor         string       `yaml:"vendor"`
-	Preference     int          `yaml:"preference"`  // its rank for a recommendation, from 1; 0 for none
-	Note           string       `yaml:"note"`        // a caveat, if any
-	Provisioned    []Quantity   `yaml:"provisioned"` // those that are ordered; their limits are the maximum
-	ThroughputUnit measure.Size `yaml:"throughput-unit"`
-	Included       Included     `yaml:"included"`
-	HardDisk       bool         `yaml:"hard-disk"`
-	CannotSimulate string       `yaml:"cannot-simulate"` // why it cannot be simulated, if so
-	MinSize        measure.Size `yaml:"min-size"`
-	IOSize         measure.Size `yaml:"io-size"` // as Limits.OperationSize
-	Sources        []Source     `yaml:"sources"`
-	Tiers          []Tier       `yaml:"tiers"`
+	Name           string     `yaml:"name"`
+	Title          string     `yaml:"title"` // with its vendor
+	Vendor         string     `yaml:"vendor"`
+	Preference     int        `yaml:"preference"`  // its rank for a recommendation, from 1; 0 for none
+	Note           string     `yaml:"note"`        // a caveat, if any
+	Provisioned    []Quantity `yaml:"provisioned"` // those that are ordered; their limits are the maximum
+	ThroughputUnit units.Size `yaml:"throughput-unit"`
+	Included       Included   `yaml:"included"`
+	HardDisk       bool       `yaml:"hard-disk"`
+	CannotSimulate string     `yaml:"cannot-simulate"` // why it cannot be simulated, if so
+	MinSize        units.Size `yaml:"min-size"`
+	IOSize         units.Size `yaml:"io-size"` // as Limits.OperationSize
+	Sources        []Source   `yaml:"sources"`
+	Tiers          []Tier     `yaml:"tiers"`
 }
 
 // Included is the least that a provisioned volume has.
@@ -97,7 +97,7 @@ func (t Type) At(size int64) (Limits, error) {
 	last := t.Tiers[len(t.Tiers)-1]
 	if size < int64(t.MinSize) || size > int64(last.MaxSize) {
 		return Limits{}, fmt.Errorf("%s supports sizes from %v to %v, not %v",
-			t.Name, t.MinSize, last.MaxSize, measure.Size(size))
+			t.Name, t.MinSize, last.MaxSize, units.Size(size))
 	}
 	at := slices.IndexFunc(t.Tiers, func(s Tier) bool { return size <= int64(s.MaxSize) })
 	limits := t.Tiers[at].limits(float64(size))

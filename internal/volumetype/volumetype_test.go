@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const (
@@ -102,11 +102,11 @@ func TestAt(t *testing.T) {
 			got, want float64
 		}{{"reads", l.Reads.Sustained, tc.reads}, {"writes", l.Writes.Sustained, tc.writes}, {"bytes", l.Throughput.Sustained, tc.bytes}} {
 			if math.Abs(value.got-value.want) > 1e-6*value.want {
-				t.Errorf("%s of %v: %s = %g/s, want the published %g", tc.name, measure.Size(tc.size), value.name, value.got, value.want)
+				t.Errorf("%s of %v: %s = %g/s, want the published %g", tc.name, units.Size(tc.size), value.name, value.got, value.want)
 			}
 		}
 		if l.Name != tc.tier {
-			t.Errorf("%s of %v: tier = %q, want %q", tc.name, measure.Size(tc.size), l.Name, tc.tier)
+			t.Errorf("%s of %v: tier = %q, want %q", tc.name, units.Size(tc.size), l.Name, tc.tier)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestBurst(t *testing.T) {
 		near := func(a, b time.Duration) bool { return (a - b).Abs() <= time.Second }
 		if got.Burst != tc.burst || !near(got.BurstDuration(), tc.lasts) || !near(got.RefillDuration(), tc.refills) {
 			t.Errorf("%s of %v: burst %g for %v, full after %v; want the published %g, %v, %v",
-				tc.name, measure.Size(tc.size), got.Burst, got.BurstDuration(), got.RefillDuration(), tc.burst, tc.lasts, tc.refills)
+				tc.name, units.Size(tc.size), got.Burst, got.BurstDuration(), got.RefillDuration(), tc.burst, tc.lasts, tc.refills)
 		}
 	}
 }
@@ -151,7 +151,7 @@ func TestLimitsAreMonotonic(t *testing.T) {
 			for _, pair := range [][2]Rate{{last.Reads, l.Reads}, {last.Writes, l.Writes}, {last.Throughput, l.Throughput}} {
 				before, now := pair[0], pair[1]
 				if now.Sustained <= 0 || now.Sustained < before.Sustained {
-					t.Errorf("%s of %v: got %+v, want at least the %+v of a smaller volume", typ.Name, measure.Size(size), now, before)
+					t.Errorf("%s of %v: got %+v, want at least the %+v of a smaller volume", typ.Name, units.Size(size), now, before)
 				}
 			}
 			last = l

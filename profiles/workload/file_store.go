@@ -1,23 +1,25 @@
 package workload
 
-import "storebench/results/measure"
+import (
+	"storebench/internal/units"
+)
 
 // FileStoreUse is what a workload counts against the server's max_file_store. That is its messages, without Raft logs
 // or deleted messages (wouldExceedLimits and checkBytesLimits in nats-server's jetstream.go).
 type FileStoreUse struct {
 	// Reserved is the sum of max_bytes. A server refuses to create a stream that would take it over the limit.
-	Reserved measure.Size
+	Reserved units.Size
 	// Full is the sum of StreamGroup.PeakSize. It leaves out streams of unknown size.
-	Full measure.Size
+	Full units.Size
 	// Backlog is the part of Full that queues hold only while their consumers are stopped.
-	Backlog measure.Size
+	Backlog units.Size
 	// FillSeconds is the time after which empty streams reach max_file_store, including those of unknown size. It is
 	// 0 if the workload's rates never fill it, or if it is not set.
 	FillSeconds float64
 }
 
 // Required returns the smallest max_file_store that admits the streams of known size.
-func (u FileStoreUse) Required() measure.Size { return max(u.Reserved, u.Full) }
+func (u FileStoreUse) Required() units.Size { return max(u.Reserved, u.Full) }
 
 // FileStoreUse returns what w counts against max_file_store.
 func (w Workload) FileStoreUse() FileStoreUse {

@@ -4,11 +4,13 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"storebench/internal/units"
 )
 
 // The streams store 100 kB/s, which fill 1 GB in 10,000 s.
 func TestFileStoreUse(t *testing.T) {
-	const hour = Duration(time.Hour)
+	const hour = units.Duration(time.Hour)
 	for name, tt := range map[string]struct {
 		config   StreamConfig
 		want     FileStoreUse

@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // RandomReads describes the gets and KV puts of one stream group on one server. It is zero if there are none.
@@ -74,7 +74,7 @@ func (g StreamGroup) overwriteRate() float64 {
 
 // WorkingSetSize returns the bytes that the gets and overwrites of g choose from. known is false if nothing
 // bounds them, and size is then larger than any memory.
-func (g StreamGroup) WorkingSetSize() (size measure.Size, known bool) {
+func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 	size, known = g.FullSize()
 	if !known {
 		size = largestSize
@@ -82,7 +82,7 @@ func (g StreamGroup) WorkingSetSize() (size measure.Size, known bool) {
 	if g.WorkingSet > 0 {
 		return min(size, g.WorkingSet), true
 	}
-	return measure.Size(float64(size) * g.historyShare()), known
+	return units.Size(float64(size) * g.historyShare()), known
 }
 
 // historyShare returns the share of a bucket that holds the newest value of each key, which a get reads, and the
@@ -237,12 +237,12 @@ const (
 )
 
 // IndexMemory returns the bytes of memory that a server needs for the keys that the streams of g hold.
-func (g StreamGroup) IndexMemory() measure.Size {
+func (g StreamGroup) IndexMemory() units.Size {
 	keys := int64(g.EffectiveKeys())
 	if size, known := g.FullSize(); known {
 		keys = min(keys, int64(size)/g.RecordSize())
 	}
-	return measure.Size(keys * indexBytesPerKey)
+	return units.Size(keys * indexBytesPerKey)
 }
 
 // PageCache returns the bytes of the server's memory that can cache old blocks. It is infinite if that memory

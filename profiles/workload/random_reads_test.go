@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const gib = 1 << 30
@@ -24,7 +24,7 @@ func largeStream(gets float64) StreamGroup {
 	}
 }
 
-func withMemory(memory measure.Size, groups ...StreamGroup) Workload {
+func withMemory(memory units.Size, groups ...StreamGroup) Workload {
 	return Workload{Server: Server{Memory: memory}, Streams: groups}
 }
 
@@ -102,8 +102,8 @@ func TestOverwritesEnlargeWorkingSet(t *testing.T) {
 func TestMemoryToCache(t *testing.T) {
 	for _, g := range []StreamGroup{largeBucket(1), largeBucket(1000), largeStream(30)} {
 		memory, known := withMemory(gib, g).MemoryToCache()
-		above := withMemory(measure.Size(1.01*memory), g).RandomReadRate()
-		below := withMemory(measure.Size(0.99*memory), g).RandomReadRate()
+		above := withMemory(units.Size(1.01*memory), g).RandomReadRate()
+		below := withMemory(units.Size(0.99*memory), g).RandomReadRate()
 		if !known || above != 0 || below == 0 {
 			t.Errorf("%+v: %g B/s just above %g bytes, and %g B/s just below", g, above, memory, below)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"storebench/internal/suggest"
+	"storebench/internal/units"
 )
 
 // Settings are stream or consumer settings as text, by nats-server's JSON keys.
@@ -257,23 +258,23 @@ func setMaxBytes(g *StreamGroup, value string) error {
 }
 
 // setAge requires a unit, because a number may be seconds, or nanoseconds as in JSON. zero is what 0 means.
-func setAge(field *Duration, value, zero string) error {
+func setAge(field *units.Duration, value, zero string) error {
 	if isUnlimited(value) {
 		value = "0s"
 	}
-	age, err := ParseDuration(value)
-	if err != nil || age != 0 && Duration(age) < MinMaxAge {
+	age, err := units.ParseDuration(value)
+	if err != nil || age != 0 && units.Duration(age) < MinMaxAge {
 		return fmt.Errorf("expected a duration of at least %v with its unit, such as 90s, 24h or 7d, or 0 for %s",
 			MinMaxAge, zero)
 	}
-	*field = Duration(age)
+	*field = units.Duration(age)
 	return nil
 }
 
 func setDuplicateWindow(g *StreamGroup, value string) error {
 	window := &g.Config.DuplicateWindow
 	err := setAge(window, value, "the default")
-	if *window == Duration(DefaultDuplicateWindow) {
+	if *window == units.Duration(DefaultDuplicateWindow) {
 		*window = 0
 	}
 	return err

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/units"
 )
 
 func TestApplySettings(t *testing.T) {
@@ -18,10 +20,10 @@ func TestApplySettings(t *testing.T) {
 		{StreamSchema, "retention=limits,persist_mode=default,max_msgs=-1,max_bytes=-1,max_age=0,name=S,sources=false",
 			StreamGroup{}},
 		{StreamSchema, "retention=Interest, max_age=1h, max_bytes=1GiB", StreamGroup{
-			Config: StreamConfig{Retention: RetentionInterest, MaxAge: Duration(time.Hour), MaxBytes: 1 << 30},
+			Config: StreamConfig{Retention: RetentionInterest, MaxAge: units.Duration(time.Hour), MaxBytes: 1 << 30},
 		}},
 		{StreamSchema, "max_age=2d0h0m0s,max_bytes=unlimited,max_msgs=unlimited",
-			StreamGroup{Config: StreamConfig{MaxAge: Duration(48 * time.Hour)}}},
+			StreamGroup{Config: StreamConfig{MaxAge: units.Duration(48 * time.Hour)}}},
 		{StreamSchema, "compression=s2,num_replicas=0,storage=file",
 			StreamGroup{Config: StreamConfig{Compression: CompressionS2}, Replicas: 1}},
 		{StreamSchema, "mirror=ORDERS,allow_msg_ttl=true",
@@ -73,7 +75,7 @@ func TestApplyJSON(t *testing.T) {
 	g, unknown, err := apply(`{"retention": "workqueue", "max_age": 3600000000000, "sources": [{"name": "S"}],
 		"mirror": null, "allow_msg_ttl": false, "max_byts": 1}`)
 	want := StreamGroup{
-		Config: StreamConfig{Retention: RetentionWorkQueue, MaxAge: Duration(time.Hour)}, NotCovered: []string{"stream sources"},
+		Config: StreamConfig{Retention: RetentionWorkQueue, MaxAge: units.Duration(time.Hour)}, NotCovered: []string{"stream sources"},
 	}
 	if err != nil || !cmp.Equal(g, want) || !cmp.Equal(unknown, []string{`"max_byts" (did you mean "max_bytes"?)`}) {
 		t.Errorf("got %+v, %q, %v", g, unknown, err)

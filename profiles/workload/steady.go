@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const (
@@ -52,7 +52,7 @@ func (g StreamGroup) SizeBasis() SizeBasis {
 }
 
 // sizeWithoutAcks returns the bytes that g holds if no ack removes a message. They are 0 if it is Unbounded.
-func (g StreamGroup) sizeWithoutAcks() (size measure.Size, basis SizeBasis) {
+func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	if g.Stored > 0 {
 		return g.Stored, ByStored
 	}
@@ -70,7 +70,7 @@ func (g StreamGroup) sizeWithoutAcks() (size measure.Size, basis SizeBasis) {
 		{ByKeys, c.MaxMsgsPerSubject > 0, float64(g.EffectiveKeys()) * float64(c.MaxMsgsPerSubject) * record},
 		{ByDeletes, g.Rate > 0 && g.keptRate() == 0, 0},
 	} {
-		limited := measure.Size(min(limit.bytes, largestSize))
+		limited := units.Size(min(limit.bytes, largestSize))
 		if limit.isSet && (basis == Unbounded || limited < size) {
 			size, basis = limited, limit.basis
 		}
@@ -80,16 +80,16 @@ func (g StreamGroup) sizeWithoutAcks() (size measure.Size, basis SizeBasis) {
 
 // FullSize returns the bytes that all streams of g hold in their steady state: Stored if that is set,
 // and otherwise what their limits or their consumers leave. known is false if nothing bounds them.
-func (g StreamGroup) FullSize() (size measure.Size, known bool) {
+func (g StreamGroup) FullSize() (size units.Size, known bool) {
 	size, basis := g.sizeWithoutAcks()
 	if basis == ByStored || !g.drained() {
 		return size, basis != Unbounded
 	}
-	var lag Duration
+	var lag units.Duration
 	for _, consumers := range g.Consumers {
 		lag = max(lag, consumers.Lag)
 	}
-	unacked := measure.Size(min(g.KeptBytes(time.Duration(lag)), largestSize))
+	unacked := units.Size(min(g.KeptBytes(time.Duration(lag)), largestSize))
 	if basis == Unbounded {
 		return unacked, true
 	}
@@ -97,7 +97,7 @@ func (g StreamGroup) FullSize() (size measure.Size, known bool) {
 }
 
 // PeakSize is FullSize, except that a queue counts with the backlog that its limits allow.
-func (g StreamGroup) PeakSize() (size measure.Size, known bool) {
+func (g StreamGroup) PeakSize() (size units.Size, known bool) {
 	if size, basis := g.sizeWithoutAcks(); basis != Unbounded {
 		return size, true
 	}
@@ -112,7 +112,7 @@ func (g StreamGroup) KeptBytes(period time.Duration) float64 {
 // StoreSize returns the bytes that the streams of g take on the volume, or 0 if FullSize is unknown. Free space,
 // start-up time and the requirements all use it. Besides PeakSize, it has the deleted messages that are still in
 // blocks, and the Raft logs.
-func (g StreamGroup) StoreSize() measure.Size {
+func (g StreamGroup) StoreSize() units.Size {
 	size, known := g.PeakSize()
 	if !known {
 		return 0
@@ -127,19 +127,19 @@ func (g StreamGroup) StoreSize() measure.Size {
 	if g.Replicated() {
 		bytes += min(streams*snapshotBytes, g.Rate*float64(g.Size+entryOverhead)*snapshotInterval.Seconds())
 	}
-	return measure.Size(min(bytes, largestSize))
+	return units.Size(min(bytes, largestSize))
 }
 
 // StoreSize returns the StoreSize of all groups.
-func (w Workload) StoreSize() measure.Size { return Sum(w, StreamGroup.StoreSize) }
+func (w Workload) StoreSize() units.Size { return Sum(w, StreamGroup.StoreSize) }
 
 // Reserved returns the bytes that a server sets aside for the max_bytes of g, however little is stored.
-func (g StreamGroup) Reserved() measure.Size {
-	return measure.Size(min(float64(g.Count)*float64(g.Config.MaxBytes), largestSize))
+func (g StreamGroup) Reserved() units.Size {
+	return units.Size(min(float64(g.Count)*float64(g.Config.MaxBytes), largestSize))
 }
 
 // Allocation returns the StoreSize of g, or what it reserves if that is more and Stored does not override it.
-func (g StreamGroup) Allocation() measure.Size {
+func (g StreamGroup) Allocation() units.Size {
 	if g.Stored > 0 {
 		return g.StoreSize()
 	}
@@ -147,7 +147,7 @@ func (g StreamGroup) Allocation() measure.Size {
 }
 
 // LimitSize returns the FullSize that g has without Stored.
-func (g StreamGroup) LimitSize() (size measure.Size, known bool) {
+func (g StreamGroup) LimitSize() (size units.Size, known bool) {
 	g.Keys = g.EffectiveKeys()
 	g.Stored = 0
 	return g.FullSize()
@@ -291,7 +291,7 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 	}
 	s.DirtyFor = w.Server.dirtyTime(g, float64(perBlock)/rate, phase)
 	if s.Dirty = messages(rate, s.DirtyFor); s.Dirty > held {
-		s.Dirty, s.DirtyFor = held, measure.Duration(float64(held)/rate)
+		s.Dirty, s.DirtyFor = held, units.FromSeconds(float64(held)/rate)
 	}
 	return s
 }
@@ -326,7 +326,7 @@ func (s Server) DirtyAge(g StreamGroup) time.Duration {
 // once, so that varies by the seconds in which a block fills.
 func (s Server) dirtyTime(g StreamGroup, blockSeconds, phase float64) time.Duration {
 	age := s.DirtyAge(g).Seconds()
-	return measure.Duration(age - phase*min(age, blockSeconds))
+	return units.FromSeconds(age - phase*min(age, blockSeconds))
 }
 
 // LogReachesDisk reports whether the Raft log of a stream of g is written back before a snapshot deletes it.

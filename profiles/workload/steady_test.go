@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // busyGroup has 4 streams with 100 msg/s each, whose records are 1,000 bytes.
@@ -17,13 +17,13 @@ func busyGroup(change func(*StreamGroup)) StreamGroup {
 	return g
 }
 
-const minute = Duration(time.Minute)
+const minute = units.Duration(time.Minute)
 
 func TestFullSizeAndColdReads(t *testing.T) {
 	const unknown = -1
 	for name, tt := range map[string]struct {
 		change func(*StreamGroup)
-		size   measure.Size
+		size   units.Size
 		reads  float64
 	}{
 		"no limits":          {nil, unknown, 400e3},
@@ -161,7 +161,7 @@ func TestStoreSize(t *testing.T) {
 	const gib = 1 << 30
 	for name, tt := range map[string]struct {
 		group     StreamGroup
-		low, high measure.Size
+		low, high units.Size
 	}{
 		"no limit":  {StreamGroup{Count: 4, Rate: 10}, 0, 0},
 		"max_bytes": {StreamGroup{Count: 4, Rate: 10, Config: StreamConfig{MaxBytes: 5 * gib}}, 20 * gib, 21 * gib},

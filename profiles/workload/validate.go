@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/suggest"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Bounds of a workload, from nats-server v2.15.3. Flags, profiles and probes all have these.
@@ -19,12 +19,12 @@ const (
 	MinSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
 	MaxSemaphore = 8192 // and maxConcurrentIOs
 	// MinMaxAge is the shortest max_age and duplicate_window (checkStreamCfg in stream.go).
-	MinMaxAge = Duration(100 * time.Millisecond)
+	MinMaxAge = units.Duration(100 * time.Millisecond)
 	// MaxAtomicBatch is in messages (streamDefaultMaxAtomicBatchSize in stream.go).
 	MaxAtomicBatch = 1000
 	// MaxMessageSize is the largest max_payload that a server accepts without a warning
 	// (MAX_PAYLOAD_MAX_SIZE in const.go).
-	MaxMessageSize measure.Size = 8 << 20
+	MaxMessageSize units.Size = 8 << 20
 )
 
 // Bounds that keep the estimates of a run within their number types.
@@ -61,7 +61,7 @@ func (v *Validator) Choice(field, value string, known ...string) {
 
 // between records an error unless low <= x <= high.
 func between[T int | float64](v *Validator, field string, x, low, high T) {
-	v.Require(x >= low && x <= high, field, "must be %s to %s", measure.Comma(int64(low)), measure.Comma(int64(high)))
+	v.Require(x >= low && x <= high, field, "must be %s to %s", units.Comma(int64(low)), units.Comma(int64(high)))
 }
 
 var groupName = regexp.MustCompile(`^[\w.-]{1,32}$`)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Workload is what one nats-server stores and how it is configured. All its stream groups run at once.
@@ -21,18 +21,18 @@ type Workload struct {
 // workload flags describe one group. Rates, keys and sizes other than Size are totals of the group.
 type StreamGroup struct {
 	// Name identifies the group in reports. It is required if there are several.
-	Name     string       `yaml:"name,omitempty" json:"name,omitempty"`
-	Count    int          `yaml:"count" json:"count"`
-	Rate     float64      `yaml:"rate" json:"rate"` // msg/s; 0 for idle streams
-	Size     measure.Size `yaml:"size" json:"size"` // of a payload
-	Replicas int          `yaml:"replicas" json:"replicas"`
+	Name     string     `yaml:"name,omitempty" json:"name,omitempty"`
+	Count    int        `yaml:"count" json:"count"`
+	Rate     float64    `yaml:"rate" json:"rate"` // msg/s; 0 for idle streams
+	Size     units.Size `yaml:"size" json:"size"` // of a payload
+	Replicas int        `yaml:"replicas" json:"replicas"`
 	// Keys is the number of keys, or subjects; see EffectiveKeys.
-	Keys   int          `yaml:"keys,omitempty" json:"keys,omitempty"`
-	Stored measure.Size `yaml:"stored,omitempty" json:"stored,omitempty"` // 0 if unspecified
+	Keys   int        `yaml:"keys,omitempty" json:"keys,omitempty"`
+	Stored units.Size `yaml:"stored,omitempty" json:"stored,omitempty"` // 0 if unspecified
 	// GetRate is the gets per second: of random keys, or of random sequences if messages have no keys.
 	GetRate float64 `yaml:"get_rate,omitempty" json:"get_rate,omitempty"`
 	// WorkingSet is the size of the messages that gets and KV puts choose from; 0 means all of them.
-	WorkingSet measure.Size `yaml:"working_set,omitempty" json:"working_set,omitempty"`
+	WorkingSet units.Size `yaml:"working_set,omitempty" json:"working_set,omitempty"`
 	// EraseRate is the messages per second that clients delete with erasure, at most Rate.
 	EraseRate float64 `yaml:"erase_rate,omitempty" json:"erase_rate,omitempty"`
 	// AtomicBatch is the number of messages per atomic batch; 0 means no batches.
@@ -46,15 +46,15 @@ type StreamGroup struct {
 // StreamConfig has the settings of nats-server's StreamConfig that a run applies to each stream.
 // The zero value is the server's default, and a limit of 0 means unlimited.
 type StreamConfig struct {
-	Retention         string       `yaml:"retention,omitempty" json:"retention,omitempty"`
-	MaxMsgsPerSubject int          `yaml:"max_msgs_per_subject,omitempty" json:"max_msgs_per_subject,omitempty"`
-	MaxBytes          measure.Size `yaml:"max_bytes,omitempty" json:"max_bytes,omitempty"`
-	MaxMsgs           int          `yaml:"max_msgs,omitempty" json:"max_msgs,omitempty"`
-	MaxAge            Duration     `yaml:"max_age,omitempty" json:"max_age,omitempty"`
-	PersistMode       string       `yaml:"persist_mode,omitempty" json:"persist_mode,omitempty"`
-	Compression       string       `yaml:"compression,omitempty" json:"compression,omitempty"`
+	Retention         string         `yaml:"retention,omitempty" json:"retention,omitempty"`
+	MaxMsgsPerSubject int            `yaml:"max_msgs_per_subject,omitempty" json:"max_msgs_per_subject,omitempty"`
+	MaxBytes          units.Size     `yaml:"max_bytes,omitempty" json:"max_bytes,omitempty"`
+	MaxMsgs           int            `yaml:"max_msgs,omitempty" json:"max_msgs,omitempty"`
+	MaxAge            units.Duration `yaml:"max_age,omitempty" json:"max_age,omitempty"`
+	PersistMode       string         `yaml:"persist_mode,omitempty" json:"persist_mode,omitempty"`
+	Compression       string         `yaml:"compression,omitempty" json:"compression,omitempty"`
 	// DuplicateWindow is 0 for DefaultDuplicateWindow. It affects only the start-up time.
-	DuplicateWindow Duration `yaml:"duplicate_window,omitempty" json:"duplicate_window,omitempty"`
+	DuplicateWindow units.Duration `yaml:"duplicate_window,omitempty" json:"duplicate_window,omitempty"`
 }
 
 // ConsumerGroup is a number of consumers with the same settings, spread evenly over the streams of a group.
@@ -63,7 +63,7 @@ type ConsumerGroup struct {
 	// Fanout is the mean number of these consumers that receive each message; see EffectiveFanout.
 	Fanout float64 `yaml:"fanout,omitempty" json:"fanout,omitempty"`
 	// Lag is the age of the messages that these consumers read. They keep up with the rate at that distance.
-	Lag Duration `yaml:"lag,omitempty" json:"lag,omitempty"`
+	Lag units.Duration `yaml:"lag,omitempty" json:"lag,omitempty"`
 	// ReplayRate is the msg/s, over all streams, at which they read old messages instead of new ones.
 	ReplayRate float64        `yaml:"replay_rate,omitempty" json:"replay_rate,omitempty"`
 	Config     ConsumerConfig `yaml:"config,omitempty" json:"config,omitzero"`
@@ -86,10 +86,10 @@ type Server struct {
 	Semaphore int `yaml:"max_concurrent_io" json:"max_concurrent_io,omitempty"`
 	// Memory is the server's memory limit, which includes its page cache. Before a run with random reads, 0 is
 	// replaced by the memory of the machine or container, and MemoryAssumed is set.
-	Memory        measure.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
-	MemoryAssumed bool         `yaml:"-" json:"memory_assumed,omitempty"`
+	Memory        units.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
+	MemoryAssumed bool       `yaml:"-" json:"memory_assumed,omitempty"`
 	// MaxFileStore is max_file_store, or 0 for the default, which follows the size of the volume.
-	MaxFileStore measure.Size `yaml:"max_file_store,omitempty" json:"max_file_store,omitempty"`
+	MaxFileStore units.Size `yaml:"max_file_store,omitempty" json:"max_file_store,omitempty"`
 
 	// These follow from Version, and are set before a run. FsyncPerMessage reports that the server cannot
 	// batch the fsyncs of a replicated stream, and FixedSemaphore that it lacks max_concurrent_io.
@@ -170,8 +170,8 @@ func (w Workload) StreamCount() int { return Sum(w, func(g StreamGroup) int { re
 func (w Workload) ConsumerCount() int { return Sum(w, StreamGroup.ConsumerCount) }
 
 // Stored returns the size of all streams, or 0 if no group specifies it.
-func (w Workload) Stored() measure.Size {
-	return Sum(w, func(g StreamGroup) measure.Size { return g.Stored })
+func (w Workload) Stored() units.Size {
+	return Sum(w, func(g StreamGroup) units.Size { return g.Stored })
 }
 
 // RaftGroups returns the number of Raft groups on the server: the meta group plus one per replicated
@@ -229,9 +229,9 @@ func (w Workload) Scaled(factor float64) Workload {
 	count := func(n int) int { return max(min(n, 1), int(math.Round(float64(n)*factor))) }
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		g.Rate = measure.RoundSignificant(g.Rate*factor, 3)
+		g.Rate = units.RoundSignificant(g.Rate*factor, 3)
 		g.EraseRate = min(g.Rate, g.EraseRate*factor)
-		g.GetRate = measure.RoundSignificant(g.GetRate*factor, 3)
+		g.GetRate = units.RoundSignificant(g.GetRate*factor, 3)
 		if g.Keys = count(g.EffectiveKeys()); w.Only(g.Name).SerialFsyncs() == 0 {
 			g.Count = count(g.Count)
 		}
@@ -241,10 +241,10 @@ func (w Workload) Scaled(factor float64) Workload {
 			c.Fanout, c.ReplayRate = min(c.Fanout, float64(c.Count)), c.ReplayRate*factor
 		}
 		if g.WorkingSet > 0 {
-			g.WorkingSet = max(g.Size, measure.Size(float64(g.WorkingSet)*factor))
+			g.WorkingSet = max(g.Size, units.Size(float64(g.WorkingSet)*factor))
 		}
 		if g.Stored > 0 {
-			g.Stored = max(g.Size, measure.Size(float64(g.Stored)*factor))
+			g.Stored = max(g.Size, units.Size(float64(g.Stored)*factor))
 		}
 	}
 	return w

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/measure"
@@ -89,7 +90,7 @@ func TestSemaphoreEffect(t *testing.T) {
 		run.Rounds = nil
 		for i, means := range [][]float64{test.small, test.large} {
 			for _, ms := range means {
-				d := runtest.Distribution(runtest.Ops(20, measure.Duration(ms/1000)))
+				d := runtest.Distribution(runtest.Ops(20, units.FromSeconds(ms/1000)))
 				if ms == timeout {
 					d = &measure.Distribution{}
 					d.Censor(4, 4, 20)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -76,7 +77,7 @@ func (c *Capacity) estimateLimit() float64 {
 	if rates == nil {
 		return 0
 	}
-	estimate := measure.RoundDown(measure.Median(rates))
+	estimate := units.RoundDown(measure.Median(rates))
 	if _, failed := Bracket(c.Trials, results.Fail); failed != nil {
 		estimate = min(estimate, failed.Rate)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -36,7 +37,7 @@ type Volume struct {
 	// Shortfall is set if Fit is Insufficient. The fields after ThroughputUnit are then zero.
 	Shortfall *Shortfall `json:"shortfall,omitempty"`
 	// ThroughputUnit is the bytes per second in whose multiples the vendor states throughput.
-	ThroughputUnit measure.Size `json:"throughput_unit"`
+	ThroughputUnit units.Size `json:"throughput_unit"`
 
 	// MinSize is in bytes. It does not cover streams of unknown size; see Order.SizeKnown.
 	MinSize    int64   `json:"min_size,omitempty"`
@@ -114,8 +115,8 @@ func (s sizing) checkStartupGoals() error {
 			remedy = "shorten duplicate_window"
 		}
 		return fmt.Errorf("no volume can meet %q: the server reads %s, and two CPUs alone need about %s s to process that. "+
-			"Allow more time, or %s", t, measure.Size(goal.job.Bytes).Human(),
-			measure.FormatValue(roundUp(s.cpuSeconds(t.Metric), 2), measure.Count), remedy)
+			"Allow more time, or %s", t, units.Size(goal.job.Bytes).Human(),
+			units.FormatValue(roundUp(s.cpuSeconds(t.Metric), 2), units.Count), remedy)
 	}
 	return nil
 }
@@ -136,8 +137,8 @@ func (s sizing) blameThreshold() error {
 		if !anySuffices(trial.volumes()) {
 			r := trial.requirements()
 			return fmt.Errorf("no cloud volume can meet %q: that would take %s IOPS and %s. Relax the threshold", t,
-				measure.FormatValue(r.IOPS.Required, measure.Count),
-				measure.FormatValue(r.Throughput.Required, measure.BytesPerSecond))
+				units.FormatValue(r.IOPS.Required, units.Count),
+				units.FormatValue(r.Throughput.Required, units.BytesPerSecond))
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/capacity"
@@ -44,7 +45,7 @@ func only(g workload.StreamGroup) workload.Workload {
 func weekOfMessages() workload.Workload {
 	return only(workload.StreamGroup{
 		Count: 1, Rate: 1000, Size: 1 << 10, Replicas: 3, Consumers: []workload.ConsumerGroup{{Count: 1}},
-		Config: workload.StreamConfig{MaxAge: workload.Duration(7 * 24 * time.Hour)},
+		Config: workload.StreamConfig{MaxAge: units.Duration(7 * 24 * time.Hour)},
 	})
 }
 
@@ -94,7 +95,7 @@ func TestCrashRecovery(t *testing.T) {
 		w := weekOfMessages()
 		w.Server.Cipher = cipher
 		got := mustOrder(t, w).With(capacity.Recommended)[0].Restart
-		if measure.RoundSignificant(got.CrashRecovery, 3) != want.CrashRecovery || got.FailureThreshold != want.FailureThreshold {
+		if units.RoundSignificant(got.CrashRecovery, 3) != want.CrashRecovery || got.FailureThreshold != want.FailureThreshold {
 			t.Errorf("cipher %s: got %+v, want %+v", cipher, got, want)
 		}
 	}
@@ -185,11 +186,11 @@ var increases = map[string]func(g *workload.StreamGroup, factor float64){
 	"fan-out":   func(g *workload.StreamGroup, factor float64) { g.Consumers[0].Fanout = factor },
 	"size": func(g *workload.StreamGroup, factor float64) {
 		if !g.HasRandomReads() { // larger values leave fewer keys in a bucket, and fill its blocks less
-			g.Size *= measure.Size(factor + 1)
+			g.Size *= units.Size(factor + 1)
 		}
 	},
-	"stored":  func(g *workload.StreamGroup, factor float64) { g.Stored *= measure.Size(factor + 1) },
-	"max_age": func(g *workload.StreamGroup, factor float64) { g.Config.MaxAge *= workload.Duration(factor + 1) },
+	"stored":  func(g *workload.StreamGroup, factor float64) { g.Stored *= units.Size(factor + 1) },
+	"max_age": func(g *workload.StreamGroup, factor float64) { g.Config.MaxAge *= units.Duration(factor + 1) },
 	"streams": func(g *workload.StreamGroup, _ float64) { // each with the same load
 		g.Count *= 2
 		g.Rate *= 2
@@ -209,7 +210,7 @@ func TestMoreLoadNeverRequiresLess(t *testing.T) {
 		}
 		switch config := &w.Streams[0].Config; random.IntN(3) {
 		case 0:
-			config.MaxAge = workload.Duration(time.Second << random.IntN(20))
+			config.MaxAge = units.Duration(time.Second << random.IntN(20))
 		case 1:
 			config.MaxBytes = 1 << (20 + random.IntN(12))
 		}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -39,11 +40,11 @@ type Capacity struct {
 
 // Load is the size of a workload that has grown or shrunk as a whole.
 type Load struct {
-	Factor    float64      `json:"factor"` // of the plan's workload
-	Rate      float64      `json:"messages_per_second"`
-	Streams   int          `json:"streams"`
-	Consumers int          `json:"consumers"`
-	Store     measure.Size `json:"store,omitempty"` // see workload.StreamGroup.StoreSize
+	Factor    float64    `json:"factor"` // of the plan's workload
+	Rate      float64    `json:"messages_per_second"`
+	Streams   int        `json:"streams"`
+	Consumers int        `json:"consumers"`
+	Store     units.Size `json:"store,omitempty"` // see workload.StreamGroup.StoreSize
 }
 
 // Trial is the evaluation of one load. Times are in seconds.
@@ -190,7 +191,7 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		}
 	}
 	for _, h := range t.Resources {
-		if h.Unit == measure.Ratio && h.Limit > 0 { // this covers serial fsyncs, and random reads that grow faster than the load
+		if h.Unit == units.Ratio && h.Limit > 0 { // this covers serial fsyncs, and random reads that grow faster than the load
 			t.Used = max(t.Used, 1/h.Limit)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -177,7 +178,7 @@ func (s sizing) requirements() Requirements {
 // startup probe or the clients need more time, which is cheaper to allow than to buy.
 func decidesOrder(t profiles.Threshold) bool {
 	_, aboutRestart := restartPurposes[t.Metric]
-	isRate := t.BaseUnit() == measure.PerSecond || t.BaseUnit() == measure.BytesPerSecond
+	isRate := t.BaseUnit() == units.PerSecond || t.BaseUnit() == units.BytesPerSecond
 	demandsSpeed := isRate == t.Op.HigherIsBetter()
 	return demandsSpeed && (t.Custom || !aboutRestart)
 }
@@ -358,7 +359,7 @@ func (s sizing) size() Requirement {
 		return Requirement{}
 	}
 	// Stored lets a check run on a volume that is smaller than max_bytes, but a server could not create the streams there.
-	allocated := workload.Sum(s.workload, func(g workload.StreamGroup) measure.Size { return max(g.StoreSize(), g.Reserved()) })
+	allocated := workload.Sum(s.workload, func(g workload.StreamGroup) units.Size { return max(g.StoreSize(), g.Reserved()) })
 	overridden := allocated - workload.Sum(s.workload, workload.StreamGroup.Allocation)
 	bytes := VolumeSize(s.workload) + float64(overridden)/workload.StoreShare/(1-FileSystemShare)
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -37,12 +38,12 @@ func drawWorkload(r *rand.Rand, groups int) (w workload.Workload) {
 	for i := range groups {
 		g := workload.StreamGroup{Name: fmt.Sprint("group-", i)}
 		g.SetKind(kinds[r.IntN(len(kinds))])
-		g.Rate, g.Size = between(10, 20_000), measure.Size(between(100, 32<<10))
+		g.Rate, g.Size = between(10, 20_000), units.Size(between(100, 32<<10))
 		g.Count, g.Consumers[0].Count = int(between(1, 2000)), int(between(1, 2000))
 		g.Replicas = []int{1, 3, 5}[r.IntN(3)]
 		w.Server.SyncInterval = []workload.SyncInterval{0, workload.SyncAlways}[r.IntN(2)]
 		if r.IntN(2) == 0 {
-			g.Stored = measure.Size(between(1e8, 1e12))
+			g.Stored = units.Size(between(1e8, 1e12))
 		}
 		w.Streams = append(w.Streams, g)
 	}
@@ -70,7 +71,7 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	runtest.AddScalar(run, measure.WriteIOPS, v.iops)
 	runtest.AddScalar(run, measure.WriteThroughput, v.throughput)
 	addLatency := func(m measure.Metric, seconds float64) {
-		runtest.AddStep(run, string(m), runtest.LatenciesOf(m, runtest.Ops(1000, measure.Duration(min(seconds, 600)))))
+		runtest.AddStep(run, string(m), runtest.LatenciesOf(m, runtest.Ops(1000, units.FromSeconds(min(seconds, 600)))))
 	}
 	spareIOPS, spareThroughput := max(1e-9, v.iops-iops), max(1e-9, v.throughput-bytes)
 	addLatency(measure.Election, excess*d.ElectionWrites/spareIOPS)

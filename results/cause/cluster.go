@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -158,7 +159,7 @@ func meanDuring(readings, periods measure.Readings) float64 {
 	during := readings.Where(func(r measure.Reading) bool {
 		return slices.ContainsFunc(periods, func(p measure.Reading) bool {
 			offset := r.Start.Sub(p.Start)
-			return offset >= 0 && offset < measure.Duration(p.Elapsed)
+			return offset >= 0 && offset < units.FromSeconds(p.Elapsed)
 		})
 	})
 	return zeroIfNaN(during.Merged().AtLeast().Mean())

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -65,7 +66,7 @@ func outcomeOf(apparent results.ChangeOutcome, slower, faster results.Sample) re
 }
 
 // isRate reports whether more is better.
-func isRate(c results.Change) bool { return c.Unit != measure.Seconds }
+func isRate(c results.Change) bool { return c.Unit != units.Seconds }
 
 // slowdown returns how many times slower the new side is.
 func slowdown(c results.Change) float64 {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -37,7 +37,7 @@ var settings = []setting{
 	{"platform", true, func(r *results.Run) any { return r.Host.OS + "/" + r.Host.Arch }},
 	{"kernel", false, func(r *results.Run) any { return r.Host.Kernel }},
 	{"CPU count", true, func(r *results.Run) any { return r.Host.CPUs }},
-	{"memory", false, func(r *results.Run) any { return measure.Size(r.Host.Memory).Human() }},
+	{"memory", false, func(r *results.Run) any { return units.Size(r.Host.Memory).Human() }},
 	{"cgroup limit", true, cgroupLimits},
 	{"nats-server", false, func(r *results.Run) any { return cmp.Or(r.Workload.Server.Version, r.Tool.NATSServer) }},
 	{"test cluster nats-server", false, func(r *results.Run) any { return testCluster(r).Server }},
@@ -127,7 +127,7 @@ func cgroupLimits(run *results.Run) any {
 		items = append(items, fmt.Sprintf("%.3g CPUs", limits.CPUs))
 	}
 	if limits.Memory > 0 {
-		items = append(items, measure.Size(limits.Memory).Human())
+		items = append(items, units.Size(limits.Memory).Human())
 	}
 	for _, l := range limits.IO {
 		items = append(items, l.String())

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // VolumeLabels are the labels that identify a volume by default: those that users commonly
@@ -113,8 +113,8 @@ var locationDetails = []func(*results.Run) string{
 	func(run *results.Run) string { return cmp.Or(run.Volume.Device.Source, run.Volume.Device.Name) },
 	func(run *results.Run) string { return run.Host.OS + "/" + run.Host.Arch },
 	func(run *results.Run) string { return run.Host.Kernel },
-	func(run *results.Run) string { return measure.Plural(run.Host.CPUs, "CPU") },
-	func(run *results.Run) string { return measure.Size(run.Host.Memory).Human() },
+	func(run *results.Run) string { return units.Plural(run.Host.CPUs, "CPU") },
+	func(run *results.Run) string { return units.Size(run.Host.Memory).Human() },
 }
 
 // locationNames names the volume of each run by its path, followed by the details in which

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -34,7 +35,7 @@ var (
 type series struct {
 	id   string // stable ID, such as fsync.p50
 	name string // id with the subject, if there is one; equal for the same series of different candidates
-	unit measure.Unit
+	unit units.Unit
 	// runs has the value of each round of each run.
 	runs   [][]float64
 	rounds measure.Rounds

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
@@ -64,7 +65,7 @@ func sustainedSlowdown(run *results.Run) []Finding {
 	}
 
 	later := *run
-	later.Rounds = run.Rounds.Between(run.Started.Add(measure.Duration(s.At)), run.Started.Add(math.MaxInt64))
+	later.Rounds = run.Rounds.Between(run.Started.Add(units.FromSeconds(s.At)), run.Started.Add(math.MaxInt64))
 	afterwards := Verdict{Findings: applyThresholds(&later)}
 	for _, undecided := range afterwards.With(Inconclusive) {
 		if undecided.LimitedByCPUs() && undecided.Reason != TooFewSamples {

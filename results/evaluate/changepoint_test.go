@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -26,7 +27,7 @@ func closedLoopRun(t *testing.T, rounds int, latency func(run, round float64) ti
 			recorder.Shard(0).Record(at, took)
 		}
 		syncs := measure.Latency(measure.Fsync, recorder.Distribution())
-		all = append(all, measure.NewRound(begin.Add(measure.Duration(start)), at, measure.SystemStats{}, syncs))
+		all = append(all, measure.NewRound(begin.Add(units.FromSeconds(start)), at, measure.SystemStats{}, syncs))
 	}
 	run := runOf(t, all, "fsync.p50 < 10s")
 	run.Started = begin

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -29,7 +30,7 @@ func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *resu
 			totals.Add(measure.Value(metric, millis[0]/1e3).Of(server))
 		default:
 			for i, x := range millis {
-				rounds[i].Add(measure.Latency(metric, runtest.Distribution(ops(1, measure.Duration(x/1e3)))).Of(server))
+				rounds[i].Add(measure.Latency(metric, runtest.Distribution(ops(1, units.FromSeconds(x/1e3)))).Of(server))
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -155,7 +156,7 @@ func (f Finding) AboutCapacity() bool {
 	if f.Threshold == nil {
 		return false
 	}
-	return f.Threshold.Op.HigherIsBetter() || f.Metric().Unit() == measure.Ratio || f.Metric() == measure.Backlog
+	return f.Threshold.Op.HigherIsBetter() || f.Metric().Unit() == units.Ratio || f.Metric() == measure.Backlog
 }
 
 // AboutColdStart reports whether f concerns the time after a restart rather than steady load.

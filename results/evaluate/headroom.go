@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -29,9 +30,9 @@ type Headroom struct {
 	Resource measure.Metric `json:"resource"`
 	Subject  string         `json:"subject,omitempty"` // the stream group with the least, if that differs
 	// Required is the value that the volume needs to pass: a minimum, or for a time or a share a maximum.
-	Required float64      `json:"required"`
-	Measured float64      `json:"measured"`
-	Unit     measure.Unit `json:"unit"`
+	Required float64    `json:"required"`
+	Measured float64    `json:"measured"`
+	Unit     units.Unit `json:"unit"`
 	// AtLeast reports that Measured is a lower bound: the CPUs limited a rate, or an operation timed out. For
 	// a share, it reports an upper bound.
 	AtLeast bool `json:"at_least,omitempty"`
@@ -44,7 +45,7 @@ type Headroom struct {
 }
 
 // IsTime reports whether the resource is a time, of which less is better.
-func (h Headroom) IsTime() bool { return h.Unit == measure.Seconds }
+func (h Headroom) IsTime() bool { return h.Unit == units.Seconds }
 
 // ByRatio orders resources with the scarcest first.
 func ByRatio(a, b Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) }
@@ -68,7 +69,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 	}
 	if required, available := Space(run); required > 0 && run.Volume.SizeBytes > 0 {
 		h := Headroom{
-			Resource: FreeSpace, Required: required, Measured: available, Unit: measure.Bytes, Status: results.Pass,
+			Resource: FreeSpace, Required: required, Measured: available, Unit: units.Bytes, Status: results.Pass,
 		}
 		if h.Ratio, h.Limit = available/required, available/required; h.Ratio < 1 {
 			h.Status = results.Fail
@@ -125,7 +126,7 @@ func headroom(run *results.Run, resource measure.Metric, findings []Finding) Hea
 			continue
 		}
 		t := f.Threshold
-		if f.LimitedByCPUs() && t.BaseUnit() == measure.Seconds {
+		if f.LimitedByCPUs() && t.BaseUnit() == units.Seconds {
 			continue // that time is not the volume's
 		}
 		// One cold block or one stall can set the slowest write at any load. So it limits only the growth until a
@@ -168,7 +169,7 @@ func iopsSaturation(run *results.Run) []Headroom {
 	}
 	share := TotalShare(uses)
 	return []Headroom{{
-		Resource: measure.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: measure.Ratio,
+		Resource: measure.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: units.Ratio,
 		AtLeast: uses[0].Capacity.AtLeast, Status: results.Pass, Saturation: true,
 	}}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -259,7 +260,7 @@ func TestHeadroomOfTooSmallVolume(t *testing.T) {
 func TestStoredAgainstFreeSpace(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
-		stored   measure.Size
+		stored   units.Size
 		liveData bool
 		want     results.Status
 	}{

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -40,7 +41,7 @@ func scaleLatencies(d *measure.Distribution, factor float64) *measure.Distributi
 	var batches []runtest.Batch
 	for i := range samples {
 		seconds := factor * d.Quantile(float64(i+1)/float64(samples))
-		batches = append(batches, ops(1, measure.Duration(min(seconds, maxSeconds))))
+		batches = append(batches, ops(1, units.FromSeconds(min(seconds, maxSeconds))))
 	}
 	scaled := runtest.Distribution(batches...)
 	scaled.AddLost(d)

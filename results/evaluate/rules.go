@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/cause"
@@ -106,7 +107,7 @@ func fileStoreLimit(run *results.Run) []Finding {
 	needed, available := Space(run)
 	if w.Server.MaxFileStore == 0 && needed <= available {
 		// The default follows the free space. That holds the stored bytes, but max_bytes may reserve more.
-		w.Server.MaxFileStore = measure.Size(workload.StoreShare * available)
+		w.Server.MaxFileStore = units.Size(workload.StoreShare * available)
 	}
 	if !w.OutgrowsFileStore() {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -39,7 +40,7 @@ func TestThroughputShare(t *testing.T) {
 
 // at returns r with its start a number of seconds into the run.
 func at(seconds float64, r measure.Round) measure.Round {
-	r.Start = runtest.Started.Add(measure.Duration(seconds))
+	r.Start = runtest.Started.Add(units.FromSeconds(seconds))
 	return r
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -71,7 +72,7 @@ type check struct {
 // isRate reports whether t requires a minimum rate or throughput.
 func isRate(t *profiles.Threshold) bool {
 	unit := t.BaseUnit()
-	return t.Op.HigherIsBetter() && (unit == measure.PerSecond || unit == measure.BytesPerSecond)
+	return t.Op.HigherIsBetter() && (unit == units.PerSecond || unit == units.BytesPerSecond)
 }
 
 // worstRoundDecides reports whether a miss in one round is a miss of t: for a maximum, and for a
@@ -348,9 +349,9 @@ func (c *check) causeOf(readings measure.Readings) cause.Cause {
 	startup := StartupOf(c.run, c.Metric())
 	in.CPURuledOut = startup.Seconds > 0 && !startup.CPUBound()
 	in.CPURuledOut = in.CPURuledOut || waitsForBlocks(c.run, readings)
-	in.UnderLoad = c.run.StepOf(c.Metric()).UnderLoad() && c.Metric() != measure.IOStall && t.BaseUnit() == measure.Seconds
+	in.UnderLoad = c.run.StepOf(c.Metric()).UnderLoad() && c.Metric() != measure.IOStall && t.BaseUnit() == units.Seconds
 	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity() || in.CPURuledOut
-	if t.BaseUnit() == measure.Seconds && !in.Shortfall {
+	if t.BaseUnit() == units.Seconds && !in.Shortfall {
 		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {
 			in.Seconds = max(*c.Value, t.Value)
 		}

@@ -3,6 +3,7 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -35,8 +36,8 @@ func Timeline(run *results.Run, maxIntervals int) (intervals []Interval) {
 		width = intervalWidths[i]
 	}
 	for at := 0.0; at <= last; at += width {
-		from := run.Started.Add(measure.Duration(at))
-		part := run.Rounds.Between(from, from.Add(measure.Duration(width)))
+		from := run.Started.Add(units.FromSeconds(at))
+		part := run.Rounds.Between(from, from.Add(units.FromSeconds(width)))
 		intervals = append(intervals, Interval{At: at, Rounds: part, Stalled: StalledShare(part)})
 	}
 	return intervals

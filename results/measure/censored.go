@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"storebench/internal/units"
 )
 
 // Censored counts operations that were abandoned in flight. Each took at least Seconds.
@@ -102,9 +104,9 @@ func (d *Distribution) DescribeLost() string {
 		switch {
 		case lost.n == 0:
 		case len(parts) == 0:
-			parts = append(parts, Plural(lost.n, "operation")+" "+lost.what)
+			parts = append(parts, units.Plural(lost.n, "operation")+" "+lost.what)
 		default:
-			parts = append(parts, Comma(lost.n)+" "+lost.what)
+			parts = append(parts, units.Comma(lost.n)+" "+lost.what)
 		}
 	}
 	return strings.Join(parts, ", ")

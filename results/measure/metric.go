@@ -1,6 +1,10 @@
 package measure
 
-import "slices"
+import (
+	"slices"
+
+	"storebench/internal/units"
+)
 
 // Metric names something that is measured. The name is the same in thresholds, in JSON and in the
 // reference. To add a metric, add a constant and a row to definitions.
@@ -117,19 +121,6 @@ const (
 	FollowerLag     Metric = "follower_lag"
 )
 
-// Unit is the base unit of a metric.
-type Unit string
-
-// The units that metrics use.
-const (
-	Seconds        Unit = "seconds"
-	Bytes          Unit = "bytes"
-	BytesPerSecond Unit = "bytes_per_second"
-	PerSecond      Unit = "per_second"
-	Count          Unit = "count"
-	Ratio          Unit = "ratio" // 1 is 100%
-)
-
 // Trait is a set of properties of a metric.
 type Trait int
 
@@ -161,133 +152,133 @@ const (
 type Definition struct {
 	Metric Metric
 	Title  string // the label in reports
-	Unit   Unit
+	Unit   units.Unit
 	Traits Trait
 	Help   string // one line for the reference
 }
 
 // definitions has every metric, in the order of a report.
 var definitions = []Definition{
-	{Fsync, "fsync", Seconds, Histogram | Operation | Isolated,
+	{Fsync, "fsync", units.Seconds, Histogram | Operation | Isolated,
 		"the write and the fsync of a small message, in a filestore with sync always"},
-	{BlockWrite, "block write", Seconds, Histogram | Operation,
+	{BlockWrite, "block write", units.Seconds, Histogram | Operation,
 		"storing a message; under the workload, from when it is due until it is in the Raft log and the stream"},
-	{Get, "get", Seconds, Histogram | Operation,
+	{Get, "get", units.Seconds, Histogram | Operation,
 		"a KV get or a direct get under the workload, from when it is due until the message is returned"},
-	{LastChecksum, "lastChecksum", Seconds, Histogram | Operation | Isolated,
+	{LastChecksum, "lastChecksum", units.Seconds, Histogram | Operation | Isolated,
 		"reading the last checksum of a block with a cold page cache"},
-	{WriteFullState, "WriteFullState", Seconds, Histogram | Operation,
+	{WriteFullState, "WriteFullState", units.Seconds, Histogram | Operation,
 		"writing a stream's state file with no other load"},
-	{WriteFullStateSync, "WriteFullState during sync", Seconds, Histogram | Operation,
+	{WriteFullStateSync, "WriteFullState during sync", units.Seconds, Histogram | Operation,
 		"a worst case: the same during the periodic sync of the busiest stream, under the workload"},
-	{PublishAck, "publish ack", Seconds, Histogram | Operation,
+	{PublishAck, "publish ack", units.Seconds, Histogram | Operation,
 		"ack of a publish or an atomic batch, from its scheduled start"},
-	{Delivery, "delivery", Seconds, Histogram | Operation, "from a publish until a consumer has the message"},
-	{VoteWrite, "vote write", Seconds, Histogram | Isolated, "durable write of a Raft term and vote"},
+	{Delivery, "delivery", units.Seconds, Histogram | Operation, "from a publish until a consumer has the message"},
+	{VoteWrite, "vote write", units.Seconds, Histogram | Isolated, "durable write of a Raft term and vote"},
 
-	{Backlog, "workload backlog, sustained", Seconds, 0,
+	{Backlog, "workload backlog, sustained", units.Seconds, 0,
 		"age of the oldest message or get that is not done, at its lowest in the last quarter of the round"},
-	{StreamUtilization, "stream busy with fsyncs", Ratio, 0,
+	{StreamUtilization, "stream busy with fsyncs", units.Ratio, 0,
 		"share of the time in which the busiest stream stores or removes messages that need one fsync after another"},
-	{IOPSShare, "share of IOPS", Ratio, Share | Derived, "the workload's write and read IOPS over write_iops"},
-	{ThroughputShare, "share of throughput", Ratio, Share | Derived,
+	{IOPSShare, "share of IOPS", units.Ratio, Share | Derived, "the workload's write and read IOPS over write_iops"},
+	{ThroughputShare, "share of throughput", units.Ratio, Share | Derived,
 		"the workload's writes over write_throughput, plus its sequential reads over read_throughput"},
-	{TotalThroughputShare, "share of throughput with random reads", Ratio, Share | Derived,
+	{TotalThroughputShare, "share of throughput with random reads", units.Ratio, Share | Derived,
 		"the same plus the random reads over read_throughput, or those of one stream over block_load_throughput if more"},
-	{WriteIOPS, "write IOPS", PerSecond, 0, "4 KiB direct writes at queue depth 32"},
-	{WriteThroughput, "write throughput", BytesPerSecond, 0,
+	{WriteIOPS, "write IOPS", units.PerSecond, 0, "4 KiB direct writes at queue depth 32"},
+	{WriteThroughput, "write throughput", units.BytesPerSecond, 0,
 		"synced sequential writes in the second half of a round, since a cache may absorb the first"},
-	{ReadThroughput, "read throughput", BytesPerSecond, 0,
+	{ReadThroughput, "read throughput", units.BytesPerSecond, 0,
 		"four sequential readers with a cold page cache, oldest data first"},
-	{PublishRate, "max publish rate", PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
-	{Election, "election under load", Seconds, Histogram | Batch | Elapsed,
+	{PublishRate, "max publish rate", units.PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
+	{Election, "election under load", units.Seconds, Histogram | Batch | Elapsed,
 		"per Raft group, from the start of the storm until its term and vote are durable"},
-	{Startup, "start-up after a clean stop", Seconds, Elapsed,
+	{Startup, "start-up after a clean stop", units.Seconds, Elapsed,
 		"opening full streams, their consumers and Raft groups with a cold page cache, and reading the duplicate window"},
-	{CrashRecovery, "start-up after a crash", Seconds, Elapsed,
+	{CrashRecovery, "start-up after a crash", units.Seconds, Elapsed,
 		"also reading every block; needs the size of the store"},
-	{WarmupWait, "max wait during warm-up", Seconds, Derived | Elapsed,
+	{WarmupWait, "max wait during warm-up", units.Seconds, Derived | Elapsed,
 		"of a get or KV put, while an empty page cache fills after a reboot or a moved pod"},
-	{FullScan, "full scan of a stream", Seconds, Elapsed,
+	{FullScan, "full scan of a stream", units.Seconds, Elapsed,
 		"reading all of the largest stream; needs the size of the store"},
-	{IOStall, "I/O stall", Seconds, Histogram | Elapsed,
+	{IOStall, "I/O stall", units.Seconds, Histogram | Elapsed,
 		"a small durable write, without the time in which the device completed other requests; weighted by duration"},
-	{FailedPublishes, "failed publishes", Count, 0, "publishes that were rejected, timed out or could not be sent"},
-	{LeadersLost, "leaders lost under load", Count, 0, "elections that storebench did not provoke"},
-	{Undelivered, "undelivered at the end, %", Count, 0, "deliveries that were still missing 2 s after the load"},
-	{ConsumerBacklog, "consumer backlog, max messages", Count, 0, "most deliveries that were due at one time"},
-	{ServerSilence, "time without contact", Seconds, PerServer | Elapsed,
+	{FailedPublishes, "failed publishes", units.Count, 0, "publishes that were rejected, timed out or could not be sent"},
+	{LeadersLost, "leaders lost under load", units.Count, 0, "elections that storebench did not provoke"},
+	{Undelivered, "undelivered at the end, %", units.Count, 0, "deliveries that were still missing 2 s after the load"},
+	{ConsumerBacklog, "consumer backlog, max messages", units.Count, 0, "most deliveries that were due at one time"},
+	{ServerSilence, "time without contact", units.Seconds, PerServer | Elapsed,
 		"longest time in which a server answered no leader"},
-	{FsyncDelay, "fsync delay", Seconds, Histogram | PerServer, "erase minus the replicated_write before it"},
+	{FsyncDelay, "fsync delay", units.Seconds, Histogram | PerServer, "erase minus the replicated_write before it"},
 
-	{WriteFullStateStall, "WriteFullState behind a sync", Seconds, Histogram,
+	{WriteFullStateStall, "WriteFullState behind a sync", units.Seconds, Histogram,
 		"slowest of repeated calls during the sync of 1 MiB, for a stream of one block"},
-	{MetaSnapshot, "meta snapshot", Seconds, Histogram, "a forced snapshot of the meta group; embedded server only"},
-	{ReadloopPause, "readloop pause", Seconds, 0,
+	{MetaSnapshot, "meta snapshot", units.Seconds, Histogram, "a forced snapshot of the meta group; embedded server only"},
+	{ReadloopPause, "readloop pause", units.Seconds, 0,
 		"longest pause that the server on the volume logged: from 100 ms, or with --nats-server from 2 s"},
-	{ReplicaLag, "replica lag in entries", Count, 0,
+	{ReplicaLag, "replica lag in entries", units.Count, 0,
 		"most entries that the server on the volume was behind in one Raft group, including waiting publishes"},
-	{PendingEntries, "pending append entries", Count, 0,
+	{PendingEntries, "pending append entries", units.Count, 0,
 		"most entries of one Raft group that the server on the volume had not committed or applied"},
-	{ClusterStartup, "cluster startup", Seconds, Histogram | Elapsed,
+	{ClusterStartup, "cluster startup", units.Seconds, Histogram | Elapsed,
 		"until there is a meta leader and all servers are current"},
-	{LeaderTransfer, "leader transfer", Seconds, Histogram | Elapsed,
+	{LeaderTransfer, "leader transfer", units.Seconds, Histogram | Elapsed,
 		"moving all leaders into place; unfinished also if creating the streams or consumers times out"},
-	{ServerFullState, "WriteFullState of a server", Seconds, Histogram, "a forced call; embedded server only"},
-	{DeliveryRate, "delivery rate", PerSecond, 0, "messages that all consumers received"},
-	{ServerMemory, "peak server memory", Bytes, Memory, "peak resident memory of the server on the volume"},
+	{ServerFullState, "WriteFullState of a server", units.Seconds, Histogram, "a forced call; embedded server only"},
+	{DeliveryRate, "delivery rate", units.PerSecond, 0, "messages that all consumers received"},
+	{ServerMemory, "peak server memory", units.Bytes, Memory, "peak resident memory of the server on the volume"},
 
-	{CatchupTime, "catch-up from an empty store", Seconds, Histogram | Elapsed,
+	{CatchupTime, "catch-up from an empty store", units.Seconds, Histogram | Elapsed,
 		"from the restart until the server is current"},
-	{CatchupMemory, "peak server memory during catch-up", Bytes, PerServer | Memory,
+	{CatchupMemory, "peak server memory during catch-up", units.Bytes, PerServer | Memory,
 		"resident memory, with its breakdown"},
-	{CatchupMissing, "messages missing after catch-up", Count, 0, "acknowledged messages, on the worst server"},
-	{CatchupErrors, "stalled or failed catch-ups", Count, 0, "log lines about a stalled, aborted or failed catch-up"},
-	{CatchupPublishAck, "publish ack during catch-up", Seconds, Histogram, "from the scheduled start"},
-	{PublishAckBeforeCatchup, "publish ack before catch-up", Seconds, Histogram, "the same with two servers"},
-	{CatchupSpeed, "catch-up throughput", BytesPerSecond, 0, "stream bytes that the server received"},
-	{CatchupRoutePending, "route backlog during catch-up", Bytes, 0, "most bytes that the leader had queued"},
-	{CatchupReadAmplification, "read amplification on the leader", Count, 0,
+	{CatchupMissing, "messages missing after catch-up", units.Count, 0, "acknowledged messages, on the worst server"},
+	{CatchupErrors, "stalled or failed catch-ups", units.Count, 0, "log lines about a stalled, aborted or failed catch-up"},
+	{CatchupPublishAck, "publish ack during catch-up", units.Seconds, Histogram, "from the scheduled start"},
+	{PublishAckBeforeCatchup, "publish ack before catch-up", units.Seconds, Histogram, "the same with two servers"},
+	{CatchupSpeed, "catch-up throughput", units.BytesPerSecond, 0, "stream bytes that the server received"},
+	{CatchupRoutePending, "route backlog during catch-up", units.Bytes, 0, "most bytes that the leader had queued"},
+	{CatchupReadAmplification, "read amplification on the leader", units.Count, 0,
 		"bytes that the leader read, for consumers too, per byte that the server received"},
-	{CatchupLeadersLost, "leaders lost during catch-up", Count, 0, "elections that storebench did not provoke"},
-	{CatchupDeliveryRate, "delivery rate during catch-up", PerSecond, 0, "messages that all consumers received"},
+	{CatchupLeadersLost, "leaders lost during catch-up", units.Count, 0, "elections that storebench did not provoke"},
+	{CatchupDeliveryRate, "delivery rate during catch-up", units.PerSecond, 0, "messages that all consumers received"},
 
-	{DemandDeviceIOPS, "demand: IOPS on the device", PerSecond, 0,
+	{DemandDeviceIOPS, "demand: IOPS on the device", units.PerSecond, 0,
 		"the device's write requests, up to demand_process_iops; absent if the device is not visible or has other users"},
-	{DemandProcessIOPS, "demand: IOPS requested", PerSecond, 0,
+	{DemandProcessIOPS, "demand: IOPS requested", units.PerSecond, 0,
 		"state writes, fsyncs with their journal commits, and writes of 256 KiB that the stores asked for"},
-	{DemandWriteThroughput, "demand: write throughput", BytesPerSecond, 0,
+	{DemandWriteThroughput, "demand: write throughput", units.BytesPerSecond, 0,
 		"what the stores wrote and did not delete before its writeback, and their journal commits"},
-	{DemandReadThroughput, "demand: read throughput", BytesPerSecond, 0,
+	{DemandReadThroughput, "demand: read throughput", units.BytesPerSecond, 0,
 		"cold blocks that were read to delete old messages, for consumers, or for gets and KV puts"},
-	{DemandRandomReads, "demand: random reads", BytesPerSecond, 0, "the part of that for gets and KV puts"},
-	{DemandFsyncs, "demand: fsyncs", PerSecond, 0, "fsyncs and O_SYNC writes, from the operations that make them"},
-	{BlockLoad, "block loads of one stream", BytesPerSecond, 0,
+	{DemandRandomReads, "demand: random reads", units.BytesPerSecond, 0, "the part of that for gets and KV puts"},
+	{DemandFsyncs, "demand: fsyncs", units.PerSecond, 0, "fsyncs and O_SYNC writes, from the operations that make them"},
+	{BlockLoad, "block loads of one stream", units.BytesPerSecond, 0,
 		"nats-server's store loading one cold block after another, as for gets and KV puts"},
-	{BlockLoadCached, "block loads of one stream, cached", BytesPerSecond, 0,
+	{BlockLoadCached, "block loads of one stream, cached", units.BytesPerSecond, 0,
 		"the same from the page cache, which the CPUs set"},
-	{StartupCached, "clean start-up, cached", Seconds, Elapsed, "startup with a warm page cache, which the CPUs set"},
-	{CrashRecoveryCached, "start-up after a crash, cached", Seconds, Elapsed, "the same for crash_recovery"},
+	{StartupCached, "clean start-up, cached", units.Seconds, Elapsed, "startup with a warm page cache, which the CPUs set"},
+	{CrashRecoveryCached, "start-up after a crash, cached", units.Seconds, Elapsed, "the same for crash_recovery"},
 
-	{PeriodicSync, "periodic sync of a stream", Seconds, Histogram | Batch, "syncing the blocks of one stream"},
-	{StoreLockWait, "store lock wait", Seconds, Histogram, "of a reader that arrives with write_full_state_stall"},
-	{StateSize, "state file size", Bytes, 0, "of the largest index.db"},
-	{LastChecksumDisk, "lastChecksum disk time", Seconds, Histogram | Isolated, "cold minus warm latency"},
-	{LastChecksumWarm, "lastChecksum, cached", Seconds, Histogram | Isolated, "with a warm page cache"},
-	{LastChecksumBatch, "lastChecksum of all stores", Seconds, 0, "mean time until all concurrent cold reads finish"},
-	{Fdatasync, "fdatasync", Seconds, Histogram | Isolated, "after an append to a plain file, as in fio; only in bench"},
-	{FsyncCall, "fsync system call", Seconds, 0, "median of a few calls without their writes, to detect a no-op fsync"},
-	{DirSync, "directory fsync", Seconds, Histogram | Isolated, "a rename and the fsync of its directory"},
-	{DirectWrite, "direct write", Seconds, Histogram | Isolated, "one write of write_iops, including queueing"},
-	{SequentialFsync, "fsync of 4 MiB", Seconds, Histogram | Isolated, "one fdatasync of write_throughput"},
+	{PeriodicSync, "periodic sync of a stream", units.Seconds, Histogram | Batch, "syncing the blocks of one stream"},
+	{StoreLockWait, "store lock wait", units.Seconds, Histogram, "of a reader that arrives with write_full_state_stall"},
+	{StateSize, "state file size", units.Bytes, 0, "of the largest index.db"},
+	{LastChecksumDisk, "lastChecksum disk time", units.Seconds, Histogram | Isolated, "cold minus warm latency"},
+	{LastChecksumWarm, "lastChecksum, cached", units.Seconds, Histogram | Isolated, "with a warm page cache"},
+	{LastChecksumBatch, "lastChecksum of all stores", units.Seconds, 0, "mean time until all concurrent cold reads finish"},
+	{Fdatasync, "fdatasync", units.Seconds, Histogram | Isolated, "after an append to a plain file, as in fio; only in bench"},
+	{FsyncCall, "fsync system call", units.Seconds, 0, "median of a few calls without their writes, to detect a no-op fsync"},
+	{DirSync, "directory fsync", units.Seconds, Histogram | Isolated, "a rename and the fsync of its directory"},
+	{DirectWrite, "direct write", units.Seconds, Histogram | Isolated, "one write of write_iops, including queueing"},
+	{SequentialFsync, "fsync of 4 MiB", units.Seconds, Histogram | Isolated, "one fdatasync of write_throughput"},
 
-	{RoundTrip, "round trip", Seconds, Histogram | PerServer, "a publish that the leader rejects at once"},
-	{ReplicatedWrite, "replicated write", Seconds, Histogram | PerServer, "a publish to an otherwise idle stream"},
-	{Erase, "erase", Seconds, Histogram | PerServer, "an erasing delete, which is replicated too, and fsyncs"},
-	{LeaderAck, "publish ack by leader", Seconds, Histogram | PerServer, "of the streams that the server leads"},
-	{FollowerLag, "follower lag", Seconds, PerServer, "median time by which the server was behind the leaders"},
-	{Disconnected, "time without a connection", Seconds, Elapsed, "of storebench's publishers"},
-	{ClientDelay, "client delay", Seconds, Histogram | Batch, "how late the timers of storebench itself ran"},
+	{RoundTrip, "round trip", units.Seconds, Histogram | PerServer, "a publish that the leader rejects at once"},
+	{ReplicatedWrite, "replicated write", units.Seconds, Histogram | PerServer, "a publish to an otherwise idle stream"},
+	{Erase, "erase", units.Seconds, Histogram | PerServer, "an erasing delete, which is replicated too, and fsyncs"},
+	{LeaderAck, "publish ack by leader", units.Seconds, Histogram | PerServer, "of the streams that the server leads"},
+	{FollowerLag, "follower lag", units.Seconds, PerServer, "median time by which the server was behind the leaders"},
+	{Disconnected, "time without a connection", units.Seconds, Elapsed, "of storebench's publishers"},
+	{ClientDelay, "client delay", units.Seconds, Histogram | Batch, "how late the timers of storebench itself ran"},
 }
 
 // Definitions returns the definitions of all metrics, in the order of a report.
@@ -303,14 +294,14 @@ func (m Metric) definition() Definition {
 	if i := m.Order(); i >= 0 {
 		return definitions[i]
 	}
-	return Definition{Metric: m, Title: string(m), Unit: Count}
+	return Definition{Metric: m, Title: string(m), Unit: units.Count}
 }
 
 // Title returns the label of m in reports.
 func (m Metric) Title() string { return m.definition().Title }
 
 // Unit returns the base unit of m.
-func (m Metric) Unit() Unit { return m.definition().Unit }
+func (m Metric) Unit() units.Unit { return m.definition().Unit }
 
 // Is reports whether m has a trait.
 func (m Metric) Is(t Trait) bool { return m.definition().Traits&t != 0 }

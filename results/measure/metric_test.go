@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+
+	"storebench/internal/units"
 )
 
 // declaredMetrics returns the Metric constants of metric.go by their Go names.
@@ -67,7 +69,7 @@ func TestDefinitions(t *testing.T) {
 			t.Errorf("%s has the title of another metric, %q", d.Metric, d.Title)
 		}
 		titles[d.Title] = true
-		if m := d.Metric; m.Is(Histogram) && m.Unit() != Seconds || m.Is(Operation) && !m.Is(Histogram) {
+		if m := d.Metric; m.Is(Histogram) && m.Unit() != units.Seconds || m.Is(Operation) && !m.Is(Histogram) {
 			t.Errorf("%+v: an operation has a histogram, and a histogram is in seconds", d)
 		}
 	}
@@ -75,7 +77,7 @@ func TestDefinitions(t *testing.T) {
 
 // A result file of another release may have metrics that this one lacks.
 func TestUnknownMetric(t *testing.T) {
-	if m := Metric("future"); m.Order() != -1 || m.Title() != "future" || m.Unit() != Count || m.Is(Histogram) {
+	if m := Metric("future"); m.Order() != -1 || m.Title() != "future" || m.Unit() != units.Count || m.Is(Histogram) {
 		t.Errorf("order %d, definition %+v", m.Order(), m.definition())
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/montanaflynn/stats"
+
+	"storebench/internal/units"
 )
 
 // Round is one measured interval of a step, with the system's statistics in that interval. A step
@@ -232,7 +234,7 @@ type StallPeriod struct {
 
 // Overlaps reports whether a stall lasted into the round, or began in it.
 func (r *Round) Overlaps(s StallPeriod) bool {
-	return s.Begin.Before(r.Start.Add(Duration(r.Elapsed))) && s.Begin.Add(Duration(s.Seconds)).After(r.Start)
+	return s.Begin.Before(r.Start.Add(units.FromSeconds(r.Elapsed))) && s.Begin.Add(units.FromSeconds(s.Seconds)).After(r.Start)
 }
 
 // Stalls returns the stall periods, longest first.
@@ -242,7 +244,7 @@ func (all Readings) Stalls() (periods []StallPeriod) {
 			continue
 		}
 		for _, s := range MergeStalls(r.Latency.Stalls) {
-			periods = append(periods, StallPeriod{r.Start.Add(Duration(s.begin())), s.Seconds})
+			periods = append(periods, StallPeriod{r.Start.Add(units.FromSeconds(s.begin())), s.Seconds})
 		}
 	}
 	slices.SortStableFunc(periods, func(a, b StallPeriod) int { return cmp.Compare(b.Seconds, a.Seconds) })
@@ -283,9 +285,4 @@ func Finite(x float64) *float64 {
 		return nil
 	}
 	return &x
-}
-
-// Duration converts seconds to a time.Duration.
-func Duration(seconds float64) time.Duration {
-	return time.Duration(math.Round(seconds * float64(time.Second)))
 }

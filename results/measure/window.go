@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"storebench/internal/units"
 )
 
 // Window summarizes the operations that ended in an interval of a run. All values are in seconds.
@@ -43,7 +45,7 @@ func (all Readings) Windows(origin time.Time, width float64) []Window {
 		}
 		if r.Latency.Unfinished > 0 { // unfinished operations are in no slice
 			for _, s := range r.Latency.Stalls {
-				add(start+s.At, slice{max: int64(Duration(s.Seconds))})
+				add(start+s.At, slice{max: int64(units.FromSeconds(s.Seconds))})
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/measure"
@@ -93,13 +94,13 @@ func (r Bench) header() (lines page.Lines) {
 	s := r.Workload.Server
 	lines.Add("Volume", volumeLine(r.Volume, r.Volume.Durability.State))
 	lines.Add("Server", fmt.Sprintf("nats-server %s, sync_interval=%s, %s",
-		cmp.Or(s.Version, r.Tool.NATSServer), s.SyncInterval, measure.Plural(r.Host.CPUs, "CPU")))
+		cmp.Or(s.Version, r.Tool.NATSServer), s.SyncInterval, units.Plural(r.Host.CPUs, "CPU")))
 	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Concurrency == 0 }) { // it runs the workload
 		lines = append(lines, workloadLines(r.Workload)...)
 	}
 	if len(r.Steps) > 0 {
-		lines.Add("Run", fmt.Sprintf("%s, %s of %.3g s each, %.0f s in total", measure.Plural(len(r.Steps), "cell"),
-			measure.Plural(r.Steps[0].Rounds, "round"), r.Steps[0].Seconds, r.Since(r.Ended)))
+		lines.Add("Run", fmt.Sprintf("%s, %s of %.3g s each, %.0f s in total", units.Plural(len(r.Steps), "cell"),
+			units.Plural(r.Steps[0].Rounds, "round"), r.Steps[0].Seconds, r.Since(r.Ended)))
 	}
 	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
 	lines.Add("", fmt.Sprintf("CPU = use of the CPUs that the cell could use; * from %.0f%%", 100*capacity.CPUBoundShare))
@@ -222,7 +223,7 @@ func rateCell(r capacity.Row) string {
 	if r.Rate == nil {
 		return missing
 	}
-	return measure.Number(*r.Rate)
+	return units.Number(*r.Rate)
 }
 
 func formatOptionalMillis(seconds *float64) string {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // dashPatterns tell lines of the same color apart.
@@ -52,7 +52,7 @@ func (r Bench) cellCurves(t capacity.Table, rows []capacity.Row) (curves []serie
 
 // rateChart plots ops/s against x, with a line for each combination of the other settings.
 func rateChart(t capacity.Table, x axis) *chart {
-	c := &chart{X: byLoad, XLabel: x.name, Unit: measure.PerSecond, title: benchTitle(t) + ": ops/s by " + x.name}
+	c := &chart{X: byLoad, XLabel: x.name, Unit: units.PerSecond, title: benchTitle(t) + ": ops/s by " + x.name}
 	lineName := func(row capacity.Row) string { return cmp.Or(cellName(t, row, x.name), "ops/s") }
 	for i, rows := range results.GroupBy(t.Rows, lineName) {
 		s := series{Label: lineName(rows[0]), Color: seriesColor(i), Dash: dashPatterns[i/paletteSize%len(dashPatterns)]}
@@ -69,7 +69,7 @@ func rateChart(t capacity.Table, x axis) *chart {
 
 // roundRatesChart plots the ops/s of each round, for cells that have no setting to plot them against.
 func roundRatesChart(t capacity.Table) *chart {
-	c := &chart{X: byRound, XLabel: "round", Unit: measure.PerSecond, title: benchTitle(t) + ": ops/s by round"}
+	c := &chart{X: byRound, XLabel: "round", Unit: units.PerSecond, title: benchTitle(t) + ": ops/s by round"}
 	for i, row := range t.Rows {
 		s := series{Label: cmp.Or(cellName(t, row), "ops/s"), Color: seriesColor(i)}
 		for k, rate := range row.Rates {

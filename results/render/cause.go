@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/cause"
@@ -59,7 +60,7 @@ func (d *description) describeCause(run *results.Run) {
 	case c.Name == cause.ThinPool:
 		state := "the pool may be full, and its free space could not be read"
 		if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil {
-			state = "the pool may be full: it had " + measure.Size(*pool.FreeBytes).Human() + " free before the run"
+			state = "the pool may be full: it had " + units.Size(*pool.FreeBytes).Human() + " free before the run"
 		}
 		d.evidence, d.fix = append([]string{state}, d.evidence...), fixes[c.Name]
 	default:
@@ -132,7 +133,7 @@ func (d description) specificFix(run *results.Run) string {
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
 	case d.fsyncBound(run), d.Metric() == measure.StreamUtilization:
 		return fsyncFix
-	case d.Threshold.BaseUnit() == measure.BytesPerSecond, d.Metric() == measure.ThroughputShare,
+	case d.Threshold.BaseUnit() == units.BytesPerSecond, d.Metric() == measure.ThroughputShare,
 		d.Metric() == measure.TotalThroughputShare:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
 			"or lower the message rate or size"
@@ -212,18 +213,18 @@ func formatIOLimit(l *system.IOLimit) string {
 			limits = append(limits, text)
 		}
 	}
-	add(l.Reads, measure.Comma(l.Reads)+" read IOPS")
-	add(l.Writes, measure.Comma(l.Writes)+" write IOPS")
-	add(l.ReadBytes, formatValue(float64(l.ReadBytes), measure.BytesPerSecond)+" read")
-	add(l.WriteBytes, formatValue(float64(l.WriteBytes), measure.BytesPerSecond)+" write")
+	add(l.Reads, units.Comma(l.Reads)+" read IOPS")
+	add(l.Writes, units.Comma(l.Writes)+" write IOPS")
+	add(l.ReadBytes, formatValue(float64(l.ReadBytes), units.BytesPerSecond)+" read")
+	add(l.WriteBytes, formatValue(float64(l.WriteBytes), units.BytesPerSecond)+" write")
 	return strings.Join(limits, ", ")
 }
 
 func semaphoreEvidence(s *cause.Stats) []string {
 	all := []string{fmt.Sprintf("%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s",
-		100*min(1, s.Waited/s.Total), s.SemaphoreSize, formatValue(s.MaxWait, measure.Seconds))}
+		100*min(1, s.Waited/s.Total), s.SemaphoreSize, formatValue(s.MaxWait, units.Seconds))}
 	if n := s.PendingWaits; n > 0 {
-		all = append(all, measure.Comma(n)+" operations were still waiting for it when the round timed out")
+		all = append(all, units.Comma(n)+" operations were still waiting for it when the round timed out")
 	}
 	return all
 }
@@ -256,12 +257,12 @@ func deviceEvidence(s *cause.Stats, withRates bool) []string {
 	slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(latency[b], latency[a]) })
 	for _, request := range requests {
 		if x := latency[request]; x > 0 {
-			all = append(all, fmt.Sprintf("mean device %s latency %s", request, formatValue(x, measure.Seconds)))
+			all = append(all, fmt.Sprintf("mean device %s latency %s", request, formatValue(x, units.Seconds)))
 		}
 	}
 	if withRates && s.IOPS > 0 {
-		throughput := formatValue(s.Throughput, measure.BytesPerSecond)
-		all = append(all, fmt.Sprintf("%s write IOPS at %s", measure.Number(s.IOPS), throughput))
+		throughput := formatValue(s.Throughput, units.BytesPerSecond)
+		all = append(all, fmt.Sprintf("%s write IOPS at %s", units.Number(s.IOPS), throughput))
 	}
 	if s.Stopped {
 		all = append(all, "operations stopped completing")
@@ -328,7 +329,7 @@ func (d *description) describeClusterCause(run *results.Run) {
 // describeSign returns what was observed of the cause of a finding in a running cluster.
 func describeSign(run *results.Run, f evaluate.Finding) (all []string) {
 	c := f.Cause
-	seconds := func(x float64) string { return formatValue(x, measure.Seconds) }
+	seconds := func(x float64) string { return formatValue(x, units.Seconds) }
 	switch c.Sign {
 	case cause.SlowProbes:
 		text := fmt.Sprintf("on average, a round trip took %s and a replicated write %s",

@@ -6,15 +6,16 @@ import (
 	"strconv"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results/measure"
 )
 
 // chart is the input of charts.js. Values are in base units, and colors are the names of variables in style.css.
 type chart struct {
-	X      xKind        `json:"x"`
-	XLabel string       `json:"x_label"`
-	Unit   measure.Unit `json:"unit"` // of the y axis
+	X      xKind      `json:"x"`
+	XLabel string     `json:"x_label"`
+	Unit   units.Unit `json:"unit"` // of the y axis
 	// InSeconds shows times in seconds instead of milliseconds.
 	InSeconds bool `json:"in_seconds,omitempty"`
 	Log       bool `json:"log,omitempty"` // the y axis is logarithmic
@@ -192,7 +193,7 @@ func (c *chart) formatX(x float64) string {
 	case byPercentile:
 		return fmt.Sprintf("p%.7g", 100*(1-1/x))
 	case byClock:
-		return withDetail(page.Clock(c.Time.Origin.Add(measure.Duration(x))), formatSeconds(x))
+		return withDetail(page.Clock(c.Time.Origin.Add(units.FromSeconds(x))), formatSeconds(x))
 	case bySeconds:
 		return formatSeconds(x)
 	}

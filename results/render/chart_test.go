@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -155,7 +156,7 @@ func TestBenchChartsEveryCell(t *testing.T) {
 			if c.X == byPercentile {
 				curves += len(c.Series)
 			}
-			if c.Unit == measure.PerSecond {
+			if c.Unit == units.PerSecond {
 				rateCharts++
 			}
 		}

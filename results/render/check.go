@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -178,7 +179,7 @@ func (r Check) latencyPart() page.Part {
 		if f := op.finding; f != nil {
 			t := f.Threshold
 			symbol, status = symbols[outcomeLabel(f.Outcome)], f.Outcome.Status().String()
-			if threshold = fmt.Sprintf("%s %s", t.Stat, formatThreshold(*t)); t.BaseUnit() == measure.Seconds {
+			if threshold = fmt.Sprintf("%s %s", t.Stat, formatThreshold(*t)); t.BaseUnit() == units.Seconds {
 				threshold = fmt.Sprintf("%s %s %.9g", t.Stat, t.Op, t.Value*1e3)
 			}
 		}
@@ -195,7 +196,7 @@ func (r Check) latencyPart() page.Part {
 	}
 	if step := r.Run.StepOf(measure.PublishAck); step.Load != nil && len(r.Run.Rounds.OfStep(step.Name)) > 0 {
 		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
-			formatRate(step.Load.Rate()), measure.Plural(step.Load.ConsumerCount(), "consumer")))
+			formatRate(step.Load.Rate()), units.Plural(step.Load.ConsumerCount(), "consumer")))
 	}
 	if lost != nil {
 		footnotes = append(footnotes, "Counted as the slowest (>): "+strings.Join(lost, "; ")+".")
@@ -229,7 +230,7 @@ func (r Check) thresholdsPart() page.Part {
 	if reads := evaluate.RandomReadsOf(r.Run); reads != nil {
 		if use := reads.Use(); use.Capacity.Metric == measure.BlockLoad {
 			footnotes = append(footnotes, "For random reads, one stream loads blocks at "+
-				formatValue(use.Capacity.Value, measure.BytesPerSecond)+".")
+				formatValue(use.Capacity.Value, units.BytesPerSecond)+".")
 		}
 		warmup := describeWarmup(reads.Warmup())
 		if slices.ContainsFunc(r.rows(), func(f evaluate.Finding) bool { return f.Reason == evaluate.Saturated }) {

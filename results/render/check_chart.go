@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/page"
 	"storebench/internal/page/html"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -137,8 +138,8 @@ func (r Check) annotate(c *chart, f evaluate.Finding) {
 	switch {
 	case f.Slowdown != nil:
 		c.note = withPeriod(capitalize(d.impact))
-		c.addLevel(f.Slowdown.Before, "p50 before: "+formatValue(f.Slowdown.Before, measure.Seconds), "muted")
-		c.addLevel(f.Slowdown.After, "p50 after: "+formatValue(f.Slowdown.After, measure.Seconds), c.status)
+		c.addLevel(f.Slowdown.Before, "p50 before: "+formatValue(f.Slowdown.Before, units.Seconds), "muted")
+		c.addLevel(f.Slowdown.After, "p50 after: "+formatValue(f.Slowdown.After, units.Seconds), c.status)
 	case f.Stalls != nil:
 		c.addLevel(measure.StallSeconds, "recurring stalls warn at "+formatSeconds(measure.StallSeconds), "warn")
 		c.addThresholds(r.Run.Thresholds, string(measure.IOStall)+"."+profiles.StatMax, "one stall")
@@ -172,7 +173,7 @@ func (c *chart) positionOf(f evaluate.Finding) (x float64, ok bool) {
 
 // backlogChart plots how far the slowest stream group was behind.
 func backlogChart(axis *timeAxis) *chart {
-	c := axis.newChart("Backlog of the workload", measure.Seconds)
+	c := axis.newChart("Backlog of the workload", units.Seconds)
 	c.note = "The threshold applies to the level that the backlog drains to at the end, not to its peaks."
 	c.addSeries(axis.sampledSeries("age of the oldest waiting message", seriesColor(0), measure.Backlog, slices.Max))
 	return c
@@ -180,7 +181,7 @@ func backlogChart(axis *timeAxis) *chart {
 
 // iopsChart plots the workload's IOPS against those that the volume delivers.
 func (r Check) iopsChart(axis *timeAxis) *chart {
-	c := axis.newChart("IOPS: the workload and the volume's maximum", measure.PerSecond)
+	c := axis.newChart("IOPS: the workload and the volume's maximum", units.PerSecond)
 	c.addSeries(
 		axis.sampledSeries("writes under the workload", seriesColor(0), measure.DemandDeviceIOPS, measure.Mean),
 		axis.roundSeries("test of max write IOPS", seriesColor(2), measure.WriteIOPS))
@@ -214,7 +215,7 @@ func (r Check) describeSaturation() string {
 
 // throughputChart plots the workload's throughput against that which the volume delivers.
 func (r Check) throughputChart(axis *timeAxis) *chart {
-	c := axis.newChart("Throughput: the workload and the volume's maximum", measure.BytesPerSecond)
+	c := axis.newChart("Throughput: the workload and the volume's maximum", units.BytesPerSecond)
 	c.addSeries(
 		axis.sampledSeries("writes under the workload", seriesColor(0), measure.DemandWriteThroughput, measure.Mean),
 		axis.sampledSeries("reads under the workload", seriesColor(1), measure.DemandReadThroughput, measure.Mean),
@@ -227,7 +228,7 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 	if len(shares) > 0 {
 		share = slices.MinFunc(shares, evaluate.BySeverity).Metric()
 	}
-	r.addShare(c, share, func(x float64) string { return formatValue(x, measure.BytesPerSecond) })
+	r.addShare(c, share, func(x float64) string { return formatValue(x, units.BytesPerSecond) })
 	return c
 }
 
@@ -261,7 +262,7 @@ func (r Check) addShare(c *chart, metric measure.Metric, format func(float64) st
 		}
 	}
 	share := evaluate.TotalShare(uses)
-	c.addLevel(demand, withDetail("workload needs "+format(demand), formatValue(share, measure.Ratio)), "ink")
+	c.addLevel(demand, withDetail("workload needs "+format(demand), formatValue(share, units.Ratio)), "ink")
 	for _, t := range r.Run.Thresholds {
 		if t.Metric == metric {
 			c.addLevel(demand*t.Value/share, describeLevel(t), string(t.Level))

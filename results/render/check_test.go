@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -254,7 +255,7 @@ func TestRowHasBothLevels(t *testing.T) {
 }
 
 func TestFreeSpaceHasARow(t *testing.T) {
-	for stored, want := range map[measure.Size]string{1 << 20: "✓ free space", 1 << 50: "✗ free space"} {
+	for stored, want := range map[units.Size]string{1 << 20: "✓ free space", 1 << 50: "✗ free space"} {
 		run := workloadRun(t)
 		run.Workload.Streams[0].Stored = stored
 		checkContains(t, output(t, NewCheck(run), "text"), want)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
@@ -14,11 +15,11 @@ import (
 // clusterHeader is Check.header for a running cluster.
 func clusterHeader(run *results.Run) (lines page.Lines) {
 	c := run.Cluster
-	tested := measure.Plural(len(c.Servers), "server") + " tested"
+	tested := units.Plural(len(c.Servers), "server") + " tested"
 	lines.Add("Cluster", withDetail(run.Volume.Path, page.JoinNonEmpty(c.Name, tested, "nats-server "+c.Version)))
 	lines = append(lines, workloadLines(run.Workload)...)
 	lines.Add("Footprint", fmt.Sprintf("up to %s on each server, in %.0f s",
-		measure.Size(c.Footprint).Human(), c.Seconds))
+		units.Size(c.Footprint).Human(), c.Seconds))
 	return lines
 }
 

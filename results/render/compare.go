@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
@@ -42,7 +43,7 @@ func GroupingWarnings(how compare.Grouping) (warnings []string) {
 	if how.Unlabeled > 0 {
 		warnings = append(warnings, fmt.Sprintf("%s without a %s label: grouped by path, device and host, "+
 			"which cannot distinguish identical machines (use check --label)",
-			measure.Plural(how.Unlabeled, "run"), strings.Join(how.By, "/")))
+			units.Plural(how.Unlabeled, "run"), strings.Join(how.By, "/")))
 	}
 	return warnings
 }
@@ -209,7 +210,7 @@ func formatFactor(x float64) string {
 	case x < 99.95:
 		return fmt.Sprintf("%.1f×", x)
 	case x < 1e6:
-		return measure.Number(x) + "×"
+		return units.Number(x) + "×"
 	}
 	return ">1e6×"
 }
@@ -296,7 +297,7 @@ func formatNoise(x results.Change) string {
 		return missing
 	}
 	factor := 1 + *x.Detectable
-	if x.Unit != measure.Seconds { // a rate, of which Detectable is a decrease
+	if x.Unit != units.Seconds { // a rate, of which Detectable is a decrease
 		factor = 1 / (1 - *x.Detectable)
 	}
 	return formatRatio(new(1/factor)) + " to " + formatRatio(&factor)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/measure"
@@ -156,7 +157,7 @@ func TestGroupingWarnings(t *testing.T) {
 
 // A change is within the noise exactly if it is in the printed range, also for a rate that rose.
 func TestFormatNoise(t *testing.T) {
-	for unit, want := range map[measure.Unit]string{measure.Seconds: "-17% to +20%", measure.PerSecond: "-20% to +25%"} {
+	for unit, want := range map[units.Unit]string{units.Seconds: "-17% to +20%", units.PerSecond: "-20% to +25%"} {
 		if got := formatNoise(results.Change{Unit: unit, Detectable: new(0.2)}); got != want {
 			t.Errorf("%s: got %q, want %q", unit, got, want)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -77,7 +78,7 @@ func (c composition) part(figures *chartSet) page.Part {
 	var charts []*chart
 	for _, column := range c.columns {
 		p.Columns = append(p.Columns, "#"+column.Subject)
-		totals = append(totals, measure.Comma(wholeMiB(*column.Value)))
+		totals = append(totals, units.Comma(wholeMiB(*column.Value)))
 		switch {
 		case column.Series == nil:
 		case figures == nil:
@@ -91,7 +92,7 @@ func (c composition) part(figures *chartSet) page.Part {
 		for i, mib := range row.mib {
 			cell := missing
 			if len(c.columns[i].Parts) > 0 {
-				cell = measure.Comma(mib)
+				cell = units.Comma(mib)
 			}
 			cells = append(cells, cell)
 		}
@@ -126,7 +127,7 @@ func sparkline(round measure.Reading) string {
 func stackChart(round measure.Reading) *chart {
 	const maxFactors = 5
 	c := &chart{
-		X: bySeconds, XLabel: "time since the start of the round", Unit: measure.Bytes, Stacked: true,
+		X: bySeconds, XLabel: "time since the start of the round", Unit: units.Bytes, Stacked: true,
 		Events: []mark{{Label: "start", Color: "ink"}, {X: round.Elapsed, Label: "end", Color: "ink"}},
 		title:  withDetail("Memory", round.Subject) + " over time, by factor",
 	}

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -54,7 +54,7 @@ func describeHost(h results.Host) string {
 		memory = formatBytes(h.Memory) + " memory"
 	}
 	platform := strings.TrimSpace(h.OS + "/" + h.Arch + " " + h.Kernel)
-	return page.JoinNonEmpty(platform, withDetail(measure.Plural(h.CPUs, "CPU"), h.CPUModel), memory)
+	return page.JoinNonEmpty(platform, withDetail(units.Plural(h.CPUs, "CPU"), h.CPUModel), memory)
 }
 
 // describeTestCluster returns the server version of the test cluster, and where its peers stored data.
@@ -87,7 +87,7 @@ func describeVolume(v system.Volume) string {
 	}
 	if !v.Unresponsive && v.AvailableBytes < system.UnlimitedBytes {
 		free := strings.Replace(v.FreeSpace().Available(), "available", "free", 1)
-		facts = append(facts, measure.FormatValue(float64(v.AvailableBytes), measure.Bytes)+" "+free)
+		facts = append(facts, units.FormatValue(float64(v.AvailableBytes), units.Bytes)+" "+free)
 	}
 	return page.JoinNonEmpty(facts...)
 }
@@ -155,7 +155,7 @@ func describeGroup(g workload.StreamGroup) string {
 	if g.Config.Compression != "" {
 		details += ", " + g.Config.Compression
 	}
-	streams := withDetail(measure.Plural(g.Count, streamNouns[g.Config.Kind()]), details)
+	streams := withDetail(units.Plural(g.Count, streamNouns[g.Config.Kind()]), details)
 	parts := []string{formatRate(g.Rate), formatSize(g.Size), streams}
 	for _, c := range g.Consumers {
 		parts = append(parts, describeConsumers(g, c))
@@ -164,7 +164,7 @@ func describeGroup(g workload.StreamGroup) string {
 		parts = append(parts, "0 consumers")
 	}
 	if keys := g.EffectiveKeys(); keys > 0 {
-		parts = append(parts, measure.Plural(keys, "key"))
+		parts = append(parts, units.Plural(keys, "key"))
 	}
 	if g.GetRate > 0 {
 		parts = append(parts, formatCount(g.GetRate)+" gets/s")
@@ -173,7 +173,7 @@ func describeGroup(g workload.StreamGroup) string {
 		parts = append(parts, formatCount(g.EraseRate)+" erases/s")
 	}
 	if g.AtomicBatch > 0 {
-		parts = append(parts, "atomic batches of "+measure.Comma(int64(g.AtomicBatch)))
+		parts = append(parts, "atomic batches of "+units.Comma(int64(g.AtomicBatch)))
 	}
 	size, _ := g.FullSize()
 	if size > 0 {
@@ -199,7 +199,7 @@ func describeConsumers(g workload.StreamGroup, c workload.ConsumerGroup) string 
 		details += ", replay at " + formatRate(c.ReplayRate)
 	}
 	if c.Config == workload.Watcher() {
-		return withDetail(measure.Plural(c.Count, "watcher"), details)
+		return withDetail(units.Plural(c.Count, "watcher"), details)
 	}
 	if g.Replicated() && c.Config.Replicas > 0 {
 		details += fmt.Sprintf(", R%d", c.Config.Replicas)
@@ -210,5 +210,5 @@ func describeConsumers(g workload.StreamGroup, c workload.ConsumerGroup) string 
 	if c.Config.AckPolicy != "" {
 		details += ", ack " + c.Config.AckPolicy
 	}
-	return withDetail(measure.Plural(c.Count, "consumer"), details)
+	return withDetail(units.Plural(c.Count, "consumer"), details)
 }

@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"math"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // describeFileStoreLimit describes a workload whose streams outgrow limit, its own or the default max_file_store.
-func describeFileStoreLimit(w workload.Workload, limit measure.Size) (reason, impact, fix string) {
+func describeFileStoreLimit(w workload.Workload, limit units.Size) (reason, impact, fix string) {
 	use := w.FileStoreUse()
 	// In nats.conf, GB is 2^30 bytes.
 	fix = fmt.Sprintf("raise max_file_store to at least %.0fGB, or lower the streams' limits",
 		math.Ceil(float64(use.Required())/(1<<30)))
 	if w.Server.MaxFileStore == 0 {
-		free := measure.Size(float64(use.Required()) / workload.StoreShare)
+		free := units.Size(float64(use.Required()) / workload.StoreShare)
 		fix = "lower max_bytes, or use a volume with " + free.Human() + " free: by default, max_file_store is 75% of that"
 	}
 	if use.Reserved > limit {

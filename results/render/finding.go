@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
@@ -241,7 +242,7 @@ func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
 		reason = "no data: no round measured this metric"
 	case f.Reason == evaluate.TooFewSamples:
 		reason = fmt.Sprintf("not enough data: %v needs %s samples, got %s", f.Threshold.Stat,
-			measure.Comma(measure.MinSamples(f.Threshold.Stat.Quantile)), measure.Comma(all.Count()+all.Lost()))
+			units.Comma(measure.MinSamples(f.Threshold.Stat.Quantile)), units.Comma(all.Count()+all.Lost()))
 	case f.Reason == evaluate.Unfinished:
 		reason = all.DescribeLost() + " within a timeout that is shorter than the threshold"
 	case f.Reason == evaluate.GeneratorLimited:
@@ -293,7 +294,7 @@ func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
 func describeCache(readings measure.Readings) string {
 	c := readings.Where(func(r measure.Reading) bool { return !r.System.Cache.Cold() })[0].System.Cache
 	return cmp.Or(c.Unknown,
-		fmt.Sprintf("%s of %s pages were still cached", measure.Comma(c.Resident), measure.Comma(c.Pages)))
+		fmt.Sprintf("%s of %s pages were still cached", units.Comma(c.Resident), units.Comma(c.Pages)))
 }
 
 // describeStalls returns the longest stalls and their share of the time, or nil if there are none.
@@ -336,16 +337,16 @@ func (d *description) describeRule(run *results.Run) {
 		d.title, d.fix, reason = "The file system is not supported for JetStream", durableFix, withSource(why)
 		d.impact = "a fault of the file system can stop the store or lose acknowledged messages"
 	case evaluate.RuleSpace:
-		need := measure.Size(d.Bound).Human()
+		need := units.Size(d.Bound).Human()
 		d.title, d.fix = "The volume is too small", "use a volume with "+need+" free"
 		if d.Bound <= float64(run.Volume.SizeBytes) {
 			d.title, d.fix = "The volume has too little free space", "free up space, or "+d.fix
 		}
-		reason = fmt.Sprintf("%s is available, and the workload needs %s", measure.Size(*d.Value).Human(), need)
+		reason = fmt.Sprintf("%s is available, and the workload needs %s", units.Size(*d.Value).Human(), need)
 		d.impact = "JetStream rejects messages at max_file_store, which is 75% of the free space by default"
 	case evaluate.RuleFileStore:
 		d.title = "The streams outgrow max_file_store"
-		reason, d.impact, d.fix = describeFileStoreLimit(run.Workload, measure.Size(*d.Value))
+		reason, d.impact, d.fix = describeFileStoreLimit(run.Workload, units.Size(*d.Value))
 	case evaluate.RuleFullLoad:
 		limit := evaluate.MostReducedStep(run).LimitedBy
 		d.title = fmt.Sprintf("Only %.2g%% of the workload ran, limited by %s", 100**d.Value, limitNames[limit])
@@ -384,7 +385,7 @@ func (d *description) describeNoopSync() {
 		if d.Missed[0].System.DownstreamRequests != nil {
 			format = "during %s the host issued %s to any disk or network"
 		}
-		return fmt.Sprintf(format, measure.Plural(int64(d.Bound), what), measure.Plural(int64(*d.Value), "request"))
+		return fmt.Sprintf(format, units.Plural(int64(d.Bound), what), units.Plural(int64(*d.Value), "request"))
 	}
 	var reason string
 	switch d.Reason {
@@ -410,12 +411,12 @@ func (d *description) describeSlowdown(run *results.Run) {
 	d.fix = "use a volume whose baseline performance is sufficient without burst credits"
 	d.reasons = []string{fmt.Sprintf("the median latency of %s rose from %s to %s at %s, %s into the run, "+
 		"and did not recover",
-		s.Metric.Title(), formatValue(s.Before, measure.Seconds), formatValue(s.After, measure.Seconds),
+		s.Metric.Title(), formatValue(s.Before, units.Seconds), formatValue(s.After, units.Seconds),
 		clock(run, s.At), formatWholeSeconds(s.At))}
 	if t := s.Traffic; t != nil {
 		d.reasons = append(d.reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: "+
 			"the size of the burst credit, if that is what ran out",
-			measure.Size(t.Bytes).Human(), measure.Comma(int64(t.Operations))))
+			units.Size(t.Bytes).Human(), units.Comma(int64(t.Operations))))
 	}
 	var failed []string
 	for _, f := range s.Failures {

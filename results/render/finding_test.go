@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -192,7 +193,7 @@ func TestSlowStartup(t *testing.T) {
 
 // With a known size the report has the time of a full scan, and without one it lists that as not tested.
 func TestFullScan(t *testing.T) {
-	for stored, want := range map[measure.Size]string{
+	for stored, want := range map[units.Size]string{
 		0:    "lagging or replaying consumers, start-up after a crash and full scans (use --stored)",
 		90e9: "A full scan of the largest stream takes 840 s (14 min)",
 	} {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -57,7 +58,7 @@ func checkFixture(name string, want results.Status, run func(testing.TB) *result
 // baseRun is a run without steps or thresholds.
 func baseRun(t testing.TB) *results.Run {
 	run := runtest.Empty(t)
-	run.Profile = results.Profile{Name: "small", Version: 3, Duration: workload.Duration(15 * time.Second)}
+	run.Profile = results.Profile{Name: "small", Version: 3, Duration: units.Duration(15 * time.Second)}
 	run.Recording = results.Recording{
 		ID: "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * ms),
 		Tool:   results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2", Go: "go1.26.0"},

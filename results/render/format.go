@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"storebench/internal/page/html"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -44,33 +45,33 @@ func percentileCells(p measure.Percentiles) []string {
 		}
 		return formatMillis(*seconds)
 	}
-	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), measure.Comma(p.Count)}
+	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), units.Comma(p.Count)}
 }
 
 // formatValue formats x with its unit, which is ms for a time. NaN and infinity are shown as missing.
-func formatValue(x float64, unit measure.Unit) string {
+func formatValue(x float64, unit units.Unit) string {
 	switch {
 	case math.IsNaN(x) || math.IsInf(x, 0):
 		return missing
-	case unit == measure.Seconds:
+	case unit == units.Seconds:
 		return formatMillis(x) + " ms"
 	}
-	return measure.FormatFixed(x, unit)
+	return units.FormatFixed(x, unit)
 }
 
 // formatMetric is formatValue for a value of m, which has the same unit in every report.
-func formatMetric(m measure.Metric, x float64, unit measure.Unit) string {
-	if unit == measure.Seconds && m.Is(measure.Elapsed) && measure.Finite(x) != nil {
+func formatMetric(m measure.Metric, x float64, unit units.Unit) string {
+	if unit == units.Seconds && m.Is(measure.Elapsed) && measure.Finite(x) != nil {
 		return formatTime(x) + " s"
 	}
 	return formatValue(x, unit)
 }
 
 // formatBound is formatMetric for the bound of a threshold, without trailing zeros.
-func formatBound(m measure.Metric, x float64, unit measure.Unit) string {
+func formatBound(m measure.Metric, x float64, unit units.Unit) string {
 	switch {
-	case unit != measure.Seconds:
-		return measure.FormatValue(x, unit)
+	case unit != units.Seconds:
+		return units.FormatValue(x, unit)
 	case m.Is(measure.Elapsed):
 		return fmt.Sprintf("%.9g s", x)
 	}
@@ -78,7 +79,7 @@ func formatBound(m measure.Metric, x float64, unit measure.Unit) string {
 }
 
 // formatOptional is formatValue for a value that may be unknown.
-func formatOptional(x *float64, unit measure.Unit) string {
+func formatOptional(x *float64, unit units.Unit) string {
 	if x == nil {
 		return missing
 	}
@@ -92,7 +93,7 @@ func formatLongTime(seconds float64) string {
 	text := formatCount(seconds) + " s"
 	switch {
 	case seconds >= 2*3600:
-		return withDetail(text, formatCount(measure.RoundSignificant(seconds/3600, 2))+" h")
+		return withDetail(text, formatCount(units.RoundSignificant(seconds/3600, 2))+" h")
 	case seconds >= 120:
 		return withDetail(text, fmt.Sprintf("%.0f min", seconds/60))
 	}
@@ -103,7 +104,7 @@ func formatLongTime(seconds float64) string {
 func formatEstimate(seconds float64) string {
 	const minute, hour, day = 60, 3600, 86400
 	inUnit := func(value float64, unit string) string {
-		return formatCount(measure.RoundSignificant(value, 2)) + " " + unit
+		return formatCount(units.RoundSignificant(value, 2)) + " " + unit
 	}
 	switch {
 	case seconds >= 2*day:
@@ -119,14 +120,14 @@ func formatEstimate(seconds float64) string {
 // formatWholeSeconds formats the time that a run or a part of it took.
 func formatWholeSeconds(s float64) string { return formatCount(math.Round(s)) + " s" }
 
-func formatBytes(n int64) string { return measure.FormatFixed(float64(n), measure.Bytes) }
+func formatBytes(n int64) string { return units.FormatFixed(float64(n), units.Bytes) }
 
-func formatCount(x float64) string { return measure.FormatValue(x, measure.Count) }
+func formatCount(x float64) string { return units.FormatValue(x, units.Count) }
 
 func formatRate(rate float64) string { return formatCount(rate) + " msg/s" }
 
 // formatSize formats the size of a message exactly, such as "1 KiB" or "2,300 B".
-func formatSize(s measure.Size) string { return measure.FormatParameter(s.String()) }
+func formatSize(s units.Size) string { return units.FormatParameter(s.String()) }
 
 // withDetail appends detail to text in parentheses, unless it is empty.
 func withDetail(text, detail string) string {

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // baselineComparison returns the comparison of a check with its baseline, which it must have.
@@ -112,7 +112,7 @@ func blindReason(x results.Change) string {
 	switch {
 	case x.Outcome == results.CPUBound, x.Outcome == results.Contended, x.Detectable == nil:
 		return string(x.Outcome)
-	case x.Unit == measure.Seconds:
+	case x.Unit == units.Seconds:
 		return "noise hides up to " + formatRatio(new(1+*x.Detectable))
 	}
 	return "noise hides up to " + formatRatio(new(1-*x.Detectable))
@@ -122,7 +122,7 @@ func blindReason(x results.Change) string {
 func (c Comparison) scopeLines() (lines page.Lines) {
 	var names, undecided []string
 	for _, candidate := range c.Candidates {
-		names = append(names, withDetail(candidate.Name, measure.Plural(len(candidate.Runs), "run")))
+		names = append(names, withDetail(candidate.Name, units.Plural(len(candidate.Runs), "run")))
 		if ids := undecidedThresholds(evaluate.Verdict{Findings: candidate.Findings}); ids != "" && !candidate.Fails() {
 			undecided = append(undecided, candidate.Name+": "+ids)
 		}

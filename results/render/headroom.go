@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -49,7 +50,7 @@ func describeHeadroom(h *evaluate.Headroom) string {
 		return fmt.Sprintf("%s: %s is %s, and %s start at %s", lead, resourceNames[h.Resource], measured, misses, required)
 	case h.Resource == evaluate.FreeSpace:
 		return fmt.Sprintf("%s: the workload needs %s, and the volume has %s free", lead, required, measured)
-	case h.Unit == measure.Ratio:
+	case h.Unit == units.Ratio:
 		return fmt.Sprintf("%s: the workload uses %s of the volume's %s, and %s start at %s",
 			lead, measured, resourceNames[h.Resource], misses, required)
 	}
@@ -63,7 +64,7 @@ func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 		return ""
 	}
 	text := fmt.Sprintf("%s IOPS, %s written, %s read", formatCount(d.WriteIOPS+d.ReadIOPS),
-		formatValue(d.WriteThroughput, measure.BytesPerSecond), formatValue(d.ReadThroughput, measure.BytesPerSecond))
+		formatValue(d.WriteThroughput, units.BytesPerSecond), formatValue(d.ReadThroughput, units.BytesPerSecond))
 	if w.WaitsForFsync() || w.SerialFsyncs() > 0 {
 		text += ", " + formatCount(d.Fsyncs) + " fsync/s"
 	}
@@ -108,7 +109,7 @@ func formatMeasured(h evaluate.Headroom) string {
 		value = formatRate(h.Measured)
 	}
 	switch {
-	case h.AtLeast && h.Unit == measure.Ratio:
+	case h.AtLeast && h.Unit == units.Ratio:
 		return "at most " + value
 	case h.AtLeast:
 		return "at least " + value
@@ -124,7 +125,7 @@ func headroomPart(v evaluate.Verdict) page.Part {
 	}
 	for _, h := range v.Resources {
 		required, ratio, limit := formatRequired(h), formatRatioOf(h), missing
-		if h.IsTime() || h.Unit == measure.Ratio {
+		if h.IsTime() || h.Unit == units.Ratio {
 			required = "< " + required
 		}
 		if h.Limit > 0 {

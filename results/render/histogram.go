@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/page"
 	"storebench/internal/page/html"
+	"storebench/internal/units"
 	"storebench/results/capacity"
 	"storebench/results/measure"
 )
@@ -77,7 +78,7 @@ func drawHistograms(all []histogram) string {
 	}
 	out.WriteString(strings.Repeat(" ", nameWidth+2))
 	for exponent := low; exponent < high; exponent++ {
-		fmt.Fprintf(&out, "%-*s ", perDecade-1, measure.Number(math.Pow10(exponent+3)))
+		fmt.Fprintf(&out, "%-*s ", perDecade-1, units.Number(math.Pow10(exponent+3)))
 	}
 	return strings.TrimRight(out.String(), " ") + " ms"
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
@@ -35,7 +36,7 @@ func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(measure.Met
 func measurementCells(m measure.Metric, readings measure.Readings) []string {
 	format := func(x float64) string { return formatMetric(m, x, m.Unit()) }
 	if values := readings.Values(); len(values) > 0 {
-		return []string{format(measure.Median(values)), "", format(slices.Max(values)), measure.Comma(int64(len(values)))}
+		return []string{format(measure.Median(values)), "", format(slices.Max(values)), units.Comma(int64(len(values)))}
 	}
 	p := readings.Percentiles()
 	cell := func(x *float64, q float64) string {
@@ -47,5 +48,5 @@ func measurementCells(m measure.Metric, readings measure.Readings) []string {
 		}
 		return format(*x)
 	}
-	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.Max, 1), measure.Comma(p.Count)}
+	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.Max, 1), units.Comma(p.Count)}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
@@ -93,7 +94,7 @@ func modelAssumptions(w workload.Workload) (notes []string) {
 			perStream := float64(c.Count) / float64(g.Count)
 			if most := math.Ceil(perStream); c.Fanout > most {
 				add("fan-out %g exceeds the %s of one stream: a run delivers each message to at most that many",
-					c.Fanout, measure.Plural(int(most), "consumer"))
+					c.Fanout, units.Plural(int(most), "consumer"))
 			}
 		}
 		if _, known := g.FullSize(); !known && g.DeletesOldest() {
@@ -250,11 +251,11 @@ func caveats(run *results.Run) []string {
 		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
 		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
 	}
-	var written measure.Size
+	var written units.Size
 	canary := run.StepOf(measure.IOStall).Name // it saw the same bytes
 	for _, r := range run.Rounds {
 		if d := r.System.Device; d != nil && r.Step != canary {
-			written += measure.Size(d.WrittenBytes)
+			written += units.Size(d.WrittenBytes)
 		}
 	}
 	if written > 0 && !run.Profile.Soak {

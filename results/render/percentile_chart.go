@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -14,7 +15,7 @@ const pointsPerDecade = 10
 
 // newPercentileChart returns an empty chart of latency against 1/(1-q), whose logarithmic axis spreads out the tail.
 func newPercentileChart(title string) *chart {
-	return &chart{X: byPercentile, XLabel: "percentile", Unit: measure.Seconds, Log: true, Tall: true, title: title}
+	return &chart{X: byPercentile, XLabel: "percentile", Unit: units.Seconds, Log: true, Tall: true, title: title}
 }
 
 // percentileCurve plots the latency that one in x operations exceeds, up to the maximum at x = the sample count.
@@ -93,7 +94,7 @@ func percentileOf(stat profiles.Stat, d *measure.Distribution) (x float64, ok bo
 
 // boundsLatency reports whether f is a threshold on a measured latency distribution.
 func boundsLatency(f evaluate.Finding) bool {
-	return f.Metric().Is(measure.Histogram) && f.Threshold.BaseUnit() == measure.Seconds && f.Value != nil
+	return f.Metric().Is(measure.Histogram) && f.Threshold.BaseUnit() == units.Seconds && f.Value != nil
 }
 
 // chartLabel names a metric in a chart, where lastChecksum must be recognizable as the read latency.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -183,9 +184,9 @@ func (r Plan) purchase() string {
 // describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone would
 // mislead, since the streams and the rest of w have grown with it.
 func describeLoad(w workload.Workload, l capacity.Load) string {
-	parts := []string{measure.Plural(l.Streams, "stream"), measure.Plural(l.Consumers, "consumer")}
+	parts := []string{units.Plural(l.Streams, "stream"), units.Plural(l.Consumers, "consumer")}
 	if len(w.Streams) == 1 && w.Streams[0].Config.Kind() == workload.KindKV {
-		parts = []string{measure.Plural(l.Streams, "bucket"), measure.Plural(l.Consumers, "watcher")}
+		parts = []string{units.Plural(l.Streams, "bucket"), units.Plural(l.Consumers, "watcher")}
 	}
 	if gets := w.Scaled(l.Factor).GetRate(); gets > 0 {
 		parts = append(parts, formatCount(gets)+" gets/s")
@@ -230,16 +231,16 @@ func trialCells(t capacity.Trial) []string {
 	}
 	throughput := cmp.Or(shareOf(t, measure.TotalThroughputShare), shareOf(t, measure.ThroughputShare))
 	for _, share := range []*float64{shareOf(t, measure.IOPSShare), throughput} {
-		cells = append(cells, formatOptional(share, measure.Ratio))
+		cells = append(cells, formatOptional(share, units.Ratio))
 	}
 	for _, m := range []measure.Metric{measure.BlockWrite, measure.Election} {
 		switch p := t.Run.Rounds.Readings(m).Percentiles(); {
 		case p.Max == nil:
 			cells = append(cells, missing)
 		case p.LowerBound(1):
-			cells = append(cells, ">"+formatMetric(m, *p.Max, measure.Seconds))
+			cells = append(cells, ">"+formatMetric(m, *p.Max, units.Seconds))
 		default:
-			cells = append(cells, formatMetric(m, *p.Max, measure.Seconds))
+			cells = append(cells, formatMetric(m, *p.Max, units.Seconds))
 		}
 	}
 	var names []string

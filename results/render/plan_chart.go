@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"storebench/internal/page/html"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -74,12 +75,12 @@ func (r Plan) problemChart(f evaluate.Finding) *chart {
 	case f.Threshold != nil:
 		return r.thresholdChart(*f.Threshold)
 	case f.Rule == evaluate.RuleSpace:
-		c := r.loadChart("required space", measure.Bytes, func(t capacity.Trial) float64 {
+		c := r.loadChart("required space", units.Bytes, func(t capacity.Trial) float64 {
 			required, _ := evaluate.Space(t.Run)
 			return required
 		})
 		_, available := evaluate.Space(r.Run)
-		c.addLevel(available, formatValue(available, measure.Bytes)+" free", "fail")
+		c.addLevel(available, formatValue(available, units.Bytes)+" free", "fail")
 		return c
 	}
 	return nil
@@ -97,7 +98,7 @@ func (r Plan) thresholdChart(threshold profiles.Threshold) *chart {
 		}
 		return *slices.MinFunc(findings, evaluate.BySeverity).Value
 	})
-	c.InSeconds = c.Unit == measure.Seconds && threshold.Metric.Is(measure.Elapsed)
+	c.InSeconds = c.Unit == units.Seconds && threshold.Metric.Is(measure.Elapsed)
 	for _, level := range []profiles.Level{profiles.LevelWarn, profiles.LevelFail} {
 		r.addTrialThreshold(c, threshold.ID(), level)
 	}
@@ -129,17 +130,17 @@ func (r Plan) machineChart() (c *chart) {
 	case measure.ResourceCPUs:
 		c = r.cpuChart()
 	case measure.ResourceMemory:
-		c = r.loadChart("peak memory of the test", measure.Bytes, func(t capacity.Trial) float64 {
+		c = r.loadChart("peak memory of the test", units.Bytes, func(t capacity.Trial) float64 {
 			return float64(t.Run.StepOf(measure.Backlog).PeakMemory)
 		})
 		memory := r.Run.Host.UsableMemory()
 		c.addLevel(float64(memory), "this machine has "+formatBytes(memory), "inconclusive")
 	case measure.ResourceSpace:
-		c = r.loadChart("message data to store", measure.BytesPerSecond, func(t capacity.Trial) float64 {
+		c = r.loadChart("message data to store", units.BytesPerSecond, func(t capacity.Trial) float64 {
 			return workload.Sum(t.Run.Workload, workload.StreamGroup.ByteRate)
 		})
 	default:
-		c = r.loadChart("streams and consumers to set up", measure.Count, func(t capacity.Trial) float64 {
+		c = r.loadChart("streams and consumers to set up", units.Count, func(t capacity.Trial) float64 {
 			return float64(t.Streams + t.Consumers)
 		})
 	}
@@ -150,7 +151,7 @@ func (r Plan) machineChart() (c *chart) {
 
 // cpuChart plots the share of the CPUs that each trial used, beside its shares of the volume.
 func (r Plan) cpuChart() *chart {
-	c := r.loadChart("share of this machine's CPUs", measure.Ratio, func(t capacity.Trial) float64 {
+	c := r.loadChart("share of this machine's CPUs", units.Ratio, func(t capacity.Trial) float64 {
 		var shares []float64
 		for _, round := range t.Run.Rounds.Readings(measure.Backlog).Rounds() {
 			if cpu := round.System.CPU; cpu != nil {
@@ -175,7 +176,7 @@ func (r Plan) cpuChart() *chart {
 }
 
 // loadChart plots a value of each trial, which is NaN if it was not measured, with the verdicts and the limits.
-func (r Plan) loadChart(name string, unit measure.Unit, value func(capacity.Trial) float64) *chart {
+func (r Plan) loadChart(name string, unit units.Unit, value func(capacity.Trial) float64) *chart {
 	c := &chart{
 		X: byLoad, XLabel: "msg/s", Unit: unit, title: "Trials: " + name,
 		note: "Each point is a trial, labeled with its overall verdict.",

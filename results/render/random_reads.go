@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -66,7 +67,7 @@ func randomReadNotes(w workload.Workload) (notes []string) {
 	for i, g := range w.Streams {
 		if g.ServerGetRate() < g.GetRate {
 			notes = append(notes, fmt.Sprintf("%sthis server answers %s of the %s gets/s, as it does while one replica is down",
-				strings.TrimPrefix(w.Subject(i)+": ", ": "), measure.Number(g.ServerGetRate()), measure.Number(g.GetRate)))
+				strings.TrimPrefix(w.Subject(i)+": ", ": "), units.Number(g.ServerGetRate()), units.Number(g.GetRate)))
 		}
 	}
 	if w.PageCache() == 0 {
@@ -83,7 +84,7 @@ func describeWarmup(warmup workload.Warmup) string {
 		return ""
 	}
 	return fmt.Sprintf("After a reboot or a moved pod, the warm-up reads %s and takes about %s.",
-		formatBytes(int64(warmup.Bytes)), formatLongTime(measure.RoundSignificant(max(1, warmup.Seconds), 2)))
+		formatBytes(int64(warmup.Bytes)), formatLongTime(units.RoundSignificant(max(1, warmup.Seconds), 2)))
 }
 
 // describeRandomReadCause is describeCause for a miss that block loads explain. It reports whether they do.
@@ -93,7 +94,7 @@ func (d *description) describeRandomReadCause(run *results.Run) bool {
 	case d.Cause.Name == cause.CPUSpeed && d.AboutClients():
 		cached := run.Rounds.Readings(measure.BlockLoadCached).Of(d.Subject).Median()
 		d.evidence = []string{"gets and KV puts load whole blocks, and even from the page cache one stream loads only " +
-			formatValue(cached, measure.BytesPerSecond)}
+			formatValue(cached, units.BytesPerSecond)}
 		d.fix = "spread the data over more streams or buckets, or use faster CPUs (a faster volume is not enough)"
 	case reads == nil, d.Cause.Name == cause.CPU:
 		return false
@@ -115,11 +116,11 @@ func (d *description) describeColdCache(run *results.Run, warmup workload.Warmup
 	}
 	d.cause = "cold page cache"
 	d.evidence = []string{fmt.Sprintf("gets and KV puts ask for up to %s until %s is cached",
-		formatValue(demand, measure.BytesPerSecond), formatBytes(int64(warmup.Bytes)))}
+		formatValue(demand, units.BytesPerSecond), formatBytes(int64(warmup.Bytes)))}
 	d.fix = "read the store's files into the page cache before the server starts"
 	required := capacity.WarmupThroughput(run.Workload, d.Threshold.Value)
 	if required > evaluate.CapacityOf(&run.Recording, measure.ReadThroughput).Value {
-		d.fix += ", or use a volume with " + formatValue(required, measure.BytesPerSecond)
+		d.fix += ", or use a volume with " + formatValue(required, units.BytesPerSecond)
 	} else {
 		d.fix += ", or spread the data over more streams or buckets"
 	}
@@ -148,18 +149,18 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) bo
 	}))
 	d.cause = "random reads"
 	faster := fmt.Sprintf("use a volume with %s and %s IOPS",
-		formatValue(required.Throughput.Required, measure.BytesPerSecond), formatCount(required.IOPS.Required))
+		formatValue(required.Throughput.Required, units.BytesPerSecond), formatCount(required.IOPS.Required))
 	evidence := "gets and KV puts need %s of cold blocks, and the volume reads %s"
 	if use.Capacity.Metric == measure.BlockLoad {
 		evidence = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
 		// With so much of the volume unused, its latency or the CPUs limit the stream.
 		if use.Capacity.Value < evaluate.CapacityOf(&run.Recording, measure.ReadThroughput).Value/2 {
 			faster = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
-				math.Ceil(2*use.Share()), formatValue(required.Throughput.Required, measure.BytesPerSecond))
+				math.Ceil(2*use.Share()), formatValue(required.Throughput.Required, units.BytesPerSecond))
 		}
 	}
 	d.evidence = []string{fmt.Sprintf(evidence,
-		formatValue(use.Demand, measure.BytesPerSecond), formatValue(use.Capacity.Value, measure.BytesPerSecond))}
+		formatValue(use.Demand, units.BytesPerSecond), formatValue(use.Capacity.Value, units.BytesPerSecond))}
 	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + faster
 	return true
 }

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // Requirements is the report of what a workload needs from a volume. It involves no measurement.
@@ -120,9 +120,9 @@ func (u quantityUnit) number(x float64) string {
 	case x == 0:
 		return missing
 	case x == math.Trunc(x):
-		return measure.Comma(int64(x))
+		return units.Comma(int64(x))
 	}
-	return measure.Number(x)
+	return units.Number(x)
 }
 
 func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.name }

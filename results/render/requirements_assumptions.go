@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // orderAssumptions returns the assumptions that decide the order for w, each with the way to change it.
@@ -33,12 +33,12 @@ func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) []st
 
 func describeRequiredRates(r capacity.Requirements) string {
 	return fmt.Sprintf("each server requires %s IOPS and %s",
-		formatCount(r.IOPS.Required), formatValue(r.Throughput.Required, measure.BytesPerSecond))
+		formatCount(r.IOPS.Required), formatValue(r.Throughput.Required, units.BytesPerSecond))
 }
 
 // lagAssumption states what the queues of w require if their consumers are always behind, or returns "" if that is little more.
 func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
-	const lag = workload.Duration(time.Minute) // beyond the age at which messages are written back
+	const lag = units.Duration(time.Minute) // beyond the age at which messages are written back
 	lagging := w.Clone()
 	for _, g := range lagging.Streams {
 		for i, c := range g.Consumers {
@@ -57,9 +57,9 @@ func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string 
 
 // decidesSize reports whether g can grow without bound, or takes a considerable part of the volume of w.
 func decidesSize(w workload.Workload, g workload.StreamGroup) bool {
-	space := func(g workload.StreamGroup) measure.Size { return max(g.StoreSize(), g.Reserved()) }
+	space := func(g workload.StreamGroup) units.Size { return max(g.StoreSize(), g.Reserved()) }
 	total := workload.Sum(w, space)
-	mean := total / measure.Size(len(w.Streams))
+	mean := total / units.Size(len(w.Streams))
 	return hasNoLimits(g) || space(g) >= min(total/10, mean)
 }
 
@@ -93,7 +93,7 @@ func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
 		return ""
 	case basis == workload.ByKeys && g.Keys == 0:
 		return fmt.Sprintf("%s keys, which hold %s; set their number with %s",
-			measure.Comma(workload.DefaultKeys), size.Human(), settingName(w, "keys"))
+			units.Comma(workload.DefaultKeys), size.Human(), settingName(w, "keys"))
 	case basis == workload.ByKeys && g.Config.MaxMsgsPerSubject == 1:
 		return ""
 	case basis == workload.ByKeys:
@@ -114,10 +114,10 @@ func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
 // growthAssumption is sizeAssumption for streams without limits.
 func growthAssumption(w workload.Workload, g workload.StreamGroup) string {
 	stored := settingName(w, "stored")
-	growth := fmt.Sprintf("the store grows by %s per day", measure.Size(g.KeptBytes(24*time.Hour)).Human())
+	growth := fmt.Sprintf("the store grows by %s per day", units.Size(g.KeptBytes(24*time.Hour)).Human())
 	if g.Config.RemovesOnAck() {
 		growth = fmt.Sprintf("a backlog grows by %s per hour while consumers are stopped",
-			measure.Size(g.KeptBytes(time.Hour)).Human())
+			units.Size(g.KeptBytes(time.Hour)).Human())
 	}
 	switch {
 	case g.Stored > 0 && g.Rate == 0:
@@ -133,10 +133,10 @@ func growthAssumption(w workload.Workload, g workload.StreamGroup) string {
 }
 
 // formatAge formats a max_age, in days if it is a whole number of them.
-func formatAge(age workload.Duration) string {
-	const day = workload.Duration(24 * time.Hour)
+func formatAge(age units.Duration) string {
+	const day = units.Duration(24 * time.Hour)
 	if age%day == 0 {
-		return measure.Plural(int(age/day), "day")
+		return units.Plural(int(age/day), "day")
 	}
 	return age.String()
 }
@@ -145,7 +145,7 @@ func describeEachStream(g workload.StreamGroup) string {
 	if g.Count == 1 {
 		return "the stream"
 	}
-	return "each of " + measure.Plural(g.Count, "stream")
+	return "each of " + units.Plural(g.Count, "stream")
 }
 
 // memoryAssumption states the server's memory, and how the order changes with it. It returns "" if it does not.
@@ -155,12 +155,12 @@ func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) stri
 	}
 	throughputWith := func(memory float64) string {
 		other := w
-		other.Server.Memory = measure.Size(memory)
-		return formatValue(capacity.Require(other, thresholds).Throughput.Required, measure.BytesPerSecond)
+		other.Server.Memory = units.Size(memory)
+		return formatValue(capacity.Require(other, thresholds).Throughput.Required, units.BytesPerSecond)
 	}
 	text := "memory of " + describeMemory(w)
 	toCache := capacity.Require(w, thresholds).Memory
-	flag := fmt.Sprintf("`--memory-limit %s`", measure.Size(toCache))
+	flag := fmt.Sprintf("`--memory-limit %s`", units.Size(toCache))
 	switch {
 	case toCache == 0:
 		return text

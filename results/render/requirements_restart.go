@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results/capacity"
 	"storebench/results/measure"
@@ -97,7 +98,7 @@ func (r Requirements) describeSlowWarmup() string {
 			"so clients time out and check will warn. Read the store's files before the server starts, "+
 			"or order %s with `--threshold '%s'`.",
 			formatEstimate(warmup.MaxWait), volumeName(v), formatBytes(int64(warmup.Bytes)),
-			formatValue(capacity.WarmupThroughput(r.Workload, t.Value), measure.BytesPerSecond),
+			formatValue(capacity.WarmupThroughput(r.Workload, t.Value), units.BytesPerSecond),
 			strings.ReplaceAll(t.String(), " ", ""))
 	}
 	return ""

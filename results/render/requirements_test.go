@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 )
@@ -52,7 +53,7 @@ func TestCheckWarnsOfFileStoreLimit(t *testing.T) {
 	text := func() string { return strings.Join(strings.Fields(output(t, NewCheck(run), "text")), " ") }
 	checkContains(t, text(), "PASS", "without limits, the streams reach the max_file_store of 1.0 GiB after about 16 min")
 
-	run.Workload.Streams[0].Config.MaxAge = workload.Duration(time.Hour)
+	run.Workload.Streams[0].Config.MaxAge = units.Duration(time.Hour)
 	checkContains(t, text(), "WARN This volume keeps up with the workload, but the streams outgrow max_file_store.",
 		"rejects publishes after about 16 min", "max_file_store to at least 4GB")
 

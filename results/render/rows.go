@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
@@ -40,14 +41,14 @@ func (r Check) thresholdRows() (rows []resultRow) {
 		stalls := r.findingOf(evaluate.RuleStalls)
 		if f.Metric() == measure.IOStall && stalls != nil {
 			row.outcome = slices.MinFunc([]evaluate.Finding{f, *stalls}, evaluate.BySeverity).Outcome
-			row.title = withDetail(row.title, measure.Plural(stalls.Stalls.Count, "stall"))
+			row.title = withDetail(row.title, units.Plural(stalls.Stalls.Count, "stall"))
 			row.threshold += ", not recurring"
 		}
 		rows = append(rows, row)
 	}
 	required, available := evaluate.Space(r.Run)
 	space := resultRow{
-		evaluate.Passed, "free space", formatValue(available, measure.Bytes), ">= " + measure.FormatValue(required, measure.Bytes),
+		evaluate.Passed, "free space", formatValue(available, units.Bytes), ">= " + units.FormatValue(required, units.Bytes),
 	}
 	if f := r.findingOf(evaluate.RuleSpace); f != nil {
 		space.outcome = f.Outcome
@@ -133,10 +134,10 @@ func (r Check) baselineRow(outcome evaluate.Outcome) resultRow {
 	case results.Pass:
 		row.result = "none detected"
 	case results.Fail:
-		row.result = fmt.Sprintf("in %d of %s", len(changesWith(b.Changes, results.Fail)), measure.Plural(len(b.Changes), "metric"))
+		row.result = fmt.Sprintf("in %d of %s", len(changesWith(b.Changes, results.Fail)), units.Plural(len(b.Changes), "metric"))
 	}
 	if blind := r.baselineComparison().Blind(); len(blind) > 0 {
-		row.title += fmt.Sprintf(" (blind in %d of %s)", len(blind), measure.Plural(len(b.Changes), "metric"))
+		row.title += fmt.Sprintf(" (blind in %d of %s)", len(blind), units.Plural(len(b.Changes), "metric"))
 	}
 	return row
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -77,7 +78,7 @@ type thresholdJSON struct {
 	Cause   cause.Name       `json:"cause,omitempty"`
 	Value   *float64         `json:"value"`
 	AtLeast bool             `json:"at_least,omitempty"` // Value is a lower bound
-	Unit    measure.Unit     `json:"unit"`
+	Unit    units.Unit       `json:"unit"`
 	Op      profiles.Op      `json:"op"`
 	Warn    *float64         `json:"warn"`
 	Fail    *float64         `json:"fail"`

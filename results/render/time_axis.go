@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -55,7 +56,7 @@ func newTimeAxis(rec *results.Recording) *timeAxis {
 }
 
 // newChart returns an empty chart on the axis.
-func (a *timeAxis) newChart(title string, unit measure.Unit) *chart {
+func (a *timeAxis) newChart(title string, unit units.Unit) *chart {
 	return &chart{X: byClock, XLabel: "time (UTC)", Unit: unit, Time: a, Events: a.events, title: title}
 }
 
@@ -110,7 +111,7 @@ func (a *timeAxis) addStalls() {
 		})
 	})
 	a.addShade("an operation took "+formatSeconds(measure.StallSeconds)+" or more", "wait", waits...)
-	a.addShade(measure.Plural(len(stalls), "I/O stall"), "stall", stalls...)
+	a.addShade(units.Plural(len(stalls), "I/O stall"), "stall", stalls...)
 }
 
 // longOperations returns when operations of at least measure.StallSeconds were in flight. A round lists only its

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
 // latencyChart plots p50, p99 and max over time, beside the stall probe. The elements of lines are not connected.
 func (a *timeAxis) latencyChart(title string, lines ...measure.Readings) *chart {
-	c := a.newChart(title, measure.Seconds)
+	c := a.newChart(title, units.Seconds)
 	c.Log = true
 	c.Tall = true
 	c.note = "Where a point has fewer than 100 operations, p99 is the max and covers it."
@@ -105,7 +106,7 @@ func timesOperations(m measure.Metric) bool {
 
 // serversChart plots the max of a latency for each server.
 func (a *timeAxis) serversChart(m measure.Metric) *chart {
-	c := a.newChart("Max "+m.Title()+" over time, by server", measure.Seconds)
+	c := a.newChart("Max "+m.Title()+" over time, by server", units.Seconds)
 	readings := a.rec.Rounds.Readings(m)
 	for i, subject := range readings.Subjects() {
 		c.addSeries(a.maxSeries(subject, seriesColor(i), readings.Of(subject)))
@@ -115,7 +116,7 @@ func (a *timeAxis) serversChart(m measure.Metric) *chart {
 
 // deviceChart plots the device's latency by type of request, which tells slow reads from slow writes and flushes.
 func (a *timeAxis) deviceChart() *chart {
-	c := a.newChart("Device latency by type of request", measure.Seconds)
+	c := a.newChart("Device latency by type of request", units.Seconds)
 	c.Log = true
 	c.note = "The mean of each round, as in iostat's w_await, r_await and f_await. An fsync waits for the flush. " +
 		"The steps write-iops and throughput fill the queue on purpose."

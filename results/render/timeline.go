@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -26,7 +27,7 @@ var timelineColumns = []struct {
 
 // clock returns the time of day at some seconds into a run.
 func clock(run *results.Run, seconds float64) string {
-	return page.Clock(run.Started.Add(measure.Duration(seconds)).UTC())
+	return page.Clock(run.Started.Add(units.FromSeconds(seconds)).UTC())
 }
 
 // timelinePart returns a row per interval of a soak test, and one for the whole run.
@@ -40,7 +41,7 @@ func (r Check) timelinePart() page.Part {
 		row := []string{name}
 		for _, c := range timelineColumns {
 			x, atLeast := rounds.Readings(c.metric).Merged().QuantileOfAll(c.quantile)
-			if row = append(row, formatValue(x, measure.Seconds)); atLeast {
+			if row = append(row, formatValue(x, units.Seconds)); atLeast {
 				row[len(row)-1] = "> " + row[len(row)-1]
 			}
 		}

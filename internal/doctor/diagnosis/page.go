@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // Numbers of entries in a report that is not verbose.
@@ -98,10 +98,10 @@ func (r *Report) warningsPart(verbose bool) page.Part {
 	part := page.Part{Title: "Other log messages (not interpreted)"}
 	for i, g := range r.Warnings {
 		if i == maxWarningGroups && !verbose {
-			part.Lines.Add("", fmt.Sprintf("%s: use -v.", measure.Plural(len(r.Warnings)-i, "more pattern")))
+			part.Lines.Add("", fmt.Sprintf("%s: use -v.", units.Plural(len(r.Warnings)-i, "more pattern")))
 			break
 		}
-		part.Lines.Add(measure.Comma(g.Count)+"×", page.JoinNonEmpty(page.JoinNames(g.Nodes), timeRange(g.First, g.Last)))
+		part.Lines.Add(units.Comma(g.Count)+"×", page.JoinNonEmpty(page.JoinNames(g.Nodes), timeRange(g.First, g.Last)))
 		part.Lines.Add("", g.Example)
 	}
 	return part

@@ -9,7 +9,7 @@ import (
 
 	"storebench/internal/page"
 	"storebench/internal/page/html"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Limits of a report's summary. The findings hold the rest.
@@ -195,7 +195,7 @@ func (r *Report) summarizeNoFindings() {
 	}
 	if warnings > 0 {
 		r.Severity, steps = Warning, append(steps, AuditCluster)
-		r.Headline = fmt.Sprintf("No sign of a storage problem on %s. %s.", nodeList(r.Nodes, 4), measure.Plural(warnings, "other warning"))
+		r.Headline = fmt.Sprintf("No sign of a storage problem on %s. %s.", nodeList(r.Nodes, 4), units.Plural(warnings, "other warning"))
 	}
 	r.Steps = r.expandSteps(steps, r.Nodes)
 }

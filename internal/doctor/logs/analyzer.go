@@ -15,7 +15,7 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Limits that bound the memory of an Analyzer to about 50 MB.
@@ -201,12 +201,12 @@ func (a *Analyzer) Analyze() diagnosis.Analysis {
 	if a.selected == 0 {
 		return result
 	}
-	result.Checked = page.JoinNonEmpty(measure.Plural(len(nodes), "node"), measure.Plural(a.selected, "line"))
+	result.Checked = page.JoinNonEmpty(units.Plural(len(nodes), "node"), units.Plural(a.selected, "line"))
 	if !first.IsZero() {
 		result.Checked += fmt.Sprintf(", %s to %s", page.Time(first), page.Time(last))
 	}
 	if a.foreign > 0 {
-		result.NotChecked = append(result.NotChecked, measure.Plural(a.foreign, "unrecognized log line"))
+		result.NotChecked = append(result.NotChecked, units.Plural(a.foreign, "unrecognized log line"))
 	}
 	if a.transitions >= maxTransitions || len(a.segments) >= maxSegments {
 		result.NotChecked = append(result.NotChecked, "some server restarts (too many)")
@@ -225,11 +225,11 @@ func (a *Analyzer) coverage(nodes []*node) []diagnosis.Finding {
 	switch {
 	case a.total == a.foreign || a.foreign > maxStrayLines && 2*a.foreign > a.total:
 		f.ID, f.Summary = "log-unrecognized", "The log of {node} is mostly unrecognized"
-		f.Evidence = []string{fmt.Sprintf("%s of %s are not in a known nats-server format.", measure.Comma(a.foreign), measure.Plural(a.total, "line"))}
+		f.Evidence = []string{fmt.Sprintf("%s of %s are not in a known nats-server format.", units.Comma(a.foreign), units.Plural(a.total, "line"))}
 		f.Steps = []diagnosis.Step{{Text: "Pass the server's own log, without the lines of other programs.", Command: "storebench doctor nats-server.log"}}
 	case a.selected == 0:
 		f.ID, f.Summary = "log-out-of-range", "No line of {node} is in range"
-		f.Evidence = []string{fmt.Sprintf("The log has %s, none of them between --since and --until.", measure.Plural(a.total, "line"))}
+		f.Evidence = []string{fmt.Sprintf("The log has %s, none of them between --since and --until.", units.Plural(a.total, "line"))}
 		f.Steps = []diagnosis.Step{{Text: "Widen or omit --since and --until. Log times without a zone are read as UTC."}}
 	default:
 		return nil

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const maxTimelineColumns = 40
@@ -30,12 +30,12 @@ func details(observations []observation, step time.Duration) []page.Part {
 		t := totals[sig]
 		var worst string
 		if t.peak > 0 {
-			worst = measure.Comma(t.peak)
+			worst = units.Comma(t.peak)
 		}
 		if t.took > 0 {
 			worst = page.Duration(t.took)
 		}
-		table.Rows = append(table.Rows, []string{string(sig), measure.Comma(t.count), worst, page.Clock(t.first), page.Clock(t.last), t.formatNodes()})
+		table.Rows = append(table.Rows, []string{string(sig), units.Comma(t.count), worst, page.Clock(t.first), page.Clock(t.last), t.formatNodes()})
 	}
 	if first.IsZero() {
 		return []page.Part{table}

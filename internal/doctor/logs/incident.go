@@ -9,7 +9,7 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const (
@@ -197,7 +197,7 @@ func (t *total) formatNodes() string { return page.JoinNames(nodeNames(t.nodes))
 // quote returns a sentence with the example line, or "" if there are no lines.
 func (t *total) quote() string {
 	if t.count > 1 {
-		return fmt.Sprintf("%s logged %s such as: %s", t.formatNodes(), measure.Plural(t.count, "line"), t.example)
+		return fmt.Sprintf("%s logged %s such as: %s", t.formatNodes(), units.Plural(t.count, "line"), t.example)
 	}
 	if t.count == 1 {
 		return fmt.Sprintf("%s logged: %s", t.formatNodes(), t.example)

@@ -10,7 +10,7 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // The rules in this file separate a slow disk from CPU contention. A starved server is slow at
@@ -131,11 +131,11 @@ func (in *incident) slowStorage() []diagnosis.Finding {
 		add("A metadata snapshot took %s%s on %s (expected: under 1 s).", snapshot.formatMax(), formatAssetCounts(snapshot), snapshot.formatNodes())
 	}
 	if stuck.count > 0 {
-		add("For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.formatNodes(), measure.Plural(stuck.peak, "message"))
+		add("For %s, %s processed acks for up to %s that it had not stored yet.", page.Duration(stuck.span()), stuck.formatNodes(), units.Plural(stuck.peak, "message"))
 	}
 	if contended {
 		add("%s on %s took %s, probably waiting for the JetStream lock, which is held during writes.",
-			measure.Plural(held.count, "request"), held.formatNodes(), held.formatMax())
+			units.Plural(held.count, "request"), held.formatNodes(), held.formatMax())
 	}
 	if oldSemaphore {
 		add("This nats-server version allows only 4 to 16 concurrent disk operations (4,096 since 2.12.14 and 2.14.4).")

@@ -8,7 +8,7 @@ import (
 
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 const (
@@ -38,7 +38,7 @@ var symptomRules = []struct {
 		}},
 	{"stream-lag", "Streams fell behind on {node}", []signal{streamLag}, false, quoteLines},
 	{"appends-pending", "Raft entries piled up on {node}", []signal{pending}, false, func(_ *incident, t *total) string {
-		return fmt.Sprintf("Up to %s Raft entries were pending on %s. Pending entries are not lost.", measure.Comma(t.peak), t.formatNodes())
+		return fmt.Sprintf("Up to %s Raft entries were pending on %s. Pending entries are not lost.", units.Comma(t.peak), t.formatNodes())
 	}},
 	{"no-quorum", "Streams or consumers lost quorum on {node}", []signal{noQuorum}, true, func(_ *incident, t *total) string {
 		return fmt.Sprintf("%s reported no quorum %s%s%s.", t.formatNodes(), formatTimes(t.count), t.formatSpan(), t.formatSubject())
@@ -92,7 +92,7 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 		f := symptom("cpu-pattern", "CPU contention is likely on {node}")
 		f.Cause = diagnosis.CPU
 		causes = append(causes, t.apply(f, fmt.Sprintf("%s that need no disk I/O took %s, compared with %d that wait for writes. A CPU limit or a paused process has this pattern.",
-			measure.Plural(t.count, "operation"), t.formatMax(), in.count(usageWait, createWait, raftWait))))
+			units.Plural(t.count, "operation"), t.formatMax(), in.count(usageWait, createWait, raftWait))))
 	case in.count(routeStalled) > 0 && in.count(allWaits...) == 0:
 		causes, routes = routes, nil
 	}
@@ -149,7 +149,7 @@ func describeWaits(in *incident, t *total) string {
 			parts = append(parts, fmt.Sprintf("%s took %s", w.name, sum.formatMax()))
 		}
 	}
-	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.formatNodes(), page.JoinNames(parts), measure.Plural(t.count, "warning"))
+	return fmt.Sprintf("On %s, %s (%s; expected: milliseconds).", t.formatNodes(), page.JoinNames(parts), units.Plural(t.count, "warning"))
 }
 
 // formatTimes returns "once" or "N times".
@@ -157,7 +157,7 @@ func formatTimes(n int64) string {
 	if n == 1 {
 		return "once"
 	}
-	return measure.Comma(n) + " times"
+	return units.Comma(n) + " times"
 }
 
 // formatSpan returns " in DURATION" for the period of t, or "" if it is under a second.

@@ -9,8 +9,8 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/page"
 	"storebench/internal/sys/host"
+	"storebench/internal/units"
 	"storebench/results/cause"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -21,14 +21,14 @@ const (
 
 func (a *analyzer) checkKernelLog() {
 	if n := len(a.Host.Messages); n > 0 {
-		a.overview.Add("Kernel", measure.Plural(n, "message")+" about storage or memory, which -v lists")
+		a.overview.Add("Kernel", units.Plural(n, "message")+" about storage or memory, which -v lists")
 	} else if a.Host.KernelLogRead {
 		a.overview.Add("Kernel", "no message about storage or memory")
 	}
 	for _, m := range slices.Backward(a.Host.Messages) {
 		text := page.Time(m.Last)
 		if m.Count > 1 {
-			text += fmt.Sprintf(" (%s times)", measure.Comma(int64(m.Count)))
+			text += fmt.Sprintf(" (%s times)", units.Comma(int64(m.Count)))
 		}
 		text += ": " + strings.TrimSuffix(m.Text, ".")
 		if m.BeforeMount {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/results/cause"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -51,7 +51,7 @@ func overview(v system.Volume) (lines page.Lines) {
 func (a *analyzer) checkSpace() {
 	v := a.Volume
 	if v.Inodes > 0 {
-		a.details.Add("inodes", fmt.Sprintf("%s of %s free", measure.Comma(v.InodesFree), measure.Comma(v.Inodes)))
+		a.details.Add("inodes", fmt.Sprintf("%s of %s free", units.Comma(v.InodesFree), units.Comma(v.Inodes)))
 	}
 	if v.FreeBytes > v.AvailableBytes {
 		a.details.Add("reserved", fmt.Sprintf("%s are free but not available to users", page.Size(v.FreeBytes-v.AvailableBytes)))
@@ -75,7 +75,7 @@ func (a *analyzer) checkSpace() {
 		if free.Inodes < fullInodes {
 			f = noInodes
 		}
-		a.report(f, "%s has %s (expected: over %s).", v.Path, measure.Plural(free.Inodes, "free inode"), measure.Comma(lowInodes))
+		a.report(f, "%s has %s (expected: over %s).", v.Path, units.Plural(free.Inodes, "free inode"), units.Comma(lowInodes))
 	}
 }
 
@@ -140,7 +140,7 @@ func (a *analyzer) checkDevice() {
 	}{{"read", d.Reads, d.ReadSeconds}, {"write", d.Writes, d.WriteSeconds}, {"cache flush", d.Flushes, d.FlushSeconds}} {
 		slowRequests = slowRequests || r.count >= minRequests && r.seconds >= cause.DeviceStall
 		if r.count > 0 {
-			load = append(load, fmt.Sprintf("%s %s (mean of %s)", r.name, page.Seconds(r.seconds), measure.Comma(int64(r.count))))
+			load = append(load, fmt.Sprintf("%s %s (mean of %s)", r.name, page.Seconds(r.seconds), units.Comma(int64(r.count))))
 		}
 	}
 	text := strings.Join(load, ", ")
@@ -159,7 +159,7 @@ func (a *analyzer) checkDevice() {
 
 func (a *analyzer) checkSMART() {
 	for _, d := range a.Host.Disks {
-		health := measure.Plural(d.Errors, "media error")
+		health := units.Plural(d.Errors, "media error")
 		if d.EnduranceUsed > 0 {
 			health += fmt.Sprintf(", %s of its rated endurance used", percent(d.EnduranceUsed))
 		}

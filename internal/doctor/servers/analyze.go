@@ -8,7 +8,7 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // maxEvidence limits the sentences of a finding.
@@ -116,7 +116,7 @@ func serverTable(all []*server) page.Part {
 			row[1], row[2], row[3], row[4] = v.Version, page.Duration(v.Now.Sub(v.Start).Round(time.Second)), percent(v.CPU/100), page.Size(v.Memory)
 		}
 		if _, lag := s.lag(); lag.groups > 0 {
-			row[6] = measure.Comma(int64(lag.entries))
+			row[6] = units.Comma(int64(lag.entries))
 		}
 		t.Rows = append(t.Rows, row)
 	}

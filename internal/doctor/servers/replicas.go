@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/monitor"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Tolerances for comparing replicas.
@@ -62,7 +62,7 @@ func eachStream(f func(s *server, name string, r replica) string) check {
 		if len(found) == 1 {
 			return found[0]
 		}
-		return fmt.Sprintf("%s This also affects %s.", found[0], measure.Plural(len(found)-1, "other stream"))
+		return fmt.Sprintf("%s This also affects %s.", found[0], units.Plural(len(found)-1, "other stream"))
 	}
 }
 
@@ -90,8 +90,8 @@ func missingMessages(s *server, name string, r replica) string {
 		lastingGap := fewer && alreadyFewer || r.hasStableGap(other)
 		behindCurrentPeer := lastingGap && peer.keptUp(other, s, r)
 		if lostTail || settledShort || behindCurrentPeer {
-			return fmt.Sprintf("Stream %s has %s on %s (sequences %d to %d), but %s on %s (%d to %d).", name, measure.Plural(int64(r.State.Messages), "message"),
-				s.label, r.State.First, r.State.Last, measure.Comma(int64(other.State.Messages)), peer.label, other.State.First, other.State.Last)
+			return fmt.Sprintf("Stream %s has %s on %s (sequences %d to %d), but %s on %s (%d to %d).", name, units.Plural(int64(r.State.Messages), "message"),
+				s.label, r.State.First, r.State.Last, units.Comma(int64(other.State.Messages)), peer.label, other.State.First, other.State.Last)
 		}
 	}
 	return ""

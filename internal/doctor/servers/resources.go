@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Thresholds for CPU and memory.
@@ -20,7 +20,7 @@ func cpuSaturated(s *server) string {
 		return ""
 	}
 	if used := v.CPU / 100 / float64(v.Processors); used >= highCPUFraction {
-		return fmt.Sprintf("%s uses %s of its %s.", s.label, percent(used), measure.Plural(v.Processors, "CPU"))
+		return fmt.Sprintf("%s uses %s of its %s.", s.label, percent(used), units.Plural(v.Processors, "CPU"))
 	}
 	return ""
 }

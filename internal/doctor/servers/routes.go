@@ -7,7 +7,7 @@ import (
 
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Thresholds for routes.
@@ -73,7 +73,7 @@ func (s *server) routeLoss(peer *server) string {
 	receiving, sending := len(local)-count(local, route.receivedNothing), count(remote, route.sent)
 	nothingReceived := receiving == 0 && slices.ContainsFunc(local, route.sent)
 	if receiving < sending && (nothingReceived || bytesMissing(local, remote)) {
-		return fmt.Sprintf("Within %s, %s sent data to %s on %s, but %s received data on %d.", page.Duration(s.elapsed()), peer.label, s.label, measure.Plural(sending, "route"), s.label, receiving)
+		return fmt.Sprintf("Within %s, %s sent data to %s on %s, but %s received data on %d.", page.Duration(s.elapsed()), peer.label, s.label, units.Plural(sending, "route"), s.label, receiving)
 	}
 	return ""
 }

@@ -9,7 +9,7 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Thresholds for slow storage.
@@ -87,7 +87,7 @@ func semaphoreWaits(s *server) string {
 	}
 	if waited := b.Time - a.Time; s.elapsed() > 0 && waited.Seconds() >= semaphoreWaitRate*s.elapsed().Seconds() {
 		return fmt.Sprintf("On %s, %s waited a total of %s for the I/O semaphore within %s (normal: no waiting).",
-			s.label, measure.Plural(int64(b.Waits-a.Waits), "file operation"), page.Duration(waited), page.Duration(s.elapsed()))
+			s.label, units.Plural(int64(b.Waits-a.Waits), "file operation"), page.Duration(waited), page.Duration(s.elapsed()))
 	}
 	if min(a.Waiters, b.Waiters) >= manyAtSemaphore {
 		return fmt.Sprintf("On %s, %d and then %d file operations were waiting for the I/O semaphore (normal: none).", s.label, a.Waiters, b.Waiters)
@@ -132,7 +132,7 @@ func walErrors(s *server) string {
 		}
 	}
 	if n > 0 {
-		return fmt.Sprintf("On %s, %s stopped after a write error (wal_error in /raftz).", s.label, measure.Plural(n, "Raft group"))
+		return fmt.Sprintf("On %s, %s stopped after a write error (wal_error in /raftz).", s.label, units.Plural(n, "Raft group"))
 	}
 	return ""
 }

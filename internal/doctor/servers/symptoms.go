@@ -11,7 +11,7 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/page"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Thresholds for symptoms.
@@ -58,7 +58,7 @@ func healthError(pattern string) check {
 		}
 		var more string
 		if len(reasons) > 1 {
-			more = " and " + measure.Plural(len(reasons)-1, "more error")
+			more = " and " + units.Plural(len(reasons)-1, "more error")
 		}
 		return fmt.Sprintf("/healthz on %s reports %.240q%s.", s.label, reasons[0], more)
 	}
@@ -102,7 +102,7 @@ func metaBacklog(s *server) string {
 	if j == nil || j.Meta == nil || j.Meta.Requests < longMetaQueue {
 		return ""
 	}
-	return fmt.Sprintf("On %s, %s are waiting for the meta group.", s.label, measure.Plural(j.Meta.Requests, "API request"))
+	return fmt.Sprintf("On %s, %s are waiting for the meta group.", s.label, units.Plural(j.Meta.Requests, "API request"))
 }
 
 // streamQueue matches the name of a stream's ingest or catch-up queue, and captures account, stream and kind.
@@ -123,7 +123,7 @@ func ingestBacklog(s *server) string {
 	_, before := longestQueue(s.Before, "messages")
 	stream, after := longestQueue(s.After, "messages")
 	if min(before, after) >= longIngestQueue {
-		return fmt.Sprintf("On %s, %s messages are waiting to be stored in stream %s.", s.label, measure.Comma(after), stream)
+		return fmt.Sprintf("On %s, %s messages are waiting to be stored in stream %s.", s.label, units.Comma(after), stream)
 	}
 	return ""
 }
@@ -131,7 +131,7 @@ func ingestBacklog(s *server) string {
 // catchingUp matches if a stream or Raft group on the server is catching up.
 func catchingUp(s *server) string {
 	if stream, n := longestQueue(s.After, "snapshot"); n >= longCatchupQueue {
-		return fmt.Sprintf("%s is catching up on stream %s: %s fetched messages are not stored yet.", s.label, stream, measure.Comma(n))
+		return fmt.Sprintf("%s is catching up on stream %s: %s fetched messages are not stored yet.", s.label, stream, units.Comma(n))
 	}
 	n := 0
 	for _, g := range s.After.Groups {
@@ -140,7 +140,7 @@ func catchingUp(s *server) string {
 		}
 	}
 	if n > 0 {
-		return fmt.Sprintf("%s is catching up in %s.", s.label, measure.Plural(n, "Raft group"))
+		return fmt.Sprintf("%s is catching up in %s.", s.label, units.Plural(n, "Raft group"))
 	}
 	return ""
 }
@@ -154,7 +154,7 @@ func pendingEntries(inMemory bool) check {
 			g := s.After.Groups[name]
 			n, expected := int64(g.PIndex-min(g.PIndex, g.Applied)), g.CatchingUp || g.Paused
 			if n > most && !expected && diagnosis.MemoryGroup.MatchString(name) == inMemory {
-				most, evidence = n, fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are not lost.", s.label, name, measure.Comma(n))
+				most, evidence = n, fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are not lost.", s.label, name, units.Comma(n))
 			}
 		}
 		return evidence
@@ -180,9 +180,9 @@ func (l lag) describe(name string, earlier lag) string {
 	if l.behind == 0 || earlier.behind == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%s is behind in %d of %s", name, l.behind, measure.Plural(l.groups, "Raft group"))
+	text := fmt.Sprintf("%s is behind in %d of %s", name, l.behind, units.Plural(l.groups, "Raft group"))
 	if l.entries > 0 {
-		text += fmt.Sprintf(", by up to %s entries", measure.Comma(int64(l.entries)))
+		text += fmt.Sprintf(", by up to %s entries", units.Comma(int64(l.entries)))
 	}
 	if l.inactive >= maxInactive {
 		text += ", and has been inactive for up to " + page.Duration(l.inactive)

@@ -17,8 +17,8 @@ import (
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/engine/task"
 	"storebench/internal/page"
+	"storebench/internal/units"
 	"storebench/internal/worker"
-	"storebench/results/measure"
 )
 
 // Listing describes the streams of a store that have blocks, the largest first.
@@ -143,10 +143,10 @@ func Analyze(l *Listing) diagnosis.Analysis {
 	shown := min(len(l.Streams), maxRows)
 	largest, rest := table("Largest streams", l.Streams[:shown]), table("Other streams", l.Streams[shown:])
 	if len(rest.Rows) > 0 {
-		largest.Rest = "… and " + measure.Comma(int64(len(rest.Rows))) + " more, which -v lists"
+		largest.Rest = "… and " + units.Comma(int64(len(rest.Rows))) + " more, which -v lists"
 	}
 	return diagnosis.Analysis{
-		Source: diagnosis.Store, Checked: "file names and sizes of " + measure.Plural(len(l.Streams), "stream"),
+		Source: diagnosis.Store, Checked: "file names and sizes of " + units.Plural(len(l.Streams), "stream"),
 		Overview: []page.Part{largest}, Details: []page.Part{rest},
 	}
 }
@@ -158,7 +158,7 @@ func table(title string, streams []Stream) page.Part {
 		if s.Encrypted {
 			encrypted = "yes"
 		}
-		t.Rows = append(t.Rows, []string{s.Account + " > " + s.Name, page.Size(s.Bytes), measure.Comma(s.Blocks), page.Size(s.LargestBlock), encrypted})
+		t.Rows = append(t.Rows, []string{s.Account + " > " + s.Name, page.Size(s.Bytes), units.Comma(s.Blocks), page.Size(s.LargestBlock), encrypted})
 	}
 	return t
 }

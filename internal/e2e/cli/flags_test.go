@@ -19,6 +19,7 @@ import (
 
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
@@ -182,7 +183,7 @@ thresholds:
 		switch {
 		case m.Is(measure.Histogram):
 			bound = ".max < 30m"
-		case m.Unit() == measure.Seconds:
+		case m.Unit() == units.Seconds:
 			bound = " < 30m"
 		}
 		text += fmt.Sprintf("  - {fail: %s%s, why: Any volume passes this.}\n", m, bound)
@@ -208,7 +209,7 @@ func workloadRuns(t *testing.T) []flagRun {
 	return []flagRun{{name: "streams", flags: []flagCase{
 		{replay, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 3 }},
 		{"--duration=12s", write, func(r checkResult) bool {
-			return r.Profile.Duration == workload.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
+			return r.Profile.Duration == units.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
 		}},
 		{"--rate=100", write, func(r checkResult) bool { return near(r.sampleRate(write), 100) }},
 		{"--get-rate=50", write, func(r checkResult) bool { return near(r.sampleRate(measure.Get), 50) }},

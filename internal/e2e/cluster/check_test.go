@@ -12,6 +12,7 @@ import (
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/testutil/volumetest"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -133,6 +134,6 @@ func TestSmallMemoryDirIsRejected(t *testing.T) {
 	}()
 	o := clitest.Run(t, tgt.check(writeProfile(t, short, ackThreshold))...)
 	clitest.RequireCode(t, o, 2)
-	requireContains(t, o.Stderr, measure.Size(size).Human()+" available", "--memory-dir")
+	requireContains(t, o.Stderr, units.Size(size).Human()+" available", "--memory-dir")
 	clitest.RequireEmpty(t, tgt.memory)
 }

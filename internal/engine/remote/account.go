@@ -17,7 +17,7 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // The names and subjects of a run's streams begin with a prefix and a random token, which their
@@ -142,7 +142,7 @@ func (c *check) preflight(ctx context.Context) error {
 	if c.run.LiveData && !c.req.AllowLive {
 		return cmderr.Usagef("the account has %s: use an empty one, or --allow-live to raise the load gradually "+
 			"and stop when acks slow down (storebench clean removes the streams of a killed run)",
-			measure.Plural(info.Streams, "stream"))
+			units.Plural(info.Streams, "stream"))
 	}
 	// The server checks the permission for a subject even if nothing listens to it. No stream ever gets this name,
 	// because the server may handle these requests after later ones.
@@ -279,7 +279,7 @@ func configure(
 	case code == codeNoSpace, code == codeNoPeers && strings.Contains(err.Error(), "insufficient storage"):
 		return nil, fmt.Errorf("the servers cannot reserve %s of max_file_store, and the check requires %d times "+
 			"--max-footprint: free up storage, or lower that flag if df shows enough free space",
-			measure.Size(config.MaxBytes).Human(), reserveFactor)
+			units.Size(config.MaxBytes).Human(), reserveFactor)
 	case code == codeNoPeers, code == codeNotClustered:
 		return nil, fmt.Errorf("too few servers can take %d replicas: "+
 			"start more, raise their max_ha_assets, or lower --replicas (%w)", config.Replicas, err)
@@ -309,7 +309,7 @@ func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) 
 		}
 		if len(names) > 0 && ctx.Err() != nil {
 			return fmt.Errorf("the cluster did not confirm the removal of %s (%s*): %s",
-				measure.Plural(len(names), "stream"), namePrefix, cleanAdvice)
+				units.Plural(len(names), "stream"), namePrefix, cleanAdvice)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}

@@ -24,11 +24,11 @@ import (
 	"storebench/internal/load"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
+	"storebench/internal/units"
 	"storebench/probes/activity"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 const (
@@ -71,7 +71,7 @@ type incident struct {
 type check struct {
 	req engine.Request
 	// maxFootprint limits the bytes that the run stores on one server; 0 is DefaultFootprint.
-	maxFootprint measure.Size
+	maxFootprint units.Size
 	login        monitor.Login
 	run          *results.Run
 	abort        context.CancelCauseFunc
@@ -116,7 +116,7 @@ type group struct {
 // DefaultFootprint. The cluster has thresholds of its own, to which those of the profile and the user are added. An
 // error means that the load did not run; a cluster that is slow or stops responding is a result.
 func Check(
-	ctx context.Context, login monitor.Login, req engine.Request, maxFootprint measure.Size,
+	ctx context.Context, login monitor.Login, req engine.Request, maxFootprint units.Size,
 ) (*results.Run, error) {
 	c, err := newCheck(req, maxFootprint)
 	if err != nil {
@@ -136,7 +136,7 @@ func Check(
 	}
 	if err == nil {
 		note := fmt.Sprintf("Footprint: up to %s on each server, Raft logs included. The servers could reserve %s.",
-			measure.Size(c.run.Cluster.Footprint).Human(), measure.Size(c.reserve).Human())
+			units.Size(c.run.Cluster.Footprint).Human(), units.Size(c.reserve).Human())
 		c.req.Observe(runner.Progress{Note: note})
 		err = c.measure(running)
 	}
@@ -179,7 +179,7 @@ func (c *check) addIncident(kind results.IncidentKind, err error) {
 }
 
 // newCheck returns a check with what is known before connecting.
-func newCheck(req engine.Request, maxFootprint measure.Size) (*check, error) {
+func newCheck(req engine.Request, maxFootprint units.Size) (*check, error) {
 	w := req.Profile.Workload
 	c := &check{req: req, maxFootprint: maxFootprint, duration: req.Duration, servers: map[string]*server{}}
 	switch {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/nats/jsload"
+	"storebench/internal/units"
 	"storebench/results/measure"
 )
 
@@ -130,7 +131,7 @@ func (c *check) recordGets(g *group) {
 	if notFound > answered/100 {
 		c.run.Notes = append(c.run.Notes, fmt.Sprintf(
 			"%s of %s gets of %s found no message: it was erased or had expired, or a replica was behind",
-			measure.Comma(notFound), measure.Comma(answered), cmp.Or(subject, "the workload")))
+			units.Comma(notFound), units.Comma(answered), cmp.Or(subject, "the workload")))
 	}
 	if notFound <= answered/2 || g.gets.failed.Load() > 0 {
 		c.recordSeries(stepGets, measure.Get, subject, &g.gets.latency)

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"storebench/internal/nats/monitor"
-	"storebench/profiles/workload"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -26,7 +26,7 @@ func TestGets(t *testing.T) {
 	req := mixedRequest(t)
 	groups := req.Profile.Workload.Streams
 	groups[0].GetRate = 0.001
-	groups[0].Config.MaxAge = workload.Duration(6 * time.Second)
+	groups[0].Config.MaxAge = units.Duration(6 * time.Second)
 	groups[1].GetRate = 20
 	groups[1].Config.MaxMsgs = 200
 	groups[3].GetRate = 10

@@ -15,8 +15,8 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/sys/volume"
+	"storebench/internal/units"
 	"storebench/profiles"
-	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -83,7 +83,7 @@ func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 		measure.ConsumerBacklog, measure.ServerSilence, measure.FollowerLag, measure.Disconnected)
 	totals.Rounds, totals.Seconds = 1, duration.Seconds()
 	run := &results.Run{
-		Profile:  results.Profile{Name: "cluster", Version: 3, Duration: workload.Duration(duration)},
+		Profile:  results.Profile{Name: "cluster", Version: 3, Duration: units.Duration(duration)},
 		Workload: w, Cluster: &results.Cluster{Servers: []string{}},
 		Recording: results.Recording{
 			ID: volume.NewRunID("", now), Started: now, Tool: req.Tool, Host: req.Host,

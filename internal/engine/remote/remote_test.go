@@ -24,6 +24,7 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -82,7 +83,7 @@ accounts {
 }
 
 // confirmed is the footprint that a single server requires.
-const confirmed measure.Size = 4 << 20
+const confirmed units.Size = 4 << 20
 
 // request returns a request for two R1 streams.
 func request(t *testing.T) engine.Request {

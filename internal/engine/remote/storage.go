@@ -19,12 +19,12 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/units"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // DefaultFootprint is the most that a run stores on one server, unless the user allows more.
-const DefaultFootprint measure.Size = 128 << 20
+const DefaultFootprint units.Size = 128 << 20
 
 // reserveFactor is how many times the allowed footprint a server must be able to reserve. The margin covers Raft logs
 // that grow while a replica is behind, and a max_file_store that is more than the file system holds.
@@ -79,7 +79,7 @@ func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
 	c.reserve = reserveFactor * allowed
 	if least := c.fitFootprint(allowed); least > allowed {
 		return cmderr.Usagef("the workload needs a footprint of %d MiB on each server, and %s allows %s: "+
-			"raise it, or lower --rate, --streams or --duration", least>>20+1, limit, measure.Size(allowed).Human())
+			"raise it, or lower --rate, --streams or --duration", least>>20+1, limit, units.Size(allowed).Human())
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (c *check) fitFootprint(allowed int64) int64 {
 }
 
 // orUnlimited returns a limit in bytes, which is infinite for 0.
-func orUnlimited(limit measure.Size) float64 { return cmp.Or(float64(limit), math.Inf(1)) }
+func orUnlimited(limit units.Size) float64 { return cmp.Or(float64(limit), math.Inf(1)) }
 
 // leastBytes returns the lowest max_bytes for a stream of g, unless the workload has a lower one. A smaller stream
 // would drop messages before a healthy consumer has them.

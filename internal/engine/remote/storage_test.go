@@ -12,8 +12,8 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // draw returns a number between low and high, evenly on a logarithmic scale.
@@ -24,11 +24,11 @@ func draw(random *rand.Rand, low, high float64) float64 {
 func randomGroup(random *rand.Rand) workload.StreamGroup {
 	sometimes := func(low, high float64) float64 { return draw(random, low, high) * float64(random.IntN(3)/2) }
 	g := workload.StreamGroup{
-		Count: int(draw(random, 1, 9)), Rate: draw(random, 10, 10_000), Size: measure.Size(draw(random, 100, 10_000)),
-		Replicas: 1 + 2*random.IntN(2), AtomicBatch: int(sometimes(2, 20)), Stored: measure.Size(sometimes(1e6, 1e10)),
+		Count: int(draw(random, 1, 9)), Rate: draw(random, 10, 10_000), Size: units.Size(draw(random, 100, 10_000)),
+		Replicas: 1 + 2*random.IntN(2), AtomicBatch: int(sometimes(2, 20)), Stored: units.Size(sometimes(1e6, 1e10)),
 		Consumers: []workload.ConsumerGroup{{Count: int(draw(random, 1, 20))}},
 	}
-	g.Config.MaxBytes = measure.Size(sometimes(1e5, 1e9))
+	g.Config.MaxBytes = units.Size(sometimes(1e5, 1e9))
 	return g
 }
 

@@ -11,8 +11,8 @@ import (
 	"storebench/internal/engine/leftover"
 	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
+	"storebench/internal/units"
 	"storebench/probes"
-	"storebench/results/measure"
 )
 
 // preflight checks that the run may write to its targets, and fits the steps to them.
@@ -287,4 +287,4 @@ func (r *session) checkMemorySpace(t *target) error {
 	return nil
 }
 
-func formatSize(n int64) string { return measure.Size(n).Human() }
+func formatSize(n int64) string { return units.Size(n).Human() }

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -54,7 +54,7 @@ func TestDeliveries(t *testing.T) {
 			w, start := workload.Workload{Streams: tt.groups}, time.Now()
 			for i := range w.Streams {
 				g := &w.Streams[i]
-				g.Count, g.Rate, g.Replicas, g.Size = 2, 1, 1, measure.Size(1+100*i)
+				g.Count, g.Rate, g.Replicas, g.Size = 2, 1, 1, units.Size(1+100*i)
 			}
 			layout := NewLayout(w, "TEST", "test")
 			for _, stream := range layout.Streams {

@@ -11,8 +11,8 @@ import (
 	"storebench/internal/page/html"
 	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
+	"storebench/internal/units"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // Verification is the result of the power loss tests on the volume of Dir.
@@ -49,7 +49,7 @@ func (v Verification) Page() page.Page {
 	}
 	notes := page.BulletList("Notes", v.unsyncedNote())
 	if v.InvalidLines > 0 {
-		notes.Lines.Add("", fmt.Sprintf("Ignored %s of the log: truncated, corrupt or from another program.", measure.Plural(v.InvalidLines, "line")))
+		notes.Lines.Add("", fmt.Sprintf("Ignored %s of the log: truncated, corrupt or from another program.", units.Plural(v.InvalidLines, "line")))
 	}
 	files := page.Part{Title: "To remove the test files", Code: strings.Join(clean, "\n")}
 	return page.Page{
@@ -63,13 +63,13 @@ func (v Verification) summary() (lines page.Lines) {
 	lost, passed := len(v.WithStatus(powerloss.Lost)), len(v.WithStatus(powerloss.Intact))
 	switch v.Verdict() {
 	case results.Fail:
-		lines.Add("FAIL", fmt.Sprintf("acknowledged data was lost in %d of %s", lost, measure.Plural(lost+passed, "power loss test")))
+		lines.Add("FAIL", fmt.Sprintf("acknowledged data was lost in %d of %s", lost, units.Plural(lost+passed, "power loss test")))
 		lines.Add("fix", "A single loss is conclusive: do not store JetStream data on this volume as configured.")
 		if v.onlyServerDataLost() {
 			lines.Add("note", "All plain files survived. Only data written by nats-server's code was lost, so the cause may be in nats-server.")
 		}
 	case results.Pass:
-		lines.Add("PASS", "no acknowledged data was lost in "+measure.Plural(passed, "power loss test"))
+		lines.Add("PASS", "no acknowledged data was lost in "+units.Plural(passed, "power loss test"))
 		lines.Add("note", fmt.Sprintf("This is evidence, not proof: the probability of data loss per power loss is below %.0f%% (95%% confidence). "+
 			"Detecting a disk that drops 1%% of flushes takes %d tests. A battery can mask a volatile cache, "+
 			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*powerloss.MaxLossProbability(passed), powerloss.TestsToDetect(0.01)))
@@ -79,7 +79,7 @@ func (v Verification) summary() (lines page.Lines) {
 	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powerloss.Intact), func(c powerloss.TestResult) bool { return c.Cache != powerloss.CacheRetained }))
 	if cacheRetained > 0 {
 		lines.Add("cache", fmt.Sprintf("The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
-			"(a reset or a killed virtual machine), has a battery, or had already written them back.", measure.Plural(cacheRetained, "test")))
+			"(a reset or a killed virtual machine), has a battery, or had already written them back.", units.Plural(cacheRetained, "test")))
 	}
 	return lines
 }
@@ -87,9 +87,9 @@ func (v Verification) summary() (lines page.Lines) {
 // formatStart formats the start time of a test in UTC.
 func formatStart(c powerloss.TestResult) string { return page.Time(c.Started.UTC()) }
 
-func formatCount(n uint64) string { return measure.Comma(int64(n)) }
+func formatCount(n uint64) string { return units.Comma(int64(n)) }
 
-func formatSeconds(s float64) string { return measure.FormatFixed(s, measure.Seconds) }
+func formatSeconds(s float64) string { return units.FormatFixed(s, units.Seconds) }
 
 // operationsPart sums the outcomes of all tests by kind.
 func (v Verification) operationsPart() page.Part {

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // Fault is one way in which a volume misbehaves, created by [ParseFaults]. The faults of a volume
@@ -346,7 +346,7 @@ func encodeFaults(faults []Fault, k kind) ([]string, error) {
 }
 
 // parseSize parses a positive size. The unit is required, because a plain number means operations.
-func parseSize(text string) (size measure.Size, err error) {
+func parseSize(text string) (size units.Size, err error) {
 	if err = size.UnmarshalText([]byte(text)); err == nil && (size == 0 || !strings.ContainsAny(text, "bB")) {
 		err = fmt.Errorf("size %q: want a number above 0 with a unit, such as 100MB or 64KiB", text)
 	}

@@ -34,7 +34,7 @@ import (
 	"os"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // ErrUnsupported is returned on operating systems other than Linux.
@@ -89,7 +89,7 @@ func (c BlockConfig) Check() error {
 		return fmt.Errorf("file system %q: want ext4, xfs or btrfs", fs)
 	}
 	if c.Size < minimum || c.Size > MaxSize {
-		return fmt.Errorf("disk size %v: %s requires %v to %v", measure.Size(c.Size), fs, measure.Size(minimum), measure.Size(MaxSize))
+		return fmt.Errorf("disk size %v: %s requires %v to %v", units.Size(c.Size), fs, units.Size(minimum), units.Size(MaxSize))
 	}
 	_, err := encodeFaults(c.Faults, blockKind)
 	return err

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // operation describes an I/O request to an injector.
@@ -198,7 +198,7 @@ func (c credit) appliesTo(k kind) bool { return c.then.appliesTo(k) }
 func (c credit) String() string {
 	amount := strconv.FormatInt(c.amount, 10)
 	if c.bytes {
-		amount = measure.Size(c.amount).String()
+		amount = units.Size(c.amount).String()
 	}
 	return fmt.Sprintf("credit %s then %v", amount, c.then)
 }
@@ -298,7 +298,7 @@ func (s skip) arm(*rand.Rand) injector {
 
 // full is a fault that fails writes with ENOSPC after a number of bytes. Deleting files frees no
 // space.
-type full struct{ after measure.Size }
+type full struct{ after units.Size }
 
 func (full) appliesTo(k kind) bool { return k == fileKind }
 

@@ -8,17 +8,17 @@ import (
 	"strings"
 	"time"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 // rateLimit is a token bucket that limits IOPS or throughput. The burst credit refills at the same
 // rate, as on EBS gp2. Flushes are not counted.
 type rateLimit struct {
-	bytes         bool         // the unit is bytes, not operations
-	rate          int64        // per second
-	on            op           // opRead, opWrite, or "" for both
-	per           measure.Size // larger requests count as multiples of this size; 0 counts each once
-	credit, spent int64        // bucket size, and the part of it that is initially empty
+	bytes         bool       // the unit is bytes, not operations
+	rate          int64      // per second
+	on            op         // opRead, opWrite, or "" for both
+	per           units.Size // larger requests count as multiples of this size; 0 counts each once
+	credit, spent int64      // bucket size, and the part of it that is initially empty
 }
 
 func (rateLimit) appliesTo(kind) bool { return true }
@@ -26,7 +26,7 @@ func (rateLimit) appliesTo(kind) bool { return true }
 func (q rateLimit) String() string {
 	text, amount := fmt.Sprintf("iops %d", q.rate), func(n int64) string { return strconv.FormatInt(n, 10) }
 	if q.bytes {
-		text, amount = fmt.Sprintf("bandwidth %v/s", measure.Size(q.rate)), func(n int64) string { return measure.Size(n).String() }
+		text, amount = fmt.Sprintf("bandwidth %v/s", units.Size(q.rate)), func(n int64) string { return units.Size(n).String() }
 	}
 	if q.on != "" {
 		text += " on " + string(q.on)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -56,7 +57,7 @@ func Empty(t testing.TB, thresholds ...string) *results.Run {
 	t.Helper()
 	run := &results.Run{
 		Recording: recording(), Workload: Workload(), Concurrency: 1,
-		Profile: results.Profile{Name: "test", Duration: workload.Duration(time.Minute)},
+		Profile: results.Profile{Name: "test", Duration: units.Duration(time.Minute)},
 	}
 	for _, text := range thresholds {
 		run.Thresholds = append(run.Thresholds, Threshold(t, text, profiles.LevelFail))

@@ -1,4 +1,4 @@
-package measure_test
+package units_test
 
 import (
 	"encoding/json"
@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/results/measure"
+	"storebench/internal/units"
 )
 
 func TestSizeUnmarshalText(t *testing.T) {
 	for _, tc := range []struct {
 		name, text string
-		want       measure.Size
+		want       units.Size
 		print      string // canonical text; empty: as given
 	}{
 		{"kibibyte", "1KiB", 1 << 10, ""},
@@ -35,7 +35,7 @@ func TestSizeUnmarshalText(t *testing.T) {
 		{"largest", "9223372036854775807", math.MaxInt64, "9223372036854775807B"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			var got measure.Size
+			var got units.Size
 			if err := got.UnmarshalText([]byte(tc.text)); err != nil {
 				t.Fatal(err)
 			}
@@ -69,7 +69,7 @@ func TestSizeUnmarshalTextRejects(t *testing.T) {
 		{"too long", strings.Repeat("9", 1000), "longer than"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			got := measure.Size(7)
+			got := units.Size(7)
 			err := got.UnmarshalText([]byte(tc.text))
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error = %v, want it to contain %q", err, tc.want)
@@ -82,17 +82,17 @@ func TestSizeUnmarshalTextRejects(t *testing.T) {
 }
 
 func TestSizeStringOfNegative(t *testing.T) {
-	if got := measure.Size(-2048).String(); got != "-2048B" {
+	if got := units.Size(-2048).String(); got != "-2048B" {
 		t.Errorf("String() = %q, want -2048B", got)
 	}
 }
 
 func TestSizeJSON(t *testing.T) {
-	data, err := json.Marshal(measure.Size(4 << 10))
+	data, err := json.Marshal(units.Size(4 << 10))
 	if err != nil || string(data) != `"4KiB"` {
 		t.Fatalf("marshal: %s, %v", data, err)
 	}
-	var back measure.Size
+	var back units.Size
 	if err := json.Unmarshal(data, &back); err != nil || back != 4<<10 {
 		t.Errorf("unmarshal: %d, %v", back, err)
 	}
@@ -103,14 +103,14 @@ func FuzzSize(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		var s measure.Size
+		var s units.Size
 		if s.UnmarshalText([]byte(text)) != nil {
 			return
 		}
 		if s < 0 {
 			t.Fatalf("%q gives the negative size %d", text, s)
 		}
-		var back measure.Size
+		var back units.Size
 		if err := back.UnmarshalText([]byte(s.String())); err != nil || back != s {
 			t.Fatalf("%q prints as %q, which reads as %d, %v", text, s, back, err)
 		}

@@ -1,4 +1,4 @@
-package workload_test
+package units_test
 
 import (
 	"encoding/json"
@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"storebench/profiles/workload"
+	"storebench/internal/units"
 )
 
 func TestDurationText(t *testing.T) {
@@ -27,7 +27,7 @@ func TestDurationText(t *testing.T) {
 		{"-4s", -4 * time.Second},
 	} {
 		t.Run(tc.text, func(t *testing.T) {
-			var d workload.Duration
+			var d units.Duration
 			if err := d.UnmarshalText([]byte(tc.text)); err != nil {
 				t.Fatal(err)
 			}
@@ -44,7 +44,7 @@ func TestParseDurationOfNATSCLI(t *testing.T) {
 		"60d": 60 * day, "2d0h0m0s": 2 * day, "1y2d3h0m5s": 367*day + 3*time.Hour + 5*time.Second, "1.5w": 21 * day / 2,
 		"2m0.00s": 2 * time.Minute,
 	} {
-		if got, err := workload.ParseDuration(text); err != nil || got != want {
+		if got, err := units.ParseDuration(text); err != nil || got != want {
 			t.Errorf("%s: got %v, %v, want %v", text, got, err, want)
 		}
 	}
@@ -63,12 +63,12 @@ func TestDurationErrors(t *testing.T) {
 		{"unknown unit", "5sec", "such as 1.5s"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			d := workload.Duration(time.Hour)
+			d := units.Duration(time.Hour)
 			err := d.UnmarshalText([]byte(tc.text))
 			if err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error = %v, want it to contain %q", err, tc.want)
 			}
-			if d != workload.Duration(time.Hour) {
+			if d != units.Duration(time.Hour) {
 				t.Errorf("invalid text changed the duration to %s", d)
 			}
 		})
@@ -77,9 +77,9 @@ func TestDurationErrors(t *testing.T) {
 
 func TestDurationEncoding(t *testing.T) {
 	type doc struct {
-		D workload.Duration `json:"d" yaml:"d"`
+		D units.Duration `json:"d" yaml:"d"`
 	}
-	in := doc{workload.Duration(1500 * time.Millisecond)}
+	in := doc{units.Duration(1500 * time.Millisecond)}
 	for _, tc := range []struct {
 		name      string
 		marshal   func(any) ([]byte, error)
@@ -102,29 +102,5 @@ func TestDurationEncoding(t *testing.T) {
 	}
 	if err := json.Unmarshal([]byte(`{"d":55}`), &doc{}); err == nil {
 		t.Error("a JSON number was accepted as a duration")
-	}
-}
-
-func TestSyncIntervalText(t *testing.T) {
-	for text, want := range map[string]struct {
-		interval workload.SyncInterval
-		printed  string
-		period   time.Duration
-	}{
-		"default": {0, "2m", 2 * time.Minute},
-		"120s":    {0, "2m", 2 * time.Minute},
-		"always":  {workload.SyncAlways, "always", 2 * time.Minute},
-		"10s":     {workload.SyncInterval(10 * time.Second), "10s", 10 * time.Second},
-	} {
-		s := workload.SyncInterval(time.Hour)
-		err := s.UnmarshalText([]byte(text))
-		if err != nil || s != want.interval || s.String() != want.printed || s.Period() != want.period {
-			t.Errorf("%q: got %v with a period of %v, %v; want %+v", text, s, s.Period(), err, want)
-		}
-	}
-	for _, text := range []string{"", "0", "10", "-1ns", "999us", "never"} {
-		if err := new(workload.SyncInterval).UnmarshalText([]byte(text)); err == nil {
-			t.Errorf("%q was accepted", text)
-		}
 	}
 }

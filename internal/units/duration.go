@@ -1,9 +1,9 @@
-package workload
+package units
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -61,42 +61,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// SyncInterval is nats-server's sync_interval: a duration or SyncAlways. 0 is DefaultSyncInterval.
-type SyncInterval time.Duration
-
-// SyncAlways makes every write wait for an fsync.
-const SyncAlways SyncInterval = -1
-
-// Period returns the time between two periodic syncs of a store. They also run with SyncAlways.
-func (s SyncInterval) Period() time.Duration {
-	if s <= 0 {
-		return DefaultSyncInterval
-	}
-	return time.Duration(s)
-}
-
-// String returns the value as in nats.conf, such as 2m or always.
-func (s SyncInterval) String() string {
-	if s == SyncAlways {
-		return "always"
-	}
-	return Duration(s.Period()).String()
-}
-
-// MarshalText implements encoding.TextMarshaler.
-func (s SyncInterval) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-// UnmarshalText accepts always, default, or a duration of at least 1 ms.
-func (s *SyncInterval) UnmarshalText(text []byte) error {
-	switch d, err := time.ParseDuration(string(text)); {
-	case string(text) == "always":
-		*s = SyncAlways
-	case string(text) == "default", d == DefaultSyncInterval:
-		*s = 0
-	case err != nil || d < time.Millisecond:
-		return errors.New("expected default, always, or a duration of at least 1ms, such as 10s")
-	default:
-		*s = SyncInterval(d)
-	}
-	return nil
+// FromSeconds converts seconds to a time.Duration.
+func FromSeconds(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds * float64(time.Second)))
 }
