@@ -184,7 +184,7 @@ func (s *blockSample) load(queue chan sampleBlock) error {
 }
 
 // throughput loads the blocks of a queue one after another for a duration. It returns the bytes per second of the
-// median load, so that one stall does not decide. A throttle that lets bursts pass shows in measure.ReadThroughput.
+// median load, so that one stall does not decide. A throttle that lets bursts pass shows in metrics.ReadThroughput.
 func (s *blockSample) throughput(queue chan sampleBlock, duration time.Duration) (float64, error) {
 	const clockResolution = 1e-6 // seconds
 	var seconds []float64

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
@@ -16,7 +17,7 @@ type BlockWrite struct{ Stores }
 func (p *BlockWrite) Info() Info {
 	const blockBuffer = 4 << 20
 	return Info{
-		Metrics: []measure.Metric{measure.BlockWrite}, Footprint: p.footprint(), Overhead: grace + closeTimeout,
+		Metrics: []metrics.Metric{metrics.BlockWrite}, Footprint: p.footprint(), Overhead: grace + closeTimeout,
 		Memory: int64(p.Streams) * (blockBuffer + int64(p.Size)),
 	}
 }
@@ -44,7 +45,7 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	stats := sampler.Stop()
 	stats.Semaphore = waits()
 
-	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(measure.BlockWrite, all.Response))
+	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(metrics.BlockWrite, all.Response))
 	round.Warnings = s.warnings()
 	return measure.Rounds{round}, joinErrors(runErr, outcomeError(all), s.close(ctx))
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
@@ -49,7 +50,7 @@ const (
 
 // Info implements Probe.
 func (*Canary) Info() Info {
-	return Info{Metrics: []measure.Metric{measure.IOStall}, Footprint: Footprint{Bytes: SmallWrite + 4096, Files: 1}}
+	return Info{Metrics: []metrics.Metric{metrics.IOStall}, Footprint: Footprint{Bytes: SmallWrite + 4096, Files: 1}}
 }
 
 // Run implements Probe. It runs the canary alone.
@@ -106,7 +107,7 @@ func (*Canary) TimeSetup(prepare func() error, device string, report func(measur
 	if latency >= stallThreshold {
 		recorder, observed := measure.NewRecorder(1, canaryRoundDuration), time.Since(start)
 		recorder.Shard(0).RecordSpan(observed, latency, canaryInterval)
-		stalls := measure.Latency(measure.IOStall, recorder.Distribution())
+		stalls := measure.Latency(metrics.IOStall, recorder.Distribution())
 		report(measure.NewRound(start, observed, stopSampler(), stalls))
 	}
 	return err
@@ -226,7 +227,7 @@ func (h *CanaryHandle) runRound() (running bool, err error) {
 		h.lastProgress = now
 	}
 	if observed > 0 {
-		stalls := measure.Latency(measure.IOStall, recorder.Distribution())
+		stalls := measure.Latency(metrics.IOStall, recorder.Distribution())
 		h.report(measure.NewRound(start, observed, stopSampler(), stalls))
 	}
 	return running, nil

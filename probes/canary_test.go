@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/probes"
 	"storebench/results/measure"
 )
@@ -75,7 +76,7 @@ func TestCanaryWeighsByTime(t *testing.T) {
 			if err := h.Stop(false); err != nil {
 				t.Fatal(err)
 			}
-			d := v.rounds.Readings(measure.IOStall).Merged()
+			d := v.rounds.Readings(metrics.IOStall).Merged()
 			slow, busy := float64(d.CountAbove(.01))/float64(d.Count()), float64(v.busy.Load())/float64(duration)
 			if math.Abs(slow-tt.slow) > .02 || busy > tt.busy {
 				t.Errorf("%s: slow fraction = %.2f of %d writes, duty cycle = %.2f; want %v and at most %v", tt.name, slow, d.Count(), busy, tt.slow, tt.busy)
@@ -119,7 +120,7 @@ func TestCanaryWritesWhenStepStalls(t *testing.T) {
 		if err := h.Stop(false); err != nil {
 			t.Fatal(err)
 		}
-		if longest := v.rounds.Readings(measure.IOStall).Merged().Max(); longest < 2.25 || longest > 2.5 {
+		if longest := v.rounds.Readings(metrics.IOStall).Merged().Max(); longest < 2.25 || longest > 2.5 {
 			t.Errorf("max latency = %v s, want the 2.5 s stall less its first 0.2 s", longest)
 		}
 	})
@@ -155,7 +156,7 @@ func TestCanaryAfterAbortedStep(t *testing.T) {
 			if err := h.Stop(true); err != nil {
 				t.Fatal(err)
 			}
-			d := all.Readings(measure.IOStall).Merged()
+			d := all.Readings(metrics.IOStall).Merged()
 			if d.Count() < 10 || d.Min() < .002 || hasStats != (d.Max() >= 3) {
 				t.Errorf("%s: %d writes from %v to %v s", name, d.Count(), d.Min(), d.Max())
 			}

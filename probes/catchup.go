@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/units"
@@ -74,11 +75,11 @@ func (p *Catchup) spec() clusterSpec {
 func (p *Catchup) Info() Info {
 	spec := p.spec()
 	return spec.info(Info{
-		Metrics: []measure.Metric{
-			measure.CatchupTime, measure.CatchupMemory, measure.CatchupMissing, measure.CatchupErrors,
-			measure.CatchupPublishAck, measure.PublishAckBeforeCatchup, measure.CatchupSpeed,
-			measure.CatchupRoutePending, measure.CatchupReadAmplification, measure.CatchupLeadersLost,
-			measure.CatchupDeliveryRate,
+		Metrics: []metrics.Metric{
+			metrics.CatchupTime, metrics.CatchupMemory, metrics.CatchupMissing, metrics.CatchupErrors,
+			metrics.CatchupPublishAck, metrics.PublishAckBeforeCatchup, metrics.CatchupSpeed,
+			metrics.CatchupRoutePending, metrics.CatchupReadAmplification, metrics.CatchupLeadersLost,
+			metrics.CatchupDeliveryRate,
 		},
 		Footprint:    spec.fullFootprint(),
 		Load:         &spec.Workload,

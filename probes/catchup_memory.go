@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results/measure"
 )
@@ -17,7 +18,7 @@ func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
 		window := slices.DeleteFunc(slices.Clone(s.samples), func(sample memorySample) bool {
 			return sample.at.Before(r.Start) || sample.at.After(end)
 		})
-		peakOf := func(metric measure.Metric, value func(memorySample) int64) measure.Measurement {
+		peakOf := func(metric metrics.Metric, value func(memorySample) int64) measure.Measurement {
 			m := measure.Value(metric, float64(maxOf(window, value)))
 			m.Series = newSeries(s.samples, r.Start, value)
 			return m
@@ -26,13 +27,13 @@ func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
 		if resident == 0 {
 			continue
 		}
-		peak := peakOf(measure.CatchupMemory, memorySample.resident).Of(serverNames[i])
+		peak := peakOf(metrics.CatchupMemory, memorySample.resident).Of(serverNames[i])
 		if peak.Parts = s.peakParts(resident); peak.Parts == nil {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("no memory breakdown of %s: it returned no heap profile (%v)",
 				serverNames[i], s.profileErr))
 		}
 		if r.Add(peak); i == witness {
-			r.Add(peakOf(measure.CatchupRoutePending, func(sample memorySample) int64 { return sample.pending }))
+			r.Add(peakOf(metrics.CatchupRoutePending, func(sample memorySample) int64 { return sample.pending }))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
@@ -146,7 +147,7 @@ func (c *catchupRound) measureBefore(ctx context.Context) error {
 	out, err := load.Run(ctx, c.openLoop(0, baselineWarmup, baselineTime), c.publishOne)
 	stats := sampler.Stop()
 	if err == nil {
-		acks := measure.Latency(measure.PublishAckBeforeCatchup, out.Response)
+		acks := measure.Latency(metrics.PublishAckBeforeCatchup, out.Response)
 		c.rounds = append(c.rounds, measure.NewRound(start, out.Elapsed, stats, acks))
 	}
 	return err
@@ -197,14 +198,14 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 
 	speed := float64(state.Bytes) / elapsed.Seconds()
 	c.during = new(measure.NewRound(start, elapsed, sampler.Stop(),
-		measure.Latency(measure.CatchupTime, singleOp(elapsed, err == nil)), measure.Value(measure.CatchupSpeed, speed),
-		measure.Latency(measure.CatchupPublishAck, out.Response), measure.Value(measure.CatchupDeliveryRate, consumed)))
-	c.during.Add(c.leaderLosses(ctx, measure.CatchupLeadersLost)...)
+		measure.Latency(metrics.CatchupTime, singleOp(elapsed, err == nil)), measure.Value(metrics.CatchupSpeed, speed),
+		measure.Latency(metrics.CatchupPublishAck, out.Response), measure.Value(metrics.CatchupDeliveryRate, consumed)))
+	c.during.Add(c.leaderLosses(ctx, metrics.CatchupLeadersLost)...)
 	c.recordErrors()
 	if readBefore != 0 && readAfter != 0 && state.Bytes > 0 {
 		// The difference is about 0, and may be negative, if all was served from memory.
 		read := max(0, readAfter-readBefore)
-		c.during.Add(measure.Value(measure.CatchupReadAmplification, float64(read)/float64(state.Bytes)))
+		c.during.Add(measure.Value(metrics.CatchupReadAmplification, float64(read)/float64(state.Bytes)))
 	}
 	if err != nil {
 		c.during.Warnings = append(c.during.Warnings, describeProgress(state.Bytes, leader.Bytes, speed))
@@ -233,7 +234,7 @@ func (c *catchupRound) recordErrors() {
 		return l.Kind != serverlog.CatchupFailed && l.Kind != serverlog.RaftCatchupFailed
 	})
 	c.during.System.Log = firstLogLines(lines)
-	c.during.Add(measure.Value(measure.CatchupErrors, float64(len(lines))))
+	c.during.Add(measure.Value(metrics.CatchupErrors, float64(len(lines))))
 }
 
 var errCatchupTimeout = errors.New("catch-up timed out")
@@ -288,7 +289,7 @@ func (c *catchupRound) recordMissing(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.during.Add(measure.Value(measure.CatchupMissing, float64(worst)))
+	c.during.Add(measure.Value(metrics.CatchupMissing, float64(worst)))
 	return nil
 }
 

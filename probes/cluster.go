@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
@@ -50,25 +51,25 @@ const (
 // Info implements Probe.
 func (p *Cluster) Info() Info {
 	w := p.Workload
-	metrics := []measure.Metric{
-		measure.PublishAck, measure.ClientDelay, measure.FailedPublishes, measure.LeadersLost,
-		measure.ReplicaLag, measure.PendingEntries, measure.ReadloopPause,
+	measured := []metrics.Metric{
+		metrics.PublishAck, metrics.ClientDelay, metrics.FailedPublishes, metrics.LeadersLost,
+		metrics.ReplicaLag, metrics.PendingEntries, metrics.ReadloopPause,
 	}
 	if w.ConsumerCount() > 0 {
-		metrics = append(metrics, measure.DeliveryRate)
+		measured = append(measured, metrics.DeliveryRate)
 	}
 	if p.Workload.WaitsForFsync() {
-		metrics = append(metrics, measure.PublishRate)
+		measured = append(measured, metrics.PublishRate)
 	}
 	if p.Maintenance {
-		metrics = append(metrics, measure.MetaSnapshot, measure.ServerFullState)
+		measured = append(measured, metrics.MetaSnapshot, metrics.ServerFullState)
 	}
 	spec := p.spec()
 	footprint := p.serverFootprint()
 	return spec.info(Info{
 		Footprint:    footprint,
 		ServerMemory: natscluster.Size * (idleServerMemory + footprint.Bytes), // a server caches its new blocks
-		Metrics:      metrics, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
+		Metrics:      measured, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
 		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
 }
@@ -129,7 +130,7 @@ func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (me
 // cannot elect its leaders acknowledges nothing.
 func addUnansweredPublish(r *measure.Round) {
 	if setupTimedOut(*r) {
-		r.Add(measure.Latency(measure.PublishAck, r.Measurements[0].Latency))
+		r.Add(measure.Latency(metrics.PublishAck, r.Measurements[0].Latency))
 		const warning = "the cluster did not elect its leaders in time, so nothing could be published"
 		r.Warnings = slices.Insert(r.Warnings, 0, warning)
 	}
@@ -203,19 +204,19 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure
 	}
 
 	all := mergeOutcomes(outcomes)
-	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(measure.ClientDelay, all.SchedDelay),
-		measure.Value(measure.FailedPublishes, float64(all.Response.Lost())))
+	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(metrics.ClientDelay, all.SchedDelay),
+		measure.Value(metrics.FailedPublishes, float64(all.Response.Lost())))
 	round.Warnings = rc.publishWarnings(all)
 	for i, out := range outcomes {
 		if out.Response != nil && out.Response.Count()+out.Response.Lost() > 0 { // a quiet group may have had no turn
-			round.Add(measure.Latency(measure.PublishAck, out.Response).Of(w.Subject(i)))
+			round.Add(measure.Latency(metrics.PublishAck, out.Response).Of(w.Subject(i)))
 		}
 	}
 	if w.ConsumerCount() > 0 {
-		round.Add(measure.Value(measure.DeliveryRate, delivered))
+		round.Add(measure.Value(metrics.DeliveryRate, delivered))
 	}
 	round.Add(monitor.measurements(all.Elapsed)...)
-	round.Add(rc.leaderLosses(ctx, measure.LeadersLost)...)
+	round.Add(rc.leaderLosses(ctx, metrics.LeadersLost)...)
 	return measure.Rounds{round}, monitorErr
 }
 
@@ -267,7 +268,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 	round.Warnings = rc.publishWarnings(all)
 	for i, out := range outcomes {
 		if out.Response != nil {
-			rate := measure.Value(measure.PublishRate, float64(out.Done*w.Streams[i].BatchSize())/out.Elapsed.Seconds())
+			rate := measure.Value(metrics.PublishRate, float64(out.Done*w.Streams[i].BatchSize())/out.Elapsed.Seconds())
 			cpuBound := stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
 			// Publishers that reach their limit are idle until the last one is done.
 			endedEarly := p.MaxRatePublishes > 0 && out.Done == int64(publishers[i])*p.MaxRatePublishes

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // Every kind of workload is accepted by real servers, delivers messages, and removes them if it
@@ -50,13 +50,13 @@ func TestClusterWorkloads(t *testing.T) {
 			if slices.Sort(declared); !slices.Equal(measured, declared) {
 				t.Fatalf("measured %v, declared %v; warnings %q", measured, declared, warnings)
 			}
-			if failed := rounds.Readings(measure.FailedPublishes).Median(); failed > 0 {
+			if failed := rounds.Readings(metrics.FailedPublishes).Median(); failed > 0 {
 				t.Errorf("%v publishes failed: %q", failed, warnings)
 			}
-			if rounds.Readings(measure.DeliveryRate).Median() == 0 {
+			if rounds.Readings(metrics.DeliveryRate).Median() == 0 {
 				t.Error("no message was delivered")
 			}
-			if p.Workload.WaitsForFsync() && rounds.Readings(measure.PublishRate).Median() == 0 {
+			if p.Workload.WaitsForFsync() && rounds.Readings(metrics.PublishRate).Median() == 0 {
 				t.Error("the max rate is 0")
 			}
 			const published = 100 // per stream, in the open loop
@@ -73,7 +73,7 @@ func TestClusterMaxRateOfGroups(t *testing.T) {
 	w := MixedGroups()
 	w.Server.SyncInterval, w.Streams[0].Config.PersistMode = workload.SyncAlways, workload.PersistAsync
 	rounds, _ := runCluster(t, clusterWith(w), time.Second)
-	rates := rounds.Readings(measure.PublishRate)
+	rates := rounds.Readings(metrics.PublishRate)
 	if got, want := rates.Subjects(), []string{"jobs", "sessions"}; !slices.Equal(got, want) {
 		t.Fatalf("max rates of %q, want %q", got, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
 	"storebench/results/measure"
 )
@@ -20,7 +21,7 @@ func (rc *raftCluster) awaitFormation(
 	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.startupTimeout)
 	defer cancel()
 	took, err := rc.cluster.WaitFormed(timeoutCtx)
-	startup := measure.Latency(measure.ClusterStartup, singleOp(took, err == nil))
+	startup := measure.Latency(metrics.ClusterStartup, singleOp(took, err == nil))
 	round := measure.NewRound(start, took, sampler.Stop(), startup)
 	var formErr *natscluster.FormationError
 	switch {

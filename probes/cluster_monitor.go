@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
@@ -202,20 +203,20 @@ func (times commandTimes) distribution(elapsed time.Duration) *measure.Distribut
 // measurements returns what a stopped monitor has measured.
 func (m *clusterMonitor) measurements(elapsed time.Duration) (all []measure.Measurement) {
 	if m.lag.sampled {
-		all = append(all, measure.Value(measure.ReplicaLag, float64(m.lag.lag)))
+		all = append(all, measure.Value(metrics.ReplicaLag, float64(m.lag.lag)))
 	}
 	if m.lag.answered {
-		all = append(all, measure.Value(measure.PendingEntries, float64(m.lag.pending)))
+		all = append(all, measure.Value(metrics.PendingEntries, float64(m.lag.pending)))
 	}
 	// If an external nats-server logged no pause, it is only known to be below MinLoggedPause.
 	if pause := m.maxReadloopPause(); pause > 0 || m.rc.env.Raft.Program == "" {
-		all = append(all, measure.Value(measure.ReadloopPause, pause.Seconds()))
+		all = append(all, measure.Value(metrics.ReadloopPause, pause.Seconds()))
 	}
 	if len(m.metaSnapshot) > 0 {
-		all = append(all, measure.Latency(measure.MetaSnapshot, m.metaSnapshot.distribution(elapsed)))
+		all = append(all, measure.Latency(metrics.MetaSnapshot, m.metaSnapshot.distribution(elapsed)))
 	}
 	if len(m.fullState) > 0 {
-		all = append(all, measure.Latency(measure.ServerFullState, m.fullState.distribution(elapsed)))
+		all = append(all, measure.Latency(metrics.ServerFullState, m.fullState.distribution(elapsed)))
 	}
 	return all
 }

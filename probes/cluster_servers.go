@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
@@ -65,7 +66,7 @@ const idleServerMemory = 64 << 20
 func (s clusterSpec) info(i Info) Info {
 	i.PeerFootprint = i.Footprint
 	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout
-	i.Metrics = append(i.Metrics, measure.ClusterStartup, measure.LeaderTransfer, measure.ServerMemory)
+	i.Metrics = append(i.Metrics, metrics.ClusterStartup, metrics.LeaderTransfer, metrics.ServerMemory)
 	return i
 }
 
@@ -114,7 +115,7 @@ func (s clusterSpec) withRaft(
 		rounds = append(rounds, later...)
 	}
 	if len(rounds) > 0 {
-		rounds[0].Add(measure.Value(measure.ServerMemory, float64(rc.peakMemory())))
+		rounds[0].Add(measure.Value(metrics.ServerMemory, float64(rc.peakMemory())))
 	}
 	if cause := interference(); cause != nil { // its delays would be blamed on the volume
 		rounds, err = nil, cause
@@ -127,7 +128,7 @@ func (s clusterSpec) withRaft(
 // setupTimedOut reports whether r is a round of the setup that did not finish.
 func setupTimedOut(r measure.Round) bool {
 	m := r.Measurements[0]
-	return (m.Metric == measure.ClusterStartup || m.Metric == measure.LeaderTransfer) && m.Latency.Unfinished > 0
+	return (m.Metric == metrics.ClusterStartup || m.Metric == metrics.LeaderTransfer) && m.Latency.Unfinished > 0
 }
 
 // start launches the three servers without waiting for them to form a cluster.

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
 	"storebench/results/measure"
@@ -54,7 +55,7 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) 
 	if err != nil {
 		took = time.Since(start)
 	}
-	transfer := measure.Latency(measure.LeaderTransfer, singleOp(took, err == nil))
+	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(took, err == nil))
 	round := measure.NewRound(start, time.Since(start), sampler.Stop(), transfer)
 	switch {
 	case err == nil:
@@ -159,7 +160,7 @@ func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 
 // leaderLosses counts the elections since the leaders were moved into place, as metric. It returns nil if
 // the servers do not answer.
-func (rc *raftCluster) leaderLosses(ctx context.Context, metric measure.Metric) []measure.Measurement {
+func (rc *raftCluster) leaderLosses(ctx context.Context, metric metrics.Metric) []measure.Measurement {
 	now, err := rc.terms(ctx)
 	if err != nil || rc.initialTerms == nil {
 		return nil

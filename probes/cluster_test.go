@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -151,7 +152,7 @@ func TestClusterDeclaresMaxRate(t *testing.T) {
 		})
 		w.Streams = append(w.Streams, group{Count: 1, Rate: rate, Size: 100, Replicas: 3})
 		info := clusterWith(w).Info()
-		if got := slices.Contains(info.Metrics, measure.PublishRate); got != want || info.NeedsCanary == want {
+		if got := slices.Contains(info.Metrics, metrics.PublishRate); got != want || info.NeedsCanary == want {
 			t.Errorf("synced group with %v msg/s: max rate %v, canary %v", rate, got, info.NeedsCanary)
 		}
 	}
@@ -196,7 +197,7 @@ func runCluster(t *testing.T, p *Cluster, duration time.Duration) (measure.Round
 func TestClusterRunsGroups(t *testing.T) {
 	t.Parallel()
 	rounds, states := runCluster(t, clusterWith(MixedGroups()), time.Second)
-	acks := rounds.Readings(measure.PublishAck)
+	acks := rounds.Readings(metrics.PublishAck)
 	if got := acks.Subjects(); !slices.Equal(got, busyGroups) {
 		t.Fatalf("acks of %q, want %q", got, busyGroups)
 	}

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles/workload"
@@ -218,7 +219,7 @@ func TestRun(t *testing.T) {
 		t.Cleanup(func() { // runs after the parallel variants
 			for _, p := range variants {
 				for _, m := range p.Info().Metrics {
-					if _, ok := measured.Load(m); !ok && !slices.Contains(conditional, m) && !m.Is(measure.Derived) {
+					if _, ok := measured.Load(m); !ok && !slices.Contains(conditional, m) && !m.Is(metrics.Derived) {
 						t.Errorf("no variant measures %s", m)
 					}
 				}
@@ -237,10 +238,10 @@ func TestRun(t *testing.T) {
 
 // conditional are the metrics that a short round reports only if the operation happens in time, or if it
 // has a device.
-var conditional = []measure.Metric{measure.MetaSnapshot, measure.DemandDeviceIOPS}
+var conditional = []metrics.Metric{metrics.MetaSnapshot, metrics.DemandDeviceIOPS}
 
 // runOnce runs one round and returns the metrics that it measured.
-func runOnce(t *testing.T, p probes.Probe) []measure.Metric {
+func runOnce(t *testing.T, p probes.Probe) []metrics.Metric {
 	dir := tempDir(t, "")
 	info := p.Info()
 	e := newEnv(t, p, dir, 100*time.Millisecond)
@@ -279,7 +280,7 @@ func checkFootprint(t *testing.T, where string, used, declared probes.Footprint)
 // checkReading checks that a measurement and its round are well-formed.
 func checkReading(t *testing.T, r measure.Reading) {
 	t.Helper()
-	if histogram := r.Metric.Is(measure.Histogram); (r.Latency != nil) != histogram || (r.Value != nil) == histogram {
+	if histogram := r.Metric.Is(metrics.Histogram); (r.Latency != nil) != histogram || (r.Value != nil) == histogram {
 		t.Errorf("%s: latency %v, value %v; is a histogram: %v", r.Metric, r.Latency, r.Value, histogram)
 	}
 	if r.Value != nil && measure.Finite(*r.Value) == nil {

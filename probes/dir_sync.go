@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/results/measure"
 )
 
@@ -20,7 +21,7 @@ type DirSync struct{}
 // Info implements Probe.
 func (*DirSync) Info() Info {
 	return Info{
-		Metrics: []measure.Metric{measure.DirSync}, Footprint: Footprint{Bytes: 2 * 4096, Files: 2},
+		Metrics: []metrics.Metric{metrics.DirSync}, Footprint: Footprint{Bytes: 2 * 4096, Files: 2},
 		Overhead: grace, SmallSyncs: true, NeedsCanary: true,
 	}
 }
@@ -47,7 +48,7 @@ func (*DirSync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	}
 	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
 	out, runErr := load.Run(ctx, env.closedLoop(1), func(int, int64) error { return r.rename() })
-	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(measure.DirSync, out.Response))
+	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(metrics.DirSync, out.Response))
 	outErr := outcomeError(out)
 	if !errors.Is(outErr, ErrAborted) {
 		err = r.dir.Close()

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -29,13 +30,13 @@ const coincidenceTimeout = workload.WritebackAge + grace
 func (p *Failover) Info() Info {
 	groups := p.stormGroups()
 	info := Info{
-		Metrics:    []measure.Metric{measure.WriteFullStateSync},
+		Metrics:    []metrics.Metric{metrics.WriteFullStateSync},
 		Footprint:  groupFootprint(int64(groups)),
 		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + coincidenceTimeout,
 		ParallelIO: min(groups, p.Workload.Server.Semaphore),
 	}
 	if groups > 0 {
-		info.Metrics = append(info.Metrics, measure.Election)
+		info.Metrics = append(info.Metrics, metrics.Election)
 	}
 	return p.info(info)
 }
@@ -97,7 +98,7 @@ func (p *Failover) electionRound(s stormResult, start time.Time, stats measure.S
 	for i, latency := range s.latencies {
 		s.latencies[i] = scaleTime(latency, scale)
 	}
-	round := measure.NewRound(start, s.elapsed, stats, measure.Latency(measure.Election, s.distribution()))
+	round := measure.NewRound(start, s.elapsed, stats, measure.Latency(metrics.Election, s.distribution()))
 	if scale > 1 {
 		round.Warnings = []string{fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups",
 			units.Number(scale), units.Comma(int64(s.groups)))}
@@ -129,7 +130,7 @@ func measureCoincidence(ctx context.Context, env *Env, store *natsfs.Store) (mea
 		store.MarkDirty()
 		return store.WriteFullState()
 	})
-	latency := measure.Latency(measure.WriteFullStateSync, singleOp(time.Since(began), err == nil))
+	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(time.Since(began), err == nil))
 	if err == nil {
 		err = await(ctx, func() error { return <-synced })
 	}

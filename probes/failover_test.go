@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/results/measure"
 )
 
@@ -18,7 +19,7 @@ func TestFailoverCoversGroups(t *testing.T) {
 			t.Errorf("%s: %+v, want one measurement without a subject", metric, got)
 		}
 	}
-	if got := rounds.Readings(measure.Election).Merged().Count(); got != 9 {
+	if got := rounds.Readings(metrics.Election).Merged().Count(); got != 9 {
 		t.Errorf("%d Raft groups voted, want 8 and the meta group", got)
 	}
 }
@@ -26,7 +27,7 @@ func TestFailoverCoversGroups(t *testing.T) {
 func TestNoElectionWithoutReplicas(t *testing.T) {
 	t.Parallel()
 	p := &Failover{Replay{Workload: OneGroup(func(g *group, _ *server) { g.Replicas, g.Rate, g.Consumers = 1, 10, nil })}}
-	want := []measure.Metric{measure.WriteFullStateSync}
+	want := []metrics.Metric{metrics.WriteFullStateSync}
 	if got := runBriefly(t, p).Metrics(); !slices.Equal(got, want) || !slices.Equal(p.Info().Metrics, want) {
 		t.Errorf("measured %v and announced %v, want %v", got, p.Info().Metrics, want)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
@@ -30,7 +31,7 @@ func (p *Fdatasync) fileBytes() int64 {
 func (p *Fdatasync) Info() Info {
 	writers := int64(p.Concurrency)
 	info := syncedWritesInfo(p.Size, p.Concurrency)
-	info.Metrics = []measure.Metric{measure.Fdatasync}
+	info.Metrics = []metrics.Metric{metrics.Fdatasync}
 	info.Footprint = Footprint{Bytes: writers * (p.fileBytes() + int64(p.Size) + 4096), Files: writers}
 	info.Memory = writers * int64(p.Size)
 	return info
@@ -52,7 +53,7 @@ func (p *Fdatasync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		defer env.Canary.NoteProgress()
 		return writers[i].appendAndSync()
 	})
-	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(measure.Fdatasync, out.Response))
+	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(metrics.Fdatasync, out.Response))
 	err := outcomeError(out)
 	if out.Unfinished == 0 {
 		for _, w := range writers {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/units"
@@ -52,7 +53,7 @@ func (p *Fsync) Info() Info {
 	files := writers * filesPerStore
 
 	info := syncedWritesInfo(p.Size, p.Concurrency)
-	info.Metrics = []measure.Metric{measure.Fsync, measure.FsyncCall}
+	info.Metrics = []metrics.Metric{metrics.Fsync, metrics.FsyncCall}
 	info.Footprint = Footprint{Bytes: blockBytes + files*4096, Files: files}
 	info.Memory = blockBytes
 	info.Overhead += grace + time.Duration(writers)*groupSetupTime
@@ -82,7 +83,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return payloads.timeStoreMsg(stores[i], subjectPrefix)
 	})
 	rounds := measure.Rounds{
-		measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(measure.Fsync, out.Response)),
+		measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(metrics.Fsync, out.Response)),
 	}
 	err := joinErrors(runErr, outcomeError(out))
 	if out.Unfinished > 0 {
@@ -102,7 +103,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return err
 	})
 	if err == nil {
-		rounds[0].Add(measure.Value(measure.FsyncCall, seconds))
+		rounds[0].Add(measure.Value(metrics.FsyncCall, seconds))
 	}
 	return rounds, err
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
-	"storebench/results/measure"
 )
 
 // Each write holds off the canary, whose own writes would disturb the measured fsyncs.
@@ -17,7 +17,7 @@ func TestFsyncNotifiesCanary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writes, notified := measured.Readings(measure.Fsync).Merged().Count(), int64(canary.stepOps.Load())
+	writes, notified := measured.Readings(metrics.Fsync).Merged().Count(), int64(canary.stepOps.Load())
 	if writes == 0 || notified < writes {
 		t.Errorf("NoteProgress was called %d times, want at least %d", notified, writes)
 	}
@@ -35,7 +35,7 @@ func TestFsyncUsesFilestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	fsyncs := measured.Readings(measure.Fsync).Merged().Count()
+	fsyncs := measured.Readings(metrics.Fsync).Merged().Count()
 	if stored := int64(store.State().LastSeq); stored != fsyncs {
 		t.Errorf("%d fsyncs were measured for %d messages", fsyncs, stored)
 	}

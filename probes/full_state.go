@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
@@ -78,7 +79,7 @@ func (p *WriteFullState) Info() Info {
 	b, _ := p.bounded()
 	subjects := int64(b.Streams) * int64(b.Subjects)
 	info := b.stateInfo(int64(b.Subjects) * int64(b.Size))
-	info.Metrics = []measure.Metric{measure.WriteFullState, measure.StateSize}
+	info.Metrics = []metrics.Metric{metrics.WriteFullState, metrics.StateSize}
 	info.Footprint.Bytes += subjects * stateBytesPerSubject
 	info.Memory = subjects * memoryPerSubject
 	info.SmallSyncs = b.Streams <= maxCanaryQueueOps && subjects <= maxStateSubjects
@@ -109,7 +110,7 @@ const (
 // Info implements Probe.
 func (p *WriteFullStateStall) Info() Info {
 	info := p.stateInfo(dirtyBytes + 2*int64(p.Size))
-	info.Metrics = []measure.Metric{measure.WriteFullStateStall, measure.StoreLockWait, measure.StateSize}
+	info.Metrics = []metrics.Metric{metrics.WriteFullStateStall, metrics.StoreLockWait, metrics.StateSize}
 	return info
 }
 
@@ -351,8 +352,8 @@ func (w *stateWriter) measurements(elapsed time.Duration) []measure.Measurement 
 	}
 	perSync.Unfinished = w.syncsStarted - int64(len(w.worst)) // includes syncs that were aborted between two calls
 	return []measure.Measurement{
-		measure.Latency(measure.WriteFullStateStall, perSync),
-		measure.Latency(measure.StoreLockWait, lock.Distribution()),
+		measure.Latency(metrics.WriteFullStateStall, perSync),
+		measure.Latency(metrics.StoreLockWait, lock.Distribution()),
 	}
 }
 
@@ -369,7 +370,7 @@ func runAlone(ctx context.Context, env *Env, s *streams) (measure.Rounds, error)
 	stats := sampler.Stop()
 	stats.Semaphore = waits()
 
-	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(measure.WriteFullState, out.Response))
+	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(metrics.WriteFullState, out.Response))
 	outErr := outcomeError(out)
 	if out.Response.Count() > 0 && !errors.Is(outErr, ErrAborted) {
 		round.Add(stateSize(s))
@@ -385,5 +386,5 @@ func stateSize(s *streams) measure.Measurement {
 			size = max(size, info.Size())
 		}
 	}
-	return measure.Value(measure.StateSize, float64(size))
+	return measure.Value(metrics.StateSize, float64(size))
 }

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 const stateSubjects = 100
@@ -14,7 +14,7 @@ const stateSubjects = 100
 // 73 bytes.
 func TestFullStateSize(t *testing.T) {
 	stores := Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}
-	size := func(p Probe) float64 { return runBriefly(t, p).Readings(measure.StateSize).Median() }
+	size := func(p Probe) float64 { return runBriefly(t, p).Readings(metrics.StateSize).Median() }
 	minimal := size(&WriteFullStateStall{stores})
 	if minimal < 50 || minimal > 80 {
 		t.Errorf("one block, no subject: %v bytes, want 50 to 80", minimal)
@@ -53,7 +53,7 @@ func TestFullStateOfHugeBucket(t *testing.T) {
 		t.Errorf("needs %d bytes of memory and %d of space", info.Memory, info.Footprint.Bytes)
 	}
 	rounds := runBriefly(t, p)
-	if size := rounds.Readings(measure.StateSize).Median(); size < 2.15e6 || size > 2.25e6 {
+	if size := rounds.Readings(metrics.StateSize).Median(); size < 2.15e6 || size > 2.25e6 {
 		t.Errorf("the state has %.0f bytes, want 2.2 MB", size)
 	}
 	if got := strings.Join(rounds[0].Warnings, "; "); !strings.Contains(got, "100,000 of a stream's 60,000,000") {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/probes/activity"
@@ -36,8 +37,8 @@ func LargestBlockSize(w workload.Workload) (largest int64) {
 func (p *LastChecksum) Info() Info {
 	stored, files := int64(p.Concurrency)*p.BlockSize, int64(p.Concurrency)*16
 	return Info{
-		Metrics: []measure.Metric{
-			measure.LastChecksum, measure.LastChecksumDisk, measure.LastChecksumWarm, measure.LastChecksumBatch,
+		Metrics: []metrics.Metric{
+			metrics.LastChecksum, metrics.LastChecksumDisk, metrics.LastChecksumWarm, metrics.LastChecksumBatch,
 		},
 		Footprint: Footprint{Bytes: stored + files*4096 + 1<<20, Files: files + 64},
 		Memory:    2 * stored, // the cold and the warm read
@@ -221,16 +222,16 @@ func (r *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 func (r *checksumReader) round(stats measure.SystemStats) measure.Round {
 	stats.Cache = r.cache
 	round := measure.NewRound(r.start, time.Since(r.start), stats)
-	add := func(metric measure.Metric, recorder *measure.Recorder) {
+	add := func(metric metrics.Metric, recorder *measure.Recorder) {
 		d := recorder.Distribution()
 		d.Censor(round.Elapsed, r.abortedAfter.Seconds(), r.unfinished)
 		round.Add(measure.Latency(metric, d))
 	}
-	add(measure.LastChecksum, r.cold)
-	add(measure.LastChecksumDisk, r.disk)
-	add(measure.LastChecksumWarm, r.warm)
+	add(metrics.LastChecksum, r.cold)
+	add(metrics.LastChecksumDisk, r.disk)
+	add(metrics.LastChecksumWarm, r.warm)
 	if r.pairs > 0 {
-		round.Add(measure.Value(measure.LastChecksumBatch, r.totalDrain.Seconds()/float64(r.pairs)))
+		round.Add(measure.Value(metrics.LastChecksumBatch, r.totalDrain.Seconds()/float64(r.pairs)))
 	}
 	return round
 }

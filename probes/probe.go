@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -36,7 +37,7 @@ func init() {
 
 // Info is what a probe measures and needs, given its fields.
 type Info struct {
-	Metrics   []measure.Metric
+	Metrics   []metrics.Metric
 	Footprint Footprint // on the volume
 	// Memory is the most memory that a round needs, in bytes, beyond that of an idle worker.
 	Memory int64

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
@@ -219,7 +220,7 @@ func TestDemandOfStreamBlockedByGets(t *testing.T) {
 		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtied: 6e6}},
 	}
 	rounds := measure.Rounds{{Measurements: meter.measurements()}}
-	if got, want := rounds.Readings(measure.DemandWriteThroughput).Median(), w.Demand().WriteThroughput; got != want {
+	if got, want := rounds.Readings(metrics.DemandWriteThroughput).Median(), w.Demand().WriteThroughput; got != want {
 		t.Errorf("%g B/s written, want %g", got, want)
 	}
 }

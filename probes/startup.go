@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -37,12 +38,12 @@ func (p *Startup) Info() Info {
 		return int64(min(g.Count, maxSampleStreams)) * g.RecordSize() // each has a whole number of messages
 	})
 	info := Info{
-		Metrics:   []measure.Metric{measure.Startup, measure.StartupCached},
+		Metrics:   []metrics.Metric{metrics.Startup, metrics.StartupCached},
 		Footprint: assets.footprint().Plus(assets.footprint()).Plus(samples), Memory: 2 * maxSampleBytes,
 		Overhead: startupTimeout + 2*closeTimeout, ParallelIO: groupCreateConcurrency,
 	}
 	if p.Workload.StoreSize() > 0 {
-		info.Metrics = append(info.Metrics, measure.CrashRecovery, measure.CrashRecoveryCached, measure.FullScan)
+		info.Metrics = append(info.Metrics, metrics.CrashRecovery, metrics.CrashRecoveryCached, metrics.FullScan)
 	}
 	return info
 }
@@ -103,7 +104,7 @@ func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]mea
 	}
 	clean := assets.plus(index).plus(window)
 	all := []measure.Measurement{
-		measure.Value(measure.Startup, clean.cold), measure.Value(measure.StartupCached, clean.cached),
+		measure.Value(metrics.Startup, clean.cold), measure.Value(metrics.StartupCached, clean.cached),
 	}
 	if w.StoreSize() == 0 {
 		return all, nil
@@ -121,8 +122,8 @@ func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]mea
 	if err != nil {
 		return nil, fmt.Errorf("scan a stream: %w", err)
 	}
-	return append(all, measure.Value(measure.CrashRecovery, crash.cold),
-		measure.Value(measure.CrashRecoveryCached, crash.cached), measure.Value(measure.FullScan, fullScan.cold)), nil
+	return append(all, measure.Value(metrics.CrashRecovery, crash.cold),
+		measure.Value(metrics.CrashRecoveryCached, crash.cached), measure.Value(metrics.FullScan, fullScan.cold)), nil
 }
 
 // A first sample of pilotAssets streams and consumers shows how many can be created and opened within assetsTime.

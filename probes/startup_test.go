@@ -4,9 +4,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // Each time is scaled from a sample that took a part of the round, so a large enough store exceeds the whole round.
@@ -14,13 +14,13 @@ func TestStartupScales(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		change Change
-		long   []measure.Metric
+		long   []metrics.Metric
 	}{
 		"stored bytes": {
-			func(g *group, _ *server) { g.Stored = 1 << 50 }, []measure.Metric{measure.CrashRecovery, measure.FullScan},
+			func(g *group, _ *server) { g.Stored = 1 << 50 }, []metrics.Metric{metrics.CrashRecovery, metrics.FullScan},
 		},
 		"duplicate window": {
-			func(g *group, _ *server) { g.Config.DuplicateWindow = 1 << 60 }, []measure.Metric{measure.Startup},
+			func(g *group, _ *server) { g.Config.DuplicateWindow = 1 << 60 }, []metrics.Metric{metrics.Startup},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestStartupScales(t *testing.T) {
 					t.Errorf("%s is %v s, and the samples took %v s", metric, got, rounds[0].Elapsed)
 				}
 			}
-			if measured := len(rounds.Readings(measure.CrashRecovery)) > 0; measured != (w.StoreSize() > 0) {
+			if measured := len(rounds.Readings(metrics.CrashRecovery)) > 0; measured != (w.StoreSize() > 0) {
 				t.Errorf("a crash was measured: %v, with a size of %v", measured, w.StoreSize())
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
@@ -48,9 +49,9 @@ func (p *Throughput) files() int {
 func (p *Throughput) Info() Info {
 	files := int64(p.files())
 	return Info{
-		Metrics: []measure.Metric{
-			measure.WriteThroughput, measure.ReadThroughput, measure.ThroughputShare, measure.SequentialFsync,
-			measure.TotalThroughputShare, measure.WarmupWait,
+		Metrics: []metrics.Metric{
+			metrics.WriteThroughput, metrics.ReadThroughput, metrics.ThroughputShare, metrics.SequentialFsync,
+			metrics.TotalThroughputShare, metrics.WarmupWait,
 		},
 		Footprint: Footprint{Bytes: files * sequentialSyncBytes, Files: files},
 		Overhead:  3 * grace, SmallSyncs: true, NeedsCanary: true,
@@ -86,7 +87,7 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	rate, err := readThroughput(ctx, env, ring.oldestFirst(), os.Open)
 	stats := sampler.Stop()
 	if rate > 0 {
-		read := measure.Value(measure.ReadThroughput, rate)
+		read := measure.Value(metrics.ReadThroughput, rate)
 		rounds = append(rounds, measure.NewRound(start, time.Since(start), stats, read))
 	}
 	return rounds, err
@@ -199,8 +200,8 @@ func (r *fileRing) measureWrites(ctx context.Context) (measure.Round, error) {
 		return err
 	})
 	round := measure.NewRound(start, out.Elapsed, sampler.Stop(),
-		measure.Latency(measure.SequentialFsync, withLost(syncs.Distribution(), out)),
-		measure.Value(measure.WriteThroughput, progress.sustainedRate(out.Elapsed)))
+		measure.Latency(metrics.SequentialFsync, withLost(syncs.Distribution(), out)),
+		measure.Value(metrics.WriteThroughput, progress.sustainedRate(out.Elapsed)))
 	return round, joinErrors(runErr, outcomeError(out))
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
@@ -20,7 +21,7 @@ type VoteWrite struct {
 func (p *VoteWrite) Info() Info {
 	parallel := min(p.Concurrency, p.Semaphore)
 	return Info{
-		Metrics:   []measure.Metric{measure.VoteWrite},
+		Metrics:   []metrics.Metric{metrics.VoteWrite},
 		Footprint: groupFootprint(int64(p.Concurrency)),
 		Overhead:  grace + time.Duration(p.Concurrency)*groupSetupTime,
 
@@ -47,6 +48,6 @@ func (p *VoteWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	})
 	stats := sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(sem.Stats())
-	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(measure.VoteWrite, out.Response))
+	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(metrics.VoteWrite, out.Response))
 	return measure.Rounds{round}, joinErrors(runErr, outcomeError(out))
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -20,22 +21,22 @@ type Workload struct{ Replay }
 // Info implements Probe.
 func (p *Workload) Info() Info {
 	info := Info{
-		Metrics: []measure.Metric{
-			measure.BlockWrite, measure.Backlog, measure.PeriodicSync, measure.DemandDeviceIOPS,
-			measure.DemandProcessIOPS, measure.DemandWriteThroughput, measure.DemandReadThroughput, measure.DemandFsyncs,
+		Metrics: []metrics.Metric{
+			metrics.BlockWrite, metrics.Backlog, metrics.PeriodicSync, metrics.DemandDeviceIOPS,
+			metrics.DemandProcessIOPS, metrics.DemandWriteThroughput, metrics.DemandReadThroughput, metrics.DemandFsyncs,
 		},
 		Overhead:       syncGrace,
 		MeasuresDemand: true,
 		RateLimited:    p.lightEnoughForLiveData(),
 	}
 	if p.Workload.SerialFsyncs() > 0 {
-		info.Metrics = append(info.Metrics, measure.StreamUtilization)
+		info.Metrics = append(info.Metrics, metrics.StreamUtilization)
 	}
 	if p.Workload.GetRate() > 0 {
-		info.Metrics = append(info.Metrics, measure.Get)
+		info.Metrics = append(info.Metrics, metrics.Get)
 	}
 	if p.Workload.HasRandomReads() {
-		info.Metrics = append(info.Metrics, measure.DemandRandomReads, measure.BlockLoad, measure.BlockLoadCached)
+		info.Metrics = append(info.Metrics, metrics.DemandRandomReads, metrics.BlockLoad, metrics.BlockLoadCached)
 		info.Overhead += blockLoadTimeout
 	}
 	return p.info(info)
@@ -134,8 +135,8 @@ func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *replay) (
 			if err != nil {
 				return err
 			}
-			measured = append(measured, measure.Value(measure.BlockLoad, cold).Of(g.subject),
-				measure.Value(measure.BlockLoadCached, cached).Of(g.subject))
+			measured = append(measured, measure.Value(metrics.BlockLoad, cold).Of(g.subject),
+				measure.Value(metrics.BlockLoadCached, cached).Of(g.subject))
 		}
 		return nil
 	})
@@ -182,20 +183,20 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 
 	round := measure.NewRound(w.start, elapsed, stats, w.utilizations()...)
 	for _, g := range w.active() {
-		backlog := measure.Value(measure.Backlog, w.backlogs[g].final()).Of(g.subject)
+		backlog := measure.Value(metrics.Backlog, w.backlogs[g].final()).Of(g.subject)
 		backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
 		round.Add(backlog)
 		if g.Rate > 0 {
 			writes := w.latencies(g.latency, g.Rate, g.oldestUnstored, now)
-			round.Add(measure.Latency(measure.BlockWrite, writes).Of(g.subject))
+			round.Add(measure.Latency(metrics.BlockWrite, writes).Of(g.subject))
 		}
 		if g.GetRate > 0 {
 			gets := w.latencies(g.random.getLatency, g.ServerGetRate(), g.oldestUnanswered, now)
-			round.Add(measure.Latency(measure.Get, gets).Of(g.subject))
+			round.Add(measure.Latency(metrics.Get, gets).Of(g.subject))
 		}
 	}
 	if d := w.syncs.distribution(); d.Count() > 0 {
-		round.Add(measure.Latency(measure.PeriodicSync, d))
+		round.Add(measure.Latency(metrics.PeriodicSync, d))
 	}
 	round.Add(meter.measurements()...)
 	return measure.Rounds{round}, err
@@ -212,7 +213,7 @@ func (w *workloadRound) utilizations() (all []measure.Measurement) {
 			busy = max(busy, s.busy.elapsed())
 		}
 		share := busy.Seconds() / time.Since(w.start).Seconds()
-		all = append(all, measure.Value(measure.StreamUtilization, share).Of(g.subject))
+		all = append(all, measure.Value(metrics.StreamUtilization, share).Of(g.subject))
 	}
 	return all
 }

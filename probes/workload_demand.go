@@ -3,6 +3,7 @@ package probes
 import (
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
 	"storebench/profiles/workload"
@@ -144,7 +145,7 @@ func (m *demandMeter) measurements() []measure.Measurement {
 			shortfall = max(1, w.workload.Rate()*total.seconds/total.messages)
 		}
 	}
-	demand := func(metric measure.Metric, count float64, over func(ioCounts) float64) measure.Measurement {
+	demand := func(metric metrics.Metric, count float64, over func(ioCounts) float64) measure.Measurement {
 		measured := measure.Value(metric, m.atFullRate(metric, count/total.seconds, shortfall)/w.share)
 		if over != nil {
 			measured.Series = m.series(over)
@@ -158,46 +159,46 @@ func (m *demandMeter) measurements() []measure.Measurement {
 	data, commits := m.dataBytes(total), total.fsyncs+commitsPerSecond*total.seconds
 	largeWrites := data / workload.RequestSize
 	requested := stateWrites + total.fsyncs + commits*commitWrites + largeWrites
-	reads := demand(measure.DemandReadThroughput, m.sequentialReadBytes(total), func(c ioCounts) float64 { return c.read })
+	reads := demand(metrics.DemandReadThroughput, m.sequentialReadBytes(total), func(c ioCounts) float64 { return c.read })
 	var randomReads float64
 	for _, g := range w.groups {
 		randomReads += g.randomReadDemand() / w.share
 	}
 	*reads.Value += randomReads
 	all := []measure.Measurement{
-		demand(measure.DemandProcessIOPS, requested, nil), reads, demand(measure.DemandFsyncs, total.fsyncs, nil),
+		demand(metrics.DemandProcessIOPS, requested, nil), reads, demand(metrics.DemandFsyncs, total.fsyncs, nil),
 	}
 	if len(w.withRandomReads()) > 0 {
-		all = append(all, measure.Value(measure.DemandRandomReads, randomReads))
+		all = append(all, measure.Value(metrics.DemandRandomReads, randomReads))
 	}
 	if !m.deviceCountsOnlyUs(total, requested, data+2*commits*commitBytes) {
 		dirtied := func(c ioCounts) float64 { return c.dirtied }
-		return append(all, demand(measure.DemandWriteThroughput, data+commits*commitBytes, dirtied))
+		return append(all, demand(metrics.DemandWriteThroughput, data+commits*commitBytes, dirtied))
 	}
 	// The device shows how many fsyncs shared a commit, and how many writes the file system saved.
 	written := min(max(total.deviceBytes, data), data+2*commits*commitBytes)
 	writes := min(max(total.deviceWrites, largeWrites), requested)
 	return append(all,
-		demand(measure.DemandWriteThroughput, written, func(c ioCounts) float64 { return c.deviceBytes }),
-		demand(measure.DemandDeviceIOPS, writes, func(c ioCounts) float64 { return c.deviceWrites }))
+		demand(metrics.DemandWriteThroughput, written, func(c ioCounts) float64 { return c.deviceBytes }),
+		demand(metrics.DemandDeviceIOPS, writes, func(c ioCounts) float64 { return c.deviceWrites }))
 }
 
 // atFullRate scales a measured rate up by the factor by which the streams fell short of their message rate.
 //
 // Random reads can all but stop a stream while its Raft log and the other streams go on. The factor would then
 // multiply their I/O too, so the demand formula limits the result.
-func (m *demandMeter) atFullRate(metric measure.Metric, rate, shortfall float64) float64 {
+func (m *demandMeter) atFullRate(metric metrics.Metric, rate, shortfall float64) float64 {
 	w := m.round.workload
 	if !w.HasRandomReads() {
 		return rate * shortfall
 	}
 	formula := w.Demand()
-	limits := map[measure.Metric]float64{
-		measure.DemandProcessIOPS:     formula.WriteIOPS,
-		measure.DemandDeviceIOPS:      formula.WriteIOPS,
-		measure.DemandWriteThroughput: formula.WriteThroughput,
-		measure.DemandReadThroughput:  formula.ReadThroughput - formula.RandomReads,
-		measure.DemandFsyncs:          formula.Fsyncs,
+	limits := map[metrics.Metric]float64{
+		metrics.DemandProcessIOPS:     formula.WriteIOPS,
+		metrics.DemandDeviceIOPS:      formula.WriteIOPS,
+		metrics.DemandWriteThroughput: formula.WriteThroughput,
+		metrics.DemandReadThroughput:  formula.ReadThroughput - formula.RandomReads,
+		metrics.DemandFsyncs:          formula.Fsyncs,
 	}
 	return max(rate, min(rate*shortfall, limits[metric]))
 }

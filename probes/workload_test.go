@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -13,18 +14,18 @@ import (
 func TestWorkloadNamesGroups(t *testing.T) {
 	t.Parallel()
 	rounds := runBriefly(t, &Workload{Replay{Workload: MixedGroups()}})
-	for _, metric := range []measure.Metric{measure.BlockWrite, measure.Backlog} {
+	for _, metric := range []metrics.Metric{metrics.BlockWrite, metrics.Backlog} {
 		if got := rounds.Readings(metric).Subjects(); !slices.Equal(got, busyGroups) {
 			t.Errorf("%s of %q, want %q", metric, got, busyGroups)
 		}
 	}
 	for _, g := range MixedGroups().Streams {
-		d := rounds.Readings(measure.BlockWrite).Of(g.Name).Merged()
+		d := rounds.Readings(metrics.BlockWrite).Of(g.Name).Merged()
 		if due := int64(g.Rate * rounds[0].Elapsed); d.Count()+d.Lost() < due {
 			t.Errorf("%s: %d messages stored and %d lost, want the %d that were due", g.Name, d.Count(), d.Lost(), due)
 		}
 	}
-	if got := rounds.Readings(measure.DemandWriteThroughput); len(got) != 1 || got[0].Subject != "" || got.Median() <= 0 {
+	if got := rounds.Readings(metrics.DemandWriteThroughput); len(got) != 1 || got[0].Subject != "" || got.Median() <= 0 {
 		t.Errorf("demand = %+v, want one value without a subject", got)
 	}
 }
@@ -33,7 +34,7 @@ func TestWorkloadOfOneGroupHasNoSubject(t *testing.T) {
 	t.Parallel()
 	w := OneGroup(func(g *group, _ *server) { g.Name, g.Count, g.Consumers = "orders", 1, nil })
 	rounds := runBriefly(t, &Workload{Replay{Workload: w}})
-	if got := rounds.Readings(measure.BlockWrite).Subjects(); !slices.Equal(got, []string{""}) {
+	if got := rounds.Readings(metrics.BlockWrite).Subjects(); !slices.Equal(got, []string{""}) {
 		t.Errorf("subjects = %q, want one that is empty", got)
 	}
 }
@@ -90,7 +91,7 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 			round: &workloadRound{replay: &replay{workload: OneGroup()}, share: 1}, samples: []ioCounts{{}, total},
 		}
 		rounds := measure.Rounds{{Measurements: m.measurements()}}
-		return rounds.Readings(measure.DemandDeviceIOPS).Median(), rounds.Readings(measure.DemandWriteThroughput).Median()
+		return rounds.Readings(metrics.DemandDeviceIOPS).Median(), rounds.Readings(metrics.DemandWriteThroughput).Median()
 	}
 	for name, tt := range map[string]struct{ writes, bytes, wantIOPS, wantThroughput float64 }{
 		"only the workload":     {4200, 27e6, 420, 2.7e6},
@@ -129,7 +130,7 @@ func TestUtilizationOfStreamsWithSerialFsyncs(t *testing.T) {
 	w := MixedGroups()
 	w.Server.SyncInterval = workload.SyncAlways
 	w.Streams[0].Rate = 20
-	readings := runBriefly(t, &Workload{Replay{Workload: w}}).Readings(measure.StreamUtilization)
+	readings := runBriefly(t, &Workload{Replay{Workload: w}}).Readings(metrics.StreamUtilization)
 	if len(readings) != 1 || readings[0].Subject != "events" || readings.Median() <= 0 || readings.Median() > 1 {
 		t.Errorf("got %v of %q, want one share, of the R1 stream", readings.Values(), readings.Subjects())
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/load"
+	"storebench/internal/metrics"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
@@ -35,7 +36,7 @@ const generatorBusy = 0.5
 // Info implements Probe.
 func (*WriteIOPS) Info() Info {
 	return Info{
-		Metrics:    []measure.Metric{measure.WriteIOPS, measure.IOPSShare, measure.DirectWrite},
+		Metrics:    []metrics.Metric{metrics.WriteIOPS, metrics.IOPSShare, metrics.DirectWrite},
 		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
 		Overhead:   2*grace + prefillTime(directFileSize),
 		SmallSyncs: true,
@@ -84,9 +85,9 @@ func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if out.Response == nil {
 		return nil, joinErrors(runErr, outErr)
 	}
-	iops := measure.Value(measure.WriteIOPS, out.Response.Rate(out.Elapsed.Seconds()))
+	iops := measure.Value(metrics.WriteIOPS, out.Response.Rate(out.Elapsed.Seconds()))
 	iops.AtLeast = stats.CPU != nil && stats.CPU.Busy >= generatorBusy
-	round := measure.NewRound(start, out.Elapsed, stats, iops, measure.Latency(measure.DirectWrite, out.Response))
+	round := measure.NewRound(start, out.Elapsed, stats, iops, measure.Latency(metrics.DirectWrite, out.Response))
 	if !direct {
 		round.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, " +
 			"and the volume may deliver more IOPS"}

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
-	"storebench/results/measure"
 )
 
 // Stat is a statistic of a metric.
@@ -118,36 +118,9 @@ func (s Stat) Unit(metric units.Unit) units.Unit {
 // PerRound reports whether s is computed for each round rather than over operations.
 func (s Stat) PerRound() bool { return s.Name == StatRate || s.Name == StatValue }
 
-// Of returns the statistic of one reading; ok is false if that has no data. Censored operations count
-// at their lower bound, which makes the statistic a lower bound too. It is NaN if no latency is known.
-func (s Stat) Of(r measure.Reading) (x float64, ok bool) {
-	if s.Name == StatValue {
-		if r.Value == nil || measure.Finite(*r.Value) == nil {
-			return 0, false
-		}
-		return *r.Value, true
-	}
-	d := r.Latency
-	if d == nil || d.Count()+d.Lost() == 0 {
-		return 0, false
-	}
-	switch s.Name {
-	case StatRate:
-		return d.Rate(r.Elapsed), r.Elapsed > 0
-	case StatMax:
-		return d.AtLeast().Max(), true
-	case StatMin:
-		return d.AtLeast().Min(), true
-	case StatMean:
-		return d.AtLeast().Mean(), true
-	}
-	x, _ = d.QuantileOfAll(s.Quantile)
-	return x, true
-}
-
 // ID returns the stable ID of the statistic of a metric: fsync.p99, or write_throughput for a metric that
 // is a single value.
-func (s Stat) ID(metric measure.Metric) string {
+func (s Stat) ID(metric metrics.Metric) string {
 	if s.Name == StatValue {
 		return string(metric)
 	}

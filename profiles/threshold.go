@@ -13,17 +13,17 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"storebench/internal/metrics"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // Threshold is a bound on a statistic of a metric; see ParseThreshold. It applies to each stream group or
 // server that the metric is measured for.
 type Threshold struct {
 	Level  Level
-	Metric measure.Metric
+	Metric metrics.Metric
 	Stat   Stat
 	Op     Op
 	Value  float64    // in the base unit
@@ -127,7 +127,7 @@ func ParseThreshold(text string) (Threshold, error) {
 		return Threshold{}, errors.New("expected METRIC.STAT<VALUE, such as fsync.p99<10ms")
 	}
 	stat, number, unit := cmp.Or(parts[2], StatValue), parts[4], parts[5]
-	t := Threshold{Level: LevelFail, Metric: measure.Metric(parts[1]), Op: Op(parts[3])}
+	t := Threshold{Level: LevelFail, Metric: metrics.Metric(parts[1]), Op: Op(parts[3])}
 	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") { // as --json writes p99.9
 		stat = "p99." + strings.TrimPrefix(stat, "p99")
 	}
@@ -141,7 +141,7 @@ func ParseThreshold(text string) (Threshold, error) {
 	if !isDecimal(number) {
 		return Threshold{}, errors.New("invalid value; expected 0 or more with a unit, such as 10ms, 64MiB or 1000/s")
 	}
-	if unit == "%" && t.Metric == measure.Undelivered { // its values are percentages
+	if unit == "%" && t.Metric == metrics.Undelivered { // its values are percentages
 		unit = ""
 	}
 	var invalid *boundError
@@ -176,15 +176,15 @@ func (t Threshold) checkMetric() error {
 	switch {
 	case t.Metric.Order() < 0:
 		var known []string
-		for _, d := range measure.Definitions() {
+		for _, d := range metrics.Definitions() {
 			known = append(known, string(d.Metric))
 		}
 		return fmt.Errorf("unknown metric %s%s; see docs/reference.md", t.Metric, suggest.Hint(string(t.Metric), known))
-	case !t.Metric.Is(measure.Histogram) && t.Stat.Name != StatValue:
+	case !t.Metric.Is(metrics.Histogram) && t.Stat.Name != StatValue:
 		return fmt.Errorf("%s is a single value; remove .%s", t.Metric, t.Stat)
-	case t.Metric.Is(measure.Histogram) && t.Stat.Name == StatValue:
+	case t.Metric.Is(metrics.Histogram) && t.Stat.Name == StatValue:
 		return fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", t.Metric)
-	case t.Metric.Is(measure.Share) && t.Op.HigherIsBetter():
+	case t.Metric.Is(metrics.Share) && t.Op.HigherIsBetter():
 		return errors.New("a share must be a maximum; use < or <=")
 	case t.Unit != want && !plainNumber && !(t.Relative() && t.IsMessageRate()):
 		return fmt.Errorf("expected a value with a unit, such as %s", unitExamples[want])
@@ -227,7 +227,7 @@ func (t Threshold) Relative() bool { return t.Unit == demandUnit }
 
 // IsMessageRate reports whether t bounds a number of messages per second.
 func (t Threshold) IsMessageRate() bool {
-	return t.Stat.Name == StatRate || t.Metric == measure.PublishRate
+	return t.Stat.Name == StatRate || t.Metric == metrics.PublishRate
 }
 
 // Absolute returns t with a relative bound multiplied by a rate in msg/s, and rounded to three digits.

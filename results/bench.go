@@ -1,9 +1,9 @@
 package results
 
 import (
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // Bench is a benchmark: probes over lists of concurrency, I/O semaphore size, cipher and message size.
@@ -18,7 +18,7 @@ type Bench struct {
 type Cell struct {
 	Step   string         `json:"step"` // the name of its step and rounds
 	Probe  string         `json:"probe"`
-	Metric measure.Metric `json:"metric"` // the latency to report
+	Metric metrics.Metric `json:"metric"` // the latency to report
 	Settings
 }
 

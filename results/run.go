@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -136,7 +137,7 @@ type Cluster struct {
 // Step is what a step was planned to do. Its measurements are in the rounds with its name.
 type Step struct {
 	Name    string           `json:"name"`
-	Metrics []measure.Metric `json:"metrics"`           // that it is expected to measure
+	Metrics []metrics.Metric `json:"metrics"`           // that it is expected to measure
 	Skipped bool             `json:"skipped,omitempty"` // the user left it out
 	Rounds  int              `json:"rounds"`            // 0 for the canary, which runs alongside the others
 	Seconds float64          `json:"round_seconds"`
@@ -151,13 +152,13 @@ type Step struct {
 }
 
 // Measures reports whether the step is expected to measure a metric.
-func (s Step) Measures(m measure.Metric) bool { return slices.Contains(s.Metrics, m) }
+func (s Step) Measures(m metrics.Metric) bool { return slices.Contains(s.Metrics, m) }
 
 // UnderLoad reports whether the step's results depend on the size of the workload: it runs the
 // workload, a failover, a start-up or a cluster, or it is the canary, which watches those.
 func (s Step) UnderLoad() bool {
-	loaded := []measure.Metric{
-		measure.Backlog, measure.Election, measure.WriteFullStateSync, measure.Startup, measure.PublishAck, measure.IOStall,
+	loaded := []metrics.Metric{
+		metrics.Backlog, metrics.Election, metrics.WriteFullStateSync, metrics.Startup, metrics.PublishAck, metrics.IOStall,
 	}
 	return slices.ContainsFunc(loaded, s.Measures)
 }
@@ -206,7 +207,7 @@ func (r *Recording) HasIncident(kinds ...IncidentKind) bool {
 
 // StepOf returns the first step that is expected to measure a metric, or the zero value. It is a skipped
 // one only if no other measures the metric.
-func (r *Recording) StepOf(m measure.Metric) (found Step) {
+func (r *Recording) StepOf(m metrics.Metric) (found Step) {
 	for _, s := range r.Steps {
 		if s.Measures(m) && (found.Name == "" || found.Skipped && !s.Skipped) {
 			found = s
@@ -235,7 +236,7 @@ func (run *Run) Override(thresholds ...profiles.Threshold) error {
 		measured := run.StepOf(t.Metric).Name != ""
 		switch {
 		case measured:
-		case t.Metric == measure.CrashRecovery && run.StepOf(measure.Startup).Name != "":
+		case t.Metric == metrics.CrashRecovery && run.StepOf(metrics.Startup).Name != "":
 			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
 		default:
 			return fmt.Errorf("threshold %q: no step of profile %s measures %s with this workload",

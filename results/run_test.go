@@ -4,19 +4,19 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 func TestStepOf(t *testing.T) {
-	acks, syncs := []measure.Metric{measure.PublishAck}, []measure.Metric{measure.Fsync}
+	acks, syncs := []metrics.Metric{metrics.PublishAck}, []metrics.Metric{metrics.Fsync}
 	rec := results.Recording{Steps: []results.Step{
 		{Name: "a", Metrics: acks, Skipped: true}, {Name: "b", Metrics: acks}, {Name: "c", Metrics: acks},
 		{Name: "d", Metrics: syncs, Skipped: true},
 	}}
-	steps := map[measure.Metric]string{measure.PublishAck: "b", measure.Fsync: "d", measure.Erase: ""}
+	steps := map[metrics.Metric]string{metrics.PublishAck: "b", metrics.Fsync: "d", metrics.Erase: ""}
 	for metric, want := range steps {
 		if got := rec.StepOf(metric).Name; got != want {
 			t.Errorf("step of %s = %q, want %q", metric, got, want)

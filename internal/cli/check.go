@@ -10,11 +10,11 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/engine/remote"
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/measure"
 	"storebench/results/render"
 )
 
@@ -146,7 +146,7 @@ func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, ofCluster b
 	server := req.Profile.Workload.Server
 	hasMemoryLimit := server.Memory > 0 && !server.MemoryAssumed && !ofCluster
 	if hasMemoryLimit && slices.Contains(req.Profile.Steps, "catchup") {
-		t, err := profiles.ParseThreshold(fmt.Sprint(measure.CatchupMemory, " < ", server.Memory))
+		t, err := profiles.ParseThreshold(fmt.Sprint(metrics.CatchupMemory, " < ", server.Memory))
 		if err != nil {
 			return req, usagef("--memory-limit: %w", err)
 		}

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"storebench/internal/engine"
+	"storebench/internal/metrics"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // parseCheck returns the engine request for the flags in args, without running it. Messages go
@@ -72,7 +72,7 @@ func TestFlagsReachSteps(t *testing.T) {
 					t.Errorf("%s: no step measures %s", line, threshold)
 				}
 			}
-			onFsync := func(x profiles.Threshold) bool { return x.Metric == measure.Fsync }
+			onFsync := func(x profiles.Threshold) bool { return x.Metric == metrics.Fsync }
 			if !slices.ContainsFunc(check.Run.Thresholds, onFsync) {
 				t.Errorf("%s has no threshold on fsync", line)
 			}

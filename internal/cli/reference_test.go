@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"storebench/internal/engine"
+	"storebench/internal/metrics"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -144,9 +144,9 @@ func (m *markdown) addMetrics() {
 		"A threshold on one with\n")
 	m.printf("statistics names one of them: `.min`, `.mean`, `.max`, `.rate`, or a percentile such as `.p99`.\n")
 	m.startTable("Metric", "Unit", "Statistics", "Description")
-	for _, d := range measure.Definitions() {
+	for _, d := range metrics.Definitions() {
 		statistics := "no"
-		if d.Metric.Is(measure.Histogram) {
+		if d.Metric.Is(metrics.Histogram) {
 			statistics = "yes"
 		}
 		m.addRow(codeSpans(string(d.Metric)), strings.ReplaceAll(string(d.Unit), "_", " "), statistics,

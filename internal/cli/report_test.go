@@ -10,9 +10,9 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
-	"storebench/results/measure"
 )
 
 // For each --fail-on level, the JUnit report has a failure exactly if the exit code is 3, and no
@@ -51,12 +51,12 @@ func TestMetricNamesAreThresholds(t *testing.T) {
 		found, _ := filepath.Glob(filepath.Join(repositoryRoot, dir, "*.json.zst"))
 		files = append(files, found...)
 	}
-	tested := map[measure.Metric]bool{}
+	tested := map[metrics.Metric]bool{}
 	for _, file := range files {
-		type metrics = map[measure.Metric]any
+		type byMetric = map[metrics.Metric]any
 		var summary struct {
-			Metrics         metrics
-			Groups, Servers map[string]metrics
+			Metrics         byMetric
+			Groups, Servers map[string]byMetric
 		}
 		out, err := executeRoot(t, "report", file, "--json")
 		if jsonErr := json.Unmarshal([]byte(out), &summary); jsonErr != nil {

@@ -10,13 +10,13 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // BenchRequest describes a benchmark. Each combination of the values that affect a probe is a cell.
@@ -56,7 +56,7 @@ const (
 // benchProbe is a probe that a benchmark can run.
 type benchProbe struct {
 	name   string
-	metric measure.Metric
+	metric metrics.Metric
 	inputs Input
 	// probe gets the workload with the settings of its cell.
 	probe func(w workload.Workload, s results.Settings) probes.Probe
@@ -67,14 +67,14 @@ type benchProbe struct {
 const defaultProbes = 5
 
 var benchProbes = []benchProbe{
-	{"fsync", measure.Fsync, InputConcurrency | InputSize, func(_ workload.Workload, s results.Settings) probes.Probe {
+	{"fsync", metrics.Fsync, InputConcurrency | InputSize, func(_ workload.Workload, s results.Settings) probes.Probe {
 		return &probes.Fsync{Size: s.Size, Concurrency: s.Concurrency}
 	}},
-	{"block-write", measure.BlockWrite, inputsOfStores, func(w workload.Workload, s results.Settings) probes.Probe {
+	{"block-write", metrics.BlockWrite, inputsOfStores, func(w workload.Workload, s results.Settings) probes.Probe {
 		return &probes.BlockWrite{Stores: storesOf(w, s)}
 	}},
 	{
-		"last-checksum", measure.LastChecksum, InputConcurrency | InputCipher | InputSemaphore | InputLimits,
+		"last-checksum", metrics.LastChecksum, InputConcurrency | InputCipher | InputSemaphore | InputLimits,
 		func(w workload.Workload, s results.Settings) probes.Probe {
 			encrypted := w // all ciphers get the same block, of which a plain read needs only 8 bytes
 			encrypted.Server.Cipher = workload.CipherChaCha
@@ -83,43 +83,43 @@ var benchProbes = []benchProbe{
 		},
 	},
 	{
-		"write-full-state", measure.WriteFullState, inputsOfStores | InputSubjects,
+		"write-full-state", metrics.WriteFullState, inputsOfStores | InputSubjects,
 		func(w workload.Workload, s results.Settings) probes.Probe {
 			return &probes.WriteFullState{Stores: storesOf(w, s), Subjects: probes.MostSubjects(w)}
 		},
 	},
 	{
-		"vote-write", measure.VoteWrite, InputConcurrency | InputSemaphore,
+		"vote-write", metrics.VoteWrite, InputConcurrency | InputSemaphore,
 		func(_ workload.Workload, s results.Settings) probes.Probe {
 			return &probes.VoteWrite{Concurrency: s.Concurrency, Semaphore: s.Semaphore}
 		},
 	},
 	{
-		"fdatasync", measure.Fdatasync, InputConcurrency | InputSize,
+		"fdatasync", metrics.Fdatasync, InputConcurrency | InputSize,
 		func(_ workload.Workload, s results.Settings) probes.Probe {
 			return &probes.Fdatasync{Size: s.Size, Concurrency: s.Concurrency}
 		},
 	},
 	{
-		"write-full-state-stall", measure.WriteFullStateStall, inputsOfStores,
+		"write-full-state-stall", metrics.WriteFullStateStall, inputsOfStores,
 		func(w workload.Workload, s results.Settings) probes.Probe {
 			return &probes.WriteFullStateStall{Stores: storesOf(w, s)}
 		},
 	},
-	{"workload", measure.BlockWrite, inputsOfWorkload, func(w workload.Workload, _ results.Settings) probes.Probe {
+	{"workload", metrics.BlockWrite, inputsOfWorkload, func(w workload.Workload, _ results.Settings) probes.Probe {
 		return &probes.Workload{Replay: probes.Replay{Workload: w}}
 	}},
-	{"failover", measure.Election, inputsOfWorkload, func(w workload.Workload, _ results.Settings) probes.Probe {
+	{"failover", metrics.Election, inputsOfWorkload, func(w workload.Workload, _ results.Settings) probes.Probe {
 		return &probes.Failover{Replay: probes.Replay{Workload: w}}
 	}},
 	{
-		"cluster", measure.PublishAck, inputsOfWorkload | InputCluster,
+		"cluster", metrics.PublishAck, inputsOfWorkload | InputCluster,
 		func(w workload.Workload, _ results.Settings) probes.Probe {
 			return &probes.Cluster{Workload: w, MaxStored: cmp.Or(w.Stored(), benchStored)}
 		},
 	},
 	{
-		"catchup", measure.CatchupTime, inputsOfWorkload | InputCluster,
+		"catchup", metrics.CatchupTime, inputsOfWorkload | InputCluster,
 		func(w workload.Workload, _ results.Settings) probes.Probe {
 			return &probes.Catchup{Workload: w, StreamSize: cmp.Or(w.Stored(), benchStored)}
 		},
@@ -274,9 +274,9 @@ func (p benchProbe) cells(req BenchRequest) []results.Cell {
 	w := req.Workload
 	size, cipher := w.Streams[0].Size, cmp.Or(w.Server.Cipher, workload.CipherNone)
 	switch {
-	case p.metric == measure.Fsync, p.metric == measure.Fdatasync:
+	case p.metric == metrics.Fsync, p.metric == metrics.Fdatasync:
 		size = probes.SmallWrite
-	case p.metric == measure.LastChecksum:
+	case p.metric == metrics.LastChecksum:
 		cipher = cmp.Or(w.Server.Cipher, workload.CipherChaCha)
 	case p.inputs&InputWorkload != 0 && len(w.Streams) > 1: // each group has its own
 		size = 0

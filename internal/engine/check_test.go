@@ -9,13 +9,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // fourSteps has one step of each kind that a selection treats differently.
@@ -82,12 +82,12 @@ func TestSkippedStepDoesNotPass(t *testing.T) {
 	req := newRequest(t, profiles.Default)
 	req.Skip = []string{"failover"}
 	v := evaluate.Run(largeVolume().check(t, req))
-	var skipped []measure.Metric
+	var skipped []metrics.Metric
 	for _, f := range v.With(evaluate.Skipped) {
 		skipped = append(skipped, f.Metric())
 	}
 	slices.Sort(skipped)
-	if diff := cmp.Diff([]measure.Metric{measure.Election, measure.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
+	if diff := cmp.Diff([]metrics.Metric{metrics.Election, metrics.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
 		t.Errorf("skipped metrics (-want +got):\n%s", diff)
 	}
 	if v.Status <= results.Warn {
@@ -198,7 +198,7 @@ func TestMinVolumeSize(t *testing.T) {
 }
 
 // thresholdsOn returns the text of the run's thresholds on a metric.
-func thresholdsOn(run *results.Run, metric measure.Metric) (all []string) {
+func thresholdsOn(run *results.Run, metric metrics.Metric) (all []string) {
 	for _, t := range run.Thresholds {
 		if t.Metric == metric {
 			all = append(all, t.String())
@@ -209,12 +209,12 @@ func thresholdsOn(run *results.Run, metric measure.Metric) (all []string) {
 
 // Every built-in profile bounds the filestore operations and stalls, and passes on a fast volume.
 func TestBuiltinThresholds(t *testing.T) {
-	bounded := []measure.Metric{
-		measure.Fsync, measure.BlockWrite, measure.LastChecksum, measure.WriteFullState, measure.IOStall,
+	bounded := []metrics.Metric{
+		metrics.Fsync, metrics.BlockWrite, metrics.LastChecksum, metrics.WriteFullState, metrics.IOStall,
 	}
 	v := largeVolume()
-	v.change = func(_ runner.Step, values map[measure.Metric]float64) {
-		values[measure.CatchupMissing], values[measure.CatchupErrors] = 0, 0
+	v.change = func(_ runner.Step, values map[metrics.Metric]float64) {
+		values[metrics.CatchupMissing], values[metrics.CatchupErrors] = 0, 0
 	}
 	for _, name := range profiles.Names() {
 		run := v.check(t, newRequest(t, name))
@@ -238,57 +238,57 @@ func TestThresholds(t *testing.T) {
 	)
 	for _, tt := range []struct {
 		name, extends, lines, flag string
-		metric                     measure.Metric
+		metric                     metrics.Metric
 		want                       []string
 		err                        string
 	}{
 		{
 			name: "inherited and measured", extends: "raft", lines: fsyncOnly,
-			metric: measure.Fsync, want: []string{"fsync.p50 < 150ms", "fsync.p99 < 10ms"},
+			metric: metrics.Fsync, want: []string{"fsync.p50 < 150ms", "fsync.p99 < 10ms"},
 		},
-		{name: "inherited and not measured", extends: "raft", lines: fsyncOnly, metric: measure.Election},
-		{name: "absent for the workload", extends: "raft", metric: measure.CrashRecovery},
+		{name: "inherited and not measured", extends: "raft", lines: fsyncOnly, metric: metrics.Election},
+		{name: "absent for the workload", extends: "raft", metric: metrics.CrashRecovery},
 		{
 			name: "present for the workload", extends: "raft", lines: stored,
-			metric: measure.CrashRecovery, want: []string{"crash_recovery < 900s"},
+			metric: metrics.CrashRecovery, want: []string{"crash_recovery < 900s"},
 		},
 		{
 			name: "condition", extends: "raft", lines: syncAlways,
-			metric: measure.PublishRate, want: []string{"publish_rate > 1x", "publish_rate > 2x"},
+			metric: metrics.PublishRate, want: []string{"publish_rate > 1x", "publish_rate > 2x"},
 		},
-		{name: "no election without replicas", extends: "raft", lines: single, metric: measure.Election},
-		{name: "no leaders without replicas", extends: "raft", lines: single, metric: measure.LeadersLost},
+		{name: "no election without replicas", extends: "raft", lines: single, metric: metrics.Election},
+		{name: "no leaders without replicas", extends: "raft", lines: single, metric: metrics.LeadersLost},
 		{
 			name: "no leader transfer without replicas", extends: "raft", lines: single,
-			metric: measure.Fsync, want: []string{"fsync.p99 < 10ms"},
+			metric: metrics.Fsync, want: []string{"fsync.p99 < 10ms"},
 		},
 		{
 			name: "no follower without replicas", extends: "raft",
 			lines:  "workload: {server: {sync_interval: always}, streams: [{rate: 10, size: 1KiB, replicas: 1}]}",
-			metric: measure.PublishRate, want: []string{"publish_rate > 1x"},
+			metric: metrics.PublishRate, want: []string{"publish_rate > 1x"},
 		},
-		{name: "conditional step", extends: "quick", metric: measure.PublishAck},
+		{name: "conditional step", extends: "quick", metric: metrics.PublishAck},
 		{
 			name: "conditional step that runs", extends: "quick", lines: syncAlways,
-			metric: measure.PublishAck, want: []string{"publish_ack.max < 2s"},
+			metric: metrics.PublishAck, want: []string{"publish_ack.max < 2s"},
 		},
 		{
 			name: "own", extends: "raft", lines: own,
-			metric: measure.BlockWrite, want: []string{"block_write.max < 2s", "block_write.max < 1s"},
+			metric: metrics.BlockWrite, want: []string{"block_write.max < 2s", "block_write.max < 1s"},
 		},
 		{name: "own and not measured", extends: "raft", lines: fsyncOnly + own, err: "no step measures block_write"},
 		{
 			name: "flag", extends: "raft", flag: "replica_lag<5",
-			metric: measure.ReplicaLag, want: []string{"replica_lag < 5"},
+			metric: metrics.ReplicaLag, want: []string{"replica_lag < 5"},
 		},
 		{
 			name: "flag replaces both levels", extends: "raft", flag: "block_write.max<20s",
-			metric: measure.BlockWrite, want: []string{"block_write.max < 20s"},
+			metric: metrics.BlockWrite, want: []string{"block_write.max < 20s"},
 		},
 		{name: "flag and not measured", extends: "raft", flag: "crash_recovery<1m", err: "needs the size of the streams"},
 		{
 			name: "memory limit", extends: "incident-catchup", flag: "catchup_memory<1GiB",
-			metric: measure.CatchupMemory, want: []string{"catchup_memory < 1GiB"},
+			metric: metrics.CatchupMemory, want: []string{"catchup_memory < 1GiB"},
 		},
 		{name: "no catch-up", extends: "raft", flag: "catchup_memory<1GiB", err: "measures catchup_memory"},
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/probes"
@@ -107,7 +108,7 @@ type fakeVolume struct {
 	cpus             int
 	system           measure.SystemStats // of every round
 	// change, if set, may alter the values of a round.
-	change func(s runner.Step, values map[measure.Metric]float64)
+	change func(s runner.Step, values map[metrics.Metric]float64)
 	// trialIncident, if set, ends each step of a plan's trials. trialError prevents them.
 	trialIncident results.IncidentKind
 	trialError    error
@@ -158,14 +159,14 @@ func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Ste
 func (v fakeVolume) round(s runner.Step) measure.Round {
 	w := workloadOf(s)
 	consumers, stored := float64(w.ConsumerCount()), float64(w.Stored())
-	values := map[measure.Metric]float64{
-		measure.WriteIOPS: v.iops, measure.WriteThroughput: v.throughput, measure.PublishRate: 1e6,
-		measure.Fsync: v.fsync, measure.DirSync: v.fsync, measure.Backlog: 0, measure.LeadersLost: 0,
-		measure.Election:         max(1e-3, (float64(w.StreamCount())+consumers)*v.electionPerAsset),
-		measure.DemandDeviceIOPS: 1 + 10*consumers, measure.ReadThroughput: v.throughput,
-		measure.DemandWriteThroughput: w.Rate() * 1024, measure.DemandReadThroughput: w.Rate()*1024 + w.RandomReadRate(),
-		measure.DemandRandomReads: w.RandomReadRate(), measure.BlockLoad: v.throughput, measure.BlockLoadCached: 1e12,
-		measure.CrashRecovery: stored / 1e9,
+	values := map[metrics.Metric]float64{
+		metrics.WriteIOPS: v.iops, metrics.WriteThroughput: v.throughput, metrics.PublishRate: 1e6,
+		metrics.Fsync: v.fsync, metrics.DirSync: v.fsync, metrics.Backlog: 0, metrics.LeadersLost: 0,
+		metrics.Election:         max(1e-3, (float64(w.StreamCount())+consumers)*v.electionPerAsset),
+		metrics.DemandDeviceIOPS: 1 + 10*consumers, metrics.ReadThroughput: v.throughput,
+		metrics.DemandWriteThroughput: w.Rate() * 1024, metrics.DemandReadThroughput: w.Rate()*1024 + w.RandomReadRate(),
+		metrics.DemandRandomReads: w.RandomReadRate(), metrics.BlockLoad: v.throughput, metrics.BlockLoadCached: 1e12,
+		metrics.CrashRecovery: stored / 1e9,
 	}
 	if v.change != nil {
 		v.change(s, values)
@@ -174,16 +175,16 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 	round.Step = s.Name
 	for _, m := range s.Probe.Info().Metrics {
 		x, known := values[m]
-		if m.Is(measure.Derived) {
+		if m.Is(metrics.Derived) {
 			continue
 		}
 		if !known {
 			x = 1e-3
 		}
 		switch {
-		case m.Is(measure.Histogram):
+		case m.Is(metrics.Histogram):
 			round.Add(measure.Latency(m, runtest.Distribution(runtest.Ops(200, units.FromSeconds(x)))))
-		case m == measure.BlockLoad:
+		case m == metrics.BlockLoad:
 			for i := range w.Streams {
 				round.Add(measure.Value(m, x).Of(w.Subject(i)))
 			}

@@ -11,6 +11,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -79,7 +80,7 @@ func (p *planner) runTrials(ctx context.Context, compareSync bool) {
 		return
 	}
 	p.withCluster = slices.ContainsFunc(c.Trials[0].Problems, func(f evaluate.Finding) bool {
-		return check.StepOf(f.Metric()).Measures(measure.PublishAck)
+		return check.StepOf(f.Metric()).Measures(metrics.PublishAck)
 	})
 	p.plan.Unfinished = !p.search(ctx, c.Trials)
 	if compareSync {
@@ -179,7 +180,7 @@ func (p *planner) prepare(w workload.Workload) (*Prepared, error) {
 			continue
 		case isCluster && !w.WaitsForFsync() && !p.withCluster:
 			continue
-		case isCluster, described.Measures(measure.Backlog):
+		case isCluster, described.Measures(metrics.Backlog):
 			s.Duration = max(min(s.Duration, minTrial), scaled(s.Duration, trialShare))
 		}
 		c.Steps, c.Run.Steps = append(c.Steps, s), append(c.Run.Steps, s.Describe())
@@ -194,7 +195,7 @@ func (p *planner) prepare(w workload.Workload) (*Prepared, error) {
 // reusableRounds returns the rounds of a step of the check that a trial can use. The trial has its own canary, so
 // it could not tell which rounds of a capacity fell into a stall.
 func reusableRounds(check *results.Run, step results.Step) (rounds measure.Rounds) {
-	for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
+	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
 		if step.Measures(m) {
 			rounds = append(rounds, evaluate.CapacityOf(&check.Recording, m).Readings.Rounds()...)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -37,13 +38,13 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 		v, w := largeVolume(), runtest.Workload()
 		g := &w.Streams[0]
 		g.Rate, g.Count, g.Consumers[0].Count = math.Round(draw(100, 2000)), int(draw(2, 10)), int(draw(40, 100))
-		want := []measure.Metric{measure.IOPSShare, measure.ThroughputShare, measure.Election, evaluate.FreeSpace}[i%4]
+		want := []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.Election, evaluate.FreeSpace}[i%4]
 		switch growth := draw(0.4, 8); want {
-		case measure.IOPSShare:
+		case metrics.IOPSShare:
 			v.iops = growth * 10 * float64(g.ConsumerCount())
-		case measure.ThroughputShare:
+		case metrics.ThroughputShare:
 			v.throughput = growth * g.Rate * 4e3
-		case measure.Election:
+		case metrics.Election:
 			v.electionPerAsset = 4 / growth / float64(g.Count+g.ConsumerCount())
 		default:
 			g.Stored = units.Size(75 << 30 / growth)
@@ -87,17 +88,17 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 func TestPlanLeavesNoRangeUntried(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
-		metric      measure.Metric
+		metric      metrics.Metric
 		seconds     func(factor float64) float64
 		recommended float64
 	}{
-		{"quadratic", measure.Startup, func(f float64) float64 { return 100 * f * f }, 2500},
-		{"almost constant", measure.Startup, func(f float64) float64 { return 756 + 9*f }, 12_500},
-		{"too high as given", measure.Startup, func(f float64) float64 { return 792 + 900*f }, 100},
-		{"a cliff that nothing predicts", measure.BlockWrite, func(f float64) float64 { return 3 * math.Floor(f/7) }, 6300},
+		{"quadratic", metrics.Startup, func(f float64) float64 { return 100 * f * f }, 2500},
+		{"almost constant", metrics.Startup, func(f float64) float64 { return 756 + 9*f }, 12_500},
+		{"too high as given", metrics.Startup, func(f float64) float64 { return 792 + 900*f }, 100},
+		{"a cliff that nothing predicts", metrics.BlockWrite, func(f float64) float64 { return 3 * math.Floor(f/7) }, 6300},
 	} {
 		v := largeVolume()
-		v.change = func(s runner.Step, values map[measure.Metric]float64) {
+		v.change = func(s runner.Step, values map[metrics.Metric]float64) {
 			values[tt.metric] = min(3000, max(1e-3, tt.seconds(workloadOf(s).Rate()/1000)))
 		}
 		plan := v.plan(t, newRequest(t, profiles.Default), false)
@@ -114,13 +115,13 @@ func TestPlanLeavesNoRangeUntried(t *testing.T) {
 func TestPlanWithContradictingTrials(t *testing.T) {
 	v := largeVolume()
 	v.iops = 1500
-	v.change = func(s runner.Step, values map[measure.Metric]float64) {
+	v.change = func(s runner.Step, values map[metrics.Metric]float64) {
 		if workloadOf(s).Rate() == 1000 {
-			values[measure.BlockWrite] = 1.5
+			values[metrics.BlockWrite] = 1.5
 		} else {
-			values[measure.Election] = workloadOf(s).Rate() / 5000
+			values[metrics.Election] = workloadOf(s).Rate() / 5000
 		}
-		values[measure.DemandDeviceIOPS] = workloadOf(s).Rate() / 100
+		values[metrics.DemandDeviceIOPS] = workloadOf(s).Rate() / 100
 	}
 	verdict, c := v.capacityOf(t, newRequest(t, profiles.Default))
 	if c.Contradiction == nil || c.Recommended != nil || c.Limit != nil || verdict.Status != results.Inconclusive {
@@ -137,7 +138,7 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
 				volume := v
 				if !r.Searched {
-					volume.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.Election] = 5 }
+					volume.change = func(_ runner.Step, values map[metrics.Metric]float64) { values[metrics.Election] = 5 }
 				}
 				if !r.Searched && lacksFailover {
 					steps = slices.DeleteFunc(slices.Clone(steps), func(s runner.Step) bool { return s.Name == "failover" })
@@ -265,7 +266,7 @@ func TestPlanComparesSyncModes(t *testing.T) {
 	} {
 		v := largeVolume()
 		v.iops = 1000
-		v.change = func(_ runner.Step, values map[measure.Metric]float64) { values[measure.BlockWrite] = 0.3 }
+		v.change = func(_ runner.Step, values map[metrics.Metric]float64) { values[metrics.BlockWrite] = 0.3 }
 		req := newRequest(t, profiles.Default, "workload: {server: {sync_interval: "+sync+"}}")
 		_, c := capacity.OfPlan(v.plan(t, req, true))
 		var got []string
@@ -292,7 +293,7 @@ func TestPlanComparesSyncModesWithOwnThresholds(t *testing.T) {
 		t.Errorf("%d sync modes, want 2; notes %q", len(c.SyncModes), plan.Notes)
 	}
 	for _, trial := range append(plan.Trials, *plan.OtherSync) {
-		if got := thresholdsOn(&trial.Run, measure.Election); !slices.Equal(got, []string{"election.max < 5s"}) {
+		if got := thresholdsOn(&trial.Run, metrics.Election); !slices.Equal(got, []string{"election.max < 5s"}) {
 			t.Errorf("the trial at %g× has the thresholds %q", trial.Factor, got)
 		}
 	}
@@ -302,7 +303,7 @@ func TestPlanScalesAllGroups(t *testing.T) {
 	v, req := largeVolume(), newRequest(t, profiles.Default, severalGroups)
 	given, rates := req.Profile.Workload.Clone(), map[float64]bool{}
 	v.iops = 2000
-	v.change = func(s runner.Step, _ map[measure.Metric]float64) {
+	v.change = func(s runner.Step, _ map[metrics.Metric]float64) {
 		if w := workloadOf(s); s.Name == "workload" && len(w.Streams) == len(given.Streams) {
 			rates[w.Rate()] = true
 		}

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // ResolveServer fills in the settings of s that follow from its version, on a machine with the given CPUs.
@@ -66,13 +66,13 @@ func clusterNotes(r runner.Runner, server workload.Server, steps []runner.Step) 
 func unsupportedReason(t profiles.Threshold, binary runner.Server) string {
 	switch m := t.Metric; {
 	case binary.Program == "":
-	case m == measure.ReadloopPause && t.Value < probes.MinLoggedPause.Seconds():
+	case m == metrics.ReadloopPause && t.Value < probes.MinLoggedPause.Seconds():
 		return fmt.Sprintf("nats-server logs only pauses of %v or longer; shorter ones need the embedded server",
 			probes.MinLoggedPause)
-	case m == measure.LeaderTransfer && !natsfs.HasPreferredLeader(binary.Version):
+	case m == metrics.LeaderTransfer && !natsfs.HasPreferredLeader(binary.Version):
 		return fmt.Sprintf("nats-server %s ignores the preferred leader, so leader transfer cannot be timed",
 			binary.Version)
-	case (m == measure.ReplicaLag || m == measure.PendingEntries) && !natsfs.HasRaftz(binary.Version):
+	case (m == metrics.ReplicaLag || m == metrics.PendingEntries) && !natsfs.HasRaftz(binary.Version):
 		return fmt.Sprintf("nats-server %s has no /raftz endpoint to report Raft progress", binary.Version)
 	}
 	return ""

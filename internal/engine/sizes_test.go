@@ -9,10 +9,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"storebench/internal/metrics"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // lastChecksum reads blocks as large as those of an encrypted stock server.
@@ -101,7 +101,7 @@ func TestStateHasKeysOfWorkload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := rounds.Readings(measure.StateSize).Median(); got < keysPerStream*minBytesPerKey {
+	if got := rounds.Readings(metrics.StateSize).Median(); got < keysPerStream*minBytesPerKey {
 		t.Errorf("the state of %d keys has only %.0f bytes", keysPerStream, got)
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // aim is where a cell should lie: at a multiple, from low to high, of the threshold with a level.
@@ -160,7 +160,7 @@ func (d *drawing) syncedReplicas() shape {
 func (d *drawing) multiple() float64 { return d.aim.low + (d.aim.high-d.aim.low)*d.random.Float64() }
 
 // bound returns that of the aim's threshold on a metric.
-func (d *drawing) bound(metric measure.Metric) float64 {
+func (d *drawing) bound(metric metrics.Metric) float64 {
 	i := slices.IndexFunc(d.profile.Thresholds, func(t profiles.Threshold) bool {
 		return t.Metric == metric && t.Level == d.aim.level
 	})
@@ -182,14 +182,14 @@ func (s shape) demand() workload.Demand {
 
 func (d *drawing) limitThroughput(s shape) cell {
 	demand := s.demand()
-	share := d.multiple() * d.bound(measure.ThroughputShare)
+	share := d.multiple() * d.bound(metrics.ThroughputShare)
 	return d.cell(s, fmt.Sprintf("bandwidth %.0fMB/s", (demand.WriteThroughput+demand.ReadThroughput)/share/1e6))
 }
 
 // limitIOPS uses ext4, because only there does each write of a consumer's state reach the disk.
 func (d *drawing) limitIOPS(s shape) cell {
 	d.fs = "ext4"
-	share := d.multiple() * d.bound(measure.IOPSShare)
+	share := d.multiple() * d.bound(metrics.IOPSShare)
 	return d.cell(s, fmt.Sprintf("iops %.0f", s.demand().WriteIOPS/share))
 }
 
@@ -197,7 +197,7 @@ func (d *drawing) limitIOPS(s shape) cell {
 func (d *drawing) limitElection(s shape) cell {
 	d.fs = "ext4"
 	demand := s.demand()
-	seconds := d.multiple() * d.bound(measure.Election)
+	seconds := d.multiple() * d.bound(metrics.Election)
 	return d.cell(s, fmt.Sprintf("iops %.0f", demand.WriteIOPS+demand.ElectionWrites/seconds))
 }
 
@@ -205,7 +205,7 @@ func (d *drawing) limitSerialFsyncs(s shape) cell {
 	const flushesPerFsync, overheadMillis = 2, 0.8
 	flushMillis := d.between(1, 3)
 	fsyncSeconds := (flushesPerFsync*float64(flushMillis) + overheadMillis) / 1e3
-	s.rate = int(math.Round(d.multiple() * d.bound(measure.StreamUtilization) / fsyncSeconds))
+	s.rate = int(math.Round(d.multiple() * d.bound(metrics.StreamUtilization) / fsyncSeconds))
 	return d.cell(s, fmt.Sprintf("flush %dms", flushMillis))
 }
 

@@ -16,11 +16,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // cell is a volume and a workload, on which the verdict of check is compared with a real cluster.
@@ -185,7 +185,7 @@ func reuse[T any](dir, name string, measure func() (T, error)) (value T, _ error
 func describeCheck(v evaluate.Verdict) string {
 	text := describeVerdict(v.Status, v.Findings)
 	for _, f := range v.Deciding() {
-		decides := f.Metric().Is(measure.Share) || f.Metric() == measure.BlockWrite || f.Metric() == measure.Election
+		decides := f.Metric().Is(metrics.Share) || f.Metric() == metrics.BlockWrite || f.Metric() == metrics.Election
 		if decides && f.Value != nil {
 			text += fmt.Sprintf("; %s %s", f.ID(), units.FormatValue(*f.Value, f.Threshold.BaseUnit()))
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/metrics"
 	"storebench/probes"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -197,7 +198,7 @@ func (r *runner) measureServerIO(ctx context.Context, t trial, dir string, args 
 	if err != nil {
 		return ioRates{}, err
 	}
-	rounds := run.Bench.Rounds.Readings(measure.PublishAck).Rounds()
+	rounds := run.Bench.Rounds.Readings(metrics.PublishAck).Rounds()
 	if len(rounds) == 0 || rounds[0].System.Device == nil {
 		return ioRates{}, errors.New("the cluster probe measured no device I/O")
 	}

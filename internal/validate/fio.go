@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results/measure"
 )
@@ -157,7 +158,7 @@ func (c fioCase) runStorebench(ctx context.Context, r *runner, t trial) (*measur
 	if err != nil {
 		return nil, err
 	}
-	return run.Bench.Rounds.Readings(measure.Fdatasync).Merged(), nil
+	return run.Bench.Rounds.Readings(metrics.Fdatasync).Merged(), nil
 }
 
 // runFio returns the fdatasync latencies of one run of fio.

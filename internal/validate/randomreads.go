@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // readCase is a full store, the memory and the volume of its servers, and a load on its old messages.
@@ -220,7 +220,7 @@ func (e *readExperiment) cases(context.Context) (cases []testCase, _ error) {
 		case e.realOnly:
 			expected = "a measurement"
 		case c.Cold:
-			expected = "WARN: " + string(measure.WarmupWait)
+			expected = "WARN: " + string(metrics.WarmupWait)
 		}
 		run := func(ctx context.Context, t trial) (observation, error) { return e.compare(ctx, t, c) }
 		cases = append(cases, testCase{label + ": " + c.String(), expected, run})
@@ -261,7 +261,7 @@ func (e *readExperiment) compare(ctx context.Context, t trial, c readCase) (obse
 	}
 	observed += ". Real: " + actual.String()
 	warnsOfWarmup := slices.ContainsFunc(v.Findings, func(f evaluate.Finding) bool {
-		return isWarning(f) && f.Metric() == measure.WarmupWait
+		return isWarning(f) && f.Metric() == metrics.WarmupWait
 	})
 	return observation{observed, actual.grade(v.Status, warnsOfWarmup)}, t.save(results.File{Check: run}, e.saveDir)
 }

@@ -17,11 +17,11 @@ import (
 	"github.com/nats-io/nkeys"
 	"github.com/spf13/cobra"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/netcluster"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // runningCase is a cluster in network namespaces that storebench checks as a client, with the default
@@ -144,7 +144,7 @@ func (c runningCase) observe(run *results.Run) observation {
 		text += fmt.Sprintf(": %s (%s)", found.Name, servers)
 		expected = found.Name == c.cause && servers == c.servers && v.Status != results.Inconclusive
 	}
-	acks := run.Rounds.Readings(measure.PublishAck).Merged()
+	acks := run.Rounds.Readings(metrics.PublishAck).Merged()
 	text += fmt.Sprintf("; max ack %.2f s, %d failed, %.0f s", acks.AtLeast().Max(), acks.Lost(), run.Ended.Sub(run.Started).Seconds())
 	// It is harmless to report a faulty cluster without its cause.
 	undecided := c.cause != "" && v.Status != results.Pass && strings.Contains(text, string(cause.Unknown))

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/serverlog"
 	"storebench/profiles/workload"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // startupCase is a store, and how its server was stopped.
@@ -25,29 +25,29 @@ type startupCase struct {
 	name     string
 	faults   []string
 	workload string         // in YAML; its streams have three replicas
-	metric   measure.Metric // measure.Startup or measure.CrashRecovery
+	metric   metrics.Metric // metrics.Startup or metrics.CrashRecovery
 	cpuBound bool
 }
 
 var startupCases = []startupCase{
 	{
-		name: "gp3, clean stop, 1.27 GB in a 24 h window", faults: gp3, metric: measure.Startup,
+		name: "gp3, clean stop, 1.27 GB in a 24 h window", faults: gp3, metric: metrics.Startup,
 		workload: `streams: [{rate: 7, size: 2KiB, stored: 1270MB, config: {duplicate_window: 24h}}]`,
 	},
 	{
-		name: "gp3, clean stop, 2 min of 20 streams with 5,000 msg/s of 2 KiB", faults: gp3, metric: measure.Startup,
+		name: "gp3, clean stop, 2 min of 20 streams with 5,000 msg/s of 2 KiB", faults: gp3, metric: metrics.Startup,
 		workload: `streams: [{count: 20, rate: 5000, size: 2KiB}]`,
 	},
 	{
-		name: "gp3, crash, 1 GB in 4 streams", faults: gp3, metric: measure.CrashRecovery,
+		name: "gp3, crash, 1 GB in 4 streams", faults: gp3, metric: metrics.CrashRecovery,
 		workload: `streams: [{count: 4, rate: 100, size: 16KiB, stored: 1GB, config: {duplicate_window: 1s}}]`,
 	},
 	{
-		name: "fast disk, crash, 1 GB in an encrypted stream", metric: measure.CrashRecovery, cpuBound: true,
+		name: "fast disk, crash, 1 GB in an encrypted stream", metric: metrics.CrashRecovery, cpuBound: true,
 		workload: `{server: {cipher: chacha}, streams: [{rate: 100, size: 2KiB, stored: 1GB, config: {duplicate_window: 1s}}]}`,
 	},
 	{
-		name: "fast disk, crash, a KV bucket of 1,500,000 keys", metric: measure.CrashRecovery, cpuBound: true,
+		name: "fast disk, crash, a KV bucket of 1,500,000 keys", metric: metrics.CrashRecovery, cpuBound: true,
 		workload: `streams: [{rate: 1, size: 100, keys: 1500000, config: {max_msgs_per_subject: 1, duplicate_window: 1s}}]`,
 	},
 }
@@ -91,7 +91,7 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 		return observation{}, err
 	}
 	defer closeInto(&err, servers)
-	if err := errors.Join(servers.publishEach(ctx, fullStream), servers.stop(ctx, 0, c.metric == measure.Startup)); err != nil {
+	if err := errors.Join(servers.publishEach(ctx, fullStream), servers.stop(ctx, 0, c.metric == metrics.Startup)); err != nil {
 		return observation{}, err
 	}
 	healthy, err := servers.restartCold(ctx, 0, c.faults, setupTimeout)

@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/metrics"
 	"storebench/internal/simulate/faultfs"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // verdictCase is a volume with a known fault, and the expected verdict for it.
@@ -29,7 +29,7 @@ type verdictCase struct {
 	workload string           // in YAML, in place of that of the default profile
 	want     []results.Status // any of these
 	harmless []results.Status // not expected, but consistent with a real cluster on this volume
-	metric   measure.Metric   // if set, a threshold on this metric must have the verdict's status
+	metric   metrics.Metric   // if set, a threshold on this metric must have the verdict's status
 	cause    cause.Name       // if set, that threshold must have this cause
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/results"
 	"storebench/results/measure"
 )
@@ -12,7 +13,7 @@ import (
 // Table holds the results of one probe of a benchmark.
 type Table struct {
 	Probe  string
-	Metric measure.Metric
+	Metric metrics.Metric
 	Rows   []Row // in the order of the cells
 	// Semaphore is nil unless two sizes of the I/O semaphore were measured.
 	Semaphore *SemaphoreEffect
@@ -92,8 +93,8 @@ func newRow(cell results.Cell, rounds measure.Rounds, host results.Host) Row {
 			continue
 		}
 		rate := d.Rate(r.Elapsed)
-		if cell.Metric == measure.LastChecksum { // a round also drops the page cache and reads warm
-			rate = float64(cell.Concurrency) / rounds[i:i+1].Readings(measure.LastChecksumBatch).Median()
+		if cell.Metric == metrics.LastChecksum { // a round also drops the page cache and reads warm
+			rate = float64(cell.Concurrency) / rounds[i:i+1].Readings(metrics.LastChecksumBatch).Median()
 		}
 		if measure.Finite(rate) != nil {
 			row.Rates = append(row.Rates, rate)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/results"
@@ -95,7 +96,7 @@ func TestSemaphoreEffect(t *testing.T) {
 					d = &measure.Distribution{}
 					d.Censor(4, 4, 20)
 				}
-				r := runtest.Round(measure.Latency(measure.BlockWrite, d))
+				r := runtest.Round(measure.Latency(metrics.BlockWrite, d))
 				r.Step = run.Cells[i].Step
 				r.System.Semaphore = &measure.SemaphoreWaits{Seconds: 20 * test.wait / 1000 * float64(1-i)}
 				run.Rounds = append(run.Rounds, r)

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // Order is the requirements of a workload, the cloud volumes that meet them, and what follows for a restart.
@@ -104,14 +104,14 @@ func NewOrder(w workload.Workload, thresholds []profiles.Threshold) (Order, erro
 func (s sizing) checkStartupGoals() error {
 	for _, goal := range s.startupGoals() {
 		t := goal.threshold
-		if t.Metric == measure.CrashRecovery && s.size().Required == 0 {
+		if t.Metric == metrics.CrashRecovery && s.size().Required == 0 {
 			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
 		}
 		if goal.job.MaxSeconds > 0 {
 			continue
 		}
 		remedy := "store less on each server"
-		if t.Metric == measure.Startup {
+		if t.Metric == metrics.Startup {
 			remedy = "shorten duplicate_window"
 		}
 		return fmt.Errorf("no volume can meet %q: the server reads %s, and two CPUs alone need about %s s to process that. "+

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // newOrder returns the order for w with the default profile and the user's thresholds.
@@ -65,18 +65,18 @@ func TestRestartDoesNotDecide(t *testing.T) {
 	for name, tt := range map[string]struct {
 		workload workload.Workload
 		gib      int64
-		missed   []measure.Metric
+		missed   []metrics.Metric
 	}{
-		"a week of messages":    {weekOfMessages(), 889, []measure.Metric{measure.CrashRecovery}},
-		"long duplicate window": {longWindow, 889, []measure.Metric{measure.Startup, measure.CrashRecovery}},
+		"a week of messages":    {weekOfMessages(), 889, []metrics.Metric{metrics.CrashRecovery}},
+		"long duplicate window": {longWindow, 889, []metrics.Metric{metrics.Startup, metrics.CrashRecovery}},
 		"1,000 quiet streams":   {quietStreams(), 1, nil},
-		"cached bucket":         {cachedBucket(), 5, []measure.Metric{measure.WarmupWait}},
+		"cached bucket":         {cachedBucket(), 5, []metrics.Metric{metrics.WarmupWait}},
 	} {
 		aws := mustOrder(t, tt.workload).With(capacity.Recommended)[0]
 		if aws.Name != "gp3" || aws.MinSize != tt.gib<<30 {
 			t.Errorf("%s: got %+v, want %d GiB of baseline gp3", name, aws, tt.gib)
 		}
-		var missed []measure.Metric
+		var missed []metrics.Metric
 		for _, threshold := range aws.Restart.Missed {
 			missed = append(missed, threshold.Metric)
 		}

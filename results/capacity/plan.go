@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -61,8 +62,8 @@ type Trial struct {
 	Problems []evaluate.Finding `json:"problems,omitempty"`
 	// Bottleneck is the first of them that warned or failed because of the volume, if any.
 	Bottleneck *evaluate.Finding `json:"-"`
-	// Shares are those of the volume that the load used, by measure.Share metric.
-	Shares map[measure.Metric]float64 `json:"shares,omitempty"`
+	// Shares are those of the volume that the load used, by metrics.Share metric.
+	Shares map[metrics.Metric]float64 `json:"shares,omitempty"`
 	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs, each as a
 	// fraction of where it fails.
 	Used float64 `json:"-"`
@@ -118,7 +119,7 @@ func blocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 	for _, f := range v.Problems() {
 		unsafe := f.AboutDurability() && v.Durability.Risk() > 0
 		// A short trial can miss a stall that the volume has by itself.
-		stalls := f.Metric() == measure.IOStall && !overloaded
+		stalls := f.Metric() == metrics.IOStall && !overloaded
 		if unsafe || f.Outcome == evaluate.Failed && (stalls || !dependsOnLoad(run, f)) {
 			return &f
 		}
@@ -128,7 +129,7 @@ func blocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 
 // dependsOnLoad reports whether a smaller or larger workload can change the finding.
 func dependsOnLoad(run *results.Run, f evaluate.Finding) bool {
-	return f.Metric().Is(measure.Derived) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
+	return f.Metric().Is(metrics.Derived) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
 }
 
 // OfTrial evaluates a trial as a check of its workload.
@@ -139,7 +140,7 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 	w := run.Workload
 	t := Trial{
 		Load:         Load{factor, w.Rate(), w.StreamCount(), w.ConsumerCount(), w.StoreSize()},
-		SyncInterval: w.Server.SyncInterval, Seconds: run.StepOf(measure.Backlog).Seconds, Status: results.Pass,
+		SyncInterval: w.Server.SyncInterval, Seconds: run.StepOf(metrics.Backlog).Seconds, Status: results.Pass,
 		Run: run, Findings: v.Findings, Resources: v.Resources,
 	}
 	var byCPUs []evaluate.Finding
@@ -173,8 +174,8 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 
 // addShares sets Shares and Used. A share without a threshold is taken to fail at 100%.
 func (t *Trial) addShares(d evaluate.Demand) {
-	t.Shares = map[measure.Metric]float64{}
-	for _, metric := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare, measure.TotalThroughputShare} {
+	t.Shares = map[metrics.Metric]float64{}
+	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare} {
 		uses := evaluate.Uses(t.Run, d, metric)
 		if uses == nil {
 			continue

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -40,14 +41,14 @@ func checkAt(t *testing.T, factor float64) results.Run {
 		{Name: "b", Count: 1, Rate: 100, Size: 1 << 10, Replicas: 1},
 	}}.Scaled(factor)
 	runtest.AddDemand(run, runtest.Demand{IOPS: 400 * factor, Written: 2e6 * factor})
-	runtest.AddScalar(run, measure.WriteIOPS, 1000)
-	runtest.AddScalar(run, measure.WriteThroughput, 1e9)
+	runtest.AddScalar(run, metrics.WriteIOPS, 1000)
+	runtest.AddScalar(run, metrics.WriteThroughput, 1e9)
 	return *run
 }
 
 // addElection adds an election of 7 s, during which the CPUs and the device were so busy.
 func addElection(t *testing.T, run *results.Run, cpus, device float64) {
-	round := runtest.LatenciesOf(measure.Election, runtest.Ops(1, 7*time.Second))
+	round := runtest.LatenciesOf(metrics.Election, runtest.Ops(1, 7*time.Second))
 	round.System.CPU = &measure.CPU{Busy: cpus, Own: cpus}
 	round.System.Device = &measure.Device{Name: "vda", Busy: device, WriteSeconds: 1e-3}
 	runtest.AddStep(run, "failover", round)

@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // Margin is the factor on every required rate that allows for the error of the demand formula.
@@ -208,7 +208,7 @@ func steady(demand float64) Need {
 }
 
 // share returns the need of a demand that may use a share of the volume, or all of it if no threshold bounds that.
-func (s sizing) share(demand float64, metric measure.Metric) Need {
+func (s sizing) share(demand float64, metric metrics.Metric) Need {
 	n := s.need(ForSteadyLoad, demand, string(metric), func(share float64) float64 { return demand / share })
 	if n.Required == 0 {
 		return steady(demand)
@@ -266,12 +266,12 @@ const fsyncWriteShare, fsyncTransferShare = 0.75, 0.25
 func (s sizing) iopsNeeds() []Need {
 	load := s.demand.WriteIOPS + s.demand.ReadIOPS
 	atRate := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
-	serialFsyncs := s.share(s.workload.SerialFsyncs()*fsyncWrites, measure.StreamUtilization)
+	serialFsyncs := s.share(s.workload.SerialFsyncs()*fsyncWrites, metrics.StreamUtilization)
 	serialFsyncs.Purpose = ForSerialFsyncs
 	needs := []Need{
-		s.share(load, measure.IOPSShare),
+		s.share(load, metrics.IOPSShare),
 		serialFsyncs,
-		s.minimum(measure.WriteIOPS),
+		s.minimum(metrics.WriteIOPS),
 		s.need(ForPublishRate, load, "publish_rate", atRate),
 		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
 		s.blockLoad(load, s.demand.BlockLoad/workload.RequestSize),
@@ -287,19 +287,19 @@ func (s sizing) iopsNeeds() []Need {
 func (s sizing) throughputNeeds() []Need {
 	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return []Need{
-		s.share(s.sequentialLoad(), measure.ThroughputShare),
+		s.share(s.sequentialLoad(), metrics.ThroughputShare),
 		s.randomReads(load),
 		s.backlog(load),
-		s.minimum(measure.WriteThroughput, measure.ReadThroughput),
-		s.need(ForWarmup, 0, string(measure.WarmupWait), s.toWarmUpIn),
+		s.minimum(metrics.WriteThroughput, metrics.ReadThroughput),
+		s.need(ForWarmup, 0, string(metrics.WarmupWait), s.toWarmUpIn),
 		s.blockLoad(load, s.demand.BlockLoad),
 		s.need(ForFsync, 0, s.fsyncStatistic(), underLoad(0, fsyncBytes/fsyncTransferShare)),
 	}
 }
 
 // minimum returns the need of the strictest threshold on some rates of the volume.
-func (s sizing) minimum(metrics ...measure.Metric) (strictest Need) {
-	for _, metric := range metrics {
+func (s sizing) minimum(candidates ...metrics.Metric) (strictest Need) {
+	for _, metric := range candidates {
 		n := s.need(ForThreshold, 0, string(metric), func(bound float64) float64 { return bound })
 		if n.Required > strictest.Required {
 			strictest = n
@@ -337,7 +337,7 @@ func (s sizing) randomReads(load float64) Need {
 	if s.demand.RandomReads == 0 {
 		return Need{}
 	}
-	n := s.share(load, measure.TotalThroughputShare)
+	n := s.share(load, metrics.TotalThroughputShare)
 	n.Purpose = ForRandomReads
 	return n
 }
@@ -383,7 +383,7 @@ func (s sizing) fsyncStatistic() string {
 func (s sizing) fsyncLatency() Requirement {
 	w := s.workload
 	atRate := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
-	needs := []Need{s.share(w.SerialFsyncs(), measure.StreamUtilization), s.need(ForPublishRate, 0, "publish_rate", atRate)}
+	needs := []Need{s.share(w.SerialFsyncs(), metrics.StreamUtilization), s.need(ForPublishRate, 0, "publish_rate", atRate)}
 	if w.WaitsForFsync() {
 		needs = append(needs, s.need(ForFsync, 0, s.fsyncStatistic(), inverse))
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/internal/volumetype"
@@ -64,28 +65,28 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	runtest.AddDemand(run, measured)
 	iops, bytes := measured.IOPS+excess*d.ReadIOPS, measured.Written+measured.Read
 
-	runtest.AddScalar(run, measure.DemandRandomReads, excess*d.RandomReads)
-	reads := runtest.AddScalar(run, measure.ReadThroughput, v.throughput)
-	reads.Metrics = append(reads.Metrics, measure.TotalThroughputShare, measure.WarmupWait)
-	runtest.AddScalar(run, measure.Startup, excess*d.StartupReads/v.sustainedThroughput)
-	runtest.AddScalar(run, measure.WriteIOPS, v.iops)
-	runtest.AddScalar(run, measure.WriteThroughput, v.throughput)
-	addLatency := func(m measure.Metric, seconds float64) {
+	runtest.AddScalar(run, metrics.DemandRandomReads, excess*d.RandomReads)
+	reads := runtest.AddScalar(run, metrics.ReadThroughput, v.throughput)
+	reads.Metrics = append(reads.Metrics, metrics.TotalThroughputShare, metrics.WarmupWait)
+	runtest.AddScalar(run, metrics.Startup, excess*d.StartupReads/v.sustainedThroughput)
+	runtest.AddScalar(run, metrics.WriteIOPS, v.iops)
+	runtest.AddScalar(run, metrics.WriteThroughput, v.throughput)
+	addLatency := func(m metrics.Metric, seconds float64) {
 		runtest.AddStep(run, string(m), runtest.LatenciesOf(m, runtest.Ops(1000, units.FromSeconds(min(seconds, 600)))))
 	}
 	spareIOPS, spareThroughput := max(1e-9, v.iops-iops), max(1e-9, v.throughput-bytes)
-	addLatency(measure.Election, excess*d.ElectionWrites/spareIOPS)
-	addLatency(measure.BlockWrite, max(1e-3, excess*d.BlockLoad/spareThroughput))
-	addLatency(measure.Fsync, max(v.fsyncLatency, 3/v.iops))
+	addLatency(metrics.Election, excess*d.ElectionWrites/spareIOPS)
+	addLatency(metrics.BlockWrite, max(1e-3, excess*d.BlockLoad/spareThroughput))
+	addLatency(metrics.Fsync, max(v.fsyncLatency, 3/v.iops))
 	if w.StoreSize() > 0 {
-		runtest.AddScalar(run, measure.CrashRecovery, excess*d.RecoveryReads/v.sustainedThroughput)
+		runtest.AddScalar(run, metrics.CrashRecovery, excess*d.RecoveryReads/v.sustainedThroughput)
 	}
 	for i, g := range w.Streams {
-		blockLoad := measure.Value(measure.BlockLoad, v.throughput).Of(w.Subject(i))
+		blockLoad := measure.Value(metrics.BlockLoad, v.throughput).Of(w.Subject(i))
 		runtest.AddStep(run, "blocks of "+g.Name, runtest.Round(blockLoad))
 		if serial := w.Only(g.Name).SerialFsyncs(); serial > 0 {
-			rate := measure.Value(measure.PublishRate, g.Rate/(excess*serial*v.fsyncLatency))
-			busy := measure.Value(measure.StreamUtilization, excess*serial*v.fsyncLatency)
+			rate := measure.Value(metrics.PublishRate, g.Rate/(excess*serial*v.fsyncLatency))
+			busy := measure.Value(metrics.StreamUtilization, excess*serial*v.fsyncLatency)
 			runtest.AddStep(run, g.Name, runtest.Round(rate.Of(w.Subject(i)), busy.Of(w.Subject(i))))
 		}
 	}

@@ -3,10 +3,10 @@ package capacity
 import (
 	"math"
 
+	"storebench/internal/metrics"
 	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // The bytes per second that a starting server processes if the volume is no limit. Three runs each on two
@@ -41,20 +41,20 @@ type Restart struct {
 }
 
 // restartPurposes has the metrics of a restart. Only a threshold of the user's makes one of them a requirement.
-var restartPurposes = map[measure.Metric]Purpose{
-	measure.Startup:       ForStartup,
-	measure.CrashRecovery: ForCrashRecovery,
-	measure.WarmupWait:    ForWarmup,
+var restartPurposes = map[metrics.Metric]Purpose{
+	metrics.Startup:       ForStartup,
+	metrics.CrashRecovery: ForCrashRecovery,
+	metrics.WarmupWait:    ForWarmup,
 }
 
 // restartOn returns the restart on a volume with the given IOPS and bytes per second.
 func (s sizing) restartOn(iops, throughput float64) Restart {
-	seconds := func(metric measure.Metric) float64 {
+	seconds := func(metric metrics.Metric) float64 {
 		return s.cpuSeconds(metric) + s.startupWork(metric).Seconds(iops, throughput)
 	}
-	r := Restart{Startup: seconds(measure.Startup)}
+	r := Restart{Startup: seconds(metrics.Startup)}
 	if s.size().Required > 0 {
-		r.CrashRecovery = seconds(measure.CrashRecovery)
+		r.CrashRecovery = seconds(metrics.CrashRecovery)
 		r.FailureThreshold = FailureThreshold(r.CrashRecovery)
 	}
 	if s.workload.HasRandomReads() {
@@ -62,10 +62,10 @@ func (s sizing) restartOn(iops, throughput float64) Restart {
 		spare := max(1, throughput-s.sequentialLoad())
 		r.Warmup = s.workload.Warmup(workload.ReadCapacity{Volume: spare})
 	}
-	times := map[measure.Metric]float64{
-		measure.Startup:       r.Startup,
-		measure.CrashRecovery: r.CrashRecovery,
-		measure.WarmupWait:    r.Warmup.MaxWait,
+	times := map[metrics.Metric]float64{
+		metrics.Startup:       r.Startup,
+		metrics.CrashRecovery: r.CrashRecovery,
+		metrics.WarmupWait:    r.Warmup.MaxWait,
 	}
 	for _, t := range s.thresholds {
 		if times[t.Metric] > 0 && !t.Passes(times[t.Metric]) {
@@ -75,17 +75,17 @@ func (s sizing) restartOn(iops, throughput float64) Restart {
 	return r
 }
 
-// startupWork returns the I/O of measure.Startup or measure.CrashRecovery.
-func (s sizing) startupWork(metric measure.Metric) volumetype.Work {
+// startupWork returns the I/O of metrics.Startup or metrics.CrashRecovery.
+func (s sizing) startupWork(metric metrics.Metric) volumetype.Work {
 	work := volumetype.Work{Operations: s.demand.StartupOperations, Bytes: s.demand.StartupReads}
-	if metric == measure.CrashRecovery {
+	if metric == metrics.CrashRecovery {
 		work.Bytes = max(work.Bytes, s.demand.RecoveryReads)
 	}
 	return work
 }
 
-// cpuSeconds returns the part of measure.Startup or measure.CrashRecovery that a faster volume does not shorten.
-func (s sizing) cpuSeconds(metric measure.Metric) float64 {
+// cpuSeconds returns the part of metrics.Startup or metrics.CrashRecovery that a faster volume does not shorten.
+func (s sizing) cpuSeconds(metric metrics.Metric) float64 {
 	speed := plainRecoverySpeed
 	if s.workload.Server.Encrypted() {
 		speed = encryptedRecoverySpeed
@@ -100,10 +100,10 @@ type startupGoal struct {
 	job       volumetype.Job
 }
 
-// startupGoals returns the user's thresholds on measure.Startup and measure.CrashRecovery.
+// startupGoals returns the user's thresholds on metrics.Startup and metrics.CrashRecovery.
 func (s sizing) startupGoals() (goals []startupGoal) {
 	for _, t := range s.thresholds {
-		aboutStartup := t.Metric == measure.Startup || t.Metric == measure.CrashRecovery
+		aboutStartup := t.Metric == metrics.Startup || t.Metric == metrics.CrashRecovery
 		if aboutStartup && decidesOrder(t) {
 			ioSeconds := t.Value - s.cpuSeconds(t.Metric)
 			job := volumetype.Job{Work: s.startupWork(t.Metric), MaxSeconds: ioSeconds / Margin}

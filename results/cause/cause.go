@@ -3,6 +3,7 @@
 package cause
 
 import (
+	"storebench/internal/metrics"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
@@ -70,7 +71,7 @@ type Case struct {
 }
 
 // is reports whether c is about the given metric.
-func (c Case) is(m measure.Metric) bool { return len(c.Readings) > 0 && c.Readings[0].Metric == m }
+func (c Case) is(m metrics.Metric) bool { return len(c.Readings) > 0 && c.Readings[0].Metric == m }
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
 // between slow volumes and busy machines, in which no rule applies.
@@ -175,7 +176,7 @@ func (c Case) reachedIOLimit() (limit *system.IOLimit, below bool) {
 func (s Stats) classify(c Case) Name {
 	atIOLimit := c.ioLimit != nil && s.throttled(c)
 	switch {
-	case c.is(measure.CatchupMissing):
+	case c.is(metrics.CatchupMissing):
 		return s.lowestLayer(c)
 	case s.cpuContended() && !s.deviceSlow(c) && !atIOLimit && !c.CPURuledOut:
 		return CPU
@@ -258,7 +259,7 @@ func (s Stats) throttled(c Case) bool {
 // blocked reports whether a small write stalled while the device was idle and no task waited for it.
 // One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
 func (s Stats) blocked(c Case) bool {
-	stalled := c.is(measure.IOStall) && c.Seconds >= measure.StallSeconds
+	stalled := c.is(metrics.IOStall) && c.Seconds >= measure.StallSeconds
 	observed := s.Device != "" && s.HasPressure
 	idle := s.Busy < beforeStall && s.IO < s.Busy+ioIdle
 	otherCause := c.ioLimit != nil || s.requestLatency() >= DeviceStall || s.cpuContended()

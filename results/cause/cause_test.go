@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -17,16 +18,16 @@ func TestFind(t *testing.T) {
 	io := func(share float64) *measure.Pressure { return &measure.Pressure{IO: share} }
 	stolen, saturated := &measure.CPU{Steal: .3}, &measure.CPU{Busy: .95, Own: .95}
 	on := func(c Case, fileSystem string) Case { c.Volume.FileSystem = fileSystem; return c }
-	of := func(m measure.Metric) measure.Readings {
+	of := func(m metrics.Metric) measure.Readings {
 		return measure.Readings{{Measurement: measure.Measurement{Metric: m}}}
 	}
 	var (
 		latency   = Case{Seconds: .1, Bound: .01}
-		stall     = Case{Readings: of(measure.IOStall), Seconds: 3, Bound: 2, Max: true}
+		stall     = Case{Readings: of(metrics.IOStall), Seconds: 3, Bound: 2, Max: true}
 		shortfall = Case{Shortfall: true}
 		limited   = Case{Seconds: .1, Bound: .05,
 			Limits: &system.Limits{IO: []system.IOLimit{{Name: "vdb", Writes: 100}}}}
-		dataLoss = Case{Readings: of(measure.CatchupMissing)}
+		dataLoss = Case{Readings: of(metrics.CatchupMissing)}
 		onDevice = Case{Shortfall: true, Volume: system.Volume{Device: system.Device{Name: "vdb"}}}
 	)
 	for name, tt := range map[string]struct {
@@ -63,7 +64,7 @@ func TestFind(t *testing.T) {
 		for range 100 {
 			recorder.Shard(0).Record(time.Second, 100*time.Millisecond)
 		}
-		metric := measure.Fsync
+		metric := metrics.Fsync
 		if len(tt.c.Readings) > 0 {
 			metric = tt.c.Readings[0].Metric
 		}
@@ -79,12 +80,12 @@ func TestFind(t *testing.T) {
 // The semaphore's waits are those of all stream groups, so the latency of one does not explain them.
 func TestSemaphoreWaitsOfSeveralGroups(t *testing.T) {
 	ops := func(n int) measure.Measurement {
-		return measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(n, 100*time.Millisecond)))
+		return measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(n, 100*time.Millisecond)))
 	}
 	for waited, want := range map[float64]Name{2: Unknown, 60: Semaphore} {
 		round := runtest.Round(ops(1000).Of("busy"), ops(10).Of("quiet"))
 		round.System.Semaphore = &measure.SemaphoreWaits{Size: 4, Seconds: waited}
-		quiet := measure.Rounds{round}.Readings(measure.BlockWrite).Of("quiet")
+		quiet := measure.Rounds{round}.Readings(metrics.BlockWrite).Of("quiet")
 		if got := Find(Case{Readings: quiet, Seconds: .1, Bound: .01}).Name; got != want {
 			t.Errorf("%v s of waits: %s, want %s", waited, got, want)
 		}

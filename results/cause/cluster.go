@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
@@ -59,25 +60,25 @@ func (d ServerDelay) local() float64 { return d.queueing + d.Fsync }
 
 // InCluster returns the cause of a threshold on a metric that a running cluster missed in the given
 // readings. That of one server's threshold includes this server.
-func InCluster(run *results.Run, metric measure.Metric, subject string, missed measure.Readings) Cause {
+func InCluster(run *results.Run, metric metrics.Metric, subject string, missed measure.Readings) Cause {
 	if run.HasIncident(results.Rejected, results.StoreFull) {
 		return Cause{Name: ServerError, Sign: Rejection}
 	}
-	acks := run.Rounds.Readings(measure.PublishAck)
+	acks := run.Rounds.Readings(metrics.PublishAck)
 	failed := acks.Where(func(r measure.Reading) bool { return r.Latency != nil && r.Latency.Lost() > 0 })
-	if !metric.Is(measure.Histogram) && len(failed) > 0 { // a total has no time of its own
+	if !metric.Is(metrics.Histogram) && len(failed) > 0 { // a total has no time of its own
 		missed = failed
 	}
 	found := among(run, run.Cluster.Servers, missed)
-	if metric.Is(measure.PerServer) && subject != "" && !slices.Contains(found.Servers, subject) {
+	if metric.Is(metrics.PerServer) && subject != "" && !slices.Contains(found.Servers, subject) {
 		return among(run, []string{subject}, missed)
 	}
 	// Neither a limit on the consumers nor a publish that fails at once slows the probes down.
 	switch limit := run.Cluster.MaxAckPending; {
 	case found.Name != Unknown && found.Name != NetworkOrCPU:
-	case metric == measure.Undelivered && limit > 0 && limit < defaultMaxAckPending:
+	case metric == metrics.Undelivered && limit > 0 && limit < defaultMaxAckPending:
 		return Cause{Name: ServerError, Sign: AckLimit, Value: float64(limit)}
-	case found.Name == Unknown && metric == measure.Get && missed.Merged().Failed > 0:
+	case found.Name == Unknown && metric == metrics.Get && missed.Merged().Failed > 0:
 		return Cause{Name: ServerError, Sign: FailedGets}
 	case found.Name == Unknown && acks.Merged().Failed > 0:
 		return Cause{Name: ServerError, Sign: FailedPublishes}
@@ -88,39 +89,39 @@ func InCluster(run *results.Run, metric measure.Metric, subject string, missed m
 // among compares the probes of some servers during the rounds of missed. A layer is the cause only if it
 // is slow and dominates the others.
 func among(run *results.Run, servers []string, missed measure.Readings) Cause {
-	if lost := run.Rounds.Readings(measure.Disconnected).Median(); lost > 1 { // a reconnect to another server is faster
+	if lost := run.Rounds.Readings(metrics.Disconnected).Median(); lost > 1 { // a reconnect to another server is faster
 		return Cause{Name: Unavailable, Sign: NoConnection, Value: lost}
 	}
 	var delays []ServerDelay
 	var unelected []string
 	var roundTrip, jitter, write, queueing, fsync float64 // the largest of any server
 	for _, name := range run.Cluster.Servers {
-		of := func(m measure.Metric) measure.Readings { return run.Rounds.Readings(m).Of(name) }
-		mean := func(m measure.Metric) float64 { return meanDuring(of(m), missed) }
-		fastest := func(m measure.Metric) float64 { return zeroIfNaN(of(m).Merged().AtLeast().Min()) }
+		of := func(m metrics.Metric) measure.Readings { return run.Rounds.Readings(m).Of(name) }
+		mean := func(m metrics.Metric) float64 { return meanDuring(of(m), missed) }
+		fastest := func(m metrics.Metric) float64 { return zeroIfNaN(of(m).Merged().AtLeast().Min()) }
 		d := ServerDelay{
-			Server: name, RoundTrip: mean(measure.RoundTrip),
-			Write: mean(measure.ReplicatedWrite), Fsync: mean(measure.FsyncDelay),
+			Server: name, RoundTrip: mean(metrics.RoundTrip),
+			Write: mean(metrics.ReplicatedWrite), Fsync: mean(metrics.FsyncDelay),
 		}
 		// All round trips count: that to the client's own server crosses none of the routes that its writes need.
-		roundTrip, jitter = max(roundTrip, d.RoundTrip), max(jitter, d.RoundTrip-fastest(measure.RoundTrip))
+		roundTrip, jitter = max(roundTrip, d.RoundTrip), max(jitter, d.RoundTrip-fastest(metrics.RoundTrip))
 		if !slices.Contains(servers, name) {
 			continue
 		}
-		if silence := of(measure.ServerSilence).Median(); silence >= maxSilence {
+		if silence := of(metrics.ServerSilence).Median(); silence >= maxSilence {
 			return Cause{Name: Unavailable, Servers: []string{name}, Sign: Silence, Value: silence}
 		}
 		if d.Write > 0 {
-			d.queueing = d.Write - fastest(measure.ReplicatedWrite)
+			d.queueing = d.Write - fastest(metrics.ReplicatedWrite)
 			delays = append(delays, d)
 			write, queueing, fsync = max(write, d.Write), max(queueing, d.queueing), max(fsync, d.Fsync)
 		}
-		lag := of(measure.FollowerLag)
-		if len(of(measure.ReplicatedWrite)) == 0 && len(lag) > 0 && lag.Median() < maxFollowerLag {
+		lag := of(metrics.FollowerLag)
+		if len(of(metrics.ReplicatedWrite)) == 0 && len(lag) > 0 && lag.Median() < maxFollowerLag {
 			unelected = append(unelected, name)
 		}
 	}
-	client := meanDuring(run.Rounds.Readings(measure.ClientDelay), missed)
+	client := meanDuring(run.Rounds.Readings(metrics.ClientDelay), missed)
 
 	slowFsync := fsync >= max(minDelay, dominance*queueing)
 	stalledWithFastNetwork := queueing+fsync >= max(minDelay, roundTripFactor*roundTrip)

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/metrics"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -31,7 +32,7 @@ type Candidate struct {
 	// Problem is the most severe finding that did not pass.
 	Problem *evaluate.Finding `json:"problem,omitempty"`
 	// Metrics has the latencies of a check's latency table by metric, over all Runs.
-	Metrics map[measure.Metric]measure.Percentiles `json:"metrics,omitempty"`
+	Metrics map[metrics.Metric]measure.Percentiles `json:"metrics,omitempty"`
 	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
 	// Unmatched are the metrics and steps that were measured for only one of this candidate and the reference.
@@ -143,9 +144,9 @@ func (c *Candidate) evaluate() {
 	if problems := v.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]
 	}
-	c.Metrics = map[measure.Metric]measure.Percentiles{}
+	c.Metrics = map[metrics.Metric]measure.Percentiles{}
 	for _, metric := range c.Merged.Rounds.Metrics() {
-		if metric.Is(measure.Operation) {
+		if metric.Is(metrics.Operation) {
 			c.Metrics[metric] = c.Merged.Rounds.Readings(metric).Percentiles()
 		}
 	}

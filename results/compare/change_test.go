@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/measure"
@@ -41,7 +42,7 @@ func TestRegressionGate(t *testing.T) {
 		return all
 	}
 	timedOut := func(run *results.Run) {
-		for _, r := range run.Rounds.Readings(measure.Fsync) {
+		for _, r := range run.Rounds.Readings(metrics.Fsync) {
 			r.Latency.Censor(4, 4, 9000)
 		}
 	}
@@ -51,7 +52,7 @@ func TestRegressionGate(t *testing.T) {
 		}
 	}
 	ioError := withIncident(results.VolumeError)
-	addIOPS := func(run *results.Run) { run.Rounds[0].Add(measure.Value(measure.WriteIOPS, 1000)) }
+	addIOPS := func(run *results.Run) { run.Rounds[0].Add(measure.Value(metrics.WriteIOPS, 1000)) }
 	regressed := func(run *results.Run) { run.Baseline = &results.Baseline{Status: results.Fail} }
 	base, noisy := side(1, 3, 10), sources(newRun(t, "noisy", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))))
 	drifting := func(ms float64) []Source { return slices.Concat(side(1, 3, .7*ms), side(1, 3, ms), side(1, 3, 1.4*ms)) }
@@ -128,7 +129,7 @@ func TestReferenceAmongMany(t *testing.T) {
 func rateRun(t *testing.T, id string, values ...float64) []Source {
 	run := runtest.Empty(t)
 	run.ID = id
-	runtest.AddStep(run, "write-iops", runtest.Values(measure.WriteIOPS, values...)...)
+	runtest.AddStep(run, "write-iops", runtest.Values(metrics.WriteIOPS, values...)...)
 	return sources(run)
 }
 

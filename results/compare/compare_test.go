@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -63,8 +64,8 @@ func withLabels(pairs ...string) func(*results.Run) {
 func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 	return func(run *results.Run) {
 		runtest.AddDemand(run, runtest.Demand{IOPS: 440, Written: 2e6})
-		runtest.AddScalar(run, measure.WriteIOPS, iops)
-		runtest.AddScalar(run, measure.WriteThroughput, 1e12)
+		runtest.AddScalar(run, metrics.WriteIOPS, iops)
+		runtest.AddScalar(run, metrics.WriteThroughput, 1e12)
 		for _, text := range []string{"iops_share < 1000%", "throughput_share < 1000%"} {
 			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 		}
@@ -86,13 +87,13 @@ func addGroup(rate float64) func(*results.Run) {
 
 // addSkippedStep adds a step with a fail-level threshold and marks it as skipped.
 func addSkippedStep(run *results.Run) {
-	run.Steps = append(run.Steps, results.Step{Name: "tape", Metrics: []measure.Metric{measure.DirSync}, Skipped: true})
+	run.Steps = append(run.Steps, results.Step{Name: "tape", Metrics: []metrics.Metric{metrics.DirSync}, Skipped: true})
 	threshold, _ := profiles.ParseThreshold("dir_sync.max < 1s")
 	run.Thresholds = append(run.Thresholds, threshold)
 }
 
 // addExtraStep adds a step whose metric is not compared.
-func addExtraStep(run *results.Run) { runtest.AddScalar(run, measure.ReplicaLag, 1) }
+func addExtraStep(run *results.Run) { runtest.AddScalar(run, metrics.ReplicaLag, 1) }
 
 func TestRanking(t *testing.T) {
 	group := func(name string, ms float64, edits ...func(*results.Run)) Group {
@@ -166,7 +167,7 @@ func TestCandidateOfSeveralRuns(t *testing.T) {
 	if got, want := *c.Candidates[0].Headroom, *evaluate.Run(average).Headroom; got != want {
 		t.Errorf("headroom %v, want %v as in the report of the average run", got, want)
 	}
-	if got := c.Candidates[0].Metrics[measure.Fsync].Count; got != 15000 {
+	if got := c.Candidates[0].Metrics[metrics.Fsync].Count; got != 15000 {
 		t.Errorf("%d fsyncs, want those of all runs", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
@@ -17,7 +18,7 @@ var (
 
 // metric is a statistic that is compared between runs.
 type metric struct {
-	measure.Metric
+	metrics.Metric
 	stat profiles.Stat
 }
 
@@ -26,9 +27,9 @@ type metric struct {
 // follows from these rates, or from such a maximum.
 var (
 	volumeMetrics = []metric{
-		{measure.Fsync, median}, {measure.WriteIOPS, value}, {measure.WriteThroughput, value}, {measure.ReadThroughput, value},
+		{metrics.Fsync, median}, {metrics.WriteIOPS, value}, {metrics.WriteThroughput, value}, {metrics.ReadThroughput, value},
 	}
-	clusterMetrics = []metric{{measure.PublishAck, median}, {measure.Erase, median}}
+	clusterMetrics = []metric{{metrics.PublishAck, median}, {metrics.Erase, median}}
 )
 
 // series is one metric across the runs of a candidate.
@@ -87,11 +88,11 @@ func (s *series) summary() results.Sample {
 func seriesOf(sources []Source) (all []*series) {
 	byName := map[string]*series{}
 	for _, run := range runsOf(sources) {
-		metrics := volumeMetrics
+		compared := volumeMetrics
 		if run.Cluster != nil {
-			metrics = clusterMetrics
+			compared = clusterMetrics
 		}
-		for _, m := range metrics {
+		for _, m := range compared {
 			readings := run.Rounds.Readings(m.Metric)
 			for _, subject := range readings.Subjects() {
 				found := newSeries(m, readings.Of(subject))
@@ -116,7 +117,7 @@ func newSeries(m metric, readings measure.Readings) *series {
 		s.name += " (" + subject + ")"
 	}
 	for _, r := range readings {
-		if x, ok := m.stat.Of(r); ok && measure.Finite(x) != nil {
+		if x, ok := results.StatOf(m.stat, r); ok && measure.Finite(x) != nil {
 			s.runs[0] = append(s.runs[0], x)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/cause"
@@ -34,7 +35,7 @@ const (
 // Slowdown is a lasting rise in the latency of a metric.
 type Slowdown struct {
 	At     float64        `json:"at_seconds"` // since the start of the run
-	Metric measure.Metric `json:"metric"`     // whose latency rose most
+	Metric metrics.Metric `json:"metric"`     // whose latency rose most
 	Before float64        `json:"before_seconds"`
 	After  float64        `json:"after_seconds"` // median latency
 	// Traffic is the device's I/O until then, which estimates the size of a burst credit. It is nil if unknown.
@@ -86,7 +87,7 @@ func findSlowdown(run *results.Run) (Slowdown, bool) {
 	var lasting []Slowdown
 	for _, metric := range run.Rounds.Metrics() {
 		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
-		if metric == measure.ClientDelay || !metric.Is(measure.Isolated) && !run.Profile.Soak {
+		if metric == metrics.ClientDelay || !metric.Is(metrics.Isolated) && !run.Profile.Soak {
 			continue
 		}
 		readings := run.Rounds.Readings(metric)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/results"
@@ -26,7 +27,7 @@ func closedLoopRun(t *testing.T, rounds int, latency func(run, round float64) ti
 			at += took
 			recorder.Shard(0).Record(at, took)
 		}
-		syncs := measure.Latency(measure.Fsync, recorder.Distribution())
+		syncs := measure.Latency(metrics.Fsync, recorder.Distribution())
 		all = append(all, measure.NewRound(begin.Add(units.FromSeconds(start)), at, measure.SystemStats{}, syncs))
 	}
 	run := runOf(t, all, "fsync.p50 < 10s")
@@ -51,7 +52,7 @@ func soakRun(t *testing.T, minutes int, seed uint64, latency func(minute float64
 			recorder.Shard(0).Record(time.Duration(at*float64(time.Second))+took, took)
 		}
 		start := begin.Add(time.Duration(i) * time.Minute)
-		writes := measure.Latency(measure.BlockWrite, recorder.Distribution())
+		writes := measure.Latency(metrics.BlockWrite, recorder.Distribution())
 		all = append(all, measure.NewRound(start, 10*time.Second, measure.SystemStats{}, writes))
 		traffic = append(traffic, results.Traffic{At: float64(60 * (i + 1)), Operations: uint64(1000 * (i + 1)), Bytes: uint64(i+1) << 20})
 	}
@@ -83,7 +84,7 @@ func TestChangePointInShortRun(t *testing.T) {
 	inRound := func(begin float64) func(_, round float64) time.Duration {
 		return func(_, round float64) time.Duration { return slowDuring(12*ms, begin, never)(round) }
 	}
-	measuring := func(metric measure.Metric) func(*results.Run) {
+	measuring := func(metric metrics.Metric) func(*results.Run) {
 		return func(run *results.Run) {
 			run.Steps[0].Metrics[0], run.Thresholds[0].Metric = metric, metric
 			for _, r := range run.Rounds {
@@ -113,7 +114,7 @@ func TestChangePointInShortRun(t *testing.T) {
 		{"under constant CPU contention", slowBetween(15, never), steal(.3, .3, .3, .3, .3), 15},
 		{"in the last round of two steps", slowBetween(35, never), func(run *results.Run) {
 			other := closedLoopRun(t, 5, slowBetween(35, never))
-			measuring(measure.DirSync)(other)
+			measuring(metrics.DirSync)(other)
 			runtest.AddStep(run, "dir-sync", other.Rounds...)
 		}, 35},
 
@@ -122,8 +123,8 @@ func TestChangePointInShortRun(t *testing.T) {
 		{"slow at first", slowBetween(0, 15), nil, 0},
 		{"only twice as slow", func(run, _ float64) time.Duration { return slowDuring(4*ms, 15, never)(run) }, nil, 0},
 		{"under a millisecond", func(run, _ float64) time.Duration { return slowDuring(18*ms, 15, never)(run) / 20 }, nil, 0},
-		{"open loop", slowBetween(15, never), measuring(measure.BlockWrite), 0},
-		{"the canary", slowBetween(15, never), measuring(measure.IOStall), 0},
+		{"open loop", slowBetween(15, never), measuring(metrics.BlockWrite), 0},
+		{"the canary", slowBetween(15, never), measuring(metrics.IOStall), 0},
 	} {
 		run, want := closedLoopRun(t, 5, tt.latency), results.Pass
 		if tt.change != nil {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -23,7 +24,7 @@ func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *resu
 	t.Helper()
 	rounds, totals := []measure.Round{runtest.Round(), runtest.Round()}, runtest.Round()
 	rounds[1].Start, totals.Elapsed = started.Add(time.Second), 2
-	add := func(metric measure.Metric, server string, millis ...float64) {
+	add := func(metric metrics.Metric, server string, millis ...float64) {
 		switch {
 		case millis[len(millis)-1] == 0:
 		case len(millis) == 1:
@@ -34,15 +35,15 @@ func stalledCluster(t *testing.T, client float64, servers [3]serverProbes) *resu
 			}
 		}
 	}
-	add(measure.PublishAck, "", 5, 3000)
-	add(measure.ClientDelay, "", 1, client)
+	add(metrics.PublishAck, "", 5, 3000)
+	add(metrics.ClientDelay, "", 1, client)
 	names := []string{"a", "b", "c"}
 	for i, s := range servers {
-		add(measure.RoundTrip, names[i], 1+s.distance/2, s.roundTrip)
-		add(measure.ReplicatedWrite, names[i], 3+s.distance, s.write)
-		add(measure.FsyncDelay, names[i], []float64{3, 3, 900}[i], s.fsync)
-		add(measure.ServerSilence, names[i], s.silence)
-		add(measure.FollowerLag, names[i], s.lag)
+		add(metrics.RoundTrip, names[i], 1+s.distance/2, s.roundTrip)
+		add(metrics.ReplicatedWrite, names[i], 3+s.distance, s.write)
+		add(metrics.FsyncDelay, names[i], []float64{3, 3, 900}[i], s.fsync)
+		add(metrics.ServerSilence, names[i], s.silence)
+		add(metrics.FollowerLag, names[i], s.lag)
 	}
 	run := runtest.Empty(t, "publish_ack.max < 2s")
 	run.Cluster = &results.Cluster{Servers: names, Seconds: 2}
@@ -100,7 +101,7 @@ func TestUndeliveredWithAckLimit(t *testing.T) {
 		run := stalledCluster(t, 1, [3]serverProbes{fast, fast, fast})
 		run.Cluster.MaxAckPending = limit
 		run.Thresholds[0] = newThreshold(t, "undelivered_percent <= 2", profiles.LevelFail)
-		run.Rounds[2].Add(measure.Value(measure.Undelivered, 50))
+		run.Rounds[2].Add(measure.Value(metrics.Undelivered, 50))
 		run.Rounds[0].Measurements = nil // a total covers both rounds
 		if found := Run(run).Problems()[0].Cause; found.Name != want {
 			t.Errorf("max_ack_pending %d: got %+v, want %s", limit, found, want)
@@ -112,7 +113,7 @@ func TestUndeliveredWithAckLimit(t *testing.T) {
 func TestCongestedRoutesAreNotStorage(t *testing.T) {
 	remote := serverProbes{roundTrip: 300, write: 2000, fsync: 100}
 	run := stalledCluster(t, 1, [3]serverProbes{{roundTrip: 1, write: 500, fsync: 150}, remote, remote})
-	found := cause.InCluster(run, measure.FsyncDelay, "a", run.Rounds.Readings(measure.FsyncDelay).Of("a")[1:])
+	found := cause.InCluster(run, metrics.FsyncDelay, "a", run.Rounds.Readings(metrics.FsyncDelay).Of("a")[1:])
 	if found.Name != cause.NetworkOrCPU || !slices.Equal(found.Servers, []string{"a"}) {
 		t.Errorf("got %+v", found)
 	}
@@ -122,7 +123,7 @@ func TestCongestedRoutesAreNotStorage(t *testing.T) {
 func TestFailedPublishIsServerError(t *testing.T) {
 	fast := serverProbes{roundTrip: 1, write: 3, fsync: 3}
 	run := stalledCluster(t, 1, [3]serverProbes{fast, fast, fast})
-	run.Rounds.Readings(measure.PublishAck)[1].Latency.Failed = 1
+	run.Rounds.Readings(metrics.PublishAck)[1].Latency.Failed = 1
 	if found := Run(run).Problems()[0].Cause; found.Name != cause.ServerError || found.Sign != cause.FailedPublishes {
 		t.Errorf("got %+v", found)
 	}

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
-	"storebench/results/measure"
 )
 
 // readRecorded returns a run of the corpus with the current thresholds of its profile, so that a change to those is
@@ -30,7 +30,7 @@ func readRecorded(t *testing.T, path string) *results.Run {
 // The device of this run completed 30 of the 440 IOPS that its workload needs. Its writes were up to 5 s late, but caught up.
 func TestDemandOfRunThatFellBehind(t *testing.T) {
 	run := readRecorded(t, "../testdata/corpus/cpu-contention-throttled.json.zst")
-	if d := Run(run).Demand; d.Source != measure.DemandProcessIOPS || d.WriteIOPS < 100 {
+	if d := Run(run).Demand; d.Source != metrics.DemandProcessIOPS || d.WriteIOPS < 100 {
 		t.Errorf("got %+v, want the IOPS that the stores requested", d)
 	}
 }

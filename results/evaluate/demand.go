@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/measure"
@@ -20,8 +21,8 @@ type Demand struct {
 	Fsyncs          float64 `json:"fsyncs"`
 	// RandomReads is the part of ReadThroughput that gets and KV puts cause.
 	RandomReads float64 `json:"random_read_throughput,omitempty"`
-	// Source is the metric that WriteIOPS is: measure.DemandDeviceIOPS or measure.DemandProcessIOPS.
-	Source measure.Metric `json:"source"`
+	// Source is the metric that WriteIOPS is: metrics.DemandDeviceIOPS or metrics.DemandProcessIOPS.
+	Source metrics.Metric `json:"source"`
 	// Fraction is the share of the workload that ran, from which the rates were scaled up. If it is
 	// below 1, LimitedBy names the resource of the machine that was too small.
 	Fraction  float64          `json:"fraction"`
@@ -38,20 +39,20 @@ const saturatedShareWithStalls = 0.5
 
 // DemandOf returns what the recorded workload needs on a server, or nil if no step measured that.
 func DemandOf(rec *results.Recording) *Demand {
-	median := func(m measure.Metric) float64 { return rec.Rounds.Readings(m).Median() }
-	step := rec.StepOf(measure.DemandProcessIOPS)
+	median := func(m metrics.Metric) float64 { return rec.Rounds.Readings(m).Median() }
+	step := rec.StepOf(metrics.DemandProcessIOPS)
 	d := &Demand{
-		WriteIOPS: median(measure.DemandDeviceIOPS), Source: measure.DemandDeviceIOPS,
-		WriteThroughput: median(measure.DemandWriteThroughput), ReadThroughput: median(measure.DemandReadThroughput),
-		Fsyncs: median(measure.DemandFsyncs), Fraction: cmp.Or(step.Fraction, 1), LimitedBy: step.LimitedBy,
+		WriteIOPS: median(metrics.DemandDeviceIOPS), Source: metrics.DemandDeviceIOPS,
+		WriteThroughput: median(metrics.DemandWriteThroughput), ReadThroughput: median(metrics.DemandReadThroughput),
+		Fsyncs: median(metrics.DemandFsyncs), Fraction: cmp.Or(step.Fraction, 1), LimitedBy: step.LimitedBy,
 	}
-	d.RandomReads = median(measure.DemandRandomReads)
+	d.RandomReads = median(metrics.DemandRandomReads)
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
-	requested := median(measure.DemandProcessIOPS)
+	requested := median(metrics.DemandProcessIOPS)
 	coalesced := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec)
 	if d.WriteIOPS == 0 || coalesced && requested > d.WriteIOPS {
-		d.WriteIOPS, d.Source = requested, measure.DemandProcessIOPS
+		d.WriteIOPS, d.Source = requested, metrics.DemandProcessIOPS
 	}
 	if d.WriteIOPS <= 0 { // every workload writes, so nothing was counted
 		return nil
@@ -62,22 +63,22 @@ func DemandOf(rec *results.Recording) *Demand {
 // saturates reports whether the IOPS that the device completed under the workload were all that it could deliver.
 func saturates(rec *results.Recording, iops float64) bool {
 	share := saturatedShare
-	if rec.Rounds.Readings(measure.BlockWrite).Merged().Max() >= measure.StallSeconds {
+	if rec.Rounds.Readings(metrics.BlockWrite).Merged().Max() >= measure.StallSeconds {
 		share = saturatedShareWithStalls
 	}
-	delivered := CapacityOf(rec, measure.WriteIOPS).Value
+	delivered := CapacityOf(rec, metrics.WriteIOPS).Value
 	return delivered > 0 && iops >= share*delivered
 }
 
 // fellBehind reports whether the workload ended with a backlog as long as a stall, whatever its cause.
 func fellBehind(rec *results.Recording) bool {
-	backlogs := rec.Rounds.Readings(measure.Backlog).Values()
+	backlogs := rec.Rounds.Readings(metrics.Backlog).Values()
 	return slices.ContainsFunc(backlogs, func(seconds float64) bool { return seconds >= measure.StallSeconds })
 }
 
 // Capacity is a rate that the volume delivers.
 type Capacity struct {
-	Metric measure.Metric `json:"metric"`
+	Metric metrics.Metric `json:"metric"`
 	// Value is that of the median round. It is 0 if no round measured it.
 	Value float64 `json:"value"`
 	// AtLeast reports that Value is a lower bound, because the load generator or its CPUs limited it.
@@ -89,7 +90,7 @@ type Capacity struct {
 }
 
 // CapacityOf returns the capacity that the rounds of a metric show.
-func CapacityOf(rec *results.Recording, metric measure.Metric) Capacity {
+func CapacityOf(rec *results.Recording, metric metrics.Metric) Capacity {
 	readings := rec.Rounds.Readings(metric).Where(func(r measure.Reading) bool { return r.Value != nil })
 	return capacityOf(rec, metric, readings, func(r measure.Reading) float64 { return *r.Value })
 }
@@ -97,9 +98,9 @@ func CapacityOf(rec *results.Recording, metric measure.Metric) Capacity {
 // capacityOf is CapacityOf for any rate of some readings. A round that fell into an I/O stall shows the stall and
 // not the capacity, so it is left out. If all planned rounds did, the volume has no other state, and the best counts.
 func capacityOf(
-	rec *results.Recording, metric measure.Metric, all measure.Readings, rate func(measure.Reading) float64,
+	rec *results.Recording, metric metrics.Metric, all measure.Readings, rate func(measure.Reading) float64,
 ) Capacity {
-	c, stalls := Capacity{Metric: metric}, rec.Rounds.Readings(measure.IOStall).Stalls()
+	c, stalls := Capacity{Metric: metric}, rec.Rounds.Readings(metrics.IOStall).Stalls()
 	c.Readings = all.Where(func(r measure.Reading) bool { return !slices.ContainsFunc(stalls, r.Overlaps) })
 	if len(c.Readings) == 0 {
 		if len(all) < max(1, rec.StepOf(metric).Rounds) {
@@ -141,18 +142,18 @@ func TotalShare(uses []Use) (share float64) {
 	return share
 }
 
-// Uses returns the terms of a measure.Share metric, or nil if a capacity was not measured.
-func Uses(run *results.Run, d Demand, share measure.Metric) (uses []Use) {
+// Uses returns the terms of a metrics.Share metric, or nil if a capacity was not measured.
+func Uses(run *results.Run, d Demand, share metrics.Metric) (uses []Use) {
 	rec := &run.Recording
 	switch share {
-	case measure.IOPSShare:
-		uses = []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, measure.WriteIOPS)}}
-	case measure.ThroughputShare:
-		uses = []Use{{d.WriteThroughput, CapacityOf(rec, measure.WriteThroughput)}}
+	case metrics.IOPSShare:
+		uses = []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, metrics.WriteIOPS)}}
+	case metrics.ThroughputShare:
+		uses = []Use{{d.WriteThroughput, CapacityOf(rec, metrics.WriteThroughput)}}
 		if sequential := d.ReadThroughput - d.RandomReads; sequential > 0 {
-			uses = append(uses, Use{sequential, CapacityOf(rec, measure.ReadThroughput)})
+			uses = append(uses, Use{sequential, CapacityOf(rec, metrics.ReadThroughput)})
 		}
-	case measure.TotalThroughputShare:
+	case metrics.TotalThroughputShare:
 		if reads := RandomReadsOf(run); reads != nil {
 			uses = reads.uses()
 		}

@@ -14,8 +14,8 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/results"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -105,7 +105,7 @@ func (v Verdict) Problems() []Finding {
 // Deciding returns the most severe threshold of each metric and subject, in the order of a report.
 func (v Verdict) Deciding() (deciding []Finding) {
 	type row struct {
-		metric  measure.Metric
+		metric  metrics.Metric
 		subject string
 	}
 	for _, same := range results.GroupBy(v.Findings, func(f Finding) row { return row{f.Metric(), f.Subject} }) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
@@ -30,10 +31,10 @@ func TestRun(t *testing.T) {
 			run.Thresholds = append(run.Thresholds, newThreshold(t, text, profiles.LevelFail))
 		}
 	}
-	skippedStep := func(m measure.Metric) edit {
+	skippedStep := func(m metrics.Metric) edit {
 		return func(run *results.Run) {
 			run.Steps = slices.Insert(run.Steps, 0,
-				results.Step{Name: "other", Metrics: []measure.Metric{m}, Skipped: true})
+				results.Step{Name: "other", Metrics: []metrics.Metric{m}, Skipped: true})
 		}
 	}
 	baseline := func(status results.Status) edit {
@@ -103,22 +104,22 @@ func TestRun(t *testing.T) {
 		{"inconclusive over warn", []edit{warning, slow, incident(results.ToolError)}, inconclusive,
 			[]string{"tool-error inconclusive", "fsync.p99 warned"}},
 
-		{"the step was skipped", []edit{skippedStep(measure.DirSync), threshold("dir_sync.p99 < 10ms")},
+		{"the step was skipped", []edit{skippedStep(metrics.DirSync), threshold("dir_sync.p99 < 10ms")},
 			results.Incomplete,
 			[]string{passed, "dir_sync.p99 skipped"}},
-		{"a step without thresholds was skipped", []edit{skippedStep(measure.DirSync)}, results.Incomplete,
+		{"a step without thresholds was skipped", []edit{skippedStep(metrics.DirSync)}, results.Incomplete,
 			[]string{passed}},
 		{"all steps were skipped", []edit{skipAll}, inconclusive, []string{"fsync.p99 skipped"}},
-		{"the skipped step measures another metric", []edit{noData, skippedStep(measure.DirSync)}, inconclusive,
+		{"the skipped step measures another metric", []edit{noData, skippedStep(metrics.DirSync)}, inconclusive,
 			[]string{"fsync.p99 not-measured"}},
-		{"skipped step does not hide a step without data", []edit{noData, skippedStep(measure.Fsync)}, inconclusive,
+		{"skipped step does not hide a step without data", []edit{noData, skippedStep(metrics.Fsync)}, inconclusive,
 			[]string{"fsync.p99 not-measured"}},
-		{"skipped step does not hide a failure", []edit{slow, skippedStep(measure.Fsync)}, fail,
+		{"skipped step does not hide a failure", []edit{slow, skippedStep(metrics.Fsync)}, fail,
 			[]string{"fsync.p99 failed"}},
 
 		{"value missing from some rounds", []edit{threshold("last_checksum_batch < 4s"), func(run *results.Run) {
-			run.Steps[0].Metrics = append(run.Steps[0].Metrics, measure.LastChecksumBatch)
-			run.Rounds[0].Add(measure.Value(measure.LastChecksumBatch, 1))
+			run.Steps[0].Metrics = append(run.Steps[0].Metrics, metrics.LastChecksumBatch)
+			run.Rounds[0].Add(measure.Value(metrics.LastChecksumBatch, 1))
 		}}, inconclusive, []string{passed, "last_checksum_batch inconclusive missing-rounds"}},
 		{"a round's warning does not prevent a pass", []edit{func(run *results.Run) {
 			run.Rounds[0].Warnings = []string{"the cache was warm"}
@@ -150,7 +151,7 @@ func TestMerged(t *testing.T) {
 		return run
 	}
 	skipped := runtest.Empty(t, "fsync.p99 < 10ms")
-	skipped.Steps = []results.Step{{Name: "fsync", Metrics: []measure.Metric{measure.Fsync}, Skipped: true}}
+	skipped.Steps = []results.Step{{Name: "fsync", Metrics: []metrics.Metric{metrics.Fsync}, Skipped: true}}
 	for _, tt := range []struct {
 		name         string
 		older, newer *results.Run

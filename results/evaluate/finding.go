@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
@@ -125,7 +126,7 @@ const (
 )
 
 // Metric returns the metric of a threshold, and "" for any other rule.
-func (f Finding) Metric() measure.Metric {
+func (f Finding) Metric() metrics.Metric {
 	if f.Threshold == nil {
 		return ""
 	}
@@ -156,12 +157,12 @@ func (f Finding) AboutCapacity() bool {
 	if f.Threshold == nil {
 		return false
 	}
-	return f.Threshold.Op.HigherIsBetter() || f.Metric().Unit() == units.Ratio || f.Metric() == measure.Backlog
+	return f.Threshold.Op.HigherIsBetter() || f.Metric().Unit() == units.Ratio || f.Metric() == metrics.Backlog
 }
 
 // AboutColdStart reports whether f concerns the time after a restart rather than steady load.
 func (f Finding) AboutColdStart() bool {
-	return slices.Contains([]measure.Metric{measure.Startup, measure.CrashRecovery, measure.WarmupWait}, f.Metric())
+	return slices.Contains([]metrics.Metric{metrics.Startup, metrics.CrashRecovery, metrics.WarmupWait}, f.Metric())
 }
 
 // LimitedByCPUs reports whether the CPUs of the test machine rather than the volume explain a miss. A start-up that
@@ -175,7 +176,7 @@ func (f Finding) LimitedByCPUs() bool {
 
 // AboutClients reports whether f is about how long the publishes or gets of the workload step waited.
 func (f Finding) AboutClients() bool {
-	return slices.Contains([]measure.Metric{measure.Backlog, measure.BlockWrite, measure.Get}, f.Metric())
+	return slices.Contains([]metrics.Metric{metrics.Backlog, metrics.BlockWrite, metrics.Get}, f.Metric())
 }
 
 // IsIncident reports whether f is an incident of one of the kinds.
@@ -192,7 +193,7 @@ func (f Finding) Margin() (factor float64, ok bool) {
 		return math.Inf(1), false
 	case t.Op.HigherIsBetter():
 		return *f.Value / t.Value, true
-	case f.AtLeast && *f.Value <= t.Value && !f.Metric().Is(measure.Share):
+	case f.AtLeast && *f.Value <= t.Value && !f.Metric().Is(metrics.Share):
 		return math.Inf(1), false
 	}
 	return t.Value / *f.Value, true
@@ -224,7 +225,7 @@ func (f Finding) rank() int {
 		return 4
 	case t == nil && !f.IsIncident(results.Aborted):
 		return 1
-	case f.AboutCapacity() && f.Metric() != measure.Backlog && f.Value != nil && !t.Passes(*f.Value):
+	case f.AboutCapacity() && f.Metric() != metrics.Backlog && f.Value != nil && !t.Passes(*f.Value):
 		return 2
 	}
 	return 3

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
@@ -12,13 +13,13 @@ import (
 )
 
 // FreeSpace is the Headroom.Resource of the volume's size. Every other resource is a metric.
-const FreeSpace measure.Metric = "space"
+const FreeSpace metrics.Metric = "space"
 
 // resources are the metrics whose thresholds a growing workload comes closer to.
-var resources = []measure.Metric{
-	measure.IOPSShare, measure.ThroughputShare, measure.StreamUtilization, measure.PublishRate, measure.BlockWrite,
-	measure.Election, measure.WriteFullStateSync, measure.Startup, measure.CrashRecovery,
-	measure.TotalThroughputShare, measure.WarmupWait,
+var resources = []metrics.Metric{
+	metrics.IOPSShare, metrics.ThroughputShare, metrics.StreamUtilization, metrics.PublishRate, metrics.BlockWrite,
+	metrics.Election, metrics.WriteFullStateSync, metrics.Startup, metrics.CrashRecovery,
+	metrics.TotalThroughputShare, metrics.WarmupWait,
 }
 
 // Headroom is the factor by which a whole workload can grow before one resource misses a threshold. It is an
@@ -27,7 +28,7 @@ type Headroom struct {
 	// Ratio is Measured / Required, or the inverse for a time or a share. For random reads, it also allows for
 	// the smaller part of a larger store that is cached. Below 1 the verdict is WARN or FAIL.
 	Ratio    float64        `json:"ratio"`
-	Resource measure.Metric `json:"resource"`
+	Resource metrics.Metric `json:"resource"`
 	Subject  string         `json:"subject,omitempty"` // the stream group with the least, if that differs
 	// Required is the value that the volume needs to pass: a minimum, or for a time or a share a maximum.
 	Required float64    `json:"required"`
@@ -52,19 +53,19 @@ func ByRatio(a, b Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) }
 
 // headrooms returns Verdict.Resources and Verdict.Headroom.
 func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *Headroom) {
-	measured := map[measure.Metric]bool{}
+	measured := map[metrics.Metric]bool{}
 	missedBacklog := slices.ContainsFunc(findings, func(f Finding) bool {
-		return f.Metric() == measure.Backlog && f.Outcome != Passed && f.Value != nil
+		return f.Metric() == metrics.Backlog && f.Outcome != Passed && f.Value != nil
 	})
 	for _, resource := range resources {
-		if resource == measure.BlockWrite && missedBacklog {
+		if resource == metrics.BlockWrite && missedBacklog {
 			continue // it is the time in a queue, which grows for as long as the run lasts
 		}
 		if h := headroom(run, resource, findings); measure.Finite(h.Ratio) != nil {
 			all, measured[resource] = append(all, h), true
 		}
 	}
-	if !measured[measure.IOPSShare] && run.Workload.WaitsForFsync() {
+	if !measured[metrics.IOPSShare] && run.Workload.WaitsForFsync() {
 		all = append(all, iopsSaturation(run)...)
 	}
 	if required, available := Space(run); required > 0 && run.Volume.SizeBytes > 0 {
@@ -80,9 +81,9 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 
 	// With sync always, real servers decide the rate instead of IOPS, because they share more fsyncs as
 	// the volume gets busier.
-	operations := measure.IOPSShare
+	operations := metrics.IOPSShare
 	if run.Workload.WaitsForFsync() {
-		operations = measure.PublishRate
+		operations = metrics.PublishRate
 	}
 	// Spare capacity means nothing if the workload cannot even keep its size.
 	missed := missedBacklog || slices.ContainsFunc(findings, func(f Finding) bool {
@@ -90,7 +91,7 @@ func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *
 		unknownCapacity := f.Rule == RuleFullLoad || f.Rule == RuleSlowdown
 		return unknownCapacity || f.Threshold != nil && (f.Outcome == Failed || missedUnderLoad)
 	})
-	hasSpare := measured[operations] && measured[measure.ThroughputShare] && !missed
+	hasSpare := measured[operations] && measured[metrics.ThroughputShare] && !missed
 	isShort := len(all) > 0 && all[0].Ratio < 1
 	if (hasSpare || isShort) && explainsRejection(all, findings) {
 		scarcest = &all[0]
@@ -119,7 +120,7 @@ func explainsRejection(all []Headroom, findings []Finding) bool {
 
 // headroom returns the headroom of one resource by its strictest threshold. The ratio is infinite if
 // no finding measured it.
-func headroom(run *results.Run, resource measure.Metric, findings []Finding) Headroom {
+func headroom(run *results.Run, resource metrics.Metric, findings []Finding) Headroom {
 	h := Headroom{Resource: resource, Ratio: math.Inf(1), Status: results.Pass}
 	for _, f := range findings {
 		if f.Metric() != resource || f.Value == nil || f.Threshold.Stat.Name == profiles.StatRate {
@@ -131,14 +132,14 @@ func headroom(run *results.Run, resource measure.Metric, findings []Finding) Hea
 		}
 		// One cold block or one stall can set the slowest write at any load. So it limits only the growth until a
 		// failure, and a miss does not show which smaller load would pass.
-		slowestWrite := resource == measure.BlockWrite && t.Stat.Name == profiles.StatMax
+		slowestWrite := resource == metrics.BlockWrite && t.Stat.Name == profiles.StatMax
 		if slowestWrite && (t.Level == profiles.LevelWarn || f.IsProblem()) {
 			continue
 		}
 		value := *f.Value * growthToFullLoad(run, f)
 		ratio := t.Value / value
 		switch {
-		case resource == measure.TotalThroughputShare, resource == measure.WarmupWait:
+		case resource == metrics.TotalThroughputShare, resource == metrics.WarmupWait:
 			ratio = RandomReadsOf(run).growthUntil(t)
 		case t.Op.HigherIsBetter():
 			ratio = value / t.Value
@@ -163,13 +164,13 @@ func iopsSaturation(run *results.Run) []Headroom {
 	if demand == nil {
 		return nil
 	}
-	uses := Uses(run, *demand, measure.IOPSShare)
+	uses := Uses(run, *demand, metrics.IOPSShare)
 	if uses == nil || uses[0].Capacity.Value <= 0 {
 		return nil
 	}
 	share := TotalShare(uses)
 	return []Headroom{{
-		Resource: measure.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: units.Ratio,
+		Resource: metrics.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: units.Ratio,
 		AtLeast: uses[0].Capacity.AtLeast, Status: results.Pass, Saturation: true,
 	}}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -28,7 +29,7 @@ func capacityRun(t *testing.T, change func(*workload.Workload), iops, throughput
 	change(&run.Workload)
 	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<40, 1<<39
 	runtest.AddDemand(run, defaultDemand)
-	add := func(metric, bounded measure.Metric, x float64) {
+	add := func(metric, bounded metrics.Metric, x float64) {
 		if x == 0 {
 			return
 		}
@@ -39,10 +40,10 @@ func capacityRun(t *testing.T, change func(*workload.Workload), iops, throughput
 			}
 		}
 	}
-	add(measure.WriteIOPS, measure.IOPSShare, iops)
-	add(measure.WriteThroughput, measure.ThroughputShare, throughput)
-	add(measure.ReadThroughput, "", throughput)
-	add(measure.PublishRate, measure.PublishRate, synced)
+	add(metrics.WriteIOPS, metrics.IOPSShare, iops)
+	add(metrics.WriteThroughput, metrics.ThroughputShare, throughput)
+	add(metrics.ReadThroughput, "", throughput)
+	add(metrics.PublishRate, metrics.PublishRate, synced)
 	return run
 }
 
@@ -59,19 +60,19 @@ func TestHeadroom(t *testing.T) {
 		name     string
 		run      *results.Run
 		status   results.Status
-		resource measure.Metric
+		resource metrics.Metric
 		ratio    float64
 	}{
-		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, measure.IOPSShare, 6.8},
+		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, metrics.IOPSShare, 6.8},
 		// The share of the throughput is the lower one, but closer to its warning.
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, measure.ThroughputShare, 3.75},
-		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, measure.IOPSShare, 1.14},
-		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, measure.IOPSShare, 0.68},
-		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, measure.IOPSShare, 0.45},
-		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, measure.ThroughputShare, 0.6},
-		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, measure.ThroughputShare, 0.3},
-		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, measure.PublishRate, 0.16},
-		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, measure.PublishRate, 0.75},
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, metrics.ThroughputShare, 3.75},
+		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, metrics.IOPSShare, 1.14},
+		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, metrics.IOPSShare, 0.68},
+		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, metrics.IOPSShare, 0.45},
+		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.ThroughputShare, 0.6},
+		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, metrics.ThroughputShare, 0.3},
+		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, metrics.PublishRate, 0.16},
+		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, metrics.PublishRate, 0.75},
 	} {
 		v := evaluate.Run(tt.run)
 		if h := v.Headroom; h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
@@ -86,10 +87,10 @@ func TestHeadroom(t *testing.T) {
 // Every resource that can fail the workload limits its headroom, however busy the CPUs were.
 func TestHeadroomOfOtherResources(t *testing.T) {
 	for threshold, round := range map[string]measure.Round{
-		"election.max < 4s":              runtest.LatenciesOf(measure.Election, runtest.Ops(1, 2*time.Second)),
-		"block_write.max < 2s":           runtest.LatenciesOf(measure.BlockWrite, runtest.Ops(1, time.Second)),
-		"write_full_state_sync.max < 2s": runtest.LatenciesOf(measure.WriteFullStateSync, runtest.Ops(1, time.Second)),
-		"stream_utilization < 90%":       runtest.Round(measure.Value(measure.StreamUtilization, 0.45)),
+		"election.max < 4s":              runtest.LatenciesOf(metrics.Election, runtest.Ops(1, 2*time.Second)),
+		"block_write.max < 2s":           runtest.LatenciesOf(metrics.BlockWrite, runtest.Ops(1, time.Second)),
+		"write_full_state_sync.max < 2s": runtest.LatenciesOf(metrics.WriteFullStateSync, runtest.Ops(1, time.Second)),
+		"stream_utilization < 90%":       runtest.Round(measure.Value(metrics.StreamUtilization, 0.45)),
 	} {
 		for _, busy := range []float64{0.3, 1} {
 			run := capacityRun(t, unchanged, 3000, 500e6, 0)
@@ -119,7 +120,7 @@ func TestCapacityUnderCPULimitIsLowerBound(t *testing.T) {
 		for i := range run.Rounds {
 			run.Rounds[i].System.CPU = &cpu
 		}
-		for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
+		for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
 			if got := evaluate.CapacityOf(&run.Recording, m).AtLeast; got != want {
 				t.Errorf("%s with %+v: lower bound %v, want %v", m, cpu, got, want)
 			}
@@ -134,7 +135,7 @@ func TestLoadThatUsesUpCPUs(t *testing.T) {
 		{Name: "vda", Busy: 0.95, FlushSeconds: 0.002}: results.Fail,
 		{Name: "vda", Busy: 0.55, FlushSeconds: 0.05}:  results.Fail,
 	} {
-		run := runtest.New(t, runtest.Values(measure.Backlog, 2), "backlog < 250ms")
+		run := runtest.New(t, runtest.Values(metrics.Backlog, 2), "backlog < 250ms")
 		run.Rounds[0].System = measure.SystemStats{Device: &device, CPU: &measure.CPU{Busy: 0.78, Own: 0.64, Steal: 0.14}}
 		if got := evaluate.Run(run).Status; got != want {
 			t.Errorf("%+v: %v, want %v", device, got, want)
@@ -150,12 +151,12 @@ func TestLoadThatUsesUpCPUs(t *testing.T) {
 func TestHeadroomOfWriteLatency(t *testing.T) {
 	run := capacityRun(t, synced, 3000, 500e6, 1500)
 	writes := func(group string, latency time.Duration) measure.Measurement {
-		return measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(1000, latency))).Of(group)
+		return measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1000, latency))).Of(group)
 	}
 	run.Rounds[0].Add(writes("fast", time.Millisecond), writes("slow", 50*time.Millisecond))
 	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.p99 < 100ms", profiles.LevelFail))
 	h := evaluate.Run(run).Headroom
-	if h.Resource != measure.BlockWrite || h.Subject != "slow" || math.Abs(h.Ratio-2) > 0.02 {
+	if h.Resource != metrics.BlockWrite || h.Subject != "slow" || math.Abs(h.Ratio-2) > 0.02 {
 		t.Errorf("got %+v, want 2× on the block write latency of the slow group", h)
 	}
 }
@@ -163,7 +164,7 @@ func TestHeadroomOfWriteLatency(t *testing.T) {
 // A workload that fails at its present size cannot grow.
 func TestNoSpareHeadroomAfterFailure(t *testing.T) {
 	run := capacityRun(t, unchanged, 3000, 125e6, 0)
-	runtest.AddStep(run, "canary", runtest.LatenciesOf(measure.IOStall, runtest.Ops(1, 3*time.Second)))
+	runtest.AddStep(run, "canary", runtest.LatenciesOf(metrics.IOStall, runtest.Ops(1, 3*time.Second)))
 	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "io_stall.max < 2s", profiles.LevelFail))
 	if v := evaluate.Run(run); v.Status != results.Fail || v.Headroom != nil {
 		t.Errorf("%v with headroom %+v, want fail without", v.Status, v.Headroom)
@@ -180,9 +181,9 @@ func TestNoHeadroomAfterUnrelatedFailure(t *testing.T) {
 	}
 	slow := runtest.Ops(100, 3*time.Second)
 	for name, fault := range map[string]func(*results.Run){
-		"slow fsyncs":  missing("fsync.p50 < 150ms", runtest.LatenciesOf(measure.Fsync, slow)),
-		"a slow write": missing("block_write.max < 2s", runtest.LatenciesOf(measure.BlockWrite, slow)),
-		"a backlog":    missing("backlog < 250ms", runtest.Round(measure.Value(measure.Backlog, 1))),
+		"slow fsyncs":  missing("fsync.p50 < 150ms", runtest.LatenciesOf(metrics.Fsync, slow)),
+		"a slow write": missing("block_write.max < 2s", runtest.LatenciesOf(metrics.BlockWrite, slow)),
+		"a backlog":    missing("backlog < 250ms", runtest.Round(measure.Value(metrics.Backlog, 1))),
 		"an I/O error": func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} },
 	} {
 		for _, throughput := range []float64{30e6, 500e6} {
@@ -196,10 +197,10 @@ func TestNoHeadroomAfterUnrelatedFailure(t *testing.T) {
 }
 
 func TestDemand(t *testing.T) {
-	const device, process = measure.DemandDeviceIOPS, measure.DemandProcessIOPS
+	const device, process = metrics.DemandDeviceIOPS, metrics.DemandProcessIOPS
 	for _, tt := range []struct {
 		name      string
-		source    measure.Metric
+		source    metrics.Metric
 		fraction  float64
 		delivered float64 // write IOPS at saturation
 		want      evaluate.Demand
@@ -219,7 +220,7 @@ func TestDemand(t *testing.T) {
 		if step := runtest.AddDemand(run, measured); tt.fraction > 0 {
 			step.Fraction, step.LimitedBy = tt.fraction, "cpu"
 		}
-		runtest.AddScalar(run, measure.WriteIOPS, tt.delivered)
+		runtest.AddScalar(run, metrics.WriteIOPS, tt.delivered)
 		tt.want.WriteThroughput = 2e6
 		if got := evaluate.Run(run).Demand; *got != tt.want {
 			t.Errorf("%s: %+v, want %+v", tt.name, *got, tt.want)
@@ -241,8 +242,8 @@ func TestDemandWithStalledWrites(t *testing.T) {
 	} {
 		run := runtest.Empty(t)
 		runtest.AddDemand(run, runtest.Demand{IOPS: completed, RequestedIOPS: requested, Written: 2e6})
-		run.Rounds[0].Add(measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.slowestWrite))))
-		runtest.AddScalar(run, measure.WriteIOPS, tt.delivered)
+		run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.slowestWrite))))
+		runtest.AddScalar(run, metrics.WriteIOPS, tt.delivered)
 		if got := evaluate.Run(run).Demand.WriteIOPS; got != tt.want {
 			t.Errorf("%s: %g IOPS, want %g", tt.name, got, tt.want)
 		}

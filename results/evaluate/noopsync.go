@@ -3,6 +3,7 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/results"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -25,7 +26,7 @@ func noopSync(run *results.Run) []Finding {
 	if run.Volume.Durability.State == system.NotDurable { // stronger evidence
 		return nil
 	}
-	files, directories := run.Rounds.Readings(measure.Fsync), run.Rounds.Readings(measure.DirSync)
+	files, directories := run.Rounds.Readings(metrics.Fsync), run.Rounds.Readings(metrics.DirSync)
 	writers := float64(max(1, run.Concurrency))
 	if f, found := syncsWithoutIO(run, files, writers); found {
 		f.Outcome, f.Reason = Inconclusive, FileSyncWithoutIO // the kernel may not count the path to the storage
@@ -34,7 +35,7 @@ func noopSync(run *results.Run) []Finding {
 	f, found := syncsWithoutIO(run, directories, 1)
 	sync := files.Merged().Quantile(0.5)
 	rename := directories.Merged().Quantile(0.5)
-	call := callSeconds(run, measure.Fsync, sync)
+	call := callSeconds(run, metrics.Fsync, sync)
 	switch {
 	case found:
 		f.Reason = DirSyncWithoutIO
@@ -50,10 +51,10 @@ func noopSync(run *results.Run) []Finding {
 }
 
 // callSeconds returns an upper bound on the time of the fsync call within an operation of the given median.
-// That of measure.Fsync includes a write, which alone takes longer than syscallSeconds.
-func callSeconds(run *results.Run, operation measure.Metric, median float64) float64 {
-	calls := run.Rounds.Readings(measure.FsyncCall)
-	if operation != measure.Fsync || len(calls) == 0 {
+// That of metrics.Fsync includes a write, which alone takes longer than syscallSeconds.
+func callSeconds(run *results.Run, operation metrics.Metric, median float64) float64 {
+	calls := run.Rounds.Readings(metrics.FsyncCall)
+	if operation != metrics.Fsync || len(calls) == 0 {
 		return median
 	}
 	return min(median, calls.Median())
@@ -65,7 +66,7 @@ func noopSyncTested(run *results.Run) bool {
 	if run.Volume.Durability.State == system.DurabilityUnknown && run.Volume.Device.Name != "" {
 		return false // a device in software may drop the requests that it counts
 	}
-	return slices.ContainsFunc(run.Rounds.Readings(measure.Fsync), func(r measure.Reading) bool {
+	return slices.ContainsFunc(run.Rounds.Readings(metrics.Fsync), func(r measure.Reading) bool {
 		return r.System.Device != nil || r.System.DownstreamRequests != nil
 	})
 }

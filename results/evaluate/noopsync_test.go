@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/measure"
@@ -15,7 +16,7 @@ import (
 func syncRun(t *testing.T, fsync, rename time.Duration) *results.Run {
 	t.Helper()
 	run := runOf(t, times(3, latencies(ops(1000, fsync))), "fsync.p99 < 10s")
-	runtest.AddStep(run, "dir-sync", times(3, latenciesOf(measure.DirSync, ops(1000, rename)))...)
+	runtest.AddStep(run, "dir-sync", times(3, latenciesOf(metrics.DirSync, ops(1000, rename)))...)
 	return run
 }
 
@@ -142,7 +143,7 @@ func TestNoopSyncBehindWrite(t *testing.T) {
 		{20 * time.Microsecond, &measure.Device{}, results.Pass},
 	} {
 		run := syncRun(t, 60*time.Microsecond, 30*time.Microsecond)
-		run.Rounds[0].Add(measure.Value(measure.FsyncCall, tt.call.Seconds()))
+		run.Rounds[0].Add(measure.Value(metrics.FsyncCall, tt.call.Seconds()))
 		run.Rounds[0].System.Device = tt.device
 		if got := Run(run).Status; got != tt.want {
 			t.Errorf("a call of %v, device %v: %s, want %s", tt.call, tt.device, got, tt.want)

@@ -3,6 +3,7 @@ package evaluate
 import (
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/profiles"
 	"storebench/results/measure"
 	"storebench/results/system"
@@ -21,12 +22,12 @@ func TestCertainFailure(t *testing.T) {
 		{"passes", "fsync.max < 1s", one(slow), 5, false, false},
 		{"first round", "fsync.max < 10ms", one(slow), 5, true, false},
 		{"CPU contention", "fsync.max < 10ms", one(contended), 1, false, false},
-		{"first round", "backlog < 1s", values(measure.Backlog, 2), 5, true, false},
+		{"first round", "backlog < 1s", values(metrics.Backlog, 2), 5, true, false},
 		{"second round", "fsync.p99 < 10ms", times(2, slow), 5, false, true},
 		{"last round", "fsync.p99 < 10ms", times(2, slow), 2, true, false},
-		{"first round", "write_iops > 400/s", values(measure.WriteIOPS, 100), 5, false, true},
-		{"last round", "write_iops > 400/s", values(measure.WriteIOPS, 100, 100), 2, true, false},
-		{"one slow round", "write_iops > 400/s", values(measure.WriteIOPS, 900, 100), 2, false, false},
+		{"first round", "write_iops > 400/s", values(metrics.WriteIOPS, 100), 5, false, true},
+		{"last round", "write_iops > 400/s", values(metrics.WriteIOPS, 100, 100), 2, true, false},
+		{"one slow round", "write_iops > 400/s", values(metrics.WriteIOPS, 900, 100), 2, false, false},
 	} {
 		run := thresholdRun(t, tt.threshold, tt.rounds)
 		run.Steps[0].Rounds = tt.planned

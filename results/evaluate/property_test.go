@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -49,12 +50,12 @@ func scaleLatencies(d *measure.Distribution, factor float64) *measure.Distributi
 }
 
 // capacities are the metrics of which more is better.
-var capacities = []measure.Metric{
-	measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput, measure.PublishRate, measure.BlockLoad,
+var capacities = []metrics.Metric{
+	metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput, metrics.PublishRate, metrics.BlockLoad,
 }
 
 // worsened returns run with every measurement of a metric worse by a factor.
-func worsened(run *results.Run, metric measure.Metric, factor float64) *results.Run {
+func worsened(run *results.Run, metric metrics.Metric, factor float64) *results.Run {
 	run = cloneRun(run)
 	for _, r := range run.Rounds {
 		for i := range r.Measurements {
@@ -74,16 +75,16 @@ func worsened(run *results.Run, metric measure.Metric, factor float64) *results.
 }
 
 // inputsOf returns the measured metrics that a threshold rests on.
-func inputsOf(f Finding) []measure.Metric {
+func inputsOf(f Finding) []metrics.Metric {
 	switch f.Metric() {
-	case measure.IOPSShare:
-		return []measure.Metric{measure.WriteIOPS, measure.DemandDeviceIOPS}
-	case measure.ThroughputShare:
-		return []measure.Metric{measure.WriteThroughput, measure.ReadThroughput, measure.DemandWriteThroughput}
-	case measure.TotalThroughputShare, measure.WarmupWait:
-		return []measure.Metric{measure.BlockLoad, measure.ReadThroughput}
+	case metrics.IOPSShare:
+		return []metrics.Metric{metrics.WriteIOPS, metrics.DemandDeviceIOPS}
+	case metrics.ThroughputShare:
+		return []metrics.Metric{metrics.WriteThroughput, metrics.ReadThroughput, metrics.DemandWriteThroughput}
+	case metrics.TotalThroughputShare, metrics.WarmupWait:
+		return []metrics.Metric{metrics.BlockLoad, metrics.ReadThroughput}
 	}
-	return []measure.Metric{f.Metric()}
+	return []metrics.Metric{f.Metric()}
 }
 
 // variant is a recorded run in which one metric was scaled to just beside one threshold.
@@ -91,7 +92,7 @@ type variant struct {
 	name      string
 	recorded  *results.Run
 	threshold profiles.Threshold
-	metric    measure.Metric
+	metric    metrics.Metric
 	factor    float64
 	run       *results.Run
 	verdict   Verdict
@@ -120,7 +121,7 @@ func variantsOf(recorded *results.Run, random *rand.Rand) (all []variant) {
 func withFraction(run *results.Run, fraction float64) *results.Run {
 	run = cloneRun(run)
 	for i, s := range run.Steps {
-		if s.Measures(measure.Backlog) {
+		if s.Measures(metrics.Backlog) {
 			run.Steps[i].Fraction = fraction * cmp.Or(s.Fraction, 1)
 			run.Steps[i].LimitedBy = measure.ResourceCPUs
 		}
@@ -201,11 +202,11 @@ func (v variant) checkProperties(t *testing.T, random *rand.Rand) {
 // A block write is a part of an ack, so a verdict cannot promise less than one took.
 func TestBlockWritesKeepPromise(t *testing.T) {
 	healthy := readRecorded(t, "../testdata/corpus/healthy.json.zst")
-	longest := healthy.Rounds.Readings(measure.BlockWrite).Merged().Max()
+	longest := healthy.Rounds.Readings(metrics.BlockWrite).Merged().Max()
 	for latency, best := range map[time.Duration]results.Status{
 		results.PassPromise.Ack: results.Warn, 4500 * ms: results.Inconclusive, results.WarnPromise.Ack: results.Inconclusive,
 	} {
-		slow := worsened(healthy, measure.BlockWrite, latency.Seconds()/longest)
+		slow := worsened(healthy, metrics.BlockWrite, latency.Seconds()/longest)
 		for _, run := range []*results.Run{slow, withContention(slow, 0, rand.New(rand.NewPCG(1, 0)))} {
 			if got := Run(run).Status; got < best {
 				t.Errorf("%v with a block write of %v, want %v or worse", got, latency, best)

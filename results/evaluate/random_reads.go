@@ -3,6 +3,7 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -13,7 +14,7 @@ import (
 // RandomReads compares the gets and KV puts of a workload with the rate at which a volume loads blocks.
 type RandomReads struct {
 	workload workload.Workload
-	// others are the terms of measure.ThroughputShare: the writes and the sequential reads.
+	// others are the terms of metrics.ThroughputShare: the writes and the sequential reads.
 	others []Use
 	// volume is the read throughput, and streams has that of one stream for each group.
 	volume  Capacity
@@ -29,15 +30,15 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 	}
 	r := &RandomReads{
 		workload: w,
-		others:   Uses(run, *demand, measure.ThroughputShare),
-		volume:   CapacityOf(rec, measure.ReadThroughput),
+		others:   Uses(run, *demand, metrics.ThroughputShare),
+		volume:   CapacityOf(rec, metrics.ReadThroughput),
 	}
 	if r.others == nil || r.volume.Value <= 0 {
 		return nil
 	}
 	for i, g := range w.Streams {
-		readings := rec.Rounds.Readings(measure.BlockLoad).Of(w.Subject(i))
-		stream := Capacity{Metric: measure.BlockLoad, Value: readings.Median(), Readings: readings}
+		readings := rec.Rounds.Readings(metrics.BlockLoad).Of(w.Subject(i))
+		stream := Capacity{Metric: metrics.BlockLoad, Value: readings.Median(), Readings: readings}
 		if g.HasRandomReads() && stream.Value <= 0 {
 			return nil
 		}
@@ -78,7 +79,7 @@ func withholdWarmup(findings []Finding) {
 	}
 	for i := range findings {
 		f := &findings[i]
-		if f.Metric() == measure.WarmupWait && f.Outcome == Passed {
+		if f.Metric() == metrics.WarmupWait && f.Outcome == Passed {
 			f.Outcome, f.Reason = Undecided, Saturated
 			f.AtLeast = true
 		}
@@ -87,15 +88,15 @@ func withholdWarmup(findings []Finding) {
 
 // showsOverload reports whether f is a miss of a built-in failure threshold beyond which requests queue.
 func showsOverload(f Finding) bool {
-	metrics := []measure.Metric{measure.Backlog, measure.IOPSShare, measure.TotalThroughputShare}
-	if !slices.Contains(metrics, f.Metric()) || f.Value == nil {
+	affected := []metrics.Metric{metrics.Backlog, metrics.IOPSShare, metrics.TotalThroughputShare}
+	if !slices.Contains(affected, f.Metric()) || f.Value == nil {
 		return false
 	}
 	t := f.Threshold
 	return t.Level == profiles.LevelFail && !t.Custom && !t.Passes(*f.Value)
 }
 
-// uses returns the terms of measure.TotalThroughputShare.
+// uses returns the terms of metrics.TotalThroughputShare.
 func (r RandomReads) uses() []Use { return append(slices.Clone(r.others), r.Use()) }
 
 // scaled returns r for a multiple of the workload, on the same volume and with the same memory.
@@ -108,12 +109,12 @@ func (r RandomReads) scaled(factor float64) RandomReads {
 	return r
 }
 
-// growthUntil returns the multiple of the workload at which it misses a threshold on measure.TotalThroughputShare or
-// measure.WarmupWait. Neither is proportional to the workload, since less of a larger store is cached.
+// growthUntil returns the multiple of the workload at which it misses a threshold on metrics.TotalThroughputShare or
+// metrics.WarmupWait. Neither is proportional to the workload, since less of a larger store is cached.
 func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
 	const minFactor, maxFactor = 1e-6, 1e6
 	misses := func(factor float64) bool {
-		if t.Metric == measure.WarmupWait {
+		if t.Metric == metrics.WarmupWait {
 			return !t.Passes(r.scaled(factor).Warmup().MaxWait)
 		}
 		return !t.Passes(TotalShare(r.scaled(factor).uses()))
@@ -134,7 +135,7 @@ func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
 	subject, cpu, device := readings[0].Subject, readings[0].System.CPU, readings[0].System.Device
 	usedCPU := cpu != nil && cpu.Used >= busyCPUs
 	usedDevice := device != nil && device.Busy >= cause.DeviceBusy
-	throughput := run.Rounds.Readings(measure.BlockLoadCached).Of(subject).Median()
+	throughput := run.Rounds.Readings(metrics.BlockLoadCached).Of(subject).Median()
 	if !usedCPU || usedDevice || throughput <= 0 {
 		return false
 	}
@@ -151,9 +152,9 @@ func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
 // waitsForBlocks reports whether readings are of block loads that spent most of their time on the volume. Loads from
 // the page cache had the same CPUs, so contention for those does not explain them.
 func waitsForBlocks(run *results.Run, readings measure.Readings) bool {
-	if len(readings) == 0 || readings[0].Metric != measure.BlockLoad {
+	if len(readings) == 0 || readings[0].Metric != metrics.BlockLoad {
 		return false
 	}
-	cached := run.Rounds.Readings(measure.BlockLoadCached).Of(readings[0].Subject)
+	cached := run.Rounds.Readings(metrics.BlockLoadCached).Of(readings[0].Subject)
 	return readings.Of(readings[0].Subject).Median() < cached.Median()/2
 }

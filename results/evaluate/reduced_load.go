@@ -3,16 +3,16 @@ package evaluate
 import (
 	"cmp"
 
+	"storebench/internal/metrics"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // reducedLoad withholds exit code 0 from a run of only a part of the workload, unless its measurements carry over to
 // the whole. Value is the fraction that ran. findings has the thresholds, which may fail the scaled demand.
 func reducedLoad(run *results.Run, findings []Finding) []Finding {
 	fraction := fractionOf(MostReducedStep(run))
-	if fraction >= 1 || len(run.Rounds.Readings(measure.Backlog)) == 0 {
+	if fraction >= 1 || len(run.Rounds.Readings(metrics.Backlog)) == 0 {
 		return nil
 	}
 	f := Finding{Rule: RuleFullLoad, Outcome: Inconclusive, Value: &fraction}
@@ -33,7 +33,7 @@ func reducedLoad(run *results.Run, findings []Finding) []Finding {
 
 // MostReducedStep returns the step that ran less of the workload: that of the steady load, or that of the failover.
 func MostReducedStep(run *results.Run) results.Step {
-	steady, failover := run.StepOf(measure.Backlog), run.StepOf(measure.WriteFullStateSync)
+	steady, failover := run.StepOf(metrics.Backlog), run.StepOf(metrics.WriteFullStateSync)
 	if fractionOf(failover) < fractionOf(steady) {
 		return failover
 	}
@@ -54,9 +54,9 @@ func semaphoreCanQueue(w workload.Workload) bool {
 // hasSpareCapacity reports whether the scaled demand passed the thresholds on IOPS and throughput. Nearer to its limits,
 // only the latency under the whole load shows whether a volume keeps up.
 func hasSpareCapacity(findings []Finding) bool {
-	passed := map[measure.Metric]bool{}
+	passed := map[metrics.Metric]bool{}
 	for _, f := range findings {
-		if !f.Metric().Is(measure.Share) {
+		if !f.Metric().Is(metrics.Share) {
 			continue
 		}
 		if f.Outcome != Passed {
@@ -64,7 +64,7 @@ func hasSpareCapacity(findings []Finding) bool {
 		}
 		passed[f.Metric()] = true
 	}
-	return passed[measure.IOPSShare] && passed[measure.ThroughputShare]
+	return passed[metrics.IOPSShare] && passed[metrics.ThroughputShare]
 }
 
 // latenciesScale reports whether all that was measured under a reduced load would pass under the whole.
@@ -85,17 +85,17 @@ func growthToFullLoad(run *results.Run, f Finding) float64 {
 	switch {
 	case fraction >= 1:
 		return 1
-	case f.AboutClients(), f.Metric() == measure.StreamUtilization, f.Metric() == measure.WriteFullStateSync:
+	case f.AboutClients(), f.Metric() == metrics.StreamUtilization, f.Metric() == metrics.WriteFullStateSync:
 		// With spare capacity, waits grow no faster than the bursts of writeback, which are proportional to the load.
 		return 1 / fraction
-	case f.Metric() == measure.Election:
+	case f.Metric() == metrics.Election:
 		// All groups voted, but with the IOPS that the reduced load left.
 		const maxShare = 0.95
 		demand := DemandOf(&run.Recording)
 		if demand == nil {
 			return 1
 		}
-		share := min(maxShare, TotalShare(Uses(run, *demand, measure.IOPSShare)))
+		share := min(maxShare, TotalShare(Uses(run, *demand, metrics.IOPSShare)))
 		return (1 - fraction*share) / (1 - share)
 	}
 	return 1

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -33,8 +34,8 @@ func TestReducedLoad(t *testing.T) {
 	} {
 		run := capacityRun(t, tt.change, tt.iops, 125e6, 0)
 		run.Steps[0].Fraction, run.Steps[0].LimitedBy = 0.25, measure.ResourceSpace
-		run.Steps[0].Metrics = append(run.Steps[0].Metrics, measure.BlockWrite)
-		run.Rounds[0].Add(measure.Latency(measure.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.maxWrite))))
+		run.Steps[0].Metrics = append(run.Steps[0].Metrics, metrics.BlockWrite)
+		run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.maxWrite))))
 		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.max < 1s", profiles.LevelWarn))
 		v := evaluate.Run(run)
 		if v.Status != tt.want || v.Status != results.Pass && v.Problems()[0].Reason != tt.reason {
@@ -47,8 +48,8 @@ func TestReducedLoad(t *testing.T) {
 func TestElectionUnderReducedLoad(t *testing.T) {
 	for iops, want := range map[float64]results.Status{3000: results.Pass, 480: results.Inconclusive} {
 		run := capacityRun(t, unchanged, iops, 500e6, 0)
-		step := runtest.AddStep(run, "failover", runtest.LatenciesOf(measure.Election, runtest.Ops(1, time.Second)))
-		step.Metrics = append(step.Metrics, measure.WriteFullStateSync)
+		step := runtest.AddStep(run, "failover", runtest.LatenciesOf(metrics.Election, runtest.Ops(1, time.Second)))
+		step.Metrics = append(step.Metrics, metrics.WriteFullStateSync)
 		step.Fraction = 0.25
 		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "election.max < 2s", profiles.LevelWarn))
 		v := evaluate.Run(run)

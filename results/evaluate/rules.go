@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -122,7 +123,7 @@ func fileStoreLimit(run *results.Run) []Finding {
 // show free space.
 func blameThinPool(v system.Volume, findings []Finding) {
 	for i, f := range findings {
-		stalled := f.Metric() == measure.IOStall && f.Outcome == Failed
+		stalled := f.Metric() == metrics.IOStall && f.Outcome == Failed
 		if v.ThinPool != nil && (stalled || f.IsIncident(results.Stalled, results.VolumeError, results.Full)) {
 			findings[i].Cause = &cause.Cause{Name: cause.ThinPool}
 		}

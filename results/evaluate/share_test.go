@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -27,9 +28,9 @@ func TestThroughputShare(t *testing.T) {
 	} {
 		run := runtest.Empty(t, "throughput_share < 60%")
 		runtest.AddDemand(run, runtest.Demand{IOPS: 1, Written: 10e6, Read: tt.read})
-		runtest.AddScalar(run, measure.WriteThroughput, 100e6)
+		runtest.AddScalar(run, metrics.WriteThroughput, 100e6)
 		if tt.readCapacity > 0 {
-			runtest.AddScalar(run, measure.ReadThroughput, tt.readCapacity)
+			runtest.AddScalar(run, metrics.ReadThroughput, tt.readCapacity)
 		}
 		f := evaluate.Run(run).Findings[0]
 		if f.Outcome != tt.outcome || f.Value != nil && math.Abs(*f.Value-tt.want) > 1e-9 {
@@ -50,7 +51,7 @@ func addStalls(run *results.Run, begins ...float64) {
 	for _, begin := range begins {
 		recorder := measure.NewRecorder(1, time.Second)
 		recorder.Shard(0).Record(1500*time.Millisecond, 1500*time.Millisecond)
-		rounds = append(rounds, at(begin, runtest.Round(measure.Latency(measure.IOStall, recorder.Distribution()))))
+		rounds = append(rounds, at(begin, runtest.Round(measure.Latency(metrics.IOStall, recorder.Distribution()))))
 	}
 	runtest.AddStep(run, "canary", rounds...)
 }
@@ -68,13 +69,13 @@ func TestCapacity(t *testing.T) {
 		"one slow round":         {[]float64{3000, 3000, 3000, 3000, 22}, nil, 3000},
 		"a credit runs out":      {[]float64{3000, 3000, 3000, 300, 290}, nil, 300},
 	} {
-		run, rounds := runtest.Empty(t), runtest.Values(measure.WriteIOPS, tt.rates...)
+		run, rounds := runtest.Empty(t), runtest.Values(metrics.WriteIOPS, tt.rates...)
 		for i, r := range rounds {
 			rounds[i] = at(10*float64(i), r)
 		}
 		runtest.AddStep(run, "write-iops", rounds...).Rounds = max(3, len(rounds))
 		addStalls(run, tt.stalls...)
-		if got := evaluate.CapacityOf(&run.Recording, measure.WriteIOPS).Value; got != tt.want {
+		if got := evaluate.CapacityOf(&run.Recording, metrics.WriteIOPS).Value; got != tt.want {
 			t.Errorf("%s: %v IOPS, want %v", name, got, tt.want)
 		}
 	}
@@ -117,7 +118,7 @@ func TestCauseOfStartup(t *testing.T) {
 		run := runtest.Empty(t)
 		run.Volume.Device.Name = "vdb"
 		run.Thresholds = []profiles.Threshold{runtest.Threshold(t, "crash_recovery < 15m", profiles.LevelWarn)}
-		round := runtest.Round(measure.Value(measure.CrashRecovery, 1200), measure.Value(measure.CrashRecoveryCached, tt.cached))
+		round := runtest.Round(measure.Value(metrics.CrashRecovery, 1200), measure.Value(metrics.CrashRecoveryCached, tt.cached))
 		round.System.CPU = &tt.cpu
 		runtest.AddStep(run, "startup", round)
 		if f := evaluate.Run(run).Findings[0]; f.Outcome != tt.outcome || f.Cause.Name != tt.cause {

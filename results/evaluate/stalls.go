@@ -3,6 +3,7 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
@@ -19,7 +20,7 @@ type Stalls struct {
 // recurringStalls warns of a volume that stalled more than once. Each stall may be within the threshold, but a
 // short measurement can miss them all, and every stream waits for each.
 func recurringStalls(run *results.Run) []Finding {
-	readings := run.Rounds.Readings(measure.IOStall)
+	readings := run.Rounds.Readings(metrics.IOStall)
 	periods := readings.Stalls()
 	if len(periods) < 2 || run.HasIncident(results.Stalled) {
 		return nil

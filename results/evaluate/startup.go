@@ -1,8 +1,8 @@
 package evaluate
 
 import (
+	"storebench/internal/metrics"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // Startup is the time that a server needs to start, in seconds.
@@ -12,12 +12,12 @@ type Startup struct {
 }
 
 // cachedStartups has the metric with a warm page cache for each start-up time.
-var cachedStartups = map[measure.Metric]measure.Metric{
-	measure.Startup: measure.StartupCached, measure.CrashRecovery: measure.CrashRecoveryCached,
+var cachedStartups = map[metrics.Metric]metrics.Metric{
+	metrics.Startup: metrics.StartupCached, metrics.CrashRecovery: metrics.CrashRecoveryCached,
 }
 
 // StartupOf returns the start-up time that a metric measured. It is zero for any other metric, or without data.
-func StartupOf(run *results.Run, metric measure.Metric) Startup {
+func StartupOf(run *results.Run, metric metrics.Metric) Startup {
 	cached, isStartup := cachedStartups[metric]
 	if !isStartup {
 		return Startup{}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -30,11 +31,11 @@ func applyThresholds(run *results.Run) (all []Finding) {
 
 // subjects returns those that a threshold on a metric is evaluated for: at least one, so that it cannot
 // pass on no data. In a running cluster, neither must a server without a probe, or a group whose gets are missing.
-func subjects(run *results.Run, metric measure.Metric, readings measure.Readings) []string {
+func subjects(run *results.Run, metric metrics.Metric, readings measure.Readings) []string {
 	switch {
-	case run.Cluster != nil && metric == measure.FsyncDelay && run.Cluster.Seconds > 0 && len(run.Cluster.Servers) > 0:
+	case run.Cluster != nil && metric == metrics.FsyncDelay && run.Cluster.Seconds > 0 && len(run.Cluster.Servers) > 0:
 		return run.Cluster.Servers
-	case run.Cluster != nil && metric == measure.Get && len(readings) > 0 && run.Workload.GetRate() > 0:
+	case run.Cluster != nil && metric == metrics.Get && len(readings) > 0 && run.Workload.GetRate() > 0:
 		return groupsWithGets(run.Workload)
 	case len(readings) == 0:
 		return []string{""}
@@ -78,7 +79,7 @@ func isRate(t *profiles.Threshold) bool {
 // worstRoundDecides reports whether a miss in one round is a miss of t: for a maximum, and for a
 // single value other than a rate or a derived one.
 func worstRoundDecides(t *profiles.Threshold) bool {
-	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t) && !t.Metric.Is(measure.Derived)
+	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t) && !t.Metric.Is(metrics.Derived)
 }
 
 // decide compares the measured value with the bound. It then withholds a pass that lacks evidence,
@@ -94,7 +95,7 @@ func (c *check) decide() {
 		if c.LimitedByCPUs() {
 			c.Outcome, c.Reason = Inconclusive, CPUContention
 		}
-	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(measure.PerServer):
+	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(metrics.PerServer):
 		c.Cause = new(c.findCause())
 	case c.Reason == TooFewSamples || c.Reason == GeneratorLimited:
 		if found := c.findCause(); found.Name == cause.CPU {
@@ -114,7 +115,7 @@ func (c *check) decide() {
 func (c *check) compare() {
 	t := c.Threshold
 	c.Readings = c.Readings.Where(func(r measure.Reading) bool {
-		x, ok := t.Stat.Of(r)
+		x, ok := results.StatOf(t.Stat, r)
 		if ok {
 			c.values = append(c.values, x)
 		}
@@ -122,9 +123,9 @@ func (c *check) compare() {
 	})
 	skipped := len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped // merged runs may have skipped different steps
 	switch {
-	case t.Metric.Is(measure.Share):
+	case t.Metric.Is(metrics.Share):
 		c.compareShare()
-	case t.Metric == measure.WarmupWait:
+	case t.Metric == metrics.WarmupWait:
 		c.compareWarmup()
 	case skipped:
 		c.Outcome = Skipped
@@ -153,7 +154,7 @@ func (c *check) compareValue(x float64) {
 // compareRate compares the rate of the median round; see Capacity.
 func (c *check) compareRate() {
 	found := capacityOf(&c.run.Recording, c.Metric(), c.Readings, func(r measure.Reading) float64 {
-		x, _ := c.Threshold.Stat.Of(r)
+		x, _ := results.StatOf(c.Threshold.Stat, r)
 		return x
 	})
 	if len(found.Readings) == 0 {
@@ -162,7 +163,7 @@ func (c *check) compareRate() {
 	}
 	// Streams fsync in parallel, so test servers that had the CPUs for only some of them reach a lower rate.
 	load := c.run.StepOf(c.Metric()).Load
-	if c.Metric() == measure.PublishRate && load != nil && load.StreamCount() < c.run.Workload.StreamCount() {
+	if c.Metric() == metrics.PublishRate && load != nil && load.StreamCount() < c.run.Workload.StreamCount() {
 		found.AtLeast = true
 	}
 	c.compareValue(found.Value)
@@ -191,20 +192,20 @@ func (c *check) compareWarmup() {
 		c.setMissing()
 		return
 	}
-	c.compareDerived(reads.Warmup().MaxWait, c.run.Rounds.Readings(measure.BlockLoad))
+	c.compareDerived(reads.Warmup().MaxWait, c.run.Rounds.Readings(metrics.BlockLoad))
 }
 
-// compareDerived compares the value of a measure.Derived metric, which rests on the given readings.
+// compareDerived compares the value of a metrics.Derived metric, which rests on the given readings.
 func (c *check) compareDerived(x float64, readings measure.Readings) {
 	c.Readings = readings
 	c.values = slices.Repeat([]float64{x}, len(readings))
 	c.compareValue(x)
 }
 
-// setMissing sets the outcome of a measure.Derived metric that lacks its demand or its capacity.
+// setMissing sets the outcome of a metrics.Derived metric that lacks its demand or its capacity.
 func (c *check) setMissing() {
 	switch {
-	case c.run.StepOf(c.Metric()).Skipped, c.run.StepOf(measure.Backlog).Skipped:
+	case c.run.StepOf(c.Metric()).Skipped, c.run.StepOf(metrics.Backlog).Skipped:
 		c.Outcome = Skipped
 	case DemandOf(&c.run.Recording) == nil:
 		c.Outcome, c.Reason = NotMeasured, NoDemand
@@ -230,7 +231,7 @@ func (c *check) qualify(found Capacity, missed measure.Readings) {
 // comparePooled compares the max, mean or min of all operations. One that failed exceeds every
 // bound, and an unfinished one took at least as long as it had been running.
 func (c *check) comparePooled(all *measure.Distribution) {
-	x, _ := c.Threshold.Stat.Of(measure.Reading{Measurement: measure.Measurement{Latency: all}})
+	x, _ := results.StatOf(c.Threshold.Stat, measure.Reading{Measurement: measure.Measurement{Latency: all}})
 	c.compareValue(x)
 	failed := all.Failed+all.Missed+all.Clamped > 0
 	c.AtLeast = failed || all.Unfinished > 0
@@ -261,7 +262,7 @@ func (c *check) compareQuantile(all *measure.Distribution) {
 		}
 		return
 	}
-	quietGroup := !c.Metric().Is(measure.PerServer) && c.pooled.Merged().Count() >= needed
+	quietGroup := !c.Metric().Is(metrics.PerServer) && c.pooled.Merged().Count() >= needed
 	switch {
 	case quietGroup && all.Lost() == 0 && c.Threshold.Passes(all.Max()):
 	case c.Outcome == Passed, all.FractionAbove(bound).Low <= 1-q:
@@ -285,12 +286,12 @@ func (c *check) violating() (violating measure.Readings) {
 // requireEvidence makes a value within the bound inconclusive if it may not show the worst.
 func (c *check) requireEvidence() {
 	rounds := roundsMeasured(c.run, c.run.StepOf(c.Metric()))
-	quietGroup := c.Subject != "" && !c.Metric().Is(measure.PerServer) // it need not publish in every round
-	longestStall := c.Metric() == measure.IOStall && c.Threshold.Stat.Name == profiles.StatMax
+	quietGroup := c.Subject != "" && !c.Metric().Is(metrics.PerServer) // it need not publish in every round
+	longestStall := c.Metric() == metrics.IOStall && c.Threshold.Stat.Name == profiles.StatMax
 	switch {
 	case slices.ContainsFunc(c.Readings, func(r measure.Reading) bool { return !r.System.Cache.Cold() }):
 		c.Outcome, c.Reason = Inconclusive, WarmCache
-	case len(c.Readings) < rounds && !quietGroup && !c.Metric().Is(measure.Derived):
+	case len(c.Readings) < rounds && !quietGroup && !c.Metric().Is(metrics.Derived):
 		c.Outcome, c.Reason, c.Bound = Inconclusive, MissingRounds, float64(rounds)
 	case longestStall && c.run.HasIncident(results.Stalled):
 		c.Outcome, c.Reason = Inconclusive, Hung
@@ -317,7 +318,7 @@ func (c *check) findCause() cause.Cause {
 	if c.run.Cluster != nil {
 		return cause.InCluster(c.run, c.Metric(), c.Subject, missed)
 	}
-	if c.Metric().Is(measure.Memory) { // neither the volume nor the CPUs explain memory use
+	if c.Metric().Is(metrics.Memory) { // neither the volume nor the CPUs explain memory use
 		if peak, _ := c.Readings.Peak(); len(peak.Parts) > 0 {
 			return cause.Cause{Name: cause.Part}
 		}
@@ -349,7 +350,7 @@ func (c *check) causeOf(readings measure.Readings) cause.Cause {
 	startup := StartupOf(c.run, c.Metric())
 	in.CPURuledOut = startup.Seconds > 0 && !startup.CPUBound()
 	in.CPURuledOut = in.CPURuledOut || waitsForBlocks(c.run, readings)
-	in.UnderLoad = c.run.StepOf(c.Metric()).UnderLoad() && c.Metric() != measure.IOStall && t.BaseUnit() == units.Seconds
+	in.UnderLoad = c.run.StepOf(c.Metric()).UnderLoad() && c.Metric() != metrics.IOStall && t.BaseUnit() == units.Seconds
 	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity() || in.CPURuledOut
 	if t.BaseUnit() == units.Seconds && !in.Shortfall {
 		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {

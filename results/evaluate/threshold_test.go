@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -22,13 +23,13 @@ func one(r measure.Round) []measure.Round { return []measure.Round{r} }
 // thresholdRun returns a run with one threshold, and one step that is expected to measure its metric.
 func thresholdRun(t *testing.T, threshold string, rounds []measure.Round) *results.Run {
 	run := runtest.Empty(t, threshold)
-	runtest.AddStep(run, "disk", rounds...).Metrics = []measure.Metric{run.Thresholds[0].Metric}
+	runtest.AddStep(run, "disk", rounds...).Metrics = []metrics.Metric{run.Thresholds[0].Metric}
 	return run
 }
 
 // lowerBounds returns write IOPS that the load generator limited.
 func lowerBounds(rates ...float64) []measure.Round {
-	rounds := values(measure.WriteIOPS, rates...)
+	rounds := values(metrics.WriteIOPS, rates...)
 	for _, r := range rounds {
 		r.Measurements[0].AtLeast = true
 	}
@@ -67,22 +68,22 @@ func TestOneValueOneBound(t *testing.T) {
 		{"at the bound", "fsync.max <= 1ms", one(fast), Passed, "", .001, false},
 		{"pooled", "fsync.mean < 10ms", []measure.Round{fast, latencies(ops(10, 102*ms))}, Passed, "", .002, false},
 		{"pooled", "fsync.min < 10ms", []measure.Round{fast, slow}, Passed, "", .001, false},
-		{"worst round", "backlog < 4s", values(measure.Backlog, 1, 5, 3), Failed, "", 5, false},
-		{"worst round", "backlog > 2s", values(measure.Backlog, 3, 1, 4), Failed, "", 1, false},
+		{"worst round", "backlog < 4s", values(metrics.Backlog, 1, 5, 3), Failed, "", 5, false},
+		{"worst round", "backlog > 2s", values(metrics.Backlog, 3, 1, 4), Failed, "", 1, false},
 
 		{"one round", "fsync.rate > 900/s", one(fast), Passed, "", 1000, false},
-		{"median round", "write_iops > 100/s", values(measure.WriteIOPS, 150, 0, 120, 160, 130), Passed, "", 130,
+		{"median round", "write_iops > 100/s", values(metrics.WriteIOPS, 150, 0, 120, 160, 130), Passed, "", 130,
 			false},
-		{"median round", "write_throughput > 100B/s", values(measure.WriteThroughput, 50, 900, 60), Failed, "", 60,
+		{"median round", "write_throughput > 100B/s", values(metrics.WriteThroughput, 50, 900, 60), Failed, "", 60,
 			false},
-		{"cache filled", "write_throughput > 100B/s", values(measure.WriteThroughput, 900, 900, 900, 40, 50),
+		{"cache filled", "write_throughput > 100B/s", values(metrics.WriteThroughput, 900, 900, 900, 40, 50),
 			Failed, RateDropped, 50, false},
 		{"enough after the cache filled", "write_throughput > 100B/s",
-			values(measure.WriteThroughput, 900, 900, 900, 200, 200), Passed, RateDropped, 200, false},
+			values(metrics.WriteThroughput, 900, 900, 900, 200, 200), Passed, RateDropped, 200, false},
 		{"lower bound", "write_iops > 100/s", lowerBounds(200), Passed, "", 200, true},
 		{"lower bound", "write_iops > 100/s", lowerBounds(50), Inconclusive, GeneratorLimited, 50, true},
 		{"lower bound in the best round", "write_iops > 100/s",
-			append(lowerBounds(900), values(measure.WriteIOPS, 50, 50)...), Failed, "", 50, false},
+			append(lowerBounds(900), values(metrics.WriteIOPS, 50, 50)...), Failed, "", 50, false},
 
 		{"one failed", "fsync.max < 10s", failed(1), Failed, "", 0, true},
 		{"one failed", "fsync.mean < 10s", failed(1), Failed, "", 0, true},
@@ -107,8 +108,8 @@ func TestOneValueOneBound(t *testing.T) {
 			false},
 		{"no operations", "fsync.p99 < 10ms", one(latencies()), NotMeasured, "", 0, false},
 		{"no rounds", "fsync.p99 < 10ms", nil, NotMeasured, "", 0, false},
-		{"NaN", "backlog < 4s", values(measure.Backlog, math.NaN()), NotMeasured, "", 0, false},
-		{"a quantile of values", "fsync.p99 < 4s", values(measure.Fsync, 1), NotMeasured, "", 0, false},
+		{"NaN", "backlog < 4s", values(metrics.Backlog, math.NaN()), NotMeasured, "", 0, false},
+		{"a quantile of values", "fsync.p99 < 4s", values(metrics.Fsync, 1), NotMeasured, "", 0, false},
 	} {
 		t.Run(tt.threshold+" "+tt.name, func(t *testing.T) {
 			v := Run(thresholdRun(t, tt.threshold, tt.rounds))
@@ -128,7 +129,7 @@ func TestOneValueOneBound(t *testing.T) {
 }
 
 func TestCanaryOfHungRun(t *testing.T) {
-	run := thresholdRun(t, "io_stall.max < 2s", one(latenciesOf(measure.IOStall, ops(100, ms))))
+	run := thresholdRun(t, "io_stall.max < 2s", one(latenciesOf(metrics.IOStall, ops(100, ms))))
 	run.Incidents = []results.Incident{{Kind: results.Stalled}}
 	if f := Run(run).Findings[1]; f.Outcome != Inconclusive || f.Reason != Hung {
 		t.Errorf("%v (%s), want inconclusive because of the hang", f.Outcome, f.Reason)
@@ -146,8 +147,8 @@ func TestCPUContention(t *testing.T) {
 	burners, ownLoad := measure.CPU{Busy: 1}, measure.CPU{Busy: .95, Own: .95}
 	quota, idle := measure.CPU{Throttled: .5}, measure.CPU{}
 	fast, slow := latencies(ops(200, ms)), latencies(ops(200, 30*ms))
-	stall := latenciesOf(measure.IOStall, ops(1, 3*time.Second))
-	hundred := func(m measure.Metric) measure.Round { return values(m, 100)[0] }
+	stall := latenciesOf(metrics.IOStall, ops(1, 3*time.Second))
+	hundred := func(m metrics.Metric) measure.Round { return values(m, 100)[0] }
 	const p99, maxStall, iops = "fsync.p99 < 10ms", "io_stall.max < 2s", "write_iops > 400/s"
 	for _, tt := range []struct {
 		name, threshold string
@@ -156,19 +157,19 @@ func TestCPUContention(t *testing.T) {
 	}{
 		{"healthy disk beside burners", p99, beside(burners, .001, slow), Inconclusive},
 		{"healthy disk under a quota", maxStall, beside(quota, .001, stall), Inconclusive},
-		{"our own load", "backlog < 1s", beside(ownLoad, .001, hundred(measure.Backlog)), Inconclusive},
-		{"few IOPS on a fast device", iops, beside(burners, .001, hundred(measure.WriteIOPS)), Inconclusive},
+		{"our own load", "backlog < 1s", beside(ownLoad, .001, hundred(metrics.Backlog)), Inconclusive},
+		{"few IOPS on a fast device", iops, beside(burners, .001, hundred(metrics.WriteIOPS)), Inconclusive},
 		{"a pass stands", "fsync.p99 < 50ms", beside(burners, .001, slow), Passed},
 		{"idle machine", p99, beside(idle, .001, slow), Failed},
 		{"flush 15 ms beside burners", p99, beside(burners, .015, slow), Failed},
 		{"device stall beside burners", maxStall, beside(burners, .06, stall), Failed},
-		{"100 IOPS beside burners", iops, beside(burners, .3, hundred(measure.WriteIOPS)), Failed},
+		{"100 IOPS beside burners", iops, beside(burners, .3, hundred(metrics.WriteIOPS)), Failed},
 		{"contention in other rounds", p99, slices.Concat(beside(burners, .001, fast), beside(idle, .001, slow)),
 			Failed},
 		{"one of two stalls without contention", maxStall,
 			slices.Concat(beside(burners, .001, stall), beside(idle, .001, stall)), Failed},
-		{"data loss", "catchup_missing < 1", beside(burners, .001, hundred(measure.CatchupMissing)), Failed},
-		{"server memory", "server_memory < 10B", beside(burners, .001, hundred(measure.ServerMemory)), Failed},
+		{"data loss", "catchup_missing < 1", beside(burners, .001, hundred(metrics.CatchupMissing)), Failed},
+		{"server memory", "server_memory < 10B", beside(burners, .001, hundred(metrics.ServerMemory)), Failed},
 		{"memory pressure", p99, one(withSystem(slow, measure.SystemStats{Pressure: &measure.Pressure{Memory: .6}})),
 			Failed},
 	} {
@@ -186,10 +187,10 @@ func TestCPUContention(t *testing.T) {
 
 // A rate that the volume does not sustain has a cause even without the system's statistics.
 func TestShortfall(t *testing.T) {
-	for threshold, metric := range map[string]measure.Metric{
-		"write_throughput > 400B/s": measure.WriteThroughput,
-		"backlog < 1s":              measure.Backlog,
-		"publish_rate > 400/s":      measure.PublishRate,
+	for threshold, metric := range map[string]metrics.Metric{
+		"write_throughput > 400B/s": metrics.WriteThroughput,
+		"backlog < 1s":              metrics.Backlog,
+		"publish_rate > 400/s":      metrics.PublishRate,
 	} {
 		run := thresholdRun(t, threshold, values(metric, 100))
 		run.Volume.Device.Name = "vdb"
@@ -202,9 +203,9 @@ func TestShortfall(t *testing.T) {
 func TestShortfallRanksBeforeBacklog(t *testing.T) {
 	for _, iops := range []float64{0, 399} {
 		run := runtest.Empty(t, "backlog < 1s", "write_iops > 400/s")
-		runtest.AddScalar(run, measure.Backlog, 30)
-		runtest.AddScalar(run, measure.WriteIOPS, iops)
-		if first := Run(run).Problems()[0]; first.Metric() != measure.WriteIOPS {
+		runtest.AddScalar(run, metrics.Backlog, 30)
+		runtest.AddScalar(run, metrics.WriteIOPS, iops)
+		if first := Run(run).Problems()[0]; first.Metric() != metrics.WriteIOPS {
 			t.Errorf("at %v IOPS the first problem is %s", iops, first.ID())
 		}
 	}
@@ -217,13 +218,13 @@ func TestCauseOfMemoryUse(t *testing.T) {
 		Pressure: &measure.Pressure{IO: 1, IOFull: 1},
 	}
 	peak := func(server string, bytes float64, parts ...measure.Part) measure.Measurement {
-		m := measure.Value(measure.CatchupMemory, bytes).Of(server)
+		m := measure.Value(metrics.CatchupMemory, bytes).Of(server)
 		m.Parts = parts
 		return m
 	}
 	cache := measure.Part{Name: "cache", Bytes: 3}
 	round := runtest.Round(peak("a", 10, cache), peak("b", 10), peak("c", 4, cache),
-		measure.Value(measure.ReplicaLag, 10))
+		measure.Value(metrics.ReplicaLag, 10))
 	run := runtest.Empty(t, "catchup_memory < 5B", "replica_lag < 5")
 	runtest.AddStep(run, "catchup", withSystem(round, busy))
 	want := []string{"a: failed, largest part", "b: failed, unknown", "c: passed", ": failed, device"}
@@ -258,10 +259,10 @@ func twoGroups() workload.Workload {
 // A threshold must hold for each stream group, and a miss names its group.
 func TestStreamGroups(t *testing.T) {
 	acks := func(group string, batches ...runtest.Batch) measure.Measurement {
-		return measure.Latency(measure.PublishAck, runtest.Distribution(batches...)).Of(group)
+		return measure.Latency(metrics.PublishAck, runtest.Distribution(batches...)).Of(group)
 	}
 	rate := func(group string, x float64) measure.Measurement {
-		return measure.Value(measure.PublishRate, x).Of(group)
+		return measure.Value(metrics.PublishRate, x).Of(group)
 	}
 	round, busy := runtest.Round, acks("busy", ops(10000, ms))
 	const p99, passed = "publish_ack.p99 < 10ms", "busy: passed"
@@ -295,7 +296,7 @@ func TestStreamGroups(t *testing.T) {
 
 // A test cluster runs less than the workload on a small machine, so its acks cannot reach the full rate.
 func TestRelativeRateOfReducedLoad(t *testing.T) {
-	acks := runtest.LatenciesOf(measure.PublishAck, runtest.Ops(500, time.Millisecond))
+	acks := runtest.LatenciesOf(metrics.PublishAck, runtest.Ops(500, time.Millisecond))
 	run := thresholdRun(t, "publish_ack.rate > 0.9x", one(acks))
 	run.Steps[0].Load = new(run.Workload.Scaled(0.5))
 	if f := applyThresholds(run)[0]; f.Outcome != Passed || f.Threshold.Value != 450 {
@@ -305,7 +306,7 @@ func TestRelativeRateOfReducedLoad(t *testing.T) {
 
 // The rate of block writes is the workload's own, and says nothing about headroom.
 func TestRateOfOperationsIsNoResource(t *testing.T) {
-	writes := runtest.LatenciesOf(measure.BlockWrite, runtest.Ops(1000, time.Millisecond))
+	writes := runtest.LatenciesOf(metrics.BlockWrite, runtest.Ops(1000, time.Millisecond))
 	if v := Run(thresholdRun(t, "block_write.rate > 0.9x", one(writes))); v.Status != pass || len(v.Resources) > 0 {
 		t.Errorf("%v with resources %+v, want a pass without any", v.Status, v.Resources)
 	}

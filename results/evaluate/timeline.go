@@ -3,6 +3,7 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
@@ -50,7 +51,7 @@ func StalledShare(rounds measure.Rounds) float64 {
 		var stalls []measure.Stall
 		counts := false
 		for _, m := range r.Measurements {
-			if m.Latency != nil && !m.Metric.Is(measure.Batch) {
+			if m.Latency != nil && !m.Metric.Is(metrics.Batch) {
 				stalls, counts = append(stalls, m.Latency.Stalls...), true
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"storebench/internal/metrics"
 )
 
 // A downsampled measurement is accurate to 3%, round-trips, and is several times smaller.
@@ -20,7 +22,7 @@ func TestDownsample(t *testing.T) {
 		recorder.Shard(0).Record(time.Duration(i)*time.Millisecond, took)
 	}
 	fine, coarse := recorder.Distribution(), recorder.Distribution()
-	rounds := Rounds{{Measurements: []Measurement{Latency(Fsync, coarse), Value(Backlog, 1)}}, {}}
+	rounds := Rounds{{Measurements: []Measurement{Latency(metrics.Fsync, coarse), Value(metrics.Backlog, 1)}}, {}}
 	rounds.Downsample(750 * time.Millisecond)
 
 	sameRange := coarse.Min() == fine.Min() && coarse.Max() == fine.Max()

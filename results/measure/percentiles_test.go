@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"storebench/internal/metrics"
 )
 
 // A percentile needs a sample above it.
@@ -17,7 +19,7 @@ func TestPercentilesNeedSamples(t *testing.T) {
 		999:  {true, true, false, true},
 		1000: {true, true, true, true},
 	} {
-		p := Readings{{Measurement: Latency(Fsync, repeated(count, time.Millisecond))}}.Percentiles()
+		p := Readings{{Measurement: Latency(metrics.Fsync, repeated(count, time.Millisecond))}}.Percentiles()
 		got := [4]bool{p.P50 != nil, p.P99 != nil, p.P999 != nil, p.Max != nil}
 		if got != want || p.Count != int64(count) || p.LowerBound(1) {
 			t.Errorf("%d samples: %+v, want these set: %v", count, p, want)
@@ -30,7 +32,7 @@ func TestPercentilesOfUnfinishedOperations(t *testing.T) {
 	aborted := repeated(5, time.Millisecond)
 	aborted.Censor(4, 2, 5)
 	p := Readings{
-		{Measurement: Latency(Fsync, repeated(90, time.Millisecond))}, {Measurement: Latency(Fsync, aborted)},
+		{Measurement: Latency(metrics.Fsync, repeated(90, time.Millisecond))}, {Measurement: Latency(metrics.Fsync, aborted)},
 	}.Percentiles()
 	if p.Count != 100 || p.Incomplete != 5 || p.LowerBound(.5) || !p.LowerBound(.99) || !p.LowerBound(1) {
 		t.Fatalf("%+v, want 100 operations of which the slowest 5 are lower bounds", p)

@@ -1,4 +1,4 @@
-// Package measure defines the metrics, records latency distributions and the system statistics that
+// Package measure records latency distributions and the system statistics that
 // accompany them, and computes confidence intervals. It knows nothing of probes or verdicts.
 //
 // All values are in base units (seconds, bytes, operations). Only reports round and scale.
@@ -12,6 +12,7 @@ import (
 
 	"github.com/montanaflynn/stats"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 )
 
@@ -37,7 +38,7 @@ func (r *Round) Add(measured ...Measurement) { r.Measurements = append(r.Measure
 // Measurement is the result of one metric in one round. It has Latency if the metric is a Histogram,
 // and otherwise Value.
 type Measurement struct {
-	Metric Metric `json:"metric"`
+	Metric metrics.Metric `json:"metric"`
 	// Subject names the stream group or the server that was measured. It is empty for the whole
 	// volume, and for the only group of a workload.
 	Subject string        `json:"subject,omitempty"`
@@ -50,10 +51,12 @@ type Measurement struct {
 }
 
 // Latency returns the measurement of a Histogram metric.
-func Latency(m Metric, d *Distribution) Measurement { return Measurement{Metric: m, Latency: d} }
+func Latency(m metrics.Metric, d *Distribution) Measurement {
+	return Measurement{Metric: m, Latency: d}
+}
 
 // Value returns the measurement of a metric that is a single value.
-func Value(m Metric, x float64) Measurement { return Measurement{Metric: m, Value: &x} }
+func Value(m metrics.Metric, x float64) Measurement { return Measurement{Metric: m, Value: &x} }
 
 // Of returns m with a subject.
 func (m Measurement) Of(subject string) Measurement {
@@ -104,7 +107,7 @@ type Reading struct {
 type Readings []Reading
 
 // Readings returns the measurements of a metric, for all its subjects.
-func (rounds Rounds) Readings(metric Metric) (all Readings) {
+func (rounds Rounds) Readings(metric metrics.Metric) (all Readings) {
 	for i := range rounds {
 		for _, m := range rounds[i].Measurements {
 			if m.Metric == metric {
@@ -116,7 +119,7 @@ func (rounds Rounds) Readings(metric Metric) (all Readings) {
 }
 
 // Metrics returns the metrics that the rounds measured, in the order of a report.
-func (rounds Rounds) Metrics() (all []Metric) {
+func (rounds Rounds) Metrics() (all []metrics.Metric) {
 	for _, r := range rounds {
 		for _, m := range r.Measurements {
 			if !slices.Contains(all, m.Metric) {
@@ -124,7 +127,7 @@ func (rounds Rounds) Metrics() (all []Metric) {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Metric) int { return a.Order() - b.Order() })
+	slices.SortStableFunc(all, func(a, b metrics.Metric) int { return a.Order() - b.Order() })
 	return all
 }
 

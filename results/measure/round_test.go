@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/metrics"
 )
 
 // repeated returns a distribution of n operations with the same latency.
@@ -29,16 +31,16 @@ func groupRounds() Rounds {
 		return r
 	}
 	return Rounds{
-		round("workload", 0, Value(Backlog, 3).Of("jobs"), Value(Backlog, 1).Of("kv"),
-			Latency(BlockWrite, repeated(10, time.Millisecond)).Of("jobs")),
-		round("fsync", 1, Latency(Fsync, repeated(5, time.Millisecond))),
-		round("workload", 2, Value(Backlog, 7).Of("kv"), Latency(BlockWrite, repeated(1, 3*time.Second)).Of("kv")),
+		round("workload", 0, Value(metrics.Backlog, 3).Of("jobs"), Value(metrics.Backlog, 1).Of("kv"),
+			Latency(metrics.BlockWrite, repeated(10, time.Millisecond)).Of("jobs")),
+		round("fsync", 1, Latency(metrics.Fsync, repeated(5, time.Millisecond))),
+		round("workload", 2, Value(metrics.Backlog, 7).Of("kv"), Latency(metrics.BlockWrite, repeated(1, 3*time.Second)).Of("kv")),
 	}
 }
 
 func TestSelectRounds(t *testing.T) {
 	rounds := groupRounds()
-	if got := rounds.Metrics(); !slices.Equal(got, []Metric{Fsync, BlockWrite, Backlog}) {
+	if got := rounds.Metrics(); !slices.Equal(got, []metrics.Metric{metrics.Fsync, metrics.BlockWrite, metrics.Backlog}) {
 		t.Errorf("Metrics() = %q, want each once, in the order of a report", got)
 	}
 	if got := rounds.OfStep("fsync"); len(got) != 1 || got[0].Step != "fsync" {
@@ -53,7 +55,7 @@ func TestSelectRounds(t *testing.T) {
 }
 
 func TestReadings(t *testing.T) {
-	backlog := groupRounds().Readings(Backlog)
+	backlog := groupRounds().Readings(metrics.Backlog)
 	if got := backlog.Subjects(); !slices.Equal(got, []string{"jobs", "kv"}) {
 		t.Errorf("Subjects() = %q", got)
 	}
@@ -64,7 +66,7 @@ func TestReadings(t *testing.T) {
 		t.Errorf("peak %+v, median %v", peak, backlog.Median())
 	}
 
-	writes := groupRounds().Readings(BlockWrite)
+	writes := groupRounds().Readings(metrics.BlockWrite)
 	if all, jobs := writes.Merged().Count(), writes.Of("jobs").Merged().Count(); all != 11 || jobs != 10 {
 		t.Errorf("%d writes, %d of them in one group; want 11 and 10", all, jobs)
 	}
@@ -76,11 +78,11 @@ func TestReadings(t *testing.T) {
 
 // Readings of the other kind, or without finite values, have no data.
 func TestReadingsWithoutData(t *testing.T) {
-	if _, ok := groupRounds().Readings(Fsync).Peak(); ok {
+	if _, ok := groupRounds().Readings(metrics.Fsync).Peak(); ok {
 		t.Error("latencies have a peak value")
 	}
-	rounds := Rounds{{Measurements: []Measurement{Value(Backlog, math.NaN()), Value(Backlog, math.Inf(1))}}}
-	all := rounds.Readings(Backlog)
+	rounds := Rounds{{Measurements: []Measurement{Value(metrics.Backlog, math.NaN()), Value(metrics.Backlog, math.Inf(1))}}}
+	all := rounds.Readings(metrics.Backlog)
 	if len(all.Values()) > 0 || all.Median() != 0 || all.Merged().Count() != 0 || len(all.Stalls()) > 0 {
 		t.Errorf("values %v, median %v, stalls %v", all.Values(), all.Median(), all.Stalls())
 	}
@@ -119,7 +121,7 @@ func TestLog(t *testing.T) {
 func TestReadingsOfOneRound(t *testing.T) {
 	rounds := groupRounds()
 	rounds[0].System.Log = []LogLine{{Text: "no quorum"}}
-	backlog := rounds.Readings(Backlog)
+	backlog := rounds.Readings(metrics.Backlog)
 	n, elapsed, log := len(backlog.Rounds()), backlog.Elapsed(), backlog.Log(5)
 	if n != 2 || elapsed != 4 || len(log) != 1 {
 		t.Errorf("%d rounds of %v s with the log %q, want 2 of 4 s with one line", n, elapsed, log)

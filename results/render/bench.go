@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results"
@@ -76,7 +77,7 @@ func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
 func (r Bench) otherMeasurements(t capacity.Table) page.Part {
 	p := measurementsPart(benchTitle(t)+": other measurements", axisHeaders(columnsOf(t))...)
 	for _, row := range t.Rows {
-		inTable := func(m measure.Metric) bool { return m == t.Metric }
+		inTable := func(m metrics.Metric) bool { return m == t.Metric }
 		addMeasurements(&p, r.Rounds.OfStep(row.Step), inTable, axisCells(columnsOf(t), row)...)
 	}
 	return p
@@ -173,7 +174,7 @@ func cellName(t capacity.Table, row capacity.Row, except ...string) string {
 
 // benchTitle names the operation of a table.
 func benchTitle(t capacity.Table) string {
-	if t.Metric == measure.BlockWrite && t.Rows[0].Concurrency == 0 {
+	if t.Metric == metrics.BlockWrite && t.Rows[0].Concurrency == 0 {
 		return "block write under the workload"
 	}
 	return t.Metric.Title()
@@ -187,7 +188,7 @@ func benchTable(t capacity.Table) page.Part {
 			shared = append(shared, a.name+" "+value)
 		}
 	}
-	if t.Metric == measure.LastChecksum {
+	if t.Metric == metrics.LastChecksum {
 		shared = append(shared, "cold cache")
 	}
 	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(shared, ", "))}
@@ -360,11 +361,11 @@ type cellJSON struct {
 
 // summary returns the output of --json, which has a list of cells per metric.
 func (r Bench) summary() any {
-	metrics := map[measure.Metric][]cellJSON{}
+	byMetric := map[metrics.Metric][]cellJSON{}
 	for _, t := range r.tables {
 		for _, c := range t.Rows {
 			cell := cellJSON{c.Probe, c.Settings, c.Latency, c.Mean, c.Rate, c.SemaphoreWait, c.CPUShare, c.CPUBound()}
-			metrics[t.Metric] = append(metrics[t.Metric], cell)
+			byMetric[t.Metric] = append(byMetric[t.Metric], cell)
 		}
 	}
 	var semaphore *capacity.SemaphoreOutcome
@@ -372,7 +373,7 @@ func (r Bench) summary() any {
 		semaphore = &e.Outcome
 	}
 	return map[string]any{
-		"volume": r.Volume.Path, "metrics": metrics, "io_semaphore": semaphore,
+		"volume": r.Volume.Path, "metrics": byMetric, "io_semaphore": semaphore,
 		"max_concurrent_io": capacity.RecommendedSemaphore(r.tables),
 		"conclusions":       r.conclusions(), "notes": r.notes(),
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/results/capacity"
 	"storebench/results/measure"
 )
@@ -59,9 +60,9 @@ func TestCPUConclusion(t *testing.T) {
 	bound, free := capacity.Row{CPUShare: new(0.75)}, capacity.Row{}
 	bound.Concurrency = 1
 	got := Bench{tables: []capacity.Table{
-		{Metric: measure.BlockWrite, Rows: []capacity.Row{bound, bound, free}},
-		{Metric: measure.Fsync, Rows: []capacity.Row{bound, free, free}},
-		{Metric: measure.VoteWrite, Rows: []capacity.Row{free}},
+		{Metric: metrics.BlockWrite, Rows: []capacity.Row{bound, bound, free}},
+		{Metric: metrics.Fsync, Rows: []capacity.Row{bound, free, free}},
+		{Metric: metrics.VoteWrite, Rows: []capacity.Row{free}},
 	}}.cpuConclusion()
 	if want := "They are in block write and fsync."; !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -70,7 +71,7 @@ func TestCPUConclusion(t *testing.T) {
 
 func TestIrrelevantSemaphoreNamesEachConcurrency(t *testing.T) {
 	run := benchRun(t, []int{1, 8, 64}, []int{4, 4096}, func(int, int) []measure.Round {
-		return withSystem(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{}}, rounds(measure.VoteWrite, ms, ms, 100))
+		return withSystem(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{}}, rounds(metrics.VoteWrite, ms, ms, 100))
 	})
 	checkContains(t, output(t, NewBench(run), "text"), "did not matter at concurrency 1, 8 and 64.")
 }

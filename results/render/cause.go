@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/capacity"
@@ -86,7 +87,7 @@ func (d *description) describeStartupCause(run *results.Run) {
 	if run.Workload.Server.Encrypted() {
 		d.evidence[0] += ", which includes decryption"
 	}
-	if d.Metric() == measure.Startup {
+	if d.Metric() == metrics.Startup {
 		less = "shorten duplicate_window"
 	}
 	d.fix = fmt.Sprintf("raise the startup probe's failureThreshold to at least %d "+
@@ -96,19 +97,19 @@ func (d *description) describeStartupCause(run *results.Run) {
 // fsyncBound reports whether a finding is about the message rate or the backlog of streams whose messages
 // wait for an fsync, or whose erases and atomic batches do.
 func (d description) fsyncBound(run *results.Run) bool {
-	aboutMessages := d.Threshold != nil && (d.Threshold.IsMessageRate() || d.Metric() == measure.Backlog)
+	aboutMessages := d.Threshold != nil && (d.Threshold.IsMessageRate() || d.Metric() == metrics.Backlog)
 	w := run.Workload.Only(d.Subject)
 	const minBusy = 0.25 // of the time, in which a stream waits for its fsyncs
-	busy := w.SerialFsyncs() * run.Rounds.Readings(measure.Fsync).Merged().Quantile(0.5)
+	busy := w.SerialFsyncs() * run.Rounds.Readings(metrics.Fsync).Merged().Quantile(0.5)
 	return aboutMessages && (w.WaitsForFsync() || busy >= minBusy)
 }
 
 // stallsFastVolume reports whether a finding is about I/O stalls that the usual fsync latency does not explain.
 func (d description) stallsFastVolume(run *results.Run) bool {
-	if d.Metric() != measure.IOStall || len(d.Readings.Stalls()) == 0 {
+	if d.Metric() != metrics.IOStall || len(d.Readings.Stalls()) == 0 {
 		return false
 	}
-	median := run.Rounds.Readings(measure.Fsync).Percentiles().P50
+	median := run.Rounds.Readings(metrics.Fsync).Percentiles().P50
 	return median != nil && *median < measure.StallSeconds/10
 }
 
@@ -123,21 +124,21 @@ func (d description) specificFix(run *results.Run) string {
 		return ""
 	case d.stallsFastVolume(run):
 		return stallFix
-	case d.Metric() == measure.LastChecksum, d.Metric() == measure.Get:
+	case d.Metric() == metrics.LastChecksum, d.Metric() == metrics.Get:
 		return "use a volume with lower read latency or more read throughput"
-	case d.Metric() == measure.WriteFullStateSync:
+	case d.Metric() == metrics.WriteFullStateSync:
 		return "use a volume with more throughput, or spread the messages over more streams"
-	case !d.AboutCapacity() && (d.Metric() != measure.BlockWrite || w.WaitsForFsync()):
+	case !d.AboutCapacity() && (d.Metric() != metrics.BlockWrite || w.WaitsForFsync()):
 		return ""
 	case d.fsyncBound(run) && w.Server.FsyncPerMessage && w.Replicated():
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
-	case d.fsyncBound(run), d.Metric() == measure.StreamUtilization:
+	case d.fsyncBound(run), d.Metric() == metrics.StreamUtilization:
 		return fsyncFix
-	case d.Threshold.BaseUnit() == units.BytesPerSecond, d.Metric() == measure.ThroughputShare,
-		d.Metric() == measure.TotalThroughputShare:
+	case d.Threshold.BaseUnit() == units.BytesPerSecond, d.Metric() == metrics.ThroughputShare,
+		d.Metric() == metrics.TotalThroughputShare:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
 			"or lower the message rate or size"
-	case d.Metric() == measure.WriteIOPS, d.Metric() == measure.IOPSShare:
+	case d.Metric() == metrics.WriteIOPS, d.Metric() == metrics.IOPSShare:
 		return "use a volume with more provisioned IOPS (storebench plan --requirements says how many), " +
 			"or put fewer active consumers on it"
 	}
@@ -169,7 +170,7 @@ func quotaFix(run *results.Run, readings measure.Readings) string {
 func (d description) volumeEvidence(v system.Volume) (all []string) {
 	c, s := d.Cause, d.Cause.Stats
 	switch {
-	case d.Metric() == measure.CatchupMissing:
+	case d.Metric() == metrics.CatchupMissing:
 		return []string{"acknowledged messages were missing after the catch-up"}
 	case s == nil && c.Name == cause.FileSystem:
 		return []string{"the file system is " + v.FileSystem}
@@ -355,11 +356,11 @@ func describeSign(run *results.Run, f evaluate.Finding) (all []string) {
 	case cause.AckLimit:
 		return []string{fmt.Sprintf("the servers limit max_ack_pending to %.0f", c.Value)}
 	case cause.FailedPublishes:
-		for _, r := range run.Rounds.Readings(measure.PublishAck) {
+		for _, r := range run.Rounds.Readings(metrics.PublishAck) {
 			all = append(all, r.Warnings...)
 		}
 	case cause.FailedGets:
-		for _, r := range run.Rounds.Readings(measure.Get) {
+		for _, r := range run.Rounds.Readings(metrics.Get) {
 			all = append(all, r.Warnings...)
 		}
 	case cause.Rejection:

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/results"
@@ -62,7 +63,7 @@ func TestFirstChartShowsTheDecidingFinding(t *testing.T) {
 }
 
 // stallingRound has a stall of 1.5 s every 15 s, which delays the given number of operations.
-func stallingRound(m measure.Metric, start time.Time, stalls, operations int) measure.Round {
+func stallingRound(m metrics.Metric, start time.Time, stalls, operations int) measure.Round {
 	elapsed := time.Duration(stalls) * 15 * time.Second
 	recorder := measure.NewRecorder(1, elapsed)
 	for i := range stalls * operations {
@@ -74,8 +75,8 @@ func stallingRound(m measure.Metric, start time.Time, stalls, operations int) me
 func TestTimeChartsShadeEveryStall(t *testing.T) {
 	run := workloadRun(t)
 	run.Rounds = append(run.Rounds,
-		stallingRound(measure.IOStall, started.Add(100*time.Second), 6, 1),
-		stallingRound(measure.BlockWrite, started.Add(100*time.Second), 10, 100)) // more than a round lists
+		stallingRound(metrics.IOStall, started.Add(100*time.Second), 6, 1),
+		stallingRound(metrics.BlockWrite, started.Add(100*time.Second), 10, 100)) // more than a round lists
 	charts := slices.DeleteFunc(pageCharts(t, NewCheck(run)), func(c chart) bool { return c.Time == nil })
 	if len(charts) < 3 {
 		t.Fatalf("%d time charts, want those of latency, IOPS and throughput", len(charts))
@@ -104,7 +105,7 @@ func TestChartsPointOutSaturation(t *testing.T) {
 	} {
 		run := workloadRun(t)
 		failUnless(t, run, "block_write.max < 1ms", "Acks are late.")
-		run.Rounds.Readings(measure.Backlog)[0].System.Device = &tt.device
+		run.Rounds.Readings(metrics.Backlog)[0].System.Device = &tt.device
 		if got := strings.Contains(output(t, NewCheck(run), "html"), "a burst credit may have run out"); got != tt.want {
 			t.Errorf("%s: suspects a burst credit = %v, want %v", tt.name, got, tt.want)
 		}
@@ -131,7 +132,7 @@ func TestPlanChartsWhatSetItsLimit(t *testing.T) {
 	}{
 		{func(*results.Plan) {}, []string{"Trials: share of IOPS", "At 1,250 msg/s", "fails at 100%", "FAIL", "limit"}},
 		{func(p *results.Plan) {
-			runtest.AddScalar(&p.Check, measure.Startup, 1000)
+			runtest.AddScalar(&p.Check, metrics.Startup, 1000)
 			warnUnless(t, &p.Check, "startup < 900s", "The server is killed.")
 		}, []string{"Trials: start-up after a clean stop", "warns at 900 s"}},
 		{limitedBy(measure.ResourceCPUs), []string{"CPUs allowed no higher one", "CPU budget of a trial: 60%"}},

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -120,8 +121,8 @@ type operation struct {
 // operations returns a row for each operation and stream group that was measured or has a threshold.
 func (r Check) operations() (all []operation) {
 	rows := r.rows()
-	for _, d := range measure.Definitions() {
-		if !d.Metric.Is(measure.Operation) {
+	for _, d := range metrics.Definitions() {
+		if !d.Metric.Is(metrics.Operation) {
 			continue
 		}
 		readings := r.Run.Rounds.Readings(d.Metric)
@@ -144,11 +145,11 @@ func (r Check) operations() (all []operation) {
 }
 
 // operationTitle names an operation with its stream group. A star marks one that ran under the workload.
-func (r Check) operationTitle(m measure.Metric, subject string) string {
+func (r Check) operationTitle(m metrics.Metric, subject string) string {
 	switch step := r.Run.StepOf(m); {
-	case step.Measures(measure.Backlog), step.Measures(measure.WriteFullStateSync):
+	case step.Measures(metrics.Backlog), step.Measures(metrics.WriteFullStateSync):
 		return withDetail(m.Title(), subject) + "*"
-	case m == measure.LastChecksum:
+	case m == metrics.LastChecksum:
 		subject = "encrypted"
 	case step.Load != nil && subject == "" && r.reduced(step):
 		subject = "reduced load"
@@ -187,14 +188,14 @@ func (r Check) latencyPart() page.Part {
 		p.Rows, p.RowStatus = append(p.Rows, append(row, threshold)), append(p.RowStatus, status)
 	}
 	var footnotes []string
-	if step := r.Run.StepOf(measure.Backlog); len(r.Run.Rounds.OfStep(step.Name)) > 0 {
+	if step := r.Run.StepOf(metrics.Backlog); len(r.Run.Rounds.OfStep(step.Name)) > 0 {
 		load := "the workload"
 		if step.Fraction > 0 && step.Fraction < 1 {
 			load = fmt.Sprintf("%.2g%% of the workload", 100*step.Fraction)
 		}
 		footnotes = append(footnotes, "* Under "+load+".")
 	}
-	if step := r.Run.StepOf(measure.PublishAck); step.Load != nil && len(r.Run.Rounds.OfStep(step.Name)) > 0 {
+	if step := r.Run.StepOf(metrics.PublishAck); step.Load != nil && len(r.Run.Rounds.OfStep(step.Name)) > 0 {
 		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
 			formatRate(step.Load.Rate()), units.Plural(step.Load.ConsumerCount(), "consumer")))
 	}
@@ -202,7 +203,7 @@ func (r Check) latencyPart() page.Part {
 		footnotes = append(footnotes, "Counted as the slowest (>): "+strings.Join(lost, "; ")+".")
 	}
 	boundsPercentile := func(t profiles.Threshold) bool {
-		return t.Metric == measure.PublishAck && t.Stat.Name != profiles.StatMax
+		return t.Metric == metrics.PublishAck && t.Stat.Name != profiles.StatMax
 	}
 	if r.Run.Cluster != nil && !slices.ContainsFunc(r.Run.Thresholds, boundsPercentile) {
 		footnotes = append(footnotes, "To test a latency objective, add it: --threshold 'publish_ack.p99<50ms'.")
@@ -228,7 +229,7 @@ func (r Check) thresholdsPart() page.Part {
 		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
 	}
 	if reads := evaluate.RandomReadsOf(r.Run); reads != nil {
-		if use := reads.Use(); use.Capacity.Metric == measure.BlockLoad {
+		if use := reads.Use(); use.Capacity.Metric == metrics.BlockLoad {
 			footnotes = append(footnotes, "For random reads, one stream loads blocks at "+
 				formatValue(use.Capacity.Value, units.BytesPerSecond)+".")
 		}
@@ -238,7 +239,7 @@ func (r Check) thresholdsPart() page.Part {
 		}
 		footnotes = append(footnotes, warmup)
 	}
-	if seconds := r.Run.Rounds.Readings(measure.FullScan).Median(); seconds > 0 {
+	if seconds := r.Run.Rounds.Readings(metrics.FullScan).Median(); seconds > 0 {
 		stream := "the largest stream"
 		if unknownSizes(r.Run.Workload) != nil {
 			stream += " of known size"
@@ -253,7 +254,7 @@ func (r Check) thresholdsPart() page.Part {
 // basis returns what sets a start-up time, or what a share leaves out. It returns "" for any other finding.
 func (r Check) basis(f evaluate.Finding) string {
 	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
-	case f.Metric() == measure.ThroughputShare && r.Run.Workload.HasRandomReads():
+	case f.Metric() == metrics.ThroughputShare && r.Run.Workload.HasRandomReads():
 		return "no random reads"
 	case r.Run.StepOf(f.Metric()).Fraction > 0:
 		return "reduced load"
@@ -269,15 +270,15 @@ func (r Check) basis(f evaluate.Finding) string {
 func (r Check) volumeRates() string {
 	var rates []string
 	var quota string
-	for _, m := range []measure.Metric{measure.WriteIOPS, measure.WriteThroughput, measure.ReadThroughput} {
+	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
 		c := evaluate.CapacityOf(&r.Run.Recording, m)
 		text := formatValue(c.Value, m.Unit())
 		switch {
 		case len(c.Readings) == 0 || r.Run.HasIncident(results.Stalled):
 			continue
-		case m == measure.WriteIOPS:
+		case m == metrics.WriteIOPS:
 			text = formatCount(c.Value) + " IOPS"
-		case m == measure.WriteThroughput:
+		case m == metrics.WriteThroughput:
 			text += " written"
 		default:
 			text += " read"
@@ -308,12 +309,12 @@ func (r Check) detailParts(atLoad string) (parts []page.Part) {
 	// Of any other latency, the summary has only the statistic that a threshold bounds.
 	rows, others := r.rows(), measurementsPart("Other measurements"+atLoad)
 	others.Rest += " The names are those of --threshold."
-	addMeasurements(&others, r.Run.Rounds, func(m measure.Metric) bool {
+	addMeasurements(&others, r.Run.Rounds, func(m metrics.Metric) bool {
 		hasValue := func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil }
-		if !m.Is(measure.Histogram) {
+		if !m.Is(metrics.Histogram) {
 			return slices.ContainsFunc(rows, hasValue)
 		}
-		return m.Is(measure.Operation) || r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
+		return m.Is(metrics.Operation) || r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
 	})
 	return folded(append(parts, r.allThresholdsPart(), others,
 		page.BulletList("Not tested", caveats(r.Run)...),

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/page/html"
 	"storebench/internal/units"
@@ -39,7 +40,7 @@ func (r Check) figures(set *chartSet) (lead, others html.Figure) {
 type checkCharts struct {
 	axis                                            *timeAxis
 	percentiles, latency, iops, throughput, backlog *chart
-	byMetric                                        map[measure.Metric]*chart
+	byMetric                                        map[metrics.Metric]*chart
 }
 
 // charts returns the charts of the problems, the most important first, and then the others. showsCause reports
@@ -52,21 +53,21 @@ func (r Check) charts() (charts []*chart, showsCause bool) {
 		}
 	}
 	all := checkCharts{
-		axis: axis, backlog: backlogChart(axis), byMetric: map[measure.Metric]*chart{},
+		axis: axis, backlog: backlogChart(axis), byMetric: map[metrics.Metric]*chart{},
 		percentiles: r.percentileChart(), iops: r.iopsChart(axis), throughput: r.throughputChart(axis),
 	}
 	var detail *chart
 	switch {
 	case r.Run.Cluster != nil:
-		all.latency = all.overTime(measure.PublishAck)
-		detail = axis.serversChart(measure.FsyncDelay)
+		all.latency = all.overTime(metrics.PublishAck)
+		detail = axis.serversChart(metrics.FsyncDelay)
 	case r.Run.Profile.Soak: // its steps alternate too quickly to share a line
-		all.latency = all.overTime(measure.Fsync)
-		detail = all.overTime(measure.BlockWrite)
+		all.latency = all.overTime(metrics.Fsync)
+		detail = all.overTime(metrics.BlockWrite)
 	default:
 		all.latency = axis.stepsChart()
 		detail = axis.deviceChart()
-		for _, m := range []measure.Metric{measure.BlockWrite, measure.Get, measure.Election, measure.PublishAck} {
+		for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.Get, metrics.Election, metrics.PublishAck} {
 			all.byMetric[m] = all.latency
 		}
 	}
@@ -94,7 +95,7 @@ func (r Check) charts() (charts []*chart, showsCause bool) {
 }
 
 // overTime returns the time chart that has a latency.
-func (all checkCharts) overTime(m measure.Metric) *chart {
+func (all checkCharts) overTime(m metrics.Metric) *chart {
 	if all.byMetric[m] == nil {
 		all.byMetric[m] = all.axis.metricChart(m)
 	}
@@ -106,15 +107,15 @@ func (all checkCharts) chartOf(f evaluate.Finding) *chart {
 	switch m := f.Metric(); {
 	case f.Slowdown != nil:
 		return all.overTime(f.Slowdown.Metric)
-	case f.Stalls != nil, f.Incident != nil, m == measure.IOStall && f.Value != nil:
+	case f.Stalls != nil, f.Incident != nil, m == metrics.IOStall && f.Value != nil:
 		return all.latency
 	case f.Value == nil:
 		return nil
-	case m == measure.IOPSShare, m == measure.WriteIOPS:
+	case m == metrics.IOPSShare, m == metrics.WriteIOPS:
 		return all.iops
-	case m.Is(measure.Share), m == measure.WriteThroughput, m == measure.ReadThroughput:
+	case m.Is(metrics.Share), m == metrics.WriteThroughput, m == metrics.ReadThroughput:
 		return all.throughput
-	case m == measure.Backlog:
+	case m == metrics.Backlog:
 		return all.backlog
 	case !boundsLatency(f):
 		return nil
@@ -142,7 +143,7 @@ func (r Check) annotate(c *chart, f evaluate.Finding) {
 		c.addLevel(f.Slowdown.After, "p50 after: "+formatValue(f.Slowdown.After, units.Seconds), c.status)
 	case f.Stalls != nil:
 		c.addLevel(measure.StallSeconds, "recurring stalls warn at "+formatSeconds(measure.StallSeconds), "warn")
-		c.addThresholds(r.Run.Thresholds, string(measure.IOStall)+"."+profiles.StatMax, "one stall")
+		c.addThresholds(r.Run.Thresholds, string(metrics.IOStall)+"."+profiles.StatMax, "one stall")
 	case f.Threshold != nil && f.Threshold.BaseUnit() == c.Unit: // the chart of a share always has its thresholds
 		name := f.Metric().Title()
 		if c.X == byPercentile {
@@ -175,7 +176,7 @@ func (c *chart) positionOf(f evaluate.Finding) (x float64, ok bool) {
 func backlogChart(axis *timeAxis) *chart {
 	c := axis.newChart("Backlog of the workload", units.Seconds)
 	c.note = "The threshold applies to the level that the backlog drains to at the end, not to its peaks."
-	c.addSeries(axis.sampledSeries("age of the oldest waiting message", seriesColor(0), measure.Backlog, slices.Max))
+	c.addSeries(axis.sampledSeries("age of the oldest waiting message", seriesColor(0), metrics.Backlog, slices.Max))
 	return c
 }
 
@@ -183,9 +184,9 @@ func backlogChart(axis *timeAxis) *chart {
 func (r Check) iopsChart(axis *timeAxis) *chart {
 	c := axis.newChart("IOPS: the workload and the volume's maximum", units.PerSecond)
 	c.addSeries(
-		axis.sampledSeries("writes under the workload", seriesColor(0), measure.DemandDeviceIOPS, measure.Mean),
-		axis.roundSeries("test of max write IOPS", seriesColor(2), measure.WriteIOPS))
-	r.addShare(c, measure.IOPSShare, func(x float64) string { return formatCount(x) + " IOPS" })
+		axis.sampledSeries("writes under the workload", seriesColor(0), metrics.DemandDeviceIOPS, measure.Mean),
+		axis.roundSeries("test of max write IOPS", seriesColor(2), metrics.WriteIOPS))
+	r.addShare(c, metrics.IOPSShare, func(x float64) string { return formatCount(x) + " IOPS" })
 	return c
 }
 
@@ -193,12 +194,12 @@ func (r Check) iopsChart(axis *timeAxis) *chart {
 // which the shares would otherwise hide. It returns "" if the run has no problem, or another one explains the queue.
 func (r Check) describeSaturation() string {
 	problems := r.Verdict.Problems()
-	explained := slices.ContainsFunc(problems, func(f evaluate.Finding) bool { return f.Metric().Is(measure.Share) })
+	explained := slices.ContainsFunc(problems, func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Share) })
 	if len(problems) == 0 || explained {
 		return ""
 	}
-	tested := evaluate.CapacityOf(&r.Run.Recording, measure.WriteIOPS).Value
-	for _, round := range r.Run.Rounds.Readings(measure.Backlog).Rounds() {
+	tested := evaluate.CapacityOf(&r.Run.Recording, metrics.WriteIOPS).Value
+	for _, round := range r.Run.Rounds.Readings(metrics.Backlog).Rounds() {
 		d := round.System.Device
 		if d == nil {
 			continue
@@ -217,13 +218,13 @@ func (r Check) describeSaturation() string {
 func (r Check) throughputChart(axis *timeAxis) *chart {
 	c := axis.newChart("Throughput: the workload and the volume's maximum", units.BytesPerSecond)
 	c.addSeries(
-		axis.sampledSeries("writes under the workload", seriesColor(0), measure.DemandWriteThroughput, measure.Mean),
-		axis.sampledSeries("reads under the workload", seriesColor(1), measure.DemandReadThroughput, measure.Mean),
-		axis.roundSeries("test of max writes", seriesColor(2), measure.WriteThroughput),
-		axis.roundSeries("test of max reads", seriesColor(3), measure.ReadThroughput))
-	share := measure.ThroughputShare
+		axis.sampledSeries("writes under the workload", seriesColor(0), metrics.DemandWriteThroughput, measure.Mean),
+		axis.sampledSeries("reads under the workload", seriesColor(1), metrics.DemandReadThroughput, measure.Mean),
+		axis.roundSeries("test of max writes", seriesColor(2), metrics.WriteThroughput),
+		axis.roundSeries("test of max reads", seriesColor(3), metrics.ReadThroughput))
+	share := metrics.ThroughputShare
 	shares := slices.DeleteFunc(r.Verdict.Deciding(), func(f evaluate.Finding) bool {
-		return f.Metric() != measure.ThroughputShare && f.Metric() != measure.TotalThroughputShare
+		return f.Metric() != metrics.ThroughputShare && f.Metric() != metrics.TotalThroughputShare
 	})
 	if len(shares) > 0 {
 		share = slices.MinFunc(shares, evaluate.BySeverity).Metric()
@@ -236,7 +237,7 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 const smallShare = 0.1
 
 // addShare draws the capacities and the demand of a share, and the demand at which it would reach each threshold.
-func (r Check) addShare(c *chart, metric measure.Metric, format func(float64) string) {
+func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) string) {
 	if r.Verdict.Demand == nil {
 		return
 	}
@@ -253,9 +254,9 @@ func (r Check) addShare(c *chart, metric measure.Metric, format func(float64) st
 			value = "at least " + value
 		}
 		switch u.Capacity.Metric {
-		case measure.ReadThroughput:
+		case metrics.ReadThroughput:
 			c.addLevel(u.Capacity.Value, "volume's max, reads: "+value, seriesColor(3))
-		case measure.BlockLoad:
+		case metrics.BlockLoad:
 			c.addLevel(u.Capacity.Value, "one stream's max, reads: "+value, seriesColor(3))
 		default:
 			c.addLevel(u.Capacity.Value, "volume's max, writes: "+value, seriesColor(2))

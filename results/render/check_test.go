@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -32,12 +33,12 @@ func checkSummary(t *testing.T, r Check) {
 		starts = append(starts, "LATENCY ")
 	}
 	for _, f := range r.rows() {
-		if f.Metric() == measure.IOStall && r.Verdict.Has(evaluate.RuleStalls) {
+		if f.Metric() == metrics.IOStall && r.Verdict.Has(evaluate.RuleStalls) {
 			starts = append(starts, `[!?✗] I/O stall, max \(\d+ stalls\)`)
 			continue
 		}
 		title := withDetail(thresholdTitle(f), r.basis(f))
-		if f.Metric().Is(measure.Operation) {
+		if f.Metric().Is(metrics.Operation) {
 			title = r.operationTitle(f.Metric(), f.Subject)
 		}
 		starts = append(starts, regexp.QuoteMeta(symbols[outcomeLabel(f.Outcome)]+" "+title+"  "))
@@ -106,12 +107,12 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 	for _, m := range r.Run.Rounds.Metrics() {
 		for _, subject := range r.Run.Rounds.Readings(m).Subjects() {
 			title := withDetail(m.Title(), subject)
-			if m.Is(measure.Operation) {
+			if m.Is(metrics.Operation) {
 				title = r.operationTitle(m, subject)
 			}
 			names := regexp.QuoteMeta(withDetail(string(m), subject)) + "|. " + regexp.QuoteMeta(title)
 			result := `[>\d]`
-			if m.Is(measure.Histogram) { // it may have too few samples for a median
+			if m.Is(metrics.Histogram) { // it may have too few samples for a median
 				result = `(- +)*` + result
 			}
 			if r.Run.Cluster != nil && slices.Contains(serverMetrics, m) {
@@ -127,10 +128,10 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 func TestVerboseShowsEachMetricOnce(t *testing.T) {
 	withoutDemand, twoSteps := workloadRun(t), workloadRun(t)
 	setRounds(withoutDemand, "workload") // iops_share has no result
-	runtest.AddStep(twoSteps, "second cluster", runtest.Values(measure.ReplicaLag, 40)...)
+	runtest.AddStep(twoSteps, "second cluster", runtest.Values(metrics.ReplicaLag, 40)...)
 	every := baseRun(t)
-	for _, d := range measure.Definitions() {
-		if d.Metric.Is(measure.Histogram) {
+	for _, d := range metrics.Definitions() {
+		if d.Metric.Is(metrics.Histogram) {
 			runtest.AddStep(every, string(d.Metric), round(d.Metric, 0, ms, 2*ms, 10))
 		} else {
 			runtest.AddScalar(every, d.Metric, 3)
@@ -152,7 +153,7 @@ func TestStreamGroups(t *testing.T) {
 		run.Workload.Streams = append(run.Workload.Streams,
 			workload.StreamGroup{Name: name, Count: 1, Rate: 100, Size: 100, Replicas: 1})
 		run.Rounds[len(run.Rounds)-1].Add(
-			latency(measure.BlockWrite, 0, ms, ms, 100).Of(name), measure.Value(measure.Backlog, 0).Of(name))
+			latency(metrics.BlockWrite, 0, ms, ms, 100).Of(name), measure.Value(metrics.Backlog, 0).Of(name))
 	}
 	r := NewCheck(run)
 	checkSummary(t, r)

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // clusterHeader is Check.header for a running cluster.
@@ -51,7 +51,7 @@ func clusterNotes(w workload.Workload) []string {
 }
 
 // serverMetrics are the columns of the table of servers.
-var serverMetrics = []measure.Metric{measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck}
+var serverMetrics = []metrics.Metric{metrics.RoundTrip, metrics.ReplicatedWrite, metrics.FsyncDelay, metrics.LeaderAck}
 
 // serversPart returns the latencies with each server as the leader. It is empty for a volume. Its rows have no
 // mark, because most of its columns have no threshold.

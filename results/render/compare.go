@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results"
@@ -50,14 +51,14 @@ func GroupingWarnings(how compare.Grouping) (warnings []string) {
 
 // metricColumns are the latency columns of the candidate table, with headers short enough for 80 columns.
 var metricColumns = []struct {
-	id     measure.Metric
+	id     metrics.Metric
 	header string
 }{
-	{measure.Fsync, "fsync"},
-	{measure.BlockWrite, "write"},
-	{measure.LastChecksum, "checksum"},
-	{measure.WriteFullState, "state"},
-	{measure.PublishAck, "ack"},
+	{metrics.Fsync, "fsync"},
+	{metrics.BlockWrite, "write"},
+	{metrics.LastChecksum, "checksum"},
+	{metrics.WriteFullState, "state"},
+	{metrics.PublishAck, "ack"},
 }
 
 // writeText writes the scope and the conclusion last, next to the prompt.
@@ -114,7 +115,7 @@ func describeChange(name string, x results.Change) string {
 
 func formatMedians(x results.Change) (before, now string) {
 	metric, _, _ := strings.Cut(x.ID, ".")
-	format := func(s results.Sample) string { return formatMetric(measure.Metric(metric), s.Median, x.Unit) }
+	format := func(s results.Sample) string { return formatMetric(metrics.Metric(metric), s.Median, x.Unit) }
 	return format(x.Base), format(x.New)
 }
 

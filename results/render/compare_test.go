@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/results"
@@ -20,7 +21,7 @@ func scaledRun(t testing.TB, factor int) *results.Run {
 	var all []measure.Round
 	for i := range 5 {
 		latency := time.Duration(factor*(400+10*i)) * us
-		all = append(all, round(measure.Fsync, i, latency, 2*latency, 1000))
+		all = append(all, round(metrics.Fsync, i, latency, 2*latency, 1000))
 	}
 	runtest.AddStep(run, "fsync", all...)
 	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")

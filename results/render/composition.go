@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results"
@@ -56,8 +57,8 @@ func factorName(p measure.Part) string { return cmp.Or(p.Description, p.Name) }
 // compositionParts returns a table for each step that has measured the factors of its servers' memory.
 func compositionParts(rec *results.Recording, figures *chartSet) (parts []page.Part) {
 	for _, step := range rec.Steps {
-		readings := rec.Rounds.OfStep(step.Name).Readings(measure.CatchupMemory)
-		c := composition{title: step.Name + ": " + measure.CatchupMemory.Title() + ", by factor (MiB)"}
+		readings := rec.Rounds.OfStep(step.Name).Readings(metrics.CatchupMemory)
+		c := composition{title: step.Name + ": " + metrics.CatchupMemory.Title() + ", by factor (MiB)"}
 		for _, server := range readings.Subjects() {
 			if peak, ok := readings.Of(server).Peak(); ok {
 				c.columns = append(c.columns, peak)

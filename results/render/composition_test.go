@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results/measure"
 )
@@ -18,7 +19,7 @@ func memoryOfServers() []measure.Round {
 		return measure.Part{Name: name, Description: "Held by " + name, Bytes: bytes, Values: []float64{0, 0, bytes}}
 	}
 	memory := func(server string, mib float64, parts ...measure.Part) measure.Measurement {
-		m := measure.Value(measure.CatchupMemory, mib*(1<<20)).Of(server)
+		m := measure.Value(metrics.CatchupMemory, mib*(1<<20)).Of(server)
 		m.Parts = parts
 		m.Series = &measure.Series{Interval: .5, Values: []float64{*m.Value / 10, *m.Value / 2, *m.Value}}
 		return m
@@ -59,7 +60,7 @@ func TestCompositionInReports(t *testing.T) {
 
 // TestStackChart checks that the chart includes the remainder and the time before and after the round.
 func TestStackChart(t *testing.T) {
-	column := measure.Reading{Round: &measure.Round{Elapsed: 2}, Measurement: measure.Value(measure.CatchupMemory, 8)}
+	column := measure.Reading{Round: &measure.Round{Elapsed: 2}, Measurement: measure.Value(metrics.CatchupMemory, 8)}
 	column.Series = &measure.Series{Interval: 1, Before: 1, Values: []float64{3, 8, 6, 4}}
 	column.Parts = []measure.Part{{Name: "caches", Bytes: 5, Values: []float64{2, 5, 6, 1}}}
 	got, err := json.Marshal(stackChart(column).Series)

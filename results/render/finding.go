@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -53,7 +54,7 @@ func describe(run *results.Run, f evaluate.Finding) description {
 	if d.fix == "" && f.Threshold != nil {
 		d.fix = undecidedFix(run, f)
 	}
-	aboutStalls := f.Stalls != nil || f.Metric() == measure.IOStall
+	aboutStalls := f.Stalls != nil || f.Metric() == metrics.IOStall
 	if aboutStalls && isFault(f) {
 		d.fix += labeled("; I/O stalled at ", stallTimes(run))
 	}
@@ -66,7 +67,7 @@ func describe(run *results.Run, f evaluate.Finding) description {
 // fastAcksCaveat returns a sentence for a fault whose impact is slow acks, if those of the test cluster were fast.
 // Otherwise it returns "".
 func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
-	blocksStreams := f.Stalls != nil || f.Metric() == measure.IOStall || f.Metric() == measure.WriteFullStateSync
+	blocksStreams := f.Stalls != nil || f.Metric() == metrics.IOStall || f.Metric() == metrics.WriteFullStateSync
 	delaysAcks := blocksStreams || f.AboutClients() || f.AboutCapacity()
 	custom := f.Threshold != nil && f.Threshold.Custom
 	if !isFault(f) || !delaysAcks || custom || run.Cluster != nil {
@@ -76,7 +77,7 @@ func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
 	if f.Stalls != nil {
 		slowSeconds = f.Stalls.Length / 2
 	}
-	readings := run.Rounds.Readings(measure.PublishAck)
+	readings := run.Rounds.Readings(metrics.PublishAck)
 	acks := readings.Merged()
 	if acks.Count() == 0 || acks.Lost() > 0 || acks.Max() >= slowSeconds {
 		return ""
@@ -202,7 +203,7 @@ func formatObserved(f evaluate.Finding) string {
 	}
 	value := formatMetric(f.Metric(), *f.Value, f.Threshold.BaseUnit())
 	switch {
-	case f.AtLeast && f.Metric().Is(measure.Share):
+	case f.AtLeast && f.Metric().Is(metrics.Share):
 		return "at most " + value
 	case f.AtLeast, f.Reason == evaluate.Hung:
 		return "> " + value
@@ -443,7 +444,7 @@ const stallFix = "find what pauses the volume, such as snapshots, replication or
 
 // stallTimes lists the clock times at which the I/O stalls of a run began, or returns "" if it had none.
 func stallTimes(run *results.Run) string {
-	stalls := run.Rounds.Readings(measure.IOStall).Stalls()
+	stalls := run.Rounds.Readings(metrics.IOStall).Stalls()
 	if len(stalls) == 0 {
 		return ""
 	}

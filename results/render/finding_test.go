@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -24,9 +25,9 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 	slowFsync := func(stats measure.SystemStats) change {
-		return measured("fsync.p99 < 10ms", withSystem(stats, rounds(measure.Fsync, 100*ms, 100*ms, 100))...)
+		return measured("fsync.p99 < 10ms", withSystem(stats, rounds(metrics.Fsync, 100*ms, 100*ms, 100))...)
 	}
-	shortfall := func(threshold string, m measure.Metric) change {
+	shortfall := func(threshold string, m metrics.Metric) change {
 		return measured(threshold, runtest.Values(m, 100)...)
 	}
 	incident := func(kind results.IncidentKind, detail string) change {
@@ -55,17 +56,17 @@ func TestDescribe(t *testing.T) {
 	tmpfs := func(run *results.Run) {
 		run.Volume.Durability = system.Durability{State: system.NotDurable, Reason: "tmpfs is in memory"}
 	}
-	backlog := shortfall("backlog < 1s", measure.Backlog)
-	publishRate := shortfall("publish_rate > 400/s", measure.PublishRate)
+	backlog := shortfall("backlog < 1s", metrics.Backlog)
+	publishRate := shortfall("publish_rate > 400/s", metrics.PublishRate)
 
 	stalls := runtest.Latencies(runtest.Ops(1000, ms))
 	for _, s := range []struct{ at, took float64 }{{3, 2}, {3.5, 2}, {2, .6}, {10, 1}, {.5, 4}} {
 		stalls.Measurements[0].Latency.Censor(s.at, s.took, 1)
 	}
 	stalls.Elapsed = 20
-	rejected := runtest.LatenciesOf(measure.PublishAck, runtest.Ops(100, ms))
+	rejected := runtest.LatenciesOf(metrics.PublishAck, runtest.Ops(100, ms))
 	rejected.Measurements[0].Latency.Failed, rejected.Warnings = 5, []string{"first error: publish: denied"}
-	memory := measure.Value(measure.CatchupMemory, 100).Of("a")
+	memory := measure.Value(metrics.CatchupMemory, 100).Of("a")
 	memory.Parts = []measure.Part{
 		{Name: "cache", Description: "Blocks", Bytes: 80, Fix: "reduce cache"},
 		{Name: "index", Bytes: 15, Fix: "reduce index"}, {Name: "timers", Bytes: 5, Fix: "reduce timers"},
@@ -84,7 +85,7 @@ func TestDescribe(t *testing.T) {
 		{"memory pressure", []change{slowFsync(measure.SystemStats{Pressure: &measure.Pressure{Memory: .5}})},
 			"waited for memory 50% … free memory", ""},
 		{"no statistics", []change{slowFsync(measure.SystemStats{})}, "neither PSI nor … other load", ""},
-		{"too few samples", []change{measured("fsync.p99 < 10ms", round(measure.Fsync, 0, ms, ms, 60))},
+		{"too few samples", []change{measured("fsync.p99 < 10ms", round(metrics.Fsync, 0, ms, ms, 60))},
 			"p99 needs 100 samples, got 60 … longer --duration", ""},
 		{"CPU quota",
 			[]change{quota, slowFsync(measure.SystemStats{CPU: &measure.CPU{Busy: .5, Own: .25, Throttled: .7}})},
@@ -96,12 +97,12 @@ func TestDescribe(t *testing.T) {
 		{"hang under a limit", []change{ioLimit(system.IOLimit{Writes: 50}), incident(results.Stalled, "timed out")},
 			"I/O hang … io.max", "dmesg"},
 
-		{"throughput", []change{shortfall("write_throughput > 400B/s", measure.WriteThroughput)}, "more throughput",
+		{"throughput", []change{shortfall("write_throughput > 400B/s", metrics.WriteThroughput)}, "more throughput",
 			""},
-		{"IOPS", []change{shortfall("write_iops > 400/s", measure.WriteIOPS)}, "more provisioned IOPS … or put fewer",
+		{"IOPS", []change{shortfall("write_iops > 400/s", metrics.WriteIOPS)}, "more provisioned IOPS … or put fewer",
 			""},
 		{"hang after a shortfall",
-			[]change{shortfall("write_iops > 400/s", measure.WriteIOPS), incident(results.Stalled, "")},
+			[]change{shortfall("write_iops > 400/s", metrics.WriteIOPS), incident(results.Stalled, "")},
 			"I/O hang … dmesg", "IOPS"},
 		{"backlog", []change{backlog}, "more IOPS or throughput", "fsync latency"},
 		{"backlog with sync always", []change{always, backlog}, fsyncFix, "2.15"},
@@ -199,7 +200,7 @@ func TestFullScan(t *testing.T) {
 	} {
 		run := workloadRun(t)
 		if run.Workload.Streams[0].Stored = stored; stored > 0 {
-			runtest.AddScalar(run, measure.FullScan, 840)
+			runtest.AddScalar(run, metrics.FullScan, 840)
 		}
 		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{})), " "), want)
 	}
@@ -207,7 +208,7 @@ func TestFullScan(t *testing.T) {
 
 func TestSlowReadsGetAFixForReads(t *testing.T) {
 	run := passRun(t)
-	round := runtest.Round(latency(measure.Get, 0, 900*ms, 2000*ms, 200))
+	round := runtest.Round(latency(metrics.Get, 0, 900*ms, 2000*ms, 200))
 	round.System = slowDevice()
 	runtest.AddStep(run, "gets", round)
 	warnUnless(t, run, "get.max < 1s", "Gets are slow.")

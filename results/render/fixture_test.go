@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -79,9 +80,9 @@ func baseRun(t testing.TB) *results.Run {
 // passRun is a run on a fast volume.
 func passRun(t testing.TB) *results.Run {
 	run := baseRun(t)
-	runtest.AddStep(run, "fsync", rounds(measure.Fsync, 500*us, 800*us, 1000)...)
-	runtest.AddStep(run, "throughput", runtest.Values(measure.WriteThroughput, 220e6, 199e6, 215e6)...)
-	runtest.AddStep(run, "failover", rounds(measure.Election, 300*ms, 350*ms, 2000)...)
+	runtest.AddStep(run, "fsync", rounds(metrics.Fsync, 500*us, 800*us, 1000)...)
+	runtest.AddStep(run, "throughput", runtest.Values(metrics.WriteThroughput, 220e6, 199e6, 215e6)...)
+	runtest.AddStep(run, "failover", rounds(metrics.Election, 300*ms, 350*ms, 2000)...)
 	failUnless(t, run, "election.max < 4s", "An election that takes over 4 s times out and restarts.")
 	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")
 	failUnless(t, run, "fsync.rate > 500/s", "The workload requires this rate.")
@@ -96,13 +97,13 @@ func workloadRun(t testing.TB) *results.Run {
 	removeStep(run, "throughput")
 	addCapacity(t, run, 3000, 125e6, 1)
 	r := &run.Rounds[len(run.Rounds)-1]
-	r.Measurements[0] = measure.Value(measure.Backlog, .002)
+	r.Measurements[0] = measure.Value(metrics.Backlog, .002)
 	for i, m := range r.Measurements {
 		if m.Value != nil {
 			r.Measurements[i].Series = &measure.Series{Interval: .5, Values: []float64{*m.Value / 2, *m.Value}}
 		}
 	}
-	runtest.AddStep(run, "cluster", runtest.Values(measure.ReplicaLag, 12)...)
+	runtest.AddStep(run, "cluster", runtest.Values(metrics.ReplicaLag, 12)...)
 	addStartup(t, run, 11.9, 2)
 	failUnless(t, run, "backlog < 250ms", "Queues grow.")
 	return run
@@ -113,18 +114,18 @@ func workloadRun(t testing.TB) *results.Run {
 func addCapacity(t testing.TB, run *results.Run, iops, throughput, load float64) {
 	failUnless(t, run, "iops_share < 100%", "Publishers time out.")
 	failUnless(t, run, "throughput_share < 60%", "Streams wait for cold blocks.")
-	runtest.AddStep(run, "write-iops", runtest.Values(measure.WriteIOPS, iops, 1.01*iops, .99*iops)...)
-	runtest.AddScalar(run, measure.WriteThroughput, throughput)
-	runtest.AddScalar(run, measure.ReadThroughput, throughput)
+	runtest.AddStep(run, "write-iops", runtest.Values(metrics.WriteIOPS, iops, 1.01*iops, .99*iops)...)
+	runtest.AddScalar(run, metrics.WriteThroughput, throughput)
+	runtest.AddScalar(run, metrics.ReadThroughput, throughput)
 	step := runtest.AddDemand(run, runtest.Demand{IOPS: 439 * load, Written: 2.24e6 * load, Read: 1.07e6 * load})
-	step.Seconds, step.Metrics = 40, append(step.Metrics, measure.BlockWrite)
-	run.Rounds[len(run.Rounds)-1].Add(latency(measure.BlockWrite, 0, ms, time.Duration(load*9e6), 2000))
+	step.Seconds, step.Metrics = 40, append(step.Metrics, metrics.BlockWrite)
+	run.Rounds[len(run.Rounds)-1].Add(latency(metrics.BlockWrite, 0, ms, time.Duration(load*9e6), 2000))
 }
 
 // addStartup adds a clean start-up, with a cold and a warm page cache.
 func addStartup(t testing.TB, run *results.Run, cold, cached float64) {
 	warnUnless(t, run, "startup < 15m", "Kubernetes kills the server.")
-	runtest.AddStep(run, "startup", runtest.Round(measure.Value(measure.Startup, cold), measure.Value(measure.StartupCached, cached)))
+	runtest.AddStep(run, "startup", runtest.Round(measure.Value(metrics.Startup, cold), measure.Value(metrics.StartupCached, cached)))
 }
 
 // groupsRun has three stream groups, of which the work queue falls behind.
@@ -140,9 +141,9 @@ func groupsRun(t testing.TB) *results.Run {
 	run.Workload.Streams[1].SetKind(workload.KindWorkQueue)
 	run.Workload.Streams[2].SetKind(workload.KindKV)
 	r := runtest.Round(
-		latency(measure.BlockWrite, 0, 200*us, 2*ms, 5000).Of("events"), measure.Value(measure.Backlog, 0).Of("events"),
-		latency(measure.BlockWrite, 0, 9*ms, 450*ms, 200).Of("jobs"), measure.Value(measure.Backlog, .4).Of("jobs"),
-		latency(measure.BlockWrite, 0, ms, 4*ms, 100).Of("sessions"), measure.Value(measure.Backlog, 0).Of("sessions"))
+		latency(metrics.BlockWrite, 0, 200*us, 2*ms, 5000).Of("events"), measure.Value(metrics.Backlog, 0).Of("events"),
+		latency(metrics.BlockWrite, 0, 9*ms, 450*ms, 200).Of("jobs"), measure.Value(metrics.Backlog, .4).Of("jobs"),
+		latency(metrics.BlockWrite, 0, ms, 4*ms, 100).Of("sessions"), measure.Value(metrics.Backlog, 0).Of("sessions"))
 	r.System = slowDevice()
 	runtest.AddStep(run, "workload", r)
 	failUnless(t, run, "backlog < 250ms", "Queues grow until publishers time out.")
@@ -165,8 +166,8 @@ func slowDevice() measure.SystemStats {
 func failRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Workload.Server.Semaphore = 6
-	setRounds(run, "fsync", withSystem(slowDevice(), rounds(measure.Fsync, 30*ms, 45*ms, 400))...)
-	aborted := round(measure.Election, 0, 2*time.Second, 3900*ms, 700)
+	setRounds(run, "fsync", withSystem(slowDevice(), rounds(metrics.Fsync, 30*ms, 45*ms, 400))...)
+	aborted := round(metrics.Election, 0, 2*time.Second, 3900*ms, 700)
 	aborted.Measurements[0].Latency.Censor(4, 4, 1300)
 	aborted.Elapsed, aborted.System.Device = 4, slowDevice().Device
 	aborted.System.Semaphore = &measure.SemaphoreWaits{Size: 6, Waiters: 1294, Waits: 694, Seconds: 1380, Max: 3.87}
@@ -191,18 +192,18 @@ func hungRun(t testing.TB) *results.Run {
 // warnRun exceeds only a warning threshold.
 func warnRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	setRounds(run, "fsync", rounds(measure.Fsync, ms, 25*ms, 1000)...)
+	setRounds(run, "fsync", rounds(metrics.Fsync, ms, 25*ms, 1000)...)
 	return run
 }
 
 // inconclusiveRun has too few samples, CPU contention and an interruption.
 func inconclusiveRun(t testing.TB) *results.Run {
 	run := passRun(t)
-	short := round(measure.Fsync, 0, 500*us, 800*us, 60)
+	short := round(metrics.Fsync, 0, 500*us, 800*us, 60)
 	short.Elapsed, short.Warnings = .1, []string{"the first round was cold"}
 	setRounds(run, "fsync", short)
 	contended := measure.SystemStats{CPU: &measure.CPU{Busy: .99, Steal: .4}, Pressure: &measure.Pressure{}}
-	setRounds(run, "failover", withSystem(contended, rounds(measure.Election, 3*time.Second, 5*time.Second, 2000))...)
+	setRounds(run, "failover", withSystem(contended, rounds(metrics.Election, 3*time.Second, 5*time.Second, 2000))...)
 	const cut = "1 of 3 rounds completed within the time limit of 15s"
 	at := started.Add(12 * time.Second)
 	run.Incidents = []results.Incident{
@@ -220,9 +221,9 @@ func soakRun(t testing.TB) *results.Run {
 	failUnless(t, run, "fsync.max < 2s", "A stalled fsync blocks every writer waiting for the lock.")
 	var all []measure.Round
 	for minute := range uint64(30) {
-		r := round(measure.Fsync, 0, 500*us, 800*us, 60)
+		r := round(metrics.Fsync, 0, 500*us, 800*us, 60)
 		if minute >= 20 {
-			r = round(measure.Fsync, 0, 12*ms, 700*ms, 60)
+			r = round(metrics.Fsync, 0, 12*ms, 700*ms, 60)
 		}
 		r.Start = started.Add(time.Duration(minute) * time.Minute)
 		all = append(all, r)
@@ -248,8 +249,8 @@ func clusterRun(t testing.TB) *results.Run {
 		Path: "/dev/shm", MountPoint: "/dev/shm", FileSystem: "tmpfs", SizeBytes: 16 << 30, AvailableBytes: 16 << 30,
 		Durability: system.Durability{State: system.NotDurable, Reason: "tmpfs stores data in memory only"},
 	}}
-	r := round(measure.PublishAck, 0, 2*ms, 15*ms, 500)
-	r.Add(measure.Value(measure.LeadersLost, 0), measure.Value(measure.ReplicaLag, 12))
+	r := round(metrics.PublishAck, 0, 2*ms, 15*ms, 500)
+	r.Add(measure.Value(metrics.LeadersLost, 0), measure.Value(metrics.ReplicaLag, 12))
 	runtest.AddStep(run, "cluster", r).Load = new(run.Workload.Scaled(.5))
 	failUnless(t, run, "publish_ack.max < 2s", "Publishers time out.")
 	failUnless(t, run, "leaders_lost <= 0", "Publishes fail during an election.")
@@ -263,15 +264,15 @@ func runningClusterRun(t testing.TB) *results.Run {
 	run.Cluster = &results.Cluster{
 		Name: "east", Version: "2.15.2", Servers: []string{"n1", "n2", "n3"}, Seconds: 10, Footprint: 64 << 20,
 	}
-	r := runtest.Round(latency(measure.PublishAck, 0, 3*ms, 2500*ms, 1000),
-		latency(measure.Delivery, 0, 4*ms, 2600*ms, 1000),
-		measure.Value(measure.FailedPublishes, 0))
+	r := runtest.Round(latency(metrics.PublishAck, 0, 3*ms, 2500*ms, 1000),
+		latency(metrics.Delivery, 0, 4*ms, 2600*ms, 1000),
+		measure.Value(metrics.FailedPublishes, 0))
 	for i, fsync := range []time.Duration{3 * ms, 900 * ms, 3 * ms} {
 		name := run.Cluster.Servers[i]
-		r.Add(latency(measure.RoundTrip, 0, ms, 2*ms, 20).Of(name),
-			latency(measure.FsyncDelay, 0, fsync, fsync, 20).Of(name),
-			latency(measure.ReplicatedWrite, 0, 3*ms, 5*ms, 20).Of(name),
-			measure.Value(measure.FollowerLag, .004).Of(name))
+		r.Add(latency(metrics.RoundTrip, 0, ms, 2*ms, 20).Of(name),
+			latency(metrics.FsyncDelay, 0, fsync, fsync, 20).Of(name),
+			latency(metrics.ReplicatedWrite, 0, 3*ms, 5*ms, 20).Of(name),
+			measure.Value(metrics.FollowerLag, .004).Of(name))
 	}
 	runtest.AddStep(run, "workload", r)
 	failUnless(t, run, "publish_ack.max < 2s", "Publishers time out.")
@@ -293,20 +294,20 @@ func matrixRun(t testing.TB) *results.Bench {
 	return benchRun(t, []int{8, 64, 512}, []int{4, 16, 64, 4096}, func(concurrency, semaphore int) []measure.Round {
 		elapsed := time.Duration(1+concurrency/min(concurrency, semaphore)) * 25 * ms
 		if concurrency == 512 && semaphore == 4 {
-			aborted := round(measure.VoteWrite, 0, time.Second, 4*time.Second, 300)
+			aborted := round(metrics.VoteWrite, 0, time.Second, 4*time.Second, 300)
 			aborted.Elapsed = 4
 			aborted.System.Semaphore = &measure.SemaphoreWaits{Size: 4, Waits: 296, Waiters: 208, Seconds: 500}
 			aborted.Measurements[0].Latency.Censor(4, 4, 212)
 			return []measure.Round{aborted}
 		}
-		all, waits := rounds(measure.VoteWrite, elapsed/2, elapsed, concurrency), max(0, concurrency-semaphore)
+		all, waits := rounds(metrics.VoteWrite, elapsed/2, elapsed, concurrency), max(0, concurrency-semaphore)
 		for i, noise := range []float64{1, 1.01, .99} {
 			all[i].Elapsed = elapsed.Seconds() * noise * (1 + float64(concurrency%7+semaphore%5+i%2)/500)
 			all[i].System.Semaphore = &measure.SemaphoreWaits{
 				Size: semaphore, Waits: uint64(waits), Seconds: float64(waits) * elapsed.Seconds() / 3,
 			}
 			if concurrency == 8 {
-				all[i].Add(measure.Value(measure.StateSize, 2048))
+				all[i].Add(measure.Value(metrics.StateSize, 2048))
 			}
 		}
 		return all
@@ -319,7 +320,7 @@ func interruptedBenchRun(t testing.TB) *results.Bench {
 		if semaphore == 64 {
 			return nil
 		}
-		all := rounds(measure.VoteWrite, 20*ms, 80*ms, 40)
+		all := rounds(metrics.VoteWrite, 20*ms, 80*ms, 40)
 		for i := range all {
 			all[i].Elapsed, all[i].Warnings = 1+float64(i*semaphore)/40, []string{"a warning in every cell"}
 		}
@@ -345,11 +346,11 @@ func benchRun(t testing.TB, concurrencies, semaphores []int, measured func(int, 
 	for _, concurrency := range concurrencies {
 		for _, semaphore := range semaphores {
 			cell := results.Cell{
-				Step: fmt.Sprint("vote ", len(cells)+1), Probe: "vote", Metric: measure.VoteWrite,
+				Step: fmt.Sprint("vote ", len(cells)+1), Probe: "vote", Metric: metrics.VoteWrite,
 				Settings: results.Settings{Concurrency: concurrency, Semaphore: semaphore},
 			}
 			step := runtest.AddStep(run, cell.Step, measured(concurrency, semaphore)...)
-			step.Metrics, step.Rounds, cells = []measure.Metric{cell.Metric}, 3, append(cells, cell)
+			step.Metrics, step.Rounds, cells = []metrics.Metric{cell.Metric}, 3, append(cells, cell)
 		}
 	}
 	return &results.Bench{Recording: run.Recording, Workload: run.Workload, Cells: cells}
@@ -361,11 +362,11 @@ func malformedRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	run.Volume.Path = "/data/\x1b[31mred\nand a second line"
 	run.Volume.Notes = []string{"cannot inspect the backing devices"}
-	lost := runtest.Round(measure.Latency(measure.DirSync, &measure.Distribution{Failed: 7, Missed: 8}))
-	empty := runtest.Round(measure.Measurement{Metric: measure.DirSync},
-		measure.Measurement{Metric: measure.ReplicaLag})
+	lost := runtest.Round(measure.Latency(metrics.DirSync, &measure.Distribution{Failed: 7, Missed: 8}))
+	empty := runtest.Round(measure.Measurement{Metric: metrics.DirSync},
+		measure.Measurement{Metric: metrics.ReplicaLag})
 	runtest.AddStep(run, "odd", slices.Concat([]measure.Round{lost, empty, {}},
-		runtest.Values("un\x1bknown", 3, 1200, 2), runtest.Values(measure.StateSize, 1e300, 1e-300, 0))...)
+		runtest.Values("un\x1bknown", 3, 1200, 2), runtest.Values(metrics.StateSize, 1e300, 1e-300, 0))...)
 	warnUnless(t, run, "dir_sync.rate > 1/s", "No impact.")
 	warnUnless(t, run, "state_size < 1KiB", "No impact.")
 	failUnless(t, run, "vote_write.p99.9 < 1s", "No impact.")
@@ -394,19 +395,19 @@ func withSystem(stats measure.SystemStats, all []measure.Round) []measure.Round 
 }
 
 // rounds returns the three rounds of a step; see latency.
-func rounds(m measure.Metric, from, to time.Duration, n int) []measure.Round {
+func rounds(m metrics.Metric, from, to time.Duration, n int) []measure.Round {
 	return []measure.Round{round(m, 0, from, to, n), round(m, 1, from, to, n), round(m, 2, from, to, n)}
 }
 
 // round returns round i of a step; see latency.
-func round(m measure.Metric, i int, from, to time.Duration, n int) measure.Round {
+func round(m metrics.Metric, i int, from, to time.Duration, n int) measure.Round {
 	start, idle := started.Add(time.Duration(i)*4*time.Second), measure.SystemStats{Pressure: &measure.Pressure{}}
 	return measure.NewRound(start, time.Second, idle, latency(m, i, from, to, n))
 }
 
 // latency spreads n operations over a second. 90% have the latency from, and every tenth from number i on
 // has up to the latency to.
-func latency(m measure.Metric, i int, from, to time.Duration, n int) measure.Measurement {
+func latency(m metrics.Metric, i int, from, to time.Duration, n int) measure.Measurement {
 	recorder := measure.NewRecorder(1, time.Second)
 	for k := range n {
 		elapsed := from

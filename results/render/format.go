@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/results"
@@ -60,19 +61,19 @@ func formatValue(x float64, unit units.Unit) string {
 }
 
 // formatMetric is formatValue for a value of m, which has the same unit in every report.
-func formatMetric(m measure.Metric, x float64, unit units.Unit) string {
-	if unit == units.Seconds && m.Is(measure.Elapsed) && measure.Finite(x) != nil {
+func formatMetric(m metrics.Metric, x float64, unit units.Unit) string {
+	if unit == units.Seconds && m.Is(metrics.Elapsed) && measure.Finite(x) != nil {
 		return formatTime(x) + " s"
 	}
 	return formatValue(x, unit)
 }
 
 // formatBound is formatMetric for the bound of a threshold, without trailing zeros.
-func formatBound(m measure.Metric, x float64, unit units.Unit) string {
+func formatBound(m metrics.Metric, x float64, unit units.Unit) string {
 	switch {
 	case unit != units.Seconds:
 		return units.FormatValue(x, unit)
-	case m.Is(measure.Elapsed):
+	case m.Is(metrics.Elapsed):
 		return fmt.Sprintf("%.9g s", x)
 	}
 	return fmt.Sprintf("%.9g ms", x*1e3)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/results/measure"
 )
 
@@ -16,7 +17,7 @@ func TestPercentileCells(t *testing.T) {
 		for range samples {
 			recorder.Shard(0).Record(0, 2e6)
 		}
-		p := measure.Readings{{Measurement: measure.Latency(measure.Fsync, recorder.Distribution())}}.Percentiles()
+		p := measure.Readings{{Measurement: measure.Latency(metrics.Fsync, recorder.Distribution())}}.Percentiles()
 		if got := strings.Join(percentileCells(p), " "); got != want {
 			t.Errorf("%d samples: %q, want %q", samples, got, want)
 		}

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/compare"
-	"storebench/results/measure"
 )
 
 // lastParagraph returns the lines of a text report that are next to the prompt.
@@ -20,7 +20,7 @@ func lastParagraph(t *testing.T, r Report) string {
 func TestGateStatesItsScope(t *testing.T) {
 	withReads := func(rates ...float64) *results.Run {
 		run := scaledRun(t, 1)
-		runtest.AddStep(run, "throughput", runtest.Values(measure.ReadThroughput, rates...)...)
+		runtest.AddStep(run, "throughput", runtest.Values(metrics.ReadThroughput, rates...)...)
 		return run
 	}
 	for name, tt := range map[string]struct {

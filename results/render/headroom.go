@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -12,12 +13,12 @@ import (
 )
 
 // resourceNames maps each resource to its display name.
-var resourceNames = map[measure.Metric]string{
-	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.PublishRate: "synced publish rate",
-	measure.BlockWrite: "block write latency", measure.Election: "election time",
-	measure.StreamUtilization: "serial fsyncs", measure.WriteFullStateSync: "WriteFullState during sync",
-	measure.Startup: "start-up time", measure.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
-	measure.TotalThroughputShare: "throughput with random reads", measure.WarmupWait: "warm-up wait",
+var resourceNames = map[metrics.Metric]string{
+	metrics.IOPSShare: "IOPS", metrics.ThroughputShare: "throughput", metrics.PublishRate: "synced publish rate",
+	metrics.BlockWrite: "block write latency", metrics.Election: "election time",
+	metrics.StreamUtilization: "serial fsyncs", metrics.WriteFullStateSync: "WriteFullState during sync",
+	metrics.Startup: "start-up time", metrics.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
+	metrics.TotalThroughputShare: "throughput with random reads", metrics.WarmupWait: "warm-up wait",
 }
 
 // describeHeadroom returns a text such as "3× headroom (an estimate for the volume alone): election time is …".
@@ -38,13 +39,13 @@ func describeHeadroom(h *evaluate.Headroom) string {
 		return lead + ": the workload already uses all of the volume's IOPS, so more load makes fsyncs queue"
 	case h.Saturation:
 		return fmt.Sprintf("%s: the workload uses %s of the volume's IOPS, and fsyncs queue from %s", lead, measured, required)
-	case h.Resource == measure.StreamUtilization:
+	case h.Resource == metrics.StreamUtilization:
 		return fmt.Sprintf("%s: a stream is busy with fsyncs %s of the time, and %s start at %s",
 			lead, measured, misses, required)
-	case h.Resource == measure.TotalThroughputShare:
+	case h.Resource == metrics.TotalThroughputShare:
 		return fmt.Sprintf("%s: at that size and with the same memory, the workload uses %s of the throughput, and %s start",
 			lead, required, misses)
-	case h.Resource == measure.WarmupWait:
+	case h.Resource == metrics.WarmupWait:
 		return fmt.Sprintf("%s: at that size, requests wait %s during a warm-up, and %s start", lead, required, misses)
 	case h.IsTime():
 		return fmt.Sprintf("%s: %s is %s, and %s start at %s", lead, resourceNames[h.Resource], measured, misses, required)
@@ -97,7 +98,7 @@ func formatRatioOf(h evaluate.Headroom) string {
 
 // formatRequired formats what the resource of h needs to pass.
 func formatRequired(h evaluate.Headroom) string {
-	if h.Resource == measure.PublishRate {
+	if h.Resource == metrics.PublishRate {
 		return formatRate(h.Required)
 	}
 	return formatBound(h.Resource, h.Required, h.Unit)
@@ -105,7 +106,7 @@ func formatRequired(h evaluate.Headroom) string {
 
 func formatMeasured(h evaluate.Headroom) string {
 	value := formatMetric(h.Resource, h.Measured, h.Unit)
-	if h.Resource == measure.PublishRate {
+	if h.Resource == metrics.PublishRate {
 		value = formatRate(h.Measured)
 	}
 	switch {

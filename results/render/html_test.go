@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page/html"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
@@ -30,8 +31,8 @@ func largestRun(t testing.TB) *results.Run {
 			recorder.Shard(0).Record(time.Duration(k+1)*25*time.Second/operations, took)
 		}
 		r, d := measure.Round{Start: started.Add(time.Duration(i) * time.Minute), Elapsed: 25}, recorder.Distribution()
-		for _, definition := range measure.Definitions() {
-			if definition.Metric.Is(measure.Histogram) {
+		for _, definition := range metrics.Definitions() {
+			if definition.Metric.Is(metrics.Histogram) {
 				r.Add(measure.Latency(definition.Metric, d))
 			}
 		}

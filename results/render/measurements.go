@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results/measure"
@@ -19,7 +20,7 @@ func measurementsPart(title string, settings ...string) page.Part {
 }
 
 // addMeasurements adds a row for each metric and subject of rounds, unless the report has shown it already.
-func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(measure.Metric) bool, settings ...string) {
+func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(metrics.Metric) bool, settings ...string) {
 	for _, m := range slices.DeleteFunc(rounds.Metrics(), shown) {
 		all := rounds.Readings(m)
 		for _, subject := range all.Subjects() {
@@ -33,7 +34,7 @@ func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(measure.Met
 }
 
 // measurementCells returns p50, p99, max and the number of samples.
-func measurementCells(m measure.Metric, readings measure.Readings) []string {
+func measurementCells(m metrics.Metric, readings measure.Readings) []string {
 	format := func(x float64) string { return formatMetric(m, x, m.Unit()) }
 	if values := readings.Values(); len(values) > 0 {
 		return []string{format(measure.Median(values)), "", format(slices.Max(values)), units.Comma(int64(len(values)))}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -195,7 +196,7 @@ func (r Check) notTested() string {
 func startupNotTested(run *results.Run) []string {
 	const afterCrash = "start-up after a crash and full scans"
 	switch unknown := unknownSizes(run.Workload); {
-	case run.StepOf(measure.Startup).Name == "":
+	case run.StepOf(metrics.Startup).Name == "":
 		return []string{"start-up"}
 	case len(run.Workload.Streams) == 1 && unknown != nil:
 		return []string{afterCrash + " (use --stored)"}
@@ -225,7 +226,7 @@ func hasOldReaders(w workload.Workload) bool {
 // quietGroups names the operations that were measured for some stream groups, but not for one whose rate is
 // too low for a message to be due.
 func quietGroups(run *results.Run) (items []string) {
-	for _, m := range []measure.Metric{measure.BlockWrite, measure.PublishAck} {
+	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.PublishAck} {
 		readings := run.Rounds.Readings(m)
 		byGroup := len(readings) > 0 && len(readings.Of("")) == 0 // a cluster that did not start has one reading for all
 		for _, g := range run.Workload.Streams {
@@ -252,7 +253,7 @@ func caveats(run *results.Run) []string {
 		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
 	}
 	var written units.Size
-	canary := run.StepOf(measure.IOStall).Name // it saw the same bytes
+	canary := run.StepOf(metrics.IOStall).Name // it saw the same bytes
 	for _, r := range run.Rounds {
 		if d := r.System.Device; d != nil && r.Step != canary {
 			written += units.Size(d.WrittenBytes)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results/evaluate"
@@ -46,11 +47,11 @@ func (r Check) percentileChart() *chart {
 	c.note = "Each curve ends at its maximum. A triangle is a threshold: the curve of its color must pass below it."
 	// The samples of the stall probe are weighted by their duration, so its percentiles are not those of operations.
 	problems := slices.DeleteFunc(r.Verdict.Problems(), func(f evaluate.Finding) bool {
-		return !boundsLatency(f) || f.Metric() == measure.IOStall
+		return !boundsLatency(f) || f.Metric() == metrics.IOStall
 	})
 	for _, m := range r.Run.Rounds.Metrics() {
 		i := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return f.Metric() == m })
-		if i < 0 && !m.Is(measure.Operation) {
+		if i < 0 && !m.Is(metrics.Operation) {
 			continue
 		}
 		readings := r.Run.Rounds.Readings(m)
@@ -94,12 +95,12 @@ func percentileOf(stat profiles.Stat, d *measure.Distribution) (x float64, ok bo
 
 // boundsLatency reports whether f is a threshold on a measured latency distribution.
 func boundsLatency(f evaluate.Finding) bool {
-	return f.Metric().Is(measure.Histogram) && f.Threshold.BaseUnit() == units.Seconds && f.Value != nil
+	return f.Metric().Is(metrics.Histogram) && f.Threshold.BaseUnit() == units.Seconds && f.Value != nil
 }
 
 // chartLabel names a metric in a chart, where lastChecksum must be recognizable as the read latency.
-func chartLabel(m measure.Metric) string {
-	if m == measure.LastChecksum {
+func chartLabel(m metrics.Metric) string {
+	if m == metrics.LastChecksum {
 		return withDetail(m.Title(), "cold read")
 	}
 	return m.Title()

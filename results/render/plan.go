@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -144,7 +145,7 @@ func (r Plan) purchase() string {
 	c := r.Capacity
 	_, missed := capacity.Bracket(c.Trials, results.Warn)
 	more := "a volume with more " + resourceNames[scarcestShare(c.Trials)]
-	if scarcestShare(c.Trials) == measure.TotalThroughputShare {
+	if scarcestShare(c.Trials) == metrics.TotalThroughputShare {
 		more = memoryOrThroughput
 	}
 	switch {
@@ -167,13 +168,13 @@ func (r Plan) purchase() string {
 		return cpus + ", or allow a longer start-up"
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
-	case m == measure.TotalThroughputShare:
+	case m == metrics.TotalThroughputShare:
 		return memoryOrThroughput
-	case startup.Seconds > 0, m == measure.WarmupWait, m == measure.WriteFullStateSync, m == measure.ThroughputShare:
+	case startup.Seconds > 0, m == metrics.WarmupWait, m == metrics.WriteFullStateSync, m == metrics.ThroughputShare:
 		return "a volume with more throughput"
-	case m == measure.IOPSShare:
+	case m == metrics.IOPSShare:
 		return "a volume with more IOPS"
-	case m == measure.Election:
+	case m == metrics.Election:
 		return "a volume with more IOPS or lower latency"
 	case w.WaitsForFsync() || w.SerialFsyncs() > 0:
 		return "a volume with lower fsync latency"
@@ -218,9 +219,9 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "not passed"}
 
 // trialColumnOf has the headers that differ from the name of their metric.
-var trialColumnOf = map[measure.Metric]string{
-	measure.IOPSShare: "IOPS", measure.ThroughputShare: "throughput", measure.BlockWrite: "write",
-	measure.TotalThroughputShare: "throughput", measure.StreamUtilization: "serial fsyncs",
+var trialColumnOf = map[metrics.Metric]string{
+	metrics.IOPSShare: "IOPS", metrics.ThroughputShare: "throughput", metrics.BlockWrite: "write",
+	metrics.TotalThroughputShare: "throughput", metrics.StreamUtilization: "serial fsyncs",
 }
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
@@ -229,11 +230,11 @@ func trialCells(t capacity.Trial) []string {
 	if t.Status == results.Inconclusive && t.MachineLimit != "" {
 		cells[0] = string(t.MachineLimit)
 	}
-	throughput := cmp.Or(shareOf(t, measure.TotalThroughputShare), shareOf(t, measure.ThroughputShare))
-	for _, share := range []*float64{shareOf(t, measure.IOPSShare), throughput} {
+	throughput := cmp.Or(shareOf(t, metrics.TotalThroughputShare), shareOf(t, metrics.ThroughputShare))
+	for _, share := range []*float64{shareOf(t, metrics.IOPSShare), throughput} {
 		cells = append(cells, formatOptional(share, units.Ratio))
 	}
-	for _, m := range []measure.Metric{measure.BlockWrite, measure.Election} {
+	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.Election} {
 		switch p := t.Run.Rounds.Readings(m).Percentiles(); {
 		case p.Max == nil:
 			cells = append(cells, missing)
@@ -253,7 +254,7 @@ func trialCells(t capacity.Trial) []string {
 }
 
 // shareOf returns a share of a trial, or nil if that was not measured.
-func shareOf(t capacity.Trial, m measure.Metric) *float64 {
+func shareOf(t capacity.Trial, m metrics.Metric) *float64 {
 	if share, ok := t.Shares[m]; ok {
 		return &share
 	}
@@ -270,7 +271,7 @@ func (r Plan) trialsPart() page.Part {
 	p.Rest = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
 		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
 		"Warnings about the idle volume do not count here.",
-		formatCount(r.plan.Trials[0].Run.StepOf(measure.Backlog).Seconds))
+		formatCount(r.plan.Trials[0].Run.StepOf(metrics.Backlog).Seconds))
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())
@@ -297,11 +298,11 @@ func (r Plan) syncPart(atWorkload string) page.Part {
 
 // scarcest returns the threshold that the trials came closest to, among those on the given metrics. It returns nil
 // if they measured none.
-func scarcest(trials []capacity.Trial, metrics ...measure.Metric) (closest *profiles.Threshold) {
+func scarcest(trials []capacity.Trial, candidates ...metrics.Metric) (closest *profiles.Threshold) {
 	least := math.Inf(1)
 	for _, t := range trials {
 		for _, f := range t.Findings {
-			if margin, _ := f.Margin(); margin < least && slices.Contains(metrics, f.Metric()) {
+			if margin, _ := f.Margin(); margin < least && slices.Contains(candidates, f.Metric()) {
 				least, closest = margin, f.Threshold
 			}
 		}
@@ -310,9 +311,9 @@ func scarcest(trials []capacity.Trial, metrics ...measure.Metric) (closest *prof
 }
 
 // scarcestShare returns the share of the volume that the trials came closest to using up.
-func scarcestShare(trials []capacity.Trial) measure.Metric {
-	if t := scarcest(trials, measure.IOPSShare, measure.ThroughputShare, measure.TotalThroughputShare); t != nil {
+func scarcestShare(trials []capacity.Trial) metrics.Metric {
+	if t := scarcest(trials, metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare); t != nil {
 		return t.Metric
 	}
-	return measure.IOPSShare
+	return metrics.IOPSShare
 }

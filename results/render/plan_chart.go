@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -64,9 +65,9 @@ func (r Plan) trialCharts() (charts []*chart) {
 }
 
 // loadMetrics are those that grow with the load.
-var loadMetrics = []measure.Metric{
-	measure.IOPSShare, measure.ThroughputShare, measure.TotalThroughputShare, measure.StreamUtilization,
-	measure.BlockWrite, measure.Election, measure.Startup, measure.CrashRecovery,
+var loadMetrics = []metrics.Metric{
+	metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare, metrics.StreamUtilization,
+	metrics.BlockWrite, metrics.Election, metrics.Startup, metrics.CrashRecovery,
 }
 
 // problemChart plots what a trial missed. It returns nil if that has no value.
@@ -98,7 +99,7 @@ func (r Plan) thresholdChart(threshold profiles.Threshold) *chart {
 		}
 		return *slices.MinFunc(findings, evaluate.BySeverity).Value
 	})
-	c.InSeconds = c.Unit == units.Seconds && threshold.Metric.Is(measure.Elapsed)
+	c.InSeconds = c.Unit == units.Seconds && threshold.Metric.Is(metrics.Elapsed)
 	for _, level := range []profiles.Level{profiles.LevelWarn, profiles.LevelFail} {
 		r.addTrialThreshold(c, threshold.ID(), level)
 	}
@@ -131,7 +132,7 @@ func (r Plan) machineChart() (c *chart) {
 		c = r.cpuChart()
 	case measure.ResourceMemory:
 		c = r.loadChart("peak memory of the test", units.Bytes, func(t capacity.Trial) float64 {
-			return float64(t.Run.StepOf(measure.Backlog).PeakMemory)
+			return float64(t.Run.StepOf(metrics.Backlog).PeakMemory)
 		})
 		memory := r.Run.Host.UsableMemory()
 		c.addLevel(float64(memory), "this machine has "+formatBytes(memory), "inconclusive")
@@ -153,14 +154,14 @@ func (r Plan) machineChart() (c *chart) {
 func (r Plan) cpuChart() *chart {
 	c := r.loadChart("share of this machine's CPUs", units.Ratio, func(t capacity.Trial) float64 {
 		var shares []float64
-		for _, round := range t.Run.Rounds.Readings(measure.Backlog).Rounds() {
+		for _, round := range t.Run.Rounds.Readings(metrics.Backlog).Rounds() {
 			if cpu := round.System.CPU; cpu != nil {
 				shares = append(shares, cpu.Used/t.Run.Host.UsableCPUs())
 			}
 		}
 		return measure.Mean(shares)
 	})
-	for i, m := range []measure.Metric{measure.IOPSShare, measure.ThroughputShare} {
+	for i, m := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare} {
 		s := series{Label: "share of the volume's " + resourceNames[m], Color: seriesColor(i + 1), Style: thinLine}
 		for _, t := range r.Capacity.Trials {
 			if share, ok := t.Shares[m]; ok {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -59,7 +60,7 @@ func TestPlanHeadline(t *testing.T) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900
 				run.Rounds[len(run.Rounds)-1].Add(
-					measure.Value(measure.DemandProcessIOPS, 100), measure.Value(measure.DemandWriteThroughput, 1e6))
+					measure.Value(metrics.DemandProcessIOPS, 100), measure.Value(metrics.DemandWriteThroughput, 1e6))
 				p.Trials[0].Run = *run
 			}},
 	} {
@@ -75,7 +76,7 @@ func TestPlanHeadline(t *testing.T) {
 // The printed pages have every warning, not only the first.
 func TestPlanListsEveryWarning(t *testing.T) {
 	plan := planRun(t)
-	runtest.AddStep(&plan.Check, "fsync", rounds(measure.Fsync, 20*ms, 30*ms, 1000)...)
+	runtest.AddStep(&plan.Check, "fsync", rounds(metrics.Fsync, 20*ms, 30*ms, 1000)...)
 	warnUnless(t, &plan.Check, "fsync.p50 < 5ms", "Elections are slow.")
 	warnUnless(t, &plan.Check, "fsync.p99 < 10ms", "Elections are slow.")
 	checkContains(t, output(t, NewPlan(plan), "text"),

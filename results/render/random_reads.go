@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -13,7 +14,6 @@ import (
 	"storebench/results/capacity"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // describeMemory states the server's memory, the assumed access pattern, and the misses that follow from them. It
@@ -92,15 +92,15 @@ func (d *description) describeRandomReadCause(run *results.Run) bool {
 	reads := evaluate.RandomReadsOf(run)
 	switch {
 	case d.Cause.Name == cause.CPUSpeed && d.AboutClients():
-		cached := run.Rounds.Readings(measure.BlockLoadCached).Of(d.Subject).Median()
+		cached := run.Rounds.Readings(metrics.BlockLoadCached).Of(d.Subject).Median()
 		d.evidence = []string{"gets and KV puts load whole blocks, and even from the page cache one stream loads only " +
 			formatValue(cached, units.BytesPerSecond)}
 		d.fix = "spread the data over more streams or buckets, or use faster CPUs (a faster volume is not enough)"
 	case reads == nil, d.Cause.Name == cause.CPU:
 		return false
-	case d.Metric() == measure.WarmupWait:
+	case d.Metric() == metrics.WarmupWait:
 		d.describeColdCache(run, reads.Warmup())
-	case d.AboutClients() || d.Metric().Is(measure.Share):
+	case d.AboutClients() || d.Metric().Is(metrics.Share):
 		return d.describeCacheMisses(run, reads.Use())
 	default:
 		return false
@@ -119,7 +119,7 @@ func (d *description) describeColdCache(run *results.Run, warmup workload.Warmup
 		formatValue(demand, units.BytesPerSecond), formatBytes(int64(warmup.Bytes)))}
 	d.fix = "read the store's files into the page cache before the server starts"
 	required := capacity.WarmupThroughput(run.Workload, d.Threshold.Value)
-	if required > evaluate.CapacityOf(&run.Recording, measure.ReadThroughput).Value {
+	if required > evaluate.CapacityOf(&run.Recording, metrics.ReadThroughput).Value {
 		d.fix += ", or use a volume with " + formatValue(required, units.BytesPerSecond)
 	} else {
 		d.fix += ", or spread the data over more streams or buckets"
@@ -133,11 +133,11 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) bo
 	w, demand := run.Workload, evaluate.DemandOf(&run.Recording)
 	part := use.Share()
 	switch d.Metric() {
-	case measure.ThroughputShare:
+	case metrics.ThroughputShare:
 		return false
-	case measure.IOPSShare:
+	case metrics.IOPSShare:
 		part = demand.RandomReads / workload.RequestSize / (demand.ReadIOPS + demand.WriteIOPS)
-	case measure.TotalThroughputShare:
+	case metrics.TotalThroughputShare:
 		part /= evaluate.TotalShare(d.Uses)
 	}
 	if part < 0.5 {
@@ -145,16 +145,16 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) bo
 	}
 
 	required := capacity.Require(w, slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
-		return !t.Metric.Is(measure.Share)
+		return !t.Metric.Is(metrics.Share)
 	}))
 	d.cause = "random reads"
 	faster := fmt.Sprintf("use a volume with %s and %s IOPS",
 		formatValue(required.Throughput.Required, units.BytesPerSecond), formatCount(required.IOPS.Required))
 	evidence := "gets and KV puts need %s of cold blocks, and the volume reads %s"
-	if use.Capacity.Metric == measure.BlockLoad {
+	if use.Capacity.Metric == metrics.BlockLoad {
 		evidence = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
 		// With so much of the volume unused, its latency or the CPUs limit the stream.
-		if use.Capacity.Value < evaluate.CapacityOf(&run.Recording, measure.ReadThroughput).Value/2 {
+		if use.Capacity.Value < evaluate.CapacityOf(&run.Recording, metrics.ReadThroughput).Value/2 {
 			faster = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
 				math.Ceil(2*use.Share()), formatValue(required.Throughput.Required, units.BytesPerSecond))
 		}

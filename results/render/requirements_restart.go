@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results/capacity"
-	"storebench/results/measure"
 )
 
 // restartVolumes returns the recommended volumes, followed by one with exactly the required IOPS and throughput.
@@ -77,7 +77,7 @@ func (r Requirements) describeRecovery() string {
 	if !r.SizeKnown {
 		text += " The streams of unknown size add to this."
 	}
-	if missedThreshold(v.Restart, measure.CrashRecovery) != nil {
+	if missedThreshold(v.Restart, metrics.CrashRecovery) != nil {
 		// The time that the probe allows has more than the margin, so it does not raise the order.
 		minutes := v.Restart.FailureThreshold * capacity.ProbePeriodSeconds / 60
 		text += fmt.Sprintf(" check warns of it unless you pass `--threshold 'crash_recovery<%dm'`. "+
@@ -89,7 +89,7 @@ func (r Requirements) describeRecovery() string {
 // describeSlowWarmup states the warm-up on the first volume on which clients would time out, or returns "".
 func (r Requirements) describeSlowWarmup() string {
 	for _, v := range r.restartVolumes() {
-		t := missedThreshold(v.Restart, measure.WarmupWait)
+		t := missedThreshold(v.Restart, metrics.WarmupWait)
 		if t == nil {
 			continue
 		}
@@ -105,7 +105,7 @@ func (r Requirements) describeSlowWarmup() string {
 }
 
 // missedThreshold returns a threshold on a metric that the restart misses, or nil.
-func missedThreshold(restart capacity.Restart, metric measure.Metric) *profiles.Threshold {
+func missedThreshold(restart capacity.Restart, metric metrics.Metric) *profiles.Threshold {
 	i := slices.IndexFunc(restart.Missed, func(t profiles.Threshold) bool { return t.Metric == metric })
 	if i < 0 {
 		return nil

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // resultRow is a row of the tables below the latency table.
@@ -34,12 +34,12 @@ func resultTable(header string, rows []resultRow) page.Part {
 // thresholdRows returns the thresholds that have no row in the latency table, and the free space.
 func (r Check) thresholdRows() (rows []resultRow) {
 	for _, f := range r.rows() {
-		if f.Metric().Is(measure.Operation) {
+		if f.Metric().Is(metrics.Operation) {
 			continue
 		}
 		row := resultRow{f.Outcome, withDetail(thresholdTitle(f), r.basis(f)), formatObserved(f), r.bounds(f)}
 		stalls := r.findingOf(evaluate.RuleStalls)
-		if f.Metric() == measure.IOStall && stalls != nil {
+		if f.Metric() == metrics.IOStall && stalls != nil {
 			row.outcome = slices.MinFunc([]evaluate.Finding{f, *stalls}, evaluate.BySeverity).Outcome
 			row.title = withDetail(row.title, units.Plural(stalls.Stalls.Count, "stall"))
 			row.threshold += ", not recurring"
@@ -79,7 +79,7 @@ func (r Check) rulesPart() page.Part {
 
 // ruleRows returns a row for each problem that the other tables do not mark, and one for the baseline.
 func (r Check) ruleRows() (rows []resultRow) {
-	hasStallRow := slices.ContainsFunc(r.rows(), func(f evaluate.Finding) bool { return f.Metric() == measure.IOStall })
+	hasStallRow := slices.ContainsFunc(r.rows(), func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
 	for _, f := range firstOfEach(r.Verdict.Problems(), rowOf) {
 		inStallRow := f.Rule == evaluate.RuleStalls && hasStallRow
 		if f.Threshold == nil && f.Rule != evaluate.RuleSpace && !inStallRow {
@@ -165,7 +165,7 @@ func (r Check) bounds(f evaluate.Finding) string {
 func (r Check) thresholdCounts() string {
 	count := map[string]int{}
 	for _, f := range r.Verdict.Deciding() {
-		if f.Metric().Is(measure.Operation) || r.leftOut(f) {
+		if f.Metric().Is(metrics.Operation) || r.leftOut(f) {
 			count[outcomeLabel(f.Outcome)]++
 		}
 	}

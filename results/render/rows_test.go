@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
@@ -101,7 +102,7 @@ func TestEveryProblemMarksARow(t *testing.T) {
 			f.Stalls = &evaluate.Stalls{Count: 2}
 			f.Cause = &cause.Cause{Name: cause.Unknown}
 		case evaluate.RuleSlowdown:
-			f.Slowdown = &evaluate.Slowdown{Metric: measure.Fsync, Before: 1, After: 2}
+			f.Slowdown = &evaluate.Slowdown{Metric: metrics.Fsync, Before: 1, After: 2}
 			f.Cause = &cause.Cause{Name: cause.Unknown}
 		}
 		problems[name] = f
@@ -129,7 +130,7 @@ func TestEveryProblemMarksARow(t *testing.T) {
 
 func TestRecurringStallsMarkTheStallRow(t *testing.T) {
 	run := corpusRun(t, "healthy")
-	canary := run.Rounds.Readings(measure.IOStall)[0]
+	canary := run.Rounds.Readings(metrics.IOStall)[0]
 	canary.Latency.Stalls = []measure.Stall{{At: 21.5, Seconds: 1.5}, {At: 36.5, Seconds: 1.5}}
 	at := func(d time.Duration) string { return canary.Start.Add(d).UTC().Format(time.TimeOnly) }
 	r := NewCheck(run)
@@ -144,7 +145,7 @@ func TestLongStallIsNotBlamedOnFsyncLatency(t *testing.T) {
 
 func TestFailedOperationsAreNotShownAsLatency(t *testing.T) {
 	run := scaledRun(t, 1)
-	run.Rounds.Readings(measure.Fsync)[0].Latency.Failed = 100
+	run.Rounds.Readings(metrics.Fsync)[0].Latency.Failed = 100
 	run.Incidents = []results.Incident{{Kind: results.VolumeError}}
 	if also := NewCheck(run).explain().Also; strings.Contains(also, "fsync") {
 		t.Errorf("Also = %q, which the I/O error explains", also)
@@ -156,7 +157,7 @@ func TestFailedOperationsAreNotShownAsLatency(t *testing.T) {
 func TestWarmupDoesNotPassUnderOverload(t *testing.T) {
 	run := corpusRun(t, "random-reads")
 	checkContains(t, output(t, NewCheck(run), "text"), "✓ max wait during warm-up")
-	for _, reading := range run.Rounds.Readings(measure.BlockLoad) {
+	for _, reading := range run.Rounds.Readings(metrics.BlockLoad) {
 		*reading.Value = 32e6 // the workload needs 29 MB/s
 	}
 	checkContains(t, output(t, NewCheck(run), "text"), "✗ share of throughput with random reads", "? max wait during warm-up")

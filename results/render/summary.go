@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -44,10 +45,10 @@ type summaryJSON struct {
 }
 
 // metricsJSON has the measure.Percentiles of each latency, and the median of each other metric.
-type metricsJSON map[measure.Metric]any
+type metricsJSON map[metrics.Metric]any
 
-func (all metricsJSON) add(m measure.Metric, readings measure.Readings) {
-	if m.Is(measure.Histogram) {
+func (all metricsJSON) add(m metrics.Metric, readings measure.Readings) {
+	if m.Is(metrics.Histogram) {
 		all[m] = readings.Percentiles()
 	} else if len(readings.Values()) > 0 {
 		all[m] = readings.Median()
@@ -121,11 +122,11 @@ func (s *summaryJSON) addMetrics(rounds measure.Rounds) {
 	s.Metrics, s.Groups, s.Servers = metricsJSON{}, map[string]metricsJSON{}, map[string]metricsJSON{}
 	for _, m := range rounds.Metrics() {
 		readings, bySubject := rounds.Readings(m), s.Groups
-		if m.Is(measure.PerServer) {
+		if m.Is(metrics.PerServer) {
 			bySubject = s.Servers
 		}
 		subjects := unique(readings.Subjects())
-		if len(subjects) == 0 || m.Is(measure.Histogram) {
+		if len(subjects) == 0 || m.Is(metrics.Histogram) {
 			s.Metrics.add(m, readings)
 		}
 		for _, subject := range subjects {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -75,8 +76,8 @@ func TestSummaryOfGroups(t *testing.T) {
 	if diff := cmp.Diff(want, outcomes); diff != "" {
 		t.Errorf("outcomes of backlog (-want +got):\n%s", diff)
 	}
-	count := func(m metricsJSON) int64 { return m[measure.BlockWrite].(measure.Percentiles).Count }
-	if jobs := s.Groups["jobs"]; count(jobs) != 200 || count(s.Metrics) != 5300 || jobs[measure.Backlog] != .4 {
+	count := func(m metricsJSON) int64 { return m[metrics.BlockWrite].(measure.Percentiles).Count }
+	if jobs := s.Groups["jobs"]; count(jobs) != 200 || count(s.Metrics) != 5300 || jobs[metrics.Backlog] != .4 {
 		t.Errorf("jobs has %v, and the whole run %v", jobs, s.Metrics)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
@@ -74,7 +75,7 @@ func (a *timeAxis) spanOf(r measure.Round) span {
 // stepRounds returns the rounds in order of time, without those of the canary, which runs alongside them.
 func (a *timeAxis) stepRounds() measure.Rounds {
 	rounds := slices.DeleteFunc(slices.Clone(a.rec.Rounds), func(r measure.Round) bool {
-		return len(r.Measurements) == 1 && r.Measurements[0].Metric == measure.IOStall
+		return len(r.Measurements) == 1 && r.Measurements[0].Metric == metrics.IOStall
 	})
 	slices.SortStableFunc(rounds, func(a, b measure.Round) int { return a.Start.Compare(b.Start) })
 	return rounds
@@ -101,7 +102,7 @@ func (a *timeAxis) addSteps() {
 // may have queued on a volume that kept working.
 func (a *timeAxis) addStalls() {
 	var stalls []span
-	for _, s := range a.rec.Rounds.Readings(measure.IOStall).Stalls() {
+	for _, s := range a.rec.Rounds.Readings(metrics.IOStall).Stalls() {
 		stalls = append(stalls, newSpan(a.rec.Since(s.Begin), s.Seconds, formatSeconds(s.Seconds)))
 	}
 	waits := slices.DeleteFunc(a.longOperations(), func(wait span) bool {
@@ -121,7 +122,7 @@ func (a *timeAxis) longOperations() []span {
 	for _, r := range a.rec.Rounds {
 		start := a.rec.Since(r.Start)
 		for _, m := range r.Measurements {
-			if m.Latency == nil || !m.Metric.Is(measure.Operation) {
+			if m.Latency == nil || !m.Metric.Is(metrics.Operation) {
 				continue
 			}
 			for _, s := range m.Latency.Stalls {

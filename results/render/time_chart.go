@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
@@ -32,7 +33,7 @@ func (a *timeAxis) latencyChart(title string, lines ...measure.Readings) *chart 
 		p99.endLine()
 		highest.endLine()
 	}
-	probe := a.maxSeries("stall probe (a small synced write)", "ink", a.rec.Rounds.Readings(measure.IOStall))
+	probe := a.maxSeries("stall probe (a small synced write)", "ink", a.rec.Rounds.Readings(metrics.IOStall))
 	probe.Style = pointsOnly
 	c.addSeries(p50, p99, highest, probe)
 	return c
@@ -64,7 +65,7 @@ func (a *timeAxis) maxSeries(label, color string, readings measure.Readings) ser
 }
 
 // metricChart plots one latency through all its rounds.
-func (a *timeAxis) metricChart(m measure.Metric) *chart {
+func (a *timeAxis) metricChart(m metrics.Metric) *chart {
 	readings := a.rec.Rounds.Readings(m)
 	if len(readings) == 0 {
 		return &chart{}
@@ -75,7 +76,7 @@ func (a *timeAxis) metricChart(m measure.Metric) *chart {
 // stepsChart plots the main latency of whichever step was running, which is its first in the order of a report.
 func (a *timeAxis) stepsChart() *chart {
 	var lines []measure.Readings
-	var previous measure.Metric
+	var previous metrics.Metric
 	var names []string
 	for _, r := range a.stepRounds() {
 		round := measure.Rounds{r}
@@ -89,23 +90,23 @@ func (a *timeAxis) stepsChart() *chart {
 		}
 		previous = m
 		lines[len(lines)-1] = append(lines[len(lines)-1], round.Readings(m)...)
-		if m == measure.BlockWrite || m == measure.PublishAck {
+		if m == metrics.BlockWrite || m == metrics.PublishAck {
 			names = append(names, fmt.Sprintf("%s in step %s", m.Title(), r.Step))
 		}
 	}
 	c := a.latencyChart("Latency over time", lines...)
-	c.addSeries(a.maxSeries("get, max", seriesColor(2), a.rec.Rounds.Readings(measure.Get)))
+	c.addSeries(a.maxSeries("get, max", seriesColor(2), a.rec.Rounds.Readings(metrics.Get)))
 	c.note = withDetail("Each step shows the latency of its own operation", strings.Join(unique(names), ", ")) + ". " + c.note
 	return c
 }
 
 // timesOperations reports whether m times single operations, rather than a whole event such as the start of a cluster.
-func timesOperations(m measure.Metric) bool {
-	return m == measure.Election || m.Is(measure.Histogram) && !m.Is(measure.Elapsed)
+func timesOperations(m metrics.Metric) bool {
+	return m == metrics.Election || m.Is(metrics.Histogram) && !m.Is(metrics.Elapsed)
 }
 
 // serversChart plots the max of a latency for each server.
-func (a *timeAxis) serversChart(m measure.Metric) *chart {
+func (a *timeAxis) serversChart(m metrics.Metric) *chart {
 	c := a.newChart("Max "+m.Title()+" over time, by server", units.Seconds)
 	readings := a.rec.Rounds.Readings(m)
 	for i, subject := range readings.Subjects() {
@@ -142,7 +143,7 @@ func (a *timeAxis) deviceChart() *chart {
 }
 
 // sampledSeries plots the samples behind the values of a metric. combine reduces those of one window to a point.
-func (a *timeAxis) sampledSeries(label, color string, m measure.Metric, combine func([]float64) float64) series {
+func (a *timeAxis) sampledSeries(label, color string, m metrics.Metric, combine func([]float64) float64) series {
 	type sample struct{ at, value float64 }
 	var samples []sample
 	for _, r := range a.rec.Rounds.Readings(m) {
@@ -165,7 +166,7 @@ func (a *timeAxis) sampledSeries(label, color string, m measure.Metric, combine 
 }
 
 // roundSeries plots the value of a metric as one point per round.
-func (a *timeAxis) roundSeries(label, color string, m measure.Metric) series {
+func (a *timeAxis) roundSeries(label, color string, m metrics.Metric) series {
 	s := series{Label: label, Color: color, Style: pointsOnly}
 	for _, r := range a.rec.Rounds.Readings(m) {
 		if r.Value != nil {

@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results"
@@ -16,13 +17,13 @@ const maxTableIntervals = 30
 // timelineColumns are the latencies that a soak test shows over time. A quantile of 1 is the maximum.
 var timelineColumns = []struct {
 	title    string
-	metric   measure.Metric
+	metric   metrics.Metric
 	quantile float64
 }{
-	{"fsync p50", measure.Fsync, .5},
-	{"fsync p99", measure.Fsync, .99},
-	{"block write p99", measure.BlockWrite, .99},
-	{"block write max", measure.BlockWrite, 1},
+	{"fsync p50", metrics.Fsync, .5},
+	{"fsync p99", metrics.Fsync, .99},
+	{"block write p99", metrics.BlockWrite, .99},
+	{"block write max", metrics.BlockWrite, 1},
 }
 
 // clock returns the time of day at some seconds into a run.

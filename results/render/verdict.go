@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -32,7 +32,7 @@ func (r Check) describeVerdict() string {
 		return "No verdict: storebench measures cold reads and IOPS only on Linux."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but steps were skipped: the volume is not qualified."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Metric().Is(measure.Memory) }):
+	case onlyFailure(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
 	case onlyFailure(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
 		return "This " + subject + " is slower than in the baseline."
@@ -67,7 +67,7 @@ func (r Check) describeWarning() string {
 			coldStarts = append(coldStarts, f)
 		case f.Threshold != nil && f.Threshold.Custom:
 			custom = append(custom, f)
-		case f.Threshold == nil, f.AboutCapacity(), r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != measure.Election:
+		case f.Threshold == nil, f.AboutCapacity(), r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election:
 			pauses = append(pauses, f)
 		default:
 			slowOperations = append(slowOperations, f)
@@ -96,9 +96,9 @@ func (r Check) describeWarning() string {
 func describeColdStart(f evaluate.Finding) string {
 	wait := formatObserved(f)
 	switch f.Metric() {
-	case measure.WarmupWait:
+	case metrics.WarmupWait:
 		return "after a reboot, gets and puts wait up to " + wait
-	case measure.CrashRecovery:
+	case metrics.CrashRecovery:
 		return "after a crash, a server is unavailable for up to " + wait
 	}
 	return "a restarted server is unavailable for " + wait
@@ -107,7 +107,7 @@ func describeColdStart(f evaluate.Finding) string {
 // describePromise returns what the verdict claims about real servers, to follow "Expect". It returns "" unless the
 // workload and its failover ran on a safe volume, with exit code 0.
 func (r Check) describePromise() string {
-	ranLoad := r.Run.StepOf(measure.Backlog).Name != "" && r.Run.StepOf(measure.WriteFullStateSync).Name != ""
+	ranLoad := r.Run.StepOf(metrics.Backlog).Name != "" && r.Run.StepOf(metrics.WriteFullStateSync).Name != ""
 	unsafe := slices.ContainsFunc(r.Verdict.Findings, evaluate.Finding.AboutDurability)
 	if r.Verdict.Status > results.Warn || !ranLoad || unsafe {
 		return ""
@@ -137,7 +137,7 @@ func (r Check) onlyLatencies() bool {
 
 // ranWorkload reports whether a step of the run puts the workload on the volume or the cluster.
 func (r Check) ranWorkload() bool {
-	return r.Run.StepOf(measure.Backlog).Name != "" || r.Run.StepOf(measure.PublishAck).Name != ""
+	return r.Run.StepOf(metrics.Backlog).Name != "" || r.Run.StepOf(metrics.PublishAck).Name != ""
 }
 
 // describeUndecided lists the thresholds that were neither passed nor missed, unless the run failed anyway.

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // containerProgram runs a command with the restrictions of a default container.
@@ -81,13 +81,13 @@ func TestDefaultContainer(t *testing.T) {
 	for name, test := range map[string]struct {
 		container
 		args   string
-		metric measure.Metric
+		metric metrics.Metric
 		note   string
 	}{
-		"check":       {container{user: nobody, cpus: 1, memory: 512 << 20}, "check --fail-fast=false", measure.PublishAck, ""},
-		"sync always": {container{}, "check --probe cluster --sync always --size 16KiB", measure.PublishRate, "to fit /dev/shm"},
-		"plan":        {container{}, "plan --profile /out/cluster.yaml", measure.PublishAck, ""},
-		"bench":       {container{user: nobody}, "bench --probe fsync,cluster --rounds 1 --duration 4s", measure.PublishAck, ""},
+		"check":       {container{user: nobody, cpus: 1, memory: 512 << 20}, "check --fail-fast=false", metrics.PublishAck, ""},
+		"sync always": {container{}, "check --probe cluster --sync always --size 16KiB", metrics.PublishRate, "to fit /dev/shm"},
+		"plan":        {container{}, "plan --profile /out/cluster.yaml", metrics.PublishAck, ""},
+		"bench":       {container{user: nobody}, "bench --probe fsync,cluster --rounds 1 --duration 4s", metrics.PublishAck, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := strings.Fields(test.args)

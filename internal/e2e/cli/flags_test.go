@@ -17,13 +17,13 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sys/unix"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // checkResult is the result file of a check.
@@ -40,7 +40,7 @@ type flagRun struct {
 // flagCase is a flag at a value other than its default.
 type flagCase struct {
 	arg     string         // --NAME or --NAME=VALUE
-	metric  measure.Metric // must get a verdict
+	metric  metrics.Metric // must get a verdict
 	arrived func(checkResult) bool
 }
 
@@ -117,7 +117,7 @@ func (run flagRun) check(t *testing.T) {
 
 // checkVerdict returns an error unless m has findings, and each has a value and is decided, or undecided
 // only because of CPU contention.
-func (r checkResult) checkVerdict(m measure.Metric) error {
+func (r checkResult) checkVerdict(m metrics.Metric) error {
 	err := fmt.Errorf("%s has no finding", m)
 	for _, f := range r.Verdict.Findings {
 		if f.Metric() != m {
@@ -138,24 +138,24 @@ func (r checkResult) group() workload.StreamGroup { return r.Workload.Streams[0]
 
 // clusterGroup returns the stream group that the test cluster ran.
 func (r checkResult) clusterGroup() workload.StreamGroup {
-	return r.StepOf(measure.PublishAck).Load.Streams[0]
+	return r.StepOf(metrics.PublishAck).Load.Streams[0]
 }
 
 // samples returns the number of operations of m, finished or not.
-func (r checkResult) samples(m measure.Metric) int64 {
+func (r checkResult) samples(m metrics.Metric) int64 {
 	all := r.Rounds.Readings(m).Merged()
 	return all.Count() + all.Lost()
 }
 
 // sampleRate returns the operations of m per second.
-func (r checkResult) sampleRate(m measure.Metric) float64 {
+func (r checkResult) sampleRate(m metrics.Metric) float64 {
 	return float64(r.samples(m)) / r.Rounds.Readings(m).Elapsed()
 }
 
-func (r checkResult) value(m measure.Metric) float64 { return r.Rounds.Readings(m).Median() }
+func (r checkResult) value(m metrics.Metric) float64 { return r.Rounds.Readings(m).Median() }
 
 // semaphore returns the size of the I/O semaphore with which m was measured.
-func (r checkResult) semaphore(m measure.Metric) int {
+func (r checkResult) semaphore(m metrics.Metric) int {
 	return r.Rounds.Readings(m)[0].System.Semaphore.Size
 }
 
@@ -169,7 +169,7 @@ func onVolume(args ...string) func(*testing.T) []string {
 
 // lenientProfile returns the --profile flag for the default workload and the given steps. Any volume meets
 // its thresholds, which are on the given metrics.
-func lenientProfile(t *testing.T, duration, steps string, metrics ...measure.Metric) string {
+func lenientProfile(t *testing.T, duration, steps string, measured ...metrics.Metric) string {
 	t.Helper()
 	text := fmt.Sprintf(`name: lenient
 workload:
@@ -178,10 +178,10 @@ duration: %s
 steps: [%s]
 thresholds:
 `, duration, steps)
-	for _, m := range metrics {
+	for _, m := range measured {
 		bound := " > 0.001/s"
 		switch {
-		case m.Is(measure.Histogram):
+		case m.Is(metrics.Histogram):
 			bound = ".max < 30m"
 		case m.Unit() == units.Seconds:
 			bound = " < 30m"
@@ -193,10 +193,10 @@ thresholds:
 
 // workloadRuns cover the workload and server flags.
 func workloadRuns(t *testing.T) []flagRun {
-	const write, ack = measure.BlockWrite, measure.PublishAck
-	replay := lenientProfile(t, "1m", "workload, failover, startup", write, measure.Startup,
-		measure.CrashRecovery)
-	cluster := lenientProfile(t, "12s", "workload, cluster", write, ack, measure.PublishRate)
+	const write, ack = metrics.BlockWrite, metrics.PublishAck
+	replay := lenientProfile(t, "1m", "workload, failover, startup", write, metrics.Startup,
+		metrics.CrashRecovery)
+	cluster := lenientProfile(t, "12s", "workload, cluster", write, ack, metrics.PublishRate)
 	alone := lenientProfile(t, "3s", "workload", write)
 	config := tempFile(t, "nats.conf", "jetstream { sync_interval: 30s, max_concurrent_io: 32 }\n")
 	memory, err := os.MkdirTemp("/dev/shm", "memory-dir-")
@@ -212,23 +212,23 @@ func workloadRuns(t *testing.T) []flagRun {
 			return r.Profile.Duration == units.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
 		}},
 		{"--rate=100", write, func(r checkResult) bool { return near(r.sampleRate(write), 100) }},
-		{"--get-rate=50", write, func(r checkResult) bool { return near(r.sampleRate(measure.Get), 50) }},
+		{"--get-rate=50", write, func(r checkResult) bool { return near(r.sampleRate(metrics.Get), 50) }},
 		{"--size=8KiB", write, func(r checkResult) bool { return r.group().Size == 8<<10 }},
-		{"--streams=3", measure.Startup, func(r checkResult) bool { return r.group().Count == 3 }},
-		{"--consumers=6", measure.Startup, func(r checkResult) bool { return r.group().ConsumerCount() == 6 }},
+		{"--streams=3", metrics.Startup, func(r checkResult) bool { return r.group().Count == 3 }},
+		{"--consumers=6", metrics.Startup, func(r checkResult) bool { return r.group().ConsumerCount() == 6 }},
 		{"--fanout=2", write, func(r checkResult) bool { return r.group().Consumers[0].Fanout == 2 }},
-		{"--replicas=1", measure.Startup, func(r checkResult) bool {
-			return r.group().Replicas == 1 && r.samples(measure.Election) == 0 && r.samples(measure.WriteFullStateSync) == 1
+		{"--replicas=1", metrics.Startup, func(r checkResult) bool {
+			return r.group().Replicas == 1 && r.samples(metrics.Election) == 0 && r.samples(metrics.WriteFullStateSync) == 1
 		}},
-		{"--stored=20MB", measure.CrashRecovery, func(r checkResult) bool {
-			return r.Workload.Stored() == 20e6 && r.value(measure.FullScan) > 0
+		{"--stored=20MB", metrics.CrashRecovery, func(r checkResult) bool {
+			return r.Workload.Stored() == 20e6 && r.value(metrics.FullScan) > 0
 		}},
 		{"--stream-config=max_msgs=500", write, func(r checkResult) bool { return r.group().Config.MaxMsgs == 500 }},
 		{"--consumer-config=ack_policy=all", write, func(r checkResult) bool {
 			return r.group().Consumers[0].Config.AckPolicy == workload.AckAll
 		}},
 		{"--compression=s2", write, func(r checkResult) bool { return r.group().Config.Compression == "s2" }},
-		{"--cipher=aes", measure.Startup, func(r checkResult) bool { return r.Workload.Server.Cipher == "aes" }},
+		{"--cipher=aes", metrics.Startup, func(r checkResult) bool { return r.Workload.Server.Cipher == "aes" }},
 		{"--io-semaphore=16", write, func(r checkResult) bool { return r.semaphore(write) == 16 }},
 	}}, {name: "test cluster", setup: onVolume(cluster, "--rate=100", "--consumers=2"), flags: []flagCase{
 		{"--kind=kv", ack, func(r checkResult) bool { return r.clusterGroup().Config.Kind() == workload.KindKV }},
@@ -240,7 +240,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			batches := r.clusterGroup().Rate / 5 * r.StepOf(ack).Seconds
 			return near(float64(r.samples(ack)), batches)
 		}},
-		{"--sync=always", measure.PublishRate, func(r checkResult) bool { return r.Workload.Server.SyncAlways() }},
+		{"--sync=always", metrics.PublishRate, func(r checkResult) bool { return r.Workload.Server.SyncAlways() }},
 		{"--nats-server=" + natstest.Program(t), ack, func(r checkResult) bool {
 			return r.TestCluster.Server == server.VERSION
 		}},
@@ -279,28 +279,28 @@ func concurrencyRuns() []flagRun {
 	const maxLiveRate, liveWriters = 100, 64
 	isEight := func(r checkResult) bool { return r.Concurrency == 8 }
 	return []flagRun{{name: "concurrency", setup: onVolume("--duration=10s", "--fail-fast=false"), flags: []flagCase{
-		{"--probe=fsync,lastChecksum,WriteFullState", measure.Fsync, func(r checkResult) bool {
+		{"--probe=fsync,lastChecksum,WriteFullState", metrics.Fsync, func(r checkResult) bool {
 			return len(r.Steps)-len(r.SkippedSteps()) == 3
 		}},
-		{"--concurrency=8", measure.Fsync, isEight},
-		{"--concurrency=8", measure.WriteFullState, isEight},
-		{"--concurrency=8", measure.LastChecksum, func(r checkResult) bool {
-			return isEight(r) && r.samples(measure.LastChecksum)%8 == 0
+		{"--concurrency=8", metrics.Fsync, isEight},
+		{"--concurrency=8", metrics.WriteFullState, isEight},
+		{"--concurrency=8", metrics.LastChecksum, func(r checkResult) bool {
+			return isEight(r) && r.samples(metrics.LastChecksum)%8 == 0
 		}},
 	}}, {name: "live", setup: onVolume("--duration=8s", "--probe=fsync"), flags: []flagCase{
-		{"--concurrency=64", measure.Fsync, func(r checkResult) bool { return r.Concurrency == liveWriters }},
-		{"--allow-live", measure.Fsync, func(r checkResult) bool {
+		{"--concurrency=64", metrics.Fsync, func(r checkResult) bool { return r.Concurrency == liveWriters }},
+		{"--allow-live", metrics.Fsync, func(r checkResult) bool {
 			// Each writer may also have an fsync in flight when a round begins.
-			rounds := r.Rounds.Readings(measure.Fsync)
-			return float64(r.samples(measure.Fsync)) <= maxLiveRate*rounds.Elapsed()+float64(liveWriters*len(rounds))
+			rounds := r.Rounds.Readings(metrics.Fsync)
+			return float64(r.samples(metrics.Fsync)) <= maxLiveRate*rounds.Elapsed()+float64(liveWriters*len(rounds))
 		}},
 	}}}
 }
 
 // gateRuns cover the flags that decide whether a check starts, fails and goes on.
 func gateRuns(t *testing.T) []flagRun {
-	const fsync = measure.Fsync
-	catchup := lenientProfile(t, "3s", "catchup", measure.CatchupTime)
+	const fsync = metrics.Fsync
+	catchup := lenientProfile(t, "3s", "catchup", metrics.CatchupTime)
 	nearlyFull := func(t *testing.T) []string { return []string{nearlyFullVolume(t), "--profile=" + shortProfile} }
 	return []flagRun{{name: "gate", setup: nearlyFull, flags: []flagCase{
 		{"--min-free=1MiB", fsync, func(r checkResult) bool { return r.Volume.AvailableBytes < r.Volume.SizeBytes/20 }},
@@ -317,7 +317,7 @@ func gateRuns(t *testing.T) []flagRun {
 			return !r.StoppedEarly && len(r.Rounds.Readings(fsync)) == r.StepOf(fsync).Rounds
 		}},
 	}}, {name: "catch-up", setup: onVolume(catchup, "--rate=100", "--consumers=1", "--stored=4MiB"), flags: []flagCase{
-		{"--memory-limit=1MiB", measure.CatchupMemory, func(r checkResult) bool {
+		{"--memory-limit=1MiB", metrics.CatchupMemory, func(r checkResult) bool {
 			failed := r.Verdict.With(evaluate.Failed)
 			return r.StoppedEarly && len(failed) > 0 && failed[0].Threshold.Value == 1<<20
 		}},

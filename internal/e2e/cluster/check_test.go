@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/metrics"
 	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
@@ -20,7 +21,7 @@ import (
 // ackLatencies returns the publish ack latencies of a run, and fails the test if there are none.
 func ackLatencies(t *testing.T, result clitest.ResultFile) *measure.Distribution {
 	t.Helper()
-	all := result.Rounds.Readings(measure.PublishAck).Merged()
+	all := result.Rounds.Readings(metrics.PublishAck).Merged()
 	if all.Count() == 0 {
 		t.Fatal("the run has no publish ack")
 	}

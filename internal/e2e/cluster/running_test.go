@@ -17,11 +17,11 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
 	"storebench/internal/testutil/netcluster"
 	"storebench/results/cause"
-	"storebench/results/measure"
 )
 
 const password, userStream = "e2e-secret-password", "STOREBENCH-MINE-0"
@@ -103,13 +103,13 @@ func TestRunningClusterVerdicts(t *testing.T) {
 		if problems := doc.Verdict.Problems(); len(problems) > 0 {
 			t.Errorf("problems: %+v", problems)
 		}
-		count := func(m measure.Metric) int64 { return doc.Rounds.Readings(m).Merged().Count() }
-		if acks, deliveries := count(measure.PublishAck), count(measure.Delivery); acks != 1000 || deliveries == 0 {
+		count := func(m metrics.Metric) int64 { return doc.Rounds.Readings(m).Merged().Count() }
+		if acks, deliveries := count(metrics.PublishAck), count(metrics.Delivery); acks != 1000 || deliveries == 0 {
 			t.Errorf("%d acks and %d deliveries, want 1,000 and some", acks, deliveries)
 		}
 		for i := range netcluster.Size {
-			for _, m := range []measure.Metric{
-				measure.RoundTrip, measure.ReplicatedWrite, measure.FsyncDelay, measure.LeaderAck,
+			for _, m := range []metrics.Metric{
+				metrics.RoundTrip, metrics.ReplicatedWrite, metrics.FsyncDelay, metrics.LeaderAck,
 			} {
 				if len(doc.Rounds.Readings(m).Of(netcluster.Name(i))) == 0 {
 					t.Errorf("no %s with %s as the leader", m, netcluster.Name(i))
@@ -189,11 +189,11 @@ func TestRunningClusterStreamGroups(t *testing.T) {
 		t.Errorf("streams by settings = %+v, want %+v", streams, want)
 	}
 	for group, rate := range map[string]int64{"events": 400, "jobs": 50, "sessions": 20} {
-		count := func(m measure.Metric) int64 { return doc.Rounds.Readings(m).Of(group).Merged().Count() }
-		if acks, read := count(measure.PublishAck), count(measure.Delivery); acks != rate*seconds || read == 0 {
+		count := func(m metrics.Metric) int64 { return doc.Rounds.Readings(m).Of(group).Merged().Count() }
+		if acks, read := count(metrics.PublishAck), count(metrics.Delivery); acks != rate*seconds || read == 0 {
 			t.Errorf("%s: %d acks and %d deliveries, want %d and some", group, acks, read, rate*seconds)
 		}
-		for _, m := range []measure.Metric{measure.PublishAck, measure.Delivery} {
+		for _, m := range []metrics.Metric{metrics.PublishAck, metrics.Delivery} {
 			requireContains(t, o.Stdout, fmt.Sprintf("%s (%s)", m.Title(), group))
 		}
 	}

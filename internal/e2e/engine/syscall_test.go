@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results/measure"
@@ -93,7 +94,7 @@ func TestBlockWriteSyscalls(t *testing.T) {
 			lines, rounds := traceProbe(t, "pwrite64,write,fsync", "block-write", "--sync", mode, "--size", "64")
 			writes := countMatches(lines, `(pwrite64|write)\(\d+<[^>]*\.blk>`)
 			syncs := countMatches(lines, `fsync\(\d+<[^>]*\.blk>`)
-			stored := rounds.Readings(measure.BlockWrite).Merged().Count()
+			stored := rounds.Readings(metrics.BlockWrite).Merged().Count()
 			if stored == 0 || int64(writes) < stored {
 				t.Errorf("%d messages measured and %d writes traced, want at least one write per message", stored, writes)
 			}
@@ -109,7 +110,7 @@ func TestFsyncSyscalls(t *testing.T) {
 	lines, rounds := traceProbe(t, "pwrite64,fsync", "fsync", "--size", "32KiB")
 	writes := countMatches(lines, `pwrite64\(\d+<[^>]*\.blk>`)
 	syncs := countMatches(lines, `fsync\(\d+<[^>]*\.blk>`)
-	samples := int(rounds.Readings(measure.Fsync).Merged().Count())
+	samples := int(rounds.Readings(metrics.Fsync).Merged().Count())
 	if samples == 0 || writes != samples || syncs != samples {
 		t.Errorf("%d writes and %d fsyncs for %d samples, want one of each per sample", writes, syncs, samples)
 	}
@@ -127,7 +128,7 @@ func TestLastChecksumSyscalls(t *testing.T) {
 			t.Parallel()
 			lines, rounds := traceProbe(t, "read,pread64", "last-checksum", "--cipher", cipher,
 				"--stream-config", "max_bytes=100MiB")
-			reads, cold := 0, rounds.Readings(measure.LastChecksum)
+			reads, cold := 0, rounds.Readings(metrics.LastChecksum)
 			for _, line := range lines {
 				if got := blockRead.FindStringSubmatch(line); got != nil {
 					reads++

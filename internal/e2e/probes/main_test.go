@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/simulate/faultfs"
@@ -160,10 +161,10 @@ func await(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-func hasMetric(measured measure.Rounds, m measure.Metric) bool { return len(measured.Readings(m)) > 0 }
+func hasMetric(measured measure.Rounds, m metrics.Metric) bool { return len(measured.Readings(m)) > 0 }
 
 // metric returns the first reading of a metric, which must have been measured.
-func metric(t *testing.T, measured measure.Rounds, m measure.Metric) measure.Reading {
+func metric(t *testing.T, measured measure.Rounds, m metrics.Metric) measure.Reading {
 	t.Helper()
 	if !hasMetric(measured, m) {
 		t.Fatalf("%s was not measured, only %v", m, measured.Metrics())

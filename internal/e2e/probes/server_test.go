@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/testutil/natstest"
 	"storebench/probes"
@@ -50,7 +51,7 @@ func TestServerOnVolumeNeverStarts(t *testing.T) {
 	injectFault(t, env, "/server-0", "exec sleep 1000")
 	p := newCluster(syncDefault)
 	p.StartupTimeout = 15 * time.Second
-	r := metric(t, run(t, p, env), measure.ClusterStartup)
+	r := metric(t, run(t, p, env), metrics.ClusterStartup)
 	if d := r.Latency; d.Unfinished != 1 || d.Count() != 0 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
@@ -83,7 +84,7 @@ func TestServerCrashes(t *testing.T) {
 			if _, ok := errors.AsType[*natscluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
 				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
 			}
-			if hasMetric(measured, measure.PublishAck) {
+			if hasMetric(measured, metrics.PublishAck) {
 				t.Errorf("measured %v with a dead server", measured)
 			}
 		})
@@ -109,7 +110,7 @@ func TestServerSignaled(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) {
 				t.Errorf("got %v, want %q and no ErrVolume", err, want)
 			}
-			if hasMetric(measured, measure.PublishAck) {
+			if hasMetric(measured, metrics.PublishAck) {
 				t.Errorf("measured %v, want no latencies", measured)
 			}
 		})
@@ -149,7 +150,7 @@ func TestLoggedPause(t *testing.T) {
 			injectFault(t, env, server, repeatLine(slowLine))
 			p := newCluster(syncDefault)
 			p.Workload.Streams[0].Rate = 100
-			log := metric(t, run(t, p, env), measure.PublishAck).System.Log
+			log := metric(t, run(t, p, env), metrics.PublishAck).System.Log
 			if got := slices.ContainsFunc(log, func(line measure.LogLine) bool { return line.Seconds == 2.5 }); got != want {
 				t.Errorf("log %+v, want the pause: %v", log, want)
 			}
@@ -180,11 +181,11 @@ func TestCatchup(t *testing.T) {
 			}
 			p := &probes.Catchup{Workload: w, StreamSize: streamSize, StartupTimeout: startupTimeout}
 			measured := run(t, p, newEnv(t, t.TempDir(), 200*time.Millisecond))
-			if speed := metric(t, measured, measure.CatchupSpeed); *speed.Value*speed.Elapsed < streamSize {
+			if speed := metric(t, measured, metrics.CatchupSpeed); *speed.Value*speed.Elapsed < streamSize {
 				t.Errorf("the server received %.0f bytes, want at least %d", *speed.Value*speed.Elapsed, streamSize)
 			}
-			current := metric(t, measured, measure.CatchupTime).Latency
-			if missing := *metric(t, measured, measure.CatchupMissing).Value; current.Count() != 1 || missing != 0 {
+			current := metric(t, measured, metrics.CatchupTime).Latency
+			if missing := *metric(t, measured, metrics.CatchupMissing).Value; current.Count() != 1 || missing != 0 {
 				t.Errorf("missing = %v, current = %+v; want 0 and one finished catch-up", missing, current)
 			}
 			checkParts(t, measured)
@@ -195,7 +196,7 @@ func TestCatchup(t *testing.T) {
 // checkParts checks that the parts of each server's peak memory add up.
 func checkParts(t *testing.T, measured measure.Rounds) {
 	t.Helper()
-	peaks := measured.Readings(measure.CatchupMemory)
+	peaks := measured.Readings(metrics.CatchupMemory)
 	if len(peaks.Subjects()) != 3 {
 		t.Errorf("peaks of %v, want three servers", peaks.Subjects())
 	}

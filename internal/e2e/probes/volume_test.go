@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/probes"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -25,12 +26,12 @@ func TestHungVolume(t *testing.T) {
 	w.Streams[0].Consumers[0].Count, w.Streams[0].Stored = 43, 1<<20
 	for name, test := range map[string]struct {
 		probe   probes.Probe
-		latency measure.Metric
+		latency metrics.Metric
 	}{
-		"fsync":       {&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 200}, measure.Fsync},
-		"block-write": {&probes.BlockWrite{Stores: newStores(syncAlways, 4)}, measure.BlockWrite},
-		"workload":    {newReplay(w), measure.BlockWrite},
-		"cluster":     {newCluster(syncAlways), measure.PublishAck},
+		"fsync":       {&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 200}, metrics.Fsync},
+		"block-write": {&probes.BlockWrite{Stores: newStores(syncAlways, 4)}, metrics.BlockWrite},
+		"workload":    {newReplay(w), metrics.BlockWrite},
+		"cluster":     {newCluster(syncAlways), metrics.PublishAck},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -77,11 +78,11 @@ func TestHangDuringSync(t *testing.T) {
 	setFaults(t, volume, slow, "hang after 1s for 10m")
 	measured, err := wait()
 	setFaults(t, volume)
-	requireAborted(t, measured, err, measure.WriteFullStateStall)
+	requireAborted(t, measured, err, metrics.WriteFullStateStall)
 }
 
 // requireAborted checks that a round was aborted, and that a latency metric has lost operations.
-func requireAborted(t *testing.T, measured measure.Rounds, err error, latency measure.Metric) {
+func requireAborted(t *testing.T, measured measure.Rounds, err error, latency metrics.Metric) {
 	t.Helper()
 	if !errors.Is(err, probes.ErrAborted) {
 		t.Errorf("got %v, want ErrAborted", err)
@@ -97,10 +98,10 @@ func TestWorkloadOnSlowVolume(t *testing.T) {
 	w := newWorkload(syncAlways, 1000)
 	w.Streams[0].Count, w.Streams[0].Replicas, w.Streams[0].Consumers = 1, 1, nil
 	measured := run(t, newReplay(w), newEnv(t, newVolume(t, "flush 10ms").Path(), time.Hour))
-	if backlog := *metric(t, measured, measure.Backlog).Value; backlog < 5 {
+	if backlog := *metric(t, measured, metrics.Backlog).Value; backlog < 5 {
 		t.Errorf("backlog = %v s, want at least 5 s", backlog)
 	}
-	if fsyncs := *metric(t, measured, measure.DemandFsyncs).Value; fsyncs < 900 {
+	if fsyncs := *metric(t, measured, metrics.DemandFsyncs).Value; fsyncs < 900 {
 		t.Errorf("demand = %v fsync/s, want one for each of the 1,000 msg/s", fsyncs)
 	}
 }
@@ -141,10 +142,10 @@ func TestClusterOnSlowVolume(t *testing.T) {
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
-	if ack := metric(t, measured, measure.PublishAck).Latency; ack.Max() < 1 && ack.Lost() == 0 {
+	if ack := metric(t, measured, metrics.PublishAck).Latency; ack.Max() < 1 && ack.Lost() == 0 {
 		t.Errorf("max ack latency is %v s and no publish failed, want at least 1 s or a failure", ack.Max())
 	}
-	if lag := *metric(t, measured, measure.ReplicaLag).Value; lag < 50 {
+	if lag := *metric(t, measured, metrics.ReplicaLag).Value; lag < 50 {
 		t.Errorf("lag is %v, want at least 50", lag)
 	}
 }
@@ -171,10 +172,10 @@ func TestSlowVotes(t *testing.T) {
 	if err != nil && !errors.Is(err, probes.ErrAborted) { // a server may be blocked in the kernel
 		t.Fatal(err)
 	}
-	if d := metric(t, measured, measure.ClusterStartup).Latency; d.Unfinished != 1 {
+	if d := metric(t, measured, metrics.ClusterStartup).Latency; d.Unfinished != 1 {
 		t.Errorf("got %+v, want one unfinished operation", d)
 	}
-	if d := metric(t, measured, measure.PublishAck).Latency; d.Unfinished != 1 {
+	if d := metric(t, measured, metrics.PublishAck).Latency; d.Unfinished != 1 {
 		t.Errorf("ack = %+v, want one unfinished operation", d)
 	}
 	warnings := strings.Join(measured[0].Warnings, "; ")
@@ -188,7 +189,7 @@ func TestFullStateWaitsForSync(t *testing.T) {
 	t.Parallel()
 	p := &probes.WriteFullStateStall{Stores: newStores(syncDefault, 4)}
 	measured := run(t, p, newEnv(t, newVolume(t, "flush 300ms").Path(), 2*time.Second))
-	if got := metric(t, measured, measure.WriteFullStateStall).Latency.Max(); got <= 0.25 {
+	if got := metric(t, measured, metrics.WriteFullStateStall).Latency.Max(); got <= 0.25 {
 		t.Errorf("max latency during a sync is %.3f s, want about one flush or more", got)
 	}
 }
@@ -202,7 +203,7 @@ func TestRecoveryIsCold(t *testing.T) {
 		g := &w.Streams[0]
 		g.Count, g.Stored, g.Consumers[0].Count = 2, 6e6, 2
 		w.Server.Cipher, g.Config.Compression = cipher, compression
-		crash := metric(t, run(t, &probes.Startup{Workload: w}, newEnv(t, volume.Path(), 0)), measure.CrashRecovery)
+		crash := metric(t, run(t, &probes.Startup{Workload: w}, newEnv(t, volume.Path(), 0)), metrics.CrashRecovery)
 		if requireColdCache(t, crash); *crash.Value < 0.25 {
 			t.Errorf("6 MB were recovered in %.3f s from a volume of 20 MB/s", *crash.Value)
 		}
@@ -216,7 +217,7 @@ func TestFullStreamReads(t *testing.T) {
 	g := &w.Streams[0]
 	g.Count, g.Size, g.Consumers = 1, 16<<10, nil
 	p := &probes.Workload{Replay: probes.Replay{Workload: w}}
-	reads := metric(t, run(t, p, newEnv(t, newVolume(t).Path(), 8*time.Second)), measure.DemandReadThroughput)
+	reads := metric(t, run(t, p, newEnv(t, newVolume(t).Path(), 8*time.Second)), metrics.DemandReadThroughput)
 	loaded := 0.0
 	for _, rate := range reads.Series.Values {
 		loaded += rate * reads.Series.Interval
@@ -231,8 +232,8 @@ func TestLastChecksumWaitsForSemaphore(t *testing.T) {
 	t.Parallel()
 	p := &probes.LastChecksum{Server: workload.Server{Cipher: workload.CipherChaCha, Semaphore: 4}, Concurrency: 16, BlockSize: 2 << 20}
 	measured := run(t, p, newEnv(t, newVolume(t, "read 100ms").Path(), time.Millisecond))
-	requireColdCache(t, metric(t, measured, measure.LastChecksumDisk))
-	batch := metric(t, measured, measure.LastChecksumBatch)
+	requireColdCache(t, metric(t, measured, metrics.LastChecksumDisk))
+	batch := metric(t, measured, metrics.LastChecksumBatch)
 	if waited := batch.System.Semaphore.Seconds; *batch.Value < 0.39 || waited == 0 {
 		t.Errorf("16 reads of 100 ms, 4 at a time, took %.3f s and waited %.3f s", *batch.Value, waited)
 	}
@@ -250,7 +251,7 @@ func TestWriteIOPSReachesDevice(t *testing.T) {
 	volume := newVolume(t)
 	env := newEnv(t, volume.Path(), time.Second)
 	env.Device = filepath.Base(volume.Device())
-	r := metric(t, run(t, &probes.WriteIOPS{}, env), measure.DirectWrite)
+	r := metric(t, run(t, &probes.WriteIOPS{}, env), metrics.DirectWrite)
 	if done := r.Latency.Count(); done == 0 || int64(r.System.Device.Writes) < done || r.Warnings != nil {
 		t.Errorf("%d writes, of which the device saw %d; warnings: %q", done, r.System.Device.Writes, r.Warnings)
 	}
@@ -263,7 +264,7 @@ func TestCanaryRecordsStall(t *testing.T) {
 	var stalled atomic.Bool
 	canary := probes.Canary{}
 	watch := canary.Watch(filepath.Join(volume.Path(), "canary"), filepath.Base(volume.Device()), func(r measure.Round) {
-		if (measure.Rounds{r}).Readings(measure.IOStall).Merged().Max() >= 0.5 {
+		if (measure.Rounds{r}).Readings(metrics.IOStall).Merged().Max() >= 0.5 {
 			stalled.Store(true)
 		}
 	})

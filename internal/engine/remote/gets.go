@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/units"
-	"storebench/results/measure"
 )
 
 // minGetRate gives each round a sample of every group that has gets.
@@ -134,6 +134,6 @@ func (c *check) recordGets(g *group) {
 			units.Comma(notFound), units.Comma(answered), cmp.Or(subject, "the workload")))
 	}
 	if notFound <= answered/2 || g.gets.failed.Load() > 0 {
-		c.recordSeries(stepGets, measure.Get, subject, &g.gets.latency)
+		c.recordSeries(stepGets, metrics.Get, subject, &g.gets.latency)
 	}
 }

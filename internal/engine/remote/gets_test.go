@@ -9,11 +9,11 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"storebench/internal/metrics"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 	"storebench/results/render"
 )
 
@@ -33,12 +33,12 @@ func TestGets(t *testing.T) {
 	run, err := Check(t.Context(), login, req, confirmed)
 	must(t, err)
 	for name, want := range map[string]int64{"idle": 10, "events": 200, "jobs": 0, "kv": 100} {
-		gets := run.Rounds.Readings(measure.Get).Of(name).Merged()
+		gets := run.Rounds.Readings(metrics.Get).Of(name).Merged()
 		if gets.Count() < want*8/10 || gets.Count() > want || gets.Lost() > 0 {
 			t.Errorf("group %s had %d gets and lost %d, want %d", name, gets.Count(), gets.Lost(), want)
 		}
 	}
-	if seeds := run.Rounds.Readings(measure.Delivery).Of("idle"); len(seeds) > 0 || len(run.Notes) > 0 {
+	if seeds := run.Rounds.Readings(metrics.Delivery).Of("idle"); len(seeds) > 0 || len(run.Notes) > 0 {
 		t.Errorf("%d rounds with deliveries from idle streams, notes %q", len(seeds), run.Notes)
 	}
 	var report strings.Builder
@@ -78,7 +78,7 @@ func TestGetsWithoutMessages(t *testing.T) {
 			verdict := evaluate.Run(run)
 			var got evaluate.Finding
 			for _, f := range verdict.Deciding() {
-				if f.Metric() == measure.Get && f.Subject == "kv" {
+				if f.Metric() == metrics.Get && f.Subject == "kv" {
 					got = f
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"storebench/internal/engine"
+	"storebench/internal/metrics"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -71,16 +72,16 @@ const (
 // newRun returns the result of a check before its load has run.
 func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 	now, w := time.Now().UTC(), req.Profile.Workload
-	latencies := []measure.Metric{measure.PublishAck}
+	latencies := []metrics.Metric{metrics.PublishAck}
 	if w.ConsumerCount() > 0 {
-		latencies = append(latencies, measure.Delivery)
+		latencies = append(latencies, metrics.Delivery)
 	}
 	rounds := newSchedule(now, 0, duration)
-	step := func(name string, metrics ...measure.Metric) results.Step {
-		return results.Step{Name: name, Metrics: metrics, Rounds: rounds.count, Seconds: rounds.length.Seconds()}
+	step := func(name string, measured ...metrics.Metric) results.Step {
+		return results.Step{Name: name, Metrics: measured, Rounds: rounds.count, Seconds: rounds.length.Seconds()}
 	}
-	totals := step(stepTotals, measure.FailedPublishes, measure.LeadersLost, measure.Undelivered,
-		measure.ConsumerBacklog, measure.ServerSilence, measure.FollowerLag, measure.Disconnected)
+	totals := step(stepTotals, metrics.FailedPublishes, metrics.LeadersLost, metrics.Undelivered,
+		metrics.ConsumerBacklog, metrics.ServerSilence, metrics.FollowerLag, metrics.Disconnected)
 	totals.Rounds, totals.Seconds = 1, duration.Seconds()
 	run := &results.Run{
 		Profile:  results.Profile{Name: "cluster", Version: 3, Duration: units.Duration(duration)},
@@ -90,20 +91,20 @@ func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 			Labels: req.Labels, Notes: req.Notes,
 			Steps: []results.Step{
 				step(stepWorkload, latencies...), totals,
-				step(stepServers, measure.RoundTrip, measure.ReplicatedWrite, measure.Erase, measure.FsyncDelay),
-				step(stepEvidence, measure.LeaderAck, measure.ClientDelay),
+				step(stepServers, metrics.RoundTrip, metrics.ReplicatedWrite, metrics.Erase, metrics.FsyncDelay),
+				step(stepEvidence, metrics.LeaderAck, metrics.ClientDelay),
 			},
 		},
 	}
 	if w.GetRate() > 0 {
-		run.Steps = append(run.Steps, step(stepGets, measure.Get))
+		run.Steps = append(run.Steps, step(stepGets, metrics.Get))
 	}
 	for _, row := range thresholds {
 		t, err := profiles.ParseThreshold(row.text)
 		if err != nil {
 			return nil, err
 		}
-		if t.Metric == measure.Get && w.GetRate() == 0 {
+		if t.Metric == metrics.Get && w.GetRate() == 0 {
 			continue
 		}
 		t.Level, t.Why, t.Source = row.level, row.why, row.source
@@ -140,39 +141,39 @@ func (c *check) record() {
 		return
 	}
 	t := &c.totals
-	backlog := measure.Value(measure.ConsumerBacklog, slices.Max(append(t.backlog, 0)))
+	backlog := measure.Value(metrics.ConsumerBacklog, slices.Max(append(t.backlog, 0)))
 	backlog.Series = &measure.Series{
 		Interval: 1, Before: c.rounds.warmup.Seconds(), Values: append(t.backlog, float64(c.backlog())),
 	}
 	totals := measure.Round{Step: stepTotals, Start: c.rounds.start.UTC(), Elapsed: c.run.Cluster.Seconds}
-	totals.Add(backlog, measure.Value(measure.Disconnected, t.disconnected.Seconds()))
+	totals.Add(backlog, measure.Value(metrics.Disconnected, t.disconnected.Seconds()))
 	for _, g := range c.groups {
 		subject := c.run.Workload.Subject(g.index)
-		c.recordSeries(stepWorkload, measure.PublishAck, subject, &g.ack)
-		c.recordSeries(stepWorkload, measure.Delivery, subject, &g.delivery)
+		c.recordSeries(stepWorkload, metrics.PublishAck, subject, &g.ack)
+		c.recordSeries(stepWorkload, metrics.Delivery, subject, &g.delivery)
 		c.recordGets(g)
-		acks := c.run.Rounds.Readings(measure.PublishAck).Of(subject)
+		acks := c.run.Rounds.Readings(metrics.PublishAck).Of(subject)
 		undelivered := 100 * float64(c.backlogOf(g)) / float64(max(1, c.publisher.Deliveries(g.index)))
-		totals.Add(measure.Value(measure.LeadersLost, float64(g.leadersLost)).Of(subject))
+		totals.Add(measure.Value(metrics.LeadersLost, float64(g.leadersLost)).Of(subject))
 		if len(acks) > 0 { // a quiet group may have had no publish
-			totals.Add(measure.Value(measure.FailedPublishes, float64(acks.Merged().Lost())).Of(subject))
-			totals.Add(measure.Value(measure.Undelivered, undelivered).Of(subject))
+			totals.Add(measure.Value(metrics.FailedPublishes, float64(acks.Merged().Lost())).Of(subject))
+			totals.Add(measure.Value(metrics.Undelivered, undelivered).Of(subject))
 		}
 	}
 	c.recordFirstError(stepWorkload, t.publishes.firstError())
 	c.recordFirstError(stepGets, t.gets.firstError())
-	c.recordSeries(stepEvidence, measure.ClientDelay, "", &t.clientDelay)
+	c.recordSeries(stepEvidence, metrics.ClientDelay, "", &t.clientDelay)
 	for _, name := range c.run.Cluster.Servers {
 		s := c.servers[name]
-		totals.Add(measure.Value(measure.ServerSilence, s.silence.Seconds()).Of(name))
+		totals.Add(measure.Value(metrics.ServerSilence, s.silence.Seconds()).Of(name))
 		if len(s.lag) > 0 && s.probe != nil { // it explains a probe that did not move
-			totals.Add(measure.Value(measure.FollowerLag, measure.Median(s.lag)).Of(name))
+			totals.Add(measure.Value(metrics.FollowerLag, measure.Median(s.lag)).Of(name))
 		}
-		c.recordSeries(stepServers, measure.RoundTrip, name, &s.roundTrip)
-		c.recordSeries(stepServers, measure.ReplicatedWrite, name, &s.write)
-		c.recordSeries(stepServers, measure.Erase, name, &s.erase)
-		c.recordSeries(stepServers, measure.FsyncDelay, name, &s.fsync)
-		c.recordSeries(stepEvidence, measure.LeaderAck, name, &s.ack)
+		c.recordSeries(stepServers, metrics.RoundTrip, name, &s.roundTrip)
+		c.recordSeries(stepServers, metrics.ReplicatedWrite, name, &s.write)
+		c.recordSeries(stepServers, metrics.Erase, name, &s.erase)
+		c.recordSeries(stepServers, metrics.FsyncDelay, name, &s.fsync)
+		c.recordSeries(stepEvidence, metrics.LeaderAck, name, &s.ack)
 	}
 	c.run.Rounds = append(c.run.Rounds, totals)
 	slices.SortStableFunc(c.run.Rounds, func(a, b measure.Round) int { return a.Start.Compare(b.Start) })
@@ -187,7 +188,7 @@ func (c *check) recordFirstError(step string, err error) {
 }
 
 // recordSeries adds the latencies of s to the rounds of a step.
-func (c *check) recordSeries(step string, metric measure.Metric, subject string, s *series) {
+func (c *check) recordSeries(step string, metric metrics.Metric, subject string, s *series) {
 	byRound := s.take(&c.rounds)
 	for _, round := range slices.Sorted(maps.Keys(byRound)) {
 		start := c.rounds.startOf(round).UTC()

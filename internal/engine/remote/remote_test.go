@@ -22,6 +22,7 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/units"
@@ -30,7 +31,6 @@ import (
 	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 	"storebench/results/render"
 )
 
@@ -289,7 +289,7 @@ func TestCheckWithUnusualLimits(t *testing.T) {
 	login, _ := startServer(t, settings{jetStream: "limits { max_request_batch: 100, max_ack_pending: 50, duplicate_window: 1s }", limits: "max_bytes_required: true"})
 	run, err := Check(t.Context(), login, request(t), confirmed)
 	must(t, err)
-	deliveries := run.Rounds.Readings(measure.Delivery).Merged().Count()
+	deliveries := run.Rounds.Readings(metrics.Delivery).Merged().Count()
 	if deliveries == 0 || len(run.Incidents) > 0 || run.Cluster.MaxAckPending != 50 {
 		t.Errorf("%d deliveries, incidents %+v, %+v", deliveries, run.Incidents, run.Cluster)
 	}
@@ -504,8 +504,8 @@ func TestSeries(t *testing.T) {
 		s.add(&rounds, begin.Add(2*time.Second), 43*time.Second, nil)
 		s.add(&rounds, begin.Add(2*time.Second), 5*time.Second, nats.ErrTimeout)
 		c := &check{run: &results.Run{}, rounds: rounds}
-		c.recordSeries(stepWorkload, measure.PublishAck, "", &s)
-		all := c.run.Rounds.Readings(measure.PublishAck)
+		c.recordSeries(stepWorkload, metrics.PublishAck, "", &s)
+		all := c.run.Rounds.Readings(metrics.PublishAck)
 		if len(all) != 2 || all[1].Start.Sub(all[0].Start) != 40*time.Second {
 			t.Fatalf("got %+v, want the first and the last of five rounds", all)
 		}
@@ -638,7 +638,7 @@ func TestCheckWithSeveralGroups(t *testing.T) {
 	}
 
 	publishing, findings := []string{"events", "jobs", "kv"}, evaluate.Run(run).Findings
-	for _, metric := range []measure.Metric{measure.PublishAck, measure.FailedPublishes, measure.Undelivered} {
+	for _, metric := range []metrics.Metric{metrics.PublishAck, metrics.FailedPublishes, metrics.Undelivered} {
 		var evaluated []string
 		for _, f := range findings {
 			if f.Metric() == metric && f.Value != nil {
@@ -654,11 +654,11 @@ func TestCheckWithSeveralGroups(t *testing.T) {
 			t.Errorf("%s of %q was not measured", f.ID(), f.Subject)
 		}
 	}
-	if got := run.Rounds.Readings(measure.Delivery).Subjects(); !slices.Equal(got, []string{"events", "jobs"}) {
+	if got := run.Rounds.Readings(metrics.Delivery).Subjects(); !slices.Equal(got, []string{"events", "jobs"}) {
 		t.Errorf("deliveries for %q, want the groups with messages and consumers", got)
 	}
 	for _, g := range run.Workload.Streams {
-		acks := run.Rounds.Readings(measure.PublishAck).Of(g.Name).Merged()
+		acks := run.Rounds.Readings(metrics.PublishAck).Of(g.Name).Merged()
 		got, want := float64(acks.Count()+acks.Failed+acks.Missed), g.Rate*MinDuration.Seconds()
 		if math.Abs(got-want) > want/10 {
 			t.Errorf("group %s had %g publishes, want %g", g.Name, got, want)
@@ -688,7 +688,7 @@ func TestMissNamesItsGroup(t *testing.T) {
 	must(t, err)
 	var failed []string
 	for _, f := range evaluate.Run(run).With(evaluate.Failed) {
-		if f.Metric() == measure.FailedPublishes {
+		if f.Metric() == metrics.FailedPublishes {
 			failed = append(failed, f.Subject)
 		}
 	}
@@ -732,18 +732,18 @@ func TestCheckWithQuietGroups(t *testing.T) {
 	}
 	run, err := Check(t.Context(), login, req, confirmed)
 	must(t, err)
-	var rare []measure.Metric
+	var rare []metrics.Metric
 	for _, f := range evaluate.Run(run).Findings {
 		switch {
 		case f.Outcome == evaluate.NotMeasured, f.Reason == evaluate.MissingRounds:
 			t.Errorf("%s of %q is %s (%s)", f.ID(), f.Subject, f.Outcome, f.Reason)
-		case f.Subject == "daily" && f.Metric() != measure.LeadersLost:
+		case f.Subject == "daily" && f.Metric() != metrics.LeadersLost:
 			t.Errorf("%s of a group without publishes is %s", f.ID(), f.Outcome)
 		case f.Subject == "rare":
 			rare = append(rare, f.Metric())
 		}
 	}
-	if !slices.Contains(rare, measure.PublishAck) || !slices.Contains(rare, measure.FailedPublishes) {
+	if !slices.Contains(rare, metrics.PublishAck) || !slices.Contains(rare, metrics.FailedPublishes) {
 		t.Errorf("the group rare was evaluated on %q", rare)
 	}
 }

@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/metrics"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // The reserve is enforced on every target.
@@ -149,7 +149,7 @@ func TestRoundErrors(t *testing.T) {
 			must(t, err)
 			var steps []Step
 			for _, name := range []string{"first", "second"} {
-				probe := &fakeProbe{info: probes.Info{Metrics: []measure.Metric{measure.Fsync}}}
+				probe := &fakeProbe{info: probes.Info{Metrics: []metrics.Metric{metrics.Fsync}}}
 				steps = append(steps, Step{Name: name, Probe: probe, Rounds: 3})
 			}
 			synctest.Test(t, func(t *testing.T) {

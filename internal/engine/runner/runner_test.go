@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/sys/volume"
 	"storebench/probes"
-	"storebench/results/measure"
 )
 
 // shortSteps returns the canary and two brief rounds of a real probe.
@@ -32,10 +32,10 @@ func TestRun(t *testing.T) {
 	if len(rec.Incidents) > 0 || len(rec.Steps) != 2 || rec.Volume.Path != dir {
 		t.Errorf("incidents %+v, steps %+v, volume %s", rec.Incidents, rec.Steps, rec.Volume.Path)
 	}
-	if got := rec.Rounds.OfStep("fsync").Readings(measure.Fsync); len(got) != 2 {
+	if got := rec.Rounds.OfStep("fsync").Readings(metrics.Fsync); len(got) != 2 {
 		t.Errorf("%d rounds of fsync, want 2", len(got))
 	}
-	if len(rec.Rounds.OfStep("canary").Readings(measure.IOStall)) == 0 {
+	if len(rec.Rounds.OfStep("canary").Readings(metrics.IOStall)) == 0 {
 		t.Error("the canary measured nothing")
 	}
 	if left := dirEntries(t, dir); len(left) > 0 {

@@ -15,12 +15,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/metrics"
 	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 func init() {
@@ -117,7 +117,7 @@ func TestStallBetweenRounds(t *testing.T) {
 	send := func(ev roundEvent) {
 		mu.Lock()
 		defer mu.Unlock()
-		for _, canary := range ev.Canary.Readings(measure.IOStall) {
+		for _, canary := range ev.Canary.Readings(metrics.IOStall) {
 			longest = max(longest, canary.Latency.Max())
 		}
 	}

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/metrics"
 	"storebench/probes"
 	"storebench/probes/activity"
 	"storebench/results/measure"
 )
 
-var election = measure.Rounds{{Measurements: []measure.Measurement{{Metric: measure.Election}}}}
+var election = measure.Rounds{{Measurements: []measure.Measurement{{Metric: metrics.Election}}}}
 
 // Failed operations count against a volume, so a round that failed for another reason sends none.
 func TestEnvironmentalErrorsDropMeasurements(t *testing.T) {

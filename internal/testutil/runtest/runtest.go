@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -66,12 +67,12 @@ func Empty(t testing.TB, thresholds ...string) *results.Run {
 }
 
 // New returns a run with one step, named fsync, that has the given rounds and is expected to measure
-// measure.Fsync. The thresholds have level fail.
+// metrics.Fsync. The thresholds have level fail.
 func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Run {
 	t.Helper()
 	run := Empty(t, thresholds...)
-	if step := AddStep(run, "fsync", rounds...); !step.Measures(measure.Fsync) {
-		step.Metrics = append(step.Metrics, measure.Fsync)
+	if step := AddStep(run, "fsync", rounds...); !step.Measures(metrics.Fsync) {
+		step.Metrics = append(step.Metrics, metrics.Fsync)
 	}
 	return run
 }
@@ -83,20 +84,20 @@ func AddStep(run *results.Run, name string, rounds ...measure.Round) *results.St
 		run.Rounds = append(run.Rounds, r)
 	}
 	step := results.Step{Name: name, Metrics: measure.Rounds(rounds).Metrics(), Rounds: len(rounds), Seconds: 1}
-	for capacity, share := range map[measure.Metric]measure.Metric{
-		measure.WriteIOPS: measure.IOPSShare, measure.WriteThroughput: measure.ThroughputShare,
+	for capacity, share := range map[metrics.Metric]metrics.Metric{
+		metrics.WriteIOPS: metrics.IOPSShare, metrics.WriteThroughput: metrics.ThroughputShare,
 	} {
 		if step.Measures(capacity) {
 			step.Metrics = append(step.Metrics, share)
 		}
 	}
-	slices.SortFunc(step.Metrics, func(a, b measure.Metric) int { return a.Order() - b.Order() })
+	slices.SortFunc(step.Metrics, func(a, b metrics.Metric) int { return a.Order() - b.Order() })
 	run.Steps = append(run.Steps, step)
 	return &run.Steps[len(run.Steps)-1]
 }
 
 // AddScalar adds a step, named after the metric, with three rounds whose value is x.
-func AddScalar(run *results.Run, metric measure.Metric, x float64) *results.Step {
+func AddScalar(run *results.Run, metric metrics.Metric, x float64) *results.Step {
 	return AddStep(run, string(metric), Values(metric, x, x, x)...)
 }
 
@@ -110,13 +111,13 @@ type Demand struct {
 // AddDemand adds a step, named workload, that measured d and no backlog, and returns it.
 func AddDemand(run *results.Run, d Demand) *results.Step {
 	r := Round(
-		measure.Value(measure.Backlog, 0),
-		measure.Value(measure.DemandProcessIOPS, d.RequestedIOPS),
-		measure.Value(measure.DemandWriteThroughput, d.Written),
-		measure.Value(measure.DemandReadThroughput, d.Read),
+		measure.Value(metrics.Backlog, 0),
+		measure.Value(metrics.DemandProcessIOPS, d.RequestedIOPS),
+		measure.Value(metrics.DemandWriteThroughput, d.Written),
+		measure.Value(metrics.DemandReadThroughput, d.Read),
 	)
 	if d.IOPS > 0 {
-		r.Add(measure.Value(measure.DemandDeviceIOPS, d.IOPS))
+		r.Add(measure.Value(metrics.DemandDeviceIOPS, d.IOPS))
 	}
 	return AddStep(run, "workload", r)
 }
@@ -146,11 +147,11 @@ func Round(measured ...measure.Measurement) measure.Round {
 	return measure.NewRound(Started, time.Second, measure.SystemStats{}, measured...)
 }
 
-// Latencies returns a one-second round of measure.Fsync.
-func Latencies(batches ...Batch) measure.Round { return LatenciesOf(measure.Fsync, batches...) }
+// Latencies returns a one-second round of metrics.Fsync.
+func Latencies(batches ...Batch) measure.Round { return LatenciesOf(metrics.Fsync, batches...) }
 
 // LatenciesOf returns a one-second round of a metric.
-func LatenciesOf(metric measure.Metric, batches ...Batch) measure.Round {
+func LatenciesOf(metric metrics.Metric, batches ...Batch) measure.Round {
 	return Round(measure.Latency(metric, Distribution(batches...)))
 }
 
@@ -167,7 +168,7 @@ func WithSystem(r measure.Round, stats measure.SystemStats) measure.Round {
 }
 
 // Values returns a round for each value of a metric.
-func Values(metric measure.Metric, all ...float64) (rounds []measure.Round) {
+func Values(metric metrics.Metric, all ...float64) (rounds []measure.Round) {
 	for _, x := range all {
 		rounds = append(rounds, Round(measure.Value(metric, x)))
 	}
@@ -191,10 +192,10 @@ func Full(t testing.TB) *results.Run {
 		Pressure:  &measure.Pressure{IO: .5}, CPU: &measure.CPU{Busy: .1}, GC: &measure.GC{Cycles: 3},
 	}
 	slow.Warnings = []string{"w"}
-	slow.Add(measure.Value(measure.LastChecksumBatch, 1).Of("own"), measure.Value(measure.ReplicaLag, 2))
+	slow.Add(measure.Value(metrics.LastChecksumBatch, 1).Of("own"), measure.Value(metrics.ReplicaLag, 2))
 	run := New(t, []measure.Round{Latencies(Ops(1000, ms)), slow},
 		"fsync.p99 < 10ms", "fsync.max < 2s", "fsync.rate > 10/s")
-	run.Steps = append(run.Steps, results.Step{Name: "tape", Metrics: []measure.Metric{measure.DirSync}, Skipped: true})
+	run.Steps = append(run.Steps, results.Step{Name: "tape", Metrics: []metrics.Metric{metrics.DirSync}, Skipped: true})
 	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", new(true)
 	run.Labels, run.Notes = map[string]string{"class": "gp3"}, []string{"a caveat"}
 	run.Incidents = []results.Incident{
@@ -209,9 +210,9 @@ func Bench(cells []results.Settings, rates func(results.Settings) []float64) *re
 	bench := &results.Bench{Recording: recording(), Workload: Workload()}
 	for i, settings := range cells {
 		cell := results.Cell{
-			Step: fmt.Sprint("block-write ", i+1), Probe: "block-write", Metric: measure.BlockWrite, Settings: settings,
+			Step: fmt.Sprint("block-write ", i+1), Probe: "block-write", Metric: metrics.BlockWrite, Settings: settings,
 		}
-		step := results.Step{Name: cell.Step, Metrics: []measure.Metric{cell.Metric}, Seconds: 1}
+		step := results.Step{Name: cell.Step, Metrics: []metrics.Metric{cell.Metric}, Seconds: 1}
 		for _, rate := range rates(settings) {
 			r := LatenciesOf(cell.Metric, Ops(20, ms))
 			r.Step, r.Elapsed = cell.Step, 20/rate

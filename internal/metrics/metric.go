@@ -1,4 +1,5 @@
-package measure
+// Package metrics defines the name, the unit and the traits of everything that storebench measures.
+package metrics
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package measure
+package metrics
 
 import (
 	"go/ast"
