@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/sys/randdata"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
@@ -64,7 +65,7 @@ func (p *Canary) Run(ctx context.Context, env *Env) (rounds measure.Rounds, _ er
 // CanaryTarget is the canary's interface to a volume, which may be simulated.
 type CanaryTarget struct {
 	Write     func() (cpuWait time.Duration, err error) // makes a small durable write; cpuWait is run-queue time
-	Completed func() (requests uint64, more bool)       // see measure.Completions
+	Completed func() (requests uint64, more bool)       // see sampling.Completions
 	Sample    func() (stop func() measure.SystemStats)  // samples system statistics until stop is called
 }
 
@@ -115,17 +116,17 @@ func (*Canary) TimeSetup(prepare func() error, device string, report func(measur
 
 // newCanaryTarget returns a target that calls write and reads the counters of device.
 func newCanaryTarget(device string, write func() error) CanaryTarget {
-	completed := measure.Completions(device)
+	completed := sampling.Completions(device)
 	return CanaryTarget{
 		Write: func() (time.Duration, error) {
 			runtime.LockOSThread() // CPU wait is read per thread
 			defer runtime.UnlockOSThread()
-			before := measure.ThreadCPUWait()
+			before := sampling.ThreadCPUWait()
 			err := write()
-			return measure.ThreadCPUWait() - before, err
+			return sampling.ThreadCPUWait() - before, err
 		},
 		Completed: completed,
-		Sample:    func() func() measure.SystemStats { return measure.StartSampler(device).Stop },
+		Sample:    func() func() measure.SystemStats { return sampling.StartSampler(device).Stop },
 	}
 }
 

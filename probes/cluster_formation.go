@@ -10,13 +10,14 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/sys/sampling"
 	"storebench/results/measure"
 )
 
 // awaitFormation waits for the cluster to form. If the volume prevents that, it returns a round
 // with an unfinished measurement, and no error.
 func (rc *raftCluster) awaitFormation(
-	ctx context.Context, start time.Time, sampler *measure.Sampler,
+	ctx context.Context, start time.Time, sampler *sampling.Sampler,
 ) (measure.Rounds, error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.startupTimeout)
 	defer cancel()

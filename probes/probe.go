@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/internal/sys/sampling"
 	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -121,12 +122,12 @@ type Env struct {
 
 // StartSampler starts sampling system statistics, and pauses the canary until the sampler is stopped.
 // The CPU time of the processes in ours counts as the round's own.
-func (env *Env) StartSampler(ours ...int) *measure.Sampler {
+func (env *Env) StartSampler(ours ...int) *sampling.Sampler {
 	if env.Canary == nil {
-		return measure.StartSampler(env.Device, ours...)
+		return sampling.StartSampler(env.Device, ours...)
 	}
 	resume := env.Canary.Pause(env.Probe)
-	sampler := measure.StartSampler(env.Device, ours...)
+	sampler := sampling.StartSampler(env.Device, ours...)
 	sampler.OnStop(resume)
 	return sampler
 }

@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -158,7 +159,7 @@ func (p *Startup) timeSample(ctx context.Context, dir string, sample assetSample
 	if s.cache, err = dropPageCache(node.dir); err != nil {
 		return startTime{}, err
 	}
-	sampler := measure.StartSampler("")
+	sampler := sampling.StartSampler("")
 	err = node.start(ctx)
 	stats, elapsed := sampler.Lap()
 	t := startTime{cold: elapsed.Seconds() * node.scale(p.Workload)}

@@ -6,6 +6,7 @@ import (
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
+	"storebench/internal/sys/sampling"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -42,7 +43,7 @@ type ioCounts struct {
 // of other programs is not counted.
 type demandMeter struct {
 	round    *workloadRound
-	device   *measure.Sampler
+	device   *sampling.Sampler
 	before   linux.StorageIO
 	interval time.Duration
 	samples  []ioCounts // one per interval, and one at each end of the round
@@ -52,7 +53,7 @@ type demandMeter struct {
 func startDemandMeter(w *workloadRound, device string) *demandMeter {
 	const samplesPerRound = 40
 	return &demandMeter{
-		round: w, device: measure.StartSampler(device), before: linux.Host.StorageIO(), samples: []ioCounts{{}},
+		round: w, device: sampling.StartSampler(device), before: linux.Host.StorageIO(), samples: []ioCounts{{}},
 		interval: max(w.duration/samplesPerRound, sampleInterval),
 	}
 }

@@ -19,8 +19,8 @@ import (
 	"storebench/internal/engine/sysinfo"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/worker"
-	"storebench/results/measure"
 )
 
 // stage collects one source into e. An error ends the command; other failures become gaps.
@@ -120,7 +120,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	}
 	e.Machine = &machine.Facts{Volume: volume}
 	if volume.Device.Name != "" && !volume.Unresponsive {
-		sampler := measure.StartSampler(volume.Device.Name)
+		sampler := sampling.StartSampler(volume.Device.Name)
 		select {
 		case <-time.After(max(o.Interval, minDeviceInterval)):
 		case <-ctx.Done():

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/metrics"
+	"storebench/internal/sys/sampling"
 	"storebench/probes"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -178,7 +179,7 @@ func (r *runner) measureFullStoreIO(ctx context.Context, t trial, w clusterLoad)
 		return nil, 0, err
 	}
 	defer closeInto(&err, l)
-	sampler := measure.StartSampler(filepath.Base(c.volumes[0].Device()))
+	sampler := sampling.StartSampler(filepath.Base(c.volumes[0].Device()))
 	if err := errors.Join(sleep(ctx, loadTime), probes.Syncfs(c.store(0))); err != nil {
 		return nil, 0, err
 	}

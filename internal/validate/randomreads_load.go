@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/sys/sampling"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 const (
@@ -93,7 +93,7 @@ func (s *readStore) measure(ctx context.Context, duration time.Duration) (readOu
 // observeLoad sends the load, and observes the first server meanwhile.
 func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (readOutcome, error) {
 	p := s.pods[0]
-	total := measure.StartSampler(p.disk.Device())
+	total := sampling.StartSampler(p.disk.Device())
 	var samples []readSample
 	var sampling errgroup.Group
 	sampling.Go(func() (err error) {
@@ -121,7 +121,7 @@ func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (re
 var errNoCounters = errors.New("the device has no counters")
 
 func sampleReads(ctx context.Context, p *pod, duration time.Duration) (samples []readSample, _ error) {
-	sampler := measure.StartSampler(p.disk.Device())
+	sampler := sampling.StartSampler(p.disk.Device())
 	start := time.Now()
 	for due := time.Second; due <= duration; due += time.Second {
 		if err := sleep(ctx, due-time.Since(start)); err != nil {

@@ -14,8 +14,8 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natscluster"
+	"storebench/internal/sys/sampling"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 const (
@@ -194,7 +194,7 @@ func mostFrequent(servers []int) int {
 
 // watchLoad sets Load and CPUBusy. It goes on past slow acks, and ends early only once a publish is lost.
 func (r *clusterResult) watchLoad(ctx context.Context, l *runningLoad, duration time.Duration) error {
-	sampler := measure.StartSampler("")
+	sampler := sampling.StartSampler("")
 	end := time.Now().Add(duration)
 	for !r.Load.timedOut() && time.Now().Before(end) {
 		if err := sleep(ctx, time.Second); err != nil {

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/probes"
-	"storebench/results/measure"
 )
 
 const (
@@ -42,7 +42,7 @@ type ioActivity struct {
 
 // sampleActivity returns a function that samples t's device, if it has one, and the given workers.
 func sampleActivity(t *target, pids ...int) func() ioActivity {
-	completions := measure.Completions(t.Facts.Device.Name)
+	completions := sampling.Completions(t.Facts.Device.Name)
 	last, _ := completions()
 	var waits worker.WaitSampler
 	return func() ioActivity {
@@ -102,7 +102,7 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioAc
 // awaitWorker waits until t completes a request of p or of anyone else. It returns an error that
 // matches worker.ErrTimeout if t is hung. others are further workers that use t.
 func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
-	cpu := measure.StartSampler("")
+	cpu := sampling.StartSampler("")
 	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
 	cpuLost := cpu.Stop().CPULost()
 	if !hung {

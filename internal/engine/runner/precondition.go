@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
-	"storebench/results/measure"
 )
 
 // minPreconditionRate, in bytes per second, sets the timeout of preconditioning. A slower volume
@@ -35,7 +35,7 @@ func (r *session) precondition(ctx context.Context) {
 func (r *session) preconditionTarget(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
-	start, sampler := time.Now(), measure.StartSampler("")
+	start, sampler := time.Now(), sampling.StartSampler("")
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve}
 	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: task.StallTimeout})

@@ -9,6 +9,7 @@ import (
 
 	"storebench/internal/engine/task"
 	"storebench/internal/sys/linux"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results"
@@ -84,7 +85,7 @@ func (r *session) runWorker(ctx context.Context, s *step) error {
 
 // awaitRound records the measurements of a round's worker, and returns how the round ended.
 func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent], s *step) error {
-	sampler := measure.StartSampler("", p.PID())
+	sampler := sampling.StartSampler("", p.PID())
 	timeout := r.capToDeadline(s.Warmup + s.Duration + s.Probe.Info().Overhead + r.maxOverrun())
 	aborted := false
 	err := p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {

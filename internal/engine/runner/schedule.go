@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/sys/sampling"
 	"storebench/results"
-	"storebench/results/measure"
 )
 
 // schedule runs the rounds in sets. A set is one pass over the steps, in which each has at most one round.
@@ -19,7 +19,7 @@ func (r *session) schedule(ctx context.Context) {
 	for _, s := range r.steps {
 		sets = max(sets, s.Rounds)
 	}
-	traffic := measure.StartSampler(r.result.Volume.Device.Name)
+	traffic := sampling.StartSampler(r.result.Volume.Device.Name)
 	for set, ran := 1, true; set <= sets || r.Soak && ran; set++ {
 		ran = false
 		for _, s := range order {
@@ -75,7 +75,7 @@ func (r *session) repeatUndecided(ctx context.Context) {
 }
 
 // recordTraffic appends the device's cumulative I/O to the result.
-func (r *session) recordTraffic(sampler *measure.Sampler) {
+func (r *session) recordTraffic(sampler *sampling.Sampler) {
 	lap, _ := sampler.Lap()
 	if lap.Device == nil {
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results"
@@ -52,7 +53,7 @@ func (r *session) watchWaits(t *target, p process, onlyIfBusy bool) (end func(wh
 	if t.role == roleMemory {
 		return func(string) bool { return false }
 	}
-	completed, idle := measure.Completions(t.Facts.Device.Name), uint64(0)
+	completed, idle := sampling.Completions(t.Facts.Device.Name), uint64(0)
 	stop := p.WatchStalls(func() uint64 {
 		requests, busy := completed()
 		if onlyIfBusy && !busy {

@@ -12,11 +12,11 @@ import (
 	"storebench/internal/engine/leftover"
 	"storebench/internal/engine/task"
 	"storebench/internal/nats/config"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -72,7 +72,7 @@ func (e stalledError) Unwrap() error { return e.error }
 // unless CPU contention explains it. A hung memory directory is an ordinary error.
 func (r *session) eachTarget(activity string, do func(*target) error) error {
 	for _, t := range r.targets {
-		sampler := measure.StartSampler("")
+		sampler := sampling.StartSampler("")
 		err := do(t)
 		switch err = discountCPUWait(err, sampler.Stop().CPULost()); {
 		case err == nil:
@@ -151,7 +151,7 @@ type inspectInput struct {
 type inspection struct {
 	Facts       system.Volume
 	ID          volume.Identity
-	Servers     measure.VolumeServers // the processes and kernel threads that serve the volume
+	Servers     sampling.VolumeServers // the processes and kernel threads that serve the volume
 	Leftovers   []volume.Leftover
 	LiveStores  volume.StoreSearch
 	FirstCreate time.Duration // latency of creating the first file

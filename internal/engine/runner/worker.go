@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/probes"
 	"storebench/probes/activity"
@@ -31,9 +32,9 @@ type roundInput struct {
 	Warmup      time.Duration
 	MinSlice    time.Duration // downsample to slices of this length; 0 keeps all
 	Device      string
-	Servers     measure.VolumeServers // of the volume
-	Cluster     *clusterInput         // nil for a step without a cluster
-	Canary      bool                  // run the canary alongside the probe
+	Servers     sampling.VolumeServers // of the volume
+	Cluster     *clusterInput          // nil for a step without a cluster
+	Canary      bool                   // run the canary alongside the probe
 }
 
 // portable is a probe that can be sent to another process. JSON alone would lose its type.
@@ -75,7 +76,7 @@ type roundEvent struct {
 // roundTask runs one round of a probe in a worker.
 var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
 	limitHeap()
-	defer measure.StartMonitor(in.Servers)()
+	defer sampling.StartMonitor(in.Servers)()
 	return runProbe(ctx, in, in.Probe.Probe, out.Send)
 })
 
@@ -120,7 +121,7 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 }
 
 // suspendedFor returns the longest time for which this process was suspended. Tests replace it.
-var suspendedFor = measure.LongestPause
+var suspendedFor = sampling.LongestPause
 
 // checkSuspended returns an error if this process was suspended during the round.
 func checkSuspended() error {

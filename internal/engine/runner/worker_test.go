@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/engine/task"
 	"storebench/internal/metrics"
+	"storebench/internal/sys/sampling"
 	"storebench/probes"
 	"storebench/probes/activity"
 	"storebench/results/measure"
@@ -40,7 +41,7 @@ func TestSuspendedRound(t *testing.T) {
 	t.Chdir(".")
 	s := createScratch(t, t.TempDir())
 	suspendedFor = func() time.Duration { return 5 * time.Second }
-	defer func() { suspendedFor = measure.LongestPause }()
+	defer func() { suspendedFor = sampling.LongestPause }()
 	probe := &fakeProbe{measured: election, run: func(*probes.Env) error { return probes.ErrAborted }}
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }

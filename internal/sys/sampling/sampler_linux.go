@@ -1,4 +1,4 @@
-package measure
+package sampling
 
 import (
 	"fmt"
@@ -183,7 +183,7 @@ func ownCPUSeconds() float64 {
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
 		return 0
 	}
-	return seconds(u.Utime.Nano() + u.Stime.Nano())
+	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
 }
 
 // cpuSecondsOf returns the total CPU time of processes, skipping those that have exited.

@@ -1,4 +1,4 @@
-package measure
+package sampling
 
 import (
 	"fmt"
@@ -96,5 +96,5 @@ func cpuTime(pid int) (float64, bool) {
 	if err := unix.ClockGettime(int32(^pid<<3|scheduled), &used); err != nil {
 		return 0, false
 	}
-	return seconds(used.Nano()), true
+	return float64(used.Nano()) / 1e9, true
 }

@@ -1,9 +1,11 @@
-package measure
+package sampling
 
 import (
 	"math"
 	"testing"
 	"time"
+
+	"storebench/results/measure"
 )
 
 // A pause is a long gap in which the process neither ran nor waited for a CPU.
@@ -47,18 +49,18 @@ func TestStartMonitor(t *testing.T) {
 }
 
 func TestCPULost(t *testing.T) {
-	pressure := &Pressure{CPU: .8}
+	pressure := &measure.Pressure{CPU: .8}
 	for name, tt := range map[string]struct {
-		context SystemStats
+		context measure.SystemStats
 		want    float64
 	}{
-		"unobserved":                {SystemStats{}, 0},
-		"steal and quota":           {SystemStats{CPU: &CPU{Steal: .1, Throttled: .2}}, .3},
-		"other processes":           {SystemStats{CPU: &CPU{Busy: 1}, Pressure: pressure}, .8},
-		"our own load":              {SystemStats{CPU: &CPU{Busy: 1, Own: 1}, Pressure: pressure}, 0},
-		"the volume's servers":      {SystemStats{CPU: &CPU{Busy: 1, Volume: 1}, Pressure: pressure}, 0},
-		"no PSI, busy machine":      {SystemStats{CPU: &CPU{Busy: 1, Own: .1}}, .9},
-		"no PSI, half-idle machine": {SystemStats{CPU: &CPU{Busy: .5}}, 0},
+		"unobserved":                {measure.SystemStats{}, 0},
+		"steal and quota":           {measure.SystemStats{CPU: &measure.CPU{Steal: .1, Throttled: .2}}, .3},
+		"other processes":           {measure.SystemStats{CPU: &measure.CPU{Busy: 1}, Pressure: pressure}, .8},
+		"our own load":              {measure.SystemStats{CPU: &measure.CPU{Busy: 1, Own: 1}, Pressure: pressure}, 0},
+		"the volume's servers":      {measure.SystemStats{CPU: &measure.CPU{Busy: 1, Volume: 1}, Pressure: pressure}, 0},
+		"no PSI, busy machine":      {measure.SystemStats{CPU: &measure.CPU{Busy: 1, Own: .1}}, .9},
+		"no PSI, half-idle machine": {measure.SystemStats{CPU: &measure.CPU{Busy: .5}}, 0},
 	} {
 		if got := tt.context.CPULost(); math.Abs(got-tt.want) > 1e-9 {
 			t.Errorf("%s: CPULost() = %v, want %v", name, got, tt.want)

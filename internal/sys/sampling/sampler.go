@@ -1,8 +1,11 @@
-package measure
+// Package sampling reads the kernel's counters of the device, the CPUs and this process during a measurement.
+package sampling
 
 import (
 	"runtime/debug"
 	"time"
+
+	"storebench/results/measure"
 )
 
 // Sampler samples system statistics between StartSampler and Stop. It reads only the
@@ -55,7 +58,7 @@ func StartSampler(device string, pids ...int) *Sampler {
 
 // Stop returns the statistics since StartSampler or the last Lap. Fields that this machine does not
 // expose are nil, and so is Semaphore, which only a server knows.
-func (c *Sampler) Stop() SystemStats {
+func (c *Sampler) Stop() measure.SystemStats {
 	stats, _ := c.Lap()
 	if c.onStop != nil {
 		c.onStop()
@@ -64,12 +67,12 @@ func (c *Sampler) Stop() SystemStats {
 }
 
 // Lap returns the same statistics and the interval that they cover, and starts a new interval.
-func (c *Sampler) Lap() (SystemStats, time.Duration) {
+func (c *Sampler) Lap() (measure.SystemStats, time.Duration) {
 	start, end := c.start, c.sample()
 	c.start = end
 	took := end.at.Sub(start.at)
 	elapsed := took.Seconds()
-	return SystemStats{
+	return measure.SystemStats{
 		Device:             deviceBetween(c.device, start.device, end.device, elapsed),
 		Pressure:           pressureBetween(start.pressure, end.pressure, elapsed),
 		CPU:                cpuBetween(start.cpu, end.cpu, elapsed),
@@ -106,11 +109,11 @@ const sectorBytes = 512 // the unit of /proc/diskstats, whatever the device's se
 
 // deviceBetween returns a device's statistics between two samples that are elapsed seconds apart,
 // or nil if one is missing.
-func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *Device {
+func deviceBetween(name string, a, b *deviceCounters, elapsed float64) *measure.Device {
 	if a == nil || b == nil {
 		return nil
 	}
-	d := &Device{
+	d := &measure.Device{
 		Name:         name,
 		Busy:         ratio(float64(b.busyMs)-float64(a.busyMs), elapsed*1e3),
 		Reads:        delta(a.reads, b.reads),
@@ -135,12 +138,12 @@ func downstreamBetween(a, b *uint64) *uint64 {
 }
 
 // pressureBetween returns the PSI stall shares between two samples, or nil if one is missing.
-func pressureBetween(a, b *pressureCounters, elapsed float64) *Pressure {
+func pressureBetween(a, b *pressureCounters, elapsed float64) *measure.Pressure {
 	if a == nil || b == nil {
 		return nil
 	}
 	share := func(a, b uint64) float64 { return ratio(float64(delta(a, b)), elapsed*1e6) }
-	return &Pressure{
+	return &measure.Pressure{
 		CPU:    share(a.cpu, b.cpu),
 		Memory: share(a.memory, b.memory),
 		IO:     share(a.io, b.io),
@@ -149,12 +152,12 @@ func pressureBetween(a, b *pressureCounters, elapsed float64) *Pressure {
 }
 
 // cpuBetween returns the CPU usage between two samples, or nil if one is missing.
-func cpuBetween(a, b *cpuCounters, elapsed float64) *CPU {
+func cpuBetween(a, b *cpuCounters, elapsed float64) *measure.CPU {
 	if a == nil || b == nil {
 		return nil
 	}
 	total := b.total - a.total
-	return &CPU{
+	return &measure.CPU{
 		Busy:      ratio(total-(b.idle-a.idle), total),
 		Steal:     ratio(b.steal-a.steal, total),
 		Own:       ratio(b.own-a.own, elapsed*float64(b.processors)),
@@ -166,8 +169,8 @@ func cpuBetween(a, b *cpuCounters, elapsed float64) *CPU {
 
 // gcBetween returns the GC activity between two samples. MaxPause covers only the last 256 pauses,
 // which is all that the runtime keeps.
-func gcBetween(a, b *debug.GCStats) *GC {
-	gc := &GC{
+func gcBetween(a, b *debug.GCStats) *measure.GC {
+	gc := &measure.GC{
 		Cycles: uint32(b.NumGC - a.NumGC),
 		Pause:  (b.PauseTotal - a.PauseTotal).Seconds(),
 	}

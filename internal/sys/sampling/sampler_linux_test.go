@@ -1,4 +1,4 @@
-package measure
+package sampling
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"storebench/internal/sys/linux"
+	"storebench/results/measure"
 )
 
 // fakeMachine writes files below a proc and a sys directory.
@@ -76,7 +77,7 @@ func TestContextFromKernelCounters(t *testing.T) {
 		}
 	}
 	m.read("nvme0n1", nil, &end)
-	wantDevice := &Device{
+	wantDevice := &measure.Device{
 		Name: "nvme0n1", Busy: 0.5, Reads: 4, Writes: 50, Flushes: 10,
 		ReadBytes: 32 * 512, WrittenBytes: 800 * 512,
 		ReadSeconds: 0.0005, WriteSeconds: 0.002, FlushSeconds: 0.02,
@@ -85,12 +86,12 @@ func TestContextFromKernelCounters(t *testing.T) {
 	if diff := cmp.Diff(wantDevice, deviceBetween("nvme0n1", start.device, end.device, 1), near); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(&Pressure{IO: 0.5, IOFull: 0.5}, pressureBetween(start.pressure, end.pressure, 1), near); diff != "" {
+	if diff := cmp.Diff(&measure.Pressure{IO: 0.5, IOFull: 0.5}, pressureBetween(start.pressure, end.pressure, 1), near); diff != "" {
 		t.Error(diff)
 	}
-	wantCPU := &CPU{Busy: 200.0 / 300, Steal: 50.0 / 300, Throttled: 0.25}
+	wantCPU := &measure.CPU{Busy: 200.0 / 300, Steal: 50.0 / 300, Throttled: 0.25}
 	cpu := cpuBetween(start.cpu, end.cpu, 1)
-	if diff := cmp.Diff(wantCPU, cpu, near, cmpopts.IgnoreFields(CPU{}, "Own", "Used")); diff != "" {
+	if diff := cmp.Diff(wantCPU, cpu, near, cmpopts.IgnoreFields(measure.CPU{}, "Own", "Used")); diff != "" {
 		t.Error(diff)
 	}
 	if end.cpu.processors != 2 {
