@@ -88,7 +88,7 @@ licenses:
 	@set -e; modules=$$(for os in linux darwin windows; do \
 		GOOS=$$os go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/storebench || exit; \
 	done); \
-	printf '%s\n' "Go $$(go env GOROOT)" "uPlot internal/page/html/uplot" "$$modules" | sort -u | while read -r name dir; do \
+	printf '%s\n' "Go $$(go env GOROOT)" "uPlot internal/page/assets/uplot" "$$modules" | sort -u | while read -r name dir; do \
 		printf '\n==== %s ====\n\n' "$$name"; \
 		find "$$dir/" -maxdepth 1 -type f | grep -iE '/(licen[cs]e|copying|notice)[^/]*$$' | sort | tr '\n' '\0' | xargs -0 cat | grep '' || \
 			{ echo "$$name has no license file" >&2; exit 1; }; \

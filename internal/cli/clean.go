@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine/leftover"
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 	"storebench/internal/sys/volume"
 )
 
@@ -49,22 +49,22 @@ that account. They are recognized by their name, subject and metadata.`,
 			}
 			cleaned, err := leftover.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
 				if old.Foreign {
-					fmt.Fprintf(out, "removing %s, owned by user %d\n", html.EscapeTerminal(old.Path), old.Owner)
+					fmt.Fprintf(out, "removing %s, owned by user %d\n", escape.Terminal(old.Path), old.Owner)
 				}
 			})
 			for _, c := range cleaned {
 				var ofRun string
 				if c.RunID != "" {
-					ofRun = " of run " + html.EscapeTerminal(c.RunID)
+					ofRun = " of run " + escape.Terminal(c.RunID)
 				}
 				if c.Err != nil {
-					fmt.Fprintf(out, "kept     %s%s: %s\n", html.EscapeTerminal(c.Path), ofRun, errorText(c.Err))
+					fmt.Fprintf(out, "kept     %s%s: %s\n", escape.Terminal(c.Path), ofRun, errorText(c.Err))
 					continue
 				}
-				fmt.Fprintf(out, "removed  %s%s\n", html.EscapeTerminal(c.Path), ofRun)
+				fmt.Fprintf(out, "removed  %s%s\n", escape.Terminal(c.Path), ofRun)
 			}
 			if err == nil && len(cleaned) == 0 && !unmounted {
-				fmt.Fprintf(out, "nothing to clean in %s\n", html.EscapeTerminal(args[0]))
+				fmt.Fprintf(out, "nothing to clean in %s\n", escape.Terminal(args[0]))
 			}
 			if err != nil && cmd.Context().Err() != nil {
 				return codeError(exitInterrupted)

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/escape"
 	"storebench/internal/input"
 	"storebench/internal/k8s/manifest"
-	"storebench/internal/page/html"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/render"
@@ -112,7 +112,7 @@ func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.L
 	c.RequireAll()
 	c.Warnings = render.GroupingWarnings(how)
 	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
-		list := html.ShellJoin("storebench", "compare", "-v", dir)
+		list := escape.ShellJoin("storebench", "compare", "-v", dir)
 		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: list}}
 	}
 	errs = append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), render.Comparison{Comparison: c}))

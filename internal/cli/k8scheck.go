@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/escape"
 	"storebench/internal/k8s"
 	"storebench/internal/k8s/kubectl"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/results/compare"
@@ -125,7 +125,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	}
 	for _, run := range client.ListRuns(ctx) {
 		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n",
-			html.EscapeTerminal(run), html.EscapeTerminal(client.DeleteCommand(run)))
+			escape.Terminal(run), escape.Terminal(client.DeleteCommand(run)))
 	}
 	return f.runAndReport(cmd, &k8s.Check{
 		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel,
@@ -194,7 +194,7 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 	}
 	if c == nil { // there is no report to list what remains in the cluster
 		for _, hint := range check.RetainedVolumes() {
-			fmt.Fprintf(os.Stderr, "%s: %s\n", html.EscapeTerminal(hint.Purpose), html.EscapeTerminal(hint.Command))
+			fmt.Fprintf(os.Stderr, "%s: %s\n", escape.Terminal(hint.Purpose), escape.Terminal(hint.Command))
 		}
 		if err != nil {
 			return errors.Join(err, check.CleanupErr())
@@ -274,7 +274,7 @@ func (l classList) Page() page.Page {
 	}
 	command := append([]string{"storebench", "k8s", "check"}, l.flags...)
 	command = append(command, "--storage-class", strings.Join(names, ","), "--size", "20Gi")
-	p.Lines = page.Lines{{Name: "to check", Value: "`" + html.ShellJoin(command...) + "`"}}
+	p.Lines = page.Lines{{Name: "to check", Value: "`" + escape.ShellJoin(command...) + "`"}}
 	p.Parts = []page.Part{part}
 	return p
 }

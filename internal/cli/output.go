@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/render"
@@ -245,7 +245,7 @@ func (o *outputs) confirmSaved(errs []error) {
 	var paths []string
 	for i, out := range o.parsed {
 		if out.Regular && errs[i] == nil {
-			paths = append(paths, html.EscapeTerminal(out.Path))
+			paths = append(paths, escape.Terminal(out.Path))
 		}
 	}
 	if paths != nil && !o.quiet {

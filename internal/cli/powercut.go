@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/cmderr"
+	"storebench/internal/escape"
 	"storebench/internal/input"
-	"storebench/internal/page/html"
 	"storebench/internal/powercut"
 	"storebench/internal/powercut/report"
 	"storebench/internal/powerloss"
@@ -151,11 +151,11 @@ func writeUntilPowerLoss(ctx context.Context, t powercut.Task, log, stderr io.Wr
 // printTestStart prints the warnings in the first log line of a test, and what the user does next.
 func printTestStart(stderr io.Writer, dir string, l powercut.Line) {
 	for _, where := range l.Begin.Unsearched {
-		fmt.Fprintf(stderr, "warning: this volume may contain JetStream data: %s\n", html.EscapeTerminal(where))
+		fmt.Fprintf(stderr, "warning: this volume may contain JetStream data: %s\n", escape.Terminal(where))
 	}
 	fmt.Fprintf(stderr, `writing to %s, which is kept for verification
 cut the power after at least 10s, boot the machine, and run: storebench powercut verify %s LOG
-`, html.EscapeTerminal(filepath.Join(dir, volume.ScratchName(l.Test))), html.EscapeTerminal(dir))
+`, escape.Terminal(filepath.Join(dir, volume.ScratchName(l.Test))), escape.Terminal(dir))
 }
 
 // logError is a failure to write the log.

@@ -13,7 +13,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine"
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 	"storebench/profiles"
 )
 
@@ -105,7 +105,7 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) 
 	}
 	var comments []byte
 	for _, note := range found.notes {
-		comments = fmt.Appendf(comments, "# %s\n", strings.ReplaceAll(html.EscapeTerminal(note), "; ", "\n# "))
+		comments = fmt.Appendf(comments, "# %s\n", strings.ReplaceAll(escape.Terminal(note), "; ", "\n# "))
 	}
 	text, err := p.YAML(found.unknownRates...)
 	return append(comments, text...), err

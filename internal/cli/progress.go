@@ -12,8 +12,8 @@ import (
 	"golang.org/x/term"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/probes/activity"
 )
@@ -72,7 +72,7 @@ var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !progressShown.Load() {
-		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", html.EscapeTerminal(name))
+		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", escape.Terminal(name))
 	}
 }
 
@@ -81,7 +81,7 @@ var progressShown atomic.Bool
 
 // observe displays a progress event of the runner: a note, a status or a new time estimate.
 func (v *progressView) observe(p runner.Progress) {
-	p.Step, p.Note = html.EscapeTerminal(p.Step), html.EscapeTerminal(p.Note) // they may quote file names and errors
+	p.Step, p.Note = escape.Terminal(p.Step), escape.Terminal(p.Note) // they may quote file names and errors
 	switch {
 	case p.Note != "" && v.redraws:
 		v.mu.Lock()

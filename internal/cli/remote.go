@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine/remote"
+	"storebench/internal/escape"
 	"storebench/internal/nats/monitor"
-	"storebench/internal/page/html"
 )
 
 // loginFlags connect to a running cluster. Their names and environment variables are the nats CLI's.
@@ -95,10 +95,10 @@ func cleanCluster(cmd *cobra.Command, login monitor.Login) error {
 	}
 	out := cmd.OutOrStdout()
 	for _, name := range removed {
-		fmt.Fprintf(out, "removed  stream %s\n", html.EscapeTerminal(name))
+		fmt.Fprintf(out, "removed  stream %s\n", escape.Terminal(name))
 	}
 	for _, name := range active {
-		fmt.Fprintf(out, "kept     stream %s: its check is still running\n", html.EscapeTerminal(name))
+		fmt.Fprintf(out, "kept     stream %s: its check is still running\n", escape.Terminal(name))
 	}
 	if err == nil && len(removed)+len(active) == 0 {
 		fmt.Fprintln(out, "nothing to clean in this account")

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/escape"
 	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
-	"storebench/internal/page/html"
 	"storebench/internal/suggest"
 	"storebench/internal/worker"
 )
@@ -107,7 +107,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 		return ""
 	}
 	if !cmd.HasParent() && strings.ContainsRune(args[0], filepath.Separator) {
-		return fmt.Sprintf(" (did you mean %q?)", html.ShellJoin("check", args[0]))
+		return fmt.Sprintf(" (did you mean %q?)", escape.ShellJoin("check", args[0]))
 	}
 	if near := suggest.Nearest(args[0], names); near != "" {
 		return fmt.Sprintf(" (did you mean %q?)", near)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 	"storebench/internal/simulate/faultfs"
 	"storebench/internal/units"
 	"storebench/internal/volumetype"
@@ -100,7 +100,7 @@ Faults:
 func removeAbandoned(out io.Writer) (removed bool, err error) {
 	dirs, err := faultfs.RemoveOrphans()
 	for _, dir := range dirs {
-		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", html.EscapeTerminal(dir))
+		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", escape.Terminal(dir))
 	}
 	return len(dirs) > 0, err
 }
@@ -199,7 +199,7 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	err := volume.PowerCut(ctx)
 	switch {
 	case errors.Is(err, syscall.EBUSY):
-		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n", html.EscapeTerminal(volume.Path()))
+		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n", escape.Terminal(volume.Path()))
 	case err != nil:
 		return fmt.Errorf("recover the volume after the power loss: %w", err)
 	default:

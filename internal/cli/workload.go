@@ -12,9 +12,9 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/discover"
+	"storebench/internal/escape"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/internal/worker"
 	"storebench/profiles/workload"
@@ -309,7 +309,7 @@ func (f *workloadFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 	}
 	conf, err := worker.CallOnFile(cmd.Context(), f.natsConfig, readConfig, config.Read)
 	for _, note := range conf.Notes {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", html.EscapeTerminal(note))
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", escape.Terminal(note))
 	}
 	return &conf, err
 }
@@ -317,7 +317,7 @@ func (f *workloadFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 // discover reads the workload of --workload-from, and prints what it found.
 func (f *workloadFlags) discover(cmd *cobra.Command) (discover.Found, error) {
 	quiet, _ := cmd.Flags().GetBool("quiet") // false for a command without that flag
-	progress := newProgress(os.Stderr, quiet, "reading the workload from "+html.EscapeTerminal(f.from.Name()))
+	progress := newProgress(os.Stderr, quiet, "reading the workload from "+escape.Terminal(f.from.Name()))
 	var found discover.Found
 	err := cmderr.Interruptible(cmd.Context(), func() (err error) {
 		found, err = f.from.Find(cmd.Context(), progress.setStatus)
@@ -332,7 +332,7 @@ func (f *workloadFlags) discover(cmd *cobra.Command) (discover.Found, error) {
 			" is assumed: use --server-version")
 	}
 	for _, line := range found.Notes {
-		fmt.Fprintln(cmd.ErrOrStderr(), html.EscapeTerminal(line))
+		fmt.Fprintln(cmd.ErrOrStderr(), escape.Terminal(line))
 	}
 	return found, nil
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 )
 
 // actionsCommand matches a newline in a file name that GitHub Actions would take for the start of
@@ -52,7 +52,7 @@ func Message(err error) string {
 	text := actionsCommand.ReplaceAllString(redactCredentials(err.Error(), os.Args), `\n$1`)
 	lines := strings.Split(text, "\n") // errors.Join puts each error on its own line
 	for i := range lines {
-		lines[i] = html.EscapeTerminal(lines[i]) // may contain text from a file or a server
+		lines[i] = escape.Terminal(lines[i]) // may contain text from a file or a server
 	}
 	return strings.Join(lines, "\n")
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/escape"
 	"storebench/internal/k8s/kubectl"
-	"storebench/internal/page/html"
 	"storebench/results/compare"
 )
 
@@ -88,7 +88,7 @@ func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 // detailsCommand returns the command that shows more about the runs saved in files.
 func (c *Check) detailsCommand(files []string) string {
 	if len(files) == 1 {
-		return html.ShellJoin("storebench", "report", files[0])
+		return escape.ShellJoin("storebench", "report", files[0])
 	}
-	return html.ShellJoin("storebench", "compare", "-v", c.Dir)
+	return escape.ShellJoin("storebench", "compare", "-v", c.Dir)
 }

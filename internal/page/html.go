@@ -7,7 +7,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 )
 
@@ -15,7 +14,7 @@ import (
 func (p Page) HTML(w io.Writer) error {
 	headline := p.Lines[0]
 	p.Lines = p.Lines[1:]
-	return html.Write(w, struct {
+	return writeHTML(w, struct {
 		Page
 		Heading, Summary string
 	}{p, headline.Name, headline.Value})

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 )
 
 // Markdown writes the page as GitHub-flavored Markdown.
@@ -49,7 +49,7 @@ func (p Part) writeMarkdown(out *strings.Builder) {
 	for i, s := range p.Steps {
 		fmt.Fprintf(out, "\n%d. %s\n", i+1, escapeMarkdown(s.Text))
 		if s.Command != "" {
-			fmt.Fprintf(out, "\n       %s\n", html.EscapeTerminal(s.Command))
+			fmt.Fprintf(out, "\n       %s\n", escape.Terminal(s.Command))
 		}
 	}
 	if len(p.Rows) > 0 {
@@ -69,7 +69,7 @@ func (p Part) writeMarkdown(out *strings.Builder) {
 // codeLines returns the lines of Code, escaped so that none can close a Markdown code block.
 func (p Part) codeLines() (lines []string) {
 	for line := range strings.SplitSeq(strings.ReplaceAll(p.Code, "`", "'"), "\n") {
-		lines = append(lines, html.EscapeTerminal(line))
+		lines = append(lines, escape.Terminal(line))
 	}
 	return lines
 }
@@ -85,7 +85,7 @@ func (p Part) markdownTable() string {
 	var out strings.Builder
 	for _, row := range append([][]string{p.Header(), rules}, p.Rows...) {
 		for _, cell := range row {
-			out.WriteString("| " + html.EscapeMarkdown(cell) + " ")
+			out.WriteString("| " + escape.Markdown(cell) + " ")
 		}
 		out.WriteString("|\n")
 	}
@@ -98,9 +98,9 @@ func escapeMarkdown(text string) string {
 	for {
 		at := inlineCommand.FindStringIndex(text)
 		if at == nil {
-			return out.String() + html.EscapeMarkdown(text)
+			return out.String() + escape.Markdown(text)
 		}
-		out.WriteString(html.EscapeMarkdown(text[:at[0]]) + html.EscapeTerminal(text[at[0]:at[1]]))
+		out.WriteString(escape.Markdown(text[:at[0]]) + escape.Terminal(text[at[0]:at[1]]))
 		text = text[at[1]:]
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"storebench/internal/page/html"
 )
 
 // Page is a short summary followed by parts with details.
@@ -19,9 +17,9 @@ type Page struct {
 	Status  string // the name of a results.Status, or empty
 	Lines   Lines  // the first is the headline
 	Parts   []Part
-	Footer  []string    // paragraphs below the parts
-	Lead    html.Figure // follows the headline; HTML only
-	Script  html.Figure // draws the figures of the parts
+	Footer  []string // paragraphs below the parts
+	Lead    Figure   // follows the headline; HTML only
+	Script  Figure   // draws the figures of the parts
 }
 
 // WithoutDetails returns the page without the parts that are collapsed by default.
@@ -69,9 +67,9 @@ type Part struct {
 	Headroom  []float64
 
 	Strip  Strip
-	Code   string      // preformatted text
-	Figure html.Figure // HTML only
-	Folded bool        // a detail that is collapsed by default
+	Code   string // preformatted text
+	Figure Figure // HTML only
+	Folded bool   // a detail that is collapsed by default
 }
 
 // Step is an instruction with an optional command, which is printed on its own line, ready to copy.

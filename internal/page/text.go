@@ -13,7 +13,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"golang.org/x/term"
 
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 )
 
 const (
@@ -68,7 +68,7 @@ func (out *printer) writePage(p Page) {
 		for i, s := range part.Steps {
 			out.writeWrapped(fmt.Sprintf("  %d. ", i+1), 5, s.Text)
 			if s.Command != "" {
-				fmt.Fprintf(out, "       %s\n", html.EscapeTerminal(s.Command))
+				fmt.Fprintf(out, "       %s\n", escape.Terminal(s.Command))
 			}
 		}
 		if len(part.Rows) > 0 {
@@ -111,7 +111,7 @@ func (p *printer) writeColored(status, word string, write func(*printer)) {
 }
 
 // displayWidth returns the width of s on a terminal after escaping.
-func displayWidth(s string) int { return text.RuneWidthWithoutEscSequences(html.EscapeTerminal(s)) }
+func displayWidth(s string) int { return text.RuneWidthWithoutEscSequences(escape.Terminal(s)) }
 
 // Text returns the lines as they appear on a terminal of 80 columns.
 func (l Lines) Text() []string {
@@ -132,8 +132,8 @@ const noBreakSpace = "\ue000"
 // writeWrapped writes body after prefix and indents the following lines. It does not break words or
 // commands.
 func (p *printer) writeWrapped(prefix string, indent int, body string) {
-	body = inlineCommand.ReplaceAllStringFunc(html.EscapeTerminal(body), func(c string) string { return strings.ReplaceAll(c, " ", noBreakSpace) })
-	line := html.EscapeTerminal(prefix)
+	body = inlineCommand.ReplaceAllStringFunc(escape.Terminal(body), func(c string) string { return strings.ReplaceAll(c, " ", noBreakSpace) })
+	line := escape.Terminal(prefix)
 	for i, word := range strings.Split(body, " ") {
 		switch {
 		case i > 0 && displayWidth(strings.ReplaceAll(line+" "+word, noBreakSpace, " ")) <= p.textWidth:
@@ -174,13 +174,13 @@ func (p *printer) writeLines(indent string, lines Lines) {
 	}
 	for _, l := range lines {
 		if m := commandLine.FindStringSubmatch(l.Value); m != nil && column <= maxNameWidth+columnGap {
-			fmt.Fprintln(p, indent+text.AlignLeft.Apply(html.EscapeTerminal(l.Name), column)+m[1]+html.EscapeTerminal(m[2]))
+			fmt.Fprintln(p, indent+text.AlignLeft.Apply(escape.Terminal(l.Name), column)+m[1]+escape.Terminal(m[2]))
 			continue
 		}
 		if column > maxNameWidth+columnGap {
 			p.writeWrapped(indent+strings.TrimPrefix(l.Name+": ", ": "), len(indent)+4, l.Value)
 		} else {
-			p.writeWrapped(indent+text.AlignLeft.Apply(html.EscapeTerminal(l.Name), column), len(indent)+column, l.Value)
+			p.writeWrapped(indent+text.AlignLeft.Apply(escape.Terminal(l.Name), column), len(indent)+column, l.Value)
 		}
 	}
 }
@@ -223,7 +223,7 @@ func (p Part) columnWidths() (widths []int) {
 // selectCells returns the escaped cells of the columns in group.
 func selectCells(row []string, group []int) (selected table.Row) {
 	for _, c := range group {
-		selected = append(selected, html.EscapeTerminal(row[c]))
+		selected = append(selected, escape.Terminal(row[c]))
 	}
 	return selected
 }
@@ -309,7 +309,7 @@ func (s Strip) lines() (lines []string) {
 		width = max(width, displayWidth(r.Kind))
 	}
 	for _, r := range s.Rows {
-		lines = append(lines, "  "+text.AlignLeft.Apply(html.EscapeTerminal(r.Kind), width)+"  │"+r.Bar()+"│")
+		lines = append(lines, "  "+text.AlignLeft.Apply(escape.Terminal(r.Kind), width)+"  │"+r.Bar()+"│")
 	}
 	return lines
 }

@@ -8,7 +8,6 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
@@ -19,9 +18,9 @@ import (
 
 // figures returns the figure that shows the deciding finding, and the other charts. lead is empty for a finding that
 // no figure shows, such as one about durability, so that its text comes first.
-func (r Check) figures(set *chartSet) (lead, others html.Figure) {
+func (r Check) figures(set *chartSet) (lead, others page.Figure) {
 	if set == nil {
-		return html.Figure{}, html.Figure{}
+		return page.Figure{}, page.Figure{}
 	}
 	charts, showsCause := r.charts()
 	problems := r.Verdict.Problems()
@@ -31,7 +30,7 @@ func (r Check) figures(set *chartSet) (lead, others html.Figure) {
 	deciding := problems[0]
 	hasValue := deciding.Threshold != nil && deciding.Value != nil
 	if hasValue || deciding.Rule == evaluate.RuleSpace {
-		lead = html.Figure{Template: "bars", Data: r.marginsPart()}
+		lead = page.Figure{Template: "bars", Data: r.marginsPart()}
 	}
 	return lead, set.add(charts...)
 }

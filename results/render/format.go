@@ -8,8 +8,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"storebench/internal/escape"
 	"storebench/internal/metrics"
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
@@ -169,4 +169,4 @@ func joinLabels(labels map[string]string) string {
 }
 
 // sanitize replaces control characters, which XML forbids, and invalid UTF-8.
-func sanitize(s string) string { return strings.Map(html.Printable, s) }
+func sanitize(s string) string { return strings.Map(escape.Printable, s) }

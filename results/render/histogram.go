@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 	"storebench/results/capacity"
 	"storebench/results/measure"
@@ -36,7 +36,7 @@ func (r Bench) histograms(t capacity.Table) string {
 func (r Check) histogramPart() page.Part {
 	var all []histogram
 	for _, op := range r.operations() {
-		all = append(all, histogram{html.EscapeTerminal(op.title), op.readings.Merged()})
+		all = append(all, histogram{escape.Terminal(op.title), op.readings.Merged()})
 	}
 	return page.Part{Title: "Latency histograms", Code: drawHistograms(all)}
 }

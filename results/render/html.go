@@ -2,7 +2,6 @@ package render
 
 import (
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 )
 
 // chartSet collects the charts of a page. A chart's index is its ID.
@@ -17,9 +16,9 @@ type htmlChart struct {
 
 // add appends the charts that have data to the set, and returns their figure. A nil set, for a format without
 // charts, ignores them.
-func (s *chartSet) add(charts ...*chart) html.Figure {
+func (s *chartSet) add(charts ...*chart) page.Figure {
 	if s == nil {
-		return html.Figure{}
+		return page.Figure{}
 	}
 	var figures []htmlChart
 	for _, c := range charts {
@@ -32,26 +31,26 @@ func (s *chartSet) add(charts ...*chart) html.Figure {
 		}
 	}
 	if figures == nil {
-		return html.Figure{}
+		return page.Figure{}
 	}
-	return html.Figure{Template: "charts", Data: figures}
+	return page.Figure{Template: "charts", Data: figures}
 }
 
 // addWithLead is add for charts of which the first one with data goes right below the verdict.
-func (s *chartSet) addWithLead(charts []*chart) (lead, others html.Figure) {
+func (s *chartSet) addWithLead(charts []*chart) (lead, others page.Figure) {
 	for i, c := range charts {
 		if len(c.Series) > 0 {
 			c.Tall = true
 			return s.add(c), s.add(charts[i+1:]...)
 		}
 	}
-	return html.Figure{}, html.Figure{}
+	return page.Figure{}, page.Figure{}
 }
 
 // script returns the script that draws the charts, or nothing if there are none.
-func (s *chartSet) script() html.Figure {
+func (s *chartSet) script() page.Figure {
 	if len(s.charts) == 0 {
-		return html.Figure{}
+		return page.Figure{}
 	}
-	return html.Figure{Template: "charts.js", Data: s.charts}
+	return page.Figure{Template: "charts.js", Data: s.charts}
 }

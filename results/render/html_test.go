@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
-	"storebench/internal/page/html"
+	"storebench/internal/page"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/measure"
@@ -55,7 +55,7 @@ func TestPageSize(t *testing.T) {
 func TestPageIsSelfContained(t *testing.T) {
 	got := output(t, NewCheck(passRun(t)), "html")
 	for _, name := range []string{"uplot/uPlot.iife.min.js", "uplot/LICENSE", "charts.js"} {
-		text, err := html.Asset(name)
+		text, err := page.Asset(name)
 		if err != nil {
 			t.Fatal(err)
 		}

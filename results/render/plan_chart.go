@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"storebench/internal/metrics"
-	"storebench/internal/page/html"
+	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -18,11 +18,11 @@ import (
 
 // figures returns the chart of what set the limit, the other charts of the trials, and those of the check. A plan
 // without trials leads with the deciding finding of its check.
-func (r Plan) figures(set *chartSet) (lead, trials, check html.Figure) {
+func (r Plan) figures(set *chartSet) (lead, trials, check page.Figure) {
 	searched := len(r.Capacity.Trials) > 1 || r.Capacity.MachineLimit != ""
 	if set == nil || !searched {
 		lead, check = r.Check.figures(set)
-		return lead, html.Figure{}, check
+		return lead, page.Figure{}, check
 	}
 	lead, trials = set.addWithLead(r.trialCharts())
 	charts, _ := NewCheck(r.Run).charts() // the verdict of the plan also has the incidents of its trials

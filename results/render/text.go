@@ -8,8 +8,8 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 
+	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 )
 
 // screenColumns is the width of a check's summary.
@@ -104,7 +104,7 @@ func labeled(label, text string) string {
 // threshold. The first two share the width that the others leave, so a short title makes room for a long result.
 func tableLines(p page.Part, paint painter) (lines []string) {
 	const gap = 2
-	widthOf := func(cell string) int { return text.RuneWidthWithoutEscSequences(html.EscapeTerminal(cell)) }
+	widthOf := func(cell string) int { return text.RuneWidthWithoutEscSequences(escape.Terminal(cell)) }
 	rows := append([][]string{p.Header()}, p.Rows...)
 	widths := slices.Repeat([]int{5}, len(p.Columns))
 	widths[len(widths)-1] = 12
@@ -119,7 +119,7 @@ func tableLines(p page.Part, paint painter) (lines []string) {
 		shared = max(shared, widthOf(row[0])+gap+widthOf(row[1]))
 	}
 	for i, row := range rows {
-		line := text.Pad(html.EscapeTerminal(row[0]), shared-widthOf(row[1]), ' ') + html.EscapeTerminal(row[1])
+		line := text.Pad(escape.Terminal(row[0]), shared-widthOf(row[1]), ' ') + escape.Terminal(row[1])
 		if symbol, _, _ := strings.Cut(line, " "); i > 0 && symbol != "" {
 			line = paint(p.StatusOf(i-1), symbol) + line[len(symbol):]
 		}
@@ -138,7 +138,7 @@ func tableLines(p page.Part, paint painter) (lines []string) {
 // wrap word-wraps body after prefix, with a hanging indent.
 func wrap(prefix, body string) (lines []string) {
 	width := screenColumns - len(prefix)
-	for word := range strings.FieldsSeq(html.EscapeTerminal(body)) {
+	for word := range strings.FieldsSeq(escape.Terminal(body)) {
 		if last := len(lines) - 1; last >= 0 && text.RuneWidthWithoutEscSequences(lines[last]+" "+word) <= width {
 			lines[last] += " " + word
 		} else {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/internal/units"
 )
 
@@ -290,7 +290,7 @@ func (r *Report) nodeCount(source Source) (n int) {
 func (r *Report) expandSteps(steps []Step, nodes []string) []Step {
 	expanded := []Step{}
 	for _, s := range steps {
-		s = Step{r.expand(s.Text, nodes), strings.ReplaceAll(s.Command, StoreDir, html.ShellJoin(r.storeDir(nodes)))}
+		s = Step{r.expand(s.Text, nodes), strings.ReplaceAll(s.Command, StoreDir, escape.ShellJoin(r.storeDir(nodes)))}
 		repeated := slices.ContainsFunc(expanded, func(e Step) bool { return e == s || s.Command != "" && e.Command == s.Command })
 		if !repeated && len(expanded) < MaxSteps {
 			expanded = append(expanded, s)

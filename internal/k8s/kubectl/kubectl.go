@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 )
 
 // Kubectl runs kubectl from the PATH. Flags select the cluster and namespace.
@@ -42,7 +42,7 @@ const (
 
 // Command returns a kubectl command line for the same cluster and namespace.
 func (k Kubectl) Command(args ...string) string {
-	return html.ShellJoin(slices.Concat([]string{"kubectl"}, k.Flags, args)...)
+	return escape.ShellJoin(slices.Concat([]string{"kubectl"}, k.Flags, args)...)
 }
 
 // ErrNoKubectl means that kubectl is not installed.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/page/html"
 	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
@@ -44,7 +44,7 @@ func (v Verification) Page() page.Page {
 		}
 		tests.Lines.Add("", line)
 		if c.Kinds != nil {
-			clean = append(clean, "storebench clean "+html.EscapeTerminal(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
+			clean = append(clean, "storebench clean "+escape.Terminal(filepath.Join(v.Dir, volume.ScratchName(c.Test))))
 		}
 	}
 	notes := page.BulletList("Notes", v.unsyncedNote())

@@ -1,4 +1,5 @@
-package html
+// Package escape makes untrusted text, such as names and log lines, safe for a terminal, Markdown or a shell.
+package escape
 
 import (
 	"fmt"
@@ -10,8 +11,6 @@ import (
 	"unicode/utf8"
 )
 
-// The functions in this file escape untrusted text, such as names and log lines.
-
 // Printable replaces control characters other than newline, and bidirectional controls. It is a mapping
 // for bytes.Map and strings.Map.
 func Printable(r rune) rune {
@@ -21,9 +20,9 @@ func Printable(r rune) rune {
 	return r
 }
 
-// EscapeTerminal escapes text for one line of a terminal. Unprintable characters and invalid UTF-8 appear as
+// Terminal escapes text for one line of a terminal. Unprintable characters and invalid UTF-8 appear as
 // in a Go string, such as \x1b.
-func EscapeTerminal(text string) string {
+func Terminal(text string) string {
 	var out strings.Builder
 	for i, r := range text {
 		switch {
@@ -45,9 +44,9 @@ var markdownEscaper = strings.NewReplacer(
 	"#", `\#`, "|", `\|`, "~", `\~`, "@", "@\u200b",
 )
 
-// EscapeMarkdown escapes text for one line of EscapeMarkdown.
-func EscapeMarkdown(text string) string {
-	return markdownEscaper.Replace(EscapeTerminal(strings.ReplaceAll(text, "\n", " ")))
+// Markdown escapes text for one line of Markdown.
+func Markdown(text string) string {
+	return markdownEscaper.Replace(Terminal(strings.ReplaceAll(text, "\n", " ")))
 }
 
 // shellSafe matches an argument that needs no quoting.

@@ -1,9 +1,9 @@
-package html_test
+package escape_test
 
 import (
 	"testing"
 
-	"storebench/internal/page/html"
+	"storebench/internal/escape"
 )
 
 func TestEscape(t *testing.T) {
@@ -15,10 +15,10 @@ func TestEscape(t *testing.T) {
 		{"a\xff\ufffd", `a\xff` + "\ufffd", `a\\xff` + "\ufffd"},
 		{"ask @octocat <b>|`x`", "ask @octocat <b>|`x`", "ask @\u200boctocat &lt;b&gt;\\|\\`x\\`"},
 	} {
-		if got := html.EscapeTerminal(tt.text); got != tt.visible {
+		if got := escape.Terminal(tt.text); got != tt.visible {
 			t.Errorf("Visible(%q) = %q, want %q", tt.text, got, tt.visible)
 		}
-		if got := html.EscapeMarkdown(tt.text); got != tt.markdown {
+		if got := escape.Markdown(tt.text); got != tt.markdown {
 			t.Errorf("Markdown(%q) = %q, want %q", tt.text, got, tt.markdown)
 		}
 	}
@@ -26,7 +26,7 @@ func TestEscape(t *testing.T) {
 
 func TestCommand(t *testing.T) {
 	args := []string{"kubectl", "--context=my cluster", "-p", `{"a":"it's"}`, "$(id)", ""}
-	if got, want := html.ShellJoin(args...), `kubectl '--context=my cluster' -p '{"a":"it'\''s"}' '$(id)' ''`; got != want {
+	if got, want := escape.ShellJoin(args...), `kubectl '--context=my cluster' -p '{"a":"it'\''s"}' '$(id)' ''`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -1,6 +1,4 @@
-// Package html holds the templates, styles and scripts of storebench's self-contained HTML pages, and
-// functions that escape untrusted text.
-package html
+package page
 
 import (
 	"bytes"
@@ -10,9 +8,11 @@ import (
 	"io"
 	"regexp"
 	"strings"
+
+	"storebench/internal/escape"
 )
 
-//go:embed *.tmpl *.css charts.js uplot
+//go:embed assets
 var files embed.FS
 
 var templates = parseTemplates()
@@ -27,7 +27,7 @@ func parseTemplates() *template.Template {
 		err := t.ExecuteTemplate(&out, f.Template, f.Data)
 		return template.HTML(out.String()), err
 	}})
-	return template.Must(t.ParseFS(files, "*.tmpl"))
+	return template.Must(t.ParseFS(files, "assets/*.tmpl"))
 }
 
 // Figure is an HTML fragment, such as a set of charts: a template name and its data.
@@ -45,7 +45,7 @@ func formatCommands(text string) template.HTML {
 
 // Asset returns an embedded file.
 func Asset(name string) (string, error) {
-	data, err := files.ReadFile(name)
+	data, err := files.ReadFile("assets/" + name)
 	return string(data), err
 }
 
@@ -71,12 +71,12 @@ func uplotScript() (template.JS, error) {
 	return template.JS("/*\n"+strings.ReplaceAll(license, "*/", "* /")+"*/\n") + code, err
 }
 
-// Write writes page.html.tmpl. All text in the data is escaped, and control characters are replaced.
-func Write(w io.Writer, data any) error {
+// writeHTML writes page.html.tmpl. All text in the data is escaped, and control characters are replaced.
+func writeHTML(w io.Writer, data any) error {
 	var out bytes.Buffer
 	if err := templates.ExecuteTemplate(&out, "page.html.tmpl", data); err != nil {
 		return fmt.Errorf("render HTML: %w", err)
 	}
-	_, err := w.Write(bytes.Map(Printable, out.Bytes()))
+	_, err := w.Write(bytes.Map(escape.Printable, out.Bytes()))
 	return err
 }
