@@ -18,7 +18,7 @@ linters:
           deny:
             - { pkg: unsafe, desc: only natsfs may use unsafe and go:linkname }
         test-support:
-          files: [$all, "!$test", "!**/internal/testutil/**", "!**/internal/validate/**"]
+          files: [$all, "!$test", "!**/internal/testutil/**", "!**/internal/tools/validate/**"]
           deny:
             - { pkg: storebench/internal/testutil, desc: test support must stay out of the binary }
         cli:
@@ -62,7 +62,7 @@ linters:
           list-mode: lax
           files: ["**/probes/*.go", "!$test"]
           allow:
-            - storebench/probes/activity
+            - storebench/internal/activity
             - storebench/profiles/workload
             - storebench/results/measure
             - storebench/results/system

@@ -8,7 +8,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
@@ -52,7 +52,7 @@ func (p *Catchup) timeout() time.Duration { return max(minCatchupTimeout, p.fill
 func (p *Catchup) group() workload.StreamGroup {
 	busiest := largestGroup(p.Workload, workload.StreamGroup.ByteRate)
 	g := workload.StreamGroup{
-		Count: 1, Rate: min(busiest.Rate, maxCatchupRate), Size: busiest.Size, Replicas: natscluster.Size,
+		Count: 1, Rate: min(busiest.Rate, maxCatchupRate), Size: busiest.Size, Replicas: testcluster.Size,
 	}
 	published := min(g.ByteRate()*(p.timeout()+requestTimeout).Seconds(), 1<<40)
 	g.Config.MaxBytes = p.StreamSize + p.StreamSize/8 + units.Size(published)
@@ -83,14 +83,14 @@ func (p *Catchup) Info() Info {
 		},
 		Footprint:    spec.fullFootprint(),
 		Load:         &spec.Workload,
-		ServerMemory: natscluster.Size * (int64(p.StreamSize) + fitServerMemory),
+		ServerMemory: testcluster.Size * (int64(p.StreamSize) + fitServerMemory),
 		Overhead:     2*p.fillTimeout() + p.timeout() + jsload.CreateTimeout(spec.ConsumerCount()) + 2*requestTimeout,
 	})
 }
 
 // Run implements Probe. It takes as long as the catch-up does, whatever env.Duration is.
 func (p *Catchup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	profiled := func(o *natscluster.Options) { o.Profiled = true }
+	profiled := func(o *testcluster.Options) { o.Profiled = true }
 	run := func(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)

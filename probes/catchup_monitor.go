@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/heap"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
 )
 
@@ -23,19 +23,19 @@ const (
 )
 
 // serverNames are the roles of the servers in a catch-up.
-var serverNames = [natscluster.Size]string{target: "behind", witness: "leader", bystander: "follower"}
+var serverNames = [testcluster.Size]string{target: "behind", witness: "leader", bystander: "follower"}
 
 // memoryMonitor samples the servers' memory and the leader's route backlog. It stops the round if
 // the machine runs low on memory.
 type memoryMonitor struct {
-	cluster *natscluster.Cluster
+	cluster *testcluster.Cluster
 	free    func() int64
 	minFree int64
 	cancel  context.CancelFunc
 	done    chan struct{}
 
 	sampling, profiling atomic.Bool
-	servers             [natscluster.Size]memoryHistory // owned by the goroutine until done is closed
+	servers             [testcluster.Size]memoryHistory // owned by the goroutine until done is closed
 }
 
 // memoryHistory is the memory samples and heap profiles of one server.
@@ -48,14 +48,14 @@ type memoryHistory struct {
 // memorySample is one reading of a server's memory.
 type memorySample struct {
 	at      time.Time
-	memory  natscluster.Memory
+	memory  testcluster.Memory
 	pending int64 // bytes queued for the server that catches up; leader only
 }
 
 // heapSample is a heap profile with the server's memory at that time.
 type heapSample struct {
 	at      time.Time
-	memory  natscluster.Memory
+	memory  testcluster.Memory
 	profile *heap.Profile
 	stats   *heap.Stats // nil if unavailable
 }
@@ -63,7 +63,7 @@ type heapSample struct {
 // startMemoryMonitor calls stop if free, which may be nil, reports too little memory. Sampling and
 // profiling are off until their flags are set.
 func startMemoryMonitor(
-	ctx context.Context, cluster *natscluster.Cluster, free func() int64, stop context.CancelCauseFunc,
+	ctx context.Context, cluster *testcluster.Cluster, free func() int64, stop context.CancelCauseFunc,
 ) *memoryMonitor {
 	ctx, cancel := context.WithCancel(ctx)
 	mon := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
@@ -148,7 +148,7 @@ func (s *memoryHistory) needsProfile(resident int64) bool {
 }
 
 // takeProfile appends a heap profile of n to s.profiles, or sets s.profileErr.
-func (s *memoryHistory) takeProfile(ctx context.Context, n *natscluster.Node, now memorySample) {
+func (s *memoryHistory) takeProfile(ctx context.Context, n *testcluster.Node, now memorySample) {
 	data, err := n.HeapProfile(ctx, false)
 	if err != nil {
 		s.profileErr = err

@@ -13,9 +13,9 @@ import (
 	"storebench/internal/load"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
 	"storebench/results/measure"
 )
@@ -128,12 +128,12 @@ func (c *catchupRound) wipeTarget(ctx context.Context) error {
 // the missed messages. An external nats-server cannot be asked to, but does so every 8 MB.
 func (c *catchupRound) compactLogs(ctx context.Context) error {
 	snapshot := natsfs.NodeCommand{
-		Op: natsfs.CommandStreamSnapshot, Account: natscluster.Account, Stream: c.stream.Name,
+		Op: natsfs.CommandStreamSnapshot, Account: testcluster.Account, Stream: c.stream.Name,
 	}
 	for _, node := range []int{witness, bystander} {
 		var reply natsfs.NodeReply
 		err := c.cluster.Node(node).Do(ctx, snapshot, &reply)
-		if err != nil && !errors.Is(err, natscluster.ErrExternal) {
+		if err != nil && !errors.Is(err, testcluster.ErrExternal) {
 			return err
 		}
 	}
@@ -244,13 +244,13 @@ const pollInterval = 50 * time.Millisecond
 
 // awaitCurrent waits until the server holds what the leader held just before, and returns its last
 // known state.
-func (c *catchupRound) awaitCurrent(ctx context.Context) (state natscluster.StreamState, err error) {
+func (c *catchupRound) awaitCurrent(ctx context.Context) (state testcluster.StreamState, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout(), errCatchupTimeout)
 	defer cancel()
 	for {
 		leader, err := c.cluster.Node(witness).Stream(ctx, c.stream.Name)
 		if err == nil {
-			var now natscluster.StreamState
+			var now testcluster.StreamState
 			if now, err = c.cluster.Node(target).Stream(ctx, c.stream.Name); err == nil {
 				state = now
 			}
@@ -269,7 +269,7 @@ func (c *catchupRound) awaitCurrent(ctx context.Context) (state natscluster.Stre
 }
 
 // missingMessages counts the sequences from 1 to last that s lacks. The probe deletes none.
-func missingMessages(s natscluster.StreamState, last uint64) uint64 {
+func missingMessages(s testcluster.StreamState, last uint64) uint64 {
 	if s.Messages == 0 {
 		return last
 	}
@@ -295,7 +295,7 @@ func (c *catchupRound) recordMissing(ctx context.Context) error {
 
 // awaitAcked waits up to requestTimeout for n to hold every acknowledged message, and returns how
 // many it still lacks.
-func (c *catchupRound) awaitAcked(ctx context.Context, n *natscluster.Node) uint64 {
+func (c *catchupRound) awaitAcked(ctx context.Context, n *testcluster.Node) uint64 {
 	last := c.lastAcked.Load()
 	missing := last
 	for end := time.Now().Add(requestTimeout); ; {

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/load"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
-	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -68,7 +68,7 @@ func (p *Cluster) Info() Info {
 	footprint := p.serverFootprint()
 	return spec.info(Info{
 		Footprint:    footprint,
-		ServerMemory: natscluster.Size * (idleServerMemory + footprint.Bytes), // a server caches its new blocks
+		ServerMemory: testcluster.Size * (idleServerMemory + footprint.Bytes), // a server caches its new blocks
 		Metrics:      measured, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
 		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
@@ -87,7 +87,7 @@ func (p *Cluster) spec() clusterSpec {
 		g := &w.Streams[i]
 		g.GetRate = 0 // only the workload probe sends gets
 		if g.Replicated() {
-			g.Replicas = natscluster.Size
+			g.Replicas = testcluster.Size
 		}
 		for j := range g.Consumers {
 			// If acks remove messages, consumers need as many replicas as their stream.
@@ -112,7 +112,7 @@ func (p *Cluster) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (measure.Rounds, error) {
 	spec := p.spec()
 	warnings := spec.dropUnsupported(env.Raft.Version)
-	configure := func(o *natscluster.Options) {
+	configure := func(o *testcluster.Options) {
 		// Every store syncs once within the round, even if its last sync took a while.
 		o.SyncInterval = min(spec.Server.SyncInterval.Period(), max(env.Duration*9/10, time.Second))
 		o.SlowLogThreshold = embeddedMinLoggedPause

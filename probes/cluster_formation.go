@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/sys/sampling"
 	"storebench/results/measure"
 )
@@ -24,7 +24,7 @@ func (rc *raftCluster) awaitFormation(
 	took, err := rc.cluster.WaitFormed(timeoutCtx)
 	startup := measure.Latency(metrics.ClusterStartup, singleOp(took, err == nil))
 	round := measure.NewRound(start, took, sampler.Stop(), startup)
-	var formErr *natscluster.FormationError
+	var formErr *testcluster.FormationError
 	switch {
 	case err == nil:
 		return measure.Rounds{round}, nil
@@ -44,7 +44,7 @@ func (rc *raftCluster) awaitFormation(
 //
 // A control cluster in memory is needed because a slow candidate that keeps requesting votes
 // deposes the other servers each time.
-func (rc *raftCluster) diagnoseFormation(ctx context.Context, e *natscluster.FormationError) string {
+func (rc *raftCluster) diagnoseFormation(ctx context.Context, e *testcluster.FormationError) string {
 	if len(e.Missing) == 1 && e.Missing[0] == target {
 		return "the other servers formed a cluster"
 	}
@@ -67,7 +67,7 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 			return false
 		}
 	}
-	cluster, err := natscluster.Start(ctx, control)
+	cluster, err := testcluster.Start(ctx, control)
 	if err != nil {
 		return false
 	}
@@ -83,7 +83,7 @@ var ErrVolume = errors.New("only the server on the volume crashed, and the same 
 // explainExit wraps the error of a server's exit in ErrVolume if the server crashed, was the only
 // one to, stored on the volume, and a control cluster forms in memory.
 func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
-	var exitErr *natscluster.ExitError
+	var exitErr *testcluster.ExitError
 	crashedAlone := errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node)
 	if crashedAlone && ctx.Err() == nil {
 		rc.savedPeak = rc.peakMemory()

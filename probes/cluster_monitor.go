@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
+	"storebench/internal/nats/testcluster"
 	"storebench/results/measure"
 )
 
@@ -91,14 +91,14 @@ func (m *clusterMonitor) requestStreamInfo(_ context.Context, turn int) {
 // sampleLag compares the Raft groups on the volume with those on the witness. It reads the witness
 // first, since the server on the volume should already have those entries.
 func (m *clusterMonitor) sampleLag(ctx context.Context, _ int) {
-	raftz := func(server int) (map[string]natscluster.Group, error) {
+	raftz := func(server int) (map[string]testcluster.Group, error) {
 		ctx, cancel := context.WithTimeout(ctx, raftzTimeout)
 		defer cancel()
 		return m.rc.cluster.Node(server).Raftz(ctx)
 	}
 	others, _ := raftz(witness) // without them, only the server's own entries count
 	own, err := raftz(target)
-	if errors.Is(err, natscluster.ErrNoRaftz) {
+	if errors.Is(err, testcluster.ErrNoRaftz) {
 		return
 	}
 	if err == nil {
@@ -112,13 +112,13 @@ func (m *clusterMonitor) sampleLag(ctx context.Context, _ int) {
 type lagTracker struct {
 	// own is the server's last response. It blocks while a group's lock is held, and is assumed to
 	// apply nothing meanwhile.
-	own               map[string]natscluster.Group
+	own               map[string]testcluster.Group
 	answered, sampled bool
 	lag, pending      uint64
 }
 
 // update records a response of the server on the volume.
-func (t *lagTracker) update(own map[string]natscluster.Group) {
+func (t *lagTracker) update(own map[string]testcluster.Group) {
 	t.own, t.answered = own, true
 	for _, group := range own {
 		t.pending = max(t.pending, clampedSub(group.PIndex, group.Applied))
@@ -128,7 +128,7 @@ func (t *lagTracker) update(own map[string]natscluster.Group) {
 
 // sample records another server's groups, and the publishes of one stream that wait for the server
 // on the volume.
-func (t *lagTracker) sample(others map[string]natscluster.Group, waiting uint64) {
+func (t *lagTracker) sample(others map[string]testcluster.Group, waiting uint64) {
 	t.lag, t.sampled = max(t.lag, waiting), true
 	for name, group := range others {
 		t.lag = max(t.lag, clampedSub(group.Committed, t.own[name].Applied))
@@ -141,7 +141,7 @@ func clampedSub(a, b uint64) uint64 { return a - min(a, b) }
 // maintain writes the state of the next stream and takes a meta snapshot.
 func (m *clusterMonitor) maintain(ctx context.Context, turn int) {
 	stream := m.streamName(turn)
-	command := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: natscluster.Account, Stream: stream}
+	command := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: testcluster.Account, Stream: stream}
 	m.runCommand(ctx, &m.fullState, time.Now(), command)
 	if ctx.Err() != nil {
 		return

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/serverlog"
+	"storebench/internal/nats/testcluster"
 	"storebench/results/measure"
 )
 
@@ -21,7 +21,7 @@ type serverLine struct {
 
 // String formats the line for a report, prefixed with the server's index.
 func (l serverLine) String() string {
-	return fmt.Sprintf("nats-server %d: %s", l.server, natscluster.FormatEvent(l.Event))
+	return fmt.Sprintf("nats-server %d: %s", l.server, testcluster.FormatEvent(l.Event))
 }
 
 // logLines returns the servers' storage-related log lines since a time, sorted by descending level,

@@ -13,8 +13,8 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -75,8 +75,8 @@ type raftCluster struct {
 	spec         clusterSpec
 	leader       int // the server that leads all replicated streams and the meta group
 	env          *Env
-	opts         natscluster.Options
-	cluster      *natscluster.Cluster
+	opts         testcluster.Options
+	cluster      *testcluster.Cluster
 	js           jetstream.JetStream // connected to witness; nil until the setup
 	layout       jsload.Layout
 	publisher    *jsload.Publisher
@@ -98,7 +98,7 @@ type clusterFunc func(context.Context, *raftCluster) (measure.Rounds, error)
 // the rounds of those steps. If the leader is on the volume, it starts the consumers before the move.
 // If the volume keeps the cluster from forming in time, that is a measurement, not an error.
 func (s clusterSpec) withRaft(
-	ctx context.Context, env *Env, leader int, configure func(*natscluster.Options), fn clusterFunc,
+	ctx context.Context, env *Env, leader int, configure func(*testcluster.Options), fn clusterFunc,
 ) (measure.Rounds, error) {
 	start := time.Now() // precedes the first log line
 	rc, err := s.start(ctx, env, configure)
@@ -132,9 +132,9 @@ func setupTimedOut(r measure.Round) bool {
 }
 
 // start launches the three servers without waiting for them to form a cluster.
-func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscluster.Options)) (*raftCluster, error) {
+func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*testcluster.Options)) (*raftCluster, error) {
 	rc := &raftCluster{spec: s, env: env, layout: jsload.NewLayout(s.Workload, streamPrefix, subjectPrefix)}
-	opts := natscluster.Options{
+	opts := testcluster.Options{
 		Program: env.Raft.Program, Inherit: env.Locks,
 		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Server.SyncAlways(),
 	}
@@ -147,7 +147,7 @@ func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*natscl
 		return nil, err
 	}
 	rc.opts = opts
-	rc.cluster, err = natscluster.Start(ctx, opts)
+	rc.cluster, err = testcluster.Start(ctx, opts)
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
@@ -163,7 +163,7 @@ func (s clusterSpec) semaphoreFor(version string) int {
 }
 
 // makeStoreDirs creates each server's directory: the first on the volume, the others in memory.
-func makeStoreDirs(env *Env) (dirs [natscluster.Size]string, err error) {
+func makeStoreDirs(env *Env) (dirs [testcluster.Size]string, err error) {
 	if env.Raft.Memory == "" {
 		return dirs, errors.New("the other servers of the cluster need a tmpfs directory")
 	}
@@ -245,7 +245,7 @@ func (rc *raftCluster) close(ctx context.Context) error {
 		rc.js.Conn().Close()
 	}
 	err := closeCluster(ctx, rc.cluster)
-	var left *natscluster.StillRunningError
+	var left *testcluster.StillRunningError
 	if errors.As(err, &left) && slices.Contains(left.Nodes, target) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
@@ -253,7 +253,7 @@ func (rc *raftCluster) close(ctx context.Context) error {
 }
 
 // closeCluster closes c within closeTimeout, even if ctx is canceled.
-func closeCluster(ctx context.Context, c *natscluster.Cluster) error {
+func closeCluster(ctx context.Context, c *testcluster.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	return c.Close(ctx)

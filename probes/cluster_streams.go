@@ -13,7 +13,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/results/measure"
 )
 
@@ -120,7 +120,7 @@ func (rc *raftCluster) streamConfig(s *jsload.Stream) jetstream.StreamConfig {
 // terms returns the term of each Raft group, as seen by the witness.
 func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 	streams, err := rc.cluster.Node(witness).Raftz(ctx)
-	if errors.Is(err, natscluster.ErrNoRaftz) {
+	if errors.Is(err, testcluster.ErrNoRaftz) {
 		return rc.leaders(ctx)
 	}
 	if err != nil {
@@ -131,7 +131,7 @@ func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 		return nil, err
 	}
 	all := map[string]term{}
-	for _, groups := range []map[string]natscluster.Group{streams, meta} {
+	for _, groups := range []map[string]testcluster.Group{streams, meta} {
 		for name, group := range groups {
 			all[name] = term{group.Leader, group.Term}
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -175,10 +175,10 @@ func TestClusterDropsUnsupportedSettings(t *testing.T) {
 }
 
 // runCluster runs a round, and returns the state of each stream on the volume at its end.
-func runCluster(t *testing.T, p *Cluster, duration time.Duration) (measure.Rounds, []natscluster.StreamState) {
+func runCluster(t *testing.T, p *Cluster, duration time.Duration) (measure.Rounds, []testcluster.StreamState) {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: duration, Raft: RaftEnv{Memory: t.TempDir()}}
-	var states []natscluster.StreamState
+	var states []testcluster.StreamState
 	rounds, err := p.withCluster(t.Context(), env, func(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 		rounds, err := p.measure(ctx, rc)
 		for _, s := range rc.layout.Streams {
@@ -224,10 +224,10 @@ func TestLagTracker(t *testing.T) {
 			t.Errorf("%s: lag %d and pending %d, want %d and %d", when, tracker.lag, tracker.pending, lag, pending)
 		}
 	}
-	tracker.update(map[string]natscluster.Group{"a": {PIndex: 103, Applied: 100, Proposals: 2}, "b": {PIndex: 7, Applied: 8}})
-	tracker.sample(map[string]natscluster.Group{"a": {Committed: 99}}, 1)
+	tracker.update(map[string]testcluster.Group{"a": {PIndex: 103, Applied: 100, Proposals: 2}, "b": {PIndex: 7, Applied: 8}})
+	tracker.sample(map[string]testcluster.Group{"a": {Committed: 99}}, 1)
 	check("after a response", 5, 3)
-	tracker.sample(map[string]natscluster.Group{"a": {Committed: 400}}, 0)
+	tracker.sample(map[string]testcluster.Group{"a": {Committed: 400}}, 0)
 	check("blocked follower", 300, 3)
 	tracker.sample(nil, 900)
 	check("blocked leader", 900, 3)

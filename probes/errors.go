@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/activity"
 	"storebench/internal/load"
 	"storebench/internal/nats/natsfs"
-	"storebench/probes/activity"
 	"storebench/results/measure"
 )
 

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/load"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
-	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
-	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )

@@ -6,14 +6,14 @@ import (
 	"os"
 	"testing"
 
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
 )
 
 // TestMain lets the test binary also run as a nats-server.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == natscluster.Command {
-		if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+	if len(os.Args) > 1 && os.Args[1] == testcluster.Command {
+		if err := testcluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

@@ -10,9 +10,9 @@ import (
 	"os"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/metrics"
 	"storebench/internal/sys/sampling"
-	"storebench/probes/activity"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/load"
 	"storebench/internal/metrics"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
-	"storebench/probes/activity"
 	"storebench/results/measure"
 )
 

@@ -67,7 +67,7 @@ jobs:
         env:
           RUNS: ${{ inputs.runs || 1 }}
         run: |
-          sudo env "PATH=$PATH" go run ./internal/validate ${{ matrix.experiment }} --runs "$RUNS" ${{ matrix.flags }} |
+          sudo env "PATH=$PATH" go run ./internal/tools/validate ${{ matrix.experiment }} --runs "$RUNS" ${{ matrix.flags }} |
             tee -a "$GITHUB_STEP_SUMMARY"
       - name: keep result files, logs and failing fuzz inputs
         if: failure()

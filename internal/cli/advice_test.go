@@ -29,7 +29,7 @@ var foreignFlags = map[string]string{
 }
 
 // harness has the directories that are not in the binary. They have flags of their own, and run many programs.
-var harness = []string{"internal/testutil", "internal/validate"}
+var harness = []string{"internal/testutil", "internal/tools/validate"}
 
 // flagName matches a long flag.
 var flagName = regexp.MustCompile(`(?:^|[^\w-])--([a-z][a-z0-9]*(?:-[a-z0-9]+)*)`)

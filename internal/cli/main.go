@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/worker"
 )
 

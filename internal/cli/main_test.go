@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/scripttest"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/escape"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/suggest"
 	"storebench/internal/worker"
 )
@@ -130,11 +130,11 @@ func newWorker() *cobra.Command {
 // newRaftServer returns the hidden command that runs one node of the test cluster.
 func newRaftServer() *cobra.Command {
 	return &cobra.Command{
-		Use:    natscluster.Command,
+		Use:    testcluster.Command,
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
+			return testcluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
 		},
 	}
 }

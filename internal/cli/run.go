@@ -19,8 +19,8 @@ import (
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/sysinfo"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/worker"
 	"storebench/profiles"
 	"storebench/results"
@@ -158,7 +158,7 @@ func findServer(ctx context.Context, binary string) (s runner.Server, err error)
 // readServerVersion runs a nats-server binary, which is killed when the worker's context is done.
 var readServerVersion = worker.Register("read-server-version",
 	worker.Handle(func(ctx context.Context, path string, out *worker.Encoder) error {
-		version, err := natscluster.ProgramVersion(ctx, path)
+		version, err := testcluster.ProgramVersion(ctx, path)
 		if err != nil {
 			return usagef("--nats-server: %w", err)
 		}

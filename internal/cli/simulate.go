@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/escape"
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/units"
 	"storebench/internal/volumetype"
 )

@@ -15,16 +15,16 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/nats/monitor"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/volumetest"
 	"storebench/profiles/workload"
 )
 
 // TestMain also lets the test binary run as a server of the test cluster.
 func TestMain(m *testing.M) {
-	if slices.Contains(os.Args, natscluster.Command) {
-		if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+	if slices.Contains(os.Args, testcluster.Command) {
+		if err := testcluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -123,13 +123,13 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-func startCluster(t *testing.T) *natscluster.Cluster {
+func startCluster(t *testing.T) *testcluster.Cluster {
 	t.Helper()
 	var dirs [3]string
 	for i := range dirs {
 		dirs[i] = t.TempDir()
 	}
-	c, err := natscluster.Start(t.Context(), natscluster.Options{Stores: dirs})
+	c, err := testcluster.Start(t.Context(), testcluster.Options{Stores: dirs})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/probes"
@@ -261,9 +261,9 @@ func checkCluster(req BenchRequest) error {
 			"(it needs 2.12.14, 2.14.4 or later)", req.Runner.Server.Version)
 	}
 	for _, g := range req.Workload.Streams {
-		if g.Replicated() && g.Replicas != natscluster.Size {
+		if g.Replicated() && g.Replicas != testcluster.Size {
 			return fmt.Errorf("%d replicas would run as %d in the test cluster: specify that many",
-				g.Replicas, natscluster.Size)
+				g.Replicas, testcluster.Size)
 		}
 	}
 	return nil

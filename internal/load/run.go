@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"storebench/probes/activity"
+	"storebench/internal/activity"
 	"storebench/results/measure"
 )
 

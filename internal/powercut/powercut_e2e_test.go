@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"storebench/internal/faultfs"
 	"storebench/internal/powerloss"
-	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 )
 

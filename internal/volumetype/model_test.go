@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/units"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/faultfs"
 	"storebench/internal/metrics"
-	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"

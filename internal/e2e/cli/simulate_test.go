@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 )

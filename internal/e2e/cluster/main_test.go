@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/nats/natscluster"
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 )
@@ -154,7 +154,7 @@ func processes(t *testing.T) (pids []int) {
 // servers returns the test's nats-server processes.
 func servers(t *testing.T) []int {
 	t.Helper()
-	return slices.DeleteFunc(processes(t), func(pid int) bool { return !slices.Contains(procFields(pid, "cmdline"), natscluster.Command) })
+	return slices.DeleteFunc(processes(t), func(pid int) bool { return !slices.Contains(procFields(pid, "cmdline"), testcluster.Command) })
 }
 
 // procFields splits a NUL-separated file of a process. It is empty once the process has exited.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"
@@ -26,8 +26,8 @@ func TestInterruptStopsServers(t *testing.T) {
 	t.Parallel()
 	tgt := newTarget(t)
 	cmd := start(t, tgt.serversStarted, longCheck(t, tgt)...)
-	if n := len(servers(t)); n != natscluster.Size {
-		t.Errorf("%d servers are running, want %d", n, natscluster.Size)
+	if n := len(servers(t)); n != testcluster.Size {
+		t.Errorf("%d servers are running, want %d", n, testcluster.Size)
 	}
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)

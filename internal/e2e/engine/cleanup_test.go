@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/testutil/volumetest"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/sys/linux"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"

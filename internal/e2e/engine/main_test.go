@@ -19,7 +19,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"

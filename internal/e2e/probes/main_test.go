@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/faultfs"
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natscluster"
 	"storebench/internal/nats/natsfs"
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/volumetest"
 	"storebench/probes"
 	"storebench/profiles/workload"
@@ -27,8 +27,8 @@ import (
 // TestMain lets the test binary also run as a FUSE server and as a nats-server.
 func TestMain(m *testing.M) {
 	faultfs.ServeIfChild()
-	if len(os.Args) > 1 && os.Args[1] == natscluster.Command {
-		if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+	if len(os.Args) > 1 && os.Args[1] == testcluster.Command {
+		if err := testcluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

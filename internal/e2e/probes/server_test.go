@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/natstest"
 	"storebench/probes"
 	"storebench/profiles/workload"
@@ -68,7 +68,7 @@ func TestNoServerStarts(t *testing.T) {
 	p := newCluster(syncDefault)
 	p.StartupTimeout = 2 * time.Second
 	_, err := p.Run(t.Context(), env)
-	if _, ok := errors.AsType[*natscluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
+	if _, ok := errors.AsType[*testcluster.FormationError](err); !ok || !strings.Contains(err.Error(), "Readloop") {
 		t.Errorf("got %v, want a FormationError with the server's log", err)
 	}
 }
@@ -81,7 +81,7 @@ func TestServerCrashes(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
 			injectFault(t, env, pattern, "exit 2")
 			measured, err := newCluster(syncDefault).Run(t.Context(), env)
-			if _, ok := errors.AsType[*natscluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
+			if _, ok := errors.AsType[*testcluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
 				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
 			}
 			if hasMetric(measured, metrics.PublishAck) {
@@ -125,7 +125,7 @@ func serversUsing(dir string) (pids []int) {
 		children, _ := os.ReadFile(list)
 		for child := range strings.FieldsSeq(string(children)) {
 			cmdline, _ := os.ReadFile("/proc/" + child + "/cmdline")
-			if args := strings.Split(string(cmdline), "\x00"); len(args) < 2 || args[1] != natscluster.Command {
+			if args := strings.Split(string(cmdline), "\x00"); len(args) < 2 || args[1] != testcluster.Command {
 				continue
 			}
 			fds, _ := filepath.Glob("/proc/" + child + "/fd/*")

@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/activity"
 	"storebench/internal/cmderr"
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
@@ -25,7 +26,6 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/units"
-	"storebench/probes/activity"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"

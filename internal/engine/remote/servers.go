@@ -18,7 +18,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 )
 
 const (
@@ -188,7 +188,7 @@ func (c *check) heartbeat(ctx context.Context) {
 // more streams than servers. The meta leader prefers servers with few streams, so it also finds servers without
 // a replica of the workload.
 func (c *check) createProbes(ctx context.Context) error {
-	replicas := max(c.replicas(), natscluster.Size) // a single replica could not be moved
+	replicas := max(c.replicas(), testcluster.Size) // a single replica could not be moved
 	if c.run.Cluster.Name == "" {
 		replicas = 1
 	}
@@ -219,7 +219,7 @@ func (c *check) createProbes(ctx context.Context) error {
 		}
 	}
 	if placed < len(c.servers) && refusal != nil {
-		return fmt.Errorf("each server needs a probe stream with %d replicas: %w", natscluster.Size, refusal)
+		return fmt.Errorf("each server needs a probe stream with %d replicas: %w", testcluster.Size, refusal)
 	}
 	return nil
 }
@@ -292,7 +292,7 @@ func (c *check) moveLeaders(ctx context.Context) {
 		group.Go(func() error {
 			if c.leaderOf(s.CachedInfo()) == name {
 				s.leader.Store(c.servers[name])
-			} else if _, err := natscluster.MoveStreamLeader(ctx, nc, api, s.name, name); err == nil {
+			} else if _, err := testcluster.MoveStreamLeader(ctx, nc, api, s.name, name); err == nil {
 				s.leader.Store(c.servers[name])
 			}
 			return nil
@@ -357,7 +357,7 @@ func (c *check) keepLeader(ctx context.Context, probe *stream, s *server) {
 		if probe.leader.Load() != s {
 			attempt, cancel := context.WithTimeout(ctx, probeInterval)
 			// watchLeader sees the outcome.
-			_, _ = natscluster.MoveStreamLeader(attempt, c.js.Conn(), jsload.APIPrefix(c.js), probe.name, s.name)
+			_, _ = testcluster.MoveStreamLeader(attempt, c.js.Conn(), jsload.APIPrefix(c.js), probe.name, s.name)
 			cancel()
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
 	"storebench/results"
 )
@@ -60,7 +60,7 @@ func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
 			}
 			copies = 1
 		} else if clustered {
-			copies = max(copies, natscluster.Size) // as the probes have
+			copies = max(copies, testcluster.Size) // as the probes have
 		}
 		limits, needed := tier.Limits, len(c.layout.Streams)+c.replicas()
 		if free := limits.MaxStreams - tier.Streams; limits.MaxStreams > 0 && free < needed+min(needed, info.Streams) {
@@ -87,7 +87,7 @@ func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
 // fitFootprint limits the streams so that a server with a replica of each stores at most allowed bytes. It returns
 // the footprint, which is larger if even the smallest streams do not fit.
 func (c *check) fitFootprint(allowed int64) int64 {
-	seconds, probes := (c.warmup() + c.duration).Seconds(), float64(natscluster.Size)
+	seconds, probes := (c.warmup() + c.duration).Seconds(), float64(testcluster.Size)
 	used := probes*assetBytes + min(seconds*probeBytesPerSecond, probes*consumerLogBytes)
 	for _, g := range c.groups {
 		used += g.overhead(seconds) + float64(g.Count)*g.streamFootprint(g.leastBytes(), seconds)

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 )
@@ -35,7 +35,7 @@ func randomGroup(random *rand.Rand) workload.StreamGroup {
 // oneGroupFootprint is the closed form of fitFootprint for a workload of one group.
 func oneGroupFootprint(g workload.StreamGroup, seconds, allowed float64) (footprint, maxBytes, blockSeconds float64) {
 	streams, consumers, size := float64(g.Count), float64(g.ConsumerCount()), float64(g.Size)
-	messages, probes := g.Rate*seconds, float64(natscluster.Size)
+	messages, probes := g.Rate*seconds, float64(testcluster.Size)
 	logs := assetBytes*(streams+consumers+probes) + min(seconds*probeBytesPerSecond, probes*consumerLogBytes)
 	if g.Replicated() {
 		logs += min(messages*(size+entryOverhead), streams*streamLogBytes)

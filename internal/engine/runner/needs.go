@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/nats/testcluster"
 	"storebench/probes"
 	"storebench/results"
 )
 
 // peerServers is the number of servers of a test cluster that store in the memory directory.
-const peerServers = natscluster.Size - 1
+const peerServers = testcluster.Size - 1
 
 // MinimumFootprint returns the space that steps need on the volume of an unknown machine, without the reserve.
 func MinimumFootprint(steps []Step) probes.Footprint {

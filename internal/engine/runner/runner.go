@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
-	"storebench/probes/activity"
 	"storebench/results"
 	"storebench/results/system"
 )

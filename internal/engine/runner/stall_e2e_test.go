@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/engine/task"
+	"storebench/internal/faultfs"
 	"storebench/internal/metrics"
-	"storebench/internal/simulate/faultfs"
 	"storebench/internal/testutil/volumetest"
 	"storebench/internal/worker"
 	"storebench/probes"

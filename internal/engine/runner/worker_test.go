@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/activity"
 	"storebench/internal/engine/task"
 	"storebench/internal/metrics"
 	"storebench/internal/sys/sampling"
 	"storebench/probes"
-	"storebench/probes/activity"
 	"storebench/results/measure"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/nats/natscluster"
+	"storebench/internal/faultfs"
 	"storebench/internal/nats/natsfs"
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/testutil/scripttest"
 	"storebench/internal/testutil/volumetest"
@@ -47,10 +47,10 @@ func Main(tests func() int) int {
 // exits. In the test process itself it returns at once.
 func ServeIfChild() {
 	faultfs.ServeIfChild()
-	if len(os.Args) != 2 || os.Args[1] != natscluster.Command {
+	if len(os.Args) != 2 || os.Args[1] != testcluster.Command {
 		return
 	}
-	if err := natscluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
+	if err := testcluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 )
 
 // Size is the number of servers. They are named nats-0 to nats-2.

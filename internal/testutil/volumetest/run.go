@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 )
 
 const runPrefix = "volumetest-" // of the directory of a run

@@ -5,7 +5,7 @@ package volumetest
 import (
 	"testing"
 
-	"storebench/internal/simulate/faultfs"
+	"storebench/internal/faultfs"
 )
 
 // Block creates a block volume, by default of 512 MiB, and closes it when the test ends.

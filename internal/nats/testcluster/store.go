@@ -1,0 +1,32 @@
+package testcluster
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+)
+
+// openStore keeps the store directory open, because its path may be replaced later.
+func (n *Node) openStore(path string) (err error) {
+	if n.store, err = os.OpenRoot(path); err != nil {
+		return fmt.Errorf("open the store directory: %w", err)
+	}
+	n.dir, err = n.store.Open(".")
+	return err
+}
+
+func (n *Node) closeStore() {
+	if n.store != nil {
+		_, _ = n.store.Close(), n.dir.Close()
+	}
+}
+
+// Wipe empties the store of a killed server.
+func (n *Node) Wipe() error {
+	entries, err := fs.ReadDir(n.store.FS(), ".")
+	for _, entry := range entries {
+		err = errors.Join(err, n.store.RemoveAll(entry.Name()))
+	}
+	return err
+}

@@ -1,0 +1,67 @@
+//go:build linux
+
+// Command validate runs the experiments that are too slow for the tests or need a quiet
+// machine: accuracy against fio, simulated volumes, real storage stacks and real clusters,
+// power loss in QEMU, and fuzzing.
+//
+// An experiment is a table of cases whose expected results are written before it runs.
+// The command prints a Markdown table, and exits 1 if a result is missing, or wrong in a way
+// that would harm a user. Any other difference is marked as inexact. Run it inside the module,
+// which it builds storebench from.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/nats/testcluster"
+)
+
+func main() {
+	// This binary is also the server of simulated volumes, the supervisor of each
+	// nats-server, and the init process of the virtual machine.
+	faultfs.ServeIfChild()
+	serveIfGuest()
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := newRootCmd().ExecuteContext(ctx)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "validate:", err)
+		os.Exit(1)
+	}
+}
+
+func newRootCmd() *cobra.Command {
+	root := &cobra.Command{
+		Use:               "validate",
+		Short:             "Run experiments that compare storebench with known results",
+		SilenceUsage:      true,
+		SilenceErrors:     true,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+	}
+	r := &runner{}
+	flags := root.PersistentFlags()
+	flags.IntVar(&r.runs, "runs", 1, "run each case `N` times")
+	flags.StringVar(&r.pattern, "case", "", "run only the cases whose name matches `REGEXP`")
+	flags.BoolVar(&r.list, "list", false, "print the cases and their expected results, and run nothing")
+	flags.StringVar(&r.storebench, "storebench", "", "storebench binary `FILE` (default: build it)")
+	flags.StringVar(&r.natsServer, "nats-server", "", "nats-server binary `FILE` (default: build the version in go.mod)")
+
+	root.AddCommand(newFioCmd(r), newBenchCmd(r), newGateCmd(r), newVerdictsCmd(r), newCalibrationCmd(r), newCellsCmd(r), newStartupCmd(r), newDemandCmd(r), newRandomReadsCmd(r), newOrdersCmd(r), newStacksCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r), newPowercutCmd(r), newFuzzCmd(r))
+	root.AddCommand(&cobra.Command{
+		Use:    testcluster.Command,
+		Hidden: true,
+		RunE: func(*cobra.Command, []string) error {
+			return testcluster.Serve(os.Stdin, os.Stdout, natsfs.ServeNode)
+		},
+	})
+	return root
+}

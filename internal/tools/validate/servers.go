@@ -1,0 +1,176 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"storebench/internal/faultfs"
+	"storebench/internal/nats/testcluster"
+)
+
+// allServers are the indexes of a cluster's servers.
+var allServers = []int{0, 1, 2}
+
+// clusterSpec describes three stock nats-servers, each on its own simulated volume.
+type clusterSpec struct {
+	workload     clusterLoad
+	volumeSize   int64      // of server 0; 0 is volumeSize
+	disk         volumeSpec // only its file system, size and queue apply
+	mountOptions []string
+	ioSemaphore  int  // max_concurrent_io; 0 is the server's default
+	proxied      bool // routes pass through a proxy that can partition them
+}
+
+// cluster is a running clusterSpec.
+type cluster struct {
+	*testcluster.Cluster
+	workload clusterLoad
+	volumes  [testcluster.Size]*faultfs.Block
+	logs     [testcluster.Size]string // files
+	proxy    *routeProxy              // nil unless proxied
+	cgroups  []io.Closer              // that heal removes
+	closers  []io.Closer
+	// stopWriteback is set by makeCold.
+	stopWriteback func() error
+}
+
+// setupTimeout bounds operations on a cluster that has no fault.
+const setupTimeout = 3 * time.Minute
+
+// startCluster starts the servers on healthy volumes and creates the workload's streams.
+func (r *runner) startCluster(ctx context.Context, t trial, spec clusterSpec) (*cluster, error) {
+	natsServer, err := r.natsServerPath(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{workload: spec.workload}
+	if err := c.start(ctx, t.dir, natsServer, spec); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// launchScript starts nats-server as an operator would, with a configuration file and an
+// absolute store_dir. testcluster passes a pipe and ".", which would show in the logs.
+const launchScript = `#!/bin/sh
+store=$(pwd -P)
+config=%q/$(basename "$store").conf
+sed "s|store_dir: \".\"|store_dir: \"$store\"|" "$2" > "$config"
+exec %q -c "$config"
+`
+
+// start mounts the volumes, starts the servers and creates the streams. Close cleans up after an
+// error.
+func (c *cluster) start(ctx context.Context, dir, natsServer string, spec clusterSpec) (err error) {
+	server := spec.workload.Server
+	opts := testcluster.Options{
+		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, Environment: []string{"TZ=UTC"},
+		SyncAlways: server.SyncAlways(), SyncInterval: server.SyncInterval.Period(), Cipher: server.Cipher,
+	}
+	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, dir, natsServer), 0o700); err != nil {
+		return err
+	}
+	if spec.proxied {
+		c.proxy = newRouteProxy()
+		c.closers = append(c.closers, c.proxy)
+		opts.Route = c.proxy.route
+	}
+	for i := range allServers {
+		config := faultfs.BlockConfig{Size: cmp.Or(spec.disk.size, volumeSize), FS: spec.disk.fs, MountOptions: spec.mountOptions}
+		if i == 0 && spec.volumeSize > 0 {
+			config.Size = spec.volumeSize
+		}
+		v, err := faultfs.NewBlock(ctx, config)
+		if err != nil {
+			return err
+		}
+		c.volumes[i], c.closers = v, append(c.closers, v)
+		queue, err := spec.disk.setQueue(v)
+		if c.closers = append(c.closers, queue); err != nil {
+			return err
+		}
+		opts.Stores[i] = c.store(i)
+		if err := os.Mkdir(opts.Stores[i], 0o700); err != nil {
+			return err
+		}
+		c.logs[i] = filepath.Join(dir, serverName(i)+".log")
+		log, err := os.Create(c.logs[i])
+		if err != nil {
+			return err
+		}
+		opts.Logs[i], c.closers = log, append(c.closers, log)
+	}
+	if c.Cluster, err = testcluster.Start(ctx, opts); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
+	if _, err := c.WaitFormed(ctx); err != nil {
+		return err
+	}
+	if err := c.createStreams(ctx); err != nil {
+		return err
+	}
+	return c.prefill(ctx)
+}
+
+// serverName is a server's name in tables and recordings.
+func serverName(i int) string { return fmt.Sprintf("nats-%d", i) }
+
+// store returns the store directory of server i.
+func (c *cluster) store(i int) string { return filepath.Join(c.volumes[i].Path(), serverName(i)) }
+
+// setFaults replaces the faults of the given servers' volumes.
+func (c *cluster) setFaults(servers []int, texts ...string) error {
+	faults, err := faultfs.ParseFaults(texts...)
+	if err != nil {
+		return err
+	}
+	for _, i := range servers {
+		if v := c.volumes[i]; v != nil {
+			err = errors.Join(err, v.SetFaults(faults...))
+		}
+	}
+	return err
+}
+
+// addToCgroup moves servers into a cgroup until heal.
+func (c *cluster) addToCgroup(servers []int, group *faultfs.Cgroup) (err error) {
+	c.cgroups = append(c.cgroups, group)
+	for _, i := range servers {
+		err = errors.Join(err, group.Add(c.Node(i).PID()))
+	}
+	return err
+}
+
+// heal ends all volume faults, cgroup limits and partitions.
+func (c *cluster) heal() error {
+	if c.proxy != nil {
+		c.proxy.partition()
+	}
+	err := errors.Join(c.setFaults(allServers), closeAll(c.cgroups))
+	c.cgroups = nil
+	return err
+}
+
+// Close kills the servers and unmounts their volumes.
+func (c *cluster) Close() error {
+	err := c.heal() // a server that is blocked on its volume cannot be killed
+	if c.stopWriteback != nil {
+		err = errors.Join(err, c.stopWriteback())
+	}
+	if c.Cluster != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		err = errors.Join(err, c.Cluster.Close(ctx))
+	}
+	return errors.Join(err, closeAll(c.closers))
+}
