@@ -4,7 +4,6 @@
 package results
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,7 +24,7 @@ type Recording struct {
 	Ended   time.Time         `json:"ended"`
 	Labels  map[string]string `json:"labels,omitempty"` // set by the user
 	Tool    Tool              `json:"tool"`
-	Host    Host              `json:"host"`
+	Host    system.Host       `json:"host"`
 	Volume  system.Volume     `json:"volume"`
 	// LiveData is set if a JetStream store was found on the volume, or a stream in the cluster's account.
 	LiveData bool `json:"live_data,omitempty"`
@@ -71,42 +70,6 @@ type Tool struct {
 	Version    string `json:"version"`
 	NATSServer string `json:"nats_server"`
 	Go         string `json:"go"`
-}
-
-// Host is the machine on which a run executed.
-type Host struct {
-	OS     string `json:"os"`
-	Arch   string `json:"arch"`
-	Kernel string `json:"kernel,omitempty"`
-	CPUs   int    `json:"cpus"`
-	// CPUModel is empty where the kernel does not name it, as on most ARM machines.
-	CPUModel string `json:"cpu_model,omitempty"`
-	Memory   int64  `json:"memory_bytes,omitempty"`
-	// Limits are those of the run's own cgroups, as they were at its start.
-	Limits *system.Limits `json:"limits,omitempty"`
-	// Writeback holds the kernel's vm.dirty_* settings by name.
-	Writeback map[string]int64 `json:"writeback,omitempty"`
-}
-
-// Qualifies reports whether a volume can get a verdict on h. That needs direct I/O and control of the page
-// cache, which storebench has only on Linux.
-func (h Host) Qualifies() bool { return h.OS == "linux" || h.OS == "" }
-
-// UsableCPUs returns the number of CPUs that a run may use, which a quota can make fractional.
-func (h Host) UsableCPUs() float64 {
-	if h.Limits != nil && h.Limits.CPUs > 0 {
-		return min(h.Limits.CPUs, float64(h.CPUs))
-	}
-	return float64(h.CPUs)
-}
-
-// UsableMemory returns the bytes of memory of the machine, or the limit of its container if that is lower. It is 0 if
-// both are unknown.
-func (h Host) UsableMemory() int64 {
-	if h.Limits != nil && h.Limits.Memory > 0 {
-		return min(h.Limits.Memory, cmp.Or(h.Memory, h.Limits.Memory))
-	}
-	return h.Memory
 }
 
 // TestCluster describes the three servers that a step ran.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine/leftover"
+	"storebench/internal/engine/runner"
 	"storebench/internal/escape"
 	"storebench/internal/sys/volume"
 )
@@ -47,7 +47,7 @@ that account. They are recognized by their name, subject and metadata.`,
 			if err != nil {
 				return err
 			}
-			cleaned, err := leftover.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
+			cleaned, err := runner.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
 				if old.Foreign {
 					fmt.Fprintf(out, "removing %s, owned by user %d\n", escape.Terminal(old.Path), old.Owner)
 				}

@@ -18,9 +18,9 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
-	"storebench/internal/engine/sysinfo"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
+	"storebench/internal/sys/host"
 	"storebench/internal/worker"
 	"storebench/profiles"
 	"storebench/results"
@@ -98,7 +98,7 @@ func (f *runFlags) addLabel(text string) error {
 // ofCluster is set for a running cluster, which has its own server settings.
 func (f *runFlags) request(cmd *cobra.Command, ofCluster bool) (req engine.Request, err error) {
 	req.Duration, req.Runner = f.duration, runner.Runner{
-		MemoryDir: f.memoryDir, Reserve: f.reserve, Tool: toolInfo(), Host: sysinfo.Host(), Labels: f.labels,
+		MemoryDir: f.memoryDir, Reserve: f.reserve, Tool: toolInfo(), Host: host.Describe(), Labels: f.labels,
 	}
 	req.Profile = f.loadedProfile
 	if req.Profile == nil {

@@ -16,7 +16,6 @@ import (
 	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
 	"storebench/internal/doctor/store"
-	"storebench/internal/engine/sysinfo"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/sys/sampling"
@@ -114,7 +113,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	if o.Store == "" {
 		return nil
 	}
-	volume, err := sysinfo.Volume(ctx, o.Store)
+	volume, err := volumeFacts(ctx, o.Store)
 	if err != nil {
 		return err
 	}
@@ -128,7 +127,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 		stats, elapsed := sampler.Lap()
 		e.Machine.Device, e.Machine.Interval = stats.Device, elapsed
 	}
-	e.Machine.Host = sysinfo.Machine(ctx, volume.Devices())
+	e.Machine.Host = machineFacts(ctx, volume.Devices())
 	return nil
 }
 

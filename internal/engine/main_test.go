@@ -46,7 +46,7 @@ func newRequest(t *testing.T, name string, lines ...string) Request {
 	must(t, err)
 	_, err = ResolveServer(&p.Workload.Server, 6)
 	must(t, err)
-	return Request{Profile: p, Runner: runner.Runner{Host: results.Host{CPUs: 6}}}
+	return Request{Profile: p, Runner: runner.Runner{Host: system.Host{CPUs: 6}}}
 }
 
 // Lines for newRequest.

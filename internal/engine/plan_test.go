@@ -158,7 +158,7 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 // A plan starts no trial that preflight would refuse for its memory.
 func TestPlanWithinMemoryLimit(t *testing.T) {
 	p := &planner{req: newRequest(t, profiles.Default)}
-	p.plan.Check.Host = results.Host{CPUs: 64, Limits: &system.Limits{Memory: 1 << 30}}
+	p.plan.Check.Host = system.Host{CPUs: 64, Limits: &system.Limits{Memory: 1 << 30}}
 	p.plan.Check.Volume.AvailableBytes = 1 << 40
 	for factor, want := range map[float64]measure.Resource{2: "", 3: measure.ResourceMemory} {
 		if got := p.shortage(p.req.Profile.Workload.Scaled(factor)); got != want {

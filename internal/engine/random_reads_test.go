@@ -111,11 +111,11 @@ func TestRandomReadHeadroom(t *testing.T) {
 }
 
 func TestResolveMemory(t *testing.T) {
-	machine := results.Host{Memory: 16 << 30}
-	container := results.Host{Memory: 16 << 30, Limits: &system.Limits{Memory: 2 << 30}}
+	machine := system.Host{Memory: 16 << 30}
+	container := system.Host{Memory: 16 << 30, Limits: &system.Limits{Memory: 2 << 30}}
 	for name, tt := range map[string]struct {
 		req     Request
-		host    results.Host
+		host    system.Host
 		want    units.Size
 		assumed bool
 	}{

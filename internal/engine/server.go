@@ -11,7 +11,7 @@ import (
 	"storebench/probes"
 	"storebench/profiles"
 	"storebench/profiles/workload"
-	"storebench/results"
+	"storebench/results/system"
 )
 
 // ResolveServer fills in the settings of s that follow from its version, on a machine with the given CPUs.
@@ -31,7 +31,7 @@ func ResolveServer(s *workload.Server, cpus int) (note string, err error) {
 }
 
 // ResolveMemory gives the server of w the memory of the host, if it has none and its random reads depend on that.
-func ResolveMemory(w *workload.Workload, host results.Host) {
+func ResolveMemory(w *workload.Workload, host system.Host) {
 	if w.Server.Memory == 0 && w.HasRandomReads() {
 		w.Server.Memory = units.Size(host.UsableMemory())
 		w.Server.MemoryAssumed = true

@@ -8,6 +8,7 @@ import (
 	"storebench/internal/metrics"
 	"storebench/results"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // Table holds the results of one probe of a benchmark.
@@ -83,7 +84,7 @@ const CPUBoundShare = 0.75
 func (r Row) CPUBound() bool { return r.CPUShare != nil && *r.CPUShare >= CPUBoundShare }
 
 // newRow summarizes the rounds of a cell.
-func newRow(cell results.Cell, rounds measure.Rounds, host results.Host) Row {
+func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 	readings := rounds.Readings(cell.Metric)
 	row := Row{Cell: cell, Latency: readings.Percentiles(), Mean: measure.Finite(readings.Merged().Mean())}
 	var cpus []float64

@@ -48,7 +48,7 @@ func environment(run *results.Run) (lines page.Lines) {
 }
 
 // describeHost returns the platform, the CPUs and the memory.
-func describeHost(h results.Host) string {
+func describeHost(h system.Host) string {
 	memory := ""
 	if h.Memory > 0 {
 		memory = formatBytes(h.Memory) + " memory"

@@ -64,7 +64,7 @@ func baseRun(t testing.TB) *results.Run {
 		ID: "20260301T120000Z-cafe", Started: started, Ended: started.Add(12300 * ms),
 		Tool:   results.Tool{Name: "storebench", Version: "1.2.3", NATSServer: "2.15.2", Go: "go1.26.0"},
 		Labels: map[string]string{"class": "gp3", "zone": "b"},
-		Host:   results.Host{OS: "linux", Arch: "amd64", Kernel: "6.12.0", CPUs: 8, Memory: 32 << 30},
+		Host:   system.Host{OS: "linux", Arch: "amd64", Kernel: "6.12.0", CPUs: 8, Memory: 32 << 30},
 		Volume: system.Volume{
 			Path: "/data/jetstream", MountPoint: "/data", FileSystem: "ext4", MountOptions: []string{"rw", "relatime"},
 			SizeBytes: 500 << 30, FreeBytes: 480 << 30, AvailableBytes: 460 << 30, BlockSizeBytes: 4096,

@@ -9,7 +9,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/probes"
-	"storebench/results"
+	"storebench/results/system"
 )
 
 const (
@@ -54,7 +54,7 @@ func largestRound(steps []Step, limits probes.Limits) (bytes int64) {
 func roundUpMemory(bytes int64) int64 { return (bytes + memoryUnit - 1) / memoryUnit * memoryUnit }
 
 // memoryLimit returns the limit of the run's cgroup in bytes, or 0 if it has none.
-func memoryLimit(host results.Host) int64 {
+func memoryLimit(host system.Host) int64 {
 	if host.Limits == nil {
 		return 0
 	}
@@ -63,7 +63,7 @@ func memoryLimit(host results.Host) int64 {
 
 // usableMemory returns the bytes that the whole run may use, or 0 if that is unknown. In a container of its
 // own, that is the container's limit.
-func usableMemory(host results.Host) int64 {
+func usableMemory(host system.Host) int64 {
 	free := FreeMemory()
 	if free == 0 || host.Memory == 0 {
 		return memoryLimit(host)

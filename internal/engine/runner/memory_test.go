@@ -8,7 +8,6 @@ import (
 	"storebench/internal/cmderr"
 	"storebench/probes"
 	"storebench/profiles/workload"
-	"storebench/results"
 	"storebench/results/system"
 )
 
@@ -59,7 +58,7 @@ func TestCheckMemory(t *testing.T) {
 
 // Memory is blamed only if a process was killed while the kernel counted an OOM kill.
 func TestExplainKill(t *testing.T) {
-	r := newTestSession(Runner{Host: results.Host{Limits: &system.Limits{Memory: 512 << 20}}}, "/disk")
+	r := newTestSession(Runner{Host: system.Host{Limits: &system.Limits{Memory: 512 << 20}}}, "/disk")
 	r.memoryEstimate.need = 448 << 20
 	killed := errors.New("workload: worker exited unexpectedly (signal: killed)")
 	got := r.explainKill(killed, 1)

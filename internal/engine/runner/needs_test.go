@@ -88,7 +88,7 @@ func TestMinimumFootprint(t *testing.T) {
 func TestLimits(t *testing.T) {
 	for fileSystem, inMemory := range map[string]int{"tmpfs": peerServers, "ext4": 0} {
 		got := Limits(&results.Recording{
-			Host:        results.Host{CPUs: 8, Limits: &system.Limits{CPUs: 1.5}},
+			Host:        system.Host{CPUs: 8, Limits: &system.Limits{CPUs: 1.5}},
 			Volume:      system.Volume{SizeBytes: 1000 << 20, AvailableBytes: 600 << 20, ThinPool: &system.ThinPoolInfo{}},
 			TestCluster: &results.TestCluster{Peers: &system.Volume{FileSystem: fileSystem, AvailableBytes: 221}},
 		}, Reserve{Fraction: 0.1})

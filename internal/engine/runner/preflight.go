@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/leftover"
 	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
@@ -164,15 +163,15 @@ func (r *session) removeLeftovers(ctx context.Context, t *target) error {
 		case t.role == roleMemory && (old.Foreign || inUse): // runs share this directory
 			continue
 		case !old.Removable() && (protected || t.role == roleMemory):
-			r.warn("%s was not removed: %s", old.Path, leftover.KeptReason(old))
+			r.warn("%s was not removed: %s", old.Path, KeptReason(old))
 			continue
 		case !old.Removable() && !exiting:
-			return fmt.Errorf("%s: %s", old.Path, leftover.KeptReason(old))
+			return fmt.Errorf("%s: %s", old.Path, KeptReason(old))
 		}
-		if err := leftover.Remove(ctx, old, volume.ClearOptions{}, r.capToDeadline(task.StallTimeout)); err != nil {
+		if err := removeScratch(ctx, old, volume.ClearOptions{}, r.capToDeadline(task.StallTimeout)); err != nil {
 			return fmt.Errorf("cannot remove %s, left behind by run %s: %w", old.Path, old.Marker.RunID, err)
 		}
-		r.warn("%s", leftover.RemovedMessage(old))
+		r.warn("%s", RemovedMessage(old))
 		removed = true
 	}
 	if !removed {

@@ -67,7 +67,7 @@ type Runner struct {
 
 	// These are copied to the recording.
 	Tool   results.Tool
-	Host   results.Host
+	Host   system.Host
 	Labels map[string]string
 	Notes  []string
 }

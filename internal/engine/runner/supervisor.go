@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/engine/leftover"
 	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
@@ -170,7 +169,7 @@ func (r *session) close(interrupted bool) {
 			if errs[i] != nil && !errors.Is(errs[i], worker.ErrTimeout) {
 				// It was killed, or the error may be transient.
 				scratch := volume.Leftover{Path: t.scratch.Path}
-				errs[i] = leftover.Remove(context.Background(), scratch, volume.ClearOptions{}, timeout)
+				errs[i] = removeScratch(context.Background(), scratch, volume.ClearOptions{}, timeout)
 			}
 		})
 	}
@@ -237,7 +236,7 @@ func supervise(ctx context.Context, in supervisorInput, out task.Out[supervisorE
 	if err := poll(ctx, in, scratch, out); err != nil {
 		out.Fail(err) // now, since the removal may hang
 	}
-	return leftover.RemoveOwn(scratch)
+	return removeOwnScratch(scratch)
 }
 
 // poll reports the lock, and then the free space and the canary's latency until ctx ends.
@@ -278,7 +277,7 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 
 // otherRuns returns the markers of other runs on the same file system. A timeout is not an error.
 func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, error) {
-	ctx, cancel := context.WithTimeout(ctx, leftover.LockTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
 	others, err := scratch.OtherRuns(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/leftover"
 	"storebench/internal/engine/task"
 	"storebench/internal/nats/config"
 	"storebench/internal/sys/sampling"
@@ -199,7 +198,7 @@ func inspectDir(ctx context.Context, dir string) (found *inspection, err error) 
 		return nil, err
 	}
 	found.Servers.Processes, found.Servers.Threads = volume.Daemons(found.Facts)
-	if found.Leftovers, err = leftover.Scan(ctx, found.Facts.Path); err != nil {
+	if found.Leftovers, err = scanLeftovers(ctx, found.Facts.Path); err != nil {
 		return nil, err
 	}
 	if unusable != nil && !slices.ContainsFunc(found.Leftovers, volume.Leftover.Removable) {

@@ -1,6 +1,4 @@
-// Package sysinfo collects read-only facts about a volume and the machine.
-// Workers do the reading, so every call returns even if a volume hangs.
-package sysinfo
+package doctor
 
 import (
 	"cmp"
@@ -27,8 +25,8 @@ const (
 	hostMargin    = 500 * time.Millisecond // the worker stops this much earlier, to report what it has
 )
 
-// Machine returns the facts of the machine and the given block devices. Failures are in its ReadFailures.
-func Machine(ctx context.Context, devices []string) host.Facts {
+// machineFacts returns the facts of the machine and the given block devices. Failures are in its ReadFailures.
+func machineFacts(ctx context.Context, devices []string) host.Facts {
 	machine, err := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
 	if err != nil {
 		machine.ReadFailures = append(machine.ReadFailures, host.ReadFailure{Item: "machine's state", Reason: err.Error(), Incomplete: true})
@@ -36,9 +34,9 @@ func Machine(ctx context.Context, devices []string) host.Facts {
 	return machine
 }
 
-// Volume describes the volume that holds dir. If the volume is slow or hung, the facts are marked
+// volumeFacts describes the volume that holds dir. If the volume is slow or hung, the facts are marked
 // Incomplete or Unresponsive. It returns a usage error if dir is not an accessible directory.
-func Volume(ctx context.Context, dir string) (system.Volume, error) {
+func volumeFacts(ctx context.Context, dir string) (system.Volume, error) {
 	return volumeWithTimeout(ctx, dir, volumeTimeout)
 }
 

@@ -1,5 +1,4 @@
-// Package leftover finds and removes scratch directories, including those of dead runs.
-package leftover
+package runner
 
 import (
 	"context"
@@ -14,8 +13,8 @@ import (
 	"storebench/internal/worker"
 )
 
-// Result is a scratch directory that Clean found.
-type Result struct {
+// CleanResult is a scratch directory that Clean found.
+type CleanResult struct {
 	Path, RunID string
 	Err         error // why it remains; nil if it was removed
 }
@@ -23,16 +22,16 @@ type Result struct {
 // Clean removes the unlocked scratch directories in dir, or dir itself if it is one. Root also
 // removes those of other users. If before is not nil, it is called ahead of each removal. The
 // error covers the directories that remain, except those marked as kept or owned by others.
-func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Result, error) {
-	found, err := list(ctx, dir)
+func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]CleanResult, error) {
+	found, err := listLeftovers(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	force := volume.ClearOptions{Foreign: os.Geteuid() == 0, Kept: found.Named}
-	var all []Result
+	var all []CleanResult
 	var failed error
 	for _, old := range found.Leftovers {
-		c := Result{Path: old.Path, RunID: old.Marker.RunID}
+		c := CleanResult{Path: old.Path, RunID: old.Marker.RunID}
 		notOurs := old.Foreign && !force.Foreign || old.Marker.RunID == ""
 		mayBeInUse := (old.Locked || old.Lockless) && !old.Dead
 		kept := old.Marker.Keep && !force.Kept
@@ -42,7 +41,7 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Res
 			if before != nil {
 				before(old)
 			}
-			c.Err = Remove(ctx, old, force, task.StallTimeout)
+			c.Err = removeScratch(ctx, old, force, task.StallTimeout)
 		}
 		if c.Err != nil && !notOurs && !old.Marker.Keep {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", c.Path, c.Err))
@@ -52,14 +51,14 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Res
 	return all, failed
 }
 
-// listing is the result of listTask.
-type listing struct {
+// leftoverListing is the result of listTask.
+type leftoverListing struct {
 	Leftovers []volume.Leftover
 	Named     bool // the directory is itself the scratch directory
 }
 
-// list finds the scratch directories in dir through a worker.
-func list(ctx context.Context, dir string) (listing, error) {
+// listLeftovers finds the scratch directories in dir through a worker.
+func listLeftovers(ctx context.Context, dir string) (leftoverListing, error) {
 	found, err := listTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: task.StallTimeout})
 	if errors.Is(err, worker.ErrTimeout) {
 		return found, fmt.Errorf("list leftovers: %w: the volume is hung; check dmesg -T", err)
@@ -68,7 +67,7 @@ func list(ctx context.Context, dir string) (listing, error) {
 }
 
 // listTask lists the scratch directories in dir, or dir itself if it is one.
-var listTask = task.Define("list-leftovers", func(ctx context.Context, dir string, out task.Out[listing]) error {
+var listTask = task.Define("list-leftovers", func(ctx context.Context, dir string, out task.Out[leftoverListing]) error {
 	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) { // removal needs no free space
 		return err
 	}
@@ -77,32 +76,32 @@ var listTask = task.Define("list-leftovers", func(ctx context.Context, dir strin
 		return err
 	}
 	if volume.IsScratchName(path) {
-		siblings, _ := Scan(ctx, filepath.Dir(path)) // in an unreadable parent it is not this user's
+		siblings, _ := scanLeftovers(ctx, filepath.Dir(path)) // in an unreadable parent it is not this user's
 		for _, l := range siblings {
 			if filepath.Base(l.Path) == filepath.Base(path) {
-				out.Send(listing{Leftovers: []volume.Leftover{l}, Named: true})
+				out.Send(leftoverListing{Leftovers: []volume.Leftover{l}, Named: true})
 				return nil
 			}
 		}
 	}
-	found, err := Scan(ctx, path)
-	out.Send(listing{Leftovers: found})
+	found, err := scanLeftovers(ctx, path)
+	out.Send(leftoverListing{Leftovers: found})
 	return err
 })
 
-// LockTimeout bounds the wait for the lock on a directory, which a run holds only while it
+// lockTimeout bounds the wait for the lock on a directory, which a run holds only while it
 // starts. It is short so that the wait is not mistaken for a hang.
-const LockTimeout = 2 * time.Second
+const lockTimeout = 2 * time.Second
 
-// Scan lists the scratch directories in dir. It touches the volume: call it only in a worker.
-func Scan(ctx context.Context, dir string) ([]volume.Leftover, error) {
-	ctx, cancel := context.WithTimeout(ctx, LockTimeout)
+// scanLeftovers lists the scratch directories in dir. It touches the volume: call it only in a worker.
+func scanLeftovers(ctx context.Context, dir string) ([]volume.Leftover, error) {
+	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
 	return volume.Leftovers(ctx, dir)
 }
 
-// Remove removes a scratch directory through a worker. It waits up to timeout for its lock.
-func Remove(ctx context.Context, old volume.Leftover, force volume.ClearOptions, timeout time.Duration) error {
+// removeScratch removes a scratch directory through a worker. It waits up to timeout for its lock.
+func removeScratch(ctx context.Context, old volume.Leftover, force volume.ClearOptions, timeout time.Duration) error {
 	in := removeInput{Path: old.Path, Force: force, LockTimeout: timeout - 200*time.Millisecond}
 	_, err := removeTask.Call(ctx, "clear", in, worker.Timeouts{Total: timeout})
 	if err != nil && old.Locked {
@@ -125,9 +124,9 @@ var removeTask = task.Define("remove-leftover", func(ctx context.Context, in rem
 	return volume.Clear(ctx, in.Path, in.Force)
 })
 
-// RemoveOwn removes the calling worker's scratch directory once the other processes of its run
+// removeOwnScratch removes the calling worker's scratch directory once the other processes of its run
 // have released it. It waits for an hour: a volume that ever recovers has done so by then.
-func RemoveOwn(scratch *volume.Scratch) error {
+func removeOwnScratch(scratch *volume.Scratch) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 	defer cancel()
 	return scratch.Remove(ctx)

@@ -1,4 +1,4 @@
-package sysinfo
+package host
 
 import (
 	"os"
@@ -9,13 +9,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/sys/host"
-	"storebench/results"
+	"storebench/results/system"
 )
 
-// Host describes this machine, omitting its hostname.
-func Host() results.Host {
-	h := results.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Memory: host.TotalMemory(), Limits: host.Limits(), Writeback: writebackSettings()}
+// Describe describes this machine, omitting its hostname.
+func Describe() system.Host {
+	h := system.Host{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Memory: TotalMemory(), Limits: Limits(), Writeback: writebackSettings()}
 	var uts unix.Utsname
 	if unix.Uname(&uts) == nil {
 		h.Kernel = unix.ByteSliceToString(uts.Release[:])
