@@ -40,7 +40,7 @@ func variants() map[string]map[string]probes.Probe {
 		g := w.Streams[0]
 		return probes.Stores{Server: w.Server, Streams: g.Count, Size: g.Size, Compression: g.Config.Compression}
 	}
-	replay := func(change probes.Change) probes.Replay { return probes.Replay{Workload: small(change)} }
+	emulator := func(change probes.Change) probes.Emulation { return probes.Emulation{Workload: small(change)} }
 	const startup = 5 * time.Minute
 	cluster := func(change probes.Change) probes.Probe {
 		return &probes.Cluster{
@@ -57,7 +57,7 @@ func variants() map[string]map[string]probes.Probe {
 		chacha = func(_ *group, s *server) { s.Cipher = workload.CipherChaCha }
 		full   = func(g *group, _ *server) { g.Stored, g.Consumers[0].Lag = 0, units.Duration(time.Hour) }
 		gets   = func(g *group, s *server) { g.GetRate, s.Memory = 20, 1<<20 }
-		mixed  = probes.Replay{Workload: probes.MixedGroups()}
+		mixed  = probes.Emulation{Workload: probes.MixedGroups()}
 	)
 	return map[string]map[string]probes.Probe{
 		"canary":     {"defaults": &probes.Canary{}},
@@ -96,18 +96,18 @@ func variants() map[string]map[string]probes.Probe {
 			"sync always":    &probes.WriteFullStateStall{Stores: stores(always)},
 			"large messages": &probes.WriteFullStateStall{Stores: stores(large)},
 		},
-		"workload": { // TestReplayKinds covers the other settings
-			"defaults": &probes.Workload{Replay: replay(nil)},
-			"R1":       &probes.Workload{Replay: replay(r1)},
-			"full":     &probes.Workload{Replay: replay(full)},
-			"gets":     &probes.Workload{Replay: replay(gets)},
-			"groups":   &probes.Workload{Replay: mixed},
+		"workload": { // TestEmulationKinds covers the other settings
+			"defaults": &probes.Workload{Emulation: emulator(nil)},
+			"R1":       &probes.Workload{Emulation: emulator(r1)},
+			"full":     &probes.Workload{Emulation: emulator(full)},
+			"gets":     &probes.Workload{Emulation: emulator(gets)},
+			"groups":   &probes.Workload{Emulation: mixed},
 		},
 		"failover": {
-			"defaults": &probes.Failover{Replay: replay(nil)},
-			"R1":       &probes.Failover{Replay: replay(r1)},
-			"chacha":   &probes.Failover{Replay: replay(chacha)},
-			"groups":   &probes.Failover{Replay: mixed},
+			"defaults": &probes.Failover{Emulation: emulator(nil)},
+			"R1":       &probes.Failover{Emulation: emulator(r1)},
+			"chacha":   &probes.Failover{Emulation: emulator(chacha)},
+			"groups":   &probes.Failover{Emulation: mixed},
 		},
 		"startup": { // under the race detector, ChaCha is slow enough to reach the probe's timeout
 			"defaults": &probes.Startup{Workload: small(aes)},
@@ -167,9 +167,11 @@ func TestGob(t *testing.T) {
 }
 
 func TestRateLimited(t *testing.T) {
-	replay := func(change probes.Change) probes.Replay { return probes.Replay{Workload: probes.OneGroup(change)} }
-	with := func(change probes.Change) probes.Probe { return &probes.Workload{Replay: replay(change)} }
-	twice := replay(func(g *group, _ *server) { g.Rate = 6000 })
+	emulator := func(change probes.Change) probes.Emulation {
+		return probes.Emulation{Workload: probes.OneGroup(change)}
+	}
+	with := func(change probes.Change) probes.Probe { return &probes.Workload{Emulation: emulator(change)} }
+	twice := emulator(func(g *group, _ *server) { g.Rate = 6000 })
 	twice.Workload.Streams = append(twice.Workload.Streams, twice.Workload.Streams[0])
 	for name, tt := range map[string]struct {
 		probe probes.Probe
@@ -181,12 +183,12 @@ func TestRateLimited(t *testing.T) {
 		"block write":               {variants()["block-write"]["defaults"], false},
 		"10,000 msg/s":              {with(func(g *group, _ *server) { g.Rate = 10_000 }), true},
 		"10,001 msg/s":              {with(func(g *group, _ *server) { g.Rate = 10_001 }), false},
-		"two groups of 6,000 msg/s": {&probes.Workload{Replay: twice}, false},
+		"two groups of 6,000 msg/s": {&probes.Workload{Emulation: twice}, false},
 		"many keys":                 {with(func(g *group, _ *server) { g.Keys = 1_000_000 }), false},
 		"large messages":            {with(func(g *group, _ *server) { g.Size = 256 << 10 }), false},
 		"many consumers":            {with(func(g *group, _ *server) { g.Consumers[0].Count = 2000 }), false},
 		"sync always":               {with(func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }), false},
-		"failover":                  {&probes.Failover{Replay: replay(nil)}, false},
+		"failover":                  {&probes.Failover{Emulation: emulator(nil)}, false},
 	} {
 		if got := tt.probe.Info().RateLimited; got != tt.want {
 			t.Errorf("%s: RateLimited is %v, want %v", name, got, tt.want)

@@ -17,7 +17,7 @@ import (
 // round's duration is the time for which that load runs first. Without replicated streams there is no storm.
 //
 // Under the same load, it then times a worst case of a healthy server: WriteFullState during a periodic sync.
-type Failover struct{ Replay }
+type Failover struct{ Emulation }
 
 // maxStormGroups limits an election storm. Its time is proportional to the number of groups, and is scaled up to
 // the workload.
@@ -46,7 +46,7 @@ func (p *Failover) Fit(limits Limits) string {
 	if limits.Volume > 0 {
 		limits.Volume = max(1, limits.Volume-groupFootprint(int64(p.stormGroups())).Bytes)
 	}
-	return p.Replay.Fit(limits)
+	return p.Emulation.Fit(limits)
 }
 
 // stormGroups returns the number of Raft groups in the part of the election storm that runs.
@@ -84,7 +84,7 @@ func (p *Failover) Run(ctx context.Context, env *Env) (rounds measure.Rounds, er
 }
 
 // measureElection runs the storm behind the replay's I/O semaphore.
-func (p *Failover) measureElection(ctx context.Context, env *Env, r *replay, dirs []string) (measure.Round, error) {
+func (p *Failover) measureElection(ctx context.Context, env *Env, r *emulator, dirs []string) (measure.Round, error) {
 	sampler, before, start := env.StartSampler(), r.server.SemaphoreStats(), time.Now()
 	s := runStorm(ctx, r.server.Semaphore(), dirs, minElectionTimeout)
 	stats := sampler.Stop()

@@ -25,7 +25,7 @@ func TestDataDoesNotRepeat(t *testing.T) {
 		"block-write":            &BlockWrite{stores},
 		"last-checksum":          &LastChecksum{Server: w.Server, Concurrency: 2, BlockSize: 2 << 20},
 		"write-full-state-stall": &WriteFullStateStall{stores},
-		"failover":               &Failover{Replay{Workload: w}},
+		"failover":               &Failover{Emulation{Workload: w}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := &Env{Dir: t.TempDir(), Duration: 200 * time.Millisecond}

@@ -69,7 +69,7 @@ type Info struct {
 
 	// Load is the workload that a cluster runs, which may be less than was asked for; see Cluster.Fit.
 	Load *workload.Workload
-	// Fraction is the share of the workload that a Replay runs, and LimitedBy the resource that is too
+	// Fraction is the share of the workload that a Emulation runs, and LimitedBy the resource that is too
 	// small for more. Both are zero if all of it runs.
 	Fraction  float64
 	LimitedBy measure.Resource

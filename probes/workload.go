@@ -16,7 +16,7 @@ import (
 // Workload runs a workload on the storage side of one server, and measures whether the volume keeps
 // up and how much I/O that takes. It does not predict publish ack latency, because it has no
 // followers.
-type Workload struct{ Replay }
+type Workload struct{ Emulation }
 
 // Info implements Probe.
 func (p *Workload) Info() Info {
@@ -87,7 +87,7 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workloadRound{replay: r, share: p.share(), duration: env.Warmup + env.Duration}
+	w := &workloadRound{emulator: r, share: p.share(), duration: env.Warmup + env.Duration}
 	blockLoads, err := p.prepareRandomReads(ctx, env, r)
 	if err != nil {
 		return nil, joinErrors(err, r.close(ctx))
@@ -104,7 +104,7 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 const blockLoadTime, blockLoadTimeout = 2 * time.Second, 30 * time.Second
 
 // prepareRandomReads measures the block loads, and then warms up the buckets.
-func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, r *replay) (measure.Rounds, error) {
+func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, r *emulator) (measure.Rounds, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, blockLoadTimeout, ErrAborted)
 	defer cancel()
 	rounds, err := p.measureBlockLoads(ctx, env, r)
@@ -116,7 +116,7 @@ func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, r *replay) 
 
 // measureBlockLoads measures how fast one stream of each group with random reads loads blocks, before the load
 // starts. That may saturate the volume, so it is left out beside live data.
-func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *replay) (measure.Rounds, error) {
+func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *emulator) (measure.Rounds, error) {
 	groups := r.withRandomReads()
 	if len(groups) == 0 || p.BesideLiveData {
 		return nil, nil
@@ -150,10 +150,10 @@ func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *replay) (
 
 // workloadRound is a running round of Workload.
 type workloadRound struct {
-	*replay
+	*emulator
 	share    float64 // of the workload, which runs
 	duration time.Duration
-	backlogs map[*replayGroup]backlogSamples
+	backlogs map[*emulatedGroup]backlogSamples
 
 	syncs      *sharedRecorder // of the streams
 	synced     atomic.Bool     // the busiest stream has had its periodic sync
@@ -220,7 +220,7 @@ func (w *workloadRound) utilizations() (all []measure.Measurement) {
 
 // watch samples the backlog until the round ends. A backlog that is too large is a result, not an error.
 func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
-	w.backlogs = map[*replayGroup]backlogSamples{}
+	w.backlogs = map[*emulatedGroup]backlogSamples{}
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for {

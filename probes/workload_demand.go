@@ -67,7 +67,7 @@ func (m *demandMeter) sampleIfDue(now time.Time) {
 
 // sample appends the counts since the start of the load.
 func (m *demandMeter) sample(now time.Time) {
-	r, last, own := m.round.replay, m.samples[len(m.samples)-1], linux.Host.StorageIO()
+	r, last, own := m.round.emulator, m.samples[len(m.samples)-1], linux.Host.StorageIO()
 	c := ioCounts{
 		seconds: now.Sub(r.start).Seconds(), fsyncs: float64(m.round.syncFsyncs.Load()),
 		deviceWrites: last.deviceWrites, deviceBytes: last.deviceBytes,
@@ -88,7 +88,7 @@ func (m *demandMeter) sample(now time.Time) {
 }
 
 // add adds what the stores of a group have been asked for.
-func (c *ioCounts) add(server workload.Server, g *replayGroup) {
+func (c *ioCounts) add(server workload.Server, g *emulatedGroup) {
 	var appends float64
 	for _, raft := range raftGroups(g.streams) {
 		stats := raft.Stats()

@@ -13,7 +13,7 @@ import (
 // Each group that publishes has its own latency and backlog, and the demand is that of all groups.
 func TestWorkloadNamesGroups(t *testing.T) {
 	t.Parallel()
-	rounds := runBriefly(t, &Workload{Replay{Workload: MixedGroups()}})
+	rounds := runBriefly(t, &Workload{Emulation{Workload: MixedGroups()}})
 	for _, metric := range []metrics.Metric{metrics.BlockWrite, metrics.Backlog} {
 		if got := rounds.Readings(metric).Subjects(); !slices.Equal(got, busyGroups) {
 			t.Errorf("%s of %q, want %q", metric, got, busyGroups)
@@ -33,7 +33,7 @@ func TestWorkloadNamesGroups(t *testing.T) {
 func TestWorkloadOfOneGroupHasNoSubject(t *testing.T) {
 	t.Parallel()
 	w := OneGroup(func(g *group, _ *server) { g.Name, g.Count, g.Consumers = "orders", 1, nil })
-	rounds := runBriefly(t, &Workload{Replay{Workload: w}})
+	rounds := runBriefly(t, &Workload{Emulation{Workload: w}})
 	if got := rounds.Readings(metrics.BlockWrite).Subjects(); !slices.Equal(got, []string{""}) {
 		t.Errorf("subjects = %q, want one that is empty", got)
 	}
@@ -41,15 +41,15 @@ func TestWorkloadOfOneGroupHasNoSubject(t *testing.T) {
 
 // With sync always, the state writes of an async stream are buffered, while those of its neighbor are synced.
 func TestDemandAddsGroups(t *testing.T) {
-	groupWith := func(persistMode string, fsyncs int64) *replayGroup {
-		g := &replayGroup{StreamGroup: group{Replicas: 1, Config: workload.StreamConfig{PersistMode: persistMode}}}
+	groupWith := func(persistMode string, fsyncs int64) *emulatedGroup {
+		g := &emulatedGroup{StreamGroup: group{Replicas: 1, Config: workload.StreamConfig{PersistMode: persistMode}}}
 		g.storedBytes.Store(1000)
 		g.stateWrites.Store(10)
 		g.fsyncs.Store(fsyncs)
 		return g
 	}
 	var got ioCounts
-	for _, g := range []*replayGroup{groupWith(workload.PersistAsync, 0), groupWith("", 5)} {
+	for _, g := range []*emulatedGroup{groupWith(workload.PersistAsync, 0), groupWith("", 5)} {
 		got.add(server{SyncInterval: workload.SyncAlways}, g)
 	}
 	want := ioCounts{streamBytes: 2000, stateWrites: 10, fsyncs: 5 + 10*atomicWriteFsyncs}
@@ -88,7 +88,7 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 		total := own
 		total.deviceWrites, total.deviceBytes = deviceWrites, deviceBytes
 		m := &demandMeter{
-			round: &workloadRound{replay: &replay{workload: OneGroup()}, share: 1}, samples: []ioCounts{{}, total},
+			round: &workloadRound{emulator: &emulator{workload: OneGroup()}, share: 1}, samples: []ioCounts{{}, total},
 		}
 		rounds := measure.Rounds{{Measurements: m.measurements()}}
 		return rounds.Readings(metrics.DemandDeviceIOPS).Median(), rounds.Readings(metrics.DemandWriteThroughput).Median()
@@ -111,7 +111,7 @@ func TestDemandIsScaledToWholeWorkload(t *testing.T) {
 		seconds: 10, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtied: 26e6, read: 1e7, deviceWrites: 4200, deviceBytes: 27e6,
 	}
 	demand := func(share float64) []measure.Measurement {
-		round := &workloadRound{replay: &replay{workload: OneGroup()}, share: share}
+		round := &workloadRound{emulator: &emulator{workload: OneGroup()}, share: share}
 		return (&demandMeter{round: round, samples: []ioCounts{{}, total}}).measurements()
 	}
 	ran, whole := demand(1), demand(0.25)
@@ -130,19 +130,19 @@ func TestUtilizationOfStreamsWithSerialFsyncs(t *testing.T) {
 	w := MixedGroups()
 	w.Server.SyncInterval = workload.SyncAlways
 	w.Streams[0].Rate = 20
-	readings := runBriefly(t, &Workload{Replay{Workload: w}}).Readings(metrics.StreamUtilization)
+	readings := runBriefly(t, &Workload{Emulation{Workload: w}}).Readings(metrics.StreamUtilization)
 	if len(readings) != 1 || readings[0].Subject != "events" || readings.Median() <= 0 || readings.Median() > 1 {
 		t.Errorf("got %v of %q, want one share, of the R1 stream", readings.Values(), readings.Subjects())
 	}
 }
 
 // A replay may use all the space, because the steps of a run take turns.
-func TestReplayIsNotScaledWhileItFits(t *testing.T) {
-	replay := Replay{Workload: OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
+func TestEmulationIsNotScaledWhileItFits(t *testing.T) {
+	emulator := Emulation{Workload: OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
 	for _, p := range []interface {
 		Probe
 		Fitter
-	}{&Workload{replay}, &Failover{replay}} {
+	}{&Workload{emulator}, &Failover{emulator}} {
 		needed := p.Info().Footprint.Bytes
 		p.Fit(Limits{Volume: needed})
 		if fraction := p.Info().Fraction; fraction != 0 {

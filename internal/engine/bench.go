@@ -107,10 +107,10 @@ var benchProbes = []benchProbe{
 		},
 	},
 	{"workload", metrics.BlockWrite, inputsOfWorkload, func(w workload.Workload, _ results.Settings) probes.Probe {
-		return &probes.Workload{Replay: probes.Replay{Workload: w}}
+		return &probes.Workload{Emulation: probes.Emulation{Workload: w}}
 	}},
 	{"failover", metrics.Election, inputsOfWorkload, func(w workload.Workload, _ results.Settings) probes.Probe {
-		return &probes.Failover{Replay: probes.Replay{Workload: w}}
+		return &probes.Failover{Emulation: probes.Emulation{Workload: w}}
 	}},
 	{
 		"cluster", metrics.PublishAck, inputsOfWorkload | InputCluster,

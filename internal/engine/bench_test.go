@@ -91,7 +91,7 @@ func TestBenchCells(t *testing.T) {
 		{
 			BenchRequest{Probes: []string{"workload"}}, "workload io-semaphore=6",
 			settings{Size: 1024, Cipher: "none", Semaphore: 6},
-			&probes.Workload{Replay: probes.Replay{Workload: load(6, 1024)}},
+			&probes.Workload{Emulation: probes.Emulation{Workload: load(6, 1024)}},
 		},
 		{
 			BenchRequest{Probes: []string{"cluster"}, Sizes: []units.Size{100, 2048}},

@@ -63,12 +63,12 @@ var stepKinds = []stepKind{
 	},
 	{name: "write-full-state-stall", probe: stallProbe, full: rounds{3, 700 * ms, 0}},
 	{
-		name: "workload", probe: func(r Request) probes.Probe { return &probes.Workload{Replay: replayOf(r)} },
+		name: "workload", probe: func(r Request) probes.Probe { return &probes.Workload{Emulation: emulationOf(r)} },
 		full: rounds{1, 40 * time.Second, 0}, quick: rounds{1, 8 * time.Second, 0},
 		soak: rounds{60, 45 * time.Second, 0}, setup: 2 * time.Second,
 	},
 	{
-		name: "failover", probe: func(r Request) probes.Probe { return &probes.Failover{Replay: replayOf(r)} },
+		name: "failover", probe: func(r Request) probes.Probe { return &probes.Failover{Emulation: emulationOf(r)} },
 		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: 2 * time.Second,
 	},
 	{
@@ -161,8 +161,8 @@ func stallProbe(req Request) probes.Probe {
 	return &probes.WriteFullStateStall{Stores: stores}
 }
 
-func replayOf(req Request) probes.Replay {
-	return probes.Replay{Workload: req.Profile.Workload.Clone(), BesideLiveData: req.AllowLive}
+func emulationOf(req Request) probes.Emulation {
+	return probes.Emulation{Workload: req.Profile.Workload.Clone(), BesideLiveData: req.AllowLive}
 }
 
 func startupProbe(req Request) probes.Probe {

@@ -67,8 +67,8 @@ func newCluster(server workload.Server) *probes.Cluster {
 	}
 }
 
-func newReplay(w workload.Workload) *probes.Workload {
-	return &probes.Workload{Replay: probes.Replay{Workload: w}}
+func newEmulation(w workload.Workload) *probes.Workload {
+	return &probes.Workload{Emulation: probes.Emulation{Workload: w}}
 }
 
 func newStores(server workload.Server, streams int) probes.Stores {

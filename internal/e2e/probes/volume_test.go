@@ -30,7 +30,7 @@ func TestHungVolume(t *testing.T) {
 	}{
 		"fsync":       {&probes.Fsync{Size: probes.SmallWrite, Concurrency: 1, Rate: 200}, metrics.Fsync},
 		"block-write": {&probes.BlockWrite{Stores: newStores(syncAlways, 4)}, metrics.BlockWrite},
-		"workload":    {newReplay(w), metrics.BlockWrite},
+		"workload":    {newEmulation(w), metrics.BlockWrite},
 		"cluster":     {newCluster(syncAlways), metrics.PublishAck},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestWorkloadOnSlowVolume(t *testing.T) {
 	t.Parallel()
 	w := newWorkload(syncAlways, 1000)
 	w.Streams[0].Count, w.Streams[0].Replicas, w.Streams[0].Consumers = 1, 1, nil
-	measured := run(t, newReplay(w), newEnv(t, newVolume(t, "flush 10ms").Path(), time.Hour))
+	measured := run(t, newEmulation(w), newEnv(t, newVolume(t, "flush 10ms").Path(), time.Hour))
 	if backlog := *metric(t, measured, metrics.Backlog).Value; backlog < 5 {
 		t.Errorf("backlog = %v s, want at least 5 s", backlog)
 	}
@@ -110,7 +110,7 @@ func TestWorkloadOnSlowVolume(t *testing.T) {
 func TestWorkloadIOError(t *testing.T) {
 	t.Parallel()
 	volume := newVolume(t)
-	wait := start(t, newReplay(newWorkload(syncAlways, 1000)), newEnv(t, volume.Path(), time.Hour))
+	wait := start(t, newEmulation(newWorkload(syncAlways, 1000)), newEnv(t, volume.Path(), time.Hour))
 	setFaults(t, volume, "error EIO on flush")
 	if _, err := wait(); !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
 		t.Errorf("got %v, want the volume's error", err)
@@ -216,7 +216,7 @@ func TestFullStreamReads(t *testing.T) {
 	w := newWorkload(syncDefault, 100)
 	g := &w.Streams[0]
 	g.Count, g.Size, g.Consumers = 1, 16<<10, nil
-	p := &probes.Workload{Replay: probes.Replay{Workload: w}}
+	p := &probes.Workload{Emulation: probes.Emulation{Workload: w}}
 	reads := metric(t, run(t, p, newEnv(t, newVolume(t).Path(), 8*time.Second)), metrics.DemandReadThroughput)
 	loaded := 0.0
 	for _, rate := range reads.Series.Values {

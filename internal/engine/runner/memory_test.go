@@ -16,7 +16,7 @@ func busyStep() Step {
 	w := workload.Workload{Streams: []workload.StreamGroup{{
 		Count: 20, Rate: 5000, Size: 2048, Replicas: 3, Consumers: []workload.ConsumerGroup{{Count: 100}},
 	}}}
-	return Step{Name: "workload", Probe: &probes.Workload{Replay: probes.Replay{Workload: w}}, Shrink: true}
+	return Step{Name: "workload", Probe: &probes.Workload{Emulation: probes.Emulation{Workload: w}}, Shrink: true}
 }
 
 func TestEstimateMemory(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// The range of Replay.SampleBytes. A larger sample is less likely to fit into a cache of the volume.
-	minReplaySample, maxReplaySample = 16 << 20, 256 << 20
+	// The range of Emulation.SampleBytes. A larger sample is less likely to fit into a cache of the volume.
+	minEmulationSample, maxEmulationSample = 16 << 20, 256 << 20
 	// maxKeyValues limits the values with which KV buckets are filled beforehand.
 	maxKeyValues = 1_000_000
 	// maxAssets limits the streams and consumers with files, which take 40 s to create at 3,000 IOPS.
@@ -38,17 +38,17 @@ const (
 )
 
 // share returns the share of the workload that runs, above 0 and up to 1.
-func (p Replay) share() float64 { return cmp.Or(p.Fraction, 1) }
+func (p Emulation) share() float64 { return cmp.Or(p.Fraction, 1) }
 
 // sampleBytes returns SampleBytes or its default.
-func (p Replay) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxReplaySample) }
+func (p Emulation) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxEmulationSample) }
 
 // horizon returns the time for which the streams and their space are planned.
-func (p Replay) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
+func (p Emulation) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
 
 // scaled returns the share of the workload that runs. Each stream and consumer keeps its load, until
 // only one of its group is left.
-func (p Replay) scaled() workload.Workload {
+func (p Emulation) scaled() workload.Workload {
 	const roundingError = 1e-9
 	part := func(n int) int { return int(math.Ceil(float64(n)*p.share() - roundingError)) }
 	w := p.Workload.Clone()
@@ -69,7 +69,7 @@ func (p Replay) scaled() workload.Workload {
 }
 
 // running returns the part of the workload that runs: scaled, with no more keys than can be filled in.
-func (p Replay) running() workload.Workload {
+func (p Emulation) running() workload.Workload {
 	w := p.scaled()
 	buckets := max(1, workload.Sum(w, func(g workload.StreamGroup) int { return min(1, g.Keys) }))
 	for i := range w.Streams {
@@ -132,9 +132,9 @@ func (s similarStreams) written(horizon time.Duration) int64 {
 	return int64(s.ByteRate()*horizon.Seconds())/int64(s.Count) + s.BatchSize()*s.RecordSize()
 }
 
-// replayFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
+// emulationFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
 // compacted or removed, and the small files.
-func replayFootprint(w workload.Workload, horizon time.Duration) Footprint {
+func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
 	const filesPerAsset, bytesPerFile, slack = 24, 4096, 16 << 20
 	all := Footprint{Files: 64 + int64(workload.Sum(w, assets))*filesPerAsset}
 	for _, s := range sampleStreams(w, horizon) {
@@ -160,9 +160,9 @@ func replayFootprint(w workload.Workload, horizon time.Duration) Footprint {
 // at 9 to 11 buffers per stream (one run each). Others of 100 and 365 streams used about half as many.
 const buffersPerStream, buffersPerReader = 10, 3
 
-// replayMemory returns the bytes for the block buffers, the new messages in the page cache, the subject indexes
+// emulationMemory returns the bytes for the block buffers, the new messages in the page cache, the subject indexes
 // and the Raft groups.
-func replayMemory(w workload.Workload, horizon time.Duration) (bytes int64) {
+func emulationMemory(w workload.Workload, horizon time.Duration) (bytes int64) {
 	const perAsset, perWatcher, perKey = 256 << 10, 16 << 10, 800
 	for _, s := range sampleStreams(w, horizon) {
 		buffers := int64(buffersPerStream)
@@ -182,8 +182,8 @@ func replayMemory(w workload.Workload, horizon time.Duration) (bytes int64) {
 	return bytes
 }
 
-// replayCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
-func replayCPUs(g workload.StreamGroup) float64 {
+// emulationCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
+func emulationCPUs(g workload.StreamGroup) float64 {
 	messages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadRate()*cpuPerColdByte
 	for _, c := range g.Consumers {
 		messages += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
@@ -211,14 +211,14 @@ func setupTimeout(w workload.Workload) time.Duration {
 	return base + time.Duration(workload.Sum(w, assets))*perAsset + maxPrefillTime
 }
 
-// replayCloseTimeout returns the time allowed to stop them, which includes the writes still in flight.
-func replayCloseTimeout(w workload.Workload) time.Duration {
+// emulationCloseTimeout returns the time allowed to stop them, which includes the writes still in flight.
+func emulationCloseTimeout(w workload.Workload) time.Duration {
 	return grace + time.Duration(workload.Sum(w, assets))*groupSetupTime
 }
 
 // footprint returns the space for the streams and for the samples of their old blocks.
-func (p Replay) footprint() Footprint {
-	all := replayFootprint(p.running(), p.horizon())
+func (p Emulation) footprint() Footprint {
+	all := emulationFootprint(p.running(), p.horizon())
 	for _, spec := range p.randomReadSpecs() {
 		all = all.Plus(spec.blocks.footprint())
 	}
@@ -227,18 +227,18 @@ func (p Replay) footprint() Footprint {
 }
 
 // memory returns the bytes for the streams, and for the blocks of the samples that are cached or being loaded.
-func (p Replay) memory() int64 {
+func (p Emulation) memory() int64 {
 	w := p.running()
-	bytes := replayMemory(w, p.horizon())
+	bytes := emulationMemory(w, p.horizon())
 	for i, spec := range p.randomReadSpecs() {
-		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxReplaySample)
+		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxEmulationSample)
 		bytes += spec.blocks.cachedBlocks*spec.blocks.blockBytes + loading*buffersPerReader
 	}
 	return bytes
 }
 
 // cpus returns the number of CPUs that the replay keeps busy.
-func (p Replay) cpus() (cpus float64) {
+func (p Emulation) cpus() (cpus float64) {
 	specs := p.randomReadSpecs()
 	for i, g := range p.running().Streams {
 		spec, gets := specs[i], g.ServerGetRate()
@@ -246,25 +246,25 @@ func (p Replay) cpus() (cpus float64) {
 		cachedLoads := gets*spec.gets.cached + g.Rate*spec.puts.cached
 		loading := (coldLoads*cpuPerColdByte + cachedLoads*cpuPerCachedByte) * float64(spec.blocks.blockBytes)
 		// A stream loads one block at a time.
-		cpus += replayCPUs(g) + gets*cpuPerGet + min(loading, float64(g.Count))
+		cpus += emulationCPUs(g) + gets*cpuPerGet + min(loading, float64(g.Count))
 	}
 	return cpus
 }
 
 // info adds what a replay needs to i.
-func (p Replay) info(i Info) Info {
+func (p Emulation) info(i Info) Info {
 	w := p.running()
 	i.Footprint = i.Footprint.Plus(p.footprint())
 	i.Memory += p.memory()
 	i.ParallelIO += workload.Sum(w, assets)
-	i.Overhead += setupTimeout(w) + replayCloseTimeout(w)
+	i.Overhead += setupTimeout(w) + emulationCloseTimeout(w)
 	i.NeedsCanary = true
 	i.Fraction, i.LimitedBy = p.Fraction, p.LimitedBy
 	return i
 }
 
 // lacksSpace reports whether the replay needs more than the volume has.
-func (p Replay) lacksSpace(limits Limits) bool {
+func (p Emulation) lacksSpace(limits Limits) bool {
 	bytes := p.footprint().Bytes
 	if limits.Thin { // a pool does not get back the blocks of the other steps
 		const largeSteps = 3
@@ -274,7 +274,7 @@ func (p Replay) lacksSpace(limits Limits) bool {
 }
 
 // shortage returns the first resource that is too small for the replay, or "".
-func (p Replay) shortage(limits Limits) measure.Resource {
+func (p Emulation) shortage(limits Limits) measure.Resource {
 	switch {
 	case p.cpus() > measure.CPUBudget*cmp.Or(limits.CPUs, assumedCPUs):
 		return measure.ResourceCPUs
@@ -291,10 +291,10 @@ func (p Replay) shortage(limits Limits) measure.Resource {
 //
 // It ignores the memory, so that the runner refuses a replay that lacks it. A container's limit often allows only a
 // small part of the load, and a volume on which the whole load failed has passed under 15% of it.
-func (p *Replay) Fit(limits Limits) string {
+func (p *Emulation) Fit(limits Limits) string {
 	const step, minFraction = 0.9, 1e-5
 	p.Duration = limits.Time
-	for p.lacksSpace(limits) && p.sampleBytes() > minReplaySample { // a smaller sample keeps the load
+	for p.lacksSpace(limits) && p.sampleBytes() > minEmulationSample { // a smaller sample keeps the load
 		p.SampleBytes = p.sampleBytes() / 2
 	}
 	for p.share() > minFraction {

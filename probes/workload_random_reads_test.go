@@ -26,10 +26,10 @@ func hugeBucket(g *group, s *server) {
 }
 
 // openIdle opens a replay without starting its load.
-func openIdle(t *testing.T, w workload.Workload) *replay {
+func openIdle(t *testing.T, w workload.Workload) *emulator {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := Replay{Workload: w}.open(t.Context(), env, env.Dir)
+	r, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestModelBlockSize(t *testing.T) {
 
 func TestSourceShares(t *testing.T) {
 	const operations = 1000
-	s := &replayStream{Stream: &jsload.Stream{Group: group{Count: 1}}}
+	s := &emulatedStream{Stream: &jsload.Stream{Group: group{Count: 1}}}
 	for _, shares := range []loadShares{{0, 0}, {1, 0}, {0, 1}, {0.5, 0.25}, {0.01, 0.9}} {
 		counts := map[blockSource]float64{}
 		for n := range int64(operations) {
@@ -153,7 +153,7 @@ func TestSlowGetBlocksPublishers(t *testing.T) {
 
 func TestHugeBucketFitsSmallSpace(t *testing.T) {
 	for _, size := range []units.Size{512, 8 << 10, 64 << 10} {
-		p := &Workload{Replay{Workload: OneGroup(hugeBucket, func(g *group, _ *server) {
+		p := &Workload{Emulation{Workload: OneGroup(hugeBucket, func(g *group, _ *server) {
 			g.Rate, g.Size, g.Keys, g.Stored = 20, size, int(500e9/size), 0
 		})}}
 		p.Fit(Limits{Volume: 2 << 30, CPUs: 2, Time: 40 * time.Second})
@@ -166,12 +166,12 @@ func TestHugeBucketFitsSmallSpace(t *testing.T) {
 // Random reads must not saturate a volume with live data.
 func TestRandomReadsBesideLiveData(t *testing.T) {
 	for gets, want := range map[float64]bool{2: true, 30: false} {
-		p := &Workload{Replay{Workload: OneGroup(hugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
+		p := &Workload{Emulation{Workload: OneGroup(hugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
 		if got := p.Info().RateLimited; got != want {
 			t.Errorf("%g gets/s: rate limited %t, want %t", gets, got, want)
 		}
 	}
-	p := &Workload{Replay{Workload: OneGroup(hugeBucket), BesideLiveData: true}}
+	p := &Workload{Emulation{Workload: OneGroup(hugeBucket), BesideLiveData: true}}
 	rounds, err := p.measureBlockLoads(t.Context(), &Env{}, openIdle(t, p.Workload))
 	if rounds != nil || err != nil {
 		t.Errorf("the block loads were measured at full speed: %v, error %v", rounds, err)
@@ -185,7 +185,7 @@ func TestMissesAreSpreadOverStreams(t *testing.T) {
 		for first := 0; first < 5*streams; first += window {
 			var misses float64
 			for i := first; i < first+window; i++ {
-				s := &replayStream{Stream: &jsload.Stream{Group: group{Count: streams}, Position: i % streams}}
+				s := &emulatedStream{Stream: &jsload.Stream{Group: group{Count: streams}, Position: i % streams}}
 				if s.sourceOf(int64(i/streams), loadShares{cold: share}) == coldSample {
 					misses++
 				}
@@ -212,9 +212,9 @@ func TestGetAfterErase(t *testing.T) {
 // Gets let a stream store 1% of its messages, while its Raft log took all of them.
 func TestDemandOfStreamBlockedByGets(t *testing.T) {
 	w := OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
-	g := &replayGroup{StreamGroup: w.Streams[0]}
+	g := &emulatedGroup{StreamGroup: w.Streams[0]}
 	round := &workloadRound{
-		replay: &replay{workload: w}, share: 1, backlogs: map[*replayGroup]backlogSamples{g: {maxBacklog.Seconds()}},
+		emulator: &emulator{workload: w}, share: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
 	}
 	meter := &demandMeter{
 		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtied: 6e6}},

@@ -58,7 +58,7 @@ func (p *prefiller) note(cache *measure.Cache) {
 
 // fillOld stores the messages that are on the disk at the start, and evicts those that are cold. In a KV bucket,
 // they give each key its full history, so that every later put replaces a value.
-func (s *replayStream) fillOld(ctx context.Context, p *prefiller) error {
+func (s *emulatedStream) fillOld(ctx context.Context, p *prefiller) error {
 	count := max(s.steady.Prefill-s.steady.Dirty, int64(s.Keys*cmp.Or(s.Group.Config.MaxMsgsPerSubject, 1)))
 	if count == 0 {
 		return nil
@@ -93,7 +93,7 @@ func (s *replayStream) fillOld(ctx context.Context, p *prefiller) error {
 }
 
 // fillNew stores the messages that are not written back at the start, and loads the oldest block.
-func (s *replayStream) fillNew(ctx context.Context, p *prefiller) error {
+func (s *emulatedStream) fillNew(ctx context.Context, p *prefiller) error {
 	if err := s.fill(ctx, p, s.store, s.steady.Dirty, func() error { return nil }); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (s *replayStream) fillNew(ctx context.Context, p *prefiller) error {
 
 // loadBucket loads the blocks of a bucket into the heap, where a running server has them. Otherwise the first puts
 // would all wait for theirs. It takes several passes, since each garbage collection drops them while the heap grows.
-func (s *replayStream) loadBucket() error {
+func (s *emulatedStream) loadBucket() error {
 	const passes = 3
 	if s.Group.Config.Kind() != workload.KindKV || s.Group.Rate == 0 {
 		return nil
@@ -127,7 +127,7 @@ func (s *replayStream) loadBucket() error {
 }
 
 // fill appends messages to a store in chunks, and calls done after each. It ends early at the deadline.
-func (s *replayStream) fill(
+func (s *emulatedStream) fill(
 	ctx context.Context, p *prefiller, store *natsfs.Store, count int64, done func() error,
 ) (err error) {
 	chunk := max(1, prefillChunk/s.RecordSize())
@@ -145,7 +145,7 @@ func (s *replayStream) fill(
 }
 
 // append appends messages to a store. They visit the keys in order.
-func (s *replayStream) append(ctx context.Context, store *natsfs.Store, count int64) error {
+func (s *emulatedStream) append(ctx context.Context, store *natsfs.Store, count int64) error {
 	first := int64(store.State().LastSeq)
 	for n := first; n < first+count; n++ {
 		slot := n
@@ -160,7 +160,7 @@ func (s *replayStream) append(ctx context.Context, store *natsfs.Store, count in
 }
 
 // writebackStores returns the stores whose blocks age while the load runs.
-func (r *replay) writebackStores() (stores []*writeback.Store) {
+func (r *emulator) writebackStores() (stores []*writeback.Store) {
 	for _, s := range r.streams {
 		if s.Group.Rate == 0 && !s.steady.Cold {
 			continue
@@ -169,7 +169,7 @@ func (r *replay) writebackStores() (stores []*writeback.Store) {
 			Dir: s.store.Dir(), Evict: s.steady.Cold,
 			DirtyBytes: s.steady.Dirty * s.RecordSize(), DirtyFor: s.steady.DirtyFor,
 		})
-		for _, g := range raftGroups([]*replayStream{s}) {
+		for _, g := range raftGroups([]*emulatedStream{s}) {
 			stores = append(stores, &writeback.Store{Dir: g.Log().Dir()})
 		}
 	}
@@ -178,7 +178,7 @@ func (r *replay) writebackStores() (stores []*writeback.Store) {
 
 // coldBytes returns the bytes of cold blocks that the stream's limit and its consumers have moved through, and
 // the most that they can have loaded beyond that, since they load whole blocks.
-func (s *replayStream) coldBytes() (passed, ahead int64) {
+func (s *emulatedStream) coldBytes() (passed, ahead int64) {
 	if !s.steady.Cold {
 		return 0, 0
 	}

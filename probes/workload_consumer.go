@@ -12,10 +12,10 @@ import (
 	"storebench/profiles/workload"
 )
 
-// replayConsumer is one consumer of a replay, with a client that acknowledges at once.
-type replayConsumer struct {
+// emulatedConsumer is one consumer of a replay, with a client that acknowledges at once.
+type emulatedConsumer struct {
 	jsload.Consumer
-	stream *replayStream
+	stream *emulatedStream
 	state  *natsfs.Consumer // nil if the state is in memory
 	log    opLog[consumerOp]
 	wake   chan struct{} // signals new messages, or space for more deliveries
@@ -42,9 +42,9 @@ type consumerOp struct {
 // state write, which they do not on a server.
 const ackDelay = 2 * time.Millisecond
 
-// newReplayConsumer returns a consumer of s that is not opened yet.
-func newReplayConsumer(s *replayStream, consumer jsload.Consumer) *replayConsumer {
-	c := &replayConsumer{Consumer: consumer, stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
+// newEmulatedConsumer returns a consumer of s that is not opened yet.
+func newEmulatedConsumer(s *emulatedStream, consumer jsload.Consumer) *emulatedConsumer {
+	c := &emulatedConsumer{Consumer: consumer, stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
 	c.cursor, c.log.apply = s.steady.Cursors[consumer.Audience], c.apply
 	c.log.encode = func(op consumerOp) []byte {
 		if op.ack {
@@ -56,7 +56,7 @@ func newReplayConsumer(s *replayStream, consumer jsload.Consumer) *replayConsume
 }
 
 // open creates the consumer's state and Raft group, if they are on disk, and starts reading.
-func (c *replayConsumer) open(ctx context.Context) (err error) {
+func (c *emulatedConsumer) open(ctx context.Context) (err error) {
 	s := c.stream
 	if c.Config.Durable() {
 		if c.state, err = s.store.OpenConsumer(c.Name, c.Config.AckPolicy != workload.AckNone); err != nil {
@@ -87,7 +87,7 @@ type nextFunc func() (seq uint64, stored time.Time, err error)
 
 // behind moves reader to the consumer's cursor and loads that block. The result yields old messages at the
 // cursor's rate, with the time at which each is due in place of that at which it was stored.
-func (c *replayConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
+func (c *emulatedConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
 	s, start := c.stream, max(1, min(c.cursor.Start, c.stream.prefilled))
 	if _, err := s.store.LoadMsg(start); err != nil {
 		return nil, err
@@ -118,17 +118,17 @@ func (c *replayConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
 }
 
 // awaitStart waits for the start of the load, and returns false once the replay is closed.
-func (c *replayConsumer) awaitStart() bool {
+func (c *emulatedConsumer) awaitStart() bool {
 	return !c.stream.isClosed() && c.awaitSignal(c.stream.started)
 }
 
 // nextDue returns when a consumer of old messages is to move on.
-func (c *replayConsumer) nextDue() time.Time {
+func (c *emulatedConsumer) nextDue() time.Time {
 	return c.stream.start.Add(timeFor(c.passed.Load(), c.cursor.Rate))
 }
 
 // notify wakes the reader.
-func (c *replayConsumer) notify() { signal(c.wake) }
+func (c *emulatedConsumer) notify() { signal(c.wake) }
 
 // signal puts a value into a channel of capacity 1, unless it has one.
 func signal(c chan<- struct{}) {
@@ -139,7 +139,7 @@ func signal(c chan<- struct{}) {
 }
 
 // awaitSignal waits for a signal, and returns false once the replay is closed.
-func (c *replayConsumer) awaitSignal(signals <-chan struct{}) bool {
+func (c *emulatedConsumer) awaitSignal(signals <-chan struct{}) bool {
 	select {
 	case <-signals:
 		return true
@@ -149,7 +149,7 @@ func (c *replayConsumer) awaitSignal(signals <-chan struct{}) bool {
 }
 
 // read delivers messages whenever there are some.
-func (c *replayConsumer) read(next nextFunc) error {
+func (c *emulatedConsumer) read(next nextFunc) error {
 	var delivered uint64
 	for c.awaitSignal(c.wake) {
 		c.mu.Lock()
@@ -192,7 +192,7 @@ func (c *replayConsumer) read(next nextFunc) error {
 }
 
 // sendAcks acknowledges the deliveries.
-func (c *replayConsumer) sendAcks() error {
+func (c *emulatedConsumer) sendAcks() error {
 	for c.awaitSignal(c.ackDue) {
 		time.Sleep(ackDelay)
 		c.mu.Lock()
@@ -207,7 +207,7 @@ func (c *replayConsumer) sendAcks() error {
 }
 
 // apply records op in the state, and then schedules the ack or releases the message.
-func (c *replayConsumer) apply(op consumerOp) error {
+func (c *emulatedConsumer) apply(op consumerOp) error {
 	if err := c.updateState(op); err != nil {
 		return fmt.Errorf("update the state of a consumer: %w", err)
 	}
@@ -229,7 +229,7 @@ func (c *replayConsumer) apply(op consumerOp) error {
 
 // updateState records op in the state on disk, if there is one, and counts the write that this asks
 // for. A slow volume makes fewer, because nats-server then coalesces more updates.
-func (c *replayConsumer) updateState(op consumerOp) error {
+func (c *emulatedConsumer) updateState(op consumerOp) error {
 	if c.state == nil {
 		return nil
 	}
@@ -246,7 +246,7 @@ func (c *replayConsumer) updateState(op consumerOp) error {
 }
 
 // backlog returns the age of the oldest delivery that is due and not done.
-func (c *replayConsumer) backlog(now time.Time) (age time.Duration) {
+func (c *emulatedConsumer) backlog(now time.Time) (age time.Duration) {
 	if c.cursor.Rate > 0 {
 		age = max(0, now.Sub(c.nextDue()))
 	}

@@ -12,14 +12,14 @@ import (
 	"storebench/profiles/workload"
 )
 
-// replayStream is one stream of a replay.
-type replayStream struct {
-	*replay
+// emulatedStream is one stream of a replay.
+type emulatedStream struct {
+	*emulator
 	*jsload.Stream
-	group     *replayGroup
+	group     *emulatedGroup
 	store     *natsfs.Store
 	log       opLog[streamOp]
-	consumers []*replayConsumer
+	consumers []*emulatedConsumer
 	stored    atomic.Int64 // messages, which are stored in the order of their numbers
 	busy      *busyClock   // nil unless the stream waits for one fsync at a time
 
@@ -47,14 +47,14 @@ type streamOp struct {
 	erase bool
 }
 
-// newReplayStream returns a stream with its consumers, none of them opened yet.
-func newReplayStream(r *replay, stream *jsload.Stream) *replayStream {
-	s := &replayStream{replay: r, Stream: stream, group: r.groups[stream.GroupIndex], readers: map[uint64]int{}}
+// newEmulatedStream returns a stream with its consumers, none of them opened yet.
+func newEmulatedStream(r *emulator, stream *jsload.Stream) *emulatedStream {
+	s := &emulatedStream{emulator: r, Stream: stream, group: r.groups[stream.GroupIndex], readers: map[uint64]int{}}
 	s.blockSize = int64(natsfs.StreamBlockSize(limitsOf(r.workload.Server, s.Group)))
 	s.steady = r.workload.SteadyState(s.GroupIndex, s.Position, max(1, s.blockSize/s.RecordSize()), r.horizon)
 	s.log.encode, s.log.apply = s.encode, s.apply
 	for _, c := range stream.Consumers {
-		s.consumers = append(s.consumers, newReplayConsumer(s, c))
+		s.consumers = append(s.consumers, newEmulatedConsumer(s, c))
 	}
 	return s
 }
@@ -71,7 +71,7 @@ func limitsOf(server workload.Server, g workload.StreamGroup) natsfs.StoreConfig
 // storeConfig returns the settings that a server gives the stream's store (addStreamWithAssignment
 // in nats-server's stream.go). One limit on its messages stands in for those on their bytes, number and age, which
 // all delete the oldest. Any other stream has its size capped, so that the footprint is bounded.
-func (s *replayStream) storeConfig() natsfs.StoreConfig {
+func (s *emulatedStream) storeConfig() natsfs.StoreConfig {
 	g, cfg := s.Group, limitsOf(s.workload.Server, s.Group)
 	cfg.Name, cfg.Subjects, cfg.Key = s.Name, []string{s.Prefix + ".>"}, s.key
 	cfg.BlockSize, cfg.Compression = uint64(s.blockSize), natsfs.Compression(g.Config.Compression)
@@ -87,11 +87,11 @@ func (s *replayStream) storeConfig() natsfs.StoreConfig {
 	return cfg
 }
 
-func (s *replayStream) waitsForFsync() bool    { return s.workload.Server.WaitsForFsync(s.Group) }
-func (s *replayStream) syncsEachMessage() bool { return s.workload.Server.SyncsEachMessage(s.Group) }
+func (s *emulatedStream) waitsForFsync() bool    { return s.workload.Server.WaitsForFsync(s.Group) }
+func (s *emulatedStream) syncsEachMessage() bool { return s.workload.Server.SyncsEachMessage(s.Group) }
 
 // open opens the store, completes its content, and starts its Raft group.
-func (s *replayStream) open(ctx context.Context, p *prefiller) (err error) {
+func (s *emulatedStream) open(ctx context.Context, p *prefiller) (err error) {
 	if s.store, err = s.server.OpenStream(s.storeConfig()); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (s *replayStream) open(ctx context.Context, p *prefiller) (err error) {
 const publishTick = 10 * time.Millisecond
 
 // due returns when the stream's message n is due. The streams of a group take turns, one batch at a time.
-func (s *replayStream) due(n int64) time.Time {
+func (s *emulatedStream) due(n int64) time.Time {
 	g, batch := s.group, s.group.BatchSize()
 	earlier := (n/batch*int64(g.Count) + int64(s.Position)) * batch
 	after := timeFor(earlier, g.Rate)
@@ -137,7 +137,7 @@ const (
 )
 
 // publish submits the stream's messages as they fall due, until ctx is done.
-func (s *replayStream) publish(ctx context.Context) error {
+func (s *emulatedStream) publish(ctx context.Context) error {
 	batch := s.Group.BatchSize()
 	maxQueued := max(batch, min(maxQueuedMessages, maxQueuedBytes/int64(len(s.streams))/int64(s.Group.Size)))
 	var woke time.Time
@@ -167,7 +167,7 @@ func (s *replayStream) publish(ctx context.Context) error {
 }
 
 // publishOp returns the operation that stores the stream's message n.
-func (s *replayStream) publishOp(n int64) streamOp {
+func (s *emulatedStream) publishOp(n int64) streamOp {
 	op := streamOp{number: n, slot: s.Slot(n), due: s.due(n), source: s.sourceOf(n, s.group.random.puts)}
 	if op.source != ownStore {
 		// The old value is in the block sample. A key of this store would load a second block.
@@ -178,7 +178,7 @@ func (s *replayStream) publishOp(n int64) streamOp {
 }
 
 // submit stores a message or an atomic batch. A replicated stream stages a batch in memory.
-func (s *replayStream) submit(ops []streamOp) error {
+func (s *emulatedStream) submit(ops []streamOp) error {
 	if s.Group.AtomicBatch == 0 || s.Group.Replicated() {
 		return s.log.submit(ops...)
 	}
@@ -193,7 +193,7 @@ func (s *replayStream) submit(ops []streamOp) error {
 }
 
 // encode returns the Raft entry of op.
-func (s *replayStream) encode(op streamOp) []byte {
+func (s *emulatedStream) encode(op streamOp) []byte {
 	if op.seq > 0 {
 		return natsfs.DeleteEntry(s.Name, op.seq, op.erase)
 	}
@@ -201,7 +201,7 @@ func (s *replayStream) encode(op streamOp) []byte {
 }
 
 // apply executes op on the store.
-func (s *replayStream) apply(op streamOp) error {
+func (s *emulatedStream) apply(op streamOp) error {
 	s.busy.begin()
 	defer s.busy.end()
 	if op.seq > 0 {
@@ -229,7 +229,7 @@ func (s *replayStream) apply(op streamOp) error {
 }
 
 // storeMessage returns the sequence of the message, or 0 if interest retention dropped it.
-func (s *replayStream) storeMessage(op streamOp, readers int) (uint64, error) {
+func (s *emulatedStream) storeMessage(op streamOp, readers int) (uint64, error) {
 	s.isolation.Lock()
 	defer s.isolation.Unlock()
 	g := s.group
@@ -248,7 +248,7 @@ func (s *replayStream) storeMessage(op streamOp, readers int) (uint64, error) {
 }
 
 // remove removes or erases a message, if it still exists.
-func (s *replayStream) remove(op streamOp) error {
+func (s *emulatedStream) remove(op streamOp) error {
 	remove := s.store.RemoveMsg
 	if op.erase {
 		remove = s.store.EraseMsg
@@ -265,7 +265,7 @@ func (s *replayStream) remove(op streamOp) error {
 
 // release notes that a consumer is done with a message. The first to be done with a prefilled one removes it, if
 // acks remove messages.
-func (s *replayStream) release(seq uint64) error {
+func (s *emulatedStream) release(seq uint64) error {
 	if s.Group.Config.RemovesOnAck() && seq <= s.prefilled {
 		return s.log.submit(streamOp{seq: seq})
 	}
@@ -274,7 +274,7 @@ func (s *replayStream) release(seq uint64) error {
 
 // countReaders changes the number of consumers that a message waits for. If acks remove messages, it
 // removes this one once they are all done. A consumer may be done before the message is counted.
-func (s *replayStream) countReaders(seq uint64, change int) error {
+func (s *emulatedStream) countReaders(seq uint64, change int) error {
 	if !s.Group.Config.RemovesOnAck() {
 		return nil
 	}

@@ -15,11 +15,11 @@ import (
 // drainTimeout only guards against a hang.
 const drainTimeout = 2 * time.Minute
 
-// replayMessages runs a replay until each group that publishes has stored at least n messages.
-func replayMessages(t *testing.T, w workload.Workload, n int64) *replay {
+// emulationMessages runs a replay until each group that publishes has stored at least n messages.
+func emulationMessages(t *testing.T, w workload.Workload, n int64) *emulator {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := Replay{Workload: w}.open(t.Context(), env, env.Dir)
+	r, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func replayMessages(t *testing.T, w workload.Workload, n int64) *replay {
 	return r
 }
 
-func storedMessages(g *replayGroup) (n int64) {
+func storedMessages(g *emulatedGroup) (n int64) {
 	for _, s := range g.streams {
 		n += s.stored.Load()
 	}
@@ -45,7 +45,7 @@ func storedMessages(g *replayGroup) (n int64) {
 }
 
 // eventually waits for a condition, and fails if the replay does.
-func eventually(t *testing.T, r *replay, what string, done func() bool) {
+func eventually(t *testing.T, r *emulator, what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(drainTimeout); !done(); time.Sleep(5 * time.Millisecond) {
 		if r.err() != nil || time.Now().After(deadline) {
@@ -55,7 +55,7 @@ func eventually(t *testing.T, r *replay, what string, done func() bool) {
 }
 
 // Each kind of workload leaves the messages, Raft groups and state files that a server would.
-func TestReplayKinds(t *testing.T) {
+func TestEmulationKinds(t *testing.T) {
 	const all, always = -1, workload.SyncAlways // all that the limit allows
 	for name, tt := range map[string]struct {
 		change              Change
@@ -98,7 +98,7 @@ func TestReplayKinds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 500, 1, 2 }
-			r := replayMessages(t, OneGroup(small, tt.change), 40)
+			r := emulationMessages(t, OneGroup(small, tt.change), 40)
 			s := r.streams[0]
 			eventually(t, r, "the retained messages", func() bool {
 				state := s.store.State()
@@ -121,12 +121,12 @@ func TestReplayKinds(t *testing.T) {
 }
 
 // A stream's Raft log is compacted by a snapshot once it has 8 MiB.
-func TestReplaySnapshots(t *testing.T) {
+func TestEmulationSnapshots(t *testing.T) {
 	t.Parallel()
 	w := OneGroup(func(g *group, _ *server) {
 		g.Rate, g.Count, g.Consumers, g.Size, g.Stored = 500, 1, nil, 256<<10, 1<<20
 	})
-	r := replayMessages(t, w, 40)
+	r := emulationMessages(t, w, 40)
 	raft := r.streams[0].log.group
 	eventually(t, r, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
 	if state := raft.Log().State(); state.FirstSeq <= 1 {
@@ -135,9 +135,9 @@ func TestReplaySnapshots(t *testing.T) {
 }
 
 // Each group of a replay has its own messages, retention and Raft groups.
-func TestReplayGroups(t *testing.T) {
+func TestEmulationGroups(t *testing.T) {
 	t.Parallel()
-	r := replayMessages(t, MixedGroups(), 20)
+	r := emulationMessages(t, MixedGroups(), 20)
 	events, jobs, sessions, archive := r.groups[0], r.groups[1], r.groups[2], r.groups[3]
 	eventually(t, r, "empty work queues", func() bool {
 		return jobs.streams[0].store.State().Msgs+jobs.streams[1].store.State().Msgs == 0
@@ -160,9 +160,9 @@ func TestReplayGroups(t *testing.T) {
 }
 
 // A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
-func TestReplayStartsFull(t *testing.T) {
+func TestEmulationStartsFull(t *testing.T) {
 	t.Parallel()
-	r := replayMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
+	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
 	s := r.streams[0]
 	eventually(t, r, "the deletions", func() bool {
 		passed, _ := s.coldBytes()
@@ -176,7 +176,7 @@ func TestReplayStartsFull(t *testing.T) {
 }
 
 // Consumers that lag or replay move through old messages, and never get ahead of their rate.
-func TestReplayOldReaders(t *testing.T) {
+func TestEmulationOldReaders(t *testing.T) {
 	const lag = units.Duration(time.Hour)
 	for name, change := range map[string]Change{
 		"lag":                     func(g *group, _ *server) { g.Consumers[0].Lag = lag },
@@ -187,7 +187,7 @@ func TestReplayOldReaders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 100, 1, 2 }
-			r := replayMessages(t, OneGroup(small, change), 1)
+			r := emulationMessages(t, OneGroup(small, change), 1)
 			s := r.streams[0]
 			for _, c := range s.consumers {
 				eventually(t, r, "old messages", func() bool { return c.passed.Load() >= 60 })
@@ -206,15 +206,15 @@ func TestReplayOldReaders(t *testing.T) {
 // A volume that is too slow for the prefill gets no pass from a stream that is not cold.
 func TestPrefillDeadline(t *testing.T) {
 	t.Parallel()
-	r := replayMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
+	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
 	late := &prefiller{deadline: time.Now().Add(-time.Second)}
-	s := newReplayStream(r, jsload.NewLayout(r.workload, "LATE", "late").Streams[0])
+	s := newEmulatedStream(r, jsload.NewLayout(r.workload, "LATE", "late").Streams[0])
 	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
 		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
 	}
 }
 
-func TestReplayFit(t *testing.T) {
+func TestEmulationFit(t *testing.T) {
 	ample := Limits{CPUs: 64, Memory: 1 << 40, Volume: 1 << 40}
 	for _, tt := range []struct {
 		rate      float64
@@ -229,7 +229,7 @@ func TestReplayFit(t *testing.T) {
 		{1000, 50_000, ample, measure.ResourceSetupTime},
 	} {
 		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
-		p := Replay{Workload: w}
+		p := Emulation{Workload: w}
 		p.Fit(tt.limits)
 		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
 			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %q; want %q",
@@ -239,8 +239,8 @@ func TestReplayFit(t *testing.T) {
 }
 
 // A replay that is scaled down keeps every group, and the ratios of their rates.
-func TestReplayFitsGroups(t *testing.T) {
-	p := Replay{Workload: MixedGroups()}
+func TestEmulationFitsGroups(t *testing.T) {
+	p := Emulation{Workload: MixedGroups()}
 	p.Workload.Streams[0].Rate = 500_000
 	p.Fit(Limits{CPUs: 2})
 	if p.share() == 1 || p.LimitedBy != measure.ResourceCPUs {

@@ -15,7 +15,7 @@ import (
 	"storebench/profiles/workload"
 )
 
-// randomReads is the state of the gets and KV puts of a replayGroup.
+// randomReads is the state of the gets and KV puts of a emulatedGroup.
 type randomReads struct {
 	randomReadSpec
 	sample     *blockSample
@@ -49,7 +49,7 @@ const (
 const subjectIndexExpiry = 2 * time.Minute
 
 // randomReadSpecs returns a spec for each group. They follow from the whole workload, whatever share of it runs.
-func (p Replay) randomReadSpecs() []randomReadSpec {
+func (p Emulation) randomReadSpecs() []randomReadSpec {
 	w := p.Workload
 	specs := make([]randomReadSpec, len(w.Streams))
 	allCold := w.RandomReadRate()
@@ -82,7 +82,7 @@ func (p Replay) randomReadSpecs() []randomReadSpec {
 
 // sourceOf returns the source of the stream's operation n. Each source is evenly spaced, so that even a short round
 // has the right shares. Irrational steps between the phases of the streams spread the loads of a group too.
-func (s *replayStream) sourceOf(n int64, shares loadShares) blockSource {
+func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
 	selected := func(operations int64, share, phaseStep float64) int64 {
 		_, phase := math.Modf(0.5 + float64(s.Position)*phaseStep)
 		return int64(float64(operations)*share + phase)
@@ -112,14 +112,14 @@ func (r *randomReads) load(source blockSource, coldBytes *atomic.Int64) error {
 }
 
 // getDue returns when the stream's get n is due. The streams of a group take turns.
-func (s *replayStream) getDue(n int64) time.Time {
+func (s *emulatedStream) getDue(n int64) time.Time {
 	earlier := n*int64(s.Group.Count) + int64(s.Position)
 	return s.start.Add(timeFor(earlier, s.Group.ServerGetRate()).Truncate(publishTick))
 }
 
 // serveGets answers the stream's gets as they fall due, until ctx is done. It answers one at a time, as a server
 // does for one connection, and for all gets that reach it over routes.
-func (s *replayStream) serveGets(ctx context.Context) error {
+func (s *emulatedStream) serveGets(ctx context.Context) error {
 	var woke time.Time
 	for ctx.Err() == nil {
 		n := s.answered.Load()
@@ -143,7 +143,7 @@ func (s *replayStream) serveGets(ctx context.Context) error {
 }
 
 // get answers get n from the volume, the page cache or a block buffer.
-func (s *replayStream) get(n int64) error {
+func (s *emulatedStream) get(n int64) error {
 	s.isolation.RLock()
 	defer s.isolation.RUnlock()
 	random := &s.group.random
@@ -161,7 +161,7 @@ func (s *replayStream) get(n int64) error {
 
 // randomReadDemand returns the bytes per second that the gets and puts of g read at their full rates: the bytes per
 // operation, times the rate. It therefore holds even if the volume did not keep up.
-func (g *replayGroup) randomReadDemand() float64 {
+func (g *emulatedGroup) randomReadDemand() float64 {
 	var answered, stored int64
 	for _, s := range g.streams {
 		answered += s.answered.Load()

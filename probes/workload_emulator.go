@@ -19,13 +19,13 @@ import (
 	"storebench/results/measure"
 )
 
-// Replay is the storage side of one nats-server under a workload: the stores of its streams and
+// Emulation is the storage side of one nats-server under a workload: the stores of its streams and
 // consumers and, if they are replicated, a Raft group of one member for each. It does a server's
 // disk I/O for a fraction of the CPU time, because it has no clients, no network and no followers.
 //
 // The streams are in their steady state from the first message on: at their limits and out of phase, with their
 // old blocks on the disk only and their new ones being written back.
-type Replay struct {
+type Emulation struct {
 	Workload workload.Workload
 	// Fraction is the share of the rates, streams, consumers and keys that runs; 0 is all. Fit sets it,
 	// and LimitedBy to the resource that is too small for more.
@@ -40,16 +40,16 @@ type Replay struct {
 	BesideLiveData bool
 }
 
-// replay is a running Replay.
-type replay struct {
+// replay is a running Emulation.
+type emulator struct {
 	workload workload.Workload // the part that runs
-	horizon  time.Duration     // see Replay.horizon
+	horizon  time.Duration     // see Emulation.horizon
 	dir      string
 	key      natsfs.Key
 	server   *natsfs.Server
-	groups   []*replayGroup
-	streams  []*replayStream // of all groups
-	cache    *measure.Cache  // of the blocks that must be cold at the start; nil if there are none
+	groups   []*emulatedGroup
+	streams  []*emulatedStream // of all groups
+	cache    *measure.Cache    // of the blocks that must be cold at the start; nil if there are none
 
 	start    time.Time
 	started  chan struct{} // closed once start is set
@@ -62,11 +62,11 @@ type replay struct {
 	fail    context.CancelCauseFunc
 }
 
-// replayGroup is one stream group of a replay.
-type replayGroup struct {
+// emulatedGroup is one stream group of a replay.
+type emulatedGroup struct {
 	workload.StreamGroup
 	subject string // of its measurements
-	streams []*replayStream
+	streams []*emulatedStream
 	payload *payloadPool
 	latency *sharedRecorder // from when a message was due until it was stored
 	random  randomReads
@@ -78,15 +78,15 @@ type replayGroup struct {
 const setupConcurrency = 64
 
 // open creates the streams and consumers in dir. On an error it closes them.
-func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err error) {
-	r := &replay{
+func (p Emulation) open(ctx context.Context, env *Env, dir string) (_ *emulator, err error) {
+	r := &emulator{
 		workload: p.running(), horizon: p.horizon(), dir: dir, key: natsfs.NewKey(), stopLoad: func() {},
 		started: make(chan struct{}), closed: make(chan struct{}), counter: env.Meter.Counter(activity.Messages, 1),
 	}
 	r.failure, r.fail = context.WithCancelCause(context.Background())
 	specs := p.randomReadSpecs()
 	for i, g := range r.workload.Streams {
-		r.groups = append(r.groups, &replayGroup{
+		r.groups = append(r.groups, &emulatedGroup{
 			StreamGroup: g, subject: r.workload.Subject(i), payload: newPayloadPool(g.Size),
 			latency: newSharedRecorder(g.Count, env.Duration),
 			random:  randomReads{randomReadSpec: specs[i]},
@@ -115,10 +115,10 @@ func (p Replay) open(ctx context.Context, env *Env, dir string) (_ *replay, err 
 }
 
 // create creates and fills the streams, and then creates their consumers.
-func (r *replay) create(ctx context.Context, fill *prefiller) error {
-	var consumers []*replayConsumer
+func (r *emulator) create(ctx context.Context, fill *prefiller) error {
+	var consumers []*emulatedConsumer
 	for _, stream := range jsload.NewLayout(r.workload, streamPrefix, subjectPrefix).Streams {
-		s := newReplayStream(r, stream)
+		s := newEmulatedStream(r, stream)
 		if r.workload.Server.SerialFsyncs(s.Group) > 0 {
 			s.busy = &busyClock{}
 		}
@@ -133,7 +133,7 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 		return err
 	}
 	// Many small streams must share their fsyncs, and large ones must not flood a slow volume.
-	var small, large []*replayStream
+	var small, large []*emulatedStream
 	for _, s := range r.streams {
 		if s.steady.Prefill*s.RecordSize()+keyBytes(s.Group)/int64(s.Group.Count) < prefillChunk/8 {
 			small = append(small, s)
@@ -156,24 +156,24 @@ func (r *replay) create(ctx context.Context, fill *prefiller) error {
 }
 
 // withRandomReads returns the groups that have gets or KV puts.
-func (r *replay) withRandomReads() []*replayGroup {
-	return slices.DeleteFunc(slices.Clone(r.groups), func(g *replayGroup) bool { return g.random.blocks.blockBytes == 0 })
+func (r *emulator) withRandomReads() []*emulatedGroup {
+	return slices.DeleteFunc(slices.Clone(r.groups), func(g *emulatedGroup) bool { return g.random.blocks.blockBytes == 0 })
 }
 
 // active returns the groups that publish, get or replay.
-func (r *replay) active() []*replayGroup {
-	idle := func(g *replayGroup) bool { return g.Rate == 0 && g.GetRate == 0 && g.ColdReadRate() == 0 }
+func (r *emulator) active() []*emulatedGroup {
+	idle := func(g *emulatedGroup) bool { return g.Rate == 0 && g.GetRate == 0 && g.ColdReadRate() == 0 }
 	return slices.DeleteFunc(slices.Clone(r.groups), idle)
 }
 
 // busiest returns the stream that stores the most bytes per second.
-func (r *replay) busiest() *replayStream {
-	rate := func(s *replayStream) float64 { return s.Group.ByteRate() / float64(s.Group.Count) }
-	return slices.MaxFunc(r.streams, func(a, b *replayStream) int { return cmp.Compare(rate(a), rate(b)) })
+func (r *emulator) busiest() *emulatedStream {
+	rate := func(s *emulatedStream) float64 { return s.Group.ByteRate() / float64(s.Group.Count) }
+	return slices.MaxFunc(r.streams, func(a, b *emulatedStream) int { return cmp.Compare(rate(a), rate(b)) })
 }
 
 // startLoad starts publishes and gets at the workload's rates, until stopLoad is called.
-func (r *replay) startLoad(ctx context.Context) {
+func (r *emulator) startLoad(ctx context.Context) {
 	ctx, r.stopLoad = context.WithCancel(ctx)
 	stopCounter := r.counter.Start()
 	context.AfterFunc(ctx, stopCounter)
@@ -191,14 +191,14 @@ func (r *replay) startLoad(ctx context.Context) {
 }
 
 // check records the first error of a background operation.
-func (r *replay) check(err error) {
+func (r *emulator) check(err error) {
 	if err != nil && !r.isClosed() { // closed stores return errors
 		r.fail(err)
 	}
 }
 
 // isClosed reports whether close has been called.
-func (r *replay) isClosed() bool {
+func (r *emulator) isClosed() bool {
 	select {
 	case <-r.closed:
 		return true
@@ -208,11 +208,11 @@ func (r *replay) isClosed() bool {
 }
 
 // err returns the first error of a background operation, or nil.
-func (r *replay) err() error { return context.Cause(r.failure) }
+func (r *emulator) err() error { return context.Cause(r.failure) }
 
 // backlog returns the age of the oldest message that is due but not stored, or delivered but not
 // acknowledged, or of the oldest unanswered get.
-func (g *replayGroup) backlog(now time.Time) time.Duration {
+func (g *emulatedGroup) backlog(now time.Time) time.Duration {
 	age := max(0, now.Sub(g.oldestUnstored()), now.Sub(g.oldestUnanswered()))
 	for _, s := range g.streams {
 		for _, c := range s.consumers {
@@ -223,17 +223,17 @@ func (g *replayGroup) backlog(now time.Time) time.Duration {
 }
 
 // oldestUnstored returns when the first message that is not stored yet was or will be due.
-func (g *replayGroup) oldestUnstored() time.Time {
-	return g.earliest(func(s *replayStream) time.Time { return s.due(s.stored.Load()) })
+func (g *emulatedGroup) oldestUnstored() time.Time {
+	return g.earliest(func(s *emulatedStream) time.Time { return s.due(s.stored.Load()) })
 }
 
 // oldestUnanswered returns when the first get that is not answered yet was or will be due.
-func (g *replayGroup) oldestUnanswered() time.Time {
-	return g.earliest(func(s *replayStream) time.Time { return s.getDue(s.answered.Load()) })
+func (g *emulatedGroup) oldestUnanswered() time.Time {
+	return g.earliest(func(s *emulatedStream) time.Time { return s.getDue(s.answered.Load()) })
 }
 
 // earliest returns the minimum of a time over the streams of g.
-func (g *replayGroup) earliest(of func(*replayStream) time.Time) time.Time {
+func (g *emulatedGroup) earliest(of func(*emulatedStream) time.Time) time.Time {
 	earliest := of(g.streams[0])
 	for _, s := range g.streams[1:] {
 		if t := of(s); t.Before(earliest) {
@@ -244,7 +244,7 @@ func (g *replayGroup) earliest(of func(*replayStream) time.Time) time.Time {
 }
 
 // raftGroups returns the Raft groups of the streams' consumers, and then their own.
-func raftGroups(streams []*replayStream) (all []*natsfs.Group) {
+func raftGroups(streams []*emulatedStream) (all []*natsfs.Group) {
 	var ofStreams []*natsfs.Group
 	for _, s := range streams {
 		if s.log.group != nil {
@@ -261,8 +261,8 @@ func raftGroups(streams []*replayStream) (all []*natsfs.Group) {
 
 // close stops the load and leaves the stores as a kill would. It returns ErrAborted if that takes
 // too long.
-func (r *replay) close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayCloseTimeout(r.workload))
+func (r *emulator) close(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), emulationCloseTimeout(r.workload))
 	defer cancel()
 	r.stopLoad()
 	close(r.closed)

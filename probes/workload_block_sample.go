@@ -59,8 +59,8 @@ func (s blockSampleSpec) footprint() Footprint {
 // compression. Each block is unloaded after its use, so a few of them give the reads of a store of any size.
 type blockSample struct {
 	blockSampleSpec
-	replay *replay
-	store  *natsfs.Store
+	emulator *emulator
+	store    *natsfs.Store
 	// cold and cached queue the blocks that are ready for a load: those on the volume only, and those in the page cache.
 	cold, cached chan sampleBlock
 }
@@ -72,7 +72,7 @@ type sampleBlock struct {
 }
 
 // openBlockSample creates and fills the sample of g. The replay closes it, also after an error.
-func (r *replay) openBlockSample(ctx context.Context, p *prefiller, g *replayGroup) error {
+func (r *emulator) openBlockSample(ctx context.Context, p *prefiller, g *emulatedGroup) error {
 	spec := g.random.blocks
 	cfg := natsfs.StoreConfig{
 		Name:             "sample-" + g.streams[0].Name,
@@ -89,7 +89,7 @@ func (r *replay) openBlockSample(ctx context.Context, p *prefiller, g *replayGro
 		return err
 	}
 	s := &blockSample{
-		blockSampleSpec: spec, replay: r, store: store,
+		blockSampleSpec: spec, emulator: r, store: store,
 		cold: make(chan sampleBlock, spec.coldBlocks), cached: make(chan sampleBlock, spec.cachedBlocks),
 	}
 	g.random.sample = s
@@ -103,7 +103,7 @@ func (r *replay) openBlockSample(ctx context.Context, p *prefiller, g *replayGro
 const maxSampleFillTime = 10 * time.Second
 
 // fill writes the blocks and queues them.
-func (s *blockSample) fill(ctx context.Context, p *prefiller, g *replayGroup) error {
+func (s *blockSample) fill(ctx context.Context, p *prefiller, g *emulatedGroup) error {
 	deadline := time.Now().Add(maxSampleFillTime)
 	// A block is complete once the next one has begun, so the store is always one message ahead.
 	if err := s.append(g, 1); err != nil {
@@ -138,7 +138,7 @@ func (s *blockSample) fill(ctx context.Context, p *prefiller, g *replayGroup) er
 }
 
 // append stores messages of exactly the group's RecordSize.
-func (s *blockSample) append(g *replayGroup, count int64) error {
+func (s *blockSample) append(g *emulatedGroup, count int64) error {
 	subjectLength := int(g.RecordSize() - recordBytes("", g.Size))
 	subject := fmt.Sprintf("%0*d", subjectLength, 0)
 	for n := range count {
@@ -171,14 +171,14 @@ func (s *blockSample) release(block sampleBlock, queue chan sampleBlock) (*measu
 // so that a backlog drains at once.
 func (s *blockSample) load(queue chan sampleBlock) error {
 	block := <-queue
-	if s.replay.isClosed() {
+	if s.emulator.isClosed() {
 		queue <- block
 		return nil
 	}
 	_, err := s.store.LoadMsg(block.seq)
 	go func() { // a server does not wait for this
 		_, err := s.release(block, queue)
-		s.replay.check(err)
+		s.emulator.check(err)
 	}()
 	return err
 }
