@@ -11,6 +11,7 @@ import (
 	"storebench/internal/metrics"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/sys/sampling"
+	"storebench/internal/sys/volume"
 	"storebench/results/measure"
 )
 
@@ -77,10 +78,7 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 	return errors.Join(err, closeCluster(ctx, cluster)) == nil
 }
 
-// ErrVolume is wrapped in the error for a server crash that only the volume can explain.
-var ErrVolume = errors.New("only the server on the volume crashed, and the same servers form a cluster on tmpfs")
-
-// explainExit wraps the error of a server's exit in ErrVolume if the server crashed, was the only
+// explainExit wraps the error of a server's exit in volume.ErrServerCrash if the server crashed, was the only
 // one to, stored on the volume, and a control cluster forms in memory.
 func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	var exitErr *testcluster.ExitError
@@ -88,7 +86,7 @@ func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	if crashedAlone && ctx.Err() == nil {
 		rc.savedPeak = rc.peakMemory()
 		if rc.close(ctx) == nil && rc.formsInMemory(ctx) {
-			return fmt.Errorf("%w: %w", ErrVolume, err)
+			return fmt.Errorf("%w: %w", volume.ErrServerCrash, err)
 		}
 	}
 	return withVolumeError(ctx, rc.env.Dir, err)

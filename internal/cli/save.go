@@ -17,7 +17,6 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/worker"
 	"storebench/results"
 )
@@ -29,7 +28,7 @@ const (
 )
 
 // saveTimeouts bound the workers that check and save a file, which may be on the volume under test.
-var saveTimeouts = worker.Timeouts{Total: 2 * time.Minute, Idle: task.StallTimeout}
+var saveTimeouts = worker.Timeouts{Total: 2 * time.Minute, Idle: worker.StallTimeout}
 
 // outputFile is where an output goes. The zero value is stdout.
 type outputFile struct {
@@ -62,10 +61,10 @@ type resolveInput struct {
 	Inputs []string
 }
 
-var resolveTask = task.Define("resolve-output", sendResolved)
+var resolveTask = worker.Define("resolve-output", sendResolved)
 
 // sendResolved is the worker side of resolveOutput. It sends the output before it touches the inputs.
-func sendResolved(_ context.Context, in resolveInput, out task.Out[outputFile]) error {
+func sendResolved(_ context.Context, in resolveInput, out worker.Out[outputFile]) error {
 	found, err := checkWritable(in.File)
 	if err != nil {
 		return err
@@ -127,7 +126,7 @@ type saveInput struct {
 }
 
 // saveTask is the worker side of save.
-var saveTask = task.Define("save", func(_ context.Context, in saveInput, _ task.Out[task.None]) error {
+var saveTask = worker.Define("save", func(_ context.Context, in saveInput, _ worker.Out[worker.None]) error {
 	special, err := specialFile(in.Path)
 	switch {
 	case err != nil:

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/host"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
@@ -56,16 +55,16 @@ func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (
 		vol.Notes = append(vol.Notes, fmt.Sprintf("the volume did not respond within %v", worker.IdleTimeout))
 		return vol, nil
 	}
-	return vol, task.RestoreUsage(err)
+	return vol, worker.RestoreUsage(err)
 }
 
 var (
-	volumeTask = task.Define("volume-facts", inspectVolume)
-	hostTask   = task.Define("host-facts", inspectHost)
+	volumeTask = worker.Define("volume-facts", inspectVolume)
+	hostTask   = worker.Define("host-facts", inspectHost)
 )
 
 // inspectVolume sends increasingly complete facts, the first without touching the volume.
-func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) error {
+func inspectVolume(_ context.Context, dir string, out worker.Out[system.Volume]) error {
 	if mounted, err := volume.InspectMountTable(dir); err == nil {
 		out.Send(mounted)
 	}
@@ -87,7 +86,7 @@ func inspectVolume(_ context.Context, dir string, out task.Out[system.Volume]) e
 }
 
 // inspectHost sends the facts of this machine and the given block devices.
-func inspectHost(ctx context.Context, devices []string, out task.Out[host.Facts]) error {
+func inspectHost(ctx context.Context, devices []string, out worker.Out[host.Facts]) error {
 	ctx, stop := context.WithTimeout(ctx, hostTimeout-hostMargin)
 	defer stop()
 	out.Send(host.Inspect(ctx, devices))

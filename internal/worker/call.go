@@ -59,9 +59,6 @@ func CommandError(ctx context.Context, err error) error {
 	return err
 }
 
-// ExitGrace is how long a canceled worker has to end its child processes.
-const ExitGrace = 100 * time.Millisecond
-
 // Handle adapts a typed function to a Handler. The process exits on cancellation, so do must not
 // need to clean up.
 func Handle[T any](do func(context.Context, T, *Encoder) error) Handler {

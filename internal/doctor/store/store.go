@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/engine/task"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/internal/worker"
@@ -54,7 +53,7 @@ func List(ctx context.Context, dir string) (*Listing, error) {
 }
 
 // listTask sends nil once per second while it makes progress, and then the listing.
-var listTask = task.Define("list-store", func(_ context.Context, dir string, out task.Out[*Listing]) error {
+var listTask = worker.Define("list-store", func(_ context.Context, dir string, out worker.Out[*Listing]) error {
 	last := time.Now()
 	listing, err := list(dir, func() {
 		if time.Since(last) >= time.Second {

@@ -17,6 +17,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/testcluster"
+	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/natstest"
 	"storebench/probes"
 	"storebench/profiles/workload"
@@ -81,8 +82,8 @@ func TestServerCrashes(t *testing.T) {
 			env := newEnv(t, t.TempDir(), time.Second)
 			injectFault(t, env, pattern, "exit 2")
 			measured, err := newCluster(syncDefault).Run(t.Context(), env)
-			if _, ok := errors.AsType[*testcluster.ExitError](err); !ok || errors.Is(err, probes.ErrVolume) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
-				t.Fatalf("got %v, want the exit status; ErrVolume: %v", err, wantVolume)
+			if _, ok := errors.AsType[*testcluster.ExitError](err); !ok || errors.Is(err, volume.ErrServerCrash) != wantVolume || !strings.Contains(err.Error(), "exit status 2") {
+				t.Fatalf("got %v, want the exit status; ErrServerCrash: %v", err, wantVolume)
 			}
 			if hasMetric(measured, metrics.PublishAck) {
 				t.Errorf("measured %v with a dead server", measured)
@@ -107,8 +108,8 @@ func TestServerSignaled(t *testing.T) {
 				t.Fatal(err)
 			}
 			measured, err := wait()
-			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, probes.ErrVolume) {
-				t.Errorf("got %v, want %q and no ErrVolume", err, want)
+			if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, volume.ErrServerCrash) {
+				t.Errorf("got %v, want %q and no ErrServerCrash", err, want)
 			}
 			if hasMetric(measured, metrics.PublishAck) {
 				t.Errorf("measured %v, want no latencies", measured)

@@ -1,7 +1,7 @@
 package runner
 
 // This file distinguishes a hung volume from a slow one. A volume is hung if it completes nothing
-// for task.StallTimeout while a small synced test write, or a request in its device, is pending.
+// for worker.StallTimeout while a small synced test write, or a request in its device, is pending.
 // One that completes anything is slow, however long its queue is.
 //
 // The test write is made only if a volume seems stalled, or a round has failed, or the rounds are
@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
@@ -78,7 +77,7 @@ func awaitStall(ctx context.Context, sample func() ioActivity) bool {
 // pending operation has finished. If the volume is hung, it also returns the last sample.
 func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioActivity) (last ioActivity, hung bool) {
 	finished, unblocked := false, 0
-	for waited := time.Duration(0); waited < task.StallTimeout; {
+	for waited := time.Duration(0); waited < worker.StallTimeout; {
 		select {
 		case <-ctx.Done():
 			return ioActivity{}, false
@@ -108,7 +107,7 @@ func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], ot
 	if !hung {
 		return nil
 	}
-	err := fmt.Errorf("%w: %s completed no I/O for %v", worker.ErrTimeout, t, task.StallTimeout)
+	err := fmt.Errorf("%w: %s completed no I/O for %v", worker.ErrTimeout, t, worker.StallTimeout)
 	if last.blocked || last.inFlight {
 		err = fmt.Errorf("%w, and writes are %w", err, p.Blocked())
 	}
@@ -127,14 +126,14 @@ func testWrite(ctx context.Context, t *target, workers ...int) error {
 	if err != nil {
 		return nil //nolint:nilerr // that no process can be started says nothing about the volume
 	}
-	defer p.Stop(task.ExitGrace)
+	defer p.Stop(worker.ExitGrace)
 	return awaitWorker(ctx, t, p, workers...)
 }
 
 // testWriteTask makes a small synced write in a scratch directory.
-var testWriteTask = task.Define("test-write", writeOnce)
+var testWriteTask = worker.Define("test-write", writeOnce)
 
-func writeOnce(ctx context.Context, dir volume.DirRef, _ task.Out[task.None]) error {
+func writeOnce(ctx context.Context, dir volume.DirRef, _ worker.Out[worker.None]) error {
 	scratch, err := volume.Join(ctx, dir)
 	if err != nil {
 		return err

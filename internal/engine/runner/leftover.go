@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 )
@@ -41,7 +40,7 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Cle
 			if before != nil {
 				before(old)
 			}
-			c.Err = removeScratch(ctx, old, force, task.StallTimeout)
+			c.Err = removeScratch(ctx, old, force, worker.StallTimeout)
 		}
 		if c.Err != nil && !notOurs && !old.Marker.Keep {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", c.Path, c.Err))
@@ -59,16 +58,16 @@ type leftoverListing struct {
 
 // listLeftovers finds the scratch directories in dir through a worker.
 func listLeftovers(ctx context.Context, dir string) (leftoverListing, error) {
-	found, err := listTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: task.StallTimeout})
+	found, err := listTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: worker.StallTimeout})
 	if errors.Is(err, worker.ErrTimeout) {
 		return found, fmt.Errorf("list leftovers: %w: the volume is hung; check dmesg -T", err)
 	}
-	return found, task.RestoreUsage(err)
+	return found, worker.RestoreUsage(err)
 }
 
 // listTask lists the scratch directories in dir, or dir itself if it is one.
-var listTask = task.Define("list-leftovers", func(ctx context.Context, dir string, out task.Out[leftoverListing]) error {
-	if err := volume.CheckTarget(dir); err != nil && !task.IsFull(err) { // removal needs no free space
+var listTask = worker.Define("list-leftovers", func(ctx context.Context, dir string, out worker.Out[leftoverListing]) error {
+	if err := volume.CheckTarget(dir); err != nil && !worker.IsFull(err) { // removal needs no free space
 		return err
 	}
 	path, err := filepath.Abs(dir)
@@ -118,7 +117,7 @@ type removeInput struct {
 }
 
 // removeTask locks and removes one scratch directory.
-var removeTask = task.Define("remove-leftover", func(ctx context.Context, in removeInput, _ task.Out[task.None]) error {
+var removeTask = worker.Define("remove-leftover", func(ctx context.Context, in removeInput, _ worker.Out[worker.None]) error {
 	ctx, cancel := context.WithTimeout(ctx, in.LockTimeout)
 	defer cancel()
 	return volume.Clear(ctx, in.Path, in.Force)

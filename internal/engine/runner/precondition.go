@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
@@ -37,8 +36,8 @@ func (r *session) preconditionTarget(ctx context.Context, t *target) error {
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
 	start, sampler := time.Now(), sampling.StartSampler("")
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve}
-	timeout := task.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
-	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: task.StallTimeout})
+	timeout := worker.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
+	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: worker.StallTimeout})
 	elapsed := time.Since(start)
 	err = discountCPUWait(err, sampler.Stop().CPULost())
 	r.deadline = r.deadline.Add(elapsed)
@@ -63,10 +62,10 @@ type fillInput struct {
 	Reserve int64 // bytes that stay free
 }
 
-var fillTask = task.Define("fill", fill)
+var fillTask = worker.Define("fill", fill)
 
 // fill writes, syncs and removes a file. Its content is random, to defeat compression and deduplication.
-func fill(ctx context.Context, in fillInput, out task.Out[task.None]) error {
+func fill(ctx context.Context, in fillInput, out worker.Out[worker.None]) error {
 	scratch, err := volume.Join(ctx, in.Scratch)
 	if err != nil {
 		return err
@@ -89,8 +88,8 @@ func fill(ctx context.Context, in fillInput, out task.Out[task.None]) error {
 }
 
 // writeRandom writes in.Bytes of random data to f, with an fsync and a heartbeat after each chunk.
-// It fails with task.ErrReserve before it would use the reserve.
-func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[task.None]) error {
+// It fails with worker.ErrReserve before it would use the reserve.
+func writeRandom(ctx context.Context, f *os.File, in fillInput, out worker.Out[worker.None]) error {
 	chunk := make([]byte, min(in.Bytes, fillChunk))
 	freeSpace := volume.FreeSpaceFunc(".")
 	for left := in.Bytes; left > 0; left -= int64(len(chunk)) {
@@ -103,7 +102,7 @@ func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[tas
 		}
 		if free.Bytes-int64(len(chunk)) < in.Reserve {
 			return fmt.Errorf("%w: %s %s, %s reserved",
-				task.ErrReserve, formatSize(free.Bytes), free.Available(), formatSize(in.Reserve))
+				worker.ErrReserve, formatSize(free.Bytes), free.Available(), formatSize(in.Reserve))
 		}
 		_, _ = rand.Read(chunk) // never fails
 		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {
@@ -112,7 +111,7 @@ func writeRandom(ctx context.Context, f *os.File, in fillInput, out task.Out[tas
 		if err := f.Sync(); err != nil {
 			return err
 		}
-		out.Send(task.None{})
+		out.Send(worker.None{})
 	}
 	return nil
 }

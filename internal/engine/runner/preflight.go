@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
+	"storebench/internal/worker"
 	"storebench/probes"
 )
 
@@ -168,7 +168,7 @@ func (r *session) removeLeftovers(ctx context.Context, t *target) error {
 		case !old.Removable() && !exiting:
 			return fmt.Errorf("%s: %s", old.Path, KeptReason(old))
 		}
-		if err := removeScratch(ctx, old, volume.ClearOptions{}, r.capToDeadline(task.StallTimeout)); err != nil {
+		if err := removeScratch(ctx, old, volume.ClearOptions{}, r.capToDeadline(worker.StallTimeout)); err != nil {
 			return fmt.Errorf("cannot remove %s, left behind by run %s: %w", old.Path, old.Marker.RunID, err)
 		}
 		r.warn("%s", RemovedMessage(old))

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/linux"
 	"storebench/internal/sys/sampling"
 	"storebench/internal/worker"
@@ -119,7 +118,7 @@ const finishedExitGrace = 2 * time.Second
 // drain ends a round's worker and reports whether it exited. A process cannot exit before its
 // writes in flight have completed, so drain waits for them until the deadline or the end of ctx.
 func (r *session) drain(ctx context.Context, p *worker.Process[roundEvent], outcome error) (exited bool) {
-	grace := task.ExitGrace
+	grace := worker.ExitGrace
 	if outcome == nil {
 		grace = finishedExitGrace
 	}
@@ -205,10 +204,10 @@ func (r *session) recordFailure(ctx context.Context, s *step, err error) {
 	case errors.Is(err, errOutOfMemory):
 		s.stopped = true
 		r.addIncident(results.OutOfMemory, s.Name, s.done, err)
-	case fromWorker && we.Kind == task.KindVolume:
+	case fromWorker && we.Kind == worker.KindVolume:
 		s.stopped = true
 		r.addIncident(results.VolumeError, s.Name, s.done, we)
-	case fromWorker && we.Kind == task.KindSpace:
+	case fromWorker && we.Kind == worker.KindSpace:
 		r.halt(s.Name, s.done, fmt.Errorf("%w: %s", errFull, we.Text))
 	default:
 		s.stopped = true
@@ -226,11 +225,11 @@ func (r *session) halt(step string, round int, cause error) {
 		kind = results.ToolError
 	case errors.Is(cause, worker.ErrTimeout):
 		kind = results.Stalled
-	case errors.Is(cause, task.ErrReserve), errors.Is(cause, errFull), fromWorker && we.Kind == task.KindSpace:
+	case errors.Is(cause, worker.ErrReserve), errors.Is(cause, errFull), fromWorker && we.Kind == worker.KindSpace:
 		kind = results.Full
 	case errors.Is(cause, errLiveImpact):
 		kind = results.LiveImpact
-	case fromWorker && we.Kind == task.KindVolume:
+	case fromWorker && we.Kind == worker.KindVolume:
 		kind = results.VolumeError
 	case fromWorker:
 		kind = results.ToolError

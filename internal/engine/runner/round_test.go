@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/metrics"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
@@ -49,7 +48,7 @@ func requireReserveEnforced(t *testing.T, r *session, tgt *target, raiseReserve 
 	r.watchAll(stop)
 	<-ctx.Done()
 	err := context.Cause(ctx)
-	if !errors.Is(err, task.ErrReserve) || !strings.Contains(err.Error(), tgt.Facts.Path) || !strings.Contains(err.Error(), contains) {
+	if !errors.Is(err, worker.ErrReserve) || !strings.Contains(err.Error(), tgt.Facts.Path) || !strings.Contains(err.Error(), contains) {
 		t.Errorf("cause = %v, want the reserve of %s and %q", err, tgt.Facts.Path, contains)
 	}
 }
@@ -136,8 +135,8 @@ func TestRoundErrors(t *testing.T) {
 		{"hang", worker.ErrTimeout, results.Stalled, results.Fail, true},
 		{"timeout under CPU contention", discountCPUWait(worker.ErrTimeout, 0.98), results.ToolError, results.Inconclusive, true},
 		{"blocked in the kernel under CPU contention", discountCPUWait(fmt.Errorf("%w: %w", worker.ErrTimeout, worker.ErrBlocked), 0.98), results.Stalled, results.Fail, true},
-		{"I/O error", &worker.Error{Kind: task.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
-		{"no space", &worker.Error{Kind: task.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
+		{"I/O error", &worker.Error{Kind: worker.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
+		{"no space", &worker.Error{Kind: worker.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"out of memory", errOutOfMemory, results.OutOfMemory, results.Inconclusive, false},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
 		{"writes in flight", probes.ErrAborted, results.Aborted, results.Inconclusive, false},

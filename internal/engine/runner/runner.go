@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"storebench/internal/activity"
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/results"
@@ -200,7 +199,7 @@ func (r *session) maxOverrun() time.Duration {
 	if r.Soak {
 		return maxStallTimeout
 	}
-	return task.StallTimeout
+	return worker.StallTimeout
 }
 
 // capToDeadline limits a timeout to the remaining time plus the grace period.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/sampling"
 	"storebench/internal/worker"
 	"storebench/probes"
@@ -82,16 +81,16 @@ func (r *session) finalSync(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	defer p.Stop(task.ExitGrace)
+	defer p.Stop(worker.ExitGrace)
 	defer r.watchWaits(r.primary(), p, true)("during the final sync")
-	timeout := max(r.capToDeadline(task.StallTimeout), longWait+time.Second)
-	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[task.None]) {})
-	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == task.KindVolume {
+	timeout := max(r.capToDeadline(worker.StallTimeout), longWait+time.Second)
+	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[worker.None]) {})
+	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == worker.KindVolume {
 		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a background write failed: %w", we))
 	}
 }
 
 // syncTask calls syncfs on the file system of dir.
-var syncTask = task.Define("sync", func(_ context.Context, dir string, _ task.Out[task.None]) error {
+var syncTask = worker.Define("sync", func(_ context.Context, dir string, _ worker.Out[worker.None]) error {
 	return probes.Syncfs(dir)
 })

@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/faultfs"
 	"storebench/internal/metrics"
 	"storebench/internal/testutil/volumetest"
@@ -172,8 +171,8 @@ func TestPreconditionKeepsReserve(t *testing.T) {
 	tgt := r.primary()
 	tgt.reserve, tgt.need.Bytes = 20<<20, 1<<30
 	err := r.preconditionTarget(t.Context(), tgt)
-	if we, ok := errors.AsType[*worker.Error](err); !ok || we.Kind != task.KindSpace || !strings.Contains(err.Error(), task.ErrReserve.Error()) {
-		t.Errorf("got %v, want %v", err, task.ErrReserve)
+	if we, ok := errors.AsType[*worker.Error](err); !ok || we.Kind != worker.KindSpace || !strings.Contains(err.Error(), worker.ErrReserve.Error()) {
+		t.Errorf("got %v, want %v", err, worker.ErrReserve)
 	}
 	if left := dirEntries(t, tgt.scratch.Path); len(left) != 1 {
 		t.Errorf("the scratch directory contains %v, want only its marker", left)

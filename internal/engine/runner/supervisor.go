@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 	"storebench/probes"
@@ -92,7 +91,7 @@ func (r *session) awaitLock(ctx context.Context, p *worker.Process[supervisorEve
 		return locked, nil
 	}
 	err = cmp.Or(err, errors.New("the supervisor exited without locking the scratch directory"))
-	return nil, task.RestoreUsage(err)
+	return nil, worker.RestoreUsage(err)
 }
 
 // watchAll runs watch for every target in the background. The channel receives a value once the
@@ -113,7 +112,7 @@ func (r *session) awaitBaseline(ctx context.Context, cancel context.CancelCauseF
 	select {
 	case <-baseline:
 	case <-ctx.Done():
-	case <-time.After(r.capToDeadline(task.StallTimeout)):
+	case <-time.After(r.capToDeadline(worker.StallTimeout)):
 		cancel(fmt.Errorf("measuring the baseline fsync latency: %w", worker.ErrTimeout))
 	}
 }
@@ -128,10 +127,10 @@ func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan
 			cancel(m.Err)
 		case free != nil && free.Bytes < t.reserve:
 			cancel(fmt.Errorf("%w: %s has %s %s, %s is reserved",
-				task.ErrReserve, t.Facts.Path, formatSize(free.Bytes), free.Available(), formatSize(t.reserve)))
+				worker.ErrReserve, t.Facts.Path, formatSize(free.Bytes), free.Available(), formatSize(t.reserve)))
 		case free != nil && free.InodesKnown && free.Inodes < t.spareInodes:
 			cancel(fmt.Errorf("%w: %s has %d inodes free, %d are reserved",
-				task.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
+				worker.ErrReserve, t.Facts.Path, free.Inodes, t.spareInodes))
 		case r.guardsLiveData(t) && live.observe(m.Event.Fsync):
 			cancel(fmt.Errorf("%w: median %.1f ms, baseline %.1f ms",
 				errLiveImpact, live.median()*1e3, live.baseline*1e3))
@@ -141,13 +140,13 @@ func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan
 		}
 	}
 	// This has no effect after the run. Before its end, the target would be unguarded.
-	cancel(&worker.Error{Kind: task.KindTool, Text: "the supervisor of " + t.scratch.Path + " exited unexpectedly"})
+	cancel(&worker.Error{Kind: worker.KindTool, Text: "the supervisor of " + t.scratch.Path + " exited unexpectedly"})
 }
 
 // close ends the supervisors, in parallel so that a hung one does not use up the others' time.
 // One that times out is left to remove its scratch directory when the volume recovers.
 func (r *session) close(interrupted bool) {
-	timeout := task.StallTimeout
+	timeout := worker.StallTimeout
 	switch {
 	case interrupted, isStall(r.halted):
 		timeout = shortcleanupTimeout
@@ -219,11 +218,11 @@ type lockedScratch struct {
 	Others   []volume.Marker // runs in other directories of the same file system
 }
 
-var supervisorTask = task.Define("supervise", supervise)
+var supervisorTask = worker.Define("supervise", supervise)
 
 // supervise is the worker side of a supervisor. It removes its scratch directory even if the
 // parent was killed, or the volume recovers much later.
-func supervise(ctx context.Context, in supervisorInput, out task.Out[supervisorEvent]) error {
+func supervise(ctx context.Context, in supervisorInput, out worker.Out[supervisorEvent]) error {
 	signal.Ignore(syscall.SIGPIPE) // clean up even if the parent is gone
 	create := volume.CreateScratch
 	if in.Shared {
@@ -240,7 +239,7 @@ func supervise(ctx context.Context, in supervisorInput, out task.Out[supervisorE
 }
 
 // poll reports the lock, and then the free space and the canary's latency until ctx ends.
-func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out task.Out[supervisorEvent]) error {
+func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out worker.Out[supervisorEvent]) error {
 	if err := scratch.Chdir(); err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"storebench/internal/cmderr"
-	"storebench/internal/engine/task"
 	"storebench/internal/nats/config"
 	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
@@ -88,7 +87,7 @@ func (r *session) eachTarget(activity string, do func(*target) error) error {
 
 // setupTimeouts bound the inspection of a target and the creation of its scratch directory.
 func (r *session) setupTimeouts() worker.Timeouts {
-	return worker.Timeouts{Total: r.capToDeadline(maxStallTimeout), Idle: r.capToDeadline(task.StallTimeout)}
+	return worker.Timeouts{Total: r.capToDeadline(maxStallTimeout), Idle: r.capToDeadline(worker.StallTimeout)}
 }
 
 func (r *session) inspectAll(ctx context.Context) error {
@@ -102,7 +101,7 @@ func (r *session) inspect(ctx context.Context, t *target) error {
 	if found != nil {
 		t.inspection = *found
 	}
-	err = task.RestoreUsage(err)
+	err = worker.RestoreUsage(err)
 	if t.role == roleMemory && cmderr.IsUsage(err) {
 		err = fmt.Errorf("%s: %w (choose another with --memory-dir)", t, err)
 	}
@@ -162,7 +161,7 @@ const liveSearchTimeout = 5 * time.Second
 
 // inspectTask describes a target and searches it for leftovers and live stores. It writes only one
 // test file, which it removes.
-var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInput, out task.Out[*inspection]) error {
+var inspectTask = worker.Define("inspect", func(ctx context.Context, in inspectInput, out worker.Out[*inspection]) error {
 	if in.Memory && in.Dir == "" {
 		in.Dir = defaultMemoryDir()
 	}
@@ -187,7 +186,7 @@ var inspectTask = task.Define("inspect", func(ctx context.Context, in inspectInp
 func inspectDir(ctx context.Context, dir string) (found *inspection, err error) {
 	start := time.Now()
 	unusable := volume.CheckTarget(dir)
-	if unusable != nil && !task.IsFull(unusable) {
+	if unusable != nil && !worker.IsFull(unusable) {
 		return nil, unusable
 	}
 	found = &inspection{FirstCreate: time.Since(start)}

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"storebench/internal/activity"
-	"storebench/internal/engine/task"
 	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
+	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results/measure"
 )
@@ -74,7 +74,7 @@ type roundEvent struct {
 }
 
 // roundTask runs one round of a probe in a worker.
-var roundTask = task.Define("round", func(ctx context.Context, in roundInput, out task.Out[roundEvent]) error {
+var roundTask = worker.Define("round", func(ctx context.Context, in roundInput, out worker.Out[roundEvent]) error {
 	limitHeap()
 	defer sampling.StartMonitor(in.Servers)()
 	return runProbe(ctx, in, in.Probe.Probe, out.Send)
@@ -158,5 +158,5 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 func isEnvironmental(err error) bool {
 	is := func(other error) bool { return errors.Is(err, other) }
 	causes := []error{fs.ErrNotExist, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG}
-	return task.Classify(err) != task.KindVolume && (task.IsFull(err) || slices.ContainsFunc(causes, is))
+	return worker.Classify(err) != worker.KindVolume && (worker.IsFull(err) || slices.ContainsFunc(causes, is))
 }

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"storebench/internal/activity"
-	"storebench/internal/engine/task"
 	"storebench/internal/metrics"
 	"storebench/internal/sys/sampling"
+	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results/measure"
 )
@@ -46,7 +46,7 @@ func TestSuspendedRound(t *testing.T) {
 	var sent strings.Builder
 	send := func(ev roundEvent) { must(t, json.NewEncoder(&sent).Encode(ev)) }
 	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round", Canary: true}, probe, send)
-	if err == nil || task.Classify(err) != task.KindTool || !strings.Contains(err.Error(), "suspended for 5.0 s") {
+	if err == nil || worker.Classify(err) != worker.KindTool || !strings.Contains(err.Error(), "suspended for 5.0 s") {
 		t.Errorf("runProbe() = %v, want a tool error about the suspension", err)
 	}
 	if strings.Contains(sent.String(), "metric") {

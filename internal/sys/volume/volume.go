@@ -18,6 +18,8 @@ var (
 	// ErrUnusable means that the user must fix the target, such as a missing directory or a
 	// read-only mount.
 	ErrUnusable = errors.New("target not usable")
+	// ErrServerCrash is wrapped in the error for a server crash that only the volume can explain.
+	ErrServerCrash = errors.New("only the server on the volume crashed, and the same servers form a cluster on tmpfs")
 	// ErrLocked means that another process holds the lock, or may hold it.
 	ErrLocked = errors.New("locked")
 	// ErrNotScratch means that a directory lacks a scratch directory's name or marker.

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package task
+package worker
 
 // platformVolumeErrnos is empty: Linux's additional error numbers mean something else here
 // (on macOS, EILSEQ is a file name that is not UTF-8).

@@ -1,4 +1,4 @@
-package task
+package worker
 
 import (
 	"errors"
@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	"storebench/internal/sys/volume"
-	"storebench/internal/worker"
-	"storebench/probes"
 )
 
 func TestClassify(t *testing.T) {
@@ -23,7 +21,7 @@ func TestClassify(t *testing.T) {
 	tests := []struct {
 		name string
 		err  error
-		want worker.Kind
+		want Kind
 	}{
 		{"unusable directory", fmt.Errorf("target: %w", volume.ErrUnusable), KindUsage},
 		{"full", file(syscall.ENOSPC), KindSpace},
@@ -35,7 +33,7 @@ func TestClassify(t *testing.T) {
 		{"closed client connection", fmt.Errorf("publish: %w", connection(syscall.ENOTCONN)), KindTool},
 		{"aborted client connection", connection(syscall.ECONNABORTED), KindTool},
 		{"connection error joined with a missing file", errors.Join(file(fs.ErrNotExist), connection(syscall.ENOTCONN)), KindTool},
-		{"server crash caused by the volume", fmt.Errorf("%w: exit status 2", probes.ErrVolume), KindVolume},
+		{"server crash caused by the volume", fmt.Errorf("%w: exit status 2", volume.ErrServerCrash), KindVolume},
 		{"other error", errors.New("no"), KindTool},
 	}
 	for _, test := range tests {

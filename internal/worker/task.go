@@ -1,17 +1,10 @@
-// Package task defines typed operations that run in a worker process.
-//
-// A hung disk blocks a thread that no signal can end, so the parent process makes no system
-// call on a volume and holds no descriptor on it. Whatever touches a volume is a Task, and the
-// parent waits for it with a timeout.
-package task
+package worker
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
 	"time"
-
-	"storebench/internal/worker"
 )
 
 // StallTimeout is how long a volume may be unresponsive before it counts as stalled. After
@@ -27,10 +20,10 @@ type Task[In, E any] struct{ name string }
 // None is the event of a task that returns no data. Sending one shows that the task is alive.
 type None struct{}
 
-// Define registers the worker side of a task under a unique name; see worker.Register. Its error is
+// Define registers the worker side of a task under a unique name; see Register. Its error is
 // classified for the parent process.
 func Define[In, E any](name string, handle func(context.Context, In, Out[E]) error) Task[In, E] {
-	serve := func(ctx context.Context, text json.RawMessage, out *worker.Encoder) error {
+	serve := func(ctx context.Context, text json.RawMessage, out *Encoder) error {
 		var in In
 		if err := json.Unmarshal(text, &in); err != nil {
 			return fmt.Errorf("read the task: %w", err)
@@ -40,11 +33,11 @@ func Define[In, E any](name string, handle func(context.Context, In, Out[E]) err
 		}
 		return nil
 	}
-	return Task[In, E]{worker.Register(name, serve)}
+	return Task[In, E]{Register(name, serve)}
 }
 
 // Out sends a task's events to the parent process.
-type Out[E any] struct{ out *worker.Encoder }
+type Out[E any] struct{ out *Encoder }
 
 // Send emits an event.
 func (o Out[E]) Send(event E) { o.out.Send(event) }
@@ -53,17 +46,17 @@ func (o Out[E]) Send(event E) { o.out.Send(event) }
 func (o Out[E]) Fail(err error) { o.out.Fail(toWorkerError(err)) }
 
 // Start starts a worker for the task. Errors refer to it by label.
-func (t Task[In, E]) Start(label string, in In) (*worker.Process[E], error) {
-	return worker.Start[E](label, t.name, in)
+func (t Task[In, E]) Start(label string, in In) (*Process[E], error) {
+	return Start[E](label, t.name, in)
 }
 
 // Call runs the task and returns the last event that it sent, even if it then failed.
-func (t Task[In, E]) Call(ctx context.Context, label string, in In, timeouts worker.Timeouts) (last E, err error) {
+func (t Task[In, E]) Call(ctx context.Context, label string, in In, timeouts Timeouts) (last E, err error) {
 	p, err := t.Start(label, in)
 	if err != nil {
 		return last, err
 	}
-	err = p.Await(ctx, timeouts, func(m worker.Message[E]) { last = m.Event })
+	err = p.Await(ctx, timeouts, func(m Message[E]) { last = m.Event })
 	p.Stop(ExitGrace)
 	return last, err
 }

@@ -1,4 +1,4 @@
-package task
+package worker
 
 import (
 	"errors"
@@ -9,8 +9,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/sys/volume"
-	"storebench/internal/worker"
-	"storebench/probes"
 )
 
 // ErrReserve reports that free space fell to the reserve.
@@ -19,7 +17,7 @@ var ErrReserve = errors.New("free space fell to the reserve")
 // RestoreUsage converts a worker's error of KindUsage back to a cmderr usage error. It returns
 // other errors unchanged.
 func RestoreUsage(err error) error {
-	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == KindUsage {
+	if we, ok := errors.AsType[*Error](err); ok && we.Kind == KindUsage {
 		return cmderr.AsUsage(we)
 	}
 	return err
@@ -27,19 +25,19 @@ func RestoreUsage(err error) error {
 
 // The causes of a worker's error.
 const (
-	KindUsage  worker.Kind = "usage"  // the directory cannot be used as requested
-	KindVolume worker.Kind = "volume" // the volume returned an I/O error, or crashed a server
-	KindSpace  worker.Kind = "space"  // the volume is full
-	KindTool   worker.Kind = ""       // anything else
+	KindUsage  Kind = "usage"  // the directory cannot be used as requested
+	KindVolume Kind = "volume" // the volume returned an I/O error, or crashed a server
+	KindSpace  Kind = "space"  // the volume is full
+	KindTool   Kind = ""       // anything else
 )
 
 // toWorkerError converts err to the form that is sent to the parent process, with its Kind.
-func toWorkerError(err error) *worker.Error {
-	return &worker.Error{Text: err.Error(), Kind: Classify(err)}
+func toWorkerError(err error) *Error {
+	return &Error{Text: err.Error(), Kind: Classify(err)}
 }
 
 // Classify returns the cause of an error that occurred in this process.
-func Classify(err error) worker.Kind {
+func Classify(err error) Kind {
 	switch {
 	case errors.Is(err, volume.ErrUnusable), cmderr.IsUsage(err):
 		return KindUsage
@@ -48,7 +46,7 @@ func Classify(err error) worker.Kind {
 	}
 	is := func(fault error) bool { return errors.Is(err, fault) }
 	hasVolumeErrno := slices.ContainsFunc(volumeErrnos, is) || slices.ContainsFunc(platformVolumeErrnos, is)
-	if hasVolumeErrno || isDeadFUSE(err) || errors.Is(err, probes.ErrVolume) {
+	if hasVolumeErrno || isDeadFUSE(err) || errors.Is(err, volume.ErrServerCrash) {
 		return KindVolume
 	}
 	return KindTool
