@@ -108,7 +108,7 @@ func checkLogOutput(stdout, stderr io.Writer) error {
 	return nil
 }
 
-var powercutWrite = worker.Register("powercut-write", worker.Handle(sendPowercut))
+var powercutWriteTask = worker.Define("powercut-write", sendPowercut)
 
 // logTimeout bounds the write of one log line. It is long because ssh may prompt for a password.
 const logTimeout = time.Minute
@@ -117,7 +117,7 @@ const logTimeout = time.Minute
 func writeUntilPowerLoss(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
 	fmt.Fprintln(stderr, "this test ends with a power loss that affects everything on this machine")
 	signal.Ignore(syscall.SIGPIPE) // a broken log pipe is reported as an error
-	p, err := worker.Start[powercut.Line]("the volume of "+t.Dir, powercutWrite, t)
+	p, err := powercutWriteTask.Start("the volume of "+t.Dir, t)
 	if err != nil {
 		return err
 	}
@@ -184,12 +184,9 @@ func writeLogLine(log io.Writer, l powercut.Line) error {
 }
 
 // sendPowercut runs in a worker and sends each acknowledgement.
-func sendPowercut(ctx context.Context, t powercut.Task, out *worker.Encoder) error {
-	err := powercut.Write(ctx, t, func(l powercut.Line) { out.Send(l) })
-	if errors.Is(err, volume.ErrUnusable) {
-		return asUsage(err)
-	}
-	return err
+func sendPowercut(ctx context.Context, t powercut.Task, out worker.Out[powercut.Line]) error {
+	worker.ExitOnCancel(ctx)
+	return powercut.Write(ctx, t, out.Send)
 }
 
 func newPowercutVerify() *cobra.Command {
@@ -218,10 +215,10 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 			if err != nil {
 				return err
 			}
-			r, err := worker.Call[*powerloss.Result](cmd.Context(), "the volume of "+args[0],
-				powercutVerify, verifyTask{args[0], log})
+			r, err := powercutVerifyTask.Call(cmd.Context(), "the volume of "+args[0],
+				verifyInput{args[0], log}, worker.Timeouts{Idle: worker.IdleTimeout})
 			if err != nil {
-				return err
+				return worker.CommandError(cmd.Context(), err)
 			}
 			v := report.Verification{Result: r, Dir: args[0]}
 			return out.writeDiagnosis(cmd, v, v.Verdict())
@@ -262,16 +259,17 @@ func readPowercutLog(ctx context.Context, file input.Log, log *powercut.Log) err
 	return nil
 }
 
-var powercutVerify = worker.Register("powercut-verify", worker.Handle(sendVerification))
+var powercutVerifyTask = worker.Define("powercut-verify", sendVerification)
 
-// verifyTask asks a worker to verify the volume of Dir against a powercut log.
-type verifyTask struct {
+// verifyInput asks a worker to verify the volume of Dir against a powercut log.
+type verifyInput struct {
 	Dir string       `json:"dir"`
 	Log powercut.Log `json:"log"`
 }
 
 // sendVerification runs in a worker and verifies the volume against the log.
-func sendVerification(ctx context.Context, t verifyTask, out *worker.Encoder) error {
+func sendVerification(ctx context.Context, t verifyInput, out worker.Out[*powerloss.Result]) error {
+	worker.ExitOnCancel(ctx)
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
 		return usagef("%s is not a directory: pass the DIR of storebench powercut write", t.Dir)
 	}

@@ -122,7 +122,7 @@ func newWorker() *cobra.Command {
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			return worker.ServeRegistered(args[0], os.Stdin, os.Stdout)
+			return worker.Serve(args[0], os.Stdin, os.Stdout)
 		},
 	}
 }

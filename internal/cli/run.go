@@ -151,20 +151,21 @@ func findServer(ctx context.Context, binary string) (s runner.Server, err error)
 	if s.Program, err = filepath.Abs(binary); err != nil {
 		return s, usagef("--nats-server %s: %w", binary, err)
 	}
-	s.Version, err = worker.Call[string](ctx, s.Program, readServerVersion, s.Program)
-	return s, err
+	s.Version, err = serverVersionTask.Call(ctx, s.Program, s.Program, worker.Timeouts{Idle: worker.IdleTimeout})
+	return s, worker.CommandError(ctx, err)
 }
 
-// readServerVersion runs a nats-server binary, which is killed when the worker's context is done.
-var readServerVersion = worker.Register("read-server-version",
-	worker.Handle(func(ctx context.Context, path string, out *worker.Encoder) error {
+// serverVersionTask runs a nats-server binary, which is killed when the worker's context is done.
+var serverVersionTask = worker.Define("read-server-version",
+	func(ctx context.Context, path string, out worker.Out[string]) error {
+		worker.ExitOnCancel(ctx)
 		version, err := testcluster.ProgramVersion(ctx, path)
 		if err != nil {
 			return usagef("--nats-server: %w", err)
 		}
 		out.Send(version)
 		return nil
-	}))
+	})
 
 // inspecting is the first progress message of a run on a volume.
 const inspecting = "inspecting the volume"

@@ -15,7 +15,8 @@ import (
 // from blocking a server's restart, so a path that cannot be looked up also skips the check.
 func skipsCheck(ctx context.Context, out io.Writer, paths []string) (bool, error) {
 	for _, path := range paths {
-		exists, err := worker.Call[bool](ctx, path, findPath, path)
+		exists, err := findPathTask.Call(ctx, path, path, worker.Timeouts{Idle: worker.IdleTimeout})
+		err = worker.CommandError(ctx, err)
 		switch {
 		case ctx.Err() != nil:
 			return false, codeError(exitInterrupted)
@@ -30,11 +31,12 @@ func skipsCheck(ctx context.Context, out io.Writer, paths []string) (bool, error
 	return false, nil
 }
 
-var findPath = worker.Register("find-path", worker.Handle(sendExists))
+var findPathTask = worker.Define("find-path", sendExists)
 
 // sendExists runs in a worker and sends whether path exists. It writes nothing, so it also works
 // on a full or read-only volume.
-func sendExists(_ context.Context, path string, out *worker.Encoder) error {
+func sendExists(ctx context.Context, path string, out worker.Out[bool]) error {
+	worker.ExitOnCancel(ctx)
 	_, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		out.Send(false)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -300,14 +301,31 @@ func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, c
 	return nil
 }
 
-var readConfig = worker.Register("read-config", worker.FileHandler(config.Read))
+var readConfigTask = worker.Define("read-config",
+	func(ctx context.Context, name string, out worker.Out[config.Config]) error {
+		worker.ExitOnCancel(ctx)
+		conf, err := config.Read(name)
+		out.Send(conf) // its notes are printed even after an error
+		return asUsage(err)
+	})
+
+// readServerConfig parses a nats-server configuration file. A worker reads the file, unless it is a
+// descriptor inherited from the shell, such as /dev/stdin.
+func readServerConfig(ctx context.Context, name string) (config.Config, error) {
+	if _, inherited := worker.Descriptor(name); inherited {
+		conf, err := config.Read(name)
+		return conf, asUsage(err)
+	}
+	conf, err := readConfigTask.Call(ctx, name, name, worker.Timeouts{Idle: worker.IdleTimeout})
+	return conf, worker.CommandError(ctx, err)
+}
 
 // readConfig parses the --nats-config file in a worker, and prints its warnings. It returns nil without that flag.
 func (f *workloadFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 	if f.natsConfig == "" {
 		return nil, nil
 	}
-	conf, err := worker.CallOnFile(cmd.Context(), f.natsConfig, readConfig, config.Read)
+	conf, err := readServerConfig(cmd.Context(), f.natsConfig)
 	for _, note := range conf.Notes {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", escape.Terminal(note))
 	}

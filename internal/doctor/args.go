@@ -110,7 +110,8 @@ func classify(ctx context.Context, arg string) (argKind, error) {
 	case inherited || arg == "-":
 		return logArg, nil
 	}
-	kind, err := worker.Call[argKind](ctx, arg, classifyHandler, arg)
+	kind, err := classifyTask.Call(ctx, arg, arg, worker.Timeouts{Idle: worker.IdleTimeout})
+	err = worker.CommandError(ctx, err)
 	if noFile := cmderr.IsUsage(err) || errors.Is(err, worker.ErrTimeout); noFile && hostPort.MatchString(arg) {
 		return serverArg, nil
 	}
@@ -127,9 +128,12 @@ func httpURL(arg string) (*url.URL, bool) {
 	return u, isHTTP && u.Host != ""
 }
 
-// sendKind is the worker handler of classify.
-func sendKind(_ context.Context, name string, out *worker.Encoder) error {
-	kind, err := classifyFile(name, func(guess argKind) { out.Send(guess) })
+var classifyTask = worker.Define("classify-argument", sendKind)
+
+// sendKind runs in a worker, and sends the kind of the named file.
+func sendKind(ctx context.Context, name string, out worker.Out[argKind]) error {
+	worker.ExitOnCancel(ctx)
+	kind, err := classifyFile(name, out.Send)
 	out.Send(kind)
 	return cmderr.AsUsage(err)
 }

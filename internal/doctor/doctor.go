@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"storebench/internal/nats/monitor"
-	"storebench/internal/worker"
 )
 
 // Options select the evidence to collect.
@@ -32,6 +31,3 @@ type Options struct {
 	heaps    []string
 	hung     []Gap // arguments whose volume did not respond
 }
-
-// classifyHandler names the worker handler sendKind.
-var classifyHandler = worker.Register("classify-argument", worker.Handle(sendKind))

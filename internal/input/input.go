@@ -32,8 +32,7 @@ const (
 	eventWaiting Event = "waiting" // keep-alive while reading a pipe
 )
 
-// readFile names the worker handler sendFile.
-var readFile = worker.Register("read-file", worker.Handle(sendFile))
+var readFileTask = worker.Define("read-file", sendFile)
 
 // Open starts a worker that reads the file. Reading ends when ctx is done or the worker is idle for
 // idleTimeout.
@@ -42,7 +41,7 @@ func (t File) Open(ctx context.Context, idleTimeout time.Duration) (io.ReadClose
 	if t.Handle != nil {
 		t.Inherited, inherited = true, []*os.File{t.Handle}
 	}
-	p, err := worker.Start[Event](t.Name, readFile, t, inherited...)
+	p, err := readFileTask.Start(t.Name, t, inherited...)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +100,8 @@ func Open(ctx context.Context, name, kind string) (io.ReadCloser, error) {
 }
 
 // sendFile runs in a worker and streams the file's content to [File.Open].
-func sendFile(ctx context.Context, t File, out *worker.Encoder) error {
+func sendFile(ctx context.Context, t File, out worker.Out[Event]) error {
+	worker.ExitOnCancel(ctx)
 	f, err := t.open(func() { out.Send(eventWaiting) })
 	if err != nil {
 		return err

@@ -1,7 +1,9 @@
 package worker
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -19,6 +21,21 @@ var ErrReserve = errors.New("free space fell to the reserve")
 func RestoreUsage(err error) error {
 	if we, ok := errors.AsType[*Error](err); ok && we.Kind == KindUsage {
 		return cmderr.AsUsage(we)
+	}
+	return err
+}
+
+// CommandError converts the error of a worker to that of the command: an interruption, a usage
+// error, or a timeout with advice.
+func CommandError(ctx context.Context, err error) error {
+	var remote *Error
+	switch {
+	case err != nil && errors.Is(ctx.Err(), context.Canceled):
+		return cmderr.ErrInterrupted
+	case errors.Is(err, ErrTimeout):
+		return fmt.Errorf("%w: the volume is hung; check dmesg -T", err)
+	case errors.As(err, &remote) && remote.Kind == KindUsage:
+		return cmderr.AsUsage(err)
 	}
 	return err
 }

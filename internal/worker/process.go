@@ -41,11 +41,11 @@ const killTimeout = 300 * time.Millisecond
 // InheritedFD is the descriptor of the first open file passed to a worker.
 const InheritedFD = 3
 
-// Start starts a worker that runs the named handler on task. Errors refer to the process as name.
+// start starts a worker that runs the named handler on task. Errors refer to the process as name.
 // The worker inherits neither stdout, stderr nor the process group, so a pipe after this program
 // closes when it exits and Ctrl-C reaches only this program. It does inherit files (not on
 // Windows).
-func Start[E any](name, handler string, task any, files ...*os.File) (*Process[E], error) {
+func start[E any](name, handler string, task any, files ...*os.File) (*Process[E], error) {
 	path, err := reexec.Path()
 	if err != nil {
 		return nil, err

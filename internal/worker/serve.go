@@ -11,32 +11,25 @@ import (
 	"storebench/internal/cmderr"
 )
 
-// Handler runs a task in the worker. Its context is canceled when the parent stops waiting. An
+// handler runs a task in the worker. Its context is canceled when the parent stops waiting. An
 // error other than *Error is reported as an internal error.
-type Handler func(ctx context.Context, task json.RawMessage, out *Encoder) error
+type handler func(ctx context.Context, task json.RawMessage, out *encoder) error
 
 // handlers is the registry of all handlers, by name.
-var handlers = map[string]Handler{}
+var handlers = map[string]handler{}
 
-// Register adds a handler under a unique name, and returns the name. Call it in a package-level
-// declaration, so that the worker process registers it too.
-func Register(name string, handle Handler) string {
-	handlers[name] = handle
-	return name
-}
-
-// ServeRegistered is Serve for the handler that was registered under name.
-func ServeRegistered(name string, stdin io.Reader, stdout io.Writer) error {
+// Serve is the main function of a worker. It runs the task that was defined under name.
+func Serve(name string, stdin io.Reader, stdout io.Writer) error {
 	handle, known := handlers[name]
 	if !known {
 		return cmderr.Usagef("unknown handler %q (this command is internal to storebench)", name)
 	}
-	return Serve(handle, stdin, stdout)
+	return serveTask(handle, stdin, stdout)
 }
 
-// Serve is the main function of a worker: it reads one task from stdin, runs handle on it, and
+// serveTask reads the input of a task from stdin, runs handle on it, and
 // writes messages to stdout. It returns an error only if the task cannot be read.
-func Serve(handle Handler, stdin io.Reader, stdout io.Writer) error {
+func serveTask(handle handler, stdin io.Reader, stdout io.Writer) error {
 	in := json.NewDecoder(stdin)
 	var task json.RawMessage
 	if err := in.Decode(&task); err != nil {
@@ -48,7 +41,7 @@ func Serve(handle Handler, stdin io.Reader, stdout io.Writer) error {
 		_, _ = io.Copy(io.Discard, stdin) // returns when the parent closes the pipe or exits
 		cancel()
 	}()
-	out := NewEncoder(stdout)
+	out := newEncoder(stdout)
 	err := handle(ctx, task, out)
 	end := frame{Done: err == nil}
 	if err != nil && !errors.As(err, &end.Err) {
@@ -58,17 +51,17 @@ func Serve(handle Handler, stdin io.Reader, stdout io.Writer) error {
 	return nil // the parent reports the error
 }
 
-// Encoder sends a worker's messages to its parent. They are dropped if the parent is gone.
-type Encoder struct {
+// encoder sends a worker's messages to its parent. They are dropped if the parent is gone.
+type encoder struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-// NewEncoder returns an Encoder that writes to w.
-func NewEncoder(w io.Writer) *Encoder { return &Encoder{w: w} }
+// newEncoder returns an encoder that writes to w.
+func newEncoder(w io.Writer) *encoder { return &encoder{w: w} }
 
 // Send sends event as JSON. An event that cannot be encoded fails the task.
-func (e *Encoder) Send(event any) {
+func (e *encoder) Send(event any) {
 	text, err := json.Marshal(event)
 	if err != nil {
 		e.writeFrame(frame{Err: &Error{Text: fmt.Sprintf("encode %T: %v", event, err)}}, nil)
@@ -79,17 +72,17 @@ func (e *Encoder) Send(event any) {
 
 // Fail reports the failure of the task immediately. The worker may go on to clean up; its last
 // message has the outcome of that.
-func (e *Encoder) Fail(err *Error) { _ = e.writeFrame(frame{Err: err}, nil) }
+func (e *encoder) Fail(err *Error) { _ = e.writeFrame(frame{Err: err}, nil) }
 
 // Write sends raw bytes, which the parent receives as Message.Data.
-func (e *Encoder) Write(data []byte) (int, error) {
+func (e *encoder) Write(data []byte) (int, error) {
 	if len(data) == 0 {
 		return 0, nil
 	}
 	return len(data), e.writeFrame(frame{Data: len(data)}, data)
 }
 
-func (e *Encoder) writeFrame(f frame, data []byte) error {
+func (e *encoder) writeFrame(f frame, data []byte) error {
 	head, err := json.Marshal(f)
 	if err != nil {
 		return err

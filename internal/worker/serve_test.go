@@ -10,7 +10,7 @@ import (
 
 func TestServeUnknownHandler(t *testing.T) {
 	var out strings.Builder
-	err := worker.ServeRegistered("missing", strings.NewReader("{}"), &out)
+	err := worker.Serve("missing", strings.NewReader("{}"), &out)
 	if !cmderr.IsUsage(err) || out.Len() > 0 {
 		t.Errorf("got %v and the output %q, want only a usage error", err, &out)
 	}

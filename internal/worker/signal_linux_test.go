@@ -16,7 +16,7 @@ import (
 func TestWorkerStopped(t *testing.T) {
 	t.Parallel()
 	for _, continued := range []bool{false, true} {
-		p, err := worker.Start[int]("test", "sleep", nil)
+		p, err := tasks["sleep"].Start("test", 0)
 		if err != nil {
 			t.Fatal(err)
 		}

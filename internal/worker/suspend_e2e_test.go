@@ -20,7 +20,7 @@ func init() {
 	// Each prints a line when it begins to wait for an idle worker.
 	wait := func(timeouts worker.Timeouts) func() error {
 		return func() error {
-			p, err := worker.Start[int]("test", "sleep", nil)
+			p, err := tasks["sleep"].Start("test", 0)
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"time"
 )
 
@@ -14,16 +15,17 @@ const StallTimeout = 10 * time.Second
 // ExitGrace is how long a worker gets to exit by itself before it is killed.
 const ExitGrace = 100 * time.Millisecond
 
-// Task is an operation that takes an In and emits events of type E.
+// Task is an operation that runs in a worker. It takes an In and emits events of type E, both as JSON.
 type Task[In, E any] struct{ name string }
 
 // None is the event of a task that returns no data. Sending one shows that the task is alive.
 type None struct{}
 
-// Define registers the worker side of a task under a unique name; see Register. Its error is
-// classified for the parent process.
+// Define registers the worker side of a task under a unique name. Call it in a package-level
+// declaration, so that the worker process registers the task too. The context of handle is canceled when
+// the parent stops waiting, and its error reaches the parent as an *Error with a Kind.
 func Define[In, E any](name string, handle func(context.Context, In, Out[E]) error) Task[In, E] {
-	serve := func(ctx context.Context, text json.RawMessage, out *Encoder) error {
+	serve := func(ctx context.Context, text json.RawMessage, out *encoder) error {
 		var in In
 		if err := json.Unmarshal(text, &in); err != nil {
 			return fmt.Errorf("read the task: %w", err)
@@ -33,21 +35,35 @@ func Define[In, E any](name string, handle func(context.Context, In, Out[E]) err
 		}
 		return nil
 	}
-	return Task[In, E]{Register(name, serve)}
+	handlers[name] = serve
+	return Task[In, E]{name}
+}
+
+// ExitOnCancel makes the worker exit ExitGrace after ctx is done. It is for a task that has nothing to
+// clean up and may block forever, such as on a pipe, so that its worker does not outlive a killed parent.
+func ExitOnCancel(ctx context.Context) {
+	context.AfterFunc(ctx, func() {
+		time.Sleep(ExitGrace) // the task may have child processes to end
+		os.Exit(1)            //nolint:forbidigo // the task may never return
+	})
 }
 
 // Out sends a task's events to the parent process.
-type Out[E any] struct{ out *Encoder }
+type Out[E any] struct{ out *encoder }
 
 // Send emits an event.
 func (o Out[E]) Send(event E) { o.out.Send(event) }
 
+// Write sends raw bytes, which the parent receives as Message.Data.
+func (o Out[E]) Write(data []byte) (int, error) { return o.out.Write(data) }
+
 // Fail reports an error immediately. The task may go on to clean up.
 func (o Out[E]) Fail(err error) { o.out.Fail(toWorkerError(err)) }
 
-// Start starts a worker for the task. Errors refer to it by label.
-func (t Task[In, E]) Start(label string, in In) (*Process[E], error) {
-	return Start[E](label, t.name, in)
+// Start starts a worker for the task. Errors refer to it by label. The worker inherits files, from
+// InheritedFD on (not on Windows).
+func (t Task[In, E]) Start(label string, in In, files ...*os.File) (*Process[E], error) {
+	return start[E](label, t.name, in, files...)
 }
 
 // Call runs the task and returns the last event that it sent, even if it then failed.

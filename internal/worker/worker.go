@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Command is the hidden subcommand that runs a worker. Its argument names the Handler.
+// Command is the hidden subcommand that runs a worker. Its argument names the task.
 const Command = "worker"
 
 // ErrTimeout is matched by the error of a worker that exceeded its Timeouts.
@@ -63,11 +63,11 @@ type frame struct {
 // Error is an error that a worker reported to its parent.
 type Error struct {
 	Text string `json:"text"`
-	// Kind classifies the error in the handler's terms; empty for an internal error.
+	// Kind classifies the error; it is empty for an internal error.
 	Kind Kind `json:"kind,omitempty"`
 }
 
 func (e *Error) Error() string { return e.Text }
 
-// Kind classifies an Error, since error types do not survive the pipe. Handlers define the values.
+// Kind classifies an Error, since error types do not survive the pipe.
 type Kind string

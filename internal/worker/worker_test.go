@@ -2,7 +2,6 @@ package worker_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -16,10 +15,7 @@ import (
 // TestMain makes the test binary a worker as well.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == worker.Command {
-		for name, handle := range handlers {
-			worker.Register(name, handle)
-		}
-		if err := worker.ServeRegistered(os.Args[2], os.Stdin, os.Stdout); err != nil {
+		if err := worker.Serve(os.Args[2], os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -35,12 +31,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// step is the unit of time of the test handlers.
+// step is the unit of time of the test tasks.
 const step = 50 * time.Millisecond
 
-// handlers are the tasks that the test binary runs as a worker, by name.
-var handlers = map[string]worker.Handler{
-	"compute": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
+// tasks are what the test binary runs as a worker, by name. Their input is a number of steps.
+var tasks = map[string]worker.Task[int, int]{
+	"compute": worker.Define("compute", func(_ context.Context, _ int, out worker.Out[int]) error {
 		for begin := time.Now(); time.Since(begin) < 60*step; {
 		}
 		for i := range 5 {
@@ -48,32 +44,30 @@ var handlers = map[string]worker.Handler{
 			fmt.Fprintf(out, "line %d\n", i)
 		}
 		return nil
-	},
-	"count": func(_ context.Context, task json.RawMessage, out *worker.Encoder) error {
-		var steps int
-		err := json.Unmarshal(task, &steps)
+	}),
+	"count": worker.Define("count", func(_ context.Context, steps int, out worker.Out[int]) error {
 		for i := range steps {
 			time.Sleep(step)
 			out.Send(i)
 			fmt.Fprintf(out, "line %d\n", i)
 		}
-		return err
-	},
-	"heartbeat": func(_ context.Context, _ json.RawMessage, out *worker.Encoder) error {
+		return nil
+	}),
+	"heartbeat": worker.Define("heartbeat", func(_ context.Context, _ int, out worker.Out[int]) error {
 		for range time.Minute / step {
 			time.Sleep(step)
 			out.Send(0)
 		}
 		return nil
-	},
-	"sleep": func(context.Context, json.RawMessage, *worker.Encoder) error {
+	}),
+	"sleep": worker.Define("sleep", func(context.Context, int, worker.Out[int]) error {
 		time.Sleep(time.Minute)
 		return nil
-	},
-	"fail": func(context.Context, json.RawMessage, *worker.Encoder) error {
+	}),
+	"fail": worker.Define("fail", func(context.Context, int, worker.Out[int]) error {
 		return fmt.Errorf("read it: %w", &worker.Error{Text: "injected error", Kind: "usage"})
-	},
-	"panic": func(context.Context, json.RawMessage, *worker.Encoder) error { panic("on purpose") },
+	}),
+	"panic": worker.Define("panic", func(context.Context, int, worker.Out[int]) error { panic("on purpose") }),
 }
 
 // parents turn the test binary into a process that waits for a worker. End-to-end tests set them.
@@ -82,9 +76,9 @@ var parents map[string]func() error
 // Await delivers all messages of a worker, or returns its error or a timeout.
 func TestAwait(t *testing.T) {
 	for _, test := range []struct {
-		name, handler string
-		wait          worker.Timeouts
-		want          string // substring of the error; empty for success
+		name, task string
+		wait       worker.Timeouts
+		want       string // substring of the error; empty for success
 	}{
 		{"no timeouts", "count", worker.Timeouts{}, ""},
 		{"messages count as progress", "count", worker.Timeouts{Idle: time.Minute}, ""},
@@ -96,7 +90,7 @@ func TestAwait(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			p, err := worker.Start[int]("test", test.handler, 5)
+			p, err := tasks[test.task].Start("test", 5)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -123,7 +117,7 @@ func TestAwait(t *testing.T) {
 
 func TestAwaitCanceled(t *testing.T) {
 	t.Parallel()
-	p, err := worker.Start[int]("test", "sleep", nil)
+	p, err := tasks["sleep"].Start("test", 0)
 	if err != nil {
 		t.Fatal(err)
 	}

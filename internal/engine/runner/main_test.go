@@ -14,7 +14,7 @@ var runTests = (*testing.M).Run
 // TestMain lets the test binary serve as its own worker process.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == worker.Command {
-		if err := worker.ServeRegistered(os.Args[2], os.Stdin, os.Stdout); err != nil {
+		if err := worker.Serve(os.Args[2], os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
