@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"storebench/internal/activity"
@@ -250,15 +249,4 @@ func (r *session) warn(format string, args ...any) {
 	if r.note(format, args...) {
 		r.progress(Progress{Note: fmt.Sprintf(format, args...)})
 	}
-}
-
-// addIncident records an incident in the result and reports it to the observer.
-func (r *session) addIncident(kind results.IncidentKind, step string, round int, cause error) {
-	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
-	r.result.Incidents = append(r.result.Incidents, results.Incident{
-		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail,
-		Frozen: errors.Is(cause, worker.ErrFrozen),
-	})
-	note := strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")
-	r.progress(Progress{Step: step, Round: round, Incident: true, Note: note})
 }

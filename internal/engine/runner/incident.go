@@ -1,0 +1,96 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"storebench/internal/worker"
+	"storebench/probes"
+	"storebench/results"
+)
+
+// stopOutOfTime stops a step, with an incident if it had too few rounds.
+func (r *session) stopOutOfTime(s *step) {
+	s.stopped = true
+	if s.done < s.Rounds && !(r.Soak && s.done > 0) {
+		r.addIncident(results.OutOfTime, s.Name, s.done+1,
+			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.done, s.Rounds, r.TimeLimit))
+	}
+}
+
+// recordAbort stops a step whose round was aborted on a slow volume. A soak continues, and its
+// thresholds count the abandoned operations.
+func (r *session) recordAbort(s *step, cause error) {
+	if r.Soak {
+		return
+	}
+	s.stopped = true
+	r.addIncident(results.Aborted, s.Name, s.done, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
+}
+
+// recordFailure records the error of a round, and stops the step or halts the run.
+func (r *session) recordFailure(ctx context.Context, s *step, err error) {
+	we, fromWorker := errors.AsType[*worker.Error](err)
+	switch {
+	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errCPUContention):
+		r.halt(s.Name, s.done, err)
+	case errors.Is(err, errFormationTimeLimit):
+		s.done--
+		r.stopOutOfTime(s)
+	case errors.Is(err, errTimeLimit):
+		r.recordAbort(s, err)
+	case errors.Is(err, probes.ErrAborted):
+		r.recordAbort(s, errors.New("writes were still in flight at the end of the round"))
+	case ctx.Err() != nil:
+		r.halt(s.Name, s.done, context.Cause(ctx))
+	case errors.Is(err, errOutOfMemory):
+		s.stopped = true
+		r.addIncident(results.OutOfMemory, s.Name, s.done, err)
+	case fromWorker && we.Kind == worker.KindVolume:
+		s.stopped = true
+		r.addIncident(results.VolumeError, s.Name, s.done, we)
+	case fromWorker && we.Kind == worker.KindSpace:
+		r.halt(s.Name, s.done, fmt.Errorf("%w: %s", errFull, we.Text))
+	default:
+		s.stopped = true
+		r.addIncident(results.ToolError, s.Name, s.done, err)
+	}
+}
+
+// halt prevents further rounds, and records the cause for the given step and round.
+func (r *session) halt(step string, round int, cause error) {
+	r.halted = cause
+	we, fromWorker := errors.AsType[*worker.Error](cause)
+	var kind results.IncidentKind
+	switch {
+	case errors.Is(cause, errCPUContention):
+		kind = results.ToolError
+	case errors.Is(cause, worker.ErrTimeout):
+		kind = results.Stalled
+	case errors.Is(cause, worker.ErrReserve), errors.Is(cause, errFull), fromWorker && we.Kind == worker.KindSpace:
+		kind = results.Full
+	case errors.Is(cause, errLiveImpact):
+		kind = results.LiveImpact
+	case fromWorker && we.Kind == worker.KindVolume:
+		kind = results.VolumeError
+	case fromWorker:
+		kind = results.ToolError
+	default:
+		kind = results.Interrupted
+	}
+	r.addIncident(kind, step, round, cause)
+}
+
+// addIncident records an incident in the result and reports it to the observer.
+func (r *session) addIncident(kind results.IncidentKind, step string, round int, cause error) {
+	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
+	r.result.Incidents = append(r.result.Incidents, results.Incident{
+		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail,
+		Frozen: errors.Is(cause, worker.ErrFrozen),
+	})
+	note := strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")
+	r.progress(Progress{Step: step, Round: round, Incident: true, Note: note})
+}
