@@ -29,16 +29,21 @@ const idleNotice = 2 * time.Second
 
 // Await calls each for every message until the task ends, a timeout expires or ctx is done. It
 // does not stop the process.
+//
+// Both timeouts are counted in ticks rather than by the clock, so that they do not advance while this
+// process is suspended, as by Ctrl-Z.
 func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message[E])) error {
-	const parts = 20
-	part, partsLeft := time.Tick(wait.Total/parts), parts // nil for 0
-	poll := newTimer(wait.Idle / 10)
+	const totalTicks = 20
+	tick := time.Tick(wait.Total / totalTicks) // nil without a total timeout
+	ticks := 0
+
+	pollInterval := wait.Idle / 10
+	poll := newTimer(pollInterval)
 	defer poll.Stop()
-	// Time is counted in ticks rather than by the clock, so that it does not advance while this
-	// process is suspended, as by Ctrl-Z.
-	idle, notified := time.Duration(0), false
-	var before []string
-	lastCPU := time.Duration(math.MaxInt64) // starting up is not progress
+	progress := newProgressSampler(p.PID())
+	var idle time.Duration
+	notified := false
+
 	for {
 		select {
 		case m, ok := <-p.Messages:
@@ -54,23 +59,23 @@ func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message
 			each(m)
 			idle = 0
 		case <-poll.C:
-			idle += wait.Idle / 10
-			now, cpu := kernelWaits(p.PID()), cpuTime(p.PID())
-			waitEnded := slices.ContainsFunc(before, func(wait string) bool { return !slices.Contains(now, wait) })
-			if waitEnded || cpu-lastCPU >= wait.Idle/10/busyCPUDivisor {
+			idle += pollInterval
+			if progress.sample(pollInterval) {
 				idle = 0 // slow or busy, not hung
 			}
-			before, lastCPU = now, cpu
 			if idle >= wait.Idle {
-				return p.timedOut(wait.Idle, len(now) > 0)
-			} else if idle >= idleNotice && !notified {
+				return p.timedOut(wait.Idle, progress.isWaiting())
+			}
+			if idle >= idleNotice && !notified {
 				notified = true
 				OnIdle(p.name)
 			}
-			poll.Reset(wait.Idle / 10)
-		case <-part:
-			if partsLeft--; partsLeft == 0 {
-				return p.timedOut(wait.Total, idle >= wait.Idle/2 && len(before) > 0)
+			poll.Reset(pollInterval)
+		case <-tick:
+			ticks++
+			if ticks == totalTicks {
+				blocked := idle >= wait.Idle/2 && progress.isWaiting()
+				return p.timedOut(wait.Total, blocked)
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -78,7 +83,33 @@ func (p *Process[E]) Await(ctx context.Context, wait Timeouts, each func(Message
 	}
 }
 
-// newTimer returns a newTimer that never fires if after is 0.
+// progressSampler detects the progress of a worker that sends no messages.
+type progressSampler struct {
+	pid   int
+	waits []string      // the worker's kernel waits at the last sample
+	cpu   time.Duration // the worker's CPU time at the last sample
+}
+
+func newProgressSampler(pid int) *progressSampler {
+	// The CPU time of starting up is not progress, so the first sample must not find an increase.
+	return &progressSampler{pid: pid, cpu: math.MaxInt64}
+}
+
+// sample reports whether the worker has completed an I/O wait or been busy in the interval since the last sample.
+func (s *progressSampler) sample(interval time.Duration) bool {
+	waits := kernelWaits(s.pid)
+	cpu := cpuTime(s.pid)
+	waitEnded := slices.ContainsFunc(s.waits, func(wait string) bool { return !slices.Contains(waits, wait) })
+	busy := cpu-s.cpu >= interval/busyCPUDivisor
+	s.waits = waits
+	s.cpu = cpu
+	return waitEnded || busy
+}
+
+// isWaiting reports whether the worker was waiting for a volume at the last sample.
+func (s *progressSampler) isWaiting() bool { return len(s.waits) > 0 }
+
+// newTimer returns a timer that never fires if after is 0.
 func newTimer(after time.Duration) *time.Timer {
 	if after <= 0 {
 		after = math.MaxInt64
@@ -90,11 +121,13 @@ func newTimer(after time.Duration) *time.Timer {
 // worker was stopped by a signal, and also ErrBlocked if blocked is set or the file system is frozen.
 func (p *Process[E]) timedOut(timeout time.Duration, blocked bool) error {
 	if wasStopped(p.PID()) && len(kernelWaits(p.PID())) == 0 { // the volume is not the cause
-		return &Error{Text: fmt.Sprintf("%s: worker process %d was stopped by a signal and did not finish in time", p.name, p.PID())}
+		return &Error{Text: fmt.Sprintf("%s: worker process %d was stopped by a signal and did not finish in time",
+			p.name, p.PID())}
 	}
 	t := &timeoutError{text: fmt.Sprintf("%s: %v after %v", p.name, ErrTimeout, timeout.Round(time.Millisecond))}
 	if why := p.Blocked(); why == ErrFrozen {
-		t.text, t.blocked = fmt.Sprintf("%s, %v", t.text, why), why
+		t.text = fmt.Sprintf("%s, %v", t.text, why)
+		t.blocked = why
 	} else if blocked {
 		t.blocked = why
 	}

@@ -52,7 +52,8 @@ func start[E any](name, handler string, task any, files ...*os.File) (*Process[E
 	}
 	p := &Process[E]{name: name, stderr: &prefixBuffer{limit: 16 << 10}}
 	p.cmd = exec.Command(path, Command, handler)
-	p.cmd.SysProcAttr, p.cmd.ExtraFiles = reexec.NewProcessGroup(), files
+	p.cmd.SysProcAttr = reexec.NewProcessGroup()
+	p.cmd.ExtraFiles = files
 	read, write, err := p.pipes()
 	if err == nil {
 		err = startWithTimeout(p.cmd, startTimeout)
@@ -61,10 +62,15 @@ func start[E any](name, handler string, task any, files ...*os.File) (*Process[E
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
-	messages, exited := make(chan Message[E], 64), make(chan struct{})
-	p.Messages, p.Exited = messages, exited
+	messages := make(chan Message[E], 64)
+	exited := make(chan struct{})
+	p.Messages = messages
+	p.Exited = exited
 	go p.read(read, messages)
-	go func() { _ = p.cmd.Wait(); close(exited) }()
+	go func() {
+		_ = p.cmd.Wait()
+		close(exited)
+	}()
 	go func() { _, _ = p.stdin.Write(append(text, '\n')) }()
 	return p, nil
 }
@@ -122,10 +128,13 @@ func (p *Process[E]) read(pipe io.ReadCloser, to chan<- Message[E]) {
 		}
 		var f frame
 		m := Message[E]{}
-		if err = json.Unmarshal(text, &f); err == nil && f.Event != nil {
+		err = json.Unmarshal(text, &f)
+		if err == nil && f.Event != nil {
 			err = json.Unmarshal(f.Event, &m.Event)
 		}
-		if m.Err, m.Done = f.Err, f.Done; err != nil {
+		m.Err = f.Err
+		m.Done = f.Done
+		if err != nil {
 			m.Err = &Error{Text: fmt.Sprintf("%s sent a malformed message: %v", p.name, err)}
 		}
 		if f.Data > 0 {
@@ -175,7 +184,10 @@ func (p *Process[E]) Stop(grace time.Duration) (exited bool) {
 func (p *Process[E]) Finish(wait time.Duration) error {
 	p.Release()
 	read := make(chan struct{})
-	go func() { p.Drain(); close(read) }()
+	go func() {
+		p.Drain()
+		close(read)
+	}()
 	if !p.waitExit(wait) {
 		return p.timedOut(wait, false)
 	}

@@ -89,7 +89,8 @@ func (e *encoder) writeFrame(f frame, data []byte) error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if _, err = e.w.Write(append(head, '\n')); err == nil && data != nil {
+	_, err = e.w.Write(append(head, '\n'))
+	if err == nil && data != nil {
 		_, err = e.w.Write(data)
 	}
 	return err

@@ -14,10 +14,12 @@ type waitTracker map[string]time.Time
 
 // poll returns the age of the oldest wait of a process. All ages restart when progress changes.
 func (w *waitTracker) poll(pid int, progress uint64) (longest time.Duration) {
-	current, now := waitTracker{}, time.Now()
+	current := waitTracker{}
+	now := time.Now()
 	for _, wait := range kernelWaits(pid) {
 		wait = fmt.Sprint(wait, progress)
-		if current[wait] = (*w)[wait]; current[wait].IsZero() {
+		current[wait] = (*w)[wait]
+		if current[wait].IsZero() {
 			current[wait] = now
 		}
 		longest = max(longest, now.Sub(current[wait]))

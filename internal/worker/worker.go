@@ -1,9 +1,9 @@
 // Package worker runs operations that may hang in a child process.
 //
 // A thread that waits for a dead disk cannot be killed, and its process cannot exit. So everything
-// that touches a volume runs in a worker: this program, started with a hidden command, which reads
-// a task from stdin and writes messages to a pipe. The parent applies a timeout and can abandon
-// the worker.
+// that touches a volume is a Task, and runs in a worker: this program, started with a hidden command,
+// which reads the task's input from stdin and writes messages to a pipe. The parent makes no system call
+// on the volume and holds no descriptor on it. It applies a timeout and can abandon the worker.
 package worker
 
 import (

@@ -73,16 +73,19 @@ func awaitStall(ctx context.Context, sample func() ioActivity) bool {
 	return true
 }
 
-// awaitProgress waits until the volume completes a request or ctx ends. done is closed when a
-// pending operation has finished. If the volume is hung, it also returns the last sample.
+// awaitProgress waits until the volume shows progress or ctx ends. done is closed when the pending
+// operation has finished. After worker.StallTimeout without progress, awaitProgress reports the volume
+// as hung and returns the last sample.
 func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioActivity) (last ioActivity, hung bool) {
-	finished, unblocked := false, 0
+	finished := false
+	unblocked := 0 // the number of samples in which a long wait ended
 	for waited := time.Duration(0); waited < worker.StallTimeout; {
 		select {
 		case <-ctx.Done():
 			return ioActivity{}, false
 		case <-done:
-			finished, done = true, nil
+			finished = true
+			done = nil // a closed channel would be selected again at once
 		case <-time.After(sampleInterval):
 			waited += sampleInterval
 		}
@@ -90,7 +93,8 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioAc
 		if last.unblocked {
 			unblocked++
 		}
-		answered := finished && !last.inFlight // otherwise only a cache has answered
+		// If requests are still in flight, a cache has answered the operation and not the device.
+		answered := finished && !last.inFlight
 		if last.completed || answered || unblocked >= unblockedSamples {
 			return ioActivity{}, false
 		}
@@ -98,8 +102,8 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioAc
 	return last, true
 }
 
-// awaitWorker waits until t completes a request of p or of anyone else. It returns an error that
-// matches worker.ErrTimeout if t is hung. others are further workers that use t.
+// awaitWorker waits until t completes a request, whether of p or of another process. It returns an error that
+// matches worker.ErrTimeout if t is hung. others are the process IDs of further workers that use t.
 func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
 	cpu := sampling.StartSampler("")
 	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
@@ -114,7 +118,8 @@ func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], ot
 	return discountCPUWait(err, cpuLost)
 }
 
-// testWrite returns an error if t is hung. A write that fails is a response, and so is not an error.
+// testWrite makes a small synced write on t, and returns an error only if t is hung. A write that fails still
+// shows that the volume responds. workers are the process IDs of other workers that use t.
 func testWrite(ctx context.Context, t *target, workers ...int) error {
 	if ctx.Err() != nil {
 		return nil
@@ -124,7 +129,7 @@ func testWrite(ctx context.Context, t *target, workers ...int) error {
 		return err
 	}
 	if err != nil {
-		return nil //nolint:nilerr // that no process can be started says nothing about the volume
+		return nil //nolint:nilerr // a failure to start a process is no evidence of a hang
 	}
 	defer p.Stop(worker.ExitGrace)
 	return awaitWorker(ctx, t, p, workers...)
@@ -155,7 +160,8 @@ func watchForHang(ctx context.Context, t *target, pid int) (watched context.Cont
 	wg.Go(func() {
 		sample := sampleActivity(t, pid)
 		for awaitStall(watched, sample) {
-			if hang = testWrite(ctx, t, pid); hang != nil {
+			hang = testWrite(ctx, t, pid)
+			if hang != nil {
 				cancel(hang)
 				return
 			}

@@ -12,12 +12,13 @@ import (
 	"storebench/results"
 )
 
-// stopOutOfTime stops a step, with an incident if it had too few rounds.
+// stopOutOfTime stops a step, and records an incident if it had too few rounds. In a soak, one round is enough.
 func (r *session) stopOutOfTime(s *step) {
 	s.stopped = true
-	if s.done < s.Rounds && !(r.Soak && s.done > 0) {
-		r.addIncident(results.OutOfTime, s.Name, s.done+1,
-			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.done, s.Rounds, r.TimeLimit))
+	soaked := r.Soak && s.started > 0
+	if s.started < s.Rounds && !soaked {
+		r.addIncident(results.OutOfTime, s.Name, s.started+1,
+			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.started, s.Rounds, r.TimeLimit))
 	}
 }
 
@@ -28,53 +29,53 @@ func (r *session) recordAbort(s *step, cause error) {
 		return
 	}
 	s.stopped = true
-	r.addIncident(results.Aborted, s.Name, s.done, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
+	r.addIncident(results.Aborted, s.Name, s.started, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
 }
 
 // recordFailure records the error of a round, and stops the step or halts the run.
 func (r *session) recordFailure(ctx context.Context, s *step, err error) {
-	we, fromWorker := errors.AsType[*worker.Error](err)
+	workerErr, fromWorker := errors.AsType[*worker.Error](err)
 	switch {
 	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errCPUContention):
-		r.halt(s.Name, s.done, err)
+		r.halt(s.Name, s.started, err)
 	case errors.Is(err, errFormationTimeLimit):
-		s.done--
+		s.started-- // the round had no chance, so it does not count
 		r.stopOutOfTime(s)
 	case errors.Is(err, errTimeLimit):
 		r.recordAbort(s, err)
 	case errors.Is(err, probes.ErrAborted):
 		r.recordAbort(s, errors.New("writes were still in flight at the end of the round"))
 	case ctx.Err() != nil:
-		r.halt(s.Name, s.done, context.Cause(ctx))
+		r.halt(s.Name, s.started, context.Cause(ctx))
 	case errors.Is(err, errOutOfMemory):
 		s.stopped = true
-		r.addIncident(results.OutOfMemory, s.Name, s.done, err)
-	case fromWorker && we.Kind == worker.KindVolume:
+		r.addIncident(results.OutOfMemory, s.Name, s.started, err)
+	case fromWorker && workerErr.Kind == worker.KindVolume:
 		s.stopped = true
-		r.addIncident(results.VolumeError, s.Name, s.done, we)
-	case fromWorker && we.Kind == worker.KindSpace:
-		r.halt(s.Name, s.done, fmt.Errorf("%w: %s", errFull, we.Text))
+		r.addIncident(results.VolumeError, s.Name, s.started, workerErr)
+	case fromWorker && workerErr.Kind == worker.KindSpace:
+		r.halt(s.Name, s.started, fmt.Errorf("%w: %s", errFull, workerErr.Text))
 	default:
 		s.stopped = true
-		r.addIncident(results.ToolError, s.Name, s.done, err)
+		r.addIncident(results.ToolError, s.Name, s.started, err)
 	}
 }
 
 // halt prevents further rounds, and records the cause for the given step and round.
 func (r *session) halt(step string, round int, cause error) {
 	r.halted = cause
-	we, fromWorker := errors.AsType[*worker.Error](cause)
+	workerErr, fromWorker := errors.AsType[*worker.Error](cause)
 	var kind results.IncidentKind
 	switch {
 	case errors.Is(cause, errCPUContention):
 		kind = results.ToolError
 	case errors.Is(cause, worker.ErrTimeout):
 		kind = results.Stalled
-	case errors.Is(cause, worker.ErrReserve), errors.Is(cause, errFull), fromWorker && we.Kind == worker.KindSpace:
+	case errors.Is(cause, worker.ErrReserve), errors.Is(cause, errFull), fromWorker && workerErr.Kind == worker.KindSpace:
 		kind = results.Full
 	case errors.Is(cause, errLiveImpact):
 		kind = results.LiveImpact
-	case fromWorker && we.Kind == worker.KindVolume:
+	case fromWorker && workerErr.Kind == worker.KindVolume:
 		kind = results.VolumeError
 	case fromWorker:
 		kind = results.ToolError
@@ -91,6 +92,9 @@ func (r *session) addIncident(kind results.IncidentKind, step string, round int,
 		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail,
 		Frozen: errors.Is(cause, worker.ErrFrozen),
 	})
-	note := strings.TrimPrefix(step+": "+strings.TrimPrefix(detail, step+": "), ": ")
+	note := strings.TrimPrefix(detail, step+": ") // a worker's error may already name the step
+	if step != "" {
+		note = step + ": " + note
+	}
 	r.progress(Progress{Step: step, Round: round, Incident: true, Note: note})
 }

@@ -27,27 +27,29 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Cle
 		return nil, err
 	}
 	force := volume.ClearOptions{Foreign: os.Geteuid() == 0, Kept: found.Named}
-	var all []CleanResult
+	var cleaned []CleanResult
 	var failed error
 	for _, old := range found.Leftovers {
-		c := CleanResult{Path: old.Path, RunID: old.Marker.RunID}
-		notOurs := old.Foreign && !force.Foreign || old.Marker.RunID == ""
-		mayBeInUse := (old.Locked || old.Lockless) && !old.Dead
+		result := CleanResult{Path: old.Path, RunID: old.Marker.RunID}
+		ofOtherUser := old.Foreign && !force.Foreign
+		notOurs := ofOtherUser || old.Marker.RunID == ""
+		mayBeLocked := old.Locked || old.Lockless
+		mayBeInUse := mayBeLocked && !old.Dead
 		kept := old.Marker.Keep && !force.Kept
 		if notOurs || mayBeInUse || kept {
-			c.Err = errors.New(KeptReason(old))
+			result.Err = errors.New(KeptReason(old))
 		} else {
 			if before != nil {
 				before(old)
 			}
-			c.Err = removeScratch(ctx, old, force, worker.StallTimeout)
+			result.Err = removeScratch(ctx, old, force, worker.StallTimeout)
 		}
-		if c.Err != nil && !notOurs && !old.Marker.Keep {
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", c.Path, c.Err))
+		if result.Err != nil && !notOurs && !old.Marker.Keep {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", result.Path, result.Err))
 		}
-		all = append(all, c)
+		cleaned = append(cleaned, result)
 	}
-	return all, failed
+	return cleaned, failed
 }
 
 // leftoverListing is the result of listTask.
@@ -66,7 +68,9 @@ func listLeftovers(ctx context.Context, dir string) (leftoverListing, error) {
 }
 
 // listTask lists the scratch directories in dir, or dir itself if it is one.
-var listTask = worker.Define("list-leftovers", func(ctx context.Context, dir string, out worker.Out[leftoverListing]) error {
+var listTask = worker.Define("list-leftovers", sendLeftovers)
+
+func sendLeftovers(ctx context.Context, dir string, out worker.Out[leftoverListing]) error {
 	if err := volume.CheckTarget(dir); err != nil && !worker.IsFull(err) { // removal needs no free space
 		return err
 	}
@@ -75,7 +79,7 @@ var listTask = worker.Define("list-leftovers", func(ctx context.Context, dir str
 		return err
 	}
 	if volume.IsScratchName(path) {
-		siblings, _ := scanLeftovers(ctx, filepath.Dir(path)) // in an unreadable parent it is not this user's
+		siblings, _ := scanLeftovers(ctx, filepath.Dir(path)) // an unreadable parent means that dir is another user's
 		for _, l := range siblings {
 			if filepath.Base(l.Path) == filepath.Base(path) {
 				out.Send(leftoverListing{Leftovers: []volume.Leftover{l}, Named: true})
@@ -86,7 +90,7 @@ var listTask = worker.Define("list-leftovers", func(ctx context.Context, dir str
 	found, err := scanLeftovers(ctx, path)
 	out.Send(leftoverListing{Leftovers: found})
 	return err
-})
+}
 
 // lockTimeout bounds the wait for the lock on a directory, which a run holds only while it
 // starts. It is short so that the wait is not mistaken for a hang.
@@ -101,7 +105,8 @@ func scanLeftovers(ctx context.Context, dir string) ([]volume.Leftover, error) {
 
 // removeScratch removes a scratch directory through a worker. It waits up to timeout for its lock.
 func removeScratch(ctx context.Context, old volume.Leftover, force volume.ClearOptions, timeout time.Duration) error {
-	in := removeInput{Path: old.Path, Force: force, LockTimeout: timeout - 200*time.Millisecond}
+	const margin = 200 * time.Millisecond // for the worker to report that it did not get the lock
+	in := removeInput{Path: old.Path, Force: force, LockTimeout: timeout - margin}
 	_, err := removeTask.Call(ctx, "clear", in, worker.Timeouts{Total: timeout})
 	if err != nil && old.Locked {
 		return errors.New(KeptReason(old))
@@ -117,11 +122,13 @@ type removeInput struct {
 }
 
 // removeTask locks and removes one scratch directory.
-var removeTask = worker.Define("remove-leftover", func(ctx context.Context, in removeInput, _ worker.Out[worker.None]) error {
+var removeTask = worker.Define("remove-leftover", clearScratch)
+
+func clearScratch(ctx context.Context, in removeInput, _ worker.Out[worker.None]) error {
 	ctx, cancel := context.WithTimeout(ctx, in.LockTimeout)
 	defer cancel()
 	return volume.Clear(ctx, in.Path, in.Force)
-})
+}
 
 // removeOwnScratch removes the calling worker's scratch directory once the other processes of its run
 // have released it. It waits for an hour: a volume that ever recovers has done so by then.
@@ -133,24 +140,31 @@ func removeOwnScratch(scratch *volume.Scratch) error {
 
 // RemovedMessage returns the message for a leftover that was removed.
 func RemovedMessage(old volume.Leftover) string {
-	return fmt.Sprintf("removed %s, left behind by run %s, started %s", old.Path, old.Marker.RunID, old.Marker.Started.Format(time.RFC3339))
+	return fmt.Sprintf("removed %s, left behind by run %s, started %s",
+		old.Path, old.Marker.RunID, old.Marker.Started.Format(time.RFC3339))
 }
 
 // KeptReason explains why a leftover is not removed, and what the user can do.
 func KeptReason(old volume.Leftover) string {
 	switch {
 	case old.Foreign && old.Locked:
-		return fmt.Sprintf("a run by user %d is in progress there, and the two runs affect each other's results", old.Owner)
+		return fmt.Sprintf("a run by user %d is in progress there, and the two runs affect each other's results",
+			old.Owner)
 	case old.Foreign && old.Marker.RunID == "":
-		return fmt.Sprintf("it belongs to user %d; only that user or root can check whether it is in use by a run that would affect this one", old.Owner)
+		return fmt.Sprintf("it belongs to user %d; only that user or root can check whether it is in use "+
+			"by a run that would affect this one", old.Owner)
 	case old.Foreign:
 		return fmt.Sprintf("it belongs to user %d: run storebench clean as that user or as root", old.Owner)
 	case old.Locked && old.Dead:
-		return fmt.Sprintf("run %s (process %d) has ended, but one of its workers is still blocked on I/O and holds the lock until the volume responds", old.Marker.RunID, old.Marker.PID)
+		return fmt.Sprintf("run %s (process %d) has ended, but one of its workers is still blocked on I/O "+
+			"and holds the lock until the volume responds", old.Marker.RunID, old.Marker.PID)
 	case old.Locked:
-		return fmt.Sprintf("it is locked by run %s (process %d): wait for that run to end; if it has ended, one of its workers is blocked in the kernel and holds the lock until the volume responds", old.Marker.RunID, old.Marker.PID)
+		return fmt.Sprintf("it is locked by run %s (process %d): wait for that run to end; if it has ended, "+
+			"one of its workers is blocked in the kernel and holds the lock until the volume responds",
+			old.Marker.RunID, old.Marker.PID)
 	case old.Marker.Keep:
 		return "it is marked to be kept; remove it with: storebench clean " + old.Path
 	}
-	return fmt.Sprintf("this file system has no reliable locks, so run %s (process %d) may still be alive: if it is not, remove the directory", old.Marker.RunID, old.Marker.PID)
+	return fmt.Sprintf("this file system has no reliable locks, so run %s (process %d) may still be alive: "+
+		"if it is not, remove the directory", old.Marker.RunID, old.Marker.PID)
 }

@@ -19,7 +19,8 @@ type liveGuard struct {
 	window   []float64
 }
 
-// observe records an fsync latency and reports whether the run is slowing down the live server.
+// observe records an fsync latency and reports whether the run is slowing down the live server. The first
+// full window sets the baseline. After that, the window slides over the most recent latencies.
 func (g *liveGuard) observe(seconds float64) bool {
 	if seconds <= 0 {
 		return false
@@ -29,12 +30,13 @@ func (g *liveGuard) observe(seconds float64) bool {
 		return false
 	}
 	g.window = g.window[len(g.window)-canaryWindow:]
+	median := g.median()
 	if g.baseline == 0 {
-		g.baseline = g.median()
+		g.baseline = median
 		g.window = g.window[:0]
 		return false
 	}
-	return g.median() > 2*g.baseline && g.median() > g.baseline+canarySlack
+	return median > 2*g.baseline && median > g.baseline+canarySlack
 }
 
 // median returns the median of the window in seconds.

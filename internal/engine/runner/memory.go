@@ -14,9 +14,11 @@ import (
 
 const (
 	// baseMemory covers the main process, the supervisors, an idle worker, and enough page cache to keep the
-	// executable resident. mainMemory is the part that is in use before the first round.
-	baseMemory, mainMemory = 96 << 20, 48 << 20
-	// memoryUnit is the step in which a need is stated.
+	// executable resident.
+	baseMemory = 96 << 20
+	// mainMemory is the part of baseMemory that is in use before the first round.
+	mainMemory = 48 << 20
+	// memoryUnit is the multiple to which a memory need is rounded up.
 	memoryUnit = 64 << 20
 )
 
@@ -33,6 +35,8 @@ type memoryEstimate struct {
 	fits bool  // the steps can run, if necessary with a smaller test cluster
 }
 
+// estimateMemory returns the memory that steps need without a memory limit, and whether they can be shrunk
+// to fit limits.Memory.
 func estimateMemory(steps []Step, limits probes.Limits) memoryEstimate {
 	unlimited := limits
 	unlimited.Memory = 0
@@ -61,8 +65,8 @@ func memoryLimit(host system.Host) int64 {
 	return host.Limits.Memory
 }
 
-// usableMemory returns the bytes that the whole run may use, or 0 if that is unknown. In a container of its
-// own, that is the container's limit.
+// usableMemory returns the bytes that the whole run may use, or 0 if unknown: the free memory plus what this
+// process already uses, but at most the limit of its cgroup.
 func usableMemory(host system.Host) int64 {
 	free := FreeMemory()
 	if free == 0 || host.Memory == 0 {
@@ -79,7 +83,7 @@ func roundMemory(usable int64) int64 {
 	if usable == 0 {
 		return 0
 	}
-	return max(1, usable-baseMemory)
+	return max(1, usable-baseMemory) // 0 would mean unknown
 }
 
 // checkMemory returns a usage error if the steps do not fit the memory.
@@ -95,10 +99,11 @@ func (r *session) checkMemory() error {
 // takes effect only if a round exceeds its estimate.
 func limitHeap() {
 	const heapShare = 0.85 // the rest is for the page cache and the kernel
-	const query = -1
+	const query = -1       // SetMemoryLimit then only returns the current limit
 	if free := FreeMemory(); free > 0 {
 		limit := max(baseMemory, int64(heapShare*float64(free)))
-		debug.SetMemoryLimit(min(limit, debug.SetMemoryLimit(query)))
+		current := debug.SetMemoryLimit(query)
+		debug.SetMemoryLimit(min(limit, current))
 	}
 }
 

@@ -22,8 +22,9 @@ func MinimumFootprint(steps []Step) probes.Footprint {
 	return footprint(rolePrimary, newSteps(fitted))
 }
 
-// footprint returns the space that steps need on a target with the given role. That is the most of any step, because
-// each round removes its files, and first those of any aborted round. Only the canary runs alongside.
+// footprint returns the space that steps need on a target with the given role: the largest footprint of any
+// step, plus that of the canary, which runs alongside. Footprints do not add up otherwise, because each round
+// removes its own files, and before it starts also the files of aborted rounds.
 func footprint(role role, steps []*step) probes.Footprint {
 	var largest, alongside probes.Footprint
 	for _, s := range steps {
@@ -36,7 +37,8 @@ func footprint(role role, steps []*step) probes.Footprint {
 		if s.isCanary() {
 			alongside = f
 		} else {
-			largest = probes.Footprint{Bytes: max(largest.Bytes, f.Bytes), Files: max(largest.Files, f.Files)}
+			largest.Bytes = max(largest.Bytes, f.Bytes)
+			largest.Files = max(largest.Files, f.Files)
 		}
 	}
 	return largest.Plus(alongside)
@@ -49,17 +51,19 @@ func (r *session) setNeeds() {
 	}
 }
 
-// Limits returns what the machine and the volume of a recording have for one round.
+// Limits returns the space, memory and CPUs that one round may use on the machine and the volume of a recording.
 func Limits(rec *results.Recording, reserve Reserve) probes.Limits {
 	const margin = 1 << 20 // for the canary and the scratch directory
 	limits := probes.Limits{
-		Volume: rec.Volume.AvailableBytes - reserve.On(rec.Volume) - margin, Thin: rec.Volume.ThinPool != nil,
-		Memory: roundMemory(usableMemory(rec.Host)), CPUs: rec.Host.UsableCPUs(),
+		Volume: rec.Volume.AvailableBytes - reserve.On(rec.Volume) - margin,
+		Thin:   rec.Volume.ThinPool != nil,
+		Memory: roundMemory(usableMemory(rec.Host)),
+		CPUs:   rec.Host.UsableCPUs(),
 	}
 	if c := rec.TestCluster; c != nil && c.Peers != nil && c.Peers.InMemory() {
 		limits.ServersInMemory = peerServers
 		usable := float64(c.Peers.AvailableBytes) / (1 + memorySlack)
-		limits.PeerSpace = max(1, int64(usable)/peerServers)
+		limits.PeerSpace = max(1, int64(usable)/peerServers) // 0 would mean unknown
 	}
 	return limits
 }

@@ -11,6 +11,7 @@ import (
 
 	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
+	"storebench/internal/units"
 	"storebench/internal/worker"
 )
 
@@ -34,9 +35,10 @@ func (r *session) precondition(ctx context.Context) {
 func (r *session) preconditionTarget(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
-	start, sampler := time.Now(), sampling.StartSampler("")
+	start := time.Now()
+	sampler := sampling.StartSampler("")
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve}
-	timeout := worker.StallTimeout + time.Duration(float64(bytes)/minPreconditionRate*float64(time.Second))
+	timeout := worker.StallTimeout + units.FromSeconds(float64(bytes)/minPreconditionRate)
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: worker.StallTimeout})
 	elapsed := time.Since(start)
 	err = discountCPUWait(err, sampler.Stop().CPULost())
@@ -80,7 +82,8 @@ func fill(ctx context.Context, in fillInput, out worker.Out[worker.None]) error 
 		return fmt.Errorf("write the scratch area: %w", err)
 	}
 	err = writeRandom(ctx, f, in, out)
-	if err = errors.Join(err, f.Close(), os.Remove(name)); err != nil {
+	err = errors.Join(err, f.Close(), os.Remove(name))
+	if err != nil {
 		return fmt.Errorf("write the scratch area: %w", err)
 	}
 	_ = scratch.File().Sync() // frees the blocks at once on some file systems

@@ -31,6 +31,11 @@ func (r *session) preflight(ctx context.Context) error {
 		}
 	}
 	r.fitSteps(Limits(r.result, r.Reserve))
+	for _, s := range r.steps {
+		if err := s.checkResourceLimits(); err != nil {
+			return err
+		}
+	}
 	if err := r.checkSpace(); err != nil {
 		return err
 	}
@@ -43,21 +48,22 @@ func (r *session) preflight(ctx context.Context) error {
 // checkDistinct rejects a memory directory that is the directory under test, and warns of one that
 // shares its storage.
 func (r *session) checkDistinct() error {
-	primary, t := r.primary(), r.memory()
-	if t == nil {
+	primary := r.primary()
+	memory := r.memory()
+	if memory == nil {
 		return nil
 	}
-	if t.sameDir(primary) {
+	if memory.sameDir(primary) {
 		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir",
-			t.Facts.Path)
+			memory.Facts.Path)
 	}
-	if what := t.sharedStorage(primary); what != "" {
+	if what := memory.sharedStorage(primary); what != "" {
 		r.warn("%s and %s are on the same %s: they share its performance, and their replicas are not independent",
-			primary, t, what)
+			primary, memory, what)
 	}
-	if !t.Facts.InMemory() {
+	if !memory.Facts.InMemory() {
 		r.note("%s is not in memory (%s), so its disk affects the results of the Raft probes",
-			t, cmp.Or(t.Facts.FileSystem, "its file system is unknown"))
+			memory, cmp.Or(memory.Facts.FileSystem, "its file system is unknown"))
 	}
 	return nil
 }
@@ -69,10 +75,11 @@ func (t *target) sameDir(other *target) bool {
 
 // sharedStorage returns what two targets have in common: "file system", "disk" or "".
 func (t *target) sharedStorage(other *target) string {
-	switch here, there := t.Facts.Device, other.Facts.Device; {
+	disk := t.Facts.Device.Disk
+	switch {
 	case t.sameFileSystem(other):
 		return "file system"
-	case here.Disk != "" && here.Disk == there.Disk:
+	case disk != "" && disk == other.Facts.Device.Disk:
 		return "disk"
 	}
 	return ""
@@ -81,24 +88,27 @@ func (t *target) sharedStorage(other *target) string {
 // sameFileSystem reports whether two targets share their free space.
 func (t *target) sameFileSystem(other *target) bool {
 	number := t.Facts.Device.Number // btrfs subvolumes differ in ID but not in device number
-	return t.ID.SameFileSystem(other.ID) || number != "" && number == other.Facts.Device.Number
+	sameDevice := number != "" && number == other.Facts.Device.Number
+	return t.ID.SameFileSystem(other.ID) || sameDevice
 }
 
 // checkLiveData refuses to load a file system that has a live JetStream store.
-func (r *session) checkLiveData(guard volume.StoreSearch) error {
-	if len(guard.Stores) == 0 {
-		if guard.HiddenServer {
+func (r *session) checkLiveData(search volume.StoreSearch) error {
+	if len(search.Stores) == 0 {
+		if search.HiddenServer {
 			r.warn("another user runs a nats-server on this machine: if its store is on this volume, " +
 				"this run slows it down (only root can see where it is)")
 		}
 		return nil
 	}
 	var stores []string
-	for _, s := range guard.Stores {
+	for _, s := range search.Stores {
 		stores = append(stores, fmt.Sprintf("%s (%s)", s.Path, s.Reason))
 	}
-	where := strings.Join(stores[:min(3, len(stores))], "; ")
-	certain := slices.ContainsFunc(guard.Stores, func(s volume.LiveStore) bool { return !s.Suspected })
+	const maxNamed = 3
+	named := stores[:min(maxNamed, len(stores))]
+	where := strings.Join(named, "; ")
+	certain := slices.ContainsFunc(search.Stores, func(s volume.LiveStore) bool { return !s.Suspected })
 	if !r.AllowLive && !certain {
 		return fmt.Errorf("another user's nats-server may store on this volume: %s. A full run would slow it down; "+
 			"rerun as root, which can see its store, or use check --allow-live for only rate-limited steps", where)
@@ -111,19 +121,22 @@ func (r *session) checkLiveData(guard volume.StoreSearch) error {
 	return nil
 }
 
-// removeLeftovers removes this user's dead scratch directories. One that must stay is an error
-// on a volume, because a live run would disturb this one; in memory it only uses space. Those of
-// other users are never an error, or any user could block a run.
+// removeLeftovers removes the scratch directories of this user's dead runs from t.
+//
+// A directory that cannot be removed is an error on the volume, because its run may be alive and disturb the
+// measurements. It is only a warning in the memory directory, where it merely takes space, if it is marked to
+// be kept, and if it belongs to another user, since any user could otherwise block a run.
 func (r *session) removeLeftovers(ctx context.Context, t *target) error {
 	removed := false
 	for _, old := range t.Leftovers {
-		exiting := old.Locked && old.Dead
+		exiting := old.Locked && old.Dead // removeScratch waits for its workers to release the lock
 		inUse := old.Locked && !old.Dead
-		protected := old.Foreign || old.Marker.Keep
+		ofAnotherRun := old.Foreign || inUse
+		mayStay := old.Foreign || old.Marker.Keep || t.role == roleMemory
 		switch {
-		case t.role == roleMemory && (old.Foreign || inUse): // runs share this directory
+		case t.role == roleMemory && ofAnotherRun: // runs share this directory
 			continue
-		case !old.Removable() && (protected || t.role == roleMemory):
+		case !old.Removable() && mayStay:
 			r.warn("%s was not removed: %s", old.Path, KeptReason(old))
 			continue
 		case !old.Removable() && !exiting:

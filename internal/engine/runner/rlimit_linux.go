@@ -14,8 +14,9 @@ import (
 
 // Every worker needs baseFiles descriptors and baseThreads threads, and may write a file of maxFileSize.
 const (
-	baseFiles, baseThreads = 256, 64
-	maxFileSize            = 64 << 20
+	baseFiles   = 256
+	baseThreads = 64
+	maxFileSize = 64 << 20
 )
 
 // checkResourceLimits returns an error if a limit of this process would make a round of s fail.
@@ -25,7 +26,7 @@ func (s *step) checkResourceLimits() error {
 		resource   int
 		need       uint64
 		what, flag string
-		unit       uint64 // of the shell's flag
+		unit       uint64 // the unit in which ulimit takes the value
 	}{
 		{unix.RLIMIT_NOFILE, baseFiles + 2*parallel, "open files (RLIMIT_NOFILE)", "-n", 1},
 		{unix.RLIMIT_NPROC, baseThreads + parallel, "threads (RLIMIT_NPROC)", "-u", 1},

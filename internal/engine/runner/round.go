@@ -27,21 +27,23 @@ var (
 // formationTimeout is how long a healthy cluster may take to form; the probes use the same value.
 const formationTimeout = 20 * time.Second
 
-// round runs one round of s and reports whether it ran. It does not if the run is halted, the
+// round runs one round of s and reports whether it ran. No round runs if the run is halted, the
 // step is stopped, or time has run out. A failure becomes an incident in the result.
 func (r *session) round(ctx context.Context, s *step) bool {
 	if r.halted == nil && ctx.Err() != nil {
-		r.halt(s.Name, s.done, context.Cause(ctx))
+		r.halt(s.Name, s.started, context.Cause(ctx))
 	}
 	if r.halted != nil || s.stopped {
 		return false
 	}
-	if time.Until(r.deadline)-cleanupTime < max(s.Duration+s.Warmup+roundOverhead, s.maxRoundTime) {
+	available := time.Until(r.deadline) - cleanupTime
+	needed := max(s.Duration+s.Warmup+roundOverhead, s.maxRoundTime)
+	if available < needed {
 		r.stopOutOfTime(s)
 		return false
 	}
-	s.done++
-	p := Progress{Step: s.Name, Round: s.done, Rounds: max(s.done, s.Rounds)}
+	s.started++
+	p := Progress{Step: s.Name, Round: s.started, Rounds: max(s.started, s.Rounds)}
 	r.progress(p)
 	start := time.Now()
 	err := r.execute(ctx, s)
@@ -55,8 +57,9 @@ func (r *session) round(ctx context.Context, s *step) bool {
 	return true
 }
 
-// runWorker executes one round in a new worker process, and watches the volume for a hang until
-// that has exited. It returns probes.ErrAborted if the round ended with writes in flight.
+// runWorker executes one round in a new worker process, and watches the volume for a hang until the
+// worker has exited. A hang takes precedence over the round's own error, which is probes.ErrAborted if
+// the round ended with writes in flight.
 func (r *session) runWorker(ctx context.Context, s *step) error {
 	in := r.roundInput(s)
 	oomKillsBefore := linux.Host.OOMKills()
@@ -67,12 +70,12 @@ func (r *session) runWorker(ctx context.Context, s *step) error {
 	watched, endWatch := watchForHang(ctx, r.primary(), p.PID())
 	err = r.awaitRound(watched, p, s)
 	err = r.explainKill(err, linux.Host.OOMKills()-oomKillsBefore)
-	if !r.drain(watched, p, err) {
+	if exited := r.stopWorker(watched, p, err); !exited {
 		r.warn("process %d of %s is still blocked in the kernel and was abandoned", p.PID(), s.Name)
 		err = cmp.Or(err, context.Cause(watched), probes.ErrAborted)
 	}
 	hang := endWatch()
-	if hang == nil && err != nil {
+	if hang == nil && err != nil { // a hang that has only just begun may be why the round failed
 		hang = testWrite(ctx, r.primary())
 	}
 	if err != nil {
@@ -103,9 +106,16 @@ func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent],
 	if !overran {
 		return err
 	}
+	return r.overrunError(s, timeout)
+}
+
+// overrunError returns the error for a round of s that was stopped after timeout. The volume is not to blame
+// if the run's deadline left a cluster less time than it may need to form.
+func (r *session) overrunError(s *step, timeout time.Duration) error {
 	cause := errTimeLimit
 	pastDeadline := !time.Now().Before(r.deadline)
-	if s.runsCluster() && pastDeadline && timeout < s.Warmup+s.Duration+formationTimeout {
+	tooShortToForm := timeout < s.Warmup+s.Duration+formationTimeout
+	if s.runsCluster() && pastDeadline && tooShortToForm {
 		cause = errFormationTimeLimit
 	}
 	return fmt.Errorf("%w: stopped after %v", cause, timeout.Round(time.Millisecond))
@@ -114,9 +124,9 @@ func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent],
 // finishedExitGrace is how long a worker that has finished its round gets to exit by itself.
 const finishedExitGrace = 2 * time.Second
 
-// drain ends a round's worker and reports whether it exited. A process cannot exit before its
-// writes in flight have completed, so drain waits for them until the deadline or the end of ctx.
-func (r *session) drain(ctx context.Context, p *worker.Process[roundEvent], outcome error) (exited bool) {
+// stopWorker ends a round's worker and reports whether it exited. A process cannot exit before its
+// writes in flight have completed, so stopWorker waits for them until the deadline or the end of ctx.
+func (r *session) stopWorker(ctx context.Context, p *worker.Process[roundEvent], outcome error) (exited bool) {
 	grace := worker.ExitGrace
 	if outcome == nil {
 		grace = finishedExitGrace
@@ -133,16 +143,23 @@ func (r *session) drain(ctx context.Context, p *worker.Process[roundEvent], outc
 	return false
 }
 
-// soakSlices is about how many time slices a soak keeps of each metric: as many as one hour has. This
-// bounds the size of the result file.
+// soakSlices bounds the size of a soak's result file. It is roughly the number of time slices that are kept
+// of each metric, and equals the number in one hour at full resolution.
 const soakSlices = 36000
 
 // roundInput returns the worker's input for the current round of s.
 func (r *session) roundInput(s *step) roundInput {
 	in := roundInput{
-		Scratch: r.primary().scratch, Name: fmt.Sprintf("round-%d", r.rounds+1), AbortedDirs: r.abortedDirs,
-		Probe: portable{s.Probe}, Duration: s.Duration, Warmup: s.Warmup, Canary: r.canary() != nil,
-		Device: r.result.Volume.Device.Name, Servers: r.primary().Servers, Cluster: r.clusterInput(s),
+		Scratch:     r.primary().scratch,
+		Name:        fmt.Sprintf("round-%d", r.rounds+1),
+		AbortedDirs: r.abortedDirs,
+		Probe:       portable{s.Probe},
+		Duration:    s.Duration,
+		Warmup:      s.Warmup,
+		Canary:      r.canary() != nil,
+		Device:      r.result.Volume.Device.Name,
+		Servers:     r.primary().Servers,
+		Cluster:     r.clusterInput(s),
 	}
 	if r.Soak {
 		in.MinSlice = max(time.Nanosecond, r.TimeLimit/soakSlices)

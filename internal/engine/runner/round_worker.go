@@ -76,11 +76,13 @@ type roundEvent struct {
 // roundTask runs one round of a probe in a worker.
 var roundTask = worker.Define("round", func(ctx context.Context, in roundInput, out worker.Out[roundEvent]) error {
 	limitHeap()
-	defer sampling.StartMonitor(in.Servers)()
+	stopMonitor := sampling.StartMonitor(in.Servers)
+	defer stopMonitor()
 	return runProbe(ctx, in, in.Probe.Probe, out.Send)
 })
 
-// runProbe runs a probe in new directories and removes them.
+// runProbe creates the directories of a round, runs the probe in them, sends its measurements, and removes
+// the directories.
 func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(roundEvent)) error {
 	var dirs roundDirs
 	defer dirs.release()
@@ -92,17 +94,20 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	if err != nil {
 		return errors.Join(err, canary.Stop(false))
 	}
-	env.Probe, env.Canary = probe.Info(), canary
+	env.Probe = probe.Info()
+	env.Canary = canary
 	for _, name := range in.AbortedDirs {
 		if err := dirs.removeRound(name); err != nil {
 			return err
 		}
 	}
+
 	env.Meter = &activity.Meter{}
 	watching, stopWatching := context.WithCancel(ctx)
 	defer stopWatching()
 	go env.Meter.Watch(watching, func(reading activity.Reading) { send(roundEvent{Live: &reading}) })
 	measured, err := probe.Run(ctx, env)
+
 	if isEnvironmental(err) || checkSuspended() != nil { // failed or delayed operations would count against the volume
 		measured = nil
 	}
@@ -136,7 +141,8 @@ func checkSuspended() error {
 // canary keeps running while the round's directory is removed.
 const canaryFile = "canary"
 
-// startCanary calls setup. If the round has a canary, that times setup and then starts writing.
+// startCanary calls setup. If the round has a canary, the canary times setup and then starts its periodic
+// writes. Otherwise the returned handle is nil.
 func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*probes.CanaryHandle, error) {
 	if !in.Canary {
 		return nil, setup()
@@ -156,7 +162,10 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 // isEnvironmental reports whether err could occur on a healthy volume: no space, a file that
 // someone removed, or a resource limit of this process.
 func isEnvironmental(err error) bool {
+	if worker.Classify(err) == worker.KindVolume {
+		return false
+	}
 	is := func(other error) bool { return errors.Is(err, other) }
 	causes := []error{fs.ErrNotExist, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG}
-	return worker.Classify(err) != worker.KindVolume && (worker.IsFull(err) || slices.ContainsFunc(causes, is))
+	return worker.IsFull(err) || slices.ContainsFunc(causes, is)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // roundDirs are the directories of one round, one in each scratch directory that it uses. The
-// worker locks those, and reaches the round's directories only through the open handles.
+// worker locks the scratch directories, and reaches the round's directories only through the open handles.
 type roundDirs struct {
 	name      string
 	scratches []*volume.Scratch // the primary first
@@ -35,7 +35,11 @@ func (d *roundDirs) prepare(ctx context.Context, in roundInput) (*probes.Env, er
 		if err != nil {
 			return nil, err
 		}
-		env.Raft = probes.RaftEnv{Program: in.Cluster.Program, Version: in.Cluster.Version, Memory: memory.StablePath(d.name)}
+		env.Raft = probes.RaftEnv{
+			Program: in.Cluster.Program,
+			Version: in.Cluster.Version,
+			Memory:  memory.StablePath(d.name),
+		}
 	}
 	for _, s := range d.scratches {
 		env.Locks = append(env.Locks, s.File())

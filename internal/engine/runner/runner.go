@@ -32,7 +32,7 @@ const (
 	minTimeout = 300 * time.Millisecond
 )
 
-// Runner says where and under which conditions steps run.
+// Runner configures where and under which conditions steps run.
 type Runner struct {
 	Dir string
 	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
@@ -51,11 +51,11 @@ type Runner struct {
 	// Soak repeats the rounds until the time limit, and continues after a slow period: a storm on a
 	// volume without burst credit leaves thousands of writes in flight.
 	Soak bool
-	// Failed, if set, is called before each round with the recording so far. Once it reports a certain failure, the run
-	// ends. Until then it may name a step that seems to fail, whose remaining rounds then come first.
+	// Failed, if set, is called before each round with the recording so far. A certain failure ends the run.
+	// If a step only seems to fail, Failed names it as the suspect, and its remaining rounds run first.
 	Failed func(*results.Recording) (certain bool, suspect string)
-	// Undecided, if set, is called after the planned rounds. Each step that it names gets another round, until it names
-	// none or time runs out.
+	// Undecided, if set, is called after the planned rounds, and returns the steps that need another round.
+	// That repeats until it returns no step or time runs out.
 	Undecided func(*results.Recording) (steps []string)
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
@@ -115,9 +115,9 @@ type session struct {
 	targets []*target // the primary, and then the memory directory if a step runs a cluster
 	rounds  int       // completed so far
 	halted  error     // why no more rounds may start
-	// memoryEstimate is that of the steps before they were fitted.
+	// memoryEstimate describes the steps as requested, before they were fitted to the machine.
 	memoryEstimate memoryEstimate
-	// abortedDirs are the directories of the rounds that did not end normally. Each later round removes what is left.
+	// abortedDirs are the directories of the rounds that did not end normally. Later rounds remove them.
 	abortedDirs []string
 }
 
@@ -139,6 +139,8 @@ func newSession(config Runner, steps []Step) *session {
 	return r
 }
 
+// run implements Runner.Run. A volume that hangs before the first round still gets a recording, whose
+// incident gives it a verdict.
 func (r *session) run(ctx context.Context) (*results.Recording, error) {
 	err := r.open(ctx)
 	switch {
@@ -171,11 +173,12 @@ func (r *session) open(ctx context.Context) error {
 	return r.startSupervisors(ctx)
 }
 
-// measure runs the rounds. A supervisor's alarm cancels them.
+// measure runs the rounds. They are canceled if a supervisor reports a problem; see watch.
 func (r *session) measure(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r.awaitBaseline(ctx, cancel, r.watchAll(cancel))
+	baselineKnown := r.watchAll(cancel)
+	r.awaitBaseline(ctx, cancel, baselineKnown)
 	if r.Precondition {
 		r.precondition(ctx)
 	}
@@ -184,7 +187,8 @@ func (r *session) measure(ctx context.Context) {
 
 // recording brings the result up to date and returns it.
 func (r *session) recording() *results.Recording {
-	r.result.Ended, r.result.Steps = time.Now().UTC(), nil
+	r.result.Ended = time.Now().UTC()
+	r.result.Steps = nil
 	for _, s := range r.steps {
 		described := s.Describe()
 		described.PeakMemory = s.peakMemory
@@ -201,9 +205,11 @@ func (r *session) maxOverrun() time.Duration {
 	return worker.StallTimeout
 }
 
-// capToDeadline limits a timeout to the remaining time plus the grace period.
+// capToDeadline limits a timeout to the remaining time plus the grace period, but not below minTimeout.
 func (r *session) capToDeadline(timeout time.Duration) time.Duration {
-	return max(minTimeout, min(timeout, time.Until(r.deadline)+gracePeriod))
+	remaining := time.Until(r.deadline) + gracePeriod
+	capped := min(timeout, remaining)
+	return max(capped, minTimeout)
 }
 
 // progress sends p to the observer, with an estimate of the remaining time.
@@ -214,24 +220,27 @@ func (r *session) progress(p Progress) {
 	}
 }
 
-// timeLeft estimates how long the run will take from the event p: the time of the planned rounds that
-// remain, including one that p starts, or for a soak the time until the deadline.
+// timeLeft estimates the time from the event p until the run ends. A soak lasts until the deadline. Any other
+// run needs the time of its remaining rounds, including the round that p starts.
 func (r *session) timeLeft(p Progress) time.Duration {
-	remaining := max(0, time.Until(r.deadline))
+	untilDeadline := max(0, time.Until(r.deadline))
 	if r.Soak {
-		return remaining
+		return untilDeadline
 	}
-	var left time.Duration
+	var planned time.Duration
 	for _, s := range r.steps {
-		rounds := max(0, s.Rounds-s.done)
-		if s.Name == p.Step && p.Round > 0 && !p.Done {
+		if s.stopped {
+			continue
+		}
+		rounds := max(0, s.Rounds-s.started)
+		startsRound := s.Name == p.Step && p.Round > 0 && !p.Done
+		if startsRound {
 			rounds++
 		}
-		if !s.stopped {
-			left += time.Duration(rounds) * cmp.Or(s.maxRoundTime, s.roundTime())
-		}
+		roundTime := cmp.Or(s.maxRoundTime, s.roundTime()) // as measured, or else as planned
+		planned += time.Duration(rounds) * roundTime
 	}
-	return min(left, remaining)
+	return min(planned, untilDeadline)
 }
 
 // note adds a caveat to the result and reports whether it is new.

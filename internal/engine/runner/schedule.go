@@ -10,32 +10,40 @@ import (
 	"storebench/results"
 )
 
-// schedule runs the rounds in sets. A set is one pass over the steps, in which each has at most one round.
-// That spreads a step's rounds over the run, and each set is shuffled, so that neither a slow period nor
-// the preceding step biases a result. The first set keeps the given order, in which storms come last: on
-// a very slow volume they leave writes in flight for a long time.
+// schedule runs the rounds in sets. A set is one pass over the steps, in which each step has at most one round:
+//
+//	set 1   A B C    in the given order
+//	set 2   C A      shuffled; B has only two rounds
+//	set 3   B A C
+//
+// Sets spread a step's rounds over the run, and shuffling varies their order, so that neither a slow period nor
+// the preceding step biases a result. The first set keeps the given order because that has the election storms
+// last: on a very slow volume they leave writes in flight for a long time.
+//
+// A soak continues with further sets for as long as a round fits in the time limit.
 func (r *session) schedule(ctx context.Context) {
-	sets, order := 0, slices.Clone(r.steps)
+	plannedSets := 0
 	for _, s := range r.steps {
-		sets = max(sets, s.Rounds)
+		plannedSets = max(plannedSets, s.Rounds)
 	}
+	order := slices.Clone(r.steps)
 	traffic := sampling.StartSampler(r.result.Volume.Device.Name)
-	for set, ran := 1, true; set <= sets || r.Soak && ran; set++ {
-		ran = false
+	soakContinues := r.Soak
+	for set := 1; set <= plannedSets || soakContinues; set++ {
+		soakContinues = false
 		for _, s := range order {
-			// After every set, a step has had at least its proportional share of rounds. A run that ends
-			// early therefore leaves none with too few.
-			if due := s.done*sets < s.Rounds*set; !due || s.stopped || r.halted != nil {
+			if !s.isDue(set, plannedSets) || s.stopped || r.halted != nil {
 				continue
 			}
 			if r.confirmFailure(ctx) {
 				return
 			}
-			if s.done >= s.Rounds && !r.Soak { // a suspected failure has used its rounds
+			if s.started >= s.Rounds && !r.Soak { // confirmFailure has run this step's remaining rounds
 				continue
 			}
-			if r.round(ctx, s) && r.Soak {
-				ran = true
+			ran := r.round(ctx, s)
+			if ran && r.Soak {
+				soakContinues = true
 				r.recordTraffic(traffic)
 			}
 		}
@@ -44,7 +52,14 @@ func (r *session) schedule(ctx context.Context) {
 	r.repeatUndecided(ctx)
 }
 
-// confirmFailure reports whether a failure is certain. It first runs the planned rounds that settle a suspected one.
+// isDue reports whether s has had a smaller share of its rounds than set is of plannedSets. A run that ends
+// early thus leaves every step with at least its proportional share of rounds.
+func (s *step) isDue(set, plannedSets int) bool {
+	return s.started*plannedSets < s.Rounds*set
+}
+
+// confirmFailure reports whether the run has certainly failed. While Runner.Failed only suspects a step,
+// confirmFailure runs that step's remaining rounds to confirm or clear the suspicion.
 func (r *session) confirmFailure(ctx context.Context) bool {
 	if r.Failed == nil {
 		return false
@@ -54,22 +69,34 @@ func (r *session) confirmFailure(ctx context.Context) bool {
 		if certain {
 			return true
 		}
-		i := slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == suspect && s.done < s.Rounds })
-		if i < 0 || !r.round(ctx, r.steps[i]) {
+		i := slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == suspect && s.started < s.Rounds })
+		if i < 0 {
+			return false
+		}
+		if ran := r.round(ctx, r.steps[i]); !ran {
 			return false
 		}
 	}
 }
 
-// repeatUndecided gives further rounds to the steps that Runner.Undecided names.
+// repeatUndecided gives further rounds to the steps that Runner.Undecided names, until none of them can run.
 func (r *session) repeatUndecided(ctx context.Context) {
-	for ran := r.Undecided != nil; ran; {
-		ran = false
-		names := r.Undecided(r.recording())
+	if r.Undecided == nil {
+		return
+	}
+	for {
+		undecided := r.Undecided(r.recording())
+		ranAny := false
 		for _, s := range r.steps {
-			if s.Rounds > 0 && slices.Contains(names, s.Name) && r.round(ctx, s) {
-				ran = true
+			if s.Rounds == 0 || !slices.Contains(undecided, s.Name) {
+				continue
 			}
+			if r.round(ctx, s) {
+				ranAny = true
+			}
+		}
+		if !ranAny {
+			return
 		}
 	}
 }

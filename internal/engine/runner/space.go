@@ -13,13 +13,9 @@ import (
 
 // checkSpace sets each target's reserve, and checks that the steps fit in the remaining space.
 func (r *session) checkSpace() error {
-	for _, s := range r.steps {
-		if err := s.checkResourceLimits(); err != nil {
-			return err
-		}
-	}
 	for _, t := range r.targets {
-		t.reserve, t.spareInodes = r.reserveBytes(t), r.fileSystemFootprint(t).Files/10
+		t.reserve = r.reserveBytes(t)
+		t.spareInodes = r.fileSystemFootprint(t).Files / 10
 	}
 	for _, t := range slices.Backward(r.targets) { // memory first: its error is more helpful on a shared file system
 		check := r.checkVolumeSpace
@@ -57,22 +53,23 @@ func (r *session) fileSystemFootprint(t *target) probes.Footprint {
 
 // checkVolumeSpace returns an error if t has too few free bytes or inodes for the run and the reserve.
 func (r *session) checkVolumeSpace(t *target) error {
-	f, need := t.Facts, r.fileSystemFootprint(t)
-	if f.AvailableBytes-need.Bytes < t.reserve {
+	facts := t.Facts
+	need := r.fileSystemFootprint(t)
+	if facts.AvailableBytes-need.Bytes < t.reserve {
 		return fmt.Errorf("%s has %s %s; this run needs up to %s and keeps %s in reserve: "+
 			"free up space, reduce the load, or lower --min-free",
-			f.Path, formatSize(f.AvailableBytes), f.FreeSpace().Available(),
+			facts.Path, formatSize(facts.AvailableBytes), facts.FreeSpace().Available(),
 			formatSize(need.Bytes), formatSize(t.reserve))
 	}
 	if t.lacksInodes(need) {
 		return fmt.Errorf("%s has %d inodes free; this run needs up to %d: remove files, or reduce the load",
-			f.Path, f.InodesFree, need.Files)
+			facts.Path, facts.InodesFree, need.Files)
 	}
 	return nil
 }
 
-// checkSharedSpace adds the needs of other runs on the same file system. What they have already
-// written counts twice, since they may remove and rewrite it.
+// checkSharedSpace returns an error if t lacks the space for this run and the other runs on its file system.
+// The data that other runs have already written counts twice, since they may remove and rewrite it.
 func (r *session) checkSharedSpace(t *target, others []volume.Marker) error {
 	var otherBytes int64
 	var owners []string
@@ -82,7 +79,9 @@ func (r *session) checkSharedSpace(t *target, others []volume.Marker) error {
 			owners = append(owners, other.String())
 		}
 	}
-	if need := r.fileSystemFootprint(t).Bytes; otherBytes > 0 && t.Facts.AvailableBytes-otherBytes-need < t.reserve {
+	need := r.fileSystemFootprint(t).Bytes
+	left := t.Facts.AvailableBytes - otherBytes - need
+	if otherBytes > 0 && left < t.reserve {
 		return fmt.Errorf("%s has %s %s; this run needs up to %s, other runs need up to %s (%s), and %s is reserved: "+
 			"wait for them to finish, free up space, or reduce the load",
 			t.Facts.Path, formatSize(t.Facts.AvailableBytes), t.Facts.FreeSpace().Available(),
@@ -91,13 +90,15 @@ func (r *session) checkSharedSpace(t *target, others []volume.Marker) error {
 	return nil
 }
 
+// lacksInodes reports whether t has too few free inodes. A file system without a fixed number reports 0 in total.
 func (t *target) lacksInodes(need probes.Footprint) bool {
 	return t.Facts.Inodes > 0 && t.Facts.InodesFree < need.Files+t.spareInodes
 }
 
 // checkMemorySpace checks the space for the servers that have no volume.
 func (r *session) checkMemorySpace(t *target) error {
-	f, need := t.Facts, r.fileSystemFootprint(t)
+	facts := t.Facts
+	need := r.fileSystemFootprint(t)
 	total := need.Bytes + t.reserve
 	requirement := fmt.Sprintf("the test cluster needs up to %s there for %d servers",
 		formatSize(t.need.Bytes+t.reserve), peerServers)
@@ -105,14 +106,14 @@ func (r *session) checkMemorySpace(t *target) error {
 		requirement += fmt.Sprintf(" (%s including this run's other data on that file system)", formatSize(total))
 	}
 	switch {
-	case f.AvailableBytes < total:
+	case facts.AvailableBytes < total:
 		return cmderr.Usagef("%s has %s available, and %s: "+
 			"enlarge it (in a container, mount an emptyDir with medium: Memory, or raise --shm-size), "+
 			"or choose a larger --memory-dir",
-			f.Path, formatSize(f.AvailableBytes), requirement)
+			facts.Path, formatSize(facts.AvailableBytes), requirement)
 	case t.lacksInodes(need):
 		return cmderr.Usagef("%s has %d inodes free, and %s, in %d files: choose another --memory-dir",
-			f.Path, f.InodesFree, requirement, need.Files)
+			facts.Path, facts.InodesFree, requirement, need.Files)
 	}
 	return nil
 }
@@ -141,9 +142,9 @@ func (r *session) checkThinPools() error {
 	return nil
 }
 
-// thinPoolAllocation estimates the bytes that the run takes from a thin pool, which does not get freed
-// blocks back without discard. The rounds of a step reuse blocks or stay well within its footprint:
-// a quick check allocated a tenth of the estimate on ext4. A soak may touch every free block.
+// thinPoolAllocation estimates the bytes that the run takes from a thin pool. Without discard, the pool does
+// not get freed blocks back, so the footprints of the steps add up. Each step counts once, because its rounds
+// reuse blocks: a quick check on ext4 allocated a tenth of the estimate. A soak may touch every free block.
 func (r *session) thinPoolAllocation(t *target) (bytes int64) {
 	if r.Soak {
 		return t.Facts.AvailableBytes

@@ -23,8 +23,9 @@ type process interface {
 // errCPUContention marks a timeout that CPU contention may have caused.
 var errCPUContention = errors.New("timed out under CPU contention")
 
-// discountCPUWait marks a timeout with errCPUContention if a large fraction of CPU time was lost. It
-// does not if the worker was blocked in the kernel, where it needs no CPU.
+// discountCPUWait wraps a timeout in errCPUContention if cpuLost, the fraction of CPU time lost to
+// contention, is large. A worker that was blocked in the kernel needed no CPU, so its timeout is returned
+// unchanged, as is any other error.
 func discountCPUWait(err error, cpuLost float64) error {
 	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUContentionHigh {
 		return fmt.Errorf("%w (%.0f%% of the time), so the cause may be the volume or the CPU (%w)",
@@ -46,28 +47,30 @@ const longWait = 2 * time.Second
 // watchWaits watches a worker for long waits on t. The function that it returns records an
 // incident if there was one, and reports whether the wait continues.
 //
-// With onlyIfBusy, a wait counts only while the device has a request in flight. That is for a
-// worker that also waits for others' data, which may be moving on another device.
+// With onlyIfBusy, a wait counts only while t's device has a request in flight. The final sync needs that:
+// it also waits for the data of other processes, which may be going to another device.
 func (r *session) watchWaits(t *target, p process, onlyIfBusy bool) (end func(when string) (continues bool)) {
 	if t.role == roleMemory {
 		return func(string) bool { return false }
 	}
-	completed, idle := sampling.Completions(t.Facts.Device.Name), uint64(0)
+	completed := sampling.Completions(t.Facts.Device.Name)
+	var idleSamples uint64 // each counts as progress, like a completed request
 	stop := p.WatchStalls(func() uint64 {
 		requests, busy := completed()
 		if onlyIfBusy && !busy {
-			idle++
+			idleSamples++
 		}
-		return requests + idle
+		return requests + idleSamples
 	})
 	return func(when string) bool {
 		const samplingError = 2 * worker.PollInterval
-		longest, now := stop()
-		if longest += samplingError; longest >= longWait {
+		longest, current := stop()
+		longest += samplingError
+		if longest >= longWait {
 			r.addIncident(results.SlowOperation, "", 0,
 				fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when))
 		}
-		return now+samplingError >= longWait
+		return current+samplingError >= longWait
 	}
 }
 
@@ -82,11 +85,12 @@ func (r *session) finalSync(ctx context.Context) {
 		return
 	}
 	defer p.Stop(worker.ExitGrace)
-	defer r.watchWaits(r.primary(), p, true)("during the final sync")
+	endWatch := r.watchWaits(r.primary(), p, true)
+	defer endWatch("during the final sync")
 	timeout := max(r.capToDeadline(worker.StallTimeout), longWait+time.Second)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[worker.None]) {})
-	if we, ok := errors.AsType[*worker.Error](err); ok && we.Kind == worker.KindVolume {
-		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a background write failed: %w", we))
+	if workerErr, ok := errors.AsType[*worker.Error](err); ok && workerErr.Kind == worker.KindVolume {
+		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a background write failed: %w", workerErr))
 	}
 }
 

@@ -133,7 +133,8 @@ func TestHungAfterLastRound(t *testing.T) {
 	t.Parallel()
 	v := volumetest.File(t, faultfs.FileConfig{Dir: t.TempDir()})
 	r := mustOpen(t, newTestSession(Runner{}, v.Path()))
-	if r.finalHangCheck(t.Context()); r.halted != nil {
+	r.finalHangCheck(t.Context())
+	if r.halted != nil {
 		t.Fatalf("halted before the hang: %v", r.halted)
 	}
 	stall(t, v, time.Hour)
@@ -152,14 +153,16 @@ func TestWritebackError(t *testing.T) {
 	must(t, err)
 	defer f.Close()
 	volumeError := func(in results.Incident) bool { return in.Kind == results.VolumeError }
-	if r.finalSync(t.Context()); slices.ContainsFunc(r.result.Incidents, volumeError) {
+	r.finalSync(t.Context())
+	if slices.ContainsFunc(r.result.Incidents, volumeError) {
 		t.Fatalf("incidents %+v before any fault", r.result.Incidents)
 	}
 	_, err = f.Write(make([]byte, 4096))
 	must(t, errors.Join(err, v.SetFaults(volumetest.Faults(t, "error EIO on write")...)))
 	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT) // as writeback would
 	must(t, v.SetFaults())
-	if r.finalSync(t.Context()); !slices.ContainsFunc(r.result.Incidents, volumeError) {
+	r.finalSync(t.Context())
+	if !slices.ContainsFunc(r.result.Incidents, volumeError) {
 		t.Errorf("incidents %+v, want a volume error", r.result.Incidents)
 	}
 }

@@ -14,9 +14,9 @@ type Step struct {
 	Name     string // unique in a run
 	Probe    probes.Probe
 	Rounds   int
-	Duration time.Duration // for which a round measures
-	Warmup   time.Duration // before that
-	// Setup is the time that a round needs on a healthy volume beyond what every round does.
+	Duration time.Duration // the time for which a round measures
+	Warmup   time.Duration // the time for which the load runs before Duration
+	// Setup is the time that a round needs on a healthy volume to prepare, in addition to roundOverhead.
 	Setup time.Duration
 	// Shrink lets a probes.Fitter adapt to the machine and the volume.
 	Shrink bool
@@ -31,18 +31,24 @@ func (s Step) Describe() results.Step {
 	}
 }
 
-// Fit returns s with a copy of its probe that is adapted to limits, if it may and can adapt, and a caveat
-// for the report or "".
-func (s Step) Fit(limits probes.Limits) (_ Step, caveat string) {
+// Fit adapts the step's probe to limits, and returns the adapted step with a caveat for the report, or "".
+// The step is returned unchanged unless Shrink is set and its probe is a probes.Fitter.
+func (s Step) Fit(limits probes.Limits) (fitted Step, caveat string) {
 	if _, adapts := s.Probe.(probes.Fitter); !adapts || !s.Shrink {
 		return s, ""
 	}
-	original := reflect.ValueOf(s.Probe).Elem()
+	s.Probe = cloneProbe(s.Probe) // Fitter.Fit modifies the probe, which the caller still uses
+	limits.Time = s.Warmup + s.Duration
+	caveat = s.Probe.(probes.Fitter).Fit(limits)
+	return s, caveat
+}
+
+// cloneProbe returns a shallow copy of a probe, which must be a pointer to a struct.
+func cloneProbe(probe probes.Probe) probes.Probe {
+	original := reflect.ValueOf(probe).Elem()
 	clone := reflect.New(original.Type())
 	clone.Elem().Set(original)
-	s.Probe = clone.Interface().(probes.Probe)
-	limits.Time = s.Warmup + s.Duration
-	return s, s.Probe.(probes.Fitter).Fit(limits)
+	return clone.Interface().(probes.Probe)
 }
 
 // roundTime returns how long a round takes on a healthy volume.
@@ -62,10 +68,10 @@ func PlannedTime(steps []Step) (total, measuring time.Duration) {
 // step is a Step with the state of its rounds.
 type step struct {
 	Step
-	done         int           // rounds started
-	maxRoundTime time.Duration // of its rounds, including setup
+	started      int           // the number of rounds started
+	maxRoundTime time.Duration // the duration of its longest round, including setup
 	stopped      bool          // no more rounds: it was aborted, failed, or ran out of time
-	peakMemory   int64         // of its workers, in bytes
+	peakMemory   int64         // the peak RSS of its workers, in bytes
 }
 
 func newSteps(steps []Step) (all []*step) {

@@ -26,10 +26,10 @@ const (
 	// livePollInterval, and times an fsync at each poll.
 	pollInterval     = 200 * time.Millisecond
 	livePollInterval = 50 * time.Millisecond
-	// shortcleanupTimeout bounds cleanup after Ctrl-C or a hang.
-	shortcleanupTimeout = 2 * time.Second
-	// mincleanupTimeout bounds cleanup if the scratch directory could not be created.
-	mincleanupTimeout = 700 * time.Millisecond
+	// shortCleanupTimeout bounds cleanup after Ctrl-C or a hang.
+	shortCleanupTimeout = 2 * time.Second
+	// minCleanupTimeout bounds cleanup if the scratch directory could not be created.
+	minCleanupTimeout = 700 * time.Millisecond
 )
 
 // startSupervisors starts a supervisor for each target, and returns when every scratch directory is locked.
@@ -47,10 +47,11 @@ func (r *session) startSupervisor(ctx context.Context, t *target) error {
 	locked, err := r.awaitLock(ctx, p)
 	endWatch("while the scratch directory was created")
 	if err != nil {
-		_ = p.Finish(mincleanupTimeout) // it removes whatever it created
+		_ = p.Finish(minCleanupTimeout) // it removes whatever it created
 		return err
 	}
-	t.supervisor, t.scratch = p, locked.Scratch
+	t.supervisor = p
+	t.scratch = locked.Scratch
 	if locked.Lockless {
 		r.note("%s does not support directory locks: "+
 			"concurrent runs cannot detect each other, and leftovers are not removed automatically", t)
@@ -68,7 +69,8 @@ func (r *session) supervisorInput(t *target) supervisorInput {
 		},
 	}
 	if r.guardsLiveData(t) {
-		in.Canary, in.Interval = true, livePollInterval
+		in.Canary = true
+		in.Interval = livePollInterval
 	}
 	return in
 }
@@ -76,7 +78,7 @@ func (r *session) supervisorInput(t *target) supervisorInput {
 // guardsLiveData reports whether a slowdown of t ends the run.
 func (r *session) guardsLiveData(t *target) bool { return r.AllowLive && t.role != roleMemory }
 
-// awaitLock waits for a supervisor's first event.
+// awaitLock waits for a supervisor's first event, which describes the scratch directory that it has locked.
 func (r *session) awaitLock(ctx context.Context, p *worker.Process[supervisorEvent]) (*lockedScratch, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -121,7 +123,8 @@ func (r *session) awaitBaseline(ctx context.Context, cancel context.CancelCauseF
 func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan<- struct{}) {
 	var live liveGuard
 	for m := range t.supervisor.Messages {
-		free, hadBaseline := m.Event.Free, live.baseline > 0
+		free := m.Event.Free
+		hadBaseline := live.baseline > 0
 		switch {
 		case m.Err != nil:
 			cancel(m.Err)
@@ -139,20 +142,14 @@ func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan
 			baseline <- struct{}{}
 		}
 	}
-	// This has no effect after the run. Before its end, the target would be unguarded.
+	// Without its supervisor the target is unguarded, so the rounds must end. Once they have, this does nothing.
 	cancel(&worker.Error{Kind: worker.KindTool, Text: "the supervisor of " + t.scratch.Path + " exited unexpectedly"})
 }
 
-// close ends the supervisors, in parallel so that a hung one does not use up the others' time.
-// One that times out is left to remove its scratch directory when the volume recovers.
+// close ends the supervisors, which remove their scratch directories, and warns of any directory that remains.
+// The supervisors end in parallel, so that a hung one does not use up the others' time.
 func (r *session) close(interrupted bool) {
-	timeout := worker.StallTimeout
-	switch {
-	case interrupted, isStall(r.halted):
-		timeout = shortcleanupTimeout
-	case r.halted == nil:
-		timeout = r.maxOverrun()
-	}
+	timeout := r.cleanupTimeout(interrupted)
 	var wg sync.WaitGroup
 	errs := make([]error, len(r.targets))
 	endWatch := make([]func(when string) bool, len(r.targets))
@@ -163,33 +160,61 @@ func (r *session) close(interrupted bool) {
 		if r.halted == nil {
 			endWatch[i] = r.watchWaits(t, t.supervisor, false)
 		}
-		wg.Go(func() {
-			errs[i] = t.supervisor.Finish(timeout)
-			if errs[i] != nil && !errors.Is(errs[i], worker.ErrTimeout) {
-				// It was killed, or the error may be transient.
-				scratch := volume.Leftover{Path: t.scratch.Path}
-				errs[i] = removeScratch(context.Background(), scratch, volume.ClearOptions{}, timeout)
-			}
-		})
+		wg.Go(func() { errs[i] = t.finishSupervisor(timeout) })
 	}
 	wg.Wait()
-	for i, err := range errs {
-		t, timedOut := r.targets[i], errors.Is(err, worker.ErrTimeout)
-		stillBlocked := endWatch[i] != nil && endWatch[i]("while the scratch directory was removed")
-		mayBeHung := stillBlocked && timedOut
-		if mayBeHung && r.halted == nil && !interrupted {
-			if hang := awaitWorker(context.Background(), t, t.supervisor); isStall(hang) {
-				r.addIncident(results.Stalled, "", 0, fmt.Errorf("removing the scratch directory: %w", hang))
+
+	for i, t := range r.targets {
+		if endWatch[i] != nil {
+			stillBlocked := endWatch[i]("while the scratch directory was removed")
+			timedOut := errors.Is(errs[i], worker.ErrTimeout)
+			if stillBlocked && timedOut && !interrupted {
+				r.checkCleanupHang(t)
 			}
 		}
-		switch {
-		case timedOut:
-			r.warn("the scratch directory %s will be removed when the volume responds, or run: storebench clean %s",
-				t.scratch.Path, t.Facts.Path)
-		case err != nil:
-			r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s",
-				t.scratch.Path, err, t.Facts.Path)
-		}
+		r.warnOfRemains(t, errs[i])
+	}
+}
+
+// cleanupTimeout returns how long to wait for the removal of the scratch directories.
+func (r *session) cleanupTimeout(interrupted bool) time.Duration {
+	switch {
+	case interrupted, isStall(r.halted):
+		return shortCleanupTimeout
+	case r.halted == nil:
+		return r.maxOverrun()
+	}
+	return worker.StallTimeout
+}
+
+// finishSupervisor has t's supervisor remove the scratch directory and exit. A supervisor that exceeds the
+// timeout is left running, and removes the directory when the volume recovers.
+func (t *target) finishSupervisor(timeout time.Duration) error {
+	err := t.supervisor.Finish(timeout)
+	if err == nil || errors.Is(err, worker.ErrTimeout) {
+		return err
+	}
+	// The supervisor was killed, or its error may be transient, so a new worker tries again.
+	scratch := volume.Leftover{Path: t.scratch.Path}
+	return removeScratch(context.Background(), scratch, volume.ClearOptions{}, timeout)
+}
+
+// checkCleanupHang records an incident if t's supervisor is blocked by a hung volume, rather than a slow one.
+func (r *session) checkCleanupHang(t *target) {
+	if hang := awaitWorker(context.Background(), t, t.supervisor); isStall(hang) {
+		r.addIncident(results.Stalled, "", 0, fmt.Errorf("removing the scratch directory: %w", hang))
+	}
+}
+
+// warnOfRemains tells the user how to remove t's scratch directory if its removal ended with an error.
+func (r *session) warnOfRemains(t *target, err error) {
+	switch {
+	case errors.Is(err, worker.ErrTimeout):
+		r.warn("the scratch directory %s will be removed when the volume responds, or run: storebench clean %s",
+			t.scratch.Path, t.Facts.Path)
+	case err != nil:
+		r.warn("the scratch directory %s could not be removed (%v); remove it with: storebench clean %s",
+			t.scratch.Path, err, t.Facts.Path)
 	}
 }
 
@@ -289,11 +314,13 @@ func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, e
 const maxFillRate = 4e9
 
 // nextPoll returns the delay until the next poll, which shrinks as free space nears the reserve.
-// A canary keeps a fixed rate.
+// With a canary the interval is fixed, because each poll also times an fsync.
 func (in supervisorInput) nextPoll(free int64) time.Duration {
 	if in.Canary {
 		return in.Interval
 	}
-	left := time.Duration(float64(free-in.Reserve) / maxFillRate * float64(time.Second))
-	return min(in.Interval, max(left, in.Interval/20))
+	untilReserve := time.Duration(float64(free-in.Reserve) / maxFillRate * float64(time.Second))
+	shortest := in.Interval / 20
+	delay := max(untilReserve, shortest)
+	return min(delay, in.Interval)
 }

@@ -31,7 +31,7 @@ type target struct {
 	inspection
 	role        role
 	dir         string                           // as the user named it; empty selects a directory in memory
-	need        probes.Footprint                 // of the whole run
+	need        probes.Footprint                 // the space that the whole run needs
 	reserve     int64                            // bytes that stay free
 	spareInodes int64                            // inodes that stay free
 	supervisor  *worker.Process[supervisorEvent] // nil until the scratch directory is locked
@@ -72,8 +72,10 @@ func (r *session) eachTarget(activity string, do func(*target) error) error {
 	for _, t := range r.targets {
 		sampler := sampling.StartSampler("")
 		err := do(t)
-		switch err = discountCPUWait(err, sampler.Stop().CPULost()); {
+		err = discountCPUWait(err, sampler.Stop().CPULost())
+		switch {
 		case err == nil:
+			continue
 		case !isStall(err):
 			return err
 		case t.role == roleMemory:
@@ -117,14 +119,16 @@ func (r *session) inspect(ctx context.Context, t *target) error {
 func (r *session) describeTargets() {
 	v := &r.result.Volume
 	*v = r.primary().Facts
-	if v.Path == "" { // it did not respond
+	if v.Path == "" { // the volume did not respond, so only the mount table is safe to read
 		*v, _ = volume.InspectMountTable(r.Dir)
-		v.Path, v.Unresponsive = cmp.Or(v.Path, r.Dir), true
+		v.Path = cmp.Or(v.Path, r.Dir)
+		v.Unresponsive = true
 	}
 	// Without root the search is always incomplete, so these are details and not warnings.
 	for _, t := range r.targets {
 		for _, gap := range t.LiveStores.Skipped {
-			if note := "search for live JetStream data: " + gap; !slices.Contains(v.Notes, note) {
+			note := "search for live JetStream data: " + gap
+			if !slices.Contains(v.Notes, note) {
 				v.Notes = append(slices.Clip(v.Notes), note)
 			}
 		}
@@ -141,7 +145,7 @@ func (r *session) describeTargets() {
 // inspectInput is the input of inspectTask.
 type inspectInput struct {
 	Dir      string
-	Searched bool // for live data
+	Searched bool // skip the search for live data
 	Memory   bool // Dir is the memory directory; if it is empty, the worker selects one
 }
 
@@ -161,7 +165,9 @@ const liveSearchTimeout = 5 * time.Second
 
 // inspectTask describes a target and searches it for leftovers and live stores. It writes only one
 // test file, which it removes.
-var inspectTask = worker.Define("inspect", func(ctx context.Context, in inspectInput, out worker.Out[*inspection]) error {
+var inspectTask = worker.Define("inspect", sendInspection)
+
+func sendInspection(ctx context.Context, in inspectInput, out worker.Out[*inspection]) error {
 	if in.Memory && in.Dir == "" {
 		in.Dir = defaultMemoryDir()
 	}
@@ -173,13 +179,14 @@ var inspectTask = worker.Define("inspect", func(ctx context.Context, in inspectI
 	if !peersInMemory && !in.Searched {
 		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
 		defer cancel()
-		if found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path, config.StoreDirOf); err != nil {
+		found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path, config.StoreDirOf)
+		if err != nil {
 			return err
 		}
 	}
 	out.Send(found)
 	return nil
-})
+}
 
 // inspectDir describes dir, and fails if it is unusable. A full volume with removable leftovers is
 // accepted, because preflight removes them and inspects it again.
@@ -190,14 +197,17 @@ func inspectDir(ctx context.Context, dir string) (found *inspection, err error) 
 		return nil, unusable
 	}
 	found = &inspection{FirstCreate: time.Since(start)}
-	if found.Facts, err = volume.Inspect(dir); err != nil {
+	found.Facts, err = volume.Inspect(dir)
+	if err != nil {
 		return nil, err
 	}
-	if found.ID, err = volume.Identify(found.Facts.Path); err != nil {
+	found.ID, err = volume.Identify(found.Facts.Path)
+	if err != nil {
 		return nil, err
 	}
 	found.Servers.Processes, found.Servers.Threads = volume.Daemons(found.Facts)
-	if found.Leftovers, err = scanLeftovers(ctx, found.Facts.Path); err != nil {
+	found.Leftovers, err = scanLeftovers(ctx, found.Facts.Path)
+	if err != nil {
 		return nil, err
 	}
 	if unusable != nil && !slices.ContainsFunc(found.Leftovers, volume.Leftover.Removable) {
