@@ -5,8 +5,15 @@ run:
 
 linters:
   default: none
-  enable: [depguard, forbidigo, govet, ineffassign, staticcheck, unused]
+  enable: [depguard, forbidigo, gocritic, govet, ineffassign, staticcheck, unused]
   settings:
+    gocritic:
+      disable-all: true
+      enabled-checks: [ruleguard]
+      settings:
+        ruleguard:
+          rules: ${base-path}/internal/tools/lint/rules.go
+          failOn: all
     staticcheck:
       checks: [all, -ST1000, -ST1003, -ST1016, -ST1022, -QF*]
     # The layers of docs/architecture.md. In lax mode an allowed prefix overrides a
@@ -18,7 +25,7 @@ linters:
           deny:
             - { pkg: unsafe, desc: only natsfs may use unsafe and go:linkname }
         test-support:
-          files: [$all, "!$test", "!**/internal/testutil/**", "!**/internal/tools/validate/**"]
+          files: [$all, "!$test", "!**/internal/testutil/**", "!**/internal/tools/**"]
           deny:
             - { pkg: storebench/internal/testutil, desc: test support must stay out of the binary }
         cli:
@@ -31,21 +38,27 @@ linters:
           files:
             - $all
             - "!$test"
-            - "!**/internal/{doctor,k8s,powercut,simulate}/**"
-            - "!**/internal/{testutil,validate}/**"
+            - "!**/internal/{doctor,k8s,powercut,faultfs}/**"
+            - "!**/internal/{testutil,tools}/**"
             - "!**/internal/cli/{collect,doctor,k8s,k8scheck,powercut,simulate}.go"
             - "!**/internal/cli/{main,root}.go"
           deny:
             - { pkg: storebench/internal/doctor, desc: the core does not depend on add-ons }
             - { pkg: storebench/internal/k8s, desc: the core does not depend on add-ons }
             - { pkg: storebench/internal/powercut, desc: the core does not depend on add-ons }
-            - { pkg: storebench/internal/simulate, desc: the core does not depend on add-ons }
+            - { pkg: storebench/internal/faultfs, desc: the core does not depend on add-ons }
+        units:
+          list-mode: lax
+          files: ["**/internal/{units,metrics}/*.go", "!$test"]
+          allow: [storebench/internal/units]
+          deny:
+            - { pkg: storebench, desc: units and metrics are below both profiles and results }
         sys:
           list-mode: lax
           files: ["**/internal/sys/**", "!$test"]
-          allow: [storebench/internal/sys, storebench/results/system]
+          allow: [storebench/internal/sys, storebench/results/system, storebench/results/measure]
           deny:
-            - { pkg: storebench, desc: internal/sys is the bottom layer }
+            - { pkg: storebench, desc: internal/sys depends only on the data types that it fills }
         nats:
           list-mode: lax
           files: ["**/internal/nats/**", "!$test"]
@@ -55,20 +68,22 @@ linters:
         profiles:
           list-mode: lax
           files: ["**/profiles/**", "!$test"]
-          allow: [storebench/results/measure, storebench/profiles/workload, storebench/internal/suggest]
+          allow: [storebench/profiles/workload, storebench/internal/metrics, storebench/internal/units, storebench/internal/suggest]
           deny:
             - { pkg: storebench, desc: profiles are data }
         probes:
           list-mode: lax
           files: ["**/probes/*.go", "!$test"]
           allow:
-            - storebench/internal/activity
             - storebench/profiles/workload
             - storebench/results/measure
             - storebench/results/system
+            - storebench/internal/activity
             - storebench/internal/load
+            - storebench/internal/metrics
             - storebench/internal/nats
             - storebench/internal/sys
+            - storebench/internal/units
           deny:
             - { pkg: storebench, desc: "probes know nothing of profiles, thresholds or the runner" }
         runner:
@@ -83,8 +98,10 @@ linters:
           allow:
             - storebench/results
             - storebench/profiles
+            - storebench/internal/escape
+            - storebench/internal/metrics
             - storebench/internal/page
-            - storebench/internal/sys/linux
+            - storebench/internal/units
             - storebench/internal/volumetype
           deny:
             - { pkg: storebench, desc: evaluation and reports need only the result file }
@@ -104,7 +121,7 @@ linters:
         - { pattern: '^(fmt\.Print.*|print|println)$', msg: write to an io.Writer }
   exclusions:
     rules:
-      - { linters: [forbidigo], path: '_test\.go$|^cmd/|^internal/(cli|sim|testutil|validate)/' }
+      - { linters: [forbidigo], path: '_test\.go$|^cmd/|^internal/(cli|testutil|tools/validate)/' }
 
 formatters:
   enable: [gofmt]
