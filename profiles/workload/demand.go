@@ -88,12 +88,6 @@ func (g StreamGroup) updateRate(c ConsumerGroup) float64 {
 	return updates * share * g.Rate / float64(g.Count)
 }
 
-// RecordSize returns an upper bound on the bytes that a message takes in a block.
-func (g StreamGroup) RecordSize() int64 { return int64(g.Size) + recordOverhead }
-
-// ByteRate returns the bytes per second that the streams store.
-func (g StreamGroup) ByteRate() float64 { return g.Rate * float64(g.RecordSize()) }
-
 // ackRemovals returns the messages per second that acks remove.
 func (g StreamGroup) ackRemovals() float64 {
 	if g.Config.RemovesOnAck() && g.ConsumerCount() > 0 {

@@ -100,32 +100,6 @@ func (g StreamGroup) historyShare() (share float64) {
 	return min(1, share)
 }
 
-// BlockSize returns the block size in bytes that the server chooses for the streams of g
-// (autoTuneFileStorageBlockSize in nats-server's stream.go, and dynBlkSize in filestore.go).
-func (s Server) BlockSize(g StreamGroup) int64 {
-	const smallest, encrypted, medium, large = 32_000, 2 << 20, 4 << 20, 8 << 20
-	const maxPayload = 1 << 20
-	limit := float64(g.Config.MaxBytes)
-	if limit == 0 {
-		limit = float64(g.Config.MaxMsgs) * maxPayload
-	}
-	switch {
-	case limit >= 4*large:
-		return large
-	case limit >= 4*smallest:
-		return medium
-	case limit > 0:
-		return smallest
-	case g.Config.MaxMsgsPerSubject > 0:
-		return medium
-	case s.Encrypted():
-		return encrypted
-	case g.Config.RemovesOnAck():
-		return medium
-	}
-	return large
-}
-
 // randomReads returns the RandomReads of g without their MissRatio.
 func (s Server) randomReads(g StreamGroup) RandomReads {
 	if !g.HasRandomReads() {
@@ -189,9 +163,6 @@ func total(groups []RandomReads, of func(RandomReads) float64) (sum float64) {
 	return sum
 }
 
-// The range of the times that the model searches, in seconds.
-const shortestTime, longestTime = 1e-9, 1e15
-
 // setMissRatios sets the MissRatio of groups that share an LRU cache of a number of bytes. It uses Che's
 // approximation: the cache holds what was used within the time that it takes to fill. A small, busy bucket
 // therefore stays cached beside a large one, and a single group misses on the share of it that does not fit.
@@ -210,21 +181,6 @@ func setMissRatios(groups []RandomReads, cache float64) {
 			groups[i].MissRatio = missRatio
 		}
 	}
-}
-
-// Bisect returns the lowest x between low and high from which holds is true, to six digits, or high if there is
-// none. Both bounds must be positive.
-func Bisect(low, high float64, holds func(x float64) bool) float64 {
-	const precision = 1e-6
-	for high > low*(1+precision) {
-		middle := math.Sqrt(low * high)
-		if holds(middle) {
-			high = middle
-		} else {
-			low = middle
-		}
-	}
-	return high
 }
 
 // The memory that a server keeps from the page cache; docs/validation.md has the measurements.
@@ -275,71 +231,4 @@ func (w Workload) MemoryToCache() (memory float64, known bool) {
 	}
 	available := min(cache/(1-maxHeapShare), cache+w.blockHeap())
 	return available + float64(Sum(w, StreamGroup.IndexMemory)), true
-}
-
-// ReadCapacity is the bytes per second at which a server can load cold blocks.
-type ReadCapacity struct {
-	// Volume is for all streams together.
-	Volume float64
-	// Stream is for one stream of each group, which loads one block at a time. If it is nil, only Volume applies.
-	Stream []float64
-}
-
-// Warmup is how a server fills an empty page cache under its workload, as after a reboot.
-type Warmup struct {
-	// Bytes is the size of the blocks that end up cached.
-	Bytes float64 `json:"bytes"`
-	// Seconds is the time until warmShare of them are cached.
-	Seconds float64 `json:"seconds"`
-	// MaxWait is the most seconds for which a request waits meanwhile.
-	MaxWait float64 `json:"max_wait_seconds"`
-}
-
-// warmShare is the share of its final content at which a cache counts as warm.
-const warmShare = 0.9
-
-// ackDelayFactor is the wait for an ack over the time in the queue. A stream stores all queued messages before it
-// sends any ack, and may then store the next batch first (internalLoop in stream.go). Four cold starts of real
-// servers gave 1.6 to 3.
-const ackDelayFactor = 3
-
-// Warmup returns the warm-up of w, which must have random reads. Requests queue for as long as they ask for new
-// blocks faster than those can be loaded. It assumes that clients keep their rates and do not retry.
-func (w Workload) Warmup(capacity ReadCapacity) Warmup {
-	groups := w.RandomReads()
-	// load returns the bytes that the requests of a period bring into the cache, and the time to read them.
-	load := func(period float64) (bytes, seconds float64) {
-		for i, r := range groups {
-			groupBytes := r.WorkingSet * min(r.touched(period), 1-r.MissRatio)
-			bytes += groupBytes
-			if capacity.Stream != nil && groupBytes > 0 {
-				seconds = max(seconds, groupBytes/float64(w.Streams[i].Count)/capacity.Stream[i])
-			}
-		}
-		return bytes, max(seconds, bytes/capacity.Volume)
-	}
-
-	var warmup Warmup
-	var readTime float64
-	warmup.Bytes, readTime = load(longestTime)
-	requestTime := Bisect(shortestTime, longestTime, func(period float64) bool {
-		bytes, _ := load(period)
-		return bytes >= warmShare*warmup.Bytes
-	})
-
-	const firstPeriod, step = 1e-3, 1.05
-	var queueDelay, drained float64 // the longest time in the queue, and when that is empty again
-	for period := firstPeriod; period < min(readTime, longestTime); period *= step {
-		_, seconds := load(period)
-		if seconds > period {
-			queueDelay = max(queueDelay, seconds-period)
-			drained = seconds
-		}
-	}
-	warmup.MaxWait = min(ackDelayFactor*queueDelay, drained)
-	for _, r := range groups { // without a queue, a request still waits for its own block
-		warmup.MaxWait = max(warmup.MaxWait, r.BlockBytes/capacity.Volume)
-	}
-	warmup.Seconds = max(requestTime, warmShare*readTime, warmup.MaxWait)
-	return warmup
 }

@@ -111,6 +111,8 @@ const (
 	DefaultReplicas     = 3
 	DefaultKeys         = 10_000
 	DefaultSyncInterval = 2 * time.Minute // defaultSyncInterval in nats-server's filestore.go
+	// DefaultDuplicateWindow is StreamDefaultDuplicatesWindow in nats-server's stream.go.
+	DefaultDuplicateWindow = 2 * time.Minute
 )
 
 // Clone returns a copy of w that shares nothing with it.
