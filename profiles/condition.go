@@ -1,0 +1,57 @@
+package profiles
+
+import (
+	"slices"
+
+	"storebench/profiles/workload"
+)
+
+// Condition restricts a threshold to some workloads. The empty Condition always holds.
+type Condition string
+
+// The conditions that a profile may use.
+const (
+	WhenSyncDefault Condition = "sync=default"
+	WhenSyncAlways  Condition = "sync=always"
+	WhenStored      Condition = "stored" // the size of the store is given, or follows from its limits
+	WhenGets        Condition = "gets"
+	WhenRandomReads Condition = "random-reads" // gets or KV puts
+	WhenSmallBlocks Condition = "blocks=small"
+	WhenLargeBlocks Condition = "blocks=large" // a stream has blocks of 8 MiB, even if it is encrypted
+	WhenReplicated  Condition = "replicated"
+	// WhenSyncedReplicas holds if the acks of a replicated stream wait for fsyncs.
+	WhenSyncedReplicas Condition = "synced-replicas"
+	// WhenSerialFsyncs holds if a stream waits for one fsync at a time; see workload.Workload.SerialFsyncs.
+	WhenSerialFsyncs Condition = "serial-fsyncs"
+)
+
+// conditions has the test of each condition.
+var conditions = map[Condition]func(workload.Workload) bool{
+	WhenSyncDefault:    func(w workload.Workload) bool { return !w.WaitsForFsync() },
+	WhenSyncAlways:     workload.Workload.WaitsForFsync,
+	WhenStored:         func(w workload.Workload) bool { return w.StoreSize() > 0 },
+	WhenGets:           func(w workload.Workload) bool { return w.GetRate() > 0 },
+	WhenRandomReads:    workload.Workload.HasRandomReads,
+	WhenSmallBlocks:    func(w workload.Workload) bool { return !hasLargeBlocks(w) },
+	WhenLargeBlocks:    hasLargeBlocks,
+	WhenReplicated:     workload.Workload.Replicated,
+	WhenSyncedReplicas: hasSyncedReplicas,
+	WhenSerialFsyncs:   func(w workload.Workload) bool { return w.SerialFsyncs() > 0 },
+}
+
+// Holds reports whether c applies to w.
+func (c Condition) Holds(w workload.Workload) bool {
+	holds, restricts := conditions[c]
+	return !restricts || holds(w)
+}
+
+func hasSyncedReplicas(w workload.Workload) bool {
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
+		return g.Replicated() && g.Rate > 0 && w.Server.WaitsForFsync(g)
+	})
+}
+
+func hasLargeBlocks(w workload.Workload) bool {
+	encrypted := workload.Server{Cipher: workload.CipherChaCha}
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool { return encrypted.BlockSize(g) >= 8<<20 })
+}

@@ -1,0 +1,95 @@
+package profiles
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// thresholdText is the form of a threshold in a profile and in a result file. It has either Fail or Warn.
+type thresholdText struct {
+	Fail   string    `yaml:"fail,omitempty" json:"fail,omitempty"`
+	Warn   string    `yaml:"warn,omitempty" json:"warn,omitempty"`
+	When   Condition `yaml:"when,omitempty" json:"when,omitempty"`
+	Why    string    `yaml:"why,omitempty" json:"why,omitempty"`
+	Source string    `yaml:"source,omitempty" json:"source,omitempty"`
+	Custom bool      `yaml:"-" json:"custom,omitempty"`
+}
+
+func (t Threshold) text() thresholdText {
+	text := thresholdText{Fail: t.String(), When: t.When, Why: t.Why, Source: t.Source, Custom: t.Custom}
+	if t.Level == LevelWarn {
+		text.Fail, text.Warn = "", text.Fail
+	}
+	return text
+}
+
+func (text thresholdText) parse() (Threshold, error) {
+	if (text.Fail == "") == (text.Warn == "") {
+		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
+	}
+	if text.When != "" && conditions[text.When] == nil {
+		return Threshold{}, fmt.Errorf("when must be one of %s", slices.Sorted(maps.Keys(conditions)))
+	}
+	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
+	if text.Warn != "" {
+		t.Level = LevelWarn
+	}
+	t.When, t.Why, t.Source = text.When, strings.TrimSpace(text.Why), strings.TrimSpace(text.Source)
+	t.Custom = text.Custom
+	return t, err
+}
+
+// MarshalYAML implements yaml.Marshaler.
+func (t Threshold) MarshalYAML() (any, error) { return t.text(), nil }
+
+// UnmarshalYAML decodes a threshold of a profile. Unlike yaml.Unmarshaler, this form keeps the decoder's
+// check for unknown keys.
+func (t *Threshold) UnmarshalYAML(decode func(any) error) error {
+	var text thresholdText
+	var line lineNumber
+	if err := cmp.Or(decode(&text), decode(&line)); err != nil {
+		return err
+	}
+	var err error
+	if *t, err = text.parse(); err != nil {
+		return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: %v", line, err)}}
+	}
+	return nil
+}
+
+// lineNumber decodes any YAML value as its line.
+type lineNumber int
+
+func (l *lineNumber) UnmarshalYAML(n *yaml.Node) error {
+	*l = lineNumber(n.Line)
+	return nil
+}
+
+// MarshalJSON implements json.Marshaler.
+func (t Threshold) MarshalJSON() ([]byte, error) {
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false) // for < and >
+	err := encoder.Encode(t.text())
+	return out.Bytes(), err
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *Threshold) UnmarshalJSON(data []byte) (err error) {
+	var text thresholdText
+	if err = json.Unmarshal(data, &text); err == nil {
+		*t, err = text.parse()
+	}
+	if err != nil {
+		return fmt.Errorf("threshold: %w", err)
+	}
+	return nil
+}
