@@ -4,17 +4,19 @@ import (
 	"storebench/internal/units"
 )
 
-// FileStoreUse is what a workload counts against the server's max_file_store. That is its messages, without Raft logs
-// or deleted messages (wouldExceedLimits and checkBytesLimits in nats-server's jetstream.go).
+// FileStoreUse is the bytes of a workload that count against the server's max_file_store. Only messages
+// count, not Raft logs or deleted messages (wouldExceedLimits and checkBytesLimits in nats-server's
+// jetstream.go).
 type FileStoreUse struct {
-	// Reserved is the sum of max_bytes. A server refuses to create a stream that would take it over the limit.
+	// Reserved is the sum of max_bytes. A server refuses to create a stream that would take this sum over
+	// max_file_store.
 	Reserved units.Size
 	// Full is the sum of StreamGroup.PeakSize. It leaves out streams of unknown size.
 	Full units.Size
 	// Backlog is the part of Full that queues hold only while their consumers are stopped.
 	Backlog units.Size
-	// FillSeconds is the time after which empty streams reach max_file_store, including those of unknown size. It is
-	// 0 if the workload's rates never fill it, or if it is not set.
+	// FillSeconds is the time in which the streams grow from empty to max_file_store. Streams of unknown size
+	// count too. It is 0 if the streams never grow that large, or if max_file_store is not set.
 	FillSeconds float64
 }
 
@@ -34,8 +36,8 @@ func (w Workload) FileStoreUse() FileStoreUse {
 		stored := Sum(w, func(g StreamGroup) float64 { return g.sizeAfter(seconds) })
 		return stored > float64(w.Server.MaxFileStore)
 	}
-	if w.Server.MaxFileStore > 0 && isFullAfter(longestTime) {
-		use.FillSeconds = Bisect(shortestTime, longestTime, isFullAfter)
+	if w.Server.MaxFileStore > 0 && isFullAfter(longestSeconds) {
+		use.FillSeconds = Bisect(shortestSeconds, longestSeconds, isFullAfter)
 	}
 	return use
 }

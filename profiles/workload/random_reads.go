@@ -1,8 +1,8 @@
 package workload
 
 // This file models random access to old messages. nats-server loads a whole block to get one message, or to
-// replace one value of a KV bucket (loadMsgsWithLock in filestore.go). The server's memory decides how many of
-// those blocks come from the volume.
+// replace one value of a KV bucket (loadMsgsWithLock in filestore.go). The server's memory decides how many
+// of those blocks come from the volume.
 
 import (
 	"math"
@@ -13,13 +13,14 @@ import (
 
 // RandomReads describes the gets and KV puts of one stream group on one server. It is zero if there are none.
 type RandomReads struct {
-	// Gets and Overwrites are per second. An overwrite is a put that replaces a value.
+	// Gets and Overwrites are operations per second. An overwrite is a put that replaces a value.
 	Gets, Overwrites float64
-	// WorkingSet is the bytes of the messages that they choose from, uniformly.
+	// WorkingSet is the bytes of the messages that the operations choose from, uniformly.
 	WorkingSet float64
-	// BlockBytes is the size of the block that each of them needs.
+	// BlockBytes is the size of the block that each operation needs.
 	BlockBytes float64
-	// MissRatio is the share of them that read BlockBytes from the volume once the page cache is warm, from 0 to 1.
+	// MissRatio is the share of the operations, from 0 to 1, that read their block from the volume once the
+	// page cache is warm.
 	MissRatio float64
 }
 
@@ -32,20 +33,31 @@ func (r RandomReads) ColdThroughput() float64 { return r.Rate() * r.BlockBytes }
 // Throughput returns the bytes per second that are read once the page cache is warm.
 func (r RandomReads) Throughput() float64 { return r.MissRatio * r.ColdThroughput() }
 
-// bufferExpiry is the seconds for which nats-server keeps an unused block in its heap (defaultCacheBufferExpiration
+// bufferExpirySeconds is how long nats-server keeps an unused block in its heap (defaultCacheBufferExpiration
 // in filestore.go).
-const bufferExpiry = 10
+const bufferExpirySeconds = 10
 
-// CachedRatio returns the share of the operations that load their block from the page cache, which takes CPU time to
-// copy, decrypt and index it. The rest, apart from MissRatio, find it in the server's heap.
-func (r RandomReads) CachedRatio() float64 { return max(0, 1-r.MissRatio-r.touched(bufferExpiry)) }
+// CachedRatio returns the share of the operations that load their block from the page cache, which takes CPU
+// time to copy, decrypt and index the block. The other operations find their block in the server's heap, or
+// read it from the volume.
+func (r RandomReads) CachedRatio() float64 {
+	inHeap := r.touchedShare(bufferExpirySeconds)
+	return max(0, 1-r.MissRatio-inHeap)
+}
 
-// touched returns the share of the working set that is used within a number of seconds.
-func (r RandomReads) touched(seconds float64) float64 {
+// touchedShare returns the share of the working set's blocks that are used at least once within a number of
+// seconds. With uniform random access, a block that expects n uses stays unused with probability e^-n.
+func (r RandomReads) touchedShare(seconds float64) float64 {
 	if r.Rate() == 0 {
 		return 0
 	}
-	return -math.Expm1(-seconds * r.ColdThroughput() / r.WorkingSet)
+	usesPerBlock := seconds * r.ColdThroughput() / r.WorkingSet
+	return -math.Expm1(-usesPerBlock)
+}
+
+// touchedBytes returns the bytes of the blocks that are used at least once within a number of seconds.
+func (r RandomReads) touchedBytes(seconds float64) float64 {
+	return r.WorkingSet * r.touchedShare(seconds)
 }
 
 // HasRandomReads reports whether g has gets, or puts that replace values.
@@ -56,24 +68,27 @@ func (w Workload) HasRandomReads() bool {
 	return slices.ContainsFunc(w.Streams, StreamGroup.HasRandomReads)
 }
 
-// ServerGetRate returns the gets per second that one server answers. Replicas share the direct gets of a stream,
-// and a verdict covers the failure of one of them.
-func (g StreamGroup) ServerGetRate() float64 { return g.GetRate / float64(max(1, g.Replicas-1)) }
+// ServerGetRate returns the gets per second that one server answers while another server is down, because a
+// verdict covers that failure. The remaining replicas share the direct gets of a stream.
+func (g StreamGroup) ServerGetRate() float64 {
+	remainingReplicas := max(1, g.Replicas-1)
+	return g.GetRate / float64(remainingReplicas)
+}
 
-// overwriteRate returns the puts per second that replace a value. If another limit, such as a TTL, leaves only a
-// part of the keys in a bucket, the other puts replace nothing.
+// overwriteRate returns the puts per second that replace a value. If another limit, such as a TTL, leaves
+// only a part of the keys in a bucket, the other puts replace nothing.
 func (g StreamGroup) overwriteRate() float64 {
 	if g.Config.Kind() != KindKV {
 		return 0
 	}
 	atLimits, _ := g.LimitSize()
-	held := max(atLimits, g.Stored)
-	allValues := float64(g.EffectiveKeys()) * float64(g.Config.MaxMsgsPerSubject) * float64(g.RecordSize())
-	return g.Rate * min(1, float64(held)/allValues)
+	bucketSize := max(atLimits, g.Stored)
+	presentShare := min(1, float64(bucketSize)/g.fullHistoryBytes())
+	return g.Rate * presentShare
 }
 
-// WorkingSetSize returns the bytes that the gets and overwrites of g choose from. known is false if nothing
-// bounds them, and size is then larger than any memory.
+// WorkingSetSize returns the bytes that the gets and overwrites of g choose from. If the working set grows
+// without limit, known is false and size is larger than any memory.
 func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 	size, known = g.FullSize()
 	if !known {
@@ -85,12 +100,15 @@ func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 	return units.Size(float64(size) * g.historyShare()), known
 }
 
-// historyShare returns the share of a bucket that holds the newest value of each key, which a get reads, and the
-// oldest, which a put removes. With a history of n values, their positions have standard deviations of 1/n and
-// 1/√n of the bucket. A long history therefore leaves most blocks unused.
-func (g StreamGroup) historyShare() (share float64) {
-	const deviations = 4
+// historyShare returns the share of a bucket that gets and puts touch. A get reads only the newest value of a
+// key, and a put removes only the oldest, so a long history leaves most blocks unused.
+//
+// With a history of n values, the positions of the newest values have a standard deviation of 1/n of the
+// bucket, and the positions of the oldest values 1/√n.
+func (g StreamGroup) historyShare() float64 {
+	const deviations = 4 // the width of each touched region, in standard deviations
 	history := float64(max(1, g.Config.MaxMsgsPerSubject))
+	share := 0.0
 	if g.GetRate > 0 {
 		share += deviations / history
 	}
@@ -105,24 +123,38 @@ func (s Server) randomReads(g StreamGroup) RandomReads {
 	if !g.HasRandomReads() {
 		return RandomReads{}
 	}
-	block := s.BlockSize(g)
-	if size, known := g.FullSize(); known {
-		block = min(block, int64(size)/int64(max(1, g.Count)))
-	}
-	block = max(1, block/g.RecordSize()) * g.RecordSize()
+	blockBytes := float64(s.loadedBlockSize(g))
 	workingSet, _ := g.WorkingSetSize()
+	oneBlockPerStream := blockBytes * float64(g.Count)
 	return RandomReads{
 		Gets:       g.ServerGetRate(),
 		Overwrites: g.overwriteRate(),
-		WorkingSet: max(float64(workingSet), float64(block)*float64(g.Count)),
-		BlockBytes: float64(block),
+		WorkingSet: max(float64(workingSet), oneBlockPerStream),
+		BlockBytes: blockBytes,
 	}
 }
 
-// Overwrites leave deleted values in the blocks of a bucket, and nats-server compacts a block whenever half of it
-// is deleted. In the long run the blocks thus take 2 ln 2 times the size of the values. Half of the values are then
-// in full-size blocks, a quarter in half-size blocks, and so on, so that the mean load is two thirds of a block.
-const agedSizeFactor, agedBlockFactor = 2 * math.Ln2, 2.0 / 3
+// loadedBlockSize returns the bytes in a block of g. A block is no larger than its stream, and holds a whole
+// number of messages, at least one.
+func (s Server) loadedBlockSize(g StreamGroup) int64 {
+	capacity := s.BlockSize(g)
+	if groupSize, known := g.FullSize(); known {
+		streamSize := int64(groupSize) / int64(max(1, g.Count))
+		capacity = min(capacity, streamSize)
+	}
+	messages := max(1, capacity/g.RecordSize())
+	return messages * g.RecordSize()
+}
+
+// Overwrites leave deleted values in the blocks of a bucket, and nats-server compacts a block whenever half
+// of the block is deleted. These factors describe the bucket in the long run.
+const (
+	// agedSizeFactor is the size of the blocks over the size of the live values.
+	agedSizeFactor = 2 * math.Ln2
+	// agedBlockFactor is the mean size of a loaded block over the full block size. Half of the values are in
+	// full-size blocks, a quarter in half-size blocks, and so on.
+	agedBlockFactor = 2.0 / 3
+)
 
 // aged returns r as it is after the values have been replaced several times.
 func (r RandomReads) aged() RandomReads {
@@ -133,8 +165,9 @@ func (r RandomReads) aged() RandomReads {
 	return r
 }
 
-// RandomReads returns the random reads of each stream group. A bucket must work both when it has just been filled
-// and when it has aged, so its MissRatio is that of the state in which it reads more.
+// RandomReads returns the random reads of each stream group, with the sizes of a freshly filled bucket. A
+// bucket must also work when it has aged. If the aged bucket reads more from the volume, MissRatio is raised
+// so that Throughput is that of the aged bucket.
 func (w Workload) RandomReads() []RandomReads {
 	fresh := make([]RandomReads, len(w.Streams))
 	aged := make([]RandomReads, len(w.Streams))
@@ -152,43 +185,49 @@ func (w Workload) RandomReads() []RandomReads {
 	return fresh
 }
 
-// RandomReadRate returns the bytes per second that gets and KV puts read from the volume with a warm page cache.
-func (w Workload) RandomReadRate() float64 { return total(w.RandomReads(), RandomReads.Throughput) }
-
-// total adds up a quantity over the random reads of all groups.
-func total(groups []RandomReads, of func(RandomReads) float64) (sum float64) {
-	for _, r := range groups {
-		sum += of(r)
+// RandomReadRate returns the bytes per second that gets and KV puts read from the volume with a warm page
+// cache.
+func (w Workload) RandomReadRate() float64 {
+	rate := 0.0
+	for _, r := range w.RandomReads() {
+		rate += r.Throughput()
 	}
-	return sum
+	return rate
 }
 
-// setMissRatios sets the MissRatio of groups that share an LRU cache of a number of bytes. It uses Che's
-// approximation: the cache holds what was used within the time that it takes to fill. A small, busy bucket
-// therefore stays cached beside a large one, and a single group misses on the share of it that does not fit.
-func setMissRatios(groups []RandomReads, cache float64) {
-	overflows := func(seconds float64) bool {
-		return total(groups, func(r RandomReads) float64 { return r.WorkingSet * r.touched(seconds) }) > cache
+// setMissRatios sets the MissRatio of groups that share an LRU cache of cacheBytes.
+//
+// It uses Che's approximation: the cache holds exactly the blocks that were used within the time that it
+// takes to fill the cache. A small, busy bucket therefore stays cached beside a large one. For a single
+// group, the miss ratio is the share of its working set that does not fit.
+func setMissRatios(groups []RandomReads, cacheBytes float64) {
+	overflowsWithin := func(seconds float64) bool {
+		touched := 0.0
+		for _, r := range groups {
+			touched += r.touchedBytes(seconds)
+		}
+		return touched > cacheBytes
 	}
-	if !overflows(longestTime) {
+	if !overflowsWithin(longestSeconds) {
 		return
 	}
 	const negligible = 1e-9
-	fillTime := Bisect(shortestTime, longestTime, overflows)
+	fillSeconds := Bisect(shortestSeconds, longestSeconds, overflowsWithin)
 	for i, r := range groups {
-		missRatio := 1 - r.touched(fillTime)
+		missRatio := 1 - r.touchedShare(fillSeconds)
 		if r.Rate() > 0 && missRatio > negligible {
 			groups[i].MissRatio = missRatio
 		}
 	}
 }
 
-// The memory that a server keeps from the page cache; docs/validation.md has the measurements.
+// The memory of a server that is not available as page cache; docs/validation.md has the measurements.
 const (
-	// indexBytesPerKey is for the subject indexes of a stream and of its blocks, with the garbage collector's reserve.
+	// indexBytesPerKey covers the subject indexes of a stream and of its blocks, and the garbage collector's
+	// reserve.
 	indexBytesPerKey = 300
-	// Loaded blocks stay in the heap, mostly as copies of cached ones. At a memory limit, the copies take
-	// maxHeapShare of what the keys leave.
+	// maxHeapShare is the largest share of the memory, after the indexes, that loaded blocks take in the heap
+	// under a memory limit. Most of those blocks are also in the page cache, so they add nothing to it.
 	maxHeapShare = 0.5
 )
 
@@ -201,26 +240,27 @@ func (g StreamGroup) IndexMemory() units.Size {
 	return units.Size(keys * indexBytesPerKey)
 }
 
-// PageCache returns the bytes of the server's memory that can cache old blocks. It is infinite if that memory
-// is unknown.
+// PageCache returns the bytes of the server's memory that can cache old blocks. It is infinite if the
+// server's memory is unknown.
 func (w Workload) PageCache() float64 {
 	if w.Server.Memory == 0 {
 		return math.Inf(1)
 	}
-	available := max(0, float64(w.Server.Memory-Sum(w, StreamGroup.IndexMemory)))
-	return available - min(maxHeapShare*available, w.blockHeap())
+	indexes := Sum(w, StreamGroup.IndexMemory)
+	available := max(0, float64(w.Server.Memory-indexes))
+	heap := min(maxHeapShare*available, w.blockHeap())
+	return available - heap
 }
 
 // blockHeap returns the bytes of heap that loaded blocks take if there is no memory limit.
 func (w Workload) blockHeap() float64 {
 	return Sum(w, func(g StreamGroup) float64 {
-		r := w.Server.randomReads(g)
-		return r.WorkingSet * r.touched(bufferExpiry)
+		return w.Server.randomReads(g).touchedBytes(bufferExpirySeconds)
 	})
 }
 
-// MemoryToCache returns the server memory in bytes with which no get or KV put reads from the volume. known is
-// false if the size of a working set is unknown.
+// MemoryToCache returns the server memory in bytes with which no get or KV put reads from the volume. It is
+// the inverse of PageCache. known is false if the size of a working set is unknown.
 func (w Workload) MemoryToCache() (memory float64, known bool) {
 	var cache float64
 	for _, g := range w.Streams {
@@ -229,6 +269,7 @@ func (w Workload) MemoryToCache() (memory float64, known bool) {
 		}
 		cache += w.Server.randomReads(g).aged().WorkingSet
 	}
-	available := min(cache/(1-maxHeapShare), cache+w.blockHeap())
-	return available + float64(Sum(w, StreamGroup.IndexMemory)), true
+	cacheAndHeap := min(cache/(1-maxHeapShare), cache+w.blockHeap())
+	indexes := float64(Sum(w, StreamGroup.IndexMemory))
+	return cacheAndHeap + indexes, true
 }

@@ -7,7 +7,20 @@ import (
 	"storebench/internal/units"
 )
 
-const largestSize = 1 << 54 // bytes; keeps sums within an int64
+// This file computes how much a stream group stores. All sizes are in bytes, for the whole group:
+//
+//	FullSize    the messages in the steady state
+//	LimitSize   FullSize from the limits alone, ignoring Stored
+//	PeakSize    the messages while the consumers of a queue are stopped
+//	StoreSize   PeakSize, plus deleted messages that are still in blocks, plus Raft logs
+//	Reserved    the sum of max_bytes
+//	Allocation  the larger of StoreSize and Reserved
+
+// largestSize caps every size, in bytes, so that sums of sizes fit into an int64.
+const largestSize = 1 << 54
+
+// cappedSize converts bytes to a Size of at most largestSize.
+func cappedSize(bytes float64) units.Size { return units.Size(min(bytes, largestSize)) }
 
 // RecordSize returns an upper bound on the bytes that a message takes in a block.
 func (g StreamGroup) RecordSize() int64 { return int64(g.Size) + recordOverhead }
@@ -15,18 +28,22 @@ func (g StreamGroup) RecordSize() int64 { return int64(g.Size) + recordOverhead 
 // ByteRate returns the bytes per second that the streams store.
 func (g StreamGroup) ByteRate() float64 { return g.Rate * float64(g.RecordSize()) }
 
-// keptRate returns the msg/s that the streams keep.
+// keptRate returns the msg/s that are published to the streams and not erased.
 func (g StreamGroup) keptRate() float64 { return g.Rate - g.EraseRate }
 
-// drained reports whether consumers remove the messages.
-func (g StreamGroup) drained() bool {
-	return g.Config.Retention == RetentionInterest || g.Config.RemovesOnAck() && g.ConsumerCount() > 0
+// drainedByConsumers reports whether messages stay only until they are consumed. An interest stream without
+// consumers drops its messages, whereas a work queue without consumers keeps them.
+func (g StreamGroup) drainedByConsumers() bool {
+	if g.Config.Retention == RetentionInterest {
+		return true
+	}
+	return g.Config.RemovesOnAck() && g.ConsumerCount() > 0
 }
 
-// SizeBasis is what bounds the size of a stream group.
+// SizeBasis names the setting that determines the size of a stream group.
 type SizeBasis string
 
-// The bases of a size. Those that are stream settings have nats-server's names.
+// The values of SizeBasis. Stream settings have nats-server's names.
 const (
 	Unbounded  SizeBasis = ""
 	ByStored   SizeBasis = "stored"
@@ -37,13 +54,14 @@ const (
 	ByDeletes  SizeBasis = "deletes" // every message is erased
 )
 
-// SizeBasis returns what bounds the size of g while its consumers are stopped.
+// SizeBasis returns the setting that determines the size of g while its consumers are stopped.
 func (g StreamGroup) SizeBasis() SizeBasis {
 	_, basis := g.sizeWithoutAcks()
 	return basis
 }
 
-// sizeWithoutAcks returns the bytes that g holds if no ack removes a message. They are 0 if it is Unbounded.
+// sizeWithoutAcks returns the bytes that g holds if no ack removes a message: Stored if that is set, and
+// otherwise what the tightest limit allows. Without any limit, it returns 0 and Unbounded.
 func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	if g.Stored > 0 {
 		return g.Stored, ByStored
@@ -51,7 +69,7 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	c := g.Config
 	record := float64(g.RecordSize())
 	streams := float64(g.Count)
-	for _, limit := range []struct {
+	limits := []struct {
 		basis SizeBasis
 		isSet bool
 		bytes float64
@@ -59,36 +77,47 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 		{ByMaxBytes, c.MaxBytes > 0, streams * float64(c.MaxBytes)},
 		{ByMaxMsgs, c.MaxMsgs > 0, streams * float64(c.MaxMsgs) * record},
 		{ByMaxAge, c.MaxAge > 0, g.KeptBytes(time.Duration(c.MaxAge))},
-		{ByKeys, c.MaxMsgsPerSubject > 0, float64(g.EffectiveKeys()) * float64(c.MaxMsgsPerSubject) * record},
+		{ByKeys, c.MaxMsgsPerSubject > 0, g.fullHistoryBytes()},
 		{ByDeletes, g.Rate > 0 && g.keptRate() == 0, 0},
-	} {
-		limited := units.Size(min(limit.bytes, largestSize))
-		if limit.isSet && (basis == Unbounded || limited < size) {
-			size, basis = limited, limit.basis
+	}
+	for _, limit := range limits {
+		if !limit.isSet {
+			continue
+		}
+		allowed := cappedSize(limit.bytes)
+		if basis == Unbounded || allowed < size {
+			size = allowed
+			basis = limit.basis
 		}
 	}
 	return size, basis
 }
 
+// fullHistoryBytes returns the bytes that g holds if every key has max_msgs_per_subject values.
+func (g StreamGroup) fullHistoryBytes() float64 {
+	return float64(g.EffectiveKeys()) * float64(g.Config.MaxMsgsPerSubject) * float64(g.RecordSize())
+}
+
 // FullSize returns the bytes that all streams of g hold in their steady state: Stored if that is set,
-// and otherwise what their limits or their consumers leave. known is false if nothing bounds them.
+// and otherwise what their limits or their consumers leave. known is false if the streams grow without limit.
 func (g StreamGroup) FullSize() (size units.Size, known bool) {
 	size, basis := g.sizeWithoutAcks()
-	if basis == ByStored || !g.drained() {
+	if basis == ByStored || !g.drainedByConsumers() {
 		return size, basis != Unbounded
 	}
-	var lag units.Duration
+	var longestLag units.Duration
 	for _, consumers := range g.Consumers {
-		lag = max(lag, consumers.Lag)
+		longestLag = max(longestLag, consumers.Lag)
 	}
-	unacked := units.Size(min(g.KeptBytes(time.Duration(lag)), largestSize))
+	unacked := cappedSize(g.KeptBytes(time.Duration(longestLag)))
 	if basis == Unbounded {
 		return unacked, true
 	}
 	return min(size, unacked), true
 }
 
-// PeakSize is FullSize, except that a queue counts with the backlog that its limits allow.
+// PeakSize is like FullSize, but a work queue or interest stream that has limits counts as filled to those
+// limits, as it may be while its consumers are stopped.
 func (g StreamGroup) PeakSize() (size units.Size, known bool) {
 	if size, basis := g.sizeWithoutAcks(); basis != Unbounded {
 		return size, true
@@ -96,30 +125,34 @@ func (g StreamGroup) PeakSize() (size units.Size, known bool) {
 	return g.FullSize()
 }
 
-// KeptBytes returns the bytes that the streams keep of the messages of a period.
+// KeptBytes returns the bytes of the messages that are published during a period and not erased.
 func (g StreamGroup) KeptBytes(period time.Duration) float64 {
 	return g.keptRate() * float64(g.RecordSize()) * period.Seconds()
 }
 
-// StoreSize returns the bytes that the streams of g take on the volume, or 0 if FullSize is unknown. Free space,
-// start-up time and the requirements all use it. Besides PeakSize, it has the deleted messages that are still in
-// blocks, and the Raft logs.
+// StoreSize returns the bytes that the streams of g take on the volume, or 0 if FullSize is unknown. It is
+// PeakSize plus the deleted messages that are still in blocks, plus the Raft logs. The estimates of free
+// space and start-up time, and the requirements, all use it.
 func (g StreamGroup) StoreSize() units.Size {
 	size, known := g.PeakSize()
 	if !known {
 		return 0
 	}
-	bytes, streams := float64(size), float64(g.Count)
+	bytes := float64(size)
+	streams := float64(g.Count)
 	if g.Config.Kind() == KindKV {
 		// A block is compacted once half of it is deleted: a real bucket of 102 MiB took 169 to 211 MiB.
 		bytes *= 2
 	} else {
-		bytes += min(bytes, streams*largeBlock) // the oldest block of each stream
+		// The oldest block of each stream stays until its last message is deleted.
+		bytes += min(bytes, streams*largeBlock)
 	}
 	if g.Replicated() {
-		bytes += min(streams*snapshotBytes, g.Rate*float64(g.Size+entryOverhead)*snapshotInterval.Seconds())
+		// A Raft log grows until its size or its age triggers a snapshot.
+		loggedPerInterval := g.Rate * float64(g.Size+entryOverhead) * snapshotInterval.Seconds()
+		bytes += min(streams*snapshotBytes, loggedPerInterval)
 	}
-	return units.Size(min(bytes, largestSize))
+	return cappedSize(bytes)
 }
 
 // StoreSize returns the StoreSize of all groups.
@@ -127,10 +160,11 @@ func (w Workload) StoreSize() units.Size { return Sum(w, StreamGroup.StoreSize) 
 
 // Reserved returns the bytes that a server sets aside for the max_bytes of g, however little is stored.
 func (g StreamGroup) Reserved() units.Size {
-	return units.Size(min(float64(g.Count)*float64(g.Config.MaxBytes), largestSize))
+	return cappedSize(float64(g.Count) * float64(g.Config.MaxBytes))
 }
 
-// Allocation returns the StoreSize of g, or what it reserves if that is more and Stored does not override it.
+// Allocation returns the bytes of the volume to plan for g: the larger of StoreSize and Reserved. If Stored
+// is set, it overrides max_bytes, and Reserved does not count.
 func (g StreamGroup) Allocation() units.Size {
 	if g.Stored > 0 {
 		return g.StoreSize()
@@ -140,7 +174,7 @@ func (g StreamGroup) Allocation() units.Size {
 
 // LimitSize returns the FullSize that g has without Stored.
 func (g StreamGroup) LimitSize() (size units.Size, known bool) {
-	g.Keys = g.EffectiveKeys()
+	g.Keys = g.EffectiveKeys() // the default depends on Stored
 	g.Stored = 0
 	return g.FullSize()
 }
@@ -149,7 +183,9 @@ func (g StreamGroup) LimitSize() (size units.Size, known bool) {
 // (rebuildDedupe in stream.go). It does so with or without message IDs, and loads whole blocks.
 func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 	window := cmp.Or(time.Duration(g.Config.DuplicateWindow), DefaultDuplicateWindow)
-	bytes := g.KeptBytes(window) + float64(g.Count)*float64(blockSize)/2
+	// On average, the window begins in the middle of a block.
+	halfBlocks := float64(g.Count) * float64(blockSize) / 2
+	bytes := g.KeptBytes(window) + halfBlocks
 	if size, known := g.FullSize(); known {
 		return min(bytes, float64(size))
 	}
@@ -159,18 +195,25 @@ func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 // BlockSize returns the block size in bytes that the server chooses for the streams of g
 // (autoTuneFileStorageBlockSize in nats-server's stream.go, and dynBlkSize in filestore.go).
 func (s Server) BlockSize(g StreamGroup) int64 {
-	const smallest, encrypted, medium, large = 32_000, 2 << 20, 4 << 20, 8 << 20
-	const maxPayload = 1 << 20
-	limit := float64(g.Config.MaxBytes)
-	if limit == 0 {
-		limit = float64(g.Config.MaxMsgs) * maxPayload
+	const (
+		smallest   = 32_000  // FileStoreMinBlkSize
+		encrypted  = 2 << 20 // maximumEncryptedBlockSize
+		medium     = 4 << 20 // defaultMediumBlockSize
+		large      = 8 << 20 // defaultLargeBlockSize
+		maxPayload = 1 << 20 // the default max_payload
+	)
+	// A stream with a limit gets a block size near a quarter of its estimated size.
+	estimate := float64(g.Config.MaxBytes)
+	if estimate == 0 {
+		estimate = float64(g.Config.MaxMsgs) * maxPayload
 	}
+	quarter := estimate / 4
 	switch {
-	case limit >= 4*large:
+	case quarter >= large:
 		return large
-	case limit >= 4*smallest:
+	case quarter >= smallest:
 		return medium
-	case limit > 0:
+	case quarter > 0:
 		return smallest
 	case g.Config.MaxMsgsPerSubject > 0:
 		return medium

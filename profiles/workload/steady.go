@@ -1,7 +1,7 @@
 package workload
 
-// This file describes streams as production has them: at their limits, with their old messages on the
-// disk only.
+// This file describes streams in their steady state, as in production: they are at their limits, and their
+// old messages are on the disk but not in the page cache. Such messages, and their blocks, are called cold.
 
 import (
 	"math"
@@ -11,28 +11,27 @@ import (
 )
 
 const (
-	// WritebackAge is for how long Linux keeps written data in memory only, by default
-	// (vm.dirty_expire_centisecs).
+	// WritebackAge is the default age at which Linux writes dirty pages back (vm.dirty_expire_centisecs).
 	WritebackAge = 30 * time.Second
 	// ColdAge is the age by which a run has written a block back and evicted it from the page cache.
 	ColdAge = 45 * time.Second
 )
 
 // Small reports whether the streams delete their messages before the kernel writes them back. Such a
-// stream lives in the page cache.
+// stream lives in the page cache, and has no cold blocks.
 func (g StreamGroup) Small() bool {
 	size, known := g.FullSize()
 	return known && float64(size) < g.KeptBytes(WritebackAge)
 }
 
-// DeletesOldest reports whether each new message makes a full stream of g delete its oldest one, for
-// which nats-server loads that message's block (enforceBytesLimit and expireMsgs in filestore.go).
+// DeletesOldest reports whether each new message makes a full stream of g delete its oldest message.
+// nats-server loads the oldest block to do so (enforceBytesLimit and expireMsgs in filestore.go).
 func (g StreamGroup) DeletesOldest() bool {
-	return !g.drained() && g.Config.MaxMsgsPerSubject == 0 && g.keptRate() > 0
+	return !g.drainedByConsumers() && g.Config.MaxMsgsPerSubject == 0 && g.keptRate() > 0
 }
 
-// ColdRate returns the msg/s at which consumers of c move through the cold blocks of each stream that they read.
-// It is 0 if they read from the page cache.
+// ColdRate returns the msg/s at which the consumers of c move through the cold blocks of one of their
+// streams. It is 0 if they read from the page cache.
 func (g StreamGroup) ColdRate(c ConsumerGroup) float64 {
 	switch {
 	case g.Small(), g.Config.MaxMsgsPerSubject > 0, c.Count == 0:
@@ -40,135 +39,267 @@ func (g StreamGroup) ColdRate(c ConsumerGroup) float64 {
 	case time.Duration(c.Lag) >= WritebackAge:
 		return g.Rate / float64(g.Count)
 	}
-	return c.ReplayRate / float64(min(c.Count, g.Count))
+	return c.ReplayRate / float64(g.streamsReadBy(c))
 }
 
-// ColdReadRate returns the bytes per second that g reads from the volume in sequence: the messages that its
-// limits delete, and those that its consumers read behind the page cache.
+// streamsReadBy returns the number of streams of g that have a consumer of c.
+func (g StreamGroup) streamsReadBy(c ConsumerGroup) int { return min(c.Count, g.Count) }
+
+// ColdReadRate returns the bytes per second that g reads sequentially from the volume: the old messages that
+// its limits delete, and the cold messages that its consumers read.
 func (g StreamGroup) ColdReadRate() float64 {
-	rate := 0.0
+	messageRate := 0.0
 	if g.DeletesOldest() && !g.Small() {
-		rate = g.keptRate()
+		messageRate = g.keptRate()
 	}
 	for _, c := range g.Consumers {
-		rate += g.ColdRate(c) * float64(min(c.Count, g.Count))
+		messageRate += g.ColdRate(c) * float64(g.streamsReadBy(c))
 	}
-	return rate * float64(g.RecordSize())
+	return messageRate * float64(g.RecordSize())
 }
 
-// SteadyState is the part of a stream's content that a run needs in order to do the I/O of the whole. Counts
-// are messages, and the first one has sequence 1.
+// SteadyState is the content that a stream needs before a run, in order to do the same I/O as a full stream
+// in production. The content is usually far smaller than the full stream. Counts are in messages.
+//
+// A cold reader is anything that reads old messages in order: retention, which deletes the oldest messages,
+// and each consumer group that lags or replays. Readers must not warm the page cache for each other, so each
+// reader starts at its own range of the stream:
+//
+//	sequence 1                                                               newest
+//	|<--------------------------------- Prefill --------------------------------->|
+//	|           |<---------------------------- Limit ---------------------------->|
+//	+-----------+---------------------+---------------------+---------------------+
+//	|  Skipped  | range of retention  | range of group 0    | range of group 1    |
+//	+-----------+---------------------+---------------------+---------------------+
+//	|           ^                     ^                     ^       |<-- Dirty -->|
+//	|           oldest message        Cursors[0].Start      Cursors[1].Start
+//	|<-- oldest block -->|<------- on the disk only, if Cold ------>|
+//
+// A range holds the messages that are published during ColdAge, one block, and the Span of a replay. A block
+// that was written or read during the run is therefore cold again when the next reader reaches it.
 type SteadyState struct {
-	Prefill int64 // stored before the run
-	// Skipped are the oldest of Prefill, which are deleted before the run. They set the stream's phase.
+	// Prefill is the number of messages that are stored before the run.
+	Prefill int64
+	// Skipped is the number of those messages that are deleted again before the run, from the oldest block.
+	// It sets the time at which the stream first loads a cold block.
 	Skipped int64
-	// Limit is the number of messages beyond which the stream deletes its oldest; 0 if it does not.
+	// Limit is the number of messages beyond which the stream deletes its oldest, or 0 if it deletes none.
 	Limit int64
-	// Dirty are the newest of Prefill, those of the last DirtyFor, which the kernel has not written back yet.
+	// Dirty is the number of newest messages, which the kernel has not written back yet. DirtyFor is the
+	// period in which they were published.
 	Dirty    int64
 	DirtyFor time.Duration
-	// Cold reports that the blocks between the oldest and the dirty ones are not in the page cache.
+	// Cold reports that the blocks between the oldest block and the dirty messages are not in the page cache.
 	Cold bool
 	// Cursors has one element for each consumer group.
 	Cursors []Cursor
 }
 
-// Cursor is where and how fast the consumers of a group read old messages. It is zero if they read new ones.
+// Cursor is where and how fast the consumers of a group read old messages. It is zero if they read new
+// messages.
 type Cursor struct {
-	Start uint64  // the first sequence
+	Start uint64  // the first sequence to read
 	Rate  float64 // sequences per second
-	// Span is set for a replay. Whenever that has gained so many sequences on the stream, it goes back by
-	// as many, and so never reaches the page cache.
+	// Span is set only for a replay, which may be faster than the publishers. Whenever the replay has gained
+	// Span sequences on them, it jumps back by Span, so that it never reaches the cached messages.
 	Span int64
 }
 
-// SteadyState returns the content of the stream at a position in a group, whose blocks hold perBlock messages.
+// SteadyState returns the content of stream number position in w.Streams[group]. perBlock is the number of
+// messages in a block, and horizon is the time for which the run is planned.
 //
-// Each reader of old messages, including the deletion of the oldest, gets the messages of ColdAge and one
-// block to itself. By the time that it gets to a block which was written or read in the run, that is cold
-// again. A stream that is smaller than this has its true size. One that reaches no block boundary within
-// horizon needs no whole blocks.
+// There are two exceptions to the layout that type SteadyState shows. If no reader leaves its first block
+// within horizon, the ranges lack their extra block and nothing is skipped. If the stream's true size is less
+// than the sum of the ranges, it has its true size, and the ranges shrink in proportion.
 func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.Duration) SteadyState {
-	g := w.Streams[group]
-	s := SteadyState{Cursors: make([]Cursor, len(g.Consumers))}
-	rate, phase := g.keptRate()/float64(g.Count), w.phase(group, position)
-	// Of many quiet streams, only the first few get a message in a period.
-	messages := func(rate float64, period time.Duration) int64 { return int64(rate*period.Seconds() + 1 - phase) }
+	stream := w.stream(group, position)
+	g := stream.group
+	state := SteadyState{Cursors: stream.cursors()}
+	readers := stream.coldReaders(state.Cursors)
+	if len(readers) == 0 {
+		return state
+	}
 
-	var zones []int64 // of the readers, from the oldest messages on
-	fastest := 0.0
+	// Decide how much of the oldest block is left, and whether the run gets past it.
+	fastest := readers.fastestRate()
+	leftInBlock := stream.phase * float64(perBlock) // messages
+	if position == 0 && group == w.groupWithMostColdReads() {
+		leftInBlock = min(leftInBlock, fastest*firstColdLoadSeconds)
+	}
+	reachesNextBlock := leftInBlock < fastest*horizon.Seconds()
+	if reachesNextBlock {
+		readers.extendRanges(perBlock)
+	}
+
+	// Lay the stream out, from its oldest message to its newest.
+	retained := stream.capToFullSize(readers.totalRange())
+	state.Cold = !g.Small()
+	if reachesNextBlock && state.Cold && retained >= perBlock {
+		state.Skipped = perBlock - int64(math.Ceil(leftInBlock))
+	}
+	state.Prefill = state.Skipped + retained
 	if g.DeletesOldest() {
-		zones, fastest = append(zones, messages(rate, ColdAge)), rate
+		state.Limit = max(retained, g.BatchSize())
 	}
-	zoneOf := map[int]int{} // by consumer group
-	for i, c := range g.Consumers {
-		if pace := g.ColdRate(c); pace > 0 && position < c.Count {
-			if s.Cursors[i].Rate = pace; c.ReplayRate > 0 {
-				s.Cursors[i].Span = max(1, messages(pace, ColdAge))
-			}
-			zoneOf[i], fastest = len(zones), max(fastest, pace)
-			zones = append(zones, messages(rate, ColdAge)+s.Cursors[i].Span)
-		}
-	}
-	if len(zones) == 0 {
-		return s
-	}
-
-	left := phase * float64(perBlock) // of the oldest block
-	if position == 0 && group == w.mostColdReads() {
-		const firstLoad = 4 // seconds; even a short run measures one cold load
-		left = min(left, fastest*firstLoad)
-	}
-	var needed, skipped int64
-	for i := range zones {
-		if left < fastest*horizon.Seconds() {
-			zones[i], skipped = zones[i]+perBlock, perBlock-int64(math.Ceil(left))
-		}
-		needed += zones[i]
-	}
-	held := needed
-	if size, known := g.FullSize(); known {
-		held = min(held, int64(size)/int64(g.Count)/g.RecordSize())
-	}
-	if s.Cold = !g.Small(); !s.Cold || held < perBlock {
-		skipped = 0
-	}
-	if s.Prefill, s.Skipped = skipped+held, skipped; g.DeletesOldest() {
-		s.Limit = max(held, g.BatchSize())
-	}
-	for i, zone := range zoneOf {
-		var before int64
-		for _, n := range zones[:zone] {
-			before += n
-		}
-		s.Cursors[i].Start = uint64(1 + skipped + int64(float64(before)*float64(held)/float64(max(1, needed))))
-	}
-	s.DirtyFor = w.Server.dirtyTime(g, float64(perBlock)/rate, phase)
-	if s.Dirty = messages(rate, s.DirtyFor); s.Dirty > held {
-		s.Dirty, s.DirtyFor = held, units.FromSeconds(float64(held)/rate)
-	}
-	return s
+	readers.placeCursors(1+state.Skipped, retained)
+	state.Dirty, state.DirtyFor = stream.dirtyTail(w.Server.DirtyAge(g), perBlock, retained)
+	return state
 }
 
-// phase returns the share of a stream's oldest block that is left, above 0 and below 1. The streams of a group
-// are evenly spaced, and the golden ratio keeps the groups apart. With one phase, all streams under an even load
-// would load their next block at once, which doubles the tail latency.
-func (w Workload) phase(group, position int) float64 {
-	_, offset := math.Modf(0.5 + float64(group)*math.Phi)
-	return (float64(position) + offset) / float64(w.Streams[group].Count)
-}
+// firstColdLoadSeconds is the time within which one stream of a workload reaches a cold block, so that even a
+// short run measures a cold load.
+const firstColdLoadSeconds = 4
 
-// mostColdReads returns the index of the group that reads the most from the volume.
-func (w Workload) mostColdReads() (most int) {
+// groupWithMostColdReads returns the index of the stream group with the highest ColdReadRate.
+func (w Workload) groupWithMostColdReads() int {
+	busiest := 0
 	for i, g := range w.Streams {
-		if g.ColdReadRate() > w.Streams[most].ColdReadRate() {
-			most = i
+		if g.ColdReadRate() > w.Streams[busiest].ColdReadRate() {
+			busiest = i
 		}
 	}
-	return most
+	return busiest
 }
 
-// DirtyAge returns the age at which the messages of g are on the disk.
+// steadyStream is one stream of a group, whose SteadyState is being computed.
+type steadyStream struct {
+	group    StreamGroup
+	position int     // in the group
+	rate     float64 // msg/s that this stream keeps
+	// phase is the share of the stream's oldest block that is not deleted yet, above 0 and below 1. If all
+	// streams had the same phase, an even load would make them load their next block at once, which doubles
+	// the tail latency.
+	phase float64
+}
+
+// stream returns stream number position in w.Streams[group]. The phases within a group are evenly spaced, and
+// an offset from the golden ratio keeps the phases of different groups apart.
+func (w Workload) stream(group, position int) steadyStream {
+	g := w.Streams[group]
+	_, offset := math.Modf(0.5 + float64(group)*math.Phi)
+	return steadyStream{
+		group:    g,
+		position: position,
+		rate:     g.keptRate() / float64(g.Count),
+		phase:    (float64(position) + offset) / float64(g.Count),
+	}
+}
+
+// messagesIn returns the whole number of messages in a period, at a rate in msg/s. The phase decides whether
+// a fraction is rounded up: if 100 streams get 0.1 messages each, the first 10 get one and the others none.
+func (s steadyStream) messagesIn(period time.Duration, rate float64) int64 {
+	return int64(rate*period.Seconds() + 1 - s.phase)
+}
+
+// cursors returns the cursor of each consumer group in this stream, without its Start.
+func (s steadyStream) cursors() []Cursor {
+	cursors := make([]Cursor, len(s.group.Consumers))
+	for i, c := range s.group.Consumers {
+		rate := s.group.ColdRate(c)
+		readsThisStream := s.position < c.Count
+		if rate > 0 && readsThisStream {
+			cursors[i].Rate = rate
+			if c.ReplayRate > 0 {
+				cursors[i].Span = max(1, s.messagesIn(ColdAge, rate))
+			}
+		}
+	}
+	return cursors
+}
+
+// coldReaders returns the stream's cold readers, with ranges that lack the extra block. The readers point to
+// the elements of cursors.
+func (s steadyStream) coldReaders(cursors []Cursor) coldReaders {
+	published := s.messagesIn(ColdAge, s.rate)
+	var readers coldReaders
+	if s.group.DeletesOldest() {
+		readers = append(readers, coldReader{rate: s.rate, rangeSize: published})
+	}
+	for i := range cursors {
+		cursor := &cursors[i]
+		if cursor.Rate > 0 {
+			readers = append(readers, coldReader{rate: cursor.Rate, rangeSize: published + cursor.Span, cursor: cursor})
+		}
+	}
+	return readers
+}
+
+// capToFullSize returns messages, or the number of messages in the full stream if that is known and lower.
+func (s steadyStream) capToFullSize(messages int64) int64 {
+	groupSize, known := s.group.FullSize()
+	if !known {
+		return messages
+	}
+	streamSize := int64(groupSize) / int64(s.group.Count)
+	return min(messages, streamSize/s.group.RecordSize())
+}
+
+// dirtyTail returns how many of the stream's retained messages are not written back yet, and the period in
+// which they were published. dirtyAge is Server.DirtyAge.
+//
+// The kernel writes a whole file back at once. Depending on the phase, the period is therefore shorter than
+// dirtyAge by up to the time in which a block fills.
+func (s steadyStream) dirtyTail(dirtyAge time.Duration, perBlock, retained int64) (int64, time.Duration) {
+	ageSeconds := dirtyAge.Seconds()
+	blockFillSeconds := float64(perBlock) / s.rate
+	period := units.FromSeconds(ageSeconds - s.phase*min(ageSeconds, blockFillSeconds))
+	messages := s.messagesIn(period, s.rate)
+	if messages > retained {
+		return retained, units.FromSeconds(float64(retained) / s.rate)
+	}
+	return messages, period
+}
+
+// coldReader is retention or a consumer group, which reads the old messages of one stream; see SteadyState.
+type coldReader struct {
+	rate      float64 // msg/s
+	rangeSize int64   // messages
+	cursor    *Cursor // nil for retention
+}
+
+// coldReaders are the readers of a stream in the order of their ranges, oldest messages first.
+type coldReaders []coldReader
+
+// fastestRate returns the msg/s of the fastest reader.
+func (readers coldReaders) fastestRate() float64 {
+	fastest := 0.0
+	for _, r := range readers {
+		fastest = max(fastest, r.rate)
+	}
+	return fastest
+}
+
+// extendRanges adds a number of messages to each range.
+func (readers coldReaders) extendRanges(messages int64) {
+	for i := range readers {
+		readers[i].rangeSize += messages
+	}
+}
+
+// totalRange returns the number of messages in all ranges.
+func (readers coldReaders) totalRange() int64 {
+	var total int64
+	for _, r := range readers {
+		total += r.rangeSize
+	}
+	return total
+}
+
+// placeCursors sets the Start of each cursor to the beginning of its range. The ranges begin at firstSeq, and
+// are scaled to fit into the retained messages.
+func (readers coldReaders) placeCursors(firstSeq, retained int64) {
+	total := max(1, readers.totalRange())
+	var offset int64 // of the current range, before scaling
+	for _, r := range readers {
+		if r.cursor != nil {
+			scaledOffset := int64(float64(offset) * float64(retained) / float64(total))
+			r.cursor.Start = uint64(firstSeq + scaledOffset)
+		}
+		offset += r.rangeSize
+	}
+}
+
+// DirtyAge returns the age by which an fsync or the kernel's writeback has put a message of g on the disk.
 func (s Server) DirtyAge(g StreamGroup) time.Duration {
 	if s.WaitsForFsync(g) {
 		return 0
@@ -176,15 +307,9 @@ func (s Server) DirtyAge(g StreamGroup) time.Duration {
 	return min(WritebackAge, s.SyncInterval.Period())
 }
 
-// dirtyTime returns the period whose messages a stream has not written back. The kernel writes a whole file at
-// once, so that varies by the seconds in which a block fills.
-func (s Server) dirtyTime(g StreamGroup, blockSeconds, phase float64) time.Duration {
-	age := s.DirtyAge(g).Seconds()
-	return units.FromSeconds(age - phase*min(age, blockSeconds))
-}
-
 // LogReachesDisk reports whether the Raft log of a stream of g is written back before a snapshot deletes it.
 func (s Server) LogReachesDisk(g StreamGroup) bool {
-	entries := g.Rate / float64(g.Count) * s.DirtyAge(g).Seconds()
-	return entries < snapshotEntries && entries*float64(g.Size+entryOverhead) < snapshotBytes
+	dirtyEntries := g.Rate / float64(g.Count) * s.DirtyAge(g).Seconds()
+	dirtyBytes := dirtyEntries * float64(g.Size+entryOverhead)
+	return dirtyEntries < snapshotEntries && dirtyBytes < snapshotBytes
 }

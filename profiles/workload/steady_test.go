@@ -87,7 +87,8 @@ func TestQuietStreamsAreNotFilled(t *testing.T) {
 	for rate, want := range map[float64]int{1000: 6, 1: 1} {
 		full, dirty := 0, 0.0
 		for _, s := range steadyStates(busyGroup(func(g *StreamGroup) { g.Count, g.Rate = 1000, rate }), perBlock) {
-			if dirty += float64(s.Dirty); s.Prefill > perBlock {
+			dirty += float64(s.Dirty)
+			if s.Prefill > perBlock {
 				full++
 			}
 		}

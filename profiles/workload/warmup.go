@@ -4,7 +4,8 @@ package workload
 type ReadCapacity struct {
 	// Volume is for all streams together.
 	Volume float64
-	// Stream is for one stream of each group, which loads one block at a time. If it is nil, only Volume applies.
+	// Stream has, for each group, the capacity of a single stream, which loads one block at a time. If Stream
+	// is nil, only Volume applies.
 	Stream []float64
 }
 
@@ -12,57 +13,84 @@ type ReadCapacity struct {
 type Warmup struct {
 	// Bytes is the size of the blocks that end up cached.
 	Bytes float64 `json:"bytes"`
-	// Seconds is the time until warmShare of them are cached.
+	// Seconds is the time until warmShare of Bytes are cached.
 	Seconds float64 `json:"seconds"`
-	// MaxWait is the most seconds for which a request waits meanwhile.
+	// MaxWait is the max latency of a request during the warm-up, in seconds.
 	MaxWait float64 `json:"max_wait_seconds"`
 }
 
 // warmShare is the share of its final content at which a cache counts as warm.
 const warmShare = 0.9
 
-// ackDelayFactor is the wait for an ack over the time in the queue. A stream stores all queued messages before it
-// sends any ack, and may then store the next batch first (internalLoop in stream.go). Four cold starts of real
-// servers gave 1.6 to 3.
+// ackDelayFactor is the latency of an ack over the time that its message spends in the queue. A stream stores
+// all queued messages before it sends any ack, and may then store the next batch first (internalLoop in
+// stream.go). Four cold starts of real servers gave 1.6 to 3.
 const ackDelayFactor = 3
 
-// Warmup returns the warm-up of w, which must have random reads. Requests queue for as long as they ask for new
-// blocks faster than those can be loaded. It assumes that clients keep their rates and do not retry.
+// Warmup returns the warm-up of w, which must have random reads. Requests queue up for as long as they need
+// new blocks faster than the server can load them. The model assumes that clients keep their rates and do not
+// retry.
 func (w Workload) Warmup(capacity ReadCapacity) Warmup {
-	groups := w.RandomReads()
-	// load returns the bytes that the requests of a period bring into the cache, and the time to read them.
-	load := func(period float64) (bytes, seconds float64) {
-		for i, r := range groups {
-			groupBytes := r.WorkingSet * min(r.touched(period), 1-r.MissRatio)
-			bytes += groupBytes
-			if capacity.Stream != nil && groupBytes > 0 {
-				seconds = max(seconds, groupBytes/float64(w.Streams[i].Count)/capacity.Stream[i])
-			}
-		}
-		return bytes, max(seconds, bytes/capacity.Volume)
+	start := coldStart{streams: w.Streams, reads: w.RandomReads(), capacity: capacity}
+	finalBytes, readSeconds := start.loadWithin(longestSeconds)
+
+	maxWait := start.maxQueueWait(readSeconds)
+	for _, r := range start.reads { // without a queue, a request still waits for its own block
+		maxWait = max(maxWait, r.BlockBytes/capacity.Volume)
 	}
 
-	var warmup Warmup
-	var readTime float64
-	warmup.Bytes, readTime = load(longestTime)
-	requestTime := Bisect(shortestTime, longestTime, func(period float64) bool {
-		bytes, _ := load(period)
-		return bytes >= warmShare*warmup.Bytes
+	// The cache is warm once enough blocks have been both requested and read.
+	requestSeconds := Bisect(shortestSeconds, longestSeconds, func(seconds float64) bool {
+		bytes, _ := start.loadWithin(seconds)
+		return bytes >= warmShare*finalBytes
 	})
+	return Warmup{
+		Bytes:   finalBytes,
+		Seconds: max(requestSeconds, warmShare*readSeconds, maxWait),
+		MaxWait: maxWait,
+	}
+}
 
-	const firstPeriod, step = 1e-3, 1.05
-	var queueDelay, drained float64 // the longest time in the queue, and when that is empty again
-	for period := firstPeriod; period < min(readTime, longestTime); period *= step {
-		_, seconds := load(period)
-		if seconds > period {
-			queueDelay = max(queueDelay, seconds-period)
-			drained = seconds
+// coldStart is a server that starts to answer random reads with an empty page cache.
+type coldStart struct {
+	streams  []StreamGroup
+	reads    []RandomReads // of each element of streams
+	capacity ReadCapacity
+}
+
+// loadWithin returns the bytes that the requests of the first elapsed seconds bring into the cache, and the
+// seconds that it takes to read those bytes. Either the volume or the slowest stream limits that time.
+func (c coldStart) loadWithin(elapsed float64) (bytes, readSeconds float64) {
+	slowestStream := 0.0 // seconds
+	for i, r := range c.reads {
+		finalShare := 1 - r.MissRatio // of the working set that a warm cache holds
+		groupBytes := r.WorkingSet * min(r.touchedShare(elapsed), finalShare)
+		bytes += groupBytes
+		if c.capacity.Stream != nil && groupBytes > 0 {
+			streamBytes := groupBytes / float64(c.streams[i].Count)
+			slowestStream = max(slowestStream, streamBytes/c.capacity.Stream[i])
 		}
 	}
-	warmup.MaxWait = min(ackDelayFactor*queueDelay, drained)
-	for _, r := range groups { // without a queue, a request still waits for its own block
-		warmup.MaxWait = max(warmup.MaxWait, r.BlockBytes/capacity.Volume)
+	return bytes, max(slowestStream, bytes/c.capacity.Volume)
+}
+
+// maxQueueWait returns the max latency in seconds that the queue of block loads causes, or 0 if no queue
+// forms. It samples the arrival times up to totalReadSeconds, by which time all blocks can have been read.
+func (c coldStart) maxQueueWait(totalReadSeconds float64) float64 {
+	const (
+		firstArrival = 1e-3 // seconds after the start
+		step         = 1.05 // factor between two samples
+	)
+	var maxDelay float64  // seconds in the queue
+	var drainedAt float64 // seconds after the start at which the queue is empty again
+	end := min(totalReadSeconds, longestSeconds)
+	for arrival := firstArrival; arrival < end; arrival *= step {
+		// A request is served once the blocks of all earlier requests have been read.
+		_, servedAt := c.loadWithin(arrival)
+		if servedAt > arrival {
+			maxDelay = max(maxDelay, servedAt-arrival)
+			drainedAt = servedAt
+		}
 	}
-	warmup.Seconds = max(requestTime, warmShare*readTime, warmup.MaxWait)
-	return warmup
+	return min(ackDelayFactor*maxDelay, drainedAt)
 }
