@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,7 +24,8 @@ func ParseSettings(text string) (Settings, error) {
 	}
 	for pair := range strings.SplitSeq(text, ",") {
 		key, value, _ := strings.Cut(pair, "=")
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
+		key = strings.TrimSpace(key)
+		value = strings.TrimSpace(value)
 		if key == "" || value == "" {
 			return nil, errors.New("expected KEY=VALUE, separated by commas")
 		}
@@ -37,21 +37,27 @@ func ParseSettings(text string) (Settings, error) {
 	return settings, nil
 }
 
-// Schema assigns each JSON key of a configuration type of nats-server to one of three classes.
+// Schema assigns each JSON key of nats-server's stream or consumer configuration to one of three classes:
+// applied, not covered or ignored.
 type Schema struct {
-	name string
-	// applied has the keys that a run uses. The errors of its functions do not quote the value.
-	applied map[string]func(g *StreamGroup, value string) error
-	// notCovered affect storage I/O if they are set, but no run uses them.
+	name string // "stream" or "consumer"
+	// applied has a setter for each key that a run uses.
+	applied map[string]setter
+	// notCovered are the keys that affect storage I/O if they are set, but that no run uses.
 	notCovered []string
-	ignored    []string
+	// ignored are the keys that are accepted without any effect.
+	ignored []string
 }
+
+// setter validates the value of a setting and stores it in g, or in the first consumer group of g. It stores
+// a default as the zero value. Its errors do not quote the value.
+type setter func(g *StreamGroup, value string) error
 
 // StreamSchema describes StreamConfig in nats-server's stream.go. To run another of its settings, move the
 // key to applied.
 var StreamSchema = Schema{
 	name: "stream",
-	applied: map[string]func(*StreamGroup, string) error{
+	applied: map[string]setter{
 		"retention": func(g *StreamGroup, value string) error {
 			return setChoice(&g.Config.Retention, value, RetentionLimits, RetentionInterest, RetentionWorkQueue)
 		},
@@ -66,7 +72,7 @@ var StreamSchema = Schema{
 		},
 		"max_msgs":         func(g *StreamGroup, value string) error { return setLimit(&g.Config.MaxMsgs, value) },
 		"max_bytes":        setMaxBytes,
-		"max_age":          func(g *StreamGroup, value string) error { return setAge(&g.Config.MaxAge, value, "unlimited") },
+		"max_age":          setMaxAge,
 		"duplicate_window": setDuplicateWindow,
 		"num_replicas":     setStreamReplicas,
 		"storage":          checkStorage,
@@ -87,7 +93,7 @@ var StreamSchema = Schema{
 // ConsumerSchema describes ConsumerConfig in nats-server's consumer.go.
 var ConsumerSchema = Schema{
 	name: "consumer",
-	applied: map[string]func(*StreamGroup, string) error{
+	applied: map[string]setter{
 		"ack_policy": func(g *StreamGroup, value string) error {
 			if value == "flow_control" { // acknowledges ranges, like all
 				value = AckAll
@@ -112,12 +118,13 @@ var ConsumerSchema = Schema{
 	},
 }
 
-// Keys returns all keys that the schema knows: first those that a run uses.
+// Keys returns all keys that the schema knows, starting with the applied keys.
 func (s Schema) Keys() []string {
 	return slices.Concat(slices.Sorted(maps.Keys(s.applied)), s.notCovered, s.ignored)
 }
 
-// Apply changes g according to the settings, and records those that a run does not cover.
+// Apply changes g according to the settings, and records in g.NotCovered the settings that a run does not
+// cover. It stops at the first unknown key or invalid value.
 func (s Schema) Apply(g *StreamGroup, settings Settings) error {
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		set, applied := s.applied[key]
@@ -137,14 +144,18 @@ func (s Schema) Apply(g *StreamGroup, settings Settings) error {
 
 // hint suggests a key in place of an unknown one.
 func (s Schema) hint(key string) string {
-	if near := cmp.Or(suggest.Nearest(key, s.Keys()), suggest.Nearest("num_"+key, s.Keys())); near != "" {
+	near := suggest.Nearest(key, s.Keys())
+	if near == "" {
+		near = suggest.Nearest("num_"+key, s.Keys()) // replicas for num_replicas
+	}
+	if near != "" {
 		return "did you mean " + near + "?"
 	}
 	return "expected a " + s.name + " setting of nats-server, such as " +
 		strings.Join(slices.Sorted(maps.Keys(s.applied)), ", ")
 }
 
-// jsonFields returns the fields of a configuration that are not zero.
+// jsonFields returns the fields of a StreamConfig or ConsumerConfig that are not zero.
 func jsonFields(config any) Settings {
 	data, _ := json.Marshal(config) // it has only strings, numbers and booleans
 	var fields map[string]json.RawMessage
@@ -156,14 +167,18 @@ func jsonFields(config any) Settings {
 	return settings
 }
 
-// normalize gives each valid field of config, which is part of g, the value that its setter gives it.
+// normalize passes each field of config through its setter, which stores the canonical spelling in g. config
+// is the part of g that the schema describes. Invalid fields stay unchanged, for Validate to report.
 func (s Schema) normalize(g *StreamGroup, config any) {
 	for key, value := range jsonFields(config) {
-		if set := s.applied[key]; set(&StreamGroup{}, value) == nil { // Validate reports the others
-			_ = set(g, value)
+		if s.check(key, value) == nil {
+			_ = s.applied[key](g, value) // check has accepted the value
 		}
 	}
 }
+
+// check returns the error with which the setter of an applied key rejects value, or nil.
+func (s Schema) check(key, value string) error { return s.applied[key](&StreamGroup{}, value) }
 
 // ApplyJSON is Apply for a configuration as nats-server encodes it. It returns the keys that the schema does
 // not know, each with a hint. Its errors quote no value.
@@ -171,17 +186,22 @@ func (s Schema) ApplyJSON(g *StreamGroup, config map[string]json.RawMessage) (un
 	settings := Settings{}
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		value := jsonText(config[key])
-		_, notNumber := strconv.ParseInt(string(config[key]), 10, 64)
+		isDuration := key == "max_age" || key == "duplicate_window"
 		switch {
 		case !slices.Contains(s.Keys(), key):
 			unknown = append(unknown, fmt.Sprintf("%.40q%s", key, suggest.Hint(key, s.Keys())))
-		case notNumber == nil && (key == "max_age" || key == "duplicate_window"):
+		case isDuration && isJSONInteger(config[key]): // nats-server encodes durations as nanoseconds
 			settings[key] = value + "ns"
 		case value != "":
 			settings[key] = value
 		}
 	}
 	return unknown, s.Apply(g, settings)
+}
+
+func isJSONInteger(value json.RawMessage) bool {
+	_, err := strconv.ParseInt(string(value), 10, 64)
+	return err == nil
 }
 
 // jsonText returns a JSON string without its quotes, "" for null, and any other value as it is written.
@@ -196,16 +216,18 @@ func jsonText(value json.RawMessage) string {
 // addsIO reports whether the value of a setting that no run covers may cause more I/O than its default.
 func addsIO(key, value string) bool {
 	if key == "max_ack_pending" {
-		// Each write of a consumer's state lists its pending messages. With 49,000 of them, a real server wrote 3.5
-		// times as many bytes as the model (one run).
+		// Each write of a consumer's state lists its pending messages. With 49,000 of them, a real server
+		// wrote 3.5 times as many bytes as the model (one run).
 		const serverDefault = 1000
 		pending, err := strconv.Atoi(value)
 		return err != nil || pending < 0 || pending > serverDefault
 	}
-	return !slices.Contains([]string{"", "false", "0", "0s", "null", "[]"}, strings.ToLower(value))
+	zeroValues := []string{"", "false", "0", "0s", "null", "[]"}
+	return !slices.Contains(zeroValues, strings.ToLower(value))
 }
 
-// setNotCovered adds a name to g.NotCovered, or removes it.
+// setNotCovered adds a name to g.NotCovered, or removes the name if add is false. It builds a new sorted
+// slice, so copies of g are not affected.
 func (g *StreamGroup) setNotCovered(name string, add bool) {
 	var names []string
 	for _, other := range g.NotCovered {
@@ -233,15 +255,20 @@ func setChoice(field *string, value string, choices ...string) error {
 	return nil
 }
 
-// isUnlimited reports whether value means no limit, as nats-server or the nats CLI writes that.
+// isUnlimited reports whether value means no limit, in the notation of nats-server or the nats CLI.
 func isUnlimited(value string) bool {
 	return value == "0" || value == "-1" || strings.EqualFold(value, "unlimited")
 }
 
-func setLimit(field *int, value string) (err error) {
-	if *field, err = strconv.Atoi(value); isUnlimited(value) {
+// setLimit sets field to a count, or to 0 for unlimited.
+func setLimit(field *int, value string) error {
+	if isUnlimited(value) {
 		*field = 0
-	} else if err != nil || *field < 0 {
+		return nil
+	}
+	var err error
+	*field, err = strconv.Atoi(value)
+	if err != nil || *field < 0 {
 		return errors.New("expected a whole number, or -1 for unlimited")
 	}
 	return nil
@@ -257,18 +284,24 @@ func setMaxBytes(g *StreamGroup, value string) error {
 	return nil
 }
 
-// setAge requires a unit, because a number may be seconds, or nanoseconds as in JSON. zero is what 0 means.
-func setAge(field *units.Duration, value, zero string) error {
+// setAge sets field to a duration. It requires a unit, because a plain number could be seconds, or
+// nanoseconds as in JSON. zeroMeans tells the user, in the error, what a value of 0 stands for.
+func setAge(field *units.Duration, value, zeroMeans string) error {
 	if isUnlimited(value) {
 		value = "0s"
 	}
 	age, err := units.ParseDuration(value)
-	if err != nil || age != 0 && units.Duration(age) < MinMaxAge {
+	tooShort := age != 0 && units.Duration(age) < MinMaxAge
+	if err != nil || tooShort {
 		return fmt.Errorf("expected a duration of at least %v with its unit, such as 90s, 24h or 7d, or 0 for %s",
-			MinMaxAge, zero)
+			MinMaxAge, zeroMeans)
 	}
 	*field = units.Duration(age)
 	return nil
+}
+
+func setMaxAge(g *StreamGroup, value string) error {
+	return setAge(&g.Config.MaxAge, value, "unlimited")
 }
 
 func setDuplicateWindow(g *StreamGroup, value string) error {

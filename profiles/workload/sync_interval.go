@@ -13,7 +13,7 @@ type SyncInterval time.Duration
 // SyncAlways makes every write wait for an fsync.
 const SyncAlways SyncInterval = -1
 
-// Period returns the time between two periodic syncs of a store. They also run with SyncAlways.
+// Period returns the time between two periodic syncs of a store. Periodic syncs also run with SyncAlways.
 func (s SyncInterval) Period() time.Duration {
 	if s <= 0 {
 		return DefaultSyncInterval
@@ -34,7 +34,8 @@ func (s SyncInterval) MarshalText() ([]byte, error) { return []byte(s.String()),
 
 // UnmarshalText accepts always, default, or a duration of at least 1 ms.
 func (s *SyncInterval) UnmarshalText(text []byte) error {
-	switch d, err := time.ParseDuration(string(text)); {
+	d, err := time.ParseDuration(string(text))
+	switch {
 	case string(text) == "always":
 		*s = SyncAlways
 	case string(text) == "default", d == DefaultSyncInterval:

@@ -13,11 +13,11 @@ import (
 	"storebench/internal/units"
 )
 
-// Bounds of a workload, from nats-server v2.15.3. Flags, profiles and probes all have these.
+// Limits of a workload, from nats-server v2.15.3. They apply alike to flags, profiles and probes.
 const (
 	MaxReplicas  = 5    // StreamMaxReplicas in stream.go
-	MinSemaphore = 4    // max_concurrent_io: minConcurrentIOs in dios.go
-	MaxSemaphore = 8192 // and maxConcurrentIOs
+	MinSemaphore = 4    // of max_concurrent_io: minConcurrentIOs in dios.go
+	MaxSemaphore = 8192 // of max_concurrent_io: maxConcurrentIOs in dios.go
 	// MinMaxAge is the shortest max_age and duplicate_window (checkStreamCfg in stream.go).
 	MinMaxAge = units.Duration(100 * time.Millisecond)
 	// MaxAtomicBatch is in messages (streamDefaultMaxAtomicBatchSize in stream.go).
@@ -27,7 +27,7 @@ const (
 	MaxMessageSize units.Size = 8 << 20
 )
 
-// Bounds that keep the estimates of a run within their number types.
+// Limits that keep the estimates of a run from overflowing.
 const (
 	MaxRate  = 100_000_000 // msg/s of a group
 	MaxCount = 10_000_000  // streams or consumers of a group
@@ -66,60 +66,75 @@ func between[T int | float64](v *Validator, field string, x, low, high T) {
 
 var groupName = regexp.MustCompile(`^[\w.-]{1,32}$`)
 
+// minMemory is the smallest memory limit, in bytes. A smaller value is taken for a number without its unit.
+const minMemory = 1 << 20
+
 // Validate returns the invalid fields of a normalized workload.
 func (w Workload) Validate() []*FieldError {
 	var v Validator
-	v.Choice("server.cipher", w.Server.Cipher, CipherNone, CipherChaCha, CipherAES)
-	if w.Server.Semaphore != 0 {
-		between(&v, "server.max_concurrent_io", w.Server.Semaphore, MinSemaphore, MaxSemaphore)
-	}
-	v.Require(w.Server.Memory == 0 || w.Server.Memory >= 1<<20, "server.memory_limit",
-		"a memory limit of %s is too small: the value needs a unit, as in 4GiB", w.Server.Memory)
+	v.checkServer(w.Server)
 	for i, g := range w.Streams {
-		at := fmt.Sprintf("streams[%d]", i)
+		path := fmt.Sprintf("streams[%d]", i)
 		if len(w.Streams) > 1 || g.Name != "" {
 			taken := slices.ContainsFunc(w.Streams[:i], func(other StreamGroup) bool { return other.Name == g.Name })
-			v.Require(groupName.MatchString(g.Name) && !taken, at+".name",
+			v.Require(groupName.MatchString(g.Name) && !taken, path+".name",
 				"must be unique, with up to 32 letters, digits, dots, dashes or underscores")
 		}
-		before := len(v.Errors)
-		if v.group(at+".", g); len(v.Errors) == before {
+		earlierErrors := len(v.Errors)
+		v.checkGroup(path+".", g)
+		if len(v.Errors) == earlierErrors { // conflicts are meaningful only between valid fields
 			conflict := g.conflict()
-			v.Require(conflict == "", at, "%s", conflict)
+			v.Require(conflict == "", path, "%s", conflict)
 		}
 	}
-	v.Require(len(v.Errors) > 0 || w.Rate() > 0, "streams", "must have a group with a rate above zero")
+	if len(v.Errors) == 0 {
+		v.Require(w.Rate() > 0, "streams", "must have a group with a rate above zero")
+	}
 	return v.Errors
 }
 
-// group records an error for each field of g that is out of range. at is the prefix of their paths.
-func (v *Validator) group(at string, g StreamGroup) {
-	between(v, at+"count", g.Count, 1, MaxCount)
-	between(v, at+"rate", g.Rate, 0, MaxRate)
-	v.Require(g.Size > 0 && g.Size <= MaxMessageSize, at+"size", "must be 1B to %s", MaxMessageSize)
-	between(v, at+"replicas", g.Replicas, 1, MaxReplicas)
-	between(v, at+"keys", g.Keys, 0, MaxKeys)
-	between(v, at+"get_rate", g.GetRate, 0, MaxRate)
-	between(v, at+"erase_rate", g.EraseRate, 0, MaxRate)
-	between(v, at+"atomic_batch", g.AtomicBatch, 0, MaxAtomicBatch)
+// checkServer records an error for each invalid field of s.
+func (v *Validator) checkServer(s Server) {
+	v.Choice("server.cipher", s.Cipher, CipherNone, CipherChaCha, CipherAES)
+	if s.Semaphore != 0 {
+		between(v, "server.max_concurrent_io", s.Semaphore, MinSemaphore, MaxSemaphore)
+	}
+	v.Require(s.Memory == 0 || s.Memory >= minMemory, "server.memory_limit",
+		"a memory limit of %s is too small: the value needs a unit, as in 4GiB", s.Memory)
+}
 
-	v.settings(at+"config.", StreamSchema, g.Config)
+// checkGroup records an error for each field of g that is out of range. The fields' paths start with prefix.
+func (v *Validator) checkGroup(prefix string, g StreamGroup) {
+	between(v, prefix+"count", g.Count, 1, MaxCount)
+	between(v, prefix+"rate", g.Rate, 0, MaxRate)
+	v.Require(g.Size > 0 && g.Size <= MaxMessageSize, prefix+"size", "must be 1B to %s", MaxMessageSize)
+	between(v, prefix+"replicas", g.Replicas, 1, MaxReplicas)
+	between(v, prefix+"keys", g.Keys, 0, MaxKeys)
+	between(v, prefix+"get_rate", g.GetRate, 0, MaxRate)
+	between(v, prefix+"erase_rate", g.EraseRate, 0, MaxRate)
+	between(v, prefix+"atomic_batch", g.AtomicBatch, 0, MaxAtomicBatch)
+
+	v.checkSettings(prefix+"config.", StreamSchema, g.Config)
 	for i, consumers := range g.Consumers {
-		at := fmt.Sprintf("%sconsumers[%d].", at, i)
-		between(v, at+"count", consumers.Count, 0, MaxCount)
-		between(v, at+"fanout", consumers.Fanout, 0, MaxCount)
-		between(v, at+"replay_rate", consumers.ReplayRate, 0, MaxRate)
-		v.Require(consumers.Lag >= 0, at+"lag", "must not be negative")
-		v.settings(at+"config.", ConsumerSchema, consumers.Config)
+		v.checkConsumers(fmt.Sprintf("%sconsumers[%d].", prefix, i), consumers)
 	}
 }
 
-// settings records an error for each field of config that its schema rejects.
-func (v *Validator) settings(at string, s Schema, config any) {
+// checkConsumers is like checkGroup for a consumer group.
+func (v *Validator) checkConsumers(prefix string, consumers ConsumerGroup) {
+	between(v, prefix+"count", consumers.Count, 0, MaxCount)
+	between(v, prefix+"fanout", consumers.Fanout, 0, MaxCount)
+	between(v, prefix+"replay_rate", consumers.ReplayRate, 0, MaxRate)
+	v.Require(consumers.Lag >= 0, prefix+"lag", "must not be negative")
+	v.checkSettings(prefix+"config.", ConsumerSchema, consumers.Config)
+}
+
+// checkSettings records an error for each field of config that its schema rejects.
+func (v *Validator) checkSettings(prefix string, s Schema, config any) {
 	fields := jsonFields(config)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		err := s.applied[key](&StreamGroup{}, fields[key])
-		v.Require(err == nil, at+key, "%v", err)
+		err := s.check(key, fields[key])
+		v.Require(err == nil, prefix+key, "%v", err)
 	}
 }
 
@@ -138,7 +153,8 @@ func (g StreamGroup) conflict() string {
 	case g.Stored > 0 && g.Stored < g.Size:
 		return fmt.Sprintf("the stored size, %s, is less than one message", g.Stored.Human())
 	case g.GetRate > 0 && g.Config.RemovesOnAck():
-		return fmt.Sprintf("gets need limits retention: with retention %s, acks remove the messages", g.Config.Retention)
+		return fmt.Sprintf("gets need limits retention: with retention %s, acks remove the messages",
+			g.Config.Retention)
 	case g.GetRate > 0 && sizeKnown && size == 0:
 		return "gets need stored messages, but all of them expire or are erased: give the stored size"
 	case g.WorkingSet > 0 && g.GetRate == 0 && g.Config.Kind() != KindKV:
@@ -147,23 +163,33 @@ func (g StreamGroup) conflict() string {
 		return "a work queue delivers each message to one consumer, so it has one consumer group"
 	}
 	for _, c := range g.Consumers {
-		switch replicas := cmp.Or(c.Config.Replicas, g.Replicas); {
-		case workQueue && c.Fanout > 1:
-			return fmt.Sprintf("fan-out %v: a work queue delivers each message to one consumer", c.Fanout)
-		case c.Fanout > float64(c.Count):
-			return fmt.Sprintf("fan-out %v exceeds the number of consumers, %d", c.Fanout, c.Count)
-		case c.Lag > 0 && c.ReplayRate > 0:
-			return "consumers have either a lag or a replay_rate: make two groups of them"
-		case c.ReplayRate > 0 && g.Config.Kind() != KindStream:
-			return "replay_rate needs a stream with limits retention and no max_msgs_per_subject"
-		case workQueue && c.Config.AckPolicy != "":
-			return "the consumers of a work queue need ack_policy explicit"
-		case replicas > g.Replicas:
-			return fmt.Sprintf("consumers cannot have more replicas (%d) than their stream (%d)", replicas, g.Replicas)
-		case replicas < g.Replicas && g.Config.RemovesOnAck():
-			return fmt.Sprintf("with retention %s, consumers need as many replicas as their stream (%d)",
-				g.Config.Retention, g.Replicas)
+		if conflict := g.consumerConflict(c); conflict != "" {
+			return conflict
 		}
+	}
+	return ""
+}
+
+// consumerConflict is like conflict for the settings of one consumer group of g.
+func (g StreamGroup) consumerConflict(c ConsumerGroup) string {
+	workQueue := g.Config.Retention == RetentionWorkQueue
+	replicas := cmp.Or(c.Config.Replicas, g.Replicas)
+	switch {
+	case workQueue && c.Fanout > 1:
+		return fmt.Sprintf("fan-out %v: a work queue delivers each message to one consumer", c.Fanout)
+	case c.Fanout > float64(c.Count):
+		return fmt.Sprintf("fan-out %v exceeds the number of consumers, %d", c.Fanout, c.Count)
+	case c.Lag > 0 && c.ReplayRate > 0:
+		return "consumers have either a lag or a replay_rate: make two groups of them"
+	case c.ReplayRate > 0 && g.Config.Kind() != KindStream:
+		return "replay_rate needs a stream with limits retention and no max_msgs_per_subject"
+	case workQueue && c.Config.AckPolicy != "":
+		return "the consumers of a work queue need ack_policy explicit"
+	case replicas > g.Replicas:
+		return fmt.Sprintf("consumers cannot have more replicas (%d) than their stream (%d)", replicas, g.Replicas)
+	case replicas < g.Replicas && g.Config.RemovesOnAck():
+		return fmt.Sprintf("with retention %s, consumers need as many replicas as their stream (%d)",
+			g.Config.Retention, g.Replicas)
 	}
 	return ""
 }

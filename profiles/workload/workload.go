@@ -27,8 +27,9 @@ type StreamGroup struct {
 	Size     units.Size `yaml:"size" json:"size"` // of a payload
 	Replicas int        `yaml:"replicas" json:"replicas"`
 	// Keys is the number of keys, or subjects; see EffectiveKeys.
-	Keys   int        `yaml:"keys,omitempty" json:"keys,omitempty"`
-	Stored units.Size `yaml:"stored,omitempty" json:"stored,omitempty"` // 0 if unspecified
+	Keys int `yaml:"keys,omitempty" json:"keys,omitempty"`
+	// Stored is the size of the stored messages, or 0 to derive it from the limits; see FullSize.
+	Stored units.Size `yaml:"stored,omitempty" json:"stored,omitempty"`
 	// GetRate is the gets per second: of random keys, or of random sequences if messages have no keys.
 	GetRate float64 `yaml:"get_rate,omitempty" json:"get_rate,omitempty"`
 	// WorkingSet is the size of the messages that gets and KV puts choose from; 0 means all of them.
@@ -62,9 +63,11 @@ type ConsumerGroup struct {
 	Count int `yaml:"count" json:"count"`
 	// Fanout is the mean number of these consumers that receive each message; see EffectiveFanout.
 	Fanout float64 `yaml:"fanout,omitempty" json:"fanout,omitempty"`
-	// Lag is the age of the messages that these consumers read. They keep up with the rate at that distance.
+	// Lag is the age of the messages that these consumers read. They read as fast as messages are
+	// published, so the lag is constant.
 	Lag units.Duration `yaml:"lag,omitempty" json:"lag,omitempty"`
-	// ReplayRate is the msg/s, over all streams, at which they read old messages instead of new ones.
+	// ReplayRate is the msg/s, over all streams, at which these consumers read old messages instead of new
+	// ones.
 	ReplayRate float64        `yaml:"replay_rate,omitempty" json:"replay_rate,omitempty"`
 	Config     ConsumerConfig `yaml:"config,omitempty" json:"config,omitzero"`
 }
@@ -84,26 +87,40 @@ type Server struct {
 	Cipher       string       `yaml:"cipher,omitempty" json:"cipher,omitempty"`
 	// Semaphore is max_concurrent_io. Before a run, 0 is replaced by the default of Version.
 	Semaphore int `yaml:"max_concurrent_io" json:"max_concurrent_io,omitempty"`
-	// Memory is the server's memory limit, which includes its page cache. Before a run with random reads, 0 is
-	// replaced by the memory of the machine or container, and MemoryAssumed is set.
+	// Memory is the server's memory limit, which includes its page cache. Before a run with random reads, 0
+	// is replaced by the memory of the machine or container, and MemoryAssumed is set.
 	Memory        units.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
 	MemoryAssumed bool       `yaml:"-" json:"memory_assumed,omitempty"`
 	// MaxFileStore is max_file_store, or 0 for the default, which follows the size of the volume.
 	MaxFileStore units.Size `yaml:"max_file_store,omitempty" json:"max_file_store,omitempty"`
 
-	// These follow from Version, and are set before a run. FsyncPerMessage reports that the server cannot
-	// batch the fsyncs of a replicated stream, and FixedSemaphore that it lacks max_concurrent_io.
+	// The fields below are derived from Version before a run.
+
+	// FsyncPerMessage reports that the server cannot batch the fsyncs of a replicated stream.
 	FsyncPerMessage bool `yaml:"-" json:"fsync_per_message,omitempty"`
-	FixedSemaphore  bool `yaml:"-" json:"fixed_semaphore,omitempty"`
+	// FixedSemaphore reports that the server lacks the setting max_concurrent_io.
+	FixedSemaphore bool `yaml:"-" json:"fixed_semaphore,omitempty"`
 }
 
-// The values of the settings. The first of each line is the default, which Normalize replaces by "".
+// The values of the settings. The first of each group is the default, which Normalize replaces by "".
 const (
-	RetentionLimits, RetentionInterest, RetentionWorkQueue = "limits", "interest", "workqueue"
-	PersistDefault, PersistAsync                           = "default", "async"
-	CompressionNone, CompressionS2                         = "none", "s2"
-	AckExplicit, AckAll, AckNone                           = "explicit", "all", "none"
-	CipherNone, CipherChaCha, CipherAES                    = "none", "chacha", "aes"
+	RetentionLimits    = "limits"
+	RetentionInterest  = "interest"
+	RetentionWorkQueue = "workqueue"
+
+	PersistDefault = "default"
+	PersistAsync   = "async"
+
+	CompressionNone = "none"
+	CompressionS2   = "s2"
+
+	AckExplicit = "explicit"
+	AckAll      = "all"
+	AckNone     = "none"
+
+	CipherNone   = "none"
+	CipherChaCha = "chacha"
+	CipherAES    = "aes"
 )
 
 // Defaults of a Workload.
@@ -120,7 +137,8 @@ func (w Workload) Clone() Workload {
 	w.Streams = slices.Clone(w.Streams)
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		g.Consumers, g.NotCovered = slices.Clone(g.Consumers), slices.Clone(g.NotCovered)
+		g.Consumers = slices.Clone(g.Consumers)
+		g.NotCovered = slices.Clone(g.NotCovered)
 	}
 	return w
 }
@@ -135,26 +153,35 @@ func (w *Workload) Normalize() {
 		w.Server.SyncInterval = 0
 	}
 	for i := range w.Streams {
-		g := &w.Streams[i]
-		g.Count, g.Replicas = cmp.Or(g.Count, 1), cmp.Or(g.Replicas, DefaultReplicas)
-		StreamSchema.normalize(g, g.Config)
-		for j, c := range g.Consumers {
-			ConsumerSchema.normalize(&StreamGroup{Consumers: g.Consumers[j:]}, c.Config)
-		}
-		g.Consumers = slices.DeleteFunc(g.Consumers, func(c ConsumerGroup) bool { return c.Count == 0 })
-		if len(g.Consumers) == 0 {
-			g.Consumers = nil
-		}
-		if g.AtomicBatch > 0 {
-			g.setNotCovered("stream allow_atomic", false)
-		}
+		w.Streams[i].normalize()
+	}
+}
+
+// normalize is Workload.Normalize for one stream group.
+func (g *StreamGroup) normalize() {
+	g.Count = cmp.Or(g.Count, 1)
+	g.Replicas = cmp.Or(g.Replicas, DefaultReplicas)
+	StreamSchema.normalize(g, g.Config)
+	for i, c := range g.Consumers {
+		// The schema's setters change the first consumer group of a stream group. The first element of this
+		// subslice is consumer group i itself, not a copy.
+		view := &StreamGroup{Consumers: g.Consumers[i:]}
+		ConsumerSchema.normalize(view, c.Config)
+	}
+	g.Consumers = slices.DeleteFunc(g.Consumers, func(c ConsumerGroup) bool { return c.Count == 0 })
+	if len(g.Consumers) == 0 {
+		g.Consumers = nil
+	}
+	if g.AtomicBatch > 0 { // the run then covers atomic batches
+		g.setNotCovered("stream allow_atomic", false)
 	}
 }
 
 // Sum adds up a quantity over the stream groups of w.
-func Sum[T ~int | ~int64 | ~float64](w Workload, of func(StreamGroup) T) (total T) {
+func Sum[T ~int | ~int64 | ~float64](w Workload, quantity func(StreamGroup) T) T {
+	var total T
 	for _, g := range w.Streams {
-		total += of(g)
+		total += quantity(g)
 	}
 	return total
 }
@@ -178,9 +205,10 @@ func (w Workload) Stored() units.Size {
 
 // RaftGroups returns the number of Raft groups on the server: the meta group plus one per replicated
 // stream and consumer (createRaftGroup in nats-server's jetstream_cluster.go). In a cluster of more
-// than three servers, each has fewer.
+// than three servers, this overestimates the groups per server.
 func (w Workload) RaftGroups() int {
-	return 1 + Sum(w, func(g StreamGroup) int {
+	const metaGroups = 1
+	return metaGroups + Sum(w, func(g StreamGroup) int {
 		if !g.Replicated() {
 			return 0
 		}
@@ -204,7 +232,8 @@ func (w Workload) Subject(i int) string {
 	return w.Streams[i].Name
 }
 
-// Only returns the part of w that a subject refers to: the group of that name, or else all of w.
+// Only returns the part of w that a subject refers to: the group of that name, or all of w if there is no
+// such group. The result shares its groups with w.
 func (w Workload) Only(subject string) Workload {
 	if i := slices.IndexFunc(w.Streams, func(g StreamGroup) bool { return g.Name == subject }); i >= 0 {
 		w.Streams = w.Streams[i : i+1]
@@ -221,27 +250,33 @@ func (w Workload) NotCovered() (names []string) {
 	return slices.Compact(names)
 }
 
-// Scaled returns the whole workload grown or shrunk by factor: its rates, streams, consumers, keys
-// and stored bytes. Each rate has three significant digits, and no count falls to 0. Streams that
-// wait for one fsync at a time keep their number: with a few of them, a higher load could otherwise be easier.
+// Scaled returns a copy of w that is grown or shrunk by factor: its rates, streams, consumers, keys and
+// stored bytes. Message and get rates are rounded to three significant digits, and no count falls to 0.
+//
+// A group with serial fsyncs keeps its number of streams. Otherwise, with only a few streams, rounding their
+// number up could lower the rate per stream, and make a higher load easier to sustain.
 func (w Workload) Scaled(factor float64) Workload {
-	if w = w.Clone(); factor == 1 {
+	w = w.Clone()
+	if factor == 1 {
 		return w
 	}
-	count := func(n int) int { return max(min(n, 1), int(math.Round(float64(n)*factor))) }
+	const rateDigits = 3
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		g.Rate = units.RoundSignificant(g.Rate*factor, 3)
+		g.Rate = units.RoundSignificant(g.Rate*factor, rateDigits)
 		g.EraseRate = min(g.Rate, g.EraseRate*factor)
-		g.GetRate = units.RoundSignificant(g.GetRate*factor, 3)
-		if g.Keys = count(g.EffectiveKeys()); w.Only(g.Name).SerialFsyncs() == 0 {
-			g.Count = count(g.Count)
+		g.GetRate = units.RoundSignificant(g.GetRate*factor, rateDigits)
+		g.Keys = scaleCount(g.EffectiveKeys(), factor)
+		if w.Only(g.Name).SerialFsyncs() == 0 {
+			g.Count = scaleCount(g.Count, factor)
 		}
 		for j := range g.Consumers {
 			c := &g.Consumers[j]
-			c.Count = count(c.Count)
-			c.Fanout, c.ReplayRate = min(c.Fanout, float64(c.Count)), c.ReplayRate*factor
+			c.Count = scaleCount(c.Count, factor)
+			c.Fanout = min(c.Fanout, float64(c.Count))
+			c.ReplayRate *= factor
 		}
+		// A size that is set stays at least one message.
 		if g.WorkingSet > 0 {
 			g.WorkingSet = max(g.Size, units.Size(float64(g.WorkingSet)*factor))
 		}
@@ -250,6 +285,13 @@ func (w Workload) Scaled(factor float64) Workload {
 		}
 	}
 	return w
+}
+
+// scaleCount returns count × factor, rounded. A positive count stays at least 1.
+func scaleCount(count int, factor float64) int {
+	lowest := min(count, 1)
+	scaled := int(math.Round(float64(count) * factor))
+	return max(lowest, scaled)
 }
 
 // Replicated reports whether the streams have replicas, and thus Raft groups.
@@ -267,15 +309,17 @@ func (g StreamGroup) BatchSize() int64 { return int64(max(1, g.AtomicBatch)) }
 // PublishRate returns the publishes per second, each of which is a message or an atomic batch.
 func (g StreamGroup) PublishRate() float64 { return g.Rate / float64(g.BatchSize()) }
 
-// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys. The default of a
-// KV bucket is as many as fill Stored, or else DefaultKeys.
+// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys. If Keys is not
+// set, a KV bucket has as many keys as fill Stored, or DefaultKeys if Stored is not set either.
 func (g StreamGroup) EffectiveKeys() int {
 	history := int64(g.Config.MaxMsgsPerSubject)
 	switch {
 	case g.Keys > 0 || history <= 0:
 		return g.Keys
 	case g.Stored > 0:
-		return int(min(max(1, int64(g.Stored)/g.RecordSize()/history), MaxKeys))
+		values := int64(g.Stored) / g.RecordSize()
+		keys := max(1, values/history)
+		return int(min(keys, MaxKeys))
 	}
 	return DefaultKeys
 }
@@ -308,7 +352,10 @@ func (g *StreamGroup) FirstConsumers() *ConsumerGroup {
 }
 
 // EffectiveFanout returns the number of consumers that receive each message. The default is 1.
-func (c ConsumerGroup) EffectiveFanout() float64 { return min(cmp.Or(c.Fanout, 1), float64(c.Count)) }
+func (c ConsumerGroup) EffectiveFanout() float64 {
+	fanout := cmp.Or(c.Fanout, 1)
+	return min(fanout, float64(c.Count))
+}
 
 // Durable reports whether the consumer keeps its state on the volume.
 func (c ConsumerConfig) Durable() bool { return !c.MemStorage }
@@ -344,17 +391,21 @@ func (c StreamConfig) Kind() string {
 	return KindStream
 }
 
-// SetKind replaces the retention, the limit per subject and the consumer settings with those of a kind.
+// SetKind replaces the retention, the limit per subject and the settings of the first consumer group with
+// those of a kind, which is one of the Kind constants.
 func (g *StreamGroup) SetKind(kind string) {
-	consumers := &g.FirstConsumers().Config
-	g.Config.Retention, g.Config.MaxMsgsPerSubject, *consumers = "", 0, ConsumerConfig{}
+	consumers := g.FirstConsumers()
+	consumers.Config = ConsumerConfig{}
+	g.Config.Retention = ""
+	g.Config.MaxMsgsPerSubject = 0
 	switch kind {
 	case KindWorkQueue:
 		g.Config.Retention = RetentionWorkQueue
 	case KindInterest:
 		g.Config.Retention = RetentionInterest
 	case KindKV:
-		g.Config.MaxMsgsPerSubject, *consumers = 1, Watcher()
+		g.Config.MaxMsgsPerSubject = 1
+		consumers.Config = Watcher()
 	}
 }
 
