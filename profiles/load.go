@@ -44,7 +44,7 @@ func readEmbedded(name string) (Source, error) {
 	if err != nil {
 		return Source{}, fmt.Errorf("read the built-in profile %s: %w", name, err)
 	}
-	return Source{name + extension, data}, nil
+	return Source{File: name + extension, Text: data}, nil
 }
 
 // Load returns the built-in profile with the given name and optional version (raft/1), or else the
@@ -65,18 +65,27 @@ func Read(nameOrPath string) (Source, error) {
 	}
 	name, version, _ := strings.Cut(nameOrPath, "/")
 	if slices.Contains(Names(), name) && versionNumber.MatchString(version) {
-		source, err := Read(name)
-		if p, parseErr := source.Parse(); err == nil && parseErr == nil && p.ID() != nameOrPath {
-			return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s",
-				nameOrPath, p.ID())
-		}
-		return source, err
+		return readVersioned(name, nameOrPath)
 	}
 	data, err := readFile(nameOrPath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Source{}, unknownProfile(nameOrPath)
 	}
-	return Source{nameOrPath, data}, err
+	return Source{File: nameOrPath, Text: data}, err
+}
+
+// readVersioned returns the text of a built-in profile, and an error if the profile's ID is not wantID. A
+// release has only one version of each profile.
+func readVersioned(name, wantID string) (Source, error) {
+	source, err := readEmbedded(name)
+	if err != nil {
+		return source, err
+	}
+	// Read only returns the text, so a parse error is left to Source.Parse.
+	if p, err := source.Parse(); err == nil && p.ID() != wantID {
+		return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s", wantID, p.ID())
+	}
+	return source, nil
 }
 
 // Source is the text of a profile and the name of its file.
@@ -98,11 +107,11 @@ func unknownProfile(name string) error {
 
 // profileHint lists the built-in profiles, and suggests the one nearest to name.
 func profileHint(name string) string {
-	all := "built-in profiles: " + strings.Join(Names(), ", ")
+	list := "built-in profiles: " + strings.Join(Names(), ", ")
 	if near := suggest.Nearest(name, Names()); near != "" {
-		return "did you mean " + near + "? " + all
+		return "did you mean " + near + "? " + list
 	}
-	return all
+	return list
 }
 
 // readFile reads a file or a pipe of at most maxFileSize bytes.
@@ -129,46 +138,60 @@ func readFile(path string) (data []byte, err error) {
 	return data, nil
 }
 
-// Parse decodes a profile, merges it into the one that it extends, and validates it. Each error has
-// its file and line.
+// Parse decodes a profile, merges it into the profile that it extends, and validates the result. Each error
+// has its file and line.
 func Parse(file string, data []byte) (*Profile, error) {
 	own, root, err := decode(file, data)
 	if err != nil {
 		return nil, err
 	}
-	p, err := base(own.Extends)
+	p, err := loadBase(own.Extends)
 	if err != nil {
 		return nil, locate(file, root, []*workload.FieldError{{Field: "extends", Reason: err.Error()}})
 	}
+
+	// Decoding on top of the base profile overwrites only the fields that the file has. Thresholds are merged
+	// afterwards, so that the indexes in errors are those of the file.
 	inherited := p.Thresholds
 	p.Thresholds = nil
 	if err := root.Decode(p); err != nil {
 		return nil, yamlError(file, err)
 	}
 	p.Description = strings.TrimSpace(p.Description)
-	omitted := omittedLoad(p.Workload, child(root, "workload"))
-	normalize(&p.Workload, child(root, "workload"))
-	if invalid := append(omitted, p.validate()...); len(invalid) > 0 {
+
+	workloadNode := child(root, "workload")
+	invalid := checkRequiredLoad(p.Workload, workloadNode)
+	normalizeWorkload(&p.Workload, workloadNode)
+	invalid = append(invalid, p.validate()...)
+	if len(invalid) > 0 {
 		return nil, locate(file, root, invalid)
 	}
-	for _, t := range p.Thresholds {
-		t.Custom = !isBuiltin(t)
-		if i := slices.IndexFunc(inherited, t.replaces); i >= 0 {
-			inherited[i] = t
-		} else {
-			inherited = append(inherited, t)
-		}
-	}
-	p.Thresholds = inherited
+	p.Thresholds = mergeThresholds(inherited, p.Thresholds)
 	return p, nil
 }
 
-// builtinThresholds returns the thresholds of all built-in profiles.
-var builtinThresholds = sync.OnceValue(func() (all []Threshold) {
-	for _, name := range Names() {
-		all = append(all, embeddedThresholds(name)...)
+// mergeThresholds puts each of a file's own thresholds in the place of the inherited threshold that it
+// replaces, or else at the end, and sets its Custom field. It modifies inherited.
+func mergeThresholds(inherited, own []Threshold) []Threshold {
+	merged := inherited
+	for _, t := range own {
+		t.Custom = !isBuiltin(t)
+		if i := slices.IndexFunc(merged, t.replaces); i >= 0 {
+			merged[i] = t
+		} else {
+			merged = append(merged, t)
+		}
 	}
-	return all
+	return merged
+}
+
+// builtinThresholds returns the thresholds of all built-in profiles.
+var builtinThresholds = sync.OnceValue(func() []Threshold {
+	var thresholds []Threshold
+	for _, name := range Names() {
+		thresholds = append(thresholds, embeddedThresholds(name)...)
+	}
+	return thresholds
 })
 
 // embeddedThresholds returns the thresholds that a built-in profile sets itself. name must be one of Names.
@@ -181,46 +204,49 @@ func embeddedThresholds(name string) []Threshold {
 	return p.Thresholds
 }
 
-// isBuiltin reports whether a built-in profile has t, as does a copy of that profile.
+// isBuiltin reports whether a built-in profile has the same threshold as t. A user's copy of a built-in
+// profile thus has no custom thresholds until the user changes one.
 func isBuiltin(t Threshold) bool {
 	return slices.ContainsFunc(builtinThresholds(), func(other Threshold) bool {
 		return t.replaces(other) && t.String() == other.String()
 	})
 }
 
-// normalize normalizes a workload that was decoded from n. A stream count that is written as 0 stays 0, and
-// is thus invalid.
-func normalize(w *workload.Workload, n *yaml.Node) {
+// normalizeWorkload normalizes a workload that was decoded from node. Normalize takes a stream count of 0 as
+// omitted and makes it 1. An explicit "count: 0" is restored here, so that validation rejects it.
+func normalizeWorkload(w *workload.Workload, node *yaml.Node) {
 	written := w.Clone()
 	w.Normalize()
 	for i, g := range written.Streams {
-		if child(child(child(n, "streams"), strconv.Itoa(i)), "count") != nil {
+		if descendant(node, "streams", strconv.Itoa(i), "count") != nil {
 			w.Streams[i].Count = g.Count
 		}
 	}
 }
 
-// omittedLoad returns an error for each rate and consumer count that n, the source of w, lacks. As 0 they would
-// understate the load.
-func omittedLoad(w workload.Workload, n *yaml.Node) []*workload.FieldError {
+// checkRequiredLoad returns an error for each message rate and consumer count that is missing from node, from
+// which w was decoded. These fields have no default, because 0 would silently understate the load.
+func checkRequiredLoad(w workload.Workload, node *yaml.Node) []*workload.FieldError {
 	var v workload.Validator
 	for i, g := range w.Streams {
-		group, at := child(child(n, "streams"), strconv.Itoa(i)), fmt.Sprintf("workload.streams[%d]", i)
-		if group == nil { // inherited
+		groupNode := descendant(node, "streams", strconv.Itoa(i))
+		if groupNode == nil { // the group is inherited
 			continue
 		}
-		v.Require(g.Rate != 0 || child(group, "rate") != nil, at+".rate", "is required; write 0 for idle streams")
+		path := fmt.Sprintf("workload.streams[%d]", i)
+		hasRate := g.Rate != 0 || child(groupNode, "rate") != nil
+		v.Require(hasRate, path+".rate", "is required; write 0 for idle streams")
 		for j, c := range g.Consumers {
-			written := child(child(child(group, "consumers"), strconv.Itoa(j)), "count") != nil
-			v.Require(c.Count != 0 || written, fmt.Sprintf("%s.consumers[%d].count", at, j), "is required")
+			hasCount := c.Count != 0 || descendant(groupNode, "consumers", strconv.Itoa(j), "count") != nil
+			v.Require(hasCount, fmt.Sprintf("%s.consumers[%d].count", path, j), "is required")
 		}
 	}
 	return v.Errors
 }
 
-// base returns the built-in profile that a file extends, without its identity and with its thresholds
-// marked as inherited. It is empty if name is.
-func base(name string) (*Profile, error) {
+// loadBase returns the built-in profile that a file extends, without its name, version and description, and
+// with its thresholds marked as inherited. If name is empty, it returns an empty profile.
+func loadBase(name string) (*Profile, error) {
 	if name == "" {
 		return &Profile{}, nil
 	}
@@ -231,7 +257,9 @@ func base(name string) (*Profile, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Name, p.Version, p.Description = "", 0, ""
+	p.Name = ""
+	p.Version = 0
+	p.Description = ""
 	for i := range p.Thresholds {
 		p.Thresholds[i].Inherited = true
 	}

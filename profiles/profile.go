@@ -24,8 +24,9 @@ type Profile struct {
 	// Version increases whenever the steps or thresholds change. 0 is unversioned.
 	Version     int    `yaml:"version,omitempty"`
 	Description string `yaml:"description,omitempty"`
-	// Extends names the built-in profile that supplies what the file omits. The file's stream groups and
-	// steps replace its, server settings are merged by key, and thresholds by statistic, level and condition.
+	// Extends names the built-in profile that supplies what the file omits. Stream groups and steps in
+	// the file replace the inherited lists. Server settings are merged by key, and thresholds by statistic,
+	// level and condition.
 	Extends  string            `yaml:"extends,omitempty"`
 	Workload workload.Workload `yaml:"workload"`
 	// Duration is how long a run takes on a healthy volume. The rounds are scaled to fill it.
@@ -51,27 +52,27 @@ func (p *Profile) ID() string {
 	return fmt.Sprintf("%s/%d", p.Name, p.Version)
 }
 
-// YAML returns the profile in the form that Parse reads. It omits inherited thresholds. The stream groups with the
-// indexes unknownRates get "rate: unknown", which Parse rejects until the user has replaced it.
+// YAML returns the profile in the form that Parse reads, without its inherited thresholds. unknownRates are
+// indexes of stream groups that get "rate: unknown", which Parse rejects until the user has filled in a rate.
 func (p *Profile) YAML(unknownRates ...int) ([]byte, error) {
 	own := *p
 	own.Thresholds = slices.DeleteFunc(slices.Clone(p.Thresholds), func(t Threshold) bool { return t.Inherited })
-	if p.Extends != "" { // the server settings would be inherited if they were omitted
+	if p.Extends != "" { // an omitted cipher would be inherited, so "none" must be explicit
 		own.Workload.Server.Cipher = cmp.Or(p.Workload.Server.Cipher, workload.CipherNone)
 	}
 	var root yaml.Node
 	if err := root.Encode(own); err != nil {
 		return nil, fmt.Errorf("write profile %s: %w", p.Name, err)
 	}
-	extended, err := base(p.Extends)
+	extended, err := loadBase(p.Extends)
 	if err != nil {
 		return nil, fmt.Errorf("write profile %s: %w", p.Name, err)
 	}
 	// A semaphore of 0 stands for the version's default. It is needed only to override an inherited size.
 	if p.Workload.Server.Semaphore == 0 && extended.Workload.Server.Semaphore == 0 {
-		deleteKey(child(child(&root, "workload"), "server"), "max_concurrent_io")
+		deleteKey(descendant(&root, "workload", "server"), "max_concurrent_io")
 	}
-	groups := child(child(&root, "workload"), "streams")
+	groups := descendant(&root, "workload", "streams")
 	for _, i := range unknownRates {
 		child(groups.Content[i], "rate").SetString(unknownRate)
 	}
@@ -87,7 +88,7 @@ func (p *Profile) YAML(unknownRates ...int) ([]byte, error) {
 // deleteKey removes a key and its value from a mapping, which may be nil.
 func deleteKey(mapping *yaml.Node, key string) {
 	if value := child(mapping, key); value != nil {
-		i := slices.Index(mapping.Content, value)
+		i := slices.Index(mapping.Content, value) // the key is the element before its value
 		mapping.Content = slices.Delete(mapping.Content, i-1, i+1)
 	}
 }

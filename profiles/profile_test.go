@@ -66,7 +66,8 @@ func TestProfileRoundTrip(t *testing.T) {
 				p.Thresholds[i].Inherited = false
 			}
 			want, got := stored{p.Workload, p.Thresholds}, stored{}
-			if data, err = json.Marshal(want); err != nil {
+			data, err = json.Marshal(want)
+			if err != nil {
 				t.Fatal(err)
 			}
 			if err := json.Unmarshal(data, &got); err != nil {
