@@ -41,8 +41,11 @@ var conditions = map[Condition]func(workload.Workload) bool{
 
 // Holds reports whether c applies to w.
 func (c Condition) Holds(w workload.Workload) bool {
-	holds, restricts := conditions[c]
-	return !restricts || holds(w)
+	test, found := conditions[c]
+	if !found {
+		return true
+	}
+	return test(w)
 }
 
 func hasSyncedReplicas(w workload.Workload) bool {
@@ -51,7 +54,12 @@ func hasSyncedReplicas(w workload.Workload) bool {
 	})
 }
 
+// hasLargeBlocks reports whether a stream of w would have blocks of 8 MiB on an encrypted server. It ignores
+// the cipher of w.
 func hasLargeBlocks(w workload.Workload) bool {
+	const largeBlock = 8 << 20
 	encrypted := workload.Server{Cipher: workload.CipherChaCha}
-	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool { return encrypted.BlockSize(g) >= 8<<20 })
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
+		return encrypted.BlockSize(g) >= largeBlock
+	})
 }

@@ -6,65 +6,82 @@ import (
 	"storebench/profiles/workload"
 )
 
-// stricterThan reports whether t rejects a value that other accepts. rate is the msg/s of a relative bound.
-func (t Threshold) stricterThan(other Threshold, rate float64) bool {
-	bound, otherBound := t.Absolute(rate).Value, other.Absolute(rate).Value
-	if t.Op.HigherIsBetter() {
-		return bound > otherBound
-	}
-	return bound < otherBound
-}
-
-// Override returns thresholds with each of overrides in place of those that bound the same statistic in the
-// same direction. An override takes the position of the first. It takes a Why only from one that is at least as strict,
-// since a miss of a tighter bound need not have that impact. rate is the workload's msg/s.
+// Override returns a copy of thresholds with the user's overrides applied. rate is the workload's msg/s.
 //
-// Tightening a threshold must not improve a verdict, so a stricter warning stays, unless the override is looser
-// than every threshold that it replaces.
+// An override replaces all thresholds with the same statistic and direction, whatever their level and
+// condition, and takes the position of the first. If there are none, it is appended.
+//
+// There is one exception, because tightening a threshold must not improve a verdict: warnings that are
+// stricter than the override stay, unless the override is looser than all thresholds that it would replace.
+// With a warning at 10ms and a failure at 100ms, an override of 50ms keeps the warning, and 200ms removes it.
 func Override(thresholds []Threshold, rate float64, overrides ...Threshold) []Threshold {
 	thresholds = slices.Clone(thresholds)
-	for _, t := range overrides {
-		t.Custom = true
-		matches := func(old Threshold) bool {
-			return old.ID() == t.ID() && old.Op.HigherIsBetter() == t.Op.HigherIsBetter()
-		}
-		at := slices.IndexFunc(thresholds, matches)
-		if at < 0 {
-			thresholds = append(thresholds, t)
-			continue
-		}
-		implied := func(old Threshold) bool { return matches(old) && !t.stricterThan(old, rate) }
-		if i := slices.IndexFunc(thresholds, implied); i >= 0 {
-			t.Why = thresholds[i].Why
-		}
-		tightens := slices.ContainsFunc(thresholds, func(old Threshold) bool {
-			return matches(old) && !old.stricterThan(t, rate)
-		})
-		thresholds = slices.DeleteFunc(thresholds, func(old Threshold) bool {
-			stays := tightens && old.Level == LevelWarn && old.stricterThan(t, rate)
-			return matches(old) && !stays
-		})
-		thresholds = slices.Insert(thresholds, at, t)
+	for _, override := range overrides {
+		thresholds = applyOverride(thresholds, override, rate)
 	}
 	return thresholds
 }
 
-// Loosened returns the IDs of the statistics, such as fsync.p99, for which custom thresholds accept a value that the
-// default profile warns of or fails with workload w.
-func Loosened(thresholds []Threshold, w workload.Workload) (ids []string) {
+// applyOverride is Override for one override. It modifies thresholds.
+func applyOverride(thresholds []Threshold, override Threshold, rate float64) []Threshold {
+	override.Custom = true
+	position := slices.IndexFunc(thresholds, override.comparableTo)
+	if position < 0 {
+		return append(thresholds, override)
+	}
+
+	// Why describes the impact of failing the old threshold. It stays true only if every value that fails the
+	// override fails the old threshold too.
+	atLeastAsStrict := func(old Threshold) bool {
+		return override.comparableTo(old) && !override.stricterThan(old, rate)
+	}
+	if i := slices.IndexFunc(thresholds, atLeastAsStrict); i >= 0 {
+		override.Why = thresholds[i].Why
+	}
+
+	tightensAny := slices.ContainsFunc(thresholds, func(old Threshold) bool {
+		return override.comparableTo(old) && !old.stricterThan(override, rate)
+	})
+	thresholds = slices.DeleteFunc(thresholds, func(old Threshold) bool {
+		stays := tightensAny && old.Level == LevelWarn && old.stricterThan(override, rate)
+		return override.comparableTo(old) && !stays
+	})
+	return slices.Insert(thresholds, position, override)
+}
+
+// Loosened returns the IDs of the statistics, such as fsync.p99, for which custom thresholds accept a value
+// that the default profile would warn about or fail, given workload w.
+func Loosened(thresholds []Threshold, w workload.Workload) []string {
+	var ids []string
 	for _, builtin := range embeddedThresholds(Default) {
 		customizes := func(t Threshold) bool { return t.Custom && t.ID() == builtin.ID() }
 		if !builtin.When.Holds(w) || !slices.ContainsFunc(thresholds, customizes) {
 			continue
 		}
 		enforces := func(t Threshold) bool {
-			sameStatistic := t.ID() == builtin.ID() && t.Op.HigherIsBetter() == builtin.Op.HigherIsBetter()
 			asSevere := t.Level == LevelFail || builtin.Level == LevelWarn
-			return sameStatistic && asSevere && !builtin.stricterThan(t, w.Rate())
+			return t.comparableTo(builtin) && asSevere && !builtin.stricterThan(t, w.Rate())
 		}
 		if !slices.ContainsFunc(thresholds, enforces) && !slices.Contains(ids, builtin.ID()) {
 			ids = append(ids, builtin.ID())
 		}
 	}
 	return ids
+}
+
+// comparableTo reports whether t and other test the same statistic in the same direction: both set a maximum,
+// or both a minimum.
+func (t Threshold) comparableTo(other Threshold) bool {
+	return t.ID() == other.ID() && t.Op.HigherIsBetter() == other.Op.HigherIsBetter()
+}
+
+// stricterThan reports whether t rejects a value that a comparable threshold accepts. rate is the workload's
+// msg/s, for Relative thresholds.
+func (t Threshold) stricterThan(other Threshold, rate float64) bool {
+	value := t.Absolute(rate).Value
+	otherValue := other.Absolute(rate).Value
+	if t.Op.HigherIsBetter() {
+		return value > otherValue
+	}
+	return value < otherValue
 }

@@ -49,22 +49,22 @@ func (s Stat) String() string {
 	return "p" + formatShifted(s.Quantile, 2)
 }
 
-// parseStat parses a statistic. reason and hint are set if it is invalid.
-func parseStat(text string) (s Stat, reason, hint string) {
+// parseStat parses a statistic such as max or p99.9. Its errors suggest what to write instead.
+func parseStat(text string) (Stat, error) {
 	if slices.Contains(namedStats, text) {
-		return Stat{Name: text}, "", ""
+		return Stat{Name: text}, nil
 	}
 	percent, isQuantile := strings.CutPrefix(text, "p")
 	if !isQuantile || !isDecimal(percent) {
-		return Stat{}, fmt.Sprintf("unknown statistic %q", text), statHint(text)
+		return Stat{}, fmt.Errorf("unknown statistic %q; %s", text, statHint(text))
 	}
-	// Shifting the text and not the number keeps p99.9 the nearest to 0.999.
-	q, err := strconv.ParseFloat(percent+"e-2", 64)
-	if err != nil || q <= 0 || q >= 1 {
-		return Stat{}, fmt.Sprintf("percentile %q must be above 0 and below 100", text),
-			"use min, max or a percentile such as p99.9"
+	// Parsing 99.9e-2 gives the float64 nearest to 0.999, which dividing by 100 may not.
+	quantile, err := strconv.ParseFloat(percent+"e-2", 64)
+	if err != nil || quantile <= 0 || quantile >= 1 {
+		return Stat{}, fmt.Errorf(
+			"percentile %q must be above 0 and below 100; use min, max or a percentile such as p99.9", text)
 	}
-	return Stat{Name: StatQuantile, Quantile: q}, "", ""
+	return Stat{Name: StatQuantile, Quantile: quantile}, nil
 }
 
 // statHint suggests what to write instead of an unknown statistic.
@@ -80,8 +80,11 @@ func statHint(text string) string {
 
 // isDecimal reports whether text is digits with an optional fraction.
 func isDecimal(text string) bool {
-	whole, fraction, dotted := strings.Cut(text, ".")
-	return isDigits(whole) && (!dotted || isDigits(fraction))
+	whole, fraction, hasPoint := strings.Cut(text, ".")
+	if hasPoint && !isDigits(fraction) {
+		return false
+	}
+	return isDigits(whole)
 }
 
 func isDigits(text string) bool {
@@ -96,14 +99,15 @@ func formatShifted(f float64, places int) string {
 	}
 	mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
 	digits := strings.Replace(mantissa, ".", "", 1)
-	e, _ := strconv.Atoi(exponent) // FormatFloat wrote it
-	switch dot := 1 + e + places; {
-	case dot <= 0:
-		return "0." + strings.Repeat("0", -dot) + digits
-	case dot >= len(digits):
-		return digits + strings.Repeat("0", dot-len(digits))
+	power, _ := strconv.Atoi(exponent) // FormatFloat wrote a valid integer
+	wholeDigits := 1 + power + places  // the mantissa has one digit before its point
+	switch {
+	case wholeDigits <= 0:
+		return "0." + strings.Repeat("0", -wholeDigits) + digits
+	case wholeDigits >= len(digits):
+		return digits + strings.Repeat("0", wholeDigits-len(digits))
 	default:
-		return digits[:dot] + "." + digits[dot:]
+		return digits[:wholeDigits] + "." + digits[wholeDigits:]
 	}
 }
 

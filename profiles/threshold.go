@@ -13,26 +13,27 @@ import (
 	"storebench/internal/units"
 )
 
-// Threshold is a bound on a statistic of a metric; see ParseThreshold. It applies to each stream group or
-// server that the metric is measured for.
+// Threshold compares a statistic of a metric with a value, as in fsync.p99 < 10ms; see ParseThreshold. It
+// applies to each stream group or server that the metric is measured for.
 type Threshold struct {
 	Level  Level
 	Metric metrics.Metric
 	Stat   Stat
 	Op     Op
-	Value  float64    // in the base unit
-	Unit   units.Unit // of the bound as written; empty if it had none
+	Value  float64    // in Unit: 0.01 for 10ms
+	Unit   units.Unit // the base unit of the value as written; empty if it had none
 	When   Condition
 	Why    string // what breaks in NATS
-	Source string // where the bound comes from
-	// Inherited is set if it comes from the profile that is extended. It then applies only if a step
-	// measures its metric.
+	Source string // where the value comes from
+	// Inherited is set if the threshold comes from the extended profile. An inherited threshold applies only
+	// if a step measures its metric.
 	Inherited bool
-	// Custom is set if it is the user's. Its miss then need not mean that a server would suffer.
+	// Custom is set if the user chose the threshold. Failing it then need not mean that a server would
+	// suffer.
 	Custom bool
 }
 
-// Level is the effect of a missed threshold on the verdict.
+// Level is the effect of a failed threshold on the verdict.
 type Level string
 
 // The levels of a threshold.
@@ -41,7 +42,7 @@ const (
 	LevelWarn Level = "warn"
 )
 
-// Op compares an observed value with a bound.
+// Op compares a measured value with a threshold's value.
 type Op string
 
 // The comparisons.
@@ -52,7 +53,7 @@ const (
 	GreaterEqual Op = ">="
 )
 
-// HigherIsBetter reports whether o sets a lower bound.
+// HigherIsBetter reports whether o sets a minimum.
 func (o Op) HigherIsBetter() bool { return o == Greater || o == GreaterEqual }
 
 // thresholdSyntax matches METRIC[.STAT] OP NUMBER[UNIT]. It accepts any operator and number, so that
@@ -70,27 +71,32 @@ func ParseThreshold(text string) (Threshold, error) {
 	if parts == nil {
 		return Threshold{}, errors.New("expected METRIC.STAT<VALUE, such as fsync.p99<10ms")
 	}
-	stat, number, unit := cmp.Or(parts[2], StatValue), parts[4], parts[5]
 	t := Threshold{Level: LevelFail, Metric: metrics.Metric(parts[1]), Op: Op(parts[3])}
-	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") { // as --json writes p99.9
+	stat := cmp.Or(parts[2], StatValue)
+	number := parts[4]
+	unit := parts[5]
+
+	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") { // --json writes p99.9 as p999
 		stat = "p99." + strings.TrimPrefix(stat, "p99")
 	}
-	var reason, hint string
-	if t.Stat, reason, hint = parseStat(stat); reason != "" {
-		return Threshold{}, fmt.Errorf("%s; %s", reason, hint)
+	var err error
+	t.Stat, err = parseStat(stat)
+	if err != nil {
+		return Threshold{}, err
 	}
 	if err := t.checkOp(); err != nil {
 		return Threshold{}, err
 	}
+
 	if !isDecimal(number) {
 		return Threshold{}, errors.New("invalid value; expected 0 or more with a unit, such as 10ms, 64MiB or 1000/s")
 	}
-	if unit == "%" && t.Metric == metrics.Undelivered { // its values are percentages
+	if unit == "%" && t.Metric == metrics.Undelivered { // this metric is in percent, not a ratio
 		unit = ""
 	}
-	var invalid *boundError
-	if t.Value, t.Unit, invalid = parseBound(number, unit); invalid != nil {
-		return Threshold{}, fmt.Errorf("%s; %s", invalid.reason, invalid.hint)
+	t.Value, t.Unit, err = parseValue(number, unit)
+	if err != nil {
+		return Threshold{}, err
 	}
 	if err := t.checkMetric(); err != nil {
 		return Threshold{}, err
@@ -98,12 +104,13 @@ func ParseThreshold(text string) (Threshold, error) {
 	return t, nil
 }
 
-// checkOp rejects an unknown operator, a lower bound on a latency and an upper bound on a rate.
+// checkOp rejects an unknown operator, a minimum for a latency and a maximum for a rate.
 func (t Threshold) checkOp() error {
 	switch {
 	case !slices.Contains([]Op{Less, LessEqual, Greater, GreaterEqual}, t.Op):
 		return fmt.Errorf("unknown operator %q; expected <, <=, > or >=", t.Op)
 	case t.Stat.Name == StatValue:
+		return nil // a single value may have a minimum or a maximum
 	case t.Stat.Name == StatRate && !t.Op.HigherIsBetter():
 		return errors.New("a rate threshold must be a minimum; use > or >=")
 	case t.Stat.Name != StatRate && t.Op.HigherIsBetter():
@@ -112,28 +119,42 @@ func (t Threshold) checkOp() error {
 	return nil
 }
 
-// checkMetric returns an error unless the metric of t exists, and has its statistic and unit. A bound
-// without a unit is a count or a rate.
+// checkMetric returns an error unless the metric of t exists, and fits the statistic, operator and unit of t.
 func (t Threshold) checkMetric() error {
-	want := t.BaseUnit()
-	plainNumber := t.Unit == "" && (want == units.Count || want == units.PerSecond)
 	switch {
 	case t.Metric.Order() < 0:
-		var known []string
-		for _, d := range metrics.Definitions() {
-			known = append(known, string(d.Metric))
-		}
-		return fmt.Errorf("unknown metric %s%s; see docs/reference.md", t.Metric, suggest.Hint(string(t.Metric), known))
+		return unknownMetric(t.Metric)
 	case !t.Metric.Is(metrics.Histogram) && t.Stat.Name != StatValue:
 		return fmt.Errorf("%s is a single value; remove .%s", t.Metric, t.Stat)
 	case t.Metric.Is(metrics.Histogram) && t.Stat.Name == StatValue:
 		return fmt.Errorf("%s needs a statistic: %[1]s.p50, .p99, .p99.9, .max, .mean or .rate", t.Metric)
 	case t.Metric.Is(metrics.Share) && t.Op.HigherIsBetter():
 		return errors.New("a share must be a maximum; use < or <=")
-	case t.Unit != want && !plainNumber && !(t.Relative() && t.IsMessageRate()):
-		return fmt.Errorf("expected a value with a unit, such as %s", unitExamples[want])
+	case !t.hasValidUnit():
+		return fmt.Errorf("expected a value with a unit, such as %s", unitExamples[t.BaseUnit()])
 	}
 	return nil
+}
+
+// unknownMetric returns the error for a metric that does not exist, with a suggestion.
+func unknownMetric(metric metrics.Metric) error {
+	var known []string
+	for _, d := range metrics.Definitions() {
+		known = append(known, string(d.Metric))
+	}
+	return fmt.Errorf("unknown metric %s%s; see docs/reference.md", metric, suggest.Hint(string(metric), known))
+}
+
+// hasValidUnit reports whether the unit of t's value fits its statistic. A count or a rate may omit the unit.
+func (t Threshold) hasValidUnit() bool {
+	want := t.BaseUnit()
+	switch {
+	case t.Unit == want:
+		return true
+	case t.Unit == "":
+		return want == units.Count || want == units.PerSecond
+	}
+	return t.Relative() && t.IsMessageRate()
 }
 
 // unitExamples has a sample value of each unit, for error messages.
@@ -142,15 +163,15 @@ var unitExamples = map[units.Unit]string{
 	units.PerSecond: "1000/s", units.Count: "1000", units.Ratio: "50%",
 }
 
-// ID returns the ID of the statistic that t bounds, such as fsync.p99.
+// ID returns the ID of the statistic that t tests, such as fsync.p99.
 func (t Threshold) ID() string { return t.Stat.ID(t.Metric) }
 
-// BaseUnit returns the unit of the statistic that t bounds.
+// BaseUnit returns the unit of the statistic that t tests.
 func (t Threshold) BaseUnit() units.Unit { return t.Stat.Unit(t.Metric.Unit()) }
 
 // String returns the canonical text, which ParseThreshold accepts.
 func (t Threshold) String() string {
-	return fmt.Sprintf("%s %s %s", t.ID(), t.Op, formatBound(t.Value, t.Unit))
+	return fmt.Sprintf("%s %s %s", t.ID(), t.Op, formatValue(t.Value, t.Unit))
 }
 
 // Passes reports whether x, in base units, satisfies the threshold.
@@ -166,23 +187,26 @@ func (t Threshold) Passes(x float64) bool {
 	return x >= t.Value
 }
 
-// Relative reports whether the bound is a multiple of the workload's message rate.
-func (t Threshold) Relative() bool { return t.Unit == demandUnit }
+// Relative reports whether the value of t is a multiple of the workload's message rate.
+func (t Threshold) Relative() bool { return t.Unit == relativeUnit }
 
-// IsMessageRate reports whether t bounds a number of messages per second.
+// IsMessageRate reports whether t tests a number of messages per second.
 func (t Threshold) IsMessageRate() bool {
 	return t.Stat.Name == StatRate || t.Metric == metrics.PublishRate
 }
 
-// Absolute returns t with a relative bound multiplied by a rate in msg/s, and rounded to three digits.
+// Absolute converts a Relative threshold to msg/s, rounded to three significant digits. rate is the
+// workload's msg/s. Any other threshold is returned unchanged.
 func (t Threshold) Absolute(rate float64) Threshold {
 	if t.Relative() {
-		t.Value, t.Unit = units.RoundSignificant(t.Value*rate, 3), t.BaseUnit()
+		t.Value = units.RoundSignificant(t.Value*rate, 3)
+		t.Unit = t.BaseUnit()
 	}
 	return t
 }
 
-// replaces reports whether t and other differ only in their bound and their texts.
+// replaces reports whether t and other have the same statistic, level and condition. A profile has at most
+// one threshold for each such combination.
 func (t Threshold) replaces(other Threshold) bool {
 	return t.ID() == other.ID() && t.Level == other.Level && t.When == other.When
 }

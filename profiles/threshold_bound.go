@@ -1,6 +1,7 @@
 package profiles
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,14 +11,16 @@ import (
 	"storebench/internal/units"
 )
 
-// demandUnit is the unit of a bound that is a multiple of the workload's message rate, as in "publish_rate > 1x".
-const demandUnit units.Unit = "x"
+// This file parses and formats the value of a threshold, such as the 10ms of "fsync.p99 < 10ms".
 
-// timeUnit is a unit of a duration: seconds × 10^exponent × times.
+// relativeUnit is the unit of a multiple of the workload's message rate, as in "publish_rate > 1x".
+const relativeUnit units.Unit = "x"
+
+// timeUnit is a unit of a duration. It equals 10^exponent × factor seconds.
 type timeUnit struct {
 	name     string
 	exponent int
-	times    float64
+	factor   float64
 }
 
 // timeUnits include both characters for micro: the Latin-1 sign and the Greek letter.
@@ -36,61 +39,59 @@ var unitWords = []string{
 }
 
 const (
-	// maxBound keeps a bound's text short; nothing measured comes near it.
-	maxBound = 1e18
+	// maxValue keeps the text of a value short; nothing measured comes near it.
+	maxValue = 1e18
 	// maxExactBytes is the limit of the integers that a float64 represents exactly.
 	maxExactBytes = 1 << 53
 )
 
-// boundError describes an invalid bound and how to fix it.
-type boundError struct{ reason, hint string }
-
-// parseBound converts a number and its unit to base units.
-func parseBound(number, unit string) (float64, units.Unit, *boundError) {
-	if unit == "" {
-		return scaledBound(number, "", 0, 1)
-	}
-	if unit == string(demandUnit) {
-		return scaledBound(number, demandUnit, 0, 1)
-	}
-	if unit == "%" {
-		return scaledBound(number, units.Ratio, -2, 1)
+// parseValue converts a number and its unit to a base unit: "10" and "ms" become 0.01 and units.Seconds. Its
+// errors suggest what to write instead.
+func parseValue(number, unit string) (float64, units.Unit, error) {
+	switch unit {
+	case "":
+		return parseScaled(number, "", 0, 1)
+	case string(relativeUnit):
+		return parseScaled(number, relativeUnit, 0, 1)
+	case "%":
+		return parseScaled(number, units.Ratio, -2, 1)
 	}
 	for _, u := range timeUnits {
 		if unit == u.name {
-			return scaledBound(number, units.Seconds, u.exponent, u.times)
+			return parseScaled(number, units.Seconds, u.exponent, u.factor)
 		}
 	}
 	base, isRate := strings.CutSuffix(unit, "/s")
 	switch {
 	case isRate && base == "":
-		return scaledBound(number, units.PerSecond, 0, 1)
+		return parseScaled(number, units.PerSecond, 0, 1)
 	case isRate && isSizeUnit(base):
-		return bytesBound(number+base, units.BytesPerSecond)
+		return parseBytes(number+base, units.BytesPerSecond)
 	case isSizeUnit(unit):
-		return bytesBound(number+unit, units.Bytes)
+		return parseBytes(number+unit, units.Bytes)
 	}
-	return 0, "", &boundError{fmt.Sprintf("unknown unit %q", unit), unitHint(unit)}
+	return 0, "", fmt.Errorf("unknown unit %q; %s", unit, unitHint(unit))
 }
 
-// scaledBound returns number × 10^exponent × times. It parses the exponent with the number, so
-// that 10ms is the float64 nearest to 0.01.
-func scaledBound(number string, unit units.Unit, exponent int, times float64) (float64, units.Unit, *boundError) {
+// parseScaled returns number × 10^exponent × factor, with the given unit. It parses the exponent with the
+// number, so that 10ms is the float64 nearest to 0.01.
+func parseScaled(number string, unit units.Unit, exponent int, factor float64) (float64, units.Unit, error) {
 	v, err := strconv.ParseFloat(number+"e"+strconv.Itoa(exponent), 64)
-	if v *= times; err != nil || v > maxBound {
-		return 0, "", &boundError{"value is too large", "use a smaller number"}
+	v *= factor
+	if err != nil || v > maxValue {
+		return 0, "", errors.New("value is too large; use a smaller number")
 	}
 	return v, unit, nil
 }
 
-// bytesBound parses a size such as 64MiB into bytes, and returns it with the given unit.
-func bytesBound(text string, unit units.Unit) (float64, units.Unit, *boundError) {
+// parseBytes parses a size such as 64MiB into bytes, and returns it with the given unit.
+func parseBytes(text string, unit units.Unit) (float64, units.Unit, error) {
 	var s units.Size
 	if err := s.UnmarshalText([]byte(text)); err != nil {
-		return 0, "", &boundError{err.Error(), "expected a size such as 64MiB"}
+		return 0, "", fmt.Errorf("%w; expected a size such as 64MiB", err)
 	}
 	if s > maxExactBytes {
-		return 0, "", &boundError{"value is too large", "the maximum is 8192TiB"}
+		return 0, "", errors.New("value is too large; the maximum is 8192TiB")
 	}
 	return float64(s), unit, nil
 }
@@ -104,7 +105,7 @@ func unitHint(unit string) string {
 	if _, per, ok := strings.Cut(unit, "/"); ok && per != "s" {
 		return "rates are per second, as in 1000/s or 50MB/s"
 	}
-	// Any two single letters are one edit apart.
+	// A single letter gets no suggestion, because it is one edit away from every other letter.
 	if len(unit) > 1 {
 		if near := suggest.Nearest(unit, unitWords); near != "" {
 			return "did you mean " + near + "?"
@@ -113,8 +114,8 @@ func unitHint(unit string) string {
 	return "expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the message rate) or no unit"
 }
 
-// formatBound is the exact inverse of parseBound.
-func formatBound(v float64, unit units.Unit) string {
+// formatValue is the exact inverse of parseValue.
+func formatValue(v float64, unit units.Unit) string {
 	switch unit {
 	case units.Seconds:
 		return formatSeconds(v)
@@ -126,8 +127,8 @@ func formatBound(v float64, unit units.Unit) string {
 		return formatShifted(v, 0) + "/s"
 	case units.Ratio:
 		return formatShifted(v, 2) + "%"
-	case demandUnit:
-		return formatShifted(v, 0) + string(demandUnit)
+	case relativeUnit:
+		return formatShifted(v, 0) + string(relativeUnit)
 	default:
 		return formatShifted(v, 0)
 	}
@@ -152,14 +153,20 @@ func formatSeconds(v float64) string {
 func formatBytes(v float64) string {
 	best := units.Size(v).String()
 	for _, unit := range sizeUnits {
-		var one, back units.Size
-		if one.UnmarshalText([]byte("1"+unit)) != nil {
+		var unitSize units.Size
+		if unitSize.UnmarshalText([]byte("1"+unit)) != nil {
 			continue
 		}
-		text := strconv.FormatFloat(v/float64(one), 'f', -1, 64) + unit
-		if len(text) < len(best) && back.UnmarshalText([]byte(text)) == nil && back == units.Size(v) {
+		text := strconv.FormatFloat(v/float64(unitSize), 'f', -1, 64) + unit
+		if len(text) < len(best) && parsesAs(text, units.Size(v)) {
 			best = text
 		}
 	}
 	return best
+}
+
+// parsesAs reports whether text is exactly the size want.
+func parsesAs(text string, want units.Size) bool {
+	var got units.Size
+	return got.UnmarshalText([]byte(text)) == nil && got == want
 }

@@ -24,25 +24,31 @@ type thresholdText struct {
 }
 
 func (t Threshold) text() thresholdText {
-	text := thresholdText{Fail: t.String(), When: t.When, Why: t.Why, Source: t.Source, Custom: t.Custom}
+	text := thresholdText{When: t.When, Why: t.Why, Source: t.Source, Custom: t.Custom}
 	if t.Level == LevelWarn {
-		text.Fail, text.Warn = "", text.Fail
+		text.Warn = t.String()
+	} else {
+		text.Fail = t.String()
 	}
 	return text
 }
 
 func (text thresholdText) parse() (Threshold, error) {
-	if (text.Fail == "") == (text.Warn == "") {
+	hasFail := text.Fail != ""
+	hasWarn := text.Warn != ""
+	if hasFail == hasWarn {
 		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
 	if text.When != "" && conditions[text.When] == nil {
 		return Threshold{}, fmt.Errorf("when must be one of %s", slices.Sorted(maps.Keys(conditions)))
 	}
 	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
-	if text.Warn != "" {
+	if hasWarn {
 		t.Level = LevelWarn
 	}
-	t.When, t.Why, t.Source = text.When, strings.TrimSpace(text.Why), strings.TrimSpace(text.Source)
+	t.When = text.When
+	t.Why = strings.TrimSpace(text.Why)
+	t.Source = strings.TrimSpace(text.Source)
 	t.Custom = text.Custom
 	return t, err
 }
@@ -54,12 +60,17 @@ func (t Threshold) MarshalYAML() (any, error) { return t.text(), nil }
 // check for unknown keys.
 func (t *Threshold) UnmarshalYAML(decode func(any) error) error {
 	var text thresholdText
+	if err := decode(&text); err != nil {
+		return err
+	}
 	var line lineNumber
-	if err := cmp.Or(decode(&text), decode(&line)); err != nil {
+	if err := decode(&line); err != nil {
 		return err
 	}
 	var err error
-	if *t, err = text.parse(); err != nil {
+	*t, err = text.parse()
+	if err != nil {
+		// The decoder collects a TypeError and continues, so that the user sees all invalid thresholds.
 		return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: %v", line, err)}}
 	}
 	return nil
@@ -83,9 +94,10 @@ func (t Threshold) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Threshold) UnmarshalJSON(data []byte) (err error) {
+func (t *Threshold) UnmarshalJSON(data []byte) error {
 	var text thresholdText
-	if err = json.Unmarshal(data, &text); err == nil {
+	err := json.Unmarshal(data, &text)
+	if err == nil {
 		*t, err = text.parse()
 	}
 	if err != nil {
