@@ -33,23 +33,28 @@ var longUnits = regexp.MustCompile(`^(?:([\d.]+)y)?(?:([\d.]+)w)?(?:([\d.]+)d)?`
 
 // ParseDuration is time.ParseDuration with the units y (365 days), w and d, as in 1y2d3h0m0s.
 func ParseDuration(text string) (time.Duration, error) {
-	match, days := longUnits.FindStringSubmatch(text), 0.0
-	if match[0] == "" {
+	match := longUnits.FindStringSubmatch(text)
+	prefix := match[0]
+	if prefix == "" {
 		return time.ParseDuration(text)
 	}
-	for i, unit := range []float64{365, 7, 1} {
-		n, err := strconv.ParseFloat(cmp.Or(match[i+1], "0"), 64)
+	days := 0.0
+	for i, daysPerUnit := range []float64{365, 7, 1} { // in the order of the groups of longUnits
+		count, err := strconv.ParseFloat(cmp.Or(match[i+1], "0"), 64)
 		if err != nil {
 			return 0, err
 		}
-		days += n * unit
+		days += count * daysPerUnit
 	}
-	return time.ParseDuration(strconv.FormatFloat(24*days, 'f', -1, 64) + "h" + text[len(match[0]):])
+	// time.ParseDuration adds up repeated units, so 2d3h can become 48h3h.
+	hours := strconv.FormatFloat(24*days, 'f', -1, 64) + "h"
+	return time.ParseDuration(hours + text[len(prefix):])
 }
 
 // UnmarshalText accepts the syntax of ParseDuration, but always requires a unit.
 func (d *Duration) UnmarshalText(text []byte) error {
 	s := strings.TrimSpace(string(text))
+	// ParseFloat also accepts words such as "inf", which lack more than a unit.
 	if _, err := strconv.ParseFloat(s, 64); err == nil && strings.ContainsAny(s, "0123456789") {
 		return fmt.Errorf("duration %q has no unit; use %q for seconds", s, s+"s")
 	}

@@ -10,10 +10,10 @@ import (
 
 // FormatValue formats a value with up to three significant figures and a scaled unit, such as 4 s.
 func FormatValue(x float64, unit Unit) string {
-	number, scaled, found := strings.Cut(FormatFixed(x, unit), " ")
+	number, scaledUnit, hasUnit := strings.Cut(FormatFixed(x, unit), " ")
 	number = trimZeros(number)
-	if found {
-		number += " " + scaled
+	if hasUnit {
+		number += " " + scaledUnit
 	}
 	return number
 }
@@ -32,7 +32,8 @@ func FormatFixed(x float64, unit Unit) string {
 	case Seconds:
 		return formatSeconds(x)
 	case Bytes:
-		return Size(min(max(x, 0), maxBytes)).Human()
+		bytes := max(x, 0)
+		return Size(min(bytes, maxBytes)).Human()
 	case BytesPerSecond: // decimal, as in data sheets
 		return Number(x/1e6) + " MB/s"
 	case PerSecond:
@@ -44,26 +45,28 @@ func FormatFixed(x float64, unit Unit) string {
 }
 
 // formatSeconds formats a duration: 0, 950 ns, 12.3 µs, 4.56 ms, 1.23 s, 12 min.
-func formatSeconds(s float64) string {
-	switch a := math.Abs(s); {
-	case a == 0:
+// It changes to the next unit at 999.5, which would otherwise be rounded to four digits.
+func formatSeconds(seconds float64) string {
+	magnitude := math.Abs(seconds)
+	switch {
+	case magnitude == 0:
 		return "0"
-	case a < 999.5e-9:
-		return Significant(s*1e9) + " ns"
-	case a < 999.5e-6:
-		return Significant(s*1e6) + " µs"
-	case a < 999.5e-3:
-		return Significant(s*1e3) + " ms"
-	case a < 600:
-		return Significant(s) + " s"
+	case magnitude < 999.5e-9:
+		return Significant(seconds*1e9) + " ns"
+	case magnitude < 999.5e-6:
+		return Significant(seconds*1e6) + " µs"
+	case magnitude < 999.5e-3:
+		return Significant(seconds*1e3) + " ms"
+	case magnitude < 600:
+		return Significant(seconds) + " s"
 	}
-	return Number(s/60) + " min"
+	return Number(seconds/60) + " min"
 }
 
 // maxBytes keeps a size from an untrusted file within int64.
 const maxBytes = 1 << 62
 
-// Significant formats x with three significant figures and no exponent.
+// Significant formats x with three significant figures and no exponent. NaN and infinities become "0".
 func Significant(x float64) string {
 	if x == 0 || math.IsNaN(x) || math.IsInf(x, 0) {
 		return "0"
@@ -73,8 +76,9 @@ func Significant(x float64) string {
 	if err != nil {
 		return "0"
 	}
-	digits := 2 - int(math.Floor(math.Log10(math.Abs(rounded))))
-	return strconv.FormatFloat(x, 'f', max(0, min(maxDecimals, digits)), 64)
+	exponent := int(math.Floor(math.Log10(math.Abs(rounded)))) // 0 for 1.23, 1 for 12.3
+	decimals := max(0, 2-exponent)
+	return strconv.FormatFloat(x, 'f', min(decimals, maxDecimals), 64)
 }
 
 // maxDecimals caps the digits after the decimal point.
@@ -99,11 +103,11 @@ func Plural[N int | int64](n N, noun string) string {
 // Comma formats an integer with thousands separators: 2,000.
 func Comma(n int64) string {
 	text := strconv.FormatInt(n, 10)
-	first := 0
+	firstDigit := 0
 	if n < 0 {
-		first = 1
+		firstDigit = 1 // after the sign
 	}
-	for i := len(text) - 3; i > first; i -= 3 {
+	for i := len(text) - 3; i > firstDigit; i -= 3 {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
@@ -116,34 +120,57 @@ func FormatParameter(value string) string {
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 		return Comma(n)
 	}
-	if at := strings.IndexFunc(value, unicode.IsLetter); at > 0 {
-		if _, err := time.ParseDuration(value); err == nil && strings.IndexFunc(value[at:], unicode.IsDigit) < 0 {
-			return value[:at] + " " + value[at:]
-		}
+	if text, ok := formatDurationParameter(value); ok {
+		return text
 	}
+	if text, ok := formatSizeParameter(value); ok {
+		return text
+	}
+	return value
+}
+
+// formatDurationParameter turns 4s into 4 s. ok is false unless value is a duration with a single unit.
+func formatDurationParameter(value string) (text string, ok bool) {
+	unitStart := strings.IndexFunc(value, unicode.IsLetter)
+	if unitStart <= 0 {
+		return "", false
+	}
+	number, unit := value[:unitStart], value[unitStart:]
+	if _, err := time.ParseDuration(value); err != nil || strings.ContainsFunc(unit, unicode.IsDigit) {
+		return "", false
+	}
+	return number + " " + unit, true
+}
+
+// formatSizeParameter turns 2300B into 2,300 B. ok is false unless value is a size with a unit.
+func formatSizeParameter(value string) (text string, ok bool) {
+	const largestUnrounded = 9999
+	number := strings.TrimRight(value, "KMGTiB")
+	hasUnit := number != value
 	var size Size
-	digits := strings.TrimRight(value, "KMGTiB")
-	if size.UnmarshalText([]byte(value)) != nil || digits == value {
-		return value
+	if size.UnmarshalText([]byte(value)) != nil || !hasUnit {
+		return "", false
 	}
-	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
-		if n > 9999 {
-			return FormatValue(float64(size), Bytes)
+	if n, err := strconv.ParseInt(number, 10, 64); err == nil {
+		if n > largestUnrounded {
+			return FormatValue(float64(size), Bytes), true
 		}
-		digits = Comma(n)
+		number = Comma(n)
 	}
-	return digits + " " + strings.TrimLeft(value, "0123456789.")
+	unit := strings.TrimLeft(value, "0123456789.")
+	return number + " " + unit, true
 }
 
 // RoundSignificant rounds x to the given number of significant digits.
 func RoundSignificant(x float64, digits int) float64 {
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64) // FormatFloat wrote it
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64) // the text is valid
 	return rounded
 }
 
 // RoundDown rounds a positive x down to two significant digits.
 func RoundDown(x float64) float64 {
-	const roundingError = 1e-9
-	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
-	return math.Floor(x/unit+roundingError) * unit
+	const roundingError = 1e-9 // keeps a quotient such as 28.999999999999996 from becoming 28
+	exponent := math.Floor(math.Log10(x))
+	step := math.Pow(10, exponent-1) // the place value of the second digit
+	return math.Floor(x/step+roundingError) * step
 }

@@ -25,26 +25,28 @@ var sizeUnits = []sizeUnit{
 	{"B", 1},
 }
 
-// maxSizeText bounds the cost of exact parsing.
+// maxSizeText is the longest text of a size, in bytes. It limits the cost of parsing with arbitrary
+// precision.
 const maxSizeText = 64
 
 // String returns the exact size with the fewest digits, preferring binary units: 1KiB, 64MB, 2300B.
 // UnmarshalText reverses it for any size that is not negative.
 func (s Size) String() string {
-	best := strconv.FormatInt(int64(s), 10)
+	number := strconv.FormatInt(int64(s), 10)
+	unit := "B"
 	if s <= 0 {
-		return best + "B"
+		return number + unit
 	}
-	unit, digits := "B", len(best)
 	for _, u := range sizeUnits {
 		if int64(s)%u.bytes != 0 {
 			continue
 		}
-		if n := strconv.FormatInt(int64(s)/u.bytes, 10); len(n) < digits {
-			best, unit, digits = n, u.name, len(n)
+		if scaled := strconv.FormatInt(int64(s)/u.bytes, 10); len(scaled) < len(number) {
+			number = scaled
+			unit = u.name
 		}
 	}
-	return best + unit
+	return number + unit
 }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -63,6 +65,7 @@ func (s *Size) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// parseSize parses a size without surrounding spaces. Its errors are phrases that follow the quoted text.
 func parseSize(text string) (Size, error) {
 	switch {
 	case text == "":
@@ -82,10 +85,11 @@ func parseSize(text string) (Size, error) {
 	if i < 0 {
 		return 0, fmt.Errorf("has unknown unit %q; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB", name)
 	}
-	if sizeUnits[i].bytes == 1 && !number.IsInt() {
+	unit := sizeUnits[i]
+	if unit.bytes == 1 && !number.IsInt() {
 		return 0, fmt.Errorf("is not a whole number of bytes")
 	}
-	number.Mul(number, big.NewRat(sizeUnits[i].bytes, 1))
+	number.Mul(number, big.NewRat(unit.bytes, 1))
 	bytes, err := strconv.ParseInt(number.FloatString(0), 10, 64) // FloatString rounds half up
 	if err != nil {
 		return 0, fmt.Errorf("is too large; use less than 8EiB")
@@ -93,18 +97,20 @@ func parseSize(text string) (Size, error) {
 	return Size(bytes), nil
 }
 
-// Human formats the size for display: rounded, in the largest binary unit.
+// Human formats the size for display, rounded and in a binary unit: 512 B, 1.5 KiB, 120 MiB.
 func (s Size) Human() string {
-	x, unit := float64(s), "B"
+	value := float64(s)
+	unit := "B"
 	for _, larger := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if x < 1000 {
+		if value < 1000 {
 			break
 		}
-		x, unit = x/1024, larger
+		value /= 1024
+		unit = larger
 	}
-	digits := 0
-	if x < 100 && unit != "B" {
-		digits = 1
+	decimals := 0
+	if value < 100 && unit != "B" {
+		decimals = 1
 	}
-	return strconv.FormatFloat(x, 'f', digits, 64) + " " + unit
+	return strconv.FormatFloat(value, 'f', decimals, 64) + " " + unit
 }
